@@ -7,6 +7,7 @@ rmq_fuzz(NAME json_fuzz SRCS json_fuzz.cc DEPS rmq::wire)
 rmq_fuzz(NAME register_broker_body_fuzz SRCS register_broker_body_fuzz.cc DEPS rmq::wire)
 rmq_fuzz(NAME properties_text_fuzz SRCS properties_text_fuzz.cc DEPS rmq::wire)
 rmq_fuzz(NAME sql_expression_fuzz SRCS sql_expression_fuzz.cc DEPS rmq::filter)
+rmq_fuzz(NAME http_fuzz SRCS http_fuzz.cc DEPS rmq::http)
 
 # A store with hostile files.
 add_library(rmq_fuzzed_store STATIC store_for_fuzz.cc)

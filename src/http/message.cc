@@ -1,0 +1,132 @@
+#include "http/message.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "base/text.h"
+
+namespace rmq::http {
+namespace {
+
+bool IsAlphanumericOr(std::string_view others, char c) {
+  return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
+         others.contains(c);
+}
+
+std::string DecodeFormPart(std::string_view part) {
+  std::string spaced(part);
+  std::ranges::replace(spaced, '+', ' ');
+  return PercentDecode(spaced);
+}
+
+}  // namespace
+
+std::optional<std::string_view> FindField(const Fields& fields, std::string_view name) {
+  for (const auto& [key, value] : fields) {
+    if (key == name) return value;
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string_view> FindHeader(const Fields& headers, std::string_view name) {
+  for (const auto& [key, value] : headers) {
+    if (SameIgnoringCase(key, name)) return value;
+  }
+  return std::nullopt;
+}
+
+std::string PercentEncode(std::string_view text) {
+  std::string encoded;
+  for (const char c : text) {
+    if (IsAlphanumericOr("-._~", c)) {
+      encoded += c;
+    } else {
+      encoded += fmt::format("%{:02X}", static_cast<uint8_t>(c));
+    }
+  }
+  return encoded;
+}
+
+std::string PercentDecode(std::string_view text) {
+  std::string decoded;
+  while (!text.empty()) {
+    uint8_t byte = 0;
+    const bool escape =
+        text.size() >= 3 && text[0] == '%' &&
+        std::from_chars(text.data() + 1, text.data() + 3, byte, 16).ptr == text.data() + 3;
+    decoded += escape ? static_cast<char>(byte) : text[0];
+    text.remove_prefix(escape ? 3 : 1);
+  }
+  return decoded;
+}
+
+Fields ParseForm(std::string_view text) {
+  Fields fields;
+  while (!text.empty()) {
+    std::string_view pair = TakePart(text, '&');
+    if (pair.empty()) continue;
+    const std::string_view name = TakePart(pair, '=');
+    fields.emplace_back(DecodeFormPart(name), DecodeFormPart(pair));
+  }
+  return fields;
+}
+
+std::string_view ReasonOf(int status) {
+  static constexpr std::pair<int, std::string_view> kReasons[] = {
+      {200, "OK"},
+      {201, "Created"},
+      {204, "No Content"},
+      {302, "Found"},
+      {303, "See Other"},
+      {304, "Not Modified"},
+      {400, "Bad Request"},
+      {401, "Unauthorized"},
+      {403, "Forbidden"},
+      {404, "Not Found"},
+      {405, "Method Not Allowed"},
+      {408, "Request Timeout"},
+      {409, "Conflict"},
+      {413, "Content Too Large"},
+      {415, "Unsupported Media Type"},
+      {429, "Too Many Requests"},
+      {431, "Request Header Fields Too Large"},
+      {500, "Internal Server Error"},
+      {502, "Bad Gateway"},
+      {503, "Service Unavailable"},
+      {504, "Gateway Timeout"},
+  };
+  for (const auto& [code, reason] : kReasons) {
+    if (code == status) return reason;
+  }
+  return {};
+}
+
+std::optional<std::string_view> Request::cookie(std::string_view name) const {
+  for (const auto& [key, value] : headers) {
+    if (!SameIgnoringCase(key, "Cookie")) continue;
+    for (std::string_view list = value; !list.empty();) {
+      std::string_view pair = TakePart(list, ';');
+      while (pair.starts_with(' ')) pair.remove_prefix(1);
+      if (TakePart(pair, '=') == name) return pair;
+    }
+  }
+  return std::nullopt;
+}
+
+std::optional<std::string> HeaderLines(const Fields& headers) {
+  const auto in_token = [](char c) { return IsAlphanumericOr("!#$%&'*+-.^_`|~", c); };
+  const auto is_control = [](char c) {
+    return (static_cast<uint8_t>(c) < 0x20 && c != '\t') || c == 0x7f;
+  };
+  std::string lines;
+  for (const auto& [name, value] : headers) {
+    if (name.empty() || !std::ranges::all_of(name, in_token)) return std::nullopt;
+    if (std::ranges::any_of(value, is_control)) return std::nullopt;
+    lines += fmt::format("{}: {}\r\n", name, value);
+  }
+  return lines;
+}
+
+}  // namespace rmq::http

@@ -1,0 +1,152 @@
+#include "http/parser.h"
+
+#include <fmt/format.h>
+
+#include <boost/beast/http/basic_parser.hpp>
+
+#include "base/text.h"
+
+namespace rmq::http {
+namespace {
+
+namespace beast = boost::beast;
+
+std::unexpected<Refusal> Refuse(int status, std::string reason) {
+  return std::unexpected(Refusal{.status = status, .reason = std::move(reason)});
+}
+
+// HTTP-3: a proxy before us must not be able to see another host or another end of the body.
+std::expected<void, Refusal> CheckHeaders(const Fields& headers) {
+  int hosts = 0;
+  for (const auto& [name, value] : headers) {
+    if (SameIgnoringCase(name, "Host") && ++hosts > 1) return Refuse(400, "two Host headers");
+    if (SameIgnoringCase(name, "Transfer-Encoding") && !SameIgnoringCase(value, "chunked")) {
+      return Refuse(400, "the only Transfer-Encoding is chunked");
+    }
+  }
+  return {};
+}
+
+std::expected<void, Refusal> DecodeTarget(Request& request) {
+  std::string_view rest = request.target;
+  if (!rest.starts_with('/')) return Refuse(400, "the target does not begin with /");
+  request.path = PercentDecode(TakePart(rest, '?'));
+  request.query = ParseForm(rest);
+  return {};
+}
+
+}  // namespace
+
+class Parser::Syntax {
+ public:
+  virtual ~Syntax() = default;
+  // Returns how many bytes it has used: 0 if it needs more.
+  virtual std::expected<size_t, Refusal> Put(std::string_view input) = 0;
+};
+
+template <bool kIsRequest>
+class Parser::BeastSyntax final : public Syntax, private beast::http::basic_parser<kIsRequest> {
+ public:
+  explicit BeastSyntax(Parser& parser) : limits_(parser.limits_), message_(parser.message_) {
+    this->header_limit(static_cast<uint32_t>(limits_.header_bytes));
+    this->body_limit(limits_.body_bytes);
+    this->skip(parser.kind_ == Kind::kResponseToHead);
+  }
+
+  std::expected<size_t, Refusal> Put(std::string_view input) override {
+    Code code;
+    const size_t used = this->put(boost::asio::const_buffer(input.data(), input.size()), code);
+    if (code == beast::http::error::body_limit) {
+      return Refuse(413, fmt::format("the body has more than {} bytes", limits_.body_bytes));
+    }
+    if (code && code != beast::http::error::need_more) return Refuse(400, code.message());
+    if (this->is_header_done()) {
+      message_.head_done = true;
+      message_.done = this->is_done();
+      message_.keep_alive = this->keep_alive();
+      message_.ends_with_stream = this->need_eof();
+    }
+    return used;
+  }
+
+ private:
+  using Code = beast::error_code;
+  using Text = beast::string_view;
+
+  void on_request_impl(beast::http::verb, Text method, Text target, int, Code&) override {
+    message_.request.method.assign(method.data(), method.size());
+    message_.request.target.assign(target.data(), target.size());
+  }
+  void on_response_impl(int status, Text, int, Code&) override { message_.status = status; }
+  void on_field_impl(beast::http::field, Text name, Text value, Code&) override {
+    if (message_.head_done) return;  // A trailer must not pass for a header.
+    message_.request.headers.emplace_back(std::string(name), std::string(value));
+  }
+  size_t on_body_impl(Text part, Code&) override {
+    message_.request.body.append(part.data(), part.size());
+    return part.size();
+  }
+  size_t on_chunk_body_impl(uint64_t, Text part, Code& code) override {
+    return on_body_impl(part, code);
+  }
+  void on_header_impl(Code&) override {}
+  void on_body_init_impl(const boost::optional<uint64_t>&, Code&) override {}
+  void on_chunk_header_impl(uint64_t, Text, Code&) override {}
+  void on_finish_impl(Code&) override {}
+
+  const SizeLimits limits_;
+  Message& message_;
+};
+
+Parser::Parser(Kind kind, SizeLimits limits) : kind_(kind), limits_(limits) {
+  if (kind == Kind::kRequest) {
+    syntax_ = std::make_unique<BeastSyntax<true>>(*this);
+  } else {
+    syntax_ = std::make_unique<BeastSyntax<false>>(*this);
+  }
+}
+
+Parser::~Parser() = default;
+
+std::expected<void, Refusal> Parser::Take(std::string& input) {
+  if (!message_.head_done) RMQ_TRY(TakeHead(input));
+  if (!message_.head_done) return {};
+  size_t taken = 0;
+  while (!message_.done && taken < input.size()) {
+    // The window bounds the line of a chunk and the trailers, which Beast would wait for forever.
+    const std::string_view window = std::string_view(input).substr(taken, limits_.header_bytes);
+    RMQ_TRY(const size_t used, syntax_->Put(window));
+    if (used == 0 && window.size() == limits_.header_bytes) {
+      return Refuse(400, "the line of a chunk has no end");
+    }
+    if (used == 0) break;
+    taken += used;
+  }
+  input.erase(0, taken);
+  return {};
+}
+
+// Beast gets the head in one piece: its limit counts for each piece alone.
+std::expected<void, Refusal> Parser::TakeHead(std::string& input) {
+  if (searched_ == 0) input.erase(0, input.find_first_not_of("\r\n"));
+  if (input.empty()) return {};
+  if (input[0] < 'A' || input[0] > 'Z') return Refuse(400, "this port speaks HTTP, without TLS");
+
+  const std::string_view head = std::string_view(input).substr(0, limits_.header_bytes);
+  const size_t from = searched_ < 2 ? 0 : searched_ - 2;
+  const size_t end = head.find("\n\r\n", from);
+  if (head.find("\n\n", from) < end) return Refuse(400, "lines end with CR LF");
+  if (end == std::string_view::npos) {
+    searched_ = head.size();
+    if (head.size() < limits_.header_bytes) return {};
+    return Refuse(431, fmt::format("the headers have more than {} bytes", limits_.header_bytes));
+  }
+  RMQ_TRY(const size_t used, syntax_->Put(head.substr(0, end + 3)));
+  if (!message_.head_done) return Refuse(400, "bad header");
+  input.erase(0, used);
+  RMQ_TRY(CheckHeaders(message_.request.headers));
+  if (kind_ == Kind::kRequest) return DecodeTarget(message_.request);
+  return {};
+}
+
+}  // namespace rmq::http
