@@ -1,6 +1,10 @@
 rmq_library(NAME client
   SRCS
-    admin.cc
+    admin_call.cc
+    admin_cluster.cc
+    admin_groups.cc
+    admin_messages.cc
+    admin_topics.cc
     allocation.cc
     answer_error.cc
     broker_faults.cc
@@ -32,6 +36,7 @@ rmq_library(NAME client
     server_requests.cc
     subscription.cc
     topic_route.cc
+    trace_record.cc
     tracer.cc
     transaction_checks.cc
     transaction_producer.cc
