@@ -1,0 +1,67 @@
+// The Console's API (spec/console/api.md). A failed call throws {code, cause, remedy}.
+import { preference } from "./preferences.js";
+import { address, redraw, route } from "./router.js";
+import { t } from "./words.js";
+
+export const session = {};
+export const mayChange = () => session.role === "operator" && !preference("mode");
+
+export const url = (path, query) => `api/v1/${address(path, query)}`;
+
+export async function call(method, target, body) {
+  let response, answer;
+  try {
+    response = await fetch(target, {
+      method,
+      headers: { "X-Requested-With": "console" },
+      body: body && JSON.stringify(body),
+      signal: AbortSignal.timeout(30000),
+    });
+    answer = await response.json();
+  } catch (error) {
+    throw {
+      code: "offline",
+      cause: t`The Console does not answer.`,
+      remedy: t`Check that it runs.` + ` (${response?.status ?? error.message})`,
+    };
+  }
+  if (!response.ok) throw answer.error;
+  return answer;
+}
+
+// Answers are kept, so that a page can be drawn again at no cost.
+const states = new Map();
+const answers = new Map();
+
+function kept(map, target) {
+  if (!map.has(target)) map.set(target, call("GET", target));
+  return map.get(target);
+}
+
+// What the Console knows; is kept until it has a newer state.
+export const get = (path, query) => kept(states, url(path, { at: route().query.at, ...query }));
+
+// What only the cluster can tell; is kept until the user goes elsewhere or changes something.
+export const ask = (path, query) => kept(answers, url(path, query));
+
+export function renew() {
+  states.clear();
+  redraw();
+}
+
+export function renewAll() {
+  answers.clear();
+  renew();
+}
+
+export const change = (method, path, body) => call(method, url(path), body).finally(renewAll);
+
+export function curl(method, path, body) {
+  const quoted = (text) => `'${text.replaceAll("'", "'\\''")}'`;
+  const login = {
+    password: ` -u ${quoted(`${session.user}`)}`,
+    token: ' -H "Authorization: Bearer $TOKEN"',
+  };
+  const data = body ? ` -d ${quoted(JSON.stringify(body))}` : "";
+  return `curl -X ${method} -H 'X-Requested-With: curl'${login[session.login] ?? ""}${data} ${quoted(new URL(url(path), location).href)}`;
+}

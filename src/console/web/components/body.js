@@ -1,0 +1,69 @@
+// A message's body as JSON, text, hex or base64.
+import { url } from "../api.js";
+import { h } from "../dom.js";
+import { bytes } from "../format.js";
+import { route } from "../router.js";
+import { t } from "../words.js";
+import { notice } from "./notices.js";
+import { card, choice } from "./parts.js";
+
+const MOST = 65536; // characters or bytes on the page
+
+// Indents the text itself: parsing and printing would round 64-bit numbers.
+function indented(text) {
+  let depth = 0;
+  const line = (by) => `\n${"  ".repeat(Math.min(40, (depth += by)))}`;
+  return text.replace(/"(?:\\.|[^"\\])*"|[{[]\s*[}\]]|[{}[\],:]|\s+/g, (token) => {
+    if ("{[,".includes(token)) return token + line(token === "," ? 0 : 1);
+    if ("}]".includes(token)) return line(-1) + token;
+    return token === ":" ? ": " : token.trim();
+  });
+}
+
+function isJson(text) {
+  try {
+    return JSON.parse(text) instanceof Object;
+  } catch {
+    return false;
+  }
+}
+
+// `raw` has a character for each byte.
+function dump(raw) {
+  const hex = (number, width) => number.toString(16).padStart(width, "0");
+  return raw.replace(/.{1,16}/gs, (row, at) => {
+    const codes = [...row].map((byte) => hex(byte.charCodeAt(0), 2)).join(" ");
+    return `${hex(at, 6)}  ${codes.padEnd(47)}  ${row.replace(/[^ -~]/g, ".")}\n`;
+  });
+}
+
+export function body({ text, base64, size, truncated }, path) {
+  const all =
+    text == null
+      ? Uint8Array.from(atob(base64), (c) => c.charCodeAt(0))
+      : new TextEncoder().encode(text);
+  const part = all.subarray(0, MOST);
+  const raw = () => Array.from(part, (byte) => String.fromCharCode(byte)).join("");
+  const views = [
+    all.length <= MOST && isJson(text) && ["json", "JSON", () => indented(text)],
+    text != null && ["text", t`Text`, () => new TextDecoder().decode(part)],
+    ["hex", "Hex", () => dump(raw())],
+    ["base64", "Base64", () => btoa(raw())],
+  ].filter(Boolean);
+  const [, , view] = views.find(([name]) => name === route().query.as) ?? views[0];
+  return card(
+    t`Body`,
+    [
+      h("pre", { tabindex: 0 }, view()),
+      (truncated || part.length < all.length) &&
+        notice("info", t`Cut: ${bytes(part.length)} of ${bytes(size)} are shown.`),
+    ],
+    choice(t`Show as`, "as", views),
+    h(
+      "a.button",
+      { href: url([...path, "body"]), download: "body" },
+      t`Download`,
+      ` ${bytes(size)}`,
+    ),
+  );
+}

@@ -1,0 +1,78 @@
+// Tables. A column is [title, function from a row to its cell, class, field to sort by].
+import { get } from "../api.js";
+import { h } from "../dom.js";
+import { count } from "../format.js";
+import { here, route } from "../router.js";
+import { t } from "../words.js";
+import { known } from "./notices.js";
+
+const PAGE = 50;
+
+export const figure = (title, field, format = count) => [
+  title,
+  (row) => known(row, field, format),
+  "number",
+  `-${field}`,
+];
+export const plain = (title, field, look) => [title, (row) => row[field] ?? "–", look];
+
+function head([title, , look, field], sort) {
+  const isSorted = field && sort?.replace("-", "") === field.replace("-", "");
+  const next = isSorted ? `-${sort}`.replace("--", "") : field;
+  return h(
+    "th",
+    { class: look, "aria-sort": isSorted && (sort[0] === "-" ? "descending" : "ascending") },
+    sort && field ? h("a", { href: here({ sort: next, offset: null }) }, title) : title,
+  );
+}
+
+// With `sort`, the titles are links that change it in the address.
+export function table(label, rows, wanted, { sort, empty = t`None.` } = {}) {
+  if (!rows.length) return h("p.dim", empty);
+  const columns = wanted.filter(Boolean);
+  return h(
+    ".scroll",
+    { role: "group", "aria-label": label, tabindex: 0 },
+    h(
+      "table",
+      h(
+        "thead",
+        h(
+          "tr",
+          columns.map((column) => head(column, sort)),
+        ),
+      ),
+      h(
+        "tbody",
+        rows.map((row) =>
+          h(
+            "tr",
+            { key: row.place ?? row.clientId ?? row.address ?? row.name ?? row.key },
+            columns.map(([, cell, look]) => h("td", { class: look }, cell(row))),
+          ),
+        ),
+      ),
+    ),
+  );
+}
+
+// One page of a list of the API, which filters and sorts as the address says.
+export async function list(name, label, columns, defaultSort) {
+  const { q, kind, sort = defaultSort, offset = 0 } = route().query;
+  const answer = await get([name], { q, kind, sort, offset, limit: PAGE });
+  const end = +offset + answer.items.length;
+  const turn = (text, by) =>
+    h("a.button", { href: here({ offset: Math.max(0, +offset + by) || null }) }, text);
+  const view = h(
+    ".card",
+    table(label, answer.items, columns, { sort, empty: q ? t`Nothing matches.` : t`None.` }),
+    answer.total > 0 &&
+      h(
+        "p.row",
+        h("small.grow", t`${+offset + 1}–${end} of ${count(answer.total)}`),
+        offset > 0 && turn(t`Previous`, -PAGE),
+        end < answer.total && turn(t`Next`, PAGE),
+      ),
+  );
+  return [answer, view];
+}

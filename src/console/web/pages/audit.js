@@ -1,0 +1,64 @@
+// Who has changed what through this Console. A change of settings can be undone here.
+import { ask, change } from "../api.js";
+import { action, form } from "../components/form.js";
+import { badge, filterBox, heading } from "../components/parts.js";
+import { list } from "../components/table.js";
+import { h } from "../dom.js";
+import { time } from "../format.js";
+import { t } from "../words.js";
+import { confirmation } from "./settings.js";
+
+const json = (value) => value != null && h("code", JSON.stringify(value));
+
+// Each server gets back its own values.
+async function undo({ subject, before }) {
+  const { servers } = await ask(["config", subject]);
+  const requests = Object.entries(before).map(([name, set]) => [
+    "PATCH",
+    ["config", subject],
+    {
+      set,
+      servers: servers
+        .filter(({ server, address }) => name === server || name.endsWith(address))
+        .map(({ address }) => address),
+    },
+  ]);
+  form({
+    title: t`Undo`,
+    submit: t`Apply`,
+    view: () => Object.entries(before).map(([name, set]) => h("p", h("b", name), " ", json(set))),
+    request: () => requests.every(([, , body]) => body.servers.length) && requests[0],
+    async send() {
+      const results = (await Promise.all(requests.map((request) => change(...request)))).flatMap(
+        (answer) => answer.results,
+      );
+      return { ok: results.every(({ ok }) => ok), results };
+    },
+    done: confirmation,
+  });
+}
+
+const COLUMNS = [
+  [t`Time`, (row) => time(row.at)],
+  [t`User`, (row) => [row.user, h("small", row.from)]],
+  [t`Event`, (row) => [row.action, h("small", row.subject)], "cut"],
+  [t`Before`, (row) => json(row.before), "prose"],
+  [t`After`, (row) => json(row.after), "prose"],
+  [
+    t`State`,
+    (row) => [
+      row.ok ? badge(t`OK`, "good") : badge(t`Failed`, "bad"),
+      " ",
+      row.action === "config.change" &&
+        Object.keys(row.before ?? {}).length > 0 &&
+        action(t`Undo`, () => undo(row)),
+      h("small", row.note),
+    ],
+    "prose",
+  ],
+];
+
+export async function audit() {
+  const [, view] = await list("audit", t`Audit`, COLUMNS);
+  return [heading(t`Audit`, "", filterBox(t`Filter`)), view];
+}

@@ -1,0 +1,171 @@
+// The list of brokers, and one broker.
+import { ask, get, session } from "../api.js";
+import { bar, chart, history, trafficCard } from "../components/chart.js";
+import { action, form } from "../components/form.js";
+import { finding, known, missing } from "../components/notices.js";
+import {
+  badge,
+  card,
+  facts,
+  filterBox,
+  heading,
+  link,
+  matcher,
+  spaced,
+  tabs,
+  tiles,
+} from "../components/parts.js";
+import { figure, list, plain, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { bytes, count, percent, rate, time } from "../format.js";
+import { href } from "../router.js";
+import { t } from "../words.js";
+
+const state = ({ up, writable }) =>
+  !up
+    ? badge(t`Down`, "bad")
+    : writable === false
+      ? badge(t`No writes`, "warn")
+      : badge(t`Up`, "good");
+const disk = (used) => [percent(used), bar(used, used > 0.85 ? "bad" : used > 0.75 && "warn")];
+
+const COLUMNS = [
+  [t`Broker`, (row) => link(row.name, ["brokers", row.address]), "", "name"],
+  [t`State`, state],
+  plain(t`Role`, "role"),
+  plain(t`Address`, "address"),
+  plain(t`Cluster`, "cluster"),
+  plain(t`Version`, "version"),
+  figure(t`In/s`, "inRate", rate),
+  figure(t`Out/s`, "outRate", rate),
+  figure(t`Behind`, "behindBytes", bytes),
+  figure(t`Disk`, "diskUsed", disk),
+];
+
+export const brokerTable = (rows) => table(t`Brokers`, rows, COLUMNS);
+
+export async function brokers() {
+  const [answer, view] = await list("brokers", t`Brokers`, COLUMNS, "name");
+  return [heading(t`Brokers`, "", filterBox(t`Filter`)), missing(answer), view];
+}
+
+function status(rows) {
+  const matches = matcher();
+  const found = rows.filter(({ key, section, meaning }) => matches(key, section, meaning));
+  const columns = [
+    [t`Key`, (row) => h("code", row.key)],
+    plain(t`Value`, "value", "prose"),
+    [t`Meaning`, (row) => row.meaning, "prose dim"],
+  ];
+  return [
+    h("", filterBox(t`Filter`)),
+    !found.length && h("p.dim", t`Nothing matches.`),
+    [...new Set(found.map(({ section }) => section))].map((name) =>
+      h(
+        ".even",
+        card(
+          name,
+          table(
+            name,
+            found.filter(({ section }) => section === name),
+            columns,
+          ),
+        ),
+      ),
+    ),
+  ];
+}
+
+async function replication({ name, replication: shown }, past) {
+  const { items } = await get(["brokers"], { q: name });
+  return [
+    shown &&
+      h(
+        ".columns",
+        card(
+          t`Replication`,
+          facts([
+            [t`Mode`, shown.mode],
+            [t`End of the log`, count(shown.logEnd)],
+            shown.term != null && [t`Term`, shown.term],
+            shown.master && [t`Follows`, shown.master],
+          ]),
+        ),
+        shown.master
+          ? card(t`Behind`, chart(past, { behindBytes: t`Behind` }, bytes))
+          : card(
+              t`Replicas`,
+              table(t`Replicas`, shown.replicas, [
+                plain(t`Address`, "address"),
+                [
+                  t`State`,
+                  ({ inSync }) => (inSync ? badge(t`In sync`, "good") : badge(t`Behind`, "warn")),
+                ],
+                figure(t`Offset`, "offset"),
+                figure(t`Behind`, "behindBytes", bytes),
+              ]),
+            ),
+      ),
+    card(t`Brokers`, brokerTable(items.filter((row) => row.name === name))),
+  ];
+}
+
+export const CLIENT_COLUMNS = [
+  plain(t`Address`, "address"),
+  [t`Version`, (row) => `${row.language} ${row.version}`],
+];
+
+async function producers(address) {
+  const { items } = await ask(["brokers", address, "producers"]);
+  return h(
+    ".card",
+    table(t`Producers`, items, [
+      plain(t`Group`, "group"),
+      plain(t`Client`, "clientId", "prose"),
+      ...CLIENT_COLUMNS,
+    ]),
+  );
+}
+
+const writesTitle = ({ writable }) => (writable ? t`Stop writes` : t`Allow writes`);
+const switchWrites = (shown) =>
+  form({
+    title: `${writesTitle(shown)}: ${shown.name}`,
+    submit: writesTitle(shown),
+    danger: shown.writable,
+    view: () =>
+      h("p", t`Without writes, producers move to other brokers. Consumers go on reading.`),
+    request: () => ["PUT", ["brokers", shown.address, "writable"], { writable: !shown.writable }],
+  });
+
+// The path has a broker's address, or its name, which stands for the master.
+export async function broker({ path: [, given] }) {
+  const named = given.includes(":") ? [] : (await get(["brokers"], { q: given, sort: "id" })).items;
+  const address = named.find(({ name }) => name === given)?.address ?? given;
+  const [shown, past] = await Promise.all([get(["brokers", address]), history("broker", address)]);
+  const live = !session.recording;
+  return [
+    heading(
+      shown.name,
+      spaced([state(shown), badge(shown.role), badge(address)]),
+      live && h("a.button", { href: href(["settings"], { server: address }) }, t`Settings`),
+      shown.up && action(writesTitle(shown), () => switchWrites(shown)),
+    ),
+    shown.findings.map(finding),
+    tiles(
+      [t`In/s`, known(shown, "inRate", rate)],
+      [t`Out/s`, known(shown, "outRate", rate)],
+      [t`Disk`, known(shown, "diskUsed", percent)],
+      [t`Version`, shown.version ?? "–"],
+      [t`Started`, time(shown.started)],
+    ),
+    await tabs(t`Broker`, ["brokers", given], {
+      traffic: [
+        t`Traffic and replicas`,
+        async () => [trafficCard(past), await replication(shown, past)],
+      ],
+      status: [t`Status`, async () => status(shown.status)],
+      producers: live && [t`Producers`, () => producers(address)],
+    }),
+  ];
+}

@@ -1,0 +1,121 @@
+// A topic's messages, page by page.
+import { ask, renewAll } from "../api.js";
+import { failure, missing } from "../components/notices.js";
+import { button, input, link, select, submitted, topicLink } from "../components/parts.js";
+import { plain, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { bytes, count, exactTime, isoTime, parseTime } from "../format.js";
+import { go, here, route } from "../router.js";
+import { t } from "../words.js";
+
+export const pathOf = (place) => ["messages", ...place.split("/").map(decodeURIComponent)];
+
+export const messageTable = (items, withTopic, more) =>
+  table(
+    t`Messages`,
+    items,
+    [
+      [t`Time`, (row) => link(exactTime(row.stored), pathOf(row.place))],
+      withTopic && [t`Topic`, (row) => topicLink(row.topic)],
+      [t`Place`, (row) => `${row.broker}/${row.queue}@${row.offset}`, "dim"],
+      plain(t`Tag`, "tag", "cut"),
+      [t`Keys`, (row) => row.keys.join(" "), "cut"],
+      [
+        t`Body`,
+        (row) => (row.text == null ? h("span.dim", t`binary`) : h("code", row.text.slice(0, 200))),
+        "cut",
+      ],
+      [t`Size`, (row) => bytes(row.size), "number"],
+      more,
+    ],
+    { empty: t`No messages.` },
+  );
+
+// Fields for a filter, and what they mean to the API.
+export const filterFields = () => [
+  select({ name: "by", "aria-label": t`Filter by`, value: route().query.by ?? "tag" }, [
+    ["tag", t`Tag`],
+    ["sql", "SQL92"],
+  ]),
+  input("filter", t`Filter`, {
+    type: "search",
+    class: "grow",
+    placeholder: "paid || sent    price > 5",
+  }),
+];
+export const filterOf = ({ by, filter }) => ({ [by === "sql" ? by : "tag"]: filter });
+
+export function apply(query) {
+  go(route().path, query);
+  renewAll();
+}
+
+// One line of JSON for each message, with the bodies that the list has cut fetched anew.
+async function save(topic, items) {
+  const lines = [];
+  for (const item of items)
+    lines.push(
+      JSON.stringify(item.truncated ? await ask(pathOf(item.place)).catch(() => item) : item),
+      "\n",
+    );
+  const href = URL.createObjectURL(new Blob(lines));
+  Object.assign(document.createElement("a"), { href, download: `${topic}.jsonl` }).click();
+  URL.revokeObjectURL(href);
+}
+
+// `column` is one more for the table.
+export async function browse(topic, column) {
+  const { query } = route();
+  const { from, broker, queue, offset, cursor } = query;
+  const page = (answer) => [
+    missing(answer),
+    h(
+      ".card",
+      messageTable(answer.items, false, column),
+      h(
+        "p.row",
+        h("small.grow", t`${answer.items.length} of ${count(answer.scanned)} scanned`),
+        answer.items.length > 0 && button(t`Export`, () => save(topic, answer.items)),
+        answer.next && h("a.button", { href: here({ cursor: answer.next }) }, t`Next`),
+      ),
+    ),
+  ];
+  const onsubmit = submitted(({ time, ...values }) =>
+    apply({ ...values, from: time ? parseTime(time) : values.from }),
+  );
+  return [
+    h(
+      "form.row",
+      { onsubmit },
+      filterFields(),
+      select(
+        {
+          name: "from",
+          "aria-label": t`Order`,
+          value: from || offset ? (from === "newest" ? from : "oldest") : "newest",
+        },
+        [
+          ["newest", t`Newest first`],
+          ["oldest", t`Oldest first`],
+        ],
+      ),
+      input("time", t`From`, {
+        type: "datetime-local",
+        step: 1,
+        value: +from ? isoTime(from).slice(0, 19) : "",
+      }),
+      input("broker", t`Broker`, { size: 8 }),
+      input("queue", t`Queue`, { size: 4 }),
+      input("offset", t`Offset`, { size: 8 }),
+      h("button", t`Show`),
+    ),
+    await ask(["topics", topic, "messages"], {
+      from: from ?? (offset && "oldest"),
+      broker,
+      queue,
+      offset,
+      cursor,
+      ...filterOf(query),
+    }).then(page, failure),
+  ];
+}

@@ -1,0 +1,151 @@
+// One ConsumerGroup. Why it lags comes first.
+import { ask, get, session } from "../api.js";
+import { bar, chart, history, spanChoice } from "../components/chart.js";
+import { action, confirmDeletion } from "../components/form.js";
+import { failure, finding, known, missing, notice } from "../components/notices.js";
+import {
+  badge,
+  card,
+  facts,
+  heading,
+  link,
+  spaced,
+  tabs,
+  tiles,
+  toned,
+  topicLink,
+} from "../components/parts.js";
+import { figure, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { count, rate, seconds, time } from "../format.js";
+import { route } from "../router.js";
+import { t } from "../words.js";
+import { CLIENT_COLUMNS } from "./brokers.js";
+import { deadLetters } from "./dead_letters.js";
+import { editGroup, GROUP_COLUMNS, levelBadge } from "./groups.js";
+import { resetOffsets } from "./reset.js";
+import { BROKER_COLUMN, offsetLink } from "./topics.js";
+
+const QUEUE_COLUMNS = [
+  [t`Topic`, (row) => topicLink(row.topic)],
+  BROKER_COLUMN,
+  figure(t`Queue`, "queue"),
+];
+
+const memberLink = (group, member) =>
+  session.recording ? member : link(member, ["groups", group, "members"], { member });
+
+async function progress({ name, queueList }) {
+  const past = await history("group", name);
+  const most = Math.max(1, ...queueList.map(({ lag }) => lag));
+  const owner = (row) =>
+    row.owner
+      ? memberLink(name, row.owner)
+      : known(row, "owner", () => toned(t`nobody`, row.lag > 0 && "warn"));
+  return [
+    h(
+      ".columns",
+      card(t`Lag`, chart(past, { lag: t`Messages` }), spanChoice()),
+      card(t`Oldest waits`, chart(past, { lagSeconds: "" }, seconds)),
+    ),
+    card(
+      t`Queues`,
+      table(t`Queues`, queueList, [
+        ...QUEUE_COLUMNS,
+        figure(t`Lag`, "lag", (lag) => [count(lag), bar(lag / most)]),
+        GROUP_COLUMNS.lagSeconds,
+        [t`Owner`, owner, "cut"],
+        [t`Offset`, (row) => offsetLink(row.topic, row, row.committed), "number"],
+        figure(t`End`, "max"),
+      ]),
+    ),
+  ];
+}
+
+// What a member says about itself.
+async function member(group, { member, stack }) {
+  const told = await ask(["groups", group, "members", member], { stack });
+  return card(
+    member,
+    [
+      table(t`Queues`, told.queues, [
+        ...QUEUE_COLUMNS,
+        figure(t`Offset`, "committed"),
+        figure(t`Cached`, "cached"),
+        figure(t`Last pull`, "lastPull", time),
+        figure(t`Last consumed`, "lastConsume", time),
+      ]),
+      facts(Object.entries(told.properties)),
+      stack && h("pre", { tabindex: 0 }, told.stack ?? t`None.`),
+    ],
+    link(t`Threads`, ["groups", group, "members"], { member, stack: 1 }),
+  );
+}
+
+async function members({ name, memberList, consistent }) {
+  const { query } = route();
+  const subscription = ({ topic, expression }) =>
+    h("", topicLink(topic), " ", toned(h("code", expression), consistent === false && "bad"));
+  return [
+    h(
+      ".card",
+      table(t`Members`, memberList, [
+        [t`Client`, (row) => memberLink(name, row.clientId), "cut"],
+        ...CLIENT_COLUMNS,
+        figure(t`Queues`, "queues"),
+        [
+          t`Subscriptions`,
+          (row) =>
+            row.subscriptions.filter(({ topic }) => topic !== `%RETRY%${name}`).map(subscription),
+          "prose",
+        ],
+      ]),
+    ),
+    query.member && (await member(name, query).catch(failure)),
+  ];
+}
+
+export async function group({ path: [, name] }) {
+  const shown = await get(["groups", name]);
+  const loss = notice("warning", t`Its offsets, retries and dead letters are lost.`);
+  const tile = (title, field, format = count) => [title, known(shown, field, format)];
+  return [
+    heading(
+      name,
+      spaced([
+        levelBadge(shown),
+        shown.mode && badge(shown.mode),
+        shown.model && badge(shown.model),
+      ]),
+      action(t`Reset offsets`, () => resetOffsets(shown)),
+      action(t`Edit`, () => editGroup(shown)),
+      action(t`Delete`, () => confirmDeletion("groups", name, loss), "bad"),
+    ),
+    missing(shown),
+    shown.findings.length > 0 &&
+      card(shown.lag ? t`Why it lags` : t`Needs attention`, shown.findings.map(finding)),
+    tiles(
+      tile(t`Lag`, "lag"),
+      tile(t`Oldest waits`, "lagSeconds", seconds),
+      tile(t`In/s`, "inRate", rate),
+      tile(t`Out/s`, "outRate", rate),
+      tile(t`Caught up in`, "drainSeconds", seconds),
+      tile(t`Members`, "members"),
+      tile(t`Retries`, "retrying"),
+      tile(t`Dead letters`, "deadLetters"),
+    ),
+    await tabs(t`Group`, ["groups", name], {
+      queues: [t`Queues`, () => progress(shown)],
+      members: [t`Members`, () => members(shown)],
+      dead: !session.recording && [t`Dead letters`, () => deadLetters(shown)],
+      settings: [
+        t`Settings`,
+        async () =>
+          h(
+            ".card",
+            facts(Object.entries(shown.config ?? {}).map(([key, value]) => [key, `${value}`])),
+          ),
+      ],
+    }),
+  ];
+}

@@ -1,0 +1,221 @@
+// One message: its life on a timeline, its body and its properties.
+import { ask, renewAll } from "../api.js";
+import { body } from "../components/body.js";
+import { bar } from "../components/chart.js";
+import { action, field, form } from "../components/form.js";
+import { failure, missing, notice } from "../components/notices.js";
+import {
+  badge,
+  brokerLink,
+  button,
+  card,
+  facts,
+  groupLink,
+  heading,
+  link,
+  spaced,
+  submitted,
+  topicLink,
+} from "../components/parts.js";
+import { plain, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { duration, exactTime } from "../format.js";
+import { amend, here } from "../router.js";
+import { t } from "../words.js";
+import { filterFields, filterOf, pathOf } from "./browse.js";
+import { sendMessage } from "./topic_forms.js";
+
+const MEANINGS = {
+  TAGS: t`What subscriptions filter by`,
+  KEYS: t`What it can be found by`,
+  UNIQ_KEY: t`The id that its producer gave it`,
+  WAIT: t`Whether the producer waited until it was stored`,
+  CLUSTER: t`The cluster that stored it`,
+  MSG_REGION: t`The broker's region`,
+  TRACE_ON: t`Whether clients report traces`,
+  DELAY: t`Delay level`,
+  TIMER_DELIVER_MS: t`Deliver at`,
+  REAL_TOPIC: t`Where it goes after waiting`,
+  REAL_QID: t`Where it goes after waiting`,
+  RETRY_TOPIC: t`The original's topic`,
+  ORIGIN_MESSAGE_ID: t`The original's id`,
+  TRAN_MSG: t`Part of a transaction`,
+  PGROUP: t`Its producer's group`,
+  __SHARDINGKEY: t`FIFO group`,
+};
+const EVENTS = {
+  sent: t`Sent`,
+  due: t`Due`,
+  transaction: t`Transaction`,
+  stored: t`Stored`,
+  consumed: t`Consumed`,
+  retry: t`Retry`,
+  dead: t`Dead letter`,
+};
+const STATES = {
+  consumed: [t`Consumed`, "good"],
+  waiting: [t`Waiting`, "info"],
+  filtered: [t`Filtered out`],
+  retrying: [t`Retry`, "warn"],
+  dead: [t`Dead letter`, "bad"],
+  unknown: [t`unknown`],
+};
+
+function timeline(events) {
+  const begin = events[0]?.at;
+  const length = Math.max(1, ...events.map(({ at, ms }) => at + ms - begin));
+  const tone = ({ kind, ok }) =>
+    ok === false || kind === "dead"
+      ? "bad"
+      : kind === "retry"
+        ? "warn"
+        : kind === "consumed"
+          ? "good"
+          : "info";
+  return table(t`Life`, events, [
+    [
+      t`Event`,
+      (event) =>
+        badge(event.kind === "consumed" && !event.ok ? t`Failed` : EVENTS[event.kind], tone(event)),
+    ],
+    [
+      t`After`,
+      ({ at }) => h("span", { title: exactTime(at) }, `+${duration(at - begin)}`),
+      "number",
+    ],
+    [
+      t`Timeline`,
+      (event) =>
+        bar(
+          0.01 + (0.99 * event.ms) / length,
+          `span ${tone(event)}`,
+          (0.99 * (event.at - begin)) / length,
+        ),
+    ],
+    [t`Took`, ({ ms }) => duration(ms), "number"],
+    [
+      t`Group`,
+      ({ kind, group }) => (group && /consumed|retry|dead/.test(kind) ? groupLink(group) : group),
+    ],
+    [t`Details`, ({ text, place }) => (place ? link(text, pathOf(place)) : text), "prose"],
+  ]);
+}
+
+// Asks for one value, and posts it to the message's `verb`.
+function post(path, verb, title, name, label, values, done) {
+  form({
+    title,
+    submit: t`Send`,
+    view: () => field(values, name, label, { required: true }),
+    request: () => ["POST", [...path, verb], values],
+    done,
+  });
+}
+
+function standings(groups, path) {
+  const handOver = (group) =>
+    post(
+      path,
+      "consume",
+      t`Hand to a member`,
+      "group",
+      t`Group`,
+      { group },
+      (answer) => `${answer.clientId}: ${answer.result} ${answer.remark ?? ""}`,
+    );
+  return table(t`Groups`, groups, [
+    [t`Group`, (row) => groupLink(row.group)],
+    [t`State`, (row) => badge(...STATES[row.state])],
+    plain(t`Details`, "text", "prose"),
+    [
+      t`Actions`,
+      ({ group }) =>
+        spaced([
+          h("a", { href: here({ group, filter: null }) }, t`Explain the filter`),
+          action(t`Hand to a member`, () => handOver(group)),
+        ]),
+    ],
+  ]);
+}
+
+const explanation = ({ matches, expression, text, values }) =>
+  notice(
+    matches ? "ok" : "info",
+    [h("code", expression), " ", text],
+    values.map(({ name, value }) => `${name} = ${value}`).join(", "),
+  );
+
+async function filterCard(path, query) {
+  const wanted = query.filter ? filterOf(query) : query.group && { group: query.group };
+  return card(t`Would a filter match?`, [
+    h(
+      "form.row",
+      { onsubmit: submitted((values) => amend({ ...values, group: null })) },
+      filterFields(),
+      h("button", t`Explain the filter`),
+    ),
+    wanted && (await ask([...path, "explain"], wanted).then(explanation, failure)),
+  ]);
+}
+
+export async function message({ path, query }) {
+  const [shown, life] = await Promise.all([
+    ask(path),
+    ask([...path, "life"]).catch((error) => ({ error })),
+  ]);
+  const { topic, tag, keys, text } = shown;
+  const properties = Object.entries(shown.properties).map(([name, value]) => ({ name, value }));
+  const own = properties
+    .filter(({ name }) => !/^[A-Z_]+$/.test(name))
+    .map(({ name, value }) => `${name}=${value}`);
+  return [
+    heading(
+      `${topic} · ${shown.broker}/${shown.queue}@${shown.offset}`,
+      "",
+      button(t`Refresh`, renewAll),
+      text != null &&
+        !shown.truncated &&
+        action(t`Edit and send`, () =>
+          sendMessage({ topic, tag, keys: keys.join(" "), body: text, properties: own.join("\n") }),
+        ),
+      action(t`Copy to a topic`, () =>
+        post(path, "copy", t`Copy to a topic`, "topic", t`Topic`, { topic }),
+      ),
+    ),
+    missing(life),
+    life.error
+      ? failure(life.error)
+      : card(t`Life`, [
+          timeline(life.events),
+          !life.trace.found && notice("info", life.trace.why, life.trace.remedy),
+        ]),
+    h(
+      ".columns",
+      body(shown, path),
+      card(
+        t`Details`,
+        facts([
+          [t`Topic`, topicLink(topic)],
+          [t`Broker`, brokerLink(shown.broker)],
+          ["Id", h("code", shown.id)],
+          [t`Offset id`, h("code", shown.offsetId)],
+          [t`Tag`, tag ?? "–"],
+          [t`Keys`, spaced(keys.map((q) => link(q, ["messages"], { q, topic })))],
+          [t`Sent`, `${exactTime(shown.born)} · ${shown.bornHost}`],
+          [t`Stored`, `${exactTime(shown.stored)} · ${shown.storeHost}`],
+          [t`Retries`, shown.retries],
+        ]),
+      ),
+    ),
+    life.groups && card(t`Groups`, standings(life.groups, path)),
+    await filterCard(path, query),
+    card(
+      t`Properties`,
+      table(t`Properties`, properties, [
+        [t`Name`, ({ name }) => h("code", name), "cut"],
+        plain(t`Value`, "value", "prose"),
+        [t`Meaning`, ({ name }) => Object.hasOwn(MEANINGS, name) && MEANINGS[name], "dim"],
+      ]),
+    ),
+  ];
+}

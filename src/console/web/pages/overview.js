@@ -1,0 +1,71 @@
+// The first page. What is wrong comes first.
+import { get } from "../api.js";
+import { chart, history, trafficCard } from "../components/chart.js";
+import { missing, notice } from "../components/notices.js";
+import { badge, card, heading, link, spaced, tiles } from "../components/parts.js";
+import { table } from "../components/table.js";
+import { h } from "../dom.js";
+import { count, rate } from "../format.js";
+import { t } from "../words.js";
+import { brokerTable } from "./brokers.js";
+import { GROUP_COLUMNS } from "./groups.js";
+import { TOPIC_COLUMNS } from "./topics.js";
+
+const FIRST_ALARMS = 6;
+
+const alarm = ({ level, kind, name, text, remedy, code }) =>
+  notice(
+    level,
+    [h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])), " ", text],
+    remedy,
+    { key: name + code },
+  );
+
+function attention(alarms, all) {
+  if (!alarms.length) return notice("ok", t`Nothing needs attention.`);
+  const more =
+    !all && alarms.length > FIRST_ALARMS && link(t`Show all ${alarms.length}`, [""], { all: 1 });
+  return card(t`Needs attention`, (more ? alarms.slice(0, FIRST_ALARMS) : alarms).map(alarm), more);
+}
+
+export async function overview({ query }) {
+  const [state, past] = await Promise.all([get(["overview"]), history("cluster")]);
+  const { brokers, laggards, busiest } = state;
+  const up = brokers.filter(({ up }) => up).length;
+  const { name, lag, lagSeconds, outRate, members } = GROUP_COLUMNS;
+  const topic = TOPIC_COLUMNS;
+  return [
+    heading(
+      t`Overview`,
+      spaced(
+        state.nameServers.map(({ address, up }) =>
+          badge(`NameServer ${address}${up ? "" : ` · ${t`Down`}`}`, !up && "bad"),
+        ),
+      ),
+    ),
+    attention(state.alarms, query.all),
+    missing(state),
+    tiles(
+      [t`Brokers up`, `${up} / ${brokers.length}`],
+      [t`Topics`, count(state.topics)],
+      [t`Groups`, count(state.groups)],
+      [t`In/s`, rate(state.inRate)],
+      [t`Out/s`, rate(state.outRate)],
+      [t`Lag`, count(state.lag)],
+      [t`Stored`, count(state.messages)],
+    ),
+    h(".columns", trafficCard(past), card(t`Lag`, chart(past, { lag: t`Messages` }))),
+    card(t`Brokers`, brokerTable(brokers)),
+    h(
+      ".columns",
+      card(
+        t`Groups furthest behind`,
+        table(t`Groups`, laggards, [name, lag, lagSeconds, outRate, members]),
+      ),
+      card(
+        t`Busiest topics`,
+        table(t`Topics`, busiest, [topic.name, topic.inRate, topic.spark, topic.messages]),
+      ),
+    ),
+  ];
+}

@@ -1,0 +1,121 @@
+// Moving a group's offsets. The preview is the request: exactly the offsets in it are set.
+import { call, get, url } from "../api.js";
+import { field, fields, form } from "../components/form.js";
+import { failure, missing, notice } from "../components/notices.js";
+import { toned } from "../components/parts.js";
+import { figure, plain, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { count, isoTime, parseTime } from "../format.js";
+import { t } from "../words.js";
+
+const isOffset = (text) => /^\d+$/.test(text);
+const moveOf = ({ from, to }) => (isOffset(to) && isOffset(from) ? BigInt(to) - BigInt(from) : 0n);
+
+async function previewOf(group, { to, time, other, topic }) {
+  const target = { time: parseTime(time), group: "earliest" }[to] ?? to;
+  if (Number.isNaN(target) || (to === "group" && !other)) return {};
+  const preview = await call("POST", url(["groups", group, "reset"]), {
+    topic: topic || undefined,
+    to: target,
+  });
+  if (to !== "group") return preview;
+  const { queueList } = await get(["groups", other]);
+  const twin = (row) =>
+    queueList.find(
+      ({ topic, broker, queue }) =>
+        topic === row.topic && broker === row.broker && queue === row.queue,
+    );
+  return {
+    ...preview,
+    queues: preview.queues
+      .map((row) => ({ ...row, to: twin(row)?.committed }))
+      .filter((row) => row.to),
+  };
+}
+
+function effect(queues) {
+  const sum = (sign) =>
+    count(
+      queues
+        .map((row) => moveOf(row) * sign)
+        .reduce((all, move) => (move > 0 ? all + move : all), 0n),
+    );
+  const skipped = sum(1n);
+  return notice(
+    skipped === "0" ? "info" : "warning",
+    t`${sum(-1n)} messages are consumed again, ${skipped} are skipped.`,
+    "",
+    { role: "status" },
+  );
+}
+
+const COLUMNS = [
+  plain(t`Topic`, "topic"),
+  plain(t`Broker`, "broker"),
+  figure(t`Queue`, "queue"),
+  figure(t`Before`, "from"),
+  [
+    t`After`,
+    (row) =>
+      h("input", {
+        size: 12,
+        value: row.to,
+        "aria-label": `${row.topic} ${row.broker} ${row.queue}`,
+        oninput: ({ target }) => (row.to = target.value.trim()),
+      }),
+  ],
+  [t`Changes`, (row) => toned(count(moveOf(row)), moveOf(row) > 0 && "warn"), "number"],
+];
+
+export function resetOffsets({ name, topics, members }) {
+  const values = {
+    topic: topics[0] ?? "",
+    to: "time",
+    time: isoTime(Date.now() - 3600e3).slice(0, 19),
+  };
+  const targets = [
+    ["time", t`A time`],
+    ["earliest", t`The oldest message`],
+    ["latest", t`The end: skip all that waits`],
+    ["group", t`Where another group is`],
+  ];
+  let preview = {};
+  let latest;
+  async function look() {
+    preview = {};
+    const mine = (latest = previewOf(name, values).catch((error) => ({ error })));
+    const answer = await mine;
+    if (mine === latest) preview = answer;
+    draw();
+  }
+  const draw = form({
+    title: `${t`Reset offsets`}: ${name}`,
+    submit: t`Reset offsets`,
+    danger: true,
+    look: "wide",
+    view: () => [
+      fields(
+        field(values, "topic", t`Topic`, { options: [...topics, ["", t`All`]] }),
+        field(values, "to", t`Move to`, { options: targets }),
+        values.to === "time" && field(values, "time", t`Time`, { type: "datetime-local", step: 1 }),
+        values.to === "group" && field(values, "other", t`Group`),
+      ),
+      preview.error && failure(preview.error),
+      missing(preview),
+      preview.queues && [
+        effect(preview.queues),
+        h(".card", table(t`Changes`, preview.queues, COLUMNS)),
+      ],
+    ],
+    changed: (control) => control.id && look(),
+    // Members move the offsets all the time; without any, a move since the preview is a conflict.
+    request: () =>
+      preview.queues?.length > 0 &&
+      preview.queues.every(({ to }) => isOffset(to)) && [
+        "PUT",
+        ["groups", name, "offsets"],
+        { strict: members === 0, queues: preview.queues.map(({ change, ...row }) => row) },
+      ],
+  });
+  look();
+}

@@ -1,0 +1,189 @@
+// The configuration of brokers or NameServers. Edits are collected, reviewed, and sent together.
+import { ask, mayChange } from "../api.js";
+import { action, form } from "../components/form.js";
+import { missing, notice } from "../components/notices.js";
+import {
+  badge,
+  button,
+  choice,
+  filterBox,
+  heading,
+  matcher,
+  select,
+  spaced,
+  tabs,
+  toned,
+} from "../components/parts.js";
+import { plain, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { redraw, route } from "../router.js";
+import { t } from "../words.js";
+
+const EFFECTS = {
+  live: [t`At once`, "good"],
+  start: [t`At the next start`, "warn"],
+  none: [t`No effect`],
+};
+const effectOf = ({ effect }) => (effect ? badge(...EFFECTS[effect]) : "–");
+
+const nameOf = ({ server, address }) => `${server} (${address})`;
+
+// By kind and server: {key: new value}.
+const drafts = {};
+
+function range({ type, min, max }) {
+  const limits = (min ?? max) != null && `${min ?? ""} … ${max ?? ""}`;
+  return [type, limits].filter(Boolean).join(", ");
+}
+
+// The value that all servers have, if there is one.
+function common({ values }) {
+  const all = new Set(values.map((entry) => entry?.value));
+  return all.size === 1 ? values[0]?.value : undefined;
+}
+
+function editor(key, draft) {
+  const now = common(key);
+  if (!mayChange() || key.locked) return h("code", now);
+  const attributes = {
+    "aria-label": key.name,
+    class: key.name in draft && "edited",
+    value: draft[key.name] ?? now ?? "",
+    oninput({ target }) {
+      if (target.value === (now ?? "")) delete draft[key.name];
+      else draft[key.name] = target.value;
+      redraw();
+    },
+  };
+  const options = key.type === "bool" ? ["true", "false"] : key.oneOf;
+  return options?.length
+    ? select(attributes, [...new Set([now ?? "", ...options])])
+    : h("input", attributes);
+}
+
+// What single servers have, where one value does not tell it all.
+const exceptions = (key, servers) =>
+  key.values.map((entry, i) => {
+    const waits = entry?.running != null && entry.running !== entry.value;
+    return (
+      (waits || common(key) === undefined) &&
+      h(
+        "small",
+        `${nameOf(servers[i])}: ${entry?.value ?? "–"} `,
+        waits && toned(t`runs with ${entry.running}`, "warn"),
+      )
+    );
+  });
+
+export const confirmation = ({ results }) =>
+  results.some(({ changes }) => changes?.some(({ effect }) => effect === "start"))
+    ? t`Saved. Some of it counts from the next start.`
+    : t`Saved.`;
+
+function review(kind, { keys, servers }, draft, server) {
+  const changed = keys.filter(({ name }) => name in draft);
+  form({
+    title: t`Change settings`,
+    submit: t`Apply`,
+    look: "wide",
+    view: () => [
+      h("p", t`On ${servers.map(nameOf).join(", ")}`),
+      h(
+        ".card",
+        table(t`Changes`, changed, [
+          plain(t`Key`, "name"),
+          [
+            t`Before`,
+            (key) => [...new Set(key.values.map((entry) => entry?.value))].join(" | "),
+            "prose",
+          ],
+          [t`After`, (key) => h("b", draft[key.name]), "prose"],
+          [t`Effect`, effectOf],
+        ]),
+      ),
+      servers.some(({ described, file }) => described && !file) &&
+        notice("warning", t`A server without a configuration file forgets changes when it stops.`),
+    ],
+    request: () => ["PATCH", ["config", kind], { set: draft, servers: server && [server] }],
+    done: (answer) => (discard(draft), confirmation(answer)),
+  });
+}
+
+function discard(draft) {
+  for (const name in draft) delete draft[name];
+  redraw();
+}
+
+async function keysOf(kind) {
+  const { server, q, show = "main" } = route().query;
+  const [all, config] = await Promise.all([
+    ask(["config", kind]),
+    ask(["config", kind], { server }),
+  ]);
+  const draft = (drafts[[kind, server]] ??= {});
+  const edits = Object.keys(draft).length;
+  const isSet = (key) => key.values.some((entry) => entry?.origin && entry.value !== key.default);
+  const isWanted = {
+    main: (key) => q || key.important || key.drift || key.name in draft || isSet(key) || !key.type,
+    set: isSet,
+    drift: (key) => key.drift,
+  }[show];
+  const matches = matcher();
+  const drifting = all.keys.filter((key) => key.drift).map((key) => key.name);
+  return [
+    missing(config),
+    drifting.length > 0 && notice("warning", t`The servers differ in ${drifting.join(", ")}.`),
+    h(
+      ".row",
+      filterBox(t`Filter`),
+      choice(t`Server`, "server", [
+        ["", t`All servers`],
+        ...all.servers.map((each) => [each.address, nameOf(each)]),
+      ]),
+      choice(t`Show`, "show", [
+        ["main", t`Main keys`],
+        ["set", t`Not the default`],
+        ["drift", t`Differing`],
+        ["all", t`All keys`],
+      ]),
+    ),
+    h(
+      ".card.settings",
+      table(
+        t`Settings`,
+        config.keys.filter((key) => matches(key.name) && (!isWanted || isWanted(key))),
+        [
+          [
+            t`Key`,
+            (key) =>
+              spaced([
+                h("code", key.name),
+                key.drift && badge(t`Differing`, "warn"),
+                key.locked && badge(t`In the file only`),
+              ]),
+          ],
+          [t`Value`, (key) => [editor(key, draft), exceptions(key, config.servers)], "prose"],
+          plain(t`Default`, "default", "cut dim"),
+          [t`Type`, range, "dim"],
+          [t`Effect`, effectOf],
+        ],
+        { empty: t`Nothing matches.` },
+      ),
+    ),
+    edits > 0 &&
+      h(
+        ".card.pending.row",
+        h("b.grow", t`Changes: ${edits}`),
+        button(t`Discard`, () => discard(draft)),
+        action(t`Review`, () => review(kind, config, draft, server), "primary"),
+      ),
+  ];
+}
+
+export const settings = async () => [
+  heading(t`Settings`),
+  await tabs(t`Settings`, ["settings"], {
+    brokers: [t`Brokers`, () => keysOf("brokers")],
+    nameservers: ["NameServer", () => keysOf("nameservers")],
+  }),
+];

@@ -1,0 +1,106 @@
+// Making and changing a topic, and sending to it.
+import { field, fields, form } from "../components/form.js";
+import { parseTime } from "../format.js";
+import { go } from "../router.js";
+import { t } from "../words.js";
+
+const TYPES = [
+  "NORMAL",
+  "FIFO",
+  "DELAY",
+  "TRANSACTION",
+  "PRIORITY",
+  "LITE",
+  "MIXED",
+  "UNSPECIFIED",
+];
+
+// The fields and the request that topics and groups have in common. Of one that exists only what
+// was changed is sent.
+export function editForm(section, title, old, defaults, view) {
+  const values = { ...defaults };
+  const request = () => {
+    const { name, brokers, ...config } = values;
+    const changed = Object.entries(config).filter(
+      ([key, value]) => !old || value !== defaults[key],
+    );
+    const body = {
+      name,
+      ...Object.fromEntries(changed),
+      brokers: brokers?.match(/[^\s,]+/g) ?? undefined,
+    };
+    return old ? ["PATCH", [section, old.name], body] : ["POST", [section], body];
+  };
+  form({
+    title: old ? t`Edit ${old.name}` : title,
+    submit: old ? t`Save` : t`Create`,
+    view: () =>
+      fields(
+        !old && field(values, "name", t`Name`, { required: true }),
+        field(values, "brokers", t`Brokers`, { placeholder: t`All` }),
+        view(values),
+      ),
+    request,
+    done: () => void (old || go([section, values.name])),
+  });
+}
+
+export function editTopic(old) {
+  const {
+    readQueues = 8,
+    writeQueues = 8,
+    perm = "RW",
+    type = "NORMAL",
+    order = false,
+  } = old?.configs[0] ?? {};
+  editForm(
+    "topics",
+    t`New topic`,
+    old,
+    { readQueues, writeQueues, perm, type, order },
+    (values) => [
+      old && field(values, "order", t`Ordered`),
+      field(values, "readQueues", t`Read queues`, { min: 1 }),
+      field(values, "writeQueues", t`Write queues`, { min: 1 }),
+      field(values, "type", t`Type`, { options: TYPES }),
+      field(values, "perm", t`Permission`, { options: ["RW", "R", "W", "-"] }),
+    ],
+  );
+}
+
+// `given` has what the form begins with.
+export function sendMessage(given) {
+  const values = { topic: "", body: "", properties: "", delayLevel: 0, count: 1, ...given };
+  const request = () => {
+    const { topic, properties, deliverAt, ...rest } = values;
+    const pairs = [...properties.matchAll(/^\s*([^=\n]+?)\s*(?:=(.*))?$/gm)].map(
+      ([, name, value]) => [name, value ?? ""],
+    );
+    const filled = Object.entries({ ...rest, deliverAt: deliverAt && parseTime(deliverAt) }).filter(
+      ([, value]) => value,
+    );
+    return [
+      "POST",
+      ["topics", topic.trim(), "messages"],
+      { ...Object.fromEntries(filled), properties: Object.fromEntries(pairs) },
+    ];
+  };
+  form({
+    title: t`Send a message`,
+    submit: t`Send`,
+    view: () =>
+      fields(
+        field(values, "topic", t`Topic`, { required: true }),
+        field(values, "count", t`Copies`, { min: 1, max: 1000 }),
+        field(values, "body", t`Body`, { rows: 5, required: true, autofocus: !!given }),
+        field(values, "tag", t`Tag`),
+        field(values, "keys", t`Keys`),
+        field(values, "properties", t`Properties`, { rows: 2, placeholder: "name=value" }),
+        field(values, "delayLevel", t`Delay level`, { min: 0 }),
+        field(values, "deliverAt", t`Deliver at`, { type: "datetime-local", step: 1 }),
+        field(values, "messageGroup", t`FIFO group`),
+      ),
+    request,
+    done: ({ sent }) => t`Sent: ${sent.length} (${sent[0].status}, ${sent[0].id})`,
+  });
+}

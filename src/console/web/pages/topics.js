@@ -1,0 +1,144 @@
+// The list of topics, and one topic.
+import { get, session } from "../api.js";
+import { history, sparkline, trafficCard } from "../components/chart.js";
+import { action, confirmDeletion } from "../components/form.js";
+import { finding, known, missing, notice } from "../components/notices.js";
+import {
+  badge,
+  brokerLink,
+  card,
+  choice,
+  filterBox,
+  groupLink,
+  heading,
+  link,
+  spaced,
+  tabs,
+  tiles,
+  topicLink,
+} from "../components/parts.js";
+import { figure, list, plain, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { count, rate, seconds, time } from "../format.js";
+import { t } from "../words.js";
+import { browse } from "./browse.js";
+import { tail } from "./tail.js";
+import { editTopic, sendMessage } from "./topic_forms.js";
+
+export const TOPIC_COLUMNS = {
+  name: [t`Topic`, (row) => topicLink(row.name), "cut", "name"],
+  type: plain(t`Type`, "type"),
+  perm: plain(t`Permission`, "perm"),
+  queues: figure(t`Queues`, "queues"),
+  groups: figure(t`Groups`, "groups"),
+  messages: figure(t`Stored`, "messages"),
+  inRate: figure(t`In/s`, "inRate", rate),
+  spark: [t`Trend`, (row) => sparkline(row.spark)],
+  lastWrite: figure(t`Last write`, "lastWrite", time),
+};
+
+export async function topics() {
+  const [answer, view] = await list("topics", t`Topics`, Object.values(TOPIC_COLUMNS), "name");
+  const kinds = Object.entries({
+    normal: t`Normal`,
+    retry: t`Retries`,
+    dlq: t`Dead letters`,
+    system: t`System`,
+  }).map(([kind, text]) => [kind, `${text} (${count(answer.kinds[kind])})`]);
+  return [
+    heading(
+      t`Topics`,
+      "",
+      filterBox(t`Filter`),
+      choice(t`Show`, "kind", [...kinds, ["all", t`All`]]),
+      action(t`New topic`, editTopic, "primary"),
+    ),
+    missing(answer),
+    view,
+  ];
+}
+
+export const BROKER_COLUMN = [t`Broker`, (row) => brokerLink(row.broker)];
+
+// An offset that leads to the messages from there on.
+export const offsetLink = (topic, { broker, queue }, offset) =>
+  offset == null || session.recording
+    ? count(offset)
+    : link(count(offset), ["topics", topic, "messages"], { broker, queue, offset });
+
+const status = async ({ name, consumers, configs, queueList }) => [
+  h(
+    ".columns",
+    trafficCard(await history("topic", name)),
+    card(
+      t`Groups`,
+      table(t`Groups`, consumers, [
+        [t`Group`, (row) => groupLink(row.group)],
+        figure(t`Lag`, "lag"),
+        figure(t`Oldest waits`, "lagSeconds", seconds),
+        figure(t`Members`, "members"),
+      ]),
+    ),
+  ),
+  card(
+    t`Route`,
+    table(t`Route`, configs, [
+      BROKER_COLUMN,
+      TOPIC_COLUMNS.type,
+      TOPIC_COLUMNS.perm,
+      figure(t`Read queues`, "readQueues"),
+      figure(t`Write queues`, "writeQueues"),
+    ]),
+  ),
+  card(
+    t`Queues`,
+    table(t`Queues`, queueList, [
+      BROKER_COLUMN,
+      figure(t`Queue`, "queue"),
+      [t`First offset`, (row) => offsetLink(name, row, row.min), "number"],
+      figure(t`End`, "max"),
+      TOPIC_COLUMNS.lastWrite,
+    ]),
+  ),
+];
+
+const remove = ({ name, messages, consumers }) =>
+  confirmDeletion(
+    "topics",
+    name,
+    notice(
+      "warning",
+      t`Its ${count(messages)} messages are lost.`,
+      consumers.length > 0 &&
+        t`These groups consume it: ${consumers.map(({ group }) => group).join(", ")}`,
+    ),
+  );
+
+export async function topic({ path: [, name] }) {
+  const shown = await get(["topics", name]);
+  const live = !session.recording;
+  return [
+    heading(
+      name,
+      spaced([badge(shown.type), badge(shown.perm)]),
+      action(t`Send a message`, () => sendMessage({ topic: name })),
+      shown.kind !== "system" && [
+        action(t`Edit`, () => editTopic(shown)),
+        action(t`Delete`, () => remove(shown), "bad"),
+      ],
+    ),
+    missing(shown),
+    shown.findings.map(finding),
+    tiles(
+      [t`Stored`, known(shown, "messages", count)],
+      [t`In/s`, known(shown, "inRate", rate)],
+      [t`Queues`, shown.queues],
+      [t`Groups`, shown.groups],
+    ),
+    await tabs(t`Topic`, ["topics", name], {
+      status: [t`Status`, () => status(shown)],
+      messages: live && [t`Messages`, () => browse(name)],
+      tail: live && [t`Live tail`, () => tail(name)],
+    }),
+  ];
+}
