@@ -105,6 +105,7 @@ export default {
   "Log in": "登录",
   "Log out": "退出",
   "Main keys": "主要配置项",
+  Map: "拓扑",
   Meaning: "含义",
   Members: "消费者",
   "Message id, key, transaction id, topic/queue@offset or time":

@@ -1,4 +1,4 @@
-// A message's body as JSON, text, hex or base64.
+// A message's body as JSON, text, hex, base64 or Protocol Buffers.
 import { url } from "../api.js";
 import { h } from "../dom.js";
 import { bytes } from "../format.js";
@@ -6,6 +6,7 @@ import { route } from "../router.js";
 import { t } from "../words.js";
 import { notice } from "./notices.js";
 import { card, choice } from "./parts.js";
+import { hex, protobuf } from "./protobuf.js";
 
 const MOST = 65536; // characters or bytes on the page
 
@@ -28,14 +29,18 @@ function isJson(text) {
   }
 }
 
-// `raw` has a character for each byte.
-function dump(raw) {
-  const hex = (number, width) => number.toString(16).padStart(width, "0");
-  return raw.replace(/.{1,16}/gs, (row, at) => {
-    const codes = [...row].map((byte) => hex(byte.charCodeAt(0), 2)).join(" ");
-    return `${hex(at, 6)}  ${codes.padEnd(47)}  ${row.replace(/[^ -~]/g, ".")}\n`;
-  });
+function dump(part) {
+  const lines = [];
+  for (let at = 0; at < part.length; at += 16) {
+    const row = part.subarray(at, at + 16);
+    lines.push(
+      `${at.toString(16).padStart(6, "0")}  ${hex(row, " ").padEnd(47)}  ${latin1(row).replace(/[^ -~]/g, ".")}`,
+    );
+  }
+  return lines.join("\n");
 }
+
+const latin1 = (part) => Array.from(part, (byte) => String.fromCharCode(byte)).join("");
 
 export function body({ text, base64, size, truncated }, path) {
   const all =
@@ -43,12 +48,13 @@ export function body({ text, base64, size, truncated }, path) {
       ? Uint8Array.from(atob(base64), (c) => c.charCodeAt(0))
       : new TextEncoder().encode(text);
   const part = all.subarray(0, MOST);
-  const raw = () => Array.from(part, (byte) => String.fromCharCode(byte)).join("");
+  const decoded = protobuf(part);
   const views = [
     all.length <= MOST && isJson(text) && ["json", "JSON", () => indented(text)],
     text != null && ["text", t`Text`, () => new TextDecoder().decode(part)],
-    ["hex", "Hex", () => dump(raw())],
-    ["base64", "Base64", () => btoa(raw())],
+    ["hex", "Hex", () => dump(part)],
+    ["base64", "Base64", () => btoa(latin1(part))],
+    decoded && ["protobuf", "Protobuf", () => decoded],
   ].filter(Boolean);
   const [, , view] = views.find(([name]) => name === route().query.as) ?? views[0];
   return card(

@@ -20,6 +20,7 @@ import { h } from "../dom.js";
 import { bytes, count, percent, rate, time } from "../format.js";
 import { href } from "../router.js";
 import { t } from "../words.js";
+import { map } from "./map.js";
 
 const state = ({ up, writable }) =>
   !up
@@ -46,7 +47,7 @@ export const brokerTable = (rows) => table(t`Brokers`, rows, COLUMNS);
 
 export async function brokers() {
   const [answer, view] = await list("brokers", t`Brokers`, COLUMNS, "name");
-  return [heading(t`Brokers`, "", filterBox(t`Filter`)), missing(answer), view];
+  return [heading(t`Brokers`, "", filterBox(t`Filter`)), missing(answer), view, await map()];
 }
 
 function status(rows) {

@@ -95,7 +95,9 @@ export function resetOffsets({ name, topics, members }) {
     look: "wide",
     view: () => [
       fields(
-        field(values, "topic", t`Topic`, { options: [...topics, ["", t`All`]] }),
+        field(values, "topic", t`Topic`, {
+          options: topics.length > 0 && [...topics, ["", t`All`]],
+        }),
         field(values, "to", t`Move to`, { options: targets }),
         values.to === "time" && field(values, "time", t`Time`, { type: "datetime-local", step: 1 }),
         values.to === "group" && field(values, "other", t`Group`),
