@@ -92,3 +92,8 @@ rmq_test(NAME deferred_test SRCS scenarios/delays_test.cc scenarios/transactions
 # Masters with slaves, and DLedger groups.
 rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/master_slave_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness)
+
+# What Prometheus and probes see of them.
+rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
+  DEPS rmq::harness rmq::metrics_for_test)
+target_compile_definitions(monitoring_test PRIVATE RMQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -17,9 +17,12 @@ rmq_library(NAME broker
     earlier_copies.cc
     filter_servers.cc
     group_admin.cc
+    lag_meter.cc
+    measures.cc
     message_intake.cc
     message_type.cc
     metadata.cc
+    monitor.cc
     offset_processor.cc
     old_sizes.cc
     peers.cc
@@ -45,7 +48,7 @@ rmq_library(NAME broker
     transactions.cc
     unread_alarm.cc
     waiting_message.cc
-  DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter)
+  DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
   SRCS
@@ -57,6 +60,7 @@ rmq_test(NAME broker_test
     config_admin_test.cc
     config_files_test.cc
     delayed_delivery_test.cc
+    monitor_test.cc
     offset_processor_test.cc
     pull_processor_test.cc
     registration_test.cc
@@ -68,6 +72,6 @@ rmq_test(NAME broker_test
     store_formats_test.cc
     timed_delivery_test.cc
     transactions_test.cc
-  DEPS rmq::broker rmq::sim)
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 set_source_files_properties(store_formats_test.cc PROPERTIES
   COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

@@ -18,6 +18,10 @@ void Announcements::Silent(std::string_view name_server) {
   changed_.NotifyAll();
 }
 
+int64_t Announcements::name_server_count() const {
+  return std::ranges::count_if(heard_, [](const auto& one) { return one.second.until == kNever; });
+}
+
 void Announcements::Wait(Context& ctx, const wire::DataVersion& version) {
   Context patient = ctx.WithTimeout(kPatience);
   const auto late = [&](const auto& name_server) {

@@ -20,6 +20,8 @@ class Announcements {
   void Silent(std::string_view name_server);
   // Returns when all NameServers that answer know `version`, at the latest after kPatience.
   void Wait(Context& ctx, const wire::DataVersion& version);
+  // Those that have taken the last registration.
+  int64_t name_server_count() const;
 
  private:
   // Producers wait 3 s for an answer.

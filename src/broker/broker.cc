@@ -8,6 +8,7 @@
 
 #include "base/marks.h"
 #include "broker/metadata.h"
+#include "broker/monitor.h"
 #include "broker/old_sizes.h"
 #include "broker/replication.h"
 #include "broker/shift.h"
@@ -123,13 +124,14 @@ void NotifyMembers(runtime::Runtime& runtime, const BrokerConfig& config,
 class Broker {
  public:
   Broker(Context& ctx, runtime::Runtime& runtime, BrokerOptions& options, BrokerConfig& config,
-         config::Settings& settings, RecoveredEnds& recovered_ends,
+         config::Settings& settings, RecoveredEnds& recovered_ends, Monitor& monitor,
          std::unique_ptr<store::MessageStore> store, IpAddress address)
       : runtime_(runtime),
         options_(options),
         config_(config),
         settings_(settings),
         recovered_ends_(recovered_ends),
+        monitor_(monitor),
         store_(std::move(store)),
         address_(address),
         host_name_(IpAddress::Parse(config.broker_ip).has_value() ? "" : config.broker_ip),
@@ -145,7 +147,9 @@ class Broker {
   // Closes the store, too.
   Result<void> Run(Context& ctx) {
     Result<void> served = Start(ctx);
+    monitor_.StoreIsRecovered();
     if (served.has_value()) served = ServeShifts(ctx);
+    monitor_.EndOfShift();
     if (replication_.has_value()) replication_->Close(ctx);
     if (served.has_value()) served = metadata_->PersistAll(ctx);
     Result<void> closed = store_->Close(ctx);
@@ -251,6 +255,7 @@ class Broker {
   }
 
   void Ready() {
+    monitor_.Watch(*shift_);
     const BrokerParts& parts = shift_->parts();
     if (std::exchange(has_served_, true) || config_.is_replica()) {
       RMQ_LOG(runtime_.log(), kInfo, "broker", "serves as {}, with brokerId {}",
@@ -261,6 +266,7 @@ class Broker {
   }
 
   Result<void> EndShift(Context& ctx) {
+    monitor_.EndOfShift();
     hears_arrivals_ = false;
     if (shift_->parts().role.master()) {
       RMQ_TRY(replication_->StopWriting(ctx));
@@ -277,6 +283,7 @@ class Broker {
   BrokerConfig& config_;
   config::Settings& settings_;
   RecoveredEnds& recovered_ends_;
+  Monitor& monitor_;
   const std::unique_ptr<store::MessageStore> store_;
   const IpAddress address_;
   const std::string host_name_;  // brokerIP1 if it is a name
@@ -299,6 +306,25 @@ class Broker {
   bool has_served_ = false;
 };
 
+Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOptions& options,
+                             BrokerConfig& config, config::Settings& settings, Monitor& monitor) {
+  const IpAddress address = StoreAddress(ctx, runtime, config.broker_ip);
+
+  RecoveredEnds recovered_ends;
+  auto opened = OpenStore(ctx, runtime, config);
+  if (!opened.has_value()) {
+    const bool told = opened.error().code() == ErrorCode::kCancelled && runtime.stop().cancelled();
+    if (opened.error().code() == ErrorCode::kIoError) {
+      recovered_ends.DiskHasFailed(ctx, runtime, config.store_root);
+    }
+    RMQ_SOMETIMES("broker: it is told to stop while it recovers", told);
+    return told ? Result<void>() : Fail(std::move(opened).error());
+  }
+  Broker broker(ctx, runtime, options, config, settings, recovered_ends, monitor,
+                *std::move(opened), address);
+  return broker.Run(ctx);
+}
+
 }  // namespace
 
 Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime,
@@ -314,21 +340,11 @@ Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions op
   BrokerConfig config;
   config::Settings settings(runtime, "broker");
   RMQ_TRY(ReadConfig(ctx, runtime, options, config, settings));
-  const IpAddress address = StoreAddress(ctx, runtime, config.broker_ip);
-
-  RecoveredEnds recovered_ends;
-  auto opened = OpenStore(ctx, runtime, config);
-  if (!opened.has_value()) {
-    const bool told = opened.error().code() == ErrorCode::kCancelled && runtime.stop().cancelled();
-    if (opened.error().code() == ErrorCode::kIoError) {
-      recovered_ends.DiskHasFailed(ctx, runtime, config.store_root);
-    }
-    RMQ_SOMETIMES("broker: it is told to stop while it recovers", told);
-    return told ? Result<void>() : Fail(std::move(opened).error());
-  }
-  Broker broker(ctx, runtime, options, config, settings, recovered_ends, *std::move(opened),
-                address);
-  return broker.Run(ctx);
+  Monitor monitor(runtime, config);
+  RMQ_TRY(monitor.Start(ctx));
+  Result<void> ran = RecoverAndServe(ctx, runtime, options, config, settings, monitor);
+  monitor.Close(ctx);
+  return ran;
 }
 
 }  // namespace rmq::broker

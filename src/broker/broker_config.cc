@@ -338,6 +338,17 @@ void AddMyths(ConfigSchema& schema) {
   }
 }
 
+void AddMetricsKeys(ConfigSchema& schema, BrokerConfig& c) {
+  metrics::AddKeys(schema, c.metrics);
+  schema.Add("enableStatsMetrics", c.measured.stats, ConfigEffect::kLive);
+  schema.Add("enableRequestMetrics", c.measured.messages, ConfigEffect::kLive);
+  schema.Add("enableConnectionMetrics", c.measured.connections, ConfigEffect::kLive);
+  schema.Add("enableLagAndDlqMetrics", c.measured.lag, ConfigEffect::kLive);
+  schema.Add("enableTransactionMetrics", c.measured.transactions, ConfigEffect::kLive);
+  schema.Add("enableRemotingMetrics", c.measured.requests, ConfigEffect::kLive);
+  schema.Add("enableMessageStoreMetrics", c.measured.store, ConfigEffect::kLive);
+}
+
 }  // namespace
 
 void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
@@ -350,6 +361,7 @@ void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   AddStoreKeys(schema, config);
   AddRetentionKeys(schema, config);
   AddReplicationKeys(schema, config);
+  AddMetricsKeys(schema, config);
   schema.AddIgnored("readOnlyCommitLogStorePaths", config::ConfigType::kString, "",
                     {.fault = FaultOfFurtherLogDirectories});
   AddIgnoredBrokerKeys(schema);

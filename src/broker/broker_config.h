@@ -13,6 +13,7 @@
 #include "config/follower.h"
 #include "config/schema.h"
 #include "ha/options.h"
+#include "metrics/options.h"
 #include "store/store_options.h"
 #include "store/timer/timer_recovery.h"
 #include "wire/name_rules.h"
@@ -154,6 +155,17 @@ struct BrokerConfig {
   int32_t hot_tail_size_bytes = 64 << 20;  // hotTailSize
   int32_t queue_snapshot_from = 1'000;     // queueSnapshotFrom
   bool accept_data_loss = false;           // acceptDataLoss
+
+  metrics::Options metrics;
+  struct Measured {
+    bool stats = true;         // enableStatsMetrics
+    bool messages = true;      // enableRequestMetrics
+    bool connections = true;   // enableConnectionMetrics
+    bool lag = true;           // enableLagAndDlqMetrics
+    bool transactions = true;  // enableTransactionMetrics
+    bool requests = true;      // enableRemotingMetrics
+    bool store = true;         // enableMessageStoreMetrics
+  } measured;
 
   bool readable() const { return (broker_permission & 4) != 0; }
   bool writable() const { return (broker_permission & 2) != 0; }

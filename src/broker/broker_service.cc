@@ -10,6 +10,7 @@
 #include "broker/replication.h"
 #include "broker/store_admin.h"
 #include "broker/topic_admin.h"
+#include "metrics/requests.h"
 #include "wire/mq_version.h"
 #include "wire/name_rules.h"
 
@@ -24,7 +25,7 @@ constexpr minutes kPatienceWithBadSectors{2};
 
 BrokerService::BrokerService(BrokerParts& parts)
     : parts_(parts),
-      intake_(parts.config, parts.runtime.clock(), parts.store),
+      intake_(parts.config, parts.runtime.clock(), parts.store, parts.traffic_stats),
       delays_(parts, intake_),
       timed_(parts, intake_),
       transactions_(parts, intake_),
@@ -275,6 +276,20 @@ Answer BrokerService::DeleteTopicAndWakeReaders(Context& ctx, Request& request) 
 Answer BrokerService::ListDelayOffsets(Context& ctx, Request& request) {
   RMQ_TRY(const auto progress, parts_.replication.tables().Delays(ctx));
   return request.OkWithJson(progress);
+}
+
+Result<void> BrokerService::Measure(Context& ctx, Context& reading, metrics::Page& page) {
+  const BrokerConfig::Measured& wanted = parts_.config.measured;
+  if (wanted.stats) {
+    auto& waiting = page.Gauge("rocketmq_processor_watermark", "Requests that wait for the store.");
+    waiting.Add(static_cast<int64_t>(send_.unanswered_count()), R"(processor="send")");
+    waiting.Add(static_cast<int64_t>(pull_.cold_read_count()), R"(processor="pull")");
+  }
+  if (wanted.requests) metrics::MeasureRequests(dispatcher_.stats(), page);
+  if (!parts_.role.master()) return {};
+  if (wanted.store) RMQ_TRY(timed_.Measure(ctx, page));
+  if (wanted.transactions) RMQ_TRY(transactions_.Measure(ctx, reading, page));
+  return {};
 }
 
 Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {

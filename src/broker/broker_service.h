@@ -51,6 +51,9 @@ class BrokerService : public remoting::RequestHandler {
   // Writes how far the duties have come. REQUIRES: their gate is closed, and the log is durable.
   Result<void> PersistDuties(Context& ctx) { return delays_.PersistAtEnd(ctx); }
 
+  // Requests, timers and transactions. Reads the store until `reading` ends at the latest.
+  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
+
   // From now on every request of a client that knows it is answered with GO_AWAY, and pulls that
   // are held are answered.
   void SendClientsAway();

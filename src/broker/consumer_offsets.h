@@ -62,6 +62,8 @@ class ConsumerOffsets {
   static constexpr minutes kResetPatience{1};
 
   const QueueOffsets* FindAll(std::string_view group, std::string_view topic) const;
+  // By "topic@group".
+  const std::map<std::string, QueueOffsets, std::less<>>& all() const { return offsets_; }
 
   // The groups with offsets of a topic, and those.
   std::vector<std::pair<std::string_view, const QueueOffsets*>> OfTopic(

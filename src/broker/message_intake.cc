@@ -30,12 +30,13 @@ int32_t DelayLevelOf(std::string_view properties) {
 }  // namespace
 
 MessageIntake::MessageIntake(const BrokerConfig& config, const runtime::Clock& clock,
-                             store::MessageStore& store)
+                             store::MessageStore& store, TrafficStats& traffic)
     : store_(store),
       delay_level_count_(
           static_cast<int32_t>(wire::ParseDelayLevels(config.message_delay_level)->size())),
       config_(config),
-      clock_(clock) {}
+      clock_(clock),
+      traffic_(traffic) {}
 
 void MessageIntake::PutAsync(store::MessageToStore message, Done done) {
   Redirect(message);
@@ -63,7 +64,7 @@ void MessageIntake::Redirect(store::MessageToStore& message) const {
   }
   const int32_t asked = DelayLevelOf(message.properties);
   const int32_t level = std::min(asked, delay_level_count_);
-  if (level == 0) return HideUntilItsTime(message, config_, clock_.WallNow());
+  if (level == 0) return RedirectToTimer(message);
   RMQ_REACHED("broker: a message is delayed");
   if (level < asked) {
     wire::Properties properties = wire::Properties::Parse(message.properties);
@@ -71,6 +72,13 @@ void MessageIntake::Redirect(store::MessageToStore& message) const {
     message.properties = properties.ToString();
   }
   HideIn(message, wire::kScheduleTopic, level - 1);
+}
+
+void MessageIntake::RedirectToTimer(store::MessageToStore& message) const {
+  if (!MentionsTimer(message.properties)) return;
+  const std::string topic = message.topic;
+  const std::optional<milliseconds> wait = HideUntilItsTime(message, config_, clock_.WallNow());
+  if (wait.has_value()) traffic_.TimerSet(topic, std::chrono::round<seconds>(*wait));
 }
 
 ResponseCode ResponseCodeOf(store::PutStatus status) {

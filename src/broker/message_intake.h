@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/broker_config.h"
+#include "broker/traffic_stats.h"
 #include "store/message_store.h"
 #include "wire/response_code.h"
 
@@ -18,8 +19,8 @@ class MessageIntake {
  public:
   using Done = store::MessageStore::PutCallback;
 
-  MessageIntake(const BrokerConfig& config, const runtime::Clock& clock,
-                store::MessageStore& store);
+  MessageIntake(const BrokerConfig& config, const runtime::Clock& clock, store::MessageStore& store,
+                TrafficStats& traffic);
 
   // As MessageStore::PutAsync and Put.
   void PutAsync(store::MessageToStore message, Done done);
@@ -33,10 +34,13 @@ class MessageIntake {
   void Redirect(store::MessageToStore& message) const;
 
  private:
+  void RedirectToTimer(store::MessageToStore& message) const;
+
   store::MessageStore& store_;
   const int32_t delay_level_count_;
   const BrokerConfig& config_;
   const runtime::Clock& clock_;
+  TrafficStats& traffic_;
 };
 
 // What a sender is told for what the store says of its message.

@@ -10,6 +10,12 @@
 
 namespace rmq::broker {
 
+enum class MessageType : uint8_t { kNormal, kPriority, kFifo, kDelay, kTransaction };
+
+// Of a message that is several, the last of the list.
+MessageType TypeOfMessage(std::string_view properties, bool in_transaction);
+std::string_view NameOf(MessageType type);  // "FIFO"
+
 // By a level, a duration or a moment.
 bool AsksForDelay(wire::PropertiesView properties);
 

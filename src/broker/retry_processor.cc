@@ -154,8 +154,9 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   // Without a slave the consumer would send it anew, and it would come twice.
   if (store::IsWritten(put->status) && put->status != store::PutStatus::kFlushDiskTimeout) {
     const wire::PropertiesView properties(original->properties);
-    parts_.traffic_stats.SentBack(
-        header.group, properties.Find(wire::kPropertyRetryTopic).value_or(original->topic));
+    const auto first_topic = properties.Find(wire::kPropertyRetryTopic).value_or(original->topic);
+    parts_.traffic_stats.SentBack(header.group, first_topic);
+    if (give_up) parts_.traffic_stats.GaveUp(header.group, first_topic);
     return request.Ok();
   }
   return request.Refuse(ResponseCodeOf(put->status), "the message could not be stored again");

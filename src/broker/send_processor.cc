@@ -35,6 +35,7 @@ struct SendProcessor::Work {
   std::string transaction_id;
   std::string recall_handle;
   bool in_transaction = false;
+  MessageType type = MessageType::kNormal;
   std::optional<wire::DataVersion> made_topic;  // the topics' version since then
 
   void Fail(ResponseCode code, std::string remark) {
@@ -200,6 +201,7 @@ void SendProcessor::Take(Request& request) {
                       fmt::format("the broker[{}] sending transaction message is forbidden",
                                   parts_.store_host.ip.ToString()));
   }
+  work->type = TypeOfMessage(header->properties, work->in_transaction);
   const bool batch = header->batch || work->request.code() == wire::RequestCode::kSendBatchMessage;
   if (header->queue_id < 0) header->queue_id = AnyQueue((*topic)->write_queue_nums);
   if (parts_.config.enable_topic_message_type_check) {
@@ -328,6 +330,9 @@ bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header,
   const bool in_order = parts_.queue_locks.AnyHeld(group, parts_.runtime.clock().Now());
   if (header.reconsume_times <= limit && !in_order) return true;
   RMQ_REACHED("broker: a consumer sends a message to the dead letters");
+  const auto first = wire::PropertiesView(header.properties).Find(wire::kPropertyRetryTopic);
+  const bool known = first.has_value() && parts_.topics.Find(*first) != nullptr;
+  parts_.traffic_stats.GaveUp(group, known ? *first : header.topic);
   header.topic = wire::DlqTopic(group);
   header.queue_id = 0;
   parts_.topics.CreateForGroup(header.topic, 1, /*unit_mode=*/false, now);
@@ -472,7 +477,7 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
   header.recall_handle = work.recall_handle;
   wire::EncodeHeader(header, work.response.ext_fields);
   work.response.code = static_cast<int32_t>(code);
-  parts_.traffic_stats.Stored(work.topic,
+  parts_.traffic_stats.Stored(work.topic, work.type,
                               {.messages = std::max<size_t>(result->batch_offsets.size(), 1),
                                .bytes = static_cast<uint64_t>(result->size_bytes)});
   if (work.made_topic.has_value() && !parts_.gate.closed()) return ReplyWhenAnnounced(work);

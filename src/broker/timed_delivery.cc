@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/marks.h"
+#include "broker/measures.h"
 #include "broker/waiting_message.h"
 #include "wire/from_chars.h"
 #include "wire/message.h"
@@ -96,6 +97,7 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
   auto round = std::make_shared<Round>();
   round->stored.assign(due.size(), false);
   round->unanswered = due.size();
+  std::vector<std::string> topics(due.size());  // of those that have waited to the end
   for (size_t i = 0; i < due.size(); ++i) {
     Result<store::MessageToStore> copy = CopyOf(due[i]);
     if (!copy.has_value()) {
@@ -105,6 +107,7 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
       continue;
     }
     MakeItsQueueKnown(parts_, *copy);
+    if (!due[i].rolls) topics[i] = copy->topic;
     intake_.PutDueAsync(*std::move(copy), [round, i](const Result<store::PutResult>& put) {
       // One that the store refuses for itself would come again for ever.
       round->stored[i] = put.has_value();
@@ -115,6 +118,7 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
   while (round->unanswered > 0) RMQ_TRY(round->answered.Wait(ctx));
   for (size_t i = 0; i < due.size(); ++i) {
     if (round->stored[i]) timers_->Delivered(due[i]);
+    if (round->stored[i] && !topics[i].empty()) parts_.traffic_stats.TimerDelivered(topics[i]);
   }
   if (round->trouble.has_value()) return Fail(*round->trouble);
   return true;
@@ -195,6 +199,38 @@ Answer TimedDelivery::ReadCheckpoint(Request& request) {
   wire::RemotingCommand response = request.Ok();
   response.body = Bytes::Copy(store::EncodeTimerProgress(timers_->checkpoint()));
   return response;
+}
+
+Result<void> TimedDelivery::Measure(Context& ctx, metrics::Page& page) const {
+  if (timers_ == nullptr) return {};
+  page.Gauge("rocketmq_timer_enqueue_lag", "Timed messages that are stored and not in the wheel.")
+      .Add(timers_->untaken_count(), StorageLabels());
+  page.Gauge("rocketmq_timer_dequeue_latency_milliseconds", "How late the oldest due message is.")
+      .Add(timers_->Behind().count(), StorageLabels());
+  auto& spans = page.Gauge("rocketmq_timer_message_snapshot",
+                           "Timed messages due within this bound, and beyond the one before.");
+  int from = 0;
+  for (const int to : {5, 60, 300, 900, 3600, 14'400, 28'800, 86'400}) {
+    spans.Add(timers_->CountWithin(seconds(std::exchange(from, to)), seconds(to)),
+              StorageLabels(metrics::Labels({{"timer_bound_s", fmt::to_string(to)}})));
+  }
+
+  const auto labels = [](std::string_view topic) {
+    return StorageLabels(metrics::Labels({{"topic", topic}}));
+  };
+  auto& waiting = page.Gauge("rocketmq_timing_messages", "Timed messages that wait.");
+  RMQ_TRY(metrics::ForEachInTurns(ctx, timers_->counts().table(), [&](auto& topic, auto& count) {
+    waiting.Add(count.count, labels(topic));
+  }));
+  auto& set = page.Counter("rocketmq_timer_enqueue_total", "Timed messages taken.");
+  auto& delivered = page.Counter("rocketmq_timer_dequeue_total", "Timed messages delivered.");
+  auto& delays = page.Distribution("rocketmq_delay_message_latency_seconds",
+                                   "How long timed messages were to wait.");
+  return metrics::ForEachInTurns(ctx, parts_.traffic_stats.timed(), [&](auto& topic, auto& timed) {
+    set.Add(timed.delay_seconds.count(), labels(topic));
+    delivered.Add(timed.delivered, labels(topic));
+    delays.Add(timed.delay_seconds, labels(topic));
+  });
 }
 
 Answer TimedDelivery::ReadCounts(Request& request) {

@@ -15,6 +15,7 @@
 
 #include "broker/broker_parts.h"
 #include "broker/message_intake.h"
+#include "metrics/page.h"
 #include "runtime/mutex.h"
 #include "store/timer/timer_store.h"
 #include "wire/recall_handle.h"
@@ -37,6 +38,7 @@ class TimedDelivery {
   // No message before this waits.
   CommitLogOffset OldestNeeded() const;
   void Describe(std::map<std::string, std::string>& table) const;  // for brokerStatus
+  Result<void> Measure(Context& ctx, metrics::Page& page) const;
 
   Answer Recall(Context& ctx, Request& request);  // RECALL_MESSAGE, 370
   Answer ReadCheckpoint(Request& request);        // GET_TIMER_CHECK_POINT, 60

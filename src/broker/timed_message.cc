@@ -67,16 +67,18 @@ std::string WhyTimeIsRefused(std::string_view properties, const BrokerConfig& co
 }
 
 // BROKER-75. The time is rounded down to the begin of a slot, which is due at its end.
-void HideUntilItsTime(store::MessageToStore& message, const BrokerConfig& config, WallTime now) {
+std::optional<milliseconds> HideUntilItsTime(store::MessageToStore& message,
+                                             const BrokerConfig& config, WallTime now) {
   const Result<std::optional<WallTime>> time = TimeOfDelivery(message.properties, now);
   if (!config.timer_wheel_enable || !time.has_value() || !time->has_value() || **time <= now) {
-    return;
+    return std::nullopt;
   }
   RMQ_REACHED("broker: a message waits for its moment");
   const int64_t precision = config.timer_precision_ms;
   const int64_t out = ((*time)->ms - 1) / precision * precision;
   wire::AppendProperty(message.properties, wire::kPropertyTimerOutMs, fmt::to_string(out));
   HideIn(message, wire::kTimerTopic, 0);
+  return milliseconds((*time)->ms - now.ms);
 }
 
 std::string RecallHandleOf(const store::MessageToStore& message, const BrokerConfig& config) {

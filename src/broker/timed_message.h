@@ -25,8 +25,10 @@ Result<std::optional<WallTime>> TimeOfDelivery(std::string_view properties, Wall
 // Why a message with these properties is refused (BROKER-5); empty: it is not.
 std::string WhyTimeIsRefused(std::string_view properties, const BrokerConfig& config, WallTime now);
 
-// Sends a message whose moment lies ahead to the timer topic first.
-void HideUntilItsTime(store::MessageToStore& message, const BrokerConfig& config, WallTime now);
+// Sends a message whose moment lies ahead to the timer topic first. Returns how long it will wait;
+// empty: not at all.
+std::optional<milliseconds> HideUntilItsTime(store::MessageToStore& message,
+                                             const BrokerConfig& config, WallTime now);
 
 // What brings a message back that was hidden so; "" for any other.
 std::string RecallHandleOf(const store::MessageToStore& message, const BrokerConfig& config);

@@ -14,6 +14,12 @@ typename Map::mapped_type& FindOrMakeIn(Map& map, std::string_view key) {
   return found != map.end() ? found->second : map[std::string(key)];
 }
 
+template <typename Map>
+void SampleActivity(Map& topics) {
+  for (auto& [name, topic] : topics) topic.activity.Sample();
+  std::erase_if(topics, [](const auto& topic) { return topic.second.activity.forgotten(); });
+}
+
 }  // namespace
 
 void TrafficStats::Rate::Add(uint64_t count) {
@@ -53,9 +59,11 @@ void TrafficStats::Traffic::Sample() {
   bytes.Sample();
 }
 
-void TrafficStats::Stored(std::string_view topic, const Amount& amount) {
+void TrafficStats::Stored(std::string_view topic, MessageType type, const Amount& amount) {
   all_stored_.Add(amount.messages);
-  FindOrMakeIn(stored_, topic).Add(amount);
+  StoredTopic& stored = FindOrMakeIn(stored_, topic);
+  stored.traffic.Add(amount);
+  stored.sizes[type].Add(static_cast<int64_t>(amount.bytes), static_cast<int64_t>(amount.messages));
 }
 
 void TrafficStats::Read(std::string_view group, std::string_view topic, int32_t queue_id,
@@ -72,11 +80,37 @@ void TrafficStats::SentBack(std::string_view group, std::string_view topic) {
   sent_back->Add(1);
 }
 
+void TrafficStats::GaveUp(std::string_view group, std::string_view topic) {
+  ++FindOrMake(group, topic).dead_letters;
+}
+
+void TrafficStats::TimerSet(std::string_view topic, seconds delay) {
+  TimedTopic& timed = FindOrMakeIn(timed_, topic);
+  timed.delay_seconds.Add(delay.count());
+  timed.activity.Add(1);
+}
+
+void TrafficStats::TimerDelivered(std::string_view topic) {
+  TimedTopic& timed = FindOrMakeIn(timed_, topic);
+  ++timed.delivered;
+  timed.activity.Add(1);
+}
+
+void TrafficStats::TransactionEnded(std::string_view topic, bool committed, seconds took) {
+  TransactedTopic& transacted = FindOrMakeIn(transacted_, topic);
+  transacted.open_seconds.Add(took.count());
+  transacted.committed += committed ? 1 : 0;
+  transacted.activity.Add(1);
+}
+
 void TrafficStats::Sample() {
+  SampleActivity(timed_);
+  SampleActivity(transacted_);
   all_stored_.Sample();
   all_read_.Sample();
-  for (auto& [topic, traffic] : stored_) traffic.Sample();
-  std::erase_if(stored_, [](const auto& topic) { return topic.second.messages.forgotten(); });
+  for (auto& [name, topic] : stored_) topic.traffic.Sample();
+  std::erase_if(stored_,
+                [](const auto& topic) { return topic.second.traffic.messages.forgotten(); });
   for (auto& [group, topics] : groups_) {
     for (auto& [name, topic] : topics) {
       topic.traffic.Sample();
@@ -110,7 +144,7 @@ std::optional<QueueOffset> TrafficStats::Next(std::string_view group, std::strin
 
 double TrafficStats::StoredPerSecond(std::string_view topic) const {
   const auto found = stored_.find(topic);
-  return found == stored_.end() ? 0 : found->second.messages.PerSecond();
+  return found == stored_.end() ? 0 : found->second.traffic.messages.PerSecond();
 }
 
 double TrafficStats::ReadPerSecond(std::string_view group, std::string_view topic) const {
@@ -123,8 +157,8 @@ std::optional<TrafficStats::Sums> TrafficStats::SumsOf(std::string_view statisti
   if (statistic == "BROKER_PUT_NUMS") return all_stored_.sums();
   if (statistic == "BROKER_GET_NUMS") return all_read_.sums();
   if (const auto topic = stored_.find(key); topic != stored_.end()) {
-    if (statistic == "TOPIC_PUT_NUMS") return topic->second.messages.sums();
-    if (statistic == "TOPIC_PUT_SIZE") return topic->second.bytes.sums();
+    if (statistic == "TOPIC_PUT_NUMS") return topic->second.traffic.messages.sums();
+    if (statistic == "TOPIC_PUT_SIZE") return topic->second.traffic.bytes.sums();
   }
   std::string_view group = key;
   const std::string_view topic = TakePart(group, '@');

@@ -58,6 +58,10 @@ std::string_view WhyAnother(const wire::StoredMessage& half,
   return {};
 }
 
+std::string_view RealTopicOf(const wire::StoredMessage& half) {
+  return wire::PropertiesView(half.properties).Find(wire::kPropertyRealTopic).value_or("");
+}
+
 }  // namespace
 
 // A message on its way to its queue. Its answer may come after the request's time is over.
@@ -170,7 +174,7 @@ Answer Transactions::End(Context& ctx, Request& request) {
   }
   if (outcome == TransactionType::kCommit) return Commit(ctx, request, half);
   RMQ_REACHED("broker: a transaction is rolled back");
-  Done(half.queue_offset.value);
+  Ended(half.queue_offset.value, RealTopicOf(half), /*committed=*/false);
   return request.Ok();
 }
 
@@ -223,18 +227,58 @@ Answer Transactions::Commit(Context& ctx, const Request& request, const wire::St
   open_.at(offset).ending = true;  // From here on this is the only one to change or remove it.
   MakeItsQueueKnown(parts_, message);
   const auto ending = std::make_shared<Ending>();
-  intake_.PutAsync(std::move(message), [this, offset, ending](Result<store::PutResult> put) {
-    const bool stored = put.has_value() && store::IsWritten(put->status);
-    open_.at(offset).ending = false;
-    if (stored) Done(offset);
-    ending->put = std::move(put);
-    ending->answered.NotifyAll();
-  });
+  intake_.PutAsync(
+      std::move(message),
+      [this, offset, ending, topic = std::string(RealTopicOf(half))](Result<store::PutResult> put) {
+        const bool stored = put.has_value() && store::IsWritten(put->status);
+        open_.at(offset).ending = false;
+        if (stored) Ended(offset, topic, /*committed=*/true);
+        ending->put = std::move(put);
+        ending->answered.NotifyAll();
+      });
   while (!ending->put.has_value()) RMQ_TRY(ending->answered.Wait(ctx));
   const Result<store::PutResult>& put = *ending->put;
   if (!put.has_value()) return RefuseFor(request, put.error());
   if (store::IsWritten(put->status)) return request.Ok();
   return request.Refuse(ResponseCodeOf(put->status), {});
+}
+
+Result<void> Transactions::Measure(Context& ctx, Context& reading, metrics::Page& page) {
+  auto& commits = page.Counter("rocketmq_commit_messages_total", "Transactions committed.");
+  auto& rollbacks = page.Counter("rocketmq_rollback_messages_total", "Transactions rolled back.");
+  auto& times = page.Distribution("rocketmq_finish_message_latency_milliseconds",
+                                  "How long transactions were open: in seconds, as in Apache's.");
+  std::map<std::string, int64_t> counts;
+  const auto& transacted = parts_.traffic_stats.transacted();
+  RMQ_TRY(metrics::ForEachInTurns(ctx, transacted, [&](const auto& topic, const auto& ended) {
+    const std::string labels = metrics::Labels({{"topic", topic}});
+    commits.Add(ended.committed, labels);
+    rollbacks.Add(ended.open_seconds.count() - ended.committed, labels);
+    times.Add(ended.open_seconds, labels);
+    counts[topic] = 0;
+  }));
+  RMQ_TRY(metrics::ForEachInTurns(ctx, open_, [&](int64_t offset, const Half& half) {
+    ++counts[half.topic.empty() ? ReadTopic(reading, offset) : half.topic];
+  }));
+  auto& open = page.Gauge("rocketmq_half_messages", "Open transactions.");
+  for (const auto& [topic, count] : counts) open.Add(count, metrics::Labels({{"topic", topic}}));
+  return {};
+}
+
+std::string Transactions::ReadTopic(Context& reading, int64_t half) {
+  if (!reading.Check().has_value()) return {};
+  const Bytes record = parts_.store.MessageAt(reading, open_.at(half).at).value_or(Bytes());
+  const auto message = wire::DecodeStoredMessage(record.view());
+  if (!message.has_value()) return {};
+  std::string topic(RealTopicOf(*message));
+  if (const auto open = open_.find(half); open != open_.end()) open->second.topic = topic;
+  return topic;
+}
+
+void Transactions::Ended(int64_t half, std::string_view topic, bool committed) {
+  const nanoseconds took = parts_.runtime.clock().Now() - open_.at(half).since;
+  parts_.traffic_stats.TransactionEnded(topic, committed, std::chrono::round<seconds>(took));
+  Done(half);
 }
 
 void Transactions::Done(int64_t half) {

@@ -23,6 +23,7 @@
 #include "broker/broker_parts.h"
 #include "broker/earlier_copies.h"
 #include "broker/message_intake.h"
+#include "metrics/page.h"
 #include "runtime/mutex.h"
 #include "wire/client_headers.h"
 #include "wire/message.h"
@@ -50,6 +51,8 @@ class Transactions {
   // The oldest half message of an open transaction; beyond the log if there is none.
   CommitLogOffset OldestNeeded() const;
   size_t open_count() const { return open_.size(); }
+  // Open ones whose topic can't be read before `reading` ends count for the topic "".
+  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
 
  private:
   struct Half {
@@ -58,6 +61,7 @@ class Transactions {
     int32_t asked = 0;    // how often its producers were
     bool is_old = false;  // of an earlier run
     bool ending = false;  // its message is on its way to its queue
+    std::string topic;    // empty until a scrape has read it
   };
   // A message of the op topic: the half messages that it names are done with.
   struct Mark {
@@ -75,6 +79,8 @@ class Transactions {
   Result<void> LoadHalves(Context& ctx);
   Result<void> LoadMarks(Context& ctx);
   void Done(int64_t half);
+  void Ended(int64_t half, std::string_view topic, bool committed);
+  std::string ReadTopic(Context& reading, int64_t half);
 
   Result<store::MessageToStore> FinalMessage(const wire::StoredMessage& half) const;
   Result<store::MessageToStore> GivenUpMessage(const wire::StoredMessage& half) const;

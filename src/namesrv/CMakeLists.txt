@@ -7,11 +7,11 @@ rmq_library(NAME namesrv
     name_server_config.cc
     name_server_handler.cc
     route_table.cc
-  DEPS rmq::config rmq::remoting)
+  DEPS rmq::config rmq::remoting rmq::metrics)
 
 rmq_test(NAME namesrv_test
   SRCS
     kv_config_test.cc
     name_server_test.cc
     route_table_test.cc
-  DEPS rmq::namesrv rmq::sim rapidcheck rapidcheck_gtest)
+  DEPS rmq::namesrv rmq::metrics_for_test rmq::sim rapidcheck rapidcheck_gtest)

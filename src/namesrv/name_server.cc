@@ -55,12 +55,21 @@ Result<void> Serve(Context& ctx, runtime::Runtime& runtime, const NameServerConf
   remoting::ServerOptions options;
   options.connection.idle_timeout = seconds(config.idle_seconds);
   RMQ_TRY(const auto server, remoting::Server::Listen(ctx, runtime, at, handler, options));
+  metrics::Exporter exporter(runtime, handler);
+  const Endpoint own{runtime.network().LocalAddress(), server->local().port};
+  if (Result<void> exported = exporter.Start(ctx, config.metrics, config.bind_address,
+                                             {.type = "nameserver", .id = own.ToString()});
+      !exported.has_value()) {
+    server->Close(ctx);
+    return exported;
+  }
   RMQ_LOG(runtime.log(), kInfo, "namesrv", "serving on {}", server->local().ToString());
   if (started) started(server->local());
 
   Context serving = ctx.WithCancellation(runtime.stop());
   ScanUntilStopped(serving, config, interval_changed, handler, *server);
   server->Close(ctx);
+  exporter.Close(ctx);
   return {};
 }
 

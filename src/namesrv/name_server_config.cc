@@ -101,6 +101,7 @@ void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
              {.required = true, .is_path = true, .important = true});
   schema.Add("configBlackList", c.black_list, ConfigEffect::kAtStart);
   AddRouteKeys(c, schema);
+  metrics::AddKeys(schema, c.metrics);
   AddIgnoredNamesrvKeys(schema);
   AddIgnoredServerKeys(schema);
   AddIgnoredClientKeys(schema);

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "config/schema.h"
+#include "metrics/options.h"
 #include "namesrv/route_table.h"
 
 namespace rmq::namesrv {
@@ -31,6 +32,7 @@ struct NameServerConfig {
   bool enable_topic_list = true;
   bool need_wait_for_service = false;
   int32_t wait_seconds_for_service = 45;
+  metrics::Options metrics{.port = 5558};  // A broker on the same machine has 5557.
 };
 
 // The table of all keys, bound to `config`.

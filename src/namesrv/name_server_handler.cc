@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "base/text.h"
+#include "metrics/requests.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/namesrv_headers.h"
@@ -276,6 +277,21 @@ void NameServerHandler::Tell(const std::vector<MinBrokerIdChange>& changes) {
 bool NameServerHandler::serving() const {
   return !config_.need_wait_for_service ||
          runtime_.clock().Now() >= started_at_ + seconds(config_.wait_seconds_for_service);
+}
+
+// METRICS-13.
+metrics::Readiness NameServerHandler::CheckReadiness() {
+  if (!serving()) return {.state = "waits for brokers (needWaitForService)"};
+  return {.ready = true, .state = fmt::format("knows {} brokers", routes_.broker_count())};
+}
+
+Result<void> NameServerHandler::Measure(Context&, metrics::Page& page) {
+  page.Gauge("rocketmq_namesrv_brokers", "Brokers that are registered, masters and replicas.")
+      .Add(static_cast<int64_t>(routes_.broker_count()));
+  page.Gauge("rocketmq_namesrv_topics", "Topics that have a route.")
+      .Add(static_cast<int64_t>(routes_.topic_count()));
+  metrics::MeasureRequests(dispatcher_.stats(), page);
+  return {};
 }
 
 // NS-16.

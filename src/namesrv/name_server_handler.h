@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "config/settings.h"
+#include "metrics/exporter.h"
 #include "namesrv/kv_config.h"
 #include "namesrv/name_server_config.h"
 #include "namesrv/route_table.h"
@@ -21,7 +22,7 @@
 
 namespace rmq::namesrv {
 
-class NameServerHandler : public remoting::RequestHandler {
+class NameServerHandler : public remoting::RequestHandler, public metrics::Source {
  public:
   // `config` belongs to `settings` and may change with UPDATE_NAMESRV_CONFIG. All outlive the
   // handler.
@@ -41,6 +42,9 @@ class NameServerHandler : public remoting::RequestHandler {
     dispatcher_.Dispatch(connection, std::move(request));
   }
   void ConnectionClosed(remoting::Connection& connection) override;
+
+  metrics::Readiness CheckReadiness() override;
+  Result<void> Measure(Context& ctx, metrics::Page& page) override;
 
  private:
   using Request = remoting::Request;

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "metrics/scrape_for_test.h"
 #include "remoting/client.h"
 #include "remoting/server.h"
 #include "runtime/replace_file.h"
@@ -547,6 +548,23 @@ SIM_TEST(NameServer, AsksForPatienceAfterItsStartIfToldTo) {
   EXPECT_EQ(asker.CodeOf(server, RouteRequest("T")), ResponseCode::kSystemError);
   ctx.SleepFor(seconds(5)).value();
   EXPECT_EQ(asker.CodeOf(server, RouteRequest("T")), ResponseCode::kTopicNotExist);
+}
+
+// METRICS-13.
+SIM_TEST(NameServer, IsReadyWhenItTellsRoutes) {
+  Server server(sim, "ns");
+  server.StartWith("needWaitForService=true\nmetricsExporterType=PROM\n");
+  ctx.SleepFor(seconds(1)).value();
+  const Endpoint at{server.machine->ip(), 5558};
+  EXPECT_THAT(metrics::Probe(ctx, sim.runtime(), at, "/readyz"), HasSubstr("503"));
+  ctx.SleepFor(seconds(45)).value();
+  EXPECT_EQ(metrics::Probe(ctx, sim.runtime(), at, "/readyz"), "200 ready: knows 0 brokers");
+  Asker asker(ctx, sim);
+  asker.Ask(server, RegisterRequest("b", TopicsNamed({"T", "U"})));
+  const metrics::Scraped page = metrics::Scrape(ctx, sim.runtime(), at);
+  EXPECT_EQ(page.Sum("rocketmq_namesrv_brokers", {R"(node_type="nameserver")"}), 1);
+  EXPECT_EQ(page.Sum("rocketmq_namesrv_topics"), 2);
+  EXPECT_EQ(page.Sum("rocketmq_rpc_latency_milliseconds_count"), 1);
 }
 
 // --- stored texts ---

@@ -91,7 +91,7 @@ Answer Dispatcher::InFiber(Request request, nanoseconds timeout,
 void Dispatcher::Answered(const Request& request, ResponseCode code) {
   const RequestEntry* entry = Find(request.code());
   if (entry == nullptr) return;  // A peer can make up any number of codes.
-  stats_.Add(request.command().code, code, runtime_.clock().Now() - request.arrived());
+  stats_.Add(request, code, runtime_.clock().Now());
   const Access access = entry->subject.access;
   if (access == Access::kChange || access == Access::kDelete) {
     LogChange(request, entry->subject, code);

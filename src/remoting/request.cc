@@ -20,6 +20,7 @@ Request& Request::operator=(Request&& other) noexcept {
   connection_ = std::move(other.connection_);
   command_ = std::move(other.command_);
   arrived_ = other.arrived_;
+  held_ = other.held_;
   observer_ = other.observer_;
   answered_ = other.answered_;
   return *this;

@@ -52,7 +52,11 @@ class Request {
   // Moves the body out, and frees the header fields: for requests that wait in large numbers.
   Bytes TakeBody();
   // It has waited as its sender wished (long polling): the time that it takes begins now.
-  void Resumed(Tick now) { arrived_ = now; }
+  void Resumed(Tick now) {
+    held_ += now - arrived_;
+    arrived_ = now;
+  }
+  nanoseconds held() const { return held_; }
 
   // Answers to return from a handler, or to finish and pass to Reply.
   wire::RemotingCommand Ok() const { return Refuse(wire::ResponseCode::kSuccess, {}); }
@@ -81,6 +85,7 @@ class Request {
   std::shared_ptr<Connection> connection_;
   wire::RemotingCommand command_;
   Tick arrived_;
+  nanoseconds held_{};
   Observer* observer_;
   bool answered_ = false;
 };

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 
+#include "remoting/request.h"
 #include "wire/request_code.h"
 
 namespace rmq::remoting {
@@ -30,8 +31,15 @@ std::string InMilliseconds(nanoseconds time) {
 
 }  // namespace
 
-void RequestStats::Add(int32_t request_code, wire::ResponseCode answer, nanoseconds took) {
-  Counters& counters = by_code_[request_code];
+void RequestStats::Add(const Request& request, wire::ResponseCode answer, Tick now) {
+  const nanoseconds took = now - request.arrived();
+  const Kind kind{.request_code = request.command().code,
+                  .answer = answer,
+                  .oneway = request.command().IsOneway(),
+                  .held = request.held() > nanoseconds(0)};
+  times_[kind].Add((took + request.held()) / microseconds(1));
+
+  Counters& counters = by_code_[kind.request_code];
   ++counters.count;
   if (IsFailure(answer)) ++counters.failed;
   counters.longest = std::max(counters.longest, took);

@@ -7,15 +7,31 @@
 #include <map>
 #include <string>
 
+#include "base/histogram.h"
 #include "base/time.h"
 #include "wire/response_code.h"
 
 namespace rmq::remoting {
 
+class Request;
+
 class RequestStats {
  public:
-  // `took` runs from a request's arrival to its answer.
-  void Add(int32_t request_code, wire::ResponseCode answer, nanoseconds took);
+  struct Kind {
+    int32_t request_code = 0;
+    wire::ResponseCode answer{};
+    bool oneway = false;
+    bool held = false;  // in a long poll
+    auto operator<=>(const Kind&) const = default;
+  };
+  // In µs, with Apache's bounds.
+  using Times = Histogram<1000, 3000, 5000, 7000, 10'000, 100'000, 1'000'000, 2'000'000, 3'000'000>;
+
+  // `request` is being answered.
+  void Add(const Request& request, wire::ResponseCode answer, Tick now);
+
+  // Unlike those of Describe, these include the time for which a request was held.
+  const std::map<Kind, Times>& times() const { return times_; }
 
   // A row for each code that was asked for: "request_310_SEND_MESSAGE_V2" is
   // "count=7 failed=1 p50=0.12ms p99=3ms max=3.2ms".
@@ -35,6 +51,7 @@ class RequestStats {
     nanoseconds Quantile(double quantile) const;
   };
   std::map<int32_t, Counters> by_code_;
+  std::map<Kind, Times> times_;
 };
 
 }  // namespace rmq::remoting

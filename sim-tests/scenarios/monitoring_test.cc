@@ -1,0 +1,140 @@
+// What Prometheus and probes see of a group of brokers agrees with what was sent and with who is
+// the master; and the dashboard, the alerts and the manual speak of the metrics that there are.
+#include <fstream>
+#include <regex>
+#include <set>
+#include <sstream>
+
+#include "metrics/scrape_for_test.h"
+#include "namesrv/name_server.h"
+#include "scenarios/replica_scenario.h"
+
+namespace rmq::simtest {
+namespace {
+
+struct WatchedGroup : ReplicaScenario {
+  WatchedGroup(Context& context, sim::Simulation& simulation, GroupMode mode, int size)
+      : ReplicaScenario(context, simulation,
+                        {.mode = mode,
+                         .size = size,
+                         .keys = {{"metricsExporterType", "PROM"}, {"haMaxGapNotInSync", "1000"}}}),
+        ctx(context),
+        sim(simulation) {}
+  Endpoint At(int member) { return {group().machine(member).ip(), 5557}; }
+  metrics::Scraped Scrape(int member) { return metrics::Scrape(ctx, sim.runtime(), At(member)); }
+  std::string Ready(int member) {
+    return metrics::Probe(ctx, sim.runtime(), At(member), "/readyz");
+  }
+
+  Context& ctx;
+  sim::Simulation& sim;
+};
+
+// METRICS-6, METRICS-7, METRICS-12.
+SIM_TEST_SEEDS(Monitoring, ShowsHowFarASlaveIsBehind, 3) {
+  WatchedGroup pair(ctx, sim, GroupMode::kAsyncMaster, 2);
+  pair.Begin();
+  pair.SendMany(0, "early", 30);
+  pair.Pull(0, 0);
+  pair.Commit(0, 10);
+  pair.SleepFor(seconds(15));
+  const metrics::Scraped before = pair.Scrape(0);
+  EXPECT_EQ(before.Sum("rocketmq_messages_in_total"), 30);
+  EXPECT_EQ(before.Sum("rocketmq_consumer_lag_messages"), 20);
+  EXPECT_EQ(before.Sum("rocketmq_replicas_in_sync"), 1);
+  EXPECT_EQ(before.Sum("rocketmq_name_servers_registered"), 1);
+  EXPECT_EQ(pair.Scrape(1).Sum("rocketmq_consumer_lag_messages"), std::nullopt);
+  EXPECT_EQ(pair.Ready(1), "200 ready: slave, 0 bytes behind");
+
+  sim.Pause(pair.group().process(1), seconds(3));
+  pair.SendMany(0, "late", 20);
+  const metrics::Scraped after = pair.Scrape(0);
+  EXPECT_EQ(after.Sum("rocketmq_replica_lag_bytes"),
+            *after.Sum("rocketmq_storage_commit_log_bytes") -
+                *before.Sum("rocketmq_storage_commit_log_bytes"));
+  EXPECT_EQ(after.Sum("rocketmq_replicas_in_sync"), 0);
+
+  pair.SleepFor(seconds(10));
+  pair.group().Kill(0);
+  pair.SleepFor(seconds(30));
+  EXPECT_EQ(pair.Ready(1), "200 ready: slave without a master");
+  EXPECT_EQ(pair.Scrape(1).Sum("rocketmq_master_connected"), 0);
+}
+
+// METRICS-12.
+SIM_TEST(Monitoring, ASlaveIsNotReadyWhileItCatchesUp) {
+  WatchedGroup pair(ctx, sim, GroupMode::kAsyncMaster, 2);
+  pair.Begin();
+  pair.group().Kill(1);
+  pair.SendMany(0, "missed", 2000);
+  pair.group().Start(1);
+  std::string state;
+  for (int i = 0; i < 20'000 && !state.contains("behind"); ++i) {
+    state = pair.Ready(1);
+    if (state == "no answer") pair.SleepFor(milliseconds(1));
+  }
+  EXPECT_THAT(state, testing::StartsWith("503 not ready: slave, "));
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.SleepFor(seconds(1));
+  EXPECT_EQ(pair.Ready(1), "200 ready: slave, 0 bytes behind");
+}
+
+// METRICS-11, METRICS-12.
+SIM_TEST_SEEDS(Monitoring, FollowsTheLeaderOfDLedger, 3) {
+  WatchedGroup trio(ctx, sim, GroupMode::kDLedger, 3);
+  const int first = trio.Begin();
+  trio.SendMany(first, "m", 5);
+  trio.SleepFor(seconds(2));
+  EXPECT_EQ(trio.Ready(first), "200 ready: leader");
+  EXPECT_EQ(trio.Ready((first + 1) % 3), "200 ready: follower, 0 bytes behind");
+
+  trio.group().Kill(first);
+  const int second = trio.AwaitMaster(1);
+  ASSERT_GE(second, 0);
+  trio.SendMany(second, "n", 7);
+  const metrics::Scraped page = trio.Scrape(second);
+  EXPECT_EQ(page.Sum("rocketmq_broker_role", {R"(role="leader")", R"(broker_id="0")"}), 1);
+  EXPECT_EQ(page.Sum("rocketmq_messages_in_total"), 7);
+
+  trio.group().Kill(second);
+  trio.SleepFor(seconds(30));
+  const int last = 3 - first - second;
+  EXPECT_THAT(trio.Ready(last), testing::StartsWith("503"));
+  EXPECT_EQ(trio.Scrape(last).Sum("rocketmq_ready"), 0);
+}
+
+// Without the ends that the series of a histogram have.
+std::set<std::string> MetricsNamedIn(const std::string& path) {
+  std::stringstream file;
+  file << std::ifstream(RMQ_SOURCE_DIR "/" + path).rdbuf();
+  const std::string text = file.str();
+  const std::regex name(R"((rocketmq_\w+?)(_bucket|_count|_sum)?\b)");
+  return {std::sregex_token_iterator(text.begin(), text.end(), name, 1), {}};
+}
+
+// METRICS-14.
+SIM_TEST(Monitoring, DashboardAlertsAndManualNameWhatIsExported) {
+  WatchedGroup pair(ctx, sim, GroupMode::kSyncMaster, 2);
+  pair.Begin();
+  pair.Send(0, "one");
+  std::set<std::string> exported = pair.Scrape(0).families;
+  exported.merge(pair.Scrape(1).families);
+
+  sim::Machine& machine = sim.AddMachine("watched-namesrv");
+  sim::Process& process = sim.Start(machine, "namesrv", [](Context& own, runtime::Runtime& world) {
+    (void)namesrv::RunNameServer(own, world, {.overrides = {{"metricsExporterType", "PROM"}}});
+  });
+  pair.SleepFor(seconds(1));
+  exported.merge(metrics::Scrape(ctx, sim.runtime(), {machine.ip(), 5558}).families);
+  sim.Kill(process);
+
+  for (const char* path :
+       {"packaging/monitoring/dashboard.json", "packaging/monitoring/alerts.yml"}) {
+    EXPECT_THAT(MetricsNamedIn(path), testing::Not(testing::IsEmpty())) << path;
+    EXPECT_THAT(MetricsNamedIn(path), testing::IsSubsetOf(exported)) << path;
+  }
+  EXPECT_THAT(MetricsNamedIn("docs/monitoring.md"), testing::ContainerEq(exported));
+}
+
+}  // namespace
+}  // namespace rmq::simtest

@@ -1,0 +1,53 @@
+// LagMeter says how far each consumer group is behind in each topic, in messages and in time.
+//
+//   committed ── in flight ──► pulled ── ready ──► end of the queue        lag = in flight + ready
+//
+// A time is the age of the oldest such message, and has to be read from the store. The meter
+// remembers it until the next scrape: a group that stands still costs no read. The Monitor has one
+// for each shift of a master. One executor. Rules: METRICS-7, METRICS-9.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <tuple>
+#include <vector>
+
+#include "broker/broker_parts.h"
+#include "metrics/page.h"
+
+namespace rmq::broker {
+
+class LagMeter {
+ public:
+  explicit LagMeter(BrokerParts& parts) : parts_(parts) {}
+
+  // Times that can't be read before `reading` ends are left out. Fails with `ctx` alone.
+  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
+
+ private:
+  // Messages at the ends of a topic's queues.
+  struct Backlog {
+    int64_t count = 0;
+    std::vector<std::pair<int32_t, QueueOffset>> firsts;  // of the queues that have any
+  };
+  struct Place {
+    CommitLogOffset at;
+    std::optional<WallTime> stored;
+  };
+  using Places = std::map<std::tuple<std::string, int32_t, QueueOffset>, Place>;
+
+  bool IsConsumed(const std::string& group, const std::string& topic) const;
+  // Not committed, and not pulled.
+  std::pair<Backlog, Backlog> BacklogsOf(const std::string& group, const std::string& topic,
+                                         const ConsumerOffsets::QueueOffsets& offsets) const;
+  std::optional<int64_t> AgeMs(Context& reading, const std::string& topic, const Backlog& backlog);
+  Place* Locate(Context& reading, const std::string& topic, int32_t queue_id, QueueOffset offset);
+
+  BrokerParts& parts_;
+  Places places_;  // that this scrape has needed
+  Places places_before_;
+  wire::DataVersion topics_version_;  // A topic that is made anew has other messages.
+};
+
+}  // namespace rmq::broker

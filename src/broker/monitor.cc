@@ -1,0 +1,120 @@
+#include "broker/monitor.h"
+
+#include <fmt/format.h>
+
+#include "broker/measures.h"
+#include "broker/replication.h"
+#include "wire/stats_bodies.h"
+
+namespace rmq::broker {
+namespace {
+
+using metrics::Family;
+using metrics::Labels;
+
+// As `mqadmin haStatus` is told.
+wire::HaRuntimeInfo ReplicationStatus(BrokerParts& parts) {
+  Request unconnected(nullptr, {}, Tick{}, nullptr);
+  const Answer answer = parts.replication.Status(unconnected);
+  return wire::FromJson<wire::HaRuntimeInfo>(answer.value()->body).value();
+}
+
+// Empty: it copies from no master.
+std::optional<int64_t> BytesBehindMaster(BrokerParts& parts) {
+  const auto client = ReplicationStatus(parts).ha_client_runtime_info;
+  if (!client.has_value() || client->master_addr.empty()) return std::nullopt;
+  return std::max<int64_t>(client->master_flush_offset - client->max_offset, 0);
+}
+
+std::string_view RoleName(const BrokerParts& parts) {
+  if (parts.config.ha.dledger) return parts.role.master() ? "leader" : "follower";
+  return parts.role.master() ? "master" : "slave";
+}
+
+void MeasureReplication(BrokerParts& parts, metrics::Page& page) {
+  page.Gauge("rocketmq_broker_role", "1, with the role in which the broker serves.")
+      .Add(1, Labels({{"broker_id", fmt::to_string(parts.role.broker_id)},
+                      {"role", RoleName(parts)}}));
+  page.Gauge("rocketmq_name_servers_registered", "NameServers that know the broker.")
+      .Add(parts.announcements.name_server_count());
+  if (!parts.role.master()) {
+    const std::optional<int64_t> behind = BytesBehindMaster(parts);
+    page.Gauge("rocketmq_master_connected", "1 if this replica copies from a master.")
+        .Add(behind.has_value() ? 1 : 0);
+    Family& lag = page.Gauge("rocketmq_master_lag_bytes", "Log that this replica has yet to copy.");
+    if (behind.has_value()) lag.Add(*behind);
+    return;
+  }
+  const wire::HaRuntimeInfo status = ReplicationStatus(parts);
+  page.Gauge("rocketmq_replicas_in_sync", "Replicas of this master that keep up, without itself.")
+      .Add(status.in_sync_slave_nums);
+  Family& lag = page.Gauge("rocketmq_replica_lag_bytes", "Log that a replica has not confirmed.");
+  for (const auto& replica : status.ha_connection_info) {
+    lag.Add(replica.diff, Labels({{"replica", replica.addr}}));
+  }
+}
+
+}  // namespace
+
+Result<void> Monitor::Start(Context& ctx) {
+  return exporter_.Start(
+      ctx, config_.metrics, config_.bind_address,
+      {.cluster = config_.cluster_name, .type = "broker", .id = config_.broker_name});
+}
+
+void Monitor::Watch(Shift& shift) {
+  shift_ = &shift;
+  lag_ = std::make_unique<LagMeter>(shift.parts());
+}
+
+void Monitor::EndOfShift() {
+  shift_ = nullptr;
+  lag_.reset();
+}
+
+// METRICS-11, METRICS-12.
+metrics::Readiness Monitor::CheckReadiness() {
+  if (!recovered_) return {.state = "recovers its store"};
+  if (!serves()) return {.state = "has no role to serve in"};
+  BrokerParts& parts = shift_->parts();
+  const std::string_view role = RoleName(parts);
+  if (parts.role.master()) return {.ready = true, .state = std::string(role)};
+  const std::optional<int64_t> behind = BytesBehindMaster(parts);
+  if (!behind.has_value()) {
+    if (config_.ha.dledger) return {.state = "follower without a leader"};
+    return {.ready = true, .state = "slave without a master"};
+  }
+  return {.ready = *behind <= config_.ha.max_gap_not_in_sync,
+          .state = fmt::format("{}, {} bytes behind", role, *behind)};
+}
+
+// The work is done by a fiber of the shift, which can't end under it.
+Result<void> Monitor::Measure(Context& ctx, metrics::Page& page) {
+  if (!serves()) return {};
+  Result<void> measured;
+  runtime::Waiter done(ctx);
+  ctx.executor().Spawn(shift_->parts().gate, "measure", [&](Context& own) {
+    measured = MeasureShift(own, page);
+    done.Wake();
+  });
+  done.WaitForWake();
+  return measured;
+}
+
+Result<void> Monitor::MeasureShift(Context& ctx, metrics::Page& page) {
+  BrokerParts& parts = shift_->parts();
+  const BrokerConfig::Measured& wanted = config_.measured;
+  // METRICS-9. Prometheus waits 10 s.
+  Context reading = ctx.WithTimeout(seconds(4));
+  MeasureReplication(parts, page);
+  if (wanted.stats) MeasureTables(parts, page);
+  if (wanted.store) MeasureStore(reading, parts, page);
+  if (wanted.connections) RMQ_TRY(MeasureClients(ctx, parts, page));
+  if (wanted.messages) RMQ_TRY(MeasureMessages(ctx, parts, page));
+  RMQ_TRY(shift_->service().Measure(ctx, reading, page));
+  if (wanted.lag) RMQ_TRY(MeasureDeadLetters(ctx, parts, page));
+  if (wanted.lag && parts.role.master()) RMQ_TRY(lag_->Measure(ctx, reading, page));
+  return ctx.Check();
+}
+
+}  // namespace rmq::broker

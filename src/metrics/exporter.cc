@@ -1,0 +1,173 @@
+#include "metrics/exporter.h"
+
+#include <fmt/format.h>
+#include <zlib.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/text.h"
+#include "http/server.h"
+
+namespace rmq::metrics {
+namespace {
+
+constexpr seconds kResolveTimeout{5};
+// Each may hold a page of many megabytes.
+constexpr size_t kMaxConnections = 32;
+
+// Labels of our own series. One that a series has twice makes Prometheus drop the whole page.
+constexpr std::string_view kOwnLabels[] = {
+    "broker_id", "cluster",        "consume_mode", "consumer_group", "is_long_polling", "is_retry",
+    "is_system", "language",       "le",           "message_type",   "node_id",         "node_type",
+    "processor", "protocol_type",  "replica",      "request_code",   "response_code",   "result",
+    "role",      "storage_medium", "storage_type", "timer_bound_s",  "topic",           "version"};
+
+std::string_view WithoutSpace(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  return text.substr(0, text.find_last_not_of(" \t") + 1);
+}
+
+// As OpenTelemetry does it: "k8s.pod" is k8s_pod.
+std::string LabelName(std::string_view text) {
+  std::string name(text);
+  for (size_t i = 0; i < name.size(); ++i) {
+    const char c = name[i];
+    const bool letter = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+    if (!letter && (c < '0' || c > '9' || i == 0)) name[i] = '_';
+  }
+  return name;
+}
+
+// METRICS-3.
+std::string CommonLabels(runtime::Log& log, const Node& node, std::string_view wanted) {
+  std::string labels = node.cluster.empty() ? "" : Labels({{"cluster", node.cluster}}) + ",";
+  labels += Labels({{"node_id", node.id}, {"node_type", node.type}});
+  std::set<std::string, std::less<>> taken(std::begin(kOwnLabels), std::end(kOwnLabels));
+  while (!wanted.empty()) {
+    const std::string_view item = WithoutSpace(TakePart(wanted, ','));
+    if (item.empty()) continue;
+    std::string_view value = item;
+    const std::string name = LabelName(WithoutSpace(TakePart(value, ':')));
+    if (name.empty() || value.empty()) {
+      RMQ_LOG(log, kWarn, "metrics", "metricsLabel: '{}' is left out: it is not name:value", item);
+    } else if (name.starts_with("__") || !taken.insert(name).second) {
+      RMQ_LOG(log, kWarn, "metrics", "metricsLabel: '{}' is left out: its name is taken", item);
+    } else {
+      labels += "," + Labels({{name, WithoutSpace(value)}});
+    }
+  }
+  return labels;
+}
+
+Result<std::string> Gzip(std::string& text) {
+  constexpr int kGzipWindow = MAX_WBITS + 16;
+  z_stream stream{};
+  if (deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY) != Z_OK) {
+    return Fail(ErrorCode::kResourceExhausted, "gzip: no memory");
+  }
+  stream.next_in = reinterpret_cast<Bytef*>(text.data());
+  stream.avail_in = static_cast<uInt>(text.size());
+  constexpr uInt kPiece = 64 << 10;
+  std::string packed;
+  do {
+    packed.resize(stream.total_out + kPiece);
+    stream.next_out = reinterpret_cast<Bytef*>(packed.data() + stream.total_out);
+    stream.avail_out = kPiece;
+  } while (deflate(&stream, Z_FINISH) == Z_OK);
+  packed.resize(stream.total_out);
+  deflateEnd(&stream);
+  return packed;
+}
+
+}  // namespace
+
+Exporter::Exporter(runtime::Runtime& runtime, Source& source)
+    : runtime_(runtime), source_(source), started_(runtime.clock().WallNow()) {}
+
+Exporter::~Exporter() = default;
+
+Result<void> Exporter::Start(Context& ctx, const Options& options, std::string_view bind_address,
+                             const Node& node) {
+  runtime::Log& log = runtime_.log();
+  const ExporterType type = TypeOf(options);
+  if (type == ExporterType::kDisable) return {};
+  if (type != ExporterType::kProm) {
+    RMQ_LOG(log, kWarn, "metrics", "metricsExporterType={}: no metrics are exported; PROM is known",
+            options.type);
+    return {};
+  }
+  labels_ = CommonLabels(log, node, options.labels);
+
+  const std::string_view host = options.host.empty() ? bind_address : options.host;
+  Context timed = ctx.WithTimeout(kResolveTimeout);
+  const auto ips = runtime_.network().Resolve(timed, host);
+  if (!ips.has_value() || ips->empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("metricsPromExporterHost {}: no such address", host));
+  }
+  auto server = http::Server::Listen(
+      ctx, runtime_, {ips->front(), static_cast<uint16_t>(options.port)},
+      [this](Context& own, const http::Request& request) { return Answer(own, request); },
+      {.limits = {.body_bytes = 0}, .max_connections = kMaxConnections});
+  if (!server.has_value()) {
+    return Fail(WithContext(server.error(), "metricsPromExporterHost, metricsPromExporterPort"));
+  }
+  server_ = *std::move(server);
+  RMQ_LOG(log, kInfo, "metrics", "serving on http://{}/metrics", server_->local().ToString());
+  return {};
+}
+
+void Exporter::Close(Context& ctx) {
+  if (server_ != nullptr) server_->Close(ctx);
+}
+
+http::Response Exporter::Answer(Context& ctx, const http::Request& request) {
+  if (request.method != "GET") {
+    http::Response response = http::TextResponse(405, "GET or HEAD\n");
+    response.headers.emplace_back("Allow", "GET, HEAD");
+    return response;
+  }
+  // The second name of each is Apache's.
+  if (request.path == "/livez" || request.path == "/-/healthy") {
+    return http::TextResponse(200, "alive\n");
+  }
+  if (request.path == "/readyz") {
+    const Readiness readiness = CheckReadiness();
+    return http::TextResponse(
+        readiness.ready ? 200 : 503,
+        fmt::format("{}: {}\n", readiness.ready ? "ready" : "not ready", readiness.state));
+  }
+  if (request.path != "/metrics" && request.path != "/") {
+    return http::TextResponse(404, "there are /metrics, /livez and /readyz\n");
+  }
+  const bool gzip = request.header("Accept-Encoding").value_or("").contains("gzip");
+  Result<std::string> text = Scrape(ctx, gzip);
+  if (!text.has_value()) return http::TextResponse(503, text.error().ToString() + "\n");
+  http::Response response{.headers = {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}},
+                          .body = *std::move(text)};
+  if (gzip) response.headers.emplace_back("Content-Encoding", "gzip");
+  return response;
+}
+
+Readiness Exporter::CheckReadiness() {
+  return runtime_.stop().cancelled() ? Readiness{.state = "stops"} : source_.CheckReadiness();
+}
+
+Result<std::string> Exporter::Scrape(Context& ctx, bool gzip) {
+  RMQ_TRY(const auto alone, scraping_.Lock(ctx));
+  auto page = std::make_unique<Page>(labels_);
+  page->Gauge("rocketmq_ready", "1 if /readyz answers 200.").Add(CheckReadiness().ready ? 1 : 0);
+  page->Gauge("rocketmq_start_time_seconds", "When the server was started, in Unix time.")
+      .Add(started_.ms / 1000);
+  RMQ_TRY(source_.Measure(ctx, *page));
+  Result<std::string> text;
+  ctx.executor().Offload(ctx, [&] {
+    text = page->Text();
+    page.reset();
+    if (gzip) text = Gzip(*text);
+  });
+  return text;
+}
+
+}  // namespace rmq::metrics

@@ -1,0 +1,46 @@
+#include "metrics/options.h"
+
+#include <array>
+#include <optional>
+
+#include "base/text.h"
+#include "config/address_faults.h"
+
+namespace rmq::metrics {
+namespace {
+
+std::optional<ExporterType> ParseType(std::string_view text) {
+  constexpr std::array<std::string_view, 4> kNames = {"DISABLE", "OTLP_GRPC", "PROM", "LOG"};
+  if (text.empty()) return ExporterType::kDisable;
+  for (size_t i = 0; i < kNames.size(); ++i) {
+    if (SameIgnoringCase(text, kNames[i]) || text == std::to_string(i)) {
+      return static_cast<ExporterType>(i);
+    }
+  }
+  return std::nullopt;
+}
+
+std::string FaultOfType(std::string_view text) {
+  return ParseType(text).has_value() ? "" : "must be PROM or DISABLE";
+}
+
+std::string FaultOfHost(std::string_view text) {
+  const bool fine = text.empty() || config::IsHostName(text) || IpAddress::Parse(text).has_value();
+  return fine ? "" : "neither an IP address nor the name of a host";
+}
+
+}  // namespace
+
+void AddKeys(config::ConfigSchema& schema, Options& options) {
+  constexpr auto kAtStart = config::ConfigEffect::kAtStart;
+  schema.Add("metricsExporterType", options.type, kAtStart, {.fault = FaultOfType});
+  schema.Add("metricsPromExporterHost", options.host, kAtStart, {.fault = FaultOfHost});
+  schema.Add("metricsPromExporterPort", options.port, kAtStart, {.min = 0, .max = 65'535});
+  schema.Add("metricsLabel", options.labels, kAtStart);
+}
+
+ExporterType TypeOf(const Options& options) {
+  return ParseType(options.type).value();
+}
+
+}  // namespace rmq::metrics

@@ -1,0 +1,97 @@
+#include "metrics/page.h"
+
+#include <fmt/format.h>
+
+#include <vector>
+
+namespace rmq::metrics {
+namespace {
+
+// The bytes of the UTF-8 character that `text` begins with; 0 if it begins with none.
+size_t CharacterSize(std::string_view text) {
+  const auto first = static_cast<uint8_t>(text[0]);
+  if (first < 0x80) return 1;
+  const size_t size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  if (first < 0xc2 || first > 0xf4 || text.size() < size) return 0;
+  // The second byte rules out longer forms, surrogates and what lies beyond U+10FFFF.
+  uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
+  uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
+  for (size_t i = 1; i < size; ++i, low = 0x80, high = 0xbf) {
+    const auto byte = static_cast<uint8_t>(text[i]);
+    if (byte < low || byte > high) return 0;
+  }
+  return size;
+}
+
+void AppendEscaped(std::string_view value, std::string& to) {
+  while (!value.empty()) {
+    const size_t size = CharacterSize(value);
+    if (size == 0) {
+      to += fmt::format("%{:02X}", static_cast<uint8_t>(value[0]));
+    } else if (size > 1) {
+      to += value.substr(0, size);
+    } else if (value[0] == '\n') {
+      to += "\\n";
+    } else {
+      if (value[0] == '"' || value[0] == '\\') to += '\\';
+      to += value[0];
+    }
+    value.remove_prefix(size == 0 ? 1 : size);
+  }
+}
+
+}  // namespace
+
+std::string Labels(std::initializer_list<std::pair<std::string_view, std::string_view>> labels) {
+  std::string text;
+  for (const auto& [name, value] : labels) {
+    if (!text.empty()) text += ',';
+    text.append(name).append("=\"");
+    AppendEscaped(value, text);
+    text += '"';
+  }
+  return text;
+}
+
+std::string LowerCase(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) {
+    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
+  }
+  return lower;
+}
+
+void Family::AppendText(std::string_view common_labels, std::string& text) const {
+  text += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name_, help_, type_);
+  // To Prometheus before 3.0, le="5.0" and le="5" are two series. Apache's have the point.
+  std::vector<std::string> buckets;
+  for (const int64_t bound : bounds_) {
+    buckets.push_back(fmt::format(",le=\"{}.0\"", bound / divisor_));
+  }
+  buckets.emplace_back(",le=\"+Inf\"");
+
+  auto value = values_.begin();
+  for (const std::string& labels : labels_) {
+    const auto line = [&](std::string_view suffix, std::string_view bucket, auto number) {
+      text.append(name_).append(suffix).append("{").append(common_labels);
+      if (!labels.empty()) text.append(",").append(labels);
+      text.append(bucket).append("} ").append(fmt::to_string(number)).append("\n");
+    };
+    if (bounds_.empty()) {
+      line("", "", *value++);
+      continue;
+    }
+    int64_t count = 0;
+    for (const std::string& bucket : buckets) line("_bucket", bucket, count += *value++);
+    line("_count", "", count);
+    line("_sum", "", static_cast<double>(*value++) / static_cast<double>(divisor_));
+  }
+}
+
+std::string Page::Text() const {
+  std::string text;
+  for (const Family& family : families_) family.AppendText(common_labels_, text);
+  return text;
+}
+
+}  // namespace rmq::metrics
