@@ -1,4 +1,5 @@
 # The only CMake functions of the project: rmq_library, rmq_test, rmq_program and rmq_fuzz.
+# With RMQ_CLIENT_ONLY they make no tests, no programs and no libraries FOR_TESTS.
 
 # What every target of ours is compiled with.
 add_library(rmq_options INTERFACE)
@@ -30,6 +31,10 @@ endif()
 if(RMQ_WARNINGS_AS_ERRORS)
   target_compile_options(rmq_options INTERFACE -Werror)
 endif()
+if(NOT PROJECT_IS_TOP_LEVEL)
+  # The other project may have more warnings, and make errors of them.
+  target_compile_options(rmq_options INTERFACE -w)
+endif()
 if(RMQ_SANITIZE)
   target_compile_options(rmq_options INTERFACE -fsanitize=${RMQ_SANITIZE} -fno-sanitize-recover=all
     # In tests, checks for undefined behaviour double the time to compile.
@@ -58,7 +63,7 @@ if(RMQ_FUZZ)
   target_link_options(rmq_options INTERFACE -fsanitize=address)
 endif()
 find_program(RMQ_MOLD mold)
-if(RMQ_MOLD)
+if(RMQ_MOLD AND PROJECT_IS_TOP_LEVEL)
   target_link_options(rmq_options INTERFACE -fuse-ld=mold)
 endif()
 
@@ -66,7 +71,10 @@ endif()
 # DEPS are what its headers need and must agree with the layer table (tools/check layers);
 # PRIVATE are third-party libraries its sources need.
 function(rmq_library)
-  cmake_parse_arguments(ARG "" "NAME" "SRCS;DEPS;PRIVATE" ${ARGN})
+  cmake_parse_arguments(ARG "FOR_TESTS" "NAME" "SRCS;DEPS;PRIVATE" ${ARGN})
+  if(ARG_FOR_TESTS AND RMQ_CLIENT_ONLY)
+    return()
+  endif()
   add_library(rmq_${ARG_NAME} STATIC ${ARG_SRCS})
   add_library(rmq::${ARG_NAME} ALIAS rmq_${ARG_NAME})
   target_link_libraries(rmq_${ARG_NAME} PUBLIC rmq_options ${RMQ_FMT} ${ARG_DEPS} PRIVATE ${ARG_PRIVATE})
@@ -75,6 +83,9 @@ endfunction()
 # rmq_test(NAME store_test SRCS a_test.cc DEPS rmq::store): a GoogleTest program, one ctest entry.
 # SHARES_NAMES: its files name different things alike, so that they can't be compiled as one.
 function(rmq_test)
+  if(RMQ_CLIENT_ONLY)
+    return()
+  endif()
   cmake_parse_arguments(ARG "SHARES_NAMES" "NAME;TIMEOUT" "SRCS;DEPS" ${ARGN})
   add_executable(${ARG_NAME} ${ARG_SRCS})
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS} GTest::gmock GTest::gtest_main)
@@ -98,6 +109,9 @@ endfunction()
 # allocator is jemalloc, which takes a quarter off the time of a simulated cluster; sanitizers bring
 # their own.
 function(rmq_program)
+  if(RMQ_CLIENT_ONLY)
+    return()
+  endif()
   cmake_parse_arguments(ARG "" "NAME" "SRCS;DEPS" ${ARGN})
   add_executable(${ARG_NAME} ${ARG_SRCS})
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})

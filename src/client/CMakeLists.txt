@@ -42,7 +42,7 @@ rmq_library(NAME client
     transaction_producer.cc
   DEPS rmq::filter rmq::remoting)
 
-rmq_library(NAME client_fakes SRCS fake_cluster_for_test.cc DEPS rmq::client rmq::sim)
+rmq_library(NAME client_fakes FOR_TESTS SRCS fake_cluster_for_test.cc DEPS rmq::client rmq::sim)
 rmq_test(NAME client_test SHARES_NAMES
   SRCS
     allocation_test.cc
@@ -71,6 +71,17 @@ rmq_library(NAME rocketmq
     library/transaction_producer.cc
   DEPS rmq::client rmq::real)
 target_include_directories(rmq_rocketmq PUBLIC include)
+
+# For projects that build it as a part of theirs. It passes on no flag and no private header.
+add_library(rmq_public INTERFACE)
+add_library(rocketmq::rocketmq ALIAS rmq_public)
+target_include_directories(rmq_public SYSTEM INTERFACE include)
+target_compile_features(rmq_public INTERFACE cxx_std_20)
+target_link_libraries(rmq_public INTERFACE $<LINK_ONLY:rmq_rocketmq>)
+if(RMQ_CLIENT_ONLY)
+  return()
+endif()
+
 rmq_test(NAME client_library_test SRCS library/library_test.cc
          DEPS rmq::rocketmq rmq::client_fakes rmq::real)
 
@@ -91,17 +102,3 @@ set_target_properties(
   sync_producer async_producer delayed_producer transaction_producer push_consumer orderly_consumer
   retrying_consumer pull_consumer lite_pull_consumer condition_consumer request_reply traced_producer
   PROPERTIES CXX_STANDARD 20)
-
-# One archive of all that it needs of ours; rocketmq.pc names the rest.
-set(parts rocketmq client filter remoting wire real runtime base)
-list(TRANSFORM parts PREPEND rmq_ OUTPUT_VARIABLE targets)
-list(TRANSFORM targets REPLACE "(.+)" "addlib $<TARGET_FILE:\\1>\n" OUTPUT_VARIABLE lines)
-list(JOIN lines "" lines)
-file(GENERATE OUTPUT librocketmq.mri CONTENT "create librocketmq.a\n${lines}save\nend\n")
-add_custom_command(OUTPUT librocketmq.a COMMAND ${CMAKE_AR} -M < librocketmq.mri
-                   DEPENDS ${targets} ${CMAKE_CURRENT_BINARY_DIR}/librocketmq.mri)
-add_custom_target(librocketmq DEPENDS librocketmq.a)
-configure_file(rocketmq.pc.in rocketmq.pc @ONLY)
-install(DIRECTORY include/rocketmq DESTINATION include)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/librocketmq.a DESTINATION lib)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/rocketmq.pc DESTINATION lib/pkgconfig)

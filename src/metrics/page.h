@@ -89,7 +89,8 @@ Result<void> ForEachInTurns(Context& ctx, const Map& map, const Visit& visit) {
   for (auto entry = map.begin(); entry != map.end();) {
     const typename Map::key_type key = entry->first;
     visit(key, entry->second);
-    if (++visited % kEntriesOfATurn == 0) RMQ_TRY(ctx.Yield());
+    // After a Yield the executor would go on with its batch, without looking at its sockets.
+    if (++visited % kEntriesOfATurn == 0) RMQ_TRY(ctx.SleepFor(microseconds(50)));
     entry = map.upper_bound(key);
   }
   return {};

@@ -1,5 +1,3 @@
-find_package(rapidcheck REQUIRED)
-
 rmq_library(NAME namesrv
   SRCS
     kv_config.cc

@@ -5,10 +5,12 @@ rmq_library(NAME runtime
 rmq_test(NAME runtime_test SRCS executor_test.cc DEPS rmq::runtime)
 
 # What every Runtime must do; src/real and src/sim run it against theirs.
-rmq_library(NAME runtime_conformance
+rmq_library(NAME runtime_conformance FOR_TESTS
   SRCS conformance.cc conformance_channels.cc conformance_directories.cc conformance_executor.cc
        conformance_fibers.cc conformance_files.cc conformance_gates.cc
        conformance_interruptions.cc conformance_listeners.cc conformance_locks.cc
        conformance_stream_ends.cc conformance_streams.cc conformance_time.cc conformance_tools.cc
   DEPS rmq::runtime PRIVATE GTest::gmock)
-set_target_properties(rmq_runtime_conformance PROPERTIES UNITY_BUILD OFF)  # The files share names.
+if(NOT RMQ_CLIENT_ONLY)
+  set_target_properties(rmq_runtime_conformance PROPERTIES UNITY_BUILD OFF)  # The files share names.
+endif()

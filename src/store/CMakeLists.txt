@@ -1,4 +1,3 @@
-find_package(rapidcheck REQUIRED)
 rmq_library(NAME store
   SRCS
     appender.cc

@@ -1,7 +1,6 @@
 find_library(RMQ_ISAL isal REQUIRED)
 find_library(RMQ_LZ4 lz4 REQUIRED)
 find_library(RMQ_ZSTD zstd REQUIRED)
-find_package(rapidcheck REQUIRED)
 
 rmq_library(NAME wire
   SRCS

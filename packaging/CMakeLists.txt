@@ -1,0 +1,32 @@
+# What `cmake --install` installs, in the components `library` and `servers`. The target `installed`
+# builds all of it; what has not been built is left out.
+
+# One archive of all that the library needs of ours; rocketmq.pc and rocketmqConfig.cmake name the rest.
+set(parts rocketmq client filter remoting wire real runtime base)
+list(TRANSFORM parts PREPEND rmq_ OUTPUT_VARIABLE targets)
+list(TRANSFORM targets REPLACE "(.+)" "addlib $<PATH:RELATIVE_PATH,$<TARGET_FILE:\\1>,${CMAKE_CURRENT_BINARY_DIR}>\n"
+     OUTPUT_VARIABLE lines)
+list(JOIN lines "" lines)
+file(GENERATE OUTPUT librocketmq.mri CONTENT "create librocketmq.a\n${lines}save\nend\n")
+add_custom_command(OUTPUT librocketmq.a COMMAND ${CMAKE_AR} -M < librocketmq.mri
+                   DEPENDS ${targets} ${CMAKE_CURRENT_BINARY_DIR}/librocketmq.mri)
+add_custom_target(librocketmq ALL DEPENDS librocketmq.a)
+add_custom_target(installed)
+add_dependencies(installed librocketmq)
+
+include(CMakePackageConfigHelpers)
+write_basic_package_version_file(rocketmqConfigVersion.cmake COMPATIBILITY SameMajorVersion)
+configure_file(rocketmq.pc.in rocketmq.pc @ONLY)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/src/client/include/rocketmq DESTINATION include COMPONENT library)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/librocketmq.a DESTINATION lib COMPONENT library OPTIONAL)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/rocketmq.pc DESTINATION lib/pkgconfig COMPONENT library)
+install(FILES rocketmqConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/rocketmqConfigVersion.cmake
+        DESTINATION lib/cmake/rocketmq COMPONENT library)
+
+if(NOT RMQ_CLIENT_ONLY)
+  set(programs mqnamesrv mqbroker mqfiltersrv mqstandalone storectl)
+  add_dependencies(installed ${programs})
+  install(TARGETS ${programs} DESTINATION bin COMPONENT servers OPTIONAL)
+  install(DIRECTORY monitoring DESTINATION share/rocketmq COMPONENT servers)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/rocketmq-cpp COMPONENT servers)
+endif()
