@@ -39,6 +39,7 @@ rmq_library(NAME broker
     shift.cc
     store_admin.cc
     subscription_groups.cc
+    surveyor.cc
     table_copier.cc
     timed_delivery.cc
     timed_message.cc

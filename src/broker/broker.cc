@@ -147,8 +147,12 @@ class Broker {
   // Closes the store, too.
   Result<void> Run(Context& ctx) {
     Result<void> served = Start(ctx);
+    OfferGlance([this](std::string_view since) {
+      return hears_arrivals_ ? std::optional(shift_->service().Glance(since)) : std::nullopt;
+    });
     monitor_.StoreIsRecovered();
     if (served.has_value()) served = ServeShifts(ctx);
+    OfferGlance(nullptr);
     monitor_.EndOfShift();
     if (replication_.has_value()) replication_->Close(ctx);
     if (served.has_value()) served = metadata_->PersistAll(ctx);
@@ -167,6 +171,10 @@ class Broker {
   }
 
  private:
+  void OfferGlance(Glance glance) {
+    if (options_.offer_glance) options_.offer_glance(std::move(glance));
+  }
+
   Result<void> Start(Context& ctx) {
     // First: if something else fails, the store says at the next start that all went well.
     RMQ_TRY(recovered_ends_.Begin(ctx, runtime_, config_.store_root, *store_,

@@ -5,6 +5,8 @@
 // Rules: spec/wire/broker.md.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,8 +14,13 @@
 #include "base/result.h"
 #include "base/unique_function.h"
 #include "runtime/runtime.h"
+#include "wire/survey.h"
 
 namespace rmq::broker {
+
+// A broker's state, without a request and without any effect on the broker: what has changed since
+// the survey of version `since`. Empty while the broker has no role. Never suspends.
+using Glance = std::function<std::optional<wire::BrokerSurvey>(std::string_view since)>;
 
 struct BrokerOptions {
   // broker.conf: a .properties file with Apache's keys, read by the daemon. Empty: none.
@@ -30,6 +37,9 @@ struct BrokerOptions {
   std::string working_directory;
   // Called once, when requests are served; must not suspend. `address` is what clients are told.
   UniqueFunction<void(const std::string& broker_name, const std::string& address)> started;
+  // For recordings. Called with a Glance once the store is open, and with an empty one before it
+  // closes.
+  std::function<void(Glance)> offer_glance;
 };
 
 // Recovers the store, serves until runtime.stop() or ctx is cancelled or the store has failed, then

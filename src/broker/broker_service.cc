@@ -314,7 +314,20 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
   dispatcher_.stats().Describe(state.table);
-  return request.OkWithJson(state);
+  const auto since = request.command().ext_fields.Find(wire::kSurveyField);
+  if (!since.has_value()) return request.OkWithJson(state);
+  wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
+  survey.status = std::move(state.table);
+  wire::RemotingCommand response = request.OkWithJson(survey);
+  response.ext_fields.Set(wire::kSurveyField, survey.version);
+  return response;
+}
+
+wire::BrokerSurvey BrokerService::Glance(std::string_view since) {
+  wire::BrokerSurvey survey = surveyor_.Glance(since);
+  survey.status = StoreStatus(parts_);
+  survey.status["transactionsOpen"] = fmt::to_string(transactions_.open_count());
+  return survey;
 }
 
 }  // namespace rmq::broker

@@ -12,6 +12,7 @@
 #include "broker/reply_processor.h"
 #include "broker/retry_processor.h"
 #include "broker/send_processor.h"
+#include "broker/surveyor.h"
 #include "broker/table_copier.h"
 #include "broker/timed_delivery.h"
 #include "broker/transactions.h"
@@ -34,6 +35,9 @@ class BrokerService : public remoting::RequestHandler {
 
   // From MessageStore::OnArrival.
   void Arrived(const store::MessageArrival& arrival);
+
+  // Surveyor::Glance, with the part of the status that needs no disk.
+  wire::BrokerSurvey Glance(std::string_view since);
 
   // Reads what the duties of a master have stored. Before the first request. kCancelled: the broker
   // was told to stop meanwhile.
@@ -82,6 +86,7 @@ class BrokerService : public remoting::RequestHandler {
   FilterServers filter_servers_;
   ClientProcessor clients_;
   QueryProcessor query_;
+  Surveyor surveyor_{parts_};
   remoting::Dispatcher dispatcher_;
   bool leaving_ = false;
   bool refuses_sends_ = false;

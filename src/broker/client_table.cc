@@ -50,6 +50,12 @@ SubscriptionChange UpdateSubscriptions(ConsumerGroup& group, const std::string& 
                     }) > 0;
   std::erase_if(named_by_member, [&](const auto& entry) { return !named.contains(entry.first); });
   changed.any |= changed.topics;
+  std::vector<wire::SimpleSubscriptionData>& own = group.named_subscriptions[client_id];
+  own.clear();
+  for (const wire::SubscriptionData& one : data) {
+    own.push_back({one.sub_string, one.expression_type, one.topic});
+  }
+  std::ranges::sort(own, {}, &wire::SimpleSubscriptionData::topic);
   return changed;
 }
 
@@ -163,6 +169,12 @@ void ClientTable::Tell(std::string_view name) {
   if (group != consumers_.end()) HasChanged(group->first, group->second);
 }
 
+void ClientTable::NotePull(std::string_view name, const std::string& topic, int32_t queue_id,
+                           const ConsumerGroup::Pull& pull) {
+  const auto group = consumers_.find(name);
+  if (group != consumers_.end()) group->second.pulls[topic][queue_id] = pull;
+}
+
 void ClientTable::RegisterProducer(const ClientChannel& channel, std::string_view group) {
   Join(producers_[std::string(group)],
        {.group = std::string(group), .client_id = channel.client_id}, channel);
@@ -187,6 +199,7 @@ void ClientTable::HasLeft(ConsumerGroups::iterator group, std::string_view clien
   const Members& members = group->second.members;
   const auto named = group->second.named_versions.find(client_id);
   if (named != group->second.named_versions.end() && !members.contains(client_id)) {
+    group->second.named_subscriptions.erase(named->first);
     group->second.named_versions.erase(named);
   }
   HasChanged(group->first, group->second);

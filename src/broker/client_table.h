@@ -25,6 +25,7 @@
 #include "runtime/executor.h"
 #include "wire/heartbeat_data.h"
 #include "wire/language_code.h"
+#include "wire/subscription_group_config.h"
 
 namespace rmq::broker {
 
@@ -47,6 +48,14 @@ struct ConsumerGroup {
   Members members;
   // The versions of the subscriptions in each member's last full heartbeat, by client id and topic.
   std::map<std::string, std::map<std::string, int64_t>, std::less<>> named_versions;
+  // For surveys: those subscriptions, by topic, and the last pull of each topic and queue.
+  std::map<std::string, std::vector<wire::SimpleSubscriptionData>, std::less<>> named_subscriptions;
+  struct Pull {
+    uint64_t connection = 0;
+    QueueOffset from;
+    Tick at;
+  };
+  std::map<std::string, std::map<int32_t, Pull>, std::less<>> pulls;
 
   // Of several with one client id the one that was heard of last; null if there is none.
   const ClientChannel* FindMember(std::string_view client_id) const;
@@ -70,6 +79,9 @@ class ClientTable {
   bool RegisterConsumer(const ClientChannel& channel, const wire::ConsumerData& data,
                         bool without_subscriptions, bool tell);
   void Tell(std::string_view group);
+  // Nothing is kept of a group without members.
+  void NotePull(std::string_view group, const std::string& topic, int32_t queue_id,
+                const ConsumerGroup::Pull& pull);
   void RegisterProducer(const ClientChannel& channel, std::string_view group);
   // The client that has asked for it over `connection`.
   void UnregisterConsumer(std::string_view group, std::string_view client_id,

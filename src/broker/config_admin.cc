@@ -14,7 +14,7 @@ namespace rmq::broker {
 
 Answer ReadConfigText(BrokerParts& parts, Request& request) {
   wire::RemotingCommand response = request.Ok();
-  response.body = Bytes::Copy(parts.settings.schema().Text());
+  parts.settings.Show(request.command(), response);
   wire::EncodeHeader(
       wire::GetBrokerConfigResponseHeader{.version = wire::ToJson(parts.topics.data_version())},
       response.ext_fields);
@@ -121,6 +121,17 @@ Result<wire::KVTable> RuntimeInfo(Context& ctx, BrokerParts& parts) {
   DescribeQueues(parts, t);
   parts.stats.Describe(stats, ctx.Now(), t);
   return body;
+}
+
+std::map<std::string, std::string> StoreStatus(BrokerParts& parts) {
+  const store::StoreStats stats = parts.store.Stats();
+  std::map<std::string, std::string> t{
+      {"msgPutTotalTodayNow", fmt::to_string(stats.put_count)},
+      {"msgGetTotalTodayNow", fmt::to_string(stats.get_message_count)},
+      {"brokerVersionDesc", wire::MqVersionName(wire::kOurVersion)}};
+  DescribeStore(stats, t);
+  DescribeRetention(parts, stats, t);
+  return t;
 }
 
 }  // namespace rmq::broker

@@ -117,6 +117,10 @@ Answer PullProcessor::HandlePull(Request& request) {
   if (!Check(pull) || !CheckSubscription(pull) || FollowsReset(pull) || TakeBack(pull)) {
     return remoting::kAnswersItself;
   }
+  parts_.clients.NotePull(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
+                          {.connection = pull.request.connection()->id(),
+                           .from = QueueOffset{pull.header.queue_offset},
+                           .at = pull.request.arrived()});
   if ((pull.header.sys_flag & wire::kPullCommitsFlag) != 0) {
     // What may not count is left out: the pull is answered all the same.
     (void)CommitOffset(parts_, pull.request.connection()->id(), pull.header.consumer_group,

@@ -10,6 +10,8 @@
 #include "base/text.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
+#include "wire/config_description.h"
+#include "wire/json_bean.h"
 #include "wire/properties_text.h"
 #include "wire/saved_text.h"
 
@@ -23,6 +25,26 @@ constexpr uint64_t kMaxFileSize = 1 << 20;
 // Never changed over the network, whatever configBlackList says (CVE-2023-33246, CVE-2023-37582).
 constexpr std::string_view kFixedKeys[] = {"configBlackList", "rocketmqHome", "brokerConfigPath",
                                            "configStorePath", "kvConfigPath"};
+
+wire::KeyDescription DescribeKey(const ConfigKey& key) {
+  // In the order of their enums.
+  constexpr const char* kTypes[] = {"bool", "int", "long", "double", "string"};
+  constexpr const char* kEffects[] = {"live", "start", "none"};
+  constexpr const char* kOrigins[] = {"default", "file", "environment", "flag", "update"};
+  wire::KeyDescription described{.name = key.name,
+                                 .type = kTypes[static_cast<size_t>(key.type)],
+                                 .default_value = key.default_text,
+                                 .one_of = {key.rule.one_of.begin(), key.rule.one_of.end()},
+                                 .effect = kEffects[static_cast<size_t>(key.use.effect)],
+                                 .important = key.rule.important,
+                                 .value = key.text,
+                                 .running = key.used_text,
+                                 .origin = kOrigins[static_cast<size_t>(key.origin)]};
+  const ConfigRule any;
+  if (key.rule.min != any.min) described.min = key.rule.min;
+  if (key.rule.max != any.max) described.max = key.rule.max;
+  return described;
+}
 
 }  // namespace
 
@@ -76,6 +98,20 @@ void Settings::WarnOfIgnoredKeys() {
 void Settings::StoreIn(std::string path) {
   file_ = std::move(path);
   file_may_be_missing_ = true;
+}
+
+void Settings::Show(const wire::RemotingCommand& request, wire::RemotingCommand& response) const {
+  if (!request.ext_fields.Find(wire::kDescribeField).has_value()) {
+    response.body = Bytes::Copy(schema_.Text());
+    return;
+  }
+  wire::ConfigDescription description{.file = file_};
+  for (const ConfigKey& key : schema_.keys()) {
+    description.keys.push_back(DescribeKey(key));
+    description.keys.back().locked = IsBlackListed(key.name);
+  }
+  response.body = Bytes::Copy(wire::ToJson(description));
+  response.ext_fields.Set(wire::kDescribeField, true);
 }
 
 bool Settings::IsBlackListed(std::string_view key) const {

@@ -21,6 +21,7 @@
 #include "config/schema.h"
 #include "runtime/mutex.h"
 #include "runtime/runtime.h"
+#include "wire/remoting_command.h"
 #include "wire/response_code.h"
 
 namespace rmq::config {
@@ -53,6 +54,10 @@ class Settings {
 
   // Updates go to `path`, a file that need not exist, instead of the one that was read.
   void StoreIn(std::string path);
+
+  // Fills the response to a GET_*_CONFIG: keys and values, or their description if the request asks
+  // for that (CONFIG-9).
+  void Show(const wire::RemotingCommand& request, wire::RemotingCommand& response) const;
 
   struct Answer {
     wire::ResponseCode code = wire::ResponseCode::kSuccess;

@@ -33,6 +33,8 @@ class SqlExpression {
 
   // `properties` as a stored message has them (wire/message_properties.h).
   bool Matches(std::string_view properties) const;
+  // Of the properties that it asks for.
+  const std::vector<std::string>& names() const { return names_; }
 
  private:
   friend class SqlParser;

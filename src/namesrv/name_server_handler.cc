@@ -401,7 +401,7 @@ Answer NameServerHandler::DeleteKv(Context& ctx, Request& request) {
 
 Answer NameServerHandler::ReadConfig(Request& request) {
   wire::RemotingCommand response = request.Ok();
-  response.body = Bytes::Copy(settings_.schema().Text());
+  settings_.Show(request.command(), response);
   return response;
 }
 
