@@ -2,12 +2,13 @@
 rmq_library(NAME apps SRCS flags.cc program.cc DEPS rmq::real)
 rmq_test(NAME apps_test SRCS flags_test.cc program_test.cc DEPS rmq::apps)
 rmq_test(NAME standalone_test SRCS standalone_test.cc standalone.cc demo.cc
-         DEPS rmq::namesrv rmq::broker rmq::filtersrv rmq::client rmq::sim)
+         DEPS rmq::namesrv rmq::broker rmq::filtersrv rmq::console rmq::http_for_test rmq::sim)
 
 rmq_program(NAME mqnamesrv SRCS mqnamesrv.cc DEPS rmq::apps rmq::namesrv)
 rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::apps rmq::broker)
 rmq_program(NAME mqfiltersrv SRCS mqfiltersrv.cc DEPS rmq::apps rmq::broker rmq::filtersrv)
 add_dependencies(apps_test mqbroker)  # It is run.
 rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc
-            DEPS rmq::apps rmq::namesrv rmq::broker rmq::filtersrv rmq::client)
+            DEPS rmq::apps rmq::namesrv rmq::broker rmq::filtersrv rmq::console)
+rmq_program(NAME mqconsole SRCS mqconsole.cc DEPS rmq::apps rmq::console)
 rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc process_stats.cc DEPS rmq::apps rmq::client)

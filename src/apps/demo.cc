@@ -8,13 +8,15 @@
 #include "client/push_consumer.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
+#include "wire/name_rules.h"
 
 namespace rmq::apps {
 namespace {
 
 constexpr const char* kTopic = "demo";
 constexpr int kSenders = 32;
-constexpr seconds kPatience{60};  // with a consumer that gets nothing
+constexpr int64_t kMostTraced = 1000;  // for the Console; more messages are sent for their speed
+constexpr seconds kPatience{60};       // with a consumer that gets nothing
 
 // Many fibers send at a time, so that a round trip is not waited for by everything behind it.
 Result<void> SendAll(Context& ctx, client::Producer& producer, const std::string& run,
@@ -87,8 +89,9 @@ Result<void> Demonstrate(Context& ctx, client::ClientInstance& client, const std
 
 Result<DemoResult> RunDemo(Context& ctx, runtime::Runtime& runtime, const std::string& name_server,
                            int64_t count) {
-  RMQ_TRY(const auto client,
-          client::ClientInstance::Create(runtime, {.name_servers = name_server}));
+  const std::string traces(count <= kMostTraced ? wire::kTraceTopic : "");
+  RMQ_TRY(const auto client, client::ClientInstance::Create(
+                                 runtime, {.name_servers = name_server, .trace_topic = traces}));
   const std::string run = fmt::format("{:x}", runtime.clock().WallNow().ms);
   DemoResult result;
   const Result<void> shown = Demonstrate(ctx, *client, run, count, result);

@@ -1,5 +1,5 @@
-// mqstandalone: a NameServer and a broker in one process, for trying things out. It shows itself by
-// a round of messages, then serves until it is stopped.
+// mqstandalone: a NameServer, a broker and the Console in one process, for trying things out. It
+// shows itself by a round of messages, then serves until it is stopped.
 
 #include <fmt/format.h>
 
@@ -9,6 +9,7 @@
 #include "apps/demo.h"
 #include "apps/program.h"
 #include "apps/standalone.h"
+#include "console/console.h"
 
 namespace {
 
@@ -28,7 +29,14 @@ constexpr Flag kFlags[] = {
     {.long_name = "broker-port",
      .takes_value = true,
      .help = "Default: 10911; the port two below is taken as well"},
-    {.long_name = "port-offset", .takes_value = true, .help = "Added to both ports"},
+    {.long_name = "console-port",
+     .takes_value = true,
+     .help = "Default: 8082, on loopback; if it is taken, a free one"},
+    {.long_name = "port-offset", .takes_value = true, .help = "Added to all three ports"},
+    {.long_name = "no-console", .help = "Run no Console"},
+    {.long_name = "console-pages",
+     .takes_value = true,
+     .help = "Serve the pages of this directory"},
     {.long_name = "broker-ip",
      .takes_value = true,
      .help = "The address clients are told (default: 127.0.0.1)"},
@@ -52,6 +60,10 @@ Result<StandaloneOptions> OptionsFrom(const FlagValues& flags) {
   StandaloneOptions options;
   RMQ_TRY(options.name_server_port, PortFrom(flags, "namesrv-port", 9876));
   RMQ_TRY(options.broker_port, PortFrom(flags, "broker-port", 10911));
+  const Result<uint16_t> console = PortFrom(flags, "console-port", rmq::console::kDefaultPort);
+  if (flags.Has("console-port")) RMQ_TRY(console);
+  if (!flags.Has("no-console")) options.console_port = console.value_or(0);
+  options.console_pages = flags.Get("console-pages");
   if (flags.Has("broker-ip")) options.broker_ip = flags.Get("broker-ip");
   options.filter_server = flags.Has("filter-server");
   const std::filesystem::path data = flags.Has("data") ? flags.Get("data") : "data";
@@ -76,7 +88,11 @@ void Print(const DemoResult& demo) {
       Milliseconds(demo.consuming), PerSecond(demo.consumed, demo.consuming), demo.duplicates));
 }
 
-void PrintAddresses(const Standalone& cluster, const std::string& data) {
+void PrintAddresses(const Standalone& cluster, const std::string& data, bool shown) {
+  if (const auto& console = cluster.console()) {
+    rmq::apps::Print(fmt::format("Console    http://{}/{}\n", console->ToString(),
+                                 shown ? "#/topics/demo/messages" : ""));
+  }
   rmq::apps::Print(fmt::format(
       "NameServer {}\nBroker     {}\nFiles      {}\n\n"
       "Clients need the NameServer's address alone. Java:\n"
@@ -96,7 +112,7 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
     RMQ_TRY(const DemoResult shown, rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), demo));
     Print(shown);
   }
-  PrintAddresses(cluster, data);
+  PrintAddresses(cluster, data, demo > 0);
   return cluster.Wait(ctx);
 }
 

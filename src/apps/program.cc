@@ -107,6 +107,18 @@ std::string WorkingDirectory() {
   return std::filesystem::current_path(error).string();
 }
 
+std::string ReadSecret(const char* prompt) {
+  if (::isatty(STDIN_FILENO) != 0) {
+    const char* typed = ::getpass(prompt);
+    return typed == nullptr ? "" : typed;
+  }
+  std::string line;
+  for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar())
+    line += static_cast<char>(c);
+  if (line.ends_with('\r')) line.pop_back();
+  return line;
+}
+
 std::string HomeDirectory() {
   std::string home = Environment("HOME");
   if (!home.empty()) return home;

@@ -32,6 +32,9 @@ Result<int64_t> NumberFlag(const FlagValues& flags, std::string_view long_name, 
 // Writes to stdout, at once. What can't be written is lost: `mqbroker -p | head` closes it early.
 void Print(std::string_view text);
 
+// A line of stdin, without its end. A terminal shows `prompt`, and not what is typed.
+std::string ReadSecret(const char* prompt);
+
 // $HOME, else what the system knows of the user: a service that root runs has no $HOME. "/" if that
 // is nothing.
 std::string HomeDirectory();

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "broker/broker.h"
 #include "client/client_instance.h"
+#include "console/console.h"
 #include "filtersrv/filter_server.h"
 #include "namesrv/name_server.h"
 #include "wire/name_rules.h"
@@ -12,6 +13,10 @@
 namespace rmq::apps {
 namespace {
 
+constexpr std::string_view kBrokerConf = "broker.conf";
+constexpr std::string_view kFirstBrokerConf =
+    "# The broker's settings. Those that are changed while it runs are stored here, too.\n"
+    "autoCreateTopicEnable=true\n";
 constexpr milliseconds kRegistrationPoll{10};
 constexpr seconds kRegistrationTimeout{30};
 
@@ -22,7 +27,8 @@ Standalone::Standalone(runtime::Runtime& world, StandaloneOptions options)
       options_(std::move(options)),
       name_server_(world),
       broker_(world),
-      filter_server_(world) {}
+      filter_server_(world),
+      console_(world) {}
 
 Standalone::~Standalone() {
   RMQ_ASSERT(gate_.fiber_count() == 0);
@@ -38,7 +44,8 @@ std::string Standalone::broker() const {
 
 template <typename Run, typename Options>
 void Standalone::StartPart(Part& part, std::string_view name, Run run, Options options) {
-  options.started = [this, &part](const auto&...) {
+  options.started = [this, &part, own = std::move(options.started)](const auto&... what) mutable {
+    if (own) own(what...);
     part.serves = true;
     changed_.NotifyAll();
   };
@@ -57,8 +64,15 @@ void Standalone::StartNameServer() {
   StartPart(name_server_, "name server", namesrv::RunNameServer, std::move(options));
 }
 
-void Standalone::StartBroker() {
+Result<void> Standalone::StartBroker(Context& ctx) {
+  RMQ_TRY(const auto data, world_.files().OpenDirectory(ctx, options_.data, /*create=*/true));
+  if (!data->Open(ctx, kBrokerConf, runtime::OpenMode::kRead).has_value()) {
+    RMQ_TRY(const auto made, data->Open(ctx, kBrokerConf, runtime::OpenMode::kCreateNew));
+    RMQ_TRY(runtime::WriteFully(ctx, *made, 0, AsBytes(kFirstBrokerConf)));
+    RMQ_TRY(made->SyncData(ctx));
+  }
   broker::BrokerOptions options;
+  options.config_file = fmt::format("{}/{}", options_.data, kBrokerConf);
   options.home = options_.data;
   options.overrides = {{"brokerName", "broker-a"},
                        {"brokerIP1", options_.broker_ip},
@@ -67,6 +81,7 @@ void Standalone::StartBroker() {
                        {"storePathRootDir", options_.data + "/store"}};
   for (const auto& key : options_.broker_keys) options.overrides.push_back(key);
   StartPart(broker_, "broker", broker::RunBroker, std::move(options));
+  return Await(ctx, broker_);
 }
 
 void Standalone::StartFilterServer() {
@@ -74,6 +89,23 @@ void Standalone::StartFilterServer() {
   options.overrides = {{"listenPort", fmt::to_string(options_.broker_port)},
                        {"filterServerIP", options_.broker_ip}};
   StartPart(filter_server_, "filter server", filtersrv::RunFilterServer, std::move(options));
+}
+
+Result<void> Standalone::StartConsole(Context& ctx, uint16_t port) {
+  console_.ended.reset();
+  StartPart(console_, "console", console::RunConsole,
+            console::ConsoleOptions{
+                .name_servers = name_server(),
+                .listen = {IpAddress::Loopback(), port},
+                .directory = options_.data + "/console",
+                .pages = options_.console_pages,
+                .started = [this](const Endpoint& at, const std::string&) { console_at_ = at; }});
+  Result<void> serves = Await(ctx, console_);
+  if (serves.has_value() || !console_.ended.has_value()) return serves;
+  // The cluster is of use without it.
+  RMQ_LOG(world_.log(), kWarn, "console", "{}", serves.error().ToString());
+  console_.ended = Result<void>();
+  return port == 0 ? Result<void>() : StartConsole(ctx, 0);
 }
 
 Result<void> Standalone::Await(Context& ctx, Part& part) {
@@ -98,13 +130,14 @@ Result<void> Standalone::AwaitRegistration(Context& ctx) {
 Result<void> Standalone::Start(Context& ctx) {
   StartNameServer();
   RMQ_TRY(Await(ctx, name_server_));
-  StartBroker();
-  RMQ_TRY(Await(ctx, broker_));
+  RMQ_TRY(StartBroker(ctx));
   if (options_.filter_server) {
     StartFilterServer();
     RMQ_TRY(Await(ctx, filter_server_));
   }
-  return AwaitRegistration(ctx);
+  RMQ_TRY(AwaitRegistration(ctx));
+  return options_.console_port.has_value() ? StartConsole(ctx, *options_.console_port)
+                                           : Result<void>();
 }
 
 Result<void> Standalone::Wait(Context& ctx) {
@@ -117,7 +150,7 @@ Result<void> Standalone::Wait(Context& ctx) {
 
 Result<void> Standalone::Stop(Context& ctx) {
   Result<void> stopped;
-  for (Part* part : {&filter_server_, &broker_, &name_server_}) {
+  for (Part* part : {&console_, &filter_server_, &broker_, &name_server_}) {
     part->runtime.stop().Cancel();
     while (part->started && !part->ended.has_value()) RMQ_TRY(changed_.Wait(ctx));
     if (stopped.has_value() && part->ended.has_value()) stopped = *part->ended;

@@ -1,5 +1,5 @@
-// Standalone is a whole cluster in one process: a NameServer and a broker that registers with it,
-// on one executor, their files in one directory.
+// Standalone is a whole cluster in one process: a NameServer, a broker that registers with it and
+// the Console, on one executor, their files in one directory.
 //
 // A program's main fiber starts it, uses it and stops it. Belongs to the executor of its runtime.
 #pragma once
@@ -18,13 +18,16 @@
 namespace rmq::apps {
 
 struct StandaloneOptions {
-  std::string data;  // an absolute path; holds store/ and namesrv/
+  std::string data;  // an absolute path; holds broker.conf, store/, namesrv/ and console/
   uint16_t name_server_port = 9876;
   uint16_t broker_port = 10911;  // the broker also takes the one two below
   std::string broker_ip = "127.0.0.1";
   // Keys of broker.conf and their values.
   std::vector<std::pair<std::string, std::string>> broker_keys;
   bool filter_server = false;  // one beside the broker, at any free port
+  // On loopback; if it is taken, any free one. None: there is no Console.
+  std::optional<uint16_t> console_port;
+  std::string console_pages;
 };
 
 class Standalone {
@@ -40,12 +43,14 @@ class Standalone {
   Result<void> Start(Context& ctx);
   // Waits until `ctx` ends (success) or one of the two ended by itself (its error).
   Result<void> Wait(Context& ctx);
-  // The broker first, which takes leave of the NameServer, then the NameServer. A Filter Server
-  // goes before both. What any failed with. REQUIRES: `ctx` does not end.
+  // The broker first, which takes leave of the NameServer, then the NameServer. Console and
+  // Filter Server go before both. What any failed with. REQUIRES: `ctx` does not end.
   Result<void> Stop(Context& ctx);
 
   std::string name_server() const;
   std::string broker() const;
+  // Empty unless it serves.
+  const std::optional<Endpoint>& console() const { return console_at_; }
 
  private:
   struct Part {
@@ -59,8 +64,9 @@ class Standalone {
   template <typename Run, typename Options>
   void StartPart(Part& part, std::string_view name, Run run, Options options);
   void StartNameServer();
-  void StartBroker();
+  Result<void> StartBroker(Context& ctx);
   void StartFilterServer();
+  Result<void> StartConsole(Context& ctx, uint16_t port);
   // Until it serves, or the error it ended with.
   Result<void> Await(Context& ctx, Part& part);
   Result<void> AwaitRegistration(Context& ctx);
@@ -70,6 +76,8 @@ class Standalone {
   Part name_server_;
   Part broker_;
   Part filter_server_;
+  Part console_;
+  std::optional<Endpoint> console_at_;
   runtime::Condition changed_;
   runtime::Gate gate_;
 };

@@ -4,6 +4,9 @@
 #include <gtest/gtest.h>
 
 #include "apps/demo.h"
+#include "client/admin.h"
+#include "http/client_for_test.h"
+#include "http/server.h"
 #include "sim/sim_test.h"
 
 namespace rmq::apps {
@@ -26,6 +29,43 @@ SIM_TEST(Standalone, ServesWhoeverAsksItsNameServer) {
   EXPECT_TRUE(shown.has_value()) << shown.error().ToString();
   EXPECT_EQ(shown.value_or(DemoResult()).consumed, 100);
   EXPECT_TRUE(cluster.Stop(ctx).has_value());
+}
+
+// CONSOLE-19.
+SIM_TEST(Standalone, ItsConsoleShowsTheDemonstrationAlsoIfItsPortIsTaken) {
+  const auto other = http::Server::Listen(ctx, sim.runtime(), {IpAddress::Loopback(), 8082},
+                                          [](Context&, const auto&) { return http::Response(); });
+  StandaloneOptions options = Options(sim);
+  options.console_port = 8082;
+  Standalone cluster(sim.runtime(), options);
+  EXPECT_TRUE(cluster.Start(ctx).has_value());
+  EXPECT_TRUE(RunDemo(ctx, sim.runtime(), cluster.name_server(), 10).has_value());
+  EXPECT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+
+  const auto page =
+      http::Get(ctx, sim.runtime(), cluster.console().value(), "/api/v1/topics/demo/messages");
+  EXPECT_NE(cluster.console()->port, 8082);
+  EXPECT_TRUE(page.value().body.contains("hello, ")) << page->body;
+  EXPECT_TRUE(cluster.Stop(ctx).has_value());
+  other.value()->Close(ctx);
+}
+
+// CONSOLE-19.
+SIM_TEST(Standalone, ASettingThatIsChangedSurvivesARestart) {
+  for (const std::string_view before : {"72", "7"}) {
+    Standalone cluster(sim.runtime(), Options(sim));
+    EXPECT_TRUE(cluster.Start(ctx).has_value());
+    const auto admin =
+        client::ClientInstance::Create(sim.runtime(), {.name_servers = cluster.name_server()})
+            .value();
+    EXPECT_EQ(client::FetchBrokerConfig(ctx, *admin, cluster.broker()).value()["fileReservedTime"],
+              before);
+    EXPECT_EQ(client::UpdateBrokerConfig(ctx, *admin, cluster.broker(), {{"fileReservedTime", "7"}})
+                  .value(),
+              "");
+    admin->Close(ctx);
+    EXPECT_TRUE(cluster.Stop(ctx).has_value());
+  }
 }
 
 // 32 messages at a time take 0.3 s.

@@ -1,0 +1,98 @@
+// mqconsole: the Console, for a cluster of ours or of Apache's, or for a recording.
+
+#include <fmt/format.h>
+
+#include "apps/program.h"
+#include "console/console.h"
+#include "console/users.h"
+
+namespace {
+
+using rmq::Context;
+using rmq::ErrorCode;
+using rmq::Result;
+using rmq::apps::Flag;
+using rmq::apps::FlagValues;
+
+constexpr Flag kFlags[] = {
+    {.short_name = "n",
+     .long_name = "namesrvAddr",
+     .takes_value = true,
+     .help = "NameServers, as host:port;host:port (default: NAMESRV_ADDR, else 127.0.0.1:9876)"},
+    {.short_name = "l",
+     .long_name = "listen",
+     .takes_value = true,
+     .help = "IP:PORT, or a port (default: 127.0.0.1:8082). Beyond loopback a login is needed"},
+    {.long_name = "data",
+     .takes_value = true,
+     .help = "Directory of the audit and of the token's hash (default: ~/console)"},
+    {.long_name = "users",
+     .takes_value = true,
+     .help = "File of users; without one, a login is by token"},
+    {.long_name = "login", .help = "Ask for a login on loopback, too: behind a proxy"},
+    {.long_name = "read-only", .help = "Change nothing, whoever asks"},
+    {.long_name = "recording",
+     .takes_value = true,
+     .help = "Show a file of `rmq-sim record` in place of a cluster"},
+    {.long_name = "pages", .takes_value = true, .help = "Serve the pages of this directory"},
+    {.long_name = "add-user",
+     .takes_value = true,
+     .help = "Put this name into the --users file, with a password from standard input, and end"},
+    {.long_name = "role",
+     .takes_value = true,
+     .help = "Of --add-user: viewer (default) or operator"},
+};
+
+Result<rmq::Endpoint> ListenAddress(std::string text) {
+  if (!text.contains(':')) text = "127.0.0.1:" + text;
+  if (text.starts_with("localhost:")) text.replace(0, text.find(':'), "127.0.0.1");
+  auto address = rmq::Endpoint::Parse(text);
+  if (!address.has_value()) return rmq::Fail(rmq::WithContext(address.error(), "--listen"));
+  return address;
+}
+
+Result<void> AddUser(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
+  const std::string file(flags.Get("users"));
+  if (file.empty()) return rmq::Fail(ErrorCode::kInvalidArgument, "--add-user needs --users FILE");
+  const std::string name(flags.Get("add-user"));
+  RMQ_TRY(rmq::console::PutUser(ctx, runtime, file, name, rmq::apps::ReadSecret("Password: "),
+                                flags.Get("role")));
+  rmq::apps::Print(fmt::format("{} is in {}.\n", name, file));
+  return {};
+}
+
+Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
+  if (flags.Has("add-user")) return AddUser(ctx, runtime, flags);
+  // A script's variable that is not set must not open the Console to all.
+  for (const std::string_view name : {"users", "recording", "data"}) {
+    if (flags.Has(name) && flags.Get(name).empty()) {
+      return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} is empty", name));
+    }
+  }
+  rmq::console::ConsoleOptions options{.name_servers = std::string(flags.Get("namesrvAddr")),
+                                       .recording = std::string(flags.Get("recording")),
+                                       .directory = std::string(flags.Get("data")),
+                                       .users_file = std::string(flags.Get("users")),
+                                       .login = flags.Has("login"),
+                                       .read_only = flags.Has("read-only"),
+                                       .pages = std::string(flags.Get("pages"))};
+  if (options.name_servers.empty()) options.name_servers = rmq::apps::Environment("NAMESRV_ADDR");
+  if (options.name_servers.empty()) options.name_servers = "127.0.0.1:9876";
+  if (options.directory.empty()) options.directory = rmq::apps::HomeDirectory() + "/console";
+  if (flags.Has("listen")) {
+    RMQ_TRY(options.listen, ListenAddress(std::string(flags.Get("listen"))));
+  }
+  // Scripts wait for the last line.
+  options.started = [](const rmq::Endpoint& at, const std::string& token) {
+    if (!token.empty())
+      rmq::apps::Print(fmt::format("Token for the login, shown only now: {}\n", token));
+    rmq::apps::Print(fmt::format("The Console boot success, http://{}/\n", at.ToString()));
+  };
+  return rmq::console::RunConsole(ctx, runtime, std::move(options));
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  return rmq::apps::RunProgram("mqconsole", kFlags, argc, argv, Run);
+}

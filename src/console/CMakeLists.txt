@@ -1,0 +1,24 @@
+find_package(ZLIB REQUIRED)
+find_library(RMQ_CRYPT crypt REQUIRED)
+
+# The pages are a part of the program.
+file(GLOB_RECURSE pages CONFIGURE_DEPENDS web/*)
+add_custom_command(OUTPUT embedded_pages.cc DEPENDS ${pages} embed_pages.cmake
+  COMMAND ${CMAKE_COMMAND} -DFROM=${CMAKE_CURRENT_SOURCE_DIR}/web -DTO=embedded_pages.cc
+          -P ${CMAKE_CURRENT_SOURCE_DIR}/embed_pages.cmake)
+set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+
+# What the Console knows, without a cluster and without HTTP: the simulator writes recordings with it.
+rmq_library(NAME console_model SRCS findings.cc history.cc model.cc recording.cc state.cc
+  DEPS rmq::filter rmq::runtime)
+
+rmq_library(NAME console
+  SRCS
+    access.cc apache_surveyor.cc audit.cc call.cc console.cc input.cc json.cc pages.cc poller.cc routes.cc
+    status_keys.cc users.cc
+    api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
+    api_send.cc api_topics.cc browser.cc messages.cc
+    ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc
+  DEPS rmq::console_model rmq::client rmq::http
+  PRIVATE ZLIB::ZLIB ${RMQ_CRYPT})
+target_compile_definitions(rmq_console PRIVATE RMQ_VERSION="${PROJECT_VERSION}")

@@ -1,0 +1,220 @@
+#include "console/access.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <array>
+
+#include "base/text.h"
+#include "runtime/replace_file.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr const char* kTokenUser = "token";
+constexpr std::string_view kTokenFile = "token";
+constexpr hours kSessionLasts{12};
+constexpr size_t kMostSessions = 1000;
+constexpr seconds kUsersAreReadAfter{5};
+constexpr minutes kAttemptsCount{1};
+constexpr int64_t kMostAttemptsOfOne = 5;
+constexpr size_t kMostAttempts = 100;
+
+// A site whose name an attacker points at 127.0.0.1 still sends that name.
+bool NamesThisMachine(std::string_view host) {
+  if (host.starts_with("[::1]")) return host.size() == 5 || host[5] == ':';
+  const std::string_view name = TakePart(host, ':');
+  const auto ip = IpAddress::Parse(name);
+  return SameIgnoringCase(name, "localhost") || (ip.has_value() && !ip->v6 && ip->bytes[0] == 127);
+}
+
+std::string FromBase64(std::string_view text) {
+  constexpr std::string_view kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  std::string bytes;
+  uint32_t bits = 0;
+  int count = 0;
+  for (const char digit : text) {
+    const size_t value = kDigits.find(digit);
+    if (value == std::string_view::npos) break;
+    bits = bits << 6 | static_cast<uint32_t>(value);
+    count += 6;
+    if (count < 8) continue;
+    count -= 8;
+    bytes += static_cast<char>(bits >> count & 0xff);
+  }
+  return bytes;
+}
+
+}  // namespace
+
+Result<std::string> Access::Open(Context& ctx) {
+  if (options_.login == Login::kNone) return {};
+  if (options_.login == Login::kPassword) {
+    RMQ_TRY(users_, ReadUsers(ctx, runtime_, options_.users_file));
+    users_read_ = ctx.Now();
+    if (!users_.empty()) return {};
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{} has no user: add one with --add-user", options_.users_file));
+  }
+  RMQ_TRY(const auto directory, runtime_.files().OpenDirectory(ctx, options_.directory, true));
+  Result<std::string> hash = runtime::ReadWholeFile(ctx, *directory, kTokenFile);
+  std::string token;
+  if (!hash.has_value()) {
+    if (hash.error().code() != ErrorCode::kNotFound) return hash;
+    token = NewSecret();
+    RMQ_TRY(hash, HashPassword(ctx, runtime_.random(), token));
+    RMQ_TRY(runtime::ReplaceFile(ctx, *directory, kTokenFile, *hash, runtime::OldFile::kGoes));
+  }
+  if (!hash->starts_with('$')) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}/{} holds no hash: delete it to get a new token", options_.directory,
+                            kTokenFile));
+  }
+  users_[kTokenUser] = {hash->substr(0, hash->find_first_of("\r\n")), Role::kOperator};
+  return token;
+}
+
+Checked<void> Access::CheckSite(const http::Request& request) const {
+  const std::string_view host = request.header("Host").value_or("");
+  if (options_.login == Login::kNone) {
+    const bool forwarded = request.header("Forwarded") || request.header("X-Forwarded-For") ||
+                           request.header("X-Forwarded-Host") || request.header("X-Real-IP");
+    if (!NamesThisMachine(host) || forwarded) {
+      return Refuse(
+          403, "without a login the Console serves only this machine, as localhost or 127.0.0.1",
+          "Behind a proxy, start it with --login or --users.");
+    }
+  }
+  const auto site = request.header("Sec-Fetch-Site");
+  const auto origin = request.header("Origin");
+  bool foreign = site.has_value() && site != "same-origin" && site != "none";
+  if (!site.has_value() && origin.has_value()) {
+    const std::string_view of = origin->substr(std::min(origin->find("://") + 3, origin->size()));
+    foreign = !SameIgnoringCase(of, host) && of != request.header("X-Forwarded-Host");
+  }
+  if (foreign) {
+    return Refuse(403, "the request comes from a page of another site",
+                  "Open the Console itself. A proxy must pass Host or X-Forwarded-Host on.");
+  }
+  if (request.method != "GET" && !request.header("X-Requested-With").has_value()) {
+    return Refuse(403, "a change needs the header X-Requested-With",
+                  "Add -H 'X-Requested-With: curl'.");
+  }
+  return {};
+}
+
+// A file that has become unreadable lets nobody in: its change may have been meant to lock somebody
+// out.
+void Access::ReadUsersAgain(Context& ctx) {
+  if (options_.login != Login::kPassword || ctx.Now() - users_read_ < kUsersAreReadAfter) return;
+  users_read_ = ctx.Now();
+  Result<Users> users = ReadUsers(ctx, runtime_, options_.users_file);
+  const std::string fault = users.has_value() ? "" : users.error().message();
+  if (std::exchange(users_fault_, fault) != fault && !fault.empty()) {
+    RMQ_LOG(runtime_.log(), kError, "console", "nobody is let in: {}", fault);
+  }
+  users_ = std::move(users).value_or(Users());
+}
+
+Checked<std::optional<Visitor>> Access::Identify(Context& ctx, const http::Request& request) {
+  if (options_.login == Login::kNone) return Visitor{"local", Role::kOperator};
+  ReadUsersAgain(ctx);
+  const auto session = sessions_.find(request.cookie(CookieName()).value_or(""));
+  if (session != sessions_.end() && ctx.Now() < session->second.ends) {
+    const auto user = users_.find(session->second.user);
+    if (user != users_.end() && user->second.hash == session->second.hash) {
+      return Visitor{user->first, user->second.role};
+    }
+  }
+  std::string_view credentials = request.header("Authorization").value_or("");
+  const std::string_view scheme = TakePart(credentials, ' ');
+  if (options_.login == Login::kToken && SameIgnoringCase(scheme, "Bearer")) {
+    return Verify(ctx, request.peer.ip, kTokenUser, std::string(credentials));
+  }
+  if (options_.login != Login::kPassword || !SameIgnoringCase(scheme, "Basic")) return std::nullopt;
+  const std::string plain = FromBase64(credentials);
+  std::string_view password = plain;
+  const std::string name(TakePart(password, ':'));
+  return Verify(ctx, request.peer.ip, name, std::string(password));
+}
+
+// An attempt counts before its hash is made, so that many at once gain nothing.
+Checked<Visitor> Access::Verify(Context& ctx, const IpAddress& from, const std::string& name,
+                                const std::string& secret) {
+  while (!attempts_.empty() && ctx.Now() - attempts_.front().at >= kAttemptsCount)
+    attempts_.pop_front();
+  if (attempts_.size() >= kMostAttempts ||
+      std::ranges::count(attempts_, from, &Attempt::from) >= kMostAttemptsOfOne) {
+    return Refuse(429, "there have been too many wrong logins", "Try again in a minute.");
+  }
+  const bool known = users_.contains(name);
+  // An unknown name takes as long as a known one.
+  const User user = known ? users_.at(name) : users_.empty() ? User() : users_.begin()->second;
+  const auto verified = verified_.find(user.hash);
+  if (known && verified != verified_.end() && SameSecret(verified->second, secret)) {
+    return Visitor{name, user.role};
+  }
+  const Attempt attempt{from, ctx.Now()};
+  attempts_.push_back(attempt);
+  if (!PasswordFits(ctx, secret, user.hash) || !known) {
+    RMQ_LOG(runtime_.log(), kWarn, "console", "a wrong login from {}", from.ToString());
+    if (options_.login == Login::kPassword)
+      return Refuse(401, "name or password is wrong", "Try again.");
+    return Refuse(
+        401, "the token is wrong",
+        "It was printed at the first start. For a new one delete the file `token` and restart.");
+  }
+  const auto own = std::ranges::find_if(
+      attempts_, [&](const Attempt& one) { return one.from == from && one.at == attempt.at; });
+  if (own != attempts_.end()) attempts_.erase(own);
+  if (verified_.size() >= kMostSessions) verified_.clear();
+  verified_[user.hash] = secret;
+  return Visitor{name, user.role};
+}
+
+Checked<std::pair<Visitor, std::string>> Access::LogIn(Context& ctx, const http::Request& request,
+                                                       Input& input) {
+  if (options_.login == Login::kNone)
+    return Refuse(409, "this Console has no login", "Just use it.");
+  const bool by_token = options_.login == Login::kToken;
+  const std::string name = by_token ? kTokenUser : input.RequiredText("user");
+  const std::string secret = input.RequiredText(by_token ? "token" : "password");
+  RMQ_TRY(input.Check());
+  ReadUsersAgain(ctx);
+  Session session{name, users_.contains(name) ? users_.at(name).hash : "",
+                  ctx.Now() + kSessionLasts};
+  RMQ_TRY(const Visitor visitor, Verify(ctx, request.peer.ip, name, secret));
+  if (sessions_.size() >= kMostSessions) {
+    sessions_.erase(
+        std::ranges::min_element(sessions_, {}, [](const auto& one) { return one.second.ends; }));
+  }
+  const std::string id = NewSecret();
+  sessions_[id] = std::move(session);
+  return std::pair(visitor, Cookie(request, id, kSessionLasts / seconds(1)));
+}
+
+std::string Access::LogOut(const http::Request& request) {
+  sessions_.erase(std::string(request.cookie(CookieName()).value_or("")));
+  return Cookie(request, "", 0);
+}
+
+std::string Access::NewSecret() {
+  std::array<uint8_t, 20> bytes{};
+  runtime_.random().Fill("console: secret", std::as_writable_bytes(std::span(bytes)));
+  return fmt::format("{:02x}", fmt::join(bytes, ""));
+}
+
+// Without a Path it holds for the API's own folder, wherever a proxy has put that.
+std::string Access::Cookie(const http::Request& request, std::string_view value,
+                           int64_t max_age) const {
+  const bool secure = request.header("X-Forwarded-Proto") == "https";
+  return fmt::format("{}={}; Max-Age={}; HttpOnly; SameSite=Strict{}", CookieName(), value, max_age,
+                     secure ? "; Secure" : "");
+}
+
+std::string Access::CookieName() const {
+  return fmt::format("mqconsole{}", options_.port);
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,253 @@
+#include <fmt/format.h>
+
+#include "base/text.h"
+#include "client/admin.h"
+#include "client/admin_call.h"
+#include "console/handlers.h"
+#include "console/status_keys.h"
+#include "wire/mq_version.h"
+
+namespace rmq::console {
+namespace {
+
+std::string_view StatusText(const BrokerState& broker, const std::string& key) {
+  const auto found = broker.status.find(key);
+  return found == broker.status.end() ? std::string_view() : found->second;
+}
+
+std::optional<int64_t> StatusCount(const BrokerState& broker, const std::string& key) {
+  return ParseInteger(StatusText(broker, key));
+}
+
+std::string_view RoleOf(const BrokerState& broker) {
+  if (broker.mode == "DLEDGER") return broker.master() ? "leader" : "follower";
+  return broker.master() ? "master" : "slave";
+}
+
+std::optional<double> DiskUsed(const BrokerState& broker) {
+  const auto used = broker.Number("commitLogDiskRatio");
+  return used >= 0 ? used : std::nullopt;
+}
+
+Json BrokerRow(const BrokerState& broker) {
+  const std::string_view no_rate = broker.up() ? "it has not answered twice" : "it does not answer";
+  Unknown unknown;
+  const Json row =
+      Json::Object({{"name", broker.name},
+                    {"id", broker.id},
+                    {"address", broker.address},
+                    {"cluster", broker.cluster},
+                    {"role", RoleOf(broker)},
+                    {"up", broker.up()},
+                    {"why", Json::TextOrNull(broker.why)},
+                    {"seen", Json::TimeOrNull(broker.seen)},
+                    {"version", Json::TextOrNull(StatusText(broker, "brokerVersionDesc"))},
+                    {"native", broker.native},
+                    {"started", StatusCount(broker, "bootTimestamp")},
+                    {"writable", broker.seen == 0 || (broker.permission & wire::kPermWrite) != 0},
+                    {"inRate", unknown("inRate", broker.in_rate, no_rate)},
+                    {"outRate", unknown("outRate", broker.out_rate, no_rate)},
+                    {"diskUsed", unknown("diskUsed", DiskUsed(broker), "it has not told")},
+                    {"behindBytes", broker.behind_bytes}});
+  return unknown.Into(row);
+}
+
+Json ReplicationOf(const BrokerState& broker, const State& state) {
+  Json replicas = Json::Array();
+  const auto add = [&](std::string_view address, int64_t offset, int64_t behind, Json in_sync) {
+    replicas.Push(Json::Object({{"address", address},
+                                {"offset", Json::Offset(offset)},
+                                {"behindBytes", behind},
+                                {"inSync", in_sync}}));
+  };
+  const auto end = StatusCount(broker, "commitLogMaxOffset");
+  std::string_view master;
+  if (broker.ha.has_value()) {
+    for (const wire::HaConnectionRuntimeInfo& link : broker.ha->ha_connection_info) {
+      add(link.addr, link.slave_ack_offset, link.diff, link.in_sync);
+    }
+    const auto& follows = broker.ha->ha_client_runtime_info;
+    if (follows.has_value()) master = follows->master_addr;
+  } else {
+    for (const BrokerState& other : state.brokers) {
+      if (other.name != broker.name || &other == &broker || !other.up()) continue;
+      if (other.master() && !broker.master()) master = other.address;
+      if (!broker.master() || !other.behind_bytes.has_value()) continue;
+      add(other.address, StatusCount(other, "commitLogMaxOffset").value_or(0), *other.behind_bytes,
+          *other.behind_bytes == 0);
+    }
+  }
+  return Json::Object({{"mode", Json::TextOrNull(broker.mode)},
+                       {"logEnd", end.has_value() ? Json::Offset(*end) : Json()},
+                       {"term", broker.term > 0 ? Json(broker.term) : Json()},
+                       {"master", Json::TextOrNull(master)},
+                       {"replicas", replicas}});
+}
+
+// By level, of those at which messages wait. The status has "scheduleMessageOffset_3": "next,max".
+std::map<int64_t, int64_t> DelayedOf(const BrokerState& broker) {
+  constexpr std::string_view kKey = "scheduleMessageOffset_";
+  std::map<int64_t, int64_t> waiting;
+  for (const auto& [key, value] : broker.status) {
+    if (!key.starts_with(kKey)) continue;
+    std::string_view rest = value;
+    const auto level = ParseInteger(std::string_view(key).substr(kKey.size()));
+    const auto next = ParseInteger(TakePart(rest, ','));
+    const auto max = ParseInteger(rest);
+    if (level && next && max && *next >= 0 && *max > *next) waiting[*level] = *max - *next;
+  }
+  return waiting;
+}
+
+struct TimerCount {
+  int64_t count = 0;
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("count", count);
+  }
+};
+// The answer to GET_TIMER_METRICS.
+struct TimerCounts {
+  std::map<std::string, TimerCount> by_topic;
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("timingCount", by_topic);
+  }
+};
+
+}  // namespace
+
+Listing BrokerListing(const State& state) {
+  const auto& all = state.brokers;
+  using Key = Listing::Key;
+  return {
+      .count = all.size(),
+      .searched = [&all](size_t i) { return all[i].name + " " + all[i].address; },
+      .row = [&all](size_t i) { return BrokerRow(all[i]); },
+      .sorts = {{"name", [&all](size_t i) { return Key(std::string_view(all[i].name)); }},
+                {"id", [&all](size_t i) { return Key(all[i].id); }},
+                {"address", [&all](size_t i) { return Key(std::string_view(all[i].address)); }},
+                {"cluster", [&all](size_t i) { return Key(std::string_view(all[i].cluster)); }},
+                {"role", [&all](size_t i) { return Key(RoleOf(all[i])); }},
+                {"started", [&all](size_t i) { return Key(StatusCount(all[i], "bootTimestamp")); }},
+                {"inRate", [&all](size_t i) { return Key(all[i].in_rate); }},
+                {"outRate", [&all](size_t i) { return Key(all[i].out_rate); }},
+                {"diskUsed", [&all](size_t i) { return Key(DiskUsed(all[i])); }},
+                {"behindBytes", [&all](size_t i) { return Key(all[i].behind_bytes); }}}};
+}
+
+Reply GetBrokers(Call& call) {
+  return BrokerListing(*call.state).Page(call);
+}
+
+Reply GetBroker(Call& call) {
+  RMQ_TRY(const BrokerState* broker, call.Broker(call.names[0]));
+  Json status = Json::Array();
+  for (const auto& [key, value] : broker->status) {
+    const StatusKey described = DescribeStatusKey(key);
+    status.Push(Json::Object({{"key", key},
+                              {"value", value},
+                              {"section", described.section},
+                              {"meaning", Json::TextOrNull(described.meaning)}}));
+  }
+  Json delays = Json::Array();
+  for (const auto& [level, waiting] : DelayedOf(*broker)) {
+    delays.Push(Json::Object({{"level", level}, {"waiting", waiting}}));
+  }
+  const auto told = [&](std::string_view name, const std::string& key) {
+    Unknown unknown;
+    const Json count = unknown(name, StatusCount(*broker, key), "this broker does not tell");
+    return unknown.Into(Json::Object({{name, count}}));
+  };
+  return WithState(*call.state, BrokerRow(*broker)
+                                    .Set("status", status)
+                                    .Set("replication", ReplicationOf(*broker, *call.state))
+                                    .Set("timers", told("waiting", "timerCongestNum"))
+                                    .Set("delays", delays)
+                                    .Set("transactions", told("open", "transactionsOpen"))
+                                    .Set("findings", ToJson(broker->findings)));
+}
+
+Reply GetProducers(Call& call) {
+  RMQ_TRY(const BrokerState* broker, call.Broker(call.names[0]));
+  RMQ_TRY(const auto table, client::FetchAllProducers(call.ctx, *call.client, broker->address));
+  Json items = Json::Array();
+  for (const auto& [group, producers] : table.data) {
+    for (const wire::ProducerInfo& producer : producers) {
+      items.Push(Json::Object({{"group", group},
+                               {"clientId", producer.client_id},
+                               {"address", producer.remote_ip},
+                               {"language", wire::LanguageCodeName(producer.language)},
+                               {"version", wire::MqVersionName(producer.version)}}));
+    }
+  }
+  return Json::Object({{"items", items}});
+}
+
+Reply GetWaiting(Call& call) {
+  Missing missing;
+  std::vector<const BrokerState*> brokers = call.state->Sources();
+  std::erase_if(brokers, [&](const BrokerState* broker) { return !missing.Answers(*broker); });
+  const auto counts =
+      client::AskEach(call.ctx, brokers, [&](Context& ctx, const BrokerState* broker) {
+        if (StatusCount(*broker, "timerCongestNum").value_or(0) == 0) return Result<TimerCounts>();
+        return client::AskForBody<TimerCounts>(
+            ctx, *call.client, broker->address,
+            wire::MakeRequest(wire::RequestCode::kGetTimerMetrics), "timers");
+      });
+  Json timers = Json::Array();
+  Json delays = Json::Array();
+  Json transactions = Json::Array();
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    const BrokerState& broker = *brokers[i];
+    if (!counts[i].has_value()) missing.Add(broker, counts[i].error());
+    for (const auto& [topic, one] : counts[i].value_or(TimerCounts()).by_topic) {
+      if (one.count <= 0) continue;
+      timers.Push(
+          Json::Object({{"broker", broker.name}, {"topic", topic}, {"waiting", one.count}}));
+    }
+    for (const auto& [level, waiting] : DelayedOf(broker)) {
+      delays.Push(Json::Object({{"broker", broker.name}, {"level", level}, {"waiting", waiting}}));
+    }
+    Unknown unknown;
+    const Json open =
+        unknown("open", StatusCount(broker, "transactionsOpen"), "this broker does not tell");
+    transactions.Push(unknown.Into(Json::Object({{"broker", broker.name}, {"open", open}})));
+  }
+  return Json::Object({{"missing", missing.ToJson()},
+                       {"timers", timers},
+                       {"delays", delays},
+                       {"transactions", transactions}});
+}
+
+// Its replicas get the permission, too: one of them may be the master soon.
+Reply PutWritable(Call& call) {
+  RMQ_TRY(const BrokerState* named, call.Broker(call.names[0]));
+  const auto writable = call.input.Bool("writable");
+  if (!writable.has_value()) call.input.Refuse("writable", "is missing");
+  RMQ_TRY(call.input.Check());
+  std::vector<const BrokerState*> brokers;
+  for (const BrokerState& broker : call.state->brokers) {
+    if (broker.name == named->name) brokers.push_back(&broker);
+  }
+  call.change = {
+      .subject = named->name,
+      .before = Json::Object({{"writable", (named->permission & wire::kPermWrite) != 0}}),
+      .after = Json::Object({{"writable", *writable}})};
+  const auto notes = client::AskEach(
+      call.ctx, brokers, [&](Context& ctx, const BrokerState* broker) -> Result<std::string> {
+        RMQ_TRY(auto config, client::FetchBrokerConfig(ctx, *call.client, broker->address));
+        const int64_t others = ParseInteger(config["brokerPermission"]).value_or(wire::kPermRead) &
+                               ~int64_t{wire::kPermWrite};
+        const int64_t permission = others | (*writable ? wire::kPermWrite : 0);
+        return client::UpdateBrokerConfig(ctx, *call.client, broker->address,
+                                          {{"brokerPermission", fmt::to_string(permission)}});
+      });
+  std::vector<Outcome> outcomes;
+  for (size_t i = 0; i < brokers.size(); ++i) {
+    outcomes.push_back({brokers[i]->name, brokers[i]->address, notes[i]});
+  }
+  return call.Results(outcomes);
+}
+
+}  // namespace rmq::console

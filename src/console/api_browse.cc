@@ -1,0 +1,206 @@
+#include <fmt/format.h>
+
+#include "base/text.h"
+#include "console/browser.h"
+#include "console/handlers.h"
+#include "wire/message_id.h"
+#include "wire/name_rules.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr int64_t kMostMessagesOfPage = 500;
+constexpr size_t kMostTopicsTailed = 16;
+constexpr milliseconds kTailPause{500};
+constexpr size_t kMostTopicsSearched = 200;
+constexpr size_t kMostFound = 200;
+
+struct Found {
+  std::string_view as;
+  std::vector<client::MessagePtr> messages;
+  std::string hint;
+};
+
+// Traces carry the ids and keys of other messages.
+std::vector<const TopicState*> TopicsToSearch(const State& state) {
+  std::vector<const TopicState*> topics;
+  for (const TopicState& topic : state.topics) {
+    if (topic.name != wire::kTraceTopic) topics.push_back(&topic);
+  }
+  const size_t count = std::min(topics.size(), kMostTopicsSearched);
+  std::ranges::stable_sort(topics, std::greater<>(), [](const TopicState* topic) {
+    return std::pair(topic->last_write, topic->messages != 0);
+  });
+  topics.resize(count);
+  return topics;
+}
+
+// "Orders/0@17" or "broker-a/Orders/0@17"; empty if `text` is none, or names no topic.
+std::optional<Found> FindAtPlace(Call& call, std::string_view text, Missing& missing) {
+  std::vector<std::string> place;
+  for (std::string_view rest = TakePart(text, '@'); !rest.empty();)
+    place.emplace_back(TakePart(rest, '/'));
+  place.emplace_back(text);
+  if (place.size() == 3) place.insert(place.begin(), "");
+  const TopicState* topic = place.size() == 4 ? call.state->FindTopic(place[1]) : nullptr;
+  if (topic == nullptr || !ParseInteger(place[2]) || !ParseInteger(place[3])) return std::nullopt;
+  Found found{.as = "place", .hint = fmt::format("{} does not have that topic.", place[0])};
+  const std::string only = place[0];
+  for (const TopicState::Part& part : topic->parts) {
+    if ((!only.empty() && only != part.broker->name) || !missing.Answers(*part.broker)) continue;
+    place[0] = part.broker->name;
+    const auto message = FetchMessage(call, place);
+    if (message.has_value()) {
+      found.messages.push_back(*message);
+    } else if (message.error().status == 504) {
+      missing.Add(part.broker->name, part.broker->address, message.error().cause);
+    } else {
+      found.hint = fmt::format("{}. {}", message.error().cause, message.error().remedy);
+    }
+  }
+  return found;
+}
+
+// The address in an id is never connected to: the cluster's own brokers are asked (CONSOLE-9). A
+// unique id looks like one, with a port that is none of theirs.
+std::vector<client::MessagePtr> FindByOffsetId(Call& call, const std::string& id) {
+  const auto parsed = wire::OffsetMessageId::Parse(id);
+  if (!parsed.has_value()) return {};
+  const std::string port = fmt::format(":{}", parsed->store_host.port);
+  std::set<client::BrokerNode> brokers;
+  for (const BrokerState& broker : call.state->brokers) {
+    const BrokerState& source = *call.state->FindSource(broker.name);
+    if (!broker.address.ends_with(port) || !source.up()) continue;
+    brokers.insert({.name = source.name, .address = source.address});
+  }
+  return client::FindMessagesById(call.ctx, *call.client, {brokers.begin(), brokers.end()}, "", id)
+      .value;
+}
+
+Found FindByText(Call& call, const std::string& text, const TopicState* topic, Missing& missing) {
+  if (auto found = FindAtPlace(call, text, missing)) return *std::move(found);
+  if (auto messages = FindByOffsetId(call, text); !messages.empty()) {
+    return {"offsetId", std::move(messages)};
+  }
+  const auto topics = topic != nullptr ? std::vector{topic} : TopicsToSearch(*call.state);
+  constexpr size_t kShortestId = 32;
+  const bool like_id = text.size() >= kShortestId &&
+                       text.find_first_not_of("0123456789ABCDEFabcdef") == std::string::npos;
+  if (like_id) {
+    std::string id = text;
+    for (char& digit : id) digit = digit >= 'a' ? static_cast<char>(digit - 'a' + 'A') : digit;
+    auto messages = FindByKey(call, topics, id, /*uniq_key=*/true, missing);
+    if (!messages.empty()) return {"id", std::move(messages)};
+  }
+  Found found{"key", FindByKey(call, topics, text, /*uniq_key=*/false, missing)};
+  if (found.messages.empty() && like_id) found.as = "id";
+  if (ParseTime(text).has_value() && text.contains(':')) {
+    found.hint = "A time needs a topic.";
+  } else if (topic == nullptr && call.state->topics.size() > kMostTopicsSearched) {
+    found.hint = fmt::format("Only the {} topics written to last were searched: name the topic.",
+                             kMostTopicsSearched);
+  } else {
+    found.hint =
+        "Keys must match in full and in case. The message may have expired, or its broker may "
+        "have messageIndexEnable=false.";
+  }
+  return found;
+}
+
+}  // namespace
+
+Reply GetMessages(Call& call) {
+  RMQ_TRY(const TopicState* topic, call.Topic(call.names[0]));
+  Input& input = call.input;
+  RMQ_TRY(Filter filter, Filter::From(input));
+  BrowseRequest request{
+      .topic = *topic,
+      .filter = std::move(filter),
+      .broker = input.Text("broker"),
+      .queue = input.Int32("queue", 0, INT32_MAX),
+      .offset = input.Int("offset", 0, INT64_MAX - 1),
+      .cursor = input.Text("cursor"),
+      .limit = static_cast<size_t>(input.Int("limit", 1, kMostMessagesOfPage).value_or(50))};
+  if (const std::string from = input.Text("from").value_or("newest"); from != "newest") {
+    request.time = from == "oldest" ? 0 : ParseTime(from);
+    if (!request.time.has_value()) input.Refuse("from", "must be newest, oldest or a time");
+  }
+  if (request.offset && !request.queue) input.Refuse("offset", "needs a queue");
+  RMQ_TRY(input.Check());
+  if (request.broker.has_value()) RMQ_TRY(call.Source(*request.broker));
+  Missing missing;
+  RMQ_TRY(const BrowsedPage page, Browse(call.ctx, *call.client, request, missing));
+  return Json::Object({{"missing", missing.ToJson()},
+                       {"items", page.items},
+                       {"scanned", page.scanned},
+                       {"next", Json::TextOrNull(page.next)}});
+}
+
+Reply GetTail(Call& call) {
+  RMQ_TRY(Filter filter, Filter::From(call.input));
+  std::set<std::string> topics;
+  for (std::string_view rest = call.names[0]; !rest.empty();) topics.emplace(TakePart(rest, ','));
+  if (topics.size() > kMostTopicsTailed) {
+    return Refuse(400, fmt::format("{} topics are too many", topics.size()),
+                  fmt::format("Follow {} at most.", kMostTopicsTailed));
+  }
+  for (const std::string& topic : topics) RMQ_TRY(call.Topic(topic));
+  Tail tail(*call.client, {topics.begin(), topics.end()}, std::move(filter));
+  call.response = http::EventResponse(
+      [&source = call.source, tail = std::move(tail)](Context& ctx, http::EventSink& sink) mutable {
+        do {
+          const auto state = source.At(ctx, std::nullopt);
+          if (!sink.Send(ctx, "messages", tail.Next(ctx, *state).text()).has_value()) return;
+        } while (ctx.SleepFor(kTailPause).has_value());
+      });
+  return Json();
+}
+
+Reply GetMessage(Call& call) {
+  RMQ_TRY(const client::MessagePtr message, FetchMessage(call, call.names));
+  return MessageJson(*message, kBodyAlone);
+}
+
+// A body may be a page with scripts: browsers must save it, not show it.
+Reply GetBody(Call& call) {
+  RMQ_TRY(const client::MessagePtr message, FetchMessage(call, call.names));
+  call.response = http::Response{
+      .headers = {{"Content-Type", "application/octet-stream"},
+                  {"Content-Disposition",
+                   fmt::format("attachment; filename=\"{}.bin\"", message->offset_msg_id)}},
+      .body = std::string(message->body.text())};
+  return Json();
+}
+
+Reply GetSearch(Call& call) {
+  std::string text = call.input.RequiredText("q");
+  const auto only = call.input.Text("topic");
+  RMQ_TRY(call.input.Check());
+  text.erase(text.find_last_not_of(" \t\r\n") + 1).erase(0, text.find_first_not_of(" \t\r\n"));
+  const TopicState* topic = nullptr;
+  if (only.has_value()) {
+    RMQ_TRY(topic, call.Topic(*only));
+  }
+  Missing missing;
+  const auto time = text.contains(':') ? ParseTime(text) : std::nullopt;
+  if (time.has_value() && topic != nullptr) {
+    RMQ_TRY(const BrowsedPage page,
+            Browse(call.ctx, *call.client, {.topic = *topic, .time = time}, missing));
+    return Json::Object(
+        {{"missing", missing.ToJson()},
+         {"as", "time"},
+         {"items", page.items},
+         {"hint", page.count > 0 ? Json() : Json("Nothing has been stored since then.")}});
+  }
+  const Found found = FindByText(call, text, topic, missing);
+  Json items = Json::Array();
+  for (const auto& message : found.messages | std::views::reverse | std::views::take(kMostFound)) {
+    items.Push(MessageJson(*message, kBodyInLists));
+  }
+  return Json::Object({{"missing", missing.ToJson()},
+                       {"as", found.as},
+                       {"items", items},
+                       {"hint", found.messages.empty() ? Json(found.hint) : Json()}});
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,150 @@
+#include <fmt/format.h>
+
+#include "console/findings.h"
+#include "console/handlers.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr size_t kTopRows = 5;
+constexpr size_t kMostAlarms = 50;
+constexpr int64_t kMostPoints = 400;
+constexpr size_t kMostNames = 20;
+
+// The worst first; of equal ones, those of servers.
+Json AlarmsOf(const State& state) {
+  struct Alarm {
+    Finding finding;
+    std::string_view kind;
+    std::string_view name;
+  };
+  std::vector<Alarm> alarms;
+  const auto add = [&](const std::vector<Finding>& findings, std::string_view kind,
+                       std::string_view name) {
+    for (const Finding& finding : findings) {
+      // The broker has an alarm of its own.
+      if (finding.level < Level::kWarning || finding.code == "broker_missing") continue;
+      alarms.push_back({finding, kind, name});
+    }
+  };
+  for (const NameServerState& server : state.name_servers) {
+    if (server.why.empty()) continue;
+    add({{"nameserver_down", Level::kError,
+          fmt::format("The NameServer at {} is down: {}.", server.address, server.why),
+          "Look at its process and the network, and at the Console's -n."}},
+        "nameserver", server.address);
+  }
+  for (const BrokerState& broker : state.brokers) add(broker.findings, "broker", broker.address);
+  for (const GroupState& group : state.groups) add(group.findings, "group", group.name);
+  for (const TopicState& topic : state.topics) add(FindingsOf(topic), "topic", topic.name);
+  std::ranges::stable_sort(alarms, std::greater<>(),
+                           [](const Alarm& alarm) { return alarm.finding.level; });
+  Json list = Json::Array();
+  for (const Alarm& alarm : alarms | std::views::take(kMostAlarms)) {
+    list.Push(ToJson(alarm.finding).Set("kind", alarm.kind).Set("name", alarm.name));
+  }
+  return list;
+}
+
+}  // namespace
+
+Reply GetOverview(Call& call) {
+  const State& state = *call.state;
+  Json name_servers = Json::Array();
+  for (const NameServerState& server : state.name_servers) {
+    name_servers.Push(Json::Object({{"address", server.address},
+                                    {"up", server.why.empty()},
+                                    {"why", Json::TextOrNull(server.why)}}));
+  }
+  int64_t topics = 0;
+  int64_t messages = 0;
+  for (const TopicState& topic : state.topics) {
+    if (topic.kind != TopicKind::kNormal) continue;
+    ++topics;
+    messages += topic.messages.value_or(0);
+  }
+  constexpr std::string_view kWhy = "no broker has answered twice";
+  Unknown unknown;
+  const Json overview =
+      Json::Object({{"topics", topics},
+                    {"groups", std::ranges::count(state.groups, false, &GroupState::system)},
+                    {"messages", messages},
+                    {"inRate", unknown("inRate", state.in_rate, kWhy)},
+                    {"outRate", unknown("outRate", state.out_rate, kWhy)},
+                    {"lag", unknown("lag", state.lag, "no broker is known")},
+                    {"nameServers", name_servers},
+                    {"brokers", BrokerListing(state).Top("", state.brokers.size())},
+                    {"laggards", GroupListing(state, false).Top("-lag", kTopRows)},
+                    {"busiest", TopicListing(call, TopicKind::kNormal).Top("-inRate", kTopRows)},
+                    {"alarms", AlarmsOf(state)}});
+  return WithState(state, unknown.Into(overview));
+}
+
+Reply GetHistory(Call& call) {
+  using Of = History::Of;
+  const std::string kind =
+      call.input.OneOf("of", {"cluster", "broker", "topic", "group"}).value_or("cluster");
+  const std::string name = kind == "cluster" ? "" : call.input.RequiredText("name");
+  const int64_t span = 1000 * call.input.Int("span", 1, History::kLongestMs / 1000).value_or(600);
+  RMQ_TRY(call.input.Check());
+  const std::map<std::string, std::pair<Of, std::vector<std::string_view>>> kinds = {
+      {"cluster", {Of::kCluster, {"inRate", "outRate", "lag"}}},
+      {"broker", {Of::kBroker, {"inRate", "outRate", "behindBytes"}}},
+      {"topic", {Of::kTopic, {"inRate"}}},
+      {"group", {Of::kGroup, {"outRate", "lag", "lagSeconds"}}}};
+  const History& history = call.source.history();
+  const int64_t end = call.state->at;
+  const int64_t covered = std::clamp<int64_t>(end - history.begin(), 0, span);
+  const int64_t step = std::max<int64_t>(covered / (kMostPoints - 1) + 1, 500);
+  std::vector<int64_t> times;
+  for (int64_t back = covered / step; back >= 0; --back) times.push_back(end - back * step);
+  Json series = Json::Object({});
+  const auto& [of, names] = kinds.at(kind);
+  for (const std::string_view one : names) {
+    series.Set(one, Json::Array(history.Read(of, name, one, times)));
+  }
+  return WithState(*call.state, Json::Object({{"times", Json::Array(times)}, {"series", series}}));
+}
+
+Reply GetNames(Call& call) {
+  const std::string part = call.input.Text("q").value_or("");
+  struct Hit {
+    std::string_view kind;
+    std::string_view name;
+    std::string label;
+    int rank = 0;
+  };
+  std::vector<Hit> hits;
+  const auto add = [&](std::string_view kind, std::string_view name, std::string_view label,
+                       bool usual) {
+    if (!ContainsIgnoringCase(label, part)) return;
+    const int closeness = label.size() == part.size() ? 0 : label.starts_with(part) ? 1 : 2;
+    hits.push_back({kind, name, std::string(label), closeness + (usual || closeness == 0 ? 0 : 2)});
+  };
+  for (const BrokerState& broker : call.state->brokers) {
+    add("broker", broker.address, fmt::format("{} {}", broker.name, broker.address), true);
+  }
+  for (const GroupState& group : call.state->groups)
+    add("group", group.name, group.name, !group.system);
+  for (const TopicState& topic : call.state->topics) {
+    add("topic", topic.name, topic.name, topic.kind == TopicKind::kNormal);
+  }
+  std::ranges::stable_sort(hits, {}, &Hit::rank);
+  Json items = Json::Array();
+  for (const Hit& hit : hits | std::views::take(kMostNames)) {
+    items.Push(Json::Object({{"kind", hit.kind}, {"name", hit.name}, {"label", hit.label}}));
+  }
+  return WithState(*call.state, Json::Object({{"items", items}}));
+}
+
+Reply GetStream(Call& call) {
+  call.response = http::EventResponse([&source = call.source](Context& ctx, http::EventSink& sink) {
+    do {
+      const Json news = Json::Object({{"at", source.At(ctx, std::nullopt)->at}});
+      if (!sink.Send(ctx, "state", news.text()).has_value()) return;
+    } while (source.WaitForNews(ctx).has_value());
+  });
+  return Json();
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,226 @@
+#include <fmt/format.h>
+
+#include "client/admin.h"
+#include "client/admin_call.h"
+#include "console/handlers.h"
+#include "wire/config_description.h"
+#include "wire/properties_text.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr size_t kMostServersNamed = 1000;
+
+struct Configured {
+  std::string name;
+  std::string address;
+  std::string why;  // it is known not to answer
+};
+
+struct ServerConfig {
+  bool described = false;  // else the keys have names and values alone
+  std::string file;
+  std::map<std::string, wire::KeyDescription> keys;
+};
+
+// Only servers of the cluster are asked, whatever address a request names.
+Checked<std::vector<Configured>> ConfiguredServers(
+    const Call& call, const std::optional<std::vector<std::string>>& addresses) {
+  std::vector<Configured> all;
+  if (call.names[0] == "brokers") {
+    for (const BrokerState& one : call.state->brokers)
+      all.push_back({one.name, one.address, one.why});
+  } else if (call.names[0] == "nameservers") {
+    for (const auto& one : call.state->name_servers)
+      all.push_back({"NameServer", one.address, one.why});
+  } else {
+    return Refuse(404, fmt::format("there is no configuration of {}", call.names[0]),
+                  "Take config/brokers or config/nameservers.");
+  }
+  if (!addresses.has_value()) return all;
+  std::vector<Configured> named;
+  for (const std::string& address : *addresses) {
+    const auto found = std::ranges::find(all, address, &Configured::address);
+    if (found == all.end()) {
+      return Refuse(404, fmt::format("{} is none of the cluster's {}", address, call.names[0]),
+                    "Take an address from the overview.");
+    }
+    named.push_back(*found);
+  }
+  return named;
+}
+
+Result<ServerConfig> FetchServerConfig(Context& ctx, const Call& call, const Configured& server) {
+  wire::RemotingCommand request =
+      wire::MakeRequest(call.names[0] == "brokers" ? wire::RequestCode::kGetBrokerConfig
+                                                   : wire::RequestCode::kGetNamesrvConfig);
+  request.ext_fields.Set(wire::kDescribeField, true);
+  RMQ_TRY(const auto answer, client::AskServer(ctx, *call.client, server.address,
+                                               std::move(request), "read settings"));
+  ServerConfig config{.described = answer.ext_fields.Find(wire::kDescribeField).has_value()};
+  if (config.described) {
+    RMQ_TRY(const auto description, wire::FromJson<wire::ConfigDescription>(answer.body));
+    config.file = description.file;
+    for (const wire::KeyDescription& key : description.keys) config.keys[key.name] = key;
+  } else {
+    RMQ_TRY(const auto properties, wire::ParseProperties(answer.body.text()));
+    for (const wire::ConfigProperty& property : properties) {
+      config.keys[property.key] = {.name = property.key, .value = property.value};
+    }
+  }
+  return config;
+}
+
+// Viewers read the configuration, and the audit keeps it.
+std::string_view Shown(std::string_view key, std::string_view value) {
+  constexpr std::string_view kSecrets[] = {"password", "secret", "credentials",
+                                           "initAuthenticationUser", "ExporterHeader"};
+  const bool secret = std::ranges::any_of(
+      kSecrets, [&](std::string_view word) { return ContainsIgnoringCase(key, word); });
+  return secret && !value.empty() ? "(hidden)" : value;
+}
+
+// What says who and where a server is.
+bool MayDiffer(std::string_view key) {
+  constexpr std::string_view kWords[] = {"brokerName",  "brokerId",       "brokerIP", "brokerRole",
+                                         "Port",        "Path",           "Home",     "dLeger",
+                                         "bindAddress", "haMasterAddress"};
+  return std::ranges::any_of(kWords, [&](std::string_view word) { return key.contains(word); });
+}
+
+Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
+  const wire::KeyDescription* described = nullptr;
+  std::set<std::string_view> different;
+  Json values = Json::Array();
+  for (const ServerConfig& config : configs) {
+    const auto found = config.keys.find(name);
+    if (found == config.keys.end()) {
+      values.Push(Json());
+      continue;
+    }
+    const wire::KeyDescription& key = found->second;
+    if (config.described && described == nullptr) described = &key;
+    different.insert(key.value);
+    values.Push(
+        Json::Object({{"value", Shown(name, key.value)},
+                      {"running", config.described ? Json(Shown(name, key.running)) : Json()},
+                      {"origin", Json::TextOrNull(key.origin)}}));
+  }
+  const wire::KeyDescription none;
+  const wire::KeyDescription& key = described == nullptr ? none : *described;
+  return Json::Object({{"name", name},
+                       {"type", Json::TextOrNull(key.type)},
+                       {"default", described == nullptr ? Json() : Json(key.default_value)},
+                       {"min", key.min.has_value() ? Json::Offset(*key.min) : Json()},
+                       {"max", key.max.has_value() ? Json::Offset(*key.max) : Json()},
+                       {"oneOf", key.one_of.empty() ? Json() : Json::Array(key.one_of)},
+                       {"effect", Json::TextOrNull(key.effect)},
+                       {"important", key.important},
+                       {"locked", key.locked},
+                       {"drift", different.size() > 1 && !MayDiffer(name)},
+                       {"values", values}});
+}
+
+struct Applied {
+  std::string note;
+  std::map<std::string, std::string> before;
+  Json changes = Json::Array();
+};
+
+// CONSOLE-10. Servers pass over keys that they don't know, and Apache's over values that they can't
+// read.
+Result<Applied> ApplySettings(Context& ctx, const Call& call, const Configured& server,
+                              const client::TextMap& changes) {
+  RMQ_TRY(ServerConfig before, FetchServerConfig(ctx, call, server));
+  for (const auto& [name, value] : changes) {
+    if (before.keys.contains(name)) continue;
+    return Fail(ErrorCode::kRejected, fmt::format("it has no key '{}'; nothing is changed", name));
+  }
+  const auto update =
+      call.names[0] == "brokers" ? client::UpdateBrokerConfig : client::UpdateNameServerConfig;
+  Applied applied;
+  RMQ_TRY(applied.note, update(ctx, *call.client, server.address, changes));
+  const auto say = [&](std::string_view more) {
+    applied.note += fmt::format("{}{}", applied.note.empty() ? "" : "; ", more);
+  };
+  // A broker that changes its role may not answer for a moment.
+  const Result<ServerConfig> after = FetchServerConfig(ctx, call, server);
+  for (const auto& [name, value] : changes) {
+    const wire::KeyDescription& was = before.keys[name];
+    const bool told = after.has_value() && after->keys.contains(name);
+    applied.before[name] = Shown(name, was.value);
+    applied.changes.Push(
+        Json::Object({{"key", name},
+                      {"before", Shown(name, was.value)},
+                      {"after", Shown(name, told ? after->keys.at(name).value : value)},
+                      {"effect", Json::TextOrNull(was.effect)}}));
+    if (was.origin == "flag")
+      say(fmt::format("the command line sets {} again at the next start", name));
+  }
+  if (!before.described) say("this server neither checks values nor says when they count");
+  return applied;
+}
+
+}  // namespace
+
+Reply GetConfig(Call& call) {
+  std::optional<std::vector<std::string>> addresses;
+  if (const auto one = call.input.Text("server")) addresses.emplace(1, *one);
+  RMQ_TRY(const std::vector<Configured> servers, ConfiguredServers(call, addresses));
+  auto answers = client::AskEach(call.ctx, servers, [&](Context& ctx, const Configured& server) {
+    if (!server.why.empty()) return Result<ServerConfig>(Fail(ErrorCode::kUnavailable, server.why));
+    return FetchServerConfig(ctx, call, server);
+  });
+  Missing missing;
+  Json server_rows = Json::Array();
+  std::vector<ServerConfig> configs;
+  std::set<std::string> names;
+  for (size_t i = 0; i < servers.size(); ++i) {
+    if (!answers[i].has_value()) {
+      missing.Add(servers[i].name, servers[i].address, answers[i].error().message());
+      continue;
+    }
+    const ServerConfig& config = configs.emplace_back(*std::move(answers[i]));
+    for (const auto& [name, key] : config.keys) names.insert(name);
+    server_rows.Push(Json::Object({{"server", servers[i].name},
+                                   {"address", servers[i].address},
+                                   {"described", config.described},
+                                   {"file", Json::TextOrNull(config.file)}}));
+  }
+  Json keys = Json::Array();
+  for (const std::string& name : names) keys.Push(KeyRow(name, configs));
+  return Json::Object({{"missing", missing.ToJson()}, {"servers", server_rows}, {"keys", keys}});
+}
+
+Reply PatchConfig(Call& call) {
+  const client::TextMap changes = call.input.TextsByName("set");
+  const auto addresses = call.input.Texts("servers", kMostServersNamed);
+  if (changes.empty()) call.input.Refuse("set", "must name a key");
+  Json after = Json::Object({});
+  for (const auto& [name, value] : changes) {
+    if (value == "(hidden)") call.input.Refuse(name, "needs its real value");
+    after.Set(name, Shown(name, value));
+  }
+  RMQ_TRY(call.input.Check());
+  RMQ_TRY(const std::vector<Configured> servers, ConfiguredServers(call, addresses));
+  if (servers.empty()) return Refuse(504, "no broker is known", "Check that brokers run.");
+  const auto applied =
+      client::AskEach(call.ctx, servers, [&](Context& ctx, const Configured& server) {
+        return ApplySettings(ctx, call, server, changes);
+      });
+  call.change = {.subject = call.names[0], .before = Json::Object({}), .after = after};
+  std::vector<Outcome> outcomes;
+  for (size_t i = 0; i < servers.size(); ++i) {
+    Outcome& outcome = outcomes.emplace_back(Outcome{servers[i].name, servers[i].address});
+    outcome.changes = applied[i].has_value() ? applied[i]->changes : Json::Array();
+    if (applied[i].has_value()) {
+      outcome.note = applied[i]->note;
+      call.change.before.Set(servers[i].address, applied[i]->before);
+    } else {
+      outcome.note = Fail(applied[i].error());
+    }
+  }
+  return call.Results(outcomes);
+}
+
+}  // namespace rmq::console

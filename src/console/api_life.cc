@@ -1,0 +1,329 @@
+#include <fmt/format.h>
+
+#include "console/handlers.h"
+#include "console/messages.h"
+#include "wire/name_rules.h"
+
+namespace rmq::console {
+namespace {
+
+using client::MessageExt;
+using client::MessagePtr;
+
+constexpr size_t kMostGroupsFollowed = 200;
+
+struct LifeEvent {
+  std::string_view kind;
+  int64_t at = 0;
+  std::string text;
+  std::string group;
+  std::string host;
+  std::optional<int64_t> ms;
+  bool ok = true;
+  std::string place;  // empty: it is from a trace
+};
+
+const wire::SimpleSubscriptionData* SubscriptionOf(const GroupState& group,
+                                                   std::string_view topic) {
+  for (const wire::SurveyedMember* member : group.members) {
+    const auto found =
+        std::ranges::find(member->subscriptions, topic, &wire::SimpleSubscriptionData::topic);
+    if (found != member->subscriptions.end()) return &*found;
+  }
+  return nullptr;
+}
+
+// Of a copy that waits in a topic of the system, the topic where it will go.
+std::string_view DestinationOf(const MessageExt& copy) {
+  if (!wire::IsSystemTopic(copy.queue.topic)) return copy.queue.topic;
+  return copy.properties.Find(wire::kPropertyRealTopic).value_or(copy.queue.topic);
+}
+
+// All stored messages with its id: in its topic, where they wait, and among retries and dead
+// letters.
+std::vector<MessagePtr> CopiesOf(Call& call, const MessagePtr& message, const std::string& origin,
+                                 Missing& missing) {
+  const State& state = *call.state;
+  std::set<std::string> names = {origin, std::string(wire::kScheduleTopic),
+                                 std::string(wire::kTimerTopic),
+                                 std::string(wire::kTransHalfTopic)};
+  if (const TopicState* topic = state.FindTopic(origin)) {
+    for (const size_t group : topic->groups | std::views::take(kMostGroupsFollowed)) {
+      names.insert(
+          {wire::RetryTopic(state.groups[group].name), wire::DlqTopic(state.groups[group].name)});
+    }
+  }
+  std::vector<const TopicState*> topics;
+  for (const std::string& name : names) {
+    if (const TopicState* topic = state.FindTopic(name)) topics.push_back(topic);
+  }
+  std::vector<MessagePtr> copies = FindByKey(call, topics, message->msg_id, true, missing);
+  const auto same = [&](const MessagePtr& copy) { return PlaceOf(*copy) == PlaceOf(*message); };
+  if (std::ranges::none_of(copies, same)) {
+    const auto time = [](const MessagePtr& copy) { return copy->store_time; };
+    copies.insert(std::ranges::upper_bound(copies, message->store_time, {}, time), message);
+  }
+  return copies;
+}
+
+// `held_in`: where the message has waited before, if it has.
+LifeEvent EventOfCopy(const MessageExt& copy, std::string_view held_in) {
+  LifeEvent event{.kind = "stored",
+                  .at = copy.store_time.ms,
+                  .host = copy.store_host.ToString(),
+                  .place = PlaceOf(copy)};
+  const std::string_view to = DestinationOf(copy);
+  const bool waits = to != copy.queue.topic;
+  const std::string where =
+      fmt::format("{} at offset {}", ToString(copy.queue), copy.queue_offset.value);
+  if (wire::IsDlqTopic(to)) {
+    event.kind = "dead";
+    event.ok = false;
+    event.group = to.substr(wire::kDlqTopicPrefix.size());
+    event.text = "Given up on, and put among the dead letters";
+  } else if (wire::IsRetryTopic(to)) {
+    event.kind = "retry";
+    event.ok = !waits;
+    event.group = to.substr(wire::kRetryTopicPrefix.size());
+    event.text = waits ? fmt::format("Given back, and waits for retry {}", copy.reconsume_times)
+                 : copy.reconsume_times == 0
+                     ? "Resent from the dead letters"
+                     : fmt::format("Offered again: retry {}", copy.reconsume_times);
+  } else if (waits) {
+    event.text = copy.queue.topic == wire::kTransHalfTopic
+                     ? "Stored, and held back until its transaction ends"
+                     : "Stored, and held back until its time";
+  } else if (held_in == wire::kTransHalfTopic) {
+    event.kind = "transaction";
+    event.text = "Committed, and put into " + where;
+  } else if (!held_in.empty()) {
+    event.kind = "due";
+    event.text = "Due, and put into " + where;
+  } else {
+    event.text = "Stored in " + where;
+  }
+  return event;
+}
+
+void AddTraceEvents(const std::vector<client::TraceRecord>& records,
+                    std::vector<LifeEvent>& events) {
+  using Type = client::TraceType;
+  const auto partner = [&](const client::TraceRecord& record, Type type) {
+    const auto found = std::ranges::find_if(records, [&](const client::TraceRecord& other) {
+      return other.type == type && other.request_id == record.request_id;
+    });
+    return found == records.end() ? nullptr : &*found;
+  };
+  for (const client::TraceRecord& record : records) {
+    LifeEvent event{.at = record.time.ms,
+                    .group = record.group,
+                    .host = record.client_host,
+                    .ok = record.success};
+    if (record.type == Type::kPub) {
+      if (wire::IsRetryTopic(record.topic)) continue;
+      event.kind = "sent";
+      event.ms = record.cost_ms;
+      event.text = fmt::format("Sent by {}", record.client_host);
+    } else if (record.type == Type::kEndTransaction) {
+      event.kind = "transaction";
+      event.text = fmt::format("The producer says {}{}", record.transaction_state,
+                               record.from_transaction_check ? ", asked by the broker" : "");
+    } else if (record.type == Type::kRecall) {
+      event.kind = "sent";
+      event.text = "Recalled by its producer";
+    } else {
+      if (record.type == Type::kSubAfter && partner(record, Type::kSubBefore) != nullptr) continue;
+      const client::TraceRecord* end = partner(record, Type::kSubAfter);
+      event.kind = "consumed";
+      event.ok = end != nullptr && end->success;
+      if (end != nullptr) event.ms = end->cost_ms;
+      if (record.type == Type::kSubAfter) event.at -= record.cost_ms;
+      event.text = fmt::format("{} on {}",
+                               end == nullptr ? "Handed to the listener, which has not returned,"
+                               : event.ok     ? "Consumed"
+                                              : "The listener failed",
+                               record.client_host);
+    }
+    events.push_back(std::move(event));
+  }
+}
+
+// The state, and a sentence.
+std::pair<std::string_view, std::string> StandingOf(const GroupState& group,
+                                                    const std::string& origin,
+                                                    const std::vector<MessagePtr>& copies) {
+  const std::string retry = wire::RetryTopic(group.name);
+  const std::string dead = wire::DlqTopic(group.name);
+  const MessageExt* last = nullptr;
+  for (const MessagePtr& copy : copies) {
+    const std::string_view to = DestinationOf(*copy);
+    if (to == retry || to == dead || to == origin) last = copy.get();
+  }
+  if (last == nullptr) return {"unknown", "The message is no longer in its topic."};
+  const bool again = DestinationOf(*last) == retry;
+  if (DestinationOf(*last) == dead) return {"dead", "It is among the group's dead letters."};
+  if (DestinationOf(*last) != last->queue.topic) {
+    if (again) return {"retrying", fmt::format("It waits for retry {}.", last->reconsume_times)};
+    return {"waiting",
+            "The broker has not released it: its time has not come, or its transaction is not "
+            "committed."};
+  }
+  if (const auto* subscription = again ? nullptr : SubscriptionOf(group, origin)) {
+    const auto filter = Filter::Parse(subscription->expression_type, subscription->expression);
+    if (filter.has_value() && !filter->Matches(*last)) {
+      return {"filtered",
+              fmt::format("The subscription \"{}\" leaves it out.", subscription->expression)};
+    }
+  }
+  const auto queue = std::ranges::find_if(group.queues, [&](const QueueLag& one) {
+    return one.topic == last->queue.topic && one.broker->name == last->queue.broker_name &&
+           one.queue == last->queue.queue_id;
+  });
+  if (!group.lag.has_value()) return {"unknown", fmt::format("Not known: {}.", group.lag_unknown)};
+  if (queue == group.queues.end()) return {"unknown", "The group has no offset in its queue."};
+  if (queue->committed > last->queue_offset.value) {
+    return {"consumed", fmt::format("The group's offset {} is past {}.", queue->committed,
+                                    again ? "its last retry" : "it")};
+  }
+  const int64_t before = last->queue_offset.value - std::max(queue->committed, queue->min);
+  return {again ? "retrying" : "waiting",
+          fmt::format("It is number {} of those that wait in its queue.", before + 1)};
+}
+
+// CONSOLE-11. Our brokers always have the trace topic, Apache's with traceTopicEnable.
+Json WhyNoTrace(const TopicState* trace_topic, const MessageExt& message) {
+  const auto say = [](std::string_view why, std::string_view remedy) {
+    return Json::Object({{"found", false}, {"why", why}, {"remedy", remedy}});
+  };
+  if (trace_topic == nullptr) {
+    return say("No broker has the trace topic.", "Set traceTopicEnable=true on a broker.");
+  }
+  if (message.properties.Find(wire::kPropertyTraceSwitch) == "false") {
+    return say("The broker has traceOn=false.", "Set traceOn=true on the brokers.");
+  }
+  return say("No client has written a trace of it.",
+             "Switch tracing on in its producer and consumers: enableMsgTrace in Java, trace_topic "
+             "in C++.");
+}
+
+Json LifeEventsJson(std::vector<LifeEvent> events) {
+  std::ranges::stable_sort(
+      events, {}, [](const LifeEvent& event) { return std::pair(event.at, event.kind != "sent"); });
+  Json list = Json::Array();
+  for (const LifeEvent& event : events) {
+    list.Push(Json::Object({{"kind", event.kind},
+                            {"at", event.at},
+                            {"ms", event.ms},
+                            {"group", Json::TextOrNull(event.group)},
+                            {"host", Json::TextOrNull(event.host)},
+                            {"ok", event.ok},
+                            {"text", event.text},
+                            {"source", event.place.empty() ? "trace" : "broker"},
+                            {"place", Json::TextOrNull(event.place)}}));
+  }
+  return list;
+}
+
+}  // namespace
+
+Reply GetLife(Call& call) {
+  const std::string trace_name =
+      call.input.Text("traceTopic").value_or(std::string(wire::kTraceTopic));
+  RMQ_TRY(const MessagePtr message, FetchMessage(call, call.names));
+  const State& state = *call.state;
+  const std::string origin = OriginOf(*message);
+  Missing missing;
+  const std::vector<MessagePtr> copies = CopiesOf(call, message, origin, missing);
+  std::vector<LifeEvent> events;
+  std::string_view held_in;
+  for (const MessagePtr& copy : copies) {
+    events.push_back(EventOfCopy(*copy, held_in));
+    if (DestinationOf(*copy) == origin && copy->queue.topic != origin) held_in = copy->queue.topic;
+  }
+  const TopicState* trace_topic = state.FindTopic(trace_name);
+  std::vector<client::TraceRecord> records;
+  if (trace_topic != nullptr) {
+    for (const MessagePtr& trace :
+         FindByKey(call, {trace_topic}, message->msg_id, false, missing)) {
+      for (client::TraceRecord& record : client::DecodeTraceRecords(trace->body.text())) {
+        if (record.msg_id != message->msg_id) continue;
+        if (record.client_host.empty()) record.client_host = trace->born_host.ip.ToString();
+        if (record.time == WallTime{}) record.time = trace->born_time;
+        records.push_back(std::move(record));
+      }
+    }
+  }
+  AddTraceEvents(records, events);
+  if (std::ranges::find(records, client::TraceType::kPub, &client::TraceRecord::type) ==
+      records.end()) {
+    const MessageExt& first = *copies.front();
+    events.push_back({.kind = "sent",
+                      .at = first.born_time.ms,
+                      .text = "Sent by " + first.born_host.ToString(),
+                      .host = first.born_host.ip.ToString(),
+                      .place = PlaceOf(first)});
+  }
+  Json groups = Json::Array();
+  if (const TopicState* topic = state.FindTopic(origin)) {
+    for (const size_t index : topic->groups | std::views::take(kMostGroupsFollowed)) {
+      const auto [standing, text] = StandingOf(state.groups[index], origin, copies);
+      groups.Push(
+          Json::Object({{"group", state.groups[index].name}, {"state", standing}, {"text", text}}));
+    }
+  }
+  const Json trace = records.empty()
+                         ? WhyNoTrace(trace_topic, *message)
+                         : Json::Object({{"found", true}, {"why", Json()}, {"remedy", Json()}});
+  return Json::Object({{"missing", missing.ToJson()},
+                       {"message", MessageJson(*message, kBodyAlone)},
+                       {"events", LifeEventsJson(std::move(events))},
+                       {"groups", groups},
+                       {"trace", trace}});
+}
+
+Reply GetExplanation(Call& call) {
+  RMQ_TRY(Filter filter, Filter::From(call.input));
+  RMQ_TRY(const MessagePtr message, FetchMessage(call, call.names));
+  if (const auto name = call.input.Text("group")) {
+    RMQ_TRY(const GroupState* group, call.Group(*name));
+    const auto* subscription = SubscriptionOf(*group, OriginOf(*message));
+    if (subscription == nullptr) {
+      return Refuse(
+          404, fmt::format("no member of {} subscribes to {} now", *name, OriginOf(*message)),
+          "Brokers know subscriptions only while members run. Give the expression itself.");
+    }
+    RMQ_TRY(filter, Filter::Parse(subscription->expression_type, subscription->expression));
+  }
+  const bool matches = filter.Matches(*message);
+  const bool by_condition = filter.condition().has_value();
+  Json values = Json::Array();
+  std::vector<std::string> absent;
+  for (const std::string& name :
+       by_condition ? filter.condition()->names() : std::vector<std::string>{"TAGS"}) {
+    const auto value = message->properties.Find(name);
+    values.Push(Json::Object({{"name", name}, {"value", value}}));
+    if (!value.has_value()) absent.push_back(name);
+  }
+  std::string text;
+  if (by_condition) {
+    text = matches ? "The condition is true of these values."
+                   : "The condition is not true of these values.";
+    if (!matches && !absent.empty()) {
+      text +=
+          fmt::format(" The message has no {}, and no comparison with a missing property is true.",
+                      absent.front());
+    }
+  } else if (matches) {
+    text = "The expression takes its tag.";
+  } else {
+    text = absent.empty() ? "Its tag is none of those named. Tags must match in full and in case."
+                          : "It has no tag, and only * takes such a message.";
+  }
+  return Json::Object({{"matches", matches},
+                       {"type", by_condition ? filter::kSqlType : filter::kTagType},
+                       {"expression", filter.expression()},
+                       {"text", text},
+                       {"values", values}});
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,138 @@
+#include <fmt/format.h>
+
+#include "client/admin.h"
+#include "console/handlers.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr size_t kMostMoves = 4096;
+
+struct Move {
+  MessageQueue queue;
+  std::optional<int64_t> from;
+  int64_t to = 0;
+};
+
+Json MoveRow(const MessageQueue& queue) {
+  return Json::Object(
+      {{"topic", queue.topic}, {"broker", queue.broker_name}, {"queue", queue.queue_id}});
+}
+
+Result<std::vector<Move>> ReadMoves(Input& input) {
+  std::vector<Move> moves;
+  for (const wire::JsonValue& item : input.Items("queues", kMostMoves)) {
+    Input row(item);
+    Move& move = moves.emplace_back();
+    move.queue.topic = row.RequiredText("topic");
+    move.queue.broker_name = row.RequiredText("broker");
+    row.RequiredText("queue");
+    row.RequiredText("to");
+    move.queue.queue_id = row.Int32("queue", 0, INT32_MAX).value_or(0);
+    move.to = row.Int("to", 0, INT64_MAX).value_or(0);
+    move.from = row.Int("from", 0, INT64_MAX);
+    row.Text("change");  // Rows of a preview have it.
+    RMQ_TRY(row.Check());
+  }
+  return moves;
+}
+
+}  // namespace
+
+Reply PostResetPreview(Call& call) {
+  const auto only = call.input.Text("topic");
+  const std::string to = call.input.RequiredText("to");
+  const auto time = to == "earliest" ? 0 : to == "latest" ? client::kEndOfQueue.ms : ParseTime(to);
+  if (!time.has_value()) call.input.Refuse("to", "must be earliest, latest or a time");
+  RMQ_TRY(call.input.Check());
+  call.Renew();
+  const std::string& name = call.names[0];
+  RMQ_TRY(const GroupState* group, call.Group(name));
+  std::vector<std::string> topics(group->topics.begin(), group->topics.end());
+  if (only.has_value()) topics = {*only};
+  if (topics.empty()) {
+    return Refuse(409, fmt::format("group {} has not consumed any topic", name), "Name the topic.");
+  }
+  Missing missing;
+  std::vector<std::pair<const BrokerState*, std::string>> parts;
+  for (const std::string& topic : topics) {
+    const TopicState* found = call.state->FindTopic(topic);
+    if (found == nullptr)
+      return Refuse(404, fmt::format("there is no topic {}", topic), "Check the name.");
+    for (const TopicState::Part& part : found->parts) {
+      if (missing.Answers(*part.broker)) parts.emplace_back(part.broker, topic);
+    }
+  }
+  const auto previews = client::AskEach(call.ctx, parts, [&](Context& ctx, const auto& part) {
+    return client::PreviewReset(ctx, *call.client, part.first->address, name, part.second, {*time});
+  });
+  Json queues = Json::Array();
+  int64_t before = 0;
+  int64_t after = 0;
+  for (size_t i = 0; i < parts.size(); ++i) {
+    if (!previews[i].has_value()) {
+      missing.Add(*parts[i].first, previews[i].error());
+      continue;
+    }
+    for (const client::OffsetMove& move : *previews[i]) {
+      before += std::max<int64_t>(move.max - move.from, 0);
+      after += std::max<int64_t>(move.max - move.to, 0);
+      queues.Push(MoveRow(move.queue)
+                      .Set("from", Json::Offset(move.from.value))
+                      .Set("to", Json::Offset(move.to.value))
+                      .Set("change", move.to - move.from));
+    }
+  }
+  return Json::Object({{"missing", missing.ToJson()},
+                       {"lagBefore", before},
+                       {"lagAfter", after},
+                       {"queues", queues}});
+}
+
+// CONSOLE-12.
+Reply PutOffsets(Call& call) {
+  RMQ_TRY(const std::vector<Move> moves, ReadMoves(call.input));
+  const bool strict = call.input.Bool("strict").value_or(false);
+  RMQ_TRY(call.input.Check());
+  const std::string& name = call.names[0];
+  RMQ_TRY(call.Group(name));
+  std::vector<const BrokerState*> brokers;
+  for (const Move& move : moves) {
+    RMQ_TRY(const BrokerState* broker, call.Source(move.queue.broker_name));
+    if (std::ranges::find(brokers, broker) == brokers.end()) brokers.push_back(broker);
+  }
+  const auto present = client::AskEach(call.ctx, moves, [&](Context& ctx, const Move& move) {
+    const std::string& address = call.state->FindSource(move.queue.broker_name)->address;
+    return client::FetchConsumerOffset(ctx, *call.client, address, name, move.queue);
+  });
+  Json before = Json::Array();
+  for (size_t i = 0; i < moves.size(); ++i) {
+    if (strict && !present[i].has_value()) return Fail(present[i].error());
+    if (!present[i].has_value()) continue;
+    const int64_t offset = present[i]->value_or(QueueOffset{}).value;
+    before.Push(MoveRow(moves[i].queue).Set("to", Json::Offset(offset)));
+    if (!strict || moves[i].from.value_or(offset) == offset) continue;
+    return Refuse(409,
+                  fmt::format("the group has gone from {} to {} in {}", *moves[i].from, offset,
+                              ToString(moves[i].queue)),
+                  "Nothing is changed. Make a new preview.");
+  }
+  call.change.subject = name;
+  call.change.before = Json::Object({{"queues", before}});
+  return call.Results(
+      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
+        int done = 0;
+        for (const Move& move : moves) {
+          if (move.queue.broker_name != broker.name) continue;
+          const auto reset = client::ResetQueueOffset(ctx, *call.client, broker.address, name,
+                                                      move.queue, QueueOffset{move.to});
+          if (!reset.has_value()) {
+            return Fail(WithContext(reset.error(), fmt::format("{} of its queues are set", done)));
+          }
+          ++done;
+        }
+        return {};
+      }));
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,213 @@
+#include <fmt/format.h>
+
+#include "base/text.h"
+#include "client/answer_error.h"
+#include "client/queue_choice.h"
+#include "client/send_request.h"
+#include "console/handlers.h"
+#include "console/messages.h"
+#include "wire/message_sys_flag.h"
+#include "wire/name_rules.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr int64_t kMostCopies = 1000;
+constexpr size_t kMostResent = 500;
+
+client::ProducerOptions ConsoleProducer() {
+  // The broker's maxMessageSize decides.
+  return {.group = "CONSOLE_PRODUCER", .max_message_size = wire::kMaxFrameSize};
+}
+
+// Straight to the broker: a Producer's route may be half a minute old, and it would make a topic
+// that it does not find.
+Result<Json> SendTo(Call& call, const client::SendRequest& request, const MessageQueue& queue,
+                    bool waits) {
+  const std::string& address = call.state->FindSource(queue.broker_name)->address;
+  RMQ_TRY(const auto answer, call.client->Call(call.ctx, address, request.For(queue)));
+  using Code = wire::ResponseCode;
+  const Code code = answer.response_code();
+  if (code != Code::kSuccess && code != Code::kFlushDiskTimeout &&
+      code != Code::kFlushSlaveTimeout && code != Code::kSlaveNotAvailable) {
+    return Fail(client::AnswerError("send to " + queue.broker_name, answer));
+  }
+  RMQ_TRY(const auto stored, wire::DecodeHeader<wire::SendMessageResponseHeader>(answer));
+  const MessageQueue at{queue.topic, queue.broker_name, stored.queue_id};
+  return Json::Object(
+      {{"id", request.msg_id},
+       {"offsetId", stored.msg_id},
+       {"place", waits ? Json() : Json(PlaceOf(at, {stored.queue_offset}))},
+       {"status", code == Code::kSuccess ? "SEND_OK" : wire::ResponseCodeName(code)}});
+}
+
+Reply SendCopies(Call& call, const client::Message& message, int64_t count) {
+  RMQ_TRY(const TopicState* topic, call.Topic(message.topic));
+  RMQ_TRY(client::CheckMessage(message, ConsoleProducer()));
+  std::vector<MessageQueue> queues;
+  for (const auto& [broker, row] : topic->parts) {
+    if (!broker->up() || !broker->master() ||
+        (broker->permission & row->perm & wire::kPermWrite) == 0)
+      continue;
+    for (int32_t id = 0; id < row->write_queues; ++id)
+      queues.push_back({message.topic, broker->name, id});
+  }
+  if (queues.empty()) {
+    return Refuse(409, fmt::format("{} has no queue that can be written to", message.topic),
+                  "It needs the permission W on a writable master that answers.");
+  }
+  call.change.subject = message.topic;
+  runtime::Runtime& runtime = call.client->runtime();
+  size_t turn = runtime.random().Draw("console: first queue", 0, queues.size());
+  const bool waits = message.delay_level > 0 || message.deliver_time > runtime.clock().WallNow();
+  Json sent = Json::Array();
+  for (int64_t done = 0; done < count; ++done) {
+    RMQ_TRY(const auto request, client::MakeSendRequest(call.ctx, runtime, call.client->uniq_ids(),
+                                                        ConsoleProducer(), message));
+    call.change.after = Json::Object(
+        {{"count", done + 1}, {"bytes", message.body.size()}, {"lastId", request.msg_id}});
+    const MessageQueue& queue = message.sharding_key.empty()
+                                    ? queues[turn++ % queues.size()]
+                                    : client::QueueForKey(queues, message.sharding_key);
+    const Result<Json> row = SendTo(call, request, queue, waits);
+    if (!row.has_value()) {
+      return Fail(done == 0 ? row.error()
+                            : WithContext(row.error(), fmt::format("after {} messages", done)));
+    }
+    sent.Push(*row);
+  }
+  return Json::Object({{"sent", sent}});
+}
+
+std::vector<std::string> KeysIn(std::string_view text) {
+  std::vector<std::string> keys;
+  while (!text.empty()) {
+    const std::string_view key = TakePart(text, wire::kKeySeparator);
+    if (!key.empty()) keys.emplace_back(key);
+  }
+  return keys;
+}
+
+// What brokers have added, and what would hold a copy back or treat it as a retry.
+bool IsOfItsWay(std::string_view name) {
+  return wire::IsReservedProperty(name) || name.starts_with("TIMER_") || name.starts_with("__") ||
+         name == wire::kPropertyCluster || name == wire::kPropertyDlqOriginTopic ||
+         name == wire::kPropertyDlqOriginMessageId;
+}
+
+// CONSOLE-13: into the group's retry topic, at once and with all its retries before it.
+Checked<void> Resend(Call& call, const GroupState& group, std::string_view place) {
+  std::vector<std::string> parts;
+  while (!place.empty()) parts.push_back(http::PercentDecode(TakePart(place, '/')));
+  const std::string name(group.name);
+  if (parts.size() != 4 || parts[1] != wire::DlqTopic(name)) {
+    return Refuse(400, fmt::format("it is not among the dead letters of {}", name), "");
+  }
+  RMQ_TRY(const client::MessagePtr message, FetchMessage(call, parts));
+  message->topic = OriginOf(*message);
+  message->reconsume_times = -1;
+  message->properties.Remove(wire::kPropertyReconsumeTime);
+  message->properties.Remove(wire::kPropertyMaxReconsumeTimes);
+  RMQ_TRY(auto request,
+          client::MakeRetryRequest(call.ctx, call.client->runtime(), ConsoleProducer(), *message,
+                                   {.group = name, .delay_level = 1, .max_reconsume = 1}));
+  wire::Properties properties = wire::Properties::Parse(request.header.properties);
+  properties.Remove(wire::kPropertyDelayTimeLevel);
+  request.header.properties = properties.ToString();
+  RMQ_TRY(SendTo(call, request, {request.header.topic, parts[0], 0}, /*waits=*/false));
+  return {};
+}
+
+}  // namespace
+
+Reply PostMessage(Call& call) {
+  Input& input = call.input;
+  client::Message message{.topic = call.names[0],
+                          .body = Bytes::Copy(input.RequiredText("body")),
+                          .tags = input.Text("tag").value_or(""),
+                          .keys = KeysIn(input.Text("keys").value_or("")),
+                          .sharding_key = input.Text("messageGroup").value_or(""),
+                          .delay_level = input.Int32("delayLevel", 0, 1000).value_or(0)};
+  if (const auto time = input.Text("deliverAt")) {
+    const auto ms = ParseTime(*time);
+    if (!ms.has_value()) input.Refuse("deliverAt", "must be a time");
+    message.deliver_time = WallTime{ms.value_or(0)};
+  }
+  const auto properties = input.TextsByName("properties");
+  const int64_t count = input.Int("count", 1, kMostCopies).value_or(1);
+  RMQ_TRY(input.Check());
+  for (const auto& [name, value] : properties) {
+    RMQ_TRY(wire::CheckUserProperty(name, value));
+    message.properties.Set(name, value);
+  }
+  return SendCopies(call, message, count);
+}
+
+Reply PostCopy(Call& call) {
+  client::Message copy{.topic = call.input.RequiredText("topic")};
+  RMQ_TRY(call.input.Check());
+  RMQ_TRY(const client::MessagePtr message, FetchMessage(call, call.names));
+  if ((message->sys_flag & wire::kCompressedFlag) != 0) {
+    return Refuse(409, "its body can't be decompressed", "A copy would not be the same message.");
+  }
+  copy.body = message->body;
+  copy.tags = message->tags();
+  copy.keys = KeysIn(message->keys());
+  copy.sharding_key = message->properties.Find(wire::kPropertyShardingKey).value_or("");
+  copy.flag = message->flag;
+  for (const auto [name, value] : message->properties) {
+    if (!IsOfItsWay(name)) copy.properties.Set(name, value);
+  }
+  call.change.before = PlaceOf(*message);
+  return SendCopies(call, copy, 1);
+}
+
+Reply PostConsume(Call& call) {
+  const std::string name = call.input.RequiredText("group");
+  std::string client_id = call.input.Text("clientId").value_or("");
+  RMQ_TRY(call.input.Check());
+  RMQ_TRY(const GroupState* group, call.Group(name));
+  RMQ_TRY(BrokerOfMember(*group, client_id));
+  RMQ_TRY(const client::MessagePtr message, FetchMessage(call, call.names));
+  RMQ_TRY(const BrokerState* broker, call.Source(message->queue.broker_name));
+  call.change.subject = name;
+  call.change.after = Json::Object({{"place", PlaceOf(*message)}, {"clientId", client_id}});
+  RMQ_TRY(const auto done, client::ConsumeDirectly(call.ctx, *call.client, broker->address, name,
+                                                   client_id, *message));
+  const auto result = done.consume_result.value_or(wire::CMResult::kReturnNull);
+  return Json::Object({{"clientId", client_id},
+                       {"result", JsonNames(result).at(static_cast<size_t>(result))},
+                       {"ms", done.spent_time_mills},
+                       {"remark", done.remark}});
+}
+
+Reply PostResend(Call& call) {
+  const auto places = call.input.Texts("places", kMostResent);
+  if (!places.has_value()) call.input.Refuse("places", "is missing");
+  RMQ_TRY(call.input.Check());
+  RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
+  if (!group->members.empty() &&
+      group->consume_type == static_cast<int32_t>(wire::ConsumeType::kPop)) {
+    return Refuse(409, "members that pop don't read this group's retry topic",
+                  "Copy the messages to their topic.");
+  }
+  call.change.subject = call.names[0];
+  Json results = Json::Array();
+  std::optional<Problem> silence;  // after which nothing more is tried
+  for (const std::string& place : *places) {
+    const Checked<void> sent =
+        silence.has_value() ? std::unexpected(*silence) : Resend(call, *group, place);
+    if (!sent.has_value()) {
+      call.change.ok = false;
+      call.change.note = sent.error().cause;
+      if (sent.error().status == 504)
+        silence = Problem(504, "not tried, since a broker does not answer", "");
+    }
+    results.Push(Json::Object({{"place", place},
+                               {"ok", sent.has_value()},
+                               {"note", sent.has_value() ? "" : sent.error().cause}}));
+  }
+  return Json::Object({{"ok", call.change.ok}, {"results", results}});
+}
+
+}  // namespace rmq::console

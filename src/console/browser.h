@@ -1,0 +1,56 @@
+// Reading the queues of a topic as one list in the order of store times: page by page, or as they
+// grow. Messages are kept as their rows of JSON, so that large bodies don't pile up. Rules:
+// CONSOLE-7, CONSOLE-8.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "console/messages.h"
+
+namespace rmq::console {
+
+struct BrowseRequest {
+  const TopicState& topic;
+  Filter filter;
+  std::optional<std::string> broker;
+  std::optional<int32_t> queue;
+  std::optional<int64_t> offset;
+  std::optional<int64_t> time;  // forwards from then; none: backwards from the newest
+  std::optional<std::string> cursor;
+  size_t limit = 50;
+};
+
+struct BrowsedPage {
+  Json items = Json::Array();
+  size_t count = 0;
+  int64_t scanned = 0;
+  std::string next;  // empty: the end
+};
+
+// kInvalidArgument: the cursor, or too many queues.
+Result<BrowsedPage> Browse(Context& ctx, client::ClientInstance& client,
+                           const BrowseRequest& request, Missing& missing);
+
+class Tail {
+ public:
+  Tail(client::ClientInstance& client, std::vector<std::string> topics, Filter filter)
+      : client_(client), topics_(std::move(topics)), filter_(std::move(filter)) {}
+
+  // What has come since the last call, as an event's data. A queue counts from when it is first
+  // seen.
+  Json Next(Context& ctx, const State& state);
+
+ private:
+  client::ClientInstance& client_;
+  const std::vector<std::string> topics_;
+  const Filter filter_;
+  std::map<MessageQueue, int64_t> positions_;
+  int64_t scanned_ = 0;
+  int64_t matched_ = 0;
+  int64_t skipped_ = 0;
+};
+
+}  // namespace rmq::console

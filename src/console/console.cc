@@ -1,0 +1,303 @@
+#include "console/console.h"
+
+#include <fmt/format.h>
+
+#include "console/access.h"
+#include "console/audit.h"
+#include "console/pages.h"
+#include "console/poller.h"
+#include "console/recording.h"
+#include "console/routes.h"
+#include "runtime/replace_file.h"
+#include "wire/saved_text.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr std::string_view kApi = "/api/v1/";
+constexpr size_t kMostRequestBytes = 8 << 20;
+constexpr size_t kMostLoginBytes = 4 << 10;
+constexpr size_t kMostCallsToCluster = 32;
+constexpr size_t kMostStreams = 128;
+constexpr seconds kTimeOfCall{20};
+constexpr seconds kStreamsLoginIsCheckedAfter{5};
+
+Access::Options AccessOptionsOf(const ConsoleOptions& options) {
+  const IpAddress& ip = options.listen.ip;
+  const bool loopback = ip.v6 ? ip == IpAddress::Parse("::1").value() : ip.bytes[0] == 127;
+  using Login = Access::Login;
+  return {.login = !options.users_file.empty()  ? Login::kPassword
+                   : options.login || !loopback ? Login::kToken
+                                                : Login::kNone,
+          .users_file = options.users_file,
+          .directory = options.directory,
+          .port = options.listen.port};
+}
+
+Result<wire::JsonDocument> ParseBody(const http::Request& request, size_t most_bytes) {
+  if (request.body.size() > most_bytes)
+    return Fail(ErrorCode::kInvalidArgument, "the body is too large");
+  std::string converted;
+  auto body =
+      wire::ParseJson(request.body.empty() ? "{}" : wire::SavedText(request.body, converted),
+                      {.max_depth = 8, .max_value_count = 100'000});
+  if (body.has_value()) return body;
+  return Fail(ErrorCode::kInvalidArgument, "the body is no JSON: " + body.error().message());
+}
+
+http::Response JsonResponse(const Reply& reply) {
+  return {.status = reply.has_value() ? 200 : reply.error().status,
+          .headers = {{"Content-Type", "application/json"}, {"Cache-Control", "no-store"}},
+          .body = (reply.has_value() ? *reply : reply.error().ToJson()).text() + "\n"};
+}
+
+// Ends a stream whose reader has logged out or has been removed.
+class CheckedSink final : public http::EventSink {
+ public:
+  CheckedSink(Access& access, const http::Request& request, http::EventSink& sink, Tick now)
+      : access_(access), request_(request), sink_(sink), checked_(now) {}
+
+  Result<void> Send(Context& ctx, std::string_view name, std::string_view data) override {
+    if (ctx.Now() - checked_ >= kStreamsLoginIsCheckedAfter) {
+      checked_ = ctx.Now();
+      if (!access_.Identify(ctx, request_).value_or(std::nullopt)) return Fail(ErrorCode::kClosed);
+    }
+    return sink_.Send(ctx, name, data);
+  }
+
+ private:
+  Access& access_;
+  const http::Request& request_;
+  http::EventSink& sink_;
+  Tick checked_;
+};
+
+class Console {
+ public:
+  Console(runtime::Runtime& runtime, ConsoleOptions& options)
+      : runtime_(runtime),
+        options_(options),
+        access_(runtime, AccessOptionsOf(options)),
+        audit_(runtime, options.recording.empty() ? options.directory : ""),
+        pages_(runtime, options.pages) {}
+
+  Result<void> Run(Context& ctx) {
+    Result<void> served = OpenSource(ctx);
+    if (served.has_value()) served = Serve(ctx);
+    polling_.Close(ctx);
+    if (client_ != nullptr) client_->Close(ctx);
+    return served;
+  }
+
+ private:
+  Result<void> OpenSource(Context& ctx) {
+    if (options_.recording.empty()) {
+      RMQ_TRY(client_,
+              client::ClientInstance::Create(
+                  runtime_, {.name_servers = options_.name_servers, .instance_name = "console"}));
+      source_ = &poller_.emplace(*client_);
+      return {};
+    }
+    const auto text = runtime::ReadWholeFile(ctx, runtime_.files(), options_.recording);
+    Result<Recording> recording =
+        text.has_value() ? Recording::FromText(*text) : Fail(text.error());
+    if (!recording.has_value()) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("{}: {}", options_.recording, recording.error().message()));
+    }
+    source_ = &playback_.emplace(*std::move(recording));
+    return {};
+  }
+
+  // The port comes first: a token that is made must be shown.
+  Result<void> Serve(Context& ctx) {
+    audit_.Load(ctx);
+    const auto handle = [this](Context& own, const http::Request& request) {
+      return Handle(own, request);
+    };
+    RMQ_TRY(const auto server, http::Server::Listen(ctx, runtime_, options_.listen, handle,
+                                                    {.limits = {.body_bytes = kMostRequestBytes}}));
+    const Result<std::string> token = access_.Open(ctx);
+    if (token.has_value()) {
+      if (poller_.has_value()) poller_->Start(polling_);
+      if (options_.started) options_.started(server->local(), *token);
+      Context running = ctx.WithCancellation(runtime_.stop());
+      static_cast<void>(running.SleepUntil(kNever));
+    }
+    server->Close(ctx);
+    RMQ_TRY(token);
+    return {};
+  }
+
+  http::Response Handle(Context& ctx, const http::Request& request) {
+    http::Response response;
+    const std::string_view path =
+        std::string_view(request.target).substr(0, request.target.find('?'));
+    if (path.starts_with(kApi)) {
+      auto answer = Answer(ctx, request, path.substr(kApi.size()));
+      response =
+          answer.has_value() ? *std::move(answer) : JsonResponse(std::unexpected(answer.error()));
+    } else {
+      response = pages_.Serve(ctx, request);
+    }
+    response.headers.insert(response.headers.end(),
+                            {{"Content-Security-Policy",
+                              "default-src 'self'; img-src 'self' data:; base-uri 'none'; "
+                              "form-action 'self'; frame-ancestors 'none'"},
+                             {"X-Content-Type-Options", "nosniff"},
+                             {"Cross-Origin-Resource-Policy", "same-origin"},
+                             {"Referrer-Policy", "same-origin"}});
+    return response;
+  }
+
+  Checked<http::Response> Answer(Context& ctx, const http::Request& request,
+                                 std::string_view path) {
+    RMQ_TRY(access_.CheckSite(request));
+    if (path == "session") return AnswerSession(ctx, request);
+    RMQ_TRY(const std::optional<Visitor> visitor, access_.Identify(ctx, request));
+    if (!visitor.has_value()) return Refuse(401, "this Console needs a login", "Log in.");
+    RMQ_TRY(const wire::JsonDocument body, ParseBody(request, kMostRequestBytes));
+    Context limited = ctx.WithTimeout(kTimeOfCall);
+    Call call{.ctx = limited,
+              .input = request.method == "GET" ? Input(request.query) : Input(body.root()),
+              .source = *source_,
+              .client = client_.get(),
+              .poller = poller_.has_value() ? &*poller_ : nullptr};
+    Input query(request.query);
+    const auto at = query.Int("at", 0, INT64_MAX);
+    RMQ_TRY(query.Check());
+    call.state = source_->At(ctx, at);
+    if (request.method == "GET" && path == "audit") return JsonResponse(audit_.List(call));
+    if (request.method == "GET" && path == "recording") return JsonResponse(DescribeRecording());
+
+    RMQ_TRY(const Route* route, FindRoute(request.method, path, call.names));
+    RMQ_TRY(CheckAllowed(*route, *visitor));
+    call.asks_cluster = route->needs != Route::Needs::kState;
+    if (call.asks_cluster && !calls_.TryAcquire()) {
+      return Refuse(429, "too many requests wait for the cluster", "Try again in some seconds.");
+    }
+    const Reply reply = route->handler(call);
+    if (call.asks_cluster) calls_.Release();
+    if (!call.change.subject.empty())
+      NoteChange(ctx, request, *visitor, *route, reply, body.root(), call.change);
+    if (!reply.has_value() || !call.response.has_value()) return JsonResponse(reply);
+    if (call.response->events) RMQ_TRY(Guard(request, call.response->events));
+    return *std::move(call.response);
+  }
+
+  Checked<void> CheckAllowed(const Route& route, const Visitor& visitor) const {
+    if (route.needs != Route::Needs::kState && playback_.has_value()) {
+      Problem problem(409, "a recording has neither messages nor settings, and can't be changed",
+                      "Brokers, topics, groups and their charts are there.");
+      problem.recorded = true;
+      return std::unexpected(problem);
+    }
+    if (route.needs != Route::Needs::kOperator) return {};
+    if (options_.read_only)
+      return Refuse(403, "this Console changes nothing", "It was started with --read-only.");
+    if (visitor.role == Role::kOperator) return {};
+    return Refuse(403, fmt::format("{} may look, but not change", visitor.name),
+                  "That needs the role operator.");
+  }
+
+  // What a handler does not say itself is what the request has asked for.
+  void NoteChange(Context& ctx, const http::Request& request, const Visitor& visitor,
+                  const Route& route, const Reply& reply, const wire::JsonValue& body,
+                  Change& change) {
+    if (change.after.text() == "null" && !body.members().empty()) change.after = Json::Of(body);
+    if (!reply.has_value()) {
+      change.ok = false;
+      change.note = reply.error().cause;
+    }
+    audit_.Note(ctx, visitor.name, request.peer.ip, route.action, change);
+    if (!route.action.starts_with("message.")) poller_->Refresh(ctx);
+  }
+
+  // Streams leave connections for other requests, and end with their login.
+  Checked<void> Guard(const http::Request& request, http::EventSource& events) {
+    if (streams_ >= kMostStreams) return Refuse(429, "too many pages are open", "Close some.");
+    events = [this, &request, inner = std::move(events)](Context& ctx,
+                                                         http::EventSink& sink) mutable {
+      CheckedSink checked(access_, request, sink, ctx.Now());
+      ++streams_;
+      inner(ctx, checked);
+      --streams_;
+    };
+    return {};
+  }
+
+  Checked<http::Response> AnswerSession(Context& ctx, const http::Request& request) {
+    std::optional<Visitor> visitor;
+    std::string cookie;
+    if (request.method == "POST") {
+      RMQ_TRY(const wire::JsonDocument body, ParseBody(request, kMostLoginBytes));
+      Input input(body.root());
+      RMQ_TRY(std::tie(visitor, cookie), access_.LogIn(ctx, request, input));
+    } else if (request.method == "DELETE" && access_.login() != Access::Login::kNone) {
+      cookie = access_.LogOut(request);
+    } else {
+      RMQ_TRY(visitor, access_.Identify(ctx, request));
+    }
+    http::Response response = JsonResponse(DescribeSession(visitor));
+    if (!cookie.empty()) response.headers.emplace_back("Set-Cookie", cookie);
+    return response;
+  }
+
+  // Before a login it tells nothing of the cluster.
+  Json DescribeSession(const std::optional<Visitor>& visitor) const {
+    constexpr const char* kLogins[] = {"none", "password", "token"};
+    const bool looks_only = options_.read_only || playback_.has_value();
+    const bool in = visitor.has_value();
+    return Json::Object(
+        {{"user", in ? Json(visitor->name) : Json()},
+         {"role", in ? Json(RoleName(looks_only ? Role::kViewer : visitor->role)) : Json()},
+         {"login", kLogins[static_cast<size_t>(access_.login())]},
+         {"readOnly", looks_only},
+         {"version", RMQ_VERSION},
+         {"now", runtime_.clock().WallNow().ms},
+         {"nameServers",
+          in && client_ ? Json::Array(client_->name_servers().addresses()) : Json::Array()},
+         {"recording", in && playback_ ? RecordingHead() : Json()}});
+  }
+
+  Json RecordingHead() const {
+    const Recording& recording = playback_->recording();
+    return Json::Object({{"title", recording.title},
+                         {"begin", recording.frames.front().at},
+                         {"end", recording.frames.back().at}});
+  }
+
+  Reply DescribeRecording() const {
+    if (!playback_.has_value())
+      return Refuse(404, "this is no recording", "See mqconsole --recording.");
+    Json times = Json::Array();
+    for (const RecordedFrame& frame : playback_->recording().frames) times.Push(frame.at);
+    Json events = Json::Array();
+    for (const RecordedEvent& event : playback_->recording().events) {
+      events.Push(Json::Object(
+          {{"at", event.at}, {"kind", event.kind}, {"node", event.node}, {"text", event.text}}));
+    }
+    return RecordingHead().Set("times", times).Set("events", events);
+  }
+
+  runtime::Runtime& runtime_;
+  ConsoleOptions& options_;
+  Access access_;
+  Audit audit_;
+  Pages pages_;
+  std::unique_ptr<client::ClientInstance> client_;
+  std::optional<Poller> poller_;
+  std::optional<Playback> playback_;
+  StateSource* source_ = nullptr;  // one of these two
+  runtime::Semaphore calls_{kMostCallsToCluster};
+  size_t streams_ = 0;
+  runtime::Gate polling_;
+};
+
+}  // namespace
+
+Result<void> RunConsole(Context& ctx, runtime::Runtime& runtime, ConsoleOptions options) {
+  return Console(runtime, options).Run(ctx);
+}
+
+}  // namespace rmq::console

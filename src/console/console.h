@@ -1,0 +1,41 @@
+// The Console: pages and a JSON API over HTTP that show a cluster and change it. It talks to
+// NameServers and brokers as an administrator's client does, or serves a recording in their place.
+//
+//   Poller ──Observations──► Model ──► State ◄── handlers (routes.cc) ◄── Access ◄── http::Server
+//   Playback ───────────────────┘                    └──► the cluster: messages, settings, changes
+//
+// apps/mqconsole.cc and mqstandalone run it on the real runtime, sim-tests/ on the simulated one.
+// Rules: spec/console/.
+#pragma once
+
+#include <string>
+
+#include "base/endpoint.h"
+#include "base/result.h"
+#include "base/unique_function.h"
+#include "runtime/runtime.h"
+
+namespace rmq::console {
+
+inline constexpr uint16_t kDefaultPort = 8082;
+
+struct ConsoleOptions {
+  std::string name_servers;
+  std::string recording;  // a file that is served in place of a cluster
+  Endpoint listen{IpAddress::Loopback(), kDefaultPort};
+  // For the audit and the token's hash. Empty: changes are only logged, and there can be no token.
+  std::string directory;
+  std::string users_file;
+  bool login = false;  // also on loopback
+  bool read_only = false;
+  std::string pages;  // a directory that is served in place of the built-in pages
+  // Called once, when requests are served; must not suspend. `token` is empty unless it was made
+  // now.
+  UniqueFunction<void(const Endpoint& at, const std::string& token)> started;
+};
+
+// Serves until runtime.stop() or ctx is cancelled. Fails at the start alone: kInvalidArgument
+// (addresses, users, recording), kAlreadyExists (the port), or the errors of FileSystem.
+Result<void> RunConsole(Context& ctx, runtime::Runtime& runtime, ConsoleOptions options);
+
+}  // namespace rmq::console

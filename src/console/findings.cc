@@ -1,0 +1,343 @@
+#include "console/findings.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "filter/tag_expression.h"
+#include "wire/name_rules.h"
+#include "wire/topic_config.h"
+
+namespace rmq::console {
+namespace {
+
+// Members commit every 5 s, Java's first after 10 s: messages of a healthy group seem to wait so
+// long.
+constexpr double kBehindSeconds = 15;
+// The offset passes messages that a filter leaves out only when a long poll ends.
+constexpr double kBehindSecondsWithFilter = 45;
+constexpr int64_t kRecentMs = 10 * 60 * 1000;
+constexpr int64_t kFarBehindBytes = int64_t{256} << 20;
+
+using Findings = std::vector<Finding>;
+
+std::string Counted(int64_t count, std::string_view thing) {
+  return fmt::format("{} {}{}", count, thing, count == 1 ? "" : "s");
+}
+
+std::string QueueName(const QueueLag& queue) {
+  return fmt::format("{}/{}/{}", queue.broker->name, queue.topic, queue.queue);
+}
+
+std::string AndOthers(size_t count) {
+  return count == 1
+             ? ""
+             : fmt::format(" (and {})", Counted(static_cast<int64_t>(count) - 1, "other queue"));
+}
+
+Findings WorstFirst(Findings findings) {
+  std::ranges::stable_sort(findings, std::greater<>(), &Finding::level);
+  return findings;
+}
+
+// "a||b" and "b || a" are the same.
+std::string Meaning(const wire::SimpleSubscriptionData& subscription) {
+  if (subscription.expression_type != filter::kTagType) return subscription.expression;
+  const auto tags = filter::TagExpression::Parse(subscription.expression);
+  if (!tags.has_value()) return subscription.expression;
+  return tags->matches_all() ? "*" : fmt::format("{}", fmt::join(tags->tags(), " || "));
+}
+
+std::map<std::string_view, std::string> MeaningsOf(const wire::SurveyedMember& member) {
+  std::map<std::string_view, std::string> meanings;
+  for (const wire::SimpleSubscriptionData& subscription : member.subscriptions) {
+    if (!wire::IsRetryTopic(subscription.topic))
+      meanings[subscription.topic] = Meaning(subscription);
+  }
+  return meanings;
+}
+
+void FindDifferentSubscriptions(const GroupState& group, Findings& findings) {
+  if (group.members.size() < 2) return;
+  const auto says = [](const auto& meanings, std::string_view topic) {
+    const auto found = meanings.find(topic);
+    return found == meanings.end() ? "does not subscribe to it"
+                                   : fmt::format("subscribes to \"{}\"", found->second);
+  };
+  const wire::SurveyedMember& first = *group.members.front();
+  const auto of_first = MeaningsOf(first);
+  for (const wire::SurveyedMember* other : group.members) {
+    if (other->subscriptions == first.subscriptions) continue;
+    const auto of_other = MeaningsOf(*other);
+    for (const auto* meanings : {&of_first, &of_other}) {
+      for (const auto& [topic, meaning] : *meanings) {
+        if (says(of_first, topic) == says(of_other, topic)) continue;
+        return findings.push_back(
+            {"subscriptions_differ", Level::kError,
+             fmt::format(
+                 "Members disagree about {}: {} {}, {} {}. Messages are skipped or stay unread.",
+                 topic, first.client_id, says(of_first, topic), other->client_id,
+                 says(of_other, topic)),
+             "Give all members the same subscriptions, or give each kind of member a group of its "
+             "own."});
+      }
+    }
+  }
+}
+
+void FindSharedClientId(const GroupState& group, Findings& findings) {
+  for (const GroupState::Part& part : group.parts) {
+    const auto& members = part.row->members;
+    const auto twice = std::ranges::adjacent_find(members, {}, &wire::SurveyedMember::client_id);
+    if (twice == members.end() || !part.broker->up()) continue;
+    return findings.push_back(
+        {"same_client_id", Level::kWarning,
+         fmt::format("{} and {} have the same client id {}, so they read the same queues.",
+                     twice->address, std::next(twice)->address, twice->client_id),
+         "Give each an instance name of its own. A member that has just reconnected shows so for "
+         "two minutes."});
+  }
+}
+
+// True: nothing can be consumed, whatever the members do.
+bool FindObstacles(const GroupState& group, const State& state, Findings& findings) {
+  const size_t before = findings.size();
+  std::vector<std::string_view> off;
+  for (const GroupState::Part& part : group.parts) {
+    if (!part.row->settings.consume_enable) off.push_back(part.broker->name);
+  }
+  if (!off.empty()) {
+    findings.push_back({"switched_off", Level::kError,
+                        fmt::format("Consumption is switched off on {}.", fmt::join(off, ", ")),
+                        "Switch consumeEnable on in the group's settings."});
+  }
+  for (const std::string_view name : group.topics) {
+    for (const TopicState::Part& part : state.FindTopic(name)->parts) {
+      const bool of_topic = (part.row->perm & wire::kPermRead) == 0;
+      if (!of_topic && (part.broker->permission & wire::kPermRead) != 0) continue;
+      findings.push_back(
+          {"unreadable", Level::kError,
+           fmt::format("{} may not be read on {}.", name, part.broker->name),
+           of_topic ? "Give the topic the permission RW." : "Set brokerPermission to 6."});
+      break;
+    }
+  }
+  const bool answers = std::ranges::any_of(group.parts, [](const GroupState::Part& part) {
+    return part.broker->up() && part.row->counted;
+  });
+  if (group.members.empty() && answers) {
+    const int64_t lag = group.lag.value_or(0);
+    findings.push_back(
+        {"no_members", lag > 0 ? Level::kError : Level::kInfo,
+         lag > 0
+             ? fmt::format("No consumer is connected, with {} waiting.", Counted(lag, "message"))
+             : "No consumer is connected.",
+         "Start a consumer of this group, or delete the group if it is no longer used."});
+  }
+  return findings.size() > before || !answers;
+}
+
+double PatienceWith(const GroupState& group) {
+  for (const auto& [topic, meaning] : MeaningsOf(*group.members.front())) {
+    if (meaning != "*") return kBehindSecondsWithFilter;
+  }
+  return kBehindSeconds;
+}
+
+// True: there are some.
+bool FindStillQueues(const GroupState& group, double patience, Findings& findings) {
+  std::vector<const QueueLag*> unowned;
+  std::vector<const QueueLag*> stuck;
+  for (const QueueLag& queue : group.queues) {
+    if (!queue.subscribed || !queue.broker->up() || queue.lag == 0) continue;
+    if (queue.lag_seconds.value_or(0) < patience || queue.still_seconds < kBehindSeconds) continue;
+    (queue.owner == "" ? unowned : stuck).push_back(&queue);
+  }
+  if (!unowned.empty()) {
+    findings.push_back(
+        {"queue_without_owner", Level::kError,
+         fmt::format("No member reads {}{}, which has {} waiting.", QueueName(*unowned.front()),
+                     AndOthers(unowned.size()), Counted(unowned.front()->lag, "message")),
+         "All members must have the same subscriptions and the same allocation strategy, and reach "
+         "this broker."});
+  }
+  if (!stuck.empty()) {
+    const QueueLag& queue = *stuck.front();
+    findings.push_back(
+        {"stuck_queue", Level::kError,
+         fmt::format("{}{} has stood at offset {} for {}: {} does not get past that message.",
+                     QueueName(queue), AndOthers(stuck.size()),
+                     std::max(queue.committed, queue.min),
+                     SpanInWords(std::min(queue.still_seconds, *queue.lag_seconds)),
+                     queue.owner.value_or("its member")),
+         "The listener hangs, or fails again and again in an orderly group. Look at the message "
+         "and at "
+         "the member's threads, or reset the offset past it."});
+  }
+  return !unowned.empty() || !stuck.empty();
+}
+
+void FindPace(const GroupState& group, double patience, Findings& findings) {
+  if (group.lag_seconds.value_or(0) < patience || !group.in_rate || !group.out_rate) return;
+  const std::string rates =
+      fmt::format("{:.1f} messages a second while {:.1f} arrive", *group.out_rate, *group.in_rate);
+  if (const auto drain = group.DrainSeconds()) {
+    return findings.push_back({"catching_up", Level::kInfo,
+                               fmt::format("Catching up: consumes {}, and is done in about {}.",
+                                           rates, SpanInWords(*drain)),
+                               "Wait, or add members to be done sooner."});
+  }
+  const auto queues = std::ranges::count_if(group.queues, [](const QueueLag& queue) {
+    return queue.subscribed && !wire::IsRetryTopic(queue.topic);
+  });
+  findings.push_back(
+      {"too_slow", Level::kWarning,
+       fmt::format("Too slow: consumes {}, and is {} behind.", rates,
+                   SpanInWords(*group.lag_seconds)),
+       std::ssize(group.members) < queues
+           ? fmt::format("Add members, up to {}, or make the listener faster.", queues)
+           : "Make the listener faster, or add queues: each has a member of its own already."});
+}
+
+void FindFailures(const GroupState& group, const State& state, Findings& findings) {
+  const auto is_recent = [&](const TopicState* topic) {
+    return topic != nullptr && topic->last_write > 0 && state.at - topic->last_write < kRecentMs;
+  };
+  const TopicState* retries = state.FindTopic(wire::RetryTopic(group.name));
+  if (is_recent(retries)) {
+    findings.push_back(
+        {"retries", Level::kWarning,
+         fmt::format("The listener fails: messages come again, the last one {} ago.",
+                     SpanInWords(static_cast<double>(state.at - retries->last_write) / 1000)),
+         fmt::format("Look at the consumers' logs and at the messages of {}.", retries->name)});
+  }
+  if (group.dead_letters > 0) {
+    findings.push_back(
+        {"dead_letters",
+         is_recent(state.FindTopic(wire::DlqTopic(group.name))) ? Level::kWarning : Level::kInfo,
+         fmt::format("The group has given up on {}.", Counted(group.dead_letters, "message")),
+         "Mend the cause, then resend the dead letters."});
+  }
+}
+
+void FindLeftBehind(const GroupState& group, Findings& findings) {
+  int64_t expired = 0;
+  std::map<std::string_view, int64_t> left;
+  for (const QueueLag& queue : group.queues) {
+    if (!queue.subscribed && queue.lag > 0) left[queue.topic] += queue.lag;
+    if (queue.subscribed && queue.committed >= 0) {
+      expired += std::max<int64_t>(queue.min - queue.committed, 0);
+    }
+  }
+  for (const auto& [topic, lag] : left) {
+    findings.push_back({"not_subscribed", Level::kInfo,
+                        fmt::format("No member subscribes to {} any more, with {} unread.", topic,
+                                    Counted(lag, "message")),
+                        "Subscribe again if they are needed. They don't count as lag."});
+  }
+  if (expired > 0) {
+    findings.push_back(
+        {"expired", Level::kWarning,
+         fmt::format("{} expired before the group came to read.", Counted(expired, "message")),
+         "Raise fileReservedTime, or consume sooner."});
+  }
+}
+
+void FindStoreTrouble(const BrokerState& broker, Findings& findings) {
+  constexpr double kNearlyFull = 0.85;
+  const auto full = broker.status.find("diskFull");
+  const double used = broker.Number("commitLogDiskRatio").value_or(0);
+  const bool refuses = full != broker.status.end() && full->second == "true";
+  if (refuses || used >= kNearlyFull) {
+    findings.push_back(
+        {"disk_full", refuses ? Level::kError : Level::kWarning,
+         refuses
+             ? fmt::format("The disk of {} is full: it refuses messages.", broker.name)
+             : fmt::format(
+                   "The disk of {} is {:.0f} % full: messages may be deleted before their time.",
+                   broker.name, used * 100),
+         "Make room, or lower fileReservedTime."});
+  }
+  if (broker.Number("damagedRanges").value_or(0) > 0) {
+    findings.push_back({"damaged_log", Level::kError,
+                        fmt::format("Parts of the log of {} can't be read.", broker.name),
+                        "The broker's own log names them. Replace the disk."});
+  }
+}
+
+}  // namespace
+
+std::string SpanInWords(double span_seconds) {
+  if (span_seconds < 120) return fmt::format("{:.0f} s", std::max(span_seconds, 0.0));
+  if (span_seconds < 7200) return fmt::format("{:.0f} min", span_seconds / 60);
+  if (span_seconds < 172'800) return fmt::format("{:.0f} h", span_seconds / 3600);
+  return fmt::format("{:.0f} days", span_seconds / 86'400);
+}
+
+std::vector<Finding> FindingsOf(const GroupState& group, const State& state) {
+  Findings findings;
+  const bool blocked = FindObstacles(group, state, findings);
+  FindDifferentSubscriptions(group, findings);
+  if (!blocked && group.lag.value_or(0) > 0) {
+    const double patience = PatienceWith(group);
+    if (!FindStillQueues(group, patience, findings)) FindPace(group, patience, findings);
+  }
+  FindSharedClientId(group, findings);
+  FindFailures(group, state, findings);
+  FindLeftBehind(group, findings);
+  for (const GroupState::Part& part : group.parts) {
+    if (part.broker->up() || part.row->progress.empty()) continue;
+    findings.push_back({"broker_missing", Level::kWarning,
+                        fmt::format("{} does not answer: its queues are shown as they were last.",
+                                    part.broker->name),
+                        "See to that broker."});
+  }
+  return WorstFirst(std::move(findings));
+}
+
+std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state) {
+  const std::string who = fmt::format("{} at {}", broker.name, broker.address);
+  if (!broker.up()) {
+    return {{"broker_down", Level::kError, fmt::format("{} is down: {}.", who, broker.why),
+             "Look at its process, its log and the network."}};
+  }
+  Findings findings;
+  if (!broker.registered) {
+    findings.push_back({"not_registered", Level::kError,
+                        fmt::format("No NameServer lists {}: clients don't find it.", who),
+                        "Check its namesrvAddr, and that it reaches them."});
+  }
+  if (!broker.master() && state.FindSource(broker.name) == &broker) {
+    findings.push_back(
+        {"no_master", Level::kError,
+         fmt::format("{} has no master that answers: nothing can be sent to it.", broker.name),
+         "Start the master or promote a slave. DLedger elects one while most members run."});
+  }
+  if (broker.master() && (broker.permission & wire::kPermWrite) == 0) {
+    findings.push_back({"not_writable", Level::kWarning, fmt::format("{} takes no messages.", who),
+                        "Make it writable again when its maintenance is over."});
+  }
+  if (broker.behind_bytes.value_or(0) > kFarBehindBytes) {
+    findings.push_back(
+        {"replica_behind", Level::kWarning,
+         fmt::format("{} is {} MiB behind its master.", who, *broker.behind_bytes >> 20),
+         "Look at the network between them, and at its disk."});
+  }
+  FindStoreTrouble(broker, findings);
+  return WorstFirst(std::move(findings));
+}
+
+std::vector<Finding> FindingsOf(const TopicState& topic) {
+  Findings findings;
+  for (const TopicState::Part& part : topic.parts) {
+    if (part.row->write_queues <= part.row->read_queues) continue;
+    findings.push_back(
+        {"unread_queues", Level::kError,
+         fmt::format("{} has {} write queues and {} read queues on {}: what goes to the others is "
+                     "never consumed.",
+                     topic.name, part.row->write_queues, part.row->read_queues, part.broker->name),
+         "Give it at least as many read queues."});
+  }
+  return findings;
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,69 @@
+// The handlers of the API, by the file that has them. routes.cc gives each its path;
+// spec/console/api.md says what each takes and answers.
+#pragma once
+
+#include "console/call.h"
+
+namespace rmq::console {
+
+// api_cluster.cc
+Reply GetOverview(Call& call);
+Reply GetHistory(Call& call);
+Reply GetNames(Call& call);
+Reply GetStream(Call& call);
+
+// api_brokers.cc
+Listing BrokerListing(const State& state);
+Reply GetBrokers(Call& call);
+Reply GetBroker(Call& call);
+Reply GetProducers(Call& call);
+Reply GetWaiting(Call& call);
+Reply PutWritable(Call& call);
+
+// api_config.cc
+Reply GetConfig(Call& call);
+Reply PatchConfig(Call& call);
+
+// api_topics.cc
+Listing TopicListing(const Call& call, std::optional<TopicKind> kind);
+Reply GetTopics(Call& call);
+Reply GetTopic(Call& call);
+Reply PostTopic(Call& call);
+Reply PatchTopic(Call& call);
+Reply DeleteTopic(Call& call);
+// On the brokers that have it, then its route.
+std::vector<Outcome> DeleteEverywhere(Call& call, const TopicState& topic);
+
+// api_groups.cc
+Listing GroupListing(const State& state, std::optional<bool> system);
+Reply GetGroups(Call& call);
+Reply GetGroup(Call& call);
+Reply GetMember(Call& call);
+Reply PostGroup(Call& call);
+Reply PatchGroup(Call& call);
+Reply DeleteGroup(Call& call);
+// One that the member is connected to; an empty `client_id` becomes that of any member.
+Checked<const BrokerState*> BrokerOfMember(const GroupState& group, std::string& client_id);
+
+// api_offsets.cc
+Reply PostResetPreview(Call& call);
+Reply PutOffsets(Call& call);
+
+// api_browse.cc
+Reply GetMessages(Call& call);
+Reply GetTail(Call& call);
+Reply GetMessage(Call& call);
+Reply GetBody(Call& call);
+Reply GetSearch(Call& call);
+
+// api_life.cc
+Reply GetLife(Call& call);
+Reply GetExplanation(Call& call);
+
+// api_send.cc
+Reply PostMessage(Call& call);
+Reply PostCopy(Call& call);
+Reply PostConsume(Call& call);
+Reply PostResend(Call& call);
+
+}  // namespace rmq::console

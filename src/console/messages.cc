@@ -1,0 +1,155 @@
+#include "console/messages.h"
+
+#include <fmt/format.h>
+
+#include "base/text.h"
+#include "wire/name_rules.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr int32_t kMostFoundAtBroker = 64;
+constexpr size_t kQueriesAtOnce = 16;
+
+std::string ToBase64(std::string_view bytes) {
+  constexpr std::string_view kDigits =
+      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+  std::string text;
+  for (size_t at = 0; at < bytes.size(); at += 3) {
+    const size_t count = std::min<size_t>(3, bytes.size() - at);
+    uint32_t bits = 0;
+    for (size_t i = 0; i < 3; ++i) {
+      bits = bits << 8 | (i < count ? static_cast<unsigned char>(bytes[at + i]) : 0U);
+    }
+    for (size_t i = 0; i < 4; ++i) text += i <= count ? kDigits[bits >> (18 - 6 * i) & 63] : '=';
+  }
+  return text;
+}
+
+}  // namespace
+
+std::string PlaceOf(const MessageQueue& queue, QueueOffset offset) {
+  return fmt::format("{}/{}/{}/{}", http::PercentEncode(queue.broker_name),
+                     http::PercentEncode(queue.topic), queue.queue_id, offset.value);
+}
+
+Json MessageJson(const client::MessageExt& message, size_t most_body_bytes) {
+  Json properties = Json::Object({});
+  for (const auto [name, value] : message.properties) properties.Set(name, value);
+  Json keys = Json::Array();
+  for (std::string_view rest = message.keys(); !rest.empty();) {
+    const std::string_view key = TakePart(rest, wire::kKeySeparator);
+    if (!key.empty()) keys.Push(key);
+  }
+  const std::string_view body = message.body.text().substr(0, most_body_bytes);
+  const bool cut = body.size() < message.body.size();
+  const size_t whole = Utf8Prefix(body);
+  const bool is_text = body.size() - whole <= (cut ? 3U : 0U);  // A cut may part a character.
+  return Json::Object({{"id", message.msg_id},
+                       {"offsetId", message.offset_msg_id},
+                       {"place", PlaceOf(message)},
+                       {"broker", message.queue.broker_name},
+                       {"topic", message.queue.topic},
+                       {"queue", message.queue.queue_id},
+                       {"offset", Json::Offset(message.queue_offset.value)},
+                       {"tag", Json::TextOrNull(message.tags())},
+                       {"keys", keys},
+                       {"born", message.born_time.ms},
+                       {"bornHost", message.born_host.ToString()},
+                       {"stored", message.store_time.ms},
+                       {"storeHost", message.store_host.ToString()},
+                       {"retries", message.reconsume_times},
+                       {"properties", properties},
+                       {"size", message.body.size()},
+                       {"text", is_text ? Json(body.substr(0, whole)) : Json()},
+                       {"base64", is_text ? Json() : Json(ToBase64(body))},
+                       {"truncated", cut}});
+}
+
+std::string OriginOf(const client::MessageExt& message) {
+  const wire::Properties& properties = message.properties;
+  std::string_view topic = message.queue.topic;
+  if (wire::IsSystemTopic(topic)) topic = properties.Find(wire::kPropertyRealTopic).value_or(topic);
+  if (!wire::IsRetryTopic(topic) && !wire::IsDlqTopic(topic)) return std::string(topic);
+  topic = properties.Find(wire::kPropertyDlqOriginTopic).value_or(topic);
+  return std::string(properties.Find(wire::kPropertyRetryTopic).value_or(topic));
+}
+
+Checked<client::MessagePtr> FetchMessage(Call& call, const std::vector<std::string>& place) {
+  const auto id = place.size() == 4 ? ParseInteger(place[2]) : std::nullopt;
+  const auto offset = place.size() == 4 ? ParseInteger(place[3]) : std::nullopt;
+  if (id.value_or(-1) < 0 || *id > INT32_MAX || offset.value_or(-1) < 0) {
+    return Refuse(400, "that is no place of a message", "Write BROKER/TOPIC/QUEUE/OFFSET.");
+  }
+  RMQ_TRY(const BrokerState* broker, call.Source(place[0]));
+  const MessageQueue queue{place[1], place[0], static_cast<int32_t>(*id)};
+  RMQ_TRY(const auto slice,
+          client::ReadQueueSlice(call.ctx, *call.client, broker->address, queue, {*offset}, 1));
+  for (const client::MessagePtr& message : slice.messages) {
+    if (message->queue_offset.value == *offset) return message;
+  }
+  return Refuse(404, fmt::format("{} has no message {}", ToString(queue), *offset),
+                slice.max > slice.min
+                    ? fmt::format("It holds {} to {}.", slice.min.value, slice.max.value - 1)
+                    : "It is empty.");
+}
+
+std::vector<client::MessagePtr> FindByKey(Call& call, const std::vector<const TopicState*>& topics,
+                                          const std::string& key, bool uniq_key, Missing& missing) {
+  std::vector<const TopicState::Part*> parts;
+  for (const TopicState* topic : topics) {
+    for (const TopicState::Part& part : topic->parts) {
+      if (missing.Answers(*part.broker)) parts.push_back(&part);
+    }
+  }
+  std::vector<client::MessagePtr> found;
+  std::set<std::string_view> failed;
+  runtime::Semaphore turns(kQueriesAtOnce);
+  client::AskEach(call.ctx, parts, [&](Context& ctx, const TopicState::Part* part) -> Result<void> {
+    RMQ_TRY(turns.Acquire(ctx));
+    const runtime::Mutex::Guard turn(turns);
+    const BrokerState& broker = *part->broker;
+    if (failed.contains(broker.address)) return {};
+    const auto answer = client::GatherMessages(ctx, *call.client,
+                                               {{.name = broker.name, .address = broker.address}},
+                                               {.topic = part->row->name,
+                                                .key = key,
+                                                .uniq_key = uniq_key,
+                                                .max_count = kMostFoundAtBroker});
+    found.insert(found.end(), answer.value.begin(), answer.value.end());
+    for (const Error& error : answer.failures) {
+      missing.Add(broker, error);
+      if (error.code() != ErrorCode::kRejected) failed.insert(broker.address);
+    }
+    return {};
+  });
+  std::ranges::sort(found, {}, [](const client::MessagePtr& message) {
+    return std::tie(message->store_time, message->queue.broker_name, message->commit_log_offset);
+  });
+  return found;
+}
+
+Result<Filter> Filter::Parse(std::string_view type, std::string_view expression) {
+  Filter parsed;
+  parsed.expression_ = expression;
+  if (type == filter::kSqlType) {
+    RMQ_TRY(parsed.condition_, filter::SqlExpression::Parse(expression));
+  } else {
+    RMQ_TRY(parsed.tags_, filter::TagExpression::Parse(expression));
+  }
+  return parsed;
+}
+
+Result<Filter> Filter::From(Input& input) {
+  const auto tag = input.Text("tag");
+  const auto sql = input.Text("sql");
+  if (tag && sql) return Fail(ErrorCode::kInvalidArgument, "tag and sql exclude each other");
+  return sql ? Parse(filter::kSqlType, *sql) : Parse(filter::kTagType, tag.value_or("*"));
+}
+
+bool Filter::Matches(const client::MessageExt& message) const {
+  if (condition_.has_value()) return condition_->Matches(message.properties.ToString());
+  return tags_.MatchesTag(message.tags());
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,53 @@
+// Messages as the API names, shows and filters them.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "client/admin.h"
+#include "console/call.h"
+#include "filter/sql_expression.h"
+#include "filter/tag_expression.h"
+
+namespace rmq::console {
+
+inline constexpr size_t kBodyInLists = 1 << 10;
+inline constexpr size_t kBodyAlone = 1 << 20;
+
+// "broker-a/Orders/0/17", each part percent-encoded.
+std::string PlaceOf(const MessageQueue& queue, QueueOffset offset);
+inline std::string PlaceOf(const client::MessageExt& message) {
+  return PlaceOf(message.queue, message.queue_offset);
+}
+Json MessageJson(const client::MessageExt& message, size_t most_body_bytes);
+// The topic that it was sent to, also if it waits, is retried or is dead.
+std::string OriginOf(const client::MessageExt& message);
+
+// The message at a place, given as its four decoded parts.
+Checked<client::MessagePtr> FetchMessage(Call& call, const std::vector<std::string>& place);
+
+// The messages with a key in each of `topics`, oldest first, from the brokers that have some there.
+std::vector<client::MessagePtr> FindByKey(Call& call, const std::vector<const TopicState*>& topics,
+                                          const std::string& key, bool uniq_key, Missing& missing);
+
+// By tags or by a condition. The Console applies it, so brokers need no enablePropertyFilter.
+class Filter {
+ public:
+  // Takes everything.
+  Filter() = default;
+  // kInvalidArgument names the place in the expression.
+  static Result<Filter> Parse(std::string_view type, std::string_view expression);
+  // Of the parameters `tag` and `sql`.
+  static Result<Filter> From(Input& input);
+
+  bool Matches(const client::MessageExt& message) const;
+  const std::string& expression() const { return expression_; }
+  const std::optional<filter::SqlExpression>& condition() const { return condition_; }
+
+ private:
+  std::string expression_ = "*";
+  filter::TagExpression tags_;
+  std::optional<filter::SqlExpression> condition_;
+};
+
+}  // namespace rmq::console

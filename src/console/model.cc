@@ -1,0 +1,373 @@
+#include "console/model.h"
+
+#include <cstdlib>
+
+#include "console/findings.h"
+#include "wire/name_rules.h"
+
+namespace rmq::console {
+namespace {
+
+// Less is the time that an answer takes.
+constexpr int64_t kNoticeableSkewMs = 1000;
+// Of times that a peer tells: the year 5000.
+constexpr int64_t kLatestTimeMs = 100'000'000'000'000;
+constexpr int64_t kLargestOffset = int64_t{1} << 56;
+
+void AddRate(std::optional<double>& sum, const BrokerState& broker, std::optional<double> rate) {
+  if (broker.up() && rate.has_value()) sum = sum.value_or(0) + *rate;
+}
+
+// Brings times to the Console's clock, and numbers into a range in which sums don't overflow.
+void Normalize(int64_t at, wire::BrokerSurvey& survey) {
+  const int64_t off = at - std::clamp<int64_t>(survey.now, 0, kLatestTimeMs);
+  const int64_t skew = std::abs(off) < kNoticeableSkewMs ? 0 : off;
+  const auto shift = [skew](int64_t& time) {
+    time = time > 0 && time < kLatestTimeMs ? time + skew : 0;
+  };
+  for (wire::SurveyedTopic& topic : survey.topics) {
+    for (wire::SurveyedQueue& queue : topic.queues) {
+      shift(queue.last_write);
+      queue.max = std::clamp<int64_t>(queue.max, 0, kLargestOffset);
+      queue.min = std::clamp<int64_t>(queue.min, 0, queue.max);
+    }
+  }
+  for (wire::SurveyedGroup& group : survey.groups) {
+    for (auto& [topic, queues] : group.progress) {
+      for (wire::SurveyedProgress& queue : queues) {
+        shift(queue.oldest);
+        queue.committed = std::clamp<int64_t>(queue.committed, -1, kLargestOffset);
+      }
+    }
+  }
+}
+
+template <typename Table, typename Row>
+void DropGone(bool whole, const std::vector<Row>& rows, const std::vector<std::string>& gone,
+              Table& table) {
+  for (const std::string& name : gone) table.erase(name);
+  if (!whole) return;
+  std::set<std::string_view> named;
+  for (const Row& row : rows) named.insert(row.name);
+  std::erase_if(table, [&](const auto& entry) { return !named.contains(entry.first); });
+}
+
+TopicKind KindOfTopic(std::string_view name, const std::set<std::string>& of_servers) {
+  if (wire::IsRetryTopic(name)) return TopicKind::kRetry;
+  if (wire::IsDlqTopic(name)) return TopicKind::kDlq;
+  const bool system = wire::IsSystemTopic(name) || of_servers.contains(std::string(name));
+  return system ? TopicKind::kSystem : TopicKind::kNormal;
+}
+
+// Every broker has these, for Apache's tools and for itself.
+bool IsGroupOfSystem(std::string_view name) {
+  return wire::IsSystemGroup(name) || name.starts_with("CID_ONS") || name == "TOOLS_CONSUMER" ||
+         name == "FILTERSRV_CONSUMER" || name == "SELF_TEST_C_GROUP";
+}
+
+bool IsStillWanted(const GroupState& group, std::string_view topic) {
+  if (wire::IsRetryTopic(topic)) return true;
+  bool any = false;
+  for (const wire::SurveyedMember* member : group.members) {
+    for (const wire::SimpleSubscriptionData& subscription : member->subscriptions) {
+      if (subscription.topic == topic) return true;
+      any = true;
+    }
+  }
+  return !any;  // Pull consumers need not subscribe.
+}
+
+void SumUpGroup(size_t index, State& state) {
+  GroupState& group = state.groups[index];
+  const auto by_id = [](const wire::SurveyedMember* member) -> const std::string& {
+    return member->client_id;
+  };
+  std::ranges::stable_sort(group.members, {}, by_id);
+  group.members.erase(std::ranges::unique(group.members, {}, by_id).begin(), group.members.end());
+  std::ranges::stable_sort(group.queues, {}, &QueueLag::topic);
+
+  int64_t lag = 0;
+  std::string_view topic;
+  bool wanted = false;
+  for (QueueLag& queue : group.queues) {
+    if (std::exchange(topic, queue.topic) != queue.topic) {
+      wanted = IsStillWanted(group, topic);
+      if (wanted && !wire::IsRetryTopic(topic)) group.topics.push_back(topic);
+      if (const TopicState* found = wanted ? state.FindTopic(topic) : nullptr) {
+        state.topics[found - state.topics.data()].groups.push_back(index);
+        if (found->in_rate) group.in_rate = group.in_rate.value_or(0) + *found->in_rate;
+      }
+    }
+    queue.subscribed = wanted;
+    if (!wanted) continue;
+    lag += queue.lag;
+    if (wire::IsRetryTopic(topic)) group.retrying += queue.lag;
+    if (queue.lag > 0) group.lag_seconds = std::max(group.lag_seconds, queue.lag_seconds);
+  }
+  if (group.queues.empty()) group.in_rate = 0;
+  if (lag == 0) group.lag_seconds = 0;
+  if (group.broadcasting)
+    group.lag_unknown = "members that broadcast keep their offsets themselves";
+  if (group.lag_unknown.empty()) {
+    group.lag = lag;
+  } else {
+    group.lag_seconds.reset();
+  }
+  if (const TopicState* dead = state.FindTopic(wire::DlqTopic(group.name))) {
+    group.dead_letters = dead->messages.value_or(0);
+  }
+}
+
+}  // namespace
+
+void Model::Apply(Observation observation) {
+  if (observation.name_server) {
+    NameServer& server = name_servers_[observation.address];
+    server = {.why = std::move(observation.why)};
+    if (!observation.registered.has_value()) return;
+    server.registered.emplace();
+    for (const Registration& node : *observation.registered) {
+      server.registered->insert(node.address);
+      BrokerState& state = brokers_[node.address].state;
+      if (state.up()) continue;  // What it says of itself is newer.
+      state.address = node.address;
+      state.cluster = node.cluster;
+      state.name = node.name;
+      state.id = node.id;
+    }
+    return;
+  }
+  if (!observation.survey.has_value()) {
+    const auto known = brokers_.find(observation.address);
+    if (known == brokers_.end()) return;
+    known->second.state.why = observation.why.empty() ? "does not answer" : observation.why;
+    return;
+  }
+  Broker& broker = brokers_[observation.address];
+  broker.state.address = observation.address;
+  broker.state.ha = std::move(observation.ha);
+  TakeSurvey(observation.at, *std::move(observation.survey), broker);
+}
+
+void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const {
+  Normalize(at, survey);
+  BrokerState& state = broker.state;
+  const std::string put = "msgPutTotalTodayNow";
+  const std::string got = "msgGetTotalTodayNow";
+  const auto put_before = state.Number(put);
+  const auto got_before = state.Number(got);
+  state.why.clear();
+  state.seen = at;
+  state.name = survey.name;
+  state.cluster = survey.cluster;
+  state.id = survey.id;
+  state.native = !survey.version.empty();
+  state.mode = survey.mode;
+  state.term = survey.term;
+  state.permission = survey.permission;
+  state.status = std::move(survey.status);
+  const auto count = [&](Meter& meter, std::optional<double> before, const std::string& key) {
+    const double step = state.Number(key).value_or(0) - before.value_or(0);
+    meter.Add(at, step > 0 && step < 1e15 ? static_cast<int64_t>(step) : 0, window_ms_);
+    return meter.PerSecond();
+  };
+  state.in_rate = count(broker.put, put_before, put);
+  state.out_rate = count(broker.got, got_before, got);
+
+  DropGone(survey.whole, survey.topics, survey.gone_topics, broker.topics);
+  DropGone(survey.whole, survey.groups, survey.gone_groups, broker.groups);
+  if (state.native) {  // It has looked at all rows, also at those that it leaves out.
+    for (auto& [name, topic] : broker.topics) topic.stored.Add(at, 0, window_ms_);
+    for (auto& [name, group] : broker.groups) {
+      group.consumed.Add(at, 0, window_ms_);
+      group.as_of = at;
+    }
+  }
+  for (wire::SurveyedTopic& row : survey.topics) {
+    Topic& topic = broker.topics[row.name];
+    TakeTopic(at, std::move(row), topic);
+  }
+  for (wire::SurveyedGroup& row : survey.groups) {
+    Group& group = broker.groups[row.name];
+    TakeGroup(at, std::move(row), group);
+  }
+}
+
+void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const {
+  int64_t step = 0;
+  if (topic.row != nullptr && topic.row->counted) {
+    for (wire::SurveyedQueue& queue : row.queues) {
+      const wire::SurveyedQueue before = QueueOf(*topic.row, queue.id);
+      step += std::max<int64_t>(queue.max - before.max, 0);
+      if (queue.last_write == 0) queue.last_write = queue.max > before.max ? at : before.last_write;
+    }
+  }
+  if (row.counted) topic.stored.Add(at, step, window_ms_);
+  topic.row = std::make_shared<const wire::SurveyedTopic>(std::move(row));
+}
+
+void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {
+  int64_t step = 0;
+  std::map<std::string, std::vector<int64_t>> moved_at;
+  for (const auto& [topic, queues] : row.progress) {
+    std::vector<int64_t>& moved = moved_at[topic] = std::vector<int64_t>(queues.size(), at);
+    const auto earlier = group.moved_at.find(topic);
+    if (earlier == group.moved_at.end()) continue;
+    const std::vector<wire::SurveyedProgress>& before = group.row->progress.at(topic);
+    for (size_t i = 0; i < queues.size() && i < before.size(); ++i) {
+      const int64_t by = queues[i].committed - before[i].committed;
+      if (by == 0) moved[i] = earlier->second[i];
+      if (by > 0 && before[i].committed >= 0) step += by;
+    }
+  }
+  if (row.counted) group.consumed.Add(at, step, window_ms_);
+  group.as_of = at;
+  group.moved_at = std::move(moved_at);
+  group.row = std::make_shared<const wire::SurveyedGroup>(std::move(row));
+}
+
+bool Model::IsRegistered(const std::string& address) const {
+  bool any_answers = false;
+  for (const auto& [at, server] : name_servers_) {
+    if (!server.registered.has_value()) continue;
+    if (server.registered->contains(address)) return true;
+    any_answers = true;
+  }
+  return !any_answers;
+}
+
+std::shared_ptr<const State> Model::StateAt(int64_t at) const {
+  const auto state = std::make_shared<State>();
+  state->at = at;
+  for (const auto& [address, server] : name_servers_) {
+    state->name_servers.push_back({address, server.why});
+  }
+  const Sources sources = AddBrokers(*state);
+  AddTopics(sources, *state);
+  AddGroups(sources, *state);
+  if (!sources.empty()) state->lag = 0;
+  for (size_t i = 0; i < state->groups.size(); ++i) {
+    SumUpGroup(i, *state);
+    GroupState& group = state->groups[i];
+    if (group.system) continue;
+    group.findings = FindingsOf(group, *state);
+    *state->lag += group.lag.value_or(0);
+  }
+  for (BrokerState& broker : state->brokers) broker.findings = FindingsOf(broker, *state);
+  return state;
+}
+
+Model::Sources Model::AddBrokers(State& state) const {
+  for (const auto& [address, broker] : brokers_) state.brokers.push_back(broker.state);
+  std::ranges::stable_sort(state.brokers, {}, [](const BrokerState& broker) {
+    return std::tie(broker.name, broker.id);
+  });
+  const auto rank = [this](const BrokerState& broker) {
+    const bool has_tables = !brokers_.at(broker.address).topics.empty();
+    return std::tuple(has_tables, broker.up(), broker.master(), broker.term, broker.seen);
+  };
+  std::map<std::string_view, BrokerState*> best;
+  for (BrokerState& broker : state.brokers) {
+    broker.registered = IsRegistered(broker.address);
+    BrokerState*& chosen = best[broker.name];
+    if (chosen == nullptr || rank(broker) > rank(*chosen)) chosen = &broker;
+    if (!broker.up()) broker.in_rate = broker.out_rate = std::nullopt;
+    AddRate(state.out_rate, broker, broker.out_rate);
+    if (broker.master()) AddRate(state.in_rate, broker, broker.in_rate);
+  }
+  for (BrokerState& broker : state.brokers) {
+    const BrokerState& master = *best[broker.name];
+    const auto own = broker.Number("commitLogMaxOffset");
+    const auto end = master.Number("commitLogMaxOffset");
+    if (broker.master() || !master.master() || !own || !end) continue;
+    broker.behind_bytes = static_cast<int64_t>(std::clamp(*end - *own, 0.0, 1e18));
+  }
+  Sources sources;
+  for (const auto& [name, broker] : best) {
+    broker->source = true;
+    sources.emplace_back(broker, &brokers_.at(broker->address));
+  }
+  return sources;
+}
+
+void Model::AddTopics(const Sources& sources, State& state) {
+  std::map<std::string_view, TopicState> topics;
+  std::set<std::string> of_servers;
+  for (const auto& [at, broker] : sources) {
+    of_servers.insert({at->name, at->cluster, at->cluster + "_REPLY_TOPIC"});
+    for (const auto& [name, known] : broker->topics) {
+      TopicState& topic = topics[known.row->name];
+      topic.parts.push_back({at, known.row});
+      AddRate(topic.in_rate, *at, known.stored.PerSecond());
+      if (!known.row->counted) topic.messages.reset();
+      for (const wire::SurveyedQueue& queue : known.row->queues) {
+        if (topic.messages.has_value()) *topic.messages += queue.max - queue.min;
+        topic.last_write = std::max(topic.last_write, queue.last_write);
+      }
+    }
+  }
+  state.topics.reserve(topics.size());
+  for (auto& [name, topic] : topics) {
+    topic.name = name;
+    topic.kind = KindOfTopic(name, of_servers);
+    state.topics.push_back(std::move(topic));
+  }
+}
+
+void Model::AddGroups(const Sources& sources, State& state) {
+  std::map<std::string_view, GroupState> groups;
+  for (const auto& [at, broker] : sources) {
+    for (const auto& [name, known] : broker->groups) {
+      GroupState& group = groups[known.row->name];
+      group.parts.push_back({at, known.row});
+      AddRate(group.out_rate, *at, known.consumed.PerSecond());
+      AddQueues(*at, *broker, known, group);
+      if (!at->up() || known.row->members.empty()) continue;
+      group.consume_type = known.row->consume_type;
+      group.broadcasting = known.row->broadcasting;
+      for (const wire::SurveyedMember& member : known.row->members)
+        group.members.push_back(&member);
+    }
+  }
+  for (auto& [name, group] : groups) {
+    group.name = name;
+    group.system = IsGroupOfSystem(name);
+    state.groups.push_back(std::move(group));
+  }
+}
+
+void Model::AddQueues(const BrokerState& at, const Broker& broker, const Group& known,
+                      GroupState& group) {
+  constexpr std::string_view kNotCounted = "the broker has not been asked for it yet";
+  if (!known.row->counted) group.lag_unknown = kNotCounted;
+  const auto seconds_since = [&](int64_t time) {
+    return static_cast<double>(std::max<int64_t>(known.as_of - time, 0)) / 1000;
+  };
+  for (const auto& [name, progress] : known.row->progress) {
+    const auto topic = broker.topics.find(name);
+    if (topic == broker.topics.end()) continue;
+    if (!topic->second.row->counted) group.lag_unknown = kNotCounted;
+    const std::vector<int64_t>& moved_at = known.moved_at.at(name);
+    for (size_t i = 0; i < progress.size(); ++i) {
+      const wire::SurveyedQueue bounds = QueueOf(*topic->second.row, progress[i].queue);
+      const int64_t first = std::max(progress[i].committed, bounds.min);
+      QueueLag queue{.topic = name,
+                     .broker = &at,
+                     .queue = progress[i].queue,
+                     .min = bounds.min,
+                     .max = bounds.max,
+                     .committed = progress[i].committed,
+                     .lag = std::max<int64_t>(bounds.max - first, 0),
+                     .still_seconds = seconds_since(moved_at[i])};
+      if (queue.lag == 0) {
+        queue.lag_seconds = 0;
+      } else if (progress[i].oldest > 0) {
+        queue.lag_seconds = seconds_since(progress[i].oldest);
+      }
+      if (known.row->owners_known && at.up()) queue.owner = progress[i].owner;
+      group.queues.push_back(queue);
+    }
+  }
+}
+
+}  // namespace rmq::console

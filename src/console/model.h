@@ -1,0 +1,104 @@
+// Model is what the Console knows: it takes Observations of single servers, from the Poller or from
+// a recording, and makes States of them. Pure: no clock, no I/O.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "console/meter.h"
+#include "console/state.h"
+
+namespace rmq::console {
+
+struct Registration {
+  std::string cluster;
+  std::string name;
+  int64_t id = 0;
+  std::string address;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("cluster", cluster);
+    v.Field("name", name);
+    v.Field("id", id);
+    v.Field("address", address);
+  }
+};
+
+// What one server has answered.
+struct Observation {
+  int64_t at = 0;
+  std::string address;
+  bool name_server = false;
+  std::string why;                                      // it has not answered
+  std::optional<std::vector<Registration>> registered;  // of a NameServer
+  std::optional<wire::BrokerSurvey> survey;
+  std::optional<wire::HaRuntimeInfo> ha;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("at", at);
+    v.Field("address", address);
+    v.Field("nameServer", name_server);
+    v.Field("why", why);
+    v.Field("registered", registered);
+    v.Field("survey", survey);
+    v.Field("ha", ha);
+  }
+};
+
+class Model {
+ public:
+  // Rates are those of the last `rate_window_ms`.
+  explicit Model(int64_t rate_window_ms) : window_ms_(rate_window_ms) {}
+
+  void Apply(Observation observation);
+  std::shared_ptr<const State> StateAt(int64_t at) const;
+
+  // Whether a NameServer lists the broker, or may list it: none answers.
+  bool IsRegistered(const std::string& address) const;
+  void Forget(const std::string& address) { brokers_.erase(address); }
+
+ private:
+  struct Topic {
+    std::shared_ptr<const wire::SurveyedTopic> row;
+    Meter stored;
+  };
+  struct Group {
+    std::shared_ptr<const wire::SurveyedGroup> row;
+    Meter consumed;
+    int64_t as_of = 0;
+    std::map<std::string, std::vector<int64_t>> moved_at;  // beside row->progress
+  };
+  struct Broker {
+    BrokerState state;
+    Meter put;
+    Meter got;
+    std::map<std::string, Topic, std::less<>> topics;
+    std::map<std::string, Group, std::less<>> groups;
+  };
+  struct NameServer {
+    std::string why;
+    std::optional<std::set<std::string>> registered;
+  };
+  using Sources = std::vector<std::pair<const BrokerState*, const Broker*>>;
+
+  void TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const;
+  void TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const;
+  void TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const;
+  Sources AddBrokers(State& state) const;
+  static void AddTopics(const Sources& sources, State& state);
+  static void AddGroups(const Sources& sources, State& state);
+  static void AddQueues(const BrokerState& at, const Broker& broker, const Group& known,
+                        GroupState& group);
+
+  int64_t window_ms_;
+  std::map<std::string, NameServer> name_servers_;
+  std::map<std::string, Broker> brokers_;  // by address
+};
+
+}  // namespace rmq::console

@@ -1,0 +1,85 @@
+#include "console/pages.h"
+
+#include <fmt/format.h>
+#include <zlib.h>
+
+#include <algorithm>
+
+#include "base/hash.h"
+#include "runtime/replace_file.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr uint64_t kMostPageBytes = 16 << 20;
+
+// Empty for a file that is not served.
+std::string_view ContentTypeOf(std::string_view path) {
+  if (path.ends_with(".html")) return "text/html; charset=utf-8";
+  if (path.ends_with(".js")) return "text/javascript; charset=utf-8";
+  if (path.ends_with(".css")) return "text/css; charset=utf-8";
+  return path.ends_with(".svg") ? "image/svg+xml" : "";
+}
+
+std::string Gzipped(std::string plain) {
+  constexpr int kWindowBitsWithGzipHeader = 15 + 16;
+  z_stream stream{};
+  if (deflateInit2(&stream, Z_BEST_COMPRESSION, Z_DEFLATED, kWindowBitsWithGzipHeader, 8,
+                   Z_DEFAULT_STRATEGY) != Z_OK) {
+    return {};
+  }
+  std::string packed(deflateBound(&stream, plain.size()), '\0');
+  stream.next_in = reinterpret_cast<Bytef*>(plain.data());
+  stream.avail_in = static_cast<uInt>(plain.size());
+  stream.next_out = reinterpret_cast<Bytef*>(packed.data());
+  stream.avail_out = static_cast<uInt>(packed.size());
+  packed.resize(deflate(&stream, Z_FINISH) == Z_STREAM_END ? stream.total_out : 0);
+  deflateEnd(&stream);
+  return packed;
+}
+
+}  // namespace
+
+Pages::Page Pages::Prepare(std::string_view bytes) {
+  return {std::string(bytes), Gzipped(std::string(bytes)),
+          fmt::format("W/\"{:x}\"", StableHash(bytes))};
+}
+
+std::optional<Pages::Page> Pages::Find(Context& ctx, const std::string& path) {
+  if (!directory_.empty()) {
+    if (path.contains("..") || path.contains('\0')) return std::nullopt;
+    const auto bytes =
+        runtime::ReadWholeFile(ctx, runtime_.files(), directory_ + "/" + path, kMostPageBytes);
+    return bytes.has_value() ? std::optional(Prepare(*bytes)) : std::nullopt;
+  }
+  const auto all = EmbeddedPages();
+  const auto embedded = std::ranges::find(all, path, &EmbeddedPage::path);
+  if (embedded == all.end()) return std::nullopt;
+  const auto [entry, is_new] = prepared_.try_emplace(path);
+  if (is_new) entry->second = Prepare(embedded->bytes);
+  return entry->second;
+}
+
+http::Response Pages::Serve(Context& ctx, const http::Request& request) {
+  const std::string path = request.path.size() <= 1 ? "index.html" : request.path.substr(1);
+  const std::string_view type = ContentTypeOf(path);
+  std::optional<Page> page =
+      request.method == "GET" && !type.empty() ? Find(ctx, path) : std::nullopt;
+  if (!page.has_value()) return http::TextResponse(404, "The Console has no such page.\n");
+  http::Response response{.headers = {{"Content-Type", std::string(type)},
+                                      {"ETag", page->etag},
+                                      {"Cache-Control", "no-cache"},
+                                      {"Vary", "Accept-Encoding"}}};
+  if (request.header("If-None-Match").value_or("").contains(page->etag)) {
+    response.status = 304;
+  } else if (!page->gzipped.empty() &&
+             request.header("Accept-Encoding").value_or("").contains("gzip")) {
+    response.headers.emplace_back("Content-Encoding", "gzip");
+    response.body = std::move(page->gzipped);
+  } else {
+    response.body = std::move(page->plain);
+  }
+  return response;
+}
+
+}  // namespace rmq::console

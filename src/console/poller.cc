@@ -1,0 +1,192 @@
+#include "console/poller.h"
+
+#include "client/admin.h"
+#include "client/admin_call.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr seconds kRoundWhileWatched{2};
+constexpr seconds kRoundWhileIdle{15};
+constexpr seconds kWatchedAfterRequest{10};
+constexpr seconds kPatienceOfRound{1};
+constexpr milliseconds kPatienceOfRequest{50};
+constexpr seconds kPatienceOfChange{2};
+constexpr minutes kVanishedBrokerIsShown{15};
+constexpr int64_t kRateWindowMs = 10'000;
+// A unit of a survey's work takes a broker about a 200th of this (CONSOLE-3).
+constexpr microseconds kRestForWork{30};
+constexpr int64_t kMostWork = 2'000'000;
+
+std::string WhyNoAnswer(const Error& error) {
+  if (error.code() == ErrorCode::kDeadlineExceeded) return "no answer within 3 s";
+  if (error.code() == ErrorCode::kConnectionRefused) return "nothing listens at its address";
+  return error.message().empty() ? error.ToString() : error.message();
+}
+
+}  // namespace
+
+Poller::Poller(client::ClientInstance& client) : client_(client), model_(kRateWindowMs) {
+  for (const std::string& address : client.name_servers().addresses()) {
+    name_servers_.try_emplace(address);
+    model_.Apply({.address = address, .name_server = true, .why = "has not answered yet"});
+  }
+  state_ = model_.StateAt(client.runtime().clock().WallNow().ms);
+}
+
+void Poller::Start(runtime::Gate& gate) {
+  gate_ = &gate;
+  watched_until_ = client_.runtime().clock().Now() + kWatchedAfterRequest;
+  client_.runtime().executor().Spawn(gate, "poll", [this](Context& ctx) { Run(ctx); });
+}
+
+void Poller::Refresh(Context& ctx) {
+  hurry_ = true;
+  woken_.NotifyAll();
+  const int64_t wanted = rounds_begun_ + 1;
+  Context limited = ctx.WithTimeout(kPatienceOfChange);
+  while (rounds_done_ < wanted && published_.Wait(limited).has_value()) {
+  }
+}
+
+std::shared_ptr<const State> Poller::At(Context& ctx, std::optional<int64_t>) {
+  const bool was_idle = ctx.Now() >= watched_until_;
+  watched_until_ = ctx.Now() + kWatchedAfterRequest;
+  if (was_idle) woken_.NotifyAll();
+  if (rounds_done_ == 0 || ctx.Now() - published_at_ > kRoundWhileWatched + kPatienceOfRound) {
+    Context limited = ctx.WithTimeout(kPatienceOfRequest);
+    static_cast<void>(published_.Wait(limited));
+  }
+  return state_;
+}
+
+Result<void> Poller::WaitForNews(Context& ctx) {
+  return published_.Wait(ctx);
+}
+
+void Poller::Run(Context& ctx) {
+  while (ctx.Check().has_value()) {
+    const Tick begin = ctx.Now();
+    Round(ctx);
+    while (!hurry_ && ctx.Check().has_value()) {
+      const Tick next = begin + (ctx.Now() < watched_until_ ? kRoundWhileWatched : kRoundWhileIdle);
+      if (ctx.Now() >= next) break;
+      Context limited = ctx.WithDeadline(next);
+      static_cast<void>(woken_.Wait(limited));
+    }
+  }
+}
+
+void Poller::Round(Context& ctx) {
+  ++rounds_begun_;
+  std::erase_if(brokers_, [&](const auto& entry) {
+    const auto& [address, server] = entry;
+    const bool gone = !server.busy && !server.answers && !model_.IsRegistered(address) &&
+                      ctx.Now() - server.answered_at > kVanishedBrokerIsShown;
+    if (gone) model_.Forget(address);
+    return gone;
+  });
+  const bool hurry = std::exchange(hurry_, false);
+  for (auto& [address, server] : name_servers_) Ask(address, server, true);
+  for (auto& [address, server] : brokers_) {
+    server.hurry |= hurry;
+    if (server.hurry || ctx.Now() >= server.rests_until) Ask(address, server, false);
+  }
+  Context limited = ctx.WithTimeout(kPatienceOfRound);
+  while (AnswersAreAwaited() && answered_.Wait(limited).has_value()) {
+  }
+  Publish();
+}
+
+bool Poller::AnswersAreAwaited() const {
+  const auto awaited = [](const auto& entry) { return entry.second.busy && entry.second.answers; };
+  return std::ranges::any_of(name_servers_, awaited) || std::ranges::any_of(brokers_, awaited);
+}
+
+// A server that is busy stays in its table, so the references hold.
+void Poller::Ask(const std::string& address, Server& server, bool name_server) {
+  if (std::exchange(server.busy, true)) return;
+  client_.runtime().executor().Spawn(*gate_, "ask", [&, name_server](Context& ctx) {
+    Result<Observation> seen =
+        name_server ? AskNameServer(ctx, address) : AskBroker(ctx, address, server);
+    server.busy = false;
+    server.answers = seen.has_value();
+    if (server.answers) server.answered_at = ctx.Now();
+    Observation observation =
+        server.answers ? *std::move(seen) : Observation{.why = WhyNoAnswer(seen.error())};
+    observation.at = client_.runtime().clock().WallNow().ms;
+    observation.address = address;
+    observation.name_server = name_server;
+    model_.Apply(std::move(observation));
+    answered_.NotifyAll();
+  });
+}
+
+Result<Observation> Poller::AskNameServer(Context& ctx, const std::string& address) {
+  RMQ_TRY(const auto info,
+          client::AskForBody<wire::ClusterInfo>(
+              ctx, client_, address, wire::MakeRequest(wire::RequestCode::kGetBrokerClusterInfo),
+              "brokers"));
+  std::vector<Registration> nodes;
+  for (const client::BrokerNode& broker : client::BrokersOf(info)) {
+    nodes.push_back({broker.cluster, broker.name, broker.id, broker.address});
+    const auto [entry, is_new] = brokers_.try_emplace(broker.address);
+    entry->second.node = nodes.back();
+    if (!is_new) continue;
+    entry->second.answered_at = ctx.Now();
+    Ask(entry->first, entry->second, false);
+  }
+  return Observation{.registered = std::move(nodes)};
+}
+
+Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, Server& server) {
+  const bool hurry = std::exchange(server.hurry, false);
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kGetBrokerRuntimeInfo);
+  request.ext_fields.Set(wire::kSurveyField, server.version.empty() ? "none" : server.version);
+  RMQ_TRY(const auto answer,
+          client::AskServer(ctx, client_, address, std::move(request), "status"));
+  Observation seen;
+  if (answer.ext_fields.Find(wire::kSurveyField).has_value()) {
+    server.apache.reset();
+    RMQ_TRY(seen.survey, wire::FromJson<wire::BrokerSurvey>(answer.body, client::kAdminJsonLimits));
+  } else {
+    RMQ_TRY(auto status, wire::FromJson<wire::KVTable>(answer.body));
+    if (server.apache == nullptr)
+      server.apache = std::make_unique<ApacheSurveyor>(client_, address);
+    const bool with_tables = server.node.id == wire::kMasterId || !HasMaster(server.node.name);
+    RMQ_TRY(seen.survey, server.apache->Survey(ctx, with_tables, hurry));
+    seen.survey->status = std::move(status.table);
+    seen.survey->name = server.node.name;
+    seen.survey->cluster = server.node.cluster;
+    seen.survey->id = server.node.id;
+  }
+  server.version = seen.survey->version;
+  const int64_t work =
+      seen.survey->whole ? 0 : std::clamp<int64_t>(seen.survey->work, 0, kMostWork);
+  server.rests_until = ctx.Now() + kRestForWork * work;
+  // Brokers before 5.0 never answer this, and the rest is of use without it.
+  if (seen.survey->status.contains("brokerActive")) {
+    Context brief = ctx.WithTimeout(milliseconds(500));
+    auto ha = client::FetchHaStatus(brief, client_, address);
+    if (ha.has_value()) seen.ha = *std::move(ha);
+  }
+  return seen;
+}
+
+bool Poller::HasMaster(const std::string& broker_name) const {
+  return std::ranges::any_of(brokers_, [&](const auto& entry) {
+    const Server& server = entry.second;
+    return server.answers && server.node.id == wire::kMasterId && server.node.name == broker_name;
+  });
+}
+
+void Poller::Publish() {
+  const runtime::Clock& clock = client_.runtime().clock();
+  state_ = model_.StateAt(clock.WallNow().ms);
+  history_.Add(*state_);
+  published_at_ = clock.Now();
+  ++rounds_done_;
+  published_.NotifyAll();
+}
+
+}  // namespace rmq::console

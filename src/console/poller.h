@@ -1,0 +1,71 @@
+// Poller keeps the State of a live cluster. In each round every server is asked by a fiber of its
+// own, so one that hangs delays no other, and no request to the API. Rounds come every 2 s while
+// somebody looks, else every 15 s. Rules: CONSOLE-3, CONSOLE-4.
+//
+// One executor. The owner closes the gate of Start before `client`.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "client/client_instance.h"
+#include "console/apache_surveyor.h"
+#include "console/model.h"
+#include "console/state_source.h"
+#include "runtime/mutex.h"
+
+namespace rmq::console {
+
+class Poller final : public StateSource {
+ public:
+  explicit Poller(client::ClientInstance& client);
+
+  void Start(runtime::Gate& gate);
+  // After a change: returns when the State shows it, or after two seconds.
+  void Refresh(Context& ctx);
+
+  std::shared_ptr<const State> At(Context& ctx, std::optional<int64_t> time) override;
+  Result<void> WaitForNews(Context& ctx) override;
+  const History& history() const override { return history_; }
+
+ private:
+  struct Server {
+    bool busy = false;
+    bool answers = true;
+    Tick answered_at;
+    // Of a broker.
+    Registration node;
+    Tick rests_until;
+    bool hurry = false;  // something was changed since it was asked last
+    std::string version;
+    std::unique_ptr<ApacheSurveyor> apache;
+  };
+
+  void Run(Context& ctx);
+  void Round(Context& ctx);
+  bool AnswersAreAwaited() const;
+  void Ask(const std::string& address, Server& server, bool name_server);
+  Result<Observation> AskNameServer(Context& ctx, const std::string& address);
+  Result<Observation> AskBroker(Context& ctx, const std::string& address, Server& server);
+  bool HasMaster(const std::string& broker_name) const;
+  void Publish();
+
+  client::ClientInstance& client_;
+  runtime::Gate* gate_ = nullptr;
+  Model model_;
+  History history_;
+  std::shared_ptr<const State> state_;
+  std::map<std::string, Server> name_servers_;  // by address
+  std::map<std::string, Server> brokers_;
+  Tick watched_until_;
+  Tick published_at_;
+  bool hurry_ = false;
+  int64_t rounds_begun_ = 0;
+  int64_t rounds_done_ = 0;
+  runtime::Condition woken_;
+  runtime::Condition answered_;
+  runtime::Condition published_;
+};
+
+}  // namespace rmq::console

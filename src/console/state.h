@@ -1,0 +1,149 @@
+// State is the cluster at one moment, as the pages show it. It never changes once it is made, so a
+// request may hold it across a suspension. Its views point into the rows that it shares with the
+// Model and with other States. Times are in ms by the Console's clock; 0 is "not known".
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "wire/stats_bodies.h"
+#include "wire/survey.h"
+
+namespace rmq::console {
+
+enum class Level : uint8_t { kOk, kInfo, kWarning, kError };
+inline std::string_view LevelName(Level level) {
+  return std::array<std::string_view, 4>{"ok", "info", "warning",
+                                         "error"}[static_cast<size_t>(level)];
+}
+
+struct Finding {
+  std::string_view code;
+  Level level = Level::kInfo;
+  std::string text;
+  std::string remedy;
+};
+
+struct NameServerState {
+  std::string address;
+  std::string why;  // it does not answer; empty: it does
+};
+
+// One process.
+struct BrokerState {
+  std::string name;
+  std::string cluster;
+  std::string address;
+  int64_t id = 0;
+  std::string why = "has not answered yet";  // empty: it answers
+  int64_t seen = 0;
+  bool registered = true;  // false: NameServers answer, and none lists it
+  bool native = false;
+  std::string mode;
+  int64_t term = 0;
+  int32_t permission = 0;
+  std::map<std::string, std::string> status;
+  std::optional<wire::HaRuntimeInfo> ha;
+  std::optional<double> in_rate;
+  std::optional<double> out_rate;
+  std::optional<int64_t> behind_bytes;
+  bool source = false;  // the topics and groups of its name are taken from it
+  std::vector<Finding> findings;
+
+  bool up() const { return why.empty(); }
+  bool master() const { return id == 0; }
+  // The number that the status has under `key`.
+  std::optional<double> Number(const std::string& key) const;
+};
+
+enum class TopicKind : uint8_t { kNormal, kRetry, kDlq, kSystem };
+
+struct TopicState {
+  struct Part {
+    const BrokerState* broker = nullptr;
+    std::shared_ptr<const wire::SurveyedTopic> row;
+  };
+  std::string_view name;
+  TopicKind kind = TopicKind::kNormal;
+  std::vector<Part> parts;
+  std::optional<int64_t> messages = 0;
+  std::optional<double> in_rate;
+  int64_t last_write = 0;
+  std::vector<size_t> groups;  // that consume it, in State::groups
+};
+
+// A group in one queue.
+struct QueueLag {
+  std::string_view topic;
+  const BrokerState* broker = nullptr;
+  int32_t queue = 0;
+  int64_t min = 0;
+  int64_t max = 0;
+  int64_t committed = -1;
+  int64_t lag = 0;
+  std::optional<double> lag_seconds;
+  double still_seconds = 0;  // since the Console has seen `committed` move, or first seen it
+  std::optional<std::string_view> owner;  // empty text: none; no value: not known
+  bool subscribed = true;                 // false: the members have left this topic
+};
+
+struct GroupState {
+  struct Part {
+    const BrokerState* broker = nullptr;
+    std::shared_ptr<const wire::SurveyedGroup> row;
+  };
+  std::string_view name;
+  bool system = false;
+  std::vector<Part> parts;
+  std::vector<const wire::SurveyedMember*> members;  // by client id, each once
+  int32_t consume_type = 0;
+  bool broadcasting = false;
+  std::vector<std::string_view> topics;  // that it consumes, without its retry topic
+  std::vector<QueueLag> queues;
+  std::optional<int64_t> lag;
+  std::string_view lag_unknown;  // why there is none
+  std::optional<double> lag_seconds;
+  std::optional<double> in_rate;
+  std::optional<double> out_rate;
+  int64_t retrying = 0;
+  int64_t dead_letters = 0;
+  std::vector<Finding> findings;  // the worst first
+
+  Level level() const { return findings.empty() ? Level::kOk : findings.front().level; }
+  // Empty unless the lag shrinks.
+  std::optional<double> DrainSeconds() const;
+};
+
+struct State {
+  State() = default;
+  State(const State&) = delete;
+  State& operator=(const State&) = delete;
+
+  int64_t at = 0;
+  std::vector<NameServerState> name_servers;
+  std::vector<BrokerState> brokers;  // by name and id
+  std::vector<TopicState> topics;    // by name
+  std::vector<GroupState> groups;    // by name
+  std::optional<double> in_rate;
+  std::optional<double> out_rate;
+  std::optional<int64_t> lag;
+
+  // Null if there is none.
+  const TopicState* FindTopic(std::string_view name) const;
+  const GroupState* FindGroup(std::string_view name) const;
+  const BrokerState* FindBroker(std::string_view address) const;
+  const BrokerState* FindSource(std::string_view broker_name) const;
+  // One broker of each name: its master while that answers.
+  std::vector<const BrokerState*> Sources() const;
+};
+
+// An empty queue if the topic has had no message there.
+wire::SurveyedQueue QueueOf(const wire::SurveyedTopic& topic, int32_t id);
+
+}  // namespace rmq::console

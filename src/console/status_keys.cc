@@ -1,0 +1,66 @@
+#include "console/status_keys.h"
+
+namespace rmq::console {
+namespace {
+
+// The first that fits counts.
+// clang-format off
+constexpr StatusKey kStatusKeys[] = {
+    {"bootTimestamp", "Broker", "When it was started, in ms since 1970"},
+    {"runtime", "Broker", "How long it has run"},
+    {"brokerActive", "Broker", "Whether it serves"},
+    {"brokerVersion", "Broker", "The version of Apache RocketMQ that it speaks"},
+    {"startAcceptSendRequestTimeStamp", "Broker", "It takes no messages before this time"},
+    {"commitLogDiskRatio", "Disk", "Part of the log's disk that is in use"},
+    {"consumeQueueDiskRatio", "Disk", "Part of the queues' disk that is in use"},
+    {"commitLogDirCapacity", "Disk", "Size and free space of the log's disk"},
+    {"diskFull", "Disk", "Messages are refused for lack of space"},
+    {"expiredCommitLogFiles", "Disk", "Log files deleted for their age since the start"},
+    {"forciblyDeletedCommitLogFiles", "Disk", "Log files deleted early, for lack of space"},
+    {"unreadMessages", "Disk", "Messages that were deleted before a group had read them"},
+    {"commitLogMinOffset", "Store", "Position of the oldest byte of the log"},
+    {"commitLogMaxOffset", "Store", "Position behind the newest readable message"},
+    {"earliestMessageTimeStamp", "Store", "When the oldest message was stored"},
+    {"dispatchBehindBytes", "Store", "Bytes of the log that are in no queue yet"},
+    {"remainHowManyDataToFlush", "Store", "Written and not yet synced"},
+    {"damaged", "Store", "Parts of the log that can't be read any more"},
+    {"unwrittenQueues", "Store", "Queues whose files can't be written"},
+    {"pageCacheLockTimeMills", "Store", "How long the oldest write has been under way"},
+    {"putTps", "Sending", "Messages stored a second, over 10 s, 1 min and 10 min"},
+    {"putLatency", "Sending", "99 % or 99.9 % of sends took at most so many ms"},
+    {"putMessageDistributeTime", "Sending", "Sends of a minute by how long they took"},
+    {"putMessageEntireTimeMax", "Sending", "The longest send since the start, in ms"},
+    {"putMessageFailedTimes", "Sending", "Messages that could not be stored"},
+    {"putMessageTimesTotal", "Sending", "Messages stored since the start"},
+    {"putMessageSizeTotal", "Sending", "Bytes stored since the start"},
+    {"putMessageAverageSize", "Sending", "Bytes of a stored message, on average"},
+    {"msgPutTotal", "Sending", "Messages stored from the start until then"},
+    {"sendThreadPool", "Sending", "Sends that wait for the store"},
+    {"getFoundTps", "Consuming", "Pulls a second that found messages, over 10 s, 1 min and 10 min"},
+    {"getMissTps", "Consuming", "Pulls a second that found none"},
+    {"getTotalTps", "Consuming", "All pulls a second"},
+    {"getTransfer", "Consuming", "Messages handed out a second"},
+    {"msgGetTotal", "Consuming", "Messages handed out from the start until then"},
+    {"timerCongestNum", "Waiting", "Messages that wait for their time"},
+    {"timerDueWithin", "Waiting", "Timed messages that are due within so many seconds"},
+    {"timerReadBehind", "Waiting", "Seconds by which timed messages are late"},
+    {"timerOffsetBehind", "Waiting", "Timed messages that are not in the wheel yet"},
+    {"timer", "Waiting", "Timed messages taken in or delivered a second"},
+    {"scheduleMessageOffset", "Waiting", "Of a delay level: delivered until, and stored until"},
+    {"transactionsOpen", "Waiting", "Half messages whose transaction has not ended"},
+    {"dLeger", "Replication", "The DLedger group as this member sees it"},
+    {"inUse_", "In use", "How many of these it holds now"},
+    {"request_", "Requests", "How many there were, how many were refused, how long they took"},
+};
+// clang-format on
+
+}  // namespace
+
+StatusKey DescribeStatusKey(std::string_view key) {
+  for (const StatusKey& known : kStatusKeys) {
+    if (key.starts_with(known.begin)) return known;
+  }
+  return {.section = "Other"};
+}
+
+}  // namespace rmq::console

@@ -1,0 +1,138 @@
+#include "console/users.h"
+
+#include <crypt.h>
+#include <fmt/format.h>
+
+#include <array>
+
+#include "base/text.h"
+#include "runtime/file_path.h"
+#include "runtime/replace_file.h"
+#include "wire/saved_text.h"
+
+namespace rmq::console {
+namespace {
+
+constexpr uint64_t kMostUsersBytes = 1 << 20;
+constexpr size_t kShortestPassword = 8;
+
+std::string_view WithoutSpace(std::string_view text) {
+  const size_t first = text.find_first_not_of(" \t\r");
+  if (first == std::string_view::npos) return {};
+  return text.substr(first, text.find_last_not_of(" \t\r") + 1 - first);
+}
+
+std::optional<Role> RoleNamed(std::string_view name) {
+  if (name.empty() || SameIgnoringCase(name, "viewer")) return Role::kViewer;
+  return SameIgnoringCase(name, "operator") ? std::optional(Role::kOperator) : std::nullopt;
+}
+
+// Empty if libcrypt can't. It would read a password up to its first zero byte.
+std::string Crypt(Context& ctx, const std::string& password, const std::string& setting) {
+  std::string hash;
+  if (password.contains('\0')) return hash;
+  ctx.executor().Offload(ctx, [&] {
+    const auto scratch = std::make_unique<crypt_data>();
+    const char* made =
+        crypt_rn(password.c_str(), setting.c_str(), scratch.get(), sizeof(crypt_data));
+    if (made != nullptr) hash = made;
+  });
+  return hash;
+}
+
+Result<std::string> ReadUsersText(Context& ctx, runtime::Runtime& runtime,
+                                  const std::string& path) {
+  RMQ_TRY(const std::string bytes,
+          runtime::ReadWholeFile(ctx, runtime.files(), path, kMostUsersBytes));
+  std::string converted;
+  return std::string(wire::SavedText(bytes, converted));
+}
+
+}  // namespace
+
+Result<Users> ReadUsers(Context& ctx, runtime::Runtime& runtime, const std::string& path) {
+  const Result<std::string> text = ReadUsersText(ctx, runtime, path);
+  if (!text.has_value()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("users file {}: {}", path, text.error().ToString()));
+  }
+  Users users;
+  int number = 0;
+  for (std::string_view rest = *text; !rest.empty();) {
+    std::string_view line = TakePart(rest, '\n');
+    line = WithoutSpace(TakePart(line, '#'));
+    ++number;
+    if (line.empty()) continue;
+    const std::string name(WithoutSpace(TakePart(line, ':')));
+    const std::string hash(WithoutSpace(TakePart(line, ':')));
+    const std::optional<Role> role = RoleNamed(WithoutSpace(line));
+    const auto wrong = [&](std::string_view why) {
+      return Fail(ErrorCode::kInvalidArgument, fmt::format("{}:{}: {}", path, number, why));
+    };
+    const int usable = hash.starts_with('$') ? crypt_checksalt(hash.c_str()) : CRYPT_SALT_INVALID;
+    if (name.empty() || (usable != CRYPT_SALT_OK && usable != CRYPT_SALT_METHOD_LEGACY)) {
+      return wrong("not name:hash:role with a hash of `mqconsole --add-user` or `htpasswd -B`");
+    }
+    if (!role.has_value())
+      return wrong(fmt::format("the role of {} is neither viewer nor operator", name));
+    if (!users.emplace(name, User{hash, *role}).second) return wrong(name + " is there twice");
+  }
+  return users;
+}
+
+Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string& path,
+                     const std::string& name, const std::string& password, std::string_view role) {
+  const auto wrong = [](std::string why) {
+    return Fail(ErrorCode::kInvalidArgument, std::move(why));
+  };
+  if (name.empty() || name.find_first_of(":# \t\r\n") != std::string::npos) {
+    return wrong(fmt::format("'{}': a user's name has no colon, # or space", name));
+  }
+  if (!RoleNamed(role).has_value())
+    return wrong(fmt::format("role '{}' is neither viewer nor operator", role));
+  if (password.size() < kShortestPassword) {
+    return wrong(fmt::format("a password has at least {} characters", kShortestPassword));
+  }
+  const Result<std::string> old = ReadUsersText(ctx, runtime, path);
+  if (!old.has_value() && old.error().code() != ErrorCode::kNotFound) return Fail(old.error());
+  std::string text;
+  for (std::string_view rest = old.has_value() ? std::string_view(*old) : ""; !rest.empty();) {
+    const std::string_view line = TakePart(rest, '\n');
+    if (WithoutSpace(line.substr(0, line.find(':'))) != name) text.append(line).append("\n");
+  }
+  RMQ_TRY(const std::string hash, HashPassword(ctx, runtime.random(), password));
+  text += fmt::format("{}:{}:{}\n", name, hash, RoleName(*RoleNamed(role)));
+  RMQ_TRY(const auto directory,
+          runtime.files().OpenDirectory(ctx, runtime::DirectoryOf(path), true));
+  return runtime::ReplaceFile(ctx, *directory, runtime::NameOf(path), text,
+                              runtime::OldFile::kGoes);
+}
+
+Result<std::string> HashPassword(Context& ctx, runtime::Random& random,
+                                 const std::string& password) {
+  std::array<char, 16> salt{};
+  random.Fill("console: salt", std::as_writable_bytes(std::span(salt)));
+  std::array<char, CRYPT_GENSALT_OUTPUT_SIZE> setting{};
+  // The library's preferred method, at its usual cost: yescrypt.
+  const bool made = crypt_gensalt_rn(nullptr, 0, salt.data(), salt.size(), setting.data(),
+                                     setting.size()) != nullptr;
+  std::string hash = made ? Crypt(ctx, password, setting.data()) : "";
+  if (hash.empty())
+    return Fail(ErrorCode::kInvalidArgument, "this password can't be hashed: is it too long?");
+  return hash;
+}
+
+bool PasswordFits(Context& ctx, const std::string& password, const std::string& hash) {
+  const std::string made = Crypt(ctx, password, hash);
+  return !made.empty() && SameSecret(made, hash);
+}
+
+bool SameSecret(std::string_view a, std::string_view b) {
+  if (a.size() != b.size()) return false;
+  volatile unsigned differences = 0;
+  for (size_t i = 0; i < a.size(); ++i)
+    differences = differences | static_cast<unsigned char>(a[i] ^ b[i]);
+  return differences == 0;
+}
+
+}  // namespace rmq::console

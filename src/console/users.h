@@ -1,0 +1,40 @@
+// The file of users: a line `name:hash:role` for each, with a salted hash in crypt's form, as
+// `htpasswd -B` and `mkpasswd` make them too. Without a role a user is a viewer; `#` begins a
+// comment.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "base/result.h"
+#include "runtime/runtime.h"
+
+namespace rmq::console {
+
+enum class Role : uint8_t { kViewer, kOperator };
+inline std::string_view RoleName(Role role) {
+  return role == Role::kOperator ? "operator" : "viewer";
+}
+
+struct User {
+  std::string hash;
+  Role role = Role::kViewer;
+};
+using Users = std::map<std::string, User, std::less<>>;
+
+// kInvalidArgument names file and line.
+Result<Users> ReadUsers(Context& ctx, runtime::Runtime& runtime, const std::string& path);
+// Adds a user, or gives one a new password and role. Makes the file if there is none.
+Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string& path,
+                     const std::string& name, const std::string& password, std::string_view role);
+
+// Both take some tens of milliseconds, on another thread.
+Result<std::string> HashPassword(Context& ctx, runtime::Random& random,
+                                 const std::string& password);
+bool PasswordFits(Context& ctx, const std::string& password, const std::string& hash);
+
+// In a time that does not tell where they differ.
+bool SameSecret(std::string_view a, std::string_view b);
+
+}  // namespace rmq::console
