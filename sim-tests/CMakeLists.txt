@@ -90,7 +90,8 @@ rmq_test(NAME deferred_test SRCS scenarios/delays_test.cc scenarios/transactions
   scenarios/filter_server_test.cc scenarios/requests_test.cc scenarios/scenario.cc DEPS rmq::harness)
 
 # Masters with slaves, and DLedger groups.
-rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/master_slave_test.cc
+rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_members_test.cc
+  scenarios/master_slave_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness)
 
 # What Prometheus and probes see of them.

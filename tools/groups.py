@@ -12,7 +12,8 @@ import servers
 
 T = TypeVar("T")
 Keys = Mapping[str, object]
-UPDATE_BROKER_CONFIG, GET_ROUTEINFO_BY_TOPIC, GET_BROKER_HA_STATUS = 25, 105, 907
+UPDATE_BROKER_CONFIG, GET_BROKER_RUNTIME_INFO = 25, 28
+GET_ROUTEINFO_BY_TOPIC, GET_BROKER_HA_STATUS = 105, 907
 
 
 def wait_for(what: str, look: Callable[[], T | None], seconds: float = 90) -> T:
@@ -61,6 +62,11 @@ class Member:
         except (OSError, struct.error, ValueError):
             return {}
 
+    def dledger_members(self) -> str:
+        """As `mqadmin brokerStatus` shows them."""
+        _, facts = servers.exchange(self.address, GET_BROKER_RUNTIME_INFO, b"")
+        return str(json.loads(facts)["table"]["dLegerMembers"])
+
     def leads(self, replicas: int) -> bool:
         status = self.status()
         return bool(status.get("master")) and status["inSyncSlaveNums"] >= replicas
@@ -69,6 +75,10 @@ class Member:
         answer, _ = servers.exchange(self.address, UPDATE_BROKER_CONFIG, f"{key}={value}".encode())
         if answer["code"] != 0:
             raise servers.Trouble(f"{self.name}: {key}={value}: {answer.get('remark')}")
+
+
+def peers_text(members: list[Member]) -> str:
+    return ";".join(f"{member.name}-127.0.0.1:{member.port + 1}" for member in members)
 
 
 def launch(program: pathlib.Path, config: pathlib.Path) -> subprocess.Popen[bytes]:
@@ -100,12 +110,17 @@ class Group:
                 process.terminate()
                 process.wait(60)
 
-    def start_dledger(self, keys: Keys) -> None:
-        peers = ";".join(f"{m.name}-127.0.0.1:{m.port + 1}" for m in self.members)
-        for member in self.members:
-            member.configure({"namesrvAddr": self.address, "enableDLegerCommitLog": "true",
-                              "dLegerPeers": peers, "dLegerSelfId": member.name, **keys})
-            member.start()
+    def start_dledger(self, keys: Keys) -> list[Member]:
+        """Of the first three members."""
+        founders = self.members[:3]
+        for member in founders:
+            self.start_among(founders, member, keys)
+        return founders
+
+    def start_among(self, peers: list[Member], member: Member, keys: Keys) -> None:
+        member.configure({"namesrvAddr": self.address, "enableDLegerCommitLog": "true",
+                          "dLegerPeers": peers_text(peers), "dLegerSelfId": member.name, **keys})
+        member.start()
 
     def start_as(self, number: int, role: str, keys: Keys) -> Member:
         member = self.members[number]

@@ -40,10 +40,10 @@ KeyValues ReplicaGroup::KeysOf(int member) {
                     {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
                     {"defaultTopicQueueNums", "2"}};
   if (options_.mode == GroupMode::kDLedger) {
-    std::string peers;
-    for (int i = 0; i < size(); ++i) peers += fmt::format("n{}-{};", i, ha_address(i));
+    std::set<int> listed = {member};
+    for (int i = 0; i < founders(); ++i) listed.insert(i);
     keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
-                             {"dLegerPeers", peers},
+                             {"dLegerPeers", Peers(listed)},
                              {"dLegerSelfId", machine(member).name()}});
   } else {
     const bool master = member == designated_;
@@ -91,8 +91,25 @@ void ReplicaGroup::LoseDisk(int member) {
 }
 
 Result<void> ReplicaGroup::Promote(Context& ctx, client::ClientInstance& client, int member) {
+  return Update(ctx, client, member, fmt::format("brokerRole={}", master_role()));
+}
+
+std::string ReplicaGroup::Peers(const std::set<int>& voters, const std::set<int>& learners) {
+  std::string peers;
+  for (const int i : voters) peers += fmt::format("n{}-{};", i, ha_address(i));
+  for (const int i : learners) peers += fmt::format("n{}-{}/learner;", i, ha_address(i));
+  return peers;
+}
+
+Result<void> ReplicaGroup::SetPeers(Context& ctx, client::ClientInstance& client, int member,
+                                    const std::string& peers) {
+  return Update(ctx, client, member, "dLegerPeers=" + peers);
+}
+
+Result<void> ReplicaGroup::Update(Context& ctx, client::ClientInstance& client, int member,
+                                  const std::string& line) {
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig);
-  request.body = Bytes::Copy(fmt::format("brokerRole={}\n", master_role()));
+  request.body = Bytes::Copy(line);
   return Tell(ctx, client, broker_at(member), std::move(request));
 }
 
@@ -115,6 +132,17 @@ std::optional<int> ReplicaGroup::FindMaster(Context& ctx, client::ClientInstance
 ha::Note ReplicaGroup::NoteOf(int member) {
   const auto text = machine(member).disk().ReadFile("store/config/replica.json");
   return wire::FromJson<ha::Note>(text.value_or("{}")).value_or(ha::Note{});
+}
+
+int ReplicaGroup::LeaderAfter(int64_t term) {
+  for (int member = 0; member < size(); ++member) {
+    const ha::Note note = NoteOf(member);
+    if (note.term > term && note.voted_for == machine(member).name() && !note.epochs.empty() &&
+        note.epochs.back().term == note.term) {
+      return member;
+    }
+  }
+  return -1;
 }
 
 std::string ReplicaGroup::LogOf(int member) {

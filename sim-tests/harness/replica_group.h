@@ -6,6 +6,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@ enum class GroupMode : uint8_t { kDLedger, kSyncMaster, kAsyncMaster };
 struct GroupOptions {
   GroupMode mode = GroupMode::kDLedger;
   int size = 3;
+  int founders = 0;  // of a DLedger group; 0: all. The others list the founders and themselves.
   bool sync_flush = false;
   KeyValues keys;
   sim::DiskOptions disk;
@@ -50,11 +52,18 @@ class ReplicaGroup {
   // As `mqadmin updateBrokerConfig -k brokerRole` does.
   Result<void> Promote(Context& ctx, client::ClientInstance& client, int member);
 
+  // A value of dLegerPeers.
+  std::string Peers(const std::set<int>& voters, const std::set<int>& learners = {});
+  Result<void> SetPeers(Context& ctx, client::ClientInstance& client, int member,
+                        const std::string& peers);
+
   Result<wire::HaRuntimeInfo> Status(Context& ctx, client::ClientInstance& client, int member);
   // One that takes messages; empty: none answers so.
   std::optional<int> FindMaster(Context& ctx, client::ClientInstance& client);
   // As it is on the member's disk.
   ha::Note NoteOf(int member);
+  // A member whose note says that it has begun to lead a later term than `term`; -1: none.
+  int LeaderAfter(int64_t term);
   // From the first file to the last byte that is not 0.
   std::string LogOf(int member);
   // I3 of a member that has stopped in order. REQUIRES: the keys have maxHashSlotNum.
@@ -68,6 +77,7 @@ class ReplicaGroup {
   BrokerAt broker_at(int member);
   std::string ha_address(int member);
   int size() const { return options_.size; }
+  int founders() const { return options_.founders > 0 ? options_.founders : size(); }
   const GroupOptions& options() const { return options_; }
 
  private:
@@ -79,6 +89,8 @@ class ReplicaGroup {
   };
   Member& At(int member) { return members_[static_cast<size_t>(member)]; }
   KeyValues KeysOf(int member);
+  Result<void> Update(Context& ctx, client::ClientInstance& client, int member,
+                      const std::string& line);
   const char* master_role() const;
 
   Cluster& name_servers_;

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 
@@ -24,10 +25,14 @@ class ReplicaStorm {
   void Run(Context& ctx, nanoseconds length);
   // Starts the members that do not run.
   void StartMissing();
-  // Each member follows the one master, and has all that it has lost.
-  bool settled() const { return lacking_.empty() && attached_ == group_.size(); }
+  // Each member follows the one master, votes, and has all that it has lost.
+  bool settled() const { return lacking_.empty() && attached_ == group_.size() && all_vote_; }
+  // Nothing scrubs a log: a rotten byte that no reader has met gets its value back.
+  void UndoRot();
 
   const std::map<std::string, int>& counts() const { return counts_; }
+  // Topics and groups of these names were made, as the master has said.
+  const std::set<std::string>& made() const { return made_; }
   // The topic whose deletion has failed, or was not answered; else empty.
   const std::string& half_deleted() const { return half_deleted_; }
 
@@ -38,6 +43,7 @@ class ReplicaStorm {
     bool at_master = false;
     int member = 0;
     int other = 0;
+    uint64_t choice = 0;  // of members, or of a byte
     nanoseconds at{};
     nanoseconds lasts{};
   };
@@ -47,9 +53,15 @@ class ReplicaStorm {
   void CarryOut(Context& ctx, Fault fault);
   bool Begin(Context& ctx, const Fault& fault);
   void End(const Fault& fault);
+  bool WishMembers(Context& ctx, const Fault& fault);
+  void RestoreMembers(Context& ctx, int leader);
+  bool MakeTopicAndGroup(Context& ctx);
+  bool Hound(Context& ctx, const Fault& fault);
+  bool Rot(Context& ctx, const Fault& fault);
   bool LoseData(int member);
   void Start(int member);
-  sim::Simulation::Machines AllBut(int member);
+  sim::Simulation::Machines AllBut(int member, int other = -1);
+  bool dledger() const { return group_.options().mode == GroupMode::kDLedger; }
 
   Cluster& name_servers_;
   sim::Simulation& sim_;
@@ -61,6 +73,17 @@ class ReplicaStorm {
   std::map<int64_t, int64_t> epoch_of_term_;
   int master_ = 0;    // as last seen
   int attached_ = 0;  // that master and its replicas
+  bool changes_members_ = false;
+  bool storms_ = false;
+  bool all_vote_ = true;
+  struct RottenByte {
+    int member = 0;
+    size_t at = 0;
+    char was = 0;
+  };
+  std::optional<RottenByte> rotten_;
+  std::set<std::string> made_;
+  int make_count_ = 0;
   bool deleted_ = false;
   std::string half_deleted_;
   std::map<std::string, int> counts_;

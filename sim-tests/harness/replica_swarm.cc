@@ -132,6 +132,25 @@ class ReplicaRun {
     // What is under way, waits for its time or for a check comes meanwhile: twice, if it does.
     static_cast<void>(ctx.SleepFor(seconds(20)));
     traffic_.Check(ctx, kTrafficDrains);
+    CheckWhatWasMade(ctx);
+    storm_.UndoRot();
+  }
+
+  void CheckWhatWasMade(Context& ctx) {
+    const std::string fault = WaitUntilFine(ctx, seconds(30), [&]() -> std::string {
+      if (storm_.made().empty()) return {};
+      const std::optional<int> master = group_.FindMaster(ctx, client_);
+      if (!master.has_value()) return "there is no master";
+      for (const auto fetch : {FetchTopicVersions, FetchGroupVersions}) {
+        const auto held = fetch(ctx, client_, group_.broker_at(*master));
+        if (!held.has_value()) return held.error().ToString();
+        for (const std::string& name : storm_.made()) {
+          if (!held->contains(name)) return fmt::format("the topic or group {} is gone", name);
+        }
+      }
+      return {};
+    });
+    if (!fault.empty()) oracle_.Report("I14", fault);
   }
 
   // I11, I3.

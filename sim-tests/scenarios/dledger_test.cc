@@ -4,6 +4,8 @@
 #include "harness/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"
+#include "wire/client_bodies.h"
+#include "wire/heartbeat_data.h"
 #include "wire/message_properties.h"
 #include "wire/offset_headers.h"
 
@@ -119,6 +121,56 @@ SIM_TEST_SEEDS(DLedger, ATopicThatWasMadeOutlivesItsLeader, 10) {
   SetTopicVersion(ctx, three.client(), three.group().broker_at(old), "fresh", 2).value();
   three.group().Kill(old);
   EXPECT_TRUE(three.HasTopic(three.AwaitMaster(), "fresh"));
+}
+
+// DLEDGER-14, M20.
+SIM_TEST(DLedger, ALeaderThatIsCutOffDoesNotSayThatATopicOrAGroupIsMade) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  three.Isolate(old);
+  const BrokerAt at = three.group().broker_at(old);
+  runtime::TaskGroup other(ctx);
+  other.Spawn("make group", [&](Context& own) {
+    EXPECT_FALSE(SetGroupVersion(own, three.client(), at, "fresh", 2).has_value());
+  });
+  EXPECT_FALSE(SetTopicVersion(ctx, three.client(), at, "fresh", 2).has_value());
+  other.Wait();
+}
+
+// HA-45: no heartbeat reaches the second leader or the third.
+SIM_TEST(DLedger, SubscriptionsAndLocksOutliveTwoLeaders) {
+  ReplicaScenario three(ctx, sim, {});
+  int leader = three.Begin();
+  const auto tell = [&](wire::RequestCode code, const auto& body) {
+    wire::RemotingCommand request = wire::MakeRequest(code);
+    request.body = Bytes::Copy(wire::ToJson(body));
+    return three.Ask(leader, std::move(request));
+  };
+  const auto locks = [&](const std::string& client_id) {
+    const auto answer = tell(wire::RequestCode::kLockBatchMq,
+                             wire::LockBatchRequestBody{.client_id = client_id,
+                                                        .consumer_group = "billing",
+                                                        .mq_set = {{"orders", "broker-a", 0}}});
+    return !wire::FromJson<wire::LockBatchResponseBody>(answer.body).value().lock_ok_mq_set.empty();
+  };
+  const wire::ConsumerData billing{
+      .group_name = "billing", .subscription_data_set = {{.sub_string = "*", .topic = "orders"}}};
+  tell(wire::RequestCode::kHeartBeat,
+       wire::HeartbeatData{.client_id = "first", .consumer_data_set = {billing}});
+  ASSERT_TRUE(locks("first"));
+  three.Send(leader, "m");
+  for (int round = 0; round < 2; ++round) {
+    three.SleepFor(seconds(2));
+    three.group().Kill(leader);
+    three.group().Start(std::exchange(leader, three.AwaitMaster(1)));
+  }
+  const wire::PullMessageRequestHeader pull{
+      .consumer_group = "billing", .topic = "orders", .max_msg_nums = 1};
+  EXPECT_EQ(
+      three.Ask(leader, wire::MakeRequest(wire::RequestCode::kPullMessage, pull)).response_code(),
+      ResponseCode::kSuccess);
+  EXPECT_FALSE(locks("second"));
+  EXPECT_TRUE(locks("first"));
 }
 
 // HA-44, M15, M23.

@@ -42,6 +42,48 @@ SIM_TEST(MasterSlave, GoesOnAloneIfItMayLowerItsDemand) {
   EXPECT_EQ(pair.Send(0, "alone"), ResponseCode::kSuccess);
 }
 
+// HA-2.
+SIM_TEST(MasterSlave, ASlaveThatIsFarBehindIsNotInSyncAndTheLeastDemandHolds) {
+  ReplicaScenario pair(ctx, sim,
+                       SyncPair({{"enableAutoInSyncReplicas", "true"},
+                                 {"minInSyncReplicas", "2"},
+                                 {"haMaxGapNotInSync", "1000"},
+                                 {"slaveTimeout", "500"}}));
+  pair.Begin();
+  sim.Pause(pair.group().process(1), seconds(5));
+  EXPECT_EQ(pair.Send(0, "near"), ResponseCode::kFlushSlaveTimeout);
+  pair.Send(0, std::string(2000, 'x'));
+  pair.SleepFor(seconds(1));
+  EXPECT_EQ(pair.Send(0, "far"), ResponseCode::kSlaveNotAvailable);
+}
+
+// HA-8.
+SIM_TEST(MasterSlave, SlavesAreSentToBrokerIP2) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  pair.group().Start(0, {{"brokerIP2", pair.group().machine(0).name()}});
+  pair.group().Start(1);
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  EXPECT_EQ(pair.group().Status(ctx, pair.client(), 1)->ha_client_runtime_info->master_addr,
+            "n0:10912");
+}
+
+// HA-34. The client, too, is a round trip away; the second message comes while the first travels.
+SIM_TEST(MasterSlave, AFarSlaveCostsEachMessageOneRoundTrip) {
+  sim.network().SetOptions({.least_latency = milliseconds(20), .most_latency = milliseconds(20)});
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  pair.Send(pair.Begin(), "warm");
+  runtime::TaskGroup senders(ctx);
+  for (int i = 0; i < 4; ++i) {
+    senders.Spawn("send", [&, i](Context& own) {
+      own.SleepFor(milliseconds(5 * i)).value();
+      const Tick sent = own.Now();
+      EXPECT_EQ(pair.Send(own, 0, "m"), ResponseCode::kSuccess);
+      EXPECT_LT(own.Now() - sent, milliseconds(90));
+    });
+  }
+  senders.Wait();
+}
+
 // HA-30, HA-31, M12.
 SIM_TEST(MasterSlave, AJavaSlaveGetsAllOfTheLogAndCountsOnceAndForWhatItWasSent) {
   ReplicaScenario pair(ctx, sim, SyncPair());
@@ -320,6 +362,8 @@ SIM_TEST(MasterSlave, BytesThatAreNoQuestionEndTheirConnectionAlone) {
   ha::Link other = JavaSlaveAt(ctx, sim, pair, ha::kLinkGreeting);
   EXPECT_THAT(other.Call(ctx, {.group = "broker-b"}).error().message(),
               testing::HasSubstr("this is broker-a, not broker-b"));
+  EXPECT_THAT(other.Call(ctx, {.group = "broker-a", .term = INT64_MAX}).error().message(),
+              testing::HasSubstr("there is no such term"));
   EXPECT_EQ(pair.Send(0, "m"), ResponseCode::kSuccess);
 }
 

@@ -36,8 +36,8 @@ ReplicaScenario::~ReplicaScenario() {
 }
 
 int ReplicaScenario::Begin() {
-  group_.StartAll();
-  const int master = AwaitMaster(group_.size() - 1);
+  for (int i = 0; i < group_.founders(); ++i) group_.Start(i);
+  const int master = AwaitMaster(group_.founders() - 1);
   EXPECT_TRUE(SetTopicVersion(ctx_, *client_, group_.broker_at(master), kTopic, 1).has_value());
   EXPECT_TRUE(SetGroupVersion(ctx_, *client_, group_.broker_at(master), "billing", 1).has_value());
   return master;
@@ -62,14 +62,15 @@ bool ReplicaScenario::AwaitEqualLogs(int a, int b) {
   return WaitUntil(ctx_, seconds(30), [&] { return group_.LogOf(a) == group_.LogOf(b); });
 }
 
-wire::RemotingCommand ReplicaScenario::Ask(int member, wire::RemotingCommand request) {
-  Context timed = ctx_.WithTimeout(seconds(10));
+wire::RemotingCommand ReplicaScenario::Ask(Context& ctx, int member,
+                                           wire::RemotingCommand request) {
+  Context timed = ctx.WithTimeout(seconds(10));
   wire::RemotingCommand none;
   none.code = -1;
   return client_->Call(timed, group_.broker_at(member).address, std::move(request)).value_or(none);
 }
 
-ResponseCode ReplicaScenario::Send(int member, const std::string& body,
+ResponseCode ReplicaScenario::Send(Context& ctx, int member, const std::string& body,
                                    const std::string& properties, const std::string& topic) {
   wire::SendMessageRequestHeader header;
   header.producer_group = "shop";
@@ -80,7 +81,7 @@ ResponseCode ReplicaScenario::Send(int member, const std::string& body,
   wire::RemotingCommand request = wire::MakeRequest(RequestCode::kSendMessageV2);
   wire::EncodeSendMessageHeader(header, request.ext_fields);
   request.body = Bytes::Copy(body);
-  return Ask(member, std::move(request)).response_code();
+  return Ask(ctx, member, std::move(request)).response_code();
 }
 
 std::vector<std::string> ReplicaScenario::SendMany(int member, std::string_view name, int count) {

@@ -25,17 +25,24 @@ class ReplicaScenario {
   ReplicaScenario(const ReplicaScenario&) = delete;
   ReplicaScenario& operator=(const ReplicaScenario&) = delete;
 
-  // Starts all members, waits until they follow one master, and makes the topic there.
+  // Starts the founders, waits until they follow one master, and makes the topic there.
   int Begin();
   // The member that takes messages and has so many replicas; -1: none within half a minute.
   int AwaitMaster(int replicas = 0);
   bool AwaitEqualLogs(int a, int b);
 
   // Code -1: no answer.
-  wire::RemotingCommand Ask(int member, wire::RemotingCommand request);
+  wire::RemotingCommand Ask(int member, wire::RemotingCommand request) {
+    return Ask(ctx_, member, std::move(request));
+  }
   // To queue 0.
   wire::ResponseCode Send(int member, const std::string& body, const std::string& properties = {},
-                          const std::string& topic = kTopic);
+                          const std::string& topic = kTopic) {
+    return Send(ctx_, member, body, properties, topic);
+  }
+  // From another fiber than the test's.
+  wire::ResponseCode Send(Context& ctx, int member, const std::string& body,
+                          const std::string& properties = {}, const std::string& topic = kTopic);
   // Sends "`name`-0" and so on, each of which has to be acknowledged.
   std::vector<std::string> SendMany(int member, std::string_view name, int count);
   wire::RemotingCommand Pull(int member, int64_t offset, const std::string& topic = kTopic);
@@ -54,6 +61,8 @@ class ReplicaScenario {
   client::ClientInstance& client() { return *client_; }
 
  private:
+  wire::RemotingCommand Ask(Context& ctx, int member, wire::RemotingCommand request);
+
   Context& ctx_;
   Oracle oracle_;
   Cluster name_servers_;

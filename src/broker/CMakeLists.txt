@@ -12,6 +12,7 @@ rmq_library(NAME broker
     client_processor.cc
     client_table.cc
     config_admin.cc
+    consumer_copy.cc
     consumer_offsets.cc
     delayed_delivery.cc
     earlier_copies.cc

@@ -238,6 +238,7 @@ class Broker {
       metadata_->BecomeCopy();
     }
     queue_locks_ = {};
+    if (role.master()) replication_->tables().HandOverConsumers(clients_, queue_locks_, ctx.Now());
     shift_.emplace(BrokerParts{.runtime = runtime_,
                                .config = config_,
                                .settings = settings_,

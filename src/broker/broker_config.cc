@@ -325,9 +325,9 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("haTransferBatchSize", o.transfer_batch_size, ConfigEffect::kLive, {.min = 1});
   schema.Add("enableDLegerCommitLog", o.dledger, ConfigEffect::kAtStart);
   schema.Add("dLegerGroup", o.dledger_group, ConfigEffect::kAtStart);
-  schema.Add("dLegerPeers", o.dledger_peers, ConfigEffect::kAtStart);
+  schema.Add("dLegerPeers", o.dledger_peers, c.followers.members);
   schema.Add("dLegerSelfId", o.dledger_self_id, ConfigEffect::kAtStart);
-  schema.Add("preferredLeaderId", o.preferred_leader_id, ConfigEffect::kAtStart);
+  schema.Add("preferredLeaderId", o.preferred_leader_id, c.followers.preferred_leader);
 }
 
 // Notes on the web name them, and no broker has ever had them.

@@ -143,6 +143,8 @@ struct BrokerConfig {
     config::Follower registration;
     config::Follower role;
     config::Follower replicas;
+    config::Follower members;
+    config::Follower preferred_leader;
     config::Follower persistence;  // of topics, groups and offsets
   } followers;
 

@@ -149,6 +149,7 @@ void ClientTable::HasChanged(std::string_view name, const ConsumerGroup& group) 
 
 bool ClientTable::RegisterConsumer(const ClientChannel& channel, const wire::ConsumerData& data,
                                    bool without_subscriptions, bool tell) {
+  if (!without_subscriptions) inherited_.erase(data.group_name);
   ConsumerGroup& group = consumers_[data.group_name];
   group.consume_type = data.consume_type;
   group.message_model = data.message_model;
@@ -229,7 +230,19 @@ void ClientTable::ConnectionClosed(const remoting::Connection& connection) {
   }
 }
 
+void ClientTable::Inherit(ConsumerGroups groups, Tick now) {
+  inherited_ = std::move(groups);
+  inherited_at_ = now;
+}
+
+const ConsumerGroup* ClientTable::FindSubscribers(std::string_view group) const {
+  if (const ConsumerGroup* connected = FindConsumers(group)) return connected;
+  const auto found = inherited_.find(group);
+  return found == inherited_.end() ? nullptr : &found->second;
+}
+
 void ClientTable::ExpireBefore(Tick before) {
+  if (inherited_at_ < before) inherited_.clear();
   std::vector<std::shared_ptr<remoting::Connection>> silent;
   for (const auto& [name, group] : consumers_) {
     for (const auto& [client_id, channel] : group.members) {
@@ -284,6 +297,15 @@ void QueueLocks::Unlock(std::string_view group, std::string_view client_id,
     }
   }
   if (found->second.empty()) locks_.erase(found);
+}
+
+void QueueLocks::ForEach(Tick now, const std::function<void(const std::string&, const std::string&,
+                                                            const MessageQueue&)>& visit) const {
+  for (const auto& [group, owners] : locks_) {
+    for (const auto& [queue, owner] : owners) {
+      if (now - owner.renewed <= kLockLifetime) visit(group, owner.client_id, queue);
+    }
+  }
 }
 
 void QueueLocks::ForgetLapsed(Tick now) {

@@ -92,6 +92,13 @@ class ClientTable {
   // Closes connections of clients that were silent since `before`.
   void ExpireBefore(Tick before);
 
+  // Groups without members that a former master knew. Each stays until its first heartbeat, and
+  // expires as a client does.
+  void Inherit(ConsumerGroups groups, Tick now);
+  const ConsumerGroups& inherited() const { return inherited_; }
+  // As FindConsumers, or else an inherited one.
+  const ConsumerGroup* FindSubscribers(std::string_view group) const;
+
   const ConsumerGroup* FindConsumers(std::string_view group) const;
   // A producer with this client id, of whatever group; null if there is none.
   const ClientChannel* FindProducer(std::string_view client_id) const;
@@ -122,6 +129,8 @@ class ClientTable {
   runtime::Timer telling_;
   ConsumerGroups consumers_;
   Producers producers_;
+  ConsumerGroups inherited_;
+  Tick inherited_at_;
 };
 
 // Who may consume a queue in order. A lock lives 60 s beyond its last renewal (Apache:
@@ -137,6 +146,10 @@ class QueueLocks {
               const std::set<MessageQueue>& queues);
   // Whether somebody holds a queue of `group` now: it consumes in order.
   bool AnyHeld(std::string_view group, Tick now) const;
+  // The locks that are held `now`.
+  void ForEach(Tick now,
+               const std::function<void(const std::string& group, const std::string& client_id,
+                                        const MessageQueue&)>& visit) const;
   void ForgetLapsed(Tick now);
   size_t group_count() const { return locks_.size(); }
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "broker/replication.h"
 #include "wire/admin_headers.h"
 #include "wire/data_version.h"
 #include "wire/mq_version.h"
@@ -120,6 +121,7 @@ Result<wire::KVTable> RuntimeInfo(Context& ctx, BrokerParts& parts) {
   DescribeRetention(parts, stats, t);
   DescribeQueues(parts, t);
   parts.stats.Describe(stats, ctx.Now(), t);
+  parts.replication.Describe(t);
   return body;
 }
 

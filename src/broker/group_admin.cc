@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "broker/attributes.h"
 #include "broker/metadata.h"
+#include "broker/replication.h"
 #include "broker/table_part.h"
 #include "broker/topic_admin.h"
 #include "wire/admin_headers.h"
@@ -75,6 +76,7 @@ Answer PutGroups(Context& ctx, BrokerParts& parts, Request& request,
     }
   }
   RMQ_TRY(parts.metadata.PersistTopicsAndGroups(ctx));
+  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
   return request.Ok();
 }
 
@@ -98,6 +100,7 @@ Answer DeleteGroup(Context& ctx, BrokerParts& parts, Request& request) {
   const bool with_offsets = header.clean_offset || header.remove_offset;
   if (with_offsets) parts.offsets.RemoveGroup(header.group_name);
   RMQ_TRY(parts.metadata.PersistAll(ctx));
+  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
   return request.Ok();
 }
 

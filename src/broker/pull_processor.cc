@@ -263,7 +263,7 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
   std::string_view type = header.expression_type;
   std::string_view text = header.subscription;
   if ((header.sys_flag & wire::kPullHasSubscriptionFlag) == 0) {
-    const ConsumerGroup* group = parts_.clients.FindConsumers(header.consumer_group);
+    const ConsumerGroup* group = parts_.clients.FindSubscribers(header.consumer_group);
     if (group == nullptr) {
       RMQ_REACHED("broker: a pull of an unknown group");
       Refuse(pull, ResponseCode::kSubscriptionNotExist, "the consumer's group info not exist");

@@ -6,7 +6,6 @@
 #include <map>
 
 #include "broker/peers.h"
-#include "ha/dledger.h"
 #include "ha/master_slave.h"
 #include "ha/mender.h"
 #include "wire/admin_headers.h"
@@ -23,7 +22,7 @@ using wire::RequestCode;
 constexpr seconds kMemberPatience{1};
 
 // Empty without DLedger. REQUIRES: the keys are checked.
-std::vector<ha::DLedgerPeer> PeersOf(const BrokerConfig& config) {
+std::vector<raft::Seat> PeersOf(const BrokerConfig& config) {
   if (!config.ha.dledger) return {};
   return ha::ParsePeers(config.ha.dledger_peers).value();
 }
@@ -39,6 +38,13 @@ std::string JoinHostAndPort(std::string_view host, int port) {
   return host.contains(':') ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
 }
 
+// The same whoever else is a member. Apache's DLedger makes 3 of "n2", too.
+int64_t BrokerIdOf(const std::string& member) {
+  const int64_t number = ParseCount(std::string_view(member).substr(1));
+  if (number < 1000 && member == fmt::format("n{}", number)) return number + 1;
+  return 1001 + static_cast<int64_t>(StableHash(member) % 1'000'000);
+}
+
 ha::Identity IdentityOf(const BrokerConfig& config, std::string_view host) {
   if (!config.ha.dledger) {
     return {
@@ -46,14 +52,17 @@ ha::Identity IdentityOf(const BrokerConfig& config, std::string_view host) {
         .member = fmt::format("{} {}", JoinHostAndPort(host, config.listen_port), config.broker_id),
         .broker_id = config.broker_id};
   }
-  std::vector<ha::DLedgerPeer> peers = PeersOf(config);
-  std::ranges::sort(peers, {}, &ha::DLedgerPeer::id);
-  const auto self = std::ranges::find(peers, config.ha.dledger_self_id, &ha::DLedgerPeer::id);
-  // DLEDGER-9: members with different lists would count different majorities.
-  std::string group =
-      config.ha.dledger_group.empty() ? config.broker_name : config.ha.dledger_group;
-  for (const ha::DLedgerPeer& peer : peers) group += ' ' + peer.id;
-  return {.group = group, .member = self->id, .broker_id = self - peers.begin() + 1};
+  const ha::Options& options = config.ha;
+  return {.group = options.dledger_group.empty() ? config.broker_name : options.dledger_group,
+          .member = options.dledger_self_id,
+          .broker_id = BrokerIdOf(options.dledger_self_id)};
+}
+
+// Empty: nothing is wrong.
+std::string FaultOfMember(const raft::Members& members, const std::string& id, bool leads) {
+  const raft::Seat* seat = members.Find(id);
+  if (seat == nullptr) return "dLegerPeers has no such member";
+  return leads && seat->goal != raft::Goal::kVoter ? "that member is not to vote" : "";
 }
 
 }  // namespace
@@ -74,16 +83,13 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
   const std::string_view on = "enableDLegerCommitLog";
   if (!peers.has_value()) return refuse("dLegerPeers", on, peers.error().message());
   if (peers->empty()) return refuse("dLegerPeers", on, "DLedger needs its members: id-host:port;…");
-  const auto is_member = [&](const std::string& id) {
-    return std::ranges::find(*peers, id, &ha::DLedgerPeer::id) != peers->end();
-  };
-  if (!is_member(config.ha.dledger_self_id)) {
-    return refuse("dLegerSelfId", on, "dLegerPeers has no such member");
-  }
-  if (!config.ha.preferred_leader_id.empty() && !is_member(config.ha.preferred_leader_id)) {
-    return refuse("preferredLeaderId", on, "dLegerPeers has no such member");
-  }
-  return {};
+  const raft::Members members = raft::Members::Found(*peers);
+  if (members.Voters().empty()) return refuse("dLegerPeers", on, "all members are learners");
+  std::string fault = FaultOfMember(members, config.ha.dledger_self_id, /*leads=*/false);
+  if (!fault.empty()) return refuse("dLegerSelfId", on, fault);
+  if (config.ha.preferred_leader_id.empty()) return {};
+  fault = FaultOfMember(members, config.ha.preferred_leader_id, /*leads=*/true);
+  return fault.empty() ? Result<void>() : refuse("preferredLeaderId", on, fault);
 }
 
 Replication::Replication(runtime::Runtime& runtime, BrokerConfig& config,
@@ -91,10 +97,10 @@ Replication::Replication(runtime::Runtime& runtime, BrokerConfig& config,
                          Metadata& metadata, Announcements& announcements, std::string host)
     : config_(config),
       schema_(schema),
+      topics_(metadata.topics()),
       host_(std::move(host)),
       client_(runtime, nullptr),
-      node_(runtime, store, config.ha, *this, IdentityOf(config, host_),
-            PeersOf(config).size() / 2),
+      node_(runtime, store, config.ha, *this, IdentityOf(config, host_)),
       tables_(node_, metadata, announcements, client_, config.ToTimerOptions()) {}
 
 Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
@@ -102,7 +108,7 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
   RMQ_TRY(node_.Load(ctx, config_.store_root));
   if (config_.ha.dledger) {
     RMQ_TRY(RefuseJavasDLedgerStore(ctx));
-    protocol_ = std::make_unique<ha::DLedger>(node_, PeersOf(config_), may_have_lost);
+    StartDLedger(may_have_lost);
   } else {
     protocol_ = std::make_unique<ha::MasterSlave>(
         node_, ha::MasterSlave::Start{.may_have_lost = may_have_lost,
@@ -126,6 +132,73 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
   });
   ctx.executor().Spawn(mending_, "mend log",
                        [this](Context& own) { ha::MendFromReplicas(own, node_, *protocol_); });
+  return {};
+}
+
+void Replication::StartDLedger(bool may_have_lost) {
+  // NameServers know the term as this version, which outlasts a note that was deleted.
+  if (node_.note.term == 0) node_.note.term = topics_.data_version().state_version;
+  auto dledger = std::make_unique<ha::DLedger>(node_, PeersOf(config_), may_have_lost);
+  dledger_ = dledger.get();
+  protocol_ = std::move(dledger);
+  const ha::Roster& roster = dledger_->roster();
+  if (!ha::HaveSameGoals(roster.members(), roster.listed())) {
+    RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+            "{}: dLegerPeers={}: the members in this broker's store count instead ({}); they are "
+            "changed by mqadmin updateBrokerConfig at the leader",
+            schema_.Find("dLegerPeers")->place, config_.ha.dledger_peers,
+            roster.members().Describe());
+  }
+  MembersChanged();
+  config_.followers.members.Connect(
+      [this] { dledger_->roster().List(PeersOf(config_)); },
+      [this](Context& ctx, std::string_view peers) { return PrepareMembers(ctx, peers); });
+  config_.followers.preferred_leader.Connect(
+      nullptr, [this](Context&, std::string_view id) { return PreparePreferredLeader(id); });
+}
+
+// The key shows the group's goal: an update to the text that a key has is passed over.
+void Replication::MembersChanged() {
+  const ha::Roster& roster = dledger_->roster();
+  static_cast<void>(
+      schema_.Update("dLegerPeers", ha::PeersText(roster.Addressed(roster.members()))));
+  std::string members = roster.members().Describe();
+  if (members == told_members_) return;
+  RMQ_LOG(node_.runtime.log(), kInfo, "ha", "the members: {}", members);
+  told_members_ = std::move(members);
+}
+
+// DLEDGER-10. The next start must take the file that results.
+Result<void> Replication::PrepareMembers(Context& ctx, std::string_view peers) {
+  const auto refuse = [&](const std::string& why) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("dLegerPeers={}: {}", peers, why));
+  };
+  const auto wanted = ha::ParsePeers(peers);
+  if (!wanted.has_value()) return refuse(wanted.error().message());
+  const raft::Members members = raft::Members::Found(*wanted);
+  if (members.Voters().empty()) return refuse("no member would vote");
+  if (members.Find(node_.identity.member) == nullptr) {
+    return refuse(
+        fmt::format("it lacks {}, this member. It is removed at another leader: "
+                    "preferredLeaderId makes one",
+                    node_.identity.member));
+  }
+  const std::string& preferred = config_.ha.preferred_leader_id;
+  if (!preferred.empty() && !members.Votes(preferred)) {
+    return refuse(fmt::format("{} would not vote: change preferredLeaderId first", preferred));
+  }
+  const Result<void> agreed = dledger_->Want(ctx, *wanted);
+  return agreed.has_value() ? agreed : Fail(WithContext(agreed.error(), "dLegerPeers"));
+}
+
+Result<void> Replication::PreparePreferredLeader(std::string_view id) const {
+  if (id.empty()) return {};
+  const ha::Roster& roster = dledger_->roster();
+  for (const raft::Members* members : {&roster.members(), &roster.listed()}) {
+    const std::string fault = FaultOfMember(*members, std::string(id), /*leads=*/true);
+    if (fault.empty()) continue;
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("preferredLeaderId={}: {}", id, fault));
+  }
   return {};
 }
 
@@ -155,8 +228,8 @@ Result<void> Replication::RefuseJavasDLedgerStore(Context& ctx) {
 Result<void> Replication::Listen(Context& ctx) {
   int port = config_.ha.listen_port;
   if (port == 0 && config_.listen_port > 0) port = config_.listen_port + 1;
-  for (const ha::DLedgerPeer& peer : PeersOf(config_)) {
-    if (peer.id == node_.identity.member) port = HostPort::Parse(peer.address)->port;
+  if (dledger_ != nullptr) {
+    port = HostPort::Parse(dledger_->roster().listed().Find(node_.identity.member)->address)->port;
   }
   RMQ_TRY(const IpAddress ip, IpAddress::Parse(config_.bind_address));
   server_ = std::make_unique<ha::LogServer>(node_, *protocol_);
@@ -259,6 +332,14 @@ Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
   java.java_log = {.begin = ParseCount(facts.table["commitLogMinOffset"]),
                    .end = ParseCount(facts.table["commitLogMaxOffset"])};
   return java;
+}
+
+void Replication::Describe(std::map<std::string, std::string>& facts) const {
+  if (dledger_ == nullptr) return;
+  facts["dLegerLeaderId"] = dledger_->leader();
+  facts["dLegerMembers"] = dledger_->roster().members().Describe();
+  facts["dLegerSelfId"] = node_.identity.member;
+  facts["dLegerTerm"] = fmt::to_string(node_.note.term);
 }
 
 remoting::Answer Replication::Status(remoting::Request& request) {

@@ -3,12 +3,14 @@
 // all shifts. A broker without replicas is a master with one shift. One executor.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 
 #include "broker/broker_config.h"
 #include "broker/table_copier.h"
 #include "config/schema.h"
+#include "ha/dledger.h"
 #include "ha/log_server.h"
 #include "ha/node.h"
 #include "remoting/client.h"
@@ -44,6 +46,8 @@ class Replication final : private ha::Host {
   bool follows_master() const { return node_.source.has_value(); }
   CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }
 
+  // With DLedger, for GET_BROKER_RUNTIME_INFO: members, leader and term.
+  void Describe(std::map<std::string, std::string>& facts) const;
   remoting::Answer Status(remoting::Request& request);  // GET_BROKER_HA_STATUS, 907
 
  private:
@@ -59,7 +63,11 @@ class Replication final : private ha::Host {
   }
   Result<void> LogWillBeCut(Context& ctx) override { return tables_.LogWillBeCut(ctx); }
   void Fenced() override;
+  void MembersChanged() override;
 
+  void StartDLedger(bool may_have_lost);
+  Result<void> PrepareMembers(Context& ctx, std::string_view peers);
+  Result<void> PreparePreferredLeader(std::string_view id) const;
   Result<void> PrepareRole(std::string_view role);
   Result<void> RefuseJavasDLedgerStore(Context& ctx);
   Result<void> Listen(Context& ctx);
@@ -67,11 +75,14 @@ class Replication final : private ha::Host {
 
   BrokerConfig& config_;
   config::ConfigSchema& schema_;
+  const Topics& topics_;
   const std::string host_;
   remoting::Client client_;
   ha::Node node_;
   TableCopier tables_;
   std::unique_ptr<ha::Protocol> protocol_;
+  ha::DLedger* dledger_ = nullptr;  // `protocol_`, if it is that
+  std::string told_members_;        // as the log has last said them
   std::unique_ptr<ha::LogServer> server_;
   std::string ha_address_;
   runtime::Gate mending_;

@@ -10,6 +10,8 @@ namespace rmq::broker {
 namespace {
 
 constexpr seconds kTablesInterval{1};
+constexpr milliseconds kConsumersInterval{250};
+constexpr seconds kMajorityPatience{2};
 constexpr seconds kJavaTablesInterval{2};
 constexpr seconds kTablesSilence{5};
 constexpr milliseconds kWaitForLog{100};
@@ -25,9 +27,11 @@ struct TableCopier::Known {
   std::optional<wire::DataVersion> topics;
   std::optional<wire::DataVersion> groups;
   int64_t offset_changes = -1;
+  int64_t consumer_changes = -1;
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("consumerChanges", consumer_changes);
     v.Field("groups", groups);
     v.Field("offsetChanges", offset_changes);
     v.Field("topics", topics);
@@ -42,10 +46,14 @@ struct TableCopier::Tables {
   ConsumerOffsets::Table own_offsets;  // committed at a slave
   wire::DelayOffsetSerializeWrapper delays;
   std::optional<int64_t> oldest_timer;
+  std::optional<ConsumerCopy> consumers;
+  int64_t consumer_changes = 0;
   int64_t log_end = 0;  // offsets, delays and timers speak of the log up to here
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("consumerChanges", consumer_changes);
+    v.Field("consumers", consumers);
     v.Field("delays", delays);
     v.Field("groups", groups);
     v.Field("logEnd", log_end);
@@ -63,13 +71,55 @@ Result<wire::DelayOffsetSerializeWrapper> TableCopier::Delays(Context& ctx) {
   return ReadDelayProgress(ctx, node_.runtime.log(), metadata_.directory());
 }
 
+Result<void> TableCopier::AwaitMajority(Context& ctx) {
+  if (!node_.options.dledger) return {};
+  const wire::DataVersion topics = metadata_.topics().data_version();
+  const wire::DataVersion groups = metadata_.groups().data_version();
+  metadata_.topics().changed().NotifyAll();  // Replicas wait there for groups, too.
+  Context timed = ctx.WithTimeout(kMajorityPatience);
+  do {
+    raft::Ids holders = {node_.identity.member};
+    for (const auto& [member, has] : copied_) {
+      if (!IsNewer(topics, has.first) && !IsNewer(groups, has.second)) holders.insert(member);
+    }
+    if (node_.leads && ha::LastMembers(node_.note.epochs)->IsMajority(holders)) return {};
+  } while (node_.leads && more_copied_.Wait(timed).has_value());
+  RMQ_REACHED("broker: a change of topics or groups reaches no majority");
+  return Fail(ErrorCode::kUnavailable,
+              "no majority of dLegerPeers has the change yet; it may be lost. Try again");
+}
+
+// HA-45.
+void TableCopier::HandOverConsumers(ClientTable& clients, QueueLocks& queue_locks, Tick now) {
+  if (now - consumers_seen_ > QueueLocks::kLockLifetime) consumers_ = {};
+  consumers_.GiveTo(clients, queue_locks, now);
+  copied_.clear();
+  clients_ = &clients;
+  queue_locks_ = &queue_locks;
+}
+
+// Several replicas share one look.
+void TableCopier::LookAtConsumers(Tick now) {
+  if (now - consumers_seen_ < kConsumersInterval) return;
+  consumers_seen_ = now;
+  ConsumerCopy present = ConsumerCopy::Of(*clients_, *queue_locks_, now);
+  if (present == consumers_) return;
+  consumers_ = std::move(present);
+  ++consumer_changes_;
+}
+
 Result<Bytes> TableCopier::Answer(Context& ctx, const ha::Question& question, Slice body) {
   RMQ_TRY(const Known known, wire::FromJson<Known>(AsText(body)));
   Topics& topics = metadata_.topics();
-  if (question.follows && known.topics.has_value()) {  // HA-41
+  if (question.follows && known.topics.has_value() && known.groups.has_value()) {  // HA-41
+    copied_[question.member] = {*known.topics, *known.groups};
+    more_copied_.NotifyAll();
     announcements_.Heard("replica " + question.member, *known.topics, ctx.Now() + kTablesSilence);
     Context held = ctx.WithTimeout(kTablesInterval);
-    if (known.topics == topics.data_version()) static_cast<void>(topics.changed().Wait(held));
+    if (known.topics == topics.data_version() &&
+        known.groups == metadata_.groups().data_version()) {
+      static_cast<void>(topics.changed().Wait(held));
+    }
   }
   if (question.follows && !duties) return Fail(ErrorCode::kUnavailable, "it does not serve yet");
   Tables tables;
@@ -83,6 +133,11 @@ Result<Bytes> TableCopier::Answer(Context& ctx, const ha::Question& question, Sl
   if (!question.follows) tables.own_offsets = offsets.CommittedHere();
   tables.offset_changes = offsets.changes();
   if (duties) tables.oldest_timer = duties().oldest_timer.value;
+  if (question.follows && duties) {
+    LookAtConsumers(ctx.Now());
+    if (known.consumer_changes != consumer_changes_) tables.consumers = consumers_;
+    tables.consumer_changes = consumer_changes_;
+  }
   tables.log_end = node_.log.written().value;
   std::string text;
   ctx.executor().Offload(ctx, [&] { text = wire::ToJson(tables); });
@@ -121,6 +176,12 @@ Result<void> TableCopier::FollowOurs(Context& ctx, const ha::Member& master) {
     RMQ_TRY(Tables tables, Ask(ctx, link, known, /*follows=*/true));
     if (tables.topics.has_value()) known.topics = tables.topics->data_version;
     if (tables.groups.has_value()) known.groups = tables.groups->data_version;
+    if (tables.consumers.has_value()) {
+      consumers_ = *std::exchange(tables.consumers, std::nullopt);
+      known.consumer_changes = tables.consumer_changes;
+      ++consumer_changes_;
+    }
+    consumers_seen_ = ctx.Now();
     RMQ_TRY(TakeTopicsAndGroups(ctx, tables));
     if (!waiting.has_value()) {
       known.offset_changes = tables.offset_changes;
@@ -130,6 +191,7 @@ Result<void> TableCopier::FollowOurs(Context& ctx, const ha::Member& master) {
     Context timed = ctx.WithTimeout(kWaitForLog);
     if (!node_.log.WaitBeyond(timed, CommitLogOffset{waiting->log_end - 1}).has_value()) continue;
     RMQ_TRY(TakeProgress(ctx, *std::exchange(waiting, std::nullopt)));
+    if (node_.source.has_value()) node_.source->gave_tables = true;
   }
 }
 

@@ -8,6 +8,7 @@
 #include "base/marks.h"
 #include "broker/attributes.h"
 #include "broker/metadata.h"
+#include "broker/replication.h"
 #include "broker/table_part.h"
 #include "wire/admin_headers.h"
 #include "wire/message.h"
@@ -105,6 +106,7 @@ Answer UpdateTopic(Context& ctx, BrokerParts& parts, Request& request) {
   // Also what is as it was: the one who made it so may have failed to store it.
   RMQ_TRY(parts.metadata.PersistTopicsAndGroups(ctx));
   parts.announcements.Wait(ctx, parts.topics.data_version());
+  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
   return request.Ok();
 }
 
@@ -124,6 +126,7 @@ Answer UpdateTopicList(Context& ctx, BrokerParts& parts, Request& request) {
   }
   RMQ_TRY(parts.metadata.PersistTopicsAndGroups(ctx));
   parts.announcements.Wait(ctx, parts.topics.data_version());
+  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
   return request.Ok();
 }
 
@@ -154,6 +157,7 @@ Answer DeleteTopic(Context& ctx, BrokerParts& parts, Request& request) {
   }));
   // A registration that is on its way would bring it back to a NameServer that forgets it next.
   parts.announcements.Wait(ctx, parts.topics.data_version());
+  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
   return request.Ok();
 }
 

@@ -3,6 +3,7 @@ rmq_library(NAME ha
     dledger.cc
     epochs.cc
     java_wire.cc
+    leadership.cc
     link.cc
     log_copier.cc
     log_server.cc
@@ -11,5 +12,6 @@ rmq_library(NAME ha
     node.cc
     options.cc
     replicas.cc
+    roster.cc
   DEPS rmq::raft rmq::store)
 rmq_test(NAME ha_test SRCS epochs_test.cc DEPS rmq::ha)

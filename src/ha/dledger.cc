@@ -2,11 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "base/marks.h"
 #include "ha/log_copier.h"
-#include "ha/log_server.h"
 #include "runtime/gate.h"
 
 namespace rmq::ha {
@@ -14,24 +11,20 @@ namespace {
 
 // DLEDGER-4.
 constexpr milliseconds kLeaderSilence{1500};
-constexpr milliseconds kLeaderLease{1000};
 constexpr milliseconds kElectionPause{150};  // and up to twice as much, by chance
-constexpr seconds kQuorumSilence{3};
-constexpr seconds kLongestUnconfirmed{5};
-constexpr seconds kHandOverAfter{10};
-constexpr milliseconds kLookInterval{20};
+// Less than the 3 s that Apache's tools wait for an answer.
+constexpr milliseconds kWishPatience{2500};
 
 }  // namespace
 
-DLedger::DLedger(Node& node, std::vector<DLedgerPeer> peers, bool may_have_lost)
+DLedger::DLedger(Node& node, std::vector<raft::Seat> listed, bool may_have_lost)
     : node_(node),
-      others_(std::move(peers)),
-      election_(node.identity.member, others_.size(),
-                {.term = node.note.term,
-                 .voted_for = node.note.voted_for,
-                 .whole = node.note.whole && !may_have_lost}),
+      roster_(node, std::move(listed)),
+      election_(node.identity.member, {.term = node.note.term,
+                                       .voted_for = node.note.voted_for,
+                                       .whole = node.note.whole && !may_have_lost,
+                                       .shown_voters = node.note.shown_voters}),
       episode_(std::in_place) {
-  std::erase_if(others_, [&](const DLedgerPeer& peer) { return peer.id == node.identity.member; });
   Stepped();
 }
 
@@ -42,7 +35,7 @@ void DLedger::Stop() {
 
 std::vector<std::string> DLedger::Others() const {
   std::vector<std::string> addresses;
-  for (const DLedgerPeer& peer : others_) addresses.push_back(peer.address);
+  for (const raft::Seat& seat : roster_.Others()) addresses.push_back(seat.address);
   return addresses;
 }
 
@@ -51,13 +44,15 @@ Role DLedger::FollowerRole() const {
 }
 
 raft::LogEnd DLedger::OwnEnd() const {
-  return {.term = node_.note.epochs.empty() ? 0 : node_.note.epochs.back().term,
-          .offset = node_.log.written().value};
+  const int64_t offset = node_.log.written().value;
+  if (node_.note.epochs.empty()) return {.offset = offset};
+  const Epoch& last = node_.note.epochs.back();
+  return {.term = last.term, .epoch = last.number, .offset = offset};
 }
 
-const DLedgerPeer* DLedger::FindPeer(const std::string& id) const {
-  const auto found = std::ranges::find(others_, id, &DLedgerPeer::id);
-  return found == others_.end() ? nullptr : &*found;
+void DLedger::OnTerm(int64_t term) {
+  election_.OnTerm(term);
+  Stepped();
 }
 
 // To be called after each step of the election, before anything suspends.
@@ -65,6 +60,7 @@ void DLedger::Stepped() {
   node_.note.term = election_.term();
   node_.note.voted_for = election_.promises().voted_for;
   node_.note.whole = election_.promises().whole;
+  node_.note.shown_voters = election_.promises().shown_voters;
   if (node_.leads && !election_.leads()) node_.Resign();
   if (playing_ != std::pair(election_.term(), election_.leader())) episode_->Cancel();
 }
@@ -90,6 +86,26 @@ void DLedger::Run(Context& ctx) {
   }
 }
 
+Result<void> DLedger::Want(Context& ctx, const std::vector<raft::Seat>& wanted) {
+  const raft::Members goal = raft::Members::Found(wanted);
+  if (!leadership_.has_value()) {
+    if (HaveSameGoals(roster_.members(), goal)) return {};
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("the members are changed at the leader, and {} leads",
+                            leader().empty() || election_.leads() ? "none" : leader()));
+  }
+  leadership_->Wish(wanted);
+  const int64_t term = election_.term();
+  Context timed = ctx.WithTimeout(kWishPatience);
+  while (timed.SleepFor(kLookInterval).has_value() && leadership_.has_value() &&
+         election_.term() == term) {
+    if (!leadership_->has_wish() && HaveSameGoals(roster_.members(), goal)) return {};
+  }
+  if (leadership_.has_value()) leadership_->Wish(std::nullopt);
+  return Fail(ErrorCode::kUnavailable,
+              "no majority has confirmed the members yet; they may change all the same. Try again");
+}
+
 // --- elections ---
 
 void DLedger::AwaitLeader(Context& ctx) {
@@ -98,7 +114,12 @@ void DLedger::AwaitLeader(Context& ctx) {
   // Members whose chance is alike still differ.
   const auto turn = static_cast<uint64_t>(node_.identity.broker_id * kLookInterval.count());
   milliseconds pause = kElectionPause + milliseconds(drawn + turn) % (2 * kElectionPause);
-  if (node_.options.preferred_leader_id == node_.identity.member) pause /= 5;
+  const raft::Seat* own = roster_.members().Find(node_.identity.member);
+  if (own == nullptr || own->goal != raft::Goal::kVoter) {
+    pause *= 3;  // It leads only if no other member can.
+  } else if (node_.options.preferred_leader_id == node_.identity.member) {
+    pause /= 5;
+  }
   // A vote was given a moment ago, or the last campaign was in vain.
   if (!std::exchange(leader_has_left_, false)) pause *= 2;
   Context stoppable = ctx.WithCancellation(*episode_);
@@ -106,7 +127,7 @@ void DLedger::AwaitLeader(Context& ctx) {
 }
 
 Result<void> DLedger::Campaign(Context& ctx) {
-  election_.Campaign(OwnEnd());
+  election_.Campaign(OwnEnd(), roster_.members());
   std::optional<raft::Ballot> asked;
   while (election_.ballot().has_value() && election_.ballot() != asked && !stop_.cancelled()) {
     asked = election_.ballot();
@@ -116,11 +137,18 @@ Result<void> DLedger::Campaign(Context& ctx) {
   }
   Stepped();
   if (!election_.leader().empty()) return {};
-  return Fail(ErrorCode::kUnavailable,
-              election_.promises().whole
-                  ? "there is no leader, and no majority for this member"
-                  : "there is no leader; at a first start, or after data was lost, all members of "
-                    "dLegerPeers have to run");
+  return Fail(ErrorCode::kUnavailable, WhyNoLeader());
+}
+
+std::string DLedger::WhyNoLeader() const {
+  const raft::Seat* own = roster_.members().Find(node_.identity.member);
+  if (own != nullptr && own->goal == raft::Goal::kGone && !own->votes) {
+    return "this broker was removed from dLegerPeers: stop it, and delete its store";
+  }
+  if (own == nullptr || !own->votes) return "this member has no vote, and waits for a leader";
+  if (election_.promises().whole) return "there is no leader, and no majority for this member";
+  return "no leader is heard. At a first start, or after data was lost, all members have to run; a "
+         "new member waits until the leader's dLegerPeers has it";
 }
 
 // Returns when the ballot is decided, or all have answered or are silent.
@@ -128,13 +156,18 @@ void DLedger::Canvass(Context& ctx, const raft::Ballot& ballot) {
   Question question = node_.Asking(Ask::kVote);
   question.term = ballot.term;
   question.last_term = ballot.log.term;
+  question.last_number = ballot.log.epoch;
   question.end = ballot.log.offset;
   question.pre = ballot.pre;
+  if (!roster_.founded()) question.founders = roster_.members().Voters();
+  const raft::Ids voters = roster_.members().Unanimous();
   runtime::Cancellation decided;
   Context open = ctx.WithCancellation(decided);
   runtime::TaskGroup group(open);
-  for (const DLedgerPeer& peer : others_) {
-    group.Spawn("dledger canvass", [&](Context& own) {
+  for (const raft::Seat& peer : roster_.Others()) {
+    if (!voters.contains(peer.id)) continue;
+    question.asked = peer.id;
+    group.Spawn("dledger canvass", [&, peer, question](Context& own) {
       const Result<Reply> reply = node_.AskOnce(own, peer.address, question, kLeaderLease);
       if (!reply.has_value()) {
         if (reply.error().code() != ErrorCode::kRejected) return;
@@ -150,56 +183,97 @@ void DLedger::Canvass(Context& ctx, const raft::Ballot& ballot) {
   group.Wait();
 }
 
+// Votes and leaders come from strangers, too: this log may lack the epoch that made them members.
 Result<void> DLedger::OnQuestion(Context& ctx, const Question& question, Reply& reply) {
-  if (FindPeer(question.member) == nullptr) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("its dLegerPeers has no other member {}", question.member));
+  const std::string& self = node_.identity.member;
+  if (question.member == self || (!question.asked.empty() && question.asked != self)) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("the member at this address is {}", self));
   }
   // A leader that was paused must not go on with what comes first.
-  if (node_.leads && !CheckQuorum(ctx.Now()).has_value()) election_.ForgetLeader();
-  if (question.ask == Ask::kVote) {
-    const bool hears_leader = election_.leads() || (!election_.leader().empty() &&
-                                                    ctx.Now() - leader_heard_ < kLeaderLease);
-    const raft::Vote vote =
-        election_.OnBallot({.candidate = question.member,
-                            .term = question.term,
-                            .log = {.term = question.last_term, .offset = question.end},
-                            .pre = question.pre},
-                           OwnEnd(), hears_leader);
-    reply.term = vote.term;
-    reply.granted = vote.granted;
-    reply.whole = vote.whole;
-    Stepped();
-    return node_.Save(ctx);
-  }
+  if (node_.leads && !leadership_->CheckQuorum(ctx.Now()).has_value()) election_.ForgetLeader();
+  if (question.ask == Ask::kVote) return OnBallot(ctx, question, reply);
   if (question.ask == Ask::kLead) {
     election_.OnLeader(question.term, question.member);
-    if (question.term == election_.term()) leader_heard_ = ctx.Now();
-  } else {
-    election_.OnTerm(question.term);
+    if (question.term == election_.term()) {
+      leader_heard_ = ctx.Now();
+      leader_address_ = question.address;
+    }
   }
+  OnTerm(question.term);
+  return question.follows ? OnFollower(ctx, question) : Result<void>();
+}
+
+Result<void> DLedger::OnBallot(Context& ctx, const Question& question, Reply& reply) {
+  // DLEDGER-9: founders with different lists would count different majorities.
+  if (!question.founders.empty() && !roster_.founded() &&
+      question.founders != roster_.members().Voters()) {
+    Stepped();
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("its dLegerPeers has other voters: {}",
+                            fmt::join(roster_.members().Voters(), ", ")));
+  }
+  const bool has_resigned = leadership_.has_value() && !node_.leads;
+  const bool hears_leader =
+      election_.leads() ? !has_resigned
+                        : !election_.leader().empty() && ctx.Now() - leader_heard_ < kLeaderLease;
+  const raft::LogEnd theirs{
+      .term = question.last_term, .epoch = question.last_number, .offset = question.end};
+  const raft::Vote vote = election_.OnBallot(
+      {.candidate = question.member, .term = question.term, .log = theirs, .pre = question.pre},
+      OwnEnd(), hears_leader);
+  reply.term = vote.term;
+  reply.granted = vote.granted;
+  reply.whole = vote.whole;
   Stepped();
-  if (!question.follows) return {};
+  return node_.Save(ctx);
+}
+
+// DLEDGER-13: an epoch is shown when it is durable, and to a member without a vote when a majority
+// has it. Such a member never campaigns, and must not be the only one that could win.
+Result<void> DLedger::OnFollower(Context& ctx, const Question& question) {
+  const auto may_see_epochs = [&] {
+    if (roster_.members().Votes(question.member)) return !node_.changing_since.has_value();
+    return leadership_->established();
+  };
+  if (question.ask == Ask::kDescribe) {
+    Context timed = ctx.WithTimeout(kLeaderLease);
+    while (node_.leads && !may_see_epochs()) RMQ_TRY(timed.SleepFor(kLookInterval));
+  }
   if (question.term != election_.term()) return Fail(ErrorCode::kUnavailable, "its term is later");
-  if (question.ask == Ask::kFetch) followers_heard_[question.member] = ctx.Now();
+  if (!node_.leads) return {};
+  if (roster_.members().Find(question.member) == nullptr) {
+    return Fail(ErrorCode::kNotFound, fmt::format("{} is no member", question.member));
+  }
+  if (question.ask == Ask::kFetch) leadership_->Heard(question.member, ctx.Now());
   return {};
 }
 
 // --- a follower ---
 
 // DLEDGER-6: one member of each majority that this one may have voted with is asked for its term.
-Result<void> DLedger::LearnTerm(Context& ctx) {
+Result<void> DLedger::LearnTerm(Context& ctx, const raft::Members& members) {
   Context stoppable = ctx.WithCancellation(*episode_);
-  size_t answers = 0;
-  for (const DLedgerPeer& peer : others_) {
-    const auto reply =
-        node_.AskOnce(stoppable, peer.address, node_.Asking(Ask::kDescribe), kLeaderLease);
-    if (!reply.has_value()) continue;
-    ++answers;
-    election_.OnTerm(reply->term);
-    Stepped();
+  raft::Ids answered;
+  {
+    runtime::Cancellation enough;
+    Context open = stoppable.WithCancellation(enough);
+    runtime::TaskGroup group(open);
+    for (const raft::Seat& peer : roster_.Addressed(members).seats) {
+      if (peer.id == node_.identity.member || (!peer.votes && !peer.voted)) continue;
+      group.Spawn("dledger term", [&, peer](Context& own) {
+        Question question = node_.Asking(Ask::kDescribe);
+        question.asked = peer.id;
+        const Result<Reply> reply = node_.AskOnce(own, peer.address, question, kLeaderLease);
+        if (!reply.has_value()) return;
+        answered.insert(peer.id);
+        OnTerm(reply->term);
+        if (members.MeetsEachMajority(answered)) enough.Cancel();
+      });
+    }
+    group.Wait();
   }
-  if (answers + election_.majority() < others_.size() + 2) {
+  RMQ_TRY(stoppable.Check());
+  if (!members.MeetsEachMajority(answered)) {
     return Fail(ErrorCode::kUnavailable, "a member with a new disk waits for more of the others");
   }
   node_.note.knows_term = true;
@@ -208,139 +282,70 @@ Result<void> DLedger::LearnTerm(Context& ctx) {
 
 // Ends with an error.
 Result<void> DLedger::Follow(Context& ctx) {
-  const DLedgerPeer leader = *FindPeer(election_.leader());
-  if (!node_.note.knows_term) RMQ_TRY(LearnTerm(ctx));
-  LogCopier copier(node_, *episode_, LogCopier::Purpose::kFollow, kLeaderSilence);
+  const std::string leader = election_.leader();
+  const raft::Seat* listed = roster_.listed().Find(leader);
+  const std::string address = listed != nullptr ? listed->address : leader_address_;
   runtime::Gate tables;
-  const Member master{.ha_address = leader.address};
-  const auto copy = [&]() -> Result<void> {
-    RMQ_TRY(copier.Connect(ctx, leader.address));
-    RMQ_TRY(copier.Match(ctx));
-    node_.shifts.Offer(FollowerRole());
-    ctx.executor().Spawn(tables, "ha tables",
-                         [&](Context& own) { node_.host.FollowTables(own, master); });
-    for (;;) {
-      RMQ_TRY(copier.Step(ctx));
-      leader_heard_ = ctx.Now();
-      if (election_.promises().whole || !copier.caught_up()) continue;
-      RMQ_TRY(node_.store.Sync(ctx));
-      election_.CaughtUp();
-      Stepped();
-      RMQ_TRY(node_.Save(ctx));
-    }
-  };
-  const Error error = copy().error();
+  const Error error = Copy(ctx, address, tables).error();
   tables.Close(ctx);
   leader_has_left_ = true;
-  return Fail(WithContext(error, fmt::format("the leader {} is not followed: {}", leader.id,
+  return Fail(WithContext(error, fmt::format("the leader {} is not followed: {}", leader,
                                              ErrorCodeName(error.code()))));
+}
+
+// Ends with an error.
+Result<void> DLedger::Copy(Context& ctx, const std::string& address, runtime::Gate& tables) {
+  LogCopier copier(node_, *episode_, LogCopier::Purpose::kFollow, kLeaderSilence);
+  RMQ_TRY(copier.Connect(ctx, address));
+  const raft::Members* shown = LastMembers(copier.described().log.epochs);
+  if (shown == nullptr) return Fail(ErrorCode::kCorruption, "its log has no members");
+  if (!node_.note.knows_term) RMQ_TRY(LearnTerm(ctx, *shown));
+  election_.Copies(*shown);
+  Stepped();
+  RMQ_TRY(copier.Match(ctx));
+  node_.shifts.Offer(FollowerRole());
+  ctx.executor().Spawn(tables, "ha tables", [this, address](Context& own) {
+    node_.host.FollowTables(own, {.ha_address = address});
+  });
+  for (int64_t told = 0;;) {
+    RMQ_TRY(copier.Step(ctx));
+    leader_heard_ = ctx.Now();
+    if (!copier.caught_up()) continue;
+    const int64_t epoch = node_.note.epochs.back().id;
+    if (std::exchange(told, epoch) != epoch) node_.host.MembersChanged();
+    if (election_.promises().whole || !node_.source->gave_tables) continue;
+    RMQ_TRY(node_.store.Sync(ctx));
+    election_.CaughtUp();
+    Stepped();
+    RMQ_TRY(node_.Save(ctx));
+  }
 }
 
 // --- the leader ---
 
-// Ends with an error.
 Result<void> DLedger::Lead(Context& ctx) {
   RMQ_LOG(node_.runtime.log(), kInfo, "ha", "this member leads term {}", election_.term());
   RMQ_TRY(node_.log.Settle(ctx));
   if (episode_->cancelled()) return {};
   node_.note.knows_term = true;
-  RMQ_TRY(node_.BeginEpoch(ctx));
+  std::optional<raft::Members> founders;
+  if (!roster_.founded()) founders = roster_.members();
+  RMQ_TRY(node_.BeginEpoch(ctx, std::move(founders)));
   if (episode_->cancelled()) return {};
-  node_.leads = true;
   node_.Complain({});
-  runtime::Gate helpers;
-  for (const DLedgerPeer& peer : others_) {
-    followers_heard_[peer.id] = ctx.Now();
-    ctx.executor().Spawn(helpers, "dledger announce", [&](Context& own) { Announce(own, peer); });
-  }
-  ctx.executor().Spawn(helpers, "dledger office", [this](Context& own) { TakeOffice(own); });
-  const Result<void> ended = Reign(ctx);
-  node_.Resign();
-  election_.ForgetLeader();
-  helpers.Close(ctx);
+  node_.host.MembersChanged();
+  leadership_.emplace(node_, roster_, [this](int64_t term) { OnTerm(term); });
+  const Result<void> ended = leadership_->Run(ctx, *episode_);
+  leadership_.reset();
   if (stop_.cancelled()) return ended;
   RMQ_REACHED("ha: a leader resigns");
   RMQ_LOG(node_.runtime.log(), kWarn, "ha", "this member leads no more: {}",
           episode_->cancelled() ? "it is out of touch, or there is a later term"
                                 : ended.error().message());
+  if (election_.leads()) election_.ForgetLeader();
   // Nothing of the log changes while the shift of a master lasts.
   Context stoppable = ctx.WithCancellation(stop_);
   return node_.shifts.Withdraw(stoppable);
-}
-
-// Ends with an error.
-Result<void> DLedger::Reign(Context& ctx) {
-  Context stoppable = ctx.WithCancellation(*episode_);
-  const Tick since = ctx.Now();
-  while (ctx.Now() - since < kHandOverAfter || !PreferredIsReady()) {
-    RMQ_TRY(stoppable.SleepFor(kFetchHold));
-    RMQ_TRY(CheckQuorum(ctx.Now()));
-    if (node_.log.UnconfirmedFor() > kLongestUnconfirmed) {
-      return Fail(ErrorCode::kUnavailable, "its disk or its followers' disks hang");
-    }
-  }
-  // DLEDGER-8: sends under way are finished, and the preferred member has them.
-  Context timed = stoppable.WithTimeout(kLeaderLease);
-  RMQ_TRY(node_.shifts.Withdraw(timed));
-  RMQ_TRY(stoppable.SleepFor(kLookInterval));
-  return Fail(ErrorCode::kUnavailable, "it makes way for preferredLeaderId");
-}
-
-// DLEDGER-5: all of the log is confirmed once a majority has the new epoch.
-void DLedger::TakeOffice(Context& ctx) {
-  const auto established = [&] { return CountInEpoch() + 1 >= election_.majority(); };
-  while (!established()) {
-    if (!ctx.SleepFor(kLookInterval).has_value()) return;
-  }
-  {
-    Context timed = ctx.WithTimeout(kLeaderLease);
-    runtime::TaskGroup group(timed);
-    for (const auto& [id, replica] : node_.replicas.all()) {
-      group.Spawn("dledger tables", [this, address = FindPeer(id)->address](Context& own) {
-        static_cast<void>(node_.host.CatchUpTables(own, {.ha_address = address}, false));
-      });
-    }
-    group.Wait();
-  }
-  if (!node_.leads || !ctx.Check().has_value()) return;
-  node_.replicas.Open();
-  node_.shifts.Offer({.term = election_.term()});
-}
-
-void DLedger::Announce(Context& ctx, const DLedgerPeer& peer) {
-  do {
-    const auto replica = node_.replicas.all().find(peer.id);
-    if (replica != node_.replicas.all().end() && ctx.Now() - replica->second.heard < kLeaderLease) {
-      continue;
-    }
-    if (!node_.leads) return;
-    const auto reply = node_.AskOnce(ctx, peer.address, node_.Asking(Ask::kLead), kLeaderLease);
-    if (!reply.has_value()) continue;
-    election_.OnTerm(reply->term);
-    Stepped();
-  } while (ctx.SleepFor(kFetchHold).has_value());
-}
-
-// DLEDGER-7.
-Result<void> DLedger::CheckQuorum(Tick now) const {
-  const auto heard = std::ranges::count_if(followers_heard_, [&](const auto& follower) {
-    return now - follower.second < kQuorumSilence;
-  });
-  if (static_cast<size_t>(heard) + 1 >= election_.majority()) return {};
-  return Fail(ErrorCode::kUnavailable, "no majority follows it");
-}
-
-size_t DLedger::CountInEpoch() const {
-  return static_cast<size_t>(std::ranges::count_if(
-      node_.replicas.all(), [](const auto& named) { return named.second.in_epoch; }));
-}
-
-bool DLedger::PreferredIsReady() const {
-  constexpr int64_t kNear = 1 << 20;
-  const auto found = node_.replicas.all().find(node_.options.preferred_leader_id);
-  return found != node_.replicas.all().end() && found->second.in_epoch &&
-         node_.log.held() - found->second.end < kNear &&
-         node_.runtime.clock().Now() - found->second.heard < kLeaderLease;
 }
 
 }  // namespace rmq::ha

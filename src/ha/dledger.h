@@ -1,26 +1,29 @@
 // DLedger gives a node the role that Raft elects it to. Raft's log is the CommitLog itself: an
 // epoch stands for the terms of its entries, and an empty one for the entry with which a leader
-// begins. Followers fetch; a fetch is their acknowledgement and the leader's heartbeat.
+// begins, or changes the members. Followers fetch; a fetch is their acknowledgement and the
+// leader's heartbeat.
 //
 //   wait for a leader ──► Follow ──► it is silent or gone ──► Campaign ──► Lead ──► no quorum
 //
-// One fiber plays one role at a time, so that the log does not change during a campaign.
-// Rules: spec/ha/dledger.md.
+// One fiber plays one role at a time, so that the log does not change during a campaign. A role
+// that fails is logged, and the next one begins. Rules: spec/ha/dledger.md.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "ha/leadership.h"
 #include "ha/node.h"
+#include "ha/roster.h"
 #include "raft/election.h"
 
 namespace rmq::ha {
 
 class DLedger final : public Protocol {
  public:
-  // `peers` has this node, too. `may_have_lost`: the end of the log.
-  DLedger(Node& node, std::vector<DLedgerPeer> peers, bool may_have_lost);
+  // `listed`: dLegerPeers, which has this node. `may_have_lost`: the end of the log.
+  DLedger(Node& node, std::vector<raft::Seat> listed, bool may_have_lost);
 
   void Run(Context& ctx) override;
   void Stop() override;
@@ -28,33 +31,40 @@ class DLedger final : public Protocol {
   std::vector<std::string> Others() const override;
   void RoleChanged() override {}
 
+  // Returns when a majority knows `wanted` as the group's goal (DLEDGER-10). kInvalidArgument: this
+  // member does not lead, and the goal is another. kUnavailable: it may or may not become the goal.
+  Result<void> Want(Context& ctx, const std::vector<raft::Seat>& wanted);
+
+  Roster& roster() { return roster_; }
+  // Empty: none is known.
+  const std::string& leader() const { return election_.leader(); }
+
  private:
   Role FollowerRole() const;
   raft::LogEnd OwnEnd() const;
-  const DLedgerPeer* FindPeer(const std::string& id) const;
+  void OnTerm(int64_t term);
   void Stepped();
 
   void AwaitLeader(Context& ctx);
   Result<void> Campaign(Context& ctx);
+  std::string WhyNoLeader() const;
   void Canvass(Context& ctx, const raft::Ballot& ballot);
-  Result<void> LearnTerm(Context& ctx);
+  Result<void> OnBallot(Context& ctx, const Question& question, Reply& reply);
+  Result<void> OnFollower(Context& ctx, const Question& question);
+  Result<void> LearnTerm(Context& ctx, const raft::Members& members);
   Result<void> Follow(Context& ctx);
+  Result<void> Copy(Context& ctx, const std::string& address, runtime::Gate& tables);
   Result<void> Lead(Context& ctx);
-  Result<void> Reign(Context& ctx);
-  void Announce(Context& ctx, const DLedgerPeer& peer);
-  void TakeOffice(Context& ctx);
-  Result<void> CheckQuorum(Tick now) const;
-  size_t CountInEpoch() const;
-  bool PreferredIsReady() const;
 
   Node& node_;
-  std::vector<DLedgerPeer> others_;
+  Roster roster_;
   raft::Election election_;
+  std::optional<Leadership> leadership_;
   std::optional<runtime::Cancellation> episode_;  // ends with its term or its leader
   std::pair<int64_t, std::string> playing_;       // term and leader of the episode
+  std::string leader_address_;                    // as the leader has told it
   Tick leader_heard_;
-  std::map<std::string, Tick> followers_heard_;  // by the leader
-  bool leader_has_left_ = false;                 // it has said so, or closed its connection
+  bool leader_has_left_ = false;  // it has said so, or closed its connection
   runtime::Cancellation stop_;
 };
 

@@ -12,6 +12,19 @@ int64_t EndOfEpoch(const History& history, size_t index) {
 
 }  // namespace
 
+const raft::Members* LastMembers(const std::vector<Epoch>& epochs) {
+  const auto found = std::find_if(epochs.rbegin(), epochs.rend(),
+                                  [](const Epoch& epoch) { return epoch.members.has_value(); });
+  return found == epochs.rend() ? nullptr : &*found->members;
+}
+
+void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin) {
+  while (epochs.size() > 1 && epochs[1].begin < begin) {
+    if (!epochs[1].members.has_value()) epochs[1].members = std::move(epochs[0].members);
+    epochs.erase(epochs.begin());
+  }
+}
+
 bool History::IsAheadOf(const History& other) const {
   if (empty() || other.empty()) return !empty();
   return std::tuple(last().term, last().number, end) >
@@ -20,7 +33,11 @@ bool History::IsAheadOf(const History& other) const {
 
 std::optional<Common> FindCommon(const History& own, const History& other) {
   for (size_t count = own.epochs.size(); count > 0; --count) {
-    const auto same = std::ranges::find(other.epochs, own.epochs[count - 1]);
+    const Epoch& epoch = own.epochs[count - 1];
+    const auto same = std::ranges::find_if(other.epochs, [&](const Epoch& theirs) {
+      return std::tie(theirs.term, theirs.number, theirs.id, theirs.begin) ==
+             std::tie(epoch.term, epoch.number, epoch.id, epoch.begin);
+    });
     if (same == other.epochs.end()) continue;
     const auto index = static_cast<size_t>(same - other.epochs.begin());
     return Common{.epoch_count = count,

@@ -10,24 +10,34 @@
 #include <optional>
 #include <vector>
 
+#include "raft/members.h"
+
 namespace rmq::ha {
 
-// One reign of one master. It may be empty.
+// One reign of one master, or a part of it with the same members. It may be empty.
 struct Epoch {
   int64_t term = 0;    // raised by an election or a promotion
-  int64_t number = 0;  // raised by each reign
+  int64_t number = 0;  // raised by each epoch
   int64_t id = 0;      // drawn: a master with an empty disk counts anew
   int64_t begin = 0;
+  // With DLedger: in the first epoch that a log keeps, and in each that changes them.
+  std::optional<raft::Members> members;
   bool operator==(const Epoch&) const = default;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("begin", begin);
     v.Field("id", id);
+    v.Field("members", members);
     v.Field("number", number);
     v.Field("term", term);
   }
 };
+
+// Null: no epoch has any.
+const raft::Members* LastMembers(const std::vector<Epoch>& epochs);
+// Removes the epochs that end before `begin`. Their members pass on to the first that stays.
+void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin);
 
 struct History {
   std::vector<Epoch> epochs;  // oldest first

@@ -7,9 +7,9 @@
 namespace rmq::ha {
 namespace {
 
-constexpr Epoch kFirst{.term = 1, .number = 1, .id = 11, .begin = 0};
-constexpr Epoch kSecond{.term = 2, .number = 2, .id = 22, .begin = 80};
-constexpr Epoch kRival{.term = 3, .number = 2, .id = 33, .begin = 100};
+const Epoch kFirst{.term = 1, .number = 1, .id = 11, .begin = 0};
+const Epoch kSecond{.term = 2, .number = 2, .id = 22, .begin = 80};
+const Epoch kRival{.term = 3, .number = 2, .id = 33, .begin = 100};
 
 // HA-10.
 TEST(Epochs, LogsAreEqualToTheShorterEndOfTheirLastCommonEpoch) {
@@ -32,6 +32,22 @@ TEST(Epochs, ALaterMasterIsAheadOfALongerLogAndNoEmptyLogIsAhead) {
   EXPECT_TRUE((History{.epochs = {kFirst, kSecond}, .end = 90}.IsAheadOf(longer)));
   EXPECT_FALSE((History{.epochs = {kRival}, .begin = 100, .end = 100}.IsAheadOf(longer)));
   EXPECT_FALSE(longer.IsAheadOf(longer));
+}
+
+// DLEDGER-10.
+TEST(Epochs, MembersOutliveTheEpochThatNamedThem) {
+  std::vector<Epoch> epochs = {kFirst, kSecond};
+  epochs[0].members = raft::Members::Found({{.id = "n0"}});
+  const History before{.epochs = epochs, .end = 200};
+  DropEpochsBefore(epochs, 100);
+  ASSERT_EQ(epochs.size(), 1U);
+  EXPECT_EQ(*LastMembers(epochs), before.epochs[0].members);
+  EXPECT_EQ(FindCommon(before, {.epochs = epochs, .end = 200}), (Common{2, 200}));
+}
+
+TEST(DLedgerPeers, AreWrittenAsTheyAreRead) {
+  const std::string text = "n0-a:1;n1-[::1]:2/learner";
+  EXPECT_EQ(PeersText(raft::Members::Found(ParsePeers(text).value())), text);
 }
 
 TEST(DLedgerPeers, HaveHostsWithDashesAndNoMemberTwice) {

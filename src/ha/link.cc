@@ -24,10 +24,12 @@ Result<Link> Link::Connect(Context& ctx, runtime::Network& network, std::string_
   }
   if (!stream.has_value()) return Fail(std::move(stream).error());
   Link link(*std::move(stream), silence);
+  const Tick greeted = ctx.Now();
   RMQ_TRY(link.WriteOffset(ctx, first));
   if (first != kLinkGreeting) return link;
   // HA-32.
   RMQ_TRY(const int64_t returned, link.ReadOffset(ctx));
+  link.round_trip_ = ctx.Now() - greeted;
   if (returned == kLinkGreeting) return link;
   return Fail(ErrorCode::kUnavailable, fmt::format("{} is no port for replication", address));
 }
@@ -92,7 +94,15 @@ Result<std::pair<Bytes, Bytes>> Link::ReadFrame(Context& ctx, uint32_t most) {
 }
 
 Result<Reply> Link::Call(Context& ctx, const Question& question, Slice body) {
-  RMQ_TRY(WriteFrame(ctx, wire::ToJson(question), body));
+  RMQ_TRY(Pose(ctx, question, body));
+  return Await(ctx);
+}
+
+Result<void> Link::Pose(Context& ctx, const Question& question, Slice body) {
+  return WriteFrame(ctx, wire::ToJson(question), body);
+}
+
+Result<Reply> Link::Await(Context& ctx) {
   RMQ_TRY(auto frame, ReadFrame(ctx, kLargestReply));
   RMQ_TRY(Reply reply, wire::FromJson<Reply>(frame.first));
   if (!reply.refusal.empty()) return Fail(ErrorCode::kRejected, std::move(reply.refusal));

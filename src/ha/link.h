@@ -1,10 +1,10 @@
 // Link is a connection between two of our brokers of one name, at the port for replication. One
-// side asks and the other replies, in turn (spec/ha/wire.md).
+// side asks and the other replies, in order (spec/ha/wire.md).
 //
 //   at the begin   8 bytes 0xff, where a Java slave says its offset; the other returns them
 //   each frame     4 size of the header | 4 size of the body | header as JSON | body
 //
-// One fiber uses it. After an error it is of no use.
+// One fiber may read while another writes. After an error it is of no use.
 #pragma once
 
 #include <array>
@@ -33,32 +33,44 @@ struct Question {
   Ask ask = Ask::kDescribe;
   std::string group;   // both sides must be of the same
   std::string member;  // who asks
+  std::string asked;   // with DLedger: the member that the asker expects at this address
   int64_t term = 0;
   bool follows = false;  // it is a replica, and asks its master
   // kChecksum, kFetch
   int64_t epoch_id = 0;  // the last epoch that kDescribe has shown
   int64_t from = 0;
   int64_t until = 0;
-  // kFetch, kCheck, kVote: the end of the own log, and the term of its last epoch
+  // kFetch, kCheck, kVote: the end of the own log, and the term and number of its last epoch
   int64_t end = 0;
   int64_t last_term = 0;
+  int64_t last_number = 0;
   bool in_epoch = false;  // kFetch: the own log has the last epoch
+  bool whole = false;     // kFetch
+  bool ahead = false;     // kFetch: for the bytes behind those of the replies under way (HA-34)
   bool pre = false;       // kVote
+  raft::Ids founders;     // kVote: the voters of a group that has had no leader
+  std::string address;    // kLead: the leader's
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("address", address);
+    v.Field("ahead", ahead);
     v.Field("ask", ask);
+    v.Field("asked", asked);
     v.Field("end", end);
     v.Field("epochId", epoch_id);
     v.Field("follows", follows);
+    v.Field("founders", founders);
     v.Field("from", from);
     v.Field("group", group);
     v.Field("inEpoch", in_epoch);
+    v.Field("lastNumber", last_number);
     v.Field("lastTerm", last_term);
     v.Field("member", member);
     v.Field("pre", pre);
     v.Field("term", term);
     v.Field("until", until);
+    v.Field("whole", whole);
   }
 };
 
@@ -72,8 +84,9 @@ struct Reply {
   int64_t checksum = 0;                      // kChecksum
   bool sync = false;                         // kFetch: the bytes are to be synced
   std::vector<std::string> deleted;          // kFetch: topics, in front of the bytes
-  bool granted = false;                      // kVote
-  bool whole = false;                        // kVote
+  bool new_epoch = false;  // kFetch: nothing else; the leader has begun another epoch
+  bool granted = false;    // kVote
+  bool whole = false;      // kVote
   Bytes body;
 
   template <typename V>
@@ -85,6 +98,7 @@ struct Reply {
     v.Field("granted", granted);
     v.Field("log", log);
     v.Field("master", master);
+    v.Field("newEpoch", new_epoch);
     v.Field("refusal", refusal);
     v.Field("sync", sync);
     v.Field("term", term);
@@ -103,6 +117,9 @@ class Link {
 
   // kRejected: the peer has refused; its reason is the message.
   Result<Reply> Call(Context& ctx, const Question& question, Slice body = {});
+  // The two halves of Call.
+  Result<void> Pose(Context& ctx, const Question& question, Slice body = {});
+  Result<Reply> Await(Context& ctx);
   struct Asked {
     Question question;
     Bytes body;
@@ -110,13 +127,15 @@ class Link {
   Result<Asked> Receive(Context& ctx);
   Result<void> Send(Context& ctx, const Reply& reply);
 
-  // For Java's wire, where one fiber may read while another writes.
+  // For Java's wire.
   Result<void> Read(Context& ctx, std::span<std::byte> into);
   Result<void> Write(Context& ctx, Slice head, Slice body = {});
   Result<int64_t> ReadOffset(Context& ctx);
   Result<void> WriteOffset(Context& ctx, int64_t offset);
 
   Endpoint peer() const { return stream_->peer(); }
+  // Of the greeting, for the side that has connected.
+  nanoseconds round_trip() const { return round_trip_; }
 
  private:
   Result<void> WriteFrame(Context& ctx, const std::string& header, Slice body);
@@ -125,6 +144,7 @@ class Link {
 
   std::unique_ptr<runtime::Stream> stream_;
   nanoseconds silence_;
+  nanoseconds round_trip_{};
 };
 
 }  // namespace rmq::ha

@@ -11,6 +11,8 @@ namespace rmq::ha {
 namespace {
 
 constexpr int64_t kComparedBytes = 1 << 20;
+// With a nearer source, one fetch at a time makes larger batches and fewer syncs.
+constexpr milliseconds kFarRoundTrip{4};
 constexpr seconds kProgressInterval{5};
 constexpr std::string_view kWayOut =
     "nothing is changed here; to copy its log anew, start this broker with an empty store";
@@ -39,12 +41,35 @@ Result<void> ReachBegin(Context& ctx, Node& node, int64_t begin) {
       fmt::format("its log begins at {}, and this one ends at {}; {}", begin, end, kWayOut));
 }
 
-Result<Reply> LogCopier::Call(Context& ctx, Question question) {
+Result<void> LogCopier::Pose(Context& ctx, Question question) {
   question.follows = purpose_ == Purpose::kFollow;
   question.epoch_id = described_.log.last().id;
   Context stoppable = ctx.WithCancellation(stop_);
   RMQ_TRY(stoppable.Check());
-  return link_->Call(stoppable, question);
+  ++under_way_;
+  return link_->Pose(stoppable, question);
+}
+
+Result<Reply> LogCopier::Await(Context& ctx) {
+  Context stoppable = ctx.WithCancellation(stop_);
+  RMQ_TRY(stoppable.Check());
+  --under_way_;
+  return link_->Await(stoppable);
+}
+
+Result<Reply> LogCopier::Call(Context& ctx, const Question& question) {
+  while (under_way_ > 0) RMQ_TRY(Await(ctx));
+  RMQ_TRY(Pose(ctx, question));
+  return Await(ctx);
+}
+
+// HA-34.
+Result<Reply> LogCopier::Fetch(Context& ctx, Question question) {
+  if (!far_ || !question.in_epoch) return Call(ctx, question);
+  RMQ_REACHED("ha: a replica fetches ahead");
+  question.ahead = true;
+  while (under_way_ < kMostFetchesAhead) RMQ_TRY(Pose(ctx, question));
+  return Await(ctx);
 }
 
 Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
@@ -53,6 +78,7 @@ Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
     Context stoppable = ctx.WithCancellation(stop_);
     RMQ_TRY(link_, Link::Connect(stoppable, node_.runtime.network(), address, silence_));
   }
+  far_ = link_->round_trip() >= kFarRoundTrip;
   RMQ_TRY(described_, Call(ctx, node_.Asking(Ask::kDescribe)));
   if (described_.file_size == node_.log.file_size()) return {};
   return Fail(ErrorCode::kInvalidArgument,
@@ -152,9 +178,15 @@ Result<void> LogCopier::Step(Context& ctx) {
   Question question = node_.Asking(Ask::kFetch);
   question.in_epoch = *adopted_ == epochs.size();
   question.end = node_.log.held().value;
+  question.whole = node_.note.whole;
   question.from = inflow_.next();
   question.until = question.in_epoch ? INT64_MAX : epochs[*adopted_].begin;
-  RMQ_TRY(const Reply reply, Call(ctx, question));
+  RMQ_TRY(const Reply reply, Fetch(ctx, question));
+  if (reply.new_epoch) {
+    RMQ_TRY(described_, Call(ctx, node_.Asking(Ask::kDescribe)));
+    adopted_.reset();
+    return {};
+  }
   node_.source->end = CommitLogOffset{reply.log.end};
   node_.source->heard = ctx.Now();
   node_.source_begin = CommitLogOffset{reply.log.begin};

@@ -38,7 +38,7 @@ class LogCopier {
   ~LogCopier() { node_.source.reset(); }
 
   Result<void> Connect(Context& ctx, const std::string& address);
-  // What the source has said of itself then.
+  // What the source has said of itself then, or at its last new epoch.
   const Reply& described() const { return described_; }
   // A cut ends the shift under way. kInvalidArgument: the logs have nothing to do with each other.
   Result<void> Match(Context& ctx);
@@ -48,7 +48,11 @@ class LogCopier {
   bool caught_up() const;
 
  private:
-  Result<Reply> Call(Context& ctx, Question question);
+  Result<void> Pose(Context& ctx, Question question);
+  Result<Reply> Await(Context& ctx);
+  // Passes over the replies under way.
+  Result<Reply> Call(Context& ctx, const Question& question);
+  Result<Reply> Fetch(Context& ctx, Question question);
   Result<Common> CompareWithoutEpochs(Context& ctx, const History& own);
   Result<void> Cut(Context& ctx, const Common& common);
   Result<void> AdoptEpochs(Context& ctx);
@@ -60,6 +64,8 @@ class LogCopier {
   const nanoseconds silence_;
   std::string address_;
   std::optional<Link> link_;
+  bool far_ = false;  // the source is: fetches are sent ahead
+  size_t under_way_ = 0;
   Reply described_;
   std::optional<size_t> adopted_;  // how many of the described epochs are in the saved note
   Inflow inflow_;

@@ -12,6 +12,7 @@ namespace rmq::ha {
 namespace {
 
 constexpr int64_t kLargestFetch = 1 << 20;
+constexpr int64_t kLastTerm = int64_t{1} << 53;  // Counting on from it can't overflow.
 constexpr size_t kMostConnections = 256;
 constexpr milliseconds kAcceptPause{100};
 
@@ -80,32 +81,89 @@ Result<void> LogServer::Converse(Context& ctx, Connection& connection) {
     return ServeJavaSlave(ctx, node_, connection.link, connection.number, first);
   }
   RMQ_TRY(connection.link.WriteOffset(ctx, kLinkGreeting));
+  runtime::Gate replier;
+  const Result<void> ended = HearAll(ctx, connection, replier);
+  replier.Close(ctx);
+  return ended;
+}
+
+// HA-34: a fetch acknowledges when it comes, also while earlier ones wait for bytes. Ends with an
+// error.
+Result<void> LogServer::HearAll(Context& ctx, Connection& connection, runtime::Gate& replier) {
   for (;;) {
-    RMQ_TRY(const Link::Asked asked, connection.link.Receive(ctx));
-    Reply reply;
-    const Result<void> answered = Answer(ctx, connection, asked, reply);
-    if (!answered.has_value()) reply = {.refusal = answered.error().ToString()};
-    RMQ_TRY(connection.link.Send(ctx, reply));
+    Heard heard;
+    RMQ_TRY(heard.asked, connection.link.Receive(ctx));
+    const Question& question = heard.asked.question;
+    const bool ahead = question.ahead && question.ask == Ask::kFetch;
+    if (connection.ahead.size() > (ahead ? kMostFetchesAhead : 1)) {
+      return Fail(ErrorCode::kInvalidArgument, "too many questions wait for their replies");
+    }
+    heard.admitted = Hear(ctx, connection, question, heard.reply);
+    if (!ahead && connection.ahead.empty()) {
+      RMQ_TRY(ReplyTo(ctx, connection, heard));
+      continue;
+    }
+    connection.ahead.push_back(std::move(heard));
+    if (connection.ahead.size() > 1) continue;
+    ctx.executor().Spawn(replier, "ha replies", [this, &connection](Context& own) {
+      while (!connection.ahead.empty() &&
+             ReplyTo(own, connection, connection.ahead.front()).has_value()) {
+        connection.ahead.pop_front();
+      }
+    });
   }
+}
+
+Result<void> LogServer::Hear(Context& ctx, Connection& connection, const Question& question,
+                             Reply& reply) {
+  if (question.group != node_.identity.group) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("this is {}, not {}", node_.identity.group, question.group));
+  }
+  if (question.term > kLastTerm) return Fail(ErrorCode::kInvalidArgument, "there is no such term");
+  RMQ_TRY(protocol_.OnQuestion(ctx, question, reply));
+  if (question.follows && !node_.leads) return Fail(ErrorCode::kUnavailable, "it is no master");
+  if (question.ask == Ask::kDescribe) return Describe(reply);
+  if (question.ask != Ask::kFetch || HasNewEpoch(question)) return {};
+  RMQ_TRY(CheckSameLog(question));
+  const int64_t held = node_.log.held().value;
+  if (question.end < 0 || question.end > question.from || question.from > held ||
+      question.until < question.from) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("its log ends at {}, before {}", held, question.from));
+  }
+  if (!question.follows) return {};
+  node_.replicas.Report(question.member, {.link = connection.number,
+                                          .peer = connection.link.peer(),
+                                          .end = CommitLogOffset{question.end},
+                                          .in_epoch = question.in_epoch,
+                                          .whole = question.whole,
+                                          .heard = ctx.Now()});
+  return {};
+}
+
+Result<void> LogServer::Describe(Reply& reply) const {
+  if (node_.cut_count % 2 == 1) return Fail(ErrorCode::kUnavailable, "its log is being cut");
+  reply.log = node_.history();
+  reply.deletions = node_.log.last_deletions();
+  reply.file_size = node_.log.file_size();
+  return {};
+}
+
+Result<void> LogServer::ReplyTo(Context& ctx, Connection& connection, Heard& heard) {
+  Result<void> answered = heard.admitted;
+  if (answered.has_value()) answered = Answer(ctx, connection, heard.asked, heard.reply);
+  if (!answered.has_value()) heard.reply = {.refusal = answered.error().ToString()};
+  return connection.link.Send(ctx, heard.reply);
 }
 
 Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Link::Asked& asked,
                                Reply& reply) {
   const Question& question = asked.question;
-  if (question.group != node_.identity.group) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("this is {}, not {}", node_.identity.group, question.group));
-  }
-  RMQ_TRY(protocol_.OnQuestion(ctx, question, reply));
-  if (question.follows && !node_.leads) return Fail(ErrorCode::kUnavailable, "it is no master");
   if (question.ask != Ask::kVote) reply.term = node_.note.term;
   reply.master = node_.leads;
-  if (question.ask == Ask::kDescribe) {
-    if (node_.cut_count % 2 == 1) return Fail(ErrorCode::kUnavailable, "its log is being cut");
-    reply.log = node_.history();
-    reply.deletions = node_.log.last_deletions();
-    reply.file_size = node_.log.file_size();
-  } else if (question.ask == Ask::kChecksum) {
+  if (!question.ahead) connection.sent_until = 0;
+  if (question.ask == Ask::kChecksum) {
     if (question.from < 0 || question.until < 0 || question.until - question.from > kLargestFetch) {
       return Fail(ErrorCode::kInvalidArgument, "no checksum is made of such a range");
     }
@@ -130,22 +188,21 @@ Result<void> LogServer::CheckSameLog(const Question& question) const {
   return Fail(ErrorCode::kUnavailable, "its role has changed");
 }
 
+// DLEDGER-13: a leader's log is not cut within its term, so that the asker need not compare again.
+bool LogServer::HasNewEpoch(const Question& question) const {
+  return node_.options.dledger && question.follows && node_.leads &&
+         question.term == node_.note.term &&
+         (node_.changing_since.has_value() || node_.note.epochs.back().id != question.epoch_id);
+}
+
 Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Question& question,
                               Reply& reply) {
+  reply.new_epoch = HasNewEpoch(question);
+  if (reply.new_epoch) return {};
   RMQ_TRY(CheckSameLog(question));
   store::ReplicatedLog& log = node_.log;
-  const CommitLogOffset from{question.from};
-  if (question.end < 0 || question.end > question.from || from > log.held() ||
-      question.until < question.from) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("its log ends at {}, before {}", log.held().value, from.value));
-  }
+  const CommitLogOffset from{std::max(question.from, connection.sent_until)};
   if (question.follows) {
-    node_.replicas.Report(question.member, {.link = connection.number,
-                                            .peer = connection.link.peer(),
-                                            .end = CommitLogOffset{question.end},
-                                            .in_epoch = question.in_epoch,
-                                            .heard = ctx.Now()});
     Context held = ctx.WithTimeout(kFetchHold);
     static_cast<void>(log.WaitBeyond(held, from));
   }
@@ -161,8 +218,13 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Questi
     RMQ_TRY(reply.body, read);
     connection.throttle.Sent(ctx.Now(), reply.body.size());
   }
+  if (HasNewEpoch(question)) {
+    reply = {.new_epoch = true};
+    return {};
+  }
   RMQ_TRY(CheckSameLog(question));
   if (cut_count != node_.cut_count) return Fail(ErrorCode::kUnavailable, "its log was cut");
+  if (question.ahead) connection.sent_until = from.value + std::ssize(reply.body.view());
   reply.deleted = std::move(deletions.topics);
   reply.log = {.epochs = {}, .begin = log.begin().value, .end = log.held().value};
   reply.sync = log.syncs();

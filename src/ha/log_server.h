@@ -3,6 +3,7 @@
 // Protocol. It runs in all roles and between shifts. A fiber for each connection.
 #pragma once
 
+#include <deque>
 #include <memory>
 
 #include "ha/node.h"
@@ -12,6 +13,8 @@ namespace rmq::ha {
 
 // The longest that a fetch waits for new bytes: the heartbeat of a master and its replicas.
 inline constexpr milliseconds kFetchHold{250};
+// How many fetches of one connection may wait for their replies.
+inline constexpr size_t kMostFetchesAhead = 8;
 
 // Keeps the bytes of one connection within maxHaTransferByteInSecond.
 class Throttle {
@@ -35,16 +38,29 @@ class LogServer {
   void Close(Context& ctx);
 
  private:
+  // A question that has come, and what there is of its reply.
+  struct Heard {
+    Link::Asked asked;
+    Result<void> admitted;
+    Reply reply;
+  };
   struct Connection {
     Link link;
     uint64_t number = 0;
     Throttle throttle;
+    std::deque<Heard> ahead;  // a second fiber replies to them
+    int64_t sent_until = 0;   // by fetches ahead
   };
 
   void AcceptAll(Context& ctx);
   Result<void> Converse(Context& ctx, Connection& connection);
+  Result<void> HearAll(Context& ctx, Connection& connection, runtime::Gate& replier);
+  Result<void> Hear(Context& ctx, Connection& connection, const Question& question, Reply& reply);
+  Result<void> Describe(Reply& reply) const;
+  Result<void> ReplyTo(Context& ctx, Connection& connection, Heard& heard);
   Result<void> Answer(Context& ctx, Connection& connection, const Link::Asked& asked, Reply& reply);
   Result<void> CheckSameLog(const Question& question) const;
+  bool HasNewEpoch(const Question& question) const;
   Result<void> Fetch(Context& ctx, Connection& connection, const Question& question, Reply& reply);
 
   Node& node_;

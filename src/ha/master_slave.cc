@@ -16,6 +16,7 @@ namespace {
 
 constexpr seconds kMemberSilence{3};
 constexpr milliseconds kPauseAfterFailure{500};
+constexpr milliseconds kCountInterval{500};
 constexpr seconds kSurveyInterval{3};
 
 }  // namespace
@@ -85,7 +86,6 @@ Result<void> MasterSlave::Follow(Context& ctx) {
                 fmt::format("no master of {} is found; this slave waits", node_.identity.group));
   }
   const Result<void> copied = Copy(ctx, master, role);
-  node_.source.reset();
   return Fail(WithContext(copied.error(),
                           fmt::format("the master at {} is not followed: {}", master.ha_address,
                                       ErrorCodeName(copied.error().code()))));
@@ -120,9 +120,22 @@ Result<void> MasterSlave::Copy(Context& ctx, const Member& master, const Role& r
 Result<void> MasterSlave::Lead(Context& ctx) {
   if (!node_.leads) RMQ_TRY(TakeOffice(ctx));
   Context stoppable = ctx.WithCancellation(*episode_);
+  // A broker without slaves has nothing to look for.
+  while (node_.note.epochs.empty()) RMQ_TRY(first_slave_.Wait(stoppable));
+  runtime::Gate counting;
+  // A silent slave falls out of sync as the log grows, without a report.
+  ctx.executor().Spawn(counting, "ha count slaves", [this](Context& own) {
+    while (own.SleepFor(kCountInterval).has_value()) node_.replicas.Update();
+  });
+  const Result<void> ended = WatchOthers(ctx);
+  counting.Close(ctx);
+  return ended;
+}
+
+// Ends with an error.
+Result<void> MasterSlave::WatchOthers(Context& ctx) {
+  Context stoppable = ctx.WithCancellation(*episode_);
   for (;;) {
-    // A broker without slaves has nothing to look for.
-    while (node_.note.epochs.empty()) RMQ_TRY(first_slave_.Wait(stoppable));
     const std::vector<Found> found = Survey(stoppable);
     // HA-20: the slave was away when this master began with an empty disk.
     if (node_.log.empty() && std::ranges::any_of(found, [](const Found& other) {

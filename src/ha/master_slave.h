@@ -1,6 +1,7 @@
 // MasterSlave gives a node the role that its configuration names: a slave copies its master's log;
 // a master first takes back from its slaves what it lacks, and becomes a slave when it learns that
-// another one was promoted. Rules: spec/ha/master-slave.md.
+// another one was promoted. A role that fails is logged and tried again.
+// Rules: spec/ha/master-slave.md.
 #pragma once
 
 #include <optional>
@@ -38,6 +39,7 @@ class MasterSlave final : public Protocol {
   Result<void> Follow(Context& ctx);
   Result<void> Copy(Context& ctx, const Member& master, const Role& role);
   Result<void> Lead(Context& ctx);
+  Result<void> WatchOthers(Context& ctx);
   Result<void> TakeOffice(Context& ctx);
   Result<bool> Recover(Context& ctx, const Found& found);
   std::vector<Found> Survey(Context& ctx);

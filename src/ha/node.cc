@@ -45,16 +45,15 @@ History Node::history() const {
   return {.epochs = note.epochs, .begin = log.begin().value, .end = log.held().value};
 }
 
-Result<void> Node::BeginEpoch(Context& ctx) {
+Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Members> members) {
   const auto drawn = runtime.random().Draw("ha: epoch", StableHash(identity.member), 1ULL << 52);
   const Epoch epoch{.term = note.term,
                     .number = history().last().number + 1,
                     .id = static_cast<int64_t>(drawn) + 1,
-                    .begin = log.held().value};
+                    .begin = log.held().value,
+                    .members = std::move(members)};
   RMQ_TRY(store.Sync(ctx));
-  while (note.epochs.size() > 1 && note.epochs[1].begin < log.begin().value) {
-    note.epochs.erase(note.epochs.begin());
-  }
+  DropEpochsBefore(note.epochs, log.begin().value);
   note.epochs.push_back(epoch);
   return Save(ctx);
 }

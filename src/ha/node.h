@@ -4,7 +4,8 @@
 //        │ as a replica                 │ as the master
 //   LogCopier ──── Link ────► another node's LogServer ──► Replicas ──► confirms the log
 //
-// The broker owns it and is its Host. Belongs to the store's executor. Rules: spec/ha/.
+// The broker owns it and is its Host. Belongs to the store's executor. Calls with a Context fail
+// with it, and with the errors of the disk or the Link. Rules: spec/ha/.
 #pragma once
 
 #include <memory>
@@ -48,6 +49,8 @@ class Host {
   virtual Result<void> LogWillBeCut(Context& ctx) = 0;
   // The configuration says master, and another broker has been promoted.
   virtual void Fenced() = 0;
+  // With DLedger: the members in the log may be others than before.
+  virtual void MembersChanged() = 0;
 };
 
 // config/replica.json (HA-11). A broker that never had a replica has none.
@@ -56,6 +59,7 @@ struct Note {
   int64_t term = 0;
   std::string voted_for;          // DLedger
   bool whole = false;             // likewise
+  raft::Ids shown_voters;         // likewise
   bool knows_term = false;        // likewise: `term` is no less than any that it has voted in
   std::set<std::string> members;  // without DLedger: where others were found last
   bool was_slave = false;
@@ -73,6 +77,7 @@ struct Note {
     v.Field("members", members);
     v.Field("owedUntil", owed_until);
     v.Field("promoted", promoted);
+    v.Field("shownVoters", shown_voters);
     v.Field("term", term);
     v.Field("votedFor", voted_for);
     v.Field("wasSlave", was_slave);
@@ -88,16 +93,16 @@ struct Identity {
 
 class Node {
  public:
-  // All but `who` outlive it. `quorum` as for Replicas.
+  // All but `who` outlive it.
   Node(runtime::Runtime& world, store::MessageStore& own_store, const Options& chosen, Host& broker,
-       Identity who, size_t quorum)
+       Identity who)
       : runtime(world),
         store(own_store),
         log(own_store.log()),
         options(chosen),
         host(broker),
         identity(std::move(who)),
-        replicas(log, chosen, quorum) {}
+        replicas(log, chosen) {}
 
   // Reads the note below `store_root`.
   Result<void> Load(Context& ctx, const std::string& store_root);
@@ -105,8 +110,9 @@ class Node {
   Result<void> Save(Context& ctx);
 
   History history() const;
-  // Begins a reign in note.term at the end of the log, durably.
-  Result<void> BeginEpoch(Context& ctx);
+  // Begins an epoch in note.term at the end of the log, durably; `members` if they change with it.
+  // After a failure the note may have the epoch, and the disk not.
+  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Members> members = {});
   // A question with this node's name and term.
   Question Asking(Ask ask) const;
   // One question over a connection of its own.
@@ -129,7 +135,9 @@ class Node {
   Note note;
   Shifts shifts;
   Replicas replicas;
-  bool leads = false;      // replicas may follow it
+  bool leads = false;  // replicas may follow it
+  // A leader begins an epoch within its term. No replica gets a byte meanwhile (DLEDGER-13).
+  std::optional<Tick> changing_since;
   uint64_t cut_count = 0;  // odd while the log is being cut
 
   // The master that is being copied.
@@ -137,6 +145,7 @@ class Node {
     std::string address;
     CommitLogOffset end;
     Tick heard;
+    bool gave_tables = false;
   };
   std::optional<Source> source;
   CommitLogOffset source_begin;  // of the last one's log

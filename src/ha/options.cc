@@ -7,17 +7,29 @@
 #include "base/endpoint.h"
 
 namespace rmq::ha {
+namespace {
 
-Result<std::vector<DLedgerPeer>> ParsePeers(std::string_view text) {
-  std::vector<DLedgerPeer> peers;
+constexpr std::string_view kLearnerMark = "/learner";
+
+}  // namespace
+
+Result<std::vector<raft::Seat>> ParsePeers(std::string_view text) {
+  std::vector<raft::Seat> peers;
   for (const std::string& part : SplitAddresses(text)) {
-    const size_t dash = part.find('-');
-    if (dash == 0 || dash == part.npos || !HostPort::Parse(part.substr(dash + 1)).has_value()) {
-      return Fail(ErrorCode::kInvalidArgument,
-                  fmt::format("'{}' is not id-host:port (several are separated by ;)", part));
+    const bool learns = part.ends_with(kLearnerMark);
+    const std::string named = part.substr(0, part.size() - (learns ? kLearnerMark.size() : 0));
+    const size_t dash = named.find('-');
+    if (dash == 0 || dash == named.npos || !HostPort::Parse(named.substr(dash + 1)).has_value()) {
+      return Fail(
+          ErrorCode::kInvalidArgument,
+          fmt::format(
+              "'{}' is not id-host:port or id-host:port/learner (several are separated by ;)",
+              part));
     }
-    DLedgerPeer peer{.id = part.substr(0, dash), .address = part.substr(dash + 1)};
-    if (std::ranges::any_of(peers, [&](const DLedgerPeer& other) {
+    raft::Seat peer{.id = named.substr(0, dash),
+                    .address = named.substr(dash + 1),
+                    .goal = learns ? raft::Goal::kLearner : raft::Goal::kVoter};
+    if (std::ranges::any_of(peers, [&](const raft::Seat& other) {
           return other.id == peer.id || other.address == peer.address;
         })) {
       return Fail(ErrorCode::kInvalidArgument,
@@ -26,6 +38,16 @@ Result<std::vector<DLedgerPeer>> ParsePeers(std::string_view text) {
     peers.push_back(std::move(peer));
   }
   return peers;
+}
+
+std::string PeersText(const raft::Members& members) {
+  std::vector<std::string> parts;
+  for (const raft::Seat& seat : members.seats) {
+    if (seat.goal == raft::Goal::kGone) continue;
+    parts.push_back(fmt::format("{}-{}{}", seat.id, seat.address,
+                                seat.goal == raft::Goal::kLearner ? kLearnerMark : ""));
+  }
+  return fmt::to_string(fmt::join(parts, ";"));
 }
 
 }  // namespace rmq::ha

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "raft/members.h"
 
 namespace rmq::ha {
 
@@ -36,17 +37,15 @@ struct Options {
 
   bool dledger = false;  // enableDLegerCommitLog
   std::string dledger_group;
-  std::string dledger_peers;
+  std::string dledger_peers;  // while it runs: the goal of the group
   std::string dledger_self_id;
   std::string preferred_leader_id;
 };
 
-struct DLedgerPeer {
-  std::string id;
-  std::string address;
-};
-
-// "n0-10.0.0.1:40911;n1-10.0.0.2:40911". kInvalidArgument names the part that is wrong.
-Result<std::vector<DLedgerPeer>> ParsePeers(std::string_view text);
+// "n0-10.0.0.1:40911;n1-10.0.0.2:40911/learner": id, address and goal of each. kInvalidArgument
+// names the part that is wrong.
+Result<std::vector<raft::Seat>> ParsePeers(std::string_view text);
+// The goals, as ParsePeers reads them.
+std::string PeersText(const raft::Members& members);
 
 }  // namespace rmq::ha

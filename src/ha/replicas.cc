@@ -8,6 +8,12 @@ namespace rmq::ha {
 
 using store::Writing;
 
+void Replicas::BeginEpoch(raft::Ids voters) {
+  voters_ = std::move(voters);
+  for (auto& [name, replica] : replicas_) replica.in_epoch = false;
+  Update();
+}
+
 void Replicas::Open() {
   open_ = true;
   Update();
@@ -31,6 +37,7 @@ void Replicas::LinkClosed(uint64_t link) {
 }
 
 bool Replicas::IsInSync(const Replica& replica) const {
+  if (options_.dledger && !replica.whole) return false;
   return replica.in_epoch && log_.held() - replica.end < options_.max_gap_not_in_sync;
 }
 
@@ -41,7 +48,7 @@ size_t Replicas::CountInSync() const {
 
 // How many replicas must have a message.
 size_t Replicas::Needed() const {
-  if (options_.dledger) return quorum_;
+  if (options_.dledger) return voters_.size() / 2;
   if (options_.role != kSyncMaster) return 0;
   const auto others = [](int32_t copies) { return static_cast<size_t>(std::max(copies, 1) - 1); };
   const size_t wanted = others(options_.in_sync_replicas);
@@ -55,7 +62,8 @@ void Replicas::Update() {
   if (needed == 0) return log_.SetWriting(Writing::kAlone);
   std::vector<CommitLogOffset> ends;
   for (const auto& [name, replica] : replicas_) {
-    if (replica.in_epoch) ends.push_back(replica.end);
+    const bool counts = !options_.dledger || voters_.contains(name);
+    if (counts && replica.in_epoch) ends.push_back(replica.end);
   }
   if (ends.size() >= needed) {
     std::ranges::sort(ends, std::greater());

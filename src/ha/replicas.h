@@ -19,12 +19,14 @@ class Replicas {
     Endpoint peer;
     CommitLogOffset end;   // it has the log up to here
     bool in_epoch = true;  // false: it has not come to this master's epoch, and confirms nothing
+    bool whole = false;    // DLEDGER-3
     Tick heard;
   };
 
-  // `quorum`: with DLedger the number of other members that make a majority.
-  Replicas(store::ReplicatedLog& log, const Options& options, size_t quorum)
-      : log_(log), options_(options), quorum_(quorum) {}
+  Replicas(store::ReplicatedLog& log, const Options& options) : log_(log), options_(options) {}
+
+  // With DLedger: an epoch has begun, which no replica has yet. `voters` has the leader, too.
+  void BeginEpoch(raft::Ids voters);
 
   // Puts are taken from Open until Shut.
   void Open();
@@ -44,7 +46,7 @@ class Replicas {
 
   store::ReplicatedLog& log_;
   const Options& options_;
-  const size_t quorum_;
+  raft::Ids voters_;
   std::map<std::string, Replica> replicas_;  // each has one entry, whatever its connections
   bool open_ = false;
 };

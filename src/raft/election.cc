@@ -4,27 +4,34 @@
 
 namespace rmq::raft {
 
-void Election::Campaign(LogEnd own) {
+// DLEDGER-12: a log that is half copied may end with members of long ago.
+void Election::Campaign(LogEnd own, Members members) {
   leader_.clear();
+  ballot_.reset();
+  if (!members.Votes(self_)) return;
+  if (!promises_.shown_voters.empty() && promises_.shown_voters != members.Voters()) return;
+  members_ = std::move(members);
   Open({.candidate = self_, .term = promises_.term + 1, .log = own, .pre = true});
 }
 
 void Election::Open(Ballot ballot) {
   ballot_ = std::move(ballot);
-  granted_ = {{self_, promises_.whole}};
+  granted_ = {self_};
+  granted_whole_ = promises_.whole ? granted_ : Ids();
   Count();
 }
 
 // DLEDGER-2, DLEDGER-3.
 void Election::Count() {
-  const auto whole = static_cast<size_t>(
-      std::ranges::count_if(granted_, [](const auto& voter) { return voter.second; }));
-  if (whole < majority() && granted_.size() < member_count_) return;
+  if (!members_.IsMajority(granted_whole_) &&
+      !std::ranges::includes(granted_, members_.Unanimous())) {
+    return;
+  }
   Ballot won = *std::move(ballot_);
   ballot_.reset();
   if (!won.pre) {
     leader_ = self_;
-    promises_.whole = true;
+    CaughtUp();
     return;
   }
   promises_.term = won.term;
@@ -50,7 +57,8 @@ Vote Election::OnBallot(const Ballot& ballot, LogEnd own, bool hears_leader) {
 void Election::OnVote(const std::string& voter, const Ballot& ballot, const Vote& vote) {
   OnTerm(vote.term);
   if (!vote.granted || ballot_ != ballot) return;
-  granted_[voter] = vote.whole;
+  granted_.insert(voter);
+  if (vote.whole) granted_whole_.insert(voter);
   Count();
 }
 
@@ -69,6 +77,15 @@ void Election::OnLeader(int64_t term, const std::string& leader) {
   ballot_.reset();
   // A member that has lost its disk may have voted in this term.
   if (promises_.voted_for.empty()) promises_.voted_for = leader;
+}
+
+void Election::Copies(const Members& members) {
+  if (!promises_.whole) promises_.shown_voters = members.Voters();
+}
+
+void Election::CaughtUp() {
+  promises_.whole = true;
+  promises_.shown_voters.clear();
 }
 
 }  // namespace rmq::raft

@@ -6,17 +6,18 @@
 // only if all members agree. Rules: spec/ha/dledger.md.
 #pragma once
 
-#include <cstddef>
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
+
+#include "raft/members.h"
 
 namespace rmq::raft {
 
 // Declared in the order of comparison (Raft 5.4.1).
 struct LogEnd {
   int64_t term = 0;
+  int64_t epoch = 0;  // its number: a change of members begins one, and takes no bytes
   int64_t offset = 0;
   auto operator<=>(const LogEnd&) const = default;
 };
@@ -26,6 +27,7 @@ struct Promises {
   int64_t term = 0;
   std::string voted_for;  // in `term`; empty: it has not voted
   bool whole = false;
+  Ids shown_voters;  // while it is not whole: those of the leader that it has copied from
   auto operator<=>(const Promises&) const = default;
 };
 
@@ -46,19 +48,19 @@ struct Vote {
 
 class Election {
  public:
-  Election(std::string self, size_t member_count, Promises promises)
-      : self_(std::move(self)), member_count_(member_count), promises_(std::move(promises)) {}
+  Election(std::string self, Promises promises)
+      : self_(std::move(self)), promises_(std::move(promises)) {}
 
   const Promises& promises() const { return promises_; }
   int64_t term() const { return promises_.term; }
   // Of this term; empty: not known, or it has resigned.
   const std::string& leader() const { return leader_; }
   bool leads() const { return leader_ == self_; }
-  size_t majority() const { return member_count_ / 2 + 1; }
   // What the other members are to vote on. A pre-vote that is won is replaced by the vote.
   const std::optional<Ballot>& ballot() const { return ballot_; }
 
-  void Campaign(LogEnd own);
+  // `members` are the last ones of the own log. There is no ballot if this member can't lead them.
+  void Campaign(LogEnd own, Members members);
   // `hears_leader`: the leader was alive a moment ago; pre-votes are refused then.
   Vote OnBallot(const Ballot& ballot, LogEnd own, bool hears_leader);
   void OnVote(const std::string& voter, const Ballot& ballot, const Vote& vote);
@@ -68,8 +70,10 @@ class Election {
   void OnLeader(int64_t term, const std::string& leader);
   // The leader is gone; for the leader itself, it resigns.
   void ForgetLeader() { leader_.clear(); }
+  // The log is about to be copied from a leader whose last members are these.
+  void Copies(const Members& members);
   // The log has all that the leader had when it was first asked.
-  void CaughtUp() { promises_.whole = true; }
+  void CaughtUp();
 
   auto operator<=>(const Election&) const = default;
 
@@ -78,11 +82,12 @@ class Election {
   void Count();
 
   std::string self_;
-  size_t member_count_;
   Promises promises_;
   std::string leader_;
   std::optional<Ballot> ballot_;
-  std::map<std::string, bool> granted_;  // voters of `ballot_`, and whether they are whole
+  Members members_;  // of `ballot_`
+  Ids granted_;
+  Ids granted_whole_;
 };
 
 }  // namespace rmq::raft

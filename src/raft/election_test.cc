@@ -10,6 +10,7 @@ namespace rmq::raft {
 namespace {
 
 const Promises kWholeInTerm3{.term = 3, .voted_for = "", .whole = true};
+const Members kThree = Members::Found({{.id = "a"}, {.id = "b"}, {.id = "c"}});
 constexpr LogEnd kEnd{.term = 3, .offset = 100};
 
 // Carries the candidate's ballot to a voter and the vote back.
@@ -22,9 +23,9 @@ bool Ask(Election& candidate, Election& voter, const std::string& name, LogEnd o
 
 // DLEDGER-2.
 TEST(Election, APreVoteAndAVoteOfAMajorityMakeALeader) {
-  Election a("a", 3, kWholeInTerm3);
-  Election b("b", 3, kWholeInTerm3);
-  a.Campaign(kEnd);
+  Election a("a", kWholeInTerm3);
+  Election b("b", kWholeInTerm3);
+  a.Campaign(kEnd, kThree);
   EXPECT_EQ(a.term(), 3);
   EXPECT_TRUE(Ask(a, b, "b"));
   EXPECT_EQ(std::pair(a.term(), b.term()), std::pair(int64_t{4}, int64_t{3}));
@@ -35,38 +36,38 @@ TEST(Election, APreVoteAndAVoteOfAMajorityMakeALeader) {
 }
 
 TEST(Election, AMemberAloneLeadsAtOnce) {
-  Election a("a", 1, {});
-  a.Campaign({});
+  Election a("a", {});
+  a.Campaign({}, Members::Found({{.id = "a"}}));
   EXPECT_TRUE(a.leads());
 }
 
 // DLEDGER-1, M22: a high term, or a long log of an old term, wins nothing.
 TEST(Election, ALogThatIsBehindGetsNoVote) {
-  Election voter("b", 3, kWholeInTerm3);
+  Election voter("b", kWholeInTerm3);
   EXPECT_FALSE(voter.OnBallot({"a", 9, {.term = 3, .offset = 99}, false}, kEnd, false).granted);
   EXPECT_FALSE(voter.OnBallot({"a", 10, {.term = 2, .offset = 999}, false}, kEnd, false).granted);
   EXPECT_TRUE(voter.OnBallot({"a", 11, {.term = 4, .offset = 50}, false}, kEnd, false).granted);
 }
 
 TEST(Election, AMemberVotesOnceInATerm) {
-  Election voter("b", 3, kWholeInTerm3);
+  Election voter("b", kWholeInTerm3);
   EXPECT_TRUE(voter.OnBallot({"a", 4, kEnd, false}, kEnd, false).granted);
-  Election restarted("b", 3, voter.promises());
+  Election restarted("b", voter.promises());
   EXPECT_FALSE(restarted.OnBallot({"c", 4, kEnd, false}, kEnd, false).granted);
 }
 
 TEST(Election, AMemberThatHearsItsLeaderRefusesAPreVote) {
-  Election voter("b", 3, kWholeInTerm3);
+  Election voter("b", kWholeInTerm3);
   EXPECT_FALSE(voter.OnBallot({"c", 4, kEnd, true}, kEnd, /*hears_leader=*/true).granted);
   EXPECT_EQ(voter.promises(), kWholeInTerm3);
 }
 
 // DLEDGER-3.
 TEST(Election, AMemberWithANewDiskCountsOnlyIfAllAgree) {
-  Election a("a", 3, kWholeInTerm3);
-  Election emptied("b", 3, {});
-  Election c("c", 3, {});
-  a.Campaign(kEnd);
+  Election a("a", kWholeInTerm3);
+  Election emptied("b", {});
+  Election c("c", {});
+  a.Campaign(kEnd, kThree);
   EXPECT_TRUE(Ask(a, emptied, "b", {}));
   EXPECT_TRUE(a.ballot()->pre);
   EXPECT_TRUE(Ask(a, c, "c", {}));
@@ -84,7 +85,7 @@ struct World {
 
 const std::vector<std::string> kNames = {"a", "b", "c"};
 // The first two have an entry that is confirmed.
-const std::vector<LogEnd> kLogs = {{1, 10}, {1, 10}, {1, 5}};
+const std::vector<LogEnd> kLogs = {{1, 1, 10}, {1, 1, 10}, {1, 1, 5}};
 
 std::vector<World> Successors(const World& world) {
   std::vector<World> next;
@@ -96,8 +97,8 @@ std::vector<World> Successors(const World& world) {
     if (member.leads()) after.leaders.emplace(member.term(), i);
   };
   for (size_t i = 0; i < kNames.size(); ++i) {
-    step(i, [&](Election& member, World&) { member.Campaign(kLogs[i]); });
-    step(i, [&](Election& member, World&) { member = Election(kNames[i], 3, member.promises()); });
+    step(i, [&](Election& member, World&) { member.Campaign(kLogs[i], kThree); });
+    step(i, [&](Election& member, World&) { member = Election(kNames[i], member.promises()); });
     for (const Ballot& ballot : world.ballots) {
       if (ballot.candidate == kNames[i]) continue;
       step(i, [&](Election& member, World& after) {
@@ -116,7 +117,7 @@ std::vector<World> Successors(const World& world) {
 TEST(Election, NoOrderOfTenStepsGivesATermTwoLeadersOrOneThatLacksAnEntry) {
   World first;
   for (const std::string& name : kNames) {
-    first.members.emplace_back(name, 3, Promises{.term = 1, .voted_for = "", .whole = true});
+    first.members.emplace_back(name, Promises{.term = 1, .voted_for = "", .whole = true});
   }
   std::set<World> seen = {first};
   std::vector<const World*> front = {&*seen.begin()};

@@ -1,0 +1,141 @@
+// Scripts in testdata/, and every order of a few steps, with ModelGroup.
+#include "raft/members.h"
+
+#include <gtest/gtest.h>
+
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <sstream>
+
+#include "raft/model_group.h"
+
+namespace rmq::raft {
+namespace {
+
+std::vector<Seat> SeatsOf(const Ids& words) {
+  std::vector<Seat> seats;
+  for (const std::string& word : words) {
+    const size_t mark = word.find("/learner");
+    seats.push_back(
+        {.id = word.substr(0, mark), .goal = mark == word.npos ? Goal::kVoter : Goal::kLearner});
+  }
+  return seats;
+}
+
+// One command of testdata/README.md.
+std::string CarryOut(std::optional<ModelGroup>& group, Ids& machines, const std::string& line) {
+  std::istringstream words(line);
+  std::string verb;
+  std::string id;
+  words >> verb >> id;
+  std::map<std::string, Ids> after;
+  std::string clause;
+  for (std::string word; words >> word;) {
+    if (word.ends_with(':')) {
+      clause = word;
+    } else {
+      after[clause].insert(word);
+    }
+  }
+  if (verb == "found") {
+    Ids founders = after["with:"];
+    founders.insert(id);
+    machines = founders;
+    machines.merge(after["spare:"]);
+    group.emplace(founders, machines);
+    std::string said = group->Elect(id, founders);
+    for (const std::string& other : after["with:"]) group->Copy(id, other, SIZE_MAX, machines);
+    return said;
+  }
+  if (verb == "elect") return group->Elect(id, after["by:"]);
+  if (verb == "wish") return group->Wish(id, SeatsOf(after["for:"]));
+  if (verb == "step") return group->Step(id);
+  if (verb == "restart") return group->Restart(id);
+  if (verb == "empty") return group->LoseDisk(id);
+  if (verb != "copy") return "no such command";
+  const size_t count = after.contains("epochs:") ? std::stoul(*after["epochs:"].begin()) : SIZE_MAX;
+  std::string said;
+  for (const std::string& follower : after["to:"]) {
+    said =
+        group->Copy(id, follower, count, after.contains("asking:") ? after["asking:"] : machines);
+  }
+  return said;
+}
+
+// DLEDGER-3, DLEDGER-6, DLEDGER-11, DLEDGER-12, DLEDGER-13, M22.
+TEST(Members, EachScriptGoesAsItIsWritten) {
+  int commands = 0;
+  for (const auto& script : std::filesystem::directory_iterator(RMQ_TEST_DATA)) {
+    if (script.path().extension() != ".txt") continue;
+    std::ifstream lines(script.path());
+    std::optional<ModelGroup> group;
+    Ids machines;
+    int number = 0;
+    for (std::string line; std::getline(lines, line);) {
+      SCOPED_TRACE(script.path().filename().string() + ":" + std::to_string(++number));
+      if (line.empty() || line.starts_with('#')) continue;
+      const size_t arrow = line.find("-> ");
+      ASSERT_NE(arrow, line.npos);
+      EXPECT_EQ(CarryOut(group, machines, line.substr(0, arrow)), line.substr(arrow + 3));
+      EXPECT_EQ(group.value().violation(), "");
+      ++commands;
+    }
+  }
+  EXPECT_GT(commands, 50);
+}
+
+const Ids kFour = {"a", "b", "c", "d"};
+
+// At most one of the founders lacks data at a time.
+std::vector<ModelGroup> NextGroups(const ModelGroup& group) {
+  std::vector<ModelGroup> next;
+  const bool all_whole = group.IsWhole("a") && group.IsWhole("b") && group.IsWhole("c");
+  for (const std::string& id : kFour) {
+    if (all_whole && id != "d") next.emplace_back(group).LoseDisk(id);
+    if (group.Leads(id)) next.emplace_back(group).Step(id);
+    for (const std::string& other : kFour) {
+      if (other == id) continue;
+      Ids but_other = kFour;
+      but_other.erase(other);
+      if (!group.Leads(id)) {
+        next.emplace_back(group).Elect(id, {other});
+        next.emplace_back(group).Elect(id, but_other);
+        continue;
+      }
+      next.emplace_back(group).Copy(id, other, SIZE_MAX, kFour);
+      if (group.KnowsTerm(other)) continue;
+      for (const std::string& third : kFour) {
+        next.emplace_back(group).Copy(id, other, SIZE_MAX, {id, third});
+      }
+    }
+  }
+  return next;
+}
+
+// DLEDGER-11.
+TEST(Members, NoOrderOfSixStepsLosesAnEpochWhileOneMemberReplacesAnother) {
+  ModelGroup first({"a", "b", "c"}, kFour);
+  first.Elect("a", kFour);
+  for (const char* id : {"b", "c"}) first.Copy("a", id, SIZE_MAX, kFour);
+  first.Wish("a", SeatsOf({"a", "b", "d"}));
+  for (const char* id : {"b", "c", "d"}) first.Copy("a", id, SIZE_MAX, kFour);
+
+  std::set<ModelGroup> seen = {first};
+  std::vector<const ModelGroup*> front = {&*seen.begin()};
+  std::set<Ids> voters;
+  for (int depth = 0; depth < 6; ++depth) {
+    for (const ModelGroup* group : std::exchange(front, {})) {
+      for (ModelGroup& after : NextGroups(*group)) {
+        ASSERT_EQ(after.violation(), "");
+        voters.insert(after.ConfirmedMembers().Voters());
+        const auto [at, is_new] = seen.insert(std::move(after));
+        if (is_new) front.push_back(&*at);
+      }
+    }
+  }
+  EXPECT_EQ(voters, (std::set<Ids>{{"a", "b", "c"}, kFour, {"a", "b", "d"}}));
+}
+
+}  // namespace
+}  // namespace rmq::raft
