@@ -98,3 +98,7 @@ rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_mem
 rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq::harness rmq::metrics_for_test)
 target_compile_definitions(monitoring_test PRIVATE RMQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+
+# Our mqadmin in front of a cluster.
+rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
+  scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)

@@ -4,6 +4,7 @@ rmq_test(NAME apps_test SRCS flags_test.cc program_test.cc DEPS rmq::apps)
 rmq_test(NAME standalone_test SRCS standalone_test.cc standalone.cc demo.cc
          DEPS rmq::namesrv rmq::broker rmq::filtersrv rmq::console rmq::http_for_test rmq::sim)
 
+add_subdirectory(mqadmin)
 rmq_program(NAME mqnamesrv SRCS mqnamesrv.cc DEPS rmq::apps rmq::namesrv)
 rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::apps rmq::broker)
 rmq_program(NAME mqfiltersrv SRCS mqfiltersrv.cc DEPS rmq::apps rmq::broker rmq::filtersrv)

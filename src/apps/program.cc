@@ -33,7 +33,8 @@ int Report(std::string_view name, const Error& error) {
   return error.code() == ErrorCode::kInvalidArgument ? kWrongUsage : kFailed;
 }
 
-// Else the next file or socket would get the number, and with it what is meant for stderr.
+}  // namespace
+
 void OpenStandardStreams() {
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
     if (::fcntl(stream, F_GETFD) == -1) (void)::open("/dev/null", O_RDWR);
@@ -44,8 +45,6 @@ void OpenStandardStreams() {
     (void)::fcntl(stream, F_SETFL, ::fcntl(stream, F_GETFL) | O_APPEND);
   }
 }
-
-}  // namespace
 
 int RunProgram(std::string_view name, std::span<const Flag> flags, int argc, char** argv,
                ProgramBody body, runtime::LogLevel log_level) {

@@ -29,6 +29,10 @@ int RunProgram(std::string_view name, std::span<const Flag> flags, int argc, cha
 Result<int64_t> NumberFlag(const FlagValues& flags, std::string_view long_name, int64_t fallback,
                            int64_t min, int64_t max);
 
+// Opens /dev/null for a standard stream that is closed. Else the next file or socket would get the
+// number, and with it what is meant for stderr. RunProgram calls it.
+void OpenStandardStreams();
+
 // Writes to stdout, at once. What can't be written is lost: `mqbroker -p | head` closes it early.
 void Print(std::string_view text);
 

@@ -24,7 +24,6 @@ using Found = std::vector<MessagePtr>;
 constexpr std::string_view kUniqueKeyQuery = "_UNIQUE_KEY_QUERY";
 // Every broker has this group.
 constexpr std::string_view kToolsGroup = "TOOLS_CONSUMER";
-constexpr int32_t kMostTraceMessages = 64;
 
 bool HasKey(const MessageExt& message, const MessageQuery& query) {
   if (message.topic != query.topic) return false;
@@ -209,14 +208,11 @@ Result<wire::ConsumeMessageDirectlyResult> ConsumeDirectly(Context& ctx, ClientI
 Result<Gathered<std::vector<TraceRecord>>> GatherTraces(Context& ctx, ClientInstance& client,
                                                         const std::string& trace_topic,
                                                         const std::string& msg_id, WallTime begin,
-                                                        WallTime end) {
+                                                        WallTime end, int32_t max_messages) {
   RMQ_TRY(const auto route, LookUpTopicRoute(ctx, client, trace_topic));
-  Gathered<Found> found = GatherMessages(ctx, client, OneOfEachName(route),
-                                         {.topic = trace_topic,
-                                          .key = msg_id,
-                                          .max_count = kMostTraceMessages,
-                                          .begin = begin,
-                                          .end = end});
+  Gathered<Found> found = GatherMessages(
+      ctx, client, OneOfEachName(route),
+      {.topic = trace_topic, .key = msg_id, .max_count = max_messages, .begin = begin, .end = end});
   Gathered<std::vector<TraceRecord>> traces{.failures = std::move(found.failures)};
   for (const MessagePtr& message : found.value) {
     for (TraceRecord& record : DecodeTraceRecords(message->body.text())) {

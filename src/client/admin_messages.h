@@ -65,10 +65,8 @@ Result<wire::ConsumeMessageDirectlyResult> ConsumeDirectly(Context& ctx, ClientI
 
 // What clients have written to `trace_topic` about the message with this uniq id, by time.
 // kNotFound: there is no such topic.
-Result<Gathered<std::vector<TraceRecord>>> GatherTraces(Context& ctx, ClientInstance& client,
-                                                        const std::string& trace_topic,
-                                                        const std::string& msg_id,
-                                                        WallTime begin = {},
-                                                        WallTime end = {INT64_MAX});
+Result<Gathered<std::vector<TraceRecord>>> GatherTraces(
+    Context& ctx, ClientInstance& client, const std::string& trace_topic, const std::string& msg_id,
+    WallTime begin = {}, WallTime end = {INT64_MAX}, int32_t max_messages = 64);
 
 }  // namespace rmq::client

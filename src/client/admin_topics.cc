@@ -102,7 +102,15 @@ Result<wire::TopicConfig> FetchTopicConfig(Context& ctx, ClientInstance& client,
                                            const std::string& broker, const std::string& topic) {
   wire::RemotingCommand request =
       MakeRequest(RequestCode::kGetTopicConfig, wire::GetTopicConfigRequestHeader{.topic = topic});
-  return AskForBody<wire::TopicConfig>(ctx, client, broker, std::move(request), "topic " + topic);
+  auto config =
+      AskForBody<wire::TopicConfig>(ctx, client, broker, std::move(request), "topic " + topic);
+  if (config.has_value() || !config.error().message().contains("REQUEST_CODE_NOT_SUPPORTED("))
+    return config;
+  // Brokers before 5.0 tell all topics or none.
+  RMQ_TRY(auto all, FetchAllTopicConfigs(ctx, client, broker));
+  const auto found = all.topic_config_table.find(topic);
+  if (found != all.topic_config_table.end()) return std::move(found->second);
+  return Fail(ErrorCode::kNotFound, fmt::format("topic {} does not exist at {}", topic, broker));
 }
 
 Result<void> CreateTopic(Context& ctx, ClientInstance& client, const std::string& broker,

@@ -167,6 +167,7 @@ struct HaClientRuntimeInfo {
   std::string master_addr;
   int64_t master_flush_offset = 0;
   int64_t max_offset = 0;
+  int64_t transferred_byte_in_second = 0;
   bool operator==(const HaClientRuntimeInfo&) const = default;
 
   template <typename V>
@@ -176,6 +177,7 @@ struct HaClientRuntimeInfo {
     v.Field("masterAddr", master_addr);
     v.Field("masterFlushOffset", master_flush_offset);
     v.Field("maxOffset", max_offset);
+    v.Field("transferredByteInSecond", transferred_byte_in_second);
   }
 };
 

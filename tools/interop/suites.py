@@ -70,6 +70,7 @@ SUITES = {suite.name: suite for suite in (
     MavenSuite("java49", "java", CLIENT, ["rocketmq.version=4.9.8"]),
     GoSuite(),
     MavenSuite("admin", "admin", ADMIN, jvm=[f"-Dinterop.expected={HERE / 'admin'}"]),
+    MavenSuite("mqadmin", "admin", "interop.SideBySide"),
     # The client's requests in the binary header instead of JSON.
     MavenSuite("java55binary", "java", CLIENT, ["rocketmq.version=5.5.0"],
                jvm=["-Drocketmq.serialize.type=ROCKETMQ"]),
@@ -81,7 +82,7 @@ SUITES = {suite.name: suite for suite in (
     MavenSuite("filtersrv49", "java", FILTERED, ["rocketmq.version=4.9.8"], jvm=EAGER),
     MavenSuite("deferredadmin", "admin", "interop.DeferredAdmin", jvm=EAGER),
 )}
-DEFAULT_SUITES = "java55,java49,go,admin,deferred55,deferred49,matching55,matching49"
+DEFAULT_SUITES = "java55,java49,go,admin,mqadmin,deferred55,deferred49,matching55,matching49"
 # These get two Filter Servers, and kill them.
 FILTER_SUITES = ("filtersrv55", "filtersrv49")
 

@@ -1,0 +1,411 @@
+// Each subcommand of mqadmin does what it says and prints Apache's lines (MQADMIN-1).
+#include "scenarios/mqadmin_desk.h"
+#include "scenarios/replica_scenario.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::ContainsRegex;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::Not;
+
+SIM_TEST(MqadminBrokers, ShowsTheClusterAndItsCounters) {
+  Desk desk(ctx, sim);
+  desk.Put("one");
+  const std::string list = desk.Ok("clusterList");
+  EXPECT_THAT(list, HasSubstr("#Cluster Name #Broker Name #BID #Addr #Version #InTPS(LOAD)"));
+  EXPECT_THAT(list, desk.Has("\nsim broker-b 0 $B V5_4_0 0.00(0,0ms) 0.00(0,0ms|0,0ms)"));
+  EXPECT_THAT(desk.Ok("clusterList -m"), HasSubstr("\nsim broker-a 0 0 1 0\n"));
+  EXPECT_EQ(std::ranges::count(desk.Ok("clusterList -i 2 --rounds 3"), '\n'), 9);
+  EXPECT_THAT(desk.Ok("brokerStatus -b $A"), HasSubstr("\nputMessageTimesTotal : 1\n"));
+  EXPECT_THAT(desk.Ok("brokerStatus -c sim"), desk.Has("\n$B putMessageTimesTotal : 0\n"));
+  EXPECT_THAT(desk.Refused(1, "clusterList -c Other"),
+              HasSubstr("there is no cluster Other; the NameServer knows sim"));
+}
+
+SIM_TEST(MqadminBrokers, ChangesSettings) {
+  Desk desk(ctx, sim);
+  EXPECT_EQ(desk.Ok("updateBrokerConfig -c sim -k fileReservedTime -v 7"),
+            desk.With("update broker config success, $A\nupdate broker config success, $B\n"));
+  EXPECT_THAT(desk.Ok("getBrokerConfig -b $B"), HasSubstr("\nfileReservedTime = 7\n"));
+  EXPECT_THAT(desk.Ok("getBrokerConfig -c sim"), desk.Has("============Master: $B="));
+  EXPECT_THAT(desk.Refused(1, "updateBrokerConfig -b $A -k fileReservedTime -v soon"),
+              HasSubstr("fileReservedTime"));
+  EXPECT_EQ(desk.Ok("updateNamesrvConfig -k orderMessageEnable -v true"),
+            desk.With("update name server config success![$N, $M]\norderMessageEnable : true\n"));
+  EXPECT_THAT(desk.Ok("getNamesrvConfig -n $M"), HasSubstr("\norderMessageEnable = true\n"));
+}
+
+SIM_TEST(MqadminBrokers, CleansUp) {
+  Desk desk(ctx, sim, {{"fileReservedTime", "0"}, {"deleteWhen", ""}});
+  for (int i = 0; i < 8; ++i) desk.Put(std::string(4000, 'x'));
+  const auto first = [&] {
+    return client::FetchMinOffset(ctx, desk.client(), desk.With("$A"), Desk::Queue())->value;
+  };
+  EXPECT_EQ(first(), 0);
+  EXPECT_EQ(desk.Ok("deleteExpiredCommitLog"), "success\n");
+  desk.SleepFor(seconds(30));
+  EXPECT_GT(first(), 0);
+  EXPECT_EQ(desk.Ok("cleanExpiredCQ -b $A"), "success\n");
+  EXPECT_EQ(desk.Ok("cleanUnusedTopic -c sim"), "success\n");
+  desk.cluster().KillBroker(0);
+  EXPECT_EQ(desk.Run("cleanUnusedTopic -b $A").out, "false\n");
+}
+
+SIM_TEST(MqadminBrokers, KnowsSlaves) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
+  pair.Begin();
+  pair.SleepFor(seconds(40));
+  const auto run = [&](const std::string& line) {
+    return RunMqadmin(ctx, sim, pair.name_servers().name_server_list(), line);
+  };
+  const std::string slave = pair.group().broker_at(1).address;
+  EXPECT_THAT(run("haStatus -c sim").out, HasSubstr("#SlaveNum\t1\n#InSyncSlaveNum\t1\n"));
+  EXPECT_THAT(run("haStatus -b " + slave).out, HasSubstr("#CommitLogMaxOffset\t"));
+  EXPECT_THAT(run("getBrokerConfig -c sim").out, HasSubstr("=====Slave: " + slave));
+  const std::string change = "updateBrokerConfig -c sim -k fileReservedTime -v 7";
+  EXPECT_THAT(run(change).out, Not(HasSubstr(slave)));
+  EXPECT_THAT(run(change + " -a true").out, HasSubstr(slave));
+  pair.group().Kill(0);
+  pair.SleepFor(seconds(5));
+  const MqadminRun without = run("updateTopic -c sim -t more");
+  EXPECT_EQ(without.code, 1);
+  EXPECT_EQ(without.err, "mqadmin updateTopic: broker-a has no master and is left out\n");
+}
+
+SIM_TEST(MqadminNameServers, TakesABrokerOutOfRoutesAndBack) {
+  Desk desk(ctx, sim);
+  EXPECT_THAT(desk.Ok("wipeWritePerm -b broker-b"),
+              desk.Has("broker[broker-b] in name server[$M] OK, "));
+  EXPECT_THAT(desk.Ok("topicRoute -t orders -l"), desk.Has("broker-b {0=$B} 2 2 4\n"));
+  EXPECT_THAT(desk.Ok("addWritePerm -b broker-b"), desk.Has("add write perm of broker[broker-b]"));
+  EXPECT_THAT(desk.Ok("topicRoute -t orders -l"), desk.Has("broker-b {0=$B} 2 2 6\n"));
+  EXPECT_THAT(desk.Refused(1, "wipeWritePerm -b broker-x -n $N"),
+              HasSubstr("knows no broker broker-x"));
+}
+
+SIM_TEST(MqadminNameServers, KeepsKeysAtEachOfThem) {
+  Desk desk(ctx, sim);
+  EXPECT_EQ(desk.Ok("updateKvConfig -s ORDER_TOPIC_CONFIG -k orders -v broker-a:1"),
+            "create or update kv config to namespace success.\n");
+  for (const std::string server : {"$N", "$M"}) {
+    EXPECT_EQ(desk.Ok("updateOrderConf -t orders -m get -n " + server),
+              "get orderConf success. topic=[orders], orderConf=[broker-a:1]\n");
+  }
+  EXPECT_EQ(desk.Ok("deleteKvConfig -s ORDER_TOPIC_CONFIG -k orders"),
+            "delete kv config from namespace success.\n");
+  desk.Refused(1, "updateOrderConf -t orders -m get");
+  desk.Ok("updateOrderConf -t orders -m put -v broker-b:2");
+  EXPECT_THAT(desk.Ok("updateTopic -b $A -t orders -o true -w 3"),
+              HasSubstr("orderConf=[broker-a:3]\n"));
+  EXPECT_THAT(desk.Ok("updateOrderConf -t orders -m get"), HasSubstr("[broker-a:3;broker-b:2]"));
+  EXPECT_EQ(desk.Ok("updateOrderConf -t orders -m delete"),
+            "delete orderConf success. topic=[orders]\n");
+  desk.Refused(1, "updateOrderConf -t orders -m get");
+}
+
+SIM_TEST(MqadminTopics, MakesChangesAndDeletesOne) {
+  Desk desk(ctx, sim);
+  EXPECT_EQ(desk.Ok("updateTopic -c sim -t bills -r 3 -a +message.type=FIFO"),
+            desk.With("create topic to $A success.\ncreate topic to $B success.\nTopicConfig "
+                      "[topicName=bills, readQueueNums=3, writeQueueNums=8, perm=RW-, "
+                      "topicFilterType=SINGLE_TAG, topicSysFlag=0, order=false, "
+                      "attributes={+message.type=FIFO}]\n"));
+  EXPECT_THAT(desk.Ok("topicList"), HasSubstr("\nbills\n"));
+  EXPECT_EQ(desk.Ok("topicClusterList -t bills"), "sim\n");
+  EXPECT_THAT(desk.Ok("topicRoute -t bills"), HasSubstr("\t\t\t\"readQueueNums\":3,\n"));
+
+  desk.Ok("updateTopic -b $B -t bills -r 5");
+  EXPECT_THAT(desk.Ok("updateTopicPerm -c sim -t bills -p 4"),
+              desk.Has("from 6 to 4 in $B success"));
+  const auto at_b = [&] {
+    return client::FetchTopicConfig(ctx, desk.client(), desk.With("$B"), "bills");
+  };
+  EXPECT_EQ(at_b()->perm, 4);
+  EXPECT_EQ(at_b()->read_queue_nums, 5);
+  EXPECT_EQ(at_b()->attributes.at("message.type"), "FIFO");
+  desk.Ok("updateTopic -b $B -t bills -a -message.type");
+  EXPECT_TRUE(at_b()->attributes.empty());
+
+  EXPECT_EQ(desk.Ok("deleteTopic -c sim -t bills"),
+            "delete topic [bills] from cluster [sim] success.\n"
+            "delete topic [bills] from NameServer success.\n");
+  EXPECT_EQ(at_b().error().code(), ErrorCode::kNotFound);
+  EXPECT_THAT(desk.Refused(1, "topicRoute -t bills -n $M"),
+              HasSubstr("topic bills does not exist"));
+}
+
+SIM_TEST(MqadminTopics, ShowsQueuesAndTheirReaders) {
+  Desk desk(ctx, sim);
+  desk.Put("one", 1);
+  desk.Commit(0);
+  EXPECT_THAT(desk.Ok("topicStatus -t orders"),
+              ContainsRegex("#Last Updated\nbroker-a 0 0 0\nbroker-a 1 0 1 [-0-9]+ "
+                            "[0-9:]+,[0-9]+\nbroker-b 0 0 0\n"));
+  EXPECT_THAT(desk.Ok("topicList -c"), HasSubstr("\nsim orders billing\n"));
+  EXPECT_THAT(desk.Ok("allocateMQ -t orders -i y,x"),
+              HasSubstr(R"("y":[{"brokerName":"broker-b","queueId":0,)"));
+  EXPECT_THAT(desk.Refused(1, "topicStatus -t order"), HasSubstr("did you mean orders?"));
+}
+
+// The files are as Notepad saves them. Their entries are more than a broker tells in one answer.
+SIM_TEST(MqadminTopics, MakesListsAndExportsThem) {
+  Desk desk(ctx, sim, {{"splitMetadataSize", "2"}});
+  desk.Save(
+      "t.json",
+      "\xef\xbb\xbf[{\"topicName\":\"a\",\"readQueueNums\":3},\r\n{\"topicName\":\"z\"}]\r\n");
+  desk.Save("g.json", R"([{"groupName":"y","retryMaxTimes":3}])");
+  desk.Save("bad.json", R"([{"topicName":"good"},{"name":"b"}])");
+  EXPECT_THAT(desk.Ok("updateTopicList -c sim -f /files/t.json"),
+              desk.Has("topic config to $B success"));
+  EXPECT_THAT(desk.Ok("updateSubGroupList -b $A -f /files/g.json"),
+              desk.Has("group config to $A success"));
+  EXPECT_THAT(desk.Refused(2, "updateTopicList -b $A -f /files/bad.json"),
+              HasSubstr("bad.json: topicName of entry 2"));
+  EXPECT_THAT(desk.Refused(2, "updateTopicList -b $A -f /files/none.json"), HasSubstr("none.json"));
+
+  EXPECT_EQ(desk.Ok("exportMetadata -c sim -f /out"), "export /out/metadata.json success\n");
+  const std::string exported = desk.Load("/out/metadata.json");
+  for (const char* part : {"\"readQueueNums\":6", "\"topicName\":\"z\"", "\"retryMaxTimes\":3"}) {
+    EXPECT_THAT(exported, HasSubstr(part));
+  }
+  for (const char* part : {"good", "TBW102", "TOOLS_CONSUMER"})
+    EXPECT_THAT(exported, Not(HasSubstr(part)));
+  desk.Ok("exportConfigs -c sim -f /out");
+  EXPECT_THAT(desk.Load("/out/configs.json"), HasSubstr("\"brokerName\":\"broker-b\""));
+}
+
+SIM_TEST(MqadminGroups, MakesShowsAndDeletesOne) {
+  Desk desk(ctx, sim);
+  EXPECT_THAT(
+      desk.Ok(R"(updateSubGroup -c sim -g billing -r 3 -p {"type":"EXPONENTIAL"})"),
+      desk.Has("to $B success.\nSubscriptionGroupConfig{groupName=billing, consumeEnable=true, "));
+  const std::string config = desk.Ok("getConsumerConfig -g billing");
+  EXPECT_THAT(config, HasSubstr("=sim:broker-b="));
+  EXPECT_THAT(
+      config,
+      HasSubstr("\nretryMaxTimes = 3\ngroupRetryPolicy = GroupRetryPolicy{type=EXPONENTIAL,"));
+  EXPECT_THAT(desk.Ok("setConsumeMode -c sim -g billing -t orders -m PULL"),
+              HasSubstr("consume mode[PULL]"));
+  EXPECT_THAT(desk.Refused(1, "setConsumeMode -b $A -g billing -t orders -m POP"),
+              HasSubstr("PULL alone"));
+
+  desk.Put("one");
+  desk.StartMember();
+  desk.StopMember();
+  desk.SleepFor(seconds(20));  // A pull that still waits would make the group again.
+  EXPECT_THAT(desk.Ok("topicList"), HasSubstr("%RETRY%billing"));
+  EXPECT_THAT(desk.Ok("deleteSubGroup -c sim -g billing -r true"),
+              desk.Has("[billing] from broker [$B] in cluster [sim] success.\n"));
+  EXPECT_EQ(desk.Committed(), -1);
+  EXPECT_THAT(desk.Ok("topicList"), Not(HasSubstr("%RETRY%billing")));
+  EXPECT_THAT(desk.Refused(1, "getConsumerConfig -g billing"),
+              HasSubstr("group billing does not exist"));
+}
+
+SIM_TEST(MqadminGroups, ShowsLag) {
+  Desk desk(ctx, sim);
+  for (const char* body : {"a", "b", "c"}) desk.Put(body);
+  desk.Commit(1);
+  const std::string progress = desk.Ok("consumerProgress -g billing");
+  EXPECT_THAT(
+      progress,
+      ContainsRegex(
+          "#LastTime\norders broker-a 0 3 1 2 0 [-0-9]+ [0-9:]+\norders broker-a 1 0 0 0 0 N/A\n"));
+  EXPECT_THAT(progress, HasSubstr("\nConsume Diff Total: 2\n"));
+  EXPECT_THAT(desk.Ok("consumerProgress"), HasSubstr("\nbilling 0 OFFLINE 0 2\n"));
+  EXPECT_THAT(desk.Ok("brokerConsumeStats -b $A"), HasSubstr("\norders billing broker-a 0 3 1 2 "));
+  EXPECT_THAT(desk.Ok("brokerConsumeStats -b $A -l 3"), Not(HasSubstr("billing")));
+  desk.SleepFor(seconds(20));
+  EXPECT_THAT(desk.Ok("statsAll -a"),
+              ContainsRegex("#OutMsg24Hour\norders billing 2 0.0[0-9] 0.00 3 0\n$"));
+  EXPECT_THAT(desk.Ok("statsAll"), HasSubstr("\nTBW102 0 0.00 0 NO_CONSUMER\n"));
+  EXPECT_THAT(desk.Refused(1, "consumerProgress -g biling -t orders"),
+              HasSubstr("did you mean billing?"));
+}
+
+SIM_TEST(MqadminGroups, ShowsClients) {
+  Desk desk(ctx, sim);
+  desk.Put("one");
+  desk.Commit(0);
+  EXPECT_THAT(desk.Refused(1, "consumerConnection -g billing"), HasSubstr("has no member online"));
+  desk.StartMember();
+  const std::string id = desk.client().client_id();
+  const std::string members = desk.Ok("consumerConnection -g billing");
+  EXPECT_THAT(members, HasSubstr("#Version\n" + id + " "));
+  EXPECT_THAT(members, HasSubstr("\norders red\n\nConsumeType: CONSUME_PASSIVELY\n"));
+  EXPECT_THAT(desk.Ok("consumerProgress"), HasSubstr("\nbilling 1 V5_4_0 PUSH CLUSTERING 0 0\n"));
+  EXPECT_THAT(desk.Ok("consumerProgress -g billing -s true"),
+              HasSubstr("\norders broker-a 0 1 1 " + id.substr(0, id.find('@')) + " 0 0 "));
+  EXPECT_THAT(desk.Ok("consumerStatus -g billing -i " + id), HasSubstr("\norders broker-a 0 1\n"));
+  const std::string all = desk.Ok("consumerStatus -g billing");
+  EXPECT_THAT(all, HasSubstr("\nRebalance OK\n"));
+  const size_t path = all.find("V5_4_0 ") + 7;
+  EXPECT_THAT(desk.Load(all.substr(path, all.find('\n', path) - path)),
+              HasSubstr("#Consumer Offset#"));
+  EXPECT_THAT(desk.Refused(1, "consumerStatus -g billing -i other"),
+              HasSubstr("has no member other"));
+  EXPECT_THAT(desk.Ok("producerConnection -g senders -t orders"), HasSubstr("0001 " + id + " "));
+  EXPECT_THAT(desk.Ok("producer -b $A"),
+              HasSubstr("producer group (senders) instance : clientId=" + id));
+  EXPECT_THAT(desk.Refused(1, "producerConnection -g none -t orders"), HasSubstr("group none"));
+}
+
+// MQADMIN-6.
+SIM_TEST(MqadminOffsets, MovesAGroupWithoutMembers) {
+  Desk desk(ctx, sim);
+  desk.Put("a");
+  const std::string then = fmt::to_string(sim.runtime().clock().WallNow().ms - 500);
+  for (const char* body : {"b", "c"}) desk.Put(body);
+  desk.Commit(3);
+  const std::string reset = "resetOffsetByTime -g billing -t orders ";
+  EXPECT_THAT(desk.Ok(reset + "--preview -s " + then), HasSubstr("\nbroker-a 0 3 1 2\n"));
+  EXPECT_EQ(desk.Committed(), 3);
+  EXPECT_THAT(desk.Ok(reset + "-s " + then),
+              HasSubstr("#brokerName #queueId #offset\nbroker-a 0 1\n"));
+  EXPECT_EQ(desk.Committed(), 1);
+  desk.Ok(reset + "-s now -f false");
+  EXPECT_EQ(desk.Committed(), 1);
+  desk.Ok("updateSubGroup -c sim -g copy");
+  EXPECT_THAT(desk.Ok("cloneGroupOffset -s billing -d copy -t orders"),
+              HasSubstr("clone group offset success"));
+  EXPECT_EQ(desk.Committed("copy"), 1);
+  EXPECT_THAT(desk.Ok("skipAccumulatedMessage -g billing -t orders"),
+              HasSubstr("\nbroker-a 0 3\n"));
+  EXPECT_EQ(desk.Committed(), 3);
+  EXPECT_THAT(desk.Ok(reset + "-b $A -q 0 -o 0"), HasSubstr("reset consumer offset to 0\n"));
+  EXPECT_EQ(desk.Committed(), 0);
+  EXPECT_THAT(desk.Refused(1, reset + "-b $A -q 0 -o 4"), HasSubstr("which goes from 0 to 3"));
+  EXPECT_THAT(desk.Refused(1, "resetOffsetByTime -g none -t orders -s now"),
+              HasSubstr("group none does not exist"));
+  EXPECT_THAT(desk.Refused(1, "cloneGroupOffset -s none -d copy -t orders"),
+              HasSubstr("group none has no offsets"));
+}
+
+SIM_TEST(MqadminOffsets, MovesMembersThatRun) {
+  Desk desk(ctx, sim);
+  for (const char* body : {"a", "b"}) desk.Put(body);
+  desk.StartMember();
+  desk.Ok("resetOffsetByTime -g billing -t orders -s 1971-01-01#00:00:00:000");
+  desk.SleepFor(minutes(1));
+  desk.Ok("resetOffsetByTime -g billing -t orders -b $A -q 0 -o 1");
+  desk.SleepFor(minutes(1));
+  EXPECT_THAT(desk.consumed, testing::UnorderedElementsAre("a", "b", "a", "b", "b"));
+}
+
+SIM_TEST(MqadminMessages, FindsOneAndTellsWhoHasConsumedIt) {
+  Desk desk(ctx, sim);
+  const client::SendResult red = desk.Put("\xc4\xe3\xba\xc3");
+  const client::SendResult blue = desk.Put("two", 0, "blue");
+  const std::string shown = desk.Ok("queryMsgById -f GBK -i " + red.offset_msg_id);
+  EXPECT_THAT(shown, HasSubstr("OffsetID: " + red.offset_msg_id +
+                               "\nTopic: orders\nTags: [red]\nKeys: [k1]\n"));
+  EXPECT_THAT(shown, HasSubstr("\nMessage Body: 你好\n\n\nWARN: No Consumer\n"));
+  EXPECT_EQ(desk.Load("/tmp/rocketmq/msgbodys/" + red.msg_id), "\xc4\xe3\xba\xc3");
+  desk.StartMember();
+  EXPECT_THAT(desk.Ok("queryMsgByUniqueKey -t orders -i " + red.msg_id),
+              HasSubstr("billing, trackType=CONSUMED, "));
+  EXPECT_THAT(desk.Ok("queryMsgById -t orders -i " + blue.msg_id),
+              HasSubstr("=CONSUMED_BUT_FILTERED"));
+  desk.StopMember();
+  EXPECT_THAT(desk.Ok("queryMsgByOffset -t orders -b broker-a -i 0 -o 1"),
+              testing::AllOf(HasSubstr("\nTags: [blue]\n"), HasSubstr("trackType=NOT_ONLINE")));
+  EXPECT_THAT(desk.Ok("queryMsgByKey -t orders -k k1"),
+              ContainsRegex("#Offset #IndexKey\n" + red.msg_id +
+                            " 0 0 [0-9]+00000@orders@K@k1@.*\n" + blue.msg_id + " 0 1 "));
+  desk.Refused(1, "queryMsgByUniqueKey -t orders -s now -i " + red.msg_id);
+  EXPECT_THAT(desk.Ok("queryCq -t orders -q 0 -i 1"),
+              ContainsRegex("max: 2, min: 0\n=+\nidx: 1\n.*tagsCode=3027034,"));
+  EXPECT_THAT(desk.Refused(1, "queryMsgByKey -t orders -k k2"),
+              HasSubstr("no message with key k2"));
+  EXPECT_THAT(desk.Refused(1, "queryMsgByOffset -t orders -b broker-a -i 0 -o 2"),
+              HasSubstr("its max offset 2"));
+}
+
+// MQADMIN-6: the place is that of a message, the address that of no broker.
+SIM_TEST(MqadminMessages, DialsNoAddressOfAnId) {
+  Desk desk(ctx, sim);
+  const std::string id = "0A636363" + desk.Put("one").offset_msg_id.substr(8);
+  EXPECT_EQ(desk.Refused(1, "queryMsgById -t orders -i " + id),
+            "mqadmin queryMsgById: topic orders has no message " + id + "\n");
+}
+
+SIM_TEST(MqadminMessages, HandsOneOverOrSendsItAgain) {
+  Desk desk(ctx, sim);
+  const std::string query = "queryMsgById -t orders -i " + desk.Put("one").offset_msg_id;
+  desk.StartMember();
+  EXPECT_THAT(desk.Ok(query + " -g billing -d " + desk.client().client_id()),
+              HasSubstr("consumeResult=CR_SUCCESS"));
+  EXPECT_THAT(desk.Ok(query + " -s true"), HasSubstr("SendResult [sendStatus=SEND_OK"));
+  desk.SleepFor(seconds(1));
+  EXPECT_THAT(desk.consumed, ElementsAre("one", "one", "one"));
+}
+
+SIM_TEST(MqadminMessages, SendsOneAndShowsItsTrace) {
+  Desk desk(ctx, sim, {{"traceTopicEnable", "true"}});
+  const auto traced = client::ClientInstance::Create(
+                          sim.runtime(), {.name_servers = desk.cluster().name_server_list(),
+                                          .trace_topic = "RMQ_SYS_TRACE_TOPIC"})
+                          .value();
+  desk.StartMember(traced.get());
+  const std::string sent =
+      desk.Ok("sendMessage -t orders -p hello~world -c red -k a~b -b broker-b -i 1 -m true");
+  EXPECT_THAT(sent, HasSubstr("#Broker Name #QID #Send Result #MsgId\nbroker-b 1 SEND_OK "));
+  const std::string id = sent.substr(sent.size() - 33, 32);
+  desk.SleepFor(seconds(2));
+  EXPECT_THAT(desk.consumed, ElementsAre("hello world"));
+  EXPECT_THAT(desk.Ok("queryMsgByKey -t orders -k b"), HasSubstr(id));
+  EXPECT_THAT(desk.Ok("queryMsgTraceById -i " + id),
+              ContainsRegex("\nPub MQADMIN_PRODUCER .*ms success\n\n#Type #ConsumerGroup .*\nSub "
+                            "billing .*ms success\n"));
+  EXPECT_THAT(desk.Refused(1, "queryMsgTraceById -i other"),
+              HasSubstr("no trace of message other"));
+  EXPECT_THAT(desk.Ok("sendMessage -t orders -p x -b broker-a"),
+              HasSubstr("\nbroker-a 0 SEND_OK "));
+  desk.StopMember();
+  traced->Close(ctx);
+}
+
+// MQADMIN-6.
+SIM_TEST(MqadminMessages, ReadsQueuesWithoutAGroup) {
+  Desk desk(ctx, sim);
+  desk.Put("a");
+  const std::string then = fmt::to_string(sim.runtime().clock().WallNow().ms - 500);
+  for (int i = 0; i < 40; ++i) desk.Put("b", 0, "blue");
+  desk.Put("c");
+  const auto bodies = [&](const std::string& line) {
+    const std::string out = desk.Ok(line);
+    std::string all;
+    for (size_t at = out.find("BODY: "); at != std::string::npos; at = out.find("BODY: ", at + 1))
+      all += out[at + 6];
+    return all;
+  };
+  EXPECT_EQ(bodies("printMsg -t orders"), "a" + std::string(40, 'b') + "c");
+  EXPECT_EQ(bodies("printMsg -t orders -s red"), "ac");
+  EXPECT_EQ(bodies("printMsg -t orders -s red -b " + then), "c");
+  EXPECT_EQ(bodies("printMsg -t orders -e " + then), "a");
+  EXPECT_EQ(bodies("consumeMessage -t orders -c 2 -g visitor"), "ab");
+  EXPECT_EQ(bodies("consumeMessage -t orders -b broker-a -i 0 -o 40"), "bc");
+  EXPECT_EQ(bodies("printMsgByQueue -t orders -a broker-a -i 0 -s red -p true -d true"), "ac");
+  EXPECT_EQ(desk.Ok("printMsgByQueue -t orders -a broker-a -i 0 -f true"),
+            "Tag: blue Count: 40\nTag: red Count: 2\n");
+  EXPECT_THAT(desk.Ok("printMsg -t orders -e " + then), HasSubstr("bodyCRC=1756872259, "));
+  EXPECT_THAT(desk.Refused(1, "consumeMessage -t orders -b broker-a -i 7"),
+              HasSubstr("has no queue 7"));
+  desk.Refused(1, "getConsumerConfig -g visitor");
+  EXPECT_EQ(desk.Committed("TOOLS_CONSUMER"), -1);
+}
+
+SIM_TEST(MqadminMessages, TimesSends) {
+  Desk desk(ctx, sim);
+  EXPECT_THAT(desk.Ok("sendMsgStatus -b broker-b -c 2"),
+              ContainsRegex("^(rt=[0-9]+ms, SendResult=.*SEND_OK.*broker-b.*\n){2}$"));
+  EXPECT_THAT(desk.Ok("checkMsgSendRT -t orders -a 3"),
+              ContainsRegex("\nbroker-a 1 true [0-9]+\nbroker-b 0 true [0-9]+\nAvg RT: "));
+  EXPECT_THAT(desk.Ok("clusterRT -a 3 --rounds 1"), ContainsRegex("\nsim broker-b [0-9.]+ 3 0\n"));
+  EXPECT_THAT(desk.Ok("brokerStatus -b $B"), HasSubstr("\nputMessageTimesTotal : 6\n"));
+}
+
+}  // namespace
+}  // namespace rmq::simtest

@@ -1,0 +1,24 @@
+# The subcommands run on any Runtime: sim-tests/scenarios/mqadmin_test.cc.
+rmq_library(NAME mqadmin_commands
+  SRCS
+    arguments.cc
+    brokers.cc
+    clients.cc
+    completion.cc
+    exports.cc
+    groups.cc
+    lookups.cc
+    messages.cc
+    mqadmin.cc
+    name_servers.cc
+    offsets.cc
+    output.cc
+    progress.cc
+    queries.cc
+    reading.cc
+    sending.cc
+    session.cc
+    text.cc
+    topics.cc
+  DEPS rmq::apps rmq::client)
+rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)

@@ -1,0 +1,249 @@
+#include <algorithm>
+
+#include "apps/mqadmin/session.h"
+#include "client/admin_call.h"
+#include "wire/from_chars.h"
+
+namespace rmq::mqadmin {
+namespace {
+
+using client::TextMap;
+
+// The number that a value of a broker's status begins with; 0 if there is none.
+template <typename Number>
+Number Leading(TextMap& status, const std::string& key) {
+  const std::string& text = status[key];
+  Number number = 0;
+  wire::FromChars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+auto FetchStatuses(Context& ctx, Session& s, const Brokers& brokers) {
+  return s.Each(ctx, brokers, [&](Context& own, const BrokerNode& broker) {
+    return client::FetchBrokerRuntimeInfo(own, s.client(), broker.address);
+  });
+}
+
+std::optional<seconds> IntervalOf(const Session& s) {
+  if (!s.args.Has("i")) return std::nullopt;
+  return seconds(s.args.Count("i"));
+}
+
+// `status` is empty for a broker that has not answered.
+void ShowBroker(Session& s, const BrokerNode& broker, TextMap status) {
+  const bool answers = !status.empty();
+  const auto count = [&](const std::string& key) { return Leading<int64_t>(status, key); };
+  const auto rate = [&](const std::string& key) { return Leading<double>(status, key); };
+  const auto between = [&](const std::string& kind, const char* from, const char* to) {
+    return count(kind + to) - count(kind + from);
+  };
+  const auto load = [&](const std::string& pool) {
+    return fmt::format("{},{}ms", count(pool + "ThreadPoolQueueSize"),
+                       count(pool + "ThreadPoolQueueHeadWaitTimeMills"));
+  };
+  const int64_t in_yesterday = between("msgPutTotal", "YesterdayMorning", "TodayMorning");
+  const int64_t out_yesterday = between("msgGetTotal", "YesterdayMorning", "TodayMorning");
+  const int64_t in_today = between("msgPutTotal", "TodayMorning", "TodayNow");
+  const int64_t out_today = between("msgGetTotal", "TodayMorning", "TodayNow");
+  // Brokers before 5.0 spell it with one r.
+  const double out_tps = std::max(rate("getTransferredTps"), rate("getTransferedTps"));
+  const int64_t oldest = count("earliestMessageTimeStamp");
+  const double age_hours =
+      oldest <= 0 ? 0 : static_cast<double>(s.clock().WallNow().ms - oldest) / 3.6e6;
+  const bool active = answers && status["brokerActive"] != "false";
+  if (s.args.Has("m")) {
+    s.out.Print("{:<16}  {:<32} {:>14} {:>14} {:>14} {:>14}\n", broker.cluster, broker.name,
+                in_yesterday, out_yesterday, in_today, out_today);
+  } else {
+    s.out.Print(
+        "{:<22}  {:<22}  {:<4}  {:<22} {:<16}  {:>16}  {:>30}  {:<22}  {:>11}  {:<12.2f}  {:<8.4f} "
+        " {:>10}\n",
+        broker.cluster, broker.name, broker.id, broker.address,
+        answers ? status["brokerVersionDesc"] : "NO_ANSWER",
+        fmt::format("{:9.2f}({})", rate("putTps"), load("send")),
+        fmt::format("{:9.2f}({}|{})", out_tps, load("pull"), load("ack")),
+        fmt::format("{}-{}({:.1f}w, {:.1f}, {:.1f})", count("timerReadBehind"),
+                    count("timerOffsetBehind"), rate("timerCongestNum") / 10000,
+                    rate("timerEnqueueTps"), rate("timerDequeueTps")),
+        count("pageCacheLockTimeMills"), age_hours, rate("commitLogDiskRatio"), active);
+  }
+  s.out.Row({{"cluster", broker.cluster},
+             {"brokerName", broker.name},
+             {"brokerId", broker.id},
+             {"address", broker.address},
+             {"answers", answers},
+             {"active", active},
+             {"version", status["brokerVersionDesc"]},
+             {"inTps", rate("putTps")},
+             {"outTps", out_tps},
+             {"inYesterday", in_yesterday},
+             {"outYesterday", out_yesterday},
+             {"inToday", in_today},
+             {"outToday", out_today},
+             {"oldestMessageHours", age_hours},
+             {"diskRatio", rate("commitLogDiskRatio")}});
+}
+
+Result<void> ClusterList(Context& ctx, Session& s) {
+  return s.Repeat(ctx, IntervalOf(s), [&]() -> Result<void> {
+    RMQ_TRY(const Brokers brokers, s.OfCluster(ctx, s.args.Text("c"), Roles::kAll));
+    const auto answers = FetchStatuses(ctx, s, brokers);
+    std::map<BrokerNode, TextMap> statuses(answers.begin(), answers.end());
+    if (s.args.Has("m")) {
+      s.out.Print("{:<16}  {:<32} {:>14} {:>14} {:>14} {:>14}\n", "#Cluster Name", "#Broker Name",
+                  "#InTotalYest", "#OutTotalYest", "#InTotalToday", "#OutTotalToday");
+    } else {
+      s.out.Print(
+          "{:<22}  {:<22}  {:<4}  {:<22} {:<16}  {:>16}  {:>30}  {:<22}  {:<11}  {:<12}  {:<8}  "
+          "{:<10}\n",
+          "#Cluster Name", "#Broker Name", "#BID", "#Addr", "#Version", "#InTPS(LOAD)",
+          "#OutTPS(LOAD)", "#Timer(Progress)", "#PCWait(ms)", "#Hour", "#SPACE", "#ACTIVATED");
+    }
+    for (const BrokerNode& broker : brokers) ShowBroker(s, broker, statuses[broker]);
+    return {};
+  });
+}
+
+Result<void> BrokerStatus(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  for (const auto& [broker, status] : FetchStatuses(ctx, s, brokers)) {
+    for (const auto& [key, value] : status) {
+      if (!s.args.Has("b")) s.out.Print("{:<24} ", broker.address);
+      s.out.Print("{:<32}: {}\n", key, value);
+    }
+    s.out.Row({{"address", broker.address}, {"status", status}});
+  }
+  return {};
+}
+
+Result<void> GetBrokerConfig(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  for (const auto& [broker, config] :
+       s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
+         return client::FetchBrokerConfig(own, s.client(), asked.address);
+       })) {
+    const BrokerNode& first = *std::ranges::find(brokers, broker.name, &BrokerNode::name);
+    if (broker.id == wire::kMasterId) {
+      s.out.Print("============{}{}============\n",
+                  s.args.Has("b") ? "" : "Master: ", broker.address);
+    } else {
+      s.out.Print("============My Master: {}=====Slave: {}============\n",
+                  first.id == wire::kMasterId ? first.address : "NO_MASTER", broker.address);
+    }
+    for (const auto& [key, value] : config) s.out.Print("{:<50}=  {}\n", key, value);
+    s.out.Print("\n");
+    s.out.Row({{"address", broker.address}, {"config", config}});
+  }
+  return {};
+}
+
+Result<void> SetBrokerConfig(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, s.args.Bool("a") ? Roles::kAll : Roles::kMasters));
+  const TextMap change = {{s.args.Text("k"), std::string(Trimmed(s.args.Text("v")))}};
+  for (const auto& [broker, remark] :
+       s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
+         return client::UpdateBrokerConfig(own, s.client(), asked.address, change);
+       })) {
+    s.out.Print("update broker config success, {}\n", broker.address);
+    s.out.Row({{"address", broker.address}, {"changed", change}, {"remark", remark}});
+    if (!remark.empty()) s.out.Note(broker.address + ": " + remark);
+  }
+  return {};
+}
+
+void ShowReplication(Session& s, const BrokerNode& broker, const wire::HaRuntimeInfo& info) {
+  s.out.Row({{"address", broker.address}, {"status", info}});
+  if (!info.master) {
+    const auto slave = info.ha_client_runtime_info.value_or(wire::HaClientRuntimeInfo{});
+    s.out.Print("\n#MasterAddr\t{}\n#CommitLogMaxOffset\t{}\n#TransferSpeed(KB/s)\t{:.2f}\n",
+                slave.master_addr, slave.max_offset,
+                static_cast<double>(slave.transferred_byte_in_second) / 1024);
+    s.out.Print("#LastReadTime\t{}\n#LastWriteTime\t{}\n#MasterFlushOffset\t{}\n",
+                MillisecondText(s.clock(), slave.last_read_timestamp),
+                MillisecondText(s.clock(), slave.last_write_timestamp), slave.master_flush_offset);
+    return;
+  }
+  s.out.Print(
+      "\n#MasterAddr\t{}\n#MasterCommitLogMaxOffset\t{}\n#SlaveNum\t{}\n#InSyncSlaveNum\t{}\n",
+      broker.address, info.master_commit_log_max_offset, info.ha_connection_info.size(),
+      info.in_sync_slave_nums);
+  s.out.Print("{:<32}  {:<16} {:>16} {:>16} {:>16} {:>16}\n", "#SlaveAddr", "#SlaveAckOffset",
+              "#Diff", "#TransferSpeed(KB/s)", "#Status", "#TransferFromWhere");
+  for (const wire::HaConnectionRuntimeInfo& slave : info.ha_connection_info) {
+    s.out.Print("{:<32}  {:<16} {:>16} {:>16.2f} {:>16} {:>16}\n", slave.addr,
+                slave.slave_ack_offset, slave.diff,
+                static_cast<double>(slave.transferred_byte_in_second) / 1024,
+                slave.in_sync ? "OK" : "Fall Behind", slave.transfer_from_where);
+  }
+}
+
+Result<void> HaStatus(Context& ctx, Session& s) {
+  return s.Repeat(ctx, IntervalOf(s), [&]() -> Result<void> {
+    RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kMasters));
+    for (const auto& [broker, info] :
+         s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
+           return client::FetchHaStatus(own, s.client(), asked.address);
+         })) {
+      ShowReplication(s, broker, info);
+    }
+    return {};
+  });
+}
+
+template <wire::RequestCode Code>
+Result<void> CleanUp(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  for (const BrokerNode& broker : s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
+         return client::TellServer(own, s.client(), asked.address, wire::MakeRequest(Code),
+                                   "clean up");
+       })) {
+    s.out.Row({{"address", broker.address}});
+  }
+  s.out.Print("{}\n", s.out.failed() ? "false" : "success");
+  return {};
+}
+
+}  // namespace
+
+Subject BrokerSubject() {
+  using Code = wire::RequestCode;
+  constexpr Option kInterval = {"i", "interval", kCount, "repeat every so many seconds"};
+  const std::vector<Option> anywhere = {{"b", "brokerAddr", kAddress, "on this broker alone"},
+                                        kOnlyClusterFlag};
+  return {"Cluster and brokers",
+          {{"clusterList",
+            "List the brokers with their traffic",
+            ClusterList,
+            {{"c", "clusterName", kName, "of this cluster alone"},
+             {"m", "moreStats", kNothing, "show the messages of yesterday and today"},
+             kInterval,
+             kRoundsFlag}},
+           {"brokerStatus",
+            "Show the counters of brokers",
+            BrokerStatus,
+            {kOneBrokerFlag, kWholeClusterFlag}},
+           {"getBrokerConfig",
+            "Show the settings of brokers",
+            GetBrokerConfig,
+            {kOneBrokerFlag, kWholeClusterFlag}},
+           {"updateBrokerConfig",
+            "Change a setting of brokers",
+            SetBrokerConfig,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             {"k", "key", kName, "the setting", kRequired},
+             {"v", "value", kAnyText, "its new value", kRequired},
+             {"a", "updateAllBroker", kBool, "on the slaves of the cluster too (false)"}}},
+           {"haStatus",
+            "Show how far replicas are behind their master",
+            HaStatus,
+            {kOneBrokerFlag, kWholeClusterFlag, kInterval, kRoundsFlag}},
+           {"cleanExpiredCQ", "Delete queues whose messages have all expired",
+            CleanUp<Code::kCleanExpiredConsumeQueue>, anywhere},
+           {"cleanUnusedTopic", "Delete the queues of topics that no longer exist",
+            CleanUp<Code::kCleanUnusedTopic>, anywhere},
+           {"deleteExpiredCommitLog", "Delete expired CommitLog files now",
+            CleanUp<Code::kDeleteExpiredCommitLog>, anywhere}}};
+}
+
+}  // namespace rmq::mqadmin

@@ -1,0 +1,153 @@
+#include <algorithm>
+
+#include "apps/mqadmin/lookups.h"
+#include "client/admin_call.h"
+#include "wire/name_rules.h"
+
+namespace rmq::mqadmin {
+namespace {
+
+constexpr std::string_view kGroupsOfApacheTools[] = {
+    "DEFAULT_CONSUMER",   "TOOLS_CONSUMER",  "FILTERSRV_CONSUMER",    "SELF_TEST_C_GROUP",
+    "CID_ONS-HTTP-PROXY", "CID_ONSAPI_PULL", "CID_ONSAPI_PERMISSION", "CID_ONSAPI_OWNER"};
+
+constexpr std::string_view kExportedKeys[] = {"autoCreateSubscriptionGroup",
+                                              "autoCreateTopicEnable",
+                                              "brokerClusterName",
+                                              "brokerId",
+                                              "brokerName",
+                                              "brokerRole",
+                                              "fileReservedTime",
+                                              "filterServerNums",
+                                              "flushDiskType",
+                                              "maxMessageSize",
+                                              "messageDelayLevel",
+                                              "msgTraceTopicName",
+                                              "slaveReadEnable",
+                                              "traceOn",
+                                              "traceTopicEnable",
+                                              "useTLS"};
+
+// An export that lacks a broker would pass for a whole one, and is not written.
+template <typename Bean>
+Result<void> WriteExport(Context& ctx, Session& s, const std::string& name, const Bean& bean) {
+  if (s.out.failed()) return Fail(ErrorCode::kUnavailable, name + " is not written");
+  RMQ_TRY(const std::string path,
+          s.WriteFile(ctx, s.args.Text("f", s.shell().temporary_directory + "/rocketmq/export"),
+                      name, wire::ToJson(bean, {.quote_keys = true, .pretty = true})));
+  s.out.Print("export {} success\n", path);
+  s.out.Whole(JsonObject({{"path", path}}));
+  return {};
+}
+
+struct ExportedMetadata {
+  int64_t export_time = 0;
+  std::optional<std::map<std::string, wire::SubscriptionGroupConfig>> groups;
+  std::optional<std::map<std::string, wire::TopicConfig>> topics;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("exportTime", export_time);
+    v.Field("subscriptionGroupTable", groups);
+    v.Field("topicConfigTable", topics);
+  }
+};
+
+Result<ExportedMetadata> FetchUserMetadata(Context& ctx, Session& s, const std::string& broker) {
+  RMQ_TRY(auto topics, client::FetchAllTopicConfigs(ctx, s.client(), broker));
+  RMQ_TRY(auto groups, client::FetchAllGroups(ctx, s.client(), broker));
+  RMQ_TRY(
+      const auto system,
+      client::AskForBody<wire::TopicList>(
+          ctx, s.client(), broker,
+          wire::MakeRequest(wire::RequestCode::kGetSystemTopicListFromBroker), "system topics"));
+  std::erase_if(topics.topic_config_table, [&](const auto& topic) {
+    return system.topic_list.contains(topic.first) || wire::IsSystemTopic(topic.first) ||
+           (!s.args.Has("s") && IsTopicOfGroup(topic.first));
+  });
+  std::erase_if(groups.subscription_group_table, [](const auto& group) {
+    return wire::IsSystemGroup(group.first) ||
+           std::ranges::count(kGroupsOfApacheTools, group.first) > 0;
+  });
+  return ExportedMetadata{.groups = std::move(groups.subscription_group_table),
+                          .topics = std::move(topics.topic_config_table)};
+}
+
+// As with Apache's, the numbers of queues are the sums over the brokers.
+Result<void> ExportMetadata(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  std::map<std::string, wire::TopicConfig> topics;
+  std::map<std::string, wire::SubscriptionGroupConfig> groups;
+  for (const auto& [master, own] :
+       s.Each(ctx, masters, [&](Context& each, const BrokerNode& asked) {
+         return FetchUserMetadata(each, s, asked.address);
+       })) {
+    for (const auto& [name, topic] : *own.topics) {
+      if (topics.emplace(name, topic).second) continue;
+      topics[name].read_queue_nums += topic.read_queue_nums;
+      topics[name].write_queue_nums += topic.write_queue_nums;
+    }
+    for (const auto& [name, group] : *own.groups) {
+      if (!groups.emplace(name, group).second)
+        groups[name].retry_queue_nums += group.retry_queue_nums;
+    }
+  }
+  ExportedMetadata all{.export_time = s.clock().WallNow().ms};
+  if (s.args.Has("t") || !s.args.Has("g")) all.topics = std::move(topics);
+  if (!s.args.Has("t")) all.groups = std::move(groups);
+  return WriteExport(ctx, s,
+                     s.args.Has("t")   ? "topic.json"
+                     : s.args.Has("g") ? "subscriptionGroup.json"
+                                       : "metadata.json",
+                     all);
+}
+
+struct ExportedConfigs {
+  std::map<std::string, client::TextMap> brokers;
+  std::map<std::string, int64_t> scale;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("brokerConfigs", brokers);
+    v.Field("clusterScale", scale);
+  }
+};
+
+Result<void> ExportConfigs(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  ExportedConfigs all{.scale = {{"masterBrokerSize", std::ssize(masters)},
+                                {"namesrvSize", std::ssize(s.NameServers())},
+                                {"slaveBrokerSize", std::ssize(brokers) - std::ssize(masters)}}};
+  for (auto& [master, config] : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
+         return client::FetchBrokerConfig(own, s.client(), asked.address);
+       })) {
+    std::erase_if(
+        config, [](const auto& key) { return std::ranges::count(kExportedKeys, key.first) == 0; });
+    all.brokers[master.name] = std::move(config);
+  }
+  return WriteExport(ctx, s, "configs.json", all);
+}
+
+}  // namespace
+
+Subject ExportSubject() {
+  constexpr Option kDirectory = {"f", "filePath", kPath,
+                                 "into this directory (/tmp/rocketmq/export)"};
+  return {"Exports",
+          {{"exportMetadata",
+            "Write the topics and groups of users to a file",
+            ExportMetadata,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kDirectory,
+             {"t", "topic", kNothing, "the topics alone"},
+             {"g", "subscriptionGroup", kNothing, "the groups alone"},
+             {"s", "specialTopic", kNothing, "with the topics of retries and dead letters"}}},
+           {"exportConfigs",
+            "Write the main settings of the brokers to a file",
+            ExportConfigs,
+            {{"c", "clusterName", kName, "of this cluster", kRequired}, kDirectory}}}};
+}
+
+}  // namespace rmq::mqadmin

@@ -1,0 +1,222 @@
+#include <fmt/ranges.h>
+
+#include "apps/mqadmin/lookups.h"
+#include "client/admin_call.h"
+#include "wire/name_rules.h"
+
+namespace rmq::mqadmin {
+namespace {
+
+using GroupConfig = wire::SubscriptionGroupConfig;
+
+std::string JavaRetryPolicy(const wire::GroupRetryPolicy& policy) {
+  std::string exponential = "null";
+  std::string customized = "null";
+  if (const auto& given = policy.exponential_retry_policy) {
+    exponential = fmt::format("ExponentialRetryPolicy{{initial={}, max={}, multiplier={}}}",
+                              given->initial, given->max, given->multiplier);
+  }
+  if (const auto& given = policy.customized_retry_policy) {
+    customized = fmt::format("CustomizedRetryPolicy{{next=[{}]}}", fmt::join(given->next, ", "));
+  }
+  return fmt::format(
+      "GroupRetryPolicy{{type={}, exponentialRetryPolicy={}, customizedRetryPolicy={}}}",
+      EnumName(policy.type), exponential, customized);
+}
+
+// In Java's order and words; `absent` stands for what the group lacks.
+std::vector<std::pair<std::string_view, std::string>> JavaGroupFields(const GroupConfig& group,
+                                                                      std::string_view absent) {
+  std::string subscriptions(absent);
+  if (group.subscription_data_set.has_value()) {
+    std::vector<std::string> each;
+    for (const wire::SimpleSubscriptionData& one : *group.subscription_data_set) {
+      each.push_back(fmt::format(
+          "SimpleSubscriptionData{{topic={}, expressionType={}, expression={}, version={}}}",
+          one.topic, one.expression_type, one.expression, one.version));
+    }
+    subscriptions = fmt::format("[{}]", fmt::join(each, ", "));
+  }
+  using fmt::to_string;
+  return {{"groupName", group.group_name},
+          {"consumeEnable", to_string(group.consume_enable)},
+          {"consumeFromMinEnable", to_string(group.consume_from_min_enable)},
+          {"consumeBroadcastEnable", to_string(group.consume_broadcast_enable)},
+          {"consumeMessageOrderly", to_string(group.consume_message_orderly)},
+          {"retryQueueNums", to_string(group.retry_queue_nums)},
+          {"retryMaxTimes", to_string(group.retry_max_times)},
+          {"groupRetryPolicy", JavaRetryPolicy(group.group_retry_policy)},
+          {"brokerId", to_string(group.broker_id)},
+          {"whichBrokerWhenConsumeSlowly", to_string(group.which_broker_when_consume_slowly)},
+          {"notifyConsumerIdsChangedEnable", to_string(group.notify_consumer_ids_changed_enable)},
+          {"groupSysFlag", to_string(group.group_sys_flag)},
+          {"consumeTimeoutMinute", to_string(group.consume_timeout_minute)},
+          {"subscriptionDataSet", subscriptions},
+          {"attributes", JavaMap(group.attributes)}};
+}
+
+Result<void> UpdateSubGroup(Context& ctx, Session& s) {
+  GroupConfig group{.broker_id = s.args.Number("i"),
+                    .consume_broadcast_enable = s.args.Bool("d"),
+                    .consume_enable = s.args.Bool("s", true),
+                    .consume_from_min_enable = s.args.Bool("m"),
+                    .consume_message_orderly = s.args.Bool("o"),
+                    .group_name = s.args.Text("g"),
+                    .notify_consumer_ids_changed_enable = s.args.Bool("a", true)};
+  group.retry_max_times = s.args.Count("r", group.retry_max_times);
+  group.retry_queue_nums = s.args.Count("q", group.retry_queue_nums);
+  group.which_broker_when_consume_slowly =
+      s.args.Number("w", group.which_broker_when_consume_slowly);
+  RMQ_TRY(wire::ValidateGroup(group.group_name));
+  RMQ_TRY(group.attributes, ParseAttributes(s.args.Text("attributes")));
+  const auto policy = wire::FromJson<wire::GroupRetryPolicy>(s.args.Text("p", "{}"));
+  if (!policy.has_value()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "-p (--groupRetryPolicy): " + policy.error().message());
+  }
+  group.group_retry_policy = *policy;
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
+    return client::CreateGroup(own, s.client(), master.address, group);
+  });
+  for (const BrokerNode& master : done) {
+    s.out.Print("create subscription group to {} success.\n", master.address);
+    s.out.Row({{"address", master.address}, {"group", group}});
+  }
+  if (!done.empty())
+    s.out.Print("SubscriptionGroupConfig{}\n", JavaMap(JavaGroupFields(group, "null")));
+  return {};
+}
+
+Result<void> UpdateSubGroupList(Context& ctx, Session& s) {
+  wire::SubscriptionGroupList body;
+  RMQ_TRY(body.group_config_list, s.ReadList<GroupConfig>(ctx));
+  size_t number = 0;
+  for (GroupConfig& group : body.group_config_list) {
+    ++number;
+    if (auto valid = wire::ValidateGroup(group.group_name); !valid.has_value()) {
+      return Fail(WithContext(std::move(valid).error(),
+                              fmt::format("{}: groupName of entry {}", s.args.Text("f"), number)));
+    }
+    group.attributes = client::AttributeChanges(group.attributes);
+  }
+  if (number == 0) return {};
+  auto request = wire::MakeRequest(wire::RequestCode::kUpdateAndCreateSubscriptionGroupList);
+  request.body = Bytes::Copy(wire::ToJson(body));
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  for (const BrokerNode& master : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
+         return client::TellServer(own, s.client(), asked.address, request, "create groups");
+       })) {
+    s.out.Print("submit batch of {}group config to {} success, please check the result later.\n",
+                s.args.Has("b") ? "" : "subscription ", master.address);
+    s.out.Row({{"address", master.address}, {"groupCount", number}});
+  }
+  return {};
+}
+
+Result<void> DeleteSubGroup(Context& ctx, Session& s) {
+  const std::string group = s.args.Text("g");
+  const std::string cluster = s.args.Has("b") ? "" : s.args.Text("c");
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  for (const BrokerNode& master : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
+         return client::DeleteGroup(own, s.client(), asked.address, group, s.args.Bool("r"));
+       })) {
+    s.out.Print("delete subscription group [{}] from broker [{}]{} success.\n", group,
+                master.address, cluster.empty() ? "" : " in cluster [" + cluster + "]");
+    s.out.Row({{"address", master.address}, {"group", group}});
+  }
+  if (cluster.empty() || s.out.failed()) return {};
+  for (const std::string& topic : {wire::RetryTopic(group), wire::DlqTopic(group)}) {
+    DeleteTopicEverywhere(ctx, s, masters, cluster, topic);
+  }
+  return {};
+}
+
+Result<void> GetConsumerConfig(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.OfCluster(ctx, "", Roles::kOneOfEachName));
+  RMQ_TRY(const auto found, FindGroup(ctx, s, brokers, s.args.Text("g")));
+  for (const auto& [broker, group] : found) {
+    s.out.Print("{0:=<29}{1}:{2}{0:=<29}\n", "", broker.cluster, broker.name);
+    for (const auto& [name, value] : JavaGroupFields(group, "")) {
+      s.out.Print("{:<40}=  {}\n", name, value);
+    }
+    s.out.Row({{"cluster", broker.cluster}, {"brokerName", broker.name}, {"group", group}});
+  }
+  return {};
+}
+
+Result<void> SetConsumeMode(Context& ctx, Session& s) {
+  const std::string mode = s.args.Text("m");
+  if (mode != "PULL" && mode != "POP") {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("-m (--mode) takes PULL or POP, not '{}'", mode));
+  }
+  const Json wanted = JsonObject({{"consumerGroup", s.args.Text("g")},
+                                  {"mode", mode},
+                                  {"popShareQueueNum", s.args.Count("q")},
+                                  {"topic", s.args.Text("t")}});
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kSetMessageRequestMode);
+  request.body = Bytes::Copy(wanted.text);
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
+    return client::TellServer(own, s.client(), master.address, request, "set consume mode");
+  });
+  for (const BrokerNode& master : done) {
+    s.out.Print("set consume mode to {} success.\n", master.address);
+    s.out.Row({{"address", master.address}, {"request", wanted}});
+  }
+  if (done.empty()) return {};
+  s.out.Print("topic[{}] group[{}] consume mode[{}] popShareQueueNum[{}]\n", s.args.Text("t"),
+              s.args.Text("g"), mode, s.args.Count("q"));
+  return {};
+}
+
+}  // namespace
+
+Subject GroupSubject() {
+  constexpr Option kGroup = {"g", "groupName", kName, "the group", kRequired};
+  return {
+      "Consumer groups",
+      {{"updateSubGroup",
+        "Make a group, or replace its settings",
+        UpdateSubGroup,
+        {kOneBrokerFlag,
+         kWholeClusterFlag,
+         kGroup,
+         {"s", "consumeEnable", kBool, "it may consume (true)"},
+         {"m", "consumeFromMinEnable", kBool, "it may begin with the oldest message (false)"},
+         {"d", "consumeBroadcastEnable", kBool, "it may broadcast (false)"},
+         {"o", "consumeMessageOrderly", kBool, "it consumes in order (false)"},
+         {"q", "retryQueueNums", kCount, "queues of its retry topic (1)"},
+         {"r", "retryMaxTimes", kCount, "retries before a message is dead (16)"},
+         {"p", "groupRetryPolicy", kName, R"(JSON, as {"type":"EXPONENTIAL"})"},
+         {"i", "brokerId", kNumber, "the replica that it reads from (0)"},
+         {"w", "whichBrokerWhenConsumeSlowly", kNumber, "the same when it is far behind (1)"},
+         {"a", "notifyConsumerIdsChanged", kBool, "members are told who comes and goes (true)"},
+         {"", "attributes", kAnyText, "changes, as +a=b,-c"}}},
+       {"updateSubGroupList",
+        "Make or change the groups of a file",
+        UpdateSubGroupList,
+        {kOneBrokerFlag,
+         kWholeClusterFlag,
+         {"f", "filename", kPath, R"(JSON, as [{"groupName":"a","retryMaxTimes":3}])", kRequired}}},
+       {"deleteSubGroup",
+        "Delete a group; with -c its retries and dead letters too",
+        DeleteSubGroup,
+        {kOneBrokerFlag,
+         kWholeClusterFlag,
+         kGroup,
+         {"r", "removeOffset", kBool, "delete its offsets too (false)"}}},
+       {"getConsumerConfig", "Show the settings of a group", GetConsumerConfig, {kGroup}},
+       {"setConsumeMode",
+        "Choose how a group gets the messages of a topic",
+        SetConsumeMode,
+        {kOneBrokerFlag,
+         kWholeClusterFlag,
+         kGroup,
+         {"t", "topicName", kName, "the topic", kRequired},
+         {"m", "mode", kName, "PULL, or on Apache brokers POP", kRequired},
+         {"q", "popShareQueueNum", kCount, "with POP, queues that members share (0)"}}}}};
+}
+
+}  // namespace rmq::mqadmin

@@ -1,0 +1,138 @@
+#include "apps/mqadmin/lookups.h"
+
+#include "wire/name_rules.h"
+
+namespace rmq::mqadmin {
+
+Result<client::TextMap> ParseAttributes(std::string_view text) {
+  client::TextMap changes;
+  for (const std::string& change : SplitList(text, ',')) {
+    const size_t equals = change.find('=');
+    const bool sets = change.starts_with('+') && equals > 1 && equals < change.size() - 1;
+    const bool removes =
+        change.starts_with('-') && change.size() > 1 && equals == std::string::npos;
+    if (!sets && !removes) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("attribute '{}' is neither +name=value nor -name", change));
+    }
+    changes[change.substr(0, equals)] = sets ? change.substr(equals + 1) : "";
+  }
+  return changes;
+}
+
+bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,
+                      const std::string& key, const std::optional<std::string>& value) {
+  const Brokers servers = session.NameServers();
+  const Brokers done = session.Each(ctx, servers, [&](Context& own, const BrokerNode& server) {
+    if (!value.has_value()) {
+      return client::DeleteKvConfig(own, session.client(), server.address, space, key);
+    }
+    return client::PutKvConfig(own, session.client(), server.address, space, key, *value);
+  });
+  return done == servers;
+}
+
+bool DeleteTopicEverywhere(Context& ctx, Session& session, const Brokers& masters,
+                           const std::string& cluster, const std::string& topic) {
+  const Brokers deleted = session.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
+    return client::DeleteTopicInBroker(own, session.client(), master.address, topic);
+  });
+  // The route stays while it leads to a broker that has the topic.
+  if (deleted != masters || masters.empty()) return false;
+  const Brokers servers = session.NameServers();
+  return servers == session.Each(ctx, servers, [&](Context& own, const BrokerNode& server) {
+    return client::DeleteTopicInNameServer(own, session.client(), server.address, topic, cluster);
+  });
+}
+
+void Members::Add(const BrokerNode& broker, const wire::ConsumerConnection& connected) {
+  for (const wire::Connection& member : connected.connection_set) {
+    if (broker_of.empty()) {
+      group = connected;
+      group.connection_set.clear();
+    }
+    if (broker_of.emplace(member.client_id, broker).second) group.connection_set.push_back(member);
+  }
+}
+
+Members FetchMembers(Context& ctx, Session& session, const Brokers& brokers,
+                     const std::string& group) {
+  Members members;
+  for (const auto& [broker, connected] :
+       session.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
+         return OrEmpty(
+             client::FetchConsumerConnections(own, session.client(), asked.address, group));
+       })) {
+    members.Add(broker, connected);
+  }
+  return members;
+}
+
+Result<std::vector<std::pair<BrokerNode, wire::SubscriptionGroupConfig>>> FindGroup(
+    Context& ctx, Session& session, const Brokers& brokers, const std::string& group) {
+  const auto tables = session.Each(ctx, brokers, [&](Context& own, const BrokerNode& broker) {
+    return client::FetchAllGroups(own, session.client(), broker.address);
+  });
+  std::vector<std::pair<BrokerNode, wire::SubscriptionGroupConfig>> found;
+  std::vector<std::string> others;
+  for (const auto& [broker, table] : tables) {
+    for (const auto& [name, config] : table.subscription_group_table) {
+      if (name == group) found.emplace_back(broker, config);
+      others.push_back(name);
+    }
+  }
+  if (!found.empty() || tables.size() < brokers.size()) return found;
+  return Fail(ErrorCode::kNotFound,
+              fmt::format("group {} does not exist{}", group, DidYouMean(group, others)));
+}
+
+Result<void> Members::KeepOnly(const std::string& group_name, const std::string& client_id) {
+  std::vector<std::string> others;
+  for (const auto& [id, broker] : broker_of) others.push_back(id);
+  std::erase_if(broker_of, [&](const auto& member) { return member.first != client_id; });
+  if (!broker_of.empty()) return {};
+  return Fail(ErrorCode::kNotFound, fmt::format("group {} has no member {}{}", group_name,
+                                                client_id, DidYouMean(client_id, others)));
+}
+
+RunningInfos FetchRunningInfos(Context& ctx, Session& session, const Members& members,
+                               const std::string& group, bool with_stacks) {
+  std::vector<std::string> ids;
+  for (const auto& [id, broker] : members.broker_of) ids.push_back(id);
+  auto answers = client::AskEach(ctx, ids, [&](Context& own, const std::string& id) {
+    return client::FetchConsumerRunningInfo(own, session.client(), members.broker_of.at(id).address,
+                                            group, id, with_stacks);
+  });
+  RunningInfos infos;
+  for (size_t i = 0; i < ids.size(); ++i) {
+    if (answers[i].has_value()) {
+      infos[ids[i]] = *std::move(answers[i]);
+    } else {
+      session.out.Report(answers[i].error());
+    }
+  }
+  return infos;
+}
+
+bool IsTopicOfGroup(const std::string& topic) {
+  return wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic);
+}
+
+Result<std::map<std::string, std::set<std::string>>> FetchReaders(
+    Context& ctx, client::ClientInstance& client, const std::string& broker,
+    const std::set<std::string>& topics) {
+  RMQ_TRY(const auto table, client::FetchAllTopicConfigs(ctx, client, broker));
+  std::vector<std::string> own_topics;
+  for (const auto& [topic, config] : table.topic_config_table) {
+    if (topics.contains(topic)) own_topics.push_back(topic);
+  }
+  auto groups = AskAll(ctx, own_topics, [&](Context& own, const std::string& topic) {
+    return client::FetchGroupsOfTopic(own, client, broker, topic);
+  });
+  if (!groups.has_value()) return Fail(std::move(groups).error());
+  std::map<std::string, std::set<std::string>> readers;
+  for (size_t i = 0; i < own_topics.size(); ++i) readers[own_topics[i]] = std::move((*groups)[i]);
+  return readers;
+}
+
+}  // namespace rmq::mqadmin

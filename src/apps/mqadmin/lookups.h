@@ -1,0 +1,47 @@
+// The steps that subcommands of several subjects share. A server that fails is reported in the
+// Session.
+#pragma once
+
+#include "apps/mqadmin/session.h"
+
+namespace rmq::mqadmin {
+
+// "+a=b,-c" as client::CreateTopic takes it. kInvalidArgument.
+Result<client::TextMap> ParseAttributes(std::string_view text);
+
+// Sets a key of the key-value store, or without a value deletes it. False: a NameServer has failed.
+bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,
+                      const std::string& key, const std::optional<std::string>& value);
+// Deletes a topic on `masters` of `cluster`, and then its route. False: a server has failed.
+bool DeleteTopicEverywhere(Context& ctx, Session& session, const Brokers& masters,
+                           const std::string& cluster, const std::string& topic);
+
+// The members of a group on `brokers`, and for each client id a broker that it is connected to.
+struct Members {
+  wire::ConsumerConnection group;
+  std::map<std::string, BrokerNode> broker_of;
+  // Adds what one broker has answered.
+  void Add(const BrokerNode& broker, const wire::ConsumerConnection& connected);
+  // kNotFound: the group has no such member.
+  Result<void> KeepOnly(const std::string& group_name, const std::string& client_id);
+};
+Members FetchMembers(Context& ctx, Session& session, const Brokers& brokers,
+                     const std::string& group);
+
+// What the members say of themselves, by client id. Those that don't answer are reported.
+using RunningInfos = std::map<std::string, wire::ConsumerRunningInfo>;
+RunningInfos FetchRunningInfos(Context& ctx, Session& session, const Members& members,
+                               const std::string& group, bool with_stacks);
+
+// Of retries or of dead letters.
+bool IsTopicOfGroup(const std::string& topic);
+// The groups that read each of those among `topics` that a broker has.
+Result<std::map<std::string, std::set<std::string>>> FetchReaders(
+    Context& ctx, client::ClientInstance& client, const std::string& broker,
+    const std::set<std::string>& topics);
+
+// The brokers among `brokers` that have a group. kNotFound: none has, and all have answered.
+Result<std::vector<std::pair<BrokerNode, wire::SubscriptionGroupConfig>>> FindGroup(
+    Context& ctx, Session& session, const Brokers& brokers, const std::string& group);
+
+}  // namespace rmq::mqadmin

@@ -1,0 +1,43 @@
+// mqadmin: the administrator's command line.
+#include <cstdio>
+
+#include "apps/mqadmin/mqadmin.h"
+#include "apps/program.h"
+#include "real/real_runtime.h"
+
+namespace {
+
+void WriteTo(std::FILE* stream, std::string_view text) {
+  (void)std::fwrite(text.data(), 1, text.size(), stream);
+  (void)std::fflush(stream);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) {
+  rmq::apps::OpenStandardStreams();
+  rmq::mqadmin::Shell shell{.arguments = rmq::apps::Arguments(argc, argv),
+                            .name_servers = rmq::apps::Environment("NAMESRV_ADDR"),
+                            .out = [](std::string_view text) { WriteTo(stdout, text); },
+                            .err = [](std::string_view text) { WriteTo(stderr, text); }};
+  if (const std::string directory = rmq::apps::Environment("TMPDIR"); !directory.empty()) {
+    shell.temporary_directory = directory;
+  }
+  // Signals keep their meaning, so that Ctrl-C and `| head` end it. Every failure reaches stderr as
+  // a line of the subcommand, and the client's log would repeat it.
+  auto runtime = rmq::real::RealRuntime::Create({.log_sink = [](std::string_view) {},
+                                                 .io_uring = rmq::real::IoUring::kOff,
+                                                 .handle_signals = false,
+                                                 .own_process = false});
+  if (!runtime.has_value()) {
+    shell.err("mqadmin: " + runtime.error().message() + "\n");
+    return rmq::apps::kFailed;
+  }
+  int code = 0;
+  (*runtime)->Run([&](rmq::Context& ctx, rmq::runtime::Runtime& world) {
+    code = rmq::mqadmin::RunMqadmin(ctx, world, shell);
+  });
+  if (std::ferror(stdout) == 0) return code;
+  shell.err("mqadmin: stdout has not taken all of the output\n");
+  return rmq::apps::kFailed;
+}

@@ -1,0 +1,27 @@
+// mqadmin: Apache's subcommands, flags and tables, as a function that runs on any Runtime.
+// Rules: spec/client/mqadmin.md.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "runtime/runtime.h"
+
+namespace rmq::mqadmin {
+
+// What a run has from the shell that starts it.
+struct Shell {
+  std::vector<std::string> arguments;  // without the program's name
+  std::string name_servers;            // $NAMESRV_ADDR
+  std::string temporary_directory = "/tmp";
+  std::function<void(std::string_view)> out;
+  std::function<void(std::string_view)> err;
+};
+
+// Returns the exit code: 0 done, 1 failed in whole or in part, 2 wrong usage. A subcommand that
+// repeats itself also ends with `ctx`.
+int RunMqadmin(Context& ctx, runtime::Runtime& runtime, const Shell& shell);
+
+}  // namespace rmq::mqadmin

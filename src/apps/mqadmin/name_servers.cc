@@ -1,0 +1,105 @@
+#include <fmt/ranges.h>
+
+#include "apps/mqadmin/lookups.h"
+
+namespace rmq::mqadmin {
+namespace {
+
+Result<void> GetNamesrvConfig(Context& ctx, Session& s) {
+  for (const auto& [server, config] :
+       s.Each(ctx, s.NameServers(), [&](Context& own, const BrokerNode& asked) {
+         return client::FetchNameServerConfig(own, s.client(), asked.address);
+       })) {
+    s.out.Print("============{}============\n", server.address);
+    for (const auto& [key, value] : config) s.out.Print("{:<50}=  {}\n", key, value);
+    s.out.Row({{"address", server.address}, {"config", config}});
+  }
+  return {};
+}
+
+Result<void> UpdateNamesrvConfig(Context& ctx, Session& s) {
+  const std::string key = s.args.Text("k");
+  const client::TextMap change = {{key, std::string(Trimmed(s.args.Text("v")))}};
+  std::vector<std::string> changed;
+  for (const auto& [server, remark] :
+       s.Each(ctx, s.NameServers(), [&](Context& own, const BrokerNode& asked) {
+         return client::UpdateNameServerConfig(own, s.client(), asked.address, change);
+       })) {
+    changed.push_back(server.address);
+    s.out.Row({{"address", server.address}, {"changed", change}, {"remark", remark}});
+    if (!remark.empty()) s.out.Note(server.address + ": " + remark);
+  }
+  if (changed.empty()) return {};
+  s.out.Print("update name server config success![{}]\n{} : {}\n",
+              fmt::to_string(fmt::join(changed, ", ")), key, change.at(key));
+  return {};
+}
+
+template <bool Add>
+Result<void> ChangeWritePermission(Context& ctx, Session& s) {
+  const std::string name = s.args.Text("b");
+  for (const auto& [server, topics] :
+       s.Each(ctx, s.NameServers(), [&](Context& own, const BrokerNode& asked) {
+         return (Add ? client::AddWritePermission : client::WipeWritePermission)(
+             own, s.client(), asked.address, name);
+       })) {
+    if (topics == 0) {
+      s.out.Report(Error(ErrorCode::kNotFound,
+                         fmt::format("NameServer {} knows no broker {}", server.address, name)));
+      continue;
+    }
+    s.out.Print("{} write perm of broker[{}] in name server[{}] OK, {}\n", Add ? "add" : "wipe",
+                name, server.address, topics);
+    s.out.Row({{"address", server.address}, {"brokerName", name}, {"topicCount", topics}});
+  }
+  return {};
+}
+
+Result<void> UpdateKvConfig(Context& ctx, Session& s) {
+  if (SetKeyEverywhere(ctx, s, s.args.Text("s"), s.args.Text("k"), s.args.Text("v"))) {
+    s.out.Print("create or update kv config to namespace success.\n");
+    s.out.Row(
+        {{"namespace", s.args.Text("s")}, {"key", s.args.Text("k")}, {"value", s.args.Text("v")}});
+  }
+  return {};
+}
+
+Result<void> RemoveKvConfig(Context& ctx, Session& s) {
+  if (SetKeyEverywhere(ctx, s, s.args.Text("s"), s.args.Text("k"), std::nullopt)) {
+    s.out.Print("delete kv config from namespace success.\n");
+    s.out.Row({{"namespace", s.args.Text("s")}, {"key", s.args.Text("k")}});
+  }
+  return {};
+}
+
+}  // namespace
+
+Subject NameServerSubject() {
+  constexpr Option kBroker = {"b", "brokerName", kName, "the broker, by name", kRequired};
+  constexpr Option kSpace = {"s", "namespace", kName, "the namespace", kRequired};
+  constexpr Option kKey = {"k", "key", kName, "the key", kRequired};
+  return {"NameServers",
+          {{"getNamesrvConfig", "Show the settings of the NameServers", GetNamesrvConfig, {}},
+           {"updateNamesrvConfig",
+            "Change a setting of the NameServers",
+            UpdateNamesrvConfig,
+            {kKey, {"v", "value", kAnyText, "its new value", kRequired}}},
+           {"wipeWritePerm",
+            "Take a broker out of the routes of producers",
+            ChangeWritePermission<false>,
+            {kBroker}},
+           {"addWritePerm",
+            "Put a broker back into the routes of producers",
+            ChangeWritePermission<true>,
+            {kBroker}},
+           {"updateKvConfig",
+            "Set a key in the key-value store",
+            UpdateKvConfig,
+            {kSpace, kKey, {"v", "value", kName, "its value", kRequired}}},
+           {"deleteKvConfig",
+            "Delete a key from the key-value store",
+            RemoveKvConfig,
+            {kSpace, kKey}}}};
+}
+
+}  // namespace rmq::mqadmin

@@ -1,0 +1,196 @@
+#include "apps/mqadmin/lookups.h"
+
+namespace rmq::mqadmin {
+namespace {
+
+using client::OffsetMove;
+
+void ShowMove(Session& s, const OffsetMove& move) {
+  s.out.Row({{"topic", move.queue.topic},
+             {"brokerName", move.queue.broker_name},
+             {"queueId", move.queue.queue_id},
+             {"offsetBefore", move.from.value},
+             {"offset", move.to.value},
+             {"diff", move.max - move.to}});
+}
+
+// With `only_back` a queue in which the group is not that far yet stays as it is.
+Result<std::vector<OffsetMove>> ResetAtBroker(Context& ctx, Session& s, const BrokerNode& master,
+                                              WallTime time, bool only_back) {
+  if (master.id != wire::kMasterId) return Fail(ErrorCode::kUnavailable, "it has no master");
+  const std::string group = s.args.Text("g");
+  const std::string topic = s.args.Text("t");
+  RMQ_TRY(auto moves, client::PreviewReset(ctx, s.client(), master.address, group, topic, time));
+  for (OffsetMove& move : moves) {
+    if (only_back) move.to = std::min(move.to, move.from);
+    if (!only_back || move.to == move.from || s.args.Has("preview")) continue;
+    RMQ_TRY(client::ResetQueueOffset(ctx, s.client(), master.address, group, move.queue, move.to));
+  }
+  if (only_back || s.args.Has("preview")) return moves;
+  RMQ_TRY(auto offsets,
+          client::ResetOffsetsByTime(ctx, s.client(), master.address, group, topic, time));
+  std::erase_if(moves, [&](const OffsetMove& move) { return !offsets.contains(move.queue); });
+  for (OffsetMove& move : moves) {
+    move.to = offsets[move.queue];
+    move.max = std::max(move.max, move.to);
+  }
+  return moves;
+}
+
+// `announce` prints the line above the table.
+Result<void> ResetQueues(Context& ctx, Session& s, WallTime time, bool only_back,
+                         const std::function<void()>& announce) {
+  RMQ_TRY(const Brokers brokers, s.args.Has("b")
+                                     ? s.Targets(ctx, Roles::kMasters)
+                                     : s.OfTopic(ctx, s.args.Text("t"), s.args.Text("c")));
+  RMQ_TRY(FindGroup(ctx, s, brokers, s.args.Text("g")));
+  const auto done = s.Each(ctx, brokers, [&](Context& own, const BrokerNode& master) {
+    return ResetAtBroker(own, s, master, time, only_back);
+  });
+  if (done.empty()) return {};
+  if (s.args.Has("preview")) {
+    s.out.Print("preview: nothing is changed\n{:<40}  {:<10}  {:<20}  {:<20}  {}\n", "#brokerName",
+                "#queueId", "#consumerOffset", "#offset", "#diff");
+  } else {
+    announce();
+    s.out.Print("{:<40}  {:<40}  {:<40}\n", "#brokerName", "#queueId", "#offset");
+  }
+  for (const auto& [master, moves] : done) {
+    for (const OffsetMove& move : moves) {
+      ShowMove(s, move);
+      if (s.args.Has("preview")) {
+        s.out.Print("{:<40}  {:<10}  {:<20}  {:<20}  {}\n", move.queue.broker_name,
+                    move.queue.queue_id, move.from.value, move.to.value, move.max - move.to);
+      } else {
+        s.out.Print("{:<40}  {:<40}  {:<40}\n", move.queue.broker_name, move.queue.queue_id,
+                    move.to.value);
+      }
+    }
+  }
+  return {};
+}
+
+Result<void> ResetOneQueue(Context& ctx, Session& s, WallTime time) {
+  const std::string broker = s.args.Text("b");
+  const std::string group = s.args.Text("g");
+  const std::string topic = s.args.Text("t");
+  RMQ_TRY(auto moves, client::PreviewReset(ctx, s.client(), broker, group, topic, time));
+  std::erase_if(moves,
+                [&](const OffsetMove& move) { return move.queue.queue_id != s.args.Count("q"); });
+  if (moves.empty()) {
+    return Fail(ErrorCode::kNotFound,
+                fmt::format("topic {} has no queue {} at {}", topic, s.args.Count("q"), broker));
+  }
+  OffsetMove& move = moves.front();
+  move.to.value = s.args.Number("o", move.to.value);
+  if (!s.args.Bool("f", true)) move.to = std::min(move.to, move.from);
+  if (s.args.Has("preview")) {
+    s.out.Print("preview: nothing is changed\nthe offset would go from {} to {}\n", move.from.value,
+                move.to.value);
+  } else {
+    RMQ_TRY(client::ResetQueueOffset(ctx, s.client(), broker, group, move.queue, move.to));
+    s.out.Print(
+        "start reset consumer offset by specified, group[{}], topic[{}], queueId[{}], broker[{}], "
+        "timestamp(string)[{}], timestamp(long)[{}]\nreset consumer offset to {}\n",
+        group, topic, move.queue.queue_id, broker, s.args.Text("s"), time.ms, move.to.value);
+  }
+  ShowMove(s, move);
+  return {};
+}
+
+Result<void> ResetOffsetByTime(Context& ctx, Session& s) {
+  if (s.args.Has("q") && !s.args.Has("b"))
+    return Fail(ErrorCode::kInvalidArgument, "-q needs -b (--broker)");
+  if (s.args.Has("o") && !s.args.Has("q"))
+    return Fail(ErrorCode::kInvalidArgument, "-o needs -q (--queue)");
+  const WallTime time{s.args.Number("s", client::kEndOfQueue.ms)};
+  if (s.args.Has("q")) return ResetOneQueue(ctx, s, time);
+  const bool force = s.args.Bool("f", true);
+  return ResetQueues(ctx, s, time, /*only_back=*/!force, [&] {
+    s.out.Print(
+        "start reset consumer offset by specified, group[{}], topic[{}], force[{}], "
+        "timestamp(string)[{}], timestamp(long)[{}]\n",
+        s.args.Text("g"), s.args.Text("t"), force, s.args.Text("s"), time.ms);
+  });
+}
+
+Result<void> SkipAccumulated(Context& ctx, Session& s) {
+  return ResetQueues(ctx, s, client::kEndOfQueue, /*only_back=*/false, [] {});
+}
+
+// Returns the queues in which the source has an offset.
+Result<std::vector<OffsetMove>> CloneAtBroker(Context& ctx, Session& s, const BrokerNode& broker) {
+  const std::string target = s.args.Text("d");
+  RMQ_TRY(const auto queues, client::PreviewReset(ctx, s.client(), broker.address, target,
+                                                  s.args.Text("t"), client::kEndOfQueue));
+  std::vector<OffsetMove> moves;
+  for (OffsetMove move : queues) {
+    RMQ_TRY(const auto offset, client::FetchConsumerOffset(ctx, s.client(), broker.address,
+                                                           s.args.Text("s"), move.queue));
+    if (!offset.has_value()) continue;
+    move.to = *offset;
+    RMQ_TRY(
+        client::UpdateConsumerOffset(ctx, s.client(), broker.address, target, move.queue, move.to));
+    moves.push_back(std::move(move));
+  }
+  return moves;
+}
+
+Result<void> CloneGroupOffset(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.OfTopic(ctx, s.args.Text("t")));
+  if (!FetchMembers(ctx, s, brokers, s.args.Text("d")).broker_of.empty()) {
+    s.out.Note(
+        fmt::format("group {} has members online, which overwrite its offsets", s.args.Text("d")));
+  }
+  bool any = false;
+  for (const auto& [broker, moves] : s.Each(
+           ctx, brokers,
+           [&](Context& own, const BrokerNode& asked) { return CloneAtBroker(own, s, asked); })) {
+    for (const OffsetMove& move : moves) ShowMove(s, move);
+    any = any || !moves.empty();
+  }
+  if (s.out.failed()) return {};
+  if (!any) {
+    return Fail(ErrorCode::kNotFound, fmt::format("group {} has no offsets in topic {}",
+                                                  s.args.Text("s"), s.args.Text("t")));
+  }
+  s.out.Print("clone group offset success. srcGroup[{}], destGroup=[{}], topic[{}]\n",
+              s.args.Text("s"), s.args.Text("d"), s.args.Text("t"));
+  return {};
+}
+
+}  // namespace
+
+Subject OffsetSubject() {
+  constexpr Option kGroup = {"g", "group", kName, "the group", kRequired};
+  constexpr Option kPreview = {"", "preview", kNothing,
+                               "show what would change, and change nothing"};
+  return {
+      "Offsets",
+      {{"resetOffsetByTime",
+        "Move a group to a time, or in one queue to an offset",
+        ResetOffsetByTime,
+        {kGroup,
+         kTopicFlag,
+         {"s", "timestamp", kTime, "to the first message since then", kEither},
+         {"o", "offset", kNumber, "to this offset, with -b and -q", kEither},
+         {"b", "broker", kAddress, "on this broker alone"},
+         {"q", "queue", kCount, "in this queue alone, with -b"},
+         {"f", "force", kBool, "move forward too, past unread messages (true)"},
+         kOnlyClusterFlag,
+         kPreview,
+         {"", "cplus", kNothing, "without effect"}}},
+       {"skipAccumulatedMessage",
+        "Move a group past all that it has not consumed",
+        SkipAccumulated,
+        {kGroup, kTopicFlag, kOnlyClusterFlag, kPreview, {"f", "force", kBool, "without effect"}}},
+       {"cloneGroupOffset",
+        "Give a group the offsets of another in a topic",
+        CloneGroupOffset,
+        {{"s", "srcGroup", kName, "from this group", kRequired},
+         {"d", "destGroup", kName, "to this group", kRequired},
+         kTopicFlag,
+         {"o", "offline", kBool, "without effect"}}}}};
+}
+
+}  // namespace rmq::mqadmin

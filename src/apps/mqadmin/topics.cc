@@ -1,0 +1,367 @@
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "apps/mqadmin/lookups.h"
+#include "client/admin_call.h"
+#include "wire/assignment.h"
+#include "wire/name_rules.h"
+
+namespace rmq::mqadmin {
+namespace {
+
+constexpr const char* kOrderTopics = "ORDER_TOPIC_CONFIG";
+constexpr int32_t kDefaultQueues = 8;
+
+std::string JavaTopic(const wire::TopicConfig& topic) {
+  const auto letter = [&](int32_t bit, char c) { return (topic.perm & bit) != 0 ? c : '-'; };
+  return fmt::format(
+      "TopicConfig [topicName={}, readQueueNums={}, writeQueueNums={}, perm={}{}{}, "
+      "topicFilterType={}, topicSysFlag={}, order={}, attributes={}]",
+      topic.topic_name, topic.read_queue_nums, topic.write_queue_nums, letter(wire::kPermRead, 'R'),
+      letter(wire::kPermWrite, 'W'), letter(wire::kPermInherit, 'X'),
+      EnumName(topic.topic_filter_type), topic.topic_sys_flag, topic.order,
+      JavaMap(topic.attributes));
+}
+
+Result<int32_t> PermOf(const Session& s) {
+  const int32_t perm = s.args.Count("p", wire::kPermRead | wire::kPermWrite);
+  if (perm < wire::kPermPriority) return perm;
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("-p (--perm) takes 2 (write), 4 (read) or 6 (both), not {}", perm));
+}
+
+// An ordered topic's queues are fixed in the NameServers: "broker-a:8;broker-b:8".
+Result<void> FixOrderedQueues(Context& ctx, Session& s, const wire::TopicConfig& topic) {
+  const bool one_broker = s.args.Has("b");
+  RMQ_TRY(const Brokers brokers, s.OfCluster(ctx, one_broker ? "" : s.args.Text("c"), Roles::kAll));
+  std::map<std::string, std::string> parts;
+  for (const BrokerNode& broker : brokers) {
+    if (one_broker && broker.address != s.args.Text("b")) continue;
+    parts[broker.name] = fmt::format("{}:{}", broker.name, topic.write_queue_nums);
+  }
+  if (parts.empty()) {
+    return Fail(ErrorCode::kNotFound, "the NameServer knows no broker at " + s.args.Text("b"));
+  }
+  const auto joined = [&] {
+    std::string text;
+    for (const auto& [name, part] : parts) text += (text.empty() ? "" : ";") + part;
+    return text;
+  };
+  const std::string added = joined();
+  if (one_broker) {
+    RMQ_TRY(const std::string before,
+            OrEmpty(client::FetchKvConfig(ctx, s.client(), kOrderTopics, topic.topic_name)));
+    for (const std::string& part : SplitList(before, ';')) {
+      parts.emplace(part.substr(0, part.find(':')), part);
+    }
+  }
+  if (SetKeyEverywhere(ctx, s, kOrderTopics, topic.topic_name, joined())) {
+    s.out.Print("set {} orderConf. isOrder=true, orderConf=[{}]\n",
+                one_broker ? "broker" : "cluster", added);
+  }
+  return {};
+}
+
+Result<void> UpdateTopic(Context& ctx, Session& s) {
+  wire::TopicConfig topic{.order = s.args.Bool("o"),
+                          .read_queue_nums = s.args.Count("r", kDefaultQueues),
+                          .topic_name = s.args.Text("t"),
+                          .topic_sys_flag = (s.args.Bool("u") ? wire::kTopicFlagUnit : 0) |
+                                            (s.args.Bool("s") ? wire::kTopicFlagUnitSub : 0),
+                          .write_queue_nums = s.args.Count("w", kDefaultQueues)};
+  RMQ_TRY(wire::ValidateTopic(topic.topic_name));
+  RMQ_TRY(topic.perm, PermOf(s));
+  RMQ_TRY(topic.attributes, ParseAttributes(s.args.Text("a")));
+  if (topic.order) RMQ_TRY(s.NeedNameServer());
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
+    return client::CreateTopic(own, s.client(), master.address, topic);
+  });
+  if (done.empty()) return {};
+  if (topic.order && s.args.Has("b")) RMQ_TRY(FixOrderedQueues(ctx, s, topic));
+  for (const BrokerNode& master : done) {
+    s.out.Print("create topic to {} success.\n", master.address);
+    s.out.Row({{"address", master.address}, {"topic", topic}});
+  }
+  if (topic.order && !s.args.Has("b")) RMQ_TRY(FixOrderedQueues(ctx, s, topic));
+  s.out.Print("{}\n", JavaTopic(topic));
+  return {};
+}
+
+Result<void> UpdateTopicList(Context& ctx, Session& s) {
+  wire::CreateTopicListRequestBody body;
+  RMQ_TRY(body.topic_config_list, s.ReadList<wire::TopicConfig>(ctx));
+  size_t number = 0;
+  for (wire::TopicConfig& topic : body.topic_config_list) {
+    ++number;
+    if (auto valid = wire::ValidateTopic(topic.topic_name); !valid.has_value()) {
+      return Fail(WithContext(std::move(valid).error(),
+                              fmt::format("{}: topicName of entry {}", s.args.Text("f"), number)));
+    }
+    topic.attributes = client::AttributeChanges(topic.attributes);
+  }
+  if (number == 0) return {};
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUpdateAndCreateTopicList);
+  request.body = Bytes::Copy(wire::ToJson(body));
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  for (const BrokerNode& master : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
+         return client::TellServer(own, s.client(), asked.address, request, "create topics");
+       })) {
+    s.out.Print("submit batch of topic config to {} success, please check the result later.\n",
+                master.address);
+    s.out.Row({{"address", master.address}, {"topicCount", number}});
+  }
+  return {};
+}
+
+// Each broker keeps the rest of its own settings of the topic.
+Result<void> UpdateTopicPerm(Context& ctx, Session& s) {
+  const std::string name = s.args.Text("t");
+  RMQ_TRY(const int32_t perm, PermOf(s));
+  RMQ_TRY(const Brokers masters, s.args.Has("b") ? s.Targets(ctx, Roles::kMasters)
+                                                 : s.OfTopic(ctx, name, s.args.Text("c")));
+  const auto change = [&](Context& own, const BrokerNode& master) -> Result<wire::TopicConfig> {
+    if (master.id != wire::kMasterId) return Fail(ErrorCode::kUnavailable, "it has no master");
+    RMQ_TRY(const auto before, client::FetchTopicConfig(own, s.client(), master.address, name));
+    wire::TopicConfig after = before;
+    after.perm = perm;
+    after.attributes.clear();
+    RMQ_TRY(client::CreateTopic(own, s.client(), master.address, after));
+    return before;
+  };
+  for (auto& [master, topic] : s.Each(ctx, masters, change)) {
+    const int32_t before = std::exchange(topic.perm, perm);
+    s.out.Row(
+        {{"address", master.address}, {"topic", name}, {"permBefore", before}, {"perm", perm}});
+    if (s.args.Has("b") && before == perm) {
+      s.out.Print("new perm equals to the old one!\n");
+      continue;
+    }
+    s.out.Print("update topic perm from {} to {} in {} success.\n", before, perm, master.address);
+    if (s.args.Has("b")) s.out.Print("{}.\n", JavaTopic(topic));
+  }
+  return {};
+}
+
+Result<void> UpdateOrderConf(Context& ctx, Session& s) {
+  const std::string topic = s.args.Text("t");
+  const std::string method = s.args.Text("m");
+  std::optional<std::string> queues;
+  if (method == "get") {
+    RMQ_TRY(queues, client::FetchKvConfig(ctx, s.client(), kOrderTopics, topic));
+  } else if (method == "put" || method == "delete") {
+    if (method == "put") queues = s.args.Text("v");
+    if (queues == "") return Fail(ErrorCode::kInvalidArgument, "put needs -v (--orderConf)");
+    if (!SetKeyEverywhere(ctx, s, kOrderTopics, topic, queues)) return {};
+  } else {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("-m (--method) takes get, put or delete, not '{}'", method));
+  }
+  s.out.Print("{} orderConf success. topic=[{}]{}\n", method == "put" ? "update" : method, topic,
+              queues.has_value() ? ", orderConf=[" + *queues + "]" : "");
+  s.out.Whole(JsonObject({{"topic", topic}, {"orderConf", queues}}));
+  return {};
+}
+
+Result<void> DeleteTopic(Context& ctx, Session& s) {
+  const std::string topic = s.args.Text("t");
+  const std::string cluster = s.args.Text("c");
+  RMQ_TRY(const Brokers masters, s.OfCluster(ctx, cluster, Roles::kMasters));
+  if (!DeleteTopicEverywhere(ctx, s, masters, cluster, topic) || s.out.failed()) return {};
+  s.out.Print("delete topic [{}] from cluster [{}] success.\n", topic, cluster);
+  s.out.Print("delete topic [{}] from NameServer success.\n", topic);
+  s.out.Row({{"cluster", cluster}, {"topic", topic}});
+  return {};
+}
+
+Result<void> ListTopicsWithGroups(Context& ctx, Session& s, const std::set<std::string>& topics) {
+  RMQ_TRY(const Brokers brokers, s.OfCluster(ctx, "", Roles::kOneOfEachName));
+  std::map<std::string, std::string> cluster_of;
+  std::map<std::string, std::set<std::string>> groups_of;
+  for (auto& [broker, readers] : s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
+         return FetchReaders(own, s.client(), asked.address, topics);
+       })) {
+    for (auto& [topic, groups] : readers) {
+      cluster_of.emplace(topic, broker.cluster);
+      groups_of[topic].merge(groups);
+    }
+  }
+  s.out.Print("{:<20}  {:<48}  {:<48}\n", "#Cluster Name", "#Topic", "#Consumer Group");
+  for (const std::string& topic : topics) {
+    std::set<std::string>& groups = groups_of[topic];
+    s.out.Row({{"cluster", cluster_of[topic]}, {"topic", topic}, {"groups", groups}});
+    if (groups.empty()) groups.emplace();
+    for (const std::string& group : groups) {
+      s.out.Print("{:<20}  {:<64}  {:<64}\n", cluster_of[topic], topic, group);
+    }
+  }
+  return {};
+}
+
+Result<void> ListTopics(Context& ctx, Session& s) {
+  RMQ_TRY(std::set<std::string> topics, client::FetchTopicList(ctx, s.client()));
+  if (s.args.Has("c")) {
+    std::erase_if(topics, IsTopicOfGroup);
+    return ListTopicsWithGroups(ctx, s, topics);
+  }
+  for (const std::string& topic : topics) {
+    s.out.Print("{}\n", topic);
+    s.out.Row({{"topic", topic}});
+  }
+  return {};
+}
+
+Result<wire::TopicRouteData> RouteOf(Context& ctx, Session& s) {
+  auto route = client::LookUpTopicRoute(ctx, s.client(), s.args.Text("t"));
+  // For the message that proposes another name.
+  if (!route.has_value() && route.error().code() == ErrorCode::kNotFound) {
+    RMQ_TRY(s.OfTopic(ctx, s.args.Text("t")));
+  }
+  return route;
+}
+
+Result<void> ShowRoute(Context& ctx, Session& s) {
+  RMQ_TRY(wire::TopicRouteData route, RouteOf(ctx, s));
+  std::ranges::sort(route.broker_datas, {}, &wire::BrokerData::broker_name);
+  std::ranges::sort(route.queue_datas, {}, &wire::QueueData::broker_name);
+  s.out.Whole({wire::ToJson(route, wire::kStandardJson)});
+  if (!s.args.Has("l")) {
+    s.out.PrintLines(JavaPretty(wire::ToJson(route)));
+    return {};
+  }
+  const auto line = [&](const auto&... cells) {
+    s.out.Print("{:<45} {:<32} {:<50} {:<10} {:<11} {:<5}\n", cells...);
+  };
+  line("#ClusterName", "#BrokerName", "#BrokerAddrs", "#ReadQueue", "#WriteQueue", "#Perm");
+  int64_t readable = 0;
+  int64_t writable = 0;
+  for (const wire::BrokerData& broker : route.broker_datas) {
+    const auto queues =
+        std::ranges::find(route.queue_datas, broker.broker_name, &wire::QueueData::broker_name);
+    if (queues == route.queue_datas.end()) continue;
+    readable += queues->read_queue_nums;
+    writable += queues->write_queue_nums;
+    line(broker.cluster, broker.broker_name, JavaMap(broker.broker_addrs), queues->read_queue_nums,
+         queues->write_queue_nums, queues->perm);
+  }
+  s.out.Print("{:-<158}\n", "");
+  line("Total:", route.queue_datas.size(), "", readable, writable, "");
+  return {};
+}
+
+Result<void> TopicStatus(Context& ctx, Session& s) {
+  const std::string topic = s.args.Text("t");
+  RMQ_TRY(const Brokers brokers, s.OfTopic(ctx, topic, s.args.Text("c")));
+  const auto tables = s.Each(ctx, brokers, [&](Context& own, const BrokerNode& broker) {
+    return client::FetchTopicStats(own, s.client(), broker.address, topic);
+  });
+  s.out.Print("{:<32}  {:<4}  {:<20}  {:<20}    {}\n", "#Broker Name", "#QID", "#Min Offset",
+              "#Max Offset", "#Last Updated");
+  double tps = 0;
+  for (const auto& [broker, table] : tables) {
+    tps += table.topic_put_tps;
+    for (const auto& [queue, offsets] : table.offset_table) {
+      const int64_t last = offsets.last_update_timestamp;
+      s.out.Print("{:<32}  {:<4}  {:<20}  {:<20}    {}\n", queue.broker_name, queue.queue_id,
+                  offsets.min_offset, offsets.max_offset,
+                  last > 0 ? MillisecondText(s.clock(), last) : "");
+      s.out.Row({{"topic", topic},
+                 {"brokerName", queue.broker_name},
+                 {"queueId", queue.queue_id},
+                 {"minOffset", offsets.min_offset},
+                 {"maxOffset", offsets.max_offset},
+                 {"lastUpdateTimestamp", last}});
+    }
+  }
+  s.out.Print("\nTopic Put TPS: {}\n", JavaDouble(tps));
+  return {};
+}
+
+Result<void> TopicClusterList(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.OfTopic(ctx, s.args.Text("t")));
+  std::set<std::string> clusters;
+  for (const BrokerNode& broker : brokers) {
+    if (!clusters.insert(broker.cluster).second) continue;
+    s.out.Print("{}\n", broker.cluster);
+    s.out.Row({{"cluster", broker.cluster}});
+  }
+  return {};
+}
+
+Result<void> AllocateQueues(Context& ctx, Session& s) {
+  RMQ_TRY(const wire::TopicRouteData route, RouteOf(ctx, s));
+  const std::vector<MessageQueue> queues = wire::ReadableQueues(route, s.args.Text("t"));
+  std::vector<std::string> members = SplitList(s.args.Text("i"), ',');
+  std::ranges::sort(members);
+  std::map<std::string, std::vector<MessageQueue>> shares;
+  for (const std::string& member : members) {
+    shares[member] = wire::QueuesAveragely(member, queues, members);
+  }
+  const Json result = JsonObject({{"result", shares}});
+  s.out.Print("{}\n", result.text);
+  s.out.Whole(result);
+  return {};
+}
+
+}  // namespace
+
+Subject TopicSubject() {
+  return {
+      "Topics",
+      {{"updateTopic",
+        "Make a topic, or replace its settings",
+        UpdateTopic,
+        {kOneBrokerFlag,
+         kWholeClusterFlag,
+         kTopicFlag,
+         {"r", "readQueueNums", kCount, "queues to read on each broker (8)"},
+         {"w", "writeQueueNums", kCount, "queues to write on each broker (8)"},
+         {"p", "perm", kCount, "2 write, 4 read, 6 both (6)"},
+         {"a", "attributes", kAnyText, "changes, as +message.type=FIFO,-reserve.time"},
+         {"o", "order", kBool, "fix its queues in the NameServers (false)"},
+         {"u", "unit", kBool, "it is a unit topic (false)"},
+         {"s", "hasUnitSub", kBool, "it has a unit subscription (false)"}}},
+       {"updateTopicList",
+        "Make or change the topics of a file",
+        UpdateTopicList,
+        {kOneBrokerFlag,
+         kWholeClusterFlag,
+         {"f", "filename", kPath, R"(JSON, as [{"topicName":"a","readQueueNums":4}])", kRequired}}},
+       {"updateTopicPerm",
+        "Allow or forbid reading and writing a topic",
+        UpdateTopicPerm,
+        {kOneBrokerFlag,
+         kWholeClusterFlag,
+         kTopicFlag,
+         {"p", "perm", kCount, "2 write, 4 read, 6 both", kRequired}}},
+       {"updateOrderConf",
+        "Show, set or delete the fixed queues of a topic",
+        UpdateOrderConf,
+        {kTopicFlag,
+         {"m", "method", kName, "get, put or delete", kRequired},
+         {"v", "orderConf", kName, "the queues, as broker-a:8;broker-b:8"}}},
+       {"deleteTopic",
+        "Delete a topic with its messages",
+        DeleteTopic,
+        {kTopicFlag, {"c", "clusterName", kName, "from this cluster", kRequired}}},
+       {"topicList",
+        "List the topics",
+        ListTopics,
+        {{"c", "clusterModel", kNothing, "with their clusters and groups"}}},
+       {"topicRoute",
+        "Show which brokers have a topic",
+        ShowRoute,
+        {kTopicFlag, {"l", "list", kNothing, "as a table"}}},
+       {"topicStatus",
+        "Show the offsets of the queues of a topic",
+        TopicStatus,
+        {kTopicFlag, kOnlyClusterFlag}},
+       {"topicClusterList", "List the clusters that have a topic", TopicClusterList, {kTopicFlag}},
+       {"allocateMQ",
+        "Show how members would share the queues of a topic",
+        AllocateQueues,
+        {kTopicFlag, {"i", "ipList", kName, "the members, separated by commas", kRequired}}}}};
+}
+
+}  // namespace rmq::mqadmin
