@@ -33,6 +33,7 @@ enum class ReplicaStorm::Kind : uint8_t {
   kDeleteTopic,
   kSplit,
   kHound,
+  kAmbush,
   kRot,
   kMakeTopic,
   kChangeMembers,  // the last: groups whose members change draw it more often
@@ -40,11 +41,26 @@ enum class ReplicaStorm::Kind : uint8_t {
 
 namespace {
 
-constexpr auto kReplicaFaultNames = std::to_array<const char*>(
-    {"kill member", "stop member", "power cut member", "lose disk", "pause member",
-     "isolate member", "one-way loss", "reset connections", "stall disk", "fail sync", "fill disk",
-     "kill name server", "promote slave", "delete topic", "isolate two members", "hound leaders",
-     "rot a byte", "make topic and group", "change members"});
+constexpr auto kReplicaFaultNames = std::to_array<const char*>({"kill member",
+                                                                "stop member",
+                                                                "power cut member",
+                                                                "lose disk",
+                                                                "pause member",
+                                                                "isolate member",
+                                                                "one-way loss",
+                                                                "reset connections",
+                                                                "stall disk",
+                                                                "fail sync",
+                                                                "fill disk",
+                                                                "kill name server",
+                                                                "promote slave",
+                                                                "delete topic",
+                                                                "isolate two members",
+                                                                "hound leaders",
+                                                                "cut the power of the majority",
+                                                                "rot a byte",
+                                                                "make topic and group",
+                                                                "change members"});
 constexpr milliseconds kWatchInterval{400};
 constexpr const char* kFirstLogFile = "store/commitlog/00000000000000000000";
 constexpr size_t kRottingBytes = 12'000;
@@ -154,7 +170,7 @@ void ReplicaStorm::Run(Context& ctx, nanoseconds length) {
 
 void ReplicaStorm::CarryOut(Context& ctx, Fault fault) {
   if (!ctx.SleepFor(fault.at).has_value()) return;
-  if (fault.at_master) fault.member = master_;
+  if (fault.at_master || fault.kind == Kind::kAmbush) fault.member = master_;
   if (!Begin(ctx, fault)) return;
   const char* name = kReplicaFaultNames[static_cast<size_t>(fault.kind)];
   ++counts_[name];
@@ -244,6 +260,8 @@ bool ReplicaStorm::Begin(Context& ctx, const Fault& fault) {
       return true;
     case Kind::kHound:
       return Hound(ctx, fault);
+    case Kind::kAmbush:
+      return Ambush(ctx, fault);
     case Kind::kRot:
       return Rot(ctx, fault);
     case Kind::kMakeTopic:
@@ -315,6 +333,23 @@ bool ReplicaStorm::Hound(Context& ctx, const Fault& fault) {
     if (next < 0) break;
     hounded = next;
   }
+  return true;
+}
+
+// While one member is cut off, the leader is killed and a third loses its power. These two alone
+// had the last messages, and the leader is the last to come back.
+bool ReplicaStorm::Ambush(Context& ctx, const Fault& fault) {
+  if (!dledger()) return false;
+  const int leader = fault.member;
+  const int behind = (leader + 1) % group_.size();
+  const int third = (leader + 2) % group_.size();
+  sim_.Partition({&group_.machine(behind)}, AllBut(behind));
+  static_cast<void>(ctx.SleepFor(microseconds(200) * fault.choice));
+  group_.Kill(leader);
+  if (group_.options().sync_flush || LoseData(third)) group_.PowerCut(third);
+  sim_.EndPartition({&group_.machine(behind)}, AllBut(behind));
+  static_cast<void>(ctx.SleepFor(milliseconds(100)));
+  Start(third);
   return true;
 }
 

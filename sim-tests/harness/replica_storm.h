@@ -57,6 +57,7 @@ class ReplicaStorm {
   void RestoreMembers(Context& ctx, int leader);
   bool MakeTopicAndGroup(Context& ctx);
   bool Hound(Context& ctx, const Fault& fault);
+  bool Ambush(Context& ctx, const Fault& fault);
   bool Rot(Context& ctx, const Fault& fault);
   bool LoseData(int member);
   void Start(int member);

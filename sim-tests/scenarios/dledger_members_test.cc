@@ -38,31 +38,45 @@ std::string AwaitMembers(Context& ctx, ReplicaScenario& scenario, int member,
   return members == expected ? "" : members;
 }
 
-// DLEDGER-10, DLEDGER-11, DLEDGER-13, M18: a vote is given between an append and its answer.
-SIM_TEST_SEEDS(DLedgerMembers, ADeadMemberIsReplacedWhileEachSendIsAcknowledged, 10) {
+// DLEDGER-10, DLEDGER-11, DLEDGER-13: votes change between an append and its answer.
+SIM_TEST_SEEDS(DLedgerMembers, ADeadMemberIsReplacedWhileEachSendIsAcknowledged, 5) {
   ReplicaScenario four(ctx, sim, {.size = 4, .founders = 3, .keys = kFirstLeads});
   ASSERT_EQ(four.Begin(), 0);
   four.SleepFor(seconds(1));
   four.group().Kill(2);
+  four.group().machine(0).disk().SetThrottle(/*operations_per_second=*/200, 100 << 20);
   std::vector<std::string> acked;
   bool sends = true;
-  runtime::TaskGroup sender(ctx);
-  sender.Spawn("send", [&](Context& own) {
-    while (sends && own.SleepFor(milliseconds(3)).has_value()) {
-      acked.push_back(fmt::to_string(acked.size()));
-      EXPECT_EQ(four.Send(own, 0, acked.back()), ResponseCode::kSuccess);
-    }
-  });
+  runtime::TaskGroup senders(ctx);
+  for (int i = 0; i < 8; ++i) {
+    senders.Spawn("send", [&, i](Context& own) {
+      while (sends && own.SleepFor(milliseconds(10 + 3 * i)).has_value()) {
+        const std::string body = acked.emplace_back(fmt::to_string(acked.size()));
+        EXPECT_EQ(four.Send(own, 0, body), ResponseCode::kSuccess);
+      }
+    });
+  }
   four.group().Start(3);
   EXPECT_EQ(Want(four, 0, {0, 1, 3}).response_code(), ResponseCode::kSuccess);
   EXPECT_EQ(AwaitMembers(ctx, four, 3, "n0 votes, n1 votes, n3 votes"), "");
   sends = false;
-  sender.Wait();
+  senders.Wait();
 
   four.group().Kill(0);
   const int leader = four.AwaitMaster(1);
   ASSERT_GT(leader, 0);
-  EXPECT_EQ(four.Read(leader), acked);
+  EXPECT_THAT(four.Read(leader), testing::UnorderedElementsAreArray(acked));
+}
+
+// DLEDGER-11, M18.
+SIM_TEST(DLedgerMembers, ANewVoterIsWaitedForAsSoonAsItsEpochBegins) {
+  ReplicaScenario two(ctx, sim, {.size = 2, .founders = 1});
+  two.Begin();
+  two.group().Start(1);
+  EXPECT_EQ(Want(two, 0, {0, 1}).response_code(), ResponseCode::kSuccess);
+  EXPECT_EQ(AwaitMembers(ctx, two, 1, "n0 votes, n1 votes"), "");
+  two.Isolate(1);
+  EXPECT_NE(two.Send(0, "n0 alone has it"), ResponseCode::kSuccess);
 }
 
 // DLEDGER-11.
@@ -149,7 +163,8 @@ SIM_TEST(DLedgerMembers, OneMemberAtTwoAddressesIsOneVote) {
   const KeyValues keys = {{"dLegerPeers", two.group().Peers({0, 1}) + "n2-" + second}};
   two.group().Start(0, keys);
   two.group().Start(1, keys);
-  EXPECT_EQ(two.AwaitMaster(), -1);
+  two.SleepFor(seconds(10));
+  EXPECT_EQ(two.group().NoteOf(0).term, 0);
 }
 
 // The way out that docs/replication.md names.

@@ -16,12 +16,6 @@ using testing::ElementsAre;
 using testing::UnorderedElementsAre;
 using wire::ResponseCode;
 
-std::string OneProperty(std::string_view name, std::string_view value) {
-  std::string properties;
-  wire::AppendProperty(properties, name, value);
-  return properties;
-}
-
 // DLEDGER-4, M16.
 SIM_TEST_SEEDS(DLedger, EachLeaderInTurnIsKilledAndAnotherGoesOnWithinTwoSeconds, 10) {
   ReplicaScenario three(ctx, sim, {});
@@ -65,6 +59,25 @@ SIM_TEST(DLedger, ALeaderThatIsCutOffAcknowledgesAndShowsNothing) {
   sim.Heal();
   EXPECT_TRUE(three.AwaitEqualLogs(old, leader));
   EXPECT_THAT(three.Read(leader), ElementsAre("before", "after"));
+}
+
+// DLEDGER-5, M22: what an earlier term has left is not confirmed by an election.
+SIM_TEST(DLedger, ALeaderShowsNothingBeforeAMajorityHasItsEpoch) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const int voter = (leader + 1) % 3;
+  three.group().Kill(voter);
+  three.group().Kill((leader + 2) % 3);
+  EXPECT_NE(three.Send(leader, "one has it"), ResponseCode::kSuccess);
+  const int64_t term = three.group().NoteOf(leader).term;
+  three.group().Start(voter);
+  for (int i = 0; i < 100'000 && three.group().LeaderAfter(term) < 0; ++i) {
+    three.SleepFor(microseconds(100));
+  }
+  ASSERT_EQ(three.group().LeaderAfter(term), leader);
+  three.group().Kill(voter);
+  three.SleepFor(seconds(1));
+  EXPECT_EQ(three.Pull(leader, 0).response_code(), ResponseCode::kServiceNotAvailable);
 }
 
 // DLEDGER-5.

@@ -2,6 +2,7 @@
 // its disk. Members 0 and 1 begin as master and slave.
 #include "harness/broker_view.h"
 #include "scenarios/replica_scenario.h"
+#include "wire/message_properties.h"
 
 namespace rmq::simtest {
 namespace {
@@ -289,6 +290,36 @@ SIM_TEST(MasterSlave, AMasterThatReturnsAfterAPromotionIsFencedAndCutBack) {
   EXPECT_THAT(pair.Read(0), ElementsAre("both", "new"));
   EXPECT_EQ(pair.Committed(0), -1);
   EXPECT_EQ(pair.Send(0, "m"), ResponseCode::kServiceNotAvailable);
+}
+
+// HA-14, HA-25, M19. The second master sends a byte now and then, so that its progress never comes.
+SIM_TEST(MasterSlave, WhatRestedOnACutEndIsTakenBack) {
+  ReplicaScenario pair(ctx, sim, SyncPair({{"messageDelayLevel", "5s"}}));
+  pair.Begin();
+  pair.Send(0, "both");
+  pair.Send(0, "delay", OneProperty(wire::kPropertyDelayTimeLevel, "1"));
+  pair.Send(0, "timer", OneProperty(wire::kPropertyTimerDelaySec, "5"));
+  pair.group().Kill(1);
+  pair.SleepFor(seconds(20));
+  ASSERT_EQ(pair.Read(0).size(), 3U);
+  pair.Commit(0, 3);
+  pair.group().Stop(0);
+  pair.SleepFor(seconds(10));
+
+  pair.group().Designate(1);
+  pair.group().Start(1, {{"haFlowControlEnable", "true"}, {"maxHaTransferByteInSecond", "10"}});
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  pair.SleepFor(seconds(5));
+  pair.group().Start(0);
+  pair.SleepFor(seconds(5));
+  ASSERT_THAT(pair.Read(0), ElementsAre("both"));
+  pair.group().Kill(1);
+
+  pair.group().Promote(ctx, pair.client(), 0).value();
+  ASSERT_EQ(pair.AwaitMaster(), 0);
+  pair.SleepFor(seconds(10));
+  EXPECT_THAT(pair.Read(0), testing::UnorderedElementsAre("both", "delay", "timer"));
+  EXPECT_EQ(pair.Committed(0), 1);
 }
 
 // No slave exists that it could wait for.

@@ -1,6 +1,7 @@
 #include "scenarios/replica_scenario.h"
 
 #include "harness/broker_view.h"
+#include "wire/message_properties.h"
 #include "wire/offset_headers.h"
 #include "wire/send_headers.h"
 
@@ -17,6 +18,12 @@ GroupOptions WithSmallFiles(GroupOptions options) {
 }
 
 }  // namespace
+
+std::string OneProperty(std::string_view name, std::string_view value) {
+  std::string properties;
+  wire::AppendProperty(properties, name, value);
+  return properties;
+}
 
 ReplicaScenario::ReplicaScenario(Context& ctx, sim::Simulation& sim, GroupOptions options)
     : ctx_(ctx),

@@ -14,6 +14,8 @@
 
 namespace rmq::simtest {
 
+std::string OneProperty(std::string_view name, std::string_view value);
+
 class ReplicaScenario {
  public:
   static constexpr const char* kTopic = "orders";
