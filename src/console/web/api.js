@@ -38,10 +38,10 @@ function kept(map, target) {
   return map.get(target);
 }
 
-// What the Console knows; is kept until it has a newer state.
+// What changes by itself: is kept until the Console has a newer state.
 export const get = (path, query) => kept(states, url(path, { at: route().query.at, ...query }));
 
-// What only the cluster can tell; is kept until the user goes elsewhere or changes something.
+// What stands still while it is read: is kept until the user goes elsewhere or changes something.
 export const ask = (path, query) => kept(answers, url(path, query));
 
 export function renew() {

@@ -91,6 +91,7 @@ export const trafficCard = (past) =>
 
 export const sparkline = (values) =>
   values?.length > 1 &&
+  values.some(Boolean) &&
   h(
     "svg.spark",
     BOX,

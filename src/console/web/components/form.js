@@ -53,7 +53,7 @@ export function form({ title, submit, danger, look, view, request, done, send = 
       const answer = await send(...request());
       outcome = answer.ok === false && h(".stack", { role: "alert" }, results(answer));
       if (!outcome) {
-        closeDialog();
+        event.target.closest("dialog").close();
         say(done?.(answer) ?? t`Done.`);
       }
     } catch (error) {

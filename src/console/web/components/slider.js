@@ -1,19 +1,54 @@
 // Puts every page at a moment of a recording: `at` in the address.
 import { ask } from "../api.js";
 import { h } from "../dom.js";
-import { amend, route } from "../router.js";
+import { amend, here, route } from "../router.js";
 import { t } from "../words.js";
-import { select } from "./parts.js";
+import { badge, card, select } from "./parts.js";
+import { plain, table } from "./table.js";
 
 const TONES = { start: "good", violation: "bad", crash: "bad", note: "info" };
+const toneOf = (kind) => TONES[kind] ?? "warn";
 let picked;
 
+async function moment() {
+  const recording = await ask(["recording"]);
+  const { times } = recording;
+  return {
+    ...recording,
+    at: +(route().query.at ?? times.at(-1)),
+    since: (ms) => `${((ms - times[0]) / 1000).toFixed(1)} s`,
+    // The first state that shows an event's effect.
+    stateOf: (event) => times.find((time) => time >= event.at) ?? times.at(-1),
+  };
+}
+
+// What led to the state that is shown, the newest first.
+export async function latestEvents() {
+  const { events, at, since, stateOf } = await moment();
+  return card(
+    t`Events`,
+    table(
+      t`Events`,
+      events
+        .filter((event) => stateOf(event) <= at)
+        .slice(-5)
+        .reverse(),
+      [
+        [
+          t`Time`,
+          (event) => h("a", { href: here({ at: stateOf(event) }) }, since(event.at)),
+          "number",
+        ],
+        [t`Event`, ({ kind }) => badge(kind, toneOf(kind))],
+        plain(t`Server`, "node"),
+        plain(t`Details`, "text", "prose"),
+      ],
+    ),
+  );
+}
+
 export async function slider() {
-  const { title, times, events } = await ask(["recording"]);
-  const at = +(route().query.at ?? times.at(-1));
-  const since = (ms) => `${((ms - times[0]) / 1000).toFixed(1)} s`;
-  // The first state that shows an event's effect.
-  const stateOf = (event) => times.find((time) => time >= event.at) ?? times.at(-1);
+  const { title, times, events, at, since, stateOf } = await moment();
   const current =
     events[picked] && stateOf(events[picked]) === at
       ? picked
@@ -27,9 +62,7 @@ export async function slider() {
       h(
         "svg",
         { viewBox: "0 0 100 1", preserveAspectRatio: "none", "aria-hidden": "true" },
-        events.map((event) =>
-          h("path", { d: `M${x(event)} 0V1`, class: TONES[event.kind] ?? "warn" }),
-        ),
+        events.map((event) => h("path", { d: `M${x(event)} 0V1`, class: toneOf(event.kind) })),
       ),
       h("input", {
         type: "range",

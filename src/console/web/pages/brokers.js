@@ -50,12 +50,19 @@ export async function brokers() {
   return [heading(t`Brokers`, "", filterBox(t`Filter`)), missing(answer), view, await map()];
 }
 
+// A value of the status as people read it.
+function readable({ key, value }) {
+  if (/DiskRatio/.test(key) && value >= 0) return percent(value);
+  if (/timestamp/i.test(key) && /^\d{13}$/.test(value)) return time(value);
+  return /^\d+$/.test(value) ? count(value) : value;
+}
+
 function status(rows) {
   const matches = matcher();
   const found = rows.filter(({ key, section, meaning }) => matches(key, section, meaning));
   const columns = [
     [t`Key`, (row) => h("code", row.key)],
-    plain(t`Value`, "value", "prose"),
+    [t`Value`, readable, "prose"],
     [t`Meaning`, (row) => row.meaning, "prose dim"],
   ];
   return [

@@ -40,7 +40,7 @@ export const filterFields = () => [
   input("filter", t`Filter`, {
     type: "search",
     class: "grow",
-    placeholder: "paid || sent    price > 5",
+    placeholder: t`Tags as a || b, or a condition as price > 5`,
   }),
 ];
 export const filterOf = ({ by, filter }) => ({ [by === "sql" ? by : "tag"]: filter });

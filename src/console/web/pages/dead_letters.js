@@ -61,10 +61,11 @@ export async function deadLetters(group) {
     (row) => action(t`Resend`, () => resendOne(group.name, row)),
   ];
   return [
+    mayChange() &&
+      h(
+        "",
+        action(t`Resend all`, () => resendAll(group)),
+      ),
     await browse(`%DLQ%${group.name}`, column),
-    h(
-      "",
-      action(t`Resend all`, () => resendAll(group)),
-    ),
   ];
 }

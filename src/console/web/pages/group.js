@@ -2,7 +2,7 @@
 import { ask, get, session } from "../api.js";
 import { bar, chart, history, spanChoice } from "../components/chart.js";
 import { action, confirmDeletion } from "../components/form.js";
-import { failure, finding, known, missing, notice } from "../components/notices.js";
+import { failure, known, missing, notice } from "../components/notices.js";
 import {
   badge,
   card,
@@ -46,7 +46,7 @@ async function progress({ name, queueList }) {
     h(
       ".columns",
       card(t`Lag`, chart(past, { lag: t`Messages` }), spanChoice()),
-      card(t`Oldest waits`, chart(past, { lagSeconds: "" }, seconds)),
+      card(t`Lag in time`, chart(past, { lagSeconds: "" }, seconds)),
     ),
     card(
       t`Queues`,
@@ -75,7 +75,7 @@ async function member(group, { member, stack }) {
         figure(t`Last pull`, "lastPull", time),
         figure(t`Last consumed`, "lastConsume", time),
       ]),
-      facts(Object.entries(told.properties)),
+      Object.keys(told.properties).length > 0 && facts(Object.entries(told.properties)),
       stack && h("pre", { tabindex: 0 }, told.stack ?? t`None.`),
     ],
     link(t`Threads`, ["groups", group, "members"], { member, stack: 1 }),
@@ -105,6 +105,23 @@ async function members({ name, memberList, consistent }) {
   ];
 }
 
+// A finding, with a link to where its remedy begins.
+function reason(name, { code, level, text, remedy }) {
+  const members = [t`Members`, ["groups", name, "members"]];
+  const way = {
+    subscriptions_differ: members,
+    same_client_id: members,
+    queue_without_owner: members,
+    stuck_queue: members,
+    switched_off: [t`Settings`, ["groups", name, "settings"]],
+    retries: [t`Retries`, ["topics", `%RETRY%${name}`, "messages"]],
+    dead_letters: [t`Dead letters`, ["groups", name, "dead"]],
+  }[code];
+  return notice(level, text, [remedy, " ", way && !session.recording && link(...way)], {
+    key: code,
+  });
+}
+
 export async function group({ path: [, name] }) {
   const shown = await get(["groups", name]);
   const loss = notice("warning", t`Its offsets, retries and dead letters are lost.`);
@@ -123,10 +140,13 @@ export async function group({ path: [, name] }) {
     ),
     missing(shown),
     shown.findings.length > 0 &&
-      card(shown.lag ? t`Why it lags` : t`Needs attention`, shown.findings.map(finding)),
+      card(
+        shown.lag ? t`Why it lags` : t`Needs attention`,
+        shown.findings.map((each) => reason(name, each)),
+      ),
     tiles(
       tile(t`Lag`, "lag"),
-      tile(t`Oldest waits`, "lagSeconds", seconds),
+      tile(t`Lag in time`, "lagSeconds", seconds),
       tile(t`In/s`, "inRate", rate),
       tile(t`Out/s`, "outRate", rate),
       tile(t`Caught up in`, "drainSeconds", seconds),

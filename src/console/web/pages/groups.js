@@ -13,7 +13,7 @@ export const GROUP_COLUMNS = {
   name: [t`Group`, (row) => groupLink(row.name), "cut", "name"],
   level: [t`State`, levelBadge],
   lag: figure(t`Lag`, "lag"),
-  lagSeconds: figure(t`Oldest waits`, "lagSeconds", seconds),
+  lagSeconds: figure(t`Lag in time`, "lagSeconds", seconds),
   outRate: figure(t`Out/s`, "outRate", rate),
   members: figure(t`Members`, "members"),
   mode: plain(t`Mode`, "mode"),

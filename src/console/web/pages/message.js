@@ -61,7 +61,7 @@ const STATES = {
   unknown: [t`unknown`],
 };
 
-function timeline(events) {
+function timeline(events, own) {
   const begin = events[0]?.at;
   const length = Math.max(1, ...events.map(({ at, ms }) => at + ms - begin));
   const tone = ({ kind, ok }) =>
@@ -97,7 +97,11 @@ function timeline(events) {
       t`Group`,
       ({ kind, group }) => (group && /consumed|retry|dead/.test(kind) ? groupLink(group) : group),
     ],
-    [t`Details`, ({ text, place }) => (place ? link(text, pathOf(place)) : text), "prose"],
+    [
+      t`Details`,
+      ({ text, place }) => (place && place !== own ? link(text, pathOf(place)) : text),
+      "prose",
+    ],
   ]);
 }
 
@@ -186,7 +190,7 @@ export async function message({ path, query }) {
     life.error
       ? failure(life.error)
       : card(t`Life`, [
-          timeline(life.events),
+          timeline(life.events, shown.place),
           !life.trace.found && notice("info", life.trace.why, life.trace.remedy),
         ]),
     h(

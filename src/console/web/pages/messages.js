@@ -21,7 +21,7 @@ import { TOPIC_COLUMNS } from "./topics.js";
 
 // Timers, delays and transactions, with the way to the messages.
 async function waiting() {
-  const held = await ask(["waiting"]);
+  const held = await get(["waiting"]);
   const part = (title, rows, topic, ...columns) =>
     card(
       title,
@@ -61,7 +61,7 @@ async function start() {
   const { name, lastWrite, messages } = TOPIC_COLUMNS;
   const ways = (row) =>
     h(
-      ".row",
+      ".row.whole",
       link(t`Browse`, ["topics", row.name, "messages"]),
       link(t`Live tail`, ["topics", row.name, "tail"]),
     );

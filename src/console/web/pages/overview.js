@@ -1,8 +1,9 @@
 // The first page. What is wrong comes first.
-import { get } from "../api.js";
+import { get, session } from "../api.js";
 import { chart, history, trafficCard } from "../components/chart.js";
 import { missing, notice } from "../components/notices.js";
 import { badge, card, heading, link, spaced, tiles } from "../components/parts.js";
+import { latestEvents } from "../components/slider.js";
 import { table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, rate } from "../format.js";
@@ -16,7 +17,7 @@ const FIRST_ALARMS = 6;
 const alarm = ({ level, kind, name, text, remedy, code }) =>
   notice(
     level,
-    [h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])), " ", text],
+    [h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])), " · ", text],
     remedy,
     { key: name + code },
   );
@@ -45,6 +46,7 @@ export async function overview({ query }) {
     ),
     attention(state.alarms, query.all),
     missing(state),
+    session.recording && (await latestEvents()),
     tiles(
       [t`Brokers up`, `${up} / ${brokers.length}`],
       [t`Topics`, count(state.topics)],

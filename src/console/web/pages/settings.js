@@ -31,9 +31,11 @@ const nameOf = ({ server, address }) => `${server} (${address})`;
 // By kind and server: {key: new value}.
 const drafts = {};
 
+// The limits of the type itself are left out.
 function range({ type, min, max }) {
-  const limits = (min ?? max) != null && `${min ?? ""} … ${max ?? ""}`;
-  return [type, limits].filter(Boolean).join(", ");
+  const limit = (sign, value) =>
+    value != null && !/^-?(214748364|922337203685477580)[78]$/.test(value) && `${sign} ${value}`;
+  return [type, limit("≥", min), limit("≤", max)].filter(Boolean).join(", ");
 }
 
 // The value that all servers have, if there is one.

@@ -75,7 +75,7 @@ const status = async ({ name, consumers, configs, queueList }) => [
       table(t`Groups`, consumers, [
         [t`Group`, (row) => groupLink(row.group)],
         figure(t`Lag`, "lag"),
-        figure(t`Oldest waits`, "lagSeconds", seconds),
+        figure(t`Lag in time`, "lagSeconds", seconds),
         figure(t`Members`, "members"),
       ]),
     ),
