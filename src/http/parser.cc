@@ -35,6 +35,15 @@ std::expected<void, Refusal> DecodeTarget(Request& request) {
   return {};
 }
 
+// Whether `text` has the line of a chunk and, if that is the last one, its trailers.
+bool HasWholeChunkLine(std::string_view text) {
+  const size_t end = text.find("\r\n");
+  if (end == std::string_view::npos) return false;
+  const size_t digits = text.find_first_not_of("0123456789abcdefABCDEF");
+  const bool last = digits > 0 && text.find_first_not_of('0') == digits;
+  return !last || text.find("\r\n\r\n", end) != std::string_view::npos;
+}
+
 }  // namespace
 
 class Parser::Syntax {
@@ -54,12 +63,20 @@ class Parser::BeastSyntax final : public Syntax, private beast::http::basic_pars
   }
 
   std::expected<size_t, Refusal> Put(std::string_view input) override {
+    // Beast 1.81 fails an assertion when the last chunk comes in pieces.
+    const bool at_chunk_line = message_.head_done && this->chunked() && chunk_left_ == 0;
+    const size_t end_of_chunk_before = message_.request.body.empty() ? 0 : 2;
+    if (at_chunk_line &&
+        !HasWholeChunkLine(input.substr(std::min(end_of_chunk_before, input.size())))) {
+      return 0;
+    }
     Code code;
     const size_t used = this->put(boost::asio::const_buffer(input.data(), input.size()), code);
     if (code == beast::http::error::body_limit) {
       return Refuse(413, fmt::format("the body has more than {} bytes", limits_.body_bytes));
     }
-    if (code && code != beast::http::error::need_more) return Refuse(400, code.message());
+    if (code && (at_chunk_line || code != beast::http::error::need_more))
+      return Refuse(400, code.message());
     if (this->is_header_done()) {
       message_.head_done = true;
       message_.done = this->is_done();
@@ -87,15 +104,17 @@ class Parser::BeastSyntax final : public Syntax, private beast::http::basic_pars
     return part.size();
   }
   size_t on_chunk_body_impl(uint64_t, Text part, Code& code) override {
+    chunk_left_ -= part.size();
     return on_body_impl(part, code);
   }
   void on_header_impl(Code&) override {}
   void on_body_init_impl(const boost::optional<uint64_t>&, Code&) override {}
-  void on_chunk_header_impl(uint64_t, Text, Code&) override {}
+  void on_chunk_header_impl(uint64_t size, Text, Code&) override { chunk_left_ = size; }
   void on_finish_impl(Code&) override {}
 
   const SizeLimits limits_;
   Message& message_;
+  uint64_t chunk_left_ = 0;
 };
 
 Parser::Parser(Kind kind, SizeLimits limits) : kind_(kind), limits_(limits) {

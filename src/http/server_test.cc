@@ -87,6 +87,17 @@ SIM_TEST(HttpServer, JoinsChunksAndDropsTrailers) {
   site.server->Close(ctx);
 }
 
+// HTTP-1.
+TEST(HttpParser, TakesAnEmptyChunkedBodyByteByByte) {
+  Parser parser(Parser::Kind::kRequest, {});
+  std::string input = "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+  for (const char c : std::string_view("0\r\n\r\n")) {
+    EXPECT_FALSE(parser.message().done);
+    ASSERT_TRUE(parser.Take(input += c).has_value());
+  }
+  EXPECT_TRUE(parser.message().done);
+}
+
 // HTTP-2.
 SIM_TEST_SEEDS(HttpServer, AnswersInOrderOnOneConnection, 10) {
   Site site(ctx, sim);
