@@ -23,8 +23,11 @@ install(FILES ${CMAKE_CURRENT_BINARY_DIR}/rocketmq.pc DESTINATION lib/pkgconfig 
 install(FILES rocketmqConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/rocketmqConfigVersion.cmake
         DESTINATION lib/cmake/rocketmq COMPONENT library)
 
+# So that the compiler's warnings and tools/lint see it.
+rmq_program(NAME orders SRCS try/orders.cc DEPS rocketmq::rocketmq)
+
 if(NOT RMQ_CLIENT_ONLY)
-  set(programs mqnamesrv mqbroker mqfiltersrv mqstandalone storectl)
+  set(programs mqnamesrv mqbroker mqfiltersrv mqstandalone mqadmin mqconsole storectl)
   add_dependencies(installed ${programs})
   install(TARGETS ${programs} DESTINATION bin COMPONENT servers OPTIONAL)
   install(DIRECTORY monitoring DESTINATION share/rocketmq COMPONENT servers)
