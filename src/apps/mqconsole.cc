@@ -33,7 +33,7 @@ constexpr Flag kFlags[] = {
     {.long_name = "read-only", .help = "Change nothing, whoever asks"},
     {.long_name = "recording",
      .takes_value = true,
-     .help = "Show a file of `rmq-sim record` in place of a cluster"},
+     .help = "Show a file of `rmq-sim recording` in place of a cluster"},
     {.long_name = "pages", .takes_value = true, .help = "Serve the pages of this directory"},
     {.long_name = "add-user",
      .takes_value = true,

@@ -38,6 +38,13 @@ class SelectorFilter : public store::MessageFilter {
   const filter::MessageSelector& selector_;
 };
 
+// CONSOLE-2. `from`: where the reader goes on.
+void NoteReader(BrokerParts& parts, const PullRequest& pull, QueueOffset from) {
+  parts.clients.NotePull(
+      pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
+      {.connection = pull.request.connection()->id(), .from = from, .at = pull.request.arrived()});
+}
+
 // BROKER-12: what a reader is told for what the store found.
 ResponseCode CodeOf(GetStatus status, int64_t asked) {
   switch (status) {
@@ -117,10 +124,7 @@ Answer PullProcessor::HandlePull(Request& request) {
   if (!Check(pull) || !CheckSubscription(pull) || FollowsReset(pull) || TakeBack(pull)) {
     return remoting::kAnswersItself;
   }
-  parts_.clients.NotePull(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
-                          {.connection = pull.request.connection()->id(),
-                           .from = QueueOffset{pull.header.queue_offset},
-                           .at = pull.request.arrived()});
+  NoteReader(parts_, pull, QueueOffset{pull.header.queue_offset});
   if ((pull.header.sys_flag & wire::kPullCommitsFlag) != 0) {
     // What may not count is left out: the pull is answered all the same.
     (void)CommitOffset(parts_, pull.request.connection()->id(), pull.header.consumer_group,
@@ -397,6 +401,7 @@ void PullProcessor::Reply(PullRequest& pull, const Result<store::GetResult>& got
       pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
       {.messages = got->messages.size(), .bytes = static_cast<uint64_t>(got->total_bytes)},
       got->next_begin);
+  if (!got->messages.empty()) NoteReader(parts_, pull, got->next_begin);
   if (parts_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
   pull.request.Reply(std::move(response), got->messages);
 }

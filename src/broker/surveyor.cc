@@ -61,24 +61,29 @@ void KeepOldestTimes(const wire::SurveyedGroup& before, wire::SurveyedGroup& now
 }  // namespace
 
 wire::BrokerSurvey Surveyor::Survey(Context& ctx, std::string_view since) {
-  if (reading_) return Changes(since);
-  Look();
-  reading_ = true;
-  const Tick until = ctx.Now() + kTimeForTimeReads;
-  ReadTimes(ctx, wanted_first_, until);
-  ReadTimes(ctx, wanted_later_, until);
-  reading_ = false;
-  return Changes(since);
+  if (life_.empty()) life_ = fmt::format("{:x}-{:x}:", parts_.now().ms, ctx.Now().ns);
+  if (!reading_) {
+    Look();
+    reading_ = true;
+    const Tick until = ctx.Now() + kTimeForTimeReads;
+    ReadTimes(ctx, wanted_first_, until);
+    ReadTimes(ctx, wanted_later_, until);
+    reading_ = false;
+  }
+  wire::BrokerSurvey survey = Changes(since);
+  survey.now = parts_.now().ms;
+  return survey;
 }
 
+// It must not read the wall clock: in the simulator that is an event of the run.
 wire::BrokerSurvey Surveyor::Glance(std::string_view since) {
+  if (life_.empty()) life_ = fmt::format("{:x}:", parts_.runtime.clock().Now().ns);
   if (!reading_) Look();
   return Changes(since);
 }
 
 void Surveyor::Look() {
   now_ = parts_.runtime.clock().Now();
-  if (life_.empty()) life_ = fmt::format("{:x}-{:x}:", parts_.now().ms, now_.ns);
   ++number_;
   work_ = 0;
   wanted_first_.clear();
@@ -247,7 +252,6 @@ wire::BrokerSurvey Surveyor::Changes(std::string_view since) const {
   const BrokerConfig& config = parts_.config;
   wire::BrokerSurvey survey{.version = fmt::format("{}{}", life_, number_),
                             .whole = after < forgotten_in_ || after > number_,
-                            .now = parts_.now().ms,
                             .work = work_,
                             .name = config.broker_name,
                             .cluster = config.cluster_name,

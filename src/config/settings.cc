@@ -40,9 +40,10 @@ wire::KeyDescription DescribeKey(const ConfigKey& key) {
                                  .value = key.text,
                                  .running = key.used_text,
                                  .origin = kOrigins[static_cast<size_t>(key.origin)]};
-  const ConfigRule any;
-  if (key.rule.min != any.min) described.min = key.rule.min;
-  if (key.rule.max != any.max) described.max = key.rule.max;
+  // The bounds of a type are no rule of the key.
+  if (key.rule.min > INT32_MIN) described.min = key.rule.min;
+  const int64_t most = key.type == ConfigType::kInt ? INT32_MAX : INT64_MAX;
+  if (key.rule.max < most) described.max = key.rule.max;
   return described;
 }
 

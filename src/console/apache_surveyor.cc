@@ -1,6 +1,7 @@
 #include "console/apache_surveyor.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "client/admin_call.h"
 #include "wire/admin_headers.h"

@@ -6,6 +6,7 @@
 #include "console/handlers.h"
 #include "console/status_keys.h"
 #include "wire/mq_version.h"
+#include "wire/name_rules.h"
 
 namespace rmq::console {
 namespace {
@@ -84,17 +85,21 @@ Json ReplicationOf(const BrokerState& broker, const State& state) {
                        {"replicas", replicas}});
 }
 
-// By level, of those at which messages wait. The status has "scheduleMessageOffset_3": "next,max".
-std::map<int64_t, int64_t> DelayedOf(const BrokerState& broker) {
-  constexpr std::string_view kKey = "scheduleMessageOffset_";
+// By level, of those at which messages wait. The status has "scheduleMessageOffset_3": "next,max"
+// only once that level has delivered a message.
+std::map<int64_t, int64_t> DelayedOf(const BrokerState& broker, const State& state) {
   std::map<int64_t, int64_t> waiting;
-  for (const auto& [key, value] : broker.status) {
-    if (!key.starts_with(kKey)) continue;
-    std::string_view rest = value;
-    const auto level = ParseInteger(std::string_view(key).substr(kKey.size()));
-    const auto next = ParseInteger(TakePart(rest, ','));
-    const auto max = ParseInteger(rest);
-    if (level && next && max && *next >= 0 && *max > *next) waiting[*level] = *max - *next;
+  const TopicState* topic = state.FindTopic(wire::kScheduleTopic);
+  if (topic == nullptr) return waiting;
+  for (const TopicState::Part& part : topic->parts) {
+    if (part.broker != &broker) continue;
+    for (const wire::SurveyedQueue& queue : part.row->queues) {
+      const int64_t level = int64_t{queue.id} + 1;
+      std::string_view rest = StatusText(broker, fmt::format("scheduleMessageOffset_{}", level));
+      const int64_t next = std::max(ParseInteger(TakePart(rest, ',')).value_or(0), queue.min);
+      const int64_t max = ParseInteger(rest).value_or(queue.max);
+      if (max > next) waiting[level] = max - next;
+    }
   }
   return waiting;
 }
@@ -151,7 +156,7 @@ Reply GetBroker(Call& call) {
                               {"meaning", Json::TextOrNull(described.meaning)}}));
   }
   Json delays = Json::Array();
-  for (const auto& [level, waiting] : DelayedOf(*broker)) {
+  for (const auto& [level, waiting] : DelayedOf(*broker, *call.state)) {
     delays.Push(Json::Object({{"level", level}, {"waiting", waiting}}));
   }
   const auto told = [&](std::string_view name, const std::string& key) {
@@ -206,7 +211,7 @@ Reply GetWaiting(Call& call) {
       timers.Push(
           Json::Object({{"broker", broker.name}, {"topic", topic}, {"waiting", one.count}}));
     }
-    for (const auto& [level, waiting] : DelayedOf(broker)) {
+    for (const auto& [level, waiting] : DelayedOf(broker, *call.state)) {
       delays.Push(Json::Object({{"broker", broker.name}, {"level", level}, {"waiting", waiting}}));
     }
     Unknown unknown;

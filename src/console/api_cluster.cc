@@ -94,10 +94,7 @@ Reply GetHistory(Call& call) {
       {"group", {Of::kGroup, {"outRate", "lag", "lagSeconds"}}}};
   const History& history = call.source.history();
   const int64_t end = call.state->at;
-  const int64_t covered = std::clamp<int64_t>(end - history.begin(), 0, span);
-  const int64_t step = std::max<int64_t>(covered / (kMostPoints - 1) + 1, 500);
-  std::vector<int64_t> times;
-  for (int64_t back = covered / step; back >= 0; --back) times.push_back(end - back * step);
+  const std::vector<int64_t> times = history.Times(end - span, end, kMostPoints);
   Json series = Json::Object({});
   const auto& [of, names] = kinds.at(kind);
   for (const std::string_view one : names) {

@@ -313,7 +313,8 @@ std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state) {
          "Start the master or promote a slave. DLedger elects one while most members run."});
   }
   if (broker.master() && (broker.permission & wire::kPermWrite) == 0) {
-    findings.push_back({"not_writable", Level::kWarning, fmt::format("{} takes no messages.", who),
+    findings.push_back({"not_writable", Level::kWarning,
+                        fmt::format("Producers are kept away from {}.", who),
                         "Make it writable again when its maintenance is over."});
   }
   if (broker.behind_bytes.value_or(0) > kFarBehindBytes) {

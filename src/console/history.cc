@@ -2,6 +2,7 @@
 
 #include <cmath>
 #include <limits>
+#include <ranges>
 
 namespace rmq::console {
 namespace {
@@ -22,6 +23,8 @@ std::optional<double> AsReal(std::optional<int64_t> count) {
 void History::Add(const State& state) {
   if (round_++ == 0) begin_ = state.at;
   now_ = static_cast<uint32_t>(std::clamp<int64_t>((state.at - begin_) / 100, now_, UINT32_MAX));
+  states_.points.push_back({now_, 0});
+  if (states_.points.size() >= states_.merged_size + kPointsBetweenMerges) Merge(states_);
   Note(Of::kCluster, "", "inRate", state.in_rate);
   Note(Of::kCluster, "", "outRate", state.out_rate);
   Note(Of::kCluster, "", "lag", AsReal(state.lag));
@@ -86,6 +89,17 @@ std::vector<std::optional<double>> History::Read(Of of, std::string_view name,
     if (behind != points.begin() && !std::isnan(behind[-1].value)) values[i] = behind[-1].value;
   }
   return values;
+}
+
+std::vector<int64_t> History::Times(int64_t from, int64_t to, int64_t most) const {
+  const int64_t step = std::max<int64_t>((to - std::max(from, begin_)) / (most - 1) + 1, 100);
+  std::vector<int64_t> times = {to};
+  for (const Point& point : states_.points | std::views::reverse) {
+    const int64_t time = begin_ + int64_t{point.tenths} * 100;
+    if (time >= from && time <= times.back() - step) times.push_back(time);
+  }
+  std::ranges::reverse(times);
+  return times;
 }
 
 size_t History::point_count() const {

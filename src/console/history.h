@@ -25,8 +25,8 @@ class History {
   // The value that the series had at each of `times`; empty where it had none.
   std::vector<std::optional<double>> Read(Of of, std::string_view name, std::string_view series,
                                           const std::vector<int64_t>& times) const;
-  // The time of the first State.
-  int64_t begin() const { return begin_; }
+  // The times of States from `from` until `to`, which is one and comes last; thinned out to `most`.
+  std::vector<int64_t> Times(int64_t from, int64_t to, int64_t most) const;
   size_t point_count() const;
 
  private:
@@ -46,6 +46,7 @@ class History {
   uint32_t now_ = 0;
   int64_t round_ = 0;
   std::map<std::string, Series> series_;
+  Series states_;  // a point for each
 };
 
 }  // namespace rmq::console

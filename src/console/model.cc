@@ -157,7 +157,7 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   const auto put_before = state.Number(put);
   const auto got_before = state.Number(got);
   state.why.clear();
-  state.seen = at;
+  const int64_t seen_before = std::exchange(state.seen, at);
   state.name = survey.name;
   state.cluster = survey.cluster;
   state.id = survey.id;
@@ -185,6 +185,10 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   }
   for (wire::SurveyedTopic& row : survey.topics) {
     Topic& topic = broker.topics[row.name];
+    if (topic.row == nullptr && state.native &&
+        !survey.whole) {  // It was made since the last survey.
+      TakeTopic(seen_before, {}, topic);
+    }
     TakeTopic(at, std::move(row), topic);
   }
   for (wire::SurveyedGroup& row : survey.groups) {

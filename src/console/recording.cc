@@ -21,7 +21,7 @@ std::string Recording::ToText() const {
 Result<Recording> Recording::FromText(std::string_view text) {
   const auto wrong = [](std::string_view why) {
     return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("not a recording ({}); `rmq-sim record` writes one", why));
+                fmt::format("not a recording ({}); `rmq-sim recording` writes one", why));
   };
   std::string converted;
   auto recording =
