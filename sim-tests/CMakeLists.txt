@@ -43,6 +43,10 @@ target_include_directories(rmq_explain PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_explain PUBLIC rmq_options rmq::sim rmq::wire)
 rmq_test(NAME explain_test SRCS explain/explain_test.cc DEPS rmq::explain)
 
+# A run for the Console's pages.
+add_library(rmq_recorder STATIC explain/recorder.cc)
+target_link_libraries(rmq_recorder PUBLIC rmq::harness rmq::console_model)
+
 # Where two programs run a seed differently.
 add_library(rmq_bisect STATIC replay/bisect.cc)
 add_library(rmq::bisect ALIAS rmq_bisect)
@@ -58,7 +62,7 @@ target_link_libraries(rmq_run_record_format PUBLIC protobuf::libprotobuf-lite)
 add_library(rmq_replay STATIC replay/commands.cc replay/no_return.cc replay/run_record.cc replay/shrink.cc replay/trial.cc
   replay/twin.cc)
 add_library(rmq::replay ALIAS rmq_replay)
-target_link_libraries(rmq_replay PUBLIC rmq::harness PRIVATE rmq::explain rmq_run_record_format)
+target_link_libraries(rmq_replay PUBLIC rmq::harness PRIVATE rmq::explain rmq_recorder rmq_run_record_format)
 
 rmq_test(NAME replay_test SRCS replay/replay_test.cc replay/twin_test.cc DEPS rmq::replay)
 rmq_test(NAME corpus_test SRCS replay/corpus_test.cc DEPS rmq::replay)
@@ -102,3 +106,8 @@ target_compile_definitions(monitoring_test PRIVATE RMQ_SOURCE_DIR="${PROJECT_SOU
 # Our mqadmin in front of a cluster.
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)
+
+# The Console beside a cluster.
+rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc console/desk.cc
+  console/messages_test.cc console/recording_test.cc console/state_test.cc scenarios/scenario.cc
+  DEPS rmq_recorder rmq::console rmq::http_for_test)

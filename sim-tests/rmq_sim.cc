@@ -43,6 +43,7 @@ constexpr std::string_view kUsage =
     "       rmq-sim replay FILE [--log info|debug] [--silent zero|seed]\n"
     "       rmq-sim shrink FILE|--seed N [--out FILE] [--jobs J] [--runs N]\n"
     "       rmq-sim explain FILE [--out PAGE.html] [--perfetto TRACE.json]\n"
+    "       rmq-sim recording FILE|--seed N [--out FILE]\n"
     "       rmq-sim bisect --seed N --with PROGRAM\n"
     "       rmq-sim load --load w1|w2|w3 [--seed N] [--seconds N]\n"
     "       rmq-sim crashpoints [--workload NAME] [--personality strict|ext4|xfs|lying|honest]\n"
@@ -50,7 +51,7 @@ constexpr std::string_view kUsage =
     "       rmq-sim crashpoints --workload NAME --personality P --at N\n"
     "                           --before|--during|--after --crash kill|power [--draw K] [--log "
     "info|debug]\n"
-    "       (all but explain and bisect: [--json FILE], which gets the results, too)\n"
+    "       (all but explain, recording and bisect: [--json FILE], which gets the results, too)\n"
     "\n"
     "run   one seed, with its summary, its violations and what the processes logged\n"
     "hunt  many; a line for each violation, then the sums; a record of each red seed into DIR;\n"
@@ -66,6 +67,9 @@ constexpr std::string_view kUsage =
     "      takes out of a record, or of a seed, what its failure does not need\n"
     "explain\n"
     "      a recorded run on a timeline, as a web page, and when its failure became inevitable\n"
+    "recording\n"
+    "      brokers, topics and groups through that very run, for `mqconsole --recording`;\n"
+    "      not yet of runs with replicas\n"
     "bisect\n"
     "      the first event in which another rmq-sim runs a seed differently\n"
     "load  a fixed load, with what it costs: paced, full, idle; N seconds of simulated time\n"
@@ -205,6 +209,15 @@ int ExplainFile(Arguments& arguments) {
   const std::string perfetto = arguments.Take("perfetto").value_or("");
   if (!arguments.wrong().empty()) return Refuse(arguments.wrong());
   return Explain(*file, page, perfetto);
+}
+
+int RecordingOfRun(Arguments& arguments) {
+  const auto file = arguments.Take(Arguments::kFile);
+  const uint64_t seed = file.has_value() ? 0 : arguments.TakeNumber("seed", 1);
+  const std::string out =
+      arguments.Take("out").value_or(file.value_or(fmt::format("seed-{}", seed)) + ".recording");
+  if (!arguments.wrong().empty()) return Refuse(arguments.wrong());
+  return WriteRecording(file, seed, out);
 }
 
 int BisectSeed(Arguments& arguments) {
@@ -400,6 +413,7 @@ int Main(int argc, char** argv) {
     if (command == name) return RunWithResults(run, *arguments);
   }
   if (command == "explain") return ExplainFile(*arguments);
+  if (command == "recording") return RecordingOfRun(*arguments);
   if (command == "bisect") return BisectSeed(*arguments);
   if (command == "chunks") return PrintTrace(*arguments, /*events=*/false);
   if (command == "events") return PrintTrace(*arguments, /*events=*/true);

@@ -1,4 +1,5 @@
 #include "harness/cluster.h"
+#include "harness/glance_sink.h"
 
 #include <fmt/format.h>
 
@@ -136,6 +137,7 @@ void Cluster::StartBroker(int number) {
 void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life) {
   broker::BrokerOptions options;
   options.overrides = BrokerKeys(number);
+  options.offer_glance = OfferToTrace(sim_, broker_machine(number));
   const bool accepts_loss = std::exchange(brokers_[At(number)].accepts_loss, false);
   if (accepts_loss) options.overrides.emplace_back("acceptDataLoss", "true");
   bool has_served = false;

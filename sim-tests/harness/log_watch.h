@@ -42,6 +42,9 @@ class LogWatch final : public sim::TraceSink {
                     Slice bytes) override;
   void BytesRead(Tick at, std::string_view process, uint64_t pipe, size_t count) override;
 
+  // The sink that it passes everything on to; may be null.
+  sim::TraceSink* next() const { return next_; }
+
  private:
   // How many writes are how far: by LogMoment.
   using Progress = std::array<uint64_t, 3>;

@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "explain/recorder.h"
 #include "explain/timeline_files.h"
 #include "replay/no_return.h"
 #include "replay/trial.h"
@@ -237,6 +238,26 @@ int Explain(const std::string& path, const std::string& page, const std::string&
   }
   if (!saved.has_value()) return Refuse(saved.error());
   fmt::print("{} events: open {}\n", timeline.events().size(), page);
+  return 0;
+}
+
+int WriteRecording(const std::optional<std::string>& path, uint64_t seed, const std::string& out) {
+  const Result<RunRecord> record = path.has_value() ? RunRecord::Load(*path) : RunRecord();
+  if (!record.has_value()) return Refuse(record.error());
+  SwarmOptions options{.seed = seed};
+  if (path.has_value()) {
+    options = {.seed = record->draws.seed, .replay = &record->draws};
+    options.ends_with = EndsWithTheFailureOf(*record);
+  }
+  const RecordedRun run = RunAndRecord(std::move(options));
+  PrintEnd(run.report);
+  if (!run.has_brokers) {
+    fmt::print(stderr, "rmq-sim: no broker of this run can be looked into; nothing is written\n");
+    return 2;
+  }
+  const Result<void> saved = WriteWhole(out, run.recording.ToText());
+  if (!saved.has_value()) return Refuse(saved.error());
+  fmt::print("{} moments: mqconsole --recording {}\n", run.recording.frames.size(), out);
   return 0;
 }
 

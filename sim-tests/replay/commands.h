@@ -16,6 +16,8 @@ bool RecordSeed(uint64_t seed, const std::string& path);
 int Replay(const std::string& path, SwarmOptions options, Results& results);
 // Writes what happens up to the failure as a web page, and with `perfetto` as a trace, too.
 int Explain(const std::string& path, const std::string& page, const std::string& perfetto);
+// Writes a recording for the Console: of the run in `path` up to its failure, or else of `seed`.
+int WriteRecording(const std::optional<std::string>& path, uint64_t seed, const std::string& out);
 int ShrinkRecord(const std::string& path, const std::string& out, const ShrinkOptions& options,
                  Results& results);
 

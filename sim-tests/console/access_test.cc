@@ -1,0 +1,183 @@
+// Who gets into the Console, and what they may do there.
+#include "console/desk.h"
+#include "console/routes.h"
+#include "console/users.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+constexpr Endpoint kEverywhere{IpAddress::Any(), 8082};
+const std::pair<std::string, std::string> kScript{"X-Requested-With", "test"};
+
+// The statuses of all routes that change something, or of all others.
+std::set<int> StatusesOfRoutes(Desk& desk, bool changing, const http::Fields& headers) {
+  std::set<int> statuses;
+  for (const console::Route& route : console::Routes()) {
+    if ((route.needs == console::Route::Needs::kOperator) != changing) continue;
+    statuses.insert(desk.Call(route.method, route.path, "", headers).status());
+  }
+  return statuses;
+}
+
+Answer LogIn(Desk& desk, std::string_view user, std::string_view password) {
+  return desk.Call("POST", "session",
+                   fmt::format(R"({{"user": "{}", "password": "{}"}})", user, password));
+}
+
+http::Fields WithCookieOf(const Answer& login) {
+  const std::string_view cookie = login.reply().header("Set-Cookie").value_or("");
+  return {kScript, {"Cookie", std::string(cookie.substr(0, cookie.find(';')))}};
+}
+
+console::ConsoleOptions WithAnnAndBob(Context& ctx, sim::Simulation& sim) {
+  console::PutUser(ctx, sim.runtime(), "/etc/users", "ann", "password of ann", "operator").value();
+  console::PutUser(ctx, sim.runtime(), "/etc/users", "bob", "password of bob", "").value();
+  return {.users_file = "/etc/users"};
+}
+
+// CONSOLE-14.
+SIM_TEST(Access, BeyondLoopbackOnlyTheTokenOfTheFirstStartGetsIn) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s, {.listen = kEverywhere});
+  const std::string token = desk.token();
+  desk.Restart();
+
+  EXPECT_EQ(desk.token(), "");
+  EXPECT_EQ(StatusesOfRoutes(desk, false, {kScript}), std::set{401});
+  EXPECT_EQ(StatusesOfRoutes(desk, true, {kScript}), std::set{401});
+  EXPECT_EQ(desk.Get("audit").status(), 401);
+  EXPECT_THAT(desk.Get("session").Each("nameServers"), IsEmpty());
+  EXPECT_EQ(desk.Get("topics", {{"Authorization", "Bearer "}}).status(), 401);
+  EXPECT_EQ(desk.Get("topics", {{"Authorization", "Bearer " + token}}).status(), 200);
+  const Answer login = desk.Call("POST", "session", R"({"token": ")" + token + "\"}");
+  EXPECT_THAT(std::string(login.reply().header("Set-Cookie").value()),
+              HasSubstr("HttpOnly; SameSite=Strict"));
+  EXPECT_EQ(desk.Get("topics", WithCookieOf(login)).status(), 200);
+  desk.Call("DELETE", "session", "", WithCookieOf(login));
+  EXPECT_EQ(desk.Get("topics", WithCookieOf(login)).status(), 401);
+}
+
+// CONSOLE-15.
+SIM_TEST(Access, AViewerLooksAndAnOperatorChanges) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const http::Fields bob = WithCookieOf(LogIn(desk, "bob", "password of bob"));
+  const http::Fields ann = {kScript, {"Authorization", "Basic YW5uOnBhc3N3b3JkIG9mIGFubg=="}};
+
+  EXPECT_EQ(desk.Get("topics/orders/messages", bob).status(), 200);
+  EXPECT_EQ(StatusesOfRoutes(desk, true, bob), std::set{403});
+  EXPECT_EQ(desk.Call("POST", "topics", R"({"name": "refunds"})", ann)["ok"], "true");
+  EXPECT_EQ(desk.Get("audit", bob)["items.0.user"], "ann");
+  EXPECT_EQ(LogIn(desk, "eve", "password of ann").status(), 401);
+  EXPECT_EQ(LogIn(desk, "ann", "password of ann\\u0000x").status(), 401);
+}
+
+// CONSOLE-15.
+SIM_TEST(Access, AReadOnlyConsoleChangesNothing) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s, {.read_only = true});
+
+  EXPECT_EQ(desk.Get("session")["role"], "viewer");
+  EXPECT_EQ(StatusesOfRoutes(desk, true, {kScript}), std::set{403});
+}
+
+// CONSOLE-14.
+SIM_TEST(Access, ANewPasswordEndsSessionsAndTheirStreams) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const http::Fields bob = WithCookieOf(LogIn(desk, "bob", "password of bob"));
+  http::Client stream = desk.Listen("stream", bob);
+
+  console::PutUser(ctx, sim.runtime(), "/etc/users", "bob", "another password", "").value();
+  int events = 0;
+  while (events < 100 && stream.NextEvent(ctx).has_value()) ++events;
+
+  EXPECT_LT(events, 10);
+  EXPECT_EQ(desk.Get("topics", bob).status(), 401);
+  EXPECT_EQ(LogIn(desk, "bob", "password of bob").status(), 401);
+  EXPECT_EQ(LogIn(desk, "bob", "another password").status(), 200);
+}
+
+// CONSOLE-17.
+SIM_TEST(Access, AfterFiveWrongLoginsAnAddressWaitsAMinute) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(LogIn(desk, "ann", "a guess").status(), 401);
+
+  EXPECT_EQ(LogIn(desk, "ann", "password of ann").status(), 429);
+  s.SleepFor(minutes(1));
+  EXPECT_EQ(LogIn(desk, "ann", "password of ann").status(), 200);
+}
+
+// CONSOLE-16.
+SIM_TEST(Access, APageOfAnotherSiteNeitherReadsNorChanges) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+
+  for (const auto& foreign : http::Fields{{"Host", "other.example:8082"},
+                                          {"Host", "localhost.other.example"},
+                                          {"Origin", "http://other.example"},
+                                          {"Origin", "http://127.0.0.1:9000"},
+                                          {"Origin", "null"},
+                                          {"Sec-Fetch-Site", "cross-site"},
+                                          {"Sec-Fetch-Site", "same-site"},
+                                          {"X-Forwarded-For", "10.9.9.9"}}) {
+    EXPECT_EQ(desk.Get("topics", {foreign}).status(), 403) << foreign.second;
+    EXPECT_EQ(desk.Call("DELETE", "topics/orders", "", {foreign, kScript}).status(), 403)
+        << foreign.second;
+  }
+  EXPECT_EQ(StatusesOfRoutes(desk, true, {}), std::set{403});
+  EXPECT_EQ(
+      desk.Get("topics/orders", {{"Host", "localhost:8082"}, {"Origin", "http://localhost:8082"}})
+          .status(),
+      200);
+}
+
+// CONSOLE-16, CONSOLE-23.
+SIM_TEST(Pages, AreBuiltInCompressedAndNeedNoLogin) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, {.login = true});
+
+  const http::Reply page = desk.Get("/").reply();
+  EXPECT_THAT(page.body, HasSubstr("<html"));
+  EXPECT_THAT(std::string(page.header("Content-Security-Policy").value()),
+              HasSubstr("default-src 'self';"));
+  EXPECT_EQ(desk.Get("/", {{"If-None-Match", std::string(page.header("ETag").value())}}).status(),
+            304);
+  EXPECT_TRUE(
+      desk.Get("/main.js", {{"Accept-Encoding", "gzip, br"}}).reply().body.starts_with("\x1f\x8b"));
+  EXPECT_EQ(desk.Get("/../console/token").status(), 404);
+}
+
+// CONSOLE-14.
+SIM_TEST(Users, AFileAsPeopleSaveItIsReadOrTheLineIsNamed) {
+  const std::string hash = console::HashPassword(ctx, sim.runtime().random(), "secret").value();
+  const auto read = [&](const std::string& text) {
+    WriteTestFile(ctx, sim.files(), "/users", text);
+    return console::ReadUsers(ctx, sim.runtime(), "/users");
+  };
+
+  const auto users =
+      read("\xEF\xBB\xBF# ours\r\n\r\n ann : " + hash + " : Operator # the boss\r\nbob:" + hash)
+          .value();
+  EXPECT_EQ(users.at("ann").role, console::Role::kOperator);
+  EXPECT_EQ(users.at("bob").role, console::Role::kViewer);
+  EXPECT_TRUE(console::PasswordFits(ctx, "secret", users.at("ann").hash));
+  EXPECT_NE(console::HashPassword(ctx, sim.runtime().random(), "secret").value(), hash);
+  EXPECT_THAT(read("\nann:secret:operator").error().message(),
+              HasSubstr("/users:2: not name:hash:role"));
+  EXPECT_THAT(read("ann:" + hash + ":admin").error().message(),
+              HasSubstr("/users:1: the role of ann"));
+}
+
+}  // namespace
+}  // namespace rmq::simtest

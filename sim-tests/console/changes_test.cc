@@ -1,0 +1,248 @@
+// Changes made through the Console, against their effects.
+#include "broker/broker.h"
+#include "client/admin.h"
+#include "console/desk.h"
+#include "console/json.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+
+// "keys.17."
+std::string KeyNamed(const Answer& config, std::string_view name) {
+  const auto names = config.Each("keys", "name");
+  return fmt::format("keys.{}.", std::ranges::find(names, name) - names.begin());
+}
+
+// CONFIG-9, CONSOLE-10.
+SIM_TEST(Config, IsDescribedChangedOnOneBrokerAndThenDrifts) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+
+  const Answer changed =
+      desk.Call("PATCH", "config/brokers",
+                fmt::format(R"({{"set": {{"maxMessageSize": 1024}}, "servers": ["{}"]}})",
+                            s.cluster().broker_address(1)));
+
+  EXPECT_EQ(changed["results.0.changes.0.before"], "4194304");
+  EXPECT_EQ(changed["results.0.changes.0.effect"], "live");
+  s.SetPadding(2000);
+  EXPECT_TRUE(s.Send("a", Scenario::Queue(0, 0)));
+  EXPECT_FALSE(s.Send("b", Scenario::Queue(0, 1)));
+  const Answer config = desk.Get("config/brokers");
+  const std::string size = KeyNamed(config, "maxMessageSize");
+  EXPECT_EQ(config[size + "type"] + config[size + "default"] + config[size + "drift"],
+            "int4194304true");
+  EXPECT_THAT(config.Each(size + "values", "origin"), ElementsAre("default", "update"));
+  EXPECT_THAT(config.Each(KeyNamed(config, "flushDiskType") + "oneOf"),
+              ElementsAre("ASYNC_FLUSH", "SYNC_FLUSH"));
+  EXPECT_EQ(config[KeyNamed(config, "brokerPermission") + "max"], "7");
+  EXPECT_EQ(config[KeyNamed(config, "brokerName") + "drift"], "false");
+  EXPECT_EQ(config[KeyNamed(config, "configBlackList") + "locked"], "true");
+}
+
+// CONSOLE-10.
+SIM_TEST(Config, ARefusalNamesTheServerAndTheReason) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+
+  EXPECT_THAT(desk.Call("PATCH", "config/brokers",
+                        R"({"set": {"flushDiskType": "SOON"}})")["results.1.note"],
+              HasSubstr("SYNC_FLUSH"));
+  EXPECT_THAT(desk.Call("PATCH", "config/brokers",
+                        R"({"set": {"fileReservedTime": 1, "colour": "red"}})")["results.0.note"],
+              HasSubstr("no key 'colour'"));
+  s.cluster().KillBroker(1);
+  const Answer half = desk.Call("PATCH", "config/brokers", R"({"set": {"fileReservedTime": 2}})");
+  EXPECT_EQ(half["ok"], "false");
+  EXPECT_THAT(half.Each("results", "ok"), ElementsAre("true", "false"));
+  EXPECT_EQ(half["results.0.changes.0.before"], "72");
+  EXPECT_THAT(desk.Call("PATCH", "config/nameservers", R"({"set": {"orderMessageEnable": true}})")
+                  .Each("results", "changes.0.after"),
+              ElementsAre("true", "true"));
+}
+
+// CONSOLE-10.
+SIM_TEST(Config, AKeyOfTheNextStartSaysSoAndSurvivesAPowerCut) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  s.cluster().StartAll();
+  sim::Machine& machine = sim.AddMachine("own");
+  const auto start = [&](bool first) -> sim::Process& {
+    return sim.Start(machine, "broker", [&s, first](Context& own, runtime::Runtime& runtime) {
+      if (first)
+        WriteTestFile(own, runtime.files(), "/etc/broker.conf",
+                      "namesrvAddr=" + s.cluster().name_server_list());
+      (void)broker::RunBroker(own, runtime,
+                              {.config_file = "/etc/broker.conf", .overrides = SmallFiles()});
+    });
+  };
+  start(true);
+  s.SleepFor(seconds(3));
+  Desk desk(s);
+
+  const Answer changed =
+      desk.Call("PATCH", "config/brokers", R"({"set": {"messageDelayLevel": "1s 2s"}})");
+  const std::string key = KeyNamed(desk.Get("config/brokers"), "messageDelayLevel") + "values.0.";
+  EXPECT_THAT(changed["results.0.note"], HasSubstr("from the next start on"));
+  EXPECT_THAT(desk.Get("config/brokers")[key + "running"], HasSubstr("1s 5s"));
+  sim.PowerCut(machine);
+  sim::Process& again = start(false);
+  desk.Watch(seconds(20));
+  EXPECT_EQ(desk.Get("config/brokers")[key + "running"], "1s 2s");
+  sim.Kill(again);
+}
+
+SIM_TEST(Broker, IsNoTargetOfProducersWhileItIsNotWritable) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const std::string path = "brokers/" + s.cluster().broker_address(0);
+  const auto permission_in_route = [&] {
+    s.SleepFor(seconds(1));
+    return client::LookUpTopicRoute(ctx, s.client(), "orders").value().queue_datas.at(0).perm;
+  };
+
+  desk.Call("PUT", path + "/writable", R"({"writable": false})");
+  EXPECT_EQ(desk.Get(path)["findings.0.code"], "not_writable");
+  EXPECT_EQ(permission_in_route(), 4);
+  desk.Call("PUT", path + "/writable", R"({"writable": true})");
+  EXPECT_EQ(permission_in_route(), 6);
+}
+
+// CONSOLE-22.
+SIM_TEST(Topics, AreMadeChangedAndDeleted) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+  const auto at_broker = [&](int number) {
+    return client::FetchTopicConfig(ctx, s.client(), s.cluster().broker_address(number), "refunds");
+  };
+
+  desk.Call("POST", "topics",
+            R"({"name": "refunds", "readQueues": 3, "type": "FIFO", "brokers": ["broker-b"]})");
+  EXPECT_EQ(desk.Get("topics/refunds")["type"], "FIFO");
+  EXPECT_FALSE(at_broker(0).has_value());
+  EXPECT_EQ(desk.Call("POST", "topics", R"({"name": "refunds"})")["error.code"], "conflict");
+  EXPECT_EQ(desk.Call("POST", "topics", R"({"name": "a b"})")["error.code"], "bad_request");
+
+  desk.Call("PATCH", "topics/refunds",
+            R"({"writeQueues": 5, "brokers": ["broker-a", "broker-b"]})");
+  for (const int number : {0, 1}) {
+    wire::TopicConfig config = at_broker(number).value();
+    EXPECT_EQ(fmt::format("{} {} {}", config.read_queue_nums, config.write_queue_nums,
+                          config.attributes["message.type"]),
+              "3 5 FIFO");
+  }
+  EXPECT_EQ(desk.Get("topics/refunds")["findings.0.code"], "unread_queues");
+
+  EXPECT_EQ(desk.Call("DELETE", "topics/refunds")["ok"], "true");
+  EXPECT_EQ(desk.Get("topics/refunds").status(), 404);
+  EXPECT_FALSE(client::LookUpTopicRoute(ctx, s.client(), "refunds").has_value());
+  EXPECT_EQ(desk.Call("DELETE", "topics/TBW102").status(), 409);
+}
+
+// CONSOLE-22.
+SIM_TEST(Groups, AreMadeChangedAndDeletedOnceTheirMembersHaveLeft) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+
+  desk.Call("POST", "groups", R"({"name": "billing", "retryMaxTimes": 3})");
+  desk.Call("PATCH", "groups/billing", R"({"retryQueueNums": 2})");
+  const auto config =
+      client::FetchGroupConfig(ctx, s.client(), s.cluster().broker_address(0), "billing").value();
+  EXPECT_EQ(std::pair(config.retry_max_times, config.retry_queue_nums), std::pair(3, 2));
+  {
+    const Reader reader(s, {.group = "billing"});
+    s.SleepFor(seconds(1));
+    EXPECT_EQ(desk.Call("DELETE", "groups/billing").status(), 409);
+  }
+  s.SleepFor(seconds(1));
+  EXPECT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "true");
+  EXPECT_THAT(desk.Get("groups?q=billing").Each("items"), IsEmpty());
+  EXPECT_THAT(desk.Get("topics?kind=retry&q=billing").Each("items"), IsEmpty());
+}
+
+std::string RowsOfPreview(const Answer& preview, std::string_view more = "") {
+  const auto json = wire::ParseJson(preview.reply().body).value();
+  return fmt::format(R"({{"queues": {}{}}})", console::Json::Of(*json.root().Find("queues")).text(),
+                     more);
+}
+
+// CONSOLE-12.
+SIM_TEST(Reset, SetsWhatThePreviewSaidThoughMoreHasComeSince) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "groups", R"({"name": "billing"})");
+  SendNumbered(s, 4);
+  SendNumbered(s, 2, Scenario::Queue(1, 1));
+
+  const Answer preview =
+      desk.Call("POST", "groups/billing/reset", R"({"topic": "orders", "to": "latest"})");
+  EXPECT_THAT(preview.Each("queues", "change"), ElementsAre("4", "0", "0", "2"));
+  EXPECT_EQ(preview["lagBefore"] + " " + preview["lagAfter"], "6 0");
+  EXPECT_THAT(desk.Get("groups/billing").Each("queueList"), IsEmpty());
+  SendNumbered(s, 1, Scenario::Queue(), 77);
+  EXPECT_EQ(desk.Call("PUT", "groups/billing/offsets", RowsOfPreview(preview))["ok"], "true");
+
+  EXPECT_EQ(desk.Get("groups/billing").Each("queueList", "committed"),
+            preview.Each("queues", "to"));
+  EXPECT_EQ(
+      desk.Call("PUT", "groups/billing/offsets", RowsOfPreview(preview, R"(, "strict": true)"))
+          .status(),
+      409);
+  const Reader reader(s, {.group = "billing"});
+  s.SleepFor(seconds(15));
+  EXPECT_THAT(reader.bodies, ElementsAre("m77"));
+}
+
+// CONSOLE-12.
+SIM_TEST(Reset, MovesAMemberThatRunsBackToATime) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const Reader reader(s, {.group = "billing", .concurrency = 1});
+  SendNumbered(s, 2);
+  s.SleepFor(seconds(1));
+  const int64_t time = sim.runtime().clock().WallNow().ms;
+  SendNumbered(s, 1, Scenario::Queue(), 2);
+  s.SleepFor(seconds(6));
+
+  const Answer preview =
+      desk.Call("POST", "groups/billing/reset", fmt::format(R"({{"to": {}}})", time));
+  desk.Call("PUT", "groups/billing/offsets", RowsOfPreview(preview));
+  s.SleepFor(seconds(30));
+
+  EXPECT_THAT(reader.bodies, ElementsAre("m0", "m1", "m2", "m2"));
+  EXPECT_THAT(
+      desk.Call("PUT", "groups/billing/offsets",
+                R"({"queues": [{"topic": "orders", "broker": "broker-a", "queue": 0, "to": "9"}]})")
+          ["results.0.note"],
+      HasSubstr("from 0 to 3"));
+}
+
+// CONSOLE-18.
+SIM_TEST(Audit, HasWhoBeforeAndAfterAndSurvivesARestart) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("PATCH", "topics/orders", R"({"readQueues": 4})");
+  desk.Call("PATCH", "config/brokers", R"({"set": {"flushDiskType": "SOON"}})");
+  desk.Restart();
+
+  const Answer audit = desk.Get("audit");
+  EXPECT_THAT(audit.Each("items", "action"), ElementsAre("config.change", "topic.change"));
+  EXPECT_THAT(audit.Each("items", "ok"), ElementsAre("false", "true"));
+  EXPECT_EQ(audit["items.1.user"] + audit["items.1.before.0.readQueues"] +
+                audit["items.1.after.readQueues"],
+            "local24");
+}
+
+}  // namespace
+}  // namespace rmq::simtest

@@ -1,0 +1,138 @@
+#include "console/desk.h"
+
+#include "base/text.h"
+#include "runtime/file_path.h"
+#include "runtime/replace_file.h"
+
+namespace rmq::simtest {
+namespace {
+
+const wire::JsonValue* Follow(const wire::JsonValue* value, std::string_view path) {
+  while (value != nullptr && !path.empty()) {
+    const std::string_view part = TakePart(path, '.');
+    if (value->type() != wire::JsonValue::Type::kArray) {
+      value = value->Find(part);
+      continue;
+    }
+    const size_t index = std::stoul(std::string(part));
+    value = index < value->items().size() ? &value->items()[index] : nullptr;
+  }
+  return value;
+}
+
+std::string TextOfValue(const wire::JsonValue* value) {
+  return value == nullptr ? "absent" : value->is_null() ? "null" : std::string(value->text());
+}
+
+}  // namespace
+
+Answer::Answer(http::Reply reply) : reply_(std::move(reply)) {
+  json_ = std::make_shared<wire::JsonDocument>(
+      wire::ParseJson(reply_.body).value_or(wire::JsonDocument()));
+}
+
+std::string Answer::operator[](std::string_view path) const {
+  return TextOfValue(Follow(&json_->root(), path));
+}
+
+std::vector<std::string> Answer::Each(std::string_view list, std::string_view field) const {
+  const wire::JsonValue* items = Follow(&json_->root(), list);
+  if (items == nullptr) return {"no list " + std::string(list) + " in " + reply_.body};
+  std::vector<std::string> texts;
+  for (const wire::JsonValue& item : items->items())
+    texts.push_back(TextOfValue(Follow(&item, field)));
+  return texts;
+}
+
+Desk::Desk(Scenario& scenario, console::ConsoleOptions options)
+    : ctx_(scenario.ctx()),
+      sim_(scenario.sim()),
+      options_(std::move(options)),
+      machine_(sim_.test_machine()) {
+  options_.name_servers = scenario.cluster().name_server_list();
+  options_.directory = "/console";
+  at_ = options_.listen;
+  if (at_.ip == IpAddress::Any()) at_.ip = machine_.ip();
+  Start();
+}
+
+void Desk::Start() {
+  process_ = &sim_.Start(machine_, "console", [this](Context& ctx, runtime::Runtime& runtime) {
+    ended_ = console::RunConsole(
+        ctx, runtime,
+        {.name_servers = options_.name_servers,
+         .recording = options_.recording,
+         .listen = options_.listen,
+         .directory = options_.directory,
+         .users_file = options_.users_file,
+         .login = options_.login,
+         .read_only = options_.read_only,
+         .started = [this](const Endpoint&, const std::string& token) { token_ = token; }});
+  });
+  (void)ctx_.SleepFor(seconds(3));
+}
+
+void Desk::Restart() {
+  sim_.Stop(*process_);
+  Context limited = ctx_.WithTimeout(seconds(5));
+  EXPECT_TRUE(sim_.WaitForEnd(limited, *process_).has_value());
+  Start();
+}
+
+Answer Desk::Call(std::string_view method, std::string_view path, std::string_view body,
+                  http::Fields headers) {
+  const std::string target =
+      path.starts_with('/') ? std::string(path) : "/api/v1/" + std::string(path);
+  auto client = http::Client::Connect(ctx_, sim_.runtime(), at_).value();
+  return Answer(client.Call(ctx_, method, target, std::move(headers), body).value());
+}
+
+http::Client Desk::Listen(std::string_view path, http::Fields headers) {
+  auto client = http::Client::Connect(ctx_, sim_.runtime(), at_).value();
+  EXPECT_EQ(client.Get(ctx_, "/api/v1/" + std::string(path), std::move(headers)).value().status,
+            200);
+  return client;
+}
+
+void Desk::Watch(nanoseconds duration) {
+  const http::Client stream = Listen("stream");
+  (void)ctx_.SleepFor(duration);
+}
+
+Reader::Reader(Scenario& scenario, client::PushConsumerOptions options, Handle handle,
+               std::string_view tags, std::string trace_topic)
+    : ctx_(scenario.ctx()),
+      client_(*client::ClientInstance::Create(
+          scenario.sim().runtime(), {.name_servers = scenario.cluster().name_server_list(),
+                                     .trace_topic = std::move(trace_topic)})) {
+  options.from = wire::ConsumeFromWhere::kFirstOffset;
+  consumer_ = *client::PushConsumer::Create(
+      *client_, std::move(options),
+      [this, handle = std::move(handle)](Context& ctx, std::span<const client::MessagePtr> messages,
+                                         client::ConsumeContext&) {
+        bodies.emplace_back(messages[0]->body.text());
+        return handle ? handle(ctx, *messages[0]) : client::ConsumeResult::kSuccess;
+      });
+  EXPECT_TRUE(consumer_->Subscribe(Scenario::kTopic, tags).has_value());
+  EXPECT_TRUE(consumer_->Start(ctx_).has_value());
+}
+
+Reader::~Reader() {
+  consumer_->Close(ctx_);
+  client_->Close(ctx_);
+}
+
+void WriteTestFile(Context& ctx, runtime::FileSystem& files, const std::string& path,
+                   std::string_view text) {
+  const auto directory = files.OpenDirectory(ctx, runtime::DirectoryOf(path), true).value();
+  runtime::ReplaceFile(ctx, *directory, runtime::NameOf(path), text).value();
+}
+
+void SendNumbered(Scenario& scenario, int count, const MessageQueue& queue, int first) {
+  for (int i = first; i < first + count; ++i) {
+    const client::Message message{.topic = queue.topic, .body = Bytes::Copy(fmt::format("m{}", i))};
+    EXPECT_TRUE(scenario.producer().Send(scenario.ctx(), message, {.queue = queue}).has_value());
+  }
+}
+
+}  // namespace rmq::simtest

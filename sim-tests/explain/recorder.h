@@ -1,0 +1,21 @@
+// A run of the simulator as a recording for the Console's pages (console/recording.h). Brokers are
+// looked into from outside of the simulation, so it is the very run of its seed, with the same
+// hash. A broker that is paused or cut off shows what it holds; the events tell of the fault. Rule
+// CONSOLE-20.
+#pragma once
+
+#include "console/recording.h"
+#include "harness/swarm.h"
+
+namespace rmq::simtest {
+
+struct RecordedRun {
+  SwarmReport report;
+  console::Recording recording;
+  bool has_brokers = false;
+};
+
+// Takes the sinks and the watch of `options` for itself.
+RecordedRun RunAndRecord(SwarmOptions options);
+
+}  // namespace rmq::simtest
