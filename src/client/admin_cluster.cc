@@ -153,14 +153,6 @@ Result<std::string> FetchKvConfig(Context& ctx, ClientInstance& client, const st
   return std::move(answer.value);
 }
 
-Result<TextMap> FetchKvConfigs(Context& ctx, ClientInstance& client, const std::string& space) {
-  const wire::GetKVListByNamespaceRequestHeader header{.kv_namespace = space};
-  RMQ_TRY(auto body, AskForBody<wire::KVTable>(
-                         ctx, client, {}, MakeRequest(RequestCode::kGetKvListByNamespace, header),
-                         "keys of " + space));
-  return std::move(body.table);
-}
-
 Result<void> PutKvConfig(Context& ctx, ClientInstance& client, const std::string& name_server,
                          const std::string& space, const std::string& key,
                          const std::string& value) {

@@ -96,7 +96,6 @@ Result<int32_t> AddWritePermission(Context& ctx, ClientInstance& client,
 // The NameServers' key-value store.
 Result<std::string> FetchKvConfig(Context& ctx, ClientInstance& client, const std::string& space,
                                   const std::string& key);
-Result<TextMap> FetchKvConfigs(Context& ctx, ClientInstance& client, const std::string& space);
 Result<void> PutKvConfig(Context& ctx, ClientInstance& client, const std::string& name_server,
                          const std::string& space, const std::string& key,
                          const std::string& value);

@@ -86,24 +86,6 @@ Result<wire::ConsumeStats> FetchConsumeStats(Context& ctx, ClientInstance& clien
                                         "progress of group " + group);
 }
 
-Gathered<wire::ConsumeStats> GatherConsumeStats(Context& ctx, ClientInstance& client,
-                                                const std::vector<BrokerNode>& brokers,
-                                                const std::string& group,
-                                                const std::string& topic) {
-  Gathered<wire::ConsumeStats> all;
-  for (auto& stats : AskEach(ctx, brokers, [&](Context& own, const BrokerNode& broker) {
-         return FetchConsumeStats(own, client, broker.address, group, topic);
-       })) {
-    if (!stats.has_value()) {
-      all.failures.push_back(std::move(stats).error());
-      continue;
-    }
-    all.value.offset_table.merge(stats->offset_table);
-    all.value.consume_tps += stats->consume_tps;
-  }
-  return all;
-}
-
 Result<wire::ConsumeStatsList> FetchBrokerConsumeStats(Context& ctx, ClientInstance& client,
                                                        const std::string& broker,
                                                        bool ordered_topics_only) {

@@ -22,19 +22,15 @@ Result<wire::SubscriptionGroupConfig> FetchGroupConfig(Context& ctx, ClientInsta
 // Makes or changes a group. Attributes as for CreateTopic.
 Result<void> CreateGroup(Context& ctx, ClientInstance& client, const std::string& broker,
                          const wire::SubscriptionGroupConfig& config);
-// Its retry and dead-letter topics stay: DeleteTopicInCluster.
+// Its retry and dead-letter topics stay.
 Result<void> DeleteGroup(Context& ctx, ClientInstance& client, const std::string& broker,
                          const std::string& group, bool with_offsets);
 
-// How far a group is in each queue of `topic`, or of all its topics if that is empty: on one
-// broker, or on one of each name in the cluster. A group without offsets has an empty table.
+// How far a group is in each queue of `topic`, or of all its topics if that is empty. A group
+// without offsets has an empty table.
 Result<wire::ConsumeStats> FetchConsumeStats(Context& ctx, ClientInstance& client,
                                              const std::string& broker, const std::string& group,
                                              const std::string& topic = {});
-Gathered<wire::ConsumeStats> GatherConsumeStats(Context& ctx, ClientInstance& client,
-                                                const std::vector<BrokerNode>& brokers,
-                                                const std::string& group,
-                                                const std::string& topic = {});
 // The same of all groups of a broker, in one answer.
 Result<wire::ConsumeStatsList> FetchBrokerConsumeStats(Context& ctx, ClientInstance& client,
                                                        const std::string& broker,

@@ -25,11 +25,6 @@ std::string AttributesText(const TextMap& attributes) {
   return text;
 }
 
-Result<void> FirstFailure(const std::vector<Result<void>>& results) {
-  for (const Result<void>& result : results) RMQ_TRY(result);
-  return {};
-}
-
 Result<std::vector<BrokerNode>> FetchMasters(Context& ctx, ClientInstance& client,
                                              const std::string& cluster) {
   RMQ_TRY(const wire::ClusterInfo info, FetchClusterInfo(ctx, client));
@@ -155,42 +150,12 @@ Result<void> DeleteTopicInNameServer(Context& ctx, ClientInstance& client,
                     "delete route of topic " + topic);
 }
 
-Result<void> DeleteTopicInCluster(Context& ctx, ClientInstance& client, const std::string& cluster,
-                                  const std::string& topic) {
-  RMQ_TRY(const auto masters, FetchMasters(ctx, client, cluster));
-  RMQ_TRY(FirstFailure(AskEach(ctx, masters, [&](Context& own, const BrokerNode& master) {
-    return DeleteTopicInBroker(own, client, master.address, topic);
-  })));
-  return FirstFailure(AskEach(
-      ctx, client.name_servers().addresses(), [&](Context& own, const std::string& address) {
-        return DeleteTopicInNameServer(own, client, address, topic, cluster);
-      }));
-}
-
 Result<wire::TopicStatsTable> FetchTopicStats(Context& ctx, ClientInstance& client,
                                               const std::string& broker, const std::string& topic) {
   const wire::GetTopicStatsInfoRequestHeader header{.topic = topic};
   return AskForBody<wire::TopicStatsTable>(ctx, client, broker,
                                            MakeRequest(RequestCode::kGetTopicStatsInfo, header),
                                            "queues of topic " + topic);
-}
-
-Result<Gathered<wire::TopicStatsTable>> GatherTopicStats(Context& ctx, ClientInstance& client,
-                                                         const std::string& topic) {
-  RMQ_TRY(const auto route, LookUpTopicRoute(ctx, client, topic));
-  Gathered<wire::TopicStatsTable> all;
-  for (auto& stats :
-       AskEach(ctx, OneOfEachName(route), [&](Context& own, const BrokerNode& broker) {
-         return FetchTopicStats(own, client, broker.address, topic);
-       })) {
-    if (!stats.has_value()) {
-      all.failures.push_back(std::move(stats).error());
-      continue;
-    }
-    all.value.offset_table.merge(stats->offset_table);
-    all.value.topic_put_tps += stats->topic_put_tps;
-  }
-  return all;
 }
 
 Result<std::set<std::string>> FetchGroupsOfTopic(Context& ctx, ClientInstance& client,

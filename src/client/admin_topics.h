@@ -40,17 +40,10 @@ Result<void> DeleteTopicInBroker(Context& ctx, ClientInstance& client, const std
 Result<void> DeleteTopicInNameServer(Context& ctx, ClientInstance& client,
                                      const std::string& name_server, const std::string& topic,
                                      const std::string& cluster);
-// Both: on all masters of `cluster` (empty: of every cluster), then on all NameServers. The route
-// stays if a master has failed. A topic that does not exist is no error.
-Result<void> DeleteTopicInCluster(Context& ctx, ClientInstance& client, const std::string& cluster,
-                                  const std::string& topic);
 
-// First and next offset and the time of the last message of each queue: on one broker, or on all of
-// the topic's route.
+// First and next offset and the time of the last message of each queue.
 Result<wire::TopicStatsTable> FetchTopicStats(Context& ctx, ClientInstance& client,
                                               const std::string& broker, const std::string& topic);
-Result<Gathered<wire::TopicStatsTable>> GatherTopicStats(Context& ctx, ClientInstance& client,
-                                                         const std::string& topic);
 
 // The groups that subscribe to a topic or have offsets in it.
 Result<std::set<std::string>> FetchGroupsOfTopic(Context& ctx, ClientInstance& client,
