@@ -144,7 +144,8 @@ Result<void> ApacheSurveyor::AskForOverdue(Context& ctx) {
 
 Result<void> ApacheSurveyor::AskForTopic(Context& ctx, Entry<wire::SurveyedTopic>& topic) {
   ++asked_;
-  topic.due = ctx.Now() + (wire::IsSystemTopic(topic.row.name) ? kAgainIfUnused : kAgainIfQuiet);
+  const bool unused = wire::IsSystemTopic(topic.row.name) && topic.row.name != wire::kScheduleTopic;
+  topic.due = ctx.Now() + (unused ? kAgainIfUnused : kAgainIfQuiet);
   const auto stats = client::FetchTopicStats(ctx, client_, address_, topic.row.name);
   if (!stats.has_value()) return UnlessRefused(stats.error());
   std::vector<wire::SurveyedQueue> queues;
@@ -219,7 +220,10 @@ Result<void> ApacheSurveyor::AskForProgress(Context& ctx, wire::SurveyedGroup& r
     const int64_t now = client_.runtime().clock().WallNow().ms;
     for (const wire::QueueTimeSpan& span : spans->consume_time_span_set) {
       wire::SurveyedProgress* progress = FindProgress(row, span.message_queue);
-      if (progress != nullptr && span.delay_time > 0) progress->oldest = now - span.delay_time;
+      if (progress == nullptr) continue;
+      // It tells no delay of a queue in which the group has no offset.
+      if (progress->committed == 0) progress->oldest = span.min_time_stamp;
+      if (span.delay_time > 0) progress->oldest = now - span.delay_time;
     }
   }
   return {};

@@ -55,7 +55,8 @@ void DropGone(bool whole, const std::vector<Row>& rows, const std::vector<std::s
 TopicKind KindOfTopic(std::string_view name, const std::set<std::string>& of_servers) {
   if (wire::IsRetryTopic(name)) return TopicKind::kRetry;
   if (wire::IsDlqTopic(name)) return TopicKind::kDlq;
-  const bool system = wire::IsSystemTopic(name) || of_servers.contains(std::string(name));
+  const bool system = wire::IsSystemTopic(name) || name.starts_with("RMQ_SYS_") ||
+                      of_servers.contains(std::string(name));
   return system ? TopicKind::kSystem : TopicKind::kNormal;
 }
 
