@@ -54,6 +54,13 @@ export function renewAll() {
   renew();
 }
 
+// Session and recording are the same on the next page.
+export function leavePage() {
+  for (const target of answers.keys())
+    if (!/v1\/(session|recording)$/.test(target)) answers.delete(target);
+  renew();
+}
+
 export const change = (method, path, body) => call(method, url(path), body).finally(renewAll);
 
 export function curl(method, path, body) {

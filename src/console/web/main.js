@@ -1,6 +1,6 @@
 // The frame around all pages. A page is a function from the route to what it shows; it is called
 // again whenever the address or the cluster's state changes.
-import { ask, change, mayChange, renew, renewAll, session, url } from "./api.js";
+import { ask, change, leavePage, mayChange, renew, renewAll, session, url } from "./api.js";
 import { closeDialog, dialog } from "./components/dialog.js";
 import { keyTable, listenToKeys } from "./components/keys.js";
 import { failure } from "./components/notices.js";
@@ -165,6 +165,6 @@ document.documentElement.lang = language;
 applyTheme();
 listenToKeys(KEYS);
 addEventListener("redraw", draw);
-addEventListener("hashchange", () => (closeDialog(), renewAll()));
+addEventListener("hashchange", () => (closeDialog(), leavePage()));
 document.addEventListener("visibilitychange", listen);
 draw();

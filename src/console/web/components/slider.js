@@ -34,11 +34,7 @@ export async function latestEvents() {
         .slice(-5)
         .reverse(),
       [
-        [
-          t`Time`,
-          (event) => h("a", { href: here({ at: stateOf(event) }) }, since(event.at)),
-          "number",
-        ],
+        [t`Time`, (event) => h("a", { href: here({ at: stateOf(event) }) }, since(event.at))],
         [t`Event`, ({ kind }) => badge(kind, toneOf(kind))],
         plain(t`Server`, "node"),
         plain(t`Details`, "text", "prose"),
@@ -80,7 +76,7 @@ export async function slider() {
         value: current,
         onchange: ({ target }) => amend({ at: stateOf(events[(picked = +target.value)]) }),
       },
-      events.map((event, i) => [i, `${since(event.at)} · ${event.node ?? ""} ${event.text}`]),
+      events.map((event, i) => [i, `${since(event.at)} · ${event.text}`]),
     ),
   );
 }

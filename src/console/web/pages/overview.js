@@ -24,8 +24,7 @@ const alarm = ({ level, kind, name, text, remedy, code }) =>
 
 function attention(alarms, all) {
   if (!alarms.length) return notice("ok", t`Nothing needs attention.`);
-  const more =
-    !all && alarms.length > FIRST_ALARMS && link(t`Show all ${alarms.length}`, [""], { all: 1 });
+  const more = !all && alarms.length > FIRST_ALARMS && link(t`Show more`, [""], { all: 1 });
   return card(t`Needs attention`, (more ? alarms.slice(0, FIRST_ALARMS) : alarms).map(alarm), more);
 }
 
