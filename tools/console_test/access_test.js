@@ -1,0 +1,187 @@
+// Who gets in, who may change things, and the Console inside of mqstandalone.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import {
+  dialog,
+  fill,
+  follow,
+  journey,
+  misses,
+  press,
+  row,
+  sees,
+  submit,
+  visit,
+} from "./browser.js";
+import { inspect, LOOKS } from "./inspection.js";
+import { openShop } from "./shop.js";
+
+const { cluster, client, server } = await openShop(6);
+const users = join(cluster.directory, "users");
+for (const [name, role] of [
+  ["ann", "operator"],
+  ["vic", "viewer"],
+]) {
+  const adding = cluster.run("mqconsole", "--users", users, "--add-user", name, "--role", role);
+  adding.stdin.end(`${name}'s password\n`);
+  assert.deepEqual(await adding.ended, [0, null], adding.output());
+}
+const guarded = await cluster.startConsole("--users", users);
+
+async function logIn(page, name, password = `${name}'s password`) {
+  await fill(page, { User: name, Password: password });
+  await press(page, "Log in");
+}
+
+// The buttons and settings' fields on all pages that have changing ones for an operator.
+async function controls(page) {
+  const found = new Set();
+  for (const route of [
+    "brokers/broker-a",
+    "topics",
+    "topics/Orders",
+    "groups",
+    "groups/billing/dead",
+    "messages",
+    "messages/broker-a/Orders/0/0",
+    "settings",
+    "audit",
+  ]) {
+    await visit(page, route);
+    for (const text of await page.locator("main :is(button, td select, td input)").allInnerTexts())
+      found.add(text);
+  }
+  return [...found].sort();
+}
+const HARMLESS = ["Explain the filter", "Export", "Refresh", "Search", "Show"];
+
+const statusOfDeletion = (page) =>
+  page.evaluate(
+    async () =>
+      (
+        await fetch("api/v1/topics/Orders", {
+          method: "DELETE",
+          headers: { "X-Requested-With": "test" },
+        })
+      ).status,
+  );
+
+journey(
+  "row 40: a login leads to the page that was asked for, and ends with Log out",
+  async (open) => {
+    const page = await open(guarded, "groups/billing");
+    await logIn(page, "ann", "wrong");
+    await page.getByRole("alert").waitFor();
+    await logIn(page, "ann");
+    await sees(page, "Why it lags");
+    await press(page, "Edit");
+    await submit(page, "Save", { retryMaxTimes: "5" });
+    await follow(page, "Audit");
+    await sees(page.locator("tbody tr", { hasText: "ann" }), '"retryMaxTimes":5');
+    await press(page, "Log out");
+    await page.getByLabel("Password").waitFor();
+    assert.equal(await page.getByLabel("Password").inputValue(), "");
+  },
+);
+
+journey("row 40: a login that has ended brings the form back", async (open) => {
+  const page = await open(guarded, "topics");
+  await logIn(page, "ann");
+  await row(page, "Orders").waitFor();
+  await page.context().clearCookies();
+  await logIn(page, "ann");
+  await row(page, "Orders").waitFor();
+});
+
+journey("row 40: without users, the token that was printed lets in", async (open) => {
+  const byToken = await cluster.startConsole("--login");
+  const page = await open(byToken, "topics");
+  await fill(page, { Token: byToken.process.output().match(/Token.*: (\S+)/)[1] });
+  await press(page, "Log in");
+  await row(page, "Orders").waitFor();
+});
+
+journey("row 51: axe finds nothing on the login page", async (open) => {
+  for (const [look, options] of Object.entries(LOOKS))
+    assert.deepEqual(await inspect(await open(guarded, "", options), `login-${look}`), []);
+});
+
+journey("row 41: a viewer and a read-only Console show no changing control", async (open) => {
+  const viewer = await open(guarded);
+  await logIn(viewer, "vic");
+  for (const page of [viewer, await open(await cluster.startConsole("--read-only"))]) {
+    await sees(page, "Read-only");
+    assert.deepEqual(await controls(page), HARMLESS);
+    assert.equal(await statusOfDeletion(page), 403);
+  }
+});
+
+journey("row 41: an operator can put the changing controls away", async (open) => {
+  const page = await open(server);
+  assert.ok((await controls(page)).includes("Delete"));
+  await press(page, "Options");
+  await submit(page, "Close", { Mode: "look" });
+  assert.deepEqual(await controls(page), HARMLESS);
+  await page.keyboard.press("Control+k");
+  await sees(dialog(page), "Overview");
+  await misses(dialog(page), "New topic");
+});
+
+journey(
+  "row 44: inline scripts are forbidden, and scripts can't read the login's cookie",
+  async (open) => {
+    const policy = (await fetch(guarded.url)).headers.get("content-security-policy");
+    assert.match(policy, /default-src 'self'/);
+    assert.doesNotMatch(policy, /unsafe/);
+    const page = await open(guarded);
+    await logIn(page, "ann");
+    await sees(page, "Needs attention");
+    const [{ httpOnly, sameSite }] = await page.context().cookies();
+    assert.deepEqual([httpOnly, sameSite], [true, "Strict"]);
+  },
+);
+
+journey("row 44: a page of another origin can't send a message", async (open) => {
+  const site = createServer((_, answer) =>
+    answer.setHeader("content-type", "text/html").end("<h1>Elsewhere</h1>"),
+  );
+  await once(site.listen(cluster.nextPort(), "127.0.0.1"), "listening");
+  try {
+    const page = await open({
+      url: `http://127.0.0.1:${site.address().port}/`,
+      mayAsk: server.url,
+    });
+    const target = `${server.url}api/v1/topics/Orders/messages`;
+    await page.evaluate(async (target) => {
+      const request = { method: "POST", body: '{"body":"forged"}' };
+      await fetch(target, { ...request, mode: "no-cors" }).catch(() => {});
+      await fetch(target, { ...request, headers: { "X-Requested-With": "x" } }).catch(() => {});
+    }, target);
+    assert.deepEqual(
+      [await client.end("Orders", 0), await client.end("Orders", 1)],
+      ["100", "100"],
+    );
+  } finally {
+    site.close();
+  }
+});
+
+journey("the link that mqstandalone prints shows the messages it has just sent", async (open) => {
+  const [nameServer, broker, own] = [0, 1, 2].map(cluster.nextPort);
+  const standalone = cluster.run(
+    "mqstandalone",
+    "--demo",
+    20,
+    "--namesrv-port",
+    nameServer,
+    "--broker-port",
+    broker,
+    "--console-port",
+    own,
+  );
+  const link = () => standalone.output().match(/(http:\S+\/)#\/(\S+)/);
+  await cluster.ready(standalone, link);
+  await sees(await open({ url: link()[1] }, link()[2]), "20 of 20 scanned");
+});

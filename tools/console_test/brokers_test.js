@@ -1,0 +1,159 @@
+// Brokers: their state, replicas and settings.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import {
+  card,
+  dialog,
+  fill,
+  follow,
+  journey,
+  misses,
+  press,
+  row,
+  sees,
+  submit,
+  tile,
+  visit,
+} from "./browser.js";
+import { until } from "./cluster.js";
+import { openShop } from "./shop.js";
+
+const GET_BROKER_CONFIG = 26;
+const { cluster, broker, client, server } = await openShop(0);
+const other = await cluster.startBroker({ brokerName: "broker-b", fileReservedTime: 24 });
+await until(async () => (await server.api("brokers")).total === 2);
+
+const valueOf = async (key) =>
+  (await client.ask(GET_BROKER_CONFIG)).body.match(`(?:^|\n)${key}=(.*)`)[1];
+
+journey("row 3: a broker's status is searchable and explained", async (open) => {
+  const page = await open(server, "brokers");
+  await follow(page, "broker-a");
+  await follow(page, "Status");
+  await row(page, "bootTimestamp").waitFor();
+  await page.getByRole("searchbox").fill("commitLogDisk");
+  await misses(page, "bootTimestamp");
+  assert.match(await row(page, "commitLogDiskRatio").locator("td").last().innerText(), /disk/i);
+  await row(page, "commitLogDiskRatio", /^\d+ %$/).waitFor();
+});
+
+journey(
+  "row 4: a setting is changed on one broker, is in its file, and is undone",
+  async (open) => {
+    const page = await open(server, `settings?server=${broker.address}`);
+    await row(page, "flushDiskType", "At once").waitFor();
+    await fill(page, { flushDiskType: "SYNC_FLUSH" });
+    await press(page, "Review");
+    await row(page, "flushDiskType", "ASYNC_FLUSH", "SYNC_FLUSH").last().waitFor();
+    const request = page.waitForRequest((request) => request.method() === "PATCH");
+    await submit(page, "Apply");
+    assert.deepEqual((await request).postDataJSON(), {
+      set: { flushDiskType: "SYNC_FLUSH" },
+      servers: [broker.address],
+    });
+    assert.equal(await valueOf("flushDiskType"), "SYNC_FLUSH");
+    assert.match(readFileSync(broker.file, "utf8"), /flushDiskType=SYNC_FLUSH/);
+    assert.doesNotMatch(readFileSync(other.file, "utf8"), /flushDiskType/);
+
+    await follow(page, "Audit");
+    await press(page, "Undo");
+    await submit(page, "Apply");
+    assert.equal(await valueOf("flushDiskType"), "ASYNC_FLUSH");
+  },
+);
+
+journey(
+  "row 4: each broker says why it refuses a value; one for the next start is marked",
+  async (open) => {
+    const page = await open(server, "settings?q=flushIntervalCommitLog");
+    await fill(page, { flushIntervalCommitLog: "soon" });
+    await press(page, "Review");
+    await press(dialog(page), "Apply");
+    for (const name of ["broker-a", "broker-b"])
+      await sees(
+        dialog(page).locator(".notice.bad", { hasText: name }),
+        /flushIntervalCommitLog.*soon/,
+      );
+    await press(page, "Cancel");
+    await press(page, "Discard");
+
+    await page.getByRole("searchbox").fill("maxIndexNum");
+    await fill(page, { maxIndexNum: "1000000" });
+    await press(page, "Review");
+    await submit(page, "Apply");
+    await sees(page, "counts from the next start");
+    await sees(page, "runs with 20000000");
+  },
+);
+
+journey("row 5: a key in which brokers differ is named, with the value of each", async (open) => {
+  const page = await open(server, "settings?show=drift");
+  await sees(page, "The servers differ in fileReservedTime.");
+  await sees(page.locator("tbody"), `broker-b (${other.address}): 24`);
+  assert.equal(await page.locator("tbody tr").count(), 1);
+});
+
+journey("row 9: writes to a broker are stopped and allowed again", async (open) => {
+  const page = await open(server, "brokers/broker-a");
+  await press(page, "Stop writes");
+  await submit(page, "Stop writes");
+  assert.equal(await valueOf("brokerPermission"), "4");
+  await press(page, "Allow writes");
+  await submit(page, "Allow writes");
+  assert.equal(await valueOf("brokerPermission"), "6");
+});
+
+journey(
+  "rows 29 and 52: with a broker that hangs the groups are listed, and marked incomplete",
+  async (open) => {
+    const page = await open(server, "groups");
+    other.process.kill("SIGSTOP");
+    try {
+      await sees(page, "Incomplete");
+      await page.reload();
+      await sees(page.locator(".notice"), `broker-b (${other.address})`);
+      await row(page, "billing").waitFor();
+    } finally {
+      other.process.kill("SIGCONT");
+    }
+    await misses(page, "Incomplete");
+  },
+);
+
+journey("row 1: the overview changes by itself, and a killed broker comes first", async (open) => {
+  const page = await open(server);
+  await sees(tile(page, "Lag"), /^180$/);
+  await client.sendMany("Orders", 10);
+  await sees(tile(page, "Lag"), /^200$/);
+  await other.process.end();
+  await row(page, "broker-b", "Down").waitFor();
+  await sees(card(page, "Needs attention").locator(".notice.bad"), "broker-b");
+  await sees(tile(page, "Brokers up"), "1 / 2");
+});
+
+journey(
+  "row 2: the map has the NameServer, the brokers and the groups that read from them",
+  async (open) => {
+    const page = await open(server, "brokers");
+    const map = card(page, "Map");
+    await sees(map, cluster.nameServer);
+    await sees(map.locator(".bad"), "broker-b");
+    await follow(map, "billing");
+    await page.getByRole("heading", { name: "billing" }).waitFor();
+  },
+);
+
+journey(
+  "row 52: without the Console the page keeps its data, says so, and comes back",
+  async (open) => {
+    const page = await open(server, "topics");
+    await row(page, "Orders").waitFor();
+    await server.process.end();
+    await sees(page, "Offline");
+    await row(page, "Orders").waitFor();
+    await server.start();
+    await sees(page, /^Live$/);
+    await visit(page, "topics/Ordres");
+    await sees(page.getByRole("alert"), /no topic Ordres.*not_found/);
+  },
+);

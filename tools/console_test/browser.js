@@ -1,0 +1,119 @@
+// Chromium, and the words in which tests speak of a page.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { after, test } from "node:test";
+import { chromium } from "playwright-core";
+
+const executablePath =
+  `${execFileSync("sh", ["-c", "command -v chromium || { echo 'no chromium: tools/setup browser' >&2; exit 1; }"])}`.trim();
+// The address bar's popups would take two more processes for each test.
+const args = [
+  "--disable-gpu",
+  "--disable-software-rasterizer",
+  "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PaintHolding,Translate",
+];
+const browser = await chromium.launch({ executablePath, args });
+after(() => browser.close());
+
+// A test that gets `open(server, route, options of the browser)`. It fails if a page throws, breaks
+// its content security policy or asks another host for anything.
+export function journey(name, steps) {
+  test(name, { timeout: 120_000 }, async () => {
+    const pages = [];
+    const troubles = [];
+    async function open({ url, mayAsk = url }, route = "", options = {}) {
+      const page = await browser.newPage({
+        viewport: { width: 1360, height: 860 },
+        locale: "en-GB",
+        timezoneId: "Asia/Shanghai",
+        ...options,
+      });
+      pages.push(page);
+      page.setDefaultTimeout(20_000);
+      page.on("pageerror", (error) => troubles.push(error.stack));
+      page.on(
+        "console",
+        (line) => /Content.Security.Policy/i.test(line.text()) && troubles.push(line.text()),
+      );
+      page.on(
+        "request",
+        (request) =>
+          [url, mayAsk].some((own) => request.url().includes(own)) || troubles.push(request.url()),
+      );
+      await page.goto(`${url}#/${route}`);
+      await page.locator("h1").waitFor();
+      return page;
+    }
+    try {
+      await steps(open);
+    } catch (error) {
+      const shown = await pages.at(-1)?.innerText("body");
+      throw new Error(
+        `${error.message}\n${troubles.join("\n")}\nThe page shows:\n${shown?.replace(/\s+/g, " ").slice(0, 1500)}`,
+        { cause: error },
+      );
+    } finally {
+      await Promise.all(pages.map((page) => page.context().close()));
+    }
+    assert.deepEqual(troubles, []);
+  });
+}
+
+export const sees = (within, text) =>
+  within.getByText(text).filter({ visible: true }).first().waitFor();
+
+export const misses = (within, text) =>
+  within.getByText(text).first().waitFor({ state: "detached" });
+
+// The rows that have each of the texts as a cell.
+export const row = (page, ...cells) =>
+  cells.reduce(
+    (rows, name) => rows.filter({ has: page.getByRole("cell", { name, exact: true }) }),
+    page.locator("tbody tr"),
+  );
+
+export const card = (page, name) =>
+  page.locator("section", { has: page.getByRole("heading", { name, exact: true }) });
+
+export const tile = (page, name) => page.locator(`.tiles dt:text-is("${name}") + dd`);
+
+export const press = (within, name) => within.getByRole("button", { name, exact: true }).click();
+
+export const follow = (within, name) =>
+  within.getByRole("link", { name, exact: true }).first().click();
+
+// Goes to a route without loading the page again.
+export async function visit(page, route) {
+  await page.evaluate(
+    (hash) =>
+      new Promise((done) => {
+        if (location.hash === hash) return done();
+        addEventListener("hashchange", done, { once: true });
+        location.hash = hash;
+      }),
+    `#/${route}`,
+  );
+  await page.locator("main:not([aria-busy])").waitFor();
+}
+
+// Sets controls by their labels.
+export async function fill(within, values) {
+  for (const [label, value] of Object.entries(values)) {
+    const control = within
+      .getByLabel(label, { exact: true })
+      .and(within.locator("input, select, textarea"));
+    if (typeof value === "boolean") await control.setChecked(value);
+    else if (await control.evaluate((node) => node.tagName === "SELECT"))
+      await control.selectOption(value);
+    else await control.fill(value);
+  }
+}
+
+export const dialog = (page) => page.getByRole("dialog");
+
+// Fills in the open dialog, submits it, and waits until it has closed.
+export async function submit(page, button, values = {}) {
+  await fill(dialog(page), values);
+  await press(dialog(page), button);
+  await dialog(page).waitFor({ state: "detached" });
+}

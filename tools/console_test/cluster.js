@@ -1,0 +1,160 @@
+// Servers and client programs as processes, which end with the test file.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { Client } from "./client.js";
+import { PAGES } from "./sources.js";
+
+const GET_BROKER_CLUSTER_INFO = 106;
+
+// Returns the first true result of `look`. What it throws counts as "not yet".
+export async function until(look, seconds = 30) {
+  const deadline = Date.now() + seconds * 1000;
+  for (let cause; ; await pause(30)) {
+    try {
+      const found = await look();
+      if (found) return found;
+    } catch (error) {
+      cause = error;
+    }
+    if (Date.now() > deadline) throw new Error(`after ${seconds} s not yet: ${look}`, { cause });
+  }
+}
+
+export class Cluster {
+  directory = mkdtempSync(join(tmpdir(), "console-test-"));
+  #processes = [];
+  #clients = [];
+  #port;
+
+  // Test files run at the same time: each has a `number` of its own, from 0 to 9, for its ports.
+  constructor(number) {
+    this.#port = +(process.env.PORTS ?? 24000) + number * 100;
+    process.on("exit", () => this.#processes.forEach((child) => child.kill("SIGKILL")));
+    for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
+  }
+
+  // A broker also takes the ports two below and one above its own.
+  nextPort = () => (this.#port += 4);
+
+  file(name, text) {
+    writeFileSync(join(this.directory, name), text);
+    return join(this.directory, name);
+  }
+
+  run(program, ...flags) {
+    const log = join(this.directory, `${program}-${this.#processes.length}.log`);
+    const output = openSync(log, "a");
+    const child = spawn(join(process.env.BIN, program), flags, {
+      cwd: this.directory,
+      env: { HOME: this.directory },
+      stdio: ["pipe", output, output],
+    });
+    this.#processes.push(child);
+    child.output = () => readFileSync(log, "utf8");
+    child.ended = once(child, "exit");
+    child.end = (signal = "SIGKILL") => (child.kill(signal), child.ended);
+    return child;
+  }
+
+  // Waits for `look`; a failure has what the program has printed.
+  async ready(child, look) {
+    await until(async () => child.exitCode !== null || (await look())).catch((error) => {
+      throw new Error(`${child.spawnfile} is not ready: ${child.output()}`, { cause: error });
+    });
+    if (child.exitCode !== null) throw new Error(`${child.spawnfile} has ended: ${child.output()}`);
+  }
+
+  #configure(port, keys) {
+    const all = { listenPort: port, bindAddress: "127.0.0.1", ...keys };
+    return this.file(
+      `${port}.conf`,
+      Object.entries(all)
+        .map((pair) => `${pair.join("=")}\n`)
+        .join(""),
+    );
+  }
+
+  async client(address) {
+    const client = await Client.connect(address);
+    this.#clients.push(client);
+    return client;
+  }
+
+  async startNameServer() {
+    const port = this.nextPort();
+    this.nameServer = `127.0.0.1:${port}`;
+    const child = this.run(
+      "mqnamesrv",
+      "-c",
+      this.#configure(port, { kvConfigPath: join(this.directory, "kv.json") }),
+    );
+    await this.ready(child, async () => (this.routes = await this.client(this.nameServer)));
+  }
+
+  // Returns {address, file, process, start, registered} at once.
+  launchBroker(keys, port = this.nextPort()) {
+    const address = `127.0.0.1:${port}`;
+    const file = this.#configure(port, {
+      brokerName: "broker-a",
+      brokerIP1: "127.0.0.1",
+      namesrvAddr: this.nameServer,
+      storePathRootDir: join(this.directory, `store-${port}`),
+      mappedFileSizeCommitLog: 64 << 20,
+      traceTopicEnable: true,
+      ...keys,
+    });
+    const broker = {
+      address,
+      file,
+      start: () => (broker.process = this.run("mqbroker", "-c", file)),
+      registered: () =>
+        this.ready(broker.process, async () =>
+          (await this.routes.ask(GET_BROKER_CLUSTER_INFO)).body.includes(address),
+        ),
+    };
+    broker.start();
+    return broker;
+  }
+
+  async startBroker(keys) {
+    const broker = this.launchBroker(keys);
+    await broker.registered();
+    return broker;
+  }
+
+  // Returns {url, process, start, api}. It serves the pages of the source tree.
+  async startConsole(...flags) {
+    if (this.nameServer) flags.push("-n", this.nameServer);
+    const listen = `127.0.0.1:${this.nextPort()}`;
+    flags.push("--data", join(this.directory, `console-${this.#port}`));
+    const server = {
+      url: `http://${listen}/`,
+      async api(path, method = "GET", body) {
+        const headers = { "X-Requested-With": "test" };
+        return (
+          await fetch(`${server.url}api/v1/${path}`, {
+            method,
+            headers,
+            body: JSON.stringify(body),
+          })
+        ).json();
+      },
+      start: () => {
+        server.process = this.run("mqconsole", "--listen", listen, "--pages", PAGES, ...flags);
+        return this.ready(server.process, () => server.api("session"));
+      },
+    };
+    await server.start();
+    return server;
+  }
+
+  async stop() {
+    for (const client of this.#clients) client.close();
+    await Promise.all(this.#processes.map((child) => child.end()));
+    rmSync(this.directory, { recursive: true });
+  }
+}

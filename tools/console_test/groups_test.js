@@ -1,0 +1,153 @@
+// ConsumerGroups: why they lag, their members, offsets and dead letters.
+import assert from "node:assert/strict";
+import {
+  card,
+  dialog,
+  fill,
+  follow,
+  journey,
+  misses,
+  press,
+  row,
+  sees,
+  submit,
+  tile,
+  visit,
+} from "./browser.js";
+import { until } from "./cluster.js";
+import { openShop } from "./shop.js";
+
+const { cluster, broker, client, server, topicWith } = await openShop(4);
+const offsets = (group, topic = "Orders") =>
+  Promise.all([0, 1].map((queue) => client.committed(group, topic, queue)));
+
+journey("the first page says why a group lags, and one click shows its queues", async (open) => {
+  const page = await open(server);
+  await sees(card(page, "Needs attention"), "No consumer is connected");
+  await follow(card(page, "Needs attention"), "billing");
+  await sees(card(page, "Why it lags"), "No consumer is connected");
+  await row(page, "Orders", "0", "90", "nobody").waitFor();
+});
+
+journey(
+  "row 29: the list has lag in messages and seconds, members and the reason",
+  async (open) => {
+    const page = await open(server, "groups");
+    await row(page, "shipping", "0", "1", "push").waitFor();
+    await row(page, "billing", "180", /^[\d.]+ m?s$/, /No consumer/).waitFor();
+    await sees(page.locator("tbody tr").first(), "billing");
+  },
+);
+
+journey("row 30: queues have their owner, and the chart follows the lag", async (open) => {
+  await topicWith("Parcels", 40);
+  const member = await cluster.client(broker.address);
+  await member.join("courier", "10.0.0.9@van", "Parcels", "*", [0, 1]);
+  await member.commit("courier", "Parcels", 0, 20);
+  await member.commit("courier", "Parcels", 1, 5);
+  const page = await open(server, "groups/courier");
+  await row(page, "Parcels", "1", "15", "10.0.0.9@van", "5", "20").waitFor();
+  await sees(card(page, "Lag"), "Messages 15");
+  await member.commit("courier", "Parcels", 1, 12);
+  await sees(card(page, "Lag"), "Messages 8");
+  await card(page, "Lag")
+    .locator("svg")
+    .hover({ position: { x: 2, y: 50 } });
+  await misses(card(page, "Lag"), "Messages 8");
+});
+
+journey("row 31: a reset does what its preview shows, by target and by queue", async (open) => {
+  const page = await open(server, "groups/billing");
+  await press(page, "Reset offsets");
+  await sees(dialog(page), "20 messages are consumed again, 0 are skipped.");
+  await fill(dialog(page), { "Move to": "latest" });
+  await sees(dialog(page), "0 messages are consumed again, 180 are skipped.");
+  assert.deepEqual(await offsets("billing"), ["10", "10"]);
+  await fill(dialog(page), { "Orders broker-a 1": "4" });
+  await sees(dialog(page), "6 messages are consumed again, 90 are skipped.");
+  await submit(page, "Reset offsets");
+  assert.deepEqual(await offsets("billing"), ["100", "4"]);
+  await sees(tile(page, "Lag"), /^96$/);
+});
+
+journey("row 31: a running consumer gets the messages again", async (open) => {
+  await topicWith("Again", 6);
+  const consumer = cluster.run(
+    "push_consumer",
+    "--namesrv",
+    cluster.nameServer,
+    "--topic",
+    "Again",
+    "--group",
+    "reader",
+  );
+  const deliveries = () => consumer.output().match(/message \d/g)?.length;
+  await until(() => deliveries() === 6);
+  const page = await open(server, "groups/reader");
+  await until(async () => `${await offsets("reader", "Again")}` === "3,3");
+  await sees(tile(page, "Members"), /^1$/);
+  await press(page, "Reset offsets");
+  await fill(dialog(page), { "Move to": "earliest" });
+  await sees(dialog(page), "6 messages are consumed again");
+  await submit(page, "Reset offsets");
+  await until(() => deliveries() === 12);
+});
+
+journey("row 32: a member tells its subscription, cached messages and threads", async (open) => {
+  const page = await open(server, "groups/shipping/members");
+  await follow(row(page, "Orders *"), "10.0.0.8@shipping");
+  await row(page, "Orders", "1", "32").waitFor();
+  await follow(page, "Threads");
+  await sees(page, "main: waits");
+});
+
+journey("row 33: members that subscribe to different tags are flagged", async (open) => {
+  await (await cluster.client(broker.address)).join("mixed", "one", "Orders", "paid", [0]);
+  await (await cluster.client(broker.address)).join("mixed", "two", "Orders", "refunded", [1]);
+  const page = await open(server, "groups/mixed/members");
+  await sees(page.locator(".notice.bad"), /subscri/i);
+  await sees(row(page, "one").locator(".bad"), "paid");
+  await sees(row(page, "two").locator(".bad"), "refunded");
+});
+
+journey("row 35: a group is made, changed, given another's offsets, and deleted", async (open) => {
+  const page = await open(server, "groups");
+  await press(page, "New group");
+  await submit(page, "Create", { Name: "twin", retryMaxTimes: "3" });
+  await page.getByRole("heading", { name: "twin" }).waitFor();
+  await press(page, "Edit");
+  await submit(page, "Save", { consumeEnable: false });
+  await follow(page.getByRole("main"), "Settings");
+  await sees(page.locator(".facts"), /consumeEnable\s*false/);
+  await sees(page.locator(".facts"), /retryMaxTimes\s*3/);
+  await press(page, "Reset offsets");
+  await fill(dialog(page), { Topic: "Orders", "Move to": "group", Group: "shipping" });
+  await submit(page, "Reset offsets");
+  assert.deepEqual(await offsets("twin"), ["100", "100"]);
+  await press(page, "Delete");
+  await submit(page, "Delete", { "Type the name to confirm": "twin" });
+  await row(page, "billing").waitFor();
+  await misses(page.locator("tbody"), "twin");
+});
+
+journey("row 36: dead letters are listed, and resent one or all", async (open) => {
+  const page = await open(server, "groups/billing/dead");
+  await press(row(page, "order-1"), "Resend");
+  await submit(page, "Resend");
+  await press(page, "Resend all");
+  await submit(page, "Resend", { "Messages a second": "2" });
+  await sees(page, "3 of 3 resent");
+  await until(async () => (await client.end("%RETRY%billing", 0)) === "4");
+  await visit(page, "topics/%25RETRY%25billing/messages");
+  await sees(page, "4 of 4 scanned");
+  assert.equal(await row(page, "order-1").count(), 2);
+});
+
+journey("row 53: an offset above 2^53 keeps each digit, to the broker and back", async (open) => {
+  const page = await open(server, "groups/shipping");
+  await press(page, "Reset offsets");
+  await fill(dialog(page), { "Orders broker-a 0": `${2n ** 53n + 101n}` });
+  await sees(dialog(page), "9,007,199,254,740,993 are skipped");
+  await press(dialog(page), "Reset offsets");
+  await sees(dialog(page).getByRole("alert"), "9007199254741093");
+});

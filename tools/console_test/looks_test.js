@@ -1,0 +1,139 @@
+// What holds for all pages: screen readers, themes, small screens, the keyboard, languages.
+import assert from "node:assert/strict";
+import { dialog, fill, journey, press, row, sees, visit } from "./browser.js";
+import { inspect, LOOKS } from "./inspection.js";
+import { openShop } from "./shop.js";
+
+const { client, server, orders } = await openShop(5);
+await client.traceConsumption("shipping", orders[1], 40, true);
+await server.api("config/brokers", "PATCH", { set: { fileReservedTime: "48" } });
+
+const PAGES = {
+  overview: "",
+  brokers: "brokers",
+  broker: "brokers/broker-a",
+  status: "brokers/broker-a/status?q=disk",
+  producers: "brokers/broker-a/producers",
+  topics: "topics?kind=all",
+  topic: "topics/Orders",
+  browse: "topics/Orders/messages?by=sql&filter=price%3D3",
+  tail: "topics/Orders/tail",
+  groups: "groups",
+  group: "groups/billing",
+  members: "groups/shipping/members?member=10.0.0.8@shipping",
+  dead: "groups/billing/dead",
+  group_settings: "groups/billing/settings",
+  messages: "messages",
+  found: "messages?q=order-7",
+  message: "messages/broker-a/Orders/1/0?filter=paid",
+  settings: "settings",
+  audit: "audit",
+  error: "topics/Ordres",
+};
+
+// Route, button, and a text that the dialog has in the end.
+const DIALOGS = {
+  new_topic: ["topics", "New topic", "Permission"],
+  send: ["topics/Orders", "Send a message", "Body"],
+  delete: ["topics/Orders", "Delete", "lost"],
+  edit_group: ["groups/billing", "Edit", "retryMaxTimes"],
+  reset: ["groups/billing", "Reset offsets", "consumed again"],
+  options: ["groups/billing", "Options", "Theme"],
+  palette: ["groups/billing", /^Go to/, "Overview"],
+};
+
+for (const [look, options] of Object.entries(LOOKS)) {
+  journey(`row 51: axe finds nothing on any page or dialog, ${look}`, async (open) => {
+    const page = await open(server, "", options);
+    const found = [];
+    for (const [name, route] of Object.entries(PAGES)) {
+      await visit(page, route);
+      assert.equal(await page.getByRole("alert").count(), name === "error" ? 1 : 0, name);
+      found.push(...(await inspect(page, `${name}-${look}`)));
+    }
+    for (const [name, [route, button, text]] of Object.entries(DIALOGS)) {
+      await visit(page, route);
+      await press(page, button);
+      await sees(dialog(page), text);
+      found.push(...(await inspect(page, `${name}-${look}`)));
+      await page.keyboard.press("Escape");
+    }
+    assert.deepEqual(found, []);
+  });
+}
+
+journey("row 47: the theme follows the system until one is chosen", async (open) => {
+  const page = await open(server, "", LOOKS.dark);
+  const isDark = () =>
+    page.evaluate(() => getComputedStyle(document.body).backgroundColor.match(/\d+/)[0] < 50);
+  assert.equal(await isDark(), true);
+  await page.emulateMedia({ colorScheme: "light" });
+  assert.equal(await isDark(), false);
+  await press(page, "Options");
+  await fill(dialog(page), { Theme: "dark" });
+  await page.reload();
+  await page.locator("h1").waitFor();
+  assert.equal(await isDark(), true);
+});
+
+journey(
+  "row 48: the keyboard alone finds a group, a topic and a message, and sends one",
+  async (open) => {
+    const page = await open(server);
+    const keys = async (...all) => {
+      for (const key of all) await page.keyboard.press(key);
+    };
+    const heading = (name) => page.getByRole("heading", { name, level: 1 }).waitFor();
+    const palette = async (text) => {
+      await keys("Control+k");
+      await page.keyboard.type(text);
+      await keys("Enter");
+    };
+    await keys("g", "g");
+    await heading("Groups");
+    await keys("j", "j", "k", "Enter");
+    await heading("billing");
+    await keys("g", "t");
+    await heading("Topics");
+    await keys("/");
+    await page.keyboard.type("jg t");
+    await sees(page, "Nothing matches.");
+    await palette("shipp");
+    await heading("shipping");
+    await palette("order-7");
+    await row(page, "order-7").waitFor();
+    await keys("?");
+    await sees(dialog(page), "Next row");
+    await keys("Escape");
+    await palette("send a");
+    await sees(dialog(page), "Copies");
+    await page.keyboard.type("Orders");
+    await keys("Tab", "Tab");
+    await page.keyboard.type("by keys");
+    await keys("Tab", "Enter");
+    await sees(page, "Sent: 1");
+  },
+);
+
+journey("row 50: a Chinese browser gets Chinese, and can choose English", async (open) => {
+  const page = await open(server, "groups/billing", { locale: "zh-CN" });
+  await sees(page, "堆积原因");
+  assert.equal(await page.getAttribute("html", "lang"), "zh");
+  assert.deepEqual(await inspect(page, "group-chinese"), []);
+  await press(page, "选项");
+  await fill(dialog(page), { 语言: "en" });
+  await sees(page, "Why it lags");
+});
+
+journey("row 53: times are local, UTC or relative", async (open) => {
+  const { stored } = await server.api("messages/broker-a/Orders/0/0");
+  const printed = (ms) => new Date(ms).toISOString().slice(0, -1).replace("T", " ");
+  const page = await open(server, "messages/broker-a/Orders/0/0");
+  await sees(page, printed(stored + 8 * 3600e3));
+  await press(page, "Options");
+  await fill(dialog(page), { Time: "utc" });
+  await sees(page, `${printed(stored)} UTC`);
+  await fill(dialog(page), { Time: "relative" });
+  await visit(page, "topics");
+  await row(page, "Orders", / ago$/).waitFor();
+});

@@ -1,0 +1,227 @@
+// Finding, browsing and following messages, and one message's page.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { card, fill, follow, journey, press, row, sees, submit, visit } from "./browser.js";
+import { until } from "./cluster.js";
+import { openShop, order } from "./shop.js";
+
+const { cluster, broker, client, server, orders, topicWith } = await openShop(3);
+const routeOf = ({ topic, queue, offset }) => `messages/broker-a/${topic}/${queue}/${offset}`;
+const places = (page) => page.locator("tbody td.dim").allInnerTexts();
+
+async function downloadOf(page, start) {
+  const [download] = await Promise.all([page.waitForEvent("download"), start()]);
+  return readFileSync(await download.path(), "utf8");
+}
+
+journey("row 17: the one search box takes ids, a key, a place and a time", async (open) => {
+  const page = await open(server, "messages");
+  const search = async (q, topic, as, place) => {
+    await page.getByRole("searchbox").fill(q);
+    await fill(page, { "Topic (optional)": topic });
+    await press(page, "Search");
+    await sees(page, `found by ${as}`);
+    await row(page, place).waitFor();
+  };
+  await search(orders[10].offsetId, "", "offsetId", "broker-a/0@5");
+  await search(` ${orders[12].id} `, "", "id", "broker-a/0@6");
+  await search("order-15", "", "key", "broker-a/1@7");
+  await search("Orders/1@8", "", "place", "broker-a/1@8");
+  await search("2020-01-01T00:00:00Z", "Orders", "time", "broker-a/0@0");
+  await page.getByRole("searchbox").fill("no-such-key");
+  await press(page, "Search");
+  await sees(page, "Nothing matches.");
+});
+
+journey("row 18: browsing shows each message once, and filters", async (open) => {
+  const page = await open(server, "topics/Orders/messages");
+  const seen = [];
+  for (;;) {
+    await until(async () => (await places(page)).some((place) => !seen.includes(place)));
+    seen.push(...(await places(page)));
+    if (seen.length >= 200) break;
+    await follow(page, "Next");
+  }
+  assert.deepEqual(
+    seen.sort(),
+    orders.map(({ queue, offset }) => `broker-a/${queue}@${offset}`).sort(),
+  );
+  await fill(page, { "Filter by": "sql", Filter: "price = 3", Order: "oldest" });
+  await press(page, "Show");
+  await sees(page, "20 of 200 scanned");
+  await sees(page.locator("tbody tr").first(), "order-3");
+  await fill(page, { Filter: "price =" });
+  await press(page, "Show");
+  await sees(page.getByRole("alert"), "bad_request");
+});
+
+journey(
+  "row 19: the live tail follows two topics with a filter, pauses, and bears a flood",
+  async (open) => {
+    await Promise.all([topicWith("Left", 0), topicWith("Right", 0)]);
+    const page = await open(server, "topics/Left/tail?filter=refunded&also=Right");
+    await sees(page, "0 scanned, 0 matched");
+    await client.sendMany("Left", 4, order);
+    await client.send("Right", "from the right", { TAGS: "refunded" });
+    await sees(page, "5 scanned, 2 matched");
+    await row(page, "Left", "order-0").waitFor();
+    await row(page, "Right", "from the right").waitFor();
+    await press(page, "Pause");
+    await client.send("Right", "meanwhile", { TAGS: "refunded" });
+    await sees(page, "6 scanned, 3 matched");
+    assert.equal(await row(page, "meanwhile").count(), 0);
+    await press(page, "Resume");
+    await row(page, "meanwhile").waitFor();
+    await client.sendMany("Left", 4000, order);
+    await row(page, "order-3996").waitFor();
+    assert.ok((await page.locator("tbody tr").count()) <= 100);
+    await fill(page, { "Filter by": "sql", Filter: "price >" });
+    await press(page, "Show");
+    await sees(page.getByRole("alert"), "bad_request");
+  },
+);
+
+journey(
+  "row 20: a body is JSON, text, hex, base64 or protobuf, and a cut one is marked",
+  async (open) => {
+    const long = "long ".repeat(300_000);
+    const [binary, big] = await topicWith("Bodies", 2, (i) => [
+      i ? long : Buffer.from("08960112026869", "hex"),
+    ]);
+    const page = await open(server, routeOf(orders[1]));
+    const shows = (text) =>
+      until(async () => (await card(page, "Body").locator("pre").textContent()).includes(text));
+    await shows('{\n  "order": 1,\n  "customer": 9007199254740993,');
+    await fill(page, { "Show as": "text" });
+    await shows(order(1)[0]);
+    await visit(page, routeOf(binary));
+    await shows("000000  08 96 01 12 02 68 69");
+    await fill(page, { "Show as": "base64" });
+    await shows("CJYBEgJoaQ==");
+    await fill(page, { "Show as": "protobuf" });
+    await shows('1: 150\n2: "hi"');
+    await visit(page, routeOf(big));
+    await sees(page, "Cut: 64 KiB of 1.4 MiB are shown.");
+    assert.ok(
+      (await downloadOf(page, () => page.getByRole("link", { name: "Download" }).click())) === long,
+    );
+  },
+);
+
+journey("row 21: system properties are explained", async (open) => {
+  const page = await open(server, routeOf(orders[1]));
+  await row(page, "UNIQ_KEY", orders[1].id, "The id that its producer gave it").waitFor();
+});
+
+journey(
+  "row 22: a message shows where each group stands, is copied, and is handed to a member",
+  async (open) => {
+    await topicWith("Copies", 0);
+    const page = await open(server, routeOf(orders[50]));
+    await row(page, "billing", "Waiting").waitFor();
+    await row(page, "shipping", "Consumed").waitFor();
+    const consumer = cluster.run(
+      "push_consumer",
+      "--namesrv",
+      cluster.nameServer,
+      "--topic",
+      "Copies",
+      "--group",
+      "archive",
+    );
+    await press(page, "Copy to a topic");
+    await submit(page, "Send", { Topic: "Copies" });
+    const deliveries = () => consumer.output().split(order(50)[0]).length - 1;
+    await until(() => deliveries() === 1);
+    await until(async () => (await server.api("groups/archive")).members === 1);
+    await visit(page, "topics/Copies/messages");
+    await row(page, "order-50").getByRole("link").click();
+    await press(row(page, "archive"), "Hand to a member");
+    await submit(page, "Send");
+    await sees(page, "CR_SUCCESS");
+    assert.equal(deliveries(), 2);
+  },
+);
+
+journey(
+  "row 23: a page of messages is exported as lines of JSON, with whole bodies",
+  async (open) => {
+    await topicWith("Exported", 2, (i) => [`${i}`.repeat(5000)]);
+    const page = await open(server, "topics/Exported/messages");
+    const lines = (await downloadOf(page, () => press(page, "Export"))).trim().split("\n");
+    assert.deepEqual(lines.map((line) => JSON.parse(line).text).sort(), [
+      "0".repeat(5000),
+      "1".repeat(5000),
+    ]);
+  },
+);
+
+journey("row 24: a message says why a filter does not match it", async (open) => {
+  const page = await open(server, routeOf(orders[3]));
+  await fill(page, { "Filter by": "sql", Filter: "price > 5" });
+  await press(page, "Explain the filter");
+  await sees(card(page, "Would a filter match?").locator(".notice.info"), "price = 3");
+  await follow(row(page, "shipping"), "Explain the filter");
+  await card(page, "Would a filter match?").locator(".notice.good").waitFor();
+});
+
+journey("row 38: a message's life goes from its producer to the dead letter", async (open) => {
+  await topicWith("Traced", 0);
+  await cluster.run(
+    "traced_producer",
+    "--namesrv",
+    cluster.nameServer,
+    "--topic",
+    "Traced",
+    "--group",
+    "checkout",
+  ).ended;
+  const [sent] = (await server.api("topics/Traced/messages")).items;
+  await client.commit("billing", "Traced", sent.queue, 1);
+  await client.traceConsumption("billing", sent, 250, false);
+  await client.giveUp("billing", sent);
+  await until(async () =>
+    (await server.api(`messages/${sent.place}/life`)).events.some(({ kind }) => kind === "dead"),
+  );
+  const page = await open(server, routeOf(sent));
+  await row(page, "Sent", "checkout").waitFor();
+  await row(page, "Failed", "250 ms", "billing").waitFor();
+  assert.deepEqual(await card(page, "Life").locator("td:first-child").allInnerTexts(), [
+    "Sent",
+    "Stored",
+    "Failed",
+    "Dead letter",
+  ]);
+  await card(page, "Life").getByRole("link").last().click();
+  await page.getByRole("heading", { name: "%DLQ%billing" }).waitFor();
+});
+
+journey("markup in keys, tags, bodies, properties and client ids stays text", async (open) => {
+  const markup = `"><img/src=x><b>bold</b></td>{0}$&`;
+  const [message] = await topicWith("Markup", 1, () => [
+    markup,
+    { TAGS: markup, KEYS: markup, [markup]: markup, constructor: "c" },
+  ]);
+  await (await cluster.client(broker.address)).join("marked", markup, "Markup", markup, [0, 1]);
+  await client.commit("marked", "Markup", 0, 0);
+  await until(async () => (await server.api("groups/marked")).queueList[0].owner);
+  const page = await open(server);
+  const encoded = encodeURIComponent(markup);
+  for (const route of [
+    "topics/Markup/messages",
+    routeOf(message),
+    `messages?q=${encoded}`,
+    "groups/marked",
+    `groups/marked/members?member=${encoded}`,
+    "brokers/broker-a/producers",
+    `topics/${encoded}`,
+  ]) {
+    await visit(page, route);
+    await sees(page.getByRole("main"), markup);
+    assert.equal(await page.locator("img, b:text-is('bold')").count(), 0, route);
+  }
+  await visit(page, "topics/Markup/tail");
+  await sees(page, "0 scanned");
+  await client.send("Markup", markup);
+  await row(page, markup).waitFor();
+});

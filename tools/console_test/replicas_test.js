@@ -1,0 +1,50 @@
+// Master and slave, and a DLedger group.
+import assert from "node:assert/strict";
+import { after } from "node:test";
+import { card, follow, journey, row, sees } from "./browser.js";
+import { Cluster, until } from "./cluster.js";
+
+const cluster = new Cluster(1);
+after(() => cluster.stop());
+await cluster.startNameServer();
+const server = await cluster.startConsole();
+
+journey("row 6: the master shows how far a stopped slave is behind", async (open) => {
+  const master = await cluster.startBroker({ brokerRole: "ASYNC_MASTER" });
+  const slave = await cluster.startBroker({ brokerRole: "SLAVE", brokerId: 1 });
+  const client = await cluster.client(master.address);
+  await client.createTopic("Orders");
+  await client.send("Orders", "first");
+  const page = await open(server, `brokers/${master.address}`);
+  await row(page, "In sync", "0 B").waitFor();
+  slave.process.kill("SIGSTOP");
+  await client.sendMany("Orders", 100, () => ["x".repeat(1000)]);
+  await sees(card(page, "Replicas"), /^1\d\d KiB$/);
+  slave.process.kill("SIGCONT");
+  await row(page, "In sync", "0 B").waitFor();
+  await follow(row(page, "slave"), "broker-a");
+  await sees(card(page, "Replication"), "Follows");
+});
+
+journey("row 7: a DLedger group shows its new leader, in a later term", async (open) => {
+  const ports = [0, 1, 2].map(cluster.nextPort);
+  const dLegerPeers = ports.map((port, i) => `n${i}-127.0.0.1:${port + 1}`).join(";");
+  const members = ports.map((port, i) =>
+    cluster.launchBroker(
+      { brokerName: "raft", enableDLegerCommitLog: true, dLegerPeers, dLegerSelfId: `n${i}` },
+      port,
+    ),
+  );
+  const page = await open(server, "brokers");
+  const term = async () => +(await page.locator('dt:text-is("Term") + dd').innerText());
+  const leader = row(page, "raft", "leader", "Up");
+  await until(async () => (await row(page, "raft", "follower").count()) === 2);
+  const first = await leader.locator("td", { hasText: "127.0.0.1" }).innerText();
+  await follow(leader, "raft");
+  const before = await term();
+  await members.find(({ address }) => address === first).process.end();
+  await follow(leader.filter({ hasNotText: first }), "raft");
+  await until(async () => (await term()) > before);
+  assert.ok(before >= 1);
+  await row(page, first, "Down").waitFor();
+});
