@@ -92,7 +92,7 @@ const header = (open, recording) =>
             ? badge(t`Recording`, "info")
             : badge(t`Live`, "good"),
       ),
-      !mayChange() && badge(t`Read-only`),
+      !mayChange() && !session.recording && badge(t`Read-only`),
       button([t`Go to`, " ", h("kbd", "Ctrl K")], palette),
     ],
     button(t`Options`, () => openOptions(help)),
