@@ -108,6 +108,23 @@ SIM_TEST(DLedgerMembers, ALearnerCopiesAllAndConfirmsNothing) {
   EXPECT_EQ(four.AwaitMaster(), -1);
 }
 
+// DLEDGER-3. With n0's disk gone, n1 needs the consent of n2, whose log is longer.
+SIM_TEST(DLedgerMembers, AMemberWithoutAVoteDoesNotHoldItsLastBytesAgainstACandidate) {
+  ReplicaScenario three(ctx, sim, {.keys = kFirstLeads});
+  three.Begin();
+  EXPECT_EQ(Want(three, 0, {0, 1}, {2}).response_code(), ResponseCode::kSuccess);
+  const auto has_a_vote = [&] {
+    return ha::LastMembers(three.group().NoteOf(2).epochs)->Votes("n2");
+  };
+  for (int i = 0; i < 5000 && has_a_vote(); ++i) three.SleepFor(milliseconds(1));
+  three.group().Kill(1);
+  EXPECT_NE(three.Send(0, "n2 has it, too"), ResponseCode::kSuccess);
+  ASSERT_GT(three.group().LogOf(2).size(), three.group().LogOf(1).size());
+  three.group().LoseDisk(0);
+  three.group().StartAll();
+  EXPECT_GE(three.AwaitMaster(2), 0);
+}
+
 // DLEDGER-8, DLEDGER-10. Each starts again with the list of the founders.
 SIM_TEST_SEEDS(DLedgerMembers, OneBrokerGrowsToThreeAndLeavesThem, 5) {
   ReplicaScenario three(ctx, sim, {.founders = 1});

@@ -188,6 +188,27 @@ SIM_TEST(MasterSlave, AReaderWaitsWhileARottenMessageIsFetchedFromTheSlave) {
   EXPECT_EQ(pair.group().LogOf(0), pair.group().LogOf(1));
 }
 
+SIM_TEST(MasterSlave, ADelayedMessageWhoseCopyIsRottenIsNotDeliveredAgain) {
+  ReplicaScenario pair(ctx, sim, SyncPair({{"messageDelayLevel", "1s"}}));
+  pair.Begin();
+  pair.Send(0, "first");
+  pair.Send(0, "delayed", OneProperty(wire::kPropertyDelayTimeLevel, "1"));
+  pair.SleepFor(seconds(3));
+  pair.SendMany(0, "m", 100);
+  pair.group().Stop(0);
+  pair.SleepFor(seconds(10));
+  constexpr size_t kFromMagicToBody = 84;
+  sim::Disk& disk = pair.group().machine(0).disk();
+  const size_t magic = pair.group().LogOf(0).rfind("delayed") - kFromMagicToBody;
+  disk.Corrupt(ReplicaScenario::kFirstLogFile, magic, AsBytes("x")).value();
+  disk.WriteFile("store/config/delayOffset.json", R"({"deliveredBehind":0,"offsetTable":{}})");
+  pair.group().Start(0);
+  pair.SleepFor(seconds(20));
+  pair.Pull(0, 1);  // A reader has it mended, too.
+  pair.SleepFor(seconds(1));
+  EXPECT_THAT(pair.Read(0), testing::Contains("delayed").Times(1));
+}
+
 SIM_TEST(MasterSlave, ABadSectorIsWrittenAgainFromTheSlave) {
   ReplicaScenario pair(ctx, sim, SyncPair({{"mappedFileSizeCommitLog", "65536"}}));
   pair.Begin();

@@ -58,15 +58,27 @@ Result<QueueOffset> EarlierCopies::FirstCandidate(Context& ctx, const store::Mes
   return store::FirstBehind(ctx, store_, copy.topic, copy.queue_id, behind, max);
 }
 
+// kUnavailable: the record is damaged, and is being fetched from a replica (HA-15).
+Result<Bytes> EarlierCopies::Read(Context& ctx, const store::MessageToStore& copy, QueueOffset at,
+                                  CommitLogOffset place) {
+  Result<Bytes> record = store_.MessageAt(ctx, place);
+  if (record.has_value()) return record;
+  // The reader of a queue is what notes damage.
+  const auto got =
+      store_.Get(ctx, {.topic = copy.topic, .queue_id = copy.queue_id, .from = at, .max_count = 1});
+  if (!got.has_value() && got.error().code() == ErrorCode::kUnavailable) return Fail(got.error());
+  return store_.MessageAt(ctx, place);
+}
+
 Result<void> EarlierCopies::Look(Context& ctx, const store::MessageToStore& copy, QueueOffset from,
                                  QueueOffset until, Queue& queue) {
   for (QueueOffset at = from; at < until; at = at + 1) {
     const auto unit = store_.UnitAt(ctx, copy.topic, copy.queue_id, at);
     if (unit.has_value() && unit->offset >= end_) break;
     const auto record =
-        unit.has_value() ? store_.MessageAt(ctx, unit->offset) : Result<Bytes>(Fail(unit.error()));
+        unit.has_value() ? Read(ctx, copy, at, unit->offset) : Result<Bytes>(Fail(unit.error()));
     if (!record.has_value()) {
-      const ErrorCode code = record.error().code();  // Holes and damage hide no copy.
+      const ErrorCode code = record.error().code();  // Holes and lost records hide no copy.
       if (code == ErrorCode::kNotFound || code == ErrorCode::kCorruption) continue;
       return Fail(record.error());
     }

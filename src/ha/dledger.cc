@@ -218,9 +218,12 @@ Result<void> DLedger::OnBallot(Context& ctx, const Question& question, Reply& re
                         : !election_.leader().empty() && ctx.Now() - leader_heard_ < kLeaderLease;
   const raft::LogEnd theirs{
       .term = question.last_term, .epoch = question.last_number, .offset = question.end};
+  raft::LogEnd own = OwnEnd();
+  // What a member without a vote has beyond a voter's log was never confirmed by it.
+  if (!roster_.members().Votes(node_.identity.member)) own.offset = 0;
   const raft::Vote vote = election_.OnBallot(
       {.candidate = question.member, .term = question.term, .log = theirs, .pre = question.pre},
-      OwnEnd(), hears_leader);
+      own, hears_leader);
   reply.term = vote.term;
   reply.granted = vote.granted;
   reply.whole = vote.whole;
