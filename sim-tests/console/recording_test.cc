@@ -67,6 +67,51 @@ TEST(Recording, ShowsEachMomentOnTheUsualPages) {
   sim::RunSimTest(1, {}, ShowTheCrash);
 }
 
+// The first with replicas in which a second member comes to lead.
+const RecordedRun& RunWithTwoLeaders() {
+  static const RecordedRun run = [] {
+    for (uint64_t seed = 4; seed <= 80; seed += 4) {
+      RecordedRun one = RunAndRecord({.seed = seed});
+      std::set<std::string> leaders;
+      for (const console::RecordedFrame& frame : one.recording.frames) {
+        for (const console::Observation& seen : frame.observations) {
+          if (seen.survey.has_value() && seen.survey->mode == "DLEDGER" && seen.survey->id == 0)
+            leaders.insert(seen.address);
+        }
+      }
+      if (leaders.size() > 1) return one;
+    }
+    return RecordedRun();
+  }();
+  return run;
+}
+
+void ShowTheLeaders(Context& ctx, sim::Simulation& sim) {
+  const console::Recording& recording = RunWithTwoLeaders().recording;
+  WriteTestFile(ctx, sim.files(), "/run", recording.ToText());
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, {.recording = "/run"});
+  std::set<std::string> leaders;
+  for (const console::RecordedFrame& frame : recording.frames) {
+    const Answer brokers = desk.Get(fmt::format("brokers?at={}", frame.at));
+    const auto roles = brokers.Each("items", "role");
+    const auto leader = std::ranges::find(roles, "leader");
+    if (leader != roles.end())
+      leaders.insert(brokers[fmt::format("items.{}.address", leader - roles.begin())]);
+  }
+
+  EXPECT_GT(leaders.size(), 1);
+}
+
+// CONSOLE-20.
+TEST(Recording, OfReplicasIsTheVeryRunAndShowsItsLeaders) {
+  const RecordedRun& run = RunWithTwoLeaders();
+
+  ASSERT_TRUE(run.has_brokers);
+  EXPECT_EQ(run.report.run.hash, RunSwarmSeed({.seed = run.report.seed}).run.hash);
+  sim::RunSimTest(1, {}, ShowTheLeaders);
+}
+
 SIM_TEST(Recording, AFileThatIsNoneIsNamed) {
   WriteTestFile(ctx, sim.files(), "/run", "seed 2\n");
   Scenario s(ctx, sim, {.brokers = 0});

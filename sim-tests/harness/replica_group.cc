@@ -4,6 +4,7 @@
 
 #include "broker/broker.h"
 #include "harness/broker_view.h"
+#include "harness/glance_sink.h"
 #include "sim/disk.h"
 #include "sim/machine.h"
 #include "sim/process.h"
@@ -62,7 +63,8 @@ void ReplicaGroup::Start(int member, const KeyValues& keys) {
   all.insert(all.end(), keys.begin(), keys.end());
   At(member).process = &sim_.Start(
       machine(member), "broker", [this, member, all](Context& ctx, runtime::Runtime& runtime) {
-        const Result<void> ran = broker::RunBroker(ctx, runtime, {.overrides = all});
+        const Result<void> ran = broker::RunBroker(
+            ctx, runtime, {.overrides = all, .offer_glance = OfferToTrace(sim_, machine(member))});
         if (ran.has_value() || At(member).disk_broken) return;
         oracle_.Report("I13", fmt::format("n{} ended: {}", member, ran.error().ToString()));
       });
