@@ -73,6 +73,7 @@ SIM_TEST(Access, AViewerLooksAndAnOperatorChanges) {
   EXPECT_EQ(StatusesOfRoutes(desk, true, bob), std::set{403});
   EXPECT_EQ(desk.Call("POST", "topics", R"({"name": "refunds"})", ann)["ok"], "true");
   EXPECT_EQ(desk.Get("audit", bob)["items.0.user"], "ann");
+  EXPECT_EQ(LogIn(desk, "ann", "a guess").status(), 401);  // Her password is remembered by now.
   EXPECT_EQ(LogIn(desk, "eve", "password of ann").status(), 401);
   EXPECT_EQ(LogIn(desk, "ann", "password of ann\\u0000x").status(), 401);
 }
@@ -103,6 +104,39 @@ SIM_TEST(Access, ANewPasswordEndsSessionsAndTheirStreams) {
   EXPECT_EQ(desk.Get("topics", bob).status(), 401);
   EXPECT_EQ(LogIn(desk, "bob", "password of bob").status(), 401);
   EXPECT_EQ(LogIn(desk, "bob", "another password").status(), 200);
+}
+
+// CONSOLE-14.
+SIM_TEST(Access, ASessionEndsAfterTwelveHours) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const http::Fields bob = WithCookieOf(LogIn(desk, "bob", "password of bob"));
+
+  s.SleepFor(hours(12) - minutes(1));
+  EXPECT_EQ(desk.Get("topics", bob).status(), 200);
+  s.SleepFor(minutes(2));
+  EXPECT_EQ(desk.Get("topics", bob).status(), 401);
+}
+
+// CONSOLE-14.
+SIM_TEST(Access, AFileOfUsersThatBecomesUnreadableEndsTheSessions) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const http::Fields bob = WithCookieOf(LogIn(desk, "bob", "password of bob"));
+  EXPECT_EQ(desk.Get("topics", bob).status(), 200);
+
+  WriteTestFile(ctx, sim.files(), "/etc/users", "bob");
+  s.SleepFor(seconds(6));
+  EXPECT_EQ(desk.Get("topics", bob).status(), 401);
+}
+
+// CONSOLE-15. The tests above believe what a route says that it needs.
+TEST(Access, OfAllRoutesThatAreNoGetOnlyThePreviewIsForViewers) {
+  for (const console::Route& route : console::Routes()) {
+    EXPECT_EQ(route.needs == console::Route::Needs::kOperator,
+              route.method != "GET" && route.path != "groups/*/reset")
+        << route.method << " " << route.path;
+  }
 }
 
 // CONSOLE-17.

@@ -68,6 +68,24 @@ SIM_TEST(Config, ARefusalNamesTheServerAndTheReason) {
 }
 
 // CONSOLE-10.
+SIM_TEST(Config, ASecretIsNeitherShownNorNotedNorOverwrittenByItsMask) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const auto set = [&](std::string_view value) {
+    return desk.Call("PATCH", "config/brokers",
+                     fmt::format(R"({{"set": {{"metricsGrpcExporterHeader": "{}"}}}})", value));
+  };
+
+  const Answer changed = set("key:sesame");
+  EXPECT_EQ(changed["results.0.changes.0.after"], "(hidden)");
+  for (const Answer& shown : {changed, desk.Get("config/brokers"), desk.Get("audit")}) {
+    EXPECT_FALSE(shown.reply().body.contains("sesame"));
+  }
+  EXPECT_EQ(set("(hidden)").status(), 400);
+}
+
+// CONSOLE-10.
 SIM_TEST(Config, AKeyOfTheNextStartSaysSoAndSurvivesAPowerCut) {
   Scenario s(ctx, sim, {.brokers = 0});
   s.cluster().StartAll();
@@ -144,6 +162,21 @@ SIM_TEST(Topics, AreMadeChangedAndDeleted) {
   EXPECT_EQ(desk.Get("topics/refunds").status(), 404);
   EXPECT_FALSE(client::LookUpTopicRoute(ctx, s.client(), "refunds").has_value());
   EXPECT_EQ(desk.Call("DELETE", "topics/TBW102").status(), 409);
+}
+
+SIM_TEST(Topics, AreListedInPagesInEitherOrder) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  for (const char* name : {"page-a", "page-b", "page-c", "page-d"}) {
+    desk.Call("POST", "topics", fmt::format(R"({{"name": "{}"}})", name));
+  }
+
+  const Answer middle = desk.Get("topics?q=page-&sort=name&offset=1&limit=2");
+  EXPECT_THAT(middle.Each("items", "name"), ElementsAre("page-b", "page-c"));
+  EXPECT_EQ(middle["total"], "4");
+  EXPECT_THAT(desk.Get("topics?q=page-&sort=-name&offset=3").Each("items", "name"),
+              ElementsAre("page-a"));
 }
 
 // CONSOLE-22.
