@@ -44,12 +44,9 @@ std::vector<std::string> Answer::Each(std::string_view list, std::string_view fi
   return texts;
 }
 
-Desk::Desk(Scenario& scenario, console::ConsoleOptions options)
-    : ctx_(scenario.ctx()),
-      sim_(scenario.sim()),
-      options_(std::move(options)),
-      machine_(sim_.test_machine()) {
-  options_.name_servers = scenario.cluster().name_server_list();
+Desk::Desk(Context& ctx, Cluster& cluster, console::ConsoleOptions options)
+    : ctx_(ctx), sim_(cluster.sim()), options_(std::move(options)), machine_(sim_.test_machine()) {
+  options_.name_servers = cluster.name_server_list();
   options_.directory = "/console";
   at_ = options_.listen;
   if (at_.ip == IpAddress::Any()) at_.ip = machine_.ip();

@@ -35,7 +35,9 @@ class Answer {
 class Desk {
  public:
   // Returns when the Console has had its first rounds.
-  explicit Desk(Scenario& scenario, console::ConsoleOptions options = {});
+  Desk(Context& ctx, Cluster& cluster, console::ConsoleOptions options = {});
+  explicit Desk(Scenario& scenario, console::ConsoleOptions options = {})
+      : Desk(scenario.ctx(), scenario.cluster(), std::move(options)) {}
   ~Desk() { sim_.Kill(*process_); }
 
   Answer Call(std::string_view method, std::string_view path, std::string_view body = {},

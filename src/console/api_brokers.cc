@@ -20,9 +20,30 @@ std::optional<int64_t> StatusCount(const BrokerState& broker, const std::string&
   return ParseInteger(StatusText(broker, key));
 }
 
-std::string_view RoleOf(const BrokerState& broker) {
-  if (broker.mode == "DLEDGER") return broker.master() ? "leader" : "follower";
-  return broker.master() ? "master" : "slave";
+// The status has "dLegerMembers": "n0 votes, n1 learns".
+bool IsLearner(const BrokerState& broker) {
+  return fmt::format(", {},", StatusText(broker, "dLegerMembers"))
+      .contains(fmt::format(", {} learns,", StatusText(broker, "dLegerSelfId")));
+}
+
+// A leader that has died or is cut off has not told of the end of its term.
+std::string_view RoleOf(const BrokerState& broker, const State& state) {
+  if (broker.mode != "DLEDGER") return broker.master() ? "master" : "slave";
+  if (!broker.master()) return IsLearner(broker) ? "learner" : "follower";
+  const bool succeeded = std::ranges::any_of(state.brokers, [&](const BrokerState& other) {
+    return other.name == broker.name && other.master() && other.term > broker.term;
+  });
+  return succeeded ? "follower" : "leader";
+}
+
+// A replica stores half messages, but does not keep track of them.
+Json OpenTransactions(const BrokerState& broker, Json row) {
+  Unknown unknown;
+  const Json open =
+      broker.master()
+          ? unknown("open", StatusCount(broker, "transactionsOpen"), "this broker does not tell")
+          : unknown("open", std::optional<int64_t>(), "only a master counts them");
+  return unknown.Into(row.Set("open", open));
 }
 
 std::optional<double> DiskUsed(const BrokerState& broker) {
@@ -30,7 +51,7 @@ std::optional<double> DiskUsed(const BrokerState& broker) {
   return used >= 0 ? used : std::nullopt;
 }
 
-Json BrokerRow(const BrokerState& broker) {
+Json BrokerRow(const BrokerState& broker, const State& state) {
   const std::string_view no_rate = broker.up() ? "it has not answered twice" : "it does not answer";
   Unknown unknown;
   const Json row =
@@ -38,7 +59,7 @@ Json BrokerRow(const BrokerState& broker) {
                     {"id", broker.id},
                     {"address", broker.address},
                     {"cluster", broker.cluster},
-                    {"role", RoleOf(broker)},
+                    {"role", RoleOf(broker, state)},
                     {"up", broker.up()},
                     {"why", Json::TextOrNull(broker.why)},
                     {"seen", Json::TimeOrNull(broker.seen)},
@@ -62,6 +83,8 @@ Json ReplicationOf(const BrokerState& broker, const State& state) {
                                 {"inSync", in_sync}}));
   };
   const auto end = StatusCount(broker, "commitLogMaxOffset");
+  // A survey has the term of a leader alone.
+  const int64_t term = StatusCount(broker, "dLegerTerm").value_or(broker.term);
   std::string_view master;
   if (broker.ha.has_value()) {
     for (const wire::HaConnectionRuntimeInfo& link : broker.ha->ha_connection_info) {
@@ -80,7 +103,7 @@ Json ReplicationOf(const BrokerState& broker, const State& state) {
   }
   return Json::Object({{"mode", Json::TextOrNull(broker.mode)},
                        {"logEnd", end.has_value() ? Json::Offset(*end) : Json()},
-                       {"term", broker.term > 0 ? Json(broker.term) : Json()},
+                       {"term", term > 0 ? Json(term) : Json()},
                        {"master", Json::TextOrNull(master)},
                        {"replicas", replicas}});
 }
@@ -128,12 +151,12 @@ Listing BrokerListing(const State& state) {
   return {
       .count = all.size(),
       .searched = [&all](size_t i) { return all[i].name + " " + all[i].address; },
-      .row = [&all](size_t i) { return BrokerRow(all[i]); },
+      .row = [&state](size_t i) { return BrokerRow(state.brokers[i], state); },
       .sorts = {{"name", [&all](size_t i) { return Key(std::string_view(all[i].name)); }},
                 {"id", [&all](size_t i) { return Key(all[i].id); }},
                 {"address", [&all](size_t i) { return Key(std::string_view(all[i].address)); }},
                 {"cluster", [&all](size_t i) { return Key(std::string_view(all[i].cluster)); }},
-                {"role", [&all](size_t i) { return Key(RoleOf(all[i])); }},
+                {"role", [&state](size_t i) { return Key(RoleOf(state.brokers[i], state)); }},
                 {"started", [&all](size_t i) { return Key(StatusCount(all[i], "bootTimestamp")); }},
                 {"inRate", [&all](size_t i) { return Key(all[i].in_rate); }},
                 {"outRate", [&all](size_t i) { return Key(all[i].out_rate); }},
@@ -159,18 +182,17 @@ Reply GetBroker(Call& call) {
   for (const auto& [level, waiting] : DelayedOf(*broker, *call.state)) {
     delays.Push(Json::Object({{"level", level}, {"waiting", waiting}}));
   }
-  const auto told = [&](std::string_view name, const std::string& key) {
-    Unknown unknown;
-    const Json count = unknown(name, StatusCount(*broker, key), "this broker does not tell");
-    return unknown.Into(Json::Object({{name, count}}));
-  };
-  return WithState(*call.state, BrokerRow(*broker)
-                                    .Set("status", status)
-                                    .Set("replication", ReplicationOf(*broker, *call.state))
-                                    .Set("timers", told("waiting", "timerCongestNum"))
-                                    .Set("delays", delays)
-                                    .Set("transactions", told("open", "transactionsOpen"))
-                                    .Set("findings", ToJson(broker->findings)));
+  Unknown unknown;
+  const Json timers =
+      unknown("waiting", StatusCount(*broker, "timerCongestNum"), "this broker does not tell");
+  return WithState(*call.state,
+                   BrokerRow(*broker, *call.state)
+                       .Set("status", status)
+                       .Set("replication", ReplicationOf(*broker, *call.state))
+                       .Set("timers", unknown.Into(Json::Object({{"waiting", timers}})))
+                       .Set("delays", delays)
+                       .Set("transactions", OpenTransactions(*broker, Json::Object({})))
+                       .Set("findings", ToJson(broker->findings)));
 }
 
 Reply GetProducers(Call& call) {
@@ -214,10 +236,7 @@ Reply GetWaiting(Call& call) {
     for (const auto& [level, waiting] : DelayedOf(broker, *call.state)) {
       delays.Push(Json::Object({{"broker", broker.name}, {"level", level}, {"waiting", waiting}}));
     }
-    Unknown unknown;
-    const Json open =
-        unknown("open", StatusCount(broker, "transactionsOpen"), "this broker does not tell");
-    transactions.Push(unknown.Into(Json::Object({{"broker", broker.name}, {"open", open}})));
+    transactions.Push(OpenTransactions(broker, Json::Object({{"broker", broker.name}})));
   }
   return Json::Object({{"missing", missing.ToJson()},
                        {"timers", timers},
