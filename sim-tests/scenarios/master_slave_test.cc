@@ -188,25 +188,43 @@ SIM_TEST(MasterSlave, AReaderWaitsWhileARottenMessageIsFetchedFromTheSlave) {
   EXPECT_EQ(pair.group().LogOf(0), pair.group().LogOf(1));
 }
 
-SIM_TEST(MasterSlave, ADelayedMessageWhoseCopyIsRottenIsNotDeliveredAgain) {
+// The log's first message waits by `property`, and is delivered. Then the master loses its
+// progress, and one byte rots: the magic of the copy, or the body of the original. Returns how
+// often it is there.
+int64_t DeliveriesAfterRot(Context& ctx, sim::Simulation& sim, std::string_view property,
+                           bool of_the_copy) {
   ReplicaScenario pair(ctx, sim, SyncPair({{"messageDelayLevel", "1s"}}));
   pair.Begin();
-  pair.Send(0, "first");
-  pair.Send(0, "delayed", OneProperty(wire::kPropertyDelayTimeLevel, "1"));
+  pair.Send(0, "waited", OneProperty(property, "1"));
   pair.SleepFor(seconds(3));
   pair.SendMany(0, "m", 100);
   pair.group().Stop(0);
   pair.SleepFor(seconds(10));
   constexpr size_t kFromMagicToBody = 84;
   sim::Disk& disk = pair.group().machine(0).disk();
-  const size_t magic = pair.group().LogOf(0).rfind("delayed") - kFromMagicToBody;
-  disk.Corrupt(ReplicaScenario::kFirstLogFile, magic, AsBytes("x")).value();
+  const std::string log = pair.group().LogOf(0);
+  const size_t at = of_the_copy ? log.rfind("waited") - kFromMagicToBody : log.find("waited");
+  disk.Corrupt(ReplicaScenario::kFirstLogFile, at, AsBytes("x")).value();
   disk.WriteFile("store/config/delayOffset.json", R"({"deliveredBehind":0,"offsetTable":{}})");
+  static_cast<void>(disk.RemoveFile("store/config/timercheck"));
   pair.group().Start(0);
   pair.SleepFor(seconds(20));
-  pair.Pull(0, 1);  // A reader has it mended, too.
+  pair.Pull(0, 0);  // A reader has the copy mended, too.
   pair.SleepFor(seconds(1));
-  EXPECT_THAT(pair.Read(0), testing::Contains("delayed").Times(1));
+  return std::ranges::count(pair.Read(0), "waited");
+}
+
+// HA-15.
+SIM_TEST(MasterSlave, ADelayedMessageWhoseCopyIsRottenIsNotDeliveredAgain) {
+  EXPECT_EQ(DeliveriesAfterRot(ctx, sim, wire::kPropertyDelayTimeLevel, /*of_the_copy=*/true), 1);
+}
+
+SIM_TEST(MasterSlave, ATimerWhoseCopyIsRottenIsNotDeliveredAgain) {
+  EXPECT_EQ(DeliveriesAfterRot(ctx, sim, wire::kPropertyTimerDelaySec, /*of_the_copy=*/true), 1);
+}
+
+SIM_TEST(MasterSlave, ARottenTimerAtTheBeginOfTheLogIsNotDeliveredAgain) {
+  EXPECT_EQ(DeliveriesAfterRot(ctx, sim, wire::kPropertyTimerDelaySec, /*of_the_copy=*/false), 1);
 }
 
 SIM_TEST(MasterSlave, ABadSectorIsWrittenAgainFromTheSlave) {

@@ -8,28 +8,59 @@
 #include "store/unreadable.h"
 
 namespace rmq::store {
+namespace {
+
+// HA-15.
+Result<void> AwaitMending(Context& ctx, const StoreState& state) {
+  constexpr milliseconds kPause{20};
+  while (!state.damage.ranges().empty() && ctx.Now() < state.damage_noted + state.mending_time) {
+    RMQ_TRY(ctx.SleepFor(kPause));
+  }
+  return {};
+}
+
+Result<void> NoteDamageAt(Context& ctx, StoreState& state, LogScanner& scanner,
+                          CommitLogOffset end) {
+  const LogDamage::Range rest{
+      .from = scanner.position(), .to = end, .reason = scanner.end_reason()};
+  RMQ_TRY(const std::optional<LogDamage::Range> lost, scanner.SkipDamage(ctx));
+  state.NoteDamage(lost.value_or(rest));
+  return {};
+}
+
+}  // namespace
 
 Result<void> VisitMessages(Context& ctx, StoreState& state, CommitLogOffset from,
                            const MessageStore::Visitor& visit) {
   const CommitLogOffset end = state.readable;
+  // What a replica can give back is waited for; without replicas damage is passed over.
+  const bool mends = state.mending_time > nanoseconds(0);
   while (from < end) {
+    RMQ_TRY(AwaitMending(ctx, state));
     RMQ_TRY(state.CheckUsable());
     from = std::max(from, state.log->min_offset());
     LogScanner scanner(
         *state.log, from, end,
-        {.verify_crc = false, .detect_lost_sectors = false, .damage = &state.damage});
+        {.verify_crc = mends, .detect_lost_sectors = false, .damage = &state.damage});
+    std::optional<CommitLogOffset> damaged;
     for (;;) {
-      const auto message = scanner.NextGood(ctx);
+      const auto message = mends ? scanner.Next(ctx) : scanner.NextGood(ctx);
       if (!message.has_value()) {
         if (scanner.position() < state.log->min_offset()) break;  // It has expired meanwhile.
         RMQ_REACHED("store: a part of the log can't be visited");
         RMQ_TRY(GoOnBehindUnreadable(ctx, state, scanner, message.error()));
         break;
       }
-      if (!message->has_value()) return {};
-      visit(**message);
+      if (message->has_value()) {
+        visit(**message);
+        continue;
+      }
+      if (!mends || scanner.position() >= end) return {};
+      damaged = scanner.position();
+      RMQ_TRY(NoteDamageAt(ctx, state, scanner, end));
+      break;
     }
-    from = scanner.position();
+    from = damaged.value_or(scanner.position());
   }
   return {};
 }

@@ -312,8 +312,13 @@ Result<void> TimerRecovery::FindDeliveries(Context& ctx, CommitLogOffset from) {
     if (unit.has_value()) done_before = unit->offset + 1;
   }
   Bytes first;
-  if (QueueMin() == QueueOffset{0})
+  if (QueueMin() == QueueOffset{0}) {
+    if (!store_.MessageAt(ctx, CommitLogOffset{0}).has_value() && from == CommitLogOffset{0}) {
+      // A visit has damage mended from a replica.
+      RMQ_TRY(store_.ForEachMessage(ctx, from, [](const wire::StoredMessage&) {}));
+    }
     first = store_.MessageAt(ctx, CommitLogOffset{0}).value_or(first);
+  }
   TimerState::Replay replay{.from = from, .last_record = QueueMax()};
   RMQ_TRY(store_.ForEachMessage(ctx, from, [&](const wire::StoredMessage& message) {
     const CommitLogOffset record = message.prepared_transaction_offset;
