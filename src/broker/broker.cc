@@ -350,7 +350,7 @@ Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions op
   config::Settings settings(runtime, "broker");
   RMQ_TRY(ReadConfig(ctx, runtime, options, config, settings));
   Monitor monitor(runtime, config);
-  RMQ_TRY(monitor.Start(ctx));
+  monitor.Start(ctx);
   Result<void> ran = RecoverAndServe(ctx, runtime, options, config, settings, monitor);
   monitor.Close(ctx);
   return ran;

@@ -12,16 +12,9 @@ namespace {
 using metrics::Family;
 using metrics::Labels;
 
-// As `mqadmin haStatus` is told.
-wire::HaRuntimeInfo ReplicationStatus(BrokerParts& parts) {
-  Request unconnected(nullptr, {}, Tick{}, nullptr);
-  const Answer answer = parts.replication.Status(unconnected);
-  return wire::FromJson<wire::HaRuntimeInfo>(answer.value()->body).value();
-}
-
 // Empty: it copies from no master.
 std::optional<int64_t> BytesBehindMaster(BrokerParts& parts) {
-  const auto client = ReplicationStatus(parts).ha_client_runtime_info;
+  const auto client = parts.replication.status().ha_client_runtime_info;
   if (!client.has_value() || client->master_addr.empty()) return std::nullopt;
   return std::max<int64_t>(client->master_flush_offset - client->max_offset, 0);
 }
@@ -45,7 +38,7 @@ void MeasureReplication(BrokerParts& parts, metrics::Page& page) {
     if (behind.has_value()) lag.Add(*behind);
     return;
   }
-  const wire::HaRuntimeInfo status = ReplicationStatus(parts);
+  const wire::HaRuntimeInfo status = parts.replication.status();
   page.Gauge("rocketmq_replicas_in_sync", "Replicas of this master that keep up, without itself.")
       .Add(status.in_sync_slave_nums);
   Family& lag = page.Gauge("rocketmq_replica_lag_bytes", "Log that a replica has not confirmed.");
@@ -56,10 +49,12 @@ void MeasureReplication(BrokerParts& parts, metrics::Page& page) {
 
 }  // namespace
 
-Result<void> Monitor::Start(Context& ctx) {
-  return exporter_.Start(
+void Monitor::Start(Context& ctx) {
+  const Result<void> started = exporter_.Start(
       ctx, config_.metrics, config_.bind_address,
       {.cluster = config_.cluster_name, .type = "broker", .id = config_.broker_name});
+  if (started.has_value()) return;
+  RMQ_LOG(log_, kError, "metrics", "no metrics and no probes: {}", started.error().ToString());
 }
 
 void Monitor::Watch(Shift& shift) {

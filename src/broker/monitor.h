@@ -15,10 +15,10 @@ class Monitor final : private metrics::Source {
  public:
   // Both outlive it.
   Monitor(runtime::Runtime& runtime, const BrokerConfig& config)
-      : config_(config), exporter_(runtime, *this) {}
+      : log_(runtime.log()), config_(config), exporter_(runtime, *this) {}
 
-  // As metrics::Exporter.
-  Result<void> Start(Context& ctx);
+  // A port that can't be had is logged: the broker serves without (METRICS-5).
+  void Start(Context& ctx);
   void Close(Context& ctx) { exporter_.Close(ctx); }
 
   void StoreIsRecovered() { recovered_ = true; }
@@ -32,6 +32,7 @@ class Monitor final : private metrics::Source {
   Result<void> MeasureShift(Context& ctx, metrics::Page& page);
   bool serves() const { return shift_ != nullptr && !shift_->parts().gate.closed(); }
 
+  runtime::Log& log_;
   const BrokerConfig& config_;
   metrics::Exporter exporter_;
   bool recovered_ = false;

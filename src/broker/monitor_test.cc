@@ -64,6 +64,13 @@ SIM_TEST(Monitor, CountsWhatWasStoredAndHandedOut) {
   EXPECT_GE(page.Sum("rocketmq_rpc_latency_milliseconds_sum", {R"(is_long_polling="true")"}), 1500);
 }
 
+// METRICS-5: such a file started a broker before the key had an effect.
+SIM_TEST(Monitor, ABrokerServesThoughItsPortForMetricsCannotBeHad) {
+  WatchedBroker broker(ctx, sim, {{"metricsPromExporterHost", "no-such-host"}});
+  EXPECT_EQ(broker.Probe("/livez"), "no answer");
+  EXPECT_EQ(broker.Ask(SendRequest({})).response_code(), wire::ResponseCode::kSuccess);
+}
+
 // METRICS-7.
 SIM_TEST(Monitor, SplitsTheLagAndKeepsItWhenTheGroupIsAway) {
   WatchedBroker broker(ctx, sim);

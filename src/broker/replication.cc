@@ -12,7 +12,6 @@
 #include "wire/from_chars.h"
 #include "wire/namesrv_headers.h"
 #include "wire/route_data.h"
-#include "wire/stats_bodies.h"
 
 namespace rmq::broker {
 namespace {
@@ -343,6 +342,10 @@ void Replication::Describe(std::map<std::string, std::string>& facts) const {
 }
 
 remoting::Answer Replication::Status(remoting::Request& request) {
+  return request.OkWithJson(status());
+}
+
+wire::HaRuntimeInfo Replication::status() const {
   wire::HaRuntimeInfo info{.master = node_.leads};
   const CommitLogOffset end = node_.log.written();
   if (node_.leads) info.master_commit_log_max_offset = end.value;
@@ -366,7 +369,7 @@ remoting::Answer Replication::Status(remoting::Request& request) {
           clock.WallNow().ms - (clock.Now() - source->heard) / milliseconds(1);
     }
   }
-  return request.OkWithJson(info);
+  return info;
 }
 
 }  // namespace rmq::broker

@@ -16,6 +16,7 @@
 #include "remoting/client.h"
 #include "remoting/request.h"
 #include "runtime/gate.h"
+#include "wire/stats_bodies.h"
 
 namespace rmq::broker {
 
@@ -46,6 +47,7 @@ class Replication final : private ha::Host {
   bool follows_master() const { return node_.source.has_value(); }
   CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }
 
+  wire::HaRuntimeInfo status() const;
   // With DLedger, for GET_BROKER_RUNTIME_INFO: members, leader and term.
   void Describe(std::map<std::string, std::string>& facts) const;
   remoting::Answer Status(remoting::Request& request);  // GET_BROKER_HA_STATUS, 907
