@@ -520,8 +520,9 @@ TEST(Library, AForkedProcessHasNoClient) {
   Client client = *Client::Create({.name_servers = "127.0.0.1:1"});
   auto producer = std::make_unique<Producer>(*Producer::Create(client, {.max_async_count = 1}));
   std::promise<void> forked;
-  ASSERT_TRUE(producer->SendAsync({.topic = "orders", .body = "x"},
-                                  [&](const auto&) { forked.get_future().wait(); }));
+  ASSERT_TRUE(
+      producer->SendAsync({.topic = "orders", .body = "x"},
+                          [done = forked.get_future().share()](const auto&) { done.wait(); }));
   const pid_t child = fork();
   if (child == 0) {
     alarm(20);
