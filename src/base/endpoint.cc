@@ -118,6 +118,14 @@ std::string Endpoint::ToString() const {
                : fmt::format("{}:{}", ip.ToString(), port);
 }
 
+bool IsLoopback(const IpAddress& ip) {
+  return ip.v6 ? ip == IpAddress::Parse("::1").value() : ip.bytes[0] == 127;
+}
+
+std::string JoinHostAndPort(std::string_view host, int port) {
+  return host.contains(':') ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
+}
+
 std::vector<std::string> SplitAddresses(std::string_view list) {
   std::vector<std::string> addresses;
   while (!list.empty()) {

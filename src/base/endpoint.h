@@ -46,6 +46,11 @@ struct HostPort {
   static Result<HostPort> Parse(std::string_view text);
 };
 
+// Whether each machine has this address for itself.
+bool IsLoopback(const IpAddress& ip);
+// As HostPort::Parse reads it.
+std::string JoinHostAndPort(std::string_view host, int port);
+
 // "a:9876;b:9876" (Apache also accepts commas) into its addresses.
 std::vector<std::string> SplitAddresses(std::string_view list);
 

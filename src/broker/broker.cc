@@ -51,11 +51,6 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
   return TakeOldSizes(ctx, runtime, config, schema);
 }
 
-// Each machine has these for itself.
-bool IsLoopback(const IpAddress& ip) {
-  return ip.v6 ? ip == IpAddress::Parse("::1").value() : ip.bytes[0] == 127;
-}
-
 // BROKER-66: the address in message ids. In containers a name may lead nowhere before the broker
 // serves; and many machines have their own name at 127.0.1.1, where others find themselves.
 IpAddress StoreAddress(Context& ctx, runtime::Runtime& runtime, const std::string& broker_ip) {

@@ -33,10 +33,6 @@ int64_t ParseCount(std::string_view text) {
   return std::max<int64_t>(value, 0);
 }
 
-std::string JoinHostAndPort(std::string_view host, int port) {
-  return host.contains(':') ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
-}
-
 // The same whoever else is a member. Apache's DLedger makes 3 of "n2", too.
 int64_t BrokerIdOf(const std::string& member) {
   const int64_t number = ParseCount(std::string_view(member).substr(1));

@@ -1,4 +1,3 @@
-find_package(ZLIB REQUIRED)
 find_library(RMQ_CRYPT crypt REQUIRED)
 
 # The pages are a part of the program.
@@ -20,5 +19,5 @@ rmq_library(NAME console
     api_send.cc api_topics.cc browser.cc messages.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc
   DEPS rmq::console_model rmq::client rmq::http
-  PRIVATE ZLIB::ZLIB ${RMQ_CRYPT})
+  PRIVATE ${RMQ_CRYPT})
 target_compile_definitions(rmq_console PRIVATE RMQ_VERSION="${PROJECT_VERSION}")

@@ -23,8 +23,7 @@ constexpr seconds kTimeOfCall{20};
 constexpr seconds kStreamsLoginIsCheckedAfter{5};
 
 Access::Options AccessOptionsOf(const ConsoleOptions& options) {
-  const IpAddress& ip = options.listen.ip;
-  const bool loopback = ip.v6 ? ip == IpAddress::Parse("::1").value() : ip.bytes[0] == 127;
+  const bool loopback = IsLoopback(options.listen.ip);
   using Login = Access::Login;
   return {.login = !options.users_file.empty()  ? Login::kPassword
                    : options.login || !loopback ? Login::kToken

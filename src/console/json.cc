@@ -5,6 +5,7 @@
 #include <cmath>
 
 #include "wire/json_text.h"
+#include "wire/unicode_escape.h"
 
 namespace rmq::console {
 
@@ -75,19 +76,8 @@ Json& Json::Push(const Json& item) {
 size_t Utf8Prefix(std::string_view text) {
   size_t at = 0;
   while (at < text.size()) {
-    const auto first = static_cast<unsigned char>(text[at]);
-    const size_t size = first < 0x80 ? 1 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    if (size > 1) {
-      if (first < 0xc2 || first > 0xf4 || at + size > text.size()) break;
-      uint32_t code = first & (0x7fU >> size);
-      for (size_t i = 1; i < size; ++i) {
-        const auto next = static_cast<unsigned char>(text[at + i]);
-        if ((next & 0xc0) != 0x80) return at;
-        code = code << 6 | (next & 0x3fU);
-      }
-      const bool too_long = (size == 3 && code < 0x800) || (size == 4 && code < 0x10000);
-      if (too_long || code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) break;
-    }
+    const size_t size = wire::Utf8CharacterSize(text.substr(at));
+    if (size == 0) break;
     at += size;
   }
   return at;

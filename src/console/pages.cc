@@ -1,11 +1,11 @@
 #include "console/pages.h"
 
 #include <fmt/format.h>
-#include <zlib.h>
 
 #include <algorithm>
 
 #include "base/hash.h"
+#include "http/gzip.h"
 #include "runtime/replace_file.h"
 
 namespace rmq::console {
@@ -21,27 +21,10 @@ std::string_view ContentTypeOf(std::string_view path) {
   return path.ends_with(".svg") ? "image/svg+xml" : "";
 }
 
-std::string Gzipped(std::string plain) {
-  constexpr int kWindowBitsWithGzipHeader = 15 + 16;
-  z_stream stream{};
-  if (deflateInit2(&stream, Z_BEST_COMPRESSION, Z_DEFLATED, kWindowBitsWithGzipHeader, 8,
-                   Z_DEFAULT_STRATEGY) != Z_OK) {
-    return {};
-  }
-  std::string packed(deflateBound(&stream, plain.size()), '\0');
-  stream.next_in = reinterpret_cast<Bytef*>(plain.data());
-  stream.avail_in = static_cast<uInt>(plain.size());
-  stream.next_out = reinterpret_cast<Bytef*>(packed.data());
-  stream.avail_out = static_cast<uInt>(packed.size());
-  packed.resize(deflate(&stream, Z_FINISH) == Z_STREAM_END ? stream.total_out : 0);
-  deflateEnd(&stream);
-  return packed;
-}
-
 }  // namespace
 
 Pages::Page Pages::Prepare(std::string_view bytes) {
-  return {std::string(bytes), Gzipped(std::string(bytes)),
+  return {std::string(bytes), http::Gzip(bytes, http::GzipFor::kSize).value_or(""),
           fmt::format("W/\"{:x}\"", StableHash(bytes))};
 }
 

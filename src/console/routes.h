@@ -24,6 +24,7 @@ struct Route {
 
 const std::vector<Route>& Routes();
 
+// A Problem: no route has this path, or this method.
 // `path` is as it was sent. `names` gets the parts that stand for the route's '*', decoded.
 Checked<const Route*> FindRoute(std::string_view method, std::string_view path,
                                 std::vector<std::string>& names);

@@ -24,10 +24,6 @@ std::string FaultOfBroker(std::string_view text) {
   return text.empty() || config::IsHostAndPort(text) ? "" : "not host:port";
 }
 
-std::string AddressOf(std::string_view host, int port) {
-  return host.contains(':') ? fmt::format("[{}]:{}", host, port) : fmt::format("{}:{}", host, port);
-}
-
 Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, FilterServerConfig& c,
                         config::Settings& settings) {
   constexpr auto kAtStart = config::ConfigEffect::kAtStart;
@@ -57,7 +53,7 @@ Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, Filter
   RMQ_TRY(settings.Read(ctx, {.file = options.config_file, .command_line = options.overrides}));
   if (c.broker.empty()) {
     const bool anywhere = c.bind_address == "0.0.0.0" || c.bind_address == "::";
-    c.broker = AddressOf(anywhere ? "127.0.0.1" : c.bind_address, c.broker_port);
+    c.broker = JoinHostAndPort(anywhere ? "127.0.0.1" : c.bind_address, c.broker_port);
     if (c.ip.empty()) c.ip = c.broker_ip;
   }
   return {};
@@ -81,7 +77,7 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
     broker.Close(ctx);
     return Fail(server.error());
   }
-  const std::string address = AddressOf(config.ip, (*server)->local().port);
+  const std::string address = JoinHostAndPort(config.ip, (*server)->local().port);
   runtime.executor().Spawn(gate, "tidy", [&](Context& own) { service.TidyPeriodically(own); });
   if (options.started) options.started(address);
   {

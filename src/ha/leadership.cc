@@ -112,9 +112,8 @@ Result<void> Leadership::Govern(Context& ctx) {
     RMQ_TRY(ctx.SleepFor(kFetchHold));
     if (!established()) continue;
     const raft::Members& members = roster_.members();
-    const bool wished = wish_.has_value();
     std::optional<raft::Members> next =
-        wished ? members.Wish(*wish_) : members.Step(Progress(ctx.Now()));
+        wish_.has_value() ? members.Wish(*wish_) : members.Step(Progress(ctx.Now()));
     if (next.has_value() && *next != members) {
       RMQ_TRY(Change(ctx, *std::move(next)));
     } else {

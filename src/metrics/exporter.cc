@@ -1,12 +1,12 @@
 #include "metrics/exporter.h"
 
 #include <fmt/format.h>
-#include <zlib.h>
 
 #include <algorithm>
 #include <set>
 
 #include "base/text.h"
+#include "http/gzip.h"
 #include "http/server.h"
 
 namespace rmq::metrics {
@@ -58,26 +58,6 @@ std::string CommonLabels(runtime::Log& log, const Node& node, std::string_view w
     }
   }
   return labels;
-}
-
-Result<std::string> Gzip(std::string& text) {
-  constexpr int kGzipWindow = MAX_WBITS + 16;
-  z_stream stream{};
-  if (deflateInit2(&stream, Z_BEST_SPEED, Z_DEFLATED, kGzipWindow, 8, Z_DEFAULT_STRATEGY) != Z_OK) {
-    return Fail(ErrorCode::kResourceExhausted, "gzip: no memory");
-  }
-  stream.next_in = reinterpret_cast<Bytef*>(text.data());
-  stream.avail_in = static_cast<uInt>(text.size());
-  constexpr uInt kPiece = 64 << 10;
-  std::string packed;
-  do {
-    packed.resize(stream.total_out + kPiece);
-    stream.next_out = reinterpret_cast<Bytef*>(packed.data() + stream.total_out);
-    stream.avail_out = kPiece;
-  } while (deflate(&stream, Z_FINISH) == Z_OK);
-  packed.resize(stream.total_out);
-  deflateEnd(&stream);
-  return packed;
 }
 
 }  // namespace
@@ -165,7 +145,7 @@ Result<std::string> Exporter::Scrape(Context& ctx, bool gzip) {
   ctx.executor().Offload(ctx, [&] {
     text = page->Text();
     page.reset();
-    if (gzip) text = Gzip(*text);
+    if (gzip) text = http::Gzip(*text, http::GzipFor::kSpeed);
   });
   return text;
 }

@@ -192,11 +192,8 @@ Result<void> ReplicatedLog::Check(Context& ctx, CommitLogOffset at) {
     if (!message.has_value()) return GoOnBehindUnreadable(ctx, state_, scanner, message.error());
     if (message->has_value()) continue;
     if (scanner.position() >= end) break;
-    const LogDamage::Range rest{
-        .from = scanner.position(), .to = end, .reason = scanner.end_reason()};
-    RMQ_TRY(const std::optional<LogDamage::Range> lost, scanner.SkipDamage(ctx));
-    state_.NoteDamage(lost.value_or(rest));
-    if (!lost.has_value()) break;
+    RMQ_TRY(const bool goes_on, NoteEndOfScan(ctx, state_, scanner, end));
+    if (!goes_on) break;
   }
   return {};
 }

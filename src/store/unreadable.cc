@@ -36,6 +36,15 @@ Result<void> MendNextPage(Context& ctx, StoreState& state, UnitSearch& search,
 
 }  // namespace
 
+Result<bool> NoteEndOfScan(Context& ctx, StoreState& state, LogScanner& scanner,
+                           CommitLogOffset end) {
+  const LogDamage::Range rest{
+      .from = scanner.position(), .to = end, .reason = scanner.end_reason()};
+  RMQ_TRY(const std::optional<LogDamage::Range> lost, scanner.SkipDamage(ctx));
+  state.NoteDamage(lost.value_or(rest));
+  return lost.has_value();
+}
+
 void MendQueues(Context& ctx, StoreState& state, UnitSearch& search, Checkpointer& checkpointer) {
   while (ctx.Check().has_value() && !state.failure.has_value()) {
     const Result<void> mended = MendNextPage(ctx, state, search, checkpointer);

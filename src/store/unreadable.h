@@ -21,6 +21,10 @@ Result<bool> NoteUnreadable(Context& ctx, StoreState& state, CommitLogOffset at)
 // returned.
 Result<void> GoOnBehindUnreadable(Context& ctx, StoreState& state, const LogScanner& scanner,
                                   const Error& why);
+// A scan has come to bytes that are no record, in front of `end`. They are noted as damage, up to
+// the next good record, at which the scanner is then. False: there is none. Fails if the disk does.
+Result<bool> NoteEndOfScan(Context& ctx, StoreState& state, LogScanner& scanner,
+                           CommitLogOffset end);
 
 // Writes the units again that turn out to be unreadable, until `ctx` ends: a fiber of the store.
 void MendQueues(Context& ctx, StoreState& state, UnitSearch& search, Checkpointer& checkpointer);

@@ -19,15 +19,6 @@ Result<void> AwaitMending(Context& ctx, const StoreState& state) {
   return {};
 }
 
-Result<void> NoteDamageAt(Context& ctx, StoreState& state, LogScanner& scanner,
-                          CommitLogOffset end) {
-  const LogDamage::Range rest{
-      .from = scanner.position(), .to = end, .reason = scanner.end_reason()};
-  RMQ_TRY(const std::optional<LogDamage::Range> lost, scanner.SkipDamage(ctx));
-  state.NoteDamage(lost.value_or(rest));
-  return {};
-}
-
 }  // namespace
 
 Result<void> VisitMessages(Context& ctx, StoreState& state, CommitLogOffset from,
@@ -57,7 +48,7 @@ Result<void> VisitMessages(Context& ctx, StoreState& state, CommitLogOffset from
       }
       if (!mends || scanner.position() >= end) return {};
       damaged = scanner.position();
-      RMQ_TRY(NoteDamageAt(ctx, state, scanner, end));
+      RMQ_TRY(NoteEndOfScan(ctx, state, scanner, end));
       break;
     }
     from = damaged.value_or(scanner.position());

@@ -38,6 +38,21 @@ bool IsUtf8(std::string_view text) {
   return missing == 0;
 }
 
+size_t Utf8CharacterSize(std::string_view text) {
+  const auto first = static_cast<uint8_t>(text[0]);
+  if (first < 0x80) return 1;
+  const size_t size = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+  if (first < 0xc2 || first > 0xf4 || text.size() < size) return 0;
+  // The second byte rules out longer forms, surrogates and what lies beyond U+10FFFF.
+  uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
+  uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
+  for (size_t i = 1; i < size; ++i, low = 0x80, high = 0xbf) {
+    const auto byte = static_cast<uint8_t>(text[i]);
+    if (byte < low || byte > high) return 0;
+  }
+  return size;
+}
+
 bool IsSurrogate(uint32_t unit) {
   return IsHighSurrogate(unit) || IsLowSurrogate(unit);
 }

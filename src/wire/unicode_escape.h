@@ -15,6 +15,9 @@ void AppendUtf8(std::string& to, uint32_t character);
 // Whether each character has the bytes that its first one promises: text of other encodings hardly
 // ever does.
 bool IsUtf8(std::string_view text);
+// The bytes of the UTF-8 character that `text` begins with; 0 if it begins with none. Unlike IsUtf8
+// it refuses longer forms and surrogates. REQUIRES: `text` is not empty.
+size_t Utf8CharacterSize(std::string_view text);
 
 // Whether a unit of UTF-16 is half a character.
 bool IsSurrogate(uint32_t unit);
