@@ -141,6 +141,9 @@ void PullProcessor::Resume(PullRequest pull) {
   pull.request.Resumed(parts_.runtime.clock().Now());
   // Sends its reader to the begin of the topic's next life (BROKER-15).
   if (parts_.topics.Find(pull.header.topic) == nullptr) return Pull(std::move(pull));
+  if (parts_.role.master() && parts_.groups.Find(pull.header.consumer_group) == nullptr) {
+    return Refuse(pull, ResponseCode::kSubscriptionGroupNotExist, "the group has been deleted");
+  }
   if (Check(pull) && CheckSubscription(pull) && !FollowsReset(pull)) Pull(std::move(pull));
 }
 

@@ -427,6 +427,25 @@ SIM_TEST(LongPolling, SkipsNothingOfANewerSubscription) {
   EXPECT_THAT(BodiesOf(*held), ElementsAre("blue"));
 }
 
+// BROKER-10: groups are made by themselves here.
+SIM_TEST(LongPolling, DoesNotBringADeletedGroupBack) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  client.Ask(broker, CreateTopicRequest("T", 4));
+  std::optional<RemotingCommand> held;
+  client.AskAsync(broker, PullRequestOf({.suspend_ms = 15'000}), held);
+  ctx.SleepFor(seconds(1)).value();
+  client.Ask(broker, RawRequest(RequestCode::kDeleteSubscriptionGroup, {{"groupName", "G"}}));
+  ctx.SleepFor(seconds(16)).value();
+
+  ASSERT_TRUE(held.has_value());
+  EXPECT_EQ(held->response_code(), ResponseCode::kSubscriptionGroupNotExist);
+  const auto groups =
+      client.Ask(broker, RawRequest(RequestCode::kGetAllSubscriptionGroupConfig, {}));
+  EXPECT_FALSE(groups.body.text().contains("\"G\""));
+}
+
 // BROKER-10: an operator deletes the group while its pull waits.
 SIM_TEST(LongPolling, SurvivesTheDeletionOfItsGroup) {
   TestBroker broker(sim);
