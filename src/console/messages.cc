@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "wire/base64.h"
 #include "wire/name_rules.h"
 
 namespace rmq::console {
@@ -10,21 +11,6 @@ namespace {
 
 constexpr int32_t kMostFoundAtBroker = 64;
 constexpr size_t kQueriesAtOnce = 16;
-
-std::string ToBase64(std::string_view bytes) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string text;
-  for (size_t at = 0; at < bytes.size(); at += 3) {
-    const size_t count = std::min<size_t>(3, bytes.size() - at);
-    uint32_t bits = 0;
-    for (size_t i = 0; i < 3; ++i) {
-      bits = bits << 8 | (i < count ? static_cast<unsigned char>(bytes[at + i]) : 0U);
-    }
-    for (size_t i = 0; i < 4; ++i) text += i <= count ? kDigits[bits >> (18 - 6 * i) & 63] : '=';
-  }
-  return text;
-}
 
 }  // namespace
 
@@ -62,7 +48,7 @@ Json MessageJson(const client::MessageExt& message, size_t most_body_bytes) {
                        {"properties", properties},
                        {"size", message.body.size()},
                        {"text", is_text ? Json(body.substr(0, whole)) : Json()},
-                       {"base64", is_text ? Json() : Json(ToBase64(body))},
+                       {"base64", is_text ? Json() : Json(wire::ToBase64(body))},
                        {"truncated", cut}});
 }
 

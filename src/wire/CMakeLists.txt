@@ -5,6 +5,7 @@ find_library(RMQ_ZSTD zstd REQUIRED)
 rmq_library(NAME wire
   SRCS
     assignment.cc
+    base64.cc
     binary_header.cc
     checksum.cc
     compression.cc
