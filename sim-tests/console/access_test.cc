@@ -8,6 +8,7 @@ namespace {
 
 using testing::HasSubstr;
 using testing::IsEmpty;
+using Needs = console::Route::Needs;
 
 constexpr Endpoint kEverywhere{IpAddress::Any(), 8082};
 const std::pair<std::string, std::string> kScript{"X-Requested-With", "test"};
@@ -16,7 +17,7 @@ const std::pair<std::string, std::string> kScript{"X-Requested-With", "test"};
 std::set<int> StatusesOfRoutes(Desk& desk, bool changing, const http::Fields& headers) {
   std::set<int> statuses;
   for (const console::Route& route : console::Routes()) {
-    if ((route.needs == console::Route::Needs::kOperator) != changing) continue;
+    if (route.changes() != changing || route.needs == Needs::kNoLogin) continue;
     statuses.insert(desk.Call(route.method, route.path, "", headers).status());
   }
   return statuses;
@@ -29,7 +30,8 @@ Answer LogIn(Desk& desk, std::string_view user, std::string_view password) {
 
 http::Fields WithCookieOf(const Answer& login) {
   const std::string_view cookie = login.reply().header("Set-Cookie").value_or("");
-  return {kScript, {"Cookie", std::string(cookie.substr(0, cookie.find(';')))}};
+  return {{"X-Requested-With", login["csrfToken"]},
+          {"Cookie", std::string(cookie.substr(0, cookie.find(';')))}};
 }
 
 console::ConsoleOptions WithAnnAndBob(Context& ctx, sim::Simulation& sim) {
@@ -76,6 +78,65 @@ SIM_TEST(Access, AViewerLooksAndAnOperatorChanges) {
   EXPECT_EQ(LogIn(desk, "ann", "a guess").status(), 401);  // Her password is remembered by now.
   EXPECT_EQ(LogIn(desk, "eve", "password of ann").status(), 401);
   EXPECT_EQ(LogIn(desk, "ann", "password of ann\\u0000x").status(), 401);
+}
+
+// CONSOLE-15.
+SIM_TEST(Access, OnlyAnAdminChangesSettingsAndDeletes) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  console::PutUser(ctx, sim.runtime(), "/etc/users", "ada", "password of ada", "Admin").value();
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const http::Fields ann = WithCookieOf(LogIn(desk, "ann", "password of ann"));
+  const http::Fields ada = WithCookieOf(LogIn(desk, "ada", "password of ada"));
+  const std::string_view setting = R"({"set": {"fileReservedTime": "1"}})";
+
+  EXPECT_EQ(desk.Call("PATCH", "config/brokers", setting, ann)["error.remedy"],
+            "That needs the role admin.");
+  EXPECT_EQ(desk.Call("DELETE", "topics/orders", "", ann).status(), 403);
+  EXPECT_EQ(desk.Call("PATCH", "config/brokers", setting, ada)["ok"], "true");
+  EXPECT_EQ(desk.Call("DELETE", "topics/orders", "", ada)["ok"], "true");
+}
+
+// CONSOLE-16.
+SIM_TEST(Access, AChangeWithACookieNeedsTheTokenOfThatSession) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const http::Fields own = WithCookieOf(LogIn(desk, "ann", "password of ann"));
+  const http::Fields other = WithCookieOf(LogIn(desk, "ann", "password of ann"));
+  const std::string_view topic = R"({"name": "refunds"})";
+
+  EXPECT_EQ(desk.Call("POST", "topics", topic, {kScript, own[1]}).status(), 403);
+  EXPECT_EQ(desk.Call("POST", "topics", topic, {other[0], own[1]}).status(), 403);
+  EXPECT_EQ(desk.Call("POST", "topics", topic, own)["ok"], "true");
+}
+
+// CONSOLE-14.
+SIM_TEST(Access, TheLoginsOfOneUserEndNoSessionOfAnother) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const http::Fields ann = WithCookieOf(LogIn(desk, "ann", "password of ann"));
+  const http::Fields bob = WithCookieOf(LogIn(desk, "bob", "password of bob"));
+
+  for (int i = 0; i < 1000; ++i) LogIn(desk, "bob", "password of bob");
+
+  EXPECT_EQ(desk.Get("topics", ann).status(), 200);
+  EXPECT_EQ(desk.Get("topics", bob).status(), 401);
+}
+
+// CONSOLE-30. The browser tests check the document, and all answers against it.
+SIM_TEST(OpenApi, HasEachRouteWithItsShapes) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s);
+
+  const Answer document = desk.Get("openapi.json");
+
+  EXPECT_EQ(document["error.cause"], "absent");
+  EXPECT_EQ(document["paths./topics/{topic}.delete.description"], "Needs the role admin.");
+  EXPECT_EQ(
+      document["paths./topics/{topic}.get.responses.200.content.application/json.schema.$ref"],
+      "#/components/schemas/Topic");
+  EXPECT_EQ(document["components.schemas.Topic.properties.messages.anyOf.1.type"], "null");
 }
 
 // CONSOLE-15.
@@ -133,8 +194,8 @@ SIM_TEST(Access, AFileOfUsersThatBecomesUnreadableEndsTheSessions) {
 // CONSOLE-15. The tests above believe what a route says that it needs.
 TEST(Access, OfAllRoutesThatAreNoGetOnlyThePreviewIsForViewers) {
   for (const console::Route& route : console::Routes()) {
-    EXPECT_EQ(route.needs == console::Route::Needs::kOperator,
-              route.method != "GET" && route.path != "groups/*/reset")
+    EXPECT_EQ(route.changes(), route.method != "GET" && route.path != "groups/{group}/reset" &&
+                                   route.path != "session")
         << route.method << " " << route.path;
   }
 }
@@ -209,7 +270,7 @@ SIM_TEST(Users, AFileAsPeopleSaveItIsReadOrTheLineIsNamed) {
   EXPECT_NE(console::HashPassword(ctx, sim.runtime().random(), "secret").value(), hash);
   EXPECT_THAT(read("\nann:secret:operator").error().message(),
               HasSubstr("/users:2: not name:hash:role"));
-  EXPECT_THAT(read("ann:" + hash + ":admin").error().message(),
+  EXPECT_THAT(read("ann:" + hash + ":boss").error().message(),
               HasSubstr("/users:1: the role of ann"));
 }
 

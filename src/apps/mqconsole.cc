@@ -40,7 +40,7 @@ constexpr Flag kFlags[] = {
      .help = "Put this name into the --users file, with a password from standard input, and end"},
     {.long_name = "role",
      .takes_value = true,
-     .help = "Of --add-user: viewer (default) or operator"},
+     .help = "Of --add-user: viewer (default), operator or admin"},
 };
 
 Result<rmq::Endpoint> ListenAddress(std::string text) {

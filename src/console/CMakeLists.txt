@@ -14,7 +14,7 @@ rmq_library(NAME console_model SRCS findings.cc history.cc model.cc recording.cc
 rmq_library(NAME console
   SRCS
     access.cc apache_surveyor.cc audit.cc call.cc console.cc input.cc json.cc pages.cc poller.cc routes.cc
-    status_keys.cc users.cc
+    openapi.cc shapes.cc status_keys.cc users.cc
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_send.cc api_topics.cc browser.cc messages.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc

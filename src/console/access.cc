@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "runtime/replace_file.h"
+#include "wire/base64.h"
 
 namespace rmq::console {
 namespace {
@@ -14,7 +15,8 @@ namespace {
 constexpr const char* kTokenUser = "token";
 constexpr std::string_view kTokenFile = "token";
 constexpr hours kSessionLasts{12};
-constexpr size_t kMostSessions = 1000;
+constexpr size_t kMostSessionsOfUser = 100;
+constexpr size_t kMostVerified = 1000;
 constexpr seconds kUsersAreReadAfter{5};
 constexpr minutes kAttemptsCount{1};
 constexpr int64_t kMostAttemptsOfOne = 5;
@@ -26,24 +28,6 @@ bool NamesThisMachine(std::string_view host) {
   const std::string_view name = TakePart(host, ':');
   const auto ip = IpAddress::Parse(name);
   return SameIgnoringCase(name, "localhost") || (ip.has_value() && !ip->v6 && ip->bytes[0] == 127);
-}
-
-std::string FromBase64(std::string_view text) {
-  constexpr std::string_view kDigits =
-      "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::string bytes;
-  uint32_t bits = 0;
-  int count = 0;
-  for (const char digit : text) {
-    const size_t value = kDigits.find(digit);
-    if (value == std::string_view::npos) break;
-    bits = bits << 6 | static_cast<uint32_t>(value);
-    count += 6;
-    if (count < 8) continue;
-    count -= 8;
-    bytes += static_cast<char>(bits >> count & 0xff);
-  }
-  return bytes;
 }
 
 }  // namespace
@@ -71,7 +55,7 @@ Result<std::string> Access::Open(Context& ctx) {
                 fmt::format("{}/{} holds no hash: delete it to get a new token", options_.directory,
                             kTokenFile));
   }
-  users_[kTokenUser] = {hash->substr(0, hash->find_first_of("\r\n")), Role::kOperator};
+  users_[kTokenUser] = {hash->substr(0, hash->find_first_of("\r\n")), Role::kAdmin};
   return token;
 }
 
@@ -104,6 +88,15 @@ Checked<void> Access::CheckSite(const http::Request& request) const {
   return {};
 }
 
+Checked<void> Access::CheckToken(const http::Request& request, const Visitor& visitor) {
+  if (request.method == "GET" || visitor.csrf_token.empty() ||
+      SameSecret(request.header("X-Requested-With").value_or(""), visitor.csrf_token)) {
+    return {};
+  }
+  return Refuse(403, "X-Requested-With is not the csrfToken of this session",
+                "Load the page again.");
+}
+
 // A file that has become unreadable lets nobody in: its change may have been meant to lock somebody
 // out.
 void Access::ReadUsersAgain(Context& ctx) {
@@ -118,13 +111,13 @@ void Access::ReadUsersAgain(Context& ctx) {
 }
 
 Checked<std::optional<Visitor>> Access::Identify(Context& ctx, const http::Request& request) {
-  if (options_.login == Login::kNone) return Visitor{"local", Role::kOperator};
+  if (options_.login == Login::kNone) return Visitor{"local", Role::kAdmin};
   ReadUsersAgain(ctx);
   const auto session = sessions_.find(request.cookie(CookieName()).value_or(""));
   if (session != sessions_.end() && ctx.Now() < session->second.ends) {
     const auto user = users_.find(session->second.user);
     if (user != users_.end() && user->second.hash == session->second.hash) {
-      return Visitor{user->first, user->second.role};
+      return Visitor{user->first, user->second.role, session->second.csrf_token};
     }
   }
   std::string_view credentials = request.header("Authorization").value_or("");
@@ -133,7 +126,7 @@ Checked<std::optional<Visitor>> Access::Identify(Context& ctx, const http::Reque
     return Verify(ctx, request.peer.ip, kTokenUser, std::string(credentials));
   }
   if (options_.login != Login::kPassword || !SameIgnoringCase(scheme, "Basic")) return std::nullopt;
-  const std::string plain = FromBase64(credentials);
+  const std::string plain = wire::FromBase64(credentials).value_or("");
   std::string_view password = plain;
   const std::string name(TakePart(password, ':'));
   return Verify(ctx, request.peer.ip, name, std::string(password));
@@ -168,7 +161,7 @@ Checked<Visitor> Access::Verify(Context& ctx, const IpAddress& from, const std::
   const auto own = std::ranges::find_if(
       attempts_, [&](const Attempt& one) { return one.from == from && one.at == attempt.at; });
   if (own != attempts_.end()) attempts_.erase(own);
-  if (verified_.size() >= kMostSessions) verified_.clear();
+  if (verified_.size() >= kMostVerified) verified_.clear();
   verified_[user.hash] = secret;
   return Visitor{name, user.role};
 }
@@ -183,15 +176,25 @@ Checked<std::pair<Visitor, std::string>> Access::LogIn(Context& ctx, const http:
   RMQ_TRY(input.Check());
   ReadUsersAgain(ctx);
   Session session{name, users_.contains(name) ? users_.at(name).hash : "",
-                  ctx.Now() + kSessionLasts};
-  RMQ_TRY(const Visitor visitor, Verify(ctx, request.peer.ip, name, secret));
-  if (sessions_.size() >= kMostSessions) {
-    sessions_.erase(
-        std::ranges::min_element(sessions_, {}, [](const auto& one) { return one.second.ends; }));
-  }
+                  ctx.Now() + kSessionLasts, NewSecret()};
+  RMQ_TRY(Visitor visitor, Verify(ctx, request.peer.ip, name, secret));
+  visitor.csrf_token = session.csrf_token;
+  MakeRoomForSession(name, ctx.Now());
   const std::string id = NewSecret();
   sessions_[id] = std::move(session);
   return std::pair(visitor, Cookie(request, id, kSessionLasts / seconds(1)));
+}
+
+// The logins of one user end no session of another.
+void Access::MakeRoomForSession(const std::string& user, Tick now) {
+  std::erase_if(sessions_, [now](const auto& one) { return one.second.ends <= now; });
+  size_t count = 0;
+  auto oldest = sessions_.end();
+  for (auto one = sessions_.begin(); one != sessions_.end(); ++one) {
+    if (one->second.user != user) continue;
+    if (count++ == 0 || one->second.ends < oldest->second.ends) oldest = one;
+  }
+  if (count >= kMostSessionsOfUser) sessions_.erase(oldest);
 }
 
 std::string Access::LogOut(const http::Request& request) {

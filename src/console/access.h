@@ -16,6 +16,7 @@ namespace rmq::console {
 struct Visitor {
   std::string name;
   Role role = Role::kViewer;
+  std::string csrf_token;  // of its session; empty: the request has not come with a cookie
 };
 
 class Access {
@@ -37,6 +38,8 @@ class Access {
 
   // Refuses what a page of another site may have sent.
   Checked<void> CheckSite(const http::Request& request) const;
+  // Refuses a change that has a session's cookie and lacks that session's token.
+  static Checked<void> CheckToken(const http::Request& request, const Visitor& visitor);
   // Empty: the request has no login, or one that has ended. Wrong credentials are a problem.
   Checked<std::optional<Visitor>> Identify(Context& ctx, const http::Request& request);
   // Both return the value of a Set-Cookie.
@@ -51,6 +54,7 @@ class Access {
     std::string user;
     std::string hash;  // It ends when the password changes.
     Tick ends;
+    std::string csrf_token;
   };
   struct Attempt {
     IpAddress from;
@@ -60,6 +64,7 @@ class Access {
   void ReadUsersAgain(Context& ctx);
   Checked<Visitor> Verify(Context& ctx, const IpAddress& from, const std::string& name,
                           const std::string& secret);
+  void MakeRoomForSession(const std::string& user, Tick now);
   std::string NewSecret();
   std::string Cookie(const http::Request& request, std::string_view value, int64_t max_age) const;
   std::string CookieName() const;

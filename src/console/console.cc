@@ -155,6 +155,7 @@ class Console {
     if (path == "session") return AnswerSession(ctx, request);
     RMQ_TRY(const std::optional<Visitor> visitor, access_.Identify(ctx, request));
     if (!visitor.has_value()) return Refuse(401, "this Console needs a login", "Log in.");
+    RMQ_TRY(Access::CheckToken(request, *visitor));
     RMQ_TRY(const wire::JsonDocument body, ParseBody(request, kMostRequestBytes));
     Context limited = ctx.WithTimeout(kTimeOfCall);
     Call call{.ctx = limited,
@@ -166,10 +167,10 @@ class Console {
     const auto at = query.Int("at", 0, INT64_MAX);
     RMQ_TRY(query.Check());
     call.state = source_->At(ctx, at);
-    if (request.method == "GET" && path == "audit") return JsonResponse(audit_.List(call));
-    if (request.method == "GET" && path == "recording") return JsonResponse(DescribeRecording());
-
     RMQ_TRY(const Route* route, FindRoute(request.method, path, call.names));
+    if (route->path == "session") return AnswerSession(ctx, request);
+    if (route->path == "audit") return JsonResponse(audit_.List(call));
+    if (route->path == "recording") return JsonResponse(DescribeRecording());
     RMQ_TRY(CheckAllowed(*route, *visitor));
     call.asks_cluster = route->needs != Route::Needs::kState;
     if (call.asks_cluster && !calls_.TryAcquire()) {
@@ -191,12 +192,13 @@ class Console {
       problem.recorded = true;
       return std::unexpected(problem);
     }
-    if (route.needs != Route::Needs::kOperator) return {};
+    if (!route.changes()) return {};
     if (options_.read_only)
       return Refuse(403, "this Console changes nothing", "It was started with --read-only.");
-    if (visitor.role == Role::kOperator) return {};
-    return Refuse(403, fmt::format("{} may look, but not change", visitor.name),
-                  "That needs the role operator.");
+    const Role needed = route.needs == Route::Needs::kAdmin ? Role::kAdmin : Role::kOperator;
+    if (visitor.role >= needed) return {};
+    return Refuse(403, fmt::format("{} has the role {}", visitor.name, RoleName(visitor.role)),
+                  fmt::format("That needs the role {}.", RoleName(needed)));
   }
 
   // What a handler does not say itself is what the request has asked for.
@@ -251,6 +253,7 @@ class Console {
         {{"user", in ? Json(visitor->name) : Json()},
          {"role", in ? Json(RoleName(looks_only ? Role::kViewer : visitor->role)) : Json()},
          {"login", kLogins[static_cast<size_t>(access_.login())]},
+         {"csrfToken", in ? Json::TextOrNull(visitor->csrf_token) : Json()},
          {"readOnly", looks_only},
          {"version", RMQ_VERSION},
          {"now", runtime_.clock().WallNow().ms},

@@ -12,6 +12,9 @@ Reply GetHistory(Call& call);
 Reply GetNames(Call& call);
 Reply GetStream(Call& call);
 
+// openapi.cc
+Reply GetOpenApi(Call& call);
+
 // api_brokers.cc
 Listing BrokerListing(const State& state);
 Reply GetBrokers(Call& call);

@@ -13,8 +13,9 @@ bool PathFits(std::string_view pattern, std::string_view path, std::vector<std::
   while (!pattern.empty()) {
     const std::string_view wanted = TakePart(pattern, '/');
     const std::string_view part = TakePart(path, '/');
-    if (wanted == "*" ? part.empty() : wanted != part) return false;
-    if (wanted == "*") names.push_back(http::PercentDecode(part));
+    const bool any = wanted.starts_with('{');
+    if (any ? part.empty() : wanted != part) return false;
+    if (any) names.push_back(http::PercentDecode(part));
   }
   return path.empty();
 }
@@ -23,47 +24,84 @@ bool PathFits(std::string_view pattern, std::string_view path, std::vector<std::
 
 const std::vector<Route>& Routes() {
   using enum Route::Needs;
+  // clang-format off
   static const std::vector<Route> routes = {
-      {"GET", "stream", GetStream},
-      {"GET", "overview", GetOverview},
-      {"GET", "history", GetHistory},
-      {"GET", "names", GetNames},
-      {"GET", "search", GetSearch, kCluster},
-      {"GET", "waiting", GetWaiting, kCluster},
+      {"GET", "session", nullptr, "Who is logged in", "", "Session", kNoLogin},
+      {"POST", "session", nullptr, "Log in", "{user?: text, password?: text, token?: text}", "Session", kNoLogin},
+      {"DELETE", "session", nullptr, "Log out", "", "Session", kNoLogin},
+      {"GET", "openapi.json", GetOpenApi, "This document", "", "{*: any}"},
+      {"GET", "audit", nullptr, "The newest changes", "Paging", "{...Page, items: [AuditEntry]}"},
+      {"GET", "recording", nullptr, "Times and events of the recording", "", "Recording"},
 
-      {"GET", "brokers", GetBrokers},
-      {"GET", "brokers/*", GetBroker},
-      {"GET", "brokers/*/producers", GetProducers, kCluster},
-      {"PUT", "brokers/*/writable", PutWritable, kOperator, "broker.writable"},
-      {"GET", "config/*", GetConfig, kCluster},
-      {"PATCH", "config/*", PatchConfig, kOperator, "config.change"},
+      {"GET", "stream", GetStream, "An event for each new state", "", "events {at: time}"},
+      {"GET", "overview", GetOverview, "The cluster at a glance", "", "Overview"},
+      {"GET", "history", GetHistory, "Rates and lags over time",
+       "{of?: 'cluster' | 'broker' | 'topic' | 'group', name?: text, span?: int}",
+       "{...OfState, times: [time], series: {*: [number?]}}"},
+      {"GET", "names", GetNames, "Find a topic, group or broker", "{q?: text}",
+       "{...OfState, items: [{kind: 'topic' | 'group' | 'broker', name: text, label: text}]}"},
+      {"GET", "search", GetSearch, "Find messages", "{q: text, topic?: text}",
+       "{...Messages, as: 'offsetId' | 'id' | 'key' | 'place' | 'time', hint: text?}", kCluster},
+      {"GET", "waiting", GetWaiting, "What brokers hold back", "", "Waiting", kCluster},
 
-      {"GET", "topics", GetTopics},
-      {"POST", "topics", PostTopic, kOperator, "topic.create"},
-      {"GET", "topics/*", GetTopic},
-      {"PATCH", "topics/*", PatchTopic, kOperator, "topic.change"},
-      {"DELETE", "topics/*", DeleteTopic, kOperator, "topic.delete"},
-      {"GET", "topics/*/messages", GetMessages, kCluster},
-      {"POST", "topics/*/messages", PostMessage, kOperator, "message.send"},
-      {"GET", "topics/*/tail", GetTail, kCluster},
+      {"GET", "brokers", GetBrokers, "List brokers", "Paging", "{...Page, items: [BrokerRow]}"},
+      {"GET", "brokers/{address}", GetBroker, "One broker", "", "Broker"},
+      {"GET", "brokers/{address}/producers", GetProducers, "A broker's producers", "",
+       "{items: [{group: text, ...Client}]}", kCluster},
+      {"PUT", "brokers/{address}/writable", PutWritable, "Keep producers away, or let them back",
+       "{writable: bool}", "Results", kOperator, "broker.writable"},
+      {"GET", "config/{servers}", GetConfig, "Settings of `brokers` or `nameservers`", "{server?: text}",
+       "Config", kCluster},
+      {"PATCH", "config/{servers}", PatchConfig, "Change settings", "{set: {*: text}, servers?: [text]}",
+       "Results", kAdmin, "config.change"},
 
-      {"GET", "messages/*/*/*/*", GetMessage, kCluster},
-      {"GET", "messages/*/*/*/*/body", GetBody, kCluster},
-      {"GET", "messages/*/*/*/*/life", GetLife, kCluster},
-      {"GET", "messages/*/*/*/*/explain", GetExplanation, kCluster},
-      {"POST", "messages/*/*/*/*/copy", PostCopy, kOperator, "message.copy"},
-      {"POST", "messages/*/*/*/*/consume", PostConsume, kOperator, "message.consume"},
+      {"GET", "topics", GetTopics, "List topics",
+       "{...Paging, kind?: 'normal' | 'retry' | 'dlq' | 'system' | 'all'}",
+       "{...Page, items: [TopicRow], kinds: {*: int}}"},
+      {"POST", "topics", PostTopic, "Make a topic", "{name: text, ...TopicChange}", "Results", kOperator,
+       "topic.create"},
+      {"GET", "topics/{topic}", GetTopic, "One topic", "", "Topic"},
+      {"PATCH", "topics/{topic}", PatchTopic, "Change a topic", "TopicChange", "Results", kOperator,
+       "topic.change"},
+      {"DELETE", "topics/{topic}", DeleteTopic, "Delete a topic", "", "Results", kAdmin, "topic.delete"},
+      {"GET", "topics/{topic}/messages", GetMessages, "Browse messages",
+       "{...Filter, from?: text, broker?: text, queue?: int, offset?: offset, limit?: int, cursor?: text}",
+       "{...Messages, scanned: int, next: text?}", kCluster},
+      {"POST", "topics/{topic}/messages", PostMessage, "Send messages", "NewMessage", "Sent", kOperator,
+       "message.send"},
+      {"GET", "topics/{topic}/tail", GetTail, "Follow topics, named with commas", "Filter",
+       "events {...Messages, scanned: int, matched: int, skipped: int}", kCluster},
 
-      {"GET", "groups", GetGroups},
-      {"POST", "groups", PostGroup, kOperator, "group.create"},
-      {"GET", "groups/*", GetGroup},
-      {"PATCH", "groups/*", PatchGroup, kOperator, "group.change"},
-      {"DELETE", "groups/*", DeleteGroup, kOperator, "group.delete"},
-      {"GET", "groups/*/members/*", GetMember, kCluster},
-      {"POST", "groups/*/reset", PostResetPreview, kCluster},
-      {"PUT", "groups/*/offsets", PutOffsets, kOperator, "group.reset"},
-      {"POST", "groups/*/resend", PostResend, kOperator, "group.resend"},
+      {"GET", "messages/{broker}/{topic}/{queue}/{offset}", GetMessage, "One message", "", "Message", kCluster},
+      {"GET", "messages/{broker}/{topic}/{queue}/{offset}/body", GetBody, "Its whole body", "", "bytes", kCluster},
+      {"GET", "messages/{broker}/{topic}/{queue}/{offset}/life", GetLife, "What has happened to it",
+       "{traceTopic?: text}", "Life", kCluster},
+      {"GET", "messages/{broker}/{topic}/{queue}/{offset}/explain", GetExplanation, "Why a filter takes it or not",
+       "{...Filter, group?: text}", "Explanation", kCluster},
+      {"POST", "messages/{broker}/{topic}/{queue}/{offset}/copy", PostCopy, "Send a copy", "{topic: text}",
+       "Sent", kOperator, "message.copy"},
+      {"POST", "messages/{broker}/{topic}/{queue}/{offset}/consume", PostConsume, "Hand it to a member",
+       "{group: text, clientId?: text}", "{clientId: text, result: text, ms: int, remark: text?}", kOperator,
+       "message.consume"},
+
+      {"GET", "groups", GetGroups, "List groups", "{...Paging, kind?: 'normal' | 'system' | 'all'}",
+       "{...Page, items: [GroupRow]}"},
+      {"POST", "groups", PostGroup, "Make a group", "{name: text, ...GroupSettings, brokers?: [text]}", "Results",
+       kOperator, "group.create"},
+      {"GET", "groups/{group}", GetGroup, "One group, and why it lags", "", "Group"},
+      {"PATCH", "groups/{group}", PatchGroup, "Change a group", "{...GroupSettings, brokers?: [text]}", "Results",
+       kOperator, "group.change"},
+      {"DELETE", "groups/{group}", DeleteGroup, "Delete a group", "", "Results", kAdmin, "group.delete"},
+      {"GET", "groups/{group}/members/{clientId}", GetMember, "What a member tells of itself", "{stack?: bool}",
+       "Member", kCluster},
+      {"POST", "groups/{group}/reset", PostResetPreview, "Preview a reset; changes nothing",
+       "{topic?: text, to: any}", "{...Partial, lagBefore: int, lagAfter: int, queues: [Move]}", kCluster},
+      {"PUT", "groups/{group}/offsets", PutOffsets, "Set offsets", "{queues: [Move], strict?: bool}", "Results",
+       kOperator, "group.reset"},
+      {"POST", "groups/{group}/resend", PostResend, "Resend dead letters", "{places: [text]}",
+       "{ok: bool, results: [{place: text, ok: bool, note: text}]}", kOperator, "group.resend"},
   };
+  // clang-format on
   return routes;
 }
 
@@ -72,7 +110,7 @@ Checked<const Route*> FindRoute(std::string_view method, std::string_view path,
   for (const Route& route : Routes()) {
     if (route.method == method && PathFits(route.path, path, names)) return &route;
   }
-  return Refuse(404, fmt::format("the API has no {} {}", method, path), "See spec/console/api.md.");
+  return Refuse(404, fmt::format("the API has no {} {}", method, path), "See api/v1/openapi.json.");
 }
 
 }  // namespace rmq::console

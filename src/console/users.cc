@@ -23,8 +23,10 @@ std::string_view WithoutSpace(std::string_view text) {
 }
 
 std::optional<Role> RoleNamed(std::string_view name) {
-  if (name.empty() || SameIgnoringCase(name, "viewer")) return Role::kViewer;
-  return SameIgnoringCase(name, "operator") ? std::optional(Role::kOperator) : std::nullopt;
+  for (const Role role : {Role::kViewer, Role::kOperator, Role::kAdmin}) {
+    if (name.empty() || SameIgnoringCase(name, RoleName(role))) return role;
+  }
+  return std::nullopt;
 }
 
 // Empty if libcrypt can't. It would read a password up to its first zero byte.
@@ -74,7 +76,7 @@ Result<Users> ReadUsers(Context& ctx, runtime::Runtime& runtime, const std::stri
       return wrong("not name:hash:role with a hash of `mqconsole --add-user` or `htpasswd -B`");
     }
     if (!role.has_value())
-      return wrong(fmt::format("the role of {} is neither viewer nor operator", name));
+      return wrong(fmt::format("the role of {} is not viewer, operator or admin", name));
     if (!users.emplace(name, User{hash, *role}).second) return wrong(name + " is there twice");
   }
   return users;
@@ -89,7 +91,7 @@ Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string&
     return wrong(fmt::format("'{}': a user's name has no colon, # or space", name));
   }
   if (!RoleNamed(role).has_value())
-    return wrong(fmt::format("role '{}' is neither viewer nor operator", role));
+    return wrong(fmt::format("role '{}' is not viewer, operator or admin", role));
   if (password.size() < kShortestPassword) {
     return wrong(fmt::format("a password has at least {} characters", kShortestPassword));
   }

@@ -12,9 +12,10 @@
 
 namespace rmq::console {
 
-enum class Role : uint8_t { kViewer, kOperator };
+// Each may do all that the one before it may.
+enum class Role : uint8_t { kViewer, kOperator, kAdmin };
 inline std::string_view RoleName(Role role) {
-  return role == Role::kOperator ? "operator" : "viewer";
+  return role == Role::kAdmin ? "admin" : role == Role::kOperator ? "operator" : "viewer";
 }
 
 struct User {
@@ -23,13 +24,16 @@ struct User {
 };
 using Users = std::map<std::string, User, std::less<>>;
 
-// kInvalidArgument names file and line.
+// kInvalidArgument: the file can't be read, or a line is wrong; the message names file and line.
 Result<Users> ReadUsers(Context& ctx, runtime::Runtime& runtime, const std::string& path);
 // Adds a user, or gives one a new password and role. Makes the file if there is none.
+// kInvalidArgument: name, password or role; else the errors of FileSystem. The file is then as it
+// was.
 Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string& path,
                      const std::string& name, const std::string& password, std::string_view role);
 
-// Both take some tens of milliseconds, on another thread.
+// Both take some tens of milliseconds, on another thread. A password with a zero byte, or one
+// that is too long for libcrypt, is kInvalidArgument and fits no hash.
 Result<std::string> HashPassword(Context& ctx, runtime::Random& random,
                                  const std::string& password);
 bool PasswordFits(Context& ctx, const std::string& password, const std::string& hash);

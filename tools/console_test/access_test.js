@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { join } from "node:path";
+import { test } from "node:test";
+import { Validator } from "@seriousme/openapi-schema-validator";
 import {
   dialog,
   fill,
@@ -15,6 +17,7 @@ import {
   submit,
   visit,
 } from "./browser.js";
+import { breaches } from "./contract.js";
 import { inspect, LOOKS } from "./inspection.js";
 import { openShop } from "./shop.js";
 
@@ -23,6 +26,7 @@ const users = join(cluster.directory, "users");
 for (const [name, role] of [
   ["ann", "operator"],
   ["vic", "viewer"],
+  ["ada", "admin"],
 ]) {
   const adding = cluster.run("mqconsole", "--users", users, "--add-user", name, "--role", role);
   adding.stdin.end(`${name}'s password\n`);
@@ -63,7 +67,7 @@ const statusOfDeletion = (page) =>
       (
         await fetch("api/v1/topics/Orders", {
           method: "DELETE",
-          headers: { "X-Requested-With": "test" },
+          headers: { "X-Requested-With": (await (await fetch("api/v1/session")).json()).csrfToken },
         })
       ).status,
   );
@@ -85,6 +89,61 @@ journey(
     assert.equal(await page.getByLabel("Password").inputValue(), "");
   },
 );
+
+journey(
+  "row 40: an operator sends and edits; only an admin deletes and changes settings",
+  async (open) => {
+    const [operator, admin] = [await open(guarded), await open(guarded)];
+    await logIn(operator, "ann");
+    await logIn(admin, "ada");
+    for (const page of [operator, admin]) await sees(page, "Needs attention");
+    const [few, all] = [await controls(operator), await controls(admin)];
+    assert.ok(few.includes("Send a message") && few.includes("Edit"));
+    assert.deepEqual([few.includes("Delete"), all.includes("Delete")], [false, true]);
+    assert.equal(await statusOfDeletion(operator), 403);
+    for (const page of [operator, admin]) await visit(page, "settings");
+    assert.equal(await operator.getByLabel("flushDiskType").count(), 0);
+    await admin.getByLabel("flushDiskType").waitFor();
+  },
+);
+
+journey(
+  "row 44: a change needs the session's token, and wrong logins are slowed down",
+  async (open) => {
+    const page = await open(await cluster.startConsole("--users", users));
+    await logIn(page, "ada");
+    await sees(page, "Needs attention");
+    const refusal = await page.evaluate(async () => {
+      const request = { method: "DELETE", headers: { "X-Requested-With": "any" } };
+      return (await (await fetch("api/v1/topics/Orders", request)).json()).error.cause;
+    });
+    assert.match(refusal, /csrfToken/);
+    await press(page, "Log out");
+    for (let i = 0; i < 6; ++i) {
+      const answered = page.waitForResponse((response) => response.request().method() === "POST");
+      await logIn(page, "ada", `guess ${i}`);
+      await answered;
+    }
+    await sees(page.getByRole("alert"), "too many wrong logins");
+  },
+);
+
+test("row 46: the API's document is OpenAPI 3.1, and an answer that differs from it is noticed", async () => {
+  const document = await server.api("openapi.json");
+  assert.deepEqual(await new Validator().validate(document), { valid: true });
+  assert.equal(document.openapi, "3.1.0");
+  const answer = await server.api("topics/Orders");
+  const faults = (changes) =>
+    breaches({
+      method: "GET",
+      url: `${server.url}api/v1/topics/Orders`,
+      answer: { ...answer, ...changes },
+    }).join();
+  assert.equal(faults({}), "");
+  assert.match(faults({ queues: "2" }), /queues must be integer/);
+  assert.match(faults({ perm: undefined }), /required property 'perm'/);
+  assert.match(faults({ colour: "red" }), /additional.*colour/);
+});
 
 journey("row 40: a login that has ended brings the form back", async (open) => {
   const page = await open(guarded, "topics");

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { after, test } from "node:test";
 import { chromium } from "playwright-core";
+import { breaches } from "./contract.js";
 
 const executablePath =
   `${execFileSync("sh", ["-c", "command -v chromium || { echo 'no chromium: tools/setup browser' >&2; exit 1; }"])}`.trim();
@@ -15,8 +16,32 @@ const args = [
 const browser = await chromium.launch({ executablePath, args });
 after(() => browser.close());
 
+// Adds to `troubles` what of the API's answers and events differs from the OpenAPI document.
+async function watchApi(page, troubles) {
+  page.on("response", async (response) => {
+    const [url, request] = [response.url(), response.request()];
+    if (!url.includes("/api/v1/") || response.headers()["content-type"] !== "application/json")
+      return;
+    const answer = await response.json().catch(() => null); // The page may have gone meanwhile.
+    const exchange = { method: request.method(), url, status: response.status(), answer };
+    if (answer) troubles.push(...breaches({ ...exchange, sent: request.postDataJSON() }));
+  });
+  const tools = await page.context().newCDPSession(page);
+  const urls = {};
+  tools.on(
+    "Network.requestWillBeSent",
+    ({ requestId, request }) => (urls[requestId] = request.url),
+  );
+  tools.on("Network.eventSourceMessageReceived", ({ requestId, data }) => {
+    const event = { url: urls[requestId], type: "text/event-stream", answer: JSON.parse(data) };
+    troubles.push(...breaches({ method: "GET", ...event }));
+  });
+  await tools.send("Network.enable");
+}
+
 // A test that gets `open(server, route, options of the browser)`. It fails if a page throws, breaks
-// its content security policy or asks another host for anything.
+// its content security policy, asks another host for anything, or gets an answer that the OpenAPI
+// document does not describe.
 export function journey(name, steps) {
   test(name, { timeout: 120_000 }, async () => {
     const pages = [];
@@ -40,6 +65,7 @@ export function journey(name, steps) {
         (request) =>
           [url, mayAsk].some((own) => request.url().includes(own)) || troubles.push(request.url()),
       );
+      await watchApi(page, troubles);
       await page.goto(`${url}#/${route}`);
       await page.locator("h1").waitFor();
       return page;
@@ -55,7 +81,7 @@ export function journey(name, steps) {
     } finally {
       await Promise.all(pages.map((page) => page.context().close()));
     }
-    assert.deepEqual(troubles, []);
+    assert.deepEqual([...new Set(troubles)], []);
   });
 }
 

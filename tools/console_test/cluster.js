@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import { Client } from "./client.js";
+import { breaches, learnContract } from "./contract.js";
 import { PAGES } from "./sources.js";
 
 const GET_BROKER_CLUSTER_INFO = 106;
@@ -134,18 +135,18 @@ export class Cluster {
     const server = {
       url: `http://${listen}/`,
       async api(path, method = "GET", body) {
+        const url = `${server.url}api/v1/${path}`;
         const headers = { "X-Requested-With": "test" };
-        return (
-          await fetch(`${server.url}api/v1/${path}`, {
-            method,
-            headers,
-            body: JSON.stringify(body),
-          })
-        ).json();
+        const response = await fetch(url, { method, headers, body: JSON.stringify(body) });
+        const answer = await response.json();
+        const faults = breaches({ method, url, sent: body, status: response.status, answer });
+        if (faults.length) throw new Error(faults.join("\n"));
+        return answer;
       },
-      start: () => {
+      start: async () => {
         server.process = this.run("mqconsole", "--listen", listen, "--pages", PAGES, ...flags);
-        return this.ready(server.process, () => server.api("session"));
+        await this.ready(server.process, () => fetch(`${server.url}api/v1/session`));
+        await learnContract(server.url);
       },
     };
     await server.start();

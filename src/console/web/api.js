@@ -4,7 +4,8 @@ import { address, redraw, route } from "./router.js";
 import { t } from "./words.js";
 
 export const session = {};
-export const mayChange = () => session.role === "operator" && !preference("mode");
+export const mayChange = () => /operator|admin/.test(session.role) && !preference("mode");
+export const mayAdminister = () => mayChange() && session.role === "admin";
 
 export const url = (path, query) => `api/v1/${address(path, query)}`;
 
@@ -13,7 +14,7 @@ export async function call(method, target, body) {
   try {
     response = await fetch(target, {
       method,
-      headers: { "X-Requested-With": "console" },
+      headers: { "X-Requested-With": session.csrfToken ?? "console" },
       body: body && JSON.stringify(body),
       signal: AbortSignal.timeout(30000),
     });

@@ -1,5 +1,5 @@
 // Dialogs that change something.
-import { change, curl, mayChange } from "../api.js";
+import { change, curl, mayAdminister, mayChange } from "../api.js";
 import { h } from "../dom.js";
 import { t } from "../words.js";
 import { closeDialog, dialog } from "./dialog.js";
@@ -8,6 +8,7 @@ import { button, select } from "./parts.js";
 
 // A button that only those see who may change things.
 export const action = (text, act, look) => mayChange() && button(text, () => act(), look);
+export const adminAction = (...all) => mayAdminister() && action(...all);
 
 // A labelled control that keeps `values[name]`, whose type says what kind of control it is.
 export function field(values, name, label, { options, hint, ...more } = {}) {

@@ -1,6 +1,6 @@
 // Who has changed what through this Console. A change of settings can be undone here.
 import { ask, change } from "../api.js";
-import { action, form } from "../components/form.js";
+import { adminAction, form } from "../components/form.js";
 import { badge, filterBox, heading } from "../components/parts.js";
 import { list } from "../components/table.js";
 import { h } from "../dom.js";
@@ -51,7 +51,7 @@ const COLUMNS = [
       " ",
       row.action === "config.change" &&
         Object.keys(row.before ?? {}).length > 0 &&
-        action(t`Undo`, () => undo(row)),
+        adminAction(t`Undo`, () => undo(row)),
       h("small", row.note),
     ],
     "prose",

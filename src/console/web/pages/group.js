@@ -1,7 +1,7 @@
 // One ConsumerGroup. Why it lags comes first.
 import { ask, get, session } from "../api.js";
 import { bar, chart, history, spanChoice } from "../components/chart.js";
-import { action, confirmDeletion } from "../components/form.js";
+import { action, adminAction, confirmDeletion } from "../components/form.js";
 import { failure, known, missing, notice } from "../components/notices.js";
 import {
   badge,
@@ -136,7 +136,7 @@ export async function group({ path: [, name] }) {
       ]),
       action(t`Reset offsets`, () => resetOffsets(shown)),
       action(t`Edit`, () => editGroup(shown)),
-      action(t`Delete`, () => confirmDeletion("groups", name, loss), "bad"),
+      adminAction(t`Delete`, () => confirmDeletion("groups", name, loss), "bad"),
     ),
     missing(shown),
     shown.findings.length > 0 &&

@@ -38,7 +38,7 @@ export const openOptions = (showKeys) =>
         ["utc", "UTC"],
         ["relative", t`Relative`],
       ]),
-      session.role === "operator" &&
+      /operator|admin/.test(session.role) &&
         option("mode", t`Mode`, [
           ["", t`Normal`],
           ["look", t`Read-only`],

@@ -1,5 +1,5 @@
 // The configuration of brokers or NameServers. Edits are collected, reviewed, and sent together.
-import { ask, mayChange } from "../api.js";
+import { ask, mayAdminister } from "../api.js";
 import { action, form } from "../components/form.js";
 import { missing, notice } from "../components/notices.js";
 import {
@@ -46,7 +46,7 @@ function common({ values }) {
 
 function editor(key, draft) {
   const now = common(key);
-  if (!mayChange() || key.locked) return h("code", now);
+  if (!mayAdminister() || key.locked) return h("code", now);
   const attributes = {
     "aria-label": key.name,
     class: key.name in draft && "edited",

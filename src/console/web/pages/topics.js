@@ -1,7 +1,7 @@
 // The list of topics, and one topic.
 import { get, session } from "../api.js";
 import { history, sparkline, trafficCard } from "../components/chart.js";
-import { action, confirmDeletion } from "../components/form.js";
+import { action, adminAction, confirmDeletion } from "../components/form.js";
 import { finding, known, missing, notice } from "../components/notices.js";
 import {
   badge,
@@ -124,7 +124,7 @@ export async function topic({ path: [, name] }) {
       action(t`Send a message`, () => sendMessage({ topic: name })),
       shown.kind !== "system" && [
         action(t`Edit`, () => editTopic(shown)),
-        action(t`Delete`, () => remove(shown), "bad"),
+        adminAction(t`Delete`, () => remove(shown), "bad"),
       ],
     ),
     missing(shown),

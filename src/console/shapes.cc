@@ -1,0 +1,95 @@
+#include "console/shapes.h"
+
+namespace rmq::console {
+
+std::string_view NamedShapes() {
+  return R"(
+Problem = {error: {code: 'bad_request' | 'login_required' | 'forbidden' | 'not_found' | 'conflict' |
+  'too_many' | 'refused' | 'unreachable' | 'recorded', cause: text, remedy: text}}
+Partial = {missing: [{server: text, address: text, why: text}]}
+OfState = {at: time, ...Partial}
+Unknown = {unknown?: {*: text}}
+Paging = {q?: text, sort?: text, offset?: int, limit?: int}
+Page = {total: int, offset: int, ...OfState}
+Finding = {code: text, level: 'info' | 'warning' | 'error', text: text, remedy: text}
+Effect = 'live' | 'start' | 'none'
+Results = {ok: bool, results: [{server: text, address: text, ok: bool, note: text,
+  changes?: [{key: text, before: text, after: text, effect: Effect?}]}]}
+Queue = {topic: text, broker: text, queue: int}
+Filter = {tag?: text, sql?: text}
+
+RecordingHead = {title: text, begin: time, end: time}
+Recording = {...RecordingHead, times: [time], events: [{at: time, kind: text, node: text, text: text}]}
+Session = {user: text?, role: 'viewer' | 'operator' | 'admin'?, login: 'none' | 'password' | 'token',
+  csrfToken: text?, readOnly: bool, version: text, now: time, nameServers: [text],
+  recording: RecordingHead?}
+AuditEntry = {at: time, user: text, from: text, action: text, subject: text, before: any, after: any,
+  ok: bool, note: text}
+
+BrokerRow = {name: text, id: int, address: text, cluster: text,
+  role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
+  version: text?, native: bool, started: time?, writable: bool, inRate: number?, outRate: number?,
+  diskUsed: number?, behindBytes: int?, ...Unknown}
+Broker = {...BrokerRow, ...OfState, findings: [Finding],
+  status: [{key: text, value: text, section: text, meaning: text?}],
+  replication: {mode: text?, logEnd: offset?, term: int?, master: text?,
+    replicas: [{address: text, offset: offset, behindBytes: int, inSync: bool}]},
+  timers: {waiting: int?, ...Unknown}, delays: [{level: int, waiting: int}],
+  transactions: {open: int?, ...Unknown}}
+Client = {clientId: text, address: text, language: text, version: text}
+Waiting = {...Partial, timers: [{broker: text, topic: text, waiting: int}],
+  delays: [{broker: text, level: int, waiting: int}],
+  transactions: [{broker: text, open: int?, ...Unknown}]}
+Config = {...Partial, servers: [{server: text, address: text, described: bool, file: text?}],
+  keys: [{name: text, type: text?, default: text?, min: offset?, max: offset?, oneOf: [text]?,
+    effect: Effect?, important: bool, locked: bool, drift: bool,
+    values: [{value: text, running: text?, origin: text?}?]}]}
+
+Perm = 'RW' | 'R' | 'W' | '-'
+TopicRow = {name: text, kind: 'normal' | 'retry' | 'dlq' | 'system', type: text, perm: Perm,
+  queues: int, brokers: [text], messages: int?, inRate: number?, lastWrite: time?, groups: int,
+  spark: [number], ...Unknown}
+Topic = {...TopicRow, ...OfState, findings: [Finding],
+  configs: [{broker: text, readQueues: int, writeQueues: int, perm: Perm, order: bool, type: text}],
+  queueList: [{broker: text, queue: int, min: offset, max: offset, lastWrite: time?}],
+  consumers: [{group: text, lag: int?, lagSeconds: number?, members: int, ...Unknown}]}
+TopicChange = {readQueues?: int, writeQueues?: int, perm?: Perm, order?: bool, brokers?: [text],
+  type?: 'NORMAL' | 'FIFO' | 'DELAY' | 'TRANSACTION' | 'PRIORITY' | 'LITE' | 'MIXED' | 'UNSPECIFIED'}
+
+GroupRow = {name: text, kind: 'normal' | 'system', members: int, mode: 'push' | 'pull' | 'pop'?,
+  model: 'CLUSTERING' | 'BROADCASTING'?, topics: [text], lag: int?, lagSeconds: number?,
+  outRate: number?, inRate: number?, retrying: int, deadLetters: int, consistent: bool,
+  level: 'ok' | 'info' | 'warning' | 'error', why: text?, ...Unknown}
+GroupSettings = {consumeEnable?: bool, consumeBroadcastEnable?: bool, consumeMessageOrderly?: bool,
+  retryQueueNums?: int, retryMaxTimes?: int, consumeTimeoutMinute?: int}
+Subscription = {topic: text, type: text, expression: text}
+Group = {...GroupRow, ...OfState, findings: [Finding], drainSeconds: number?, config: GroupSettings,
+  queueList: [{...Queue, min: offset, max: offset, committed: offset?, lag: int?, lagSeconds: number?,
+    owner: text?, ...Unknown}],
+  memberList: [{...Client, queues: int, subscriptions: [Subscription]}], brokers: [text]}
+Member = {properties: {*: text}, subscriptions: [Subscription], stack: text?,
+  queues: [{...Queue, committed: offset?, cached: int, locked: bool, lastPull: time?, lastConsume: time?}]}
+Move = {...Queue, from?: offset, to: offset, change?: int}
+
+Overview = {...OfState, ...Unknown, topics: int, groups: int, messages: int, inRate: number?,
+  outRate: number?, lag: int?, nameServers: [{address: text, up: bool, why: text?}],
+  brokers: [BrokerRow], laggards: [GroupRow], busiest: [TopicRow],
+  alarms: [{...Finding, kind: 'broker' | 'nameserver' | 'group' | 'topic', name: text}]}
+
+Message = {id: text, offsetId: text, place: text, ...Queue, offset: offset, tag: text?, keys: [text],
+  born: time, bornHost: text, stored: time, storeHost: text, retries: int, properties: {*: text},
+  size: int, text: text?, base64: text?, truncated: bool}
+Messages = {...Partial, items: [Message]}
+Life = {...Partial, message: Message,
+  events: [{kind: text, at: time, ms: number?, group: text?, host: text?, ok: bool, text: text,
+    source: 'trace' | 'broker', place: text?}],
+  groups: [{group: text, state: text, text: text}], trace: {found: bool, why: text?, remedy: text?}}
+Explanation = {matches: bool, type: 'TAG' | 'SQL92', expression: text, text: text,
+  values: [{name: text, value: text?}]}
+NewMessage = {body: text, tag?: text, keys?: text, properties?: {*: text}, delayLevel?: int,
+  deliverAt?: time, messageGroup?: text, count?: int}
+Sent = {sent: [{id: text, offsetId: text, place: text?, status: text}]}
+)";
+}
+
+}  // namespace rmq::console
