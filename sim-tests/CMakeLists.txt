@@ -1,5 +1,5 @@
 # Whole clusters in the simulator. harness/ builds them, feeds them and judges them.
-add_library(rmq_harness STATIC harness/auditor.cc harness/broker_view.cc harness/caller.cc harness/cluster.cc harness/config_ledger.cc
+add_library(rmq_harness STATIC harness/added_faults.cc harness/auditor.cc harness/broker_view.cc harness/caller.cc harness/cluster.cc harness/config_ledger.cc
   harness/deployment.cc harness/disk_damage.cc harness/fault_plan.cc harness/filter_fleet.cc
   harness/finder.cc harness/inspector.cc harness/log_watch.cc harness/message_names.cc harness/old_store.cc harness/operator.cc harness/oracle.cc
   harness/oracle_quiet.cc harness/oracle_waiting.cc harness/order_book.cc harness/phases.cc harness/promptness.cc harness/queue_reader.cc

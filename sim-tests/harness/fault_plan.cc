@@ -74,13 +74,33 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
 void FaultPlan::Run(Context& ctx) {
   const Tick end = ctx.Now() + storm_;
   Context storm = ctx.WithDeadline(end);
+  AddedFaults added(ctx, sim_, end, cluster_.broker_count(),
+                    std::bind_front(&FaultPlan::CarryOutAdded, this));
   runtime::TaskGroup faults(storm);
   for (const Event& event : events_) {
     faults.Spawn("fault", [this, event](Context& own) { CarryOut(own, event); });
   }
   faults.Wait();
   (void)ctx.SleepUntil(end);
+  added.Close(ctx);
   EndAll();
+}
+
+void FaultPlan::CarryOutAdded(Context& ctx, const AddedFault& fault) {
+  constexpr std::array kAsPlanned = {Kind::kKillBroker,    Kind::kPowerCutBroker,
+                                     Kind::kIsolateBroker, Kind::kPauseBroker,
+                                     Kind::kStallDisk,     Kind::kStepClock};
+  if (fault.kind != AddedFault::Kind::kLoseDisk) {
+    return CarryOut(ctx, {.kind = kAsPlanned.at(static_cast<size_t>(fault.kind)),
+                          .target = fault.broker,
+                          .lasts = fault.lasts});
+  }
+  sim::Machine& machine = cluster_.broker_machine(fault.broker);
+  workload_.LocksMayBeLost();
+  cluster_.PowerCutIdleBroker(fault.broker);
+  machine.disk().Wipe();
+  Count("lose disk", machine, fault.lasts);
+  if (ctx.SleepFor(fault.lasts).has_value()) cluster_.StartBroker(fault.broker);
 }
 
 void FaultPlan::CarryOut(Context& ctx, Event event) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "harness/added_faults.h"
 #include "harness/cluster.h"
 #include "harness/log_watch.h"
 #include "harness/workload.h"
@@ -63,6 +64,7 @@ class FaultPlan {
   };
 
   void CarryOut(Context& ctx, Event event);
+  void CarryOutAdded(Context& ctx, const AddedFault& fault);
   void AwaitSend(Context& ctx, nanoseconds delay);
   void AwaitLog(Context& ctx, const Event& event);
   void Begin(const Event& event);

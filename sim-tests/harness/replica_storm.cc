@@ -148,6 +148,8 @@ void ReplicaStorm::Run(Context& ctx, nanoseconds length) {
   changes_members_ = dledger() && draw("replicas: members change", 2) == 1;
   storms_ = true;
   const int64_t kinds = std::ssize(kReplicaFaultNames) + (changes_members_ ? 5 : -1);
+  AddedFaults added(ctx, sim_, end, group_.size(),
+                    std::bind_front(&ReplicaStorm::CarryOutAdded, this));
   runtime::TaskGroup faults(ctx);
   for (int64_t left = 4 + draw("replicas: faults", 24); left > 0; --left) {
     const bool happens = DrawHappens(draws, "replicas: fault happens");
@@ -165,7 +167,24 @@ void ReplicaStorm::Run(Context& ctx, nanoseconds length) {
   }
   faults.Wait();
   static_cast<void>(ctx.SleepUntil(end));
+  added.Close(ctx);
   storms_ = false;
+}
+
+void ReplicaStorm::CarryOutAdded(Context& ctx, const AddedFault& fault) {
+  if (fault.kind == AddedFault::Kind::kClockSkew) {
+    sim_.StepWallClock(group_.machine(fault.broker), hours(1));
+    RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: step clock, n{}", fault.broker);
+    return;
+  }
+  constexpr std::array kAsDrawn = {Kind::kKill, Kind::kPowerCut, Kind::kIsolate, Kind::kPause,
+                                   Kind::kStallDisk};
+  const bool loses_disk = fault.kind == AddedFault::Kind::kLoseDisk;
+  CarryOut(ctx,
+           {.kind = loses_disk ? Kind::kLoseDisk : kAsDrawn.at(static_cast<size_t>(fault.kind)),
+            .member = fault.broker,
+            .other = fault.broker,
+            .lasts = fault.lasts});
 }
 
 void ReplicaStorm::CarryOut(Context& ctx, Fault fault) {

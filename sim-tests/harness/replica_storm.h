@@ -10,6 +10,7 @@
 #include <set>
 #include <string>
 
+#include "harness/added_faults.h"
 #include "harness/replica_group.h"
 
 namespace rmq::simtest {
@@ -51,6 +52,7 @@ class ReplicaStorm {
   void Look(Context& ctx, int member);
   void CheckOneLeaderATerm(int member);
   void CarryOut(Context& ctx, Fault fault);
+  void CarryOutAdded(Context& ctx, const AddedFault& fault);
   bool Begin(Context& ctx, const Fault& fault);
   void End(const Fault& fault);
   bool WishMembers(Context& ctx, const Fault& fault);

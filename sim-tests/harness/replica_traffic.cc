@@ -115,11 +115,13 @@ void ReplicaTraffic::Consume(Context& ctx, runtime::Runtime& runtime) {
   const auto client =
       client::ClientInstance::Create(runtime, {.name_servers = name_servers_.name_server_list()})
           .value();
-  const auto listener = [this](Context&, std::span<const client::MessagePtr> messages,
-                               client::ConsumeContext&) {
+  const auto listener = [this, &runtime](Context&, std::span<const client::MessagePtr> messages,
+                                         client::ConsumeContext&) {
     for (const client::MessagePtr& message : messages) {
       seen_.insert({{message->queue.queue_id, message->queue_offset.value}, IdOf(message->body)});
       delivered_.insert(IdOf(message->body));
+      RMQ_LOG(runtime.log(), kDebug, "swarm", "{} handled from {} offset {}", IdOf(message->body),
+              ToString(message->queue), message->queue_offset.value);
     }
     return client::ConsumeResult::kSuccess;
   };

@@ -34,7 +34,7 @@ int CpuSecondsOfChildren() {
 // are many, and each belongs to one moment: after any change of the run they mean something else.
 bool IsSurrounding(std::string_view site) {
   constexpr std::array kChosen = {"send", "sale",    "step",     "fault", "storm",
-                                  "knob", "cluster", "workload", "phase"};
+                                  "knob", "cluster", "workload", "phase", "added"};
   return site == "fault: delay" || std::ranges::find(kChosen, ClassOf(site)) == kChosen.end();
 }
 
@@ -107,6 +107,7 @@ class Shrinker {
     Repeat([this] {
       TakeOut(Surroundings, 12);
       TakeOut(OccasionsOf("fault"), 12);
+      TakeOut(OccasionsOf("added"), 12);
       TakeOut(OccasionsOf("step"), 4);
       TakeOut(OccasionsOf("send"), 4);
       TakeOut(OccasionsOf("sale"), 4);
@@ -340,7 +341,8 @@ Size SizeOf(const DrawRecord& draws) {
   for (const Deviation& deviation : draws.deviations) {
     const std::string& site = draws.site_names.at(deviation.site);
     if (site == "send: happens" || site == "sale: happens") ++size.operations;
-    if (site == "fault: happens" || site == "step: happens") ++size.faults;
+    if (site == "fault: happens" || site == "step: happens" || site == "added: happens")
+      ++size.faults;
   }
   return size;
 }
