@@ -22,20 +22,22 @@ rmq_test(NAME crashpoints_test SRCS crashpoints/crashpoints_test.cc DEPS rmq::cr
 # A run as people see it: a web page, which is a part of the program.
 # It is one file, so the Console's stylesheet and modules go into it, without imports and exports.
 set(web ${PROJECT_SOURCE_DIR}/src/console/web)
-set(modules ${web}/dom.js ${web}/components/dialog.js ${web}/components/keys.js)
+file(GLOB modules CONFIGURE_DEPENDS ${web}/run/*.js)
+list(PREPEND modules ${web}/dom.js ${web}/components/dialog.js ${web}/components/keys.js)
 file(READ explain/timeline.html TIMELINE_PAGE)
 file(READ ${web}/console.css stylesheet)
+file(READ ${web}/run/viewer.css viewer_stylesheet)
 set(components "")
 foreach(module IN LISTS modules)
   file(READ ${module} code)
-  string(REGEX REPLACE "\n(import [^\n]*|export )" "\n" code "${code}")
+  string(REGEX REPLACE "\n(import [^;]*;|export )" "\n" code "${code}")
   string(APPEND components "${code}")
 endforeach()
-string(REPLACE "/*STYLESHEET*/" "${stylesheet}" TIMELINE_PAGE "${TIMELINE_PAGE}")
+string(REPLACE "/*STYLESHEET*/" "${stylesheet}${viewer_stylesheet}" TIMELINE_PAGE "${TIMELINE_PAGE}")
 string(REPLACE "/*COMPONENTS*/" "${components}" TIMELINE_PAGE "${TIMELINE_PAGE}")
 configure_file(explain/timeline_page.cc.in explain/timeline_page.cc @ONLY)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
-  explain/timeline.html ${web}/console.css ${modules})
+  explain/timeline.html ${web}/console.css ${web}/run/viewer.css ${modules})
 add_library(rmq_explain STATIC explain/frame_tracker.cc explain/timeline.cc explain/timeline_files.cc
   ${CMAKE_CURRENT_BINARY_DIR}/explain/timeline_page.cc)
 add_library(rmq::explain ALIAS rmq_explain)
@@ -45,7 +47,7 @@ rmq_test(NAME explain_test SRCS explain/explain_test.cc DEPS rmq::explain)
 
 # A run for the Console's pages.
 add_library(rmq_recorder STATIC explain/recorder.cc)
-target_link_libraries(rmq_recorder PUBLIC rmq::harness rmq::console_model)
+target_link_libraries(rmq_recorder PUBLIC rmq::explain rmq::harness rmq::console_model)
 
 # Where two programs run a seed differently.
 add_library(rmq_bisect STATIC replay/bisect.cc)

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <cmath>
 #include <cstdio>
 #include <filesystem>
 #include <map>
@@ -18,6 +19,7 @@
 #include "crashpoints/sweep.h"
 #include "crashpoints/workloads.h"
 #include "explore/explorer.h"
+#include "harness/cluster.h"
 #include "harness/swarm.h"
 #include "hunt.h"
 #include "load.h"
@@ -28,6 +30,7 @@
 #include "results.h"
 #include "sim/process.h"
 #include "sim/sim_runtime.h"
+#include "wire/from_chars.h"
 
 namespace rmq::simtest {
 namespace {
@@ -43,7 +46,9 @@ constexpr std::string_view kUsage =
     "       rmq-sim replay FILE [--log info|debug] [--silent zero|seed]\n"
     "       rmq-sim shrink FILE|--seed N [--out FILE] [--jobs J] [--runs N]\n"
     "       rmq-sim explain FILE [--out PAGE.html] [--perfetto TRACE.json]\n"
-    "       rmq-sim recording FILE|--seed N [--out FILE]\n"
+    "       rmq-sim recording FILE|--seed N [--out FILE] [--odds RUNS]\n"
+    "       rmq-sim fork FILE|--seed N --at SECONDS --on BROKER [--for SECONDS] [--out FILE]\n"
+    "                    --fault crash|power-cut|partition|pause|slow-disk|clock-skew|lose-disk\n"
     "       rmq-sim bisect --seed N --with PROGRAM\n"
     "       rmq-sim load --load w1|w2|w3 [--seed N] [--seconds N]\n"
     "       rmq-sim crashpoints [--workload NAME] [--personality strict|ext4|xfs|lying|honest]\n"
@@ -51,7 +56,8 @@ constexpr std::string_view kUsage =
     "       rmq-sim crashpoints --workload NAME --personality P --at N\n"
     "                           --before|--during|--after --crash kill|power [--draw K] [--log "
     "info|debug]\n"
-    "       (all but explain, recording and bisect: [--json FILE], which gets the results, too)\n"
+    "       (all but explain, recording, fork and bisect: [--json FILE], which gets the results, "
+    "too)\n"
     "\n"
     "run   one seed, with its summary, its violations and what the processes logged\n"
     "hunt  many; a line for each violation, then the sums; a record of each red seed into DIR;\n"
@@ -68,7 +74,9 @@ constexpr std::string_view kUsage =
     "explain\n"
     "      a recorded run on a timeline, as a web page, and when its failure became inevitable\n"
     "recording\n"
-    "      brokers, topics and groups through that very run, for `mqconsole --recording`\n"
+    "      that very run, for `mqconsole --recording`; with --odds, how many of RUNS runs fail\n"
+    "      that go on by chance from each of 11 moments before its failure\n"
+    "fork  a recording of the same run until a time, with one more fault from then on\n"
     "bisect\n"
     "      the first event in which another rmq-sim runs a seed differently\n"
     "load  a fixed load, with what it costs: paced, full, idle; N seconds of simulated time\n"
@@ -210,13 +218,48 @@ int ExplainFile(Arguments& arguments) {
   return Explain(*file, page, perfetto);
 }
 
-int RecordingOfRun(Arguments& arguments) {
-  const auto file = arguments.Take(Arguments::kFile);
-  const uint64_t seed = file.has_value() ? 0 : arguments.TakeNumber("seed", 1);
-  const std::string out =
-      arguments.Take("out").value_or(file.value_or(fmt::format("seed-{}", seed)) + ".recording");
+nanoseconds TakeSeconds(Arguments& arguments, const std::string& name, std::string_view otherwise) {
+  constexpr double kMost = 1e6;
+  const std::string text = arguments.Take(name).value_or(std::string(otherwise));
+  double seconds = -1;
+  const char* end = text.data() + text.size();
+  if (wire::FromChars(text.data(), end, seconds).ptr == end && seconds >= 0 && seconds <= kMost) {
+    return nanoseconds(std::llround(seconds * 1e9));
+  }
+  arguments.Refuse(name, text.empty() ? "needs seconds" : text);
+  return {};
+}
+
+// `broker` is "broker-b", or with replicas "n1".
+AddedFault TakeFault(Arguments& arguments, const std::string& broker) {
+  const std::string kind = arguments.Take("fault").value_or("is needed");
+  const auto* const named = std::ranges::find(AddedFault::kNames, kind);
+  if (named == AddedFault::kNames.end()) arguments.Refuse("fault", kind);
+  AddedFault fault{.kind = static_cast<AddedFault::Kind>(named - AddedFault::kNames.begin()),
+                   .broker = -1,
+                   .at = Tick{} + TakeSeconds(arguments, "at", ""),
+                   .lasts = TakeSeconds(arguments, "for", "3")};
+  for (int i = 0; i < 10; ++i) {
+    if (broker == Cluster::BrokerName(i) || broker == fmt::format("n{}", i)) fault.broker = i;
+  }
+  if (fault.broker < 0) arguments.Refuse("on", broker.empty() ? "needs a broker" : broker);
+  return fault;
+}
+
+int RecordingOfRun(Arguments& arguments, bool forks) {
+  constexpr uint64_t kMostOdds = 1000;
+  RecordingOptions options{.path = arguments.Take(Arguments::kFile)};
+  if (!options.path.has_value()) options.seed = arguments.TakeNumber("seed", 1);
+  if (forks) {
+    options.forked_broker = arguments.Take("on").value_or("");
+    options.fork = TakeFault(arguments, options.forked_broker);
+  }
+  options.odds = static_cast<int>(std::min(arguments.TakeNumber("odds", 0), kMostOdds));
+  options.out =
+      arguments.Take("out").value_or(options.path.value_or(fmt::format("seed-{}", options.seed)) +
+                                     (forks ? ".fork.recording" : ".recording"));
   if (!arguments.wrong().empty()) return Refuse(arguments.wrong());
-  return WriteRecording(file, seed, out);
+  return WriteRecording(options);
 }
 
 int BisectSeed(Arguments& arguments) {
@@ -412,7 +455,8 @@ int Main(int argc, char** argv) {
     if (command == name) return RunWithResults(run, *arguments);
   }
   if (command == "explain") return ExplainFile(*arguments);
-  if (command == "recording") return RecordingOfRun(*arguments);
+  if (command == "recording" || command == "fork")
+    return RecordingOfRun(*arguments, command == "fork");
   if (command == "bisect") return BisectSeed(*arguments);
   if (command == "chunks") return PrintTrace(*arguments, /*events=*/false);
   if (command == "events") return PrintTrace(*arguments, /*events=*/true);

@@ -59,6 +59,7 @@ void Desk::Start() {
         ctx, runtime,
         {.name_servers = options_.name_servers,
          .recording = options_.recording,
+         .simulator = options_.simulator,
          .listen = options_.listen,
          .directory = options_.directory,
          .users_file = options_.users_file,

@@ -151,6 +151,21 @@ SIM_TEST(Search, ConnectsToNoAddressThatARequestNames) {
   EXPECT_FALSE(listener->Accept(brief).has_value());
 }
 
+// CONSOLE-41: the spans on its way to a group, and the calls of that group's listener.
+double TimeOnTheWayTo(std::string_view group, const Answer& life) {
+  double ms = 0;
+  for (const std::string_view list : {"spans", "events"}) {
+    for (size_t i = 0; i < life.Each(list, "kind").size(); ++i) {
+      const auto of = [&](const char* field) {
+        return life[fmt::format("{}.{}.{}", list, i, field)];
+      };
+      const bool counts = list == "spans" ? of("kind") != "answer" : of("kind") == "consumed";
+      if (counts && (of("group") == group || of("group") == "null")) ms += std::stod(of("ms"));
+    }
+  }
+  return ms;
+}
+
 // CONSOLE-11, CONSOLE-13.
 SIM_TEST(Life, GoesThroughRetryAndDeadLettersUntilItIsResent) {
   Scenario s(ctx, sim, {.brokers = 1});
@@ -178,6 +193,8 @@ SIM_TEST(Life, GoesThroughRetryAndDeadLettersUntilItIsResent) {
               testing::UnorderedElementsAre("sent", "stored", "consumed", "retry", "retry",
                                             "consumed", "dead"));
   EXPECT_EQ(desk.Get(life)["groups.1.state"], "dead");
+  EXPECT_EQ(TimeOnTheWayTo("billing", desk.Get(life)), desk.Get(life).Number("groups.1.ms"));
+  EXPECT_GE(desk.Get(life).Number("groups.1.ms"), 1000);
   EXPECT_THAT(desk.Get("groups/billing").Each("findings", "code"),
               ElementsAre("retries", "dead_letters"));
 
@@ -209,6 +226,8 @@ SIM_TEST(Life, OfADelayedMessageWithoutATraceSaysWhichSwitchIsOff) {
   const Answer life =
       desk.Get("messages/" + desk.Get("topics/orders/messages")["items.0.place"] + "/life");
   EXPECT_THAT(life.Each("events", "kind"), ElementsAre("sent", "stored", "due"));
+  EXPECT_THAT(life.Each("spans", "kind"), ElementsAre("network", "held"));
+  EXPECT_THAT(life.Each("kept", "state"), ElementsAre("synced"));
   EXPECT_THAT(life["trace.remedy"], HasSubstr("enableMsgTrace"));
 }
 

@@ -1,6 +1,9 @@
 // A run of the simulator in the Console's pages.
+#include <fmt/ranges.h>
+
 #include "console/desk.h"
 #include "explain/recorder.h"
+#include "harness/added_faults.h"
 
 namespace rmq::simtest {
 namespace {
@@ -110,6 +113,64 @@ TEST(Recording, OfReplicasIsTheVeryRunAndShowsItsLeaders) {
   ASSERT_TRUE(run.has_brokers);
   EXPECT_EQ(run.report.run.hash, RunSwarmSeed({.seed = run.report.seed}).run.hash);
   sim::RunSimTest(1, {}, ShowTheLeaders);
+}
+
+// "time process text" of the events before `until`.
+std::vector<std::string> EventsOf(const RecordedRun& run, Tick until) {
+  std::vector<std::string> events;
+  for (const Timeline::Event& event : run.timeline.events()) {
+    if (event.at < until)
+      events.push_back(fmt::format("{} {} {}", event.at.ns, event.lane, event.text));
+  }
+  return events;
+}
+
+// REPLAY-11. Seed 4 has replicas.
+TEST(Fork, IsTheSameRunUntilItsFault) {
+  const Tick at = Tick{} + seconds(9);
+  for (const uint64_t seed : {uint64_t{3}, uint64_t{4}}) {
+    sim::DrawRecord draws;
+    const RecordedRun parent = RunAndRecord({.seed = seed, .record = &draws});
+    AddedFault{.kind = AddedFault::Kind::kPartition, .broker = 1, .at = at, .lasts = seconds(1)}
+        .AddTo(draws);
+    const RecordedRun fork = RunAndRecord({.seed = seed, .replay = &draws});
+
+    EXPECT_GT(EventsOf(parent, at).size(), 500);
+    EXPECT_TRUE(EventsOf(fork, at) == EventsOf(parent, at)) << seed;
+    EXPECT_THAT(EventsOf(fork, at + milliseconds(1)),
+                testing::Contains(testing::ContainsRegex("^9000.* isolate .*, (broker-b|n1)")));
+    EXPECT_TRUE(fork.report.ok()) << seed;
+  }
+}
+
+// CONSOLE-40.
+SIM_TEST(Recording, AForkIsMadeOnceAndBecomesAnotherRun) {
+  console::Recording recording{.format = console::Recording::kFormat,
+                               .title = "parent",
+                               .frames = {{.at = 1}},
+                               .events = {{.at = 1, .kind = "start", .node = "broker-a"}},
+                               .timeline = R"({"title":"a/b"})"};
+  WriteTestFile(ctx, sim.files(), "/a.recording", recording.ToText());
+  recording.title = "fork";
+  WriteTestFile(ctx, sim.files(), "/a.crash-broker-a-1050-3000.recording", recording.ToText());
+  std::vector<std::string> commands;
+  const auto simulator = [&](Context&, std::vector<std::string> words) -> Result<void> {
+    commands.push_back(fmt::format("{}", fmt::join(words, " ")));
+    return {};
+  };
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, {.recording = "/a.recording", .simulator = simulator});
+  constexpr std::string_view kWish = R"({"fault": "crash", "broker": "broker-a", "after": 1050})";
+
+  EXPECT_EQ(desk.Get("recording?run=1").status(), 400);
+  EXPECT_EQ(desk.Call("POST", "recording/forks", kWish)["run"], "1");
+  EXPECT_EQ(desk.Call("POST", "recording/forks", kWish)["run"], "1");
+  EXPECT_THAT(commands,
+              testing::ElementsAre("fork /a.recording --at 1.050 --fault crash --on broker-a "
+                                   "--for 3.000 --out /a.crash-broker-a-1050-3000.recording"));
+  EXPECT_EQ(desk.Get("recording?run=1")["title"], "fork");
+  EXPECT_EQ(desk.Get("recording/timeline")["title"], "a/b");
+  EXPECT_THAT(desk.Get("recording/script")["error.cause"], HasSubstr("has states alone"));
 }
 
 SIM_TEST(Recording, AFileThatIsNoneIsNamed) {

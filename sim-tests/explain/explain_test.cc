@@ -30,6 +30,17 @@ TEST(MessagesIn, FindsNamesOfMessagesOnce) {
   EXPECT_THAT(MessagesIn("xp0/1#17 p/1 p2/13#4,p0/1#17 p3/1#"), ElementsAre("p0/1#17", "p2/13#4"));
 }
 
+TEST(MessagesIn, FindsThoseOfReplicasInBodiesAndLogLines) {
+  EXPECT_THAT(MessagesIn("\x07m12 xxx m3\x01 m xx m4 5 m7 handled"), ElementsAre("m12", "m7"));
+}
+
+TEST(Timeline, AFaultOfReplicasLastsItsMilliseconds) {
+  Timeline timeline;
+  timeline.Write(Tick{}, "test/test", runtime::LogLevel::kInfo, "swarm",
+                 "fault: kill member, n2 (n1), 310 ms");
+  EXPECT_EQ(timeline.events().at(0).until, Tick{} + milliseconds(310));
+}
+
 TEST(FrameTracker, FindsFramesHoweverTheirBytesCome) {
   FrameTracker tracker;
   const std::string bytes = RequestFor("orders", 1) + RequestFor("bills", 2, "p0/1#17 ...");
@@ -153,7 +164,7 @@ TEST_F(ShortStory, HasFileOperationsAndFaultsWithTheirDurations) {
 }
 
 TEST_F(ShortStory, BecomesAPageWhoseScriptNoTextCanEnd) {
-  const std::string page = TimelineAsPage(timeline_, "seed 1", "short");
+  const std::string page = TimelineAsPage(timeline_, {.title = "seed 1", .summary = "short"});
   EXPECT_THAT(page, HasSubstr(R"("checker":"I1")"));
   EXPECT_THAT(page, HasSubstr(R"(\u003c\/script> is lost)"));
 }

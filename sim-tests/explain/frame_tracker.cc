@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <charconv>
 #include <optional>
 #include <set>
 
@@ -51,6 +52,17 @@ std::string LocksOf(const RemotingCommand& request) {
   return fmt::format("{} consumerGroup={}", QueuesIn(body->mq_set), body->consumer_group);
 }
 
+// " logOffset=40240" of the answer to a send: the end of the first offset message id.
+std::string LogOffsetOf(const RemotingCommand& answer) {
+  constexpr size_t kDigits = 16;
+  std::string_view id = answer.ext_fields.Find("msgId").value_or("");
+  id = id.substr(0, id.find(','));
+  if (id.size() < kDigits) return "";
+  uint64_t offset = 0;
+  std::from_chars(id.data() + id.size() - kDigits, id.data() + id.size(), offset, 16);
+  return fmt::format(" logOffset={}", offset);
+}
+
 std::string Describe(const RemotingCommand& command) {
   if (!command.IsResponse()) {
     return fmt::format("{}{}{}", wire::RequestCodeName(command.code), PlaceOf(command),
@@ -62,6 +74,7 @@ std::string Describe(const RemotingCommand& command) {
     const auto value = command.ext_fields.Find(field);
     if (value.has_value()) text += fmt::format(" {}={}", field, *value);
   }
+  text += LogOffsetOf(command);
   if (command.body.text().starts_with(R"({"lockOKMQSet")")) {
     const auto locked = wire::FromJson<wire::LockBatchResponseBody>(command.body);
     if (locked.has_value()) text += " locked:" + QueuesIn(locked->lock_ok_mq_set);
@@ -75,8 +88,15 @@ size_t DigitsAt(std::string_view text, size_t at) {
   return end - at;
 }
 
-// The length of "p0/1#17" at the beginning of `text`, or 0.
+// The length of "p0/1#17" or "m17" at the beginning of `text`, or 0. The second is short enough to
+// be in any bytes, and counts only before a blank and a letter, as in a body or a log line.
 size_t NameLength(std::string_view text) {
+  if (text.starts_with('m')) {
+    const size_t end = 1 + DigitsAt(text, 1);
+    const bool ends = end + 1 < text.size() && text[end] == ' ' &&
+                      std::islower(static_cast<unsigned char>(text[end + 1])) != 0;
+    return end > 1 && ends ? end : 0;
+  }
   size_t at = 0;
   for (const char mark : {'p', '/', '#'}) {
     if (at >= text.size() || text[at] != mark) return 0;
@@ -91,7 +111,8 @@ size_t NameLength(std::string_view text) {
 
 std::vector<std::string> MessagesIn(std::string_view text) {
   std::vector<std::string> found;
-  for (size_t at = text.find('p'); at != std::string_view::npos; at = text.find('p', at + 1)) {
+  for (size_t at = text.find_first_of("pm"); at != std::string_view::npos;
+       at = text.find_first_of("pm", at + 1)) {
     const size_t length = NameLength(text.substr(at));
     if (length == 0) continue;
     std::string name(text.substr(at, length));
@@ -119,7 +140,8 @@ std::vector<FrameTracker::Frame> FrameTracker::Written(uint64_t pipe, Slice byte
     add(Describe(pipe, whole), p.written - p.rest.size());
   }
   if (!p.readable && !p.rest.empty()) {
-    add({.text = "bytes that are no frame", .size = p.rest.size()}, p.written);
+    add({.text = "bytes that are no frame", .size = p.rest.size(), .about = MessagesIn(p.rest)},
+        p.written);
     p.rest.clear();
   }
   return frames;
@@ -138,8 +160,10 @@ std::vector<uint64_t> FrameTracker::Read(uint64_t pipe, size_t count) {
 
 FrameTracker::Frame FrameTracker::Describe(uint64_t pipe, Bytes bytes) {
   const uint64_t size = bytes.size();
-  const Result<RemotingCommand> command = wire::DecodeFrame(std::move(bytes));
-  if (!command.has_value()) return {.text = "a frame that can't be decoded", .size = size};
+  const Result<RemotingCommand> command = wire::DecodeFrame(bytes);
+  if (!command.has_value())
+    return {
+        .text = "a frame that can't be decoded", .size = size, .about = MessagesIn(bytes.text())};
   return {.text = simtest::Describe(*command),
           .size = size,
           .reply = command->IsResponse(),

@@ -87,6 +87,7 @@ class Recorder final : public GlanceSink, public sim::LogSink {
   }
 
   void ProcessChanged(Tick at, std::string_view process, std::string_view what) override {
+    timeline.ProcessChanged(at, process, what);
     const std::string machine(process.substr(0, process.find('/')));
     const bool is_broker = process.ends_with("/broker");
     if (!is_broker && !process.ends_with("/namesrv")) return;
@@ -108,10 +109,12 @@ class Recorder final : public GlanceSink, public sim::LogSink {
     }
   }
 
-  void Write(Tick at, std::string_view, runtime::LogLevel, std::string_view area,
+  void Write(Tick at, std::string_view process, runtime::LogLevel level, std::string_view area,
              std::string_view line) override {
     constexpr std::string_view kFault = "fault: ";
-    if (area == "oracle") {
+    const size_t findings = timeline.findings().size();
+    timeline.Write(at, process, level, area, line);
+    if (timeline.findings().size() > findings) {
       recording.events.push_back({RecordedTime(at), "violation", "", std::string(line)});
       AddFrame(at);  // The run may end here.
     } else if (area == "swarm" && line.starts_with(kFault)) {
@@ -124,13 +127,22 @@ class Recorder final : public GlanceSink, public sim::LogSink {
     }
   }
 
-  uint64_t FileOperationBegan(Tick, std::string_view, std::string_view, uint64_t) override {
-    return ++operations_;
+  uint64_t FileOperationBegan(Tick at, std::string_view process, std::string_view what,
+                              uint64_t bytes) override {
+    return timeline.FileOperationBegan(at, process, what, bytes);
   }
-  void FileOperationEnded(Tick, uint64_t, bool) override {}
-  void BytesWritten(Tick, std::string_view, std::string_view, uint64_t, Slice) override {}
-  void BytesRead(Tick, std::string_view, uint64_t, size_t) override {}
+  void FileOperationEnded(Tick at, uint64_t number, bool failed) override {
+    timeline.FileOperationEnded(at, number, failed);
+  }
+  void BytesWritten(Tick at, std::string_view process, std::string_view to_machine, uint64_t pipe,
+                    Slice bytes) override {
+    timeline.BytesWritten(at, process, to_machine, pipe, bytes);
+  }
+  void BytesRead(Tick at, std::string_view process, uint64_t pipe, size_t count) override {
+    timeline.BytesRead(at, process, pipe, count);
+  }
 
+  Timeline timeline;
   console::Recording recording{.format = console::Recording::kFormat};
   bool has_brokers = false;
 
@@ -165,8 +177,7 @@ class Recorder final : public GlanceSink, public sim::LogSink {
   }
 
   Tick next_frame_;
-  uint64_t operations_ = 0;                 // LogWatch tells operations apart by their numbers.
-  std::map<std::string, Watched> brokers_;  // by machine
+  std::map<std::string, Watched> brokers_;           // by machine
   std::map<std::string, std::string> name_servers_;  // by machine: why it is down
 };
 
@@ -175,12 +186,16 @@ class Recorder final : public GlanceSink, public sim::LogSink {
 RecordedRun RunAndRecord(SwarmOptions options) {
   Recorder recorder;
   options.log_sink = &recorder;
-  options.log_level = runtime::LogLevel::kInfo;
+  options.log_level = runtime::LogLevel::kDebug;
   options.trace_sink = &recorder;
-  options.watch = [&](Tick now, const sim::TraceEvent&) { recorder.Passed(now); };
+  options.watch = [&recorder, given = options.watch](Tick now, const sim::TraceEvent& event) {
+    recorder.Passed(now);
+    if (given) given(now, event);
+  };
   SwarmReport report = RunSwarmSeed(options);
   recorder.recording.title = fmt::format("seed {}", options.seed);
-  return {std::move(report), std::move(recorder.recording), recorder.has_brokers};
+  return {std::move(report), std::move(recorder.recording), std::move(recorder.timeline),
+          recorder.has_brokers};
 }
 
 }  // namespace rmq::simtest

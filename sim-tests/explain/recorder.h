@@ -5,6 +5,7 @@
 #pragma once
 
 #include "console/recording.h"
+#include "explain/timeline.h"
 #include "harness/swarm.h"
 
 namespace rmq::simtest {
@@ -12,10 +13,11 @@ namespace rmq::simtest {
 struct RecordedRun {
   SwarmReport report;
   console::Recording recording;
+  Timeline timeline;
   bool has_brokers = false;
 };
 
-// Takes the sinks and the watch of `options` for itself.
+// Takes the sinks of `options` for itself.
 RecordedRun RunAndRecord(SwarmOptions options);
 
 }  // namespace rmq::simtest

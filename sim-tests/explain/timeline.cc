@@ -10,15 +10,18 @@ namespace rmq::simtest {
 namespace {
 
 constexpr size_t kMostEvents = 300'000;
+// One lost disk breaks an invariant for each of its messages.
+constexpr int kMostFindingsOfChecker = 5;
 
-// "fault: kill broker, broker-a, 0.250 s"
+// "fault: kill broker, broker-a, 0.250 s", "fault: kill member, n2 (n1), 250 ms"
 std::optional<nanoseconds> DurationIn(std::string_view fault) {
   const size_t comma = fault.rfind(", ");
-  if (comma == std::string_view::npos || !fault.ends_with(" s")) return std::nullopt;
-  double seconds = 0;
-  const char* end = fault.data() + fault.size() - 2;
-  if (wire::FromChars(fault.data() + comma + 2, end, seconds).ptr != end) return std::nullopt;
-  return nanoseconds(static_cast<int64_t>(seconds * 1e9));
+  if (comma == std::string_view::npos) return std::nullopt;
+  double number = 0;
+  const char* end = fault.data() + fault.size();
+  const std::string_view unit(wire::FromChars(fault.data() + comma + 2, end, number).ptr, end);
+  if (unit != " s" && unit != " ms") return std::nullopt;
+  return nanoseconds(static_cast<int64_t>(number * (unit == " s" ? 1e9 : 1e6)));
 }
 
 bool EndsALife(std::string_view what) {
@@ -64,7 +67,12 @@ Timeline::Event* Timeline::Find(uint64_t number) {
 
 void Timeline::Write(Tick at, std::string_view process, runtime::LogLevel level,
                      std::string_view area, std::string_view line) {
-  if (area == "oracle") return (void)findings_.push_back({at, std::string(line)});
+  if (area == "oracle") {
+    if (++counts_of_checkers_[std::string(line.substr(0, line.find(':')))] <=
+        kMostFindingsOfChecker)
+      findings_.push_back({at, std::string(line)});
+    return;
+  }
   Event event{
       .at = at, .lane = LaneOf(process), .text = std::string(line), .about = MessagesIn(line)};
   event.level = level;
@@ -116,11 +124,16 @@ void Timeline::FileOperationEnded(Tick at, uint64_t number, bool failed) {
 void Timeline::BytesWritten(Tick at, std::string_view process, std::string_view to_machine,
                             uint64_t pipe, Slice bytes) {
   for (FrameTracker::Frame& frame : frames_.Written(pipe, bytes)) {
+    const int lane = LaneOf(process);
+    const int target = LaneOnMachine(to_machine);
+    const bool between_brokers = process.ends_with("/broker") && target != kNobody &&
+                                 lanes_[static_cast<size_t>(target)].name.ends_with("/broker");
+    if (between_brokers && frame.exchange == 0) frame.text = "replication";
     events_of_frames_[frame.number] = Add({.kind = Kind::kFrame,
                                            .at = at,
                                            .until = {},
-                                           .lane = LaneOf(process),
-                                           .target = LaneOnMachine(to_machine),
+                                           .lane = lane,
+                                           .target = target,
                                            .text = std::move(frame.text),
                                            .about = std::move(frame.about),
                                            .bytes = frame.size,

@@ -57,6 +57,7 @@ class Timeline final : public sim::LogSink, public sim::TraceSink {
   const std::vector<Lane>& lanes() const { return lanes_; }
   // By their begin. Of a long run the last ones.
   const std::deque<Event>& events() const { return events_; }
+  // The first few of each checker.
   const std::vector<Finding>& findings() const { return findings_; }
   // "broker-a/broker /store/abort: open", or "the start".
   std::string LastInWords() const;
@@ -86,6 +87,7 @@ class Timeline final : public sim::LogSink, public sim::TraceSink {
   std::deque<Event> events_;
   uint64_t forgotten_ = 0;  // before the first of events_
   std::vector<Finding> findings_;
+  std::map<std::string, int> counts_of_checkers_;
   FrameTracker frames_;
   std::map<uint64_t, uint64_t> events_of_frames_;  // that have not been read
 };

@@ -49,7 +49,7 @@ void Objects(JsonWriter& json, std::string_view key, const Items& items, Write w
   });
 }
 
-// --- the page: sim-tests/explain/timeline.html says what it reads ---
+// --- the page: src/console/web/run/events.js says what it reads ---
 
 void WriteLane(JsonWriter& json, const Timeline::Lane& lane) {
   Field(json, "name", lane.name);
@@ -87,27 +87,6 @@ void WriteEvent(JsonWriter& json, const Timeline::Event& event) {
   }
   if (event.about.empty()) return;
   List(json, "about", event.about, [&](const std::string& message) { json.String(message); });
-}
-
-std::string AsJson(const Timeline& timeline, std::string_view title, std::string_view summary) {
-  std::string text;
-  JsonWriter json(text, wire::kStandardJson);
-  json.BeginObject();
-  Field(json, "title", title);
-  Field(json, "summary", summary);
-  Objects(json, "verdict", timeline.findings(), [&](const Timeline::Finding& finding) {
-    const size_t colon = std::min(finding.text.find(": "), finding.text.size());
-    Field(json, "t", finding.at.ns);
-    Field(json, "checker", std::string_view(finding.text).substr(0, colon));
-    Field(json, "text",
-          std::string_view(finding.text).substr(std::min(colon + 2, finding.text.size())));
-  });
-  Objects(json, "lanes", timeline.lanes(),
-          [&](const Timeline::Lane& lane) { WriteLane(json, lane); });
-  Objects(json, "events", timeline.events(),
-          [&](const Timeline::Event& event) { WriteEvent(json, event); });
-  json.EndObject();
-  return text;
 }
 
 // --- Perfetto: the Trace Event Format; times are microseconds ---
@@ -211,14 +190,41 @@ class PerfettoWriter {
 
 }  // namespace
 
-std::string TimelineAsPage(const Timeline& timeline, std::string_view title,
-                           std::string_view summary) {
+std::string TimelineAsJson(const Timeline& timeline, const RunFacts& facts) {
+  std::string text;
+  JsonWriter json(text, wire::kStandardJson);
+  json.BeginObject();
+  Field(json, "title", facts.title);
+  Field(json, "summary", facts.summary);
+  json.Key("replicas");
+  json.Bool(facts.has_replicas);
+  Objects(json, "odds", facts.odds, [&](const Odds& odds) {
+    Field(json, "t", odds.at.ns);
+    Field(json, "runs", odds.runs);
+    Field(json, "failed", odds.failed);
+  });
+  Objects(json, "verdict", timeline.findings(), [&](const Timeline::Finding& finding) {
+    const size_t colon = std::min(finding.text.find(": "), finding.text.size());
+    Field(json, "t", finding.at.ns);
+    Field(json, "checker", std::string_view(finding.text).substr(0, colon));
+    Field(json, "text",
+          std::string_view(finding.text).substr(std::min(colon + 2, finding.text.size())));
+  });
+  Objects(json, "lanes", timeline.lanes(),
+          [&](const Timeline::Lane& lane) { WriteLane(json, lane); });
+  Objects(json, "events", timeline.events(),
+          [&](const Timeline::Event& event) { WriteEvent(json, event); });
+  json.EndObject();
+  return text;
+}
+
+std::string TimelineAsPage(const Timeline& timeline, const RunFacts& facts) {
   constexpr std::string_view kPlace = "/*RUN*/null";
   const size_t at = kTimelinePage.find(kPlace);
   RMQ_ASSERT(at != std::string_view::npos);
   std::string page(kTimelinePage.substr(0, at));
   // Of '<' a text could make the end of the script.
-  for (const char c : AsJson(timeline, title, summary)) c == '<' ? page += "\\u003c" : page += c;
+  for (const char c : TimelineAsJson(timeline, facts)) c == '<' ? page += "\\u003c" : page += c;
   page += kTimelinePage.substr(at + kPlace.size());
   return page;
 }

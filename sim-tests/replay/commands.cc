@@ -7,11 +7,13 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
 #include <functional>
 #include <map>
 #include <set>
 #include <utility>
 
+#include "base/hash.h"
 #include "base/text.h"
 #include "explain/recorder.h"
 #include "explain/timeline_files.h"
@@ -135,6 +137,10 @@ class Times {
     if (event.number % kStep == 0) times_.push_back(now);
   }
   Tick Of(uint64_t event) const { return times_.at(std::min(event / kStep, times_.size() - 1)); }
+  // The first event at that time, nearly.
+  uint64_t EventAt(Tick time) const {
+    return kStep * static_cast<uint64_t>(std::ranges::lower_bound(times_, time) - times_.begin());
+  }
 
  private:
   static constexpr uint64_t kStep = 16;
@@ -143,6 +149,7 @@ class Times {
 
 void TellPointOfNoReturn(const RunRecord& record, uint64_t events, const Times& times,
                          Timeline& timeline) {
+  if (record.causes.empty()) return;
   const std::optional<uint64_t> event = PointOfNoReturn(RunSwarmSeed, record, events);
   if (!event.has_value()) return;
   const Tick at = times.Of(*event);
@@ -168,6 +175,72 @@ void PrintVerdict(const RunRecord& record, const SwarmReport& report) {
   } else {
     fmt::print("{}\n", report.ok() ? "it does not fail any more" : "it fails, for another reason");
   }
+}
+
+// A run as Explain and WriteRecording show it.
+struct Shown {
+  RecordedRun run;
+  RunRecord record;  // that replays it, with the causes that it shows
+  RunFacts facts;
+  Times times;
+};
+
+// Without `record` it is the run of `seed`.
+Shown RunToShow(const std::optional<RunRecord>& record, uint64_t seed) {
+  Shown shown{.record = record.value_or(RunRecord())};
+  SwarmOptions options{.seed = record.has_value() ? record->draws.seed : seed};
+  options.watch = [&](Tick now, const sim::TraceEvent& event) { shown.times.Add(now, event); };
+  if (record.has_value()) {
+    options.replay = &record->draws;
+    options.ends_with = EndsWithTheFailureOf(*record);
+  } else {
+    options.record = &shown.record.draws;
+  }
+  shown.run = RunAndRecord(std::move(options));
+  const SwarmReport& report = shown.run.report;
+  if (!FailsAgain(shown.record, report)) {
+    shown.record.causes.clear();
+    for (const Violation& violation : report.violations) {
+      shown.record.causes.insert(CauseOf(violation));
+    }
+  }
+  shown.facts = {
+      .title = shown.run.recording.title,
+      .summary = report.Summary(),
+      .has_replicas = shown.record.draws.site_names.contains(StableHash("replicas: happen"))};
+  return shown;
+}
+
+// From moments that are equally many events apart, up to the first violation.
+std::vector<Odds> OddsOf(const Shown& shown, int runs) {
+  constexpr uint64_t kSteps = 10;
+  const uint64_t last = shown.times.EventAt(shown.run.timeline.findings().front().at);
+  std::vector<Odds> all;
+  for (uint64_t step = 0; step <= kSteps; ++step) {
+    const uint64_t event = last * step / kSteps;
+    all.push_back(
+        {shown.times.Of(event), runs, CountFailuresAfter(RunSwarmSeed, shown.record, event, runs)});
+    fmt::print("{:>10.3f} s  {} of {} runs that go on from here fail\n",
+               static_cast<double>(all.back().at.ns) / 1e9, all.back().failed, runs);
+  }
+  return all;
+}
+
+// Empty if the run has the fault. A broker that is down can't crash, and a group of replicas loses
+// no more than it promises to survive.
+std::string WhyNotForked(const Timeline& timeline, const RecordingOptions& options) {
+  constexpr milliseconds kSoon{50};
+  std::string storm = "the run has no storm";
+  for (const Timeline::Event& event : timeline.events()) {
+    if (event.area == "storm") {
+      storm = fmt::format("at {:.3f} s {}", static_cast<double>(event.at.ns) / 1e9, event.text);
+    }
+    if (event.kind == Timeline::Kind::kFault && event.at >= options.fork->at &&
+        event.at < options.fork->at + kSoon && event.text.contains(", " + options.forked_broker)) {
+      return "";
+    }
+  }
+  return fmt::format("{} can't have that fault at that time ({})", options.forked_broker, storm);
 }
 
 // With a log of its own a run ends with its failure; else it goes on, to be compared with the
@@ -215,24 +288,16 @@ int Replay(const std::string& path, SwarmOptions options, Results& results) {
 int Explain(const std::string& path, const std::string& page, const std::string& perfetto) {
   const Result<RunRecord> record = RunRecord::Load(path);
   if (!record.has_value()) return Refuse(record.error());
-  Timeline timeline;
-  Times times;
-  SwarmOptions run{.seed = record->draws.seed,
-                   .log_sink = &timeline,
-                   .log_level = runtime::LogLevel::kDebug,
-                   .trace_sink = &timeline,
-                   .replay = &record->draws};
-  run.watch = [&](Tick now, const sim::TraceEvent& event) { times.Add(now, event); };
-  run.ends_with = EndsWithTheFailureOf(*record);
-  const SwarmReport report = RunSwarmSeed(run);
+  Shown shown = RunToShow(*record, 0);
+  const SwarmReport& report = shown.run.report;
+  Timeline& timeline = shown.run.timeline;
   PrintEnd(report);
   if (!record->causes.empty() && !FailsAgain(*record, report)) {
     fmt::print(stderr, "rmq-sim: the run does not fail as recorded any more; no page is written\n");
     return 2;
   }
-  TellPointOfNoReturn(*record, report.run.events, times, timeline);
-  const std::string title = fmt::format("seed {}", record->draws.seed);
-  Result<void> saved = WriteWhole(page, TimelineAsPage(timeline, title, report.Summary()));
+  TellPointOfNoReturn(shown.record, report.run.events, shown.times, timeline);
+  Result<void> saved = WriteWhole(page, TimelineAsPage(timeline, shown.facts));
   if (saved.has_value() && !perfetto.empty()) {
     saved = WriteWhole(perfetto, TimelineForPerfetto(timeline));
   }
@@ -241,23 +306,46 @@ int Explain(const std::string& path, const std::string& page, const std::string&
   return 0;
 }
 
-int WriteRecording(const std::optional<std::string>& path, uint64_t seed, const std::string& out) {
-  const Result<RunRecord> record = path.has_value() ? RunRecord::Load(*path) : RunRecord();
-  if (!record.has_value()) return Refuse(record.error());
-  SwarmOptions options{.seed = seed};
-  if (path.has_value()) {
-    options = {.seed = record->draws.seed, .replay = &record->draws};
-    options.ends_with = EndsWithTheFailureOf(*record);
+int WriteRecording(const RecordingOptions& options) {
+  std::optional<RunRecord> record;
+  if (options.path.has_value()) {
+    Result<RunRecord> loaded = RunRecord::Load(*options.path);
+    if (!loaded.has_value()) return Refuse(loaded.error());
+    record = *std::move(loaded);
   }
-  const RecordedRun run = RunAndRecord(std::move(options));
-  PrintEnd(run.report);
-  if (!run.has_brokers) {
-    fmt::print(stderr, "rmq-sim: no broker of this run can be looked into; nothing is written\n");
+  if (options.fork.has_value()) {
+    if (!record.has_value()) record = RunTrials(RunSwarmSeed, {{.seed = options.seed}}).front();
+    record->causes.clear();
+    options.fork->AddTo(record->draws);
+  }
+  Shown shown = RunToShow(record, options.seed);
+  auto& [report, recording, timeline, has_brokers] = shown.run;
+  PrintEnd(report);
+  const std::string wrong = !has_brokers               ? "no broker of this run can be looked into"
+                            : options.fork.has_value() ? WhyNotForked(timeline, options)
+                                                       : "";
+  if (!wrong.empty()) {
+    fmt::print(stderr, "rmq-sim: {}; nothing is written\n", wrong);
     return 2;
   }
-  const Result<void> saved = WriteWhole(out, run.recording.ToText());
+  if (options.fork.has_value()) {
+    recording.title += fmt::format(
+        ", {} of {} at {} s", AddedFault::kNames.at(static_cast<size_t>(options.fork->kind)),
+        options.forked_broker, static_cast<double>(options.fork->at.ns) / 1e9);
+  } else {
+    if (options.path.has_value()) recording.title = std::filesystem::path(*options.path).filename();
+    TellPointOfNoReturn(shown.record, report.run.events, shown.times, timeline);
+  }
+  if (options.odds > 0 && !timeline.findings().empty())
+    shown.facts.odds = OddsOf(shown, options.odds);
+  shown.facts.title = recording.title;
+  recording.script = shown.record.ToScript();
+  recording.timeline = TimelineAsJson(timeline, shown.facts);
+  const Result<void> saved = WriteWhole(options.out, recording.ToText());
   if (!saved.has_value()) return Refuse(saved.error());
-  fmt::print("{} moments: mqconsole --recording {}\n", run.recording.frames.size(), out);
+  fmt::print("{} moments, {} events: mqconsole --recording {} --simulator {}\n",
+             recording.frames.size(), timeline.events().size(), options.out,
+             program_invocation_name);
   return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "harness/added_faults.h"
 #include "harness/swarm.h"
 #include "replay/shrink.h"
 
@@ -16,8 +17,18 @@ bool RecordSeed(uint64_t seed, const std::string& path);
 int Replay(const std::string& path, SwarmOptions options, Results& results);
 // Writes what happens up to the failure as a web page, and with `perfetto` as a trace, too.
 int Explain(const std::string& path, const std::string& page, const std::string& perfetto);
-// Writes a recording for the Console: of the run in `path` up to its failure, or else of `seed`.
-int WriteRecording(const std::optional<std::string>& path, uint64_t seed, const std::string& out);
+
+struct RecordingOptions {
+  std::optional<std::string> path;  // of a record; none: the run of `seed`
+  uint64_t seed = 1;
+  std::string out;
+  std::optional<AddedFault> fork;
+  std::string forked_broker;  // the name of fork->broker
+  int odds = 0;               // of a run that fails: how often it goes on from each of some moments
+};
+// Writes a recording for the Console. That of a record ends with its failure, unless it is forked.
+int WriteRecording(const RecordingOptions& options);
+
 int ShrinkRecord(const std::string& path, const std::string& out, const ShrinkOptions& options,
                  Results& results);
 

@@ -16,4 +16,8 @@ namespace rmq::simtest {
 std::optional<uint64_t> PointOfNoReturn(const World& world, const RunRecord& record,
                                         uint64_t events);
 
+// How many of `runs` runs fail for a cause of the record that are the recorded one until `event`,
+// and go on by chance. What has been planned by then stays, as the faults of a storm do. REPLAY-12.
+int CountFailuresAfter(const World& world, const RunRecord& record, uint64_t event, int runs);
+
 }  // namespace rmq::simtest

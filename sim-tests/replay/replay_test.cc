@@ -195,6 +195,9 @@ uint64_t g_broken_at = 0;  // NOLINT: the event of the last run in this process
 SwarmReport RunLateNotice(const SwarmOptions& options) {
   Oracle oracle;
   sim::Simulation sim({.seed = options.seed, .record = options.record, .replay = options.replay});
+  if (options.watch) {
+    sim.hash().Watch([&](const sim::TraceEvent& event) { options.watch(sim.Now(), event); });
+  }
   oracle.WatchViolations([&](const Violation& violation) {
     if (options.ends_with) options.ends_with(violation);
   });
@@ -222,6 +225,20 @@ TEST(PointOfNoReturn, IsWhereItBrokeAndNotWhereItWasNoticed) {
   const uint64_t broken_at = g_broken_at;
   ASSERT_LT(broken_at, report.run.events / 2);
   EXPECT_EQ(PointOfNoReturn(RunLateNotice, record, report.run.events), broken_at);
+}
+
+// REPLAY-12. Of a clean run with 14 draws to go, about half break.
+TEST(Odds, AreCertainAfterItBrokeAndChanceBefore) {
+  RunRecord record = RunTrials(RunLateNotice, {{.seed = 1}}).front();
+  RunLateNotice({.seed = 1, .replay = &record.draws});
+  EXPECT_EQ(CountFailuresAfter(RunLateNotice, record, g_broken_at, 10), 10);
+
+  record.draws.deviations.clear();
+  const uint64_t events = RunLateNotice({.seed = 1, .replay = &record.draws}).run.events;
+  const int failed = CountFailuresAfter(RunLateNotice, record, events * 86 / 100, 20);
+  EXPECT_GT(failed, 2);
+  EXPECT_LT(failed, 18);
+  EXPECT_EQ(CountFailuresAfter(RunLateNotice, record, events, 4), 0);
 }
 
 // REPLAY-4.

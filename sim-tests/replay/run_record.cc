@@ -16,7 +16,9 @@
 
 #include "base/hash.h"
 #include "base/text.h"
+#include "console/recording.h"
 #include "replay/run_record.pb.h"
+#include "wire/saved_text.h"
 
 namespace rmq::simtest {
 namespace {
@@ -162,6 +164,13 @@ Result<void> RunRecord::Save(const std::string& path) const {
 
 Result<RunRecord> RunRecord::Load(const std::string& path) {
   RMQ_TRY(const std::string bytes, ReadWhole(path));
+  std::string converted;
+  if (const std::string_view text = wire::SavedText(bytes, converted); text.starts_with('{')) {
+    const auto recording = console::Recording::FromText(text);
+    if (!recording.has_value()) return Fail(WithContext(recording.error(), path));
+    if (recording->script.empty()) return Fail(ErrorCode::kCorruption, path + " has no script");
+    return FromScript(recording->script);
+  }
   // The other form begins with the number of a field.
   const bool is_script = !bytes.empty() && static_cast<unsigned char>(bytes.front()) >= ' ';
   return is_script ? FromScript(bytes) : FromBytes(bytes);

@@ -32,7 +32,7 @@ struct RunRecord {
   static Result<RunRecord> FromScript(std::string_view text);
 
   Result<void> Save(const std::string& path) const;
-  // Of either form.
+  // Of either form, or the script that a recording for the Console holds.
   static Result<RunRecord> Load(const std::string& path);
 };
 

@@ -11,5 +11,5 @@ rmq_program(NAME mqfiltersrv SRCS mqfiltersrv.cc DEPS rmq::apps rmq::broker rmq:
 add_dependencies(apps_test mqbroker)  # It is run.
 rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc
             DEPS rmq::apps rmq::namesrv rmq::broker rmq::filtersrv rmq::console)
-rmq_program(NAME mqconsole SRCS mqconsole.cc DEPS rmq::apps rmq::console)
+rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
 rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc process_stats.cc DEPS rmq::apps rmq::client)

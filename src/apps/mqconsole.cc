@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "apps/child_process.h"
 #include "apps/program.h"
 #include "console/console.h"
 #include "console/users.h"
@@ -34,6 +35,10 @@ constexpr Flag kFlags[] = {
     {.long_name = "recording",
      .takes_value = true,
      .help = "Show a file of `rmq-sim recording` in place of a cluster"},
+    {.long_name = "beside", .takes_value = true, .help = "A second recording, to compare with"},
+    {.long_name = "simulator",
+     .takes_value = true,
+     .help = "The program rmq-sim, with which operators may fork a recording"},
     {.long_name = "pages", .takes_value = true, .help = "Serve the pages of this directory"},
     {.long_name = "add-user",
      .takes_value = true,
@@ -64,13 +69,19 @@ Result<void> AddUser(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVal
 Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
   if (flags.Has("add-user")) return AddUser(ctx, runtime, flags);
   // A script's variable that is not set must not open the Console to all.
-  for (const std::string_view name : {"users", "recording", "data"}) {
+  for (const std::string_view name : {"users", "recording", "beside", "simulator", "data"}) {
     if (flags.Has(name) && flags.Get(name).empty()) {
       return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} is empty", name));
     }
   }
+  for (const std::string_view name : {"beside", "simulator"}) {
+    if (flags.Has(name) && !flags.Has("recording")) {
+      return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} needs --recording", name));
+    }
+  }
   rmq::console::ConsoleOptions options{.name_servers = std::string(flags.Get("namesrvAddr")),
                                        .recording = std::string(flags.Get("recording")),
+                                       .beside = std::string(flags.Get("beside")),
                                        .directory = std::string(flags.Get("data")),
                                        .users_file = std::string(flags.Get("users")),
                                        .login = flags.Has("login"),
@@ -79,6 +90,11 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   if (options.name_servers.empty()) options.name_servers = rmq::apps::Environment("NAMESRV_ADDR");
   if (options.name_servers.empty()) options.name_servers = "127.0.0.1:9876";
   if (options.directory.empty()) options.directory = rmq::apps::HomeDirectory() + "/console";
+  if (flags.Has("simulator")) {
+    options.simulator = [&flags](Context& own, std::vector<std::string> arguments) {
+      return rmq::apps::RunChild(own, std::string(flags.Get("simulator")), std::move(arguments));
+    };
+  }
   if (flags.Has("listen")) {
     RMQ_TRY(options.listen, ListenAddress(std::string(flags.Get("listen"))));
   }

@@ -8,12 +8,12 @@ add_custom_command(OUTPUT embedded_pages.cc DEPENDS ${pages} embed_pages.cmake
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # What the Console knows, without a cluster and without HTTP: the simulator writes recordings with it.
-rmq_library(NAME console_model SRCS findings.cc history.cc model.cc recording.cc state.cc
+rmq_library(NAME console_model SRCS findings.cc history.cc json.cc model.cc recording.cc state.cc
   DEPS rmq::filter rmq::runtime)
 
 rmq_library(NAME console
   SRCS
-    access.cc apache_surveyor.cc audit.cc call.cc console.cc input.cc json.cc pages.cc poller.cc routes.cc
+    access.cc apache_surveyor.cc audit.cc call.cc console.cc input.cc pages.cc poller.cc recordings.cc routes.cc
     openapi.cc shapes.cc status_keys.cc users.cc
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_send.cc api_topics.cc browser.cc messages.cc

@@ -23,6 +23,14 @@ struct LifeEvent {
   std::string place;  // empty: it is from a trace
 };
 
+// The time between two events. It is negative where the clocks of their machines differ by more.
+struct LifeSpan {
+  std::string_view kind;
+  int64_t at = 0;
+  int64_t ms = 0;
+  std::string group;
+};
+
 const wire::SimpleSubscriptionData* SubscriptionOf(const GroupState& group,
                                                    std::string_view topic) {
   for (const wire::SurveyedMember* member : group.members) {
@@ -206,9 +214,92 @@ Json WhyNoTrace(const TopicState* trace_topic, const MessageExt& message) {
              "in C++.");
 }
 
-Json LifeEventsJson(std::vector<LifeEvent> events) {
-  std::ranges::stable_sort(
-      events, {}, [](const LifeEvent& event) { return std::pair(event.at, event.kind != "sent"); });
+bool IsOfConsumers(const LifeEvent& event) {
+  return event.kind == "consumed" || event.kind == "retry" || event.kind == "dead";
+}
+
+// Within a millisecond a message is sent, offered, consumed and given back, in this order.
+std::pair<int64_t, int> OrderOf(const LifeEvent& event) {
+  if (event.kind == "sent") return {event.at, 0};
+  if (event.kind == "consumed") return {event.at, 2};
+  return {event.at, IsOfConsumers(event) && !event.ok ? 3 : 1};
+}
+
+// CONSOLE-41. `events` are in the order of time; one is the send.
+std::vector<LifeSpan> SpansOf(const std::vector<LifeEvent>& events) {
+  std::vector<LifeSpan> spans;
+  const LifeEvent& sent = *std::ranges::find(events, "sent", &LifeEvent::kind);
+  std::optional<int64_t> offered;  // when the last copy for all groups was stored
+  for (const LifeEvent& event : events) {
+    if (event.place.empty() || event.kind == "sent" || IsOfConsumers(event)) continue;
+    if (!offered.has_value()) {
+      spans.push_back({"network", sent.at, event.at - sent.at, {}});
+      // A trace rounds its times down.
+      const int64_t rest = std::max<int64_t>(sent.at + sent.ms.value_or(0) - event.at, 0);
+      if (sent.ms.has_value()) spans.push_back({"answer", event.at, rest, {}});
+    } else if (event.kind != "stored") {
+      spans.push_back({"held", *offered, event.at - *offered, {}});
+    }
+    if (!offered.has_value() || event.kind != "stored") offered = event.at;
+  }
+  std::map<std::string_view, const LifeEvent*> last_of_group;
+  for (const LifeEvent& event : events | std::views::filter(IsOfConsumers)) {
+    const LifeEvent* last = std::exchange(last_of_group[event.group], &event);
+    const bool was_consumed = last != nullptr && last->kind == "consumed";
+    if (was_consumed && last->ok) last = nullptr;  // Another member gets it, or it comes twice.
+    const int64_t from =
+        last == nullptr ? offered.value_or(sent.at) : last->at + last->ms.value_or(0);
+    const std::string_view kind = event.kind == "consumed"            ? "queued"
+                                  : event.kind == "retry" && event.ok ? "held"
+                                  : was_consumed                      ? "returned"
+                                                                      : "untraced";
+    spans.push_back({kind, from, event.at - from, event.group});
+  }
+  return spans;
+}
+
+Json SpansJson(const std::vector<LifeSpan>& spans) {
+  Json list = Json::Array();
+  for (const LifeSpan& span : spans) {
+    list.Push(Json::Object({{"kind", span.kind},
+                            {"at", span.at},
+                            {"ms", span.ms},
+                            {"group", Json::TextOrNull(span.group)}}));
+  }
+  return list;
+}
+
+// From the send to the end of the last thing that the group did with it.
+std::optional<int64_t> EndToEnd(const std::vector<LifeEvent>& events, std::string_view group) {
+  const int64_t sent = std::ranges::find(events, "sent", &LifeEvent::kind)->at;
+  std::optional<int64_t> ms;
+  for (const LifeEvent& event : events | std::views::filter(IsOfConsumers)) {
+    if (event.group == group) ms = event.at + event.ms.value_or(0) - sent;
+  }
+  return ms;
+}
+
+// Which servers of its broker's name had the message in their log when they last answered, and had
+// synced it. A server that is ahead of its sync tells by how much in bytes if it is one of ours.
+Json KeptJson(const State& state, const MessageExt& message) {
+  const auto end = static_cast<double>(message.commit_log_offset.value + message.store_size);
+  Json list = Json::Array();
+  for (const BrokerState& broker : state.brokers) {
+    if (broker.name != message.queue.broker_name) continue;
+    const auto log_end = broker.Number("commitLogMaxOffset");
+    auto unsynced = broker.Number("remainHowManyDataToFlush");
+    if (!broker.native && unsynced != 0) unsynced.reset();
+    const std::string_view standing = !broker.up() || !log_end                  ? "unknown"
+                                      : *log_end < end                          ? "behind"
+                                      : unsynced && *log_end - *unsynced >= end ? "synced"
+                                                                                : "written";
+    list.Push(Json::Object(
+        {{"address", broker.address}, {"master", broker.master()}, {"state", standing}}));
+  }
+  return list;
+}
+
+Json LifeEventsJson(const std::vector<LifeEvent>& events) {
   Json list = Json::Array();
   for (const LifeEvent& event : events) {
     list.Push(Json::Object({{"kind", event.kind},
@@ -254,8 +345,8 @@ Reply GetLife(Call& call) {
     }
   }
   AddTraceEvents(records, events);
-  if (std::ranges::find(records, client::TraceType::kPub, &client::TraceRecord::type) ==
-      records.end()) {
+  const auto is_send = [](const LifeEvent& event) { return event.kind == "sent" && event.ms; };
+  if (std::ranges::none_of(events, is_send)) {
     const MessageExt& first = *copies.front();
     events.push_back({.kind = "sent",
                       .at = first.born_time.ms,
@@ -263,12 +354,15 @@ Reply GetLife(Call& call) {
                       .host = first.born_host.ip.ToString(),
                       .place = PlaceOf(first)});
   }
+  std::ranges::stable_sort(events, {}, OrderOf);
   Json groups = Json::Array();
   if (const TopicState* topic = state.FindTopic(origin)) {
     for (const size_t index : topic->groups | std::views::take(kMostGroupsFollowed)) {
       const auto [standing, text] = StandingOf(state.groups[index], origin, copies);
-      groups.Push(
-          Json::Object({{"group", state.groups[index].name}, {"state", standing}, {"text", text}}));
+      groups.Push(Json::Object({{"group", state.groups[index].name},
+                                {"state", standing},
+                                {"text", text},
+                                {"ms", EndToEnd(events, state.groups[index].name)}}));
     }
   }
   const Json trace = records.empty()
@@ -276,7 +370,9 @@ Reply GetLife(Call& call) {
                          : Json::Object({{"found", true}, {"why", Json()}, {"remedy", Json()}});
   return Json::Object({{"missing", missing.ToJson()},
                        {"message", MessageJson(*message, kBodyAlone)},
-                       {"events", LifeEventsJson(std::move(events))},
+                       {"events", LifeEventsJson(events)},
+                       {"spans", SpansJson(SpansOf(events))},
+                       {"kept", KeptJson(state, *message)},
                        {"groups", groups},
                        {"trace", trace}});
 }

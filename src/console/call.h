@@ -18,6 +18,7 @@
 namespace rmq::console {
 
 class Poller;
+class Recordings;
 
 struct Problem {
   Problem(int http_status, std::string why, std::string what_to_do)
@@ -66,6 +67,8 @@ struct Call {
   // Both null in a recording, where no handler runs that needs them.
   client::ClientInstance* client = nullptr;
   Poller* poller = nullptr;
+  Recordings* recordings = nullptr;  // null in a live Console
+  bool may_fork = false;
   Change change;
   std::optional<http::Response> response;  // in place of the Reply: a download or a stream
 

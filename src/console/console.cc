@@ -6,9 +6,8 @@
 #include "console/audit.h"
 #include "console/pages.h"
 #include "console/poller.h"
-#include "console/recording.h"
+#include "console/recordings.h"
 #include "console/routes.h"
-#include "runtime/replace_file.h"
 #include "wire/saved_text.h"
 
 namespace rmq::console {
@@ -94,17 +93,12 @@ class Console {
       RMQ_TRY(client_,
               client::ClientInstance::Create(
                   runtime_, {.name_servers = options_.name_servers, .instance_name = "console"}));
-      source_ = &poller_.emplace(*client_);
+      poller_.emplace(*client_);
       return {};
     }
-    const auto text = runtime::ReadWholeFile(ctx, runtime_.files(), options_.recording);
-    Result<Recording> recording =
-        text.has_value() ? Recording::FromText(*text) : Fail(text.error());
-    if (!recording.has_value()) {
-      return Fail(ErrorCode::kInvalidArgument,
-                  fmt::format("{}: {}", options_.recording, recording.error().message()));
-    }
-    source_ = &playback_.emplace(*std::move(recording));
+    recordings_.emplace(runtime_.files(), options_.simulator);
+    RMQ_TRY(recordings_->Open(ctx, options_.recording));
+    if (!options_.beside.empty()) RMQ_TRY(recordings_->Open(ctx, options_.beside));
     return {};
   }
 
@@ -158,19 +152,21 @@ class Console {
     RMQ_TRY(Access::CheckToken(request, *visitor));
     RMQ_TRY(const wire::JsonDocument body, ParseBody(request, kMostRequestBytes));
     Context limited = ctx.WithTimeout(kTimeOfCall);
-    Call call{.ctx = limited,
-              .input = request.method == "GET" ? Input(request.query) : Input(body.root()),
-              .source = *source_,
-              .client = client_.get(),
-              .poller = poller_.has_value() ? &*poller_ : nullptr};
     Input query(request.query);
     const auto at = query.Int("at", 0, INT64_MAX);
     RMQ_TRY(query.Check());
-    call.state = source_->At(ctx, at);
+    RMQ_TRY(StateSource* const source, SourceOf(query));
+    Call call{.ctx = limited,
+              .input = request.method == "GET" ? Input(request.query) : Input(body.root()),
+              .source = *source,
+              .client = client_.get(),
+              .poller = poller_.has_value() ? &*poller_ : nullptr,
+              .recordings = recordings_.has_value() ? &*recordings_ : nullptr,
+              .may_fork = visitor->role >= Role::kOperator && !options_.read_only};
+    call.state = source->At(ctx, at);
     RMQ_TRY(const Route* route, FindRoute(request.method, path, call.names));
     if (route->path == "session") return AnswerSession(ctx, request);
     if (route->path == "audit") return JsonResponse(audit_.List(call));
-    if (route->path == "recording") return JsonResponse(DescribeRecording());
     RMQ_TRY(CheckAllowed(*route, *visitor));
     call.asks_cluster = route->needs != Route::Needs::kState;
     if (call.asks_cluster && !calls_.TryAcquire()) {
@@ -185,8 +181,15 @@ class Console {
     return *std::move(call.response);
   }
 
+  Checked<StateSource*> SourceOf(Input& query) {
+    if (!recordings_.has_value()) return &*poller_;
+    RMQ_TRY(Recordings::Run* const run, recordings_->Choose(query));
+    return &run->playback;
+  }
+
   Checked<void> CheckAllowed(const Route& route, const Visitor& visitor) const {
-    if (route.needs != Route::Needs::kState && playback_.has_value()) {
+    if (route.needs != Route::Needs::kState && recordings_.has_value() &&
+        !route.path.starts_with("recording/")) {
       Problem problem(409, "a recording has neither messages nor settings, and can't be changed",
                       "Brokers, topics, groups and their charts are there.");
       problem.recorded = true;
@@ -247,7 +250,7 @@ class Console {
   // Before a login it tells nothing of the cluster.
   Json DescribeSession(const std::optional<Visitor>& visitor) const {
     constexpr const char* kLogins[] = {"none", "password", "token"};
-    const bool looks_only = options_.read_only || playback_.has_value();
+    const bool looks_only = options_.read_only || recordings_.has_value();
     const bool in = visitor.has_value();
     return Json::Object(
         {{"user", in ? Json(visitor->name) : Json()},
@@ -259,27 +262,8 @@ class Console {
          {"now", runtime_.clock().WallNow().ms},
          {"nameServers",
           in && client_ ? Json::Array(client_->name_servers().addresses()) : Json::Array()},
-         {"recording", in && playback_ ? RecordingHead() : Json()}});
-  }
-
-  Json RecordingHead() const {
-    const Recording& recording = playback_->recording();
-    return Json::Object({{"title", recording.title},
-                         {"begin", recording.frames.front().at},
-                         {"end", recording.frames.back().at}});
-  }
-
-  Reply DescribeRecording() const {
-    if (!playback_.has_value())
-      return Refuse(404, "this is no recording", "See mqconsole --recording.");
-    Json times = Json::Array();
-    for (const RecordedFrame& frame : playback_->recording().frames) times.Push(frame.at);
-    Json events = Json::Array();
-    for (const RecordedEvent& event : playback_->recording().events) {
-      events.Push(Json::Object(
-          {{"at", event.at}, {"kind", event.kind}, {"node", event.node}, {"text", event.text}}));
-    }
-    return RecordingHead().Set("times", times).Set("events", events);
+         {"recording",
+          in && recordings_ ? HeadOf(recordings_->runs().front().playback.recording()) : Json()}});
   }
 
   runtime::Runtime& runtime_;
@@ -289,8 +273,7 @@ class Console {
   Pages pages_;
   std::unique_ptr<client::ClientInstance> client_;
   std::optional<Poller> poller_;
-  std::optional<Playback> playback_;
-  StateSource* source_ = nullptr;  // one of these two
+  std::optional<Recordings> recordings_;  // in place of these two
   runtime::Semaphore calls_{kMostCallsToCluster};
   size_t streams_ = 0;
   runtime::Gate polling_;

@@ -8,7 +8,9 @@
 // Rules: spec/console/.
 #pragma once
 
+#include <functional>
 #include <string>
+#include <vector>
 
 #include "base/endpoint.h"
 #include "base/result.h"
@@ -22,6 +24,9 @@ inline constexpr uint16_t kDefaultPort = 8082;
 struct ConsoleOptions {
   std::string name_servers;
   std::string recording;  // a file that is served in place of a cluster
+  std::string beside;     // another, to compare it with
+  // Runs `rmq-sim` with these arguments, to fork a recording. May be empty.
+  std::function<Result<void>(Context&, std::vector<std::string>)> simulator;
   Endpoint listen{IpAddress::Loopback(), kDefaultPort};
   // For the audit and the token's hash. Empty: changes are only logged, and there can be no token.
   std::string directory;

@@ -15,6 +15,12 @@ Reply GetStream(Call& call);
 // openapi.cc
 Reply GetOpenApi(Call& call);
 
+// recordings.cc
+Reply GetRecording(Call& call);
+Reply GetTimeline(Call& call);
+Reply GetScript(Call& call);
+Reply PostFork(Call& call);
+
 // api_brokers.cc
 Listing BrokerListing(const State& state);
 Reply GetBrokers(Call& call);

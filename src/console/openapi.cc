@@ -184,6 +184,7 @@ Json ParametersOf(const Route& route, const Shape& takes) {
   for (const Shape::Field& field : takes.fields) parameters.Push(Parameter("query", field));
   if (route.needs == Route::Needs::kState) {
     parameters.Push(Parameter("query", {"at", false, *SchemaOfWord("time")}));
+    parameters.Push(Parameter("query", {"run", false, *SchemaOfWord("int")}));
   }
   return parameters;
 }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "console/json.h"
 #include "wire/json_bean.h"
 #include "wire/saved_text.h"
 
@@ -15,7 +16,9 @@ constexpr int64_t kLatestRecordedMs = 100'000'000'000'000;
 }  // namespace
 
 std::string Recording::ToText() const {
-  return wire::ToJson(*this, {.quote_keys = true});
+  Json all = Json::Raw(wire::ToJson(*this, {.quote_keys = true}));
+  if (!timeline.empty()) all.Set("timeline", Json::Raw(timeline));
+  return all.text();
 }
 
 Result<Recording> Recording::FromText(std::string_view text) {
@@ -24,9 +27,15 @@ Result<Recording> Recording::FromText(std::string_view text) {
                 fmt::format("not a recording ({}); `rmq-sim recording` writes one", why));
   };
   std::string converted;
-  auto recording =
-      wire::FromJson<Recording>(wire::SavedText(text, converted), {.max_value_count = 50'000'000});
-  if (!recording.has_value()) return wrong(recording.error().message());
+  const auto document =
+      wire::ParseJson(wire::SavedText(text, converted), {.max_value_count = 50'000'000});
+  if (!document.has_value()) return wrong(document.error().message());
+  Result<Recording> recording;
+  wire::JsonFault fault;
+  if (!wire::ReadJson(document->root(), *recording, fault))
+    return wrong(wire::JsonFaultError(fault).message());
+  if (const wire::JsonValue* timeline = document->root().Find("timeline"))
+    recording->timeline = Json::Of(*timeline).text();
   if (recording->format != kFormat) return wrong(fmt::format("its format is not {}", kFormat));
   if (recording->frames.empty()) return wrong("it has no frames");
   int64_t last = 0;

@@ -1,6 +1,6 @@
 // A Recording is a run of a cluster as the Console would have seen it: Observations over time, and
-// what happened to its machines. Its file is the JSON of this bean. A Playback serves it as a
-// StateSource. Rule CONSOLE-20.
+// what happened to its machines. Its file is the JSON of this bean, with one more member,
+// "timeline". A Playback serves it as a StateSource. Rule CONSOLE-20.
 #pragma once
 
 #include <memory>
@@ -46,6 +46,9 @@ struct Recording {
   std::string title;
   std::vector<RecordedFrame> frames;  // by time
   std::vector<RecordedEvent> events;
+  // The Console passes these two on without reading them. Either may be empty.
+  std::string script;    // that replays the run (REPLAY-9)
+  std::string timeline;  // JSON, as web/run/events.js reads it
 
   template <typename V>
   void Fields(V& v) {
@@ -53,6 +56,7 @@ struct Recording {
     v.Field("title", title);
     v.Field("frames", frames);
     v.Field("events", events);
+    v.Field("script", script);
   }
 
   std::string ToText() const;
@@ -74,7 +78,7 @@ class Playback final : public StateSource {
  private:
   void PlayUntil(size_t frame_count);
 
-  const Recording recording_;
+  Recording recording_;
   History history_;
   Model model_;
   size_t played_ = 0;

@@ -31,7 +31,13 @@ const std::vector<Route>& Routes() {
       {"DELETE", "session", nullptr, "Log out", "", "Session", kNoLogin},
       {"GET", "openapi.json", GetOpenApi, "This document", "", "{*: any}"},
       {"GET", "audit", nullptr, "The newest changes", "Paging", "{...Page, items: [AuditEntry]}"},
-      {"GET", "recording", nullptr, "Times and events of the recording", "", "Recording"},
+
+      {"GET", "recording", GetRecording, "Times and events of the recording", "", "Recording"},
+      {"GET", "recording/timeline", GetTimeline, "All events of its run", "", "{*: any}"},
+      {"GET", "recording/script", GetScript, "The script that replays its run", "", "bytes"},
+      {"POST", "recording/forks", PostFork, "The same run with one more fault",
+       "{run?: int, fault: text, broker: text, after: int, lasts?: int}", "{run: int}", kOperator,
+       "recording.fork"},
 
       {"GET", "stream", GetStream, "An event for each new state", "", "events {at: time}"},
       {"GET", "overview", GetOverview, "The cluster at a glance", "", "Overview"},

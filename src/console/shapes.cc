@@ -19,7 +19,8 @@ Queue = {topic: text, broker: text, queue: int}
 Filter = {tag?: text, sql?: text}
 
 RecordingHead = {title: text, begin: time, end: time}
-Recording = {...RecordingHead, times: [time], events: [{at: time, kind: text, node: text, text: text}]}
+Recording = {...RecordingHead, times: [time], events: [{at: time, kind: text, node: text, text: text}],
+  runs: [{...RecordingHead, file: text}], mayFork: bool}
 Session = {user: text?, role: 'viewer' | 'operator' | 'admin'?, login: 'none' | 'password' | 'token',
   csrfToken: text?, readOnly: bool, version: text, now: time, nameServers: [text],
   recording: RecordingHead?}
@@ -83,7 +84,9 @@ Messages = {...Partial, items: [Message]}
 Life = {...Partial, message: Message,
   events: [{kind: text, at: time, ms: number?, group: text?, host: text?, ok: bool, text: text,
     source: 'trace' | 'broker', place: text?}],
-  groups: [{group: text, state: text, text: text}], trace: {found: bool, why: text?, remedy: text?}}
+  spans: [{kind: text, at: time, ms: int, group: text?}],
+  kept: [{address: text, master: bool, state: 'synced' | 'written' | 'behind' | 'unknown'}],
+  groups: [{group: text, state: text, text: text, ms: int?}], trace: {found: bool, why: text?, remedy: text?}}
 Explanation = {matches: bool, type: 'TAG' | 'SQL92', expression: text, text: text,
   values: [{name: text, value: text?}]}
 NewMessage = {body: text, tag?: text, keys?: text, properties?: {*: text}, delayLevel?: int,

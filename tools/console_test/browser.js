@@ -1,19 +1,11 @@
 // Chromium, and the words in which tests speak of a page.
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { after, test } from "node:test";
-import { chromium } from "playwright-core";
+import { launch } from "./chromium.js";
 import { breaches } from "./contract.js";
 
-const executablePath =
-  `${execFileSync("sh", ["-c", "command -v chromium || { echo 'no chromium: tools/setup browser' >&2; exit 1; }"])}`.trim();
-// The address bar's popups would take two more processes for each test.
-const args = [
-  "--disable-gpu",
-  "--disable-software-rasterizer",
-  "--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,PaintHolding,Translate",
-];
-const browser = await chromium.launch({ executablePath, args });
+const browser = await launch();
 after(() => browser.close());
 
 // Adds to `troubles` what of the API's answers and events differs from the OpenAPI document.
@@ -142,4 +134,14 @@ export async function submit(page, button, values = {}) {
   await fill(dialog(page), values);
   await press(dialog(page), button);
   await dialog(page).waitFor({ state: "detached" });
+}
+
+// The events of the file that a message's life is exported as.
+export async function exportedTrace(page) {
+  const [file] = await Promise.all([
+    page.waitForEvent("download"),
+    follow(page, "Export as a trace"),
+  ]);
+  assert.match(file.suggestedFilename(), /\.trace\.json$/);
+  return JSON.parse(readFileSync(await file.path(), "utf8")).traceEvents;
 }

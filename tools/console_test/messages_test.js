@@ -1,7 +1,18 @@
 // Finding, browsing and following messages, and one message's page.
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { card, fill, follow, journey, press, row, sees, submit, visit } from "./browser.js";
+import {
+  card,
+  exportedTrace,
+  fill,
+  follow,
+  journey,
+  press,
+  row,
+  sees,
+  submit,
+  visit,
+} from "./browser.js";
 import { until } from "./cluster.js";
 import { openShop, order } from "./shop.js";
 
@@ -188,10 +199,26 @@ journey("row 38: a message's life goes from its producer to the dead letter", as
   await row(page, "Failed", "250 ms", "billing").waitFor();
   assert.deepEqual(await card(page, "Life").locator("td:first-child").allInnerTexts(), [
     "Sent",
+    "Network",
     "Stored",
+    "Answer",
+    "In the queue",
     "Failed",
+    "Given back",
     "Dead letter",
   ]);
+  await sees(card(page, "Details"), /Synced|Written/);
+
+  const { spans, groups } = await server.api(`messages/${sent.place}/life`);
+  const way = spans.filter(({ kind }) => kind !== "answer");
+  assert.equal(
+    way.reduce((sum, { ms }) => sum + ms, 250),
+    groups[0].ms,
+  );
+  // Row 39.
+  const slices = await exportedTrace(page);
+  const { ts, dur, ph } = slices.find(({ name }) => name === "Failed");
+  assert.deepEqual([ph, ts, dur], ["X", 1000 * (way[0].ms + way[1].ms), 250_000]);
   await card(page, "Life").getByRole("link").last().click();
   await page.getByRole("heading", { name: "%DLQ%billing" }).waitFor();
 });

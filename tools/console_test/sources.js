@@ -1,6 +1,6 @@
 // The files of the pages, and the texts in them that are translated.
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const PAGES = fileURLToPath(new URL("../../src/console/web", import.meta.url));
@@ -9,9 +9,23 @@ export const files = readdirSync(PAGES, { recursive: true, withFileTypes: true }
   .filter((entry) => entry.isFile())
   .map((entry) => join(entry.parentPath, entry.name));
 
+export const isOfRuns = (file) => /^\/(run\/|pages\/run)/.test(file.slice(PAGES.length));
+
+// What a browser fetches before it shows the first page: main.js with all that it imports, and
+// Chinese.
+export function firstLoad() {
+  const names = ["index.html", "console.css", "icon.svg", "zh.js", "main.js"];
+  const found = new Set(names.map((name) => join(PAGES, name)));
+  for (const file of found) {
+    for (const [, name] of readFileSync(file, "utf8").matchAll(/^import [^;]*"([^"]+)";/gm))
+      found.add(join(dirname(file), name));
+  }
+  return [...found];
+}
+
 // t`Reset ${group}` gives "Reset {0}". A value in a text must not have a template of its own.
-export function texts() {
-  const code = files
+export function texts(some = files) {
+  const code = some
     .filter((file) => file.endsWith(".js"))
     .map((file) => readFileSync(file, "utf8").replace(/^\s*\/\/.*/gm, ""));
   const keys = [...code.join("\n").matchAll(/(?<![\w`])(?<=[\s([{,])t`([^`]*)`/g)].map(

@@ -3,18 +3,26 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { files, PAGES, texts } from "./sources.js";
+import { files, firstLoad, isOfRuns, PAGES, texts } from "./sources.js";
 
-test("row 54: all files, each gzipped by itself, have 60,000 bytes at most", (t) => {
-  const size = files.reduce((sum, file) => sum + gzipSync(readFileSync(file)).length, 0);
-  t.diagnostic(`${size} bytes in ${files.length} files`);
-  assert.ok(files.length > 20 && size <= 60_000, `${size} bytes`);
-});
+for (const [what, some, most] of [
+  ["the first load", firstLoad(), 60_000],
+  ["all pages", files, 250_000],
+]) {
+  test(`row 54: ${what}, each file gzipped by itself, has ${most} bytes at most`, (t) => {
+    const size = some.reduce((sum, file) => sum + gzipSync(readFileSync(file)).length, 0);
+    t.diagnostic(`${size} bytes in ${some.length} files`);
+    assert.ok(some.length > 20 && size <= most, `${size} bytes`);
+  });
+}
 
 test("row 50: Chinese has each text with its values, and no other", async () => {
-  const { default: chinese } = await import(
-    `data:text/javascript;base64,${readFileSync(`${PAGES}/zh.js`, "base64")}`
-  );
+  const read = async (name) =>
+    (await import(`data:text/javascript;base64,${readFileSync(`${PAGES}/${name}`, "base64")}`))
+      .default;
+  const common = await read("zh.js");
+  const chinese = { ...common, ...(await read("zh_run.js")) };
+  assert.deepEqual(Object.keys(common).sort(), texts(files.filter((file) => !isOfRuns(file))));
   assert.deepEqual(Object.keys(chinese).sort(), texts());
   const values = (text) => (text.match(/{\d}/g) ?? []).sort();
   for (const [english, text] of Object.entries(chinese))

@@ -1,6 +1,6 @@
 // The Console's API (spec/console/api.md). A failed call throws {code, cause, remedy}.
 import { preference } from "./preferences.js";
-import { address, redraw, route } from "./router.js";
+import { address, moment, redraw } from "./router.js";
 import { t } from "./words.js";
 
 export const session = {};
@@ -40,7 +40,7 @@ function kept(map, target) {
 }
 
 // What changes by itself: is kept until the Console has a newer state.
-export const get = (path, query) => kept(states, url(path, { at: route().query.at, ...query }));
+export const get = (path, query) => kept(states, url(path, { ...moment(), ...query }));
 
 // What stands still while it is read: is kept until the user goes elsewhere or changes something.
 export const ask = (path, query) => kept(answers, url(path, query));
@@ -58,7 +58,7 @@ export function renewAll() {
 // Session and recording are the same on the next page.
 export function leavePage() {
   for (const target of answers.keys())
-    if (!/v1\/(session|recording)$/.test(target)) answers.delete(target);
+    if (!/v1\/(session|recording)(\?|$)/.test(target)) answers.delete(target);
   renew();
 }
 

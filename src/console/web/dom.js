@@ -21,6 +21,7 @@ export function render(parent, children) {
   const counts = {};
   const wanted = [children].flat(Infinity).filter((child) => child || child === 0);
   const nodes = wanted.map((child) => {
+    if (child instanceof Node) return child; // It draws itself.
     const kind = [child.tag, child.attributes?.key].join();
     const identity = `${kind} ${(counts[kind] = (counts[kind] ?? 0) + 1)}`;
     const node = old.get(identity) ?? Object.assign(create(child), { identity });

@@ -6,14 +6,13 @@ import { keyTable, listenToKeys } from "./components/keys.js";
 import { failure } from "./components/notices.js";
 import { openPalette } from "./components/palette.js";
 import { badge, button, navigation } from "./components/parts.js";
-import { slider } from "./components/slider.js";
+import { openAtViolation, slider } from "./components/slider.js";
 import { h, render } from "./dom.js";
 import { audit } from "./pages/audit.js";
 import { broker, brokers } from "./pages/brokers.js";
 import { group } from "./pages/group.js";
 import { editGroup, groups } from "./pages/groups.js";
 import { login } from "./pages/login.js";
-import { message } from "./pages/message.js";
 import { messages } from "./pages/messages.js";
 import { applyTheme, openOptions } from "./pages/options.js";
 import { overview } from "./pages/overview.js";
@@ -21,19 +20,27 @@ import { settings } from "./pages/settings.js";
 import { editTopic, sendMessage } from "./pages/topic_forms.js";
 import { topic, topics } from "./pages/topics.js";
 import { go, href, route } from "./router.js";
-import { language, t } from "./words.js";
+import { language, learn, t } from "./words.js";
 
-// `key` follows "g". A recording lacks what is `live`.
+async function run(place) {
+  await learn("./zh_run.js");
+  return (await import("./pages/run.js")).run(place);
+}
+const message = async (place) => (await import("./pages/message.js")).message(place);
+
+// `key` follows "g". A recording lacks what is `live`, a cluster what is `recorded`.
 const SECTIONS = [
   { name: "", title: t`Overview`, key: "o", all: overview },
   { name: "brokers", title: t`Brokers`, key: "b", all: brokers, one: broker },
   { name: "topics", title: t`Topics`, key: "t", all: topics, one: topic },
   { name: "groups", title: t`Groups`, key: "g", all: groups, one: group },
+  { name: "run", title: t`Run`, key: "r", all: run, recorded: true },
   { name: "messages", title: t`Messages`, key: "m", all: messages, one: message, live: true },
   { name: "settings", title: t`Settings`, key: "s", all: settings, live: true },
   { name: "audit", title: t`Audit`, key: "a", all: audit, live: true },
 ];
-const sections = () => SECTIONS.filter(({ live }) => !live || !session.recording);
+const sections = () =>
+  SECTIONS.filter(({ live, recorded }) => !(session.recording ? live : recorded));
 const find = (selector) => document.querySelector(selector);
 
 let stream;
@@ -67,6 +74,7 @@ async function content(place) {
   Object.assign(session, await ask(["session"]));
   if (role !== session.role) listen();
   if (!session.role) return login();
+  if (session.recording && !location.hash) await openAtViolation();
   const section = SECTIONS.find(({ name }) => name === place.path[0]);
   if (!section) throw { cause: t`There is no such page.` };
   return ((place.path[1] && section.one) || section.all)(place);

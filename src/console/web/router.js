@@ -24,8 +24,10 @@ export function address(path, query = {}) {
   );
 }
 
-// A link keeps the time of a recording.
-export const href = (path, query) => `#/${address(path, { at: route().query.at, ...query })}`;
+// Which of the recordings is shown, and at what time. A link keeps both.
+export const moment = ({ run, at } = route().query) => ({ run, at });
+
+export const href = (path, query) => `#/${address(path, { ...moment(), ...query })}`;
 
 export const here = (changes) => href(route().path, { ...route().query, ...changes });
 

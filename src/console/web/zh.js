@@ -1,5 +1,30 @@
 // The Chinese texts, by their English ones: see words.js.
 export default {
+  // The life of a message, and recordings.
+  Answer: "响应",
+  "End to end": "端到端",
+  "Export as a trace": "导出为 Trace",
+  "Flush and replicas, if the send waits for them, and the way back":
+    "刷盘和复制（如果发送要等待它们），以及返回途中",
+  "From the listener to the broker": "从监听器到 Broker",
+  "From the producer into the broker's log, by the clocks of both":
+    "从生产者到 Broker 的日志，按双方的时钟计算",
+  "Given back": "已退回",
+  "Held back": "暂存",
+  "In the queue": "在队列中",
+  "In the queue and in the listener": "在队列和监听器中",
+  "It waits for its time, or for its transaction": "等待投递时间或事务结束",
+  Kept: "保存情况",
+  Network: "网络",
+  "Not there yet": "尚未到达",
+  "Not traced": "无轨迹",
+  Run: "运行",
+  Synced: "已刷盘",
+  "Timeline; long times are shortened": "时间线（较长的时间已压缩）",
+  "Until it is pulled, and in the consumer until the listener is free":
+    "直到被拉取，以及在消费者中等待监听器空闲",
+  Written: "已写入",
+
   "A server without a configuration file forgets changes when it stops.":
     "没有配置文件的服务器停止后会丢失修改。",
   "A time": "指定时间",
@@ -220,7 +245,6 @@ export default {
   Threads: "线程",
   Time: "时间",
   "Time span": "时间范围",
-  Timeline: "时间线",
   Timers: "定时消息",
   Token: "令牌",
   Took: "耗时",

@@ -1,7 +1,7 @@
 // Puts every page at a moment of a recording: `at` in the address.
 import { ask } from "../api.js";
 import { h } from "../dom.js";
-import { amend, here, route } from "../router.js";
+import { amend, go, here, route } from "../router.js";
 import { t } from "../words.js";
 import { badge, card, select } from "./parts.js";
 import { plain, table } from "./table.js";
@@ -10,8 +10,8 @@ const TONES = { start: "good", violation: "bad", crash: "bad", note: "info" };
 const toneOf = (kind) => TONES[kind] ?? "warn";
 let picked;
 
-async function moment() {
-  const recording = await ask(["recording"]);
+export async function recorded() {
+  const recording = await ask(["recording"], { run: route().query.run });
   const { times } = recording;
   return {
     ...recording,
@@ -22,9 +22,14 @@ async function moment() {
   };
 }
 
+export async function openAtViolation() {
+  const { events } = await recorded();
+  if (events.some(({ kind }) => kind === "violation")) location.replace("#/run");
+}
+
 // What led to the state that is shown, the newest first.
 export async function latestEvents() {
-  const { events, at, since, stateOf } = await moment();
+  const { events, at, since, stateOf } = await recorded();
   return card(
     t`Events`,
     table(
@@ -44,7 +49,7 @@ export async function latestEvents() {
 }
 
 export async function slider() {
-  const { title, times, events, at, since, stateOf } = await moment();
+  const { title, runs, times, events, at, since, stateOf } = await recorded();
   const current =
     events[picked] && stateOf(events[picked]) === at
       ? picked
@@ -52,7 +57,16 @@ export async function slider() {
   const x = (event) => (times.indexOf(stateOf(event)) / (times.length - 1 || 1)) * 100;
   return h(
     ".recording.row",
-    h("b", title),
+    runs.length === 1
+      ? h("b", title)
+      : select(
+          {
+            "aria-label": t`Run`,
+            value: route().query.run ?? 0,
+            onchange: ({ target }) => go(route().path, { run: target.value }),
+          },
+          runs.map(({ title }, i) => [i, title]),
+        ),
     h(
       ".grow",
       h(

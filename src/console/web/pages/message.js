@@ -1,7 +1,6 @@
 // One message: its life on a timeline, its body and its properties.
 import { ask, renewAll } from "../api.js";
 import { body } from "../components/body.js";
-import { bar } from "../components/chart.js";
 import { action, field, form } from "../components/form.js";
 import { failure, missing, notice } from "../components/notices.js";
 import {
@@ -18,9 +17,10 @@ import {
   topicLink,
 } from "../components/parts.js";
 import { plain, table } from "../components/table.js";
+import { took, waterfall } from "../components/waterfall.js";
 import { h } from "../dom.js";
-import { duration, exactTime } from "../format.js";
-import { amend, here } from "../router.js";
+import { exactTime } from "../format.js";
+import { amend, here, href } from "../router.js";
 import { t } from "../words.js";
 import { filterFields, filterOf, pathOf } from "./browse.js";
 import { sendMessage } from "./topic_forms.js";
@@ -61,48 +61,57 @@ const STATES = {
   unknown: [t`unknown`],
 };
 
-function timeline(events, own) {
-  const begin = events[0]?.at;
-  const length = Math.max(1, ...events.map(({ at, ms }) => at + ms - begin));
-  const tone = ({ kind, ok }) =>
-    ok === false || kind === "dead"
-      ? "bad"
-      : kind === "retry"
-        ? "warn"
-        : kind === "consumed"
-          ? "good"
-          : "info";
-  return table(t`Life`, events, [
-    [
-      t`Event`,
-      (event) =>
-        badge(event.kind === "consumed" && !event.ok ? t`Failed` : EVENTS[event.kind], tone(event)),
-    ],
-    [
-      t`After`,
-      ({ at }) => h("span", { title: exactTime(at) }, `+${duration(at - begin)}`),
-      "number",
-    ],
-    [
-      t`Timeline`,
-      (event) =>
-        bar(
-          0.01 + (0.99 * event.ms) / length,
-          `span ${tone(event)}`,
-          (0.99 * (event.at - begin)) / length,
-        ),
-    ],
-    [t`Took`, ({ ms }) => duration(ms), "number"],
-    [
-      t`Group`,
-      ({ kind, group }) => (group && /consumed|retry|dead/.test(kind) ? groupLink(group) : group),
-    ],
-    [
-      t`Details`,
-      ({ text, place }) => (place && place !== own ? link(text, pathOf(place)) : text),
-      "prose",
-    ],
-  ]);
+const SPANS = {
+  network: [t`Network`, t`From the producer into the broker's log, by the clocks of both`],
+  answer: [t`Answer`, t`Flush and replicas, if the send waits for them, and the way back`],
+  held: [t`Held back`, t`It waits for its time, or for its transaction`],
+  queued: [t`In the queue`, t`Until it is pulled, and in the consumer until the listener is free`],
+  returned: [t`Given back`, t`From the listener to the broker`],
+  untraced: [t`Not traced`, t`In the queue and in the listener`],
+};
+const KEPT = {
+  synced: [t`Synced`, "good"],
+  written: [t`Written`, "info"],
+  behind: [t`Not there yet`, "warn"],
+  unknown: [t`unknown`],
+};
+
+const toneOf = ({ kind, ok }) =>
+  ok === false || kind === "dead" ? "bad" : ({ retry: "warn", consumed: "good" }[kind] ?? "info");
+
+// A span stands before the event that ends it, and the answer behind the copy that it confirms.
+function stepsOf({ events, spans }, own) {
+  const left = new Set(spans);
+  const take = (fits) =>
+    [...left]
+      .filter(fits)
+      .slice(0, 1)
+      .map((span) => {
+        const [name, text] = SPANS[span.kind];
+        left.delete(span);
+        return { ...span, name, text, who: span.group };
+      });
+  return events.flatMap((event) => {
+    const { kind, at, ms, ok, group, text, place } = event;
+    const ofConsumer = /consumed|retry|dead/.test(kind);
+    const isCopy = place && kind !== "sent";
+    const endsHere = (span) =>
+      span.at + span.ms === at && span.group === (ofConsumer ? group : null);
+    return [
+      ...take((span) => (ofConsumer || isCopy) && span.kind !== "answer" && endsHere(span)),
+      {
+        name: kind === "consumed" && !ok ? t`Failed` : EVENTS[kind],
+        tone: toneOf(event),
+        at,
+        ms,
+        who: group,
+        whoLeadsTo: ofConsumer && href(["groups", group]),
+        text,
+        leadsTo: place && place !== own && href(pathOf(place)),
+      },
+      ...take((span) => isCopy && span.kind === "answer"),
+    ];
+  });
 }
 
 // Asks for one value, and posts it to the message's `verb`.
@@ -130,6 +139,7 @@ function standings(groups, path) {
   return table(t`Groups`, groups, [
     [t`Group`, (row) => groupLink(row.group)],
     [t`State`, (row) => badge(...STATES[row.state])],
+    [t`End to end`, ({ ms }) => took(ms), "number"],
     plain(t`Details`, "text", "prose"),
     [
       t`Actions`,
@@ -189,10 +199,11 @@ export async function message({ path, query }) {
     missing(life),
     life.error
       ? failure(life.error)
-      : card(t`Life`, [
-          timeline(life.events, shown.place),
-          !life.trace.found && notice("info", life.trace.why, life.trace.remedy),
-        ]),
+      : waterfall(shown.id, stepsOf(life, shown.place), {
+          whoTitle: t`Group`,
+          timeOf: exactTime,
+          below: !life.trace.found && notice("info", life.trace.why, life.trace.remedy),
+        }),
     h(
       ".columns",
       body(shown, path),
@@ -207,6 +218,10 @@ export async function message({ path, query }) {
           [t`Keys`, spaced(keys.map((q) => link(q, ["messages"], { q, topic })))],
           [t`Sent`, `${exactTime(shown.born)} · ${shown.bornHost}`],
           [t`Stored`, `${exactTime(shown.stored)} · ${shown.storeHost}`],
+          life.kept && [
+            t`Kept`,
+            life.kept.map(({ address, state }) => h("", badge(...KEPT[state]), " ", address)),
+          ],
           [t`Retries`, shown.retries],
         ]),
       ),

@@ -1,0 +1,149 @@
+// A simulated run, event by event. It is loaded when it is opened, and so is all of ../run.
+import { bar } from "../components/chart.js";
+import { badge, button, card, heading, link, tabs } from "../components/parts.js";
+import { recorded } from "../components/slider.js";
+import { table } from "../components/table.js";
+import { h } from "../dom.js";
+import { percent } from "../format.js";
+import { amend, href, route } from "../router.js";
+import { Viewer } from "../run/viewer.js";
+import { t } from "../words.js";
+import { comparison, schedules } from "./run_compare.js";
+import { forkForm } from "./run_fork.js";
+import { lives } from "./run_life.js";
+import { atSecond, eventLink, loadRun, stateAt } from "./run_parts.js";
+
+await new Promise((done) => {
+  const sheet = { rel: "stylesheet", href: "run/viewer.css", onload: done, onerror: done };
+  document.head.append(Object.assign(document.createElement("link"), sheet));
+});
+
+const viewers = new Map(); // by run
+
+// The slider follows the event that is chosen, and a line in the picture follows the slider.
+async function timeline(run, recording) {
+  if (!viewers.has(run)) viewers.set(run, newViewer(run, recording));
+  const viewer = viewers.get(run);
+  const { query } = route();
+  const isMoved = viewer.root.isConnected && query.at !== viewer.at;
+  viewer.at = query.at;
+  viewer.follow(query);
+  viewer.showMoment(query.at && (query.at - recording.begin) * 1e6, query.at && isMoved);
+  return viewer.root;
+}
+
+function newViewer(run, recording) {
+  let followed = null;
+  const viewer = new Viewer(run, {
+    write(address, chosen) {
+      if (chosen && chosen !== followed) viewer.at = `${stateAt(recording, chosen.t)}`;
+      followed = chosen;
+      amend({ ...address, at: viewer.at });
+    },
+    linksOf: (event, messages) => [
+      [t`The cluster then`, href([""], { at: stateAt(recording, event.t) })],
+      ...messages
+        .slice(0, 3)
+        .map((name) => [t`Life of ${name}`, href(["run", "messages"], { q: name, at: null })]),
+    ],
+  });
+  return viewer;
+}
+
+// spec/sim/oracle.md. The last says which runs check it: true those with replicas, false the others.
+const INVARIANTS = [
+  ["I1", t`What was answered SEND_OK is there`],
+  ["I2", t`A queue offset means one message, for good`],
+  ["I3", t`Queues and index say what the log says`],
+  ["I5", t`Committed offsets lie behind what was handled, and are kept`, false],
+  ["I6", t`Every message reaches every group that wants it`],
+  ["I8", t`An orderly group handles a queue in its order`, false],
+  ["I9", t`What waits for its time comes then, and once`],
+  ["I10", t`What was committed is visible once, and nothing else`],
+  ["I11", t`A term has one leader, and replicas have equal logs`, true],
+  ["I13", t`Servers start and stay`],
+  ["I15", t`Nothing is stuck or late`],
+];
+
+async function invariants(run) {
+  const checked = INVARIANTS.filter(([, , only]) => only !== !run.hasReplicas);
+  const demands = new Map(checked);
+  const names = new Set([...demands.keys(), ...run.violations.map(({ checker }) => checker)]);
+  const rows = [...names].map((name) => ({
+    name,
+    broken: run.violations.find(({ checker }) => checker === name),
+  }));
+  const lane = ({ broken }) => {
+    const x = Math.min((100 * (broken?.t ?? run.end)) / run.end, broken ? 99 : 100);
+    return h(
+      "svg.bar.span.good",
+      { viewBox: "0 0 100 1", preserveAspectRatio: "none", "aria-hidden": "true" },
+      h("rect", { width: x, height: 1 }),
+      h("rect.broken", { x, width: 100 - x, height: 1 }),
+    );
+  };
+  const cause = ({ broken }) =>
+    broken && [broken.text, " ", link(t`Why?`, ["run"], { event: broken.number, why: "yes" })];
+  return [
+    card(
+      t`Invariants`,
+      table(t`Invariants`, rows, [
+        [t`Name`, ({ name }) => h("b", name)],
+        [t`Demands`, ({ name }) => demands.get(name), "prose"],
+        [t`Timeline`, lane],
+        [
+          t`State`,
+          ({ broken }) => (broken ? badge(t`Broken`, "bad") : badge(t`No violation`, "good")),
+        ],
+        [t`Time`, ({ broken }) => broken && eventLink(broken), "number"],
+        [t`Details`, (row) => h("p", cause(row)), "prose"],
+      ]),
+      h(
+        "small",
+        t`A violation has the time at which it was noticed. The run of a record ends with its failure.`,
+      ),
+    ),
+    run.violations.length > 0 && card(t`When did it go wrong?`, odds(run)),
+  ];
+}
+
+const odds = ({ noReturn, odds }) => [
+  noReturn && h("p", t`The failure was inevitable from here on:`, " ", eventLink(noReturn)),
+  table(
+    t`When did it go wrong?`,
+    odds,
+    [
+      [t`Rewound to`, (row) => atSecond(row.t), "number"],
+      [t`Runs that go on by chance and fail`, ({ failed, runs }) => bar(failed / runs, "span bad")],
+      [
+        t`Failed`,
+        ({ failed, runs }) => `${failed} / ${runs} · ${percent(failed / runs)}`,
+        "number",
+      ],
+    ],
+    { empty: t`A recording written with --odds 10 says how likely the failure was at each time.` },
+  ),
+];
+
+export async function run({ query }) {
+  const recording = await recorded();
+  const number = +(query.run ?? 0);
+  const run = await loadRun(number);
+  const broken = new Set(run.violations.map(({ checker }) => checker));
+  return [
+    heading(
+      recording.title,
+      broken.size
+        ? badge(t`Breaks ${[...broken].join(", ")}`, "bad")
+        : badge(t`No violation`, "good"),
+      button(t`Fork here`, () => forkForm(run, number, recording)),
+    ),
+    await tabs(t`Run`, ["run"], {
+      timeline: [t`Timeline`, () => timeline(run, recording)],
+      invariants: [t`Invariants`, () => invariants(run)],
+      messages: [t`Messages`, () => lives(run, recording)],
+      schedule: [t`Schedule`, () => schedules(number, recording)],
+      compare: [t`Compare`, () => comparison(number, recording)],
+    }),
+  ];
+}
