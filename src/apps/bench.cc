@@ -51,8 +51,12 @@ client::Message MessageOf(client::ClientInstance& client, const Load& load) {
 
 Result<Measured> MeasureSending(Context& ctx, client::ClientInstance& client, const Load& load,
                                 std::span<const client::Message> messages) {
-  RMQ_TRY(const auto producer, client::Producer::Create(client, {.group = "bench"}));
+  RMQ_TRY(const auto producer,
+          client::Producer::Create(client,
+                                   {.group = "bench", .default_topic_queue_nums = load.queues}));
+  const std::vector<client::Message> batch(load.batch, messages.front());
   Result<Measured> measured = MeasureSends(ctx, load, [&](Context& own, int64_t number) {
+    if (load.batch > 1) return producer->SendBatch(own, batch);
     return producer->Send(own, messages[number % messages.size()]);
   });
   producer->Close(ctx);
@@ -68,16 +72,16 @@ Result<Measured> MeasureSends(Context& ctx, const Load& load, const SendOne& sen
   const Tick begin = ctx.Now();
   {
     runtime::TaskGroup senders(ctx);
-    for (int i = 0; i < load.window; ++i) {
+    for (int i = 0; i < load.window / load.batch; ++i) {
       senders.Spawn("bench sender", [&](Context& own) {
-        SendUntilDone(own, send, load.count, begin + load.at_most, begun, measured);
+        SendUntilDone(own, send, load.count / load.batch, begin + load.at_most, begun, measured);
       });
     }
     senders.Wait();
   }
   measured.time = ctx.Now() - begin;
   measured.server_cpu = ProcessorTime(load.server_pids) - cpu;
-  measured.messages = static_cast<int64_t>(measured.latencies_ns.size());
+  measured.messages = std::ssize(measured.latencies_ns) * load.batch;
   if (measured.messages == 0 && measured.first_failure.has_value()) {
     return Fail(WithContext(*measured.first_failure, "no message was taken"));
   }
@@ -101,9 +105,10 @@ Result<Measured> MeasureConsuming(Context& ctx, client::ClientInstance& client, 
     return client::ConsumeResult::kSuccess;
   };
   client::PushConsumerOptions options;
-  options.group = load.topic;
+  options.group = fmt::format("bench-{}", client.runtime().clock().WallNow().ms);
   options.from = wire::ConsumeFromWhere::kFirstOffset;
-  options.consume_batch = 32;
+  options.pull_batch = load.pull_batch;
+  options.consume_batch = static_cast<size_t>(load.pull_batch);
   RMQ_TRY(const auto consumer, client::PushConsumer::Create(client, options, listener));
   Context limited = ctx.WithTimeout(load.at_most);
   Result<void> outcome = consumer->Subscribe(load.topic, "*");

@@ -17,7 +17,10 @@ namespace rmq::apps {
 struct Load {
   std::string topic;
   size_t body_bytes = 1024;
-  int window = 128;  // sends in flight
+  int window = 128;  // messages in flight
+  int batch = 1;     // messages of one send; `window` is a multiple of it
+  int queues = 4;    // of the topic, if it is new
+  int pull_batch = 32;
   int64_t count = 0;
   nanoseconds at_most{seconds(10)};
   std::vector<int64_t> server_pids;
@@ -39,7 +42,8 @@ struct Measured {
 client::Message MessageOf(client::ClientInstance& client, const Load& load);
 
 using SendOne = std::function<Result<client::SendResult>(Context& ctx, int64_t number)>;
-// Sends `count` messages, or fewer when the time is over, `window` of them at a time.
+// Sends `count` messages, or fewer when the time is over, `window` of them at a time. Each call of
+// `send` counts as `batch` messages.
 // Fails if none succeeds.
 Result<Measured> MeasureSends(Context& ctx, const Load& load, const SendOne& send);
 // The same with a plain producer, which sends `messages` in turn.

@@ -31,12 +31,15 @@ constexpr Flag kFlags[] = {
      .help = "NameServer addresses (default: 127.0.0.1:9876)"},
     {.long_name = "windows",
      .takes_value = true,
-     .help = "Sends in flight; a load for each (default: 128,1)"},
+     .help = "Messages in flight; a load for each (default: 128,1)"},
     {.long_name = "count", .takes_value = true, .help = "Messages of a load (default: 200000)"},
     {.long_name = "seconds",
      .takes_value = true,
      .help = "A load ends after this time at the latest (default: 10)"},
     {.long_name = "size", .takes_value = true, .help = "Bytes of a body (default: 1024)"},
+    {.long_name = "batch", .takes_value = true, .help = "Messages of one send (default: 1)"},
+    {.long_name = "pull-batch", .takes_value = true, .help = "Messages of a pull (default: 32)"},
+    {.long_name = "queues", .takes_value = true, .help = "Of a new topic (default: 4)"},
     {.long_name = "warmup",
      .takes_value = true,
      .help = "Messages before the first load, not measured (default: 20000)"},
@@ -49,6 +52,7 @@ constexpr Flag kFlags[] = {
      .takes_value = true,
      .help = "Instead: sends to so many groups with a condition each"},
     {.long_name = "no-consume", .help = "Only send"},
+    {.long_name = "only-consume", .help = "Only consume --count messages that --topic has already"},
     {.long_name = "json", .help = "One JSON object a line"},
 };
 
@@ -76,20 +80,20 @@ double Microseconds(rmq::nanoseconds time) {
 
 constexpr const char* kText =
     "{} window {}: {} messages in {:.3f} s, {:.0f} a second, {} failed; latency p50 {:.1f} "
-    "p99 {:.1f} p99.9 {:.1f} µs; server CPU {:.2f} µs a message\n";
+    "p99 {:.1f} p99.9 {:.1f} max {:.1f} µs; server CPU {:.2f} µs a message\n";
 constexpr const char* kJson =
     "{{\"phase\":\"{}\",\"window\":{},\"messages\":{},\"seconds\":{:.3f},"
     "\"per_second\":{:.0f},\"failed\":{},\"p50_us\":{:.1f},\"p99_us\":{:.1f},"
-    "\"p999_us\":{:.1f},\"server_cpu_us\":{:.2f}}}\n";
+    "\"p999_us\":{:.1f},\"max_us\":{:.1f},\"server_cpu_us\":{:.2f}}}\n";
 
 void Print(std::string_view phase, int64_t window, const Measured& measured, bool json) {
   const double time = std::chrono::duration<double>(measured.time).count();
   const auto messages = static_cast<double>(std::max<int64_t>(measured.messages, 1));
-  rmq::apps::Print(
-      fmt::format(fmt::runtime(json ? kJson : kText), phase, window, measured.messages, time,
-                  messages / time, measured.failed, Microseconds(measured.Percentile(0.5)),
-                  Microseconds(measured.Percentile(0.99)), Microseconds(measured.Percentile(0.999)),
-                  Microseconds(measured.server_cpu) / messages));
+  rmq::apps::Print(fmt::format(
+      fmt::runtime(json ? kJson : kText), phase, window, measured.messages, time, messages / time,
+      measured.failed, Microseconds(measured.Percentile(0.5)),
+      Microseconds(measured.Percentile(0.99)), Microseconds(measured.Percentile(0.999)),
+      Microseconds(measured.Percentile(1)), Microseconds(measured.server_cpu) / messages));
   if (measured.first_failure.has_value() && !json) {
     rmq::apps::Print(fmt::format("first failure: {}\n", measured.first_failure->ToString()));
   }
@@ -100,7 +104,21 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
   RMQ_TRY(const auto windows, NumbersFrom(flags.Has("windows") ? flags.Get("windows") : "128,1"));
   RMQ_TRY(const int64_t count, NumberFlag(flags, "count", 200'000, 1, 100'000'000));
   RMQ_TRY(const int64_t time, NumberFlag(flags, "seconds", 10, 1, 3600));
+  RMQ_TRY(const int64_t batch, NumberFlag(flags, "batch", 1, 1, std::min<int64_t>(count, 10'000)));
+  for (const int64_t window : windows) {
+    if (window % batch == 0) continue;
+    return rmq::Fail(ErrorCode::kInvalidArgument,
+                     fmt::format("--windows: {} is no multiple of --batch {}", window, batch));
+  }
   const bool json = flags.Has("json");
+  const auto consume = [&](int64_t messages) -> Result<void> {
+    load.count = messages;
+    load.at_most = kConsumeTime;
+    RMQ_TRY(const Measured consumed, MeasureConsuming(ctx, client, load));
+    Print("consume", 0, consumed, json);
+    return {};
+  };
+  if (flags.Has("only-consume")) return consume(count);
   RMQ_TRY(load.count, NumberFlag(flags, "warmup", 20'000, 0, count));
   load.at_most = kWarmupTime;
   const std::array messages = {MessageOf(client, load)};
@@ -123,6 +141,7 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
     Print("conditions", 0, filtered, json);
     return {};
   }
+  load.batch = static_cast<int>(batch);
   for (const int64_t window : windows) {
     load.window = static_cast<int>(window);
     RMQ_TRY(const Measured measured, MeasureSending(ctx, client, load, messages));
@@ -130,11 +149,7 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
     sent += measured.messages;
   }
   if (flags.Has("no-consume") || sent == 0) return {};
-  load.count = sent;
-  load.at_most = kConsumeTime;
-  RMQ_TRY(const Measured consumed, MeasureConsuming(ctx, client, load));
-  Print("consume", 0, consumed, json);
-  return {};
+  return consume(sent);
 }
 
 Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
@@ -143,6 +158,10 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
                                   : fmt::format("bench-{}", runtime.clock().WallNow().ms);
   RMQ_TRY(const int64_t size, NumberFlag(flags, "size", 1024, 1, 4'000'000));
   load.body_bytes = static_cast<size_t>(size);
+  RMQ_TRY(const int64_t queues, NumberFlag(flags, "queues", load.queues, 1, 1024));
+  load.queues = static_cast<int>(queues);
+  RMQ_TRY(const int64_t pull_batch, NumberFlag(flags, "pull-batch", load.pull_batch, 1, 1024));
+  load.pull_batch = static_cast<int>(pull_batch);
   RMQ_TRY(load.server_pids, NumbersFrom(flags.Get("server-pids")));
   const std::string name_servers(flags.Has("namesrv") ? flags.Get("namesrv") : "127.0.0.1:9876");
   RMQ_TRY(const auto client,

@@ -8,8 +8,7 @@
 
 namespace rmq::apps {
 
-// The time that the processes have spent on processors, in user and kernel mode, in steps of
-// 10 ms.
+// The time that the processes have spent on processors, in user and kernel mode.
 nanoseconds ProcessorTime(const std::vector<int64_t>& pids);
 
 }  // namespace rmq::apps

@@ -1,0 +1,166 @@
+// peerbench puts the load of mqbench on NATS JetStream or Kafka. It takes the flags of mqbench that
+// tools/bench uses, and prints the same lines of JSON.
+package main
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// How long an acknowledgement, or all reading, may take.
+const patience = 60 * time.Second
+
+// A peer is a connection to a server, with a new topic on it.
+type peer interface {
+	// send returns at once. The outcome of each message arrives on the channel of the peer's maker.
+	send(body []byte)
+	// consume reads from the topic's beginning, until got returns false. got is told how many came.
+	consume(got func(count int) bool) error
+}
+
+type outcome struct {
+	latency time.Duration
+	err     error
+}
+
+// The most messages in flight.
+const widestWindow = 1 << 16
+
+var (
+	kind     = flag.String("peer", "", "nats or kafka")
+	address  = flag.String("address", "", "host:port")
+	windows  = flag.String("windows", "128,1", "sends in flight; a load for each")
+	count    = flag.Int("count", 200000, "messages of a load")
+	seconds  = flag.Int("seconds", 10, "a load ends after this time at the latest")
+	size     = flag.Int("size", 1024, "bytes of a body")
+	warmup   = flag.Int("warmup", 20000, "messages before the first load, not measured")
+	pids     = flag.String("server-pids", "", "whose processor time is counted, separated by ','")
+	sendOnly = flag.Bool("no-consume", false, "only send")
+)
+
+type measured struct {
+	messages, failed int
+	took, serverCPU  time.Duration
+	latencies        []time.Duration
+}
+
+func numbers(text string) (all []int) {
+	for _, part := range strings.FieldsFunc(text, func(c rune) bool { return c == ',' }) {
+		number, err := strconv.Atoi(part)
+		if err != nil || number <= 0 {
+			log.Fatalf("%s: numbers separated by ',' are wanted", part)
+		}
+		all = append(all, number)
+	}
+	return all
+}
+
+func serverCPU() (sum time.Duration) {
+	for _, pid := range numbers(*pids) {
+		var used unix.Timespec
+		// The clock that clock_getcpuclockid(3) returns.
+		if err := unix.ClockGettime(int32(^pid<<3|2), &used); err != nil {
+			log.Fatalf("process %d: %v", pid, err)
+		}
+		sum += time.Duration(used.Nano())
+	}
+	return sum
+}
+
+func measureSends(to peer, outcomes <-chan outcome, window, count int, atMost time.Duration) measured {
+	body := make([]byte, *size)
+	rand.Read(body)
+	m := measured{latencies: make([]time.Duration, 0, count)}
+	cpu, begin := serverCPU(), time.Now()
+	for begun, open := 0, 0; ; open-- {
+		for ; open < window && begun < count && time.Since(begin) < atMost; begun, open = begun+1, open+1 {
+			to.send(body)
+		}
+		if open == 0 {
+			break
+		}
+		if next := <-outcomes; next.err == nil {
+			m.latencies = append(m.latencies, next.latency)
+		} else if m.failed++; m.failed == 1 {
+			log.Print("first failure: ", next.err)
+		}
+	}
+	m.messages, m.took, m.serverCPU = len(m.latencies), time.Since(begin), serverCPU()-cpu
+	slices.Sort(m.latencies)
+	return m
+}
+
+// The clock runs from the first message to the last.
+func measureConsuming(from peer, count int) measured {
+	var m measured
+	var cpu time.Duration
+	var first time.Time
+	err := from.consume(func(more int) bool {
+		if m.messages == 0 {
+			cpu, first = serverCPU(), time.Now()
+		}
+		m.messages += more
+		return m.messages < count
+	})
+	if err != nil {
+		log.Fatalf("%d of %d messages were delivered: %v", m.messages, count, err)
+	}
+	m.took, m.serverCPU = time.Since(first), serverCPU()-cpu
+	return m
+}
+
+func (m measured) print(phase string, window int) {
+	percentile := func(part float64) float64 {
+		if len(m.latencies) == 0 {
+			return 0
+		}
+		return float64(m.latencies[int(part*float64(len(m.latencies)-1))]) / 1e3
+	}
+	json.NewEncoder(os.Stdout).Encode(map[string]any{
+		"phase": phase, "window": window, "messages": m.messages, "failed": m.failed,
+		"seconds": m.took.Seconds(), "per_second": float64(m.messages) / m.took.Seconds(),
+		"p50_us": percentile(0.5), "p99_us": percentile(0.99), "p999_us": percentile(0.999),
+		"max_us": percentile(1), "server_cpu_us": float64(m.serverCPU) / 1e3 / float64(max(m.messages, 1)),
+	})
+}
+
+func main() {
+	log.SetFlags(0)
+	log.SetPrefix("peerbench: ")
+	flag.Parse()
+	// The collector would take a good part of the processors that the server needs.
+	debug.SetGCPercent(1000)
+	connect := map[string]func(string, string, chan<- outcome) (peer, error){
+		"nats": connectNats, "kafka": connectKafka}[*kind]
+	if connect == nil {
+		log.Fatalf("--peer %q: nats or kafka is wanted", *kind)
+	}
+	outcomes := make(chan outcome, widestWindow)
+	server, err := connect(*address, fmt.Sprint("bench", time.Now().UnixMilli()), outcomes)
+	if err != nil {
+		log.Fatalf("%s: %v", *address, err)
+	}
+	sent := measureSends(server, outcomes, 128, *warmup, 30*time.Second).messages
+	for _, window := range numbers(*windows) {
+		if window > widestWindow {
+			log.Fatalf("--windows %d: at most %d", window, widestWindow)
+		}
+		m := measureSends(server, outcomes, window, *count, time.Duration(*seconds)*time.Second)
+		m.print("send", window)
+		sent += m.messages
+	}
+	if !*sendOnly && sent > 0 {
+		measureConsuming(server, sent).print("consume", 0)
+	}
+}
