@@ -1,8 +1,10 @@
 // Frames from the network. Whatever decodes is encoded and decoded again; from then on nothing may
 // change. (The first time bytes that are no UTF-8 are replaced, which can make two keys one.)
+#include <algorithm>
 #include <string>
 
 #include "base/assert.h"
+#include "wire/header_encoding.h"
 #include "wire/pull_headers.h"
 #include "wire/remoting_command.h"
 #include "wire/send_headers.h"
@@ -25,6 +27,21 @@ void CheckRoundTrip(const RemotingCommand& command) {
   RMQ_ASSERT(EncodeFrame(DecodeFrame(Bytes::Copy(second)).value()) == second);
 }
 
+// WIRE-19.
+void CheckShortcuts(const Bytes& frame) {
+  constexpr size_t kHeaderAt = 8;
+  if (frame.size() < kHeaderAt) return;
+  const size_t size = std::min<size_t>(rmq::LoadBigEndian<uint32_t>(frame.data() + 4) & 0xffffff,
+                                       frame.size() - kHeaderAt);
+  RemotingCommand quick;
+  RemotingCommand slow;
+  const bool read = DecodeJsonHeader(frame, kHeaderAt, size, quick).has_value();
+  RMQ_ASSERT(DecodeJsonHeaderByTokens(frame, kHeaderAt, size, slow).has_value() == read);
+  if (!read) return;
+  RMQ_ASSERT(quick.ext_fields == slow.ext_fields);
+  RMQ_ASSERT(EncodeFrame(quick) == EncodeFrame(slow));
+}
+
 void ReadHeaders(const RemotingCommand& command) {
   if (const auto send = DecodeSendMessageHeader(command)) {
     ExtFields fields;
@@ -42,6 +59,7 @@ void ReadHeaders(const RemotingCommand& command) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const rmq::Slice input(reinterpret_cast<const std::byte*>(data), size);
+  CheckShortcuts(Bytes::Copy(input));
   const auto frame_size = PeekFrameSize(input);
   const auto command = DecodeFrame(Bytes::Copy(input));
   if (!command.has_value()) return 0;

@@ -1,18 +1,19 @@
 #include "wire/ext_fields.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
+#include "wire/byte_scan.h"
 
 namespace rmq::wire {
 namespace {
 
-constexpr size_t kUsualFieldCount = 20;
 constexpr size_t kUsualText = 400;
 
-uint64_t KeyBit(std::string_view key) {
-  if (key.empty()) return 1;
-  const auto first = static_cast<unsigned char>(key.front());
-  const auto last = static_cast<unsigned char>(key.back());
-  return uint64_t{1} << ((key.size() * 7 + first + last * 3U) & 63);
+// The keys of a send have one letter, and need no call of memcmp.
+bool SameKey(std::string_view one, std::string_view other) {
+  if (one.size() != other.size()) return false;
+  return one.empty() || (one[0] == other[0] && (one.size() == 1 || one == other));
 }
 
 }  // namespace
@@ -22,7 +23,7 @@ size_t ExtFields::IndexOf(std::string_view key, size_t first) const {
   if (first >= count) first = 0;
   for (size_t step = 0, i = first; step < count; ++step) {
     const Entry& entry = entries_[i];
-    if (entry.key_size == key.size() && View(entry.key, entry.key_size) == key) return i;
+    if (SameKey(View(entry.key, entry.key_size), key)) return i;
     if (++i == count) i = 0;
   }
   return kNone;
@@ -33,54 +34,25 @@ std::optional<std::string_view> ExtFields::Find(std::string_view key) const {
   return FindNear(key, hint);
 }
 
-std::optional<std::string_view> ExtFields::FindNear(std::string_view key, size_t& hint) const {
-  if ((seen_ & KeyBit(key)) == 0) return std::nullopt;
-  const size_t i = IndexOf(key, hint);
-  if (i == kNone) return std::nullopt;
-  hint = i + 1;
-  return View(entries_[i].value, entries_[i].value_size);
-}
-
-uint32_t ExtFields::Store(std::string_view text) {
+[[gnu::flatten]] void ExtFields::Set(std::string_view key, std::string_view value) {
   const size_t at = side_.size();
-  if (at == 0) side_.reserve(kUsualText);
-  RMQ_ASSERT(at + text.size() < kInSide);
-  side_.append(text);
-  return static_cast<uint32_t>(at) | kInSide;
-}
-
-void ExtFields::Put(std::string_view key, const Entry& entry) {
-  const uint64_t bit = KeyBit(key);
-  const size_t old = (seen_ & bit) != 0 ? IndexOf(key, 0) : kNone;
-  if (old != kNone) {
-    entries_[old] = entry;
-    return;
-  }
-  seen_ |= bit;
-  if (entries_.empty()) entries_.reserve(kUsualFieldCount);
-  entries_.push_back(entry);
-}
-
-void ExtFields::Set(std::string_view key, std::string_view value) {
-  Entry entry{};
+  const size_t size = at + key.size() + value.size();
+  RMQ_ASSERT(size < kInSide);
+  if (at == 0) side_.reserve(std::max(size, kUsualText));
+  Entry& entry = EntryFor(key);
+  side_.resize_and_overwrite(size, [&](char* text, size_t) {
+    CopyShort(value.data(), value.size(), CopyShort(key.data(), key.size(), text + at));
+    return size;
+  });
+  entry.key = static_cast<uint32_t>(at) | kInSide;
   entry.key_size = static_cast<uint32_t>(key.size());
+  entry.value = static_cast<uint32_t>(at + key.size()) | kInSide;
   entry.value_size = static_cast<uint32_t>(value.size());
-  entry.key = Store(key);
-  entry.value = Store(value);
-  Put(View(entry.key, entry.key_size), entry);
 }
 
 void ExtFields::Remove(std::string_view key) {
   const size_t i = IndexOf(key, 0);
   if (i != kNone) entries_.erase(entries_.begin() + static_cast<std::ptrdiff_t>(i));
-}
-
-void ExtFields::Add(Piece key, Piece value) {
-  const Entry entry{.key = key.at | (key.in_side ? kInSide : 0),
-                    .key_size = key.size,
-                    .value = value.at | (value.in_side ? kInSide : 0),
-                    .value_size = value.size};
-  Put(View(entry.key, entry.key_size), entry);
 }
 
 bool ExtFields::operator==(const ExtFields& other) const {

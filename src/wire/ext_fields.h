@@ -55,7 +55,13 @@ class ExtFields {
   std::optional<std::string_view> Find(std::string_view key) const;
   // The same, but looks first at field `hint` and goes round; leaves `hint` behind the field it
   // found. Whoever asks in about the order of the fields pays for each only once.
-  std::optional<std::string_view> FindNear(std::string_view key, size_t& hint) const;
+  std::optional<std::string_view> FindNear(std::string_view key, size_t& hint) const {
+    if ((seen_ & KeyBit(key)) == 0) return std::nullopt;
+    const size_t i = hint < size() && (*this)[hint].key == key ? hint : IndexOf(key, hint);
+    if (i == kNone) return std::nullopt;
+    hint = i + 1;
+    return View(entries_[i].value, entries_[i].value_size);
+  }
 
   // REQUIRES: neither is a view of this object.
   void Set(std::string_view key, std::string_view value);
@@ -73,7 +79,14 @@ class ExtFields {
 
   // For decoders: the side string to unescape into, and a field made of pieces.
   std::string& side() { return side_; }
-  void Add(Piece key, Piece value);
+  void Add(Piece key, Piece value) {
+    const uint32_t key_at = key.at | (key.in_side ? kInSide : 0);
+    Entry& entry = EntryFor(View(key_at, key.size));
+    entry.key = key_at;
+    entry.key_size = key.size;
+    entry.value = value.at | (value.in_side ? kInSide : 0);
+    entry.value_size = value.size;
+  }
 
   // Same fields in the same order.
   bool operator==(const ExtFields& other) const;
@@ -82,6 +95,7 @@ class ExtFields {
   // Positions with this bit lie in side_, others in frame_.
   static constexpr uint32_t kInSide = 1U << 31;
   static constexpr size_t kNone = ~size_t{0};
+  static constexpr size_t kUsualFieldCount = 20;
   struct Entry {
     uint32_t key;
     uint32_t key_size;
@@ -94,8 +108,21 @@ class ExtFields {
     return {base + (at & ~kInSide), size};
   }
   size_t IndexOf(std::string_view key, size_t first) const;
-  uint32_t Store(std::string_view text);
-  void Put(std::string_view key, const Entry& entry);
+  static uint64_t KeyBit(std::string_view key) {
+    if (key.empty()) return 1;
+    const auto first = static_cast<unsigned char>(key.front());
+    const auto last = static_cast<unsigned char>(key.back());
+    return uint64_t{1} << ((key.size() * 7 + first + last * 2U) & 63);
+  }
+  // The entry of that key, or a new one at the end. The caller fills it.
+  Entry& EntryFor(std::string_view key) {
+    const uint64_t bit = KeyBit(key);
+    const size_t old = (seen_ & bit) == 0 ? kNone : IndexOf(key, 0);
+    if (old != kNone) return entries_[old];
+    seen_ |= bit;
+    if (entries_.empty()) entries_.reserve(kUsualFieldCount);
+    return entries_.emplace_back();
+  }
 
   std::vector<Entry> entries_;
   uint64_t seen_ = 0;  // One bit for each hash of a key: tells most new keys without a search.

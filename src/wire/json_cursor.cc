@@ -3,10 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <bit>
-#include <cstdint>
-#include <cstring>
 
+#include "wire/byte_scan.h"
 #include "wire/unicode_escape.h"
 
 namespace rmq::wire {
@@ -41,24 +39,10 @@ char SimpleEscape(char c) {
   }
 }
 
-// A bit 0x80 for each byte of `word` that is `byte`, up to the first of them; more bits may follow.
-uint64_t BytesEqual(uint64_t word, char byte) {
-  constexpr uint64_t kOnes = 0x0101010101010101;
-  const uint64_t zero_where_equal = word ^ (kOnes * static_cast<unsigned char>(byte));
-  return (zero_where_equal - kOnes) & ~zero_where_equal & (kOnes << 7);
-}
-
-// The position, from `at` on, of the first quote or backslash, or the end of the text. Strings make
-// up most of a header: eight bytes at a time.
+// The position, from `at` on, of the first quote or backslash, or the end of the text.
 size_t FindStringEnd(std::string_view text, size_t at, char quote) {
-  static_assert(std::endian::native == std::endian::little);
-  for (uint64_t word = 0; at + sizeof(word) <= text.size(); at += sizeof(word)) {
-    std::memcpy(&word, text.data() + at, sizeof(word));
-    const uint64_t found = BytesEqual(word, quote) | BytesEqual(word, '\\');
-    if (found != 0) return at + static_cast<size_t>(std::countr_zero(found)) / 8;
-  }
-  while (at < text.size() && text[at] != quote && text[at] != '\\') ++at;
-  return at;
+  const char* const begin = text.data();
+  return static_cast<size_t>(FindEither(begin + at, begin + text.size(), quote, '\\') - begin);
 }
 
 char LowerCase(char c) {

@@ -26,6 +26,8 @@ class JsonCursor {
   };
 
   size_t position() const { return at_; }
+  // For a caller that has read up to `position` itself. REQUIRES: position <= text().size().
+  void MoveTo(size_t position) { at_ = position; }
   std::string_view text() const { return text_; }
   std::string_view View(const Text& token, const std::string& side) const {
     return token.unescaped ? std::string_view(side).substr(token.at, token.size)
@@ -33,12 +35,12 @@ class JsonCursor {
   }
 
   // The next character that is neither space nor in a comment; 0 at the end.
-  char Peek() {
+  [[gnu::always_inline]] char Peek() {
     const bool is_plain = at_ < text_.size() && text_[at_] > ' ' && text_[at_] != '/';
     return is_plain ? text_[at_] : PeekBehindSpace();
   }
   // Passes `expected` if it is next.
-  bool Consume(char expected) {
+  [[gnu::always_inline]] bool Consume(char expected) {
     if (Peek() != expected || at_ == text_.size()) return false;
     ++at_;
     return true;

@@ -1,7 +1,14 @@
 // The JSON header: one object, whose keys may come in any order. WIRE-3, WIRE-4.
+//
+// Clients write it compactly, and CompactText reads such members in one step each. A member in any
+// other form is read token by token (WIRE-19).
+#include <algorithm>
 #include <array>
 #include <charconv>
+#include <cstring>
+#include <utility>
 
+#include "wire/byte_scan.h"
 #include "wire/header_encoding.h"
 #include "wire/json_cursor.h"
 #include "wire/json_text.h"
@@ -38,25 +45,130 @@ Property PropertyNamed(std::string_view key) {
   return Property::kUnknown;
 }
 
+// JSON without space, in double quotes. A call that fails may have passed some of the text.
+struct CompactText {
+  const char* at;
+  const char* end;
+
+  [[gnu::always_inline]] bool Pass(std::string_view expected) {
+    if (static_cast<size_t>(end - at) < expected.size()) return false;
+    if (std::memcmp(at, expected.data(), expected.size()) != 0) return false;
+    at += expected.size();
+    return true;
+  }
+  bool AtEndOfMember() const { return at < end && (*at == ',' || *at == '}'); }
+  std::string_view TakeUpToQuoteOrEscape() {
+    const char* const begin = std::exchange(at, FindEither(at, end, '"', '\\'));
+    return {begin, at};
+  }
+  bool TakeNumber(int32_t& into) {
+    constexpr ptrdiff_t kMostDigits = 10;
+    const char* const begin = at;
+    int64_t number = 0;
+    for (; at < end && at - begin < kMostDigits && *at >= '0' && *at <= '9'; ++at) {
+      number = number * 10 + (*at - '0');
+    }
+    if (at == begin || number > INT32_MAX || !AtEndOfMember()) return false;
+    into = static_cast<int32_t>(number);
+    return true;
+  }
+  // The rest of a string that began with `first`, and its closing quote. Its only escapes are
+  // \u0000 to \u0009, which the separators of properties are among.
+  bool TakeEscaped(std::string_view first, std::string& side) {
+    constexpr ptrdiff_t kLongestRest = 4096;  // Room is made for all of it.
+    if (end - at > kLongestRest) return false;
+    const size_t before = side.size();
+    bool closed = false;
+    side.resize_and_overwrite(before + first.size() + (end - at), [&](char* text, size_t) {
+      char* to = CopyShort(first.data(), first.size(), text + before);
+      while (Pass("\\u000") && at < end && *at >= '0' && *at <= '9') {
+        *to++ = static_cast<char>(*at++ - '0');
+        const std::string_view plain = TakeUpToQuoteOrEscape();
+        to = CopyShort(plain.data(), plain.size(), to);
+        if ((closed = Pass("\""))) return static_cast<size_t>(to - text);
+      }
+      return before;
+    });
+    return closed;
+  }
+};
+
 class Decoder {
  public:
-  Decoder(const Bytes& frame, size_t at, size_t size, RemotingCommand& command)
-      : at_(at), cursor_(frame.text().substr(at, size)), command_(command) {
+  Decoder(const Bytes& frame, size_t at, size_t size, bool shortcuts, RemotingCommand& command)
+      : at_(at), shortcuts_(shortcuts), cursor_(frame.text().substr(at, size)), command_(command) {
     command.ext_fields = ExtFields(frame);
   }
 
   Result<void> Decode() {
     RMQ_TRY(cursor_.Expect('{'));
     while (!cursor_.Consume('}')) {
-      RMQ_TRY(const std::string_view key, ReadKey());
-      RMQ_TRY(cursor_.Expect(':'));
-      RMQ_TRY(DecodeProperty(key));
+      if (CompactText text = Rest(); shortcuts_ && text.Pass("\"extFields\":")) {
+        MoveTo(text);
+        RMQ_TRY(ReadFields());
+      } else if (shortcuts_ && TakeCompactProperty(text)) {
+        MoveTo(text);
+      } else {
+        RMQ_TRY(const std::string_view key, ReadKey());
+        RMQ_TRY(cursor_.Expect(':'));
+        RMQ_TRY(DecodeProperty(key));
+      }
       if (!cursor_.Consume(',') && cursor_.Peek() != '}') return cursor_.Fault("expected ','");
     }
     return cursor_.ExpectEnd();
   }
 
  private:
+  CompactText Rest() const {
+    const std::string_view text = cursor_.text();
+    return {.at = text.data() + cursor_.position(), .end = text.data() + text.size()};
+  }
+  void MoveTo(const CompactText& text) {
+    cursor_.MoveTo(static_cast<size_t>(text.at - cursor_.text().data()));
+  }
+
+  bool TakeCompactProperty(CompactText& text) {
+    if (text.Pass("\"code\":")) return text.TakeNumber(command_.code);
+    if (text.Pass("\"flag\":")) return text.TakeNumber(command_.flag);
+    if (text.Pass("\"opaque\":")) return text.TakeNumber(command_.opaque);
+    if (text.Pass("\"version\":")) return text.TakeNumber(command_.version);
+    if (!text.Pass("\"language\":\"")) return text.Pass("\"serializeTypeCurrentRPC\":\"JSON\"");
+    const std::string_view name = text.TakeUpToQuoteOrEscape();
+    if (!text.Pass("\"") || name.empty() || name.front() < 'A') return false;
+    command_.language = LanguageCodeFromName(name);
+    return true;
+  }
+
+  // Reads as many fields as are compact; whether there was one. Stops behind a field's value.
+  [[gnu::flatten]] bool TakeCompactFields() {
+    CompactText text = Rest();
+    const size_t before = field_count_;
+    while (field_count_ < kMaxExtFields && TakeCompactField(text)) {
+      ++field_count_;
+      MoveTo(text);
+      if (!text.Pass(",")) break;
+    }
+    return field_count_ > before;
+  }
+
+  bool TakeCompactField(CompactText& text) {
+    if (!text.Pass("\"")) return false;
+    const std::string_view key = text.TakeUpToQuoteOrEscape();
+    if (!text.Pass("\":\"")) return false;
+    const std::string_view plain = text.TakeUpToQuoteOrEscape();
+    ExtFields::Piece value = PieceOf(plain);
+    if (!text.Pass("\"")) {
+      std::string& side = command_.ext_fields.side();
+      const size_t at = side.size();
+      if (!text.TakeEscaped(plain, side)) return false;
+      value = {.at = static_cast<uint32_t>(at),
+               .size = static_cast<uint32_t>(side.size() - at),
+               .in_side = true};
+    }
+    command_.ext_fields.Add(PieceOf(key), value);
+    return true;
+  }
+
   // The view holds until the next read.
   Result<std::string_view> ReadKey() {
     if (const auto plain = cursor_.TryPlainString()) return *plain;
@@ -124,16 +236,16 @@ class Decoder {
   Result<void> ReadFields() {
     if (!cursor_.Consume('{')) return cursor_.SkipValue(kMaxDepth);
     while (!cursor_.Consume('}')) {
-      if (field_count_++ == kMaxExtFields) return cursor_.Fault("too many ext fields");
-      RMQ_TRY(const ExtFields::Piece key, ReadPiece());
-      RMQ_TRY(cursor_.Expect(':'));
-      RMQ_TRY(ReadField(key));
+      if (!shortcuts_ || !TakeCompactFields()) RMQ_TRY(ReadField());
       if (!cursor_.Consume(',') && cursor_.Peek() != '}') return cursor_.Fault("expected ','");
     }
     return {};
   }
 
-  Result<void> ReadField(ExtFields::Piece key) {
+  Result<void> ReadField() {
+    if (field_count_++ == kMaxExtFields) return cursor_.Fault("too many ext fields");
+    RMQ_TRY(const ExtFields::Piece key, ReadPiece());
+    RMQ_TRY(cursor_.Expect(':'));
     const char first = cursor_.Peek();
     if (first == '{' || first == '[') return cursor_.SkipValue(kMaxDepth);
     RMQ_TRY(const ExtFields::Piece value, ReadPiece());
@@ -166,51 +278,125 @@ class Decoder {
   }
 
   size_t at_;
+  bool shortcuts_;
   JsonCursor cursor_;
   RemotingCommand& command_;
   size_t field_count_ = 0;  // of all "extFields": nothing says that there is only one
   std::string scratch_;
 };
 
-void AppendFields(std::string& out, const ExtFields& fields) {
-  if (fields.empty()) return;
-  out += ",\"extFields\":";
-  char separator = '{';
-  for (const auto [key, value] : fields) {
-    out += separator;
-    separator = ',';
-    AppendJsonString(out, key);
-    out += ':';
-    AppendJsonString(out, value);
-  }
-  out += '}';
+// Whether a byte of `word` may need an escape, or is part of a longer character.
+bool HasSpecialByte(uint64_t word) {
+  const uint64_t from_0x7f = (word | (word + kEachByte)) & (kEachByte << 7);
+  return (BytesBelow(word, ' ') | BytesEqual(word, '"') | BytesEqual(word, '\\') | from_0x7f) != 0;
 }
+
+// Fills the constant text of a header with its values. They gather on the stack, and reach the
+// string in one piece unless the header is large.
+class HeaderText {
+ public:
+  explicit HeaderText(std::string& out) : out_(out) {}
+
+  [[gnu::always_inline]] void Constant(std::string_view text) {
+    MakeRoom(text.size());
+    size_ = static_cast<size_t>(CopyShort(text.data(), text.size(), next()) - buffer_.data());
+  }
+  void Number(int32_t value) {
+    constexpr size_t kLongest = 11;
+    MakeRoom(kLongest);
+    size_ =
+        static_cast<size_t>(std::to_chars(next(), next() + kLongest, value).ptr - buffer_.data());
+  }
+  // `before`, then `text` as AppendJsonString writes it.
+  void String(char before, std::string_view text) {
+    if (const size_t most = kLongestEscape * text.size() + 3; most <= buffer_.size()) {
+      MakeRoom(most);
+      if (TryString(before, text)) return;
+    }
+    Flush();
+    out_ += before;
+    AppendJsonString(out_, text);
+  }
+  void Flush() { out_.append(buffer_.data(), std::exchange(size_, 0)); }
+
+ private:
+  static constexpr size_t kLongestEscape = 6;
+
+  char* next() { return buffer_.data() + size_; }
+  void MakeRoom(size_t size) {
+    if (size > buffer_.size() - size_) Flush();
+  }
+  // False: a byte is neither plain nor a separator of properties.
+  bool TryString(char before, std::string_view text) {
+    char* to = next();
+    *to++ = before;
+    *to++ = '"';
+    const char* const end = text.data() + text.size();
+    for (const char* at = text.data(); at < end;) {
+      if (end - at >= 8 && !HasSpecialByte(LoadWord(at))) {
+        to = CopyShort(std::exchange(at, at + 8), 8, to);
+        continue;
+      }
+      for (const char* const stop = at + std::min<ptrdiff_t>(8, end - at); at < stop; ++at) {
+        const auto byte = static_cast<unsigned char>(*at);
+        if (byte >= ' ' && byte < 0x7f && byte != '"' && byte != '\\') {
+          *to++ = *at;
+        } else if (byte == 1 || byte == 2) {
+          to = CopyShort(byte == 1 ? "\\u0001" : "\\u0002", kLongestEscape, to);
+        } else {
+          return false;
+        }
+      }
+    }
+    *to++ = '"';
+    size_ = static_cast<size_t>(to - buffer_.data());
+    return true;
+  }
+
+  std::string& out_;
+  size_t size_ = 0;
+  std::array<char, 2048> buffer_;
+};
 
 }  // namespace
 
 Result<void> DecodeJsonHeader(const Bytes& frame, size_t at, size_t size,
                               RemotingCommand& command) {
-  return Decoder(frame, at, size, command).Decode();
+  return Decoder(frame, at, size, /*shortcuts=*/true, command).Decode();
+}
+
+Result<void> DecodeJsonHeaderByTokens(const Bytes& frame, size_t at, size_t size,
+                                      RemotingCommand& command) {
+  return Decoder(frame, at, size, /*shortcuts=*/false, command).Decode();
 }
 
 void EncodeJsonHeader(const RemotingCommand& command, std::string& out) {
-  const auto append_int = [&out](std::string_view key, int32_t value) {
-    out += key;
-    const fmt::format_int text(value);
-    out.append(text.data(), text.size());
-  };
-  append_int("{\"code\":", command.code);
-  AppendFields(out, command.ext_fields);
-  append_int(",\"flag\":", command.flag);
-  out += ",\"language\":\"";
-  out += LanguageCodeName(command.language);
-  append_int("\",\"opaque\":", command.opaque);
-  if (!command.remark.empty()) {
-    out += ",\"remark\":";
-    AppendJsonString(out, command.remark);
+  HeaderText text(out);
+  text.Constant("{\"code\":");
+  text.Number(command.code);
+  if (!command.ext_fields.empty()) {
+    text.Constant(",\"extFields\":");
+    char separator = '{';
+    for (const auto [key, value] : command.ext_fields) {
+      text.String(std::exchange(separator, ','), key);
+      text.String(':', value);
+    }
+    text.Constant("}");
   }
-  append_int(",\"serializeTypeCurrentRPC\":\"JSON\",\"version\":", command.version);
-  out += '}';
+  text.Constant(",\"flag\":");
+  text.Number(command.flag);
+  text.Constant(",\"language\":\"");
+  text.Constant(LanguageCodeName(command.language));
+  text.Constant("\",\"opaque\":");
+  text.Number(command.opaque);
+  if (!command.remark.empty()) {
+    text.Constant(",\"remark\"");
+    text.String(':', command.remark);
+  }
+  text.Constant(",\"serializeTypeCurrentRPC\":\"JSON\",\"version\":");
+  text.Number(command.version);
+  text.Constant("}");
+  text.Flush();
 }
 
 }  // namespace rmq::wire

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/assert.h"
+#include "wire/byte_scan.h"
 #include "wire/name_rules.h"
 
 namespace rmq::wire {
@@ -67,28 +68,38 @@ constexpr std::array kReservedNames = {
 };
 
 void AppendPair(std::string& text, std::string_view name, std::string_view value) {
-  text.append(name);
-  text.push_back(kNameValueSeparator);
-  text.append(value);
-  text.push_back(kPropertySeparator);
+  const size_t at = text.size();
+  const size_t size = at + name.size() + value.size() + 2;
+  text.resize_and_overwrite(size, [&](char* begin, size_t) {
+    char* const to = CopyShort(name.data(), name.size(), begin + at);
+    *to = kNameValueSeparator;
+    *CopyShort(value.data(), value.size(), to + 1) = kPropertySeparator;
+    return size;
+  });
+}
+
+const char* EndOfPair(const char* at, const char* end) {
+  return FindEither(at, end, kPropertySeparator, kPropertySeparator);
 }
 
 }  // namespace
 
 void PropertiesView::Iterator::Advance() {
-  while (!rest_.empty()) {
-    const size_t end = rest_.find(kPropertySeparator);
-    const std::string_view pair = rest_.substr(0, end);
-    rest_.remove_prefix(end == std::string_view::npos ? rest_.size() : end + 1);
+  const char* const end = rest_.data() + rest_.size();
+  for (const char* at = rest_.data(); at < end;) {
+    const char* const name = at;
+    const char* const separator = FindEither(at, end, kNameValueSeparator, kPropertySeparator);
+    const char* const pair_end = EndOfPair(separator, end);
+    at = pair_end == end ? end : pair_end + 1;
 
     // MSG-21: a pair without a name or without a value does not exist.
-    const size_t separator = pair.find(kNameValueSeparator);
-    if (separator == std::string_view::npos || separator == 0) continue;
-    if (separator + 1 == pair.size()) continue;
-    property_ = {.name = pair.substr(0, separator), .value = pair.substr(separator + 1)};
+    if (separator == name || pair_end - separator < 2) continue;
+    property_ = {.name = {name, separator}, .value = {separator + 1, pair_end}};
+    rest_ = {at, end};
     return;
   }
   property_ = {};
+  rest_ = {};
 }
 
 // From pair to pair: quicker than taking each one apart.
@@ -96,7 +107,8 @@ std::optional<std::string_view> PropertiesView::Find(std::string_view name) cons
   std::optional<std::string_view> found;
   if (name.empty()) return found;
   for (std::string_view rest = text_; !rest.empty();) {
-    const size_t end = std::min(rest.find(kPropertySeparator), rest.size());
+    const auto end =
+        static_cast<size_t>(EndOfPair(rest.data(), rest.data() + rest.size()) - rest.data());
     const size_t value_at = name.size() + 1;
     if (end > value_at && rest[name.size()] == kNameValueSeparator && rest.starts_with(name)) {
       found = rest.substr(value_at, end - value_at);

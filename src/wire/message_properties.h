@@ -204,6 +204,7 @@ class Properties {
 };
 
 // Appends one pair to a properties text whose last pair may lack its separator.
+// REQUIRES: neither `name` nor `value` is a view of `text`.
 void AppendProperty(std::string& text, std::string_view name, std::string_view value);
 
 // Names that the system uses and users may not set (MSG-23).

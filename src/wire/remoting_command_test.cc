@@ -6,6 +6,9 @@
 
 #include <vector>
 
+#include "wire/header_encoding.h"
+#include "wire/json_text.h"
+
 namespace rmq::wire {
 namespace {
 
@@ -445,6 +448,54 @@ TEST(Names, VersionsAreOrdinalsOfMqVersion) {
   EXPECT_EQ(MqVersionName(493), "V5_4_0");
   EXPECT_EQ(MqVersionName(611), "V5_9_9");
   EXPECT_EQ(MqVersionName(700), "HIGHER_VERSION");
+}
+
+// What a decoder makes of a JSON header: all that it has read, or its error.
+std::string Outcome(decltype(DecodeJsonHeader) decode, std::string_view header) {
+  RemotingCommand command;
+  const Result<void> read = decode(Bytes::Copy(header), 0, header.size(), command);
+  if (!read.has_value()) return read.error().ToString();
+  return fmt::format("{} {} {} {} {} {} {}", command.code, command.flag, command.opaque,
+                     command.version, static_cast<int>(command.language), command.remark,
+                     fmt::join(Fields(command), "|"));
+}
+
+// WIRE-19. At each place the header of a send is cut off, lacks a byte, or has one more.
+TEST(JsonHeader, ReadsTheSameWithAndWithoutShortcuts) {
+  const std::string send =
+      R"({"code":310,"extFields":{"a":"group","b":"a topic of some length","i":"WAIT\u0001true)"
+      R"(\u0002K\u0001\u0002","a":"\u0009"},"flag":0,"language":"JAVA","opaque":2147483647,)"
+      R"("serializeTypeCurrentRPC":"JSON","version":479,"language":"3"})";
+  EXPECT_EQ(Outcome(DecodeJsonHeader, send),
+            "310 0 2147483647 479 3  a=\t|b=a topic of some length|i=WAIT\1true\2K\1\2");
+  for (size_t at = 0; at <= send.size(); ++at) {
+    std::vector<std::string> headers = {send.substr(0, at), std::string(send).erase(at, 1)};
+    for (const char more : std::string_view(" \"'\\/,:{}-.09Aue\xc3")) {
+      headers.push_back(std::string(send).insert(at, 1, more));
+    }
+    for (const std::string& header : headers) {
+      ASSERT_EQ(Outcome(DecodeJsonHeader, header), Outcome(DecodeJsonHeaderByTokens, header))
+          << header;
+    }
+  }
+}
+
+// JSON-10. Every byte, at every place in a word of eight, in short and in long texts.
+TEST(JsonHeader, EscapesAsEveryJsonStringIsEscaped) {
+  for (const size_t size : {1, 7, 8, 17, 330, 3000}) {
+    for (int byte = 0; byte < 256; ++byte) {
+      for (size_t at = 0; at < std::min<size_t>(size, 9); ++at) {
+        std::string value(size, 'x');
+        value[at] = static_cast<char>(byte);
+        RemotingCommand command;
+        command.ext_fields.Set("k", value);
+        command.ext_fields.Set("l", value);
+        std::string quoted;
+        AppendJsonString(quoted, value);
+        ASSERT_THAT(EncodeFrame(command), HasSubstr(fmt::format(R"({{"k":{0},"l":{0}}})", quoted)));
+      }
+    }
+  }
 }
 
 RC_GTEST_PROP(RemotingCommandProperty, AFrameDecodesToWhatWasEncoded, ()) {

@@ -59,20 +59,22 @@ void VisitFields(V& v, const Names& names, SendMessageRequestHeader& header) {
   v.Optional(names.broker_name, header.broker_name);
 }
 
-const Names& NamesFor(RequestCode code) {
-  const bool is_long = code == RequestCode::kSendMessage || code == RequestCode::kSendReplyMessage;
-  return is_long ? kLong : kShort;
+// With names that are constants, each is compared without a call.
+template <const Names& kNames>
+[[gnu::flatten]] Result<SendMessageRequestHeader> DecodeNamed(const ExtFields& fields) {
+  Result<SendMessageRequestHeader> header;
+  HeaderReader reader(fields);
+  VisitFields(reader, kNames, *header);
+  if (!reader.ok()) header = Fail(reader.TakeError(kNames.header));
+  return header;
 }
 
 }  // namespace
 
 Result<SendMessageRequestHeader> DecodeSendMessageHeader(const RemotingCommand& command) {
-  const Names& names = NamesFor(command.request_code());
-  SendMessageRequestHeader header;
-  HeaderReader reader(command.ext_fields);
-  VisitFields(reader, names, header);
-  if (!reader.ok()) return Fail(reader.TakeError(names.header));
-  return header;
+  const RequestCode code = command.request_code();
+  const bool is_long = code == RequestCode::kSendMessage || code == RequestCode::kSendReplyMessage;
+  return is_long ? DecodeNamed<kLong>(command.ext_fields) : DecodeNamed<kShort>(command.ext_fields);
 }
 
 void EncodeSendMessageHeader(const SendMessageRequestHeader& header, ExtFields& out) {
