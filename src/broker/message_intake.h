@@ -25,7 +25,8 @@ class MessageIntake {
   // As MessageStore::PutAsync and Put.
   void PutAsync(store::MessageToStore message, Done done);
   Result<store::PutResult> Put(Context& ctx, store::MessageToStore message);
-  // For a message that has waited: it goes to its queue, whatever delay it names.
+  // For a message that has waited, or has been through Redirect: it goes to its queue, whatever
+  // delay it names.
   void PutDueAsync(store::MessageToStore message, Done done);
   // Messages next to each other, none of which waits for anything.
   void PutBatchAsync(std::vector<store::MessageToStore> messages, Done done);

@@ -26,10 +26,10 @@ using wire::ResponseCode;
 
 // A send between its arrival and its answer.
 struct SendProcessor::Work {
-  explicit Work(Request& from) : request(std::move(from)), response(request.Ok()) {}
+  Work(Request& from, const BrokerConfig& of) : request(std::move(from)), config(of) {}
 
   Request request;  // without its header fields and body
-  wire::RemotingCommand response;
+  const BrokerConfig& config;
   std::string topic;
   int32_t queue_id = 0;
   std::string transaction_id;
@@ -38,19 +38,43 @@ struct SendProcessor::Work {
   MessageType type = MessageType::kNormal;
   std::optional<wire::DataVersion> made_topic;  // the topics' version since then
 
+  wire::RemotingCommand Response(ResponseCode code, std::string remark = {}) const {
+    wire::RemotingCommand response = request.Refuse(code, std::move(remark));
+    response.ext_fields.Set(wire::kPropertyMsgRegion, config.region_id);
+    response.ext_fields.Set(wire::kPropertyTraceSwitch, config.trace_on);
+    return response;
+  }
   void Fail(ResponseCode code, std::string remark) {
-    response.code = static_cast<int32_t>(code);
-    response.remark = std::move(remark);
-    request.Reply(std::move(response));
+    request.Reply(Response(code, std::move(remark)));
   }
 };
 
-namespace {
+// What one pass over the properties of a send finds. The views are of its header.
+struct SendProcessor::SentProperties {
+  explicit SentProperties(std::string_view properties) {
+    for (const auto [name, value] : wire::PropertiesView(properties)) {
+      if (name == wire::kPropertyUniqKey) {
+        uniq_id = value;
+      } else if (name == wire::kPropertyWaitStoreMsgOk) {
+        waits_for_store = IsTrue(value);
+      } else if (name == wire::kPropertyTransactionPrepared) {
+        prepared = IsTrue(value);
+      } else if (name == wire::kPropertyDelayTimeLevel || name.starts_with("TIMER_") ||
+                 name.starts_with('_')) {
+        ordinary = false;
+      }
+    }
+  }
 
-void SetError(wire::RemotingCommand& response, ResponseCode code, std::string remark) {
-  response.code = static_cast<int32_t>(code);
-  response.remark = std::move(remark);
-}
+  std::string_view uniq_id;
+  bool waits_for_store = true;  // WAIT: the answer comes when the flush mode's promise holds
+  bool prepared = false;
+  // No name may ask for a delay, a timer, a priority, an order or a lite topic. The checks of
+  // those, which each read the properties again, are left out then.
+  bool ordinary = true;
+};
+
+namespace {
 
 // WAIT=true is what an absent property means: dropping it saves 10 bytes in every message.
 // Region, trace switch and cluster are the broker's to say, as in Java.
@@ -71,12 +95,6 @@ std::string StoredProperties(std::string_view sent, const BrokerConfig& config) 
   return kept;
 }
 
-// WAIT: without one, the answer comes when the promise of the flush mode holds.
-bool WaitsForStore(std::string_view properties) {
-  const auto wait = wire::PropertiesView(properties).Find(wire::kPropertyWaitStoreMsgOk);
-  return !wait.has_value() || IsTrue(wait);
-}
-
 constexpr std::string_view kIllegalRemark =
     "the message is illegal, maybe msg body or properties length not matched. msg body length "
     "limit "
@@ -86,13 +104,6 @@ constexpr std::string_view kIllegalRemark =
 size_t MostWaitingBytes(const BrokerConfig& config) {
   constexpr size_t kAtLeast = 32 << 20;
   return std::max(kAtLeast, 64 * static_cast<size_t>(config.max_message_size));
-}
-
-// Some clients set the bits of the sysFlag alone. Stored with them, a message is in no
-// ConsumeQueue.
-bool IsTransactional(const wire::SendMessageRequestHeader& header) {
-  return !wire::EntersConsumeQueue(header.sys_flag) ||
-         IsTrue(wire::PropertiesView(header.properties).Find(wire::kPropertyTransactionPrepared));
 }
 
 // The one that comes first counts, as in Java.
@@ -163,16 +174,14 @@ Answer SendProcessor::HandleSend(Request& request) {
 void SendProcessor::Take(Request& request) {
   auto header = wire::DecodeSendMessageHeader(request.command());
   Bytes body = request.TakeBody();
-  auto work = std::make_unique<Work>(request);
-  work->response.ext_fields.Set(wire::kPropertyMsgRegion, parts_.config.region_id);
-  work->response.ext_fields.Set(wire::kPropertyTraceSwitch, parts_.config.trace_on);
+  auto work = std::make_unique<Work>(request, parts_.config);
   if (!header.has_value()) {
     RMQ_REACHED("broker: a send can't be read");
     return work->Fail(ResponseCode::kSystemError, header.error().message());
   }
   // BROKER-94.
   const int64_t opens_at = parts_.config.start_accept_send_request_time;
-  if (parts_.runtime.clock().WallNow().ms < opens_at) {
+  if (opens_at > 0 && parts_.runtime.clock().WallNow().ms < opens_at) {
     return work->Fail(ResponseCode::kSystemError, fmt::format("broker unable to service, until {} "
                                                               "(startAcceptSendRequestTimeStamp)",
                                                               opens_at));
@@ -184,39 +193,41 @@ void SendProcessor::Take(Request& request) {
   }
   if (RefusedForLoad(*work)) return;
   const wire::DataVersion topics_before = parts_.topics.data_version();
-  const auto topic = CheckedTopic(*header, work->response);
-  if (!topic.has_value()) {
-    return work->request.Reply(std::move(work->response));
-  }
+  const wire::TopicConfig* topic = CheckedTopic(*header, *work);
+  if (topic == nullptr) return;
   if (parts_.topics.data_version() != topics_before) {
     work->made_topic = parts_.topics.data_version();
   }
   if (wire::IsRetryTopic(header->topic) || wire::IsDlqTopic(header->topic)) {
     DropWhatRetriesDoNotHave(*header);
   }
-  work->in_transaction = IsTransactional(*header);
+  const SentProperties sent(header->properties);
+  // Some clients set the bits of the sysFlag alone. Stored with them, a message is in no
+  // ConsumeQueue.
+  work->in_transaction = sent.prepared || !wire::EntersConsumeQueue(header->sys_flag);
   if (work->in_transaction && parts_.config.reject_transaction_message) {
     RMQ_REACHED("broker: a transaction is refused");
     return work->Fail(ResponseCode::kNoPermission,
                       fmt::format("the broker[{}] sending transaction message is forbidden",
                                   parts_.store_host.ip.ToString()));
   }
-  work->type = TypeOfMessage(header->properties, work->in_transaction);
+  work->type =
+      TypeOfMessage(sent.ordinary ? std::string_view() : header->properties, work->in_transaction);
   const bool batch = header->batch || work->request.code() == wire::RequestCode::kSendBatchMessage;
-  if (header->queue_id < 0) header->queue_id = AnyQueue((*topic)->write_queue_nums);
+  if (header->queue_id < 0) header->queue_id = AnyQueue(topic->write_queue_nums);
   if (parts_.config.enable_topic_message_type_check) {
-    std::string why = batch ? WhyBatchIsRefused(**topic, body.view())
-                            : WhyTypeIsRefused(**topic, header->properties, work->in_transaction);
+    std::string why = batch ? WhyBatchIsRefused(*topic, body.view())
+                            : WhyTypeIsRefused(*topic, header->properties, work->in_transaction);
     if (!why.empty()) return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
   }
-  if (!batch && !work->in_transaction) {
-    header->queue_id = QueueByPriority(header->properties, **topic).value_or(header->queue_id);
+  if (!batch && !work->in_transaction && !sent.ordinary) {
+    header->queue_id = QueueByPriority(header->properties, *topic).value_or(header->queue_id);
   }
   work->queue_id = header->queue_id;
   if (batch) {
-    StoreBatch(std::move(work), std::move(*header), std::move(body));
+    StoreBatch(std::move(work), *header, sent, std::move(body));
   } else {
-    StoreOne(std::move(work), std::move(*header), std::move(body));
+    StoreOne(std::move(work), *header, sent, std::move(body));
   }
 }
 
@@ -250,15 +261,14 @@ int32_t SendProcessor::AnyQueue(int32_t queue_count) {
 }
 
 // BROKER-1 to BROKER-4: permission, name, existence, queue id, in Java's order and with its codes.
-// On failure the response says why.
-Result<const wire::TopicConfig*> SendProcessor::CheckedTopic(wire::SendMessageRequestHeader& header,
-                                                             wire::RemotingCommand& response) {
+const wire::TopicConfig* SendProcessor::CheckedTopic(wire::SendMessageRequestHeader& header,
+                                                     Work& work) {
   const auto refuse = [&](ResponseCode code, std::string remark) {
-    SetError(response, code, std::move(remark));
-    return Fail(ErrorCode::kRejected);
+    work.Fail(code, std::move(remark));
+    return nullptr;
   };
-  const wire::TopicConfig* known = parts_.topics.Find(header.topic);
-  if (!parts_.config.writable() && known != nullptr && known->order) {
+  const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
+  if (!parts_.config.writable() && topic != nullptr && topic->order) {
     return refuse(ResponseCode::kNoPermission,
                   fmt::format("the broker[{}] sending message is forbidden",
                               parts_.store_host.ip.ToString()));
@@ -272,18 +282,18 @@ Result<const wire::TopicConfig*> SendProcessor::CheckedTopic(wire::SendMessageRe
     return refuse(ResponseCode::kNoPermission,
                   fmt::format("Sending message to topic[{}] is forbidden.", header.topic));
   }
-  if (wire::IsRetryTopic(header.topic) && !RedirectToDlq(header, response)) {
-    return Fail(ErrorCode::kRejected);
+  if (wire::IsRetryTopic(header.topic)) {
+    if (!RedirectToDlq(header, work)) return nullptr;
+    topic = parts_.topics.Find(header.topic);
   }
-  const WallTime now = parts_.runtime.clock().WallNow();
-  const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
   if (topic == nullptr && wire::IsRetryTopic(header.topic)) {
     RMQ_REACHED("broker: a send makes the retry topic of its group");
-    topic = &parts_.topics.CreateForGroup(header.topic, 1, header.unit_mode, now);
+    topic = &parts_.topics.CreateForGroup(header.topic, 1, header.unit_mode, parts_.now());
   } else if (topic == nullptr) {
     RMQ_REACHED("broker: a send needs a new topic");
     topic = parts_.topics.CreateForSend(header.topic, header.default_topic,
-                                        header.default_topic_queue_nums, header.unit_mode, now);
+                                        header.default_topic_queue_nums, header.unit_mode,
+                                        parts_.now());
   }
   if (topic == nullptr) {
     RMQ_REACHED("broker: a send to a topic that can't be made");
@@ -315,15 +325,14 @@ Result<const wire::TopicConfig*> SendProcessor::CheckedTopic(wire::SendMessageRe
 
 // A consumer's own re-send to %RETRY%group goes to %DLQ%group once it was tried often enough. Who
 // consumes in order sends only what it gives up; clients before 5.x with one try less. False:
-// refused, and the response says why.
-bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header,
-                                  wire::RemotingCommand& response) {
+// refused, and answered.
+bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work) {
   const std::string group = header.topic.substr(wire::kRetryTopicPrefix.size());
   const WallTime now = parts_.runtime.clock().WallNow();
   const wire::SubscriptionGroupConfig* config = parts_.groups.FindOrCreate(group, now);
   if (config == nullptr) {
-    SetError(response, ResponseCode::kSubscriptionGroupNotExist,
-             fmt::format("subscription group not exist, {}", group));
+    work.Fail(ResponseCode::kSubscriptionGroupNotExist,
+              fmt::format("subscription group not exist, {}", group));
     return false;
   }
   const int32_t limit = header.max_reconsume_times.value_or(config->retry_max_times);
@@ -354,35 +363,35 @@ store::MessageToStore SendProcessor::MessageOf(const wire::SendMessageRequestHea
   return message;
 }
 
-void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader header,
-                             Bytes body) {
-  if (auto why = WhyRefused(header.topic, header.properties, /*in_batch=*/false, parts_);
-      !why.empty()) {
-    return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
+void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                             const SentProperties& sent, Bytes body) {
+  if (!sent.ordinary) {
+    std::string why = WhyRefused(header.topic, header.properties, /*in_batch=*/false, parts_);
+    if (!why.empty()) return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
   }
-  if (!wire::PropertiesView(header.properties).Find(wire::kPropertyUniqKey).has_value()) {
-    wire::AppendProperty(header.properties, wire::kPropertyUniqKey, uniq_ids_.Next());
+  work->transaction_id = sent.uniq_id;
+  if (work->transaction_id.empty()) {
+    work->transaction_id = uniq_ids_.Next();
+    wire::AppendProperty(header.properties, wire::kPropertyUniqKey, work->transaction_id);
   }
-  const wire::PropertiesView properties(header.properties);
   store::MessageToStore message =
       MessageOf(header, work->request.connection()->peer(), std::move(body));
-  message.wait_store_ok = WaitsForStore(header.properties);
-  work->transaction_id = properties.Find(wire::kPropertyUniqKey).value_or("");
+  message.wait_store_ok = sent.waits_for_store;
   message.properties = StoredProperties(header.properties, parts_.config);
   if (work->in_transaction) Transactions::Prepare(message, header.producer_group);
-  if (MentionsTimer(message.properties)) {
+  if (!sent.ordinary) {
     intake_.Redirect(message);
     work->recall_handle = RecallHandleOf(message, parts_.config);
   }
   Began(*work, std::move(header.topic));
-  intake_.PutAsync(std::move(message),
-                   [this, work = std::move(work)](const Result<store::PutResult>& result) {
-                     Finish(*work, result);
-                   });
+  intake_.PutDueAsync(std::move(message),
+                      [this, work = std::move(work)](const Result<store::PutResult>& result) {
+                        Finish(*work, result);
+                      });
 }
 
-void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader header,
-                               Bytes body) {
+void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                               const SentProperties& sent, Bytes body) {
   if (wire::IsRetryTopic(header.topic)) {
     RMQ_REACHED("broker: a batch for a retry topic is refused");
     return work->Fail(ResponseCode::kMessageIllegal, "batch request does not support retry group");
@@ -414,12 +423,11 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
     const auto at = static_cast<size_t>((*record)->body.data() - body.data());
     message.body = (*record)->body.empty() ? Bytes() : body.Sub(at, (*record)->body.size());
     message.flag = (*record)->flag;
+    message.wait_store_ok = sent.waits_for_store;
     message.properties = StoredProperties((*record)->properties, parts_.config);
     messages.push_back(std::move(message));
   }
   if (messages.empty()) return work->Fail(ResponseCode::kMessageIllegal, "the batch is empty");
-  const bool wait = WaitsForStore(header.properties);
-  for (store::MessageToStore& message : messages) message.wait_store_ok = wait;
   Began(*work, std::move(header.topic));
   // No batchUniqId in the answer: with it, clients take the batch for one message.
   intake_.PutBatchAsync(std::move(messages),
@@ -473,23 +481,25 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
   }
   header.queue_id = work.queue_id;
   header.queue_offset = result->queue_offset.value;
-  header.transaction_id = work.transaction_id;
-  header.recall_handle = work.recall_handle;
-  wire::EncodeHeader(header, work.response.ext_fields);
-  work.response.code = static_cast<int32_t>(code);
+  header.transaction_id = std::move(work.transaction_id);
+  header.recall_handle = std::move(work.recall_handle);
+  wire::RemotingCommand response = work.Response(code);
+  wire::EncodeHeader(header, response.ext_fields);
   parts_.traffic_stats.Stored(work.topic, work.type,
                               {.messages = std::max<size_t>(result->batch_offsets.size(), 1),
                                .bytes = static_cast<uint64_t>(result->size_bytes)});
-  if (work.made_topic.has_value() && !parts_.gate.closed()) return ReplyWhenAnnounced(work);
-  work.request.Reply(std::move(work.response));
+  if (work.made_topic.has_value() && !parts_.gate.closed()) {
+    return ReplyWhenAnnounced(work, std::move(response));
+  }
+  work.request.Reply(std::move(response));
 }
 
 // BROKER-68.
-void SendProcessor::ReplyWhenAnnounced(Work& work) {
+void SendProcessor::ReplyWhenAnnounced(Work& work, wire::RemotingCommand response) {
   parts_.runtime.executor().Spawn(
       parts_.gate, "announce topic",
       [this, version = *work.made_topic, request = std::move(work.request),
-       response = std::move(work.response)](Context& ctx) mutable {
+       response = std::move(response)](Context& ctx) mutable {
         parts_.announcements.Wait(ctx, version);
         request.Reply(std::move(response));
       });

@@ -24,19 +24,22 @@ class SendProcessor {
 
  private:
   struct Work;
+  struct SentProperties;
   void Take(Request& request);
-  Result<const wire::TopicConfig*> CheckedTopic(wire::SendMessageRequestHeader& header,
-                                                wire::RemotingCommand& response);
+  // Null: refused, and answered.
+  const wire::TopicConfig* CheckedTopic(wire::SendMessageRequestHeader& header, Work& work);
   // BROKER-63, BROKER-9. True: it is answered.
   bool RefusedForLoad(Work& work);
-  bool RedirectToDlq(wire::SendMessageRequestHeader& header, wire::RemotingCommand& response);
+  bool RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work);
   store::MessageToStore MessageOf(const wire::SendMessageRequestHeader& header, Endpoint peer,
                                   Bytes body) const;
-  void StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader header, Bytes body);
-  void StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader header, Bytes body);
+  void StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                const SentProperties& sent, Bytes body);
+  void StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                  const SentProperties& sent, Bytes body);
   void Began(Work& work, std::string topic);
   void Finish(Work& work, const Result<store::PutResult>& result);
-  void ReplyWhenAnnounced(Work& work);
+  void ReplyWhenAnnounced(Work& work, wire::RemotingCommand response);
   int32_t AnyQueue(int32_t queue_count);
 
   BrokerParts& parts_;
