@@ -7,7 +7,6 @@
 #include "base/marks.h"
 #include "broker/offset_processor.h"
 #include "broker/replication.h"
-#include "wire/message.h"
 
 namespace rmq::broker {
 
@@ -335,9 +334,12 @@ void PullProcessor::Pull(PullRequest pull) {
                         .queue_id = pull.header.queue_id,
                         .from = QueueOffset{pull.header.queue_offset},
                         .max_count = pull.header.max_msg_nums,
-                        .filter = &filter};
-  const Result<store::GetResult> got = parts_.store.TryGet(get);
-  if (got.has_value() || got.error().code() != ErrorCode::kWouldBlock) return Reply(pull, got);
+                        .filter = &filter,
+                        .joined = true};
+  Result<store::GetResult> got = parts_.store.TryGet(get);
+  if (got.has_value() || got.error().code() != ErrorCode::kWouldBlock) {
+    return Reply(pull, std::move(got));
+  }
   RMQ_REACHED("broker: a pull has to read the disk");
   Request request = std::move(pull.request);
   (void)dispatcher_.InFiber(
@@ -347,19 +349,19 @@ void PullProcessor::Pull(PullRequest pull) {
         const SelectorFilter cold_filter(pull.selector);
         get.topic = pull.header.topic;
         get.filter = &cold_filter;
-        const Result<store::GetResult> read = ReadCold(ctx, *pull.request.connection(), get);
+        Result<store::GetResult> read = ReadCold(ctx, *pull.request.connection(), get);
         // Messages may have come while it read: only a look that did not suspend may be held.
         if (read.has_value() && read->status != GetStatus::kFound) {
-          const Result<store::GetResult> again = parts_.store.TryGet(get);
+          Result<store::GetResult> again = parts_.store.TryGet(get);
           RMQ_SOMETIMES("broker: messages came while a pull read the disk",
                         again.has_value() && again->status == GetStatus::kFound);
           if (again.has_value()) {
-            Reply(pull, again);
+            Reply(pull, std::move(again));
             return remoting::kAnswersItself;
           }
           pull.may_suspend = false;
         }
-        Reply(pull, read);
+        Reply(pull, std::move(read));
         return remoting::kAnswersItself;
       });
 }
@@ -376,7 +378,7 @@ Result<store::GetResult> PullProcessor::ReadCold(Context& ctx, remoting::Connect
   }
 }
 
-void PullProcessor::Reply(PullRequest& pull, const Result<store::GetResult>& got) {
+void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
   if (!got.has_value()) {
     RMQ_REACHED("broker: a pull fails");
     return Refuse(pull, ResponseCodeOf(got.error()), got.error().ToString());
@@ -400,13 +402,13 @@ void PullProcessor::Reply(PullRequest& pull, const Result<store::GetResult>& got
                                       .max_offset = got->max.value},
       response.ext_fields);
   if (code == ResponseCode::kPullNotFound) return ReplyNotFound(pull, std::move(response));
-  parts_.traffic_stats.Read(
-      pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
-      {.messages = got->messages.size(), .bytes = static_cast<uint64_t>(got->total_bytes)},
-      got->next_begin);
+  parts_.traffic_stats.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
+                            {.messages = static_cast<uint64_t>(got->message_count),
+                             .bytes = static_cast<uint64_t>(got->total_bytes)},
+                            got->next_begin);
   if (!got->messages.empty()) NoteReader(parts_, pull, got->next_begin);
   if (parts_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
-  pull.request.Reply(std::move(response), got->messages);
+  pull.request.Reply(std::move(response), std::move(got->messages));
 }
 
 // HA-50: a reader of messages that are in no memory is sent to a slave.
@@ -416,19 +418,16 @@ int64_t PullProcessor::NextBroker(const wire::PullMessageRequestHeader& header,
     return 0;
   if (parts_.role.master() && !parts_.replication.has_replicas()) return 0;
   const wire::SubscriptionGroupConfig* group = parts_.groups.Find(header.consumer_group);
-  const auto newest = wire::DecodeStoredMessage(got.messages.back().view());
-  if (group == nullptr || !newest.has_value()) return 0;
-  return parts_.store.InMemory(newest->physical_offset) ? group->broker_id
-                                                        : group->which_broker_when_consume_slowly;
+  if (group == nullptr) return 0;
+  return parts_.store.InMemory(got.last_offset) ? group->broker_id
+                                                : group->which_broker_when_consume_slowly;
 }
 
 // BROKER-97: old messages come from the disk, and push the newest out of the system's memory.
 void PullProcessor::DisableIfSlow(const wire::PullMessageRequestHeader& header,
                                   const store::GetResult& got) {
   if (got.messages.empty()) return;
-  const auto newest = wire::DecodeStoredMessage(got.messages.back().view());
-  if (!newest.has_value()) return;
-  const int64_t behind = parts_.store.Stats().readable_offset - newest->physical_offset;
+  const int64_t behind = parts_.store.Stats().readable_offset - got.last_offset;
   const wire::SubscriptionGroupConfig* group = parts_.groups.Find(header.consumer_group);
   if (behind <= parts_.config.consumer_fallbehind_threshold || group == nullptr) return;
   RMQ_LOG(parts_.runtime.log(), kWarn, "broker",

@@ -41,7 +41,7 @@ class PullProcessor {
   void Pull(PullRequest pull);
   Result<store::GetResult> ReadCold(Context& ctx, remoting::Connection& reader,
                                     const store::GetRequest& get);
-  void Reply(PullRequest& pull, const Result<store::GetResult>& got);
+  void Reply(PullRequest& pull, Result<store::GetResult> got);
   void ReplyNotFound(PullRequest& pull, wire::RemotingCommand response);
   static void Refuse(PullRequest& pull, wire::ResponseCode code, std::string remark);
 

@@ -49,6 +49,7 @@ rmq_test(NAME store_test
   SRCS
     hot_tail_test.cc
     index_file_test.cc
+    message_reader_test.cc
     message_store_test.cc
     store_failure_test.cc
     store_format_test.cc

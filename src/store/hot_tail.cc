@@ -10,6 +10,22 @@ void HotTail::Reset(CommitLogOffset at) {
   segments_.clear();
   allocated_bytes_ = 0;
   end_ = at;
+  lag_ = 0;
+  ++resets_;
+}
+
+// A reader that is further behind than `most_bytes_` gains nothing from a longer tail.
+void HotTail::NoteReader(CommitLogOffset at) {
+  const int64_t lag = end_ - at;
+  if (lag > most_bytes_ || 2 * lag < KeptBytes()) return;
+  lag_ = lag;
+  lag_noted_ = end_;
+}
+
+// A lag counts until the longest tail has been filled four times since.
+int64_t HotTail::KeptBytes() const {
+  const int64_t lag = end_ - lag_noted_ < 4 * most_bytes_ ? lag_ : 0;
+  return std::min(std::max(2 * lag, kLeastBytes), most_bytes_);
 }
 
 CommitLogOffset HotTail::begin() const {
@@ -57,7 +73,7 @@ void HotTail::Trim(CommitLogOffset keep_from) {
   while (segments_.size() > 1) {
     const Segment& oldest = segments_.front();
     const auto size = static_cast<int64_t>(oldest.block.size());
-    if (allocated_bytes_ - size < keep_bytes_ || oldest.end() > keep_from) return;
+    if (allocated_bytes_ - size < KeptBytes() || oldest.end() > keep_from) return;
     allocated_bytes_ -= size;
     segments_.pop_front();
   }

@@ -25,12 +25,20 @@ namespace rmq::store {
 
 class HotTail {
  public:
-  // Keeps at least the newest `keep_bytes`, in blocks of `segment_size` (more for larger records).
-  HotTail(int64_t keep_bytes, size_t segment_size)
-      : keep_bytes_(keep_bytes), segment_size_(segment_size) {}
+  // So much is kept without a reader that lags, unless `most_bytes` is less.
+  static constexpr int64_t kLeastBytes = 8 << 20;
+
+  // Keeps as much as its readers need, up to the newest `most_bytes` (STORE-14), in blocks of
+  // `segment_size` (more for larger records).
+  HotTail(int64_t most_bytes, size_t segment_size)
+      : most_bytes_(most_bytes), segment_size_(segment_size) {}
 
   // Nothing is in memory, and the next record goes to `at`.
   void Reset(CommitLogOffset at);
+  // How often that has happened. Readable bytes of the log are replaced by others only then.
+  uint64_t resets() const { return resets_; }
+  // A reader has asked for the log at `at`, be it in memory or not.
+  void NoteReader(CommitLogOffset at);
 
   // Room for the next `size` bytes of the log, one behind the other in memory. The caller fills it.
   std::span<std::byte> Extend(size_t size);
@@ -64,12 +72,16 @@ class HotTail {
   };
   const Segment* Find(CommitLogOffset at) const;
   void AddSegment(size_t size);
+  int64_t KeptBytes() const;
 
-  const int64_t keep_bytes_;
+  const int64_t most_bytes_;
   const size_t segment_size_;
   std::deque<Segment> segments_;
   CommitLogOffset end_;
   int64_t allocated_bytes_ = 0;
+  uint64_t resets_ = 0;
+  int64_t lag_ = 0;            // of the reader that was furthest behind lately
+  CommitLogOffset lag_noted_;  // end() at that time
 };
 
 }  // namespace rmq::store

@@ -27,7 +27,7 @@ std::string Read(const HotTail& tail, int64_t at, size_t size) {
 
 // STORE-14.
 TEST(HotTail, ReadsWhatWasAppendedUntilItIsTrimmed) {
-  HotTail tail(/*keep_bytes=*/20, /*segment_size=*/10);
+  HotTail tail(/*most_bytes=*/20, /*segment_size=*/10);
   tail.Reset(CommitLogOffset{100});
   for (const auto* text : {"aaaa", "bbbb", "cccc", "dddd", "eeee", "ffff"}) Append(tail, text);
   EXPECT_EQ(tail.end().value, 124);
@@ -43,6 +43,28 @@ TEST(HotTail, ReadsWhatWasAppendedUntilItIsTrimmed) {
   EXPECT_EQ(tail.begin().value, 108);
   EXPECT_EQ(Read(tail, 100, 4), "none");
   EXPECT_EQ(held.text(), "aaaa");  // Views outlive the tail's interest.
+}
+
+// STORE-14.
+TEST(HotTail, IsAsLongAsItsReadersLagAndShrinksWithoutThem) {
+  constexpr int64_t kMiB = 1 << 20;
+  HotTail tail(/*most_bytes=*/64 * kMiB, /*segment_size=*/kMiB);
+  tail.Reset({});
+  // Appends so many MiB with a reader `lag` MiB behind; returns the MiB in memory.
+  const auto append = [&](int count, int64_t lag) {
+    for (int i = 0; i < count; ++i) {
+      tail.Extend(kMiB);
+      tail.NoteReader(tail.end() + -lag * kMiB);
+      tail.Trim(tail.end());
+    }
+    return tail.allocated_bytes() / kMiB;
+  };
+  EXPECT_EQ(append(100, /*lag=*/1), 8);
+  EXPECT_EQ(append(100, /*lag=*/65), 8);
+  EXPECT_EQ(append(300, /*lag=*/12), 24);
+  EXPECT_EQ(append(100, /*lag=*/50), 64);
+  EXPECT_EQ(append(200, /*lag=*/1), 64);
+  EXPECT_EQ(append(100, /*lag=*/1), 8);
 }
 
 TEST(HotTail, TrimKeepsWhatIsNotWrittenYet) {

@@ -253,7 +253,7 @@ Result<GetResult> LocalMessageStore::Counted(Result<GetResult> result) {
   if (!result.has_value()) return result;
   const bool found = result->status == GetStatus::kFound;
   ++(found ? state_.counters.get_found_count : state_.counters.get_missed_count);
-  state_.counters.get_message_count += result->messages.size();
+  state_.counters.get_message_count += result->message_count;
   return result;
 }
 

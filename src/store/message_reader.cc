@@ -14,7 +14,9 @@
 namespace rmq::store {
 namespace {
 
-constexpr size_t kUnitsPerRead = 64;
+constexpr size_t kUnitsPerRead = 256;
+// Between two messages of one read. To copy more costs more than a read of its own.
+constexpr int64_t kWidestGap = 8 << 10;
 constexpr int32_t kLargeMessage = 16 << 20;
 // Up to the store time, with IPv6 hosts.
 constexpr size_t kTimeHeadSize = 76;
@@ -28,6 +30,25 @@ bool IsPlaceOfTagsCode(int64_t tags_code) {
 // A lost sector reads as zeros. Such an entry has no valid size, and its tags code means nothing.
 bool LooksLikeUnit(const ConsumeQueueUnit& unit) {
   return unit.size >= static_cast<int32_t>(wire::kMinStoredMessageSize);
+}
+
+// The first step of filtering.
+bool MayMatch(const MessageFilter* filter, const ConsumeQueueUnit& unit) {
+  return filter == nullptr || IsPlaceOfTagsCode(unit.tags_code) || !LooksLikeUnit(unit) ||
+         filter->MatchesTagsCode(unit.tags_code);
+}
+
+// Where the messages end that are worth one read with `first`. The units of `ahead` may be damaged.
+CommitLogOffset EndOfNeighbours(const ConsumeQueueUnit& first,
+                                std::span<const ConsumeQueueUnit> ahead,
+                                const MessageFilter* filter) {
+  CommitLogOffset end = first.offset + first.size;
+  for (const ConsumeQueueUnit& unit : ahead) {
+    if (!LooksLikeUnit(unit) || unit.offset < end || unit.offset - end > kWidestGap) break;
+    if (unit.offset - first.offset + unit.size > RecordReader::kLargestRead) break;
+    if (MayMatch(filter, unit)) end = unit.offset + unit.size;
+  }
+  return end;
 }
 
 }  // namespace
@@ -63,22 +84,31 @@ Result<void> MessageReader::CheckRecord(const GetRequest& request, QueueOffset a
                           at.value, request.topic, request.queue_id));
 }
 
-Result<Bytes> MessageReader::Checked(Context* ctx, const GetRequest& request, QueueOffset at,
-                                     const ConsumeQueueUnit& unit, RecordReader::Block& block) {
+Result<void> MessageReader::Load(Context* ctx, const GetRequest& request,
+                                 const ConsumeQueueUnit& unit, Cursor& cursor) {
+  RMQ_TRY(CheckSize(ctx, unit));
+  const bool reads_file = ctx != nullptr && unit.offset < state_.hot.begin();
+  return records_.Load(
+      ctx, unit.offset, static_cast<size_t>(unit.size), cursor.block,
+      reads_file ? EndOfNeighbours(unit, cursor.ahead, request.filter) : unit.offset);
+}
+
+Result<Slice> MessageReader::Checked(Context* ctx, const GetRequest& request, QueueOffset at,
+                                     const ConsumeQueueUnit& unit, Cursor& cursor) {
   if (!LooksLikeUnit(unit) || unit.offset < state_.log->min_offset() ||
       unit.offset > state_.readable || unit.size > state_.readable - unit.offset) {
     RMQ_REACHED("store: a unit points outside the log");
     return Fail(ErrorCode::kCorruption, fmt::format("{} queue {}: entry {} points outside the log",
                                                     request.topic, request.queue_id, at.value));
   }
-  const bool hot = unit.offset >= state_.hot.begin();
-  RMQ_TRY(CheckSize(ctx, unit));
-  RMQ_TRY(Bytes record, records_.Read(ctx, unit.offset, static_cast<size_t>(unit.size), block));
-  RMQ_TRY(CheckRecord(request, at, unit, record.view()));
-  if (hot) return record;
+  const auto size = static_cast<size_t>(unit.size);
+  if (!cursor.block.Holds(unit.offset, size)) RMQ_TRY(Load(ctx, request, unit, cursor));
+  const Slice record = cursor.block.View(unit.offset, size);
+  RMQ_TRY(CheckRecord(request, at, unit, record));
+  if (!cursor.block.from_file) return record;
   // The disk may have changed any bit.
   const Result<wire::StoredMessage> message =
-      wire::DecodeStoredMessage(record.view(), {.verify_crc = true});
+      wire::DecodeStoredMessage(record, {.verify_crc = true});
   if (!message.has_value()) {
     RMQ_REACHED("store: a message was damaged by the disk");
     return Fail(WithContext(message.error(), state_.log->Place(unit.offset)));
@@ -99,19 +129,27 @@ Result<Bytes> MessageReader::Checked(Context* ctx, const GetRequest& request, Qu
                                                   request.topic, request.queue_id, at.value));
 }
 
-Result<std::optional<Bytes>> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
-                                                      const ConsumeQueueStore::QueueRef& queue,
-                                                      QueueOffset at, const ConsumeQueueUnit& unit,
-                                                      RecordReader::Block& block) {
-  Result<Bytes> record = Checked(ctx, request, at, unit, block);
-  if (record.has_value()) return std::move(*record);
+Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
+                                       const ConsumeQueueStore::QueueRef& queue, QueueOffset at,
+                                       const ConsumeQueueUnit& unit, Cursor& cursor) {
+  Result<Slice> record = Checked(ctx, request, at, unit, cursor);
+  if (record.has_value()) return record;
+  if (record.error().code() == ErrorCode::kCorruption) {
+    records_.ForgetShared();
+    if (cursor.block.shared) {  // The file may have been mended since.
+      cursor.block = {};
+      record = Checked(ctx, request, at, unit, cursor);
+      if (record.has_value()) return record;
+      records_.ForgetShared();
+    }
+  }
   RMQ_SOMETIMES("store: a message expired while it was read", at < queue->min());
   // It expired while this waited for the disk.
-  if (at < queue->min()) return std::optional<Bytes>();
+  if (at < queue->min()) return Slice();
   if (record.error().code() != ErrorCode::kCorruption) return Fail(std::move(record).error());
   if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
-  const auto skip = [&]() -> Result<std::optional<Bytes>> {
-    if (ctx->Now() >= state_.damage_noted + state_.mending_time) return std::nullopt;
+  const auto skip = [&]() -> Result<Slice> {
+    if (ctx->Now() >= state_.damage_noted + state_.mending_time) return Slice();
     return Fail(ErrorCode::kUnavailable,
                 fmt::format("{}: damaged, and being fetched from a replica",
                             state_.log->Place(unit.offset)));
@@ -122,12 +160,11 @@ Result<std::optional<Bytes>> MessageReader::MessageOf(Context* ctx, const GetReq
     RMQ_REACHED("store: a light queue goes on without a message");
     RMQ_LOG(state_.runtime.log(), kError, "store", "unit {} of {} is skipped: {}", at.value,
             request.topic, record.error().message());
-    return std::optional<Bytes>();
+    return Slice();
   }
   RMQ_TRY(const auto right, search_.Correct(*ctx, queue, at, unit, record.error()));
   if (!right.has_value()) return skip();
-  RMQ_TRY(Bytes found, Checked(ctx, request, at, *right, block));
-  return found;
+  return Checked(ctx, request, at, *right, cursor);
 }
 
 // Collects the messages of one Get, and knows when it has enough.
@@ -143,9 +180,11 @@ class MessageReader::Collector {
 
   bool ExaminedEnough(QueueOffset at) const { return at - request_.from >= max_examined_; }
 
+  bool HasAsManyAsAsked() const { return result_.message_count >= std::max(request_.max_count, 1); }
+
   // Java's isTheBatchFull: a reader of old messages gets fewer of them at a time.
   bool Full(const ConsumeQueueUnit& unit) const {
-    const auto count = static_cast<int64_t>(result_.messages.size());
+    const int64_t count = result_.message_count;
     if (count == 0) return false;
     const StoreOptions& options = state_.options;
     const bool hot = state_.InMemory(unit.offset);
@@ -158,9 +197,27 @@ class MessageReader::Collector {
            count >= max_count;
   }
 
-  void Add(Bytes record) {
-    result_.total_bytes += static_cast<int64_t>(record.size());
-    result_.messages.push_back(std::move(record));
+  // `record` is a view of `block`.
+  void Add(const RecordReader::Block& block, Slice record) {
+    const auto at = static_cast<size_t>(record.data() - block.bytes.data());
+    const bool same_block =
+        block.bytes.data() == block_.data() && block.bytes.size() == block_.size();
+    if (!request_.joined || !same_block || at != run_end_) {
+      EndRun();
+      if (!same_block) block_ = block.bytes;
+      run_begin_ = at;
+    }
+    run_end_ = at + record.size();
+    ++result_.message_count;
+    result_.last_offset = block.begin + static_cast<int64_t>(at);
+    result_.total_bytes += std::ssize(record);
+  }
+
+  // Puts the newest messages into the result.
+  void EndRun() {
+    if (run_begin_ == run_end_) return;
+    result_.messages.push_back(block_.Sub(run_begin_, run_end_ - run_begin_));
+    run_begin_ = run_end_;
   }
 
  private:
@@ -169,6 +226,10 @@ class MessageReader::Collector {
   GetResult& result_;
   const int64_t max_bytes_;
   const int64_t max_examined_;
+  // The run of neighbours that is not in the result yet, as a range of a block.
+  Bytes block_;
+  size_t run_begin_ = 0;
+  size_t run_end_ = 0;
 };
 
 // The second step of filtering: a queue entry that was damaged has matched nothing yet, and some
@@ -218,20 +279,21 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
   }
 
   Collector collector(state_, request, result);
-  RecordReader::Block block;
+  Cursor cursor;
   std::vector<ConsumeQueueUnit> units;
   GetStatus missed = GetStatus::kNoMatchedMessage;
   bool enough = false;
-  while (!enough && result.next_begin < result.max &&
+  while (!enough && result.next_begin < result.max && !collector.HasAsManyAsAsked() &&
          !collector.ExaminedEnough(result.next_begin)) {
     units.clear();
-    const auto wanted = static_cast<size_t>(
-        std::clamp<int64_t>(request.max_count - static_cast<int64_t>(result.messages.size()), 1,
-                            static_cast<int64_t>(kUnitsPerRead)));
+    const auto wanted = static_cast<size_t>(std::clamp<int64_t>(
+        int64_t{request.max_count} - result.message_count, 1, static_cast<int64_t>(kUnitsPerRead)));
+    units.reserve(wanted);
+    const uint64_t resets = state_.hot.resets();
     Result<void> found = state_.queues->Read(ctx, queue, result.next_begin, wanted, units);
     if (!found.has_value() && units.empty()) {
       // As with a bad sector of the log.
-      if (ctx == nullptr || result.messages.empty()) return Fail(std::move(found).error());
+      if (ctx == nullptr || result.message_count == 0) return Fail(std::move(found).error());
       RMQ_REACHED("store: a read ends in front of units that can't be read");
       break;
     }
@@ -240,16 +302,16 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
       missed = GetStatus::kOffsetFoundNull;
       break;
     }
+    if (resets != state_.hot.resets()) cursor.block = {};  // The log was cut meanwhile.
+    cursor.ahead = units;
     for (const ConsumeQueueUnit& unit : units) {
+      cursor.ahead = cursor.ahead.subspan(1);
       enough = collector.ExaminedEnough(result.next_begin) || collector.Full(unit);
       if (enough) break;
       const QueueOffset at = result.next_begin;
       // Not by its place in the log: that may be wrong.
       const bool gone = unit.hole() || at < queue->min();
-      const bool matches =
-          !gone && (request.filter == nullptr || IsPlaceOfTagsCode(unit.tags_code) ||
-                    !LooksLikeUnit(unit) || request.filter->MatchesTagsCode(unit.tags_code));
-      if (!matches) {
+      if (gone || !MayMatch(request.filter, unit)) {
         if (gone) {
           missed = GetStatus::kMessageWasRemoving;
         } else {
@@ -258,28 +320,28 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
         result.next_begin = at + 1;
         continue;
       }
-      Result<std::optional<Bytes>> read = MessageOf(ctx, request, queue, at, unit, block);
+      Result<Slice> read = MessageOf(ctx, request, queue, at, unit, cursor);
       if (!read.has_value()) {
         // What lies in front of a bad sector needn't wait for it. Without a Context somebody comes
         // back with one.
-        enough = ctx != nullptr && !result.messages.empty();
+        enough = ctx != nullptr && result.message_count > 0;
         if (!enough) return Fail(std::move(read).error());
         RMQ_REACHED("store: a read ends in front of what can't be read");
         break;
       }
-      std::optional<Bytes> record = std::move(*read);
       result.next_begin = at + 1;
-      if (!record.has_value()) {
+      if (read->empty()) {
         missed = GetStatus::kMessageWasRemoving;
         continue;
       }
-      if (request.filter != nullptr && !Matches(*request.filter, unit, record->view())) {
+      if (request.filter != nullptr && !Matches(*request.filter, unit, *read)) {
         ++result.filtered_count;
         continue;
       }
-      collector.Add(std::move(*record));
+      collector.Add(cursor.block, *read);
     }
   }
+  collector.EndRun();
   RMQ_TRY(state_.CheckUsable());
   result.status = result.messages.empty() ? missed : GetStatus::kFound;
   return result;
@@ -315,10 +377,9 @@ Result<Bytes> MessageReader::MessageAt(Context& ctx, CommitLogOffset offset) {
       peeked->total_size > state_.log->SpaceLeft(offset)) {
     return damaged("impossible total size");
   }
-  const bool hot = offset >= state_.hot.begin();
   RMQ_TRY(Bytes record, records_.Read(&ctx, offset, peeked->total_size, block));
   const Result<wire::StoredMessage> message =
-      wire::DecodeStoredMessage(record.view(), {.verify_crc = !hot});
+      wire::DecodeStoredMessage(record.view(), {.verify_crc = block.from_file});
   RMQ_TRY(state_.CheckUsable());
   if (message.has_value()) return record;
   RMQ_REACHED("store: a message asked for by its place is damaged");

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <vector>
 
 #include "base/bytes.h"
@@ -45,12 +46,20 @@ class MessageReader {
   Result<void> CheckSize(Context* ctx, const ConsumeQueueUnit& unit);
   Result<void> CheckRecord(const GetRequest& request, QueueOffset at, const ConsumeQueueUnit& unit,
                            Slice record) const;
-  Result<Bytes> Checked(Context* ctx, const GetRequest& request, QueueOffset at,
-                        const ConsumeQueueUnit& unit, RecordReader::Block& block);
+  // One Get's place in the log.
+  struct Cursor {
+    RecordReader::Block block;
+    std::span<const ConsumeQueueUnit> ahead;  // the units behind the one that is read
+  };
+  Result<void> Load(Context* ctx, const GetRequest& request, const ConsumeQueueUnit& unit,
+                    Cursor& cursor);
+  // The views of these two are of `cursor.block`.
+  Result<Slice> Checked(Context* ctx, const GetRequest& request, QueueOffset at,
+                        const ConsumeQueueUnit& unit, Cursor& cursor);
   // Empty: the message is lost, which has been reported.
-  Result<std::optional<Bytes>> MessageOf(Context* ctx, const GetRequest& request,
-                                         const ConsumeQueueStore::QueueRef& queue, QueueOffset at,
-                                         const ConsumeQueueUnit& unit, RecordReader::Block& block);
+  Result<Slice> MessageOf(Context* ctx, const GetRequest& request,
+                          const ConsumeQueueStore::QueueRef& queue, QueueOffset at,
+                          const ConsumeQueueUnit& unit, Cursor& cursor);
   struct Dated {
     QueueOffset at;
     WallTime time;  // of storing

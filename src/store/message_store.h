@@ -118,6 +118,8 @@ struct GetRequest {
   // The first message is returned whatever its size. The transfer limits of StoreOptions apply too.
   int64_t max_bytes = int64_t{128} << 20;
   const MessageFilter* filter = nullptr;  // null: all messages
+  // Messages that are neighbours in the log and in memory come as one element of the result.
+  bool joined = false;
 };
 
 struct GetResult {
@@ -126,6 +128,8 @@ struct GetResult {
   QueueOffset min;
   QueueOffset max;
   std::vector<Bytes> messages;  // stored messages, in the order of the queue
+  int32_t message_count = 0;    // more than messages.size() if some are joined
+  CommitLogOffset last_offset;  // of the last of them
   int64_t total_bytes = 0;
   int32_t filtered_count = 0;  // examined, and not for this reader
 };

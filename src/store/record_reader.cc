@@ -10,49 +10,92 @@
 namespace rmq::store {
 namespace {
 
-constexpr int64_t kSmallestColdRead = 8 << 10;
-constexpr int64_t kLargestColdRead = 64 << 10;
+// Read beyond what was asked for: the next messages of this and of other queues are there.
+constexpr int64_t kReadAlong = 8 << 10;
+constexpr size_t kMostSharedBlocks = 32;
 
 }  // namespace
 
 Result<Bytes> RecordReader::Read(Context* ctx, CommitLogOffset at, size_t size, Block& block) {
-  if (std::optional<Bytes> hot = state_.hot.Read(at, size)) return std::move(*hot);
-  if (at >= block.begin &&
-      at + static_cast<int64_t>(size) <= block.begin + static_cast<int64_t>(block.bytes.size())) {
-    return block.bytes.Sub(static_cast<size_t>(at - block.begin), size);
+  RMQ_TRY(Load(ctx, at, size, block));
+  return block.bytes.Sub(static_cast<size_t>(at - block.begin), size);
+}
+
+// A block has nothing beyond `size` that is not readable yet: that may still change.
+Result<void> RecordReader::Load(Context* ctx, CommitLogOffset at, size_t size, Block& block,
+                                std::optional<CommitLogOffset> until) {
+  if (block.Holds(at, size)) return {};
+  const int64_t readable = std::max(static_cast<int64_t>(size), state_.readable - at);
+  if (until.has_value()) state_.hot.NoteReader(at);
+  if (const Slice hot = state_.hot.View(at); !hot.empty() && hot.size() >= size) {
+    const auto length = static_cast<size_t>(std::min<int64_t>(std::ssize(hot), readable));
+    block = {.begin = at, .bytes = state_.hot.Read(at, length).value()};
+    return {};
   }
   if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
+  if (const Block* shared = until.has_value() ? FindShared(at, size) : nullptr) {
+    RMQ_REACHED("store: a reader finds what another has read");
+    block = *shared;
+    block.shared = true;
+    return {};
+  }
+  const int64_t wanted = std::max(static_cast<int64_t>(size), until.value_or(at) - at + kReadAlong);
+  const uint64_t resets = state_.hot.resets();
+  RMQ_TRY(block, ReadFile(*ctx, at, size, std::min(wanted, readable)));
+  if (until.has_value() && resets == state_.hot.resets()) Share(block);
+  return {};
+}
+
+const RecordReader::Block* RecordReader::FindShared(CommitLogOffset at, size_t size) {
+  if (shared_in_ != state_.hot.resets()) ForgetShared();
+  const auto found =
+      std::ranges::find_if(shared_, [&](const Block& block) { return block.Holds(at, size); });
+  return found == shared_.end() ? nullptr : &*found;
+}
+
+// They take no more than a sixteenth of what the hot tail may.
+void RecordReader::Share(const Block& block) {
+  if (shared_in_ != state_.hot.resets()) ForgetShared();
+  shared_.push_front(block);
+  shared_bytes_ += block.bytes.size();
+  const auto most_bytes = static_cast<size_t>(state_.options.hot_tail_size / 16);
+  while (shared_.size() > kMostSharedBlocks || shared_bytes_ > most_bytes) {
+    shared_bytes_ -= shared_.back().bytes.size();
+    shared_.pop_back();
+  }
+}
+
+void RecordReader::ForgetShared() {
+  shared_.clear();
+  shared_bytes_ = 0;
+  shared_in_ = state_.hot.resets();
+}
+
+// At least `size` bytes, and up to `wanted`.
+Result<RecordReader::Block> RecordReader::ReadFile(Context& ctx, CommitLogOffset at, size_t size,
+                                                   int64_t wanted) {
   if (static_cast<int64_t>(size) > state_.log->SpaceLeft(at)) {
     RMQ_REACHED("store: a unit reaches over the end of a log file");
     return Fail(ErrorCode::kCorruption, fmt::format("{}: {} bytes run over the end of the file",
                                                     state_.log->Place(at), size));
   }
-  // A little more than asked for, and more for whoever reads on from there; but nothing that is not
-  // readable yet: it may still change.
-  const int64_t skipped = at - (block.begin + static_cast<int64_t>(block.bytes.size()));
-  const bool reads_on = !block.bytes.empty() && skipped >= 0 && skipped < block.read_size;
-  const int64_t read_size =
-      reads_on ? std::min(2 * block.read_size, kLargestColdRead) : kSmallestColdRead;
-  const int64_t wanted = std::max(static_cast<int64_t>(size), read_size);
-  const int64_t readable = std::max(static_cast<int64_t>(size), state_.readable - at);
-  const int64_t length = std::min({wanted, state_.log->SpaceLeft(at), readable});
+  const int64_t length = std::min(wanted, state_.log->SpaceLeft(at));
   ++state_.counters.cold_read_count;
   std::span<std::byte> memory;
   Bytes bytes =
       Bytes::Make(static_cast<size_t>(length), [&](std::span<std::byte> into) { memory = into; });
-  Result<void> read = state_.log->Read(*ctx, at, memory);
+  Result<void> read = state_.log->Read(ctx, at, memory);
   if (!read.has_value() && read.error().code() == ErrorCode::kIoError) {
     // It may be what was to be read along.
     bytes = Bytes::Make(size, [&](std::span<std::byte> into) { memory = into; });
-    read = state_.log->Read(*ctx, at, memory);
+    read = state_.log->Read(ctx, at, memory);
   }
   if (!read.has_value()) {
     if (read.error().code() != ErrorCode::kIoError) return Fail(read.error());
-    RMQ_TRY(const bool lost, NoteUnreadable(*ctx, state_, at));
+    RMQ_TRY(const bool lost, NoteUnreadable(ctx, state_, at));
     return lost ? Fail(ErrorCode::kCorruption, read.error().message()) : Fail(read.error());
   }
-  block = {.begin = at, .bytes = bytes, .read_size = read_size};
-  return bytes.Sub(0, size);
+  return Block{.begin = at, .bytes = std::move(bytes), .from_file = true};
 }
 
 }  // namespace rmq::store

@@ -2,6 +2,9 @@
 // of the hot tail; the others from the files. Part of one MessageStore, on its executor.
 #pragma once
 
+#include <deque>
+#include <optional>
+
 #include "base/bytes.h"
 #include "base/result.h"
 #include "store/store_state.h"
@@ -10,20 +13,49 @@ namespace rmq::store {
 
 class RecordReader {
  public:
+  // The most that is read at once for several messages.
+  static constexpr int64_t kLargestRead = 256 << 10;
+
   explicit RecordReader(StoreState& state) : state_(state) {}
 
-  // What one reader has read from the disk last. The next message of a queue is often in it, too.
+  // The piece of the log that one reader has used last. The next message of a queue is often in it,
+  // too.
   struct Block {
     CommitLogOffset begin;
     Bytes bytes;
-    int64_t read_size = 0;  // the least that was to be read
+    bool from_file = false;  // else a view of the hot tail
+    bool shared = false;     // read by another call, some time ago
+
+    bool Holds(CommitLogOffset at, size_t size) const {
+      return at >= begin && static_cast<size_t>(at - begin) + size <= bytes.size();
+    }
+    // REQUIRES: Holds(at, size).
+    Slice View(CommitLogOffset at, size_t size) const {
+      return bytes.view().subspan(static_cast<size_t>(at - begin), size);
+    }
   };
-  // `size` bytes from `at` on. kWouldBlock: they are not in memory, and there is no `ctx`.
-  // kCorruption: the disk can't read them any more (STORE-91), or the file is shorter.
+  // Makes `block` hold the `size` bytes from `at` on. kWouldBlock: they are not in memory, and
+  // there is no `ctx`. kCorruption: the disk can't read them any more (STORE-91), or the file is
+  // shorter.
+  //
+  // A reader of a queue says in `until` where the messages end that it wants next. They are read
+  // along, and such readers share the newest blocks (STORE-100).
+  Result<void> Load(Context* ctx, CommitLogOffset at, size_t size, Block& block,
+                    std::optional<CommitLogOffset> until = std::nullopt);
+  // Load, and those bytes.
   Result<Bytes> Read(Context* ctx, CommitLogOffset at, size_t size, Block& block);
+  // After bytes have failed a check: the next reader gets them from the file again.
+  void ForgetShared();
 
  private:
+  Result<Block> ReadFile(Context& ctx, CommitLogOffset at, size_t size, int64_t wanted);
+  const Block* FindShared(CommitLogOffset at, size_t size);
+  void Share(const Block& block);
+
   StoreState& state_;
+  std::deque<Block> shared_;  // the newest first
+  size_t shared_bytes_ = 0;
+  uint64_t shared_in_ = 0;  // the HotTail::resets() of their time
 };
 
 }  // namespace rmq::store

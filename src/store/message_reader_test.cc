@@ -1,0 +1,142 @@
+// How a Get reads: neighbours together, and blocks that several readers use. STORE-100.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "sim/sim_test.h"
+#include "store/store_for_test.h"
+
+namespace rmq::store {
+namespace {
+
+using testing::ElementsAre;
+using testing::SizeIs;
+
+constexpr std::string_view kFirstLogFile = "store/commitlog/00000000000000000000";
+
+StoreOptions OneLogFile() {
+  StoreOptions options = SmallStore();
+  options.commit_log_file_size = 1 << 20;
+  options.hot_tail_size = 4 << 20;
+  return options;
+}
+
+// Opens the store again: nothing of its log is in memory then.
+void Reopen(Context& ctx, sim::Simulation& sim, std::unique_ptr<MessageStore>& store) {
+  store->Close(ctx).value();
+  store.reset();
+  store = OpenStore(ctx, sim.runtime(), OneLogFile());
+}
+
+// The bodies of each element of the result, run together.
+std::vector<std::string> RunsOf(const GetResult& got) {
+  std::vector<std::string> runs;
+  for (const Bytes& run : got.messages) {
+    runs.emplace_back();
+    for (Slice rest = run.view(); !rest.empty();) {
+      const wire::StoredMessage message = wire::DecodeStoredMessage(rest).value();
+      runs.back() += AsText(message.body);
+      rest = rest.subspan(message.total_size);
+    }
+  }
+  return runs;
+}
+
+SIM_TEST(MessageReader, JoinsNeighboursThatMatchFromMemoryAndFromFiles) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  store->Put(ctx, TaggedMessage("t", 0, "a", "red")).value();
+  store->Put(ctx, TaggedMessage("t", 0, "b", "red")).value();
+  store->Put(ctx, TaggedMessage("t", 1, "-", "red")).value();
+  store->Put(ctx, TaggedMessage("t", 0, "c", "red")).value();
+  store->Put(ctx, TaggedMessage("t", 0, "d", "tan")).value();
+  const PutResult last = store->Put(ctx, TaggedMessage("t", 0, "e", "red")).value();
+  const TagIs red("red");
+  for (const auto* source : {"memory", "files"}) {
+    SCOPED_TRACE(source);
+    const GetResult all = store->Get(ctx, {.topic = "t", .joined = true}).value();
+    EXPECT_THAT(RunsOf(all), ElementsAre("ab", "cde"));
+    EXPECT_EQ(all.message_count, 5);
+    EXPECT_EQ(all.last_offset, last.offset);
+    EXPECT_EQ(all.total_bytes, 5 * last.size_bytes);
+    EXPECT_THAT(RunsOf(store->Get(ctx, {.topic = "t", .max_count = 4, .joined = true}).value()),
+                ElementsAre("ab", "cd"));
+    EXPECT_THAT(RunsOf(store->Get(ctx, {.topic = "t", .filter = &red, .joined = true}).value()),
+                ElementsAre("ab", "c", "e"));
+    EXPECT_THAT(RunsOf(store->Get(ctx, {.topic = "t"}).value()),
+                ElementsAre("a", "b", "c", "d", "e"));
+    Reopen(ctx, sim, store);
+  }
+  store->Close(ctx).value();
+}
+
+SIM_TEST(MessageReader, ReadsTheFileOnceForQueuesWhoseMessagesAlternate) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  for (int i = 0; i < 64; ++i) {
+    store->Put(ctx, TestMessage("t", i % 2, std::string(1000, 'x'))).value();
+  }
+  Reopen(ctx, sim, store);
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 0), SizeIs(32));
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 1), SizeIs(32));
+  EXPECT_EQ(store->Stats().cold_read_count, 1);
+  store->Close(ctx).value();
+}
+
+SIM_TEST(MessageReader, ReadsMessagesThatLieFarApartOneByOne) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  for (int i = 0; i < 60; ++i) {
+    store->Put(ctx, TestMessage("t", i % 20 == 0 ? 0 : 1, std::string(1000, 'x'))).value();
+  }
+  Reopen(ctx, sim, store);
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 0), SizeIs(3));
+  EXPECT_EQ(store->Stats().cold_read_count, 3);
+  store->Close(ctx).value();
+}
+
+// The reader of queue 0 brings the rotten message into memory without a look at it.
+SIM_TEST(MessageReader, LeavesARottenMessageOutOfItsNeighboursAlsoInASharedBlock) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  store->Put(ctx, TestMessage("t", 0, "-")).value();
+  store->Put(ctx, TestMessage("t", 1, "a")).value();
+  store->Put(ctx, TestMessage("t", 1, "rotten")).value();
+  store->Put(ctx, TestMessage("t", 1, "c")).value();
+  Reopen(ctx, sim, store);
+  const size_t body_at = sim.disk().ReadFile(kFirstLogFile)->find("rotten");
+  sim.disk().Corrupt(kFirstLogFile, body_at, AsBytes("R")).value();
+
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 0), ElementsAre("-"));
+  EXPECT_THAT(RunsOf(store->Get(ctx, {.topic = "t", .queue_id = 1, .joined = true}).value()),
+              ElementsAre("a", "c"));
+  EXPECT_EQ(store->Stats().damaged_range_count, 1);
+  store->Close(ctx).value();
+}
+
+SIM_TEST(MessageReader, AsksTheFileAgainWhenASharedBlockFailsACheck) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  store->Put(ctx, TestMessage("t", 0, "-")).value();
+  store->Put(ctx, TestMessage("t", 1, "mended")).value();
+  Reopen(ctx, sim, store);
+  const size_t body_at = sim.disk().ReadFile(kFirstLogFile)->find("mended");
+  sim.disk().Corrupt(kFirstLogFile, body_at, AsBytes("M")).value();
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 0), ElementsAre("-"));
+  sim.disk().Corrupt(kFirstLogFile, body_at, AsBytes("m")).value();
+
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 1), ElementsAre("mended"));
+  EXPECT_EQ(store->Stats().damaged_range_count, 0);
+  store->Close(ctx).value();
+}
+
+// The old message would pass every check: it has the new one's place, offset and size.
+SIM_TEST(MessageReader, SharesNoBlockFromBeforeTheLogWasCut) {
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  store->Put(ctx, TestMessage("t", 0, "a")).value();
+  const PutResult old = store->Put(ctx, TestMessage("t", 0, "old")).value();
+  Reopen(ctx, sim, store);
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 0), ElementsAre("a", "old"));
+
+  store->TruncateTo(ctx, old.offset).value();
+  store->Put(ctx, TestMessage("t", 0, "new")).value();
+  EXPECT_THAT(BodiesOf(ctx, *store, "t", 0), ElementsAre("a", "new"));
+  store->Close(ctx).value();
+}
+
+}  // namespace
+}  // namespace rmq::store
