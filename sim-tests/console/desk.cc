@@ -58,11 +58,14 @@ void Desk::Start() {
     ended_ = console::RunConsole(
         ctx, runtime,
         {.name_servers = options_.name_servers,
+         .clusters_file = options_.clusters_file,
          .recording = options_.recording,
          .simulator = options_.simulator,
          .listen = options_.listen,
          .directory = options_.directory,
          .users_file = options_.users_file,
+         .masks_file = options_.masks_file,
+         .webhook = options_.webhook,
          .login = options_.login,
          .read_only = options_.read_only,
          .started = [this](const Endpoint&, const std::string& token) { token_ = token; }});

@@ -20,16 +20,25 @@ constexpr Flag kFlags[] = {
      .long_name = "namesrvAddr",
      .takes_value = true,
      .help = "NameServers, as host:port;host:port (default: NAMESRV_ADDR, else 127.0.0.1:9876)"},
+    {.long_name = "clusters",
+     .takes_value = true,
+     .help = "File with a line name=host:port;host:port for each cluster, in place of -n"},
     {.short_name = "l",
      .long_name = "listen",
      .takes_value = true,
      .help = "IP:PORT, or a port (default: 127.0.0.1:8082). Beyond loopback a login is needed"},
     {.long_name = "data",
      .takes_value = true,
-     .help = "Directory of the audit and of the token's hash (default: ~/console)"},
+     .help = "Directory of the audit, the alert rules and the token's hash (default: ~/console)"},
     {.long_name = "users",
      .takes_value = true,
      .help = "File of users; without one, a login is by token"},
+    {.long_name = "masks",
+     .takes_value = true,
+     .help = "File that says which parts of messages are hidden"},
+    {.long_name = "webhook",
+     .takes_value = true,
+     .help = "http:// URL that is told of alerts (default: MQCONSOLE_WEBHOOK)"},
     {.long_name = "login", .help = "Ask for a login on loopback, too: behind a proxy"},
     {.long_name = "read-only", .help = "Change nothing, whoever asks"},
     {.long_name = "recording",
@@ -69,7 +78,8 @@ Result<void> AddUser(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVal
 Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
   if (flags.Has("add-user")) return AddUser(ctx, runtime, flags);
   // A script's variable that is not set must not open the Console to all.
-  for (const std::string_view name : {"users", "recording", "beside", "simulator", "data"}) {
+  for (const std::string_view name :
+       {"users", "recording", "beside", "simulator", "data", "clusters", "masks"}) {
     if (flags.Has(name) && flags.Get(name).empty()) {
       return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} is empty", name));
     }
@@ -79,16 +89,23 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
       return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} needs --recording", name));
     }
   }
+  if (flags.Has("clusters") && flags.Has("namesrvAddr")) {
+    return rmq::Fail(ErrorCode::kInvalidArgument, "--clusters and -n exclude each other");
+  }
   rmq::console::ConsoleOptions options{.name_servers = std::string(flags.Get("namesrvAddr")),
+                                       .clusters_file = std::string(flags.Get("clusters")),
                                        .recording = std::string(flags.Get("recording")),
                                        .beside = std::string(flags.Get("beside")),
                                        .directory = std::string(flags.Get("data")),
                                        .users_file = std::string(flags.Get("users")),
+                                       .masks_file = std::string(flags.Get("masks")),
+                                       .webhook = std::string(flags.Get("webhook")),
                                        .login = flags.Has("login"),
                                        .read_only = flags.Has("read-only"),
                                        .pages = std::string(flags.Get("pages"))};
   if (options.name_servers.empty()) options.name_servers = rmq::apps::Environment("NAMESRV_ADDR");
   if (options.name_servers.empty()) options.name_servers = "127.0.0.1:9876";
+  if (options.webhook.empty()) options.webhook = rmq::apps::Environment("MQCONSOLE_WEBHOOK");
   if (options.directory.empty()) options.directory = rmq::apps::HomeDirectory() + "/console";
   if (flags.Has("simulator")) {
     options.simulator = [&flags](Context& own, std::vector<std::string> arguments) {

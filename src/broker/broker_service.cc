@@ -11,6 +11,7 @@
 #include "broker/store_admin.h"
 #include "broker/topic_admin.h"
 #include "metrics/requests.h"
+#include "wire/inspection.h"
 #include "wire/mq_version.h"
 #include "wire/name_rules.h"
 
@@ -293,6 +294,9 @@ Result<void> BrokerService::Measure(Context& ctx, Context& reading, metrics::Pag
 }
 
 Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
+  const auto inspected = request.command().ext_fields.Find(wire::kInspectField);
+  if (inspected == wire::kInspectStore) return InspectStore(ctx, parts_, request);
+  if (inspected == wire::kInspectTransactions) return transactions_.Inspect(request);
   RMQ_TRY(wire::KVTable state, RuntimeInfo(ctx, parts_));
   delays_.Describe(state.table);
   timed_.Describe(state.table);
@@ -318,6 +322,8 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   if (!since.has_value()) return request.OkWithJson(state);
   wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
   survey.status = std::move(state.table);
+  survey.status["fileReservedTime"] = fmt::to_string(parts_.config.file_reserved_time_hours);
+  parts_.replication.DescribeHistory(survey.status);
   wire::RemotingCommand response = request.OkWithJson(survey);
   response.ext_fields.Set(wire::kSurveyField, survey.version);
   return response;

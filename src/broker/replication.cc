@@ -337,6 +337,16 @@ void Replication::Describe(std::map<std::string, std::string>& facts) const {
   facts["dLegerTerm"] = fmt::to_string(node_.note.term);
 }
 
+void Replication::DescribeHistory(std::map<std::string, std::string>& facts) const {
+  constexpr size_t kMostShown = 20;
+  const std::vector<ha::Epoch>& epochs = node_.note.epochs;
+  for (size_t i = epochs.size() - std::min(epochs.size(), kMostShown); i < epochs.size(); ++i) {
+    std::string& text = facts["haEpochs"];
+    text += fmt::format("{}{}:{}", text.empty() ? "" : " ", epochs[i].term, epochs[i].begin);
+  }
+  if (dledger_ != nullptr) facts["dLegerVotedFor"] = node_.note.voted_for;
+}
+
 remoting::Answer Replication::Status(remoting::Request& request) {
   return request.OkWithJson(status());
 }

@@ -50,6 +50,8 @@ class Replication final : private ha::Host {
   wire::HaRuntimeInfo status() const;
   // With DLedger, for GET_BROKER_RUNTIME_INFO: members, leader and term.
   void Describe(std::map<std::string, std::string>& facts) const;
+  // For the Console: the last epochs, as "term:begin term:begin", and whom it has voted for.
+  void DescribeHistory(std::map<std::string, std::string>& facts) const;
   remoting::Answer Status(remoting::Request& request);  // GET_BROKER_HA_STATUS, 907
 
  private:

@@ -10,6 +10,7 @@
 #include "broker/topic_admin.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
+#include "wire/inspection.h"
 #include "wire/stats_bodies.h"
 
 namespace rmq::broker {
@@ -20,6 +21,28 @@ namespace {
 
 // A terabyte of messages has a billion.
 constexpr int64_t kMostUnitsShown = 10'000;
+constexpr size_t kMostFilesShown = 100;
+
+// One that does not exist yet is empty. A file that expires meanwhile is left out.
+Result<wire::InspectedDirectory> InspectDirectory(Context& ctx, BrokerParts& parts,
+                                                  std::string kind, std::string path) {
+  wire::InspectedDirectory seen{.kind = std::move(kind), .path = std::move(path)};
+  const auto directory = parts.runtime.files().OpenDirectory(ctx, seen.path, false);
+  if (!directory.has_value() && directory.error().code() == ErrorCode::kNotFound) return seen;
+  if (!directory.has_value()) return Fail(directory.error());
+  RMQ_TRY(auto entries, (*directory)->List(ctx));
+  std::erase_if(entries, [](const runtime::DirectoryEntry& entry) { return entry.is_directory; });
+  seen.file_count = std::ssize(entries);
+  for (size_t i = entries.size() - std::min(entries.size(), kMostFilesShown); i < entries.size();
+       ++i) {
+    const auto file = (*directory)->Open(ctx, entries[i].name, runtime::OpenMode::kRead);
+    if (!file.has_value() && file.error().code() == ErrorCode::kNotFound) continue;
+    if (!file.has_value()) return Fail(file.error());
+    RMQ_TRY(const uint64_t size, (*file)->Size(ctx));
+    seen.files.push_back({entries[i].name, static_cast<int64_t>(size)});
+  }
+  return seen;
+}
 
 }  // namespace
 
@@ -100,6 +123,32 @@ Answer ReadConsumeQueue(Context& ctx, BrokerParts& parts, Request& request) {
                                .tags_code = unit->tags_code});
   }
   return request.OkWithJson(body);
+}
+
+Answer InspectStore(Context& ctx, BrokerParts& parts, Request& request) {
+  const store::StoreStats stats = parts.store.Stats();
+  wire::InspectedStore seen{.min = stats.min_offset.value,
+                            .written = stats.written_offset.value,
+                            .flushed = stats.flushed_offset.value,
+                            .readable = stats.readable_offset.value,
+                            .indexed = stats.indexed_offset.value};
+  const std::string& root = parts.config.store_root;
+  const std::string& log = parts.config.store_commit_log_path;
+  std::vector<std::pair<std::string, std::string>> paths = {
+      {"commitlog", log.empty() ? root + "/commitlog" : log}, {"index", root + "/index"}};
+  // The path is made of a queue that the store has, never of the request's text.
+  const wire::ExtFields& fields = request.command().ext_fields;
+  for (const store::QueueInfo& queue : parts.store.Queues(fields.Find("topic").value_or(""))) {
+    if (fields.Find("queueId") != fmt::to_string(queue.queue_id)) continue;
+    paths.emplace_back("consumequeue",
+                       fmt::format("{}/consumequeue/{}/{}", root, queue.topic, queue.queue_id));
+  }
+  for (const auto& [kind, path] : paths) {
+    RMQ_TRY(seen.directories.emplace_back(), InspectDirectory(ctx, parts, kind, path));
+  }
+  wire::RemotingCommand response = request.OkWithJson(seen);
+  response.ext_fields.Set(wire::kInspectField, wire::kInspectStore);
+  return response;
 }
 
 // HA-33.

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "broker/waiting_message.h"
 #include "wire/from_chars.h"
+#include "wire/inspection.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"
@@ -296,6 +297,7 @@ Answer Transactions::Resume(Context& ctx, Request& request) {
   RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
   RMQ_TRY(const Bytes record, parts_.store.MessageAt(ctx, id.physical_offset));
   RMQ_TRY(const wire::StoredMessage given_up, wire::DecodeStoredMessage(record.view()));
+  if (given_up.topic == wire::kTransHalfTopic) return CheckNow(request, given_up);
   if (given_up.topic != wire::kTransCheckMaxTimeTopic) {
     return request.Refuse(ResponseCode::kSystemError,
                           fmt::format("message {} is of topic {}, not of {}", header.msg_id,
@@ -358,6 +360,27 @@ Result<void> Transactions::Check(Context& ctx, int64_t offset) {
   if (waiting.asked >= parts_.config.transaction_check_max || too_old) return GiveUp(ctx, half);
   if (AskProducer(half, waiting.asked + 1)) ++waiting.asked;
   return {};
+}
+
+// BROKER-85. An operator's question does not count towards transactionCheckMax.
+Answer Transactions::CheckNow(const Request& request, const wire::StoredMessage& half) {
+  const auto open = open_.find(half.queue_offset.value);
+  if (open == open_.end() || open->second.ending) {
+    return request.Refuse(ResponseCode::kSystemError, "its transaction has ended");
+  }
+  if (AskProducer(half, open->second.asked + 1)) return request.Ok();
+  return request.Refuse(ResponseCode::kSystemError, "no producer of its group is connected");
+}
+
+Answer Transactions::Inspect(Request& request) const {
+  constexpr size_t kMostShown = 50;
+  std::vector<wire::InspectedTransaction> oldest;
+  for (auto half = open_.begin(); half != open_.end() && oldest.size() < kMostShown; ++half) {
+    oldest.push_back({half->first, half->second.asked});
+  }
+  wire::RemotingCommand response = request.OkWithJson(oldest);
+  response.ext_fields.Set(wire::kInspectField, wire::kInspectTransactions);
+  return response;
 }
 
 // False: none of the group is there.

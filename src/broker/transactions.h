@@ -47,6 +47,7 @@ class Transactions {
 
   Answer End(Context& ctx, Request& request);     // END_TRANSACTION, 37
   Answer Resume(Context& ctx, Request& request);  // RESUME_CHECK_HALF_MESSAGE, 323
+  Answer Inspect(Request& request) const;         // CONSOLE-31
 
   // The oldest half message of an open transaction; beyond the log if there is none.
   CommitLogOffset OldestNeeded() const;
@@ -89,6 +90,7 @@ class Transactions {
 
   void CheckPeriodically(Context& ctx);
   Result<void> Check(Context& ctx, int64_t offset);
+  Answer CheckNow(const Request& request, const wire::StoredMessage& half);
   bool AskProducer(const wire::StoredMessage& half, int32_t number);
   Result<void> GiveUp(Context& ctx, const wire::StoredMessage& half);
 

@@ -74,6 +74,7 @@ Result<wire::BrokerSurvey> ApacheSurveyor::Survey(Context& ctx, bool with_tables
       .now = client_.runtime().clock().WallNow().ms,
       .mode = dledger ? "DLEDGER" : config_["brokerRole"],
       .permission = wire::FromJson<int32_t>(config_["brokerPermission"]).value_or(6),
+      .status = {{"fileReservedTime", config_["fileReservedTime"]}},
       .gone_topics = std::exchange(gone_topics_, {}),
       .gone_groups = std::exchange(gone_groups_, {})};
   for (auto& [name, topic] : topics_) {

@@ -19,9 +19,9 @@ class ApacheSurveyor {
   ApacheSurveyor(client::ClientInstance& client, std::string address)
       : client_(client), address_(std::move(address)) {}
 
-  // The rows that it has asked for since the last survey that succeeded. Status and identity are
-  // left to the caller. `hurry`: settings or tables were changed. Fails if the broker does not
-  // answer.
+  // The rows that it has asked for since the last survey that succeeded. Identity and all of the
+  // status but fileReservedTime are left to the caller. `hurry`: settings or tables were changed.
+  // Fails if the broker does not answer.
   Result<wire::BrokerSurvey> Survey(Context& ctx, bool with_tables, bool hurry);
 
  private:

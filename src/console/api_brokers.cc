@@ -51,6 +51,57 @@ std::optional<double> DiskUsed(const BrokerState& broker) {
   return used >= 0 ? used : std::nullopt;
 }
 
+// A survey has the term of a leader alone.
+Json TermOf(const BrokerState& broker) {
+  const int64_t term = StatusCount(broker, "dLegerTerm").value_or(broker.term);
+  return term > 0 ? Json(term) : Json();
+}
+
+Json ReplicasInSync(const BrokerState& broker) {
+  if (!broker.up() || !broker.master() || !broker.ha.has_value()) return {};
+  return std::ranges::count(broker.ha->ha_connection_info, true,
+                            &wire::HaConnectionRuntimeInfo::in_sync);
+}
+
+Json EpochsOf(const BrokerState& broker) {
+  Json epochs = Json::Array();
+  for (std::string_view rest = StatusText(broker, "haEpochs"); !rest.empty();) {
+    std::string_view epoch = TakePart(rest, ' ');
+    const int64_t term = ParseInteger(TakePart(epoch, ':')).value_or(0);
+    epochs.Push(
+        Json::Object({{"term", term}, {"begin", Json::Offset(ParseInteger(epoch).value_or(0))}}));
+  }
+  return epochs;
+}
+
+// The members of a DLedger group, each as it has last told of itself.
+Json PeersOf(const BrokerState& broker, const State& state) {
+  Json peers = Json::Array();
+  for (const BrokerState& peer : state.brokers) {
+    if (broker.mode != "DLEDGER" || peer.name != broker.name) continue;
+    const auto end = StatusCount(peer, "commitLogMaxOffset");
+    peers.Push(Json::Object({{"id", Json::TextOrNull(StatusText(peer, "dLegerSelfId"))},
+                             {"address", peer.address},
+                             {"up", peer.up()},
+                             {"role", RoleOf(peer, state)},
+                             {"term", TermOf(peer)},
+                             {"votedFor", Json::TextOrNull(StatusText(peer, "dLegerVotedFor"))},
+                             {"logEnd", end.has_value() ? Json::Offset(*end) : Json()}}));
+  }
+  return peers;
+}
+
+// Timers by when they are due. Apache's brokers do not tell.
+void AddDueTimes(const BrokerState& broker, std::map<int64_t, int64_t>& by_span) {
+  int64_t earlier = 0;
+  for (const int64_t span : {int64_t{60}, int64_t{3600}, int64_t{86'400}, INT64_MAX}) {
+    const auto within = StatusCount(
+        broker, span == INT64_MAX ? "timerCongestNum" : fmt::format("timerDueWithin_{}s", span));
+    if (!within.has_value()) return;
+    by_span[span] += std::max<int64_t>(*within - std::exchange(earlier, *within), 0);
+  }
+}
+
 Json BrokerRow(const BrokerState& broker, const State& state) {
   const std::string_view no_rate = broker.up() ? "it has not answered twice" : "it does not answer";
   Unknown unknown;
@@ -70,6 +121,8 @@ Json BrokerRow(const BrokerState& broker, const State& state) {
                     {"inRate", unknown("inRate", broker.in_rate, no_rate)},
                     {"outRate", unknown("outRate", broker.out_rate, no_rate)},
                     {"diskUsed", unknown("diskUsed", DiskUsed(broker), "it has not told")},
+                    {"term", TermOf(broker)},
+                    {"replicasInSync", ReplicasInSync(broker)},
                     {"behindBytes", broker.behind_bytes}});
   return unknown.Into(row);
 }
@@ -83,8 +136,6 @@ Json ReplicationOf(const BrokerState& broker, const State& state) {
                                 {"inSync", in_sync}}));
   };
   const auto end = StatusCount(broker, "commitLogMaxOffset");
-  // A survey has the term of a leader alone.
-  const int64_t term = StatusCount(broker, "dLegerTerm").value_or(broker.term);
   std::string_view master;
   if (broker.ha.has_value()) {
     for (const wire::HaConnectionRuntimeInfo& link : broker.ha->ha_connection_info) {
@@ -103,7 +154,9 @@ Json ReplicationOf(const BrokerState& broker, const State& state) {
   }
   return Json::Object({{"mode", Json::TextOrNull(broker.mode)},
                        {"logEnd", end.has_value() ? Json::Offset(*end) : Json()},
-                       {"term", term > 0 ? Json(term) : Json()},
+                       {"term", TermOf(broker)},
+                       {"epochs", EpochsOf(broker)},
+                       {"peers", PeersOf(broker, state)},
                        {"master", Json::TextOrNull(master)},
                        {"replicas", replicas}});
 }
@@ -225,6 +278,7 @@ Reply GetWaiting(Call& call) {
   Json timers = Json::Array();
   Json delays = Json::Array();
   Json transactions = Json::Array();
+  std::map<int64_t, int64_t> due;
   for (size_t i = 0; i < brokers.size(); ++i) {
     const BrokerState& broker = *brokers[i];
     if (!counts[i].has_value()) missing.Add(broker, counts[i].error());
@@ -236,10 +290,18 @@ Reply GetWaiting(Call& call) {
     for (const auto& [level, waiting] : DelayedOf(broker, *call.state)) {
       delays.Push(Json::Object({{"broker", broker.name}, {"level", level}, {"waiting", waiting}}));
     }
-    transactions.Push(OpenTransactions(broker, Json::Object({{"broker", broker.name}})));
+    AddDueTimes(broker, due);
+    transactions.Push(OpenTransactions(
+        broker, Json::Object({{"broker", broker.name}, {"address", broker.address}})));
+  }
+  Json spans = Json::Array();
+  for (const auto& [span, waiting] : due) {
+    spans.Push(Json::Object(
+        {{"withinSeconds", span == INT64_MAX ? Json() : Json(span)}, {"waiting", waiting}}));
   }
   return Json::Object({{"missing", missing.ToJson()},
                        {"timers", timers},
+                       {"due", spans},
                        {"delays", delays},
                        {"transactions", transactions}});
 }

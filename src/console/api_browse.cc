@@ -58,6 +58,7 @@ std::optional<Found> FindAtPlace(Call& call, std::string_view text, Missing& mis
       found.hint = fmt::format("{}. {}", message.error().cause, message.error().remedy);
     }
   }
+  if (!found.messages.empty()) found.hint.clear();
   return found;
 }
 
@@ -73,8 +74,23 @@ std::vector<client::MessagePtr> FindByOffsetId(Call& call, const std::string& id
     if (!broker.address.ends_with(port) || !source.up()) continue;
     brokers.insert({.name = source.name, .address = source.address});
   }
-  return client::FindMessagesById(call.ctx, *call.client, {brokers.begin(), brokers.end()}, "", id)
-      .value;
+  auto found =
+      client::FindMessagesById(call.ctx, *call.client, {brokers.begin(), brokers.end()}, "", id)
+          .value;
+  for (const client::MessagePtr& message : found) call.masks.Apply(*message);
+  return found;
+}
+
+// A transaction's id is that of its half message, which is in no queue of its topic before the
+// commit.
+std::vector<client::MessagePtr> FindHalves(Call& call, const TopicState& topic,
+                                           const std::string& id, Missing& missing) {
+  const TopicState* halves = call.state->FindTopic(wire::kTransHalfTopic);
+  if (halves == nullptr) return {};
+  auto found = FindByKey(call, {halves}, id, /*uniq_key=*/true, missing);
+  std::erase_if(found,
+                [&](const client::MessagePtr& half) { return OriginOf(*half) != topic.name; });
+  return found;
 }
 
 Found FindByText(Call& call, const std::string& text, const TopicState* topic, Missing& missing) {
@@ -90,11 +106,17 @@ Found FindByText(Call& call, const std::string& text, const TopicState* topic, M
     std::string id = text;
     for (char& digit : id) digit = digit >= 'a' ? static_cast<char>(digit - 'a' + 'A') : digit;
     auto messages = FindByKey(call, topics, id, /*uniq_key=*/true, missing);
+    if (messages.empty() && topic != nullptr) messages = FindHalves(call, *topic, id, missing);
     if (!messages.empty()) return {"id", std::move(messages)};
   }
   Found found{"key", FindByKey(call, topics, text, /*uniq_key=*/false, missing)};
   if (found.messages.empty() && like_id) found.as = "id";
-  if (ParseTime(text).has_value() && text.contains(':')) {
+  if (std::ssize(found.messages) >= kMostFoundAtBroker) {
+    found.hint =
+        "There may be more: a broker tells of the newest 64 in a topic. Browse it with a filter.";
+  } else if (!found.messages.empty()) {
+    return found;
+  } else if (ParseTime(text).has_value() && text.contains(':')) {
     found.hint = "A time needs a topic.";
   } else if (topic == nullptr && call.state->topics.size() > kMostTopicsSearched) {
     found.hint = fmt::format("Only the {} topics written to last were searched: name the topic.",
@@ -115,6 +137,7 @@ Reply GetMessages(Call& call) {
   RMQ_TRY(Filter filter, Filter::From(input));
   BrowseRequest request{
       .topic = *topic,
+      .masks = call.masks,
       .filter = std::move(filter),
       .broker = input.Text("broker"),
       .queue = input.Int32("queue", 0, INT32_MAX),
@@ -138,6 +161,8 @@ Reply GetMessages(Call& call) {
 
 Reply GetTail(Call& call) {
   RMQ_TRY(Filter filter, Filter::From(call.input));
+  const int64_t rate = call.input.Int("rate", 2, 1000).value_or(100);
+  RMQ_TRY(call.input.Check());
   std::set<std::string> topics;
   for (std::string_view rest = call.names[0]; !rest.empty();) topics.emplace(TakePart(rest, ','));
   if (topics.size() > kMostTopicsTailed) {
@@ -145,7 +170,8 @@ Reply GetTail(Call& call) {
                   fmt::format("Follow {} at most.", kMostTopicsTailed));
   }
   for (const std::string& topic : topics) RMQ_TRY(call.Topic(topic));
-  Tail tail(*call.client, {topics.begin(), topics.end()}, std::move(filter));
+  Tail tail(*call.client, call.masks, {topics.begin(), topics.end()}, std::move(filter),
+            static_cast<size_t>(rate * kTailPause / seconds(1)));
   call.response = http::EventResponse(
       [&source = call.source, tail = std::move(tail)](Context& ctx, http::EventSink& sink) mutable {
         do {
@@ -185,7 +211,8 @@ Reply GetSearch(Call& call) {
   const auto time = text.contains(':') ? ParseTime(text) : std::nullopt;
   if (time.has_value() && topic != nullptr) {
     RMQ_TRY(const BrowsedPage page,
-            Browse(call.ctx, *call.client, {.topic = *topic, .time = time}, missing));
+            Browse(call.ctx, *call.client, {.topic = *topic, .masks = call.masks, .time = time},
+                   missing));
     return Json::Object(
         {{"missing", missing.ToJson()},
          {"as", "time"},
@@ -200,7 +227,7 @@ Reply GetSearch(Call& call) {
   return Json::Object({{"missing", missing.ToJson()},
                        {"as", found.as},
                        {"items", items},
-                       {"hint", found.messages.empty() ? Json(found.hint) : Json()}});
+                       {"hint", Json::TextOrNull(found.hint)}});
 }
 
 }  // namespace rmq::console

@@ -11,34 +11,8 @@ constexpr size_t kMostAlarms = 50;
 constexpr int64_t kMostPoints = 400;
 constexpr size_t kMostNames = 20;
 
-// The worst first; of equal ones, those of servers.
-Json AlarmsOf(const State& state) {
-  struct Alarm {
-    Finding finding;
-    std::string_view kind;
-    std::string_view name;
-  };
-  std::vector<Alarm> alarms;
-  const auto add = [&](const std::vector<Finding>& findings, std::string_view kind,
-                       std::string_view name) {
-    for (const Finding& finding : findings) {
-      // The broker has an alarm of its own.
-      if (finding.level < Level::kWarning || finding.code == "broker_missing") continue;
-      alarms.push_back({finding, kind, name});
-    }
-  };
-  for (const NameServerState& server : state.name_servers) {
-    if (server.why.empty()) continue;
-    add({{"nameserver_down", Level::kError,
-          fmt::format("The NameServer at {} is down: {}.", server.address, server.why),
-          "Look at its process and the network, and at the Console's -n."}},
-        "nameserver", server.address);
-  }
-  for (const BrokerState& broker : state.brokers) add(broker.findings, "broker", broker.address);
-  for (const GroupState& group : state.groups) add(group.findings, "group", group.name);
-  for (const TopicState& topic : state.topics) add(FindingsOf(topic), "topic", topic.name);
-  std::ranges::stable_sort(alarms, std::greater<>(),
-                           [](const Alarm& alarm) { return alarm.finding.level; });
+Json AlarmRows(const State& state) {
+  const std::vector<Alarm> alarms = AlarmsOf(state);
   Json list = Json::Array();
   for (const Alarm& alarm : alarms | std::views::take(kMostAlarms)) {
     list.Push(ToJson(alarm.finding).Set("kind", alarm.kind).Set("name", alarm.name));
@@ -76,7 +50,7 @@ Reply GetOverview(Call& call) {
                     {"brokers", BrokerListing(state).Top("", state.brokers.size())},
                     {"laggards", GroupListing(state, false).Top("-lag", kTopRows)},
                     {"busiest", TopicListing(call, TopicKind::kNormal).Top("-inRate", kTopRows)},
-                    {"alarms", AlarmsOf(state)}});
+                    {"alarms", AlarmRows(state)}});
   return WithState(state, unknown.Into(overview));
 }
 

@@ -96,12 +96,6 @@ Json SettingsOf(const GroupState& group) {
   return Json::Raw(wire::ToJson(shown->row->settings));
 }
 
-std::vector<const BrokerState*> BrokersWith(const GroupState& group) {
-  std::vector<const BrokerState*> brokers;
-  for (const GroupState::Part& part : group.parts) brokers.push_back(part.broker);
-  return brokers;
-}
-
 wire::GroupSettings Changed(Input& input, wire::GroupSettings s) {
   s.consume_enable = input.Bool("consumeEnable").value_or(s.consume_enable);
   s.broadcast_enable = input.Bool("consumeBroadcastEnable").value_or(s.broadcast_enable);
@@ -114,6 +108,12 @@ wire::GroupSettings Changed(Input& input, wire::GroupSettings s) {
 }
 
 }  // namespace
+
+std::vector<const BrokerState*> BrokersWith(const GroupState& group) {
+  std::vector<const BrokerState*> brokers;
+  for (const GroupState::Part& part : group.parts) brokers.push_back(part.broker);
+  return brokers;
+}
 
 Listing GroupListing(const State& state, std::optional<bool> system) {
   const auto& all = state.groups;

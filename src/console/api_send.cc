@@ -103,7 +103,7 @@ Checked<void> Resend(Call& call, const GroupState& group, std::string_view place
   if (parts.size() != 4 || parts[1] != wire::DlqTopic(name)) {
     return Refuse(400, fmt::format("it is not among the dead letters of {}", name), "");
   }
-  RMQ_TRY(const client::MessagePtr message, FetchMessage(call, parts));
+  RMQ_TRY(const client::MessagePtr message, FetchUnmasked(call, parts));
   message->topic = OriginOf(*message);
   message->reconsume_times = -1;
   message->properties.Remove(wire::kPropertyReconsumeTime);
@@ -147,6 +147,9 @@ Reply PostCopy(Call& call) {
   client::Message copy{.topic = call.input.RequiredText("topic")};
   RMQ_TRY(call.input.Check());
   RMQ_TRY(const client::MessagePtr message, FetchMessage(call, call.names));
+  if (call.masks.Cover(*message)) {
+    return Refuse(403, "this message is masked", "In another topic its copy would not be.");
+  }
   if ((message->sys_flag & wire::kCompressedFlag) != 0) {
     return Refuse(409, "its body can't be decompressed", "A copy would not be the same message.");
   }

@@ -32,6 +32,16 @@ int64_t QueueCount(const TopicState& topic) {
   return count;
 }
 
+// The shortest among its brokers.
+std::optional<double> RetentionHours(const TopicState& topic) {
+  std::optional<double> shortest;
+  for (const TopicState::Part& part : topic.parts) {
+    const auto hours = part.broker->Number("fileReservedTime");
+    if (hours.has_value()) shortest = std::min(shortest.value_or(*hours), *hours);
+  }
+  return shortest;
+}
+
 Json TopicRow(const TopicState& topic, const State& state, const History& history) {
   Json brokers = Json::Array();
   for (const TopicState::Part& part : topic.parts) brokers.Push(part.broker->name);
@@ -54,6 +64,7 @@ Json TopicRow(const TopicState& topic, const State& state, const History& histor
        {"messages", unknown("messages", topic.messages, "a broker has not been asked for it yet")},
        {"inRate", unknown("inRate", topic.in_rate, "no broker that answers has counted it twice")},
        {"lastWrite", Json::TimeOrNull(topic.last_write)},
+       {"retentionHours", unknown("retentionHours", RetentionHours(topic), "no broker has told")},
        {"groups", topic.groups.size()},
        {"spark", spark}});
   return unknown.Into(row);
@@ -169,6 +180,7 @@ Listing TopicListing(const Call& call, std::optional<TopicKind> kind) {
                 {"messages", [&all](size_t i) { return Key(all[i].messages); }},
                 {"inRate", [&all](size_t i) { return Key(all[i].in_rate); }},
                 {"lastWrite", [&all](size_t i) { return Key(all[i].last_write); }},
+                {"retentionHours", [&all](size_t i) { return Key(RetentionHours(all[i])); }},
                 {"groups", [&all](size_t i) { return Key(int64_t{std::ssize(all[i].groups)}); }}}};
 }
 

@@ -13,6 +13,13 @@ constexpr std::string_view kOlderAuditFile = "audit.jsonl.1";
 constexpr uint64_t kFullAuditBytes = 16 << 20;
 constexpr size_t kMostAuditEntries = 1000;
 constexpr size_t kMostKeptBytes = 8 << 20;
+constexpr size_t kMostBytesOfPart = 512 << 10;  // A reset of 4,096 queues fits.
+
+// One request must not push the earlier entries out of memory and file.
+Json Bounded(const Json& part) {
+  if (part.text().size() <= kMostBytesOfPart) return part;
+  return fmt::format("{}… ({} bytes)", part.text().substr(0, 1000), part.text().size());
+}
 
 }  // namespace
 
@@ -35,17 +42,18 @@ void Audit::Load(Context& ctx) {
   }
 }
 
-void Audit::Note(Context& ctx, std::string_view user, const IpAddress& from,
-                 std::string_view action, const Change& change) {
+void Audit::Note(Context& ctx, const Origin& origin, std::string_view action,
+                 const Change& change) {
   const Json entry = Json::Object({{"at", runtime_.clock().WallNow().ms},
-                                   {"user", user},
-                                   {"from", from.ToString()},
+                                   {"user", origin.user},
+                                   {"from", origin.from.ToString()},
+                                   {"cluster", Json::TextOrNull(origin.cluster)},
                                    {"action", action},
-                                   {"subject", change.subject},
-                                   {"before", change.before},
-                                   {"after", change.after},
+                                   {"subject", Bounded(change.subject)},
+                                   {"before", Bounded(change.before)},
+                                   {"after", Bounded(change.after)},
                                    {"ok", change.ok},
-                                   {"note", change.note}});
+                                   {"note", Bounded(change.note)}});
   RMQ_LOG(runtime_.log(), kInfo, "console", "change: {}", entry.text());
   Keep(entry);
   if (directory_.empty()) return;

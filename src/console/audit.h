@@ -19,9 +19,13 @@ class Audit {
 
   // Reads what earlier runs have noted. A file that can't be read or written is warned of.
   void Load(Context& ctx);
-  // Durable when it returns.
-  void Note(Context& ctx, std::string_view user, const IpAddress& from, std::string_view action,
-            const Change& change);
+  struct Origin {
+    std::string_view user;
+    IpAddress from;
+    std::string_view cluster;
+  };
+  // Durable when it returns. Of a very large change the begin is kept.
+  void Note(Context& ctx, const Origin& origin, std::string_view action, const Change& change);
 
   Reply List(Call& call) const;
 

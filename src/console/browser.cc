@@ -15,7 +15,6 @@ constexpr seconds kTimeOfPage{2};
 constexpr int64_t kMessagesOfRead = 32;
 constexpr size_t kReadsAtOnce = 8;
 constexpr int64_t kMostScannedOfTailEvent = 1000;
-constexpr size_t kMostOfTailEvent = 50;
 
 struct Seen {
   int64_t stored = 0;
@@ -35,7 +34,8 @@ struct Lane {
 
 // The messages of [from, to), in order.
 Result<std::deque<Seen>> ReadRange(Context& ctx, client::ClientInstance& client, const Lane& lane,
-                                   const Filter& filter, int64_t from, int64_t to) {
+                                   const Masks& masks, const Filter& filter, int64_t from,
+                                   int64_t to) {
   std::deque<Seen> seen;
   while (from < to) {
     const auto count = static_cast<int32_t>(std::min(to - from, kMessagesOfRead));
@@ -44,6 +44,7 @@ Result<std::deque<Seen>> ReadRange(Context& ctx, client::ClientInstance& client,
     for (const client::MessagePtr& message : slice.messages) {
       if (message->queue_offset.value >= to) break;
       seen.push_back({message->store_time.ms, message->queue_offset.value});
+      masks.Apply(*message);
       if (filter.Matches(*message)) seen.back().row = MessageJson(*message, kBodyInLists);
     }
     if (slice.next.value <= from) break;
@@ -189,7 +190,7 @@ class PageReader {
     while (lane.ahead.empty() && lane.read_to != (cursor_.forwards ? lane.max : lane.min)) {
       const int64_t step = cursor_.forwards ? kMessagesOfRead : -kMessagesOfRead;
       const int64_t end = std::clamp(lane.read_to + step, lane.min, lane.max);
-      RMQ_TRY(lane.ahead, ReadRange(ctx, client_, lane, request_.filter,
+      RMQ_TRY(lane.ahead, ReadRange(ctx, client_, lane, request_.masks, request_.filter,
                                     std::min(lane.read_to, end), std::max(lane.read_to, end)));
       if (!cursor_.forwards) std::ranges::reverse(lane.ahead);
       lane.read_to = end;
@@ -265,7 +266,7 @@ Json Tail::Next(Context& ctx, const State& state) {
   std::vector<Seen> news;
   ForLanes(ctx, lanes, missing, [&](Context& own, Lane& lane) -> Result<void> {
     const int64_t from = std::max({lane.read_to, lane.min, lane.max - share});
-    RMQ_TRY(std::deque<Seen> seen, ReadRange(own, client_, lane, filter_, from, lane.max));
+    RMQ_TRY(std::deque<Seen> seen, ReadRange(own, client_, lane, masks_, filter_, from, lane.max));
     skipped_ += from - lane.read_to;
     scanned_ += std::ssize(seen);
     positions_[lane.queue] = lane.max;
@@ -277,7 +278,7 @@ Json Tail::Next(Context& ctx, const State& state) {
   matched_ += std::ssize(news);
   std::ranges::stable_sort(news, {}, &Seen::stored);
   Json items = Json::Array();
-  for (size_t i = news.size() - std::min(news.size(), kMostOfTailEvent); i < news.size(); ++i) {
+  for (size_t i = news.size() - std::min(news.size(), most_items_); i < news.size(); ++i) {
     items.Push(*news[i].row);
   }
   return Json::Object({{"items", items},

@@ -14,6 +14,7 @@ namespace rmq::console {
 
 struct BrowseRequest {
   const TopicState& topic;
+  const Masks& masks;
   Filter filter;
   std::optional<std::string> broker;
   std::optional<int32_t> queue;
@@ -36,8 +37,14 @@ Result<BrowsedPage> Browse(Context& ctx, client::ClientInstance& client,
 
 class Tail {
  public:
-  Tail(client::ClientInstance& client, std::vector<std::string> topics, Filter filter)
-      : client_(client), topics_(std::move(topics)), filter_(std::move(filter)) {}
+  // An event has the newest `most_items` of what has matched.
+  Tail(client::ClientInstance& client, const Masks& masks, std::vector<std::string> topics,
+       Filter filter, size_t most_items)
+      : client_(client),
+        masks_(masks),
+        topics_(std::move(topics)),
+        filter_(std::move(filter)),
+        most_items_(most_items) {}
 
   // What has come since the last call, as an event's data. A queue counts from when it is first
   // seen.
@@ -45,8 +52,10 @@ class Tail {
 
  private:
   client::ClientInstance& client_;
+  const Masks& masks_;
   const std::vector<std::string> topics_;
   const Filter filter_;
+  const size_t most_items_;
   std::map<MessageQueue, int64_t> positions_;
   int64_t scanned_ = 0;
   int64_t matched_ = 0;

@@ -17,6 +17,8 @@
 
 namespace rmq::console {
 
+class Alerts;
+class Masks;
 class Poller;
 class Recordings;
 
@@ -61,12 +63,14 @@ struct Outcome {
 struct Call {
   Context& ctx;
   Input input;
-  std::vector<std::string> names;  // of the path, where its route has a '*'
+  std::vector<std::string> names;  // of the path, where its route has a "{name}"
   std::shared_ptr<const State> state;
   StateSource& source;
-  // Both null in a recording, where no handler runs that needs them.
+  const Masks& masks;
+  // All null in a recording, where no handler runs that needs them.
   client::ClientInstance* client = nullptr;
   Poller* poller = nullptr;
+  Alerts* alerts = nullptr;
   Recordings* recordings = nullptr;  // null in a live Console
   bool may_fork = false;
   Change change;

@@ -4,8 +4,9 @@
 
 #include "console/access.h"
 #include "console/audit.h"
+#include "console/clusters.h"
+#include "console/masks.h"
 #include "console/pages.h"
-#include "console/poller.h"
 #include "console/recordings.h"
 #include "console/routes.h"
 #include "wire/saved_text.h"
@@ -77,25 +78,22 @@ class Console {
         options_(options),
         access_(runtime, AccessOptionsOf(options)),
         audit_(runtime, options.recording.empty() ? options.directory : ""),
-        pages_(runtime, options.pages) {}
+        pages_(runtime, options.pages),
+        clusters_(runtime) {}
 
   Result<void> Run(Context& ctx) {
     Result<void> served = OpenSource(ctx);
     if (served.has_value()) served = Serve(ctx);
-    polling_.Close(ctx);
-    if (client_ != nullptr) client_->Close(ctx);
+    clusters_.Close(ctx);
     return served;
   }
 
  private:
   Result<void> OpenSource(Context& ctx) {
-    if (options_.recording.empty()) {
-      RMQ_TRY(client_,
-              client::ClientInstance::Create(
-                  runtime_, {.name_servers = options_.name_servers, .instance_name = "console"}));
-      poller_.emplace(*client_);
-      return {};
+    if (!options_.masks_file.empty()) {
+      RMQ_TRY(masks_, Masks::Read(ctx, runtime_.files(), options_.masks_file));
     }
+    if (options_.recording.empty()) return clusters_.Open(ctx, options_);
     recordings_.emplace(runtime_.files(), options_.simulator);
     RMQ_TRY(recordings_->Open(ctx, options_.recording));
     if (!options_.beside.empty()) RMQ_TRY(recordings_->Open(ctx, options_.beside));
@@ -112,7 +110,7 @@ class Console {
                                                     {.limits = {.body_bytes = kMostRequestBytes}}));
     const Result<std::string> token = access_.Open(ctx);
     if (token.has_value()) {
-      if (poller_.has_value()) poller_->Start(polling_);
+      clusters_.Start();
       if (options_.started) options_.started(server->local(), *token);
       Context running = ctx.WithCancellation(runtime_.stop());
       static_cast<void>(running.SleepUntil(kNever));
@@ -151,16 +149,23 @@ class Console {
     if (!visitor.has_value()) return Refuse(401, "this Console needs a login", "Log in.");
     RMQ_TRY(Access::CheckToken(request, *visitor));
     RMQ_TRY(const wire::JsonDocument body, ParseBody(request, kMostRequestBytes));
+    const LiveCluster* cluster = ClusterOf(request);
+    if (cluster == nullptr && !recordings_.has_value()) {
+      return Refuse(404, fmt::format("there is no cluster {}", *request.parameter("cluster")),
+                    "Choose one of those that the Console was started with.");
+    }
     Context limited = ctx.WithTimeout(kTimeOfCall);
     Input query(request.query);
     const auto at = query.Int("at", 0, INT64_MAX);
     RMQ_TRY(query.Check());
-    RMQ_TRY(StateSource* const source, SourceOf(query));
+    RMQ_TRY(StateSource* const source, SourceOf(cluster, query));
     Call call{.ctx = limited,
               .input = request.method == "GET" ? Input(request.query) : Input(body.root()),
               .source = *source,
-              .client = client_.get(),
-              .poller = poller_.has_value() ? &*poller_ : nullptr,
+              .masks = masks_,
+              .client = cluster ? cluster->client.get() : nullptr,
+              .poller = cluster ? cluster->poller.get() : nullptr,
+              .alerts = cluster ? cluster->alerts.get() : nullptr,
               .recordings = recordings_.has_value() ? &*recordings_ : nullptr,
               .may_fork = visitor->role >= Role::kOperator && !options_.read_only};
     call.state = source->At(ctx, at);
@@ -181,8 +186,13 @@ class Console {
     return *std::move(call.response);
   }
 
-  Checked<StateSource*> SourceOf(Input& query) {
-    if (!recordings_.has_value()) return &*poller_;
+  // Null in a recording, and if the request names one that is not known.
+  const LiveCluster* ClusterOf(const http::Request& request) {
+    return clusters_.Find(request.parameter("cluster").value_or(""));
+  }
+
+  Checked<StateSource*> SourceOf(const LiveCluster* cluster, Input& query) {
+    if (cluster != nullptr) return cluster->poller.get();
     RMQ_TRY(Recordings::Run* const run, recordings_->Choose(query));
     return &run->playback;
   }
@@ -213,8 +223,11 @@ class Console {
       change.ok = false;
       change.note = reply.error().cause;
     }
-    audit_.Note(ctx, visitor.name, request.peer.ip, route.action, change);
-    if (!route.action.starts_with("message.")) poller_->Refresh(ctx);
+    const LiveCluster* cluster = ClusterOf(request);
+    audit_.Note(ctx,
+                {visitor.name, request.peer.ip, cluster ? std::string_view(cluster->name) : ""},
+                route.action, change);
+    if (cluster != nullptr && !route.action.starts_with("message.")) cluster->poller->Refresh(ctx);
   }
 
   // Streams leave connections for other requests, and end with their login.
@@ -242,13 +255,13 @@ class Console {
     } else {
       RMQ_TRY(visitor, access_.Identify(ctx, request));
     }
-    http::Response response = JsonResponse(DescribeSession(visitor));
+    http::Response response = JsonResponse(DescribeSession(visitor, ClusterOf(request)));
     if (!cookie.empty()) response.headers.emplace_back("Set-Cookie", cookie);
     return response;
   }
 
   // Before a login it tells nothing of the cluster.
-  Json DescribeSession(const std::optional<Visitor>& visitor) const {
+  Json DescribeSession(const std::optional<Visitor>& visitor, const LiveCluster* cluster) const {
     constexpr const char* kLogins[] = {"none", "password", "token"};
     const bool looks_only = options_.read_only || recordings_.has_value();
     const bool in = visitor.has_value();
@@ -261,7 +274,9 @@ class Console {
          {"version", RMQ_VERSION},
          {"now", runtime_.clock().WallNow().ms},
          {"nameServers",
-          in && client_ ? Json::Array(client_->name_servers().addresses()) : Json::Array()},
+          in && cluster ? Json::Array(cluster->client->name_servers().addresses()) : Json::Array()},
+         {"cluster", in && cluster ? Json::TextOrNull(cluster->name) : Json()},
+         {"clusters", in ? clusters_.Names() : Json::Array()},
          {"recording",
           in && recordings_ ? HeadOf(recordings_->runs().front().playback.recording()) : Json()}});
   }
@@ -271,12 +286,11 @@ class Console {
   Access access_;
   Audit audit_;
   Pages pages_;
-  std::unique_ptr<client::ClientInstance> client_;
-  std::optional<Poller> poller_;
-  std::optional<Recordings> recordings_;  // in place of these two
+  Masks masks_;
+  Clusters clusters_;  // none in a recording
+  std::optional<Recordings> recordings_;
   runtime::Semaphore calls_{kMostCallsToCluster};
   size_t streams_ = 0;
-  runtime::Gate polling_;
 };
 
 }  // namespace

@@ -23,15 +23,19 @@ inline constexpr uint16_t kDefaultPort = 8082;
 
 struct ConsoleOptions {
   std::string name_servers;
-  std::string recording;  // a file that is served in place of a cluster
-  std::string beside;     // another, to compare it with
+  std::string clusters_file;  // lines "name=host:port;host:port", in place of `name_servers`
+  std::string recording;      // a file that is served in place of a cluster
+  std::string beside;         // another, to compare it with
   // Runs `rmq-sim` with these arguments, to fork a recording. May be empty.
   std::function<Result<void>(Context&, std::vector<std::string>)> simulator;
   Endpoint listen{IpAddress::Loopback(), kDefaultPort};
-  // For the audit and the token's hash. Empty: changes are only logged, and there can be no token.
+  // For the audit, alert rules and the token's hash. Empty: changes are only logged, and there can
+  // be no token.
   std::string directory;
   std::string users_file;
-  bool login = false;  // also on loopback
+  std::string masks_file;  // masks.h
+  std::string webhook;     // a URL that is told of alerts
+  bool login = false;      // also on loopback
   bool read_only = false;
   std::string pages;  // a directory that is served in place of the built-in pages
   // Called once, when requests are served; must not suspend. `token` is empty unless it was made
@@ -40,7 +44,7 @@ struct ConsoleOptions {
 };
 
 // Serves until runtime.stop() or ctx is cancelled. Fails at the start alone: kInvalidArgument
-// (addresses, users, recording), kAlreadyExists (the port), or the errors of FileSystem.
+// (addresses, one of the files), kAlreadyExists (the port), or the errors of FileSystem.
 Result<void> RunConsole(Context& ctx, runtime::Runtime& runtime, ConsoleOptions options);
 
 }  // namespace rmq::console

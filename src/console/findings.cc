@@ -341,4 +341,29 @@ std::vector<Finding> FindingsOf(const TopicState& topic) {
   return findings;
 }
 
+std::vector<Alarm> AlarmsOf(const State& state) {
+  std::vector<Alarm> alarms;
+  const auto add = [&](const std::vector<Finding>& findings, std::string_view kind,
+                       std::string_view name) {
+    for (const Finding& finding : findings) {
+      // The broker has an alarm of its own.
+      if (finding.level < Level::kWarning || finding.code == "broker_missing") continue;
+      alarms.push_back({finding, kind, name});
+    }
+  };
+  for (const NameServerState& server : state.name_servers) {
+    if (server.why.empty()) continue;
+    add({{"nameserver_down", Level::kError,
+          fmt::format("The NameServer at {} is down: {}.", server.address, server.why),
+          "Look at its process and the network, and at the Console's -n."}},
+        "nameserver", server.address);
+  }
+  for (const BrokerState& broker : state.brokers) add(broker.findings, "broker", broker.address);
+  for (const GroupState& group : state.groups) add(group.findings, "group", group.name);
+  for (const TopicState& topic : state.topics) add(FindingsOf(topic), "topic", topic.name);
+  std::ranges::stable_sort(alarms, std::greater<>(),
+                           [](const Alarm& alarm) { return alarm.finding.level; });
+  return alarms;
+}
+
 }  // namespace rmq::console

@@ -13,6 +13,16 @@ std::vector<Finding> FindingsOf(const GroupState& group, const State& state);
 std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state);
 std::vector<Finding> FindingsOf(const TopicState& topic);
 
+// A warning or an error, and what has it. A server's `name` is its address; it points into the
+// State.
+struct Alarm {
+  Finding finding;
+  std::string_view kind;  // nameserver, broker, group or topic
+  std::string_view name;
+};
+// The worst first; of equal ones, those of servers.
+std::vector<Alarm> AlarmsOf(const State& state);
+
 // "45 s", "12 min", "3 h", "2 days"
 std::string SpanInWords(double span_seconds);
 

@@ -51,8 +51,34 @@ Reply GetMember(Call& call);
 Reply PostGroup(Call& call);
 Reply PatchGroup(Call& call);
 Reply DeleteGroup(Call& call);
+std::vector<const BrokerState*> BrokersWith(const GroupState& group);
 // One that the member is connected to; an empty `client_id` becomes that of any member.
 Checked<const BrokerState*> BrokerOfMember(const GroupState& group, std::string& client_id);
+
+// api_allocation.cc
+Reply GetAllocation(Call& call);
+
+// api_retry_policy.cc
+Reply GetRetryPolicy(Call& call);
+Reply PutRetryPolicy(Call& call);
+
+// api_store.cc
+Reply GetStore(Call& call);
+Reply GetUnits(Call& call);
+Reply GetRecord(Call& call);
+
+// api_kv.cc
+Reply GetKeyValues(Call& call);
+Reply PutKeyValue(Call& call);
+Reply DeleteKeyValue(Call& call);
+
+// api_held.cc
+Reply GetTransactions(Call& call);
+Reply PostCheck(Call& call);
+Reply PostRecall(Call& call);
+
+// api_filter_steps.cc
+Reply GetFilterSteps(Call& call);
 
 // api_offsets.cc
 Reply PostResetPreview(Call& call);

@@ -9,7 +9,6 @@
 namespace rmq::console {
 namespace {
 
-constexpr int32_t kMostFoundAtBroker = 64;
 constexpr size_t kQueriesAtOnce = 16;
 
 }  // namespace
@@ -62,6 +61,12 @@ std::string OriginOf(const client::MessageExt& message) {
 }
 
 Checked<client::MessagePtr> FetchMessage(Call& call, const std::vector<std::string>& place) {
+  RMQ_TRY(client::MessagePtr message, FetchUnmasked(call, place));
+  call.masks.Apply(*message);
+  return message;
+}
+
+Checked<client::MessagePtr> FetchUnmasked(Call& call, const std::vector<std::string>& place) {
   const auto id = place.size() == 4 ? ParseInteger(place[2]) : std::nullopt;
   const auto offset = place.size() == 4 ? ParseInteger(place[3]) : std::nullopt;
   if (id.value_or(-1) < 0 || *id > INT32_MAX || offset.value_or(-1) < 0) {
@@ -109,6 +114,7 @@ std::vector<client::MessagePtr> FindByKey(Call& call, const std::vector<const To
     }
     return {};
   });
+  for (const client::MessagePtr& message : found) call.masks.Apply(*message);
   std::ranges::sort(found, {}, [](const client::MessagePtr& message) {
     return std::tie(message->store_time, message->queue.broker_name, message->commit_log_offset);
   });

@@ -6,6 +6,7 @@
 
 #include "client/admin.h"
 #include "console/call.h"
+#include "console/masks.h"
 #include "filter/sql_expression.h"
 #include "filter/tag_expression.h"
 
@@ -23,10 +24,17 @@ Json MessageJson(const client::MessageExt& message, size_t most_body_bytes);
 // The topic that it was sent to, also if it waits, is retried or is dead.
 std::string OriginOf(const client::MessageExt& message);
 
-// The message at a place, given as its four decoded parts.
+// The message at a place, given as its four decoded parts, masked. Problems: 400, that is no place;
+// 404, no such broker, topic or message; 502, the broker refuses; 504, it does not answer.
 Checked<client::MessagePtr> FetchMessage(Call& call, const std::vector<std::string>& place);
+// The same for a message that is passed on and never shown.
+Checked<client::MessagePtr> FetchUnmasked(Call& call, const std::vector<std::string>& place);
 
-// The messages with a key in each of `topics`, oldest first, from the brokers that have some there.
+inline constexpr int32_t kMostFoundAtBroker = 64;
+
+// The messages with a key in each of `topics`, masked and oldest first: of each topic and broker
+// the newest kMostFoundAtBroker. Never fails: a broker that refuses or does not answer is added to
+// `missing`.
 std::vector<client::MessagePtr> FindByKey(Call& call, const std::vector<const TopicState*>& topics,
                                           const std::string& key, bool uniq_key, Missing& missing);
 
@@ -37,11 +45,12 @@ class Filter {
   Filter() = default;
   // kInvalidArgument names the place in the expression.
   static Result<Filter> Parse(std::string_view type, std::string_view expression);
-  // Of the parameters `tag` and `sql`.
+  // Of the parameters `tag` and `sql`. Fails as Parse does, and if both are given.
   static Result<Filter> From(Input& input);
 
   bool Matches(const client::MessageExt& message) const;
   const std::string& expression() const { return expression_; }
+  const filter::TagExpression& tags() const { return tags_; }
   const std::optional<filter::SqlExpression>& condition() const { return condition_; }
 
  private:

@@ -178,6 +178,7 @@ Json ParametersOf(const Route& route, const Shape& takes) {
     if (!part.starts_with('{')) continue;
     parameters.Push(Parameter("path", {std::string(part.substr(1, part.size() - 2)), true, text}));
   }
+  parameters.Push(Parameter("query", {"cluster", false, text}));
   if (route.method != "GET") {
     return parameters.Push(Parameter("header", {"X-Requested-With", true, text}));
   }

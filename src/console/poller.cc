@@ -155,7 +155,7 @@ Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, 
       server.apache = std::make_unique<ApacheSurveyor>(client_, address);
     const bool with_tables = server.node.id == wire::kMasterId || !HasMaster(server.node.name);
     RMQ_TRY(seen.survey, server.apache->Survey(ctx, with_tables, hurry));
-    seen.survey->status = std::move(status.table);
+    seen.survey->status.merge(status.table);
     seen.survey->name = server.node.name;
     seen.survey->cluster = server.node.cluster;
     seen.survey->id = server.node.id;

@@ -2,6 +2,9 @@
 // own, so one that hangs delays no other, and no request to the API. Rounds come every 2 s while
 // somebody looks, else every 15 s. Rules: CONSOLE-3, CONSOLE-4.
 //
+// No call fails for a server's sake: one that does not answer is marked in the State, with the
+// reason.
+//
 // One executor. The owner closes the gate of Start before `client`.
 #pragma once
 
@@ -21,13 +24,17 @@ class Poller final : public StateSource {
  public:
   explicit Poller(client::ClientInstance& client);
 
+  // The rounds go on until `gate` closes.
   void Start(runtime::Gate& gate);
-  // After a change: returns when the State shows it, or after two seconds.
+  // After a change: returns when the State shows it, after two seconds, or when `ctx` ends; the
+  // caller is not told which.
   void Refresh(Context& ctx);
 
   std::shared_ptr<const State> At(Context& ctx, std::optional<int64_t> time) override;
   Result<void> WaitForNews(Context& ctx) override;
   const History& history() const override { return history_; }
+  // Unlike At, it does not make the rounds faster. Valid until the caller suspends.
+  const State& newest() const { return *state_; }
 
  private:
   struct Server {

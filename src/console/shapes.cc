@@ -23,24 +23,38 @@ Recording = {...RecordingHead, times: [time], events: [{at: time, kind: text, no
   runs: [{...RecordingHead, file: text}], mayFork: bool}
 Session = {user: text?, role: 'viewer' | 'operator' | 'admin'?, login: 'none' | 'password' | 'token',
   csrfToken: text?, readOnly: bool, version: text, now: time, nameServers: [text],
-  recording: RecordingHead?}
-AuditEntry = {at: time, user: text, from: text, action: text, subject: text, before: any, after: any,
+  cluster: text?, clusters: [text], recording: RecordingHead?}
+AuditEntry = {at: time, user: text, from: text, cluster?: text?, action: text, subject: text, before: any, after: any,
   ok: bool, note: text}
+AlertRule = {name: text, subject?: text, above?: int, forSeconds?: int,
+  when: 'error' | 'warning' | 'lag' | 'lagSeconds' | 'deadLetters' | 'diskPercent' | 'behindBytes'}
+Alerts = {...Page, rules: [AlertRule], webhook: {server: text, delivered: int, dropped: int, why: text?}?,
+  items: [{rule: text, state: 'pending' | 'firing', kind: text, name: text, code: text?, text: text, since: time}]}
+KeyValues = {...Partial, namespace: text, namespaces: [text], servers: [text],
+  items: [{key: text, values: [text?]}]}
 
 BrokerRow = {name: text, id: int, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
   version: text?, native: bool, started: time?, writable: bool, inRate: number?, outRate: number?,
-  diskUsed: number?, behindBytes: int?, ...Unknown}
+  diskUsed: number?, term: int?, replicasInSync: int?, behindBytes: int?, ...Unknown}
 Broker = {...BrokerRow, ...OfState, findings: [Finding],
   status: [{key: text, value: text, section: text, meaning: text?}],
-  replication: {mode: text?, logEnd: offset?, term: int?, master: text?,
+  replication: {mode: text?, logEnd: offset?, term: int?, master: text?, epochs: [{term: int, begin: offset}],
+    peers: [{id: text?, address: text, up: bool, role: text, term: int?, votedFor: text?, logEnd: offset?}],
     replicas: [{address: text, offset: offset, behindBytes: int, inSync: bool}]},
   timers: {waiting: int?, ...Unknown}, delays: [{level: int, waiting: int}],
   transactions: {open: int?, ...Unknown}}
 Client = {clientId: text, address: text, language: text, version: text}
 Waiting = {...Partial, timers: [{broker: text, topic: text, waiting: int}],
   delays: [{broker: text, level: int, waiting: int}],
-  transactions: [{broker: text, open: int?, ...Unknown}]}
+  due: [{withinSeconds: int?, waiting: int}], transactions: [{broker: text, address: text, open: int?, ...Unknown}]}
+Store = {min: offset?, written: offset?, flushed: offset?, dispatched: offset?, indexed: offset?,
+  directories: [{kind: 'commitlog' | 'index' | 'consumequeue', path: text, count: int,
+    files: [{name: text, size: int}]}]?}
+Units = {min: offset, max: offset, next: offset?,
+  units: [{offset: offset, position: offset, size: int, tagsCode: offset}]}
+Record = {place: text, next: offset, checksumFits: bool,
+  fields: [{name: text, at: int, size: int, hex: text?, value: text}]}
 Config = {...Partial, servers: [{server: text, address: text, described: bool, file: text?}],
   keys: [{name: text, type: text?, default: text?, min: offset?, max: offset?, oneOf: [text]?,
     effect: Effect?, important: bool, locked: bool, drift: bool,
@@ -49,7 +63,7 @@ Config = {...Partial, servers: [{server: text, address: text, described: bool, f
 Perm = 'RW' | 'R' | 'W' | '-'
 TopicRow = {name: text, kind: 'normal' | 'retry' | 'dlq' | 'system', type: text, perm: Perm,
   queues: int, brokers: [text], messages: int?, inRate: number?, lastWrite: time?, groups: int,
-  spark: [number], ...Unknown}
+  retentionHours: number?, spark: [number], ...Unknown}
 Topic = {...TopicRow, ...OfState, findings: [Finding],
   configs: [{broker: text, readQueues: int, writeQueues: int, perm: Perm, order: bool, type: text}],
   queueList: [{broker: text, queue: int, min: offset, max: offset, lastWrite: time?}],
@@ -70,6 +84,10 @@ Group = {...GroupRow, ...OfState, findings: [Finding], drainSeconds: number?, co
   memberList: [{...Client, queues: int, subscriptions: [Subscription]}], brokers: [text]}
 Member = {properties: {*: text}, subscriptions: [Subscription], stack: text?,
   queues: [{...Queue, committed: offset?, cached: int, locked: bool, lastPull: time?, lastConsume: time?}]}
+Allocation = {...OfState, topic: text, members: [text],
+  queues: [{broker: text, queue: int, owner: text?, planned: text}]}
+RetryPolicy = {type: 'LEVELS' | 'EXPONENTIAL' | 'CUSTOMIZED', initial?: int, max?: int, multiplier?: int,
+  waits?: [int]}
 Move = {...Queue, from?: offset, to: offset, change?: int}
 
 Overview = {...OfState, ...Unknown, topics: int, groups: int, messages: int, inRate: number?,

@@ -6,21 +6,14 @@
 #include <array>
 
 #include "base/text.h"
+#include "console/saved_lines.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
-#include "wire/saved_text.h"
 
 namespace rmq::console {
 namespace {
 
-constexpr uint64_t kMostUsersBytes = 1 << 20;
 constexpr size_t kShortestPassword = 8;
-
-std::string_view WithoutSpace(std::string_view text) {
-  const size_t first = text.find_first_not_of(" \t\r");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r") + 1 - first);
-}
 
 std::optional<Role> RoleNamed(std::string_view name) {
   for (const Role role : {Role::kViewer, Role::kOperator, Role::kAdmin}) {
@@ -42,43 +35,25 @@ std::string Crypt(Context& ctx, const std::string& password, const std::string& 
   return hash;
 }
 
-Result<std::string> ReadUsersText(Context& ctx, runtime::Runtime& runtime,
-                                  const std::string& path) {
-  RMQ_TRY(const std::string bytes,
-          runtime::ReadWholeFile(ctx, runtime.files(), path, kMostUsersBytes));
-  std::string converted;
-  return std::string(wire::SavedText(bytes, converted));
+std::string AddUserOfLine(std::string_view line, Users& users) {
+  const std::string name(WithoutSpace(TakePart(line, ':')));
+  const std::string hash(WithoutSpace(TakePart(line, ':')));
+  const std::optional<Role> role = RoleNamed(WithoutSpace(line));
+  const int usable = hash.starts_with('$') ? crypt_checksalt(hash.c_str()) : CRYPT_SALT_INVALID;
+  if (name.empty() || (usable != CRYPT_SALT_OK && usable != CRYPT_SALT_METHOD_LEGACY)) {
+    return "not name:hash:role with a hash of `mqconsole --add-user` or `htpasswd -B`";
+  }
+  if (!role.has_value())
+    return fmt::format("the role of {} is not viewer, operator or admin", name);
+  return users.emplace(name, User{hash, *role}).second ? "" : name + " is there twice";
 }
 
 }  // namespace
 
 Result<Users> ReadUsers(Context& ctx, runtime::Runtime& runtime, const std::string& path) {
-  const Result<std::string> text = ReadUsersText(ctx, runtime, path);
-  if (!text.has_value()) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("users file {}: {}", path, text.error().ToString()));
-  }
   Users users;
-  int number = 0;
-  for (std::string_view rest = *text; !rest.empty();) {
-    std::string_view line = TakePart(rest, '\n');
-    line = WithoutSpace(TakePart(line, '#'));
-    ++number;
-    if (line.empty()) continue;
-    const std::string name(WithoutSpace(TakePart(line, ':')));
-    const std::string hash(WithoutSpace(TakePart(line, ':')));
-    const std::optional<Role> role = RoleNamed(WithoutSpace(line));
-    const auto wrong = [&](std::string_view why) {
-      return Fail(ErrorCode::kInvalidArgument, fmt::format("{}:{}: {}", path, number, why));
-    };
-    const int usable = hash.starts_with('$') ? crypt_checksalt(hash.c_str()) : CRYPT_SALT_INVALID;
-    if (name.empty() || (usable != CRYPT_SALT_OK && usable != CRYPT_SALT_METHOD_LEGACY)) {
-      return wrong("not name:hash:role with a hash of `mqconsole --add-user` or `htpasswd -B`");
-    }
-    if (!role.has_value())
-      return wrong(fmt::format("the role of {} is not viewer, operator or admin", name));
-    if (!users.emplace(name, User{hash, *role}).second) return wrong(name + " is there twice");
-  }
+  RMQ_TRY(ForEachSavedLine(ctx, runtime.files(), path,
+                           [&](std::string_view line) { return AddUserOfLine(line, users); }));
   return users;
 }
 
@@ -95,7 +70,7 @@ Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string&
   if (password.size() < kShortestPassword) {
     return wrong(fmt::format("a password has at least {} characters", kShortestPassword));
   }
-  const Result<std::string> old = ReadUsersText(ctx, runtime, path);
+  const Result<std::string> old = ReadSavedText(ctx, runtime.files(), path);
   if (!old.has_value() && old.error().code() != ErrorCode::kNotFound) return Fail(old.error());
   std::string text;
   for (std::string_view rest = old.has_value() ? std::string_view(*old) : ""; !rest.empty();) {

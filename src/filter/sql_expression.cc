@@ -61,6 +61,36 @@ bool SqlExpression::Matches(std::string_view properties) const {
 }
 
 // SQL-4.
+std::vector<SqlExpression::Step> SqlExpression::Explain(std::string_view properties) const {
+  std::vector<SqlValue> values;
+  for (const std::string& name : names_) {
+    const auto text = wire::PropertiesView(properties).Find(name);
+    values.push_back(text.has_value() ? SqlValue::Text(*text) : SqlValue::Null());
+  }
+  std::vector<Step> steps;
+  AddSteps(root_, 0, values, steps);
+  return steps;
+}
+
+void SqlExpression::AddSteps(uint32_t index, size_t parent, std::span<const SqlValue> properties,
+                             std::vector<Step>& steps) const {
+  const Node& node = nodes_[index];
+  if (node.end > 0) {
+    const SqlValue value = Evaluate(index, properties);
+    Step step{
+        .depth = steps.empty() ? 0 : steps[parent].depth + 1, .begin = node.begin, .end = node.end};
+    if (value.kind == SqlValue::Kind::kBool) step.holds = value.boolean;
+    parent = steps.size();
+    steps.push_back(std::move(step));
+  }
+  if (node.op == Op::kProperty) {
+    std::vector<std::string>& names = steps[parent].names;
+    if (std::ranges::find(names, names_[node.slot]) == names.end())
+      names.push_back(names_[node.slot]);
+  }
+  for (const uint32_t operand : node.operands) AddSteps(operand, parent, properties, steps);
+}
+
 SqlValue SqlExpression::Evaluate(uint32_t index, std::span<const SqlValue> properties) const {
   const Node& node = nodes_[index];
   const auto operand = [&](size_t i) {

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -35,6 +36,17 @@ class SqlExpression {
   bool Matches(std::string_view properties) const;
   // Of the properties that it asks for.
   const std::vector<std::string>& names() const { return names_; }
+
+  // The whole condition, or an operand of an AND or OR in it.
+  struct Step {
+    int depth = 0;
+    size_t begin = 0;  // in the text that was parsed
+    size_t end = 0;
+    std::optional<bool> holds;       // empty: it is null, or an error
+    std::vector<std::string> names;  // of the properties that it asks for outside of its own steps
+  };
+  // In the order of the text; the first is the whole.
+  std::vector<Step> Explain(std::string_view properties) const;
 
  private:
   friend class SqlParser;
@@ -66,9 +78,13 @@ class SqlExpression {
     uint32_t slot = 0;               // of kProperty, in names_
     SqlValue constant;               // its text is in texts_
     std::vector<uint32_t> operands;  // nodes
+    uint32_t begin = 0;              // of a Step
+    uint32_t end = 0;                // likewise; 0: it is none
   };
 
   SqlValue Evaluate(uint32_t node, std::span<const SqlValue> properties) const;
+  void AddSteps(uint32_t node, size_t parent, std::span<const SqlValue> properties,
+                std::vector<Step>& steps) const;
   SqlValue Compare(const Node& node, const SqlValue& left, const SqlValue& right) const;
   SqlValue Find(const Node& node, const SqlValue& value, std::string_view wanted) const;
   SqlValue FindIn(const Node& node, std::span<const SqlValue> properties) const;

@@ -21,7 +21,7 @@ class SqlParser {
     if (token_.kind != SqlToken::Kind::kEnd) {
       return SqlError(token_.at, fmt::format("'{}' does not belong here", token_.image));
     }
-    RMQ_TRY(const Term condition, AsCondition(whole));
+    RMQ_TRY(const Term condition, AsStep(whole, 0));
     made_.root_ = condition.node;
     return std::move(made_);
   }
@@ -81,16 +81,26 @@ class SqlParser {
     return SqlError(term.at, "this is neither true nor false");
   }
 
+  // `term` has just been read, from `begin` on.
+  Result<Term> AsStep(const Term& term, size_t begin) {
+    RMQ_TRY(const Term condition, AsCondition(term));
+    made_.nodes_[condition.node].begin = static_cast<uint32_t>(begin);
+    made_.nodes_[condition.node].end = static_cast<uint32_t>(token_.at);
+    return condition;
+  }
+
   // One node for `a OR b OR c`: a list of a thousand is no deeper than one of two.
   Result<Term> Chain(std::string_view word, Op op, Result<Term> (SqlParser::*next)()) {
+    size_t begin = token_.at;
     RMQ_TRY(Term first, (this->*next)());
     if (!token_.IsWord(word)) return first;
     std::vector<Term> operands;
-    RMQ_TRY(operands.emplace_back(), AsCondition(first));
+    RMQ_TRY(operands.emplace_back(), AsStep(first, begin));
     while (token_.IsWord(word)) {
       RMQ_TRY(Advance());
+      begin = token_.at;
       RMQ_TRY(const Term operand, (this->*next)());
-      RMQ_TRY(operands.emplace_back(), AsCondition(operand));
+      RMQ_TRY(operands.emplace_back(), AsStep(operand, begin));
     }
     return Add({.op = op}, operands, first.at, true);
   }

@@ -64,4 +64,12 @@ const std::map<std::string, std::string>* KvConfig::FindNamespace(
   return found == stored_.config_table.end() ? nullptr : &found->second;
 }
 
+std::vector<std::string> KvConfig::Namespaces() const {
+  std::vector<std::string> names;
+  for (const auto& [name, keys] : stored_.config_table) {
+    if (!keys.empty()) names.push_back(name);
+  }
+  return names;
+}
+
 }  // namespace rmq::namesrv

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "runtime/file_system.h"
@@ -35,6 +36,7 @@ class KvConfig {
   std::optional<std::string> Get(std::string_view name_space, std::string_view key) const;
   // Null: no such namespace.
   const std::map<std::string, std::string>* FindNamespace(std::string_view name_space) const;
+  std::vector<std::string> Namespaces() const;  // sorted
 
  private:
   Result<void> Store(Context& ctx, wire::KVConfigSerializeWrapper next);

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "metrics/requests.h"
 #include "wire/checksum.h"
+#include "wire/inspection.h"
 #include "wire/json_bean.h"
 #include "wire/namesrv_headers.h"
 #include "wire/register_broker_body.h"
@@ -380,6 +381,11 @@ Answer NameServerHandler::GetKv(Request& request) {
 }
 
 Answer NameServerHandler::KvOfNamespace(Request& request) {
+  if (request.command().ext_fields.Find(wire::kInspectField) == wire::kInspectNamespaces) {
+    wire::RemotingCommand response = request.OkWithJson(kv_.Namespaces());
+    response.ext_fields.Set(wire::kInspectField, wire::kInspectNamespaces);
+    return response;
+  }
   RMQ_TRY(const auto header, request.Decode<wire::GetKVListByNamespaceRequestHeader>());
   const auto* table = kv_.FindNamespace(header.kv_namespace);
   if (table != nullptr) return request.OkWithJson(wire::KVTable{.table = *table});

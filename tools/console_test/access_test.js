@@ -51,6 +51,9 @@ async function controls(page) {
     "messages",
     "messages/broker-a/Orders/0/0",
     "settings",
+    "settings/kv",
+    "groups/billing/settings",
+    "alerts",
     "audit",
   ]) {
     await visit(page, route);

@@ -84,11 +84,13 @@ export const misses = (within, text) =>
   within.getByText(text).first().waitFor({ state: "detached" });
 
 // The rows that have each of the texts as a cell.
-export const row = (page, ...cells) =>
-  cells.reduce(
+export function row(within, ...cells) {
+  const page = within.page?.() ?? within;
+  return cells.reduce(
     (rows, name) => rows.filter({ has: page.getByRole("cell", { name, exact: true }) }),
-    page.locator("tbody tr"),
+    within.locator("tbody tr"),
   );
+}
 
 export const card = (page, name) =>
   page.locator("section", { has: page.getByRole("heading", { name, exact: true }) });
@@ -125,6 +127,11 @@ export async function fill(within, values) {
       await control.selectOption(value);
     else await control.fill(value);
   }
+}
+
+export async function downloadOf(page, start) {
+  const [download] = await Promise.all([page.waitForEvent("download"), start()]);
+  return readFileSync(await download.path(), "utf8");
 }
 
 export const dialog = (page) => page.getByRole("dialog");

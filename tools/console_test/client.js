@@ -20,6 +20,7 @@ const CONTENT = [0, 19, 20]; // success; a pull without a message, or without a 
 let ids = 0;
 
 export class Client {
+  told = []; // the headers of one-way requests that it has got
   #waiting = new Map();
   #opaque = 0;
   #unread = Buffer.alloc(0);
@@ -58,7 +59,8 @@ export class Client {
       const { code, flag, opaque } = header;
       if (flag & ANSWER)
         this.#waiting.get(opaque)({ ...header, body: `${this.#unread.subarray(headerEnd, end)}` });
-      else if (!(flag & ONE_WAY))
+      else if (flag & ONE_WAY) this.told.push(header);
+      else
         this.#write(
           { code: code === GET_CONSUMER_RUNNING_INFO ? 0 : 3, flag: ANSWER, opaque },
           this.#runningInfo,

@@ -129,7 +129,7 @@ export class Cluster {
 
   // Returns {url, process, start, api}. It serves the pages of the source tree.
   async startConsole(...flags) {
-    if (this.nameServer) flags.push("-n", this.nameServer);
+    if (this.nameServer && !flags.includes("--clusters")) flags.push("-n", this.nameServer);
     const listen = `127.0.0.1:${this.nextPort()}`;
     flags.push("--data", join(this.directory, `console-${this.#port}`));
     const server = {

@@ -15,8 +15,10 @@ import {
   visit,
 } from "./browser.js";
 import { until } from "./cluster.js";
+import { inspectInAllLooks } from "./inspection.js";
 import { openShop } from "./shop.js";
 
+const GET_SUBSCRIPTIONGROUP_CONFIG = 352;
 const { cluster, broker, client, server, topicWith } = await openShop(4);
 const offsets = (group, topic = "Orders") =>
   Promise.all([0, 1].map((queue) => client.committed(group, topic, queue)));
@@ -68,6 +70,63 @@ journey("row 31: a reset does what its preview shows, by target and by queue", a
   await submit(page, "Reset offsets");
   assert.deepEqual(await offsets("billing"), ["100", "4"]);
   await sees(tile(page, "Lag"), /^96$/);
+});
+
+journey(
+  "row 31: a reset to a time, in the browser's zone, lands on the first message since",
+  async (open) => {
+    await topicWith("Timed", 4);
+    await client.createGroup("clock");
+    const second = Math.ceil((Date.now() + 1) / 1000) * 1000;
+    await until(() => Date.now() > second);
+    await client.sendMany("Timed", 6);
+    for (const queue of [0, 1]) await client.commit("clock", "Timed", queue, 5);
+    await until(async () => (await server.api("groups/clock")).topics.length);
+    const page = await open(server, "groups/clock");
+    await press(page, "Reset offsets");
+    await fill(dialog(page), {
+      Time: new Date(second + 8 * 3600e3).toISOString().slice(0, 19).replace(/:00$/, ""),
+    });
+    await sees(dialog(page), "6 messages are consumed again, 0 are skipped.");
+    await submit(page, "Reset offsets");
+    assert.deepEqual(await offsets("clock", "Timed"), ["2", "2"]);
+  },
+);
+
+journey("row 34: the matrix has each queue's owner, now and by another strategy", async (open) => {
+  await client.createTopic("Shared", 4);
+  await (await cluster.client(broker.address)).join("sharers", "a@1", "Shared", "*", [0, 1]);
+  await (await cluster.client(broker.address)).join("sharers", "b@2", "Shared", "*", [2, 3]);
+  await until(async () => (await server.api("groups/sharers")).members === 2);
+  const page = await open(server, "groups/sharers");
+  await follow(page, "Allocation");
+  await sees(page, "0 of 4 queues would move");
+  await fill(page, { Strategy: "circle" });
+  await sees(page, "2 of 4 queues would move");
+  assert.deepEqual(
+    (await row(page, "broker-a/1").locator("td").allInnerTexts()).map((text) => text.trim()),
+    ["broker-a/1", "now", "planned"],
+  );
+  await fill(page, { Members: "5" });
+  await sees(page, "Members without a queue: 1.");
+  await inspectInAllLooks(page, "allocation");
+});
+
+journey("row 35: a retry policy is set, and the broker has it", async (open) => {
+  const stored = async () =>
+    JSON.parse((await client.ask(GET_SUBSCRIPTIONGROUP_CONFIG, { group: "shipping" })).body)
+      .groupRetryPolicy;
+  const page = await open(server, "groups/shipping/settings");
+  await sees(card(page, "Retry policy"), "delay levels");
+  await press(page, "Change the policy");
+  await fill(dialog(page), { Type: "EXPONENTIAL", Factor: "3" });
+  await inspectInAllLooks(page, "retry_policy");
+  await submit(page, "Save");
+  await sees(page, "5 s × 3 … 2 h");
+  assert.equal((await stored()).exponentialRetryPolicy.multiplier, 3);
+  await press(page, "Change the policy");
+  await submit(page, "Save", { Type: "CUSTOMIZED", "Waits in ms": "1000, 60000" });
+  await sees(page, "A list of waits: 1 s, 1 min");
 });
 
 journey("row 31: a running consumer gets the messages again", async (open) => {

@@ -1,4 +1,5 @@
 // What axe finds on a page, and whether the page fits its screen.
+import assert from "node:assert/strict";
 import axe from "axe-core";
 
 export const LOOKS = {
@@ -9,6 +10,7 @@ export const LOOKS = {
 
 // Returns a line for each finding. Leaves a picture if PICTURES names a directory.
 export async function inspect(page, name) {
+  await page.locator("main[aria-busy]").waitFor({ state: "detached" }); // It is pale meanwhile.
   if (process.env.PICTURES) {
     const fullPage = !(await page.getByRole("dialog").count());
     await page.screenshot({
@@ -32,4 +34,17 @@ export async function inspect(page, name) {
       : lines;
   });
   return found.map((line) => `${name}: ${line}`);
+}
+
+// Fails unless the page, as it is now, is without findings in each look.
+export async function inspectInAllLooks(page, name) {
+  const wide = page.viewportSize();
+  const found = [];
+  for (const [look, { colorScheme = "light", viewport = wide }] of Object.entries(LOOKS)) {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize(viewport);
+    found.push(...(await inspect(page, `${name}-${look}`)));
+  }
+  await page.setViewportSize(wide);
+  assert.deepEqual(found, []);
 }

@@ -1,8 +1,10 @@
 // Finding, browsing and following messages, and one message's page.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { test } from "node:test";
 import {
   card,
+  dialog,
+  downloadOf,
   exportedTrace,
   fill,
   follow,
@@ -14,16 +16,12 @@ import {
   visit,
 } from "./browser.js";
 import { until } from "./cluster.js";
+import { inspectInAllLooks } from "./inspection.js";
 import { openShop, order } from "./shop.js";
 
 const { cluster, broker, client, server, orders, topicWith } = await openShop(3);
 const routeOf = ({ topic, queue, offset }) => `messages/broker-a/${topic}/${queue}/${offset}`;
 const places = (page) => page.locator("tbody td.dim").allInnerTexts();
-
-async function downloadOf(page, start) {
-  const [download] = await Promise.all([page.waitForEvent("download"), start()]);
-  return readFileSync(await download.path(), "utf8");
-}
 
 journey("row 17: the one search box takes ids, a key, a place and a time", async (open) => {
   const page = await open(server, "messages");
@@ -39,6 +37,12 @@ journey("row 17: the one search box takes ids, a key, a place and a time", async
   await search("order-15", "", "key", "broker-a/1@7");
   await search("Orders/1@8", "", "place", "broker-a/1@8");
   await search("2020-01-01T00:00:00Z", "Orders", "time", "broker-a/0@0");
+  await topicWith("Same", 70, () => ["same", { KEYS: "same" }]);
+  await page.getByRole("searchbox").fill("same");
+  await fill(page, { "Topic (optional)": "Same" });
+  await until(
+    async () => (await press(page, "Search"), page.getByText("There may be more").count()),
+  );
   await page.getByRole("searchbox").fill("no-such-key");
   await press(page, "Search");
   await sees(page, "Nothing matches.");
@@ -64,6 +68,56 @@ journey("row 18: browsing shows each message once, and filters", async (open) =>
   await fill(page, { Filter: "price =" });
   await press(page, "Show");
   await sees(page.getByRole("alert"), "bad_request");
+});
+
+test("row 18: pages of any size have each of 10,000 messages once, from both ends", async () => {
+  await client.createTopic("Many", 5);
+  await client.sendMany("Many", 10_000, undefined, 5);
+  for (const from of ["oldest", "newest"]) {
+    const seen = [];
+    for (let cursor = "", limit = 1; cursor !== null; limit = ((limit * 37 + 11) % 499) + 1) {
+      const page = await server.api(
+        `topics/Many/messages?${new URLSearchParams({ from, cursor, limit })}`,
+      );
+      seen.push(...page.items.map(({ text }) => text));
+      cursor = page.next;
+    }
+    assert.deepEqual([seen.length, new Set(seen).size], [10_000, 10_000]);
+  }
+});
+
+journey("row 19: the live tail shows no more a second than is chosen", async (open) => {
+  await topicWith("Capped", 0);
+  const page = await open(server, "topics/Capped/tail");
+  await fill(page, { "Shown at most": "2" });
+  const opened = page.waitForResponse(/tail\?rate=2$/);
+  await press(page, "Show");
+  await opened;
+  await sees(page, "0 scanned");
+  const sizes = [];
+  const tools = await page.context().newCDPSession(page);
+  tools.on("Network.eventSourceMessageReceived", ({ data }) =>
+    sizes.push(JSON.parse(data).items?.length ?? 0),
+  );
+  await tools.send("Network.enable");
+  await client.sendMany("Capped", 200);
+  await sees(page, "200 matched");
+  await until(() => sizes.includes(1));
+  assert.equal(Math.max(...sizes), 1);
+});
+
+journey("row 20: a body is MessagePack", async (open) => {
+  const packed = "83a26964cf0020000000000001a16e95ffd1ff00c0c3cb3ff8000000000000a162c4020102";
+  const [message] = await topicWith("Packed", 1, () => [Buffer.from(packed, "hex")]);
+  const page = await open(server, routeOf(message));
+  await fill(page, { "Show as": "msgpack" });
+  const shown = async () =>
+    (await card(page, "Body").locator("pre").textContent()).replace(/\s+/g, " ");
+  await until(async () => (await shown()).startsWith("{"));
+  assert.equal(
+    await shown(),
+    '{ "id": 9007199254740993, "n": [ -1, -256, null, true, 1.5 ], "b": <01 02> }',
+  );
 });
 
 journey(
@@ -154,18 +208,25 @@ journey(
   },
 );
 
-journey(
-  "row 23: a page of messages is exported as lines of JSON, with whole bodies",
-  async (open) => {
-    await topicWith("Exported", 2, (i) => [`${i}`.repeat(5000)]);
-    const page = await open(server, "topics/Exported/messages");
-    const lines = (await downloadOf(page, () => press(page, "Export"))).trim().split("\n");
-    assert.deepEqual(lines.map((line) => JSON.parse(line).text).sort(), [
-      "0".repeat(5000),
-      "1".repeat(5000),
-    ]);
-  },
-);
+journey("row 23: messages are exported beyond a page, as lines of JSON or as CSV", async (open) => {
+  await topicWith("Exported", 600, (i) => [
+    i ? `${i}` : "0".repeat(5000),
+    { TAGS: i === 7 ? "odd" : "usual", KEYS: i === 7 ? '=1+"2"' : "k" },
+  ]);
+  const page = await open(server, "topics/Exported/messages");
+  await press(page, "Export");
+  await inspectInAllLooks(page, "export");
+  const lines = (await downloadOf(page, () => submit(page, "Export"))).trim().split("\n");
+  const bodies = new Set(lines.map((line) => JSON.parse(line).text));
+  assert.deepEqual([lines.length, bodies.size, bodies.has("0".repeat(5000))], [600, 600, true]);
+  await visit(page, "topics/Exported/messages?filter=odd");
+  await press(page, "Export");
+  const [head, line, end] = (
+    await downloadOf(page, () => submit(page, "Export", { Format: "csv" }))
+  ).split("\r\n");
+  assert.match(head, /^\ufeff"stored","place","id","tag","keys",/);
+  assert.ok(line.includes(`,"odd","'=1+""2""",`) && end === "", line);
+});
 
 journey("row 24: a message says why a filter does not match it", async (open) => {
   const page = await open(server, routeOf(orders[3]));

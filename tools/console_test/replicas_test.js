@@ -1,30 +1,51 @@
 // Master and slave, and a DLedger group.
 import assert from "node:assert/strict";
 import { after } from "node:test";
-import { card, follow, journey, row, sees } from "./browser.js";
+import { card, follow, journey, press, row, sees, submit, visit } from "./browser.js";
 import { Cluster, until } from "./cluster.js";
+import { inspectInAllLooks } from "./inspection.js";
 
 const cluster = new Cluster(1);
 after(() => cluster.stop());
 await cluster.startNameServer();
 const server = await cluster.startConsole();
 
-journey("row 6: the master shows how far a stopped slave is behind", async (open) => {
-  const master = await cluster.startBroker({ brokerRole: "ASYNC_MASTER" });
-  const slave = await cluster.startBroker({ brokerRole: "SLAVE", brokerId: 1 });
-  const client = await cluster.client(master.address);
-  await client.createTopic("Orders");
-  await client.send("Orders", "first");
-  const page = await open(server, `brokers/${master.address}`);
-  await row(page, "In sync", "0 B").waitFor();
-  slave.process.kill("SIGSTOP");
-  await client.sendMany("Orders", 100, () => ["x".repeat(1000)]);
-  await sees(card(page, "Replicas"), /^1\d\d KiB$/);
-  slave.process.kill("SIGCONT");
-  await row(page, "In sync", "0 B").waitFor();
-  await follow(row(page, "slave"), "broker-a");
-  await sees(card(page, "Replication"), "Follows");
-});
+journey(
+  "rows 2 and 6: a stopped slave falls behind; without its master it is promoted",
+  async (open) => {
+    const master = await cluster.startBroker({ brokerRole: "ASYNC_MASTER" });
+    const slave = await cluster.startBroker({ brokerRole: "SLAVE", brokerId: 1 });
+    const client = await cluster.client(master.address);
+    await client.createTopic("Orders");
+    await client.send("Orders", "first");
+    const page = await open(server, `brokers/${master.address}`);
+    await row(page, "In sync", "0 B").waitFor();
+    slave.process.kill("SIGSTOP");
+    await client.sendMany("Orders", 100, () => ["x".repeat(1000)]);
+    await sees(card(page, "Replicas"), /^1\d\d KiB$/);
+    slave.process.kill("SIGCONT");
+    await row(page, "In sync", "0 B").waitFor();
+    await follow(row(page, "slave"), "broker-a");
+    await sees(card(page, "Replication"), "Follows");
+    assert.equal(await page.getByRole("button", { name: "Make it the master" }).count(), 0);
+    await visit(page, "brokers");
+    await sees(card(page, "Map"), "1 of 1 replicas in sync");
+    await visit(page, `brokers/${master.address}`);
+    await card(page, `Behind: ${slave.address}`).locator("svg").waitFor();
+    await inspectInAllLooks(page, "replication");
+
+    await master.process.end();
+    await visit(page, `brokers/${slave.address}`);
+    const epochs = card(page, "Epochs").locator("tbody tr");
+    await epochs.first().waitFor();
+    const before = await epochs.count();
+    await press(page, "Make it the master");
+    await submit(page, "Make it the master");
+    await row(page, "master", "Up", slave.address).waitFor();
+    await until(async () => (await epochs.count()) > before);
+    assert.equal((await (await cluster.client(slave.address)).send("Orders", "next")).offset, "51");
+  },
+);
 
 journey("row 7: a DLedger group shows its new leader, in a later term", async (open) => {
   const ports = [0, 1, 2].map(cluster.nextPort);
@@ -47,4 +68,11 @@ journey("row 7: a DLedger group shows its new leader, in a later term", async (o
   await until(async () => (await term()) > before);
   assert.ok(before >= 1);
   await row(page, first, "Down").waitFor();
+  const votes = card(page, "Votes");
+  const elected = await row(votes, "leader").getByRole("link").innerText();
+  await row(votes, "follower", `${await term()}`, elected).waitFor();
+  await inspectInAllLooks(page, "votes");
+  await visit(page, "brokers");
+  await sees(card(page, "Map"), /1 of 2 replicas in sync/);
+  await inspectInAllLooks(page, "map");
 });

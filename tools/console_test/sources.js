@@ -14,7 +14,7 @@ export const isOfRuns = (file) => /^\/(run\/|pages\/run)/.test(file.slice(PAGES.
 // What a browser fetches before it shows the first page: main.js with all that it imports, and
 // Chinese.
 export function firstLoad() {
-  const names = ["index.html", "console.css", "icon.svg", "zh.js", "main.js"];
+  const names = ["index.html", "console.css", "icon.svg", "zh.js", "zh_findings.js", "main.js"];
   const found = new Set(names.map((name) => join(PAGES, name)));
   for (const file of found) {
     for (const [, name] of readFileSync(file, "utf8").matchAll(/^import [^;]*"([^"]+)";/gm))

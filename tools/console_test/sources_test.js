@@ -16,10 +16,24 @@ for (const [what, some, most] of [
   });
 }
 
+const read = async (name) =>
+  (await import(`data:text/javascript;base64,${readFileSync(`${PAGES}/${name}`, "base64")}`))
+    .default;
+
+test("row 50: Chinese has each sentence of a finding, and no other", async () => {
+  const code = readFileSync(`${PAGES}/../findings.cc`, "utf8")
+    .replace(/^\s*\/\/.*/gm, "")
+    .replace(/"\s*\n\s*"/g, "");
+  const sentences = (all) =>
+    [...new Set(all)]
+      .filter((text) => text.endsWith("."))
+      .map((text) => text.replace(/({[^}]*})+/g, "{}"))
+      .sort();
+  const literals = [...code.matchAll(/"((?:\\.|[^"\\])*)"/g)].map(([, text]) => text);
+  assert.deepEqual(sentences(Object.keys(await read("zh_findings.js"))), sentences(literals));
+});
+
 test("row 50: Chinese has each text with its values, and no other", async () => {
-  const read = async (name) =>
-    (await import(`data:text/javascript;base64,${readFileSync(`${PAGES}/${name}`, "base64")}`))
-      .default;
   const common = await read("zh.js");
   const chinese = { ...common, ...(await read("zh_run.js")) };
   assert.deepEqual(Object.keys(common).sort(), texts(files.filter((file) => !isOfRuns(file))));

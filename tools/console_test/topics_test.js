@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import {
   card,
   dialog,
+  downloadOf,
   fill,
   follow,
   journey,
@@ -116,6 +117,12 @@ journey(
     await row(page, body).waitFor();
     await visit(page, "audit");
     await sees(page.locator("tbody tr").first(), "Pasted");
+    await page.getByRole("searchbox").fill("Pasted");
+    await sees(page, "1–1 of 1");
+    const { user, action, subject } = JSON.parse(
+      await downloadOf(page, () => press(page, "Export")),
+    );
+    assert.deepEqual([user, action, subject], ["local", "message.send", "Pasted"]);
   },
 );
 
@@ -160,6 +167,14 @@ journey("an update keeps focus, typed text, selection and scroll", async (open) 
     500,
   ]);
 });
+
+journey(
+  "row 12: the list has type, permission, queues and for how long messages are kept",
+  async (open) => {
+    await server.api("config/brokers", "PATCH", { set: { fileReservedTime: "120" } });
+    await row(await open(server, "topics"), "Orders", "UNSPECIFIED", "RW", "2", "5 d").waitFor();
+  },
+);
 
 journey("row 12: of 10,000 topics one page is shown, and the filter finds any", async (open) => {
   await client.createTopics(Array.from({ length: 10_000 }, (_, i) => `bulk-${i}`));

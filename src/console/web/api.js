@@ -7,7 +7,10 @@ export const session = {};
 export const mayChange = () => /operator|admin/.test(session.role) && !preference("mode");
 export const mayAdminister = () => mayChange() && session.role === "admin";
 
-export const url = (path, query) => `api/v1/${address(path, query)}`;
+// The cluster stands before the "#": another one is another page, with nothing left of this one.
+export const cluster = () => new URLSearchParams(location.search).get("cluster");
+
+export const url = (path, query) => `api/v1/${address(path, { cluster: cluster(), ...query })}`;
 
 export async function call(method, target, body) {
   let response, answer;
@@ -64,12 +67,12 @@ export function leavePage() {
 
 export const change = (method, path, body) => call(method, url(path), body).finally(renewAll);
 
-export function curl(method, path, body) {
+export function curl(method, path, body, query) {
   const quoted = (text) => `'${text.replaceAll("'", "'\\''")}'`;
   const login = {
     password: ` -u ${quoted(`${session.user}`)}`,
     token: ' -H "Authorization: Bearer $TOKEN"',
   };
   const data = body ? ` -d ${quoted(JSON.stringify(body))}` : "";
-  return `curl -X ${method} -H 'X-Requested-With: curl'${login[session.login] ?? ""}${data} ${quoted(new URL(url(path), location).href)}`;
+  return `curl -X ${method} -H 'X-Requested-With: curl'${login[session.login] ?? ""}${data} ${quoted(new URL(url(path, query), location).href)}`;
 }

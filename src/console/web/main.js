@@ -1,6 +1,17 @@
 // The frame around all pages. A page is a function from the route to what it shows; it is called
 // again whenever the address or the cluster's state changes.
-import { ask, change, leavePage, mayChange, renew, renewAll, session, url } from "./api.js";
+import {
+  ask,
+  change,
+  cluster,
+  leavePage,
+  mayChange,
+  renew,
+  renewAll,
+  session,
+  url,
+} from "./api.js";
+import { clusterChoice, settleCluster } from "./components/clusters.js";
 import { closeDialog, dialog } from "./components/dialog.js";
 import { keyTable, listenToKeys } from "./components/keys.js";
 import { failure } from "./components/notices.js";
@@ -8,7 +19,6 @@ import { openPalette } from "./components/palette.js";
 import { badge, button, navigation } from "./components/parts.js";
 import { openAtViolation, slider } from "./components/slider.js";
 import { h, render } from "./dom.js";
-import { audit } from "./pages/audit.js";
 import { broker, brokers } from "./pages/brokers.js";
 import { group } from "./pages/group.js";
 import { editGroup, groups } from "./pages/groups.js";
@@ -16,7 +26,6 @@ import { login } from "./pages/login.js";
 import { messages } from "./pages/messages.js";
 import { applyTheme, openOptions } from "./pages/options.js";
 import { overview } from "./pages/overview.js";
-import { settings } from "./pages/settings.js";
 import { editTopic, sendMessage } from "./pages/topic_forms.js";
 import { topic, topics } from "./pages/topics.js";
 import { go, href, route } from "./router.js";
@@ -28,6 +37,10 @@ async function run(place) {
 }
 const message = async (place) => (await import("./pages/message.js")).message(place);
 
+const settings = async () => (await import("./pages/settings.js")).settings();
+const alerts = async () => (await import("./pages/alerts.js")).alerts();
+const audit = async () => (await import("./pages/audit.js")).audit();
+
 // `key` follows "g". A recording lacks what is `live`, a cluster what is `recorded`.
 const SECTIONS = [
   { name: "", title: t`Overview`, key: "o", all: overview },
@@ -36,6 +49,7 @@ const SECTIONS = [
   { name: "groups", title: t`Groups`, key: "g", all: groups, one: group },
   { name: "run", title: t`Run`, key: "r", all: run, recorded: true },
   { name: "messages", title: t`Messages`, key: "m", all: messages, one: message, live: true },
+  { name: "alerts", title: t`Alerts`, key: "l", all: alerts, live: true },
   { name: "settings", title: t`Settings`, key: "s", all: settings, live: true },
   { name: "audit", title: t`Audit`, key: "a", all: audit, live: true },
 ];
@@ -72,6 +86,7 @@ function listen() {
 async function content(place) {
   const { role } = session;
   Object.assign(session, await ask(["session"]));
+  settleCluster();
   if (role !== session.role) listen();
   if (!session.role) return login();
   if (session.recording && !location.hash) await openAtViolation();
@@ -86,6 +101,7 @@ const header = (open, recording) =>
     h("button.unseen", { onclick: () => find("main").focus() }, t`Skip to the content`),
     h("b", "RocketMQ"),
     session.role && [
+      clusterChoice(),
       navigation(
         t`Sections`,
         sections().map(({ name, title }) => [title, href([name]), name === open]),
@@ -127,7 +143,7 @@ async function draw() {
     h("main", { tabindex: -1 }, h(".stack", { key: page }, view)),
   ]);
   find("main").removeAttribute("aria-busy");
-  document.title = `${find("h1").textContent} · RocketMQ`;
+  document.title = `${find("h1").textContent} · ${cluster() ?? "RocketMQ"}`;
   if (shown.number && page !== shown.page) {
     (find("main [autofocus]") ?? find("main")).focus();
     scrollTo(0, 0);

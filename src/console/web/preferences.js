@@ -1,4 +1,4 @@
-// What this browser remembers: theme, language, zone, mode.
+// What this browser remembers: theme, language, zone, mode, cluster.
 
 export function preference(name) {
   try {
@@ -9,5 +9,9 @@ export function preference(name) {
 }
 
 export function prefer(name, value) {
-  localStorage.setItem(`rocketmq.${name}`, value);
+  try {
+    localStorage.setItem(`rocketmq.${name}`, value);
+  } catch {
+    // The browser forbids storage.
+  }
 }

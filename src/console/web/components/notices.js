@@ -1,6 +1,6 @@
 // What is wrong, in words: the cause, and below it the remedy.
 import { h } from "../dom.js";
-import { t } from "../words.js";
+import { inWords, t } from "../words.js";
 
 export const TONES = { ok: "good", info: "info", warning: "warn", error: "bad" };
 export const LEVELS = { ok: t`OK`, info: t`Note`, warning: t`Warning`, error: t`Error` };
@@ -23,7 +23,7 @@ export function failure(error) {
   );
 }
 
-export const finding = ({ level, text, remedy }) => notice(level, text, remedy);
+export const finding = ({ level, text, remedy }) => notice(level, inWords(text), inWords(remedy));
 
 export const missing = (answer) =>
   answer.missing?.length > 0 &&

@@ -1,10 +1,12 @@
 // Who has changed what through this Console. A change of settings can be undone here.
-import { ask, change } from "../api.js";
+import { ask, change, cluster, session } from "../api.js";
 import { adminAction, form } from "../components/form.js";
-import { badge, filterBox, heading } from "../components/parts.js";
+import { badge, button, filterBox, heading } from "../components/parts.js";
+import { say } from "../components/notices.js";
 import { list } from "../components/table.js";
 import { h } from "../dom.js";
 import { time } from "../format.js";
+import { route } from "../router.js";
 import { t } from "../words.js";
 import { confirmation } from "./settings.js";
 
@@ -41,7 +43,11 @@ async function undo({ subject, before }) {
 const COLUMNS = [
   [t`Time`, (row) => time(row.at)],
   [t`User`, (row) => [row.user, h("small", row.from)]],
-  [t`Event`, (row) => [row.action, h("small", row.subject)], "cut"],
+  [
+    t`Event`,
+    (row) => [row.action, h("small", row.cluster && `${row.cluster}: `, row.subject)],
+    "cut",
+  ],
   [t`Before`, (row) => json(row.before), "prose"],
   [t`After`, (row) => json(row.after), "prose"],
   [
@@ -50,6 +56,7 @@ const COLUMNS = [
       row.ok ? badge(t`OK`, "good") : badge(t`Failed`, "bad"),
       " ",
       row.action === "config.change" &&
+        (!session.clusters.length || row.cluster === cluster()) &&
         Object.keys(row.before ?? {}).length > 0 &&
         adminAction(t`Undo`, () => undo(row)),
       h("small", row.note),
@@ -58,7 +65,10 @@ const COLUMNS = [
   ],
 ];
 
+const save = async () =>
+  (await import("./export.js")).exportAudit(route().query.q).catch(({ cause }) => say(cause));
+
 export async function audit() {
   const [, view] = await list("audit", t`Audit`, COLUMNS);
-  return [heading(t`Audit`, "", filterBox(t`Filter`)), view];
+  return [heading(t`Audit`, "", filterBox(t`Filter`), button(t`Export`, save)), view];
 }

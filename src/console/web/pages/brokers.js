@@ -1,12 +1,11 @@
 // The list of brokers, and one broker.
 import { ask, get, session } from "../api.js";
-import { bar, chart, history, trafficCard } from "../components/chart.js";
+import { bar, history, trafficCard } from "../components/chart.js";
 import { action, form } from "../components/form.js";
 import { finding, known, missing } from "../components/notices.js";
 import {
   badge,
   card,
-  facts,
   filterBox,
   heading,
   link,
@@ -84,40 +83,6 @@ function status(rows) {
   ];
 }
 
-async function replication({ name, replication: shown }, past) {
-  const { items } = await get(["brokers"], { q: name });
-  return [
-    shown &&
-      h(
-        ".columns",
-        card(
-          t`Replication`,
-          facts([
-            [t`Mode`, shown.mode],
-            [t`End of the log`, count(shown.logEnd)],
-            shown.term != null && [t`Term`, shown.term],
-            shown.master && [t`Follows`, shown.master],
-          ]),
-        ),
-        shown.master
-          ? card(t`Behind`, chart(past, { behindBytes: t`Behind` }, bytes))
-          : card(
-              t`Replicas`,
-              table(t`Replicas`, shown.replicas, [
-                plain(t`Address`, "address"),
-                [
-                  t`State`,
-                  ({ inSync }) => (inSync ? badge(t`In sync`, "good") : badge(t`Behind`, "warn")),
-                ],
-                figure(t`Offset`, "offset"),
-                figure(t`Behind`, "behindBytes", bytes),
-              ]),
-            ),
-      ),
-    card(t`Brokers`, brokerTable(items.filter((row) => row.name === name))),
-  ];
-}
-
 export const CLIENT_COLUMNS = [
   plain(t`Address`, "address"),
   [t`Version`, (row) => `${row.language} ${row.version}`],
@@ -170,9 +135,19 @@ export async function broker({ path: [, given] }) {
     await tabs(t`Broker`, ["brokers", given], {
       traffic: [
         t`Traffic and replicas`,
-        async () => [trafficCard(past), await replication(shown, past)],
+        async () => [
+          trafficCard(past),
+          await (await import("./replication.js")).replication(shown),
+        ],
       ],
       status: [t`Status`, async () => status(shown.status)],
+      store: live && [t`Store`, async () => (await import("./store.js")).store(address)],
+      transactions: live &&
+        shown.native &&
+        shown.id === 0 && [
+          t`Transactions`,
+          async () => (await import("./transactions.js")).transactions(address),
+        ],
       producers: live && [t`Producers`, () => producers(address)],
     }),
   ];

@@ -50,23 +50,19 @@ export function apply(query) {
   renewAll();
 }
 
-// One line of JSON for each message, with the bodies that the list has cut fetched anew.
-async function save(topic, items) {
-  const lines = [];
-  for (const item of items)
-    lines.push(
-      JSON.stringify(item.truncated ? await ask(pathOf(item.place)).catch(() => item) : item),
-      "\n",
-    );
-  const href = URL.createObjectURL(new Blob(lines));
-  Object.assign(document.createElement("a"), { href, download: `${topic}.jsonl` }).click();
-  URL.revokeObjectURL(href);
-}
-
 // `column` is one more for the table.
 export async function browse(topic, column) {
   const { query } = route();
   const { from, broker, queue, offset, cursor } = query;
+  const wanted = {
+    from: from ?? (offset && "oldest"),
+    broker,
+    queue,
+    offset,
+    cursor,
+    ...filterOf(query),
+  };
+  const save = async () => (await import("./export.js")).exportMessages(topic, wanted);
   const page = (answer) => [
     missing(answer),
     h(
@@ -75,7 +71,7 @@ export async function browse(topic, column) {
       h(
         "p.row",
         h("small.grow", t`${answer.items.length} of ${count(answer.scanned)} scanned`),
-        answer.items.length > 0 && button(t`Export`, () => save(topic, answer.items)),
+        answer.items.length > 0 && button(t`Export`, save),
         answer.next && h("a.button", { href: here({ cursor: answer.next }) }, t`Next`),
       ),
     ),
@@ -107,15 +103,12 @@ export async function browse(topic, column) {
       input("broker", t`Broker`, { size: 8 }),
       input("queue", t`Queue`, { size: 4 }),
       input("offset", t`Offset`, { size: 8 }),
+      select(
+        { name: "limit", "aria-label": t`Page size`, value: query.limit ?? 50 },
+        [50, 200, 500],
+      ),
       h("button", t`Show`),
     ),
-    await ask(["topics", topic, "messages"], {
-      from: from ?? (offset && "oldest"),
-      broker,
-      queue,
-      offset,
-      cursor,
-      ...filterOf(query),
-    }).then(page, failure),
+    await ask(["topics", topic, "messages"], { ...wanted, limit: query.limit }).then(page, failure),
   ];
 }

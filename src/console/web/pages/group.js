@@ -19,7 +19,7 @@ import { figure, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, rate, seconds, time } from "../format.js";
 import { route } from "../router.js";
-import { t } from "../words.js";
+import { inWords, t } from "../words.js";
 import { CLIENT_COLUMNS } from "./brokers.js";
 import { deadLetters } from "./dead_letters.js";
 import { editGroup, GROUP_COLUMNS, levelBadge } from "./groups.js";
@@ -117,9 +117,12 @@ function reason(name, { code, level, text, remedy }) {
     retries: [t`Retries`, ["topics", `%RETRY%${name}`, "messages"]],
     dead_letters: [t`Dead letters`, ["groups", name, "dead"]],
   }[code];
-  return notice(level, text, [remedy, " ", way && !session.recording && link(...way)], {
-    key: code,
-  });
+  return notice(
+    level,
+    inWords(text),
+    [inWords(remedy), " ", way && !session.recording && link(...way)],
+    { key: code },
+  );
 }
 
 export async function group({ path: [, name] }) {
@@ -157,14 +160,18 @@ export async function group({ path: [, name] }) {
     await tabs(t`Group`, ["groups", name], {
       queues: [t`Queues`, () => progress(shown)],
       members: [t`Members`, () => members(shown)],
+      allocation: [t`Allocation`, async () => (await import("./allocation.js")).allocation(shown)],
       dead: !session.recording && [t`Dead letters`, () => deadLetters(shown)],
       settings: [
         t`Settings`,
-        async () =>
+        async () => [
           h(
             ".card",
             facts(Object.entries(shown.config ?? {}).map(([key, value]) => [key, `${value}`])),
           ),
+          !session.recording &&
+            (await (await import("./retry_policy.js")).retryPolicy(name).catch(failure)),
+        ],
       ],
     }),
   ];

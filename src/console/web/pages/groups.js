@@ -4,7 +4,7 @@ import { LEVELS, missing, TONES } from "../components/notices.js";
 import { badge, choice, filterBox, groupLink, heading } from "../components/parts.js";
 import { figure, list, plain } from "../components/table.js";
 import { rate, seconds } from "../format.js";
-import { t } from "../words.js";
+import { inWords, t } from "../words.js";
 import { editForm } from "./topic_forms.js";
 
 export const levelBadge = ({ level }) => badge(LEVELS[level], TONES[level]);
@@ -18,7 +18,7 @@ export const GROUP_COLUMNS = {
   members: figure(t`Members`, "members"),
   mode: plain(t`Mode`, "mode"),
   deadLetters: figure(t`Dead letters`, "deadLetters"),
-  why: [t`Why`, (row) => row.why, "prose"],
+  why: [t`Why`, (row) => inWords(row.why), "prose"],
 };
 
 export async function groups() {

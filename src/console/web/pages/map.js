@@ -43,6 +43,18 @@ const member = ({ role, address, up, inRate, behindBytes }) =>
         : `${t`Behind`} ${bytes(behindBytes)}`,
   );
 
+// What the master says of the others of its name.
+function agreement(members) {
+  const master = members.find(({ up, replicasInSync }) => up && replicasInSync != null);
+  if (!master || members.length < 2) return null;
+  const whole = master.replicasInSync >= members.length - 1;
+  return h(
+    "small",
+    toned(t`${master.replicasInSync} of ${members.length - 1} replicas in sync`, !whole && "warn"),
+    master.term != null && ` · ${t`Term`} ${master.term}`,
+  );
+}
+
 export async function map() {
   const { nameServers, brokers, laggards } = await get(["overview"]);
   const groups = await Promise.all(
@@ -73,6 +85,7 @@ export async function map() {
               named(name).every(({ up }) => up) ? "good" : "bad",
               h("b", name),
               named(name).map(member),
+              agreement(named(name)),
             ),
           ),
         ),

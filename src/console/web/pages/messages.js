@@ -1,5 +1,6 @@
 // One search box for all that names a message, and the messages that brokers hold back.
 import { ask, get, renewAll } from "../api.js";
+import { bar } from "../components/chart.js";
 import { action } from "../components/form.js";
 import { failure, missing, notice } from "../components/notices.js";
 import {
@@ -13,11 +14,24 @@ import {
 } from "../components/parts.js";
 import { figure, table } from "../components/table.js";
 import { h } from "../dom.js";
+import { count, seconds } from "../format.js";
 import { go } from "../router.js";
 import { t } from "../words.js";
 import { messageTable } from "./browse.js";
 import { sendMessage } from "./topic_forms.js";
 import { TOPIC_COLUMNS } from "./topics.js";
+
+function dueTimes(spans) {
+  const most = Math.max(1, ...spans.map(({ waiting }) => waiting));
+  return card(
+    t`When timers are due`,
+    table(t`When timers are due`, spans, [
+      [t`Due`, ({ withinSeconds }) => (withinSeconds ? `≤ ${seconds(withinSeconds)}` : t`Later`)],
+      figure(t`Waiting`, "waiting"),
+      [t`Share`, ({ waiting }) => bar(waiting / most)],
+    ]),
+  );
+}
 
 // Timers, delays and transactions, with the way to the messages.
 async function waiting() {
@@ -39,6 +53,7 @@ async function waiting() {
         [t`Topic`, (row) => topicLink(row.topic)],
         figure(t`Waiting`, "waiting"),
       ),
+      held.timers.length > 0 && held.due.length > 0 && dueTimes(held.due),
       part(
         t`Delays`,
         held.delays,
@@ -46,12 +61,14 @@ async function waiting() {
         figure(t`Delay level`, "level"),
         figure(t`Waiting`, "waiting"),
       ),
-      part(
-        t`Open transactions`,
-        held.transactions,
-        "RMQ_SYS_TRANS_HALF_TOPIC",
-        figure(t`Waiting`, "open"),
-      ),
+      part(t`Open transactions`, held.transactions, "RMQ_SYS_TRANS_HALF_TOPIC", [
+        t`Waiting`,
+        (row) =>
+          row.open
+            ? link(count(row.open), ["brokers", row.address, "transactions"])
+            : count(row.open),
+        "number",
+      ]),
     ),
   ];
 }
@@ -79,7 +96,10 @@ async function found({ q, topic }) {
   return [
     missing(answer),
     answer.items.length
-      ? card(t`${answer.items.length} found by ${answer.as}`, messageTable(answer.items, true))
+      ? card(t`${answer.items.length} found by ${answer.as}`, [
+          messageTable(answer.items, true),
+          answer.hint && notice("info", answer.hint),
+        ])
       : notice("info", t`Nothing matches.`, answer.hint),
   ];
 }

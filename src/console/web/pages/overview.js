@@ -7,7 +7,7 @@ import { latestEvents } from "../components/slider.js";
 import { table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, rate } from "../format.js";
-import { t } from "../words.js";
+import { inWords, t } from "../words.js";
 import { brokerTable } from "./brokers.js";
 import { GROUP_COLUMNS } from "./groups.js";
 import { TOPIC_COLUMNS } from "./topics.js";
@@ -17,8 +17,8 @@ const FIRST_ALARMS = 6;
 const alarm = ({ level, kind, name, text, remedy, code }) =>
   notice(
     level,
-    [h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])), " · ", text],
-    remedy,
+    [h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])), " · ", inWords(text)],
+    inWords(remedy),
     { key: name + code },
   );
 

@@ -187,5 +187,6 @@ export const settings = async () => [
   await tabs(t`Settings`, ["settings"], {
     brokers: [t`Brokers`, () => keysOf("brokers")],
     nameservers: ["NameServer", () => keysOf("nameservers")],
+    kv: [t`Keys and values`, async () => (await import("./key_values.js")).keyValues()],
   }),
 ];

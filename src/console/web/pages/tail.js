@@ -1,7 +1,7 @@
 // Messages as they arrive. The list stands still while it is paused, pointed at or has the focus.
 import { call, url } from "../api.js";
 import { failure, missing } from "../components/notices.js";
-import { button, input, submitted } from "../components/parts.js";
+import { button, input, select, submitted } from "../components/parts.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { redraw, route } from "../router.js";
@@ -38,7 +38,7 @@ addEventListener("hashchange", stop);
 export async function tail(topic) {
   const { query } = route();
   const topics = [topic, ...(query.also?.match(/[^\s,]+/g) ?? [])];
-  const target = url(["topics", topics.join(), "tail"], filterOf(query));
+  const target = url(["topics", topics.join(), "tail"], { ...filterOf(query), rate: query.rate });
   if (open?.target !== target) {
     stop();
     open = follow(target);
@@ -50,6 +50,10 @@ export async function tail(topic) {
       { onsubmit: submitted(apply) },
       filterFields(),
       input("also", t`More topics`),
+      select(
+        { name: "rate", "aria-label": t`Shown at most`, value: query.rate ?? 100 },
+        [2, 10, 100].map((rate) => [rate, t`${rate} a second`]),
+      ),
       h("button", t`Show`),
       button(paused ? t`Resume` : t`Pause`, () => ((open.paused = !paused), redraw())),
     ),

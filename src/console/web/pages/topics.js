@@ -1,5 +1,5 @@
 // The list of topics, and one topic.
-import { get, session } from "../api.js";
+import { get, mayChange, session } from "../api.js";
 import { history, sparkline, trafficCard } from "../components/chart.js";
 import { action, adminAction, confirmDeletion } from "../components/form.js";
 import { finding, known, missing, notice } from "../components/notices.js";
@@ -34,6 +34,7 @@ export const TOPIC_COLUMNS = {
   messages: figure(t`Stored`, "messages"),
   inRate: figure(t`In/s`, "inRate", rate),
   spark: [t`Trend`, (row) => sparkline(row.spark)],
+  retention: figure(t`Kept for`, "retentionHours", (hours) => seconds(hours * 3600)),
   lastWrite: figure(t`Last write`, "lastWrite", time),
 };
 
@@ -114,6 +115,12 @@ const remove = ({ name, messages, consumers }) =>
     ),
   );
 
+async function heldColumn(name) {
+  if (name === "rmq_sys_wheel_timer") return (await import("./held.js")).timerColumn;
+  if (name === "TRANS_CHECK_MAX_TIME_TOPIC" && mayChange())
+    return (await import("./held.js")).checkColumn;
+}
+
 export async function topic({ path: [, name] }) {
   const shown = await get(["topics", name]);
   const live = !session.recording;
@@ -137,7 +144,7 @@ export async function topic({ path: [, name] }) {
     ),
     await tabs(t`Topic`, ["topics", name], {
       status: [t`Status`, () => status(shown)],
-      messages: live && [t`Messages`, () => browse(name)],
+      messages: live && [t`Messages`, async () => browse(name, await heldColumn(name))],
       tail: live && [t`Live tail`, () => tail(name)],
     }),
   ];

@@ -1,0 +1,49 @@
+// The clusters that one Console shows. They are named at its start, never by a request. One
+// executor. Rule CONSOLE-35.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <string>
+
+#include "console/alerts.h"
+#include "console/console.h"
+#include "console/poller.h"
+
+namespace rmq::console {
+
+struct LiveCluster {
+  std::string name;  // empty: the only one, of -n
+  std::unique_ptr<client::ClientInstance> client;
+  std::unique_ptr<Poller> poller;
+  std::unique_ptr<Alerts> alerts;
+};
+
+class Clusters {
+ public:
+  explicit Clusters(runtime::Runtime& runtime) : runtime_(runtime) {}
+
+  // Connects to nobody yet. kInvalidArgument: NameServers, the file of clusters, the webhook, or a
+  // file of alert rules.
+  Result<void> Open(Context& ctx, const ConsoleOptions& options);
+  // Begins to poll, and to check the rules.
+  void Start();
+  // Also after an Open that has failed.
+  void Close(Context& ctx);
+
+  // The first one for an empty name. Null if there is none.
+  LiveCluster* Find(std::string_view name);
+  // Empty unless a file has named them.
+  Json Names() const;
+
+ private:
+  Result<void> Add(std::string name, std::string_view name_servers, const std::string& directory);
+  Result<void> ReadFile(Context& ctx, const ConsoleOptions& options);
+
+  runtime::Runtime& runtime_;
+  std::optional<Webhook> webhook_;
+  std::deque<LiveCluster> all_;
+  runtime::Gate gate_;
+};
+
+}  // namespace rmq::console

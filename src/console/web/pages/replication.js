@@ -1,0 +1,89 @@
+// A broker among its replicas: who follows and how far behind, votes, and who has written the log.
+import { get } from "../api.js";
+import { chart, history } from "../components/chart.js";
+import { adminAction, field, form } from "../components/form.js";
+import { notice } from "../components/notices.js";
+import { badge, card, facts, link } from "../components/parts.js";
+import { figure, plain, table } from "../components/table.js";
+import { h } from "../dom.js";
+import { bytes, count } from "../format.js";
+import { t } from "../words.js";
+import { brokerTable } from "./brokers.js";
+
+const REPLICA_COLUMNS = [
+  plain(t`Address`, "address"),
+  [t`State`, ({ inSync }) => (inSync ? badge(t`In sync`, "good") : badge(t`Behind`, "warn"))],
+  figure(t`Offset`, "offset"),
+  figure(t`Behind`, "behindBytes", bytes),
+];
+
+const PEER_COLUMNS = [
+  [t`Name`, (peer) => link(peer.id ?? peer.address, ["brokers", peer.address])],
+  [t`Role`, (peer) => (peer.up ? peer.role : badge(t`Down`, "bad"))],
+  figure(t`Term`, "term"),
+  plain(t`Voted for`, "votedFor"),
+  figure(t`End of the log`, "logEnd"),
+];
+
+function promote({ address, behindBytes }) {
+  const set = { brokerRole: "ASYNC_MASTER" };
+  form({
+    title: `${t`Make it the master`}: ${address}`,
+    submit: t`Make it the master`,
+    danger: true,
+    view: () => [
+      notice(
+        "warning",
+        t`What the former master alone had is lost. Make sure that it has stopped.`,
+        behindBytes > 0 && `${t`Behind`}: ${bytes(behindBytes)}`,
+      ),
+      field(set, "brokerRole", t`Role`, { options: ["ASYNC_MASTER", "SYNC_MASTER"] }),
+    ],
+    request: () => ["PATCH", ["config", "brokers"], { set, servers: [address] }],
+  });
+}
+
+async function distance({ address }) {
+  const past = await history("broker", address);
+  return card(`${t`Behind`}: ${address}`, chart(past, { behindBytes: t`Behind` }, bytes));
+}
+
+export async function replication(broker) {
+  const { mode, logEnd, term, master, replicas, peers, epochs } = broker.replication;
+  const { items } = await get(["brokers"], { q: broker.name, limit: 1000 });
+  const all = items.filter(({ name }) => name === broker.name);
+  const orphaned =
+    broker.up &&
+    broker.native &&
+    broker.role === "slave" &&
+    !all.some(({ up, id }) => up && id === 0);
+  return [
+    h(
+      ".columns",
+      card(
+        t`Replication`,
+        facts([
+          [t`Mode`, mode],
+          [t`End of the log`, count(logEnd)],
+          term != null && [t`Term`, term],
+          master && [t`Follows`, master],
+        ]),
+        orphaned && adminAction(t`Make it the master`, () => promote(broker)),
+      ),
+      broker.id === 0 && card(t`Replicas`, table(t`Replicas`, replicas, REPLICA_COLUMNS)),
+      await Promise.all(
+        (broker.id === 0 ? all.filter(({ id }) => id !== 0) : [broker]).map(distance),
+      ),
+      peers.length > 0 && card(t`Votes`, table(t`Votes`, peers, PEER_COLUMNS)),
+      epochs.length > 0 &&
+        card(
+          t`Epochs`,
+          table(t`Epochs`, epochs.toReversed(), [
+            figure(t`Term`, "term"),
+            figure(t`Position in the log`, "begin"),
+          ]),
+        ),
+    ),
+    card(t`Brokers`, brokerTable(all)),
+  ];
+}

@@ -1,0 +1,89 @@
+// The Chinese of findings, by the formats that findings.cc makes them of: see inWords in words.js.
+// The sentences come first, then what stands in them. Of several that fit, the first counts.
+export default {
+  "Members disagree about {0}: {1} {2}, {3} {4}. Messages are skipped or stay unread.":
+    "成员对 {0} 的订阅不一致：{1} {2}，{3} {4}。消息会被跳过或无人读取。",
+  "Give all members the same subscriptions, or give each kind of member a group of its own.":
+    "让所有成员使用相同的订阅，或为每类成员使用单独的消费组。",
+  "{0} and {1} have the same client id {2}, so they read the same queues.":
+    "{0} 与 {1} 的客户端 ID 都是 {2}，因此读取相同的队列。",
+  "Give each an instance name of its own. A member that has just reconnected shows so for two minutes.":
+    "为每个成员设置不同的实例名。刚重连的成员也会这样显示两分钟。",
+  "Consumption is switched off on {0}.": "{0} 上的消费已关闭。",
+  "Switch consumeEnable on in the group's settings.": "在消费组的设置中开启 consumeEnable。",
+  "{0} may not be read on {1}.": "{0} 在 {1} 上不可读。",
+  "Give the topic the permission RW.": "将主题的权限设为 RW。",
+  "Set brokerPermission to 6.": "将 brokerPermission 设为 6。",
+  "No consumer is connected, with {0} waiting.": "没有消费者连接，{0}在等待。",
+  "No consumer is connected.": "没有消费者连接。",
+  "Start a consumer of this group, or delete the group if it is no longer used.":
+    "启动该组的消费者；若不再使用，请删除该组。",
+  "No member reads {0}, which has {1} waiting.": "没有成员读取 {0}，其中 {1}在等待。",
+  "All members must have the same subscriptions and the same allocation strategy, and reach this broker.":
+    "所有成员的订阅和分配策略必须相同，并且都能连接该 Broker。",
+  "{0} has stood at offset {1} for {2}: {3} does not get past that message.":
+    "{0} 停在位点 {1} 已有 {2}：{3} 无法越过这条消息。",
+  "The listener hangs, or fails again and again in an orderly group. Look at the message and at the member's threads, or reset the offset past it.":
+    "监听器卡住，或在顺序消费中反复失败。请查看该消息和成员的线程，或重置位点跳过它。",
+  "Catching up: consumes {0}, and is done in about {1}.": "正在追赶：{0}，预计还需 {1}。",
+  "Wait, or add members to be done sooner.": "请等待，或增加成员以加快速度。",
+  "Too slow: consumes {0}, and is {1} behind.": "消费太慢：{0}，落后 {1}。",
+  "Add members, up to {0}, or make the listener faster.": "增加成员（最多 {0} 个），或加快监听器。",
+  "Make the listener faster, or add queues: each has a member of its own already.":
+    "加快监听器或增加队列：每个队列已有独立的成员。",
+  "The listener fails: messages come again, the last one {0} ago.":
+    "监听器失败：消息在重试，最近一次在 {0}前。",
+  "Look at the consumers' logs and at the messages of {0}.": "请查看消费者的日志和 {0} 中的消息。",
+  "The group has given up on {0}.": "该组已放弃 {0}。",
+  "Mend the cause, then resend the dead letters.": "排除原因后重发死信。",
+  "No member subscribes to {0} any more, with {1} unread.": "已没有成员订阅 {0}，还有 {1}未读。",
+  "Subscribe again if they are needed. They don't count as lag.":
+    "如有需要请重新订阅。它们不计入堆积。",
+  "{0} expired before the group came to read.": "{0}在被该组读取之前已过期。",
+  "Raise fileReservedTime, or consume sooner.": "调大 fileReservedTime，或更早消费。",
+  "The disk of {0} is full: it refuses messages.": "{0} 的磁盘已满，拒绝接收消息。",
+  "The disk of {0} is {1} % full: messages may be deleted before their time.":
+    "{0} 的磁盘已用 {1} %：消息可能被提前删除。",
+  "Make room, or lower fileReservedTime.": "释放空间，或调小 fileReservedTime。",
+  "Parts of the log of {0} can't be read.": "{0} 的部分日志无法读取。",
+  "The broker's own log names them. Replace the disk.":
+    "Broker 的运行日志列出了具体位置。请更换磁盘。",
+  "{0} does not answer: its queues are shown as they were last.":
+    "{0} 没有响应：其队列显示的是最后已知的状态。",
+  "See to that broker.": "请检查该 Broker。",
+  "The NameServer at {0} is down: {1}.": "NameServer {0} 不可用：{1}。",
+  "Look at its process and the network, and at the Console's -n.":
+    "请检查其进程、网络以及控制台的 -n 参数。",
+  "{0} is down: {1}.": "{0} 不可用：{1}。",
+  "Look at its process, its log and the network.": "请检查其进程、日志和网络。",
+  "No NameServer lists {0}: clients don't find it.":
+    "{0} 未在任何 NameServer 注册：客户端找不到它。",
+  "Check its namesrvAddr, and that it reaches them.": "请检查其 namesrvAddr 以及网络是否可达。",
+  "{0} has no master that answers: nothing can be sent to it.":
+    "{0} 没有可用的主节点：无法向它发送消息。",
+  "Start the master or promote a slave. DLedger elects one while most members run.":
+    "启动主节点或提升一个从节点。多数成员在运行时，DLedger 会自动选主。",
+  "Producers are kept away from {0}.": "{0} 已禁止生产者写入。",
+  "Make it writable again when its maintenance is over.": "维护结束后请恢复写入。",
+  "{0} is {1} MiB behind its master.": "{0} 落后主节点 {1} MiB。",
+  "Look at the network between them, and at its disk.": "请检查两者之间的网络及其磁盘。",
+  "{0} has {1} write queues and {2} read queues on {3}: what goes to the others is never consumed.":
+    "{0} 在 {3} 上有 {1} 个写队列、{2} 个读队列：写入其余队列的消息永远不会被消费。",
+  "Give it at least as many read queues.": "读队列数不应少于写队列数。",
+
+  "does not subscribe to it": "未订阅",
+  "subscribes to {0}": "订阅了 {0}",
+  "{0} messages a second while {1} arrive": "每秒消费 {0} 条，到达 {1} 条",
+  "{0} (and {1} other queues)": "{0}（及另外 {1} 个队列）",
+  "{0} (and 1 other queue)": "{0}（及另外 1 个队列）",
+  "{0} messages": "{0} 条消息",
+  "1 message": "1 条消息",
+  "its member": "其成员",
+  "no answer within 3 s": "3 秒内没有响应",
+  "nothing listens at its address": "该地址无人监听",
+  "{0} at {1}": "{0}（{1}）",
+  "{0} s": "{0} 秒",
+  "{0} min": "{0} 分钟",
+  "{0} h": "{0} 小时",
+  "{0} days": "{0} 天",
+};
