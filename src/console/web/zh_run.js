@@ -59,6 +59,7 @@ export default {
   "Next violation": "下一个违例",
   "No violation": "没有违例",
   "Nothing is stuck or late": "没有卡住或迟到的操作",
+  Odds: "概率",
   Partition: "网络分区",
   "Power cut": "断电",
   "Previous violation": "上一个违例",
@@ -98,7 +99,6 @@ export default {
   "The whole run": "整个运行",
   "There is no second run.": "没有第二个运行。",
   "This Console does not fork for you; the command does.": "此控制台不能为你分叉，请使用该命令。",
-  Timeline: "时间线",
   "To a replica": "发往副本",
   "To see the shrunken run here, write a recording of it and name that with --beside.":
     "要在此查看缩减后的运行，请为它生成录制并用 --beside 指定。",

@@ -59,7 +59,7 @@ export function waterfall(title, steps, { whoTitle, timeOf, below }) {
     [
       [t`Event`, ({ name, tone }) => (tone ? badge(name, tone) : h("span.dim", name))],
       [t`After`, ({ at }) => h("span", { title: timeOf(at) }, `+${took(at - begin)}`), "number"],
-      [t`Timeline; long times are shortened`, barOf],
+      [t`Timeline`, barOf],
       [t`Took`, ({ ms }) => took(ms), "number"],
       [whoTitle, ({ who, whoLeadsTo }) => linked(who, whoLeadsTo)],
       [t`Details`, ({ text, leadsTo }) => linked(text, leadsTo), "prose"],
@@ -67,5 +67,10 @@ export function waterfall(title, steps, { whoTitle, timeOf, below }) {
   );
   const href = `data:application/json,${encodeURIComponent(traceOf(title, steps, begin))}`;
   const download = `${title.replace(/[^\w-]/g, "-")}.trace.json`;
-  return card(t`Life`, [rows, below], h("a.button", { href, download }, t`Export as a trace`));
+  return card(
+    t`Life`,
+    [rows, below],
+    h("small", t`The bars shorten long times.`),
+    h("a.button", { href, download }, t`Export as a trace`),
+  );
 }

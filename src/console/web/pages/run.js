@@ -83,20 +83,23 @@ async function invariants(run) {
     );
   };
   const cause = ({ broken }) =>
-    broken && [broken.text, " ", link(t`Why?`, ["run"], { event: broken.number, why: "yes" })];
+    broken && [
+      h("span.toned.bad", broken.text),
+      " ",
+      link(t`Why?`, ["run"], { event: broken.number, why: "yes" }),
+    ];
   return [
     card(
       t`Invariants`,
       table(t`Invariants`, rows, [
         [t`Name`, ({ name }) => h("b", name)],
-        [t`Demands`, ({ name }) => demands.get(name), "prose"],
         [t`Timeline`, lane],
         [
           t`State`,
           ({ broken }) => (broken ? badge(t`Broken`, "bad") : badge(t`No violation`, "good")),
         ],
         [t`Time`, ({ broken }) => broken && eventLink(broken), "number"],
-        [t`Details`, (row) => h("p", cause(row)), "prose"],
+        [t`Demands`, (row) => [demands.get(row.name), h("p", cause(row))], "prose"],
       ]),
       h(
         "small",
@@ -109,12 +112,13 @@ async function invariants(run) {
 
 const odds = ({ noReturn, odds }) => [
   noReturn && h("p", t`The failure was inevitable from here on:`, " ", eventLink(noReturn)),
+  odds.length > 0 && h("p.dim", t`Runs that go on by chance and fail`),
   table(
     t`When did it go wrong?`,
     odds,
     [
       [t`Rewound to`, (row) => atSecond(row.t), "number"],
-      [t`Runs that go on by chance and fail`, ({ failed, runs }) => bar(failed / runs, "span bad")],
+      [t`Odds`, ({ failed, runs }) => bar(failed / runs, "span bad")],
       [
         t`Failed`,
         ({ failed, runs }) => `${failed} / ${runs} · ${percent(failed / runs)}`,

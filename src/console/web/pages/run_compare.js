@@ -12,7 +12,7 @@ import { t } from "../words.js";
 import { eventLink, loadRun, quoted } from "./run_parts.js";
 
 const BEFORE = 4;
-const AFTER = 12;
+const AFTER = 8;
 const MOST_SCRIPT_LINES = 200;
 
 // The number of the other run, and the list to choose it from.
@@ -48,14 +48,15 @@ export async function comparison(number, recording) {
     return [list, notice("ok", t`The runs are the same in all their ${count(same)} events.`)];
   const side = (run, i) => {
     const parting = events[i][same];
-    const told = (event) =>
-      event === parting ? h("mark", whatHappened(event)) : whatHappened(event);
+    const told = (event) => [
+      h(event === parting ? "mark" : "span", whatHappened(event)),
+      h("small", whoseEvent(run, event), event.bytes > 0 && ` · ${count(event.bytes)} B`),
+    ];
     return h(
       "section.card",
       h("header.row", h("h2", run.title)),
       table(`${i + 1}: ${run.title}`, events[i].slice(Math.max(same - BEFORE, 0), same + AFTER), [
-        [t`Time`, (event) => eventLink(event, 7, { run: numbers[i] }), "number"],
-        [t`Process`, (event) => whoseEvent(run, event)],
+        [t`Time`, (event) => eventLink(event, 9, { run: numbers[i] }), "number"],
         [t`Event`, told, "prose"],
       ]),
       !parting && h("p", h("mark", t`The run ends here.`)),
