@@ -25,27 +25,29 @@ void History::Add(const State& state) {
   now_ = static_cast<uint32_t>(std::clamp<int64_t>((state.at - begin_) / 100, now_, UINT32_MAX));
   states_.points.push_back({now_, 0});
   if (states_.points.size() >= states_.merged_size + kPointsBetweenMerges) Merge(states_);
-  Note(Of::kCluster, "", "inRate", state.in_rate);
-  Note(Of::kCluster, "", "outRate", state.out_rate);
-  Note(Of::kCluster, "", "lag", AsReal(state.lag));
+  auto next = series_.begin();  // Topics and groups come in the order of their keys.
+  Note(next, Of::kCluster, "", "inRate", state.in_rate);
+  Note(next, Of::kCluster, "", "outRate", state.out_rate);
+  Note(next, Of::kCluster, "", "lag", AsReal(state.lag));
   for (const BrokerState& broker : state.brokers) {
-    Note(Of::kBroker, broker.address, "inRate", broker.in_rate);
-    Note(Of::kBroker, broker.address, "outRate", broker.out_rate);
-    Note(Of::kBroker, broker.address, "behindBytes", AsReal(broker.behind_bytes));
+    Note(next, Of::kBroker, broker.address, "inRate", broker.in_rate);
+    Note(next, Of::kBroker, broker.address, "outRate", broker.out_rate);
+    Note(next, Of::kBroker, broker.address, "behindBytes", AsReal(broker.behind_bytes));
   }
   for (const TopicState& topic : state.topics)
-    Note(Of::kTopic, topic.name, "inRate", topic.in_rate);
+    Note(next, Of::kTopic, topic.name, "inRate", topic.in_rate);
   for (const GroupState& group : state.groups) {
-    Note(Of::kGroup, group.name, "outRate", group.out_rate);
-    Note(Of::kGroup, group.name, "lag", AsReal(group.lag));
-    Note(Of::kGroup, group.name, "lagSeconds", group.lag_seconds);
+    Note(next, Of::kGroup, group.name, "lag", AsReal(group.lag));
+    Note(next, Of::kGroup, group.name, "lagSeconds", group.lag_seconds);
+    Note(next, Of::kGroup, group.name, "outRate", group.out_rate);
   }
   std::erase_if(series_, [this](const auto& entry) { return entry.second.round != round_; });
 }
 
-void History::Note(Of of, std::string_view name, std::string_view which,
-                   std::optional<double> value) {
-  Series& series = series_[SeriesKey(of, name, which)];
+void History::Note(SeriesByKey::iterator& next, Of of, std::string_view name,
+                   std::string_view which, std::optional<double> value) {
+  next = series_.try_emplace(next, SeriesKey(of, name, which));
+  Series& series = (next++)->second;
   series.round = round_;
   std::vector<Point>& points = series.points;
   const float now = value ? static_cast<float>(*value) : std::numeric_limits<float>::quiet_NaN();

@@ -39,13 +39,16 @@ class History {
     size_t merged_size = 0;
     int64_t round = 0;
   };
-  void Note(Of of, std::string_view name, std::string_view series, std::optional<double> value);
+  using SeriesByKey = std::map<std::string, Series>;
+  // Is fastest if `next` is where that series is; leaves it behind the series.
+  void Note(SeriesByKey::iterator& next, Of of, std::string_view name, std::string_view series,
+            std::optional<double> value);
   void Merge(Series& series) const;
 
   int64_t begin_ = 0;
   uint32_t now_ = 0;
   int64_t round_ = 0;
-  std::map<std::string, Series> series_;
+  SeriesByKey series_;
   Series states_;  // a point for each
 };
 

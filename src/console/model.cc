@@ -85,7 +85,7 @@ void SumUpGroup(size_t index, State& state) {
   };
   std::ranges::stable_sort(group.members, {}, by_id);
   group.members.erase(std::ranges::unique(group.members, {}, by_id).begin(), group.members.end());
-  std::ranges::stable_sort(group.queues, {}, &QueueLag::topic);
+  if (group.parts.size() > 1) std::ranges::stable_sort(group.queues, {}, &QueueLag::topic);
 
   int64_t lag = 0;
   std::string_view topic;
@@ -300,8 +300,10 @@ void Model::AddTopics(const Sources& sources, State& state) {
   std::set<std::string> of_servers;
   for (const auto& [at, broker] : sources) {
     of_servers.insert({at->name, at->cluster, at->cluster + "_REPLY_TOPIC"});
+    auto next = topics.begin();  // Both are in the order of names, so a search is rare.
     for (const auto& [name, known] : broker->topics) {
-      TopicState& topic = topics[known.row->name];
+      next = topics.try_emplace(next, known.row->name);
+      TopicState& topic = (next++)->second;
       topic.parts.push_back({at, known.row});
       AddRate(topic.in_rate, *at, known.stored.PerSecond());
       if (!known.row->counted) topic.messages.reset();
@@ -348,6 +350,9 @@ void Model::AddQueues(const BrokerState& at, const Broker& broker, const Group& 
   const auto seconds_since = [&](int64_t time) {
     return static_cast<double>(std::max<int64_t>(known.as_of - time, 0)) / 1000;
   };
+  size_t queue_count = group.queues.size();
+  for (const auto& [name, progress] : known.row->progress) queue_count += progress.size();
+  group.queues.reserve(queue_count);
   for (const auto& [name, progress] : known.row->progress) {
     const auto topic = broker.topics.find(name);
     if (topic == broker.topics.end()) continue;

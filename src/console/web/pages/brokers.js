@@ -45,8 +45,11 @@ const COLUMNS = [
 export const brokerTable = (rows) => table(t`Brokers`, rows, COLUMNS);
 
 export async function brokers() {
-  const [answer, view] = await list("brokers", t`Brokers`, COLUMNS, "name");
-  return [heading(t`Brokers`, "", filterBox(t`Filter`)), missing(answer), view, await map()];
+  const [[answer, view], drawn] = await Promise.all([
+    list("brokers", t`Brokers`, COLUMNS, "name"),
+    map(),
+  ]);
+  return [heading(t`Brokers`, "", filterBox(t`Filter`)), missing(answer), view, drawn];
 }
 
 // A value of the status as people read it.

@@ -125,8 +125,8 @@ function reason(name, { code, level, text, remedy }) {
   );
 }
 
-export async function group({ path: [, name] }) {
-  const shown = await get(["groups", name]);
+export async function group({ path: [, name, tab] }) {
+  const [shown] = await Promise.all([get(["groups", name]), !tab && history("group", name)]);
   const loss = notice("warning", t`Its offsets, retries and dead letters are lost.`);
   const tile = (title, field, format = count) => [title, known(shown, field, format)];
   return [

@@ -121,8 +121,8 @@ async function heldColumn(name) {
     return (await import("./held.js")).checkColumn;
 }
 
-export async function topic({ path: [, name] }) {
-  const shown = await get(["topics", name]);
+export async function topic({ path: [, name, tab] }) {
+  const [shown] = await Promise.all([get(["topics", name]), !tab && history("topic", name)]);
   const live = !session.recording;
   return [
     heading(
