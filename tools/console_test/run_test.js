@@ -184,6 +184,7 @@ journey("row 58: a change of one line is found as the first event that differs",
 
   const same = await open(await show("green.recording --beside green.recording"), "run/compare");
   await sees(same, "The runs are the same in all");
+  assert.match(await same.getByRole("combobox", { name: "Run" }).innerText(), /green.recording/);
 });
 
 journey(

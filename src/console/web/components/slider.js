@@ -12,9 +12,14 @@ let picked;
 
 export async function recorded() {
   const recording = await ask(["recording"], { run: route().query.run });
-  const { times } = recording;
+  const { times, runs } = recording;
+  // One seed of two builds has one title.
+  const isAmbiguous = (run) => runs.some((other) => other !== run && other.title === run.title);
   return {
     ...recording,
+    runs: runs.map((run) =>
+      isAmbiguous(run) ? { ...run, title: `${run.title} · ${run.file}` } : run,
+    ),
     at: +(route().query.at ?? times.at(-1)),
     since: (ms) => `${((ms - times[0]) / 1000).toFixed(1)} s`,
     // The first state that shows an event's effect.

@@ -54,7 +54,7 @@ export async function comparison(number, recording) {
     ];
     return h(
       "section.card",
-      h("header.row", h("h2", run.title)),
+      h("header.row", h("h2", recording.runs[numbers[i]].title)),
       table(`${i + 1}: ${run.title}`, events[i].slice(Math.max(same - BEFORE, 0), same + AFTER), [
         [t`Time`, (event) => eventLink(event, 9, { run: numbers[i] }), "number"],
         [t`Event`, told, "prose"],
@@ -113,7 +113,7 @@ async function schedule(number, { runs }) {
     "section.card",
     h(
       "header.row",
-      h("h2.grow", run.title),
+      h("h2.grow", runs[number].title),
       isShort && button(t`Copy as a test`, () => copy(asTest(script))),
       h("a.button", download, t`Download the script`),
     ),

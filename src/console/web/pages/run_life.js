@@ -27,7 +27,7 @@ class Life {
     this.copies = frames.filter(from(true, true));
     for (const frame of frames.filter(from(false, true))) this.addSend(frame);
     for (const frame of this.copies) this.addCopy(frame);
-    this.addDeliveries(frames.filter(from(true, false)));
+    this.addDeliveries(frames.filter(({ target }) => !this.isBroker(target)));
     this.addWhatWasSaid();
     this.addTrouble(name, own);
     // A wait stands before the step that ends it.
@@ -89,16 +89,17 @@ class Life {
   addStoring({ target, until }, offset, answered) {
     const files = this.filesOf(target, until);
     const write = this.writeOf(files, "/commitlog/", offset);
-    if (!write || write.t > answered) return until;
-    this.addWait(t`Waits in the broker`, until, write.t, target);
+    if (!write) return until;
+    if (write.t <= answered) this.addWait(t`Waits in the broker`, until, write.t, target);
     this.add(t`Append`, "info", write);
     this.#appended ??= write.until;
     const text = write.text.replace(/: .*/, ": sync");
     const sync = files.find((event) => event.text === text && event.t >= write.until);
-    if (!sync) return write.until;
+    const written = write.t <= answered ? write.until : until;
+    if (!sync) return written;
     if (sync.until <= answered) this.addWait(t`Waits for a flush`, write.until, sync.t, target);
     this.add(t`Flush`, "info", sync);
-    return sync.until <= answered ? sync.until : write.until;
+    return sync.until <= answered ? sync.until : written;
   }
 
   // Only the answer tells where in the log it is.
@@ -132,11 +133,11 @@ class Life {
 
   // The oracle reads every message several times; that is left out.
   addDeliveries(frames) {
-    const free = new Map(); // by process: when it was last done with the message
+    const free = new Map(); // by process: when it was last done with it, or a Filter Server got it
     for (const frame of frames) {
       const { lane, target, until, unread, t: sent } = frame;
       if (this.run.lanes[target]?.machine === "test") continue;
-      const from = free.get(target) ?? this.#appended ?? sent;
+      const from = free.get(target) ?? free.get(lane) ?? this.#appended ?? sent;
       const isPull = frame.reply && /^PULL/.test(frame.partner?.text);
       if (isPull && !unread) this.addWait(t`In the queue`, from, sent, lane);
       this.add(isPull ? t`Pull` : t`Network`, "info", frame);
