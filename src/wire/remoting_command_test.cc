@@ -460,7 +460,7 @@ std::string Outcome(decltype(DecodeJsonHeader) decode, std::string_view header) 
                      fmt::join(Fields(command), "|"));
 }
 
-// WIRE-19. At each place the header of a send is cut off, lacks a byte, or has one more.
+// WIRE-19. At each place the header of a send is cut off, lacks a byte, has one more or another.
 TEST(JsonHeader, ReadsTheSameWithAndWithoutShortcuts) {
   const std::string send =
       R"({"code":310,"extFields":{"a":"group","b":"a topic of some length","i":"WAIT\u0001true)"
@@ -472,6 +472,7 @@ TEST(JsonHeader, ReadsTheSameWithAndWithoutShortcuts) {
     std::vector<std::string> headers = {send.substr(0, at), std::string(send).erase(at, 1)};
     for (const char more : std::string_view(" \"'\\/,:{}-.09Aue\xc3")) {
       headers.push_back(std::string(send).insert(at, 1, more));
+      headers.push_back(std::string(send).replace(at, 1, 1, more));
     }
     for (const std::string& header : headers) {
       ASSERT_EQ(Outcome(DecodeJsonHeader, header), Outcome(DecodeJsonHeaderByTokens, header))
