@@ -86,6 +86,14 @@ void ConsumeQueue::TruncateTo(QueueOffset max, CommitLogOffset last_offset) {
   window_.CutTo(max);
 }
 
+void ConsumeQueue::Restored(QueueOffset at, const ConsumeQueueUnit& unit) {
+  RMQ_ASSERT(first_ <= at && at < max_);
+  if (at >= window_.begin() && at < window_.end()) window_.Replace(at, unit);
+  if (at <= min_) Expire(at, unit.offset);
+  front_ = std::min(front_, unit.offset);
+  last_offset_ = std::max(last_offset_, unit.offset + unit.size);
+}
+
 void ConsumeQueue::Trim(CommitLogOffset hot_begin) {
   QueueOffset low = window_.begin();
   // What expired before it was in a file needn't get there.

@@ -58,6 +58,9 @@ class UnitWindow {
   void Append(const ConsumeQueueUnit& unit);
   // REQUIRES: begin() <= at < end().
   ConsumeQueueUnit At(QueueOffset at) const { return DecodeUnit(Raw(at)); }
+  void Replace(QueueOffset at, const ConsumeQueueUnit& unit) {
+    EncodeUnit(unit, raw_.data() + (Raw(at) - raw_.data()));
+  }
   // The bytes of [from, to), valid until the next change. REQUIRES: within [begin(), end()].
   Slice Range(QueueOffset from, QueueOffset to) const;
   void DropBefore(QueueOffset at);
@@ -125,6 +128,8 @@ class ConsumeQueue : public ListNode {
     min_ = min;
     front_ = front;
   }
+  // The hole at `at`, which may lie in front of min(), has its message again.
+  void Restored(QueueOffset at, const ConsumeQueueUnit& unit);
   // The files in front of this are gone.
   void set_first(QueueOffset first) { first_ = first; }
   void set_written(QueueOffset written) { written_ = written; }

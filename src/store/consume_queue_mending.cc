@@ -1,5 +1,5 @@
 // What ConsumeQueueStore does about files that the disk can't read any more (STORE-95,
-// spec/store/consume-queue.md).
+// spec/store/consume-queue.md), and about lost messages that are in the log again (HA-15).
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -82,6 +82,47 @@ Result<void> ConsumeQueueStore::RewritePage(Context& ctx, const UnreadablePage& 
   if (page.size < kDiskPage) RMQ_TRY(EraseBehind(ctx, *file, at));
   RMQ_TRY(runtime::WriteFully(ctx, *file, at, bytes));
   FindFrontAgain(ctx, page.queue);
+  return {};
+}
+
+Result<bool> ConsumeQueueStore::LacksUnit(Context& ctx, const QueueRef& queue, QueueOffset at) {
+  if (at < queue->min() || at >= queue->max()) return true;
+  std::vector<ConsumeQueueUnit> units;
+  RMQ_TRY(Read(&ctx, queue, at, 1, units));
+  return !units.empty() && units[0].hole();
+}
+
+Result<void> ConsumeQueueStore::RestoreUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
+                                            const ConsumeQueueUnit& unit, int64_t most_holes) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  if (queue->removed || unit.offset < log_begin_) return {};
+  if (queue->next() == QueueOffset{0}) queue->Restart(at);
+  if (queue->first() - at > most_holes || at - queue->max() > most_holes) return {};
+  if (at >= queue->max()) {
+    // Later messages that have such offsets, or smaller ones, keep them.
+    if (queue->next() > queue->max() || queue->last_offset() > unit.offset) return {};
+    while (queue->max() < at) Append(queue, ConsumeQueueUnit::Hole());
+    Append(queue, unit);
+    return {};
+  }
+  if (at < queue->first()) RMQ_TRY(ExtendFront(ctx, queue, at));
+  if (at < queue->written()) RMQ_TRY(WriteUnit(ctx, queue, at, unit));
+  queue->Restored(at, unit);
+  return {};
+}
+
+// The queue's first file has holes in front of its first unit already (STORE-22).
+Result<void> ConsumeQueueStore::ExtendFront(Context& ctx, const QueueRef& queue,
+                                            QueueOffset first) {
+  if (queue->written() <= queue->first()) {
+    return Fail(ErrorCode::kUnavailable, QueuePath(*queue) + " is not written yet");
+  }
+  for (int64_t number = FileOf(queue->first()) - 1; number >= FileOf(first); --number) {
+    RMQ_TRY(const auto file, OpenToWrite(ctx, queue, number, 0));
+    RMQ_TRY(FillHoles(ctx, *file, options_.file_units));
+    queue->set_first(FileBegin(number));
+  }
+  queue->set_first(std::min(first, queue->first()));
   return {};
 }
 

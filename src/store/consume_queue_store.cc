@@ -141,6 +141,11 @@ Result<void> ConsumeQueueStore::RewriteUnit(Context& ctx, const QueueRef& queue,
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   if (queue->removed || at < queue->first() || at >= queue->written()) return {};
   RMQ_REACHED("store: a wrong unit is rewritten");
+  return WriteUnit(ctx, queue, at, unit);
+}
+
+Result<void> ConsumeQueueStore::WriteUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
+                                          const ConsumeQueueUnit& unit) {
   const int64_t number = FileOf(at);
   const auto place = static_cast<uint64_t>(at - FileBegin(number)) * kUnitSize;
   RMQ_TRY(const auto file, OpenToWrite(ctx, queue, number, place + kUnitSize));

@@ -12,8 +12,9 @@
 //   consume_queue_store.cc       finding, reading and removing queues
 //   consume_queue_write_back.cc  bringing units to their files, making them durable
 //   consume_queue_expiry.cc      the front, which follows that of the log; RemoveQueue
-//   consume_queue_mending.cc     files that the disk can't read any more
-//   consume_queue_recovery.cc    what only starts and truncations need: Load, TruncateTo, CutFiles,
+//   consume_queue_mending.cc     files that the disk can't read any more; lost messages that are
+//   back consume_queue_recovery.cc    what only starts and truncations need: Load, TruncateTo,
+//   CutFiles,
 //                                Clear, CutQueueTo, RestartQueue, MakeExpired; snapshots, which
 //                                starts read
 // The private functions are declared in the same order.
@@ -172,6 +173,16 @@ class ConsumeQueueStore {
   Result<void> RewriteUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
                            const ConsumeQueueUnit& unit);
 
+  // --- lost messages that are in the log again (HA-15) ---
+
+  // Whether `at` is a hole or lies outside of `queue`.
+  Result<bool> LacksUnit(Context& ctx, const QueueRef& queue, QueueOffset at);
+  // Gives `queue` the unit that it lacks at `at`. What lies between that and the queue becomes
+  // holes, `most_holes` at most: else it does nothing. Durable after the next WriteBack and Sync.
+  // kUnavailable: not before the queue's first unit is in its file.
+  Result<void> RestoreUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
+                           const ConsumeQueueUnit& unit, int64_t most_holes);
+
   // --- files that the disk can't read any more (STORE-95) ---
 
   // A page of a file, which the disk reads as a whole or not at all, and the units in it, of which
@@ -226,6 +237,8 @@ class ConsumeQueueStore {
 
   std::string FileName(int64_t file) const;
   std::string QueuePath(const ConsumeQueue& queue) const;
+  Result<void> WriteUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
+                         const ConsumeQueueUnit& unit);
   Result<void> ReadFile(Context& ctx, const ConsumeQueue& queue, int64_t number, QueueOffset from,
                         std::span<std::byte> into);
   Result<std::shared_ptr<runtime::File>> OpenToRead(Context& ctx, const ConsumeQueue& queue,
@@ -258,6 +271,7 @@ class ConsumeQueueStore {
 
   void NoteFailing(const QueueRef& queue, int64_t file, const Error& why);
   void FindFrontAgain(Context& ctx, const QueueRef& queue);
+  Result<void> ExtendFront(Context& ctx, const QueueRef& queue, QueueOffset first);
 
   Result<void> LoadTopic(Context& ctx, const std::string& topic, const LoadLimits& limits);
   Result<void> LoadQueue(Context& ctx, const std::string& topic, int32_t queue_id,

@@ -103,6 +103,7 @@ class ReplicatedLog {
 
  private:
   Result<void> RestoreTopic(Context& ctx, const std::string& topic, CommitLogOffset deleted_before);
+  Result<void> RestoreUnit(Context& ctx, const wire::StoredMessage& message, bool& begun);
   Result<size_t> AppendInOneFile(Context& ctx, Slice bytes);
   Result<void> MoveQueueTo(Context& ctx, const wire::StoredMessage& message);
 

@@ -108,6 +108,48 @@ SIM_TEST(ReplicatedLog, TakesNoRecordWhoseBodyHasChanged) {
   EXPECT_TRUE(two.replica->log().empty());
 }
 
+// HA-15. A start has rebuilt the queues without the lost messages: the first 40 of a queue, which
+// fill more than two of its files, its last one, or all.
+SIM_TEST(ReplicatedLog, MendedMessagesComeBackIntoQueuesThatWereRebuiltWithoutThem) {
+  TwoStores two(ctx, sim);
+  two.Put("other", 1);
+  const CommitLogOffset first = two.master->log().held();
+  two.Put("t", 80);
+  two.Put("all", 2);
+  const CommitLogOffset middle = two.master->log().held();
+  two.Put("t", 10);
+  const CommitLogOffset last = two.master->log().held();
+  two.Put("t", 1);
+  const CommitLogOffset end = two.master->log().held();
+  two.Put("other", 10);
+  two.Copy().value();
+  two.replica->Close(ctx).value();
+  for (const auto& [from, to] : {std::pair(first, middle), std::pair(last, end)}) {
+    for (int64_t at = from.value; at < to.value; ++at) {
+      const std::string file = fmt::format("replica/commitlog/{:020}", at / 4096 * 4096);
+      sim.disk().Corrupt(file, at % 4096, AsBytes("?")).value();
+    }
+  }
+  for (const std::string& path : sim.disk().ListFiles()) {
+    if (path.starts_with("replica/consumequeue/")) sim.disk().RemoveFile(path).value();
+  }
+  two.OpenReplica();
+  ASSERT_EQ(two.replica->MinOffset("t", 0), QueueOffset{40});
+
+  while (!two.replica->log().damage().empty()) {
+    const LogDamage::Range range = two.replica->log().damage().front();
+    const Bytes bytes = two.master->log().Read(ctx, range.from, range.to - range.from).value();
+    ASSERT_GT(two.replica->log().Mend(ctx, range.from, bytes.view()).value(), 0U);
+  }
+  for (int starts = 0; starts < 2; ++starts) {
+    EXPECT_EQ(two.replica->MinOffset("t", 0), QueueOffset{0});
+    EXPECT_EQ(BodiesOf(ctx, *two.replica, "t", 0), BodiesOf(ctx, *two.master, "t", 0));
+    EXPECT_EQ(BodiesOf(ctx, *two.replica, "all", 1), BodiesOf(ctx, *two.master, "all", 1));
+    two.replica->Close(ctx).value();
+    two.OpenReplica();
+  }
+}
+
 // HA-6: the broker that had deleted it lost its place as the leader.
 SIM_TEST(ReplicatedLog, ATopicThatTheMasterStillHasComesBack) {
   TwoStores two(ctx, sim);
