@@ -13,6 +13,8 @@ namespace rmq::broker {
 namespace {
 
 constexpr std::string_view kFile = "recoveredEnds.json";
+// An empty file, which a full disk takes: kFile lacks the ends of a loss.
+constexpr std::string_view kUnnotedFile = "recoveredEnds.unnoted";
 // For so long readers of a deleted topic may come back.
 constexpr hours kDeletedTopicIsKnown{24};
 
@@ -41,6 +43,13 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
   RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, fmt::format("{}/config", store_root),
                                                     /*create=*/true));
   RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), *directory_));
+  RMQ_TRY(const auto entries, directory_->List(ctx));
+  is_marked_ = std::ranges::count(entries, kUnnotedFile, &runtime::DirectoryEntry::name) > 0;
+  if (is_marked_) {
+    if (!last.has_value()) last.emplace();
+    last->lost = last->untold = true;
+    last->ends.clear();
+  }
   const std::string boot_id = runtime.boot_id();
   const bool same_boot = last.has_value() && !boot_id.empty() && last->boot_id == boot_id;
   const bool was_async = !start.sync_flush || (last.has_value() && last->async_flush);
@@ -71,8 +80,11 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
   if (is_as_it_was) return {};
   Result<void> saved = Save(ctx);
   // A full disk needs a broker that makes space.
-  if (!saved.has_value() && saved.error().code() == ErrorCode::kNoSpace) return {};
-  return saved;
+  if (saved.has_value() || saved.error().code() != ErrorCode::kNoSpace) return saved;
+  if (!loses) return {};
+  is_marked_ = true;
+  RMQ_TRY(directory_->Open(ctx, kUnnotedFile, runtime::OpenMode::kCreate));
+  return directory_->Sync(ctx);
 }
 
 void RecoveredEnds::TakeEnds(Tick now, Note* earlier) {
@@ -112,7 +124,11 @@ Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool is_replica) {
 
 Result<void> RecoveredEnds::Save(Context& ctx) {
   RMQ_TRY(const auto guard, saving_.Lock(ctx));
-  return runtime::ReplaceFile(ctx, *directory_, kFile, wire::ToJson(note_));
+  RMQ_TRY(runtime::ReplaceFile(ctx, *directory_, kFile, wire::ToJson(note_)));
+  if (!is_marked_) return {};
+  RMQ_TRY(directory_->Remove(ctx, kUnnotedFile));
+  is_marked_ = false;
+  return directory_->Sync(ctx);
 }
 
 void RecoveredEnds::DiskHasFailed(Context& ctx, runtime::Runtime& runtime,

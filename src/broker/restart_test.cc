@@ -326,6 +326,39 @@ SIM_TEST(BrokerRestart, SendsReadersBackAlsoAfterMoreStarts) {
   }
 }
 
+// BROKER-55. The disk has less and less space, until the broker can't start.
+SIM_TEST(BrokerRestart, SendsReadersBackAfterARunThatCouldNotNoteTheEnds) {
+  constexpr std::string_view kEndsFile = "/store/config/recoveredEnds.json";
+  for (const bool killed : {false, true}) {
+    int unnoted = 0;
+    for (uint64_t taken = 0;; taken += 4096) {
+      TestBroker broker(sim, fmt::format("{}-{}", killed, taken));
+      TestClient client(ctx, sim);
+      ASSERT_TRUE(broker.StartAndWait(ctx, kNeverFlushes));
+      for (int i = 0; i < 5; ++i) ASSERT_EQ(Send(client, broker, {}), i);
+      ctx.SleepFor(seconds(10)).value();
+      broker.disk().SyncEverything();
+      for (int i = 5; i < 10; ++i) ASSERT_EQ(Send(client, broker, {}), i);
+      LoseEverythingPending(broker);
+      const std::string note = broker.disk().ReadFile(kEndsFile).value();
+      broker.disk().SetQuota(broker.disk().used_bytes() - taken);
+      if (!broker.StartAndWait(ctx, kNeverFlushes)) break;
+      unnoted += broker.disk().ReadFile(kEndsFile) == note ? 1 : 0;
+      broker.disk().SetQuota(UINT64_MAX);
+      for (int i = 5; i < 15; ++i) ASSERT_EQ(Send(client, broker, {.body = "new"}), i);
+      killed ? broker.Kill() : static_cast<void>(broker.StopAndWait(ctx));
+      client.Disconnect(broker);
+      ASSERT_TRUE(broker.StartAndWait(ctx));
+
+      const RemotingCommand back = client.Ask(broker, PullRequestOf({.offset = 10}));
+      ASSERT_EQ(back.response_code(), ResponseCode::kPullOffsetMoved);
+      EXPECT_LE(Number(back, "nextBeginOffset"), 5);
+      if (unnoted > 0) break;
+    }
+    EXPECT_EQ(unnoted, 1);
+  }
+}
+
 // BROKER-55: later on, who asks beyond the recovered end is new and wants the newest alone.
 SIM_TEST(BrokerRestart, SendsNobodyBackTenMinutesLater) {
   TestBroker broker(sim);
