@@ -303,6 +303,7 @@ Result<std::optional<DueTimer>> TimerStore::ReadMessage(Context& ctx, size_t ind
                         opened_->recalled.contains(KeyOf(timer.topic, timer.unique_key));
   if (recalled) {
     RMQ_REACHED("timers: a message was recalled");
+    if (message.queue_offset >= checkpoint_.queue_offset) RMQ_TRY(Flush(ctx));  // TIMER-46
     Count(opened_->counted, timer.topic, -1);
     return std::nullopt;
   }

@@ -219,6 +219,26 @@ SIM_TEST(TimerStore, RollsWhatIsFarAwayAndRecallsItAllTheSame) {
   }
 }
 
+// TIMER-46. The mark comes first, as after rolls; the last checkpoint gets no further than the
+// wheel.
+SIM_TEST(TimerStore, AMessageStaysRecalledWhenItsSlotWasClearedAheadOfTheCheckpoint) {
+  Broker broker(ctx, sim.runtime());
+  const MessageToStore timer = Timer(broker.Now(), "orders", "recalled", seconds(5));
+  broker.store->Put(ctx, Recall(timer, "recalled")).value();
+  broker.Deliver(ctx).value();
+  broker.timers->Flush(ctx).value();
+  broker.store->Put(ctx, timer).value();
+  broker.DeliverUntil(ctx, {broker.Now().ms + 8000});
+  const std::string checkpoint = sim.disk().ReadFile("store/config/timercheck").value();
+  broker.Close(ctx);
+  sim.disk().WriteFile("store/config/timercheck", checkpoint);
+
+  Broker next(ctx, sim.runtime());
+  next.Deliver(ctx).value();
+  EXPECT_THAT(next.Delivered(ctx), IsEmpty());
+  next.Close(ctx);
+}
+
 // TIMER-41: a stop in order leaves everything as it is.
 SIM_TEST(TimerStore, GoesOnAfterAStop) {
   {
