@@ -35,6 +35,27 @@ SIM_TEST(MasterSlave, SendOkMeansThatTheSlaveHasIt) {
   EXPECT_EQ(pair.Send(0, "alone"), ResponseCode::kSlaveNotAvailable);
 }
 
+SIM_TEST(MasterSlave, BothShowHowManyBytesASecondAreCopied) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  pair.Begin();
+  const auto rates = [&] {
+    return std::vector{pair.group()
+                           .Status(ctx, pair.client(), 0)
+                           ->ha_connection_info.at(0)
+                           .transferred_byte_in_second,
+                       pair.group()
+                           .Status(ctx, pair.client(), 1)
+                           ->ha_client_runtime_info->transferred_byte_in_second};
+  };
+  for (int i = 0; i < 30; ++i) {
+    pair.Send(0, std::string(1000, 'x'));
+    pair.SleepFor(milliseconds(100));
+  }
+  EXPECT_THAT(rates(), testing::Each(testing::AllOf(testing::Gt(9000), testing::Lt(14'000))));
+  pair.SleepFor(seconds(5));
+  EXPECT_THAT(rates(), ElementsAre(0, 0));
+}
+
 SIM_TEST(MasterSlave, GoesOnAloneIfItMayLowerItsDemand) {
   ReplicaScenario pair(ctx, sim, SyncPair({{"enableAutoInSyncReplicas", "true"}}));
   pair.Begin();

@@ -358,17 +358,20 @@ wire::HaRuntimeInfo Replication::status() const {
   for (const auto& [name, replica] : node_.replicas.all()) {
     const bool in_sync = node_.replicas.IsInSync(replica);
     info.in_sync_slave_nums += in_sync ? 1 : 0;
-    info.ha_connection_info.push_back({.addr = replica.peer.ToString(),
-                                       .diff = end - replica.end,
-                                       .in_sync = in_sync,
-                                       .slave_ack_offset = replica.end.value,
-                                       .transfer_from_where = replica.end.value});
+    info.ha_connection_info.push_back(
+        {.addr = replica.peer.ToString(),
+         .diff = end - replica.end,
+         .in_sync = in_sync,
+         .slave_ack_offset = replica.end.value,
+         .transfer_from_where = replica.end.value,
+         .transferred_byte_in_second = replica.pace.bytes_per_second()});
   }
   if (!node_.leads) {
     wire::HaClientRuntimeInfo& client = info.ha_client_runtime_info.emplace();
     client.max_offset = end.value;
     if (const auto& source = node_.source) {
       const runtime::Clock& clock = node_.runtime.clock();
+      client.transferred_byte_in_second = node_.copying.bytes_per_second();
       client.master_addr = source->address;
       client.master_flush_offset = source->end.value;
       client.last_read_timestamp = client.last_write_timestamp =

@@ -140,6 +140,7 @@ Result<void> FollowJavaMaster(Context& ctx, Node& node, runtime::Cancellation& s
     RMQ_TRY(link.Read(net, body));
     RMQ_TRY(inflow.Add(ctx, body));
     node.source = {.address = master.ha_address, .end = node.log.written(), .heard = ctx.Now()};
+    node.copying.Note(ctx.Now(), node.log.written());
     RMQ_TRY(link.WriteOffset(net, node.log.held().value));
   }
 }

@@ -189,6 +189,7 @@ Result<void> LogCopier::Step(Context& ctx) {
   }
   node_.source->end = CommitLogOffset{reply.log.end};
   node_.source->heard = ctx.Now();
+  node_.copying.Note(ctx.Now(), node_.log.written());
   node_.source_begin = CommitLogOffset{reply.log.begin};
   for (const std::string& topic : reply.deleted) RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
   const Result<void> added = inflow_.Add(ctx, reply.body.view());

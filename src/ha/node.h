@@ -148,6 +148,7 @@ class Node {
     bool gave_tables = false;
   };
   std::optional<Source> source;
+  Pace copying;
   CommitLogOffset source_begin;  // of the last one's log
 
  private:

@@ -8,6 +8,16 @@ namespace rmq::ha {
 
 using store::Writing;
 
+void Pace::Note(Tick now, CommitLogOffset end) {
+  if (since_.has_value()) {
+    const int64_t passed_ms = (now - *since_) / milliseconds(1);
+    if (passed_ms < 1000) return;
+    bytes_per_second_ = std::max<int64_t>(end - from_, 0) * 1000 / passed_ms;
+  }
+  since_ = now;
+  from_ = end;
+}
+
 void Replicas::BeginEpoch(raft::Ids voters) {
   voters_ = std::move(voters);
   for (auto& [name, replica] : replicas_) replica.in_epoch = false;
@@ -27,7 +37,10 @@ void Replicas::Shut() {
 void Replicas::Report(const std::string& name, const Replica& replica) {
   Replica& known = replicas_[name];
   if (known.link > replica.link) return;
+  const Pace pace = known.pace;
   known = replica;
+  known.pace = pace;
+  known.pace.Note(replica.heard, replica.end);
   Update();
 }
 

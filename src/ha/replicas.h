@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 
 #include "base/endpoint.h"
@@ -11,6 +12,18 @@
 #include "store/replicated_log.h"
 
 namespace rmq::ha {
+
+// How fast the end of a log moves, over the last second or so.
+class Pace {
+ public:
+  void Note(Tick now, CommitLogOffset end);
+  int64_t bytes_per_second() const { return bytes_per_second_; }
+
+ private:
+  std::optional<Tick> since_;
+  CommitLogOffset from_;
+  int64_t bytes_per_second_ = 0;
+};
 
 class Replicas {
  public:
@@ -21,6 +34,7 @@ class Replicas {
     bool in_epoch = true;  // false: it has not come to this master's epoch, and confirms nothing
     bool whole = false;    // DLEDGER-3
     Tick heard;
+    Pace pace = {};  // kept by Report
   };
 
   Replicas(store::ReplicatedLog& log, const Options& options) : log_(log), options_(options) {}
