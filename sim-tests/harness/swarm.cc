@@ -46,6 +46,8 @@ KeyValues DrawBrokerKeys(sim::Draws& draws) {
                                            : "1s 1s 1s 2s 3s 5s 8s 13s"});
   keys.push_back(
       number("sendThreadPoolQueueCapacity", Pick(draws, "knob: send queue", {10'000, 2, 100})));
+  keys.push_back(number("serverSelectorThreads", Pick(draws, "knob: network threads", {0, 2, 3})));
+  keys.push_back(number("serverSelectorAfter", Pick(draws, "knob: move after", {0, 0, 1, 10})));
   keys.push_back(number("maxColdReads", Pick(draws, "knob: cold reads", {64, 1, 2})));
   keys.push_back(number("maxDueAtOnce", Pick(draws, "knob: due at once", {2000, 1, 2})));
   keys.push_back(number("timerMaxDelaySec", 60 * 24 * 3600));

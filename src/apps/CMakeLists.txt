@@ -13,3 +13,4 @@ rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc
             DEPS rmq::apps rmq::namesrv rmq::broker rmq::filtersrv rmq::console)
 rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
 rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc process_stats.cc DEPS rmq::apps rmq::client)
+rmq_test(NAME network_threads_test SRCS network_threads_test.cc DEPS rmq::remoting rmq::real)

@@ -23,6 +23,7 @@ class PartRuntime final : public runtime::Runtime {
   }
   runtime::Cancellation& stop() override { return stop_; }
   int32_t process_id() const override { return world_.process_id(); }
+  int32_t processor_count() const override { return world_.processor_count(); }
   int64_t machine_memory() const override { return world_.machine_memory(); }
   std::string boot_id() const override { return world_.boot_id(); }
 

@@ -13,6 +13,7 @@
 #include "broker/replication.h"
 #include "broker/shift.h"
 #include "config/settings.h"
+#include "remoting/network_executors.h"
 #include "wire/client_headers.h"
 
 namespace rmq::broker {
@@ -21,6 +22,7 @@ namespace {
 using config::ConfigOrigin;
 
 constexpr seconds kResolveTimeout{5};
+constexpr int32_t kMostNetworkThreads = 64;
 
 void SetDefaults(const BrokerOptions& options, BrokerConfig& config) {
   std::string_view home = options.home;
@@ -33,6 +35,7 @@ void SetDefaults(const BrokerOptions& options, BrokerConfig& config) {
 Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOptions& options,
                         BrokerConfig& config, config::Settings& settings) {
   SetDefaults(options, config);
+  config.network_threads = remoting::NetworkExecutors::CountFor(runtime.processor_count());
   config::ConfigSchema& schema = settings.schema();
   AddBrokerKeys(schema, config);
   RMQ_TRY(settings.Read(ctx, {.file = options.config_file,
@@ -130,6 +133,9 @@ class Broker {
         store_(std::move(store)),
         address_(address),
         host_name_(IpAddress::Parse(config.broker_ip).has_value() ? "" : config.broker_ip),
+        network_(runtime, "network",
+                 {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
+                  .move_after = config.network_thread_after}),
         topics_(config),
         groups_(config),
         clients_(runtime.executor(),
@@ -238,6 +244,7 @@ class Broker {
                                .config = config_,
                                .settings = settings_,
                                .store = *store_,
+                               .network = network_,
                                .topics = topics_,
                                .groups = groups_,
                                .offsets = offsets_,
@@ -291,6 +298,7 @@ class Broker {
   const std::unique_ptr<store::MessageStore> store_;
   const IpAddress address_;
   const std::string host_name_;  // brokerIP1 if it is a name
+  remoting::NetworkExecutors network_;
   Topics topics_;
   SubscriptionGroups groups_;
   ConsumerOffsets offsets_;

@@ -194,6 +194,8 @@ void AddClientKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("maxColdReads", c.max_cold_reads, ConfigEffect::kAtStart, {.min = 1});
   schema.Add("maxDueAtOnce", c.max_due_at_once, ConfigEffect::kLive, {.min = 1});
   schema.Add("maxConnections", c.max_connections, ConfigEffect::kAtStart, {.min = 1});
+  schema.Add("serverSelectorThreads", c.network_threads, ConfigEffect::kAtStart);
+  schema.Add("serverSelectorAfter", c.network_thread_after, ConfigEffect::kAtStart, {.min = 0});
   schema.Add("serverChannelMaxIdleTimeSeconds", c.idle_seconds, ConfigEffect::kAtStart,
              {.min = 1, .max = kLongestMs / 1000});
 }

@@ -66,6 +66,8 @@ struct BrokerConfig {
   bool broker_fast_failure_enable = true;
   int64_t wait_time_in_send_queue_ms = 200;
   int32_t max_connections = 100'000;
+  int32_t network_threads = 0;  // serverSelectorThreads
+  int64_t network_thread_after = 10'000;
   int64_t idle_seconds = 120;  // serverChannelMaxIdleTimeSeconds
 
   // Cycles

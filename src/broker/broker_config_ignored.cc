@@ -324,7 +324,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"serverNettyWorkerGroupEnable", kBool, "true"},
     {"serverOnewaySemaphoreValue", kInt, "256"},
     {"serverPooledByteBufAllocatorEnable", kBool, "true"},
-    {"serverSelectorThreads", kInt, "3"},
     {"serverSocketBacklog", kInt, "1024"},
     {"serverSocketRcvBufSize", kInt, "0"},
     {"serverSocketSndBufSize", kInt, "0"},

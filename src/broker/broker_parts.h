@@ -37,6 +37,7 @@ struct BrokerParts {
   BrokerConfig& config;
   config::Settings& settings;
   store::MessageStore& store;
+  remoting::NetworkExecutors& network;
   Topics& topics;
   SubscriptionGroups& groups;
   ConsumerOffsets& offsets;

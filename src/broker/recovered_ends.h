@@ -127,7 +127,7 @@ class RecoveredEnds {
   std::unique_ptr<runtime::Directory> directory_;
   Note note_;
   bool async_flush_is_noted_ = false;  // durably
-  bool is_marked_ = false;  // an empty file says that the note lacks the ends
+  bool is_marked_ = false;             // an empty file says that the note lacks the ends
   runtime::Mutex saving_;
   Tick until_;  // for topics that are not in topics_
   std::map<std::string, Topic, std::less<>> topics_;

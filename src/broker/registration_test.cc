@@ -216,6 +216,7 @@ class OfflineRuntime final : public runtime::Runtime, runtime::Network {
   runtime::Cancellation& stop() override { return world_.stop(); }
   int32_t process_id() const override { return world_.process_id(); }
   int64_t machine_memory() const override { return world_.machine_memory(); }
+  int32_t processor_count() const override { return world_.processor_count(); }
   std::string boot_id() const override { return world_.boot_id(); }
 
  private:

@@ -4,6 +4,7 @@
 #include "broker/peers.h"
 #include "broker/registration.h"
 #include "broker/replication.h"
+#include "remoting/network_executors.h"
 #include "remoting/server.h"
 
 namespace rmq::broker {
@@ -29,7 +30,8 @@ Result<Listeners> Listen(Context& ctx, BrokerParts& parts, BrokerService& servic
   RMQ_TRY(const IpAddress ip, IpAddress::Parse(parts.config.bind_address));
   const auto port = static_cast<uint16_t>(parts.config.listen_port);
   const remoting::ServerOptions options{
-      .connection = {.idle_timeout = seconds(parts.config.idle_seconds)},
+      .connection = {.idle_timeout = seconds(parts.config.idle_seconds),
+                     .executors = &parts.network},
       .max_connections = static_cast<size_t>(parts.config.max_connections)};
   Listeners listeners;
   RMQ_TRY(listeners.main,
@@ -77,6 +79,7 @@ void ConnectFollowers(BrokerParts& parts) {
   config.followers.store_limits.Connect([&parts, &config] {
     parts.store.SetLimits(config.ToStoreOptions(parts.runtime.machine_memory()));
     parts.store.SetLongestWait(config.longest_wait());
+    parts.network.FollowFrameSizes();
   });
   config.followers.retention.Connect(
       [&parts, &config] { parts.store.SetRetention(config.ToRetentionOptions()); });

@@ -29,6 +29,9 @@ class Descriptor {
   void When(Direction direction, UniqueFunction<void()> ready);
   // Calls what waits. Idempotent.
   void Close();
+  // Returns the descriptor, which the loop does not watch any more; no callback comes afterwards.
+  // Only the destructor may follow. REQUIRES: it is not closed.
+  int Release();
 
  private:
   struct State;  // shared with Asio's handlers and the run queue

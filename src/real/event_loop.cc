@@ -306,6 +306,11 @@ void Descriptor::When(Direction direction, UniqueFunction<void()> ready) {
   }
 }
 
+int Descriptor::Release() {
+  for (State::Side& side : state_->sides) side.ready = nullptr;
+  return std::exchange(state_, nullptr)->descriptor.release();
+}
+
 void Descriptor::Close() {
   error_code ignored;
   state_->descriptor.close(ignored);  // What is armed is called, as aborted.

@@ -12,7 +12,10 @@
 #include <array>
 #include <cerrno>
 #include <cstring>
+#include <optional>
+#include <utility>
 
+#include "base/assert.h"
 #include "real/descriptor.h"
 #include "real/event_loop.h"
 #include "real/io_vectors.h"
@@ -90,9 +93,9 @@ void SetOption(int fd, int level, int option, int value) {
   (void)::setsockopt(fd, level, option, &value, sizeof value);
 }
 
-// From now on closing resets the connection.
-void ResetOnClose(int fd) {
-  const linger now{.l_onoff = 1, .l_linger = 0};
+// Whether closing resets the connection from now on, also at the death of the process.
+void ResetOnClose(int fd, bool resets = true) {
+  const linger now{.l_onoff = resets ? 1 : 0, .l_linger = 0};
   (void)::setsockopt(fd, SOL_SOCKET, SO_LINGER, &now, sizeof now);
 }
 
@@ -127,30 +130,44 @@ Result<void> Await(Context& ctx, Descriptor& descriptor, Descriptor::Direction d
 class RealStream final : public Stream {
  public:
   RealStream(Descriptor descriptor, Endpoint peer)
-      : descriptor_(std::move(descriptor)), local_(LocalEndpoint(descriptor_.fd())), peer_(peer) {
-    SetOption(descriptor_.fd(), IPPROTO_TCP, TCP_NODELAY, 1);
+      : descriptor_(std::move(descriptor)), local_(LocalEndpoint(descriptor_->fd())), peer_(peer) {
+    SetOption(descriptor_->fd(), IPPROTO_TCP, TCP_NODELAY, 1);
   }
   ~RealStream() override {
-    if (!aborted_ && !write_closed_) ResetOnClose(descriptor_.fd());
+    const int fd = descriptor_.has_value() ? descriptor_->fd() : left_fd_;
+    if (fd >= 0 && !write_closed_) ResetOnClose(fd);
+    if (left_fd_ >= 0) ::close(left_fd_);
   }
 
   Result<size_t> TryRead(std::span<std::byte> into) override;
   Result<size_t> TryWrite(std::span<const Slice> from) override;
   void WhenReadable(UniqueFunction<void()> ready) override {
-    descriptor_.When(Descriptor::kRead, std::move(ready));
+    descriptor_->When(Descriptor::kRead, std::move(ready));
   }
   void WhenWritable(UniqueFunction<void()> ready) override {
-    descriptor_.When(Descriptor::kWrite, std::move(ready));
+    descriptor_->When(Descriptor::kWrite, std::move(ready));
   }
   void CloseWrite() override;
   void Abort() override;
+  void Leave() override {
+    RMQ_ASSERT(!aborted_);
+    left_fd_ = descriptor_->Release();
+    descriptor_.reset();
+  }
+  Result<void> Join(runtime::Executor& executor) override {
+    EventLoop& loop = static_cast<LoopExecutor&>(executor).loop();
+    RMQ_TRY(Descriptor watched, Descriptor::Watch(loop, std::exchange(left_fd_, -1)));
+    descriptor_.emplace(std::move(watched));
+    return {};
+  }
   Endpoint local() const override { return local_; }
   Endpoint peer() const override { return peer_; }
 
  private:
   Error Broken(int number, std::string_view verb);
 
-  Descriptor descriptor_;
+  std::optional<Descriptor> descriptor_;
+  int left_fd_ = -1;  // instead of it, between Leave and Join
   const Endpoint local_;
   const Endpoint peer_;
   bool aborted_ = false;
@@ -168,7 +185,7 @@ Error RealStream::Broken(int number, std::string_view verb) {
 Result<size_t> RealStream::TryRead(std::span<std::byte> into) {
   if (aborted_) return Fail(ErrorCode::kClosed);
   for (;;) {
-    const ssize_t read = ::recv(descriptor_.fd(), into.data(), into.size(), 0);
+    const ssize_t read = ::recv(descriptor_->fd(), into.data(), into.size(), 0);
     if (read > 0) return static_cast<size_t>(read);
     if (read == 0) {
       // After a reset the system says "end": not to be taken for the peer's CloseWrite.
@@ -188,7 +205,7 @@ Result<size_t> RealStream::TryWrite(std::span<const Slice> from) {
   message.msg_iov = vectors.get().data();
   message.msg_iovlen = vectors.get().size();
   for (;;) {
-    const ssize_t written = ::sendmsg(descriptor_.fd(), &message, MSG_NOSIGNAL);
+    const ssize_t written = ::sendmsg(descriptor_->fd(), &message, MSG_NOSIGNAL);
     if (written >= 0) return static_cast<size_t>(written);
     if (errno == EAGAIN) return Fail(ErrorCode::kWouldBlock);
     if (errno != EINTR) return Fail(Broken(errno, "write to"));
@@ -198,14 +215,15 @@ Result<size_t> RealStream::TryWrite(std::span<const Slice> from) {
 void RealStream::CloseWrite() {
   if (aborted_ || write_closed_) return;
   write_closed_ = true;
-  (void)::shutdown(descriptor_.fd(), SHUT_WR);  // This wakes who waits to write, too.
+  ResetOnClose(descriptor_->fd(), false);
+  (void)::shutdown(descriptor_->fd(), SHUT_WR);  // This wakes who waits to write, too.
 }
 
 void RealStream::Abort() {
   if (aborted_) return;
   aborted_ = true;
-  ResetOnClose(descriptor_.fd());
-  descriptor_.Close();
+  ResetOnClose(descriptor_->fd());
+  descriptor_->Close();
 }
 
 // --- Listener ---
@@ -264,6 +282,7 @@ Result<std::unique_ptr<Stream>> RealListener::Accept(Context& ctx) {
         return Fail(ErrorCode::kUnavailable,
                     fmt::format("{} descriptors are open, the rest is for files", fd));
       }
+      ResetOnClose(fd);  // CONN-20
       RMQ_TRY(auto descriptor, Descriptor::Watch(EventLoop::Of(ctx), fd));
       return std::make_unique<RealStream>(std::move(descriptor), ToEndpoint(peer.get()));
     }

@@ -2,10 +2,12 @@
 
 #include <fmt/format.h>
 #include <pthread.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstring>
 #include <fstream>
 #include <thread>
@@ -192,6 +194,20 @@ int32_t RealRuntime::process_id() const {
 
 int64_t RealRuntime::machine_memory() const {
   return int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE);
+}
+
+// A container may see all processors of its machine, and have the time of a few.
+int32_t RealRuntime::processor_count() const {
+  cpu_set_t allowed;
+  int64_t count = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0
+                      ? CPU_COUNT(&allowed)
+                      : ::sysconf(_SC_NPROCESSORS_ONLN);
+  int64_t quota = 0;
+  int64_t period = 0;
+  if (std::ifstream("/sys/fs/cgroup/cpu.max") >> quota >> period && period > 0) {
+    count = std::min(count, quota / period);
+  }
+  return static_cast<int32_t>(std::max<int64_t>(count, 1));
 }
 
 std::string RealRuntime::boot_id() const {

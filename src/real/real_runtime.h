@@ -74,6 +74,7 @@ class RealRuntime final : public runtime::Runtime {
   runtime::Executor& AddExecutor(std::string_view name) override;
   runtime::Cancellation& stop() override;
   int32_t process_id() const override;
+  int32_t processor_count() const override;
   int64_t machine_memory() const override;
   std::string boot_id() const override;
 

@@ -13,6 +13,7 @@
 #include <linux/seccomp.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
+#include <sched.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -365,6 +366,37 @@ TEST(RealRuntime, KnowsTheMemoryOfItsMachine) {
   RunWith(Quiet(), [&](Context&, Runtime& world) {
     EXPECT_NEAR(static_cast<double>(world.machine_memory()) / bytes, 1, 0.1);
   });
+}
+
+TEST(RealRuntime, CountsTheProcessorsThatItMayUse) {
+  EXPECT_TRUE(HoldsInAChild([] {
+    cpu_set_t one;
+    CPU_ZERO(&one);
+    CPU_SET(::sched_getcpu(), &one);
+    int32_t count = ::sched_setaffinity(0, sizeof one, &one);
+    RunWith(Quiet(), [&](Context&, Runtime& world) { count += world.processor_count(); });
+    return count == 1;
+  }));
+}
+
+// CONN-20.
+TEST(RealRuntime, AProcessThatDiesResetsTheConnectionsThatItHasAccepted) {
+  const int client = ::socket(AF_INET, SOCK_STREAM, 0);
+  ASSERT_TRUE(HoldsInAChild([client] {
+    RunWith(Quiet(), [client](Context& ctx, Runtime& world) {
+      const auto listener = world.network().Listen(ctx, {IpAddress::Loopback(), 0}).value();
+      sockaddr_in to{.sin_family = AF_INET, .sin_port = htons(listener->local().port)};
+      to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+      if (::connect(client, reinterpret_cast<sockaddr*>(&to), sizeof to) != 0) return;
+      const auto accepted = listener->Accept(ctx);
+      ::_exit(accepted.has_value() ? 0 : 1);
+    });
+    return false;
+  }));
+  char byte = 0;
+  EXPECT_EQ(::recv(client, &byte, 1, 0), -1);
+  EXPECT_EQ(errno, ECONNRESET);
+  ::close(client);
 }
 
 TEST(RealRuntime, KnowsWhetherTheMachineHasStartedAnew) {

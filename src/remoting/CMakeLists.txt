@@ -4,10 +4,12 @@ rmq_library(NAME remoting
     connection.cc
     dispatcher.cc
     frame_reader.cc
+    network_executors.cc
     outbound_queue.cc
     request.cc
     request_stats.cc
     server.cc
+    stream_line.cc
     uniq_id_source.cc
   DEPS rmq::wire rmq::runtime)
 
@@ -17,6 +19,7 @@ rmq_test(NAME remoting_test
     connection_test.cc
     dispatcher_test.cc
     frame_reader_test.cc
+    network_executors_test.cc
     outbound_queue_test.cc
     server_test.cc
   DEPS rmq::remoting rmq::sim rapidcheck rapidcheck_gtest)

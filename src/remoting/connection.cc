@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <optional>
 #include <unordered_map>
 
@@ -11,8 +10,8 @@
 #include "base/hash.h"
 #include "base/intrusive_list.h"
 #include "base/marks.h"
-#include "remoting/frame_reader.h"
-#include "remoting/outbound_queue.h"
+#include "remoting/network_executors.h"
+#include "remoting/stream_line.h"
 #include "runtime/mutex.h"
 
 namespace rmq::remoting {
@@ -22,13 +21,8 @@ using runtime::Executor;
 using wire::RemotingCommand;
 using Done = UniqueFunction<void(Result<RemotingCommand>)>;
 
-// One read takes many small requests. Reading happens on the scheduler's stack only: a fiber's
-// would be too small for this.
-constexpr size_t kScratchSize = 64 * 1024;
-constexpr size_t kSlicesPerWrite = 64;
-// So much is read and written before the others have their turn.
-constexpr int kReadsPerTurn = 4;
-constexpr size_t kWrittenPerTurn = 1024 * 1024;
+// CONN-17. So many requests and other work may come in one turn without counting as a crowd.
+constexpr int64_t kNoCrowd = 4;
 // CONN-13. A call with less time than this may be late without anything being wrong.
 constexpr nanoseconds kSuspiciousSilence = seconds(1);
 // CONN-16.
@@ -36,10 +30,6 @@ constexpr seconds kSilenceBeforeAsking{5};
 constexpr seconds kTimeToShowLife{3};
 // A header's length has 24 bits, and JSON may write 6 characters for one.
 constexpr size_t kMaxHeaderText = 0xffffff / 6 - 64 * 1024;
-
-bool WouldBlock(const Error& error) {
-  return error.code() == ErrorCode::kWouldBlock;
-}
 
 uint64_t NewId(runtime::Runtime& runtime, Executor& executor) {
   const uint64_t number = executor.NextNumber();
@@ -62,24 +52,22 @@ bool FitsAFrame(const RemotingCommand& command, size_t body_size, size_t max_siz
 
 }  // namespace
 
-class Connection::Impl {
+class Connection::Impl final : private Line::Owner {
  public:
-  Impl(runtime::Runtime& runtime, Executor& executor, std::unique_ptr<runtime::Stream> stream,
+  Impl(runtime::Runtime& runtime, Executor& executor, const runtime::Stream& stream,
        RequestHandler& handler, ConnectionOptions options)
       : runtime_(runtime),
         executor_(executor),
-        stream_(std::move(stream)),
         handler_(handler),
         options_(options),
         id_(NewId(runtime, executor)),
-        local_(stream_->local()),
-        peer_(stream_->peer()),
-        idle_(executor),
+        local_(stream.local()),
+        peer_(stream.peer()),
         asking_(executor) {}
-  ~Impl() { RMQ_ASSERT(closed_ || executor_.dead()); }
+  ~Impl() override { RMQ_ASSERT(closed_ || executor_.dead()); }
 
-  void Start(Connection& self);
-  void Send(const RemotingCommand& command, const std::vector<Bytes>& body);
+  void Start(Connection& self, std::unique_ptr<runtime::Stream> stream);
+  void Send(RemotingCommand&& command, std::vector<Bytes>&& body);
   Result<void> CheckSend(const RemotingCommand& command) const;
   Result<void> SendOneway(RemotingCommand request);
   Result<RemotingCommand> Call(Context& ctx, RemotingCommand request);
@@ -111,7 +99,8 @@ class Connection::Impl {
   };
 
   Result<void> WaitForRoom(Context& ctx);
-  bool has_room() const { return outbound_.bytes() <= options_.max_outbound_bytes / 2; }
+  size_t outbound_bytes() const { return closed_ ? 0 : line_->outbound_bytes(); }
+  bool has_room() const { return outbound_bytes() <= options_.max_outbound_bytes / 2; }
   Error NotReading() const;
   Result<void> CheckCall(const RemotingCommand& request) const;
   int32_t BeginCall(RemotingCommand request, Done done, bool from_fiber);
@@ -128,26 +117,17 @@ class Connection::Impl {
   void AskIfSilent();
   void DeferDone(Done done, Result<RemotingCommand> result);
 
-  bool reads() const { return !closed_ && !paused_; }
-  void ArmRead();
-  void Read();
-  bool ReadOnce();
-  void Take(Slice received);
-  void Deliver(Bytes frame);
+  void Received(RemotingCommand&& command, size_t frame_size) override;
+  void TurnEnded() override;
+  void Written() override { PauseOrResume(); }
+  void Ended(const Error& why) override;
+  uint32_t MaxFrameSize() const override { return handler_.MaxFrameSize(); }
   void DeliverAnswer(RemotingCommand answer);
-  void Break(const Error& error);
-
-  void ScheduleFlush();
-  void Flush();
-  void ArmWrite();
+  void MoveToNetworkExecutor();
   void PauseOrResume();
-  void Touch() { last_activity_ = executor_.Now(); }
-  void ArmIdle(Tick when);
-  void CheckIdle();
 
   runtime::Runtime& runtime_;
   Executor& executor_;
-  std::unique_ptr<runtime::Stream> stream_;  // null some time after closed_
   RequestHandler& handler_;
   const ConnectionOptions options_;
   const uint64_t id_;
@@ -155,18 +135,16 @@ class Connection::Impl {
   const Endpoint peer_;
   Connection* self_ = nullptr;
 
-  FrameReader reader_;
-  Bytes unread_;         // received while reading was paused
+  std::shared_ptr<Line> line_;      // null some time after closed_
+  StreamLine* own_line_ = nullptr;  // the same, until it moves or closes
+  int64_t received_in_turn_ = 0;
+  int64_t waited_ = 0;   // requests that have waited behind others, lately
   bool paused_ = false;  // too much waits to be written
   bool ending_ = false;  // CloseAfterWrites
   bool closed_ = false;
 
-  OutboundQueue outbound_;
   runtime::Mutex turns_;     // of our own requests, while there is no room for them
   runtime::Condition room_;  // may have been made
-  bool flush_scheduled_ = false;
-  bool write_blocked_ = false;
-  bool write_closed_ = false;
 
   std::unordered_map<int32_t, PendingCall> calls_;  // for look-ups alone
   IntrusiveList<PendingCall> calls_in_order_;
@@ -174,175 +152,76 @@ class Connection::Impl {
   uint64_t unmatched_answers_ = 0;
   size_t deferred_done_ = 0;
 
-  runtime::Timer idle_;
   runtime::Timer asking_;
-  Tick last_activity_;
-  Tick last_received_;
 };
 
-// --- reading ---
+// --- the line ---
 
-void Connection::Impl::Start(Connection& self) {
+void Connection::Impl::Start(Connection& self, std::unique_ptr<runtime::Stream> stream) {
   self_ = &self;
-  Touch();
-  if (options_.idle_timeout > seconds(0)) ArmIdle(last_activity_ + options_.idle_timeout);
-  ArmRead();
+  const auto line = StreamLine::Start(
+      executor_, {.stream = std::move(stream), .idle_timeout = options_.idle_timeout}, *this);
+  line_ = line;
+  own_line_ = line.get();
 }
 
-// The stream forgets its callbacks when it is destroyed, so they need no share of the connection.
-void Connection::Impl::ArmRead() {
-  stream_->WhenReadable([this] { Read(); });
+void Connection::Impl::Received(RemotingCommand&& command, size_t /*frame_size*/) {
+  ++received_in_turn_;
+  if (command.IsResponse()) return DeliverAnswer(std::move(command));
+  if (!ending_) handler_.HandleRequest(self_->shared_from_this(), std::move(command));
 }
 
-void Connection::Impl::Read() {
-  if (!reads()) return;
-  const auto keep = self_->shared_from_this();
-  if (!unread_.empty()) Take(std::exchange(unread_, Bytes()).view());
-  for (int i = 0; i < kReadsPerTurn && reads(); ++i) {
-    if (!ReadOnce()) return;
-  }
-  if (reads()) ArmRead();
+// CONN-17.
+void Connection::Impl::TurnEnded() {
+  const int64_t received = std::exchange(received_in_turn_, 0);
+  if (options_.executors == nullptr || own_line_ == nullptr) return;
+  const bool crowded = received + static_cast<int64_t>(executor_.ready_count()) > kNoCrowd;
+  waited_ = std::max<int64_t>(0, waited_ + (crowded ? received : -received));
+  if (!options_.executors->Wants(waited_)) return;
+  executor_.Defer([connection = self_->weak_from_this()] {
+    if (const auto keep = connection.lock()) keep->impl_->MoveToNetworkExecutor();
+  });
 }
 
-// Returns false if nothing is left to do now.
-bool Connection::Impl::ReadOnce() {
-  std::byte scratch[kScratchSize];
-  const std::span<std::byte> room = reader_.Room();
-  const std::span<std::byte> into = room.empty() ? std::span<std::byte>(scratch) : room;
-  const Result<size_t> read = stream_->TryRead(into);
-  if (!read.has_value()) {
-    if (WouldBlock(read.error())) {
-      ArmRead();
-    } else {
-      Break(read.error());
-    }
-    return false;
-  }
-  if (*read == 0) {
-    RMQ_REACHED("remoting: the peer closes the connection");
-    Close(ErrorCode::kConnectionReset);
-    return false;
-  }
-  Touch();
-  last_received_ = last_activity_;
-  if (room.empty()) {
-    Take(into.first(*read));
-  } else if (Bytes frame = reader_.Filled(*read); !frame.empty()) {
-    Deliver(std::move(frame));
-  }
-  // A short read has most likely emptied the socket: asking again would be a call for nothing.
-  const bool more = *read == into.size();
-  if (!more && reads()) ArmRead();
-  return more;
+void Connection::Impl::MoveToNetworkExecutor() {
+  if (own_line_ == nullptr || !own_line_->may_leave()) return;
+  StreamLine::State state = std::exchange(own_line_, nullptr)->Leave();
+  line_ =
+      options_.executors->Adopt(std::move(state), executor_, *this, options_.max_outbound_bytes);
 }
 
-void Connection::Impl::Take(Slice received) {
-  while (!received.empty() && !closed_) {
-    if (paused_) {
-      RMQ_REACHED("remoting: reading pauses with requests at hand");
-      unread_ = Bytes::Copy(received);
-      return;
-    }
-    Result<Bytes> frame = reader_.Next(received, handler_.MaxFrameSize());
-    if (!frame.has_value()) return Break(frame.error());
-    if (!frame->empty()) Deliver(*std::move(frame));
-  }
-}
-
-void Connection::Impl::Deliver(Bytes frame) {
-  Result<RemotingCommand> command = wire::DecodeFrame(std::move(frame));
-  if (!command.has_value()) return Break(command.error());
-  if (command->IsResponse()) return DeliverAnswer(*std::move(command));
-  if (!ending_) handler_.HandleRequest(self_->shared_from_this(), *std::move(command));
-}
-
-void Connection::Impl::Break(const Error& error) {
-  if (error.code() == ErrorCode::kCorruption) {
+void Connection::Impl::Ended(const Error& why) {
+  if (why.code() == ErrorCode::kCorruption) {
     RMQ_REACHED("remoting: the peer sends what is no frame");
     RMQ_LOG(runtime_.log(), kWarn, "remoting", "connection {} to {} closed: {}", id_,
-            peer_.ToString(), error.message());
-  } else {
+            peer_.ToString(), why.message());
+  } else if (why.code() == ErrorCode::kDeadlineExceeded) {
+    RMQ_LOG(runtime_.log(), kInfo, "remoting", "connection {} to {} closed: idle for {} s", id_,
+            peer_.ToString(), options_.idle_timeout.count());
+  } else if (why.code() != ErrorCode::kClosed) {
     RMQ_REACHED("remoting: a connection breaks");
     RMQ_LOG(runtime_.log(), kDebug, "remoting", "connection {} to {} broke: {}", id_,
-            peer_.ToString(), error.ToString());
+            peer_.ToString(), why.ToString());
   }
   Close(ErrorCode::kConnectionReset);
 }
 
-// --- writing ---
-
-void Connection::Impl::Send(const RemotingCommand& command, const std::vector<Bytes>& body) {
-  std::string& tail = outbound_.Tail();
-  const size_t before = tail.size();
-  wire::EncodeFrameHeader(command, command.body.size() + SizeOf(body), tail);
-  outbound_.Appended(tail.size() - before);
-  outbound_.Append(command.body);
-  for (const Bytes& part : body) outbound_.Append(part);
+void Connection::Impl::Send(RemotingCommand&& command, std::vector<Bytes>&& body) {
+  line_->Send(std::move(command), std::move(body));
   PauseOrResume();
-  ScheduleFlush();
-}
-
-// CONN-7: everything that is ready runs before the flush, so that its answers leave in one write.
-void Connection::Impl::ScheduleFlush() {
-  if (flush_scheduled_ || write_blocked_) return;
-  flush_scheduled_ = true;
-  executor_.Defer([connection = self_->weak_from_this()] {
-    if (const auto keep = connection.lock()) keep->impl_->Flush();
-  });
-}
-
-void Connection::Impl::Flush() {
-  flush_scheduled_ = false;
-  if (closed_ || write_blocked_) return;
-  size_t budget = kWrittenPerTurn;
-  while (!outbound_.empty()) {
-    std::array<Slice, kSlicesPerWrite> slices;
-    const size_t count = outbound_.Gather(slices);
-    const Result<size_t> written = stream_->TryWrite(std::span(slices).first(count));
-    if (!written.has_value() && !WouldBlock(written.error())) return Break(written.error());
-    if (!written.has_value()) {
-      RMQ_REACHED("remoting: the peer reads more slowly than we write");
-      ArmWrite();
-      break;
-    }
-    outbound_.Drop(*written);
-    Touch();
-    budget -= std::min(budget, *written);
-    if (budget == 0 && !outbound_.empty()) {
-      RMQ_REACHED("remoting: a long write is interrupted for others");
-      ArmWrite();
-      break;
-    }
-  }
-  PauseOrResume();
-  if (ending_ && outbound_.empty() && !write_closed_) {
-    write_closed_ = true;
-    stream_->CloseWrite();
-  }
-}
-
-void Connection::Impl::ArmWrite() {
-  write_blocked_ = true;
-  stream_->WhenWritable([this] {
-    const auto keep = self_->shared_from_this();
-    write_blocked_ = false;
-    Flush();
-  });
 }
 
 // CONN-5.
 void Connection::Impl::PauseOrResume() {
   if (has_room()) room_.NotifyAll();
-  if (outbound_.bytes() > options_.max_outbound_bytes) {
+  if (outbound_bytes() > options_.max_outbound_bytes) {
     RMQ_REACHED("remoting: the peer does not read its answers");
     paused_ = true;
+    line_->SetPaused(true);
   } else if (paused_ && has_room()) {
     RMQ_REACHED("remoting: the peer reads its answers again");
     paused_ = false;
-    // Through the run queue: we may be on a fiber's stack.
-    executor_.Defer([connection = self_->weak_from_this()] {
-      if (const auto keep = connection.lock()) keep->impl_->Read();
-    });
+    line_->SetPaused(false);
   }
 }
 
@@ -365,12 +244,12 @@ Result<void> Connection::Impl::WaitForRoom(Context& ctx) {
 Error Connection::Impl::NotReading() const {
   RMQ_REACHED("remoting: no request for a peer that does not read");
   return Error(ErrorCode::kResourceExhausted,
-               fmt::format("{} does not read: {} bytes wait", peer_.ToString(), outbound_.bytes()));
+               fmt::format("{} does not read: {} bytes wait", peer_.ToString(), outbound_bytes()));
 }
 
 Result<void> Connection::Impl::CheckSend(const RemotingCommand& command) const {
   if (closed_ || ending_) return Fail(ErrorCode::kClosed, "the connection is closed");
-  if (outbound_.bytes() > options_.max_outbound_bytes) return Fail(NotReading());
+  if (outbound_bytes() > options_.max_outbound_bytes) return Fail(NotReading());
   if (!FitsAFrame(command, command.body.size(), handler_.MaxFrameSize())) {
     RMQ_REACHED("remoting: a request is larger than a frame");
     return Fail(ErrorCode::kInvalidArgument,
@@ -392,7 +271,7 @@ Result<void> Connection::Impl::SendOneway(RemotingCommand request) {
   RMQ_TRY(CheckSend(request));
   request.opaque = NextOpaque();
   request.flag |= RemotingCommand::kOnewayFlag;
-  Send(request, {});
+  Send(std::move(request), {});
   return {};
 }
 
@@ -409,7 +288,7 @@ int32_t Connection::Impl::BeginCall(RemotingCommand request, Done done, bool fro
     call->second.may_be_held = true;
     if (!asking_.armed()) ArmAsking(executor_.Now() + kSilenceBeforeAsking);
   }
-  Send(request, {});
+  Send(std::move(request), {});
   return last_opaque_;
 }
 
@@ -462,7 +341,7 @@ void Connection::Impl::PendingCall::Expired(TimerNode& node) {
 
 // CONN-13. While we don't read ourselves, silence means nothing.
 void Connection::Impl::CloseIfSilentSince(Tick began) {
-  if (!options_.close_when_silent || closed_ || paused_ || last_received_ > began) return;
+  if (!options_.close_when_silent || closed_ || paused_ || line_->last_received() > began) return;
   if (executor_.Now() - began < kSuspiciousSilence) return;
   RMQ_REACHED("remoting: a connection is given up since the peer is silent");
   RMQ_LOG(runtime_.log(), kInfo, "remoting",
@@ -481,11 +360,12 @@ void Connection::Impl::ArmAsking(Tick when) {
 // and has a deadline of its own.
 void Connection::Impl::AskIfSilent() {
   if (closed_ || calls_.empty()) return;
-  const Tick due = std::max(last_received_, calls_in_order_.front().began) + kSilenceBeforeAsking;
+  const Tick due =
+      std::max(line_->last_received(), calls_in_order_.front().began) + kSilenceBeforeAsking;
   if (executor_.Now() < due) return ArmAsking(due);
   ArmAsking(executor_.Now() + kSilenceBeforeAsking);
   const auto is_held = [](const auto& call) { return call.second.may_be_held; };
-  if (!outbound_.empty() || !std::ranges::all_of(calls_, is_held)) return;
+  if (outbound_bytes() > 0 || !std::ranges::all_of(calls_, is_held)) return;
   RemotingCommand question = wire::MakeRequest(wire::RequestCode::kCheckClientConfig);
   question.body = Bytes::Copy("{}");
   CallAsync(std::move(question), kTimeToShowLife, [](const Result<RemotingCommand>&) {});
@@ -546,16 +426,14 @@ void Connection::Impl::Close(ErrorCode reason) {
   if (closed_) return;
   closed_ = true;
   const auto keep = self_->shared_from_this();
-  idle_.Disarm();
   asking_.Disarm();
-  if (!write_closed_) stream_->Abort();  // Else its destructor does what is right.
-  outbound_.Clear();
+  own_line_ = nullptr;
+  line_->Close();
   room_.NotifyAll();
-  unread_ = Bytes();
   FailCalls(reason);
   handler_.ConnectionClosed(*self_);
-  // Not at once: we may be in a callback of the stream.
-  executor_.Defer([keep] { keep->impl_->stream_.reset(); });
+  // Not at once: we may be in a callback of the line.
+  executor_.Defer([keep] { keep->impl_->line_.reset(); });
 }
 
 void Connection::Impl::CloseAfterWrites(ErrorCode reason) {
@@ -563,25 +441,7 @@ void Connection::Impl::CloseAfterWrites(ErrorCode reason) {
   ending_ = true;
   room_.NotifyAll();
   FailCalls(reason);
-  ScheduleFlush();
-}
-
-void Connection::Impl::ArmIdle(Tick when) {
-  idle_.Arm(when, [connection = self_->weak_from_this()] {
-    if (const auto keep = connection.lock()) keep->impl_->CheckIdle();
-  });
-}
-
-// CONN-6. The timer is not moved with each byte: when it rings, it looks whether that was too
-// early.
-void Connection::Impl::CheckIdle() {
-  if (closed_) return;
-  const Tick due = last_activity_ + options_.idle_timeout;
-  if (executor_.Now() < due) return ArmIdle(due);
-  RMQ_REACHED("remoting: an idle connection is closed");
-  RMQ_LOG(runtime_.log(), kInfo, "remoting", "connection {} to {} closed: idle for {} s", id_,
-          peer_.ToString(), options_.idle_timeout.count());
-  Close(ErrorCode::kConnectionReset);
+  line_->EndAfterWrites();
 }
 
 // --- the face ---
@@ -592,9 +452,9 @@ Connection::~Connection() = default;
 std::shared_ptr<Connection> Connection::Start(runtime::Runtime& runtime, Executor& executor,
                                               std::unique_ptr<runtime::Stream> stream,
                                               RequestHandler& handler, ConnectionOptions options) {
-  std::shared_ptr<Connection> connection(new Connection(
-      std::make_unique<Impl>(runtime, executor, std::move(stream), handler, options)));
-  connection->impl_->Start(*connection);
+  std::shared_ptr<Connection> connection(
+      new Connection(std::make_unique<Impl>(runtime, executor, *stream, handler, options)));
+  connection->impl_->Start(*connection, std::move(stream));
   return connection;
 }
 std::shared_ptr<Connection> Connection::Start(runtime::Runtime& runtime,
@@ -616,7 +476,7 @@ void Connection::Reply(const RemotingCommand& request, RemotingCommand response,
   }
   response.opaque = request.opaque;
   response.flag |= RemotingCommand::kResponseFlag;
-  impl_->Send(response, body);
+  impl_->Send(std::move(response), std::move(body));
 }
 
 Result<RemotingCommand> Connection::Call(Context& ctx, RemotingCommand request) {
@@ -655,7 +515,7 @@ uint64_t Connection::id() const {
   return impl_->id_;
 }
 size_t Connection::outbound_bytes() const {
-  return impl_->outbound_.bytes();
+  return impl_->outbound_bytes();
 }
 bool Connection::paused() const {
   return impl_->paused_;

@@ -33,6 +33,7 @@
 namespace rmq::remoting {
 
 class Connection;
+class NetworkExecutors;
 
 struct ConnectionOptions {
   seconds idle_timeout{120};
@@ -41,6 +42,8 @@ struct ConnectionOptions {
   // CONN-13: a call of ours that ran out of time, after at least 1 s in which nothing at all came,
   // closes the connection. CONN-16: while pulls wait, such a call is made after 5 s of silence.
   bool close_when_silent = false;
+  // CONN-17: where its bytes are read and written once it is busy. Null: where it is.
+  NetworkExecutors* executors = nullptr;
 };
 
 // What arrives at a connection. Called from the run queue; must not suspend: work that may suspend

@@ -111,6 +111,8 @@ SIM_TEST(Connection, AnswersPipelinedRequestsInOneWrite) {
     void WhenWritable(UniqueFunction<void()> f) override { inner_->WhenWritable(std::move(f)); }
     void CloseWrite() override { inner_->CloseWrite(); }
     void Abort() override { inner_->Abort(); }
+    void Leave() override { inner_->Leave(); }
+    Result<void> Join(runtime::Executor& executor) override { return inner_->Join(executor); }
     Endpoint local() const override { return inner_->local(); }
     Endpoint peer() const override { return inner_->peer(); }
 

@@ -308,6 +308,31 @@ Cases Aborts() {
          pair.a = nullptr;
          EXPECT_EQ(ReadUntilNoMore(ctx, *pair.b), "ConnectionReset");
        }},
+      {kArea, "AStreamThatHasLeftItsExecutorResetsItsPeerWhenDestroyed",
+       [](Context& ctx, Env& env) {
+         StreamPair pair = MakeStreamPair(ctx, env);
+         pair.a->Leave();
+         pair.a = nullptr;
+         EXPECT_EQ(ReadUntilNoMore(ctx, *pair.b), "ConnectionReset");
+       }},
+      {kArea, "AStreamGoesOnAndEndsOnAnotherExecutor",
+       [](Context& ctx, Env& env) {
+         StreamPair pair = MakeStreamPair(ctx, env);
+         Must(WriteText(ctx, *pair.b, "x"));
+         pair.a->WhenReadable([] { ADD_FAILURE() << "called by the executor that it has left"; });
+         pair.a->Leave();
+         Executor& other = env.runtime.AddExecutor("other");
+         other.Post([&other, stream = std::move(pair.a)]() mutable {
+           Must(stream->Join(other));
+           Stream& joined = *stream;
+           joined.WhenReadable([stream = std::move(stream)] {
+             EXPECT_EQ(TryReadOutcome(*stream), "ok");
+             EXPECT_EQ(TryWriteOutcome(*stream), "ok");
+             stream->CloseWrite();
+           });
+         });
+         EXPECT_EQ(ReadToEnd(ctx, *pair.b), "x");
+       }},
       {kArea, "ReadFullyPassesAResetOn",
        [](Context& ctx, Env& env) {
          const StreamPair pair = MakeStreamPair(ctx, env);

@@ -15,6 +15,7 @@
 #include "base/result.h"
 #include "base/unique_function.h"
 #include "runtime/context.h"
+#include "runtime/executor.h"
 
 namespace rmq::runtime {
 
@@ -47,6 +48,13 @@ class Stream {
   // Drops the connection at once in both directions; the peer sees kConnectionReset. Pending
   // callbacks are called. Idempotent.
   virtual void Abort() = 0;
+
+  // The stream belongs to no executor any more, and forgets its callbacks. It may be posted to
+  // another one; only Join and the destructor may follow. REQUIRES: no Abort was called.
+  virtual void Leave() = 0;
+  // Called on `executor`, to which it belongs from now on. kResourceExhausted: only the destructor
+  // may follow.
+  virtual Result<void> Join(Executor& executor) = 0;
 
   virtual Endpoint local() const = 0;
   virtual Endpoint peer() const = 0;

@@ -39,6 +39,8 @@ class Runtime {
   virtual int32_t process_id() const = 0;
   // The machine's memory in bytes.
   virtual int64_t machine_memory() const = 0;
+  // How many threads of this process can run at once: 1 at least.
+  virtual int32_t processor_count() const = 0;
   // Another one after each start of the machine. As long as it is the same, files have what dead
   // processes wrote, synced or not. Empty: not known.
   virtual std::string boot_id() const = 0;

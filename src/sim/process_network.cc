@@ -31,6 +31,11 @@ class SimStream final : public runtime::Stream {
   }
   void CloseWrite() override { connection_->CloseWrite(side_); }
   void Abort() override { connection_->Abort(side_); }
+  void Leave() override { connection_->Leave(side_); }
+  Result<void> Join(runtime::Executor& executor) override {
+    connection_->Attach(side_, executor);
+    return {};
+  }
   Endpoint local() const override { return connection_->local(side_); }
   Endpoint peer() const override { return connection_->local(1 - side_); }
 

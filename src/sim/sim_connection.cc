@@ -100,6 +100,15 @@ void SimConnection::Attach(int side, runtime::Executor& executor) {
   sides_[side].executor = &executor;
 }
 
+void SimConnection::Leave(int side) {
+  Side& s = sides_[side];
+  s.executor = nullptr;
+  s.on_readable = nullptr;
+  s.on_writable = nullptr;
+  s.readable_queued = s.writable_queued = false;
+  ++s.moves;
+}
+
 void SimConnection::SendSyn(int attempt) {
   if (!sides_[0].socket) return;
   if (attempt == 0 &&
@@ -273,19 +282,22 @@ void SimConnection::NotifyReadable(int side) {
   Side& s = sides_[side];
   if (!s.on_readable || s.readable_queued || !UsableBy(side) || !Readable(side)) return;
   s.readable_queued = true;
-  s.executor->Enqueue([self = shared_from_this(), side] { self->RunReadable(side); });
+  s.executor->Enqueue(
+      [self = shared_from_this(), side, moves = s.moves] { self->RunReadable(side, moves); });
 }
 
 void SimConnection::NotifyWritable(int side) {
   Side& s = sides_[side];
   if (!s.on_writable || s.writable_queued || !UsableBy(side) || !Writable(side)) return;
   s.writable_queued = true;
-  s.executor->Enqueue([self = shared_from_this(), side] { self->RunWritable(side); });
+  s.executor->Enqueue(
+      [self = shared_from_this(), side, moves = s.moves] { self->RunWritable(side, moves); });
 }
 
 // The callback may have been withdrawn or replaced, and the bytes taken, since this was queued.
-void SimConnection::RunReadable(int side) {
+void SimConnection::RunReadable(int side, int moves) {
   Side& s = sides_[side];
+  if (moves != s.moves) return;
   s.readable_queued = false;
   if (!s.on_readable || !Readable(side)) return;
   UniqueFunction<void()> ready = std::move(s.on_readable);
@@ -293,8 +305,9 @@ void SimConnection::RunReadable(int side) {
   ready();
 }
 
-void SimConnection::RunWritable(int side) {
+void SimConnection::RunWritable(int side, int moves) {
   Side& s = sides_[side];
+  if (moves != s.moves) return;
   s.writable_queued = false;
   if (!s.on_writable || !Writable(side)) return;
   UniqueFunction<void()> ready = std::move(s.on_writable);

@@ -72,6 +72,7 @@ class SimConnection : public ListNode, public std::enable_shared_from_this<SimCo
   void WhenWritable(int side, UniqueFunction<void()> ready);
   void CloseWrite(int side);
   void Abort(int side);
+  void Leave(int side);
   // The stream is gone: the kernel closes the socket as close(2) does, except that a side that
   // still could write resets.
   void Detach(int side);
@@ -105,6 +106,7 @@ class SimConnection : public ListNode, public std::enable_shared_from_this<SimCo
     UniqueFunction<void()> on_writable;
     bool readable_queued = false;
     bool writable_queued = false;
+    int moves = 0;  // what an earlier executor has queued does nothing
   };
   // From side i to side 1 - i.
   struct Pipe {
@@ -129,8 +131,8 @@ class SimConnection : public ListNode, public std::enable_shared_from_this<SimCo
   bool Writable(int side) const;
   void NotifyReadable(int side);
   void NotifyWritable(int side);
-  void RunReadable(int side);
-  void RunWritable(int side);
+  void RunReadable(int side, int moves);
+  void RunWritable(int side, int moves);
   bool UsableBy(int side) const;
   Result<void> CheckWritable(int side) const;
   size_t ShortCount(runtime::Site site, const Pipe& pipe, size_t count);

@@ -78,6 +78,7 @@ class SimRuntime final : public runtime::Runtime {
   runtime::Cancellation& stop() override { return process_.stop(); }
   SimFileSystem& sim_files() { return *files_; }
   int32_t process_id() const override { return process_.id(); }
+  int32_t processor_count() const override { return 1; }
   int64_t machine_memory() const override { return int64_t{8} << 30; }
   std::string boot_id() const override;
 

@@ -1249,6 +1249,7 @@ class OtherWorld final : public runtime::Runtime {
   }
   runtime::Cancellation& stop() override { return inner_.stop(); }
   int32_t process_id() const override { return inner_.process_id(); }
+  int32_t processor_count() const override { return inner_.processor_count(); }
   int64_t machine_memory() const override { return inner_.machine_memory(); }
   std::string boot_id() const override { return inner_.boot_id(); }
 

@@ -1,0 +1,52 @@
+// A Line is the lower half of a Connection: commands to bytes and back, and the stream they go
+// over. It knows nothing of calls and answers.
+//
+// StreamLine does the work on its own executor. NetworkExecutors makes a Line that has it done on
+// another one. Both are used from their owner's executor alone, and are held by a shared_ptr.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/bytes.h"
+#include "base/result.h"
+#include "base/time.h"
+#include "wire/remoting_command.h"
+
+namespace rmq::remoting {
+
+class Line {
+ public:
+  // Is called from the run queue, and not after Close. It may call the line, but not destroy it.
+  class Owner {
+   public:
+    virtual ~Owner() = default;
+    virtual void Received(wire::RemotingCommand&& command, size_t frame_size) = 0;
+    // Follows the last Received of a turn.
+    virtual void TurnEnded() = 0;
+    // outbound_bytes() may have fallen.
+    virtual void Written() = 0;
+    // The owner has to Close the line. kClosed: the peer has ended the stream; kCorruption: it has
+    // sent what is no frame; kDeadlineExceeded: nothing came or went for the idle time.
+    virtual void Ended(const Error& why) = 0;
+    virtual uint32_t MaxFrameSize() const = 0;
+  };
+
+  virtual ~Line() = default;
+
+  // `body` follows command.body on the wire. REQUIRES: the command fits a frame.
+  virtual void Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) = 0;
+  // A paused line calls no Received, and soon stops reading.
+  virtual void SetPaused(bool paused) = 0;
+  // Writes what is queued, then ends the stream.
+  virtual void EndAfterWrites() = 0;
+  // Drops the stream and what is queued.
+  virtual void Close() = 0;
+
+  // What waits to be written. On another executor it is an estimate.
+  virtual size_t outbound_bytes() const = 0;
+  virtual Tick last_received() const = 0;
+};
+
+}  // namespace rmq::remoting

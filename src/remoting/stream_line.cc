@@ -1,0 +1,211 @@
+#include "remoting/stream_line.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/marks.h"
+
+namespace rmq::remoting {
+namespace {
+
+// One read takes many small requests. Reading happens on the scheduler's stack only: a fiber's
+// would be too small for this.
+constexpr size_t kScratchSize = 64 * 1024;
+constexpr size_t kSlicesPerWrite = 64;
+// So much is read and written before the others have their turn.
+constexpr int kReadsPerTurn = 4;
+constexpr size_t kWrittenPerTurn = 1024 * 1024;
+
+bool WouldBlock(const Error& error) {
+  return error.code() == ErrorCode::kWouldBlock;
+}
+
+}  // namespace
+
+StreamLine::StreamLine(runtime::Executor& executor, State state, Owner& owner)
+    : executor_(executor),
+      owner_(owner),
+      state_(std::move(state)),
+      idle_(executor),
+      last_activity_(executor.Now()) {}
+
+std::shared_ptr<StreamLine> StreamLine::Start(runtime::Executor& executor, State state,
+                                              Owner& owner) {
+  std::shared_ptr<StreamLine> line(new StreamLine(executor, std::move(state), owner));
+  if (line->state_.idle_timeout > seconds(0)) line->ArmIdle();
+  line->ArmRead();
+  if (line->outbound_bytes() > 0) line->ScheduleFlush();
+  return line;
+}
+
+// --- reading ---
+
+// The stream forgets its callbacks when it is destroyed, so they need no share of the line.
+void StreamLine::ArmRead() {
+  state_.stream->WhenReadable([this] { Read(); });
+}
+
+void StreamLine::Read() {
+  if (!reads()) return;
+  if (!unread_.empty()) Take(std::exchange(unread_, Bytes()).view());
+  for (int i = 0; i < kReadsPerTurn && reads(); ++i) {
+    if (!ReadOnce()) break;
+  }
+  if (reads()) ArmRead();
+  if (!closed_) owner_.TurnEnded();
+}
+
+// Returns false if nothing is left to do now.
+bool StreamLine::ReadOnce() {
+  std::byte scratch[kScratchSize];
+  const std::span<std::byte> room = state_.reader.Room();
+  const std::span<std::byte> into = room.empty() ? std::span<std::byte>(scratch) : room;
+  const Result<size_t> read = state_.stream->TryRead(into);
+  if (!read.has_value()) {
+    if (!WouldBlock(read.error())) owner_.Ended(read.error());
+    return false;
+  }
+  if (*read == 0) {
+    RMQ_REACHED("remoting: the peer closes the connection");
+    owner_.Ended(Error(ErrorCode::kClosed));
+    return false;
+  }
+  last_received_ = last_activity_ = executor_.Now();
+  if (room.empty()) {
+    Take(into.first(*read));
+  } else if (Bytes frame = state_.reader.Filled(*read); !frame.empty()) {
+    Deliver(std::move(frame));
+  }
+  // A short read has most likely emptied the socket: asking again would be a call for nothing.
+  return *read == into.size();
+}
+
+void StreamLine::Take(Slice received) {
+  while (!received.empty() && !closed_) {
+    if (paused_) {
+      RMQ_REACHED("remoting: reading pauses with requests at hand");
+      unread_ = Bytes::Copy(received);
+      return;
+    }
+    Result<Bytes> frame = state_.reader.Next(received, owner_.MaxFrameSize());
+    if (!frame.has_value()) return owner_.Ended(frame.error());
+    if (!frame->empty()) Deliver(*std::move(frame));
+  }
+}
+
+void StreamLine::Deliver(Bytes frame) {
+  const size_t size = frame.size();
+  Result<wire::RemotingCommand> command = wire::DecodeFrame(std::move(frame));
+  if (!command.has_value()) return owner_.Ended(command.error());
+  owner_.Received(*std::move(command), size);
+}
+
+void StreamLine::SetPaused(bool paused) {
+  if (!std::exchange(paused_, paused) || paused) return;
+  // Through the run queue: the caller may be on a fiber's stack.
+  executor_.Defer([line = weak_from_this()] {
+    if (const auto keep = line.lock()) keep->Read();
+  });
+}
+
+// --- writing ---
+
+void StreamLine::Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) {
+  OutboundQueue& outbound = state_.outbound;
+  size_t body_size = command.body.size();
+  for (const Bytes& part : body) body_size += part.size();
+  std::string& tail = outbound.Tail();
+  const size_t before = tail.size();
+  wire::EncodeFrameHeader(command, body_size, tail);
+  outbound.Appended(tail.size() - before);
+  outbound.Append(std::move(command.body));
+  for (Bytes& part : body) outbound.Append(std::move(part));
+  ScheduleFlush();
+}
+
+// CONN-7: everything that is ready runs before the flush, so that its answers leave in one write.
+void StreamLine::ScheduleFlush() {
+  if (flush_scheduled_ || write_blocked_) return;
+  flush_scheduled_ = true;
+  executor_.Defer([line = weak_from_this()] {
+    if (const auto keep = line.lock()) keep->Flush();
+  });
+}
+
+void StreamLine::Flush() {
+  flush_scheduled_ = false;
+  if (closed_ || write_blocked_) return;
+  OutboundQueue& outbound = state_.outbound;
+  size_t budget = kWrittenPerTurn;
+  while (!outbound.empty()) {
+    std::array<Slice, kSlicesPerWrite> slices;
+    const size_t count = outbound.Gather(slices);
+    const Result<size_t> written = state_.stream->TryWrite(std::span(slices).first(count));
+    if (!written.has_value() && !WouldBlock(written.error())) return owner_.Ended(written.error());
+    if (!written.has_value()) {
+      RMQ_REACHED("remoting: the peer reads more slowly than we write");
+      ArmWrite();
+      break;
+    }
+    outbound.Drop(*written);
+    last_activity_ = executor_.Now();
+    budget -= std::min(budget, *written);
+    if (budget == 0 && !outbound.empty()) {
+      RMQ_REACHED("remoting: a long write is interrupted for others");
+      ArmWrite();
+      break;
+    }
+  }
+  owner_.Written();
+  if (ending_ && !closed_ && outbound.empty() && !write_closed_) {
+    write_closed_ = true;
+    state_.stream->CloseWrite();
+  }
+}
+
+void StreamLine::ArmWrite() {
+  write_blocked_ = true;
+  state_.stream->WhenWritable([this] {
+    write_blocked_ = false;
+    Flush();
+  });
+}
+
+// --- the end ---
+
+void StreamLine::EndAfterWrites() {
+  ending_ = true;
+  ScheduleFlush();
+}
+
+void StreamLine::Close() {
+  if (std::exchange(closed_, true)) return;
+  idle_.Disarm();
+  if (!write_closed_) state_.stream->Abort();  // Else its destructor does what is right.
+  state_.outbound.Clear();
+  unread_ = Bytes();
+}
+
+StreamLine::State StreamLine::Leave() {
+  RMQ_ASSERT(may_leave());
+  closed_ = true;
+  idle_.Disarm();
+  state_.stream->Leave();
+  return std::move(state_);
+}
+
+void StreamLine::ArmIdle() {
+  idle_.Arm(last_activity_ + state_.idle_timeout, [this] { CheckIdle(); });
+}
+
+// CONN-6. The timer is not moved with each byte: when it rings, it looks whether that was too
+// early.
+void StreamLine::CheckIdle() {
+  if (executor_.Now() < last_activity_ + state_.idle_timeout) return ArmIdle();
+  RMQ_REACHED("remoting: an idle connection is closed");
+  owner_.Ended(Error(ErrorCode::kDeadlineExceeded));
+}
+
+}  // namespace rmq::remoting

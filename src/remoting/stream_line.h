@@ -1,0 +1,73 @@
+// StreamLine is the Line that reads and writes its Stream itself: a state machine on the run queue
+// of the stream's executor, with bounded work in each turn. Rules CONN-1, CONN-2, CONN-6 and CONN-7
+// of spec/wire/connection.md.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "remoting/frame_reader.h"
+#include "remoting/line.h"
+#include "remoting/outbound_queue.h"
+#include "runtime/executor.h"
+#include "runtime/network.h"
+
+namespace rmq::remoting {
+
+class StreamLine final : public Line, public std::enable_shared_from_this<StreamLine> {
+ public:
+  // All that another StreamLine needs to go on where this one is.
+  struct State {
+    std::unique_ptr<runtime::Stream> stream;
+    seconds idle_timeout{};  // 0: none
+    FrameReader reader = {};
+    OutboundQueue outbound = {};
+  };
+
+  // The stream belongs to `executor`. `owner` lives until Close or Leave.
+  static std::shared_ptr<StreamLine> Start(runtime::Executor& executor, State state, Owner& owner);
+
+  void Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) override;
+  void SetPaused(bool paused) override;
+  void EndAfterWrites() override;
+  void Close() override;
+  size_t outbound_bytes() const override { return state_.outbound.bytes(); }
+  Tick last_received() const override { return last_received_; }
+
+  bool may_leave() const { return reads() && !ending_ && unread_.empty(); }
+  // Ends this line and returns its state, with a stream that has left its executor.
+  // REQUIRES: may_leave(), and the owner is not being called.
+  State Leave();
+
+ private:
+  StreamLine(runtime::Executor& executor, State state, Owner& owner);
+
+  bool reads() const { return !closed_ && !paused_; }
+  void ArmRead();
+  void Read();
+  bool ReadOnce();
+  void Take(Slice received);
+  void Deliver(Bytes frame);
+
+  void ScheduleFlush();
+  void Flush();
+  void ArmWrite();
+  void ArmIdle();
+  void CheckIdle();
+
+  runtime::Executor& executor_;
+  Owner& owner_;
+  State state_;
+  Bytes unread_;  // received while reading was paused
+  bool paused_ = false;
+  bool ending_ = false;
+  bool closed_ = false;
+  bool flush_scheduled_ = false;
+  bool write_blocked_ = false;
+  bool write_closed_ = false;
+  runtime::Timer idle_;
+  Tick last_activity_;
+  Tick last_received_;
+};
+
+}  // namespace rmq::remoting
