@@ -34,6 +34,7 @@ func main() {
 		"interopgo_"+strconv.FormatInt(time.Now().UnixMilli(), 36), "how topics and groups begin")
 	flag.IntVar(&s.count, "count", 10_000, "messages of each scenario")
 	flag.DurationVar(&s.deadline, "deadline", time.Minute, "longest wait of a scenario")
+	failover := flag.Bool("failover", false, "send and consume until the input ends: for tools/failover")
 	flag.Parse()
 	if os.Getenv("INTEROP_SHOW") == "" {
 		rlog.SetLogLevel("fatal")
@@ -45,7 +46,11 @@ func main() {
 		r.run("start_producer", func() (string, error) { return "", err })
 		os.Exit(1)
 	}
-	runAll(c, r)
+	if *failover {
+		r.run("failover", c.failover)
+	} else {
+		runAll(c, r)
+	}
 	c.close()
 	if r.failed > 0 {
 		os.Exit(1)

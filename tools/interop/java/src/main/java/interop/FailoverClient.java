@@ -36,6 +36,7 @@ public final class FailoverClient {
   }
 
   private static String run(Cluster cluster) throws Exception {
+    cluster.producer.setSendMsgTimeout(3_000); // The default.
     String topic = cluster.settings.topic("failover");
     cluster.createTopic(topic, 1);
     var inputEnded = CompletableFuture.runAsync(FailoverClient::readInput);
