@@ -1,5 +1,4 @@
 // A server with network executors on real threads and sockets, under load: for ThreadSanitizer.
-#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <memory>
@@ -18,12 +17,19 @@ constexpr int kCalls = 50;
 
 class Echo : public remoting::RequestHandler {
  public:
+  explicit Echo(remoting::NetworkExecutors& executors) : executors_(executors) {}
   void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
                      wire::RemotingCommand request) override {
+    for (const size_t count : executors_.ConnectionCounts()) saw_a_move |= count > 0;
     connection->Reply(request, wire::MakeResponse(request, wire::ResponseCode::kSuccess),
                       {request.body});
   }
   void ConnectionClosed(remoting::Connection& /*connection*/) override {}
+
+  bool saw_a_move = false;
+
+ private:
+  remoting::NetworkExecutors& executors_;
 };
 
 // Returns how many calls got their own body back.
@@ -51,7 +57,7 @@ TEST(NetworkThreads, CarryEveryCallOfBusyConnections) {
   world->Run([](Context& main, runtime::Runtime& runtime) {
     Context ctx = main.WithTimeout(minutes(5));
     remoting::NetworkExecutors executors(runtime, "network", {.count = 2, .move_after = 100});
-    Echo echo;
+    Echo echo(executors);
     const auto server =
         remoting::Server::Listen(
             ctx, runtime, {IpAddress::Loopback(), 0}, echo,
@@ -66,10 +72,15 @@ TEST(NetworkThreads, CarryEveryCallOfBusyConnections) {
         EXPECT_EQ(CallMuch(own, *client, address), kCallers * kCalls);
         client->Disconnect(address);
         EXPECT_EQ(CallMuch(own, *client, address), kCallers * kCalls);
+        for (int i = 0; i < 100; ++i) {  // The connection returns.
+          const auto request = wire::MakeRequest(wire::RequestCode::kSendMessage);
+          EXPECT_TRUE(client->Call(own, address, request).has_value());
+        }
+        EXPECT_EQ(CallMuch(own, *client, address), kCallers * kCalls);
       });
     }
     clients.Wait();
-    EXPECT_THAT(executors.ConnectionCounts(), testing::Not(testing::ElementsAre(0, 0)));
+    EXPECT_TRUE(echo.saw_a_move);
     server->Close(ctx);
     first.Close(ctx);
     second.Close(ctx);

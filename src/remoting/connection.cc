@@ -123,6 +123,7 @@ class Connection::Impl final : private Line::Owner {
   void Ended(const Error& why) override;
   uint32_t MaxFrameSize() const override { return handler_.MaxFrameSize(); }
   void DeliverAnswer(RemotingCommand answer);
+  void GoOnWith(std::shared_ptr<StreamLine> line);
   void MoveToNetworkExecutor();
   void PauseOrResume();
 
@@ -135,10 +136,12 @@ class Connection::Impl final : private Line::Owner {
   const Endpoint peer_;
   Connection* self_ = nullptr;
 
-  std::shared_ptr<Line> line_;      // null some time after closed_
-  StreamLine* own_line_ = nullptr;  // the same, until it moves or closes
+  std::shared_ptr<Line> line_;  // null some time after closed_
+  // One of these is `line_`, until it closes.
+  StreamLine* own_line_ = nullptr;
+  AwayLine* away_line_ = nullptr;
   int64_t received_in_turn_ = 0;
-  int64_t waited_ = 0;   // requests that have waited behind others, lately
+  int64_t votes_ = 0;    // of the latest requests, for the other kind of line
   bool paused_ = false;  // too much waits to be written
   bool ending_ = false;  // CloseAfterWrites
   bool closed_ = false;
@@ -159,10 +162,15 @@ class Connection::Impl final : private Line::Owner {
 
 void Connection::Impl::Start(Connection& self, std::unique_ptr<runtime::Stream> stream) {
   self_ = &self;
-  const auto line = StreamLine::Start(
-      executor_, {.stream = std::move(stream), .idle_timeout = options_.idle_timeout}, *this);
-  line_ = line;
+  GoOnWith(StreamLine::Start(
+      executor_, {.stream = std::move(stream), .idle_timeout = options_.idle_timeout}, *this));
+}
+
+void Connection::Impl::GoOnWith(std::shared_ptr<StreamLine> line) {
   own_line_ = line.get();
+  away_line_ = nullptr;
+  line_ = std::move(line);
+  votes_ = 0;
 }
 
 void Connection::Impl::Received(RemotingCommand&& command, size_t /*frame_size*/) {
@@ -174,10 +182,15 @@ void Connection::Impl::Received(RemotingCommand&& command, size_t /*frame_size*/
 // CONN-17.
 void Connection::Impl::TurnEnded() {
   const int64_t received = std::exchange(received_in_turn_, 0);
-  if (options_.executors == nullptr || own_line_ == nullptr) return;
+  if (options_.executors == nullptr) return;
   const bool crowded = received + static_cast<int64_t>(executor_.ready_count()) > kNoCrowd;
-  waited_ = std::max<int64_t>(0, waited_ + (crowded ? received : -received));
-  if (!options_.executors->Wants(waited_)) return;
+  const bool away = away_line_ != nullptr;
+  votes_ = std::max<int64_t>(0, votes_ + (crowded != away ? received : -received));
+  if (away && options_.executors->Releases(votes_)) {
+    votes_ = 0;
+    away_line_->Return([this](std::shared_ptr<StreamLine> line) { GoOnWith(std::move(line)); });
+  }
+  if (away || !options_.executors->Wants(votes_)) return;
   executor_.Defer([connection = self_->weak_from_this()] {
     if (const auto keep = connection.lock()) keep->impl_->MoveToNetworkExecutor();
   });
@@ -186,8 +199,11 @@ void Connection::Impl::TurnEnded() {
 void Connection::Impl::MoveToNetworkExecutor() {
   if (own_line_ == nullptr || !own_line_->may_leave()) return;
   StreamLine::State state = std::exchange(own_line_, nullptr)->Leave();
-  line_ =
+  auto line =
       options_.executors->Adopt(std::move(state), executor_, *this, options_.max_outbound_bytes);
+  away_line_ = line.get();
+  line_ = std::move(line);
+  votes_ = 0;
 }
 
 void Connection::Impl::Ended(const Error& why) {
@@ -428,6 +444,7 @@ void Connection::Impl::Close(ErrorCode reason) {
   const auto keep = self_->shared_from_this();
   asking_.Disarm();
   own_line_ = nullptr;
+  away_line_ = nullptr;
   line_->Close();
   room_.NotifyAll();
   FailCalls(reason);

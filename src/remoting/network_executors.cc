@@ -30,6 +30,7 @@ struct Orders {
   uint64_t delivered_sum = 0;  // the bytes of the frames that the owner has got
   uint32_t max_frame_size = 0;
   bool end = false;
+  bool leave = false;  // No orders follow until it is answered.
 };
 
 // The other way.
@@ -42,6 +43,9 @@ struct Report {
   uint64_t sent_sum = 0;  // of the last Orders
   size_t outbound_bytes = 0;
   std::optional<Error> ended;
+  // The answers to `leave`.
+  std::optional<StreamLine::State> left;
+  bool stays = false;
 };
 
 // Both sides post once a turn at most, and say what has changed along with the commands. A post
@@ -56,7 +60,7 @@ struct Limits {
 class FarEnd;
 
 // The half on the home executor.
-class MovedLine final : public Line,
+class MovedLine final : public AwayLine,
                         public ListNode,
                         public std::enable_shared_from_this<MovedLine> {
  public:
@@ -71,14 +75,17 @@ class MovedLine final : public Line,
   void SetPaused(bool paused) override;
   void EndAfterWrites() override;
   void Close() override;
+  void Return(Back back) override;
   size_t outbound_bytes() const override {
     return reported_outbound_ + (orders_.sent_sum - reported_sent_sum_);
   }
   Tick last_received() const override { return last_received_; }
 
  private:
+  void HandOver(StreamLine::State state);
   void Post();
   void Deliver();
+  void GoOnAtHome(StreamLine::State state);
   bool closed() const { return far_ == nullptr; }
 
   Executor& home_;
@@ -90,6 +97,7 @@ class MovedLine final : public Line,
 
   Orders orders_;
   bool posts_soon_ = false;
+  Back back_;  // while `leave` is not answered
   uint64_t posted_delivered_sum_ = 0;
   uint64_t reported_sent_sum_ = 0;
   size_t reported_outbound_ = 0;
@@ -108,6 +116,7 @@ class FarEnd final : public Line::Owner {
       : home_(home), near_(std::move(near)), limits_(limits), max_frame_size_(max_frame_size) {}
 
   void Start(Executor& executor, StreamLine::State state) {
+    closed_ = false;
     reported_outbound_ = state.outbound.bytes();
     const Result<void> joined = state.stream->Join(executor);
     if (!joined.has_value()) return Ended(joined.error());
@@ -122,6 +131,7 @@ class FarEnd final : public Line::Owner {
     for (auto& [command, body] : orders.outgoing) line_->Send(std::move(command), std::move(body));
     if (orders.end) line_->EndAfterWrites();
     FollowWindow();
+    if (orders.leave) return Leave();
     Written();  // The line says nothing while its peer does not read.
   }
 
@@ -148,20 +158,24 @@ class FarEnd final : public Line::Owner {
   }
   void Ended(const Error& why) override {
     Close();
-    Post(why);
+    Post({.ended = why});
   }
   uint32_t MaxFrameSize() const override { return max_frame_size_; }
 
   void FollowWindow() { line_->SetPaused(received_sum_ - delivered_sum_ > limits_.window); }
 
-  void Post(std::optional<Error> ended = std::nullopt) {
+  void Leave() {
+    if (!line_->may_leave()) return Post({.stays = true});
+    closed_ = true;
+    Post({.left = line_->Leave()});
+  }
+
+  void Post(Report report = {}) {
     if (!incoming_.empty()) last_count_ = incoming_.size();
-    reported_sent_sum_ = sent_sum_;
-    reported_outbound_ = closed_ ? 0 : line_->outbound_bytes();
-    home_.Post([near = near_, report = Report{.incoming = std::exchange(incoming_, {}),
-                                              .sent_sum = reported_sent_sum_,
-                                              .outbound_bytes = reported_outbound_,
-                                              .ended = std::move(ended)}]() mutable {
+    report.incoming = std::exchange(incoming_, {});
+    report.sent_sum = reported_sent_sum_ = sent_sum_;
+    report.outbound_bytes = reported_outbound_ = closed_ ? 0 : line_->outbound_bytes();
+    home_.Post([near = near_, report = std::move(report)]() mutable {
       if (const auto line = near.lock()) line->Take(std::move(report));
     });
   }
@@ -184,9 +198,13 @@ class FarEnd final : public Line::Owner {
 
 void MovedLine::Start(StreamLine::State state) {
   ++line_count_;
-  reported_outbound_ = state.outbound.bytes();
   last_received_ = home_.Now();
   far_ = std::make_shared<FarEnd>(home_, weak_from_this(), limits_, owner_.MaxFrameSize());
+  HandOver(std::move(state));
+}
+
+void MovedLine::HandOver(StreamLine::State state) {
+  reported_outbound_ = state.outbound.bytes();
   network_.Post([far = far_, &network = network_, state = std::move(state)]() mutable {
     far->Start(network, std::move(state));
   });
@@ -195,7 +213,8 @@ void MovedLine::Start(StreamLine::State state) {
 void MovedLine::Take(Report report) {
   if (closed()) return;
   reported_sent_sum_ = report.sent_sum;
-  reported_outbound_ = report.outbound_bytes;
+  reported_outbound_ =
+      report.left.has_value() ? report.left->outbound.bytes() : report.outbound_bytes;
   if (!report.incoming.empty()) {
     last_received_ = home_.Now();
     inbox_.push_back(std::move(report.incoming));
@@ -203,6 +222,32 @@ void MovedLine::Take(Report report) {
   ended_ = std::move(report.ended);
   owner_.Written();
   Deliver();
+  if (closed() || (!report.stays && !report.left.has_value())) return;
+  if (report.left.has_value() && inbox_.empty()) return GoOnAtHome(*std::move(report.left));
+  // Requests wait until answers are written, and the other line has no place for them.
+  if (report.left.has_value()) HandOver(*std::move(report.left));
+  back_ = nullptr;
+  PostSoon();
+}
+
+void MovedLine::Return(Back back) {
+  if (back_ || paused_ || orders_.end) return;
+  orders_.leave = true;
+  Post();
+  orders_.leave = false;
+  back_ = std::move(back);
+}
+
+void MovedLine::GoOnAtHome(StreamLine::State state) {
+  RMQ_REACHED("remoting: a connection returns from its network executor");
+  const Result<void> joined = state.stream->Join(home_);
+  if (!joined.has_value()) return owner_.Ended(joined.error());
+  std::shared_ptr<StreamLine> line = StreamLine::Start(home_, std::move(state), owner_);
+  for (auto& [command, body] : orders_.outgoing) line->Send(std::move(command), std::move(body));
+  if (orders_.end) line->EndAfterWrites();
+  line->SetPaused(paused_);
+  Close();
+  std::exchange(back_, nullptr)(std::move(line));
 }
 
 void MovedLine::Deliver() {
@@ -250,7 +295,7 @@ void MovedLine::PostSoon() {
 
 void MovedLine::Post() {
   posts_soon_ = false;
-  if (closed()) return;
+  if (closed() || back_) return;
   std::vector<Orders::Outgoing> outgoing = std::exchange(orders_.outgoing, {});
   Orders orders = orders_;
   orders.outgoing = std::move(outgoing);
@@ -309,8 +354,8 @@ std::vector<size_t> NetworkExecutors::ConnectionCounts() const {
   return counts;
 }
 
-std::shared_ptr<Line> NetworkExecutors::Adopt(StreamLine::State state, Executor& home,
-                                              Line::Owner& owner, size_t max_outbound_bytes) {
+std::shared_ptr<AwayLine> NetworkExecutors::Adopt(StreamLine::State state, Executor& home,
+                                                  Line::Owner& owner, size_t max_outbound_bytes) {
   RMQ_REACHED("remoting: a connection moves to a network executor");
   Thread& thread =
       **std::ranges::min_element(threads_, {}, [](const auto& each) { return each->line_count; });

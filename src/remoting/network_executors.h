@@ -4,7 +4,8 @@
 //
 // A connection begins on the daemon's executor, since two changes of threads would cost a lone
 // request more than its decoding. It moves once its requests keep waiting behind others, to the
-// executor that has the fewest, and stays there. The executors share nothing but posts.
+// executor that has the fewest, and returns once they keep coming alone. The executors share
+// nothing but posts.
 //
 // Belongs to the daemon's executor, and outlives the open time of the connections that use it.
 // Rules CONN-17 to CONN-19 of spec/wire/connection.md.
@@ -19,6 +20,15 @@
 #include "runtime/runtime.h"
 
 namespace rmq::remoting {
+
+// A Line whose stream is on a network executor.
+class AwayLine : public Line {
+ public:
+  using Back = UniqueFunction<void(std::shared_ptr<StreamLine>)>;
+  // Asks for the stream back. If that works out, this line is closed, and `back` gets the one that
+  // goes on with the same owner.
+  virtual void Return(Back back) = 0;
+};
 
 class NetworkExecutors {
  public:
@@ -41,11 +51,12 @@ class NetworkExecutors {
   std::vector<size_t> ConnectionCounts() const;
 
   // --- for Connection ---
-  // `waited`: the requests that have waited behind others.
+  // `waited`: the requests that have waited behind others; `alone`: those that have not.
   bool Wants(int64_t waited) const { return options_.count > 0 && waited >= options_.move_after; }
+  bool Releases(int64_t alone) const { return alone >= options_.move_after / 10 + 20; }
   // Goes on with `state` on one of the executors. `owner` is called on `home`.
-  std::shared_ptr<Line> Adopt(StreamLine::State state, runtime::Executor& home, Line::Owner& owner,
-                              size_t max_outbound_bytes);
+  std::shared_ptr<AwayLine> Adopt(StreamLine::State state, runtime::Executor& home,
+                                  Line::Owner& owner, size_t max_outbound_bytes);
 
  private:
   struct Thread;

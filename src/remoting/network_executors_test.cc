@@ -60,6 +60,39 @@ SIM_TEST(NetworkExecutors, TakeBusyConnectionsAndLeaveLoneRequestsWhereTheyAre) 
   EXPECT_THAT(executors.ConnectionCounts(), testing::ElementsAre(0, 1));
 }
 
+// CONN-17.
+SIM_TEST(NetworkExecutors, GiveBackAConnectionThatHasBecomeQuiet) {
+  NetworkExecutors executors(sim.runtime(), "network", {.count = 1, .move_after = 20});
+  MovingEnd end(ctx, sim, executors);
+  for (int round = 0; round < 2; ++round) {
+    end.Ask(200);
+    EXPECT_THAT(executors.ConnectionCounts(), testing::ElementsAre(1));
+    for (int i = 0; i < 30; ++i) end.Ask(1);
+    EXPECT_THAT(executors.ConnectionCounts(), testing::ElementsAre(0));
+  }
+}
+
+// CONN-18: it moves there and back all the time, also while answers pile up.
+SIM_TEST(NetworkExecutors, KeepTheOrderOfAnswersOverManyMoves) {
+  constexpr int kRequests = 3000;
+  NetworkExecutors executors(sim.runtime(), "network", kMovesAtOnce);
+  MovingEnd end(ctx, sim, executors, {.max_outbound_bytes = 20'000});
+  runtime::Random& random = sim.runtime().random();
+  runtime::Gate gate;
+  ctx.executor().Spawn(gate, "asker", [&](Context& asker) {
+    for (int i = 0; i < kRequests; ++i) {
+      const std::string body(random.Draw("size", 0, 8) == 0 ? 15'000 : 10, 'x');
+      WriteFully(asker, *end.peer, AsBytes(FrameOf(EchoRequest(body), i))).value();
+      asker.SleepFor(microseconds(random.Draw("pause", 0, 8))).value();
+    }
+  });
+  for (int i = 0; i < kRequests; ++i) {
+    ASSERT_EQ(ReadFrame(ctx, *end.peer).value().opaque, i);
+    if (i % 500 == 0) end.Settle();
+  }
+  gate.Close(ctx);
+}
+
 // CONN-18.
 SIM_TEST(NetworkExecutors, GoOnAtAnyByteOfARequest) {
   NetworkExecutors executors(sim.runtime(), "network", kMovesAtOnce);
