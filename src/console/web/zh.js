@@ -191,6 +191,7 @@ export default {
   "No messages.": "没有消息。",
   "No writes": "禁止写入",
   "None.": "无。",
+  "This client does not tell its threads.": "此客户端不提供线程信息。",
   Normal: "普通",
   "Not indexed": "未建索引",
   "Not synced": "未刷盘",

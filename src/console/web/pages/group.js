@@ -76,7 +76,7 @@ async function member(group, { member, stack }) {
         figure(t`Last consumed`, "lastConsume", time),
       ]),
       Object.keys(told.properties).length > 0 && facts(Object.entries(told.properties)),
-      stack && h("pre", { tabindex: 0 }, told.stack ?? t`None.`),
+      stack && h("pre", { tabindex: 0 }, told.stack ?? t`This client does not tell its threads.`),
     ],
     link(t`Threads`, ["groups", group, "members"], { member, stack: 1 }),
   );
