@@ -261,6 +261,11 @@ Result<void> TableCopier::CatchUp(Context& ctx, const ha::Member& member, bool t
   if (!tables.topics.has_value() || !tables.groups.has_value()) {
     return Fail(ErrorCode::kCorruption, fmt::format("{} has sent no tables", member.ha_address));
   }
+  // DLEDGER-14. With their version this leader would displace its successor at the NameServers.
+  if (node_.options.dledger && tables.topics->data_version.state_version > node_.note.term) {
+    return Fail(ErrorCode::kUnavailable,
+                fmt::format("{} has the tables of a later leader", member.ha_address));
+  }
   const wire::DataVersion& topics = metadata_.topics().data_version();
   const bool later_term = tables.topics->data_version.state_version > topics.state_version;
   if (!IsNewer(tables.topics->data_version, topics)) tables.topics.reset();
