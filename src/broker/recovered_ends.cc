@@ -13,7 +13,7 @@ namespace rmq::broker {
 namespace {
 
 constexpr std::string_view kFile = "recoveredEnds.json";
-// An empty file, which a full disk takes: kFile lacks the ends of a loss.
+// An empty file, which most full disks take: kFile lacks the ends of a loss.
 constexpr std::string_view kUnnotedFile = "recoveredEnds.unnoted";
 // For so long readers of a deleted topic may come back.
 constexpr hours kDeletedTopicIsKnown{24};
@@ -82,8 +82,10 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
   // A full disk needs a broker that makes space.
   if (saved.has_value() || saved.error().code() != ErrorCode::kNoSpace) return saved;
   if (!loses) return {};
+  const auto mark = directory_->Open(ctx, kUnnotedFile, runtime::OpenMode::kCreate);
+  if (!mark.has_value() && mark.error().code() == ErrorCode::kNoSpace) return {};
+  if (!mark.has_value()) return Fail(mark.error());
   is_marked_ = true;
-  RMQ_TRY(directory_->Open(ctx, kUnnotedFile, runtime::OpenMode::kCreate));
   return directory_->Sync(ctx);
 }
 
