@@ -6,6 +6,7 @@
 
 #include "broker/broker_for_test.h"
 #include "remoting/server.h"
+#include "runtime/forwarding_runtime.h"
 #include "wire/checksum.h"
 #include "wire/message_id.h"
 #include "wire/namesrv_headers.h"
@@ -200,28 +201,15 @@ SIM_TEST_OPTIONS(Registration, WarnsOfANameServerThatWasNeverReached, 1, WithWar
 }
 
 // A machine whose network is not up yet.
-class OfflineRuntime final : public runtime::Runtime, runtime::Network {
+class OfflineRuntime final : public runtime::ForwardingRuntime, runtime::Network {
  public:
-  explicit OfflineRuntime(runtime::Runtime& world) : world_(world) {}
+  using ForwardingRuntime::ForwardingRuntime;
 
-  runtime::Clock& clock() override { return world_.clock(); }
-  runtime::Random& random() override { return world_.random(); }
   runtime::Network& network() override { return *this; }
-  runtime::FileSystem& files() override { return world_.files(); }
-  runtime::Log& log() override { return world_.log(); }
-  runtime::Executor& executor() override { return world_.executor(); }
-  runtime::Executor& AddExecutor(std::string_view name) override {
-    return world_.AddExecutor(name);
-  }
-  runtime::Cancellation& stop() override { return world_.stop(); }
-  int32_t process_id() const override { return world_.process_id(); }
-  int64_t machine_memory() const override { return world_.machine_memory(); }
-  int32_t processor_count() const override { return world_.processor_count(); }
-  std::string boot_id() const override { return world_.boot_id(); }
 
  private:
   Result<std::unique_ptr<runtime::Listener>> Listen(Context& ctx, Endpoint at) override {
-    return world_.network().Listen(ctx, at);
+    return ForwardingRuntime::network().Listen(ctx, at);
   }
   Result<std::unique_ptr<runtime::Stream>> Connect(Context&, Endpoint) override {
     return Fail(ErrorCode::kConnectionReset);
@@ -230,8 +218,6 @@ class OfflineRuntime final : public runtime::Runtime, runtime::Network {
     return Fail(ErrorCode::kUnavailable);
   }
   IpAddress LocalAddress() const override { return IpAddress::Loopback(); }
-
-  runtime::Runtime& world_;
 };
 
 // BROKER-66: as when it is started at the boot, before the machine has got its address.

@@ -27,16 +27,21 @@ void LoseEverythingPending(TestBroker& broker) {
 // An ASYNC broker that keeps what it is told to sync alone.
 const KeyValues kNeverFlushes = {{"flushIntervalCommitLog", "3600000"}};
 
-// A broker with messages 0 to 4 of queue 0 of T, that had 5 to 9, too, until its power was cut; and
-// then 5 new ones under the same offsets and 5 more. The recovered end is 5, the end is 15.
-void LoseFiveOfTen(Context& ctx, TestBroker& broker, TestClient& client,
-                   const KeyValues& next_keys = kNeverFlushes) {
+// Messages 0 to 4 of queue 0 of T stay, and 5 to 9 are lost. The broker is down afterwards.
+void CutThePowerAfterTen(Context& ctx, TestBroker& broker, TestClient& client) {
   ASSERT_TRUE(broker.StartAndWait(ctx, kNeverFlushes));
   for (int i = 0; i < 5; ++i) ASSERT_EQ(Send(client, broker, {}), i);
   ctx.SleepFor(seconds(10)).value();
   broker.disk().SyncEverything();
   for (int i = 5; i < 10; ++i) ASSERT_EQ(Send(client, broker, {}), i);
   LoseEverythingPending(broker);
+}
+
+// A broker with messages 0 to 4 of queue 0 of T, that had 5 to 9, too, until its power was cut; and
+// then 5 new ones under the same offsets and 5 more. The recovered end is 5, the end is 15.
+void LoseFiveOfTen(Context& ctx, TestBroker& broker, TestClient& client,
+                   const KeyValues& next_keys = kNeverFlushes) {
+  ASSERT_NO_FATAL_FAILURE(CutThePowerAfterTen(ctx, broker, client));
   ASSERT_TRUE(broker.StartAndWait(ctx, next_keys));
   for (int i = 5; i < 15; ++i) ASSERT_EQ(Send(client, broker, {.body = "new"}), i);
 }
@@ -334,12 +339,7 @@ SIM_TEST(BrokerRestart, SendsReadersBackAfterARunThatCouldNotNoteTheEnds) {
     for (uint64_t taken = 0;; taken += 4096) {
       TestBroker broker(sim, fmt::format("{}-{}", killed, taken));
       TestClient client(ctx, sim);
-      ASSERT_TRUE(broker.StartAndWait(ctx, kNeverFlushes));
-      for (int i = 0; i < 5; ++i) ASSERT_EQ(Send(client, broker, {}), i);
-      ctx.SleepFor(seconds(10)).value();
-      broker.disk().SyncEverything();
-      for (int i = 5; i < 10; ++i) ASSERT_EQ(Send(client, broker, {}), i);
-      LoseEverythingPending(broker);
+      ASSERT_NO_FATAL_FAILURE(CutThePowerAfterTen(ctx, broker, client));
       const std::string note = broker.disk().ReadFile(kEndsFile).value();
       broker.disk().SetQuota(broker.disk().used_bytes() - taken);
       if (!broker.StartAndWait(ctx, kNeverFlushes)) break;

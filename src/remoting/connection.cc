@@ -37,12 +37,6 @@ uint64_t NewId(runtime::Runtime& runtime, Executor& executor) {
   return StableHash(executor.name()) << 32 | number;
 }
 
-size_t SizeOf(const std::vector<Bytes>& body) {
-  size_t size = 0;
-  for (const Bytes& part : body) size += part.size();
-  return size;
-}
-
 // CONN-8: whether the peer would take it as one frame, and we could encode it.
 bool FitsAFrame(const RemotingCommand& command, size_t body_size, size_t max_size) {
   size_t text = command.remark.size();
@@ -483,7 +477,7 @@ std::shared_ptr<Connection> Connection::Start(runtime::Runtime& runtime,
 void Connection::Reply(const RemotingCommand& request, RemotingCommand response,
                        std::vector<Bytes> body) {
   if (request.IsOneway() || closed()) return;  // CONN-4
-  const size_t body_size = response.body.size() + SizeOf(body);
+  const size_t body_size = BodySize(response, body);
   if (!FitsAFrame(response, body_size, impl_->handler_.MaxFrameSize())) {
     RMQ_REACHED("remoting: an answer is larger than a frame");
     response =

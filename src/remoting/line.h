@@ -16,6 +16,13 @@
 
 namespace rmq::remoting {
 
+// Of the body on the wire, where `more` follows command.body.
+inline size_t BodySize(const wire::RemotingCommand& command, const std::vector<Bytes>& more) {
+  size_t size = command.body.size();
+  for (const Bytes& part : more) size += part.size();
+  return size;
+}
+
 class Line {
  public:
   // Is called from the run queue, and not after Close. It may call the line, but not destroy it.

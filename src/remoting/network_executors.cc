@@ -274,8 +274,7 @@ void MovedLine::SetPaused(bool paused) {
 }
 
 void MovedLine::Send(RemotingCommand&& command, std::vector<Bytes>&& body) {
-  orders_.sent_sum += kHeaderEstimate + command.remark.size() + command.body.size();
-  for (const Bytes& part : body) orders_.sent_sum += part.size();
+  orders_.sent_sum += kHeaderEstimate + command.remark.size() + BodySize(command, body);
   orders_.outgoing.push_back({std::move(command), std::move(body)});
   PostSoon();
 }

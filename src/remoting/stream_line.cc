@@ -114,11 +114,9 @@ void StreamLine::SetPaused(bool paused) {
 
 void StreamLine::Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) {
   OutboundQueue& outbound = state_.outbound;
-  size_t body_size = command.body.size();
-  for (const Bytes& part : body) body_size += part.size();
   std::string& tail = outbound.Tail();
   const size_t before = tail.size();
-  wire::EncodeFrameHeader(command, body_size, tail);
+  wire::EncodeFrameHeader(command, BodySize(command, body), tail);
   outbound.Appended(tail.size() - before);
   outbound.Append(std::move(command.body));
   for (Bytes& part : body) outbound.Append(std::move(part));

@@ -6,6 +6,7 @@
 #include <map>
 #include <set>
 
+#include "runtime/forwarding_runtime.h"
 #include "runtime/gate.h"
 #include "sim/sim_file_system.h"
 #include "sim/sim_test.h"
@@ -1231,33 +1232,18 @@ SIM_TEST(Retention, ForgetsNoQueueThatGetsAMessageMeanwhile) {
 }
 
 // The test's runtime with another clock or other disks.
-class OtherWorld final : public runtime::Runtime {
+class OtherWorld final : public runtime::ForwardingRuntime {
  public:
-  explicit OtherWorld(runtime::Runtime& inner) : inner_(inner) {}
+  using ForwardingRuntime::ForwardingRuntime;
   runtime::Clock& clock() override {
-    return other_clock != nullptr ? *other_clock : inner_.clock();
+    return other_clock != nullptr ? *other_clock : ForwardingRuntime::clock();
   }
-  runtime::Random& random() override { return inner_.random(); }
-  runtime::Network& network() override { return inner_.network(); }
   runtime::FileSystem& files() override {
-    return other_files != nullptr ? *other_files : inner_.files();
+    return other_files != nullptr ? *other_files : ForwardingRuntime::files();
   }
-  runtime::Log& log() override { return inner_.log(); }
-  runtime::Executor& executor() override { return inner_.executor(); }
-  runtime::Executor& AddExecutor(std::string_view name) override {
-    return inner_.AddExecutor(name);
-  }
-  runtime::Cancellation& stop() override { return inner_.stop(); }
-  int32_t process_id() const override { return inner_.process_id(); }
-  int32_t processor_count() const override { return inner_.processor_count(); }
-  int64_t machine_memory() const override { return inner_.machine_memory(); }
-  std::string boot_id() const override { return inner_.boot_id(); }
 
   runtime::Clock* other_clock = nullptr;
   runtime::FileSystem* other_files = nullptr;
-
- private:
-  runtime::Runtime& inner_;
 };
 
 class ClockOfShanghai final : public runtime::Clock {
