@@ -63,12 +63,23 @@ void RunSeed(int pipe, const World& world, const SwarmOptions& options) {
   Tell(pipe, line);
 }
 
+// Ends the process where --first and --step pass all such seeds by.
+uint64_t NextSeedWithTraits(const HuntOptions& options, uint64_t seed) {
+  constexpr int kMostTries = 10'000;
+  for (int i = 0; i < kMostTries; ++i, seed += options.step) {
+    if (std::ranges::includes(TraitsOfSeed(seed), options.traits)) return seed;
+  }
+  fmt::print(stderr, "--with: none of {} seeds has all of these traits\n", kMostTries);
+  ::_exit(2);
+}
+
 class Hunter {
  public:
   explicit Hunter(const HuntOptions& options)
       : options_(options), jobs_(static_cast<uint64_t>(std::max(options.jobs, 1))) {}
 
   bool Run(Results& results) {
+    static_cast<void>(SeedOf(0));  // Before there are workers: it may end the process.
     for (uint64_t job = 0; job < jobs_; ++job) workers_.push_back(StartWorker(job));
     while (Wait()) PrintProgress();
     if (options_.marks) PrintMarks();
@@ -86,7 +97,14 @@ class Hunter {
     bool running = false;  // a seed has begun and not ended
   };
 
-  uint64_t SeedOf(uint64_t index) const { return options_.first + index * options_.step; }
+  uint64_t SeedOf(uint64_t index) const {
+    if (options_.traits.empty()) return options_.first + index * options_.step;
+    while (chosen_.size() <= index) {
+      chosen_.push_back(NextSeedWithTraits(
+          options_, chosen_.empty() ? options_.first : chosen_.back() + options_.step));
+    }
+    return chosen_[index];
+  }
 
   // Takes the seeds of the indexes `from`, from + jobs, …
   Worker StartWorker(uint64_t from) {
@@ -248,6 +266,7 @@ class Hunter {
 
   const HuntOptions options_;
   const uint64_t jobs_;
+  mutable std::vector<uint64_t> chosen_;  // the first seeds that have the traits
   const std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
   double next_progress_ = 0;
   MarkCounts marks_;

@@ -4,7 +4,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 
 #include "harness/swarm.h"
 #include "replay/trial.h"
@@ -19,8 +21,9 @@ struct HuntOptions {
   World world = RunSwarmSeed;  // what each seed is
   uint64_t first = 1;
   uint64_t seeds = 100;
-  uint64_t step = 1;  // from one seed to the next
-  int minutes = 0;    // no seed begins later; 0: no limit
+  uint64_t step = 1;                  // from one seed to the next
+  std::set<std::string_view> traits;  // only seeds that have all of them are run, and count
+  int minutes = 0;                    // no seed begins later; 0: no limit
   int jobs = 2;
   std::optional<sim::PolicyKind> policy;  // none: each seed draws one
   bool stop_at_first = false;             // finding

@@ -3,6 +3,7 @@
 // Exit codes: those at the end of kUsage.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <charconv>
@@ -16,6 +17,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/text.h"
 #include "crashpoints/sweep.h"
 #include "crashpoints/workloads.h"
 #include "explore/explorer.h"
@@ -38,7 +40,7 @@ namespace {
 constexpr std::string_view kUsage =
     "usage: rmq-sim run --seed N [--log info|debug] [--kill-mode unwind|abandon] [--record FILE]\n"
     "       rmq-sim hunt --seeds N|--minutes M [--first S] [--jobs J] [--stop-at-first]\n"
-    "                    [--step K] [--records DIR] [--marks]\n"
+    "                    [--step K] [--with TRAIT,…] [--records DIR] [--marks]\n"
     "       rmq-sim twin --seeds N and so on, as hunt\n"
     "       (all three: [--policy fifo|uniform|starve|priorities|swaps])\n"
     "       rmq-sim explore --records DIR [--runs N|--minutes M] [--first S] [--jobs J]\n"
@@ -302,6 +304,15 @@ int HuntIn(World world, Arguments& arguments, Results& results) {
   options.jobs = static_cast<int>(arguments.TakeNumber("jobs", 2));
   options.stop_at_first = arguments.Take("stop-at-first").has_value();
   options.records = TakeRecords(arguments);
+  const std::string with = arguments.Take("with").value_or("");
+  for (std::string_view rest = with; !rest.empty();) {
+    const std::string_view trait = TakePart(rest, ',');
+    if (std::ranges::find(kSeedTraits, trait) == kSeedTraits.end()) {
+      arguments.Refuse("with", fmt::format("{}: no such trait; there are {}", trait,
+                                           fmt::join(kSeedTraits, ", ")));
+    }
+    options.traits.insert(trait);
+  }
   options.policy = TakePolicy(arguments, !options.records.empty());
   options.marks = arguments.Take("marks").has_value();
   if (!arguments.wrong().empty()) return Refuse(arguments.wrong());

@@ -69,6 +69,17 @@ std::optional<Place> PlaceBelow(const sim::Disk& disk, std::string_view director
   return Place{.path = file, .at = static_cast<int64_t>(place % size)};
 }
 
+// The last file of a queue stays: once its messages have expired, nothing else says where it ends.
+std::optional<DiskDamage> LoseQueueFile(sim::Disk& disk, uint64_t place) {
+  const std::vector<std::string> files = FilesBelow(disk, kQueues);
+  if (files.size() < 2) return std::nullopt;
+  const size_t index = Take(place, files.size() - 1);
+  const std::string& file = files[index];
+  const bool has_next = files[index + 1].starts_with(file.substr(0, file.rfind('/') + 1));
+  if (!has_next || !disk.RemoveFile(file).has_value()) return std::nullopt;
+  return DiskDamage{.text = fmt::format("lost file {}", file), .is_rot = true};
+}
+
 }  // namespace
 
 std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place) {
@@ -77,6 +88,9 @@ std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place) {
   const bool in_index = kind == 4;  // It has no checksums: a changed bit would never be found.
   const bool is_rot = Take(place, 2) == 0 && !in_index;
   const auto bit = static_cast<unsigned>(Take(place, 8));
+  if (kind == 3 && bit >= 4) {
+    if (auto lost = LoseQueueFile(disk, place)) return lost;
+  }
   const std::optional<Place> found =
       in_log ? PlaceInLog(disk, place) : PlaceBelow(disk, in_index ? kIndex : kQueues, place);
   if (!found.has_value()) return std::nullopt;

@@ -1,5 +1,5 @@
-// What goes bad on the disk of a broker by itself, at rest: a sector can't be read any more, or a
-// bit has changed. SWARM-16.
+// What goes bad on the disk of a broker by itself, at rest: a sector can't be read any more, a
+// bit has changed, or the file of a queue is gone. SWARM-16.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@ namespace rmq::simtest {
 
 struct DiskDamage {
   std::string text;     // "bad sector in store/commitlog/00000000000000000000 at 4096"
-  bool is_rot = false;  // the bytes are other ones; else they can't be read
+  bool is_rot = false;  // the bytes are other ones, or gone; else they can't be read
   bool is_index = false;
   int64_t log_from = 0;  // of the CommitLog, the bytes [from, to) are lost
   int64_t log_to = 0;

@@ -184,6 +184,10 @@ class ReplicaRun {
 
 }  // namespace
 
+bool DrawsDLedger(sim::Draws& draws) {
+  return DrawGroup(draws, {}).mode == GroupMode::kDLedger;
+}
+
 void RunReplicaPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, ClusterOptions servers,
                       SwarmReport& report) {
   Cluster name_servers(sim, oracle, {.brokers = 0});

@@ -211,6 +211,12 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
   workload.KillClients();
 }
 
+// SWARM-30. A record that does not name the draw has no replicas.
+bool DrawReplicas(sim::Draws& draws, const SwarmOptions& options) {
+  return options.seed % 4 == 0 && options.twin == Twin::kNone &&
+         DrawHappens(draws, "replicas: happen");
+}
+
 }  // namespace
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options) {
@@ -225,9 +231,7 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
     RMQ_LOG(sim.runtime().log(), kError, "oracle", "{}: {}", violation.checker, violation.text);
     if (options.ends_with && options.ends_with(violation)) sim.EndRun();
   });
-  // SWARM-30. A record that does not name the draw has no replicas.
-  const bool has_replicas = options.seed % 4 == 0 && options.twin == Twin::kNone &&
-                            DrawHappens(sim.draws(), "replicas: happen");
+  const bool has_replicas = DrawReplicas(sim.draws(), options);
   report.run = sim.Run([&](Context& ctx, sim::Simulation& world) {
     if (has_replicas)
       return RunReplicaPhases(ctx, world, oracle, DrawCluster(world.draws()), report);
@@ -242,6 +246,18 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   report.delivered = oracle.delivered();
   report.lost_within_promise = oracle.lost_within_promise();
   return report;
+}
+
+std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
+  sim::TraceHash hash;
+  sim::Draws draws(seed, hash);
+  std::set<std::string_view> traits;
+  const bool has_replicas = DrawReplicas(draws, {.seed = seed});
+  traits.insert(!has_replicas ? "alone" : DrawsDLedger(draws) ? "dledger" : "pair");
+  const KeyValues keys = DrawBrokerKeys(draws);
+  const KeyValues::value_type no_threads("serverSelectorThreads", "0");
+  if (std::ranges::find(keys, no_threads) == keys.end()) traits.insert("threads");
+  return traits;
 }
 
 std::string SwarmReport::Summary() const {

@@ -2,11 +2,14 @@
 // heal, converge, drain, verify, restart, verify (spec/sim/swarm.md).
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "harness/oracle.h"
@@ -59,5 +62,11 @@ struct SwarmReport {
 void PutViolations(const std::vector<Violation>& violations, Results& results);
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
+
+// What a seed's world is: brokers without replicas, a master with its slave, or a DLedger group;
+// and whether its brokers have network executors.
+inline constexpr std::array<std::string_view, 4> kSeedTraits = {"alone", "pair", "dledger",
+                                                                "threads"};
+std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

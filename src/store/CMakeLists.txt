@@ -24,6 +24,7 @@ rmq_library(NAME store
     log_scanner.cc
     message_reader.cc
     open_files.cc
+    queue_mender.cc
     queue_replay.cc
     queue_snapshot.cc
     record_reader.cc
@@ -55,7 +56,7 @@ rmq_test(NAME store_test
     store_format_test.cc
   DEPS rmq::store rmq::sim rmq::store_image)
 rmq_test(NAME store_recovery_test
-  SRCS recovery_test.cc store_states_test.cc truncation_test.cc
+  SRCS queue_mender_test.cc recovery_test.cc store_states_test.cc truncation_test.cc
   DEPS rmq::store rmq::sim rmq::store_image)
 rmq_test(NAME store_crash_test SRCS store_crash_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME store_model_test SRCS store_model_test.cc

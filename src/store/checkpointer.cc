@@ -39,14 +39,10 @@ Result<void> Checkpointer::WriteQueuesBack(Context& ctx) {
                                   {.log_synced = state_.flushed, .hot_begin = state_.hot.begin()});
 }
 
-Result<void> Checkpointer::SyncQueues(Context& ctx) {
-  return appender_.FailIfDataMayBeLost(state_.queues->Sync(ctx));
-}
-
 Result<void> Checkpointer::Write(Context& ctx, bool clean_exit) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   // The store was closed while this waited.
-  if (last_.positions.has_value() && last_.positions->clean_exit) return {};
+  if (closed()) return {};
   return WriteLocked(ctx, clean_exit);
 }
 
@@ -69,7 +65,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   positions.log_durable = state_.flushed;
   checkpoint.physic_time = state_.flushed_time;
   RMQ_TRY(WriteQueuesBack(ctx));
-  RMQ_TRY(SyncQueues(ctx));
+  RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->Sync(ctx)));
   RMQ_TRY(FlushIndex(ctx, checkpoint));
   state_.damage.Keep(state_.log->min_offset(), state_.written);
   RMQ_TRY(state_.damage.Save(ctx, *state_.directory));

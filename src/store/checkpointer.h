@@ -44,13 +44,14 @@ class Checkpointer {
   // The log before this is promised by the checkpoint on the disk, with all queues' units.
   // REQUIRES: one was written.
   CommitLogOffset promised() const { return last_.positions->queues_durable; }
+  // The checkpoint of a clean exit is written: nothing may follow it.
+  bool closed() const { return last_.positions.has_value() && last_.positions->clean_exit; }
 
   // To be called before queues lose something that their snapshot says they have. REQUIRES: the
   // lock is held.
   Result<void> ForgetQueueSnapshot(Context& ctx);
   // Brings what is synced of the log to the queues' files, which are not synced yet.
   Result<void> WriteQueuesBack(Context& ctx);
-  Result<void> SyncQueues(Context& ctx);
 
  private:
   Result<void> FlushIndex(Context& ctx, Checkpoint& checkpoint);

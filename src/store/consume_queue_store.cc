@@ -110,8 +110,6 @@ Result<void> ConsumeQueueStore::Read(Context* ctx, const QueueRef& queue, QueueO
     if (!read.has_value()) {
       RMQ_REACHED("store: the units of a queue can't be read");
       NoteFailing(queue, number, read.error());
-      found_damage_ = found_damage_ || read.error().code() == ErrorCode::kNotFound ||
-                      read.error().code() == ErrorCode::kCorruption;
       return Fail(WithContext(
           std::move(read).error(),
           fmt::format("{}/{}: read unit {}", QueuePath(*queue), FileName(number), from.value)));
@@ -134,24 +132,6 @@ Result<void> ConsumeQueueStore::ReadFile(Context& ctx, const ConsumeQueue& queue
   RMQ_TRY(const auto file, OpenToRead(ctx, queue, number));
   const auto at = static_cast<uint64_t>(from - FileBegin(number)) * kUnitSize;
   return runtime::ReadFully(ctx, *file, at, into);
-}
-
-Result<void> ConsumeQueueStore::RewriteUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
-                                            const ConsumeQueueUnit& unit) {
-  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
-  if (queue->removed || at < queue->first() || at >= queue->written()) return {};
-  RMQ_REACHED("store: a wrong unit is rewritten");
-  return WriteUnit(ctx, queue, at, unit);
-}
-
-Result<void> ConsumeQueueStore::WriteUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
-                                          const ConsumeQueueUnit& unit) {
-  const int64_t number = FileOf(at);
-  const auto place = static_cast<uint64_t>(at - FileBegin(number)) * kUnitSize;
-  RMQ_TRY(const auto file, OpenToWrite(ctx, queue, number, place + kUnitSize));
-  std::array<std::byte, kUnitSize> raw{};
-  EncodeUnit(unit, raw.data());
-  return runtime::WriteFully(ctx, *file, place, Slice(raw));
 }
 
 // --- files ---

@@ -12,11 +12,8 @@
 //   consume_queue_store.cc       finding, reading and removing queues
 //   consume_queue_write_back.cc  bringing units to their files, making them durable
 //   consume_queue_expiry.cc      the front, which follows that of the log; RemoveQueue
-//   consume_queue_mending.cc     files that the disk can't read any more; lost messages that are
-//   back consume_queue_recovery.cc    what only starts and truncations need: Load, TruncateTo,
-//   CutFiles,
-//                                Clear, CutQueueTo, RestartQueue, MakeExpired; snapshots, which
-//                                starts read
+//   consume_queue_mending.cc     the QueueMender's part: stretches that fail, and are written anew
+//   consume_queue_recovery.cc    what only starts and truncations need, and snapshots
 // The private functions are declared in the same order.
 #pragma once
 
@@ -26,6 +23,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -169,39 +167,39 @@ class ConsumeQueueStore {
   // the step in which it is forgotten.
   Result<void> RemoveQueue(Context& ctx, const QueueRef& queue,
                            const std::function<void()>& forgotten);
-  // Corrects a unit in its file. Durable after the next Sync.
-  Result<void> RewriteUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
-                           const ConsumeQueueUnit& unit);
 
-  // --- lost messages that are in the log again (HA-15) ---
+  // --- for the QueueMender ---
 
+  // Bytes of one file, and the units in them, of which the first and the last may lie there in
+  // part.
+  struct Stretch {
+    QueueRef queue;
+    int64_t file = 0;
+    int64_t at = 0;  // in the file
+    int64_t size = 0;
+    QueueOffset from;
+    QueueOffset to;             // of a failing one: no further than what has been written
+    bool replaces_end = false;  // the file is cut at `at`, or made
+  };
+  Stretch StretchOf(const QueueRef& queue, QueueOffset at) const;
+  // Waits until reading or writing a file has failed.
+  Result<void> WaitForFailingFile(Context& ctx);
+  // Of such a file the end that it lacks, or a page that can't be read. Empty: it is whole again.
+  // REQUIRES: WaitForFailingFile has succeeded.
+  Result<std::optional<Stretch>> NextFailingStretch(Context& ctx);
+  // Writes `units`, those of [from, to). If units have come to the stretch meanwhile it does
+  // nothing, and NextFailingStretch finds it again. Durable after the next Sync.
+  Result<void> Rewrite(Context& ctx, const Stretch& stretch,
+                       std::span<const ConsumeQueueUnit> units);
   // Whether `at` is a hole or lies outside of `queue`.
   Result<bool> LacksUnit(Context& ctx, const QueueRef& queue, QueueOffset at);
-  // Gives `queue` the unit that it lacks at `at`. What lies between that and the queue becomes
-  // holes, `most_holes` at most: else it does nothing. Durable after the next WriteBack and Sync.
+  // Rewrite for such a unit. What lies between it and the queue becomes holes, `most_holes` at
+  // most: else it does nothing. Durable after the next WriteBack and Sync.
   // kUnavailable: not before the queue's first unit is in its file.
   Result<void> RestoreUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
                            const ConsumeQueueUnit& unit, int64_t most_holes);
 
-  // --- files that the disk can't read any more (STORE-95) ---
-
-  // A page of a file, which the disk reads as a whole or not at all, and the units in it, of which
-  // the first and the last may lie there in part.
-  struct UnreadablePage {
-    QueueRef queue;
-    int64_t file = 0;
-    int64_t at = 0;    // in the file, in bytes
-    int64_t size = 0;  // less than a whole one at the end of the file
-    QueueOffset from;
-    QueueOffset to;  // no further than what has been written
-  };
-  // Waits until reading or writing a file has failed with kIoError, and looks for a page of it that
-  // can't be read. Empty: it can be read again.
-  Result<std::optional<UnreadablePage>> NextUnreadablePage(Context& ctx);
-  // Writes the page anew, `units` being those of [page.from, page.to). If units have come to it
-  // meanwhile it does nothing, and NextUnreadablePage finds it again. Durable after the next Sync.
-  Result<void> RewritePage(Context& ctx, const UnreadablePage& page,
-                           const std::vector<ConsumeQueueUnit>& units);
+  // --- for starts and truncations ---
 
   // Takes the units of `queue` from `end` on back, also from its files. REQUIRES: min() <= end.
   Result<void> CutQueueTo(Context& ctx, const QueueRef& queue, QueueOffset end);
@@ -237,8 +235,6 @@ class ConsumeQueueStore {
 
   std::string FileName(int64_t file) const;
   std::string QueuePath(const ConsumeQueue& queue) const;
-  Result<void> WriteUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
-                         const ConsumeQueueUnit& unit);
   Result<void> ReadFile(Context& ctx, const ConsumeQueue& queue, int64_t number, QueueOffset from,
                         std::span<std::byte> into);
   Result<std::shared_ptr<runtime::File>> OpenToRead(Context& ctx, const ConsumeQueue& queue,
@@ -270,7 +266,14 @@ class ConsumeQueueStore {
   int64_t FirstFileToKeep(const ConsumeQueue& queue) const;
 
   void NoteFailing(const QueueRef& queue, int64_t file, const Error& why);
+  void LookAgainAt(const QueueRef& queue, int64_t file);
+  Stretch StretchOfBytes(const QueueRef& queue, int64_t file, int64_t at, int64_t size) const;
+  Result<std::optional<Stretch>> FindFailingStretch(Context& ctx, const QueueRef& queue,
+                                                    int64_t number);
   void FindFrontAgain(Context& ctx, const QueueRef& queue);
+  Result<void> WriteStretch(Context& ctx, const Stretch& stretch,
+                            std::span<const ConsumeQueueUnit> units);
+  Result<void> ReplaceEnd(Context& ctx, const Stretch& stretch, Slice bytes);
   Result<void> ExtendFront(Context& ctx, const QueueRef& queue, QueueOffset first);
 
   Result<void> LoadTopic(Context& ctx, const std::string& topic, const LoadLimits& limits);

@@ -48,9 +48,10 @@ Result<std::shared_ptr<File>> ConsumeQueueStore::OpenToWrite(Context& ctx, const
   RMQ_TRY(const uint64_t size, opened->Size(ctx));
   if (size < used) {
     RMQ_REACHED("store: a queue goes on in a file that is gone");
-    found_damage_ = true;
-    return Fail(ErrorCode::kCorruption, fmt::format("{}/{}: {} bytes, {} of units were there",
-                                                    QueuePath(*queue), FileName(file), size, used));
+    Error why(ErrorCode::kCorruption, fmt::format("{}/{}: {} bytes, {} of units were there",
+                                                  QueuePath(*queue), FileName(file), size, used));
+    NoteFailing(queue, file, why);
+    return Fail(std::move(why));
   }
   const bool is_new = size < static_cast<uint64_t>(file_bytes());
   NoteUnsynced(key, queue, is_new);
@@ -263,6 +264,7 @@ Result<void> ConsumeQueueStore::SyncFile(Context& ctx, const QueueRef& queue, in
   const auto opened = OpenToRead(ctx, *queue, file);
   if (!opened.has_value()) {
     found_damage_ = true;
+    NoteFailing(queue, file, opened.error());
     return NoteUnwritten(queue, Fail(opened.error()));
   }
   Result<void> synced = Synced((*opened)->SyncData(ctx));

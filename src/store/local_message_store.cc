@@ -11,7 +11,6 @@
 #include "runtime/replace_file.h"
 #include "store/recovery.h"
 #include "store/truncation.h"
-#include "store/unreadable.h"
 #include "store/visit_messages.h"
 
 namespace rmq::store {
@@ -44,8 +43,8 @@ LocalMessageStore::LocalMessageStore(runtime::Executor& executor, runtime::Runti
                 }),
       checkpointer_(state_, appender_),
       records_(state_),
-      search_(state_, records_),
-      reader_(state_, records_, search_),
+      mender_(state_, appender_, checkpointer_, records_),
+      reader_(state_, records_, mender_),
       indexer_(state_, appender_, reader_),
       retention_(state_, appender_, checkpointer_, [this](const Expiry& expiry) {
         for (ExpiryCallback& expiring : expiring_) expiring(expiry);
@@ -79,8 +78,7 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
   if (state_.index != nullptr) {
     state_.executor.Spawn(gate_, "store index", [this](Context& own) { indexer_.Run(own); });
   }
-  state_.executor.Spawn(gate_, "store mending",
-                        [this](Context& own) { MendQueues(own, state_, search_, checkpointer_); });
+  state_.executor.Spawn(gate_, "store mending", [this](Context& own) { mender_.Run(own); });
   state_.executor.Spawn(retention_gate_, "store retention",
                         [this](Context& own) { retention_.Run(own); });
   return {};

@@ -103,11 +103,11 @@ class LocalMessageStore final : public MessageStore {
   Checkpointer checkpointer_;
   bool was_aborted_ = false;
   RecordReader records_;
-  UnitSearch search_;
+  QueueMender mender_;
   MessageReader reader_;
   Indexer indexer_;
   Retention retention_;
-  ReplicatedLog replicated_{state_, appender_, checkpointer_};
+  ReplicatedLog replicated_{state_, appender_, checkpointer_, mender_};
   std::vector<ArrivalCallback> arrived_;
   std::vector<ExpiryCallback> expiring_;
 

@@ -162,7 +162,7 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
             request.topic, record.error().message());
     return Slice();
   }
-  RMQ_TRY(const auto right, search_.Correct(*ctx, queue, at, unit, record.error()));
+  RMQ_TRY(const auto right, mender_.Correct(*ctx, queue, at, unit, record.error()));
   if (!right.has_value()) return skip();
   return Checked(ctx, request, at, *right, cursor);
 }

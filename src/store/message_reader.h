@@ -14,16 +14,16 @@
 #include "base/result.h"
 #include "store/consume_queue_store.h"
 #include "store/message_store.h"
+#include "store/queue_mender.h"
 #include "store/record_reader.h"
 #include "store/store_state.h"
-#include "store/unit_search.h"
 
 namespace rmq::store {
 
 class MessageReader {
  public:
-  MessageReader(StoreState& state, RecordReader& records, UnitSearch& search)
-      : state_(state), records_(records), search_(search) {}
+  MessageReader(StoreState& state, RecordReader& records, QueueMender& mender)
+      : state_(state), records_(records), mender_(mender) {}
 
   // `ctx` null: never suspends, kWouldBlock instead.
   Result<GetResult> Get(Context* ctx, const GetRequest& request);
@@ -70,7 +70,7 @@ class MessageReader {
   bool Matches(const MessageFilter& filter, const ConsumeQueueUnit& unit, Slice record) const;
   StoreState& state_;
   RecordReader& records_;
-  UnitSearch& search_;
+  QueueMender& mender_;
 };
 
 }  // namespace rmq::store

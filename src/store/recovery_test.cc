@@ -1087,7 +1087,7 @@ SIM_TEST(Recovery, WritesNoUnitsBehindOthersThatAreGone) {
   auto store = OpenStore(ctx, sim.runtime(), WithSnapshot());
   EXPECT_EQ(store->Put(ctx, TestMessage("T", 0, "next")).value().queue_offset.value, 50);
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
-  EXPECT_FALSE(store->Get(ctx, {.topic = "T", .from = {48}}).has_value());
+  EXPECT_THAT(BodiesOf(ctx, *store, "T", 0, QueueOffset{48}), ElementsAre("96", "98", "next"));
   ASSERT_TRUE(store->Close(ctx).has_value());
 
   store = OpenStore(ctx, sim.runtime(), WithSnapshot());

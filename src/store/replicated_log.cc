@@ -9,6 +9,7 @@
 #include "store/appender.h"
 #include "store/checkpointer.h"
 #include "store/dispatch.h"
+#include "store/queue_mender.h"
 #include "store/queue_replay.h"
 #include "store/store_state.h"
 #include "store/truncation.h"
@@ -209,36 +210,13 @@ Result<size_t> ReplicatedLog::Mend(Context& ctx, CommitLogOffset at, Slice bytes
   };
   if (!is_damaged()) return Fail(ErrorCode::kNotFound, "the log has changed meanwhile");
   RMQ_TRY(appender_.Overwrite(ctx, at, bytes.first(whole.size)));
-  bool restores = false;
-  for (const Appender::Copy& copy : whole.copies) RMQ_TRY(RestoreUnit(ctx, copy.message, restores));
-  if (restores) RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
+  RMQ_TRY(mender_.Restore(ctx, whole.copies));
   if (!is_damaged()) return whole.size;
   LogDamage::Range rest = *state_.damage.Find(at);
   state_.damage.Remove(std::exchange(rest.from, end));
   if (rest.from < rest.to) state_.damage.Add(std::move(rest));
   RMQ_TRY(state_.damage.Save(ctx, *state_.directory));
   return whole.size;
-}
-
-// A queue that was rebuilt without `message` has a hole for it, begins behind it or ends before it.
-// With the first such message `begun` is set, and a start rebuilds all queues until the next
-// checkpoint.
-Result<void> ReplicatedLog::RestoreUnit(Context& ctx, const wire::StoredMessage& message,
-                                        bool& begun) {
-  const QueueOffset offset = message.queue_offset;
-  const bool deleted = state_.deletions.Find(message.topic) > message.physical_offset;
-  if (deleted || !HasUnit(message) || offset < QueueOffset{0} || offset >= kNoQueueOffset)
-    return {};
-  const auto queue = state_.queues->FindOrMake(message.topic, message.queue_id);
-  RMQ_TRY(const bool lacks, state_.queues->LacksUnit(ctx, queue, offset));
-  if (!lacks) return {};
-  if (!std::exchange(begun, true)) {
-    RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
-    RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
-    RMQ_TRY(appender_.FailIfDataMayBeLost(Truncation(state_).PromiseNoQueues(ctx)));
-  }
-  return state_.queues->RestoreUnit(
-      ctx, queue, offset, UnitOf(message, state_.options.delay_levels), state_.options.MostHoles());
 }
 
 Result<void> ReplicatedLog::BeginAt(Context& ctx, CommitLogOffset at) {

@@ -26,6 +26,7 @@ namespace rmq::store {
 
 class Appender;
 class Checkpointer;
+class QueueMender;
 struct StoreState;
 
 // What a put waits for beside its own disk.
@@ -39,8 +40,9 @@ enum class Writing : uint8_t {
 
 class ReplicatedLog {
  public:
-  ReplicatedLog(StoreState& state, Appender& appender, Checkpointer& checkpointer)
-      : state_(state), appender_(appender), checkpointer_(checkpointer) {}
+  ReplicatedLog(StoreState& state, Appender& appender, Checkpointer& checkpointer,
+                QueueMender& mender)
+      : state_(state), appender_(appender), checkpointer_(checkpointer), mender_(mender) {}
 
   CommitLogOffset begin() const;
   // The end of what is written, or synced where the flush mode promises that.
@@ -103,13 +105,13 @@ class ReplicatedLog {
 
  private:
   Result<void> RestoreTopic(Context& ctx, const std::string& topic, CommitLogOffset deleted_before);
-  Result<void> RestoreUnit(Context& ctx, const wire::StoredMessage& message, bool& begun);
   Result<size_t> AppendInOneFile(Context& ctx, Slice bytes);
   Result<void> MoveQueueTo(Context& ctx, const wire::StoredMessage& message);
 
   StoreState& state_;
   Appender& appender_;
   Checkpointer& checkpointer_;
+  QueueMender& mender_;
 };
 
 }  // namespace rmq::store

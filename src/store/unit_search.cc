@@ -20,15 +20,16 @@ bool IsOf(const ConsumeQueue& queue, const wire::StoredMessage& message) {
          wire::EntersConsumeQueue(message.sys_flag);
 }
 
+bool IsOfFailingFile(const Error& error) {
+  return error.code() == ErrorCode::kIoError || error.code() == ErrorCode::kNotFound ||
+         error.code() == ErrorCode::kCorruption;
+}
+
 }  // namespace
 
-Result<std::optional<ConsumeQueueUnit>> UnitSearch::Correct(
+Result<std::optional<ConsumeQueueUnit>> UnitSearch::RightUnit(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at,
     const ConsumeQueueUnit& unit, const Error& why) {
-  const auto tell = [&](std::string_view outcome) {
-    RMQ_LOG(state_.runtime.log(), kError, "store", "unit {} of {} queue {} is {}: {}", at.value,
-            queue->topic(), queue->queue_id(), outcome, why.message());
-  };
   // Is it the message or the unit that is wrong?
   RMQ_TRY(const Surroundings where, SurroundingsOf(ctx, queue, at, at + 1));
   const bool in_place = unit.offset >= where.from && unit.offset < where.to;
@@ -43,17 +44,13 @@ Result<std::optional<ConsumeQueueUnit>> UnitSearch::Correct(
   }
   if (!right.hole()) {
     RMQ_REACHED("store: a wrong unit is found right in the log");
-    tell("corrected");
-    static_cast<void>(state_.queues->RewriteUnit(ctx, queue, at, right));
     return right;
   }
   if (state_.damage.Find(unit.offset) != nullptr) return std::nullopt;
   RMQ_TRY(const bool nobodys, BelongsToNobody(ctx, unit));
   if (nobodys && in_place && unit.offset + unit.size <= where.to) return GiveUp(unit, why);
   RMQ_REACHED("store: a unit is given up");
-  tell("given up");
-  static_cast<void>(state_.queues->RewriteUnit(ctx, queue, at, ConsumeQueueUnit::Hole()));
-  return std::nullopt;
+  return ConsumeQueueUnit::Hole();
 }
 
 std::nullopt_t UnitSearch::GiveUp(const ConsumeQueueUnit& unit, const Error& why) {
@@ -112,9 +109,7 @@ Result<UnitSearch::Surroundings> UnitSearch::SurroundingsOf(
       units.clear();
       const Result<void> read =
           state_.queues->Read(&ctx, queue, edge + direction * distance, 1, units);
-      if (!read.has_value() && read.error().code() != ErrorCode::kIoError) {
-        return Fail(read.error());
-      }
+      if (!read.has_value() && !IsOfFailingFile(read.error())) return Fail(read.error());
       if (read.has_value() && units.empty()) break;
       RMQ_TRY(const bool good,
               read.has_value() ? BeginsRecord(ctx, units[0]) : Result<bool>(false));

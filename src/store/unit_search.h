@@ -1,6 +1,6 @@
-// UnitSearch finds out from the CommitLog what a unit of a ConsumeQueue should say: one that is
-// wrong (STORE-78), or that the disk can't read (STORE-95). Part of one MessageStore, on its
-// executor; any number of fibers may call.
+// UnitSearch finds out from the CommitLog what units of a ConsumeQueue should say, between their
+// nearest good neighbours. It writes no unit. Part of the QueueMender; any number of fibers may
+// call.
 #pragma once
 
 #include <map>
@@ -19,12 +19,12 @@ class UnitSearch {
  public:
   UnitSearch(StoreState& state, RecordReader& records) : state_(state), records_(records) {}
 
-  // `unit` of message `at` does not lead to it, as `why` says. Returns the right one and writes it
-  // to its file. Empty: the message is lost, which has been noted.
-  Result<std::optional<ConsumeQueueUnit>> Correct(Context& ctx,
-                                                  const ConsumeQueueStore::QueueRef& queue,
-                                                  QueueOffset at, const ConsumeQueueUnit& unit,
-                                                  const Error& why);
+  // `unit` of message `at` does not lead to it, as `why` says. Returns the right one, or a hole if
+  // the log has none. Empty: the unit is right and its message is lost, which has been noted.
+  Result<std::optional<ConsumeQueueUnit>> RightUnit(Context& ctx,
+                                                    const ConsumeQueueStore::QueueRef& queue,
+                                                    QueueOffset at, const ConsumeQueueUnit& unit,
+                                                    const Error& why);
   // What the log says the units [from, to) are; a hole where there is no message. Searches as much
   // of the log as it has to.
   Result<std::vector<ConsumeQueueUnit>> UnitsInLog(Context& ctx,

@@ -1,6 +1,5 @@
-// Places that the disk can't read. A disk that fails for a moment, or as a whole, has lost nothing.
-// A bad sector of the CommitLog is damage like any other (STORE-91, spec/store/recovery.md); one of
-// a ConsumeQueue is made good from the log (STORE-95, spec/store/consume-queue.md).
+// Places of the CommitLog that the disk can't read. A disk that fails for a moment, or as a whole,
+// has lost nothing. A bad sector is damage like any other (STORE-91, spec/store/recovery.md).
 #pragma once
 
 #include "base/ids.h"
@@ -9,9 +8,7 @@
 
 namespace rmq::store {
 
-class Checkpointer;
 class LogScanner;
-class UnitSearch;
 struct StoreState;
 
 // Reading the record at `at`, or what lies behind it up to the next good one, has failed with
@@ -25,8 +22,5 @@ Result<void> GoOnBehindUnreadable(Context& ctx, StoreState& state, const LogScan
 // the next good record, at which the scanner is then. False: there is none. Fails if the disk does.
 Result<bool> NoteEndOfScan(Context& ctx, StoreState& state, LogScanner& scanner,
                            CommitLogOffset end);
-
-// Writes the units again that turn out to be unreadable, until `ctx` ends: a fiber of the store.
-void MendQueues(Context& ctx, StoreState& state, UnitSearch& search, Checkpointer& checkpointer);
 
 }  // namespace rmq::store

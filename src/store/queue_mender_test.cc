@@ -1,0 +1,109 @@
+// Files of queues that are lost under a running store, or behind the back of a queue snapshot.
+#include <gmock/gmock.h>
+
+#include <string>
+#include <vector>
+
+#include "sim/sim_test.h"
+#include "store/store_for_test.h"
+
+namespace rmq::store {
+namespace {
+
+constexpr int kQueueLength = 1000;
+
+// Queue 0 of T has three files of two pages each, and shares the log with queue 1.
+class LosingStore {
+ public:
+  LosingStore(Context& ctx, sim::Simulation& sim) : sim_(sim) {
+    options_.commit_log_file_size = 1 << 16;
+    options_.consume_queue_file_units = 400;
+    options_.queue_snapshot_from = 0;
+    options_.hot_tail_size = 0;
+    const auto store = Open(ctx);
+    for (int i = 0; i < kQueueLength; ++i) {
+      bodies.push_back(fmt::to_string(i));
+      for (const int queue : {0, 1})
+        store->Put(ctx, TestMessage("T", queue, bodies.back())).value();
+    }
+    EXPECT_TRUE(store->Close(ctx).has_value());
+  }
+
+  static std::string File(int number) {
+    return fmt::format("store/consumequeue/T/0/{:020}", 8000 * number);
+  }
+  std::unique_ptr<MessageStore> Open(Context& ctx) {
+    return OpenStore(ctx, sim_.runtime(), options_);
+  }
+  // As a consumer does, which asks again after an error.
+  std::vector<std::string> ReadPatiently(Context& ctx, MessageStore& store) const {
+    std::vector<std::string> read = BodiesOf(ctx, store, "T", 0);
+    for (int tries = 0; tries < 10 && read.size() == 1; ++tries) {
+      EXPECT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+      read = BodiesOf(ctx, store, "T", 0);
+    }
+    return read;
+  }
+
+  std::vector<std::string> bodies;
+
+ private:
+  sim::Simulation& sim_;
+  StoreOptions options_ = SmallStore(FlushMode::kSyncFlush);
+};
+
+// STORE-95.
+SIM_TEST(QueueMender, MakesAFileAgainThatIsGoneOrShort) {
+  LosingStore losing(ctx, sim);
+  const std::string whole = sim.disk().ReadFile(LosingStore::File(1)).value();
+  for (const size_t left : {0, 7, 4096, 5001}) {
+    SCOPED_TRACE(left);
+    ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
+    if (left > 0) sim.disk().WriteFile(LosingStore::File(1), whole.substr(0, left));
+    auto store = losing.Open(ctx);
+    EXPECT_EQ(losing.ReadPatiently(ctx, *store), losing.bodies);
+    EXPECT_EQ(sim.disk().ReadFile(LosingStore::File(1)), whole);
+    ASSERT_TRUE(store->Close(ctx).has_value());
+    ASSERT_TRUE(losing.Open(ctx)->Close(ctx).has_value());  // This run writes a snapshot again.
+  }
+}
+
+// STORE-94, STORE-95: the neighbours of each file are gone, too.
+SIM_TEST(QueueMender, MakesAllFilesOfAQueueAgainAndWritesOn) {
+  LosingStore losing(ctx, sim);
+  for (const int file : {0, 1, 2}) {
+    ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(file)).has_value());
+  }
+  auto store = losing.Open(ctx);
+  losing.bodies.emplace_back("next");
+  store->Put(ctx, TestMessage("T", 0, "next")).value();
+  ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
+  EXPECT_EQ(store->Stats().unwritten_queue_count, 0);
+  EXPECT_EQ(losing.ReadPatiently(ctx, *store), losing.bodies);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// STORE-95.
+SIM_TEST_SEEDS(QueueMender, LeavesNoHalfFileWhenThePowerGoes, /*seeds=*/30) {
+  LosingStore losing(ctx, sim);
+  const std::string whole = sim.disk().ReadFile(LosingStore::File(1)).value();
+  ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
+  sim.disk().SyncEverything();
+  auto store = losing.Open(ctx);
+  EXPECT_FALSE(store->Get(ctx, {.topic = "T", .from = {500}}).has_value());
+  for (int tries = 0; !sim.disk().HasFile(LosingStore::File(1)); ++tries) {
+    ASSERT_LT(tries, 100'000);
+    ASSERT_TRUE(ctx.SleepFor(microseconds(20)).has_value());
+  }
+  const auto pause = sim.runtime().random().Draw("test: pause", 1, 2'000);
+  ASSERT_TRUE(ctx.SleepFor(microseconds(pause)).has_value());
+  sim.disk().CutPower();
+  EXPECT_FALSE(store->Close(ctx).has_value());
+
+  store = losing.Open(ctx);
+  EXPECT_EQ(sim.disk().ReadFile(LosingStore::File(1)), whole);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+}  // namespace
+}  // namespace rmq::store
