@@ -72,11 +72,14 @@ std::optional<Place> PlaceBelow(const sim::Disk& disk, std::string_view director
 // The last file of a queue stays: once its messages have expired, nothing else says where it ends.
 std::optional<DiskDamage> LoseQueueFile(sim::Disk& disk, uint64_t place) {
   const std::vector<std::string> files = FilesBelow(disk, kQueues);
-  if (files.size() < 2) return std::nullopt;
-  const size_t index = Take(place, files.size() - 1);
-  const std::string& file = files[index];
-  const bool has_next = files[index + 1].starts_with(file.substr(0, file.rfind('/') + 1));
-  if (!has_next || !disk.RemoveFile(file).has_value()) return std::nullopt;
+  std::vector<std::string> older;
+  for (size_t i = 0; i + 1 < files.size(); ++i) {
+    const std::string directory = files[i].substr(0, files[i].rfind('/') + 1);
+    if (files[i + 1].starts_with(directory)) older.push_back(files[i]);
+  }
+  if (older.empty()) return std::nullopt;
+  const std::string& file = older[place % older.size()];
+  if (!disk.RemoveFile(file).has_value()) return std::nullopt;
   return DiskDamage{.text = fmt::format("lost file {}", file), .is_rot = true};
 }
 
@@ -88,7 +91,7 @@ std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place) {
   const bool in_index = kind == 4;  // It has no checksums: a changed bit would never be found.
   const bool is_rot = Take(place, 2) == 0 && !in_index;
   const auto bit = static_cast<unsigned>(Take(place, 8));
-  if (kind == 3 && bit >= 4) {
+  if (kind == 3) {
     if (auto lost = LoseQueueFile(disk, place)) return lost;
   }
   const std::optional<Place> found =

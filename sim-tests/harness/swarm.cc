@@ -112,6 +112,9 @@ WorkloadOptions DrawWorkload(sim::Draws& draws) {
     options.max_async_count = options.max_cached_count = static_cast<size_t>(limit);
     options.concurrency = limit;
   }
+  if (const int delay = Pick(draws, "workload: auto batch", {-1, 0, 20}); delay >= 0) {
+    options.batch_delay = milliseconds(delay);
+  }
   options.header_type =
       Pick(draws, "workload: headers", {wire::HeaderType::kJson, wire::HeaderType::kRocketmq});
   return options;

@@ -133,7 +133,11 @@ client::ClientOptions Workload::ClientOptions() const {
 void Workload::Produce(Context& ctx, runtime::Runtime& runtime, const Client& self) {
   auto instance = client::ClientInstance::Create(runtime, ClientOptions());
   auto producer = client::Producer::Create(
-      **instance, {.group = "producers", .max_async_count = options_.max_async_count});
+      **instance, {.group = "producers",
+                   .max_async_count = options_.max_async_count,
+                   .auto_batch = options_.batch_delay.has_value(),
+                   .batch_max_bytes = 4096,
+                   .batch_max_delay = options_.batch_delay.value_or(milliseconds(0))});
   if (sim_.Now() < rest_until_) {
     for (const std::string& topic : options_.topics) (void)(*producer)->FetchQueues(ctx, topic);
     (void)ctx.SleepFor(rest_until_ - sim_.Now());
@@ -183,7 +187,8 @@ Workload::Operation Workload::DrawOperation(const Client& self, int& next) {
   const nanoseconds pause = calm_ ? kCalmPause : options_.send_pause;
   if (pause > nanoseconds(0)) operation.pause = DrawPause(draws, "send: pause", object, pause);
   if (!happens) return operation;
-  const uint64_t count = operation.way == Operation::kBatch ? 1 + batch : 1;
+  const bool is_joined = operation.way == Operation::kAsync && options_.batch_delay.has_value();
+  const uint64_t count = operation.way == Operation::kBatch || is_joined ? 1 + batch : 1;
   // Brokers refuse a batch of such messages.
   if (operation.way != Operation::kBatch && level <= kHighestLevel) {
     operation.delay_level = static_cast<int32_t>(level);
@@ -234,10 +239,12 @@ void Workload::Carry(Context& ctx, runtime::Log& log, client::Producer& producer
   }
   if (operation.way == Operation::kOneway) return (void)producer.SendOneway(ctx, message);
   if (operation.way != Operation::kAsync) return Sent(log, ids, level, producer.Send(ctx, message));
-  const auto begun = producer.SendAsync(
-      message, {},
-      [=, this, &log](const Result<client::SendResult>& result) { Sent(log, ids, level, result); });
-  if (!begun.has_value()) oracle_.SendFailed(ids.front());
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const auto begun = producer.SendAsync(
+        operation.messages[i], {},
+        [this, &log, level, id = ids[i]](const auto& result) { Sent(log, {id}, level, result); });
+    if (!begun.has_value()) oracle_.SendFailed(ids[i]);
+  }
 }
 
 // What is known of these messages, which went in one request.

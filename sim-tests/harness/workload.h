@@ -51,6 +51,8 @@ struct WorkloadOptions {
   wire::HeaderType header_type = wire::HeaderType::kJson;
   // Limits of the client library.
   size_t max_async_count = client::ProducerOptions().max_async_count;
+  // SendAsync joins messages, and waits so long for more. None: it does not.
+  std::optional<milliseconds> batch_delay;
   int concurrency = client::PushConsumerOptions().concurrency;
   size_t max_cached_count = client::PushConsumerOptions().max_cached_count;
 };

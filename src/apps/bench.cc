@@ -37,6 +37,55 @@ void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, i
   }
 }
 
+// Keeps `load.window` messages in flight. Each send ends within the producer's time limit.
+void SendAsyncUntilDone(Context& ctx, client::Producer& producer, const Load& load,
+                        std::span<const client::Message> messages, Tick end, Measured& measured) {
+  int in_flight = 0;
+  runtime::Condition ended;
+  const auto fail = [&](const Error& error) {
+    ++measured.failed;
+    if (!measured.first_failure.has_value()) measured.first_failure = error;
+  };
+  Context patient = ctx.WithoutEnd();
+  int64_t failures_seen = 0;
+  for (int64_t number = 0; number < load.count && ctx.Check().has_value(); ++number) {
+    while (in_flight == load.window) (void)ended.Wait(patient);
+    if (std::exchange(failures_seen, measured.failed) != measured.failed) {
+      (void)ctx.SleepFor(kPauseAfterFailure);
+    }
+    const Tick begin = ctx.Now();
+    if (begin >= end) break;
+    const Result<void> begun = producer.SendAsync(
+        messages[number % messages.size()], {}, [&, begin](const Result<client::SendResult>& sent) {
+          if (sent.has_value()) measured.latencies_ns.push_back((ctx.Now() - begin).count());
+          if (!sent.has_value()) fail(sent.error());
+          --in_flight;
+          ended.NotifyAll();
+        });
+    if (begun.has_value()) ++in_flight;
+    if (!begun.has_value()) fail(begun.error());
+  }
+  while (in_flight > 0) (void)ended.Wait(patient);
+}
+
+// `send` puts the load on until `end` at the latest, and notes its latencies and failures.
+Result<Measured> MeasureLoad(Context& ctx, const Load& load,
+                             const std::function<void(Tick end, Measured&)>& send) {
+  Measured measured;
+  measured.latencies_ns.reserve(static_cast<size_t>(load.count));
+  const nanoseconds cpu = ProcessorTime(load.server_pids);
+  const Tick begin = ctx.Now();
+  send(begin + load.at_most, measured);
+  measured.time = ctx.Now() - begin;
+  measured.server_cpu = ProcessorTime(load.server_pids) - cpu;
+  measured.messages = std::ssize(measured.latencies_ns) * load.batch;
+  if (measured.messages == 0 && measured.first_failure.has_value()) {
+    return Fail(WithContext(*measured.first_failure, "no message was taken"));
+  }
+  std::sort(measured.latencies_ns.begin(), measured.latencies_ns.end());
+  return measured;
+}
+
 }  // namespace
 
 nanoseconds Measured::Percentile(double part) const {
@@ -52,41 +101,36 @@ client::Message MessageOf(client::ClientInstance& client, const Load& load) {
 Result<Measured> MeasureSending(Context& ctx, client::ClientInstance& client, const Load& load,
                                 std::span<const client::Message> messages) {
   RMQ_TRY(const auto producer,
-          client::Producer::Create(client,
-                                   {.group = "bench", .default_topic_queue_nums = load.queues}));
+          client::Producer::Create(client, {.group = "bench",
+                                            .default_topic_queue_nums = load.queues,
+                                            .max_async_count = static_cast<size_t>(load.window),
+                                            .max_async_bytes = SIZE_MAX,
+                                            .auto_batch = load.auto_batch}));
   const std::vector<client::Message> batch(load.batch, messages.front());
-  Result<Measured> measured = MeasureSends(ctx, load, [&](Context& own, int64_t number) {
+  const auto send = [&](Context& own, int64_t number) {
     if (load.batch > 1) return producer->SendBatch(own, batch);
     return producer->Send(own, messages[number % messages.size()]);
-  });
+  };
+  const auto send_async = [&](Tick end, Measured& measured) {
+    SendAsyncUntilDone(ctx, *producer, load, messages, end, measured);
+  };
+  Result<Measured> measured =
+      load.auto_batch ? MeasureLoad(ctx, load, send_async) : MeasureSends(ctx, load, send);
   producer->Close(ctx);
   return measured;
 }
 
 Result<Measured> MeasureSends(Context& ctx, const Load& load, const SendOne& send) {
-  Measured measured;
-  measured.latencies_ns.reserve(static_cast<size_t>(load.count));
-  int64_t begun = 0;
-
-  const nanoseconds cpu = ProcessorTime(load.server_pids);
-  const Tick begin = ctx.Now();
-  {
+  return MeasureLoad(ctx, load, [&](Tick end, Measured& measured) {
+    int64_t begun = 0;
     runtime::TaskGroup senders(ctx);
     for (int i = 0; i < load.window / load.batch; ++i) {
       senders.Spawn("bench sender", [&](Context& own) {
-        SendUntilDone(own, send, load.count / load.batch, begin + load.at_most, begun, measured);
+        SendUntilDone(own, send, load.count / load.batch, end, begun, measured);
       });
     }
     senders.Wait();
-  }
-  measured.time = ctx.Now() - begin;
-  measured.server_cpu = ProcessorTime(load.server_pids) - cpu;
-  measured.messages = std::ssize(measured.latencies_ns) * load.batch;
-  if (measured.messages == 0 && measured.first_failure.has_value()) {
-    return Fail(WithContext(*measured.first_failure, "no message was taken"));
-  }
-  std::sort(measured.latencies_ns.begin(), measured.latencies_ns.end());
-  return measured;
+  });
 }
 
 Result<Measured> MeasureConsuming(Context& ctx, client::ClientInstance& client, const Load& load) {

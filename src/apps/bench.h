@@ -17,9 +17,10 @@ namespace rmq::apps {
 struct Load {
   std::string topic;
   size_t body_bytes = 1024;
-  int window = 128;  // messages in flight
-  int batch = 1;     // messages of one send; `window` is a multiple of it
-  int queues = 4;    // of the topic, if it is new
+  int window = 128;         // messages in flight
+  int batch = 1;            // messages of one send; `window` is a multiple of it
+  bool auto_batch = false;  // by SendAsync, which joins the messages
+  int queues = 4;           // of the topic, if it is new
   int pull_batch = 32;
   int64_t count = 0;
   nanoseconds at_most{seconds(10)};

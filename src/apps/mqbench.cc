@@ -38,6 +38,7 @@ constexpr Flag kFlags[] = {
      .help = "A load ends after this time at the latest (default: 10)"},
     {.long_name = "size", .takes_value = true, .help = "Bytes of a body (default: 1024)"},
     {.long_name = "batch", .takes_value = true, .help = "Messages of one send (default: 1)"},
+    {.long_name = "auto-batch", .help = "Send asynchronously; the producer joins the messages"},
     {.long_name = "pull-batch", .takes_value = true, .help = "Messages of a pull (default: 32)"},
     {.long_name = "queues", .takes_value = true, .help = "Of a new topic (default: 4)"},
     {.long_name = "warmup",
@@ -109,6 +110,10 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
     if (window % batch == 0) continue;
     return rmq::Fail(ErrorCode::kInvalidArgument,
                      fmt::format("--windows: {} is no multiple of --batch {}", window, batch));
+  }
+  load.auto_batch = flags.Has("auto-batch");
+  if (load.auto_batch && batch > 1) {
+    return rmq::Fail(ErrorCode::kInvalidArgument, "--auto-batch and --batch exclude each other");
   }
   const bool json = flags.Has("json");
   const auto consume = [&](int64_t messages) -> Result<void> {

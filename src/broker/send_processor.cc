@@ -76,9 +76,16 @@ struct SendProcessor::SentProperties {
 
 namespace {
 
-// WAIT=true is what an absent property means: dropping it saves 10 bytes in every message.
 // Region, trace switch and cluster are the broker's to say, as in Java.
-std::string StoredProperties(std::string_view sent, const BrokerConfig& config) {
+void AppendBrokerProperties(std::string& text, const BrokerConfig& config) {
+  wire::AppendProperty(text, wire::kPropertyMsgRegion, config.region_id);
+  wire::AppendProperty(text, wire::kPropertyTraceSwitch, config.trace_on ? "true" : "false");
+  wire::AppendProperty(text, wire::kPropertyCluster, config.cluster_name);
+}
+
+// WAIT=true is what an absent property means: dropping it saves 10 bytes in every message. The
+// result has room for the broker's properties.
+std::string KeptProperties(std::string_view sent, const BrokerConfig& config) {
   static constexpr std::string_view kWaitTrue = "WAIT\x01true\x02";
   std::string kept;
   kept.reserve(sent.size() + config.cluster_name.size() + config.region_id.size() + 48);
@@ -89,9 +96,7 @@ std::string StoredProperties(std::string_view sent, const BrokerConfig& config) 
   } else {
     kept.append(sent);
   }
-  wire::AppendProperty(kept, wire::kPropertyMsgRegion, config.region_id);
-  wire::AppendProperty(kept, wire::kPropertyTraceSwitch, config.trace_on ? "true" : "false");
-  wire::AppendProperty(kept, wire::kPropertyCluster, config.cluster_name);
+  if (!kept.empty() && kept.back() != wire::kPropertySeparator) kept += wire::kPropertySeparator;
   return kept;
 }
 
@@ -377,7 +382,8 @@ void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageReques
   store::MessageToStore message =
       MessageOf(header, work->request.connection()->peer(), std::move(body));
   message.wait_store_ok = sent.waits_for_store;
-  message.properties = StoredProperties(header.properties, parts_.config);
+  message.properties = KeptProperties(header.properties, parts_.config);
+  AppendBrokerProperties(message.properties, parts_.config);
   if (work->in_transaction) Transactions::Prepare(message, header.producer_group);
   if (!sent.ordinary) {
     intake_.Redirect(message);
@@ -407,6 +413,10 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
     return work->Fail(ResponseCode::kMessageIllegal, std::string(kIllegalRemark));
   }
   std::vector<store::MessageToStore> messages;
+  messages.reserve(wire::CountBatchRecords(body.view()).value_or(0));
+  const Endpoint peer = work->request.connection()->peer();
+  std::string brokers_properties;
+  AppendBrokerProperties(brokers_properties, parts_.config);
   wire::BatchReader reader(body.view());
   for (;;) {
     const auto record = reader.Next();
@@ -419,13 +429,13 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
         !why.empty()) {
       return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
     }
-    store::MessageToStore message = MessageOf(header, work->request.connection()->peer(), Bytes());
+    store::MessageToStore& message = messages.emplace_back(MessageOf(header, peer, Bytes()));
     const auto at = static_cast<size_t>((*record)->body.data() - body.data());
     message.body = (*record)->body.empty() ? Bytes() : body.Sub(at, (*record)->body.size());
     message.flag = (*record)->flag;
     message.wait_store_ok = sent.waits_for_store;
-    message.properties = StoredProperties((*record)->properties, parts_.config);
-    messages.push_back(std::move(message));
+    message.properties = KeptProperties((*record)->properties, parts_.config);
+    message.properties += brokers_properties;
   }
   if (messages.empty()) return work->Fail(ResponseCode::kMessageIllegal, "the batch is empty");
   Began(*work, std::move(header.topic));

@@ -32,6 +32,7 @@ rmq_library(NAME client
     queue_table.cc
     rebalancer.cc
     route_cache.cc
+    send_batcher.cc
     send_request.cc
     server_requests.cc
     subscription.cc

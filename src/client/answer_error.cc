@@ -10,4 +10,11 @@ Error AnswerError(std::string_view what, const wire::RemotingCommand& answer) {
                            answer.remark));
 }
 
+bool IsAnswer(const Error& error, wire::ResponseCode code) {
+  const auto number = static_cast<int32_t>(code);
+  return error.code() == ErrorCode::kRejected &&
+         error.message().contains(
+             fmt::format(": {}({}): ", wire::ResponseCodeName(number), number));
+}
+
 }  // namespace rmq::client

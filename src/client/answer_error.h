@@ -15,4 +15,7 @@ inline bool Succeeded(const wire::RemotingCommand& answer) {
   return answer.response_code() == wire::ResponseCode::kSuccess;
 }
 
+// Whether `error` is the AnswerError of an answer with `code`.
+bool IsAnswer(const Error& error, wire::ResponseCode code);
+
 }  // namespace rmq::client

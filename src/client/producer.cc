@@ -114,6 +114,7 @@ Producer::~Producer() {
 void Producer::Close(Context& ctx) {
   if (closed_) return;
   closed_ = true;
+  batcher_.CloseAll();
   calls_.Close(ctx, options_.close_grace);
   gate_.Close(ctx);
   client_.membership().RemoveProducer(ctx, options_.group);
@@ -181,8 +182,7 @@ Result<void> Producer::SendOneway(Context& ctx, const Message& message,
   return client_.SendOneway(limited, address, request.For(queue));
 }
 
-Result<void> Producer::SendAsync(Message message, SendOptions options,
-                                 UniqueFunction<void(Result<SendResult>)> done) {
+Result<void> Producer::SendAsync(Message message, SendOptions options, SendCallback done) {
   RMQ_TRY(Calls::Guard guard, calls_.Enter());
   const size_t size = message.body.size();
   if (async_count_ >= options_.max_async_count ||
@@ -193,16 +193,69 @@ Result<void> Producer::SendAsync(Message message, SendOptions options,
   }
   ++async_count_;
   async_bytes_ += size;
-  client_.runtime().executor().Spawn(
-      gate_, "send async",
-      [this, size, guard = std::move(guard), message = std::move(message),
-       options = std::move(options), done = std::move(done)](Context& ctx) mutable {
-        Result<SendResult> result = SendInside(ctx, message, options);
-        --async_count_;
-        async_bytes_ -= size;
-        done(std::move(result));
-      });
+  runtime::Executor& executor = client_.runtime().executor();
+  if (!options.queue && !options.selector && !options.timeout && batcher_.Takes(message)) {
+    if (auto batch = batcher_.Add(std::move(message), std::move(done))) {
+      executor.Spawn(gate_, "send batch",
+                     [this, guard = std::move(guard), batch = std::move(batch)](Context& ctx) {
+                       SendGathered(ctx, *batch);
+                     });
+    }
+    return {};
+  }
+  executor.Spawn(gate_, "send async",
+                 [this, guard = std::move(guard), message = std::move(message),
+                  options = std::move(options), done = std::move(done)](Context& ctx) mutable {
+                   EndAsync(message, done, SendInside(ctx, message, options));
+                 });
   return {};
+}
+
+void Producer::EndAsync(const Message& message, SendCallback& done, Result<SendResult> result) {
+  --async_count_;
+  async_bytes_ -= message.body.size();
+  std::exchange(done, nullptr)(std::move(result));
+}
+
+// CLIENT-82.
+void Producer::SendGathered(Context& ctx, SendBatcher::Batch& batch) {
+  Context closing = ctx.WithCancellation(calls_.ending());
+  batcher_.WaitUntilDue(closing, batch);
+  Context limited = closing.WithTimeout(options_.send_timeout);
+  const std::vector<Message>& messages = batch.messages;
+  if (messages.size() == 1) {
+    return EndAsync(messages[0], batch.callbacks[0], SendInside(limited, messages[0], {}));
+  }
+  RMQ_REACHED("client: single sends share a request");
+  const auto request = MakeBatchRequest(client_.runtime(), client_.uniq_ids(), options_, messages);
+  if (!request.has_value()) return SendEachAlone(limited, batch);
+  const Result<SendResult> sent = SendRequested(limited, *request, messages.front(), {});
+  if (!sent.has_value()) {
+    if (IsAnswer(sent.error(), ResponseCode::kMessageIllegal)) return SendEachAlone(limited, batch);
+    for (size_t i = 0; i < messages.size(); ++i) EndAsync(messages[i], batch.callbacks[i], sent);
+    return;
+  }
+  BatchResults results(*sent);
+  for (size_t i = 0; i < messages.size(); ++i) {
+    EndAsync(messages[i], batch.callbacks[i], results.Next());
+  }
+}
+
+// One wrong message, or a broker's smaller limit of size, must not fail the others.
+void Producer::SendEachAlone(Context& ctx, SendBatcher::Batch& batch) {
+  RMQ_REACHED("client: the messages of a refused batch go one by one");
+  runtime::TaskGroup senders(ctx);
+  for (size_t i = 0; i < batch.messages.size(); ++i) {
+    senders.Spawn("send async", [this, &batch, i](Context& own) {
+      EndAsync(batch.messages[i], batch.callbacks[i], SendInside(own, batch.messages[i], {}));
+    });
+  }
+  senders.Wait();
+  // A group that is cancelled begins no fiber.
+  for (size_t i = 0; i < batch.messages.size(); ++i) {
+    if (!batch.callbacks[i]) continue;
+    EndAsync(batch.messages[i], batch.callbacks[i], Fail(ErrorCode::kClosed, "closed"));
+  }
 }
 
 // CLIENT-90.

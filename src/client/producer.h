@@ -17,37 +17,20 @@
 #include <string>
 #include <vector>
 
-#include "base/unique_function.h"
 #include "client/broker_faults.h"
 #include "client/calls.h"
 #include "client/client_instance.h"
 #include "client/message.h"
 #include "client/producer_options.h"
 #include "client/queue_choice.h"
+#include "client/send_batcher.h"
 #include "client/send_request.h"
+#include "client/send_result.h"
 
 namespace rmq::client {
 
 // Whether a send that failed so may have stored its message: see above.
 bool MayBeStored(const Error& error);
-
-enum class SendStatus {
-  kSendOk,
-  // Stored, but not yet as safely as the broker is configured to: it may be lost with the master.
-  kFlushDiskTimeout,
-  kFlushSlaveTimeout,
-  kSlaveNotAvailable,
-};
-
-struct SendResult {
-  SendStatus status = SendStatus::kSendOk;
-  std::string msg_id;         // UNIQ_KEY; of a batch all of them, separated by ','
-  std::string offset_msg_id;  // likewise
-  MessageQueue queue;
-  QueueOffset queue_offset;  // of a batch's first message
-  std::string transaction_id;
-  std::string recall_handle;  // of a timed message, if the broker can take it back
-};
 
 // Picks one of the topic's writable queues, which are in the same order everywhere. An error ends
 // the send.
@@ -87,9 +70,8 @@ class Producer {
   Result<void> SendOneway(Context& ctx, const Message& message, const SendOptions& options = {});
   // Without waiting. `done` is called exactly once, before Close returns, and must not suspend. On
   // failure it is not called: kResourceExhausted (too many, or too many bytes, in flight: wait for
-  // one of them), kClosed.
-  Result<void> SendAsync(Message message, SendOptions options,
-                         UniqueFunction<void(Result<SendResult>)> done);
+  // one of them), kClosed. With auto_batch, messages without `options` may share a request.
+  Result<void> SendAsync(Message message, SendOptions options, SendCallback done);
 
   // Sends `message` and waits for a consumer's Reply; the timeout is that of both. Errors as Send.
   Result<MessagePtr> Request(Context& ctx, const Message& message, const SendOptions& options = {});
@@ -114,6 +96,9 @@ class Producer {
 
   Producer(ClientInstance& client, ProducerOptions options);
   Result<SendResult> SendInside(Context& ctx, const Message& message, const SendOptions& options);
+  void SendGathered(Context& ctx, SendBatcher::Batch& batch);
+  void SendEachAlone(Context& ctx, SendBatcher::Batch& batch);
+  void EndAsync(const Message& message, SendCallback& done, Result<SendResult> result);
   Result<SendResult> SendRequested(Context& ctx, const SendRequest& request, const Message& message,
                                    const SendOptions& options);
   Result<std::optional<MessageQueue>> BoundQueue(Context& ctx, const Message& message,
@@ -132,6 +117,7 @@ class Producer {
   const ProducerOptions options_;
   QueueChoice choice_;
   BrokerFaults faults_;
+  SendBatcher batcher_{options_};
   Calls calls_;
   runtime::Gate gate_;  // of SendAsync
   size_t async_count_ = 0;

@@ -28,6 +28,11 @@ struct ProducerOptions {
   size_t max_async_count = 1024;  // sends in flight by SendAsync
   size_t max_async_bytes = 100 * 1024 * 1024;
   milliseconds close_grace{3000};  // for sends in flight at Close
+
+  // CLIENT-82: SendAsync joins the messages of a topic into batches.
+  bool auto_batch = false;
+  size_t batch_max_bytes = 128 * 1024;
+  milliseconds batch_max_delay{0};
 };
 
 }  // namespace rmq::client

@@ -850,6 +850,127 @@ SIM_TEST(Producer, AsyncSendsAreBoundedInNumberAndBytes) {
   EXPECT_EQ(done, 4);
 }
 
+// One broker with one queue, and a producer that joins what is sent asynchronously.
+struct Joining {
+  Joining(Context& ctx, sim::Simulation& sim, ProducerOptions options = {}) : cluster(sim) {
+    broker.AddTopic("orders", 1);
+    broker.AddTopic("bills", 1);
+    EXPECT_TRUE(cluster.Start(ctx));
+    options.auto_batch = true;
+    sender.emplace(ctx, cluster, std::move(options));
+  }
+  void Send(Message message, SendOptions options = {}) {
+    const std::string body(AsText(message.body.view()));
+    const auto done = [this, body](Result<SendResult> sent) {
+      EXPECT_TRUE(results.emplace(body, std::move(sent)).second);
+    };
+    EXPECT_TRUE((*sender)->SendAsync(std::move(message), std::move(options), done).has_value());
+  }
+  int batches() const { return broker.received(RequestCode::kSendBatchMessage); }
+  int singles() const { return broker.received(RequestCode::kSendMessageV2); }
+
+  FakeCluster cluster;
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  std::map<std::string, Result<SendResult>> results;  // by body
+  std::optional<Sender> sender;
+};
+
+// CLIENT-82.
+SIM_TEST(AutoBatch, JoinsTheMessagesOfATopicAndGivesEachItsResult) {
+  Joining joining(ctx, sim);
+  for (const char* body : {"a", "b", "c"}) joining.Send(MessageOf("orders", body));
+  joining.Send(MessageOf("bills", "d"));
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+
+  EXPECT_EQ(joining.batches(), 1);
+  EXPECT_EQ(joining.singles(), 1);
+  EXPECT_THAT(joining.broker.Bodies("bills", 0), ElementsAre("d"));
+  for (const int64_t offset : {0, 1, 2}) {
+    const MessagePtr stored =
+        DecodeMessages(joining.broker.Record("orders", 0, offset).view(), "broker-a")->front();
+    const SendResult& sent = joining.results.at(std::string(AsText(stored->body.view()))).value();
+    EXPECT_EQ(sent.queue_offset.value, offset);
+    EXPECT_EQ(sent.msg_id, stored->msg_id);
+    EXPECT_EQ(sent.offset_msg_id, stored->offset_msg_id);
+  }
+}
+
+// CLIENT-82.
+SIM_TEST(AutoBatch, LeavesWhenItIsFullOrDueOrTheProducerCloses) {
+  Joining joining(ctx, sim, {.batch_max_bytes = 2000, .batch_max_delay = seconds(10)});
+  for (const char letter : {'a', 'b', 'c'}) {
+    joining.Send(MessageOf("orders", std::string(1000, letter)));
+  }
+  ASSERT_TRUE(ctx.SleepFor(seconds(9)).has_value());
+  EXPECT_THAT(joining.results, SizeIs(2));
+  joining.Send(MessageOf("orders", "d"));
+  ASSERT_TRUE(ctx.SleepFor(seconds(2)).has_value());
+  EXPECT_THAT(joining.results, SizeIs(4));
+  EXPECT_EQ(joining.batches(), 2);
+
+  joining.Send(MessageOf("orders", "e"));
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  (*joining.sender)->Close(ctx);
+  EXPECT_TRUE(joining.results.at("e").has_value());
+}
+
+// CLIENT-82.
+SIM_TEST(AutoBatch, LeavesAloneWhatABatchWouldChange) {
+  Joining joining(ctx, sim);
+  const std::vector<std::function<void(Message&, SendOptions&)>> ways = {
+      [](Message& m, SendOptions&) { m.sharding_key = "k"; },
+      [](Message& m, SendOptions&) { m.delay_level = 1; },
+      [](Message& m, SendOptions&) { m.wait_store_ok = false; },
+      [](Message& m, SendOptions&) { m.body = Bytes::Copy(std::string(5000, 'x')); },
+      [](Message& m, SendOptions&) { m.properties.Set("_for_the_broker", "1"); },
+      [](Message&, SendOptions& o) { o.timeout = seconds(1); },
+      [&](Message&, SendOptions& o) { o.queue = joining.broker.Queue("orders", 0); }};
+  for (const char* body : {"a", "b"}) joining.Send(MessageOf("orders", body));
+  for (size_t i = 0; i < ways.size(); ++i) {
+    Message message = MessageOf("orders", fmt::to_string(i));
+    SendOptions options;
+    ways[i](message, options);
+    joining.Send(std::move(message), std::move(options));
+  }
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  EXPECT_EQ(joining.batches(), 1);
+  EXPECT_EQ(joining.singles(), std::ssize(ways));
+}
+
+// CLIENT-82.
+SIM_TEST(AutoBatch, AWrongMessageOrABatchThatIsTooLargeFailsNoOther) {
+  Joining joining(ctx, sim);
+  for (const char* body : {"a", "", "b"}) joining.Send(MessageOf("orders", body));
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  EXPECT_EQ(joining.results.at("").error().code(), ErrorCode::kInvalidArgument);
+
+  joining.broker.SetJudge(
+      Only({RequestCode::kSendBatchMessage}, {.refuse = ResponseCode::kMessageIllegal}));
+  for (const char* body : {"c", "d"}) joining.Send(MessageOf("orders", body));
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  EXPECT_THAT(joining.broker.Bodies("orders", 0), UnorderedElementsAre("a", "b", "c", "d"));
+  EXPECT_THAT(joining.results, SizeIs(5));
+}
+
+// CLIENT-82.
+SIM_TEST(AutoBatch, ABatchWithoutAnAnswerFailsEachMessageAndMakesRoom) {
+  Joining joining(ctx, sim, {.max_async_count = 2});
+  joining.broker.SetJudge(Only({RequestCode::kSendBatchMessage}, {.ignore = true}));
+  for (const char* body : {"a", "b"}) joining.Send(MessageOf("orders", body));
+  ASSERT_TRUE(ctx.SleepFor(seconds(4)).has_value());
+  for (const char* body : {"a", "b"}) EXPECT_TRUE(MayBeStored(joining.results.at(body).error()));
+  EXPECT_EQ(joining.singles(), 0);
+  for (const char* body : {"c", "d"}) joining.Send(MessageOf("orders", body));
+}
+
+// CLIENT-9, CLIENT-82.
+SIM_TEST(AutoBatch, CallsEachCallbackWhenCloseHasNoGrace) {
+  Joining joining(ctx, sim, {.close_grace = milliseconds(0)});
+  for (const char* body : {"a", "", "b"}) joining.Send(MessageOf("orders", body));
+  (*joining.sender)->Close(ctx);
+  EXPECT_THAT(joining.results, SizeIs(3));
+}
+
 SIM_TEST(Producer, AnAsyncSendThatFailsMakesRoomForTheNext) {
   FakeCluster cluster(sim);
   FakeBroker& broker = cluster.AddBroker("broker-a");

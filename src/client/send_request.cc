@@ -76,11 +76,6 @@ std::string PropertiesOf(const Message& message, std::string_view uniq_id) {
   return text;
 }
 
-bool IsDelayed(const Message& message) {
-  return message.delay_level > 0 || message.deliver_time.has_value() ||
-         message.delay > milliseconds(0);
-}
-
 Result<void> CheckProperties(std::string_view properties) {
   if (properties.size() <= wire::kMaxPropertiesSize) return {};
   return Invalid(fmt::format("the properties take {} bytes, more than {}", properties.size(),
@@ -147,6 +142,11 @@ wire::RemotingCommand SendRequest::For(const MessageQueue& queue) const {
   wire::EncodeSendMessageHeader(addressed, command.ext_fields);
   command.body = body;
   return command;
+}
+
+bool IsDelayed(const Message& message) {
+  return message.delay_level > 0 || message.deliver_time.has_value() ||
+         message.delay > milliseconds(0);
 }
 
 Result<void> CheckMessage(const Message& message, const ProducerOptions& options) {

@@ -26,6 +26,8 @@ struct SendRequest {
   wire::RemotingCommand For(const MessageQueue& queue) const;
 };
 
+bool IsDelayed(const Message& message);
+
 // CLIENT-22. kInvalidArgument says what is wrong with the message, in the words of the Java client
 // where it has some.
 Result<void> CheckMessage(const Message& message, const ProducerOptions& options);

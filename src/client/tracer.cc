@@ -7,6 +7,7 @@
 #include <tuple>
 
 #include "base/text.h"
+#include "wire/message_batch.h"
 
 namespace rmq::client {
 namespace {
@@ -61,15 +62,18 @@ void Tracer::Sent(const SendRequest& request, const SendResult& sent,
   const wire::SendMessageRequestHeader& header = request.header;
   if (header.topic == topic_ || answer.ext_fields.Find(wire::kPropertyTraceSwitch) == "false")
     return;
-  const wire::PropertiesView properties(header.properties);
-  const std::string_view keys = properties.Find(wire::kPropertyKeys).value_or("");
+  wire::BatchReader batch(header.batch ? request.body.view() : Slice());
   std::string_view places = sent.offset_msg_id;
   for (std::string_view ids = sent.msg_id; !ids.empty();) {
+    const wire::BatchRecord alone{.body = request.body.view(), .properties = header.properties};
+    const wire::BatchRecord message = batch.Next().value_or(std::nullopt).value_or(alone);
+    const wire::PropertiesView properties(message.properties);
+    const std::string_view keys = properties.Find(wire::kPropertyKeys).value_or("");
     const std::string_view id = TakePart(ids, ',');
     Add(id, keys, "Pub", header.born_timestamp,
         answer.ext_fields.Find(wire::kPropertyMsgRegion).value_or("null"), header.producer_group,
         header.topic, id, properties.Find(wire::kPropertyTags).value_or("null"), OrNull(keys),
-        address, request.body.size(), took / milliseconds(1), TracedType(properties),
+        address, message.body.size(), took / milliseconds(1), TracedType(properties),
         TakePart(places, ','), sent.status == SendStatus::kSendOk);
   }
 }

@@ -18,11 +18,17 @@ struct Raw {
 };
 
 std::string ToHex(const Raw& raw) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
-  std::string text(2 * raw.size, '\0');
-  for (size_t i = 0; i < raw.size; ++i) {
-    text[2 * i] = kDigits[static_cast<size_t>(raw.bytes[i] >> 4)];
-    text[2 * i + 1] = kDigits[static_cast<size_t>(raw.bytes[i] & std::byte{15})];
+  static constexpr auto kPairs = [] {
+    constexpr std::string_view kDigits = "0123456789ABCDEF";
+    std::array<std::array<char, 2>, 256> pairs{};
+    for (size_t i = 0; i < pairs.size(); ++i) pairs[i] = {kDigits[i >> 4], kDigits[i & 15]};
+    return pairs;
+  }();
+  const size_t size = raw.size;
+  std::string text(2 * size, '\0');
+  char* const to = text.data();
+  for (size_t i = 0; i < size; ++i) {
+    std::memcpy(to + 2 * i, kPairs[static_cast<size_t>(raw.bytes[i])].data(), 2);
   }
   return text;
 }

@@ -1,4 +1,5 @@
-// Sends messages without waiting for each, a hundred of them at a time.
+// Sends messages without waiting for each, a hundred of them at a time. The producer joins them
+// into batches.
 #include <atomic>
 #include <iostream>
 #include <semaphore>
@@ -31,7 +32,7 @@ int main(int argc, char** argv) {
     std::cerr << client.error().ToString() << '\n';
     return 1;
   }
-  auto producer = rocketmq::Producer::Create(*client, {.group = flags.group});
+  auto producer = rocketmq::Producer::Create(*client, {.group = flags.group, .auto_batch = true});
   if (!producer) {
     std::cerr << producer.error().ToString() << '\n';
     return 1;

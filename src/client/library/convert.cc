@@ -208,7 +208,12 @@ rmq::client::ProducerOptions ToCore(const ProducerOptions& options) {
           .max_message_size = options.max_message_size,
           .compress_above = options.compress_above,
           .compression = CompressionTypeOf(options.compression),
-          .close_grace = ToCore(options.close_grace)};
+          .max_async_count = options.max_async_count,
+          .max_async_bytes = options.max_async_bytes,
+          .close_grace = ToCore(options.close_grace),
+          .auto_batch = options.auto_batch,
+          .batch_max_bytes = options.batch_max_bytes,
+          .batch_max_delay = ToCore(options.batch_max_delay)};
 }
 
 rmq::client::SendOptions ToCore(SendOptions options) {

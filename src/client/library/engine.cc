@@ -137,12 +137,16 @@ bool Engine::Inside() const {
 }
 
 bool Engine::Run(rmq::UniqueFunction<void(Context&)> work) {
+  return Post([this, work = std::move(work)]() mutable {
+    executor_->Spawn(gate_, "library call", std::move(work));
+  });
+}
+
+bool Engine::Post(rmq::UniqueFunction<void()> work) {
   if (Forked()) return false;
   const std::lock_guard lock(mutex_);
   if (!open_) return false;
-  executor_->Post([this, work = std::move(work)]() mutable {
-    executor_->Spawn(gate_, "library call", std::move(work));
-  });
+  executor_->Post(std::move(work));
   return true;
 }
 
@@ -206,6 +210,18 @@ void Engine::CallBack(Context& ctx, rmq::UniqueFunction<void()> callback, Errand
     errand->Give(std::move(run));
   }
   waiter.WaitForWake();
+}
+
+void Engine::CallBackSoon(rmq::UniqueFunction<void()> callback, rmq::UniqueFunction<void()> after) {
+  soon_.push_back({.callback = std::move(callback), .after = std::move(after)});
+  if (soon_.size() > 1) return;
+  executor_->Spawn(gate_, "library callbacks", [this](Context& ctx) {
+    std::vector<Soon> taken = std::exchange(soon_, {});
+    CallBack(ctx, [&] {
+      for (Soon& soon : taken) RunCallback(std::move(soon.callback));
+    });
+    for (Soon& soon : taken) soon.after();
+  });
 }
 
 // What the callback owns ends with it, on this thread.

@@ -13,6 +13,7 @@
 #include <mutex>
 #include <set>
 #include <thread>
+#include <vector>
 
 #include "base/unique_function.h"
 #include "client/client_instance.h"
@@ -66,7 +67,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   // Runs `work` as a fiber on the engine's thread. False, and `work` is dropped, when closed.
   bool Run(rmq::UniqueFunction<void(rmq::Context&)> work);
-  // The same, and waits for its result. kClosed; kInvalidArgument on the engine's own thread.
+  // The same without a fiber, for work that does not suspend.
+  bool Post(rmq::UniqueFunction<void()> work);
+  // Run, and waits for its result. kClosed; kInvalidArgument on the engine's own thread.
   template <typename T>
   Result<T> Call(rmq::UniqueFunction<Result<T>(rmq::Context&)> work);
   // The same for work that may CallBack on the waiting thread, once.
@@ -82,6 +85,9 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Runs a callback of the program and waits for its end: on a thread of the pool, or as `errand`
   // of the thread that waits for this fiber. Exceptions are logged.
   void CallBack(rmq::Context& ctx, rmq::UniqueFunction<void()> callback, Errand* errand = nullptr);
+  // Runs a callback of the program on the pool, and then `after` here. Those of one turn of the
+  // engine run one after the other, for one change of threads.
+  void CallBackSoon(rmq::UniqueFunction<void()> callback, rmq::UniqueFunction<void()> after);
 
   const std::string& client_id() const { return client_id_; }
 
@@ -118,6 +124,11 @@ class Engine : public std::enable_shared_from_this<Engine> {
   std::unique_ptr<rmq::client::ClientInstance> core_;
   std::map<uint64_t, std::shared_ptr<Member>> members_;
   uint64_t last_member_ = 0;
+  struct Soon {
+    rmq::UniqueFunction<void()> callback;
+    rmq::UniqueFunction<void()> after;
+  };
+  std::vector<Soon> soon_;  // a fiber is on its way for them
   std::unique_ptr<rmq::real::WorkerPool> callbacks_;
   rmq::runtime::Gate gate_;
 };

@@ -167,6 +167,47 @@ TEST(Library, SendsAndConsumes) {
             5);
 }
 
+// CLIENT-9, CLIENT-82. Close comes while sends of several threads are on their way.
+TEST(Library, JoinsAsyncSendsAndCallsEachCallback) {
+  Servers servers;
+  servers.broker().AddTopic("orders", 1);
+  servers.Start();
+  Client client = ClientOf(servers);
+  Producer producer = *Producer::Create(
+      client,
+      {.auto_batch = true, .batch_max_bytes = 2000, .batch_max_delay = milliseconds(60'000)});
+  std::atomic<size_t> accepted = 0;
+  std::atomic<size_t> ended = 0;
+  Collected offsets;
+  const auto done = [&](const Result<SendResult>& sent) {
+    ++ended;
+    if (sent.has_value()) offsets.Add(std::to_string(sent->queue_offset));
+    if (sent.has_value() && sent->queue_offset == 3) throw std::runtime_error("stops no other");
+  };
+  const auto send_until_closed = [&] {
+    for (;;) {
+      const Result<void> begun = producer.SendAsync({.topic = "orders", .body = "x"}, done);
+      if (begun.has_value()) ++accepted;
+      if (!begun.has_value() && begun.error().code() == ErrorCode::kClosed) return;
+    }
+  };
+  std::thread one(send_until_closed);
+  std::thread two(send_until_closed);
+  EXPECT_TRUE(offsets.WaitFor(500));
+  EXPECT_TRUE(producer.Close());
+  const size_t ended_at_close = ended;
+  one.join();
+  two.join();
+  EXPECT_TRUE(client.Close());
+  servers.Stop();
+
+  EXPECT_EQ(ended_at_close, accepted);
+  const std::vector<std::string> told = offsets.bodies();
+  const size_t stored = servers.broker().Bodies("orders", 0).size();
+  EXPECT_EQ(std::set(told.begin(), told.end()).size(), stored);
+  EXPECT_LT(servers.broker().sends().size(), stored / 10);
+}
+
 // CLIENT-36, among others.
 TEST(Library, Pulls) {
   Servers servers;

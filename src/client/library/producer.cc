@@ -71,6 +71,36 @@ class ProducerImpl : public MemberHandle<ProducerState> {
   using MemberHandle::MemberHandle;
 };
 
+// False: the client is closed.
+bool SendOnFiber(Engine& engine, const std::shared_ptr<ProducerState>& state, core::Message message,
+                 core::SendOptions options, std::function<void(Result<SendResult>)> done) {
+  return engine.Run([&engine, state, message = std::move(message), options = std::move(options),
+                     done = std::move(done)](rmq::Context& ctx) mutable {
+    Result<SendResult> result = ToPublic(state->producer->Send(ctx, message, options));
+    engine.CallBack(ctx, [&result, done = std::move(done)] { done(std::move(result)); });
+    state->in_flight.Leave(message.body.size());
+  });
+}
+
+// With auto_batch: the send has no fiber of its own.
+bool SendBatched(Engine& engine, const std::shared_ptr<ProducerState>& state, core::Message message,
+                 core::SendOptions options, std::function<void(Result<SendResult>)> done) {
+  // The core drops its callback when it refuses the message, so `done` is shared with it.
+  auto end = [&engine, state, size = message.body.size(),
+              done = std::make_shared<decltype(done)>(std::move(done))](
+                 const rmq::Result<core::SendResult>& sent) {
+    engine.CallBackSoon(
+        [done = std::move(*done), result = ToPublic(sent)]() mutable { done(std::move(result)); },
+        [state, size] { state->in_flight.Leave(size); });
+  };
+  return engine.Post([producer = state->producer.get(), message = std::move(message),
+                      options = std::move(options), end = std::move(end)]() mutable {
+    const rmq::Result<void> begun =
+        producer->SendAsync(std::move(message), std::move(options), end);
+    if (!begun.has_value()) end(rmq::Fail(begun.error()));
+  });
+}
+
 }  // namespace internal
 
 using internal::ProducerState;
@@ -110,14 +140,11 @@ Result<void> Producer::SendAsync(Message message, std::function<void(Result<Send
   const size_t size = message.body.size();
   Result<void> entered = state->in_flight.Enter(size);
   if (!entered) return entered;
-  auto send = [=, message = internal::ToCore(message),
-               options = internal::ToCore(std::move(options)),
-               done = std::move(done)](rmq::Context& ctx) mutable {
-    Result<SendResult> result = internal::ToPublic(state->producer->Send(ctx, message, options));
-    engine->CallBack(ctx, [&result, done = std::move(done)] { done(std::move(result)); });
-    state->in_flight.Leave(size);
-  };
-  if (engine->Run(std::move(send))) return {};
+  const auto send = state->options.auto_batch ? internal::SendBatched : internal::SendOnFiber;
+  if (send(*engine, state, internal::ToCore(message), internal::ToCore(std::move(options)),
+           std::move(done))) {
+    return {};
+  }
   state->in_flight.Leave(size);
   return Error(ErrorCode::kClosed, "the client is closed");
 }

@@ -37,6 +37,13 @@ struct ProducerOptions {
   size_t max_async_count = 1024;  // messages in flight by SendAsync, until their callbacks return
   size_t max_async_bytes = 100 * 1024 * 1024;
   std::chrono::milliseconds close_grace{3000};  // for sends in flight at Close
+  // SendAsync joins the messages of a topic into batches, which makes it several times faster. Each
+  // has its own result; their callbacks run one after the other. Messages with SendOptions, a
+  // sharding key, a delay, or a body above compress_above go alone.
+  bool auto_batch = false;
+  size_t batch_max_bytes = 128 * 1024;
+  // How long a batch waits for more. With 0 it has what was sent while the client was busy.
+  std::chrono::milliseconds batch_max_delay{0};
 };
 
 enum class SendStatus {
