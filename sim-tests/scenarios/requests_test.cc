@@ -132,5 +132,36 @@ SIM_TEST(TraceScenario, TheLifeOfAMessageIsFoundByItsId) {
   EXPECT_THAT(text, ContainsRegex("SubAfter [0-9A-F]+ " + id + " 0 false k 4 [0-9]+ billing\x02"));
 }
 
+// CLIENT-82, CLIENT-92.
+SIM_TEST(TraceScenario, EachMessageOfABatchHasItsTagsAndKeys) {
+  Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
+  town.Begin();
+  const std::string traces = "RMQ_SYS_TRACE_TOPIC";
+  const auto client =
+      client::ClientInstance::Create(
+          sim.runtime(), {.name_servers = town.cluster().name_server_list(), .trace_topic = traces})
+          .value();
+  const auto producer = client::Producer::Create(*client, {.auto_batch = true}).value();
+  for (const std::string name : {"one", "other"}) {
+    producer
+        ->SendAsync({.topic = Scenario::kTopic,
+                     .body = Bytes::Copy(name),
+                     .tags = "tag-" + name,
+                     .keys = {name}},
+                    {}, [](const auto&) {})
+        .value();
+  }
+  producer->Close(ctx);
+  client->Close(ctx);
+  town.SleepFor(seconds(1));
+
+  const auto found =
+      client::QueryMessages(ctx, town.client(), {.topic = traces, .key = "other"}).value();
+  ASSERT_EQ(found.size(), 1U);
+  std::string text(found[0]->body.text());
+  std::ranges::replace(text, '\x01', ' ');
+  EXPECT_THAT(text, ContainsRegex(" tag-one one [0-9.:]+ 3 .* tag-other other [0-9.:]+ 5 "));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -396,9 +396,11 @@ RemotingCommand FakeBroker::Send(const RemotingCommand& request) {
     const auto record = reader.Next();
     RMQ_ASSERT(record.has_value());
     if (!record->has_value()) return AnswerWith(request, answer);
+    const CommitLogOffset place{physical_offset_};
     message.body = (*record)->body;
     message.properties = (*record)->properties;
-    Put(message);
+    if (Put(message) == answer.queue_offset) continue;
+    answer.msg_id += ',' + wire::OffsetMessageId{endpoint_, place}.ToString();
   }
 }
 
