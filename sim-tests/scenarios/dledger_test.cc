@@ -153,6 +153,20 @@ SIM_TEST(DLedger, ALeaderMendsWhatANewMemberFindsRotten) {
   EXPECT_TRUE(three.AwaitEqualLogs(0, 1));
 }
 
+// HA-15. The first record claims some 8 KiB, which is more than the whole log has.
+SIM_TEST(DLedger, ANewMemberWaitsNotForTheEndOfARecordWithARottenSize) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n0"}}});
+  three.SendMany(three.Begin(), "m", 10);
+  three.SleepFor(seconds(1));
+  three.RotAt(0, 2, 0x20);
+  three.SleepFor(seconds(15));
+  ASSERT_EQ(three.AwaitMaster(2), 0);
+  three.group().LoseDisk(2);
+  three.group().Start(2);
+  EXPECT_TRUE(three.AwaitEqualLogs(2, 1));
+  EXPECT_TRUE(three.AwaitEqualLogs(0, 1));
+}
+
 // HA-41, M20.
 SIM_TEST_SEEDS(DLedger, ATopicThatWasMadeOutlivesItsLeader, 10) {
   ReplicaScenario three(ctx, sim, {});

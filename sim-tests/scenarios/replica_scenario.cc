@@ -138,10 +138,13 @@ bool ReplicaScenario::HasTopic(int member, const std::string& topic) {
 }
 
 void ReplicaScenario::Rot(int member, std::string_view body) {
+  RotAt(member, group_.LogOf(member).find(body), 'l');
+}
+
+void ReplicaScenario::RotAt(int member, size_t at, char byte) {
   group_.Stop(member);
   ASSERT_TRUE(WaitUntil(ctx_, seconds(30), [&] { return !group_.Runs(member); }));
-  const size_t at = group_.LogOf(member).find(body);
-  group_.machine(member).disk().Corrupt(kFirstLogFile, at, AsBytes("l")).value();
+  group_.machine(member).disk().Corrupt(kFirstLogFile, at, AsBytes(std::string_view(&byte, 1))).value();
   group_.Start(member);
 }
 

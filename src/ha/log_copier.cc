@@ -32,6 +32,13 @@ Result<void> Inflow::Add(Context& ctx, Slice bytes) {
   return {};
 }
 
+Result<void> Inflow::CheckEnd(int64_t end) const {
+  if (rest_.empty() || next() < end) return {};
+  RMQ_REACHED("ha: a record claims to end behind its epoch or its log");
+  return Fail(ErrorCode::kCorruption,
+              fmt::format("the record at {} claims to end behind {}", log_.written().value, end));
+}
+
 Result<void> ReachBegin(Context& ctx, Node& node, int64_t begin) {
   const int64_t end = node.log.written().value;
   if (end >= begin) return {};
@@ -192,7 +199,8 @@ Result<void> LogCopier::Step(Context& ctx) {
   node_.copying.Note(ctx.Now(), node_.log.written());
   node_.source_begin = CommitLogOffset{reply.log.begin};
   for (const std::string& topic : reply.deleted) RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
-  const Result<void> added = inflow_.Add(ctx, reply.body.view());
+  Result<void> added = inflow_.Add(ctx, reply.body.view());
+  if (added.has_value()) added = inflow_.CheckEnd(std::min(question.until, reply.log.end));
   if (!added.has_value() && added.error().code() == ErrorCode::kCorruption) {
     RMQ_REACHED("ha: a replica is sent damaged bytes");
     question.ask = Ask::kCheck;

@@ -21,6 +21,9 @@ class Inflow {
   // Where the next piece begins.
   int64_t next() const { return log_.written().value + static_cast<int64_t>(rest_.size()); }
   Result<void> Add(Context& ctx, Slice bytes);
+  // kCorruption: the bytes up to `end`, where a record ends at the source, have come, and the last
+  // record claims more of them.
+  Result<void> CheckEnd(int64_t end) const;
 
  private:
   store::ReplicatedLog& log_;
