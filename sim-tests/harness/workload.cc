@@ -187,7 +187,9 @@ Workload::Operation Workload::DrawOperation(const Client& self, int& next) {
   const nanoseconds pause = calm_ ? kCalmPause : options_.send_pause;
   if (pause > nanoseconds(0)) operation.pause = DrawPause(draws, "send: pause", object, pause);
   if (!happens) return operation;
-  const bool is_joined = operation.way == Operation::kAsync && options_.batch_delay.has_value();
+  // In the calm no send may fail, and a broker with a short queue rightly refuses a burst.
+  const bool is_joined =
+      operation.way == Operation::kAsync && options_.batch_delay.has_value() && !calm_;
   const uint64_t count = operation.way == Operation::kBatch || is_joined ? 1 + batch : 1;
   // Brokers refuse a batch of such messages.
   if (operation.way != Operation::kBatch && level <= kHighestLevel) {
