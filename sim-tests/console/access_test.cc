@@ -40,6 +40,30 @@ console::ConsoleOptions WithAnnAndBob(Context& ctx, sim::Simulation& sim) {
   return {.users_file = "/etc/users"};
 }
 
+// CONSOLE-43, HTTP-9. The body is announced, and only its begin is sent.
+SIM_TEST(Access, ALargeBodyIsNotReadWithoutALogin) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+  const auto status_of = [&](std::string_view path, std::string_view framing) {
+    auto client = http::Client::Connect(ctx, sim.runtime(), desk.address()).value();
+    const std::string head =
+        fmt::format("POST {} HTTP/1.1\r\nX-Requested-With: test\r\n{}", path, framing);
+    client.Write(ctx, head + std::string(5000, ' ')).value();
+    return client.ReadReply(ctx).value().status;
+  };
+  const std::string_view length = "Content-Length: 8000000\r\n\r\n";
+  const std::string message = fmt::format(R"({{"body": "{}"}})", std::string(100'000, 'x'));
+
+  EXPECT_EQ(status_of("/api/v1/topics/orders/messages", length), 401);
+  EXPECT_EQ(status_of("/api/v1/session", length), 401);
+  EXPECT_EQ(status_of("/index.html", length), 401);
+  EXPECT_EQ(status_of("/api/v1/session", "Transfer-Encoding: chunked\r\n\r\n700000\r\n"), 401);
+  EXPECT_EQ(desk.Call("POST", "topics/orders/messages", message)["error.code"], "login_required");
+  const http::Fields ann = WithCookieOf(LogIn(desk, "ann", "password of ann"));
+  EXPECT_EQ(desk.Call("POST", "topics/orders/messages", message, ann)["sent.0.status"], "SEND_OK");
+}
+
 // CONSOLE-14.
 SIM_TEST(Access, BeyondLoopbackOnlyTheTokenOfTheFirstStartGetsIn) {
   Scenario s(ctx, sim, {.brokers = 1});

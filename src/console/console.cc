@@ -50,6 +50,17 @@ http::Response JsonResponse(const Reply& reply) {
           .body = (reply.has_value() ? *reply : reply.error().ToJson()).text() + "\n"};
 }
 
+http::Response Secured(http::Response response) {
+  response.headers.insert(response.headers.end(),
+                          {{"Content-Security-Policy",
+                            "default-src 'self'; img-src 'self' data:; base-uri 'none'; "
+                            "form-action 'self'; frame-ancestors 'none'"},
+                           {"X-Content-Type-Options", "nosniff"},
+                           {"Cross-Origin-Resource-Policy", "same-origin"},
+                           {"Referrer-Policy", "same-origin"}});
+  return response;
+}
+
 // Ends a stream whose reader has logged out or has been removed.
 class CheckedSink final : public http::EventSink {
  public:
@@ -106,8 +117,12 @@ class Console {
     const auto handle = [this](Context& own, const http::Request& request) {
       return Handle(own, request);
     };
-    RMQ_TRY(const auto server, http::Server::Listen(ctx, runtime_, options_.listen, handle,
-                                                    {.limits = {.body_bytes = kMostRequestBytes}}));
+    const http::ServerOptions bounds{
+        .limits = {.body_bytes = kMostRequestBytes},
+        .screen = [this](Context& own, const http::Request& head) { return Screen(own, head); },
+        .unscreened_bytes = kMostLoginBytes};
+    RMQ_TRY(const auto server,
+            http::Server::Listen(ctx, runtime_, options_.listen, handle, bounds));
     const Result<std::string> token = access_.Open(ctx);
     if (token.has_value()) {
       clusters_.Start();
@@ -120,34 +135,36 @@ class Console {
     return {};
   }
 
+  // CONSOLE-43: a body that is larger than a login's is read only for a visitor who is let in.
+  std::optional<http::Response> Screen(Context& ctx, const http::Request& head) {
+    const Checked<void> site = access_.CheckSite(head);
+    const Checked<Visitor> visitor =
+        site.has_value() ? Admit(ctx, head) : std::unexpected(site.error());
+    if (visitor.has_value()) return std::nullopt;
+    return Secured(JsonResponse(std::unexpected(visitor.error())));
+  }
+
+  Checked<Visitor> Admit(Context& ctx, const http::Request& request) {
+    RMQ_TRY(const std::optional<Visitor> visitor, access_.Identify(ctx, request));
+    if (!visitor.has_value()) return Refuse(401, "this Console needs a login", "Log in.");
+    RMQ_TRY(Access::CheckToken(request, *visitor));
+    return *visitor;
+  }
+
   http::Response Handle(Context& ctx, const http::Request& request) {
-    http::Response response;
     const std::string_view path =
         std::string_view(request.target).substr(0, request.target.find('?'));
-    if (path.starts_with(kApi)) {
-      auto answer = Answer(ctx, request, path.substr(kApi.size()));
-      response =
-          answer.has_value() ? *std::move(answer) : JsonResponse(std::unexpected(answer.error()));
-    } else {
-      response = pages_.Serve(ctx, request);
-    }
-    response.headers.insert(response.headers.end(),
-                            {{"Content-Security-Policy",
-                              "default-src 'self'; img-src 'self' data:; base-uri 'none'; "
-                              "form-action 'self'; frame-ancestors 'none'"},
-                             {"X-Content-Type-Options", "nosniff"},
-                             {"Cross-Origin-Resource-Policy", "same-origin"},
-                             {"Referrer-Policy", "same-origin"}});
-    return response;
+    if (!path.starts_with(kApi)) return Secured(pages_.Serve(ctx, request));
+    auto answer = Answer(ctx, request, path.substr(kApi.size()));
+    return Secured(answer.has_value() ? *std::move(answer)
+                                      : JsonResponse(std::unexpected(answer.error())));
   }
 
   Checked<http::Response> Answer(Context& ctx, const http::Request& request,
                                  std::string_view path) {
     RMQ_TRY(access_.CheckSite(request));
     if (path == "session") return AnswerSession(ctx, request);
-    RMQ_TRY(const std::optional<Visitor> visitor, access_.Identify(ctx, request));
-    if (!visitor.has_value()) return Refuse(401, "this Console needs a login", "Log in.");
-    RMQ_TRY(Access::CheckToken(request, *visitor));
+    RMQ_TRY(const Visitor visitor, Admit(ctx, request));
     RMQ_TRY(const wire::JsonDocument body, ParseBody(request, kMostRequestBytes));
     const LiveCluster* cluster = ClusterOf(request);
     if (cluster == nullptr && !recordings_.has_value()) {
@@ -167,12 +184,12 @@ class Console {
               .poller = cluster ? cluster->poller.get() : nullptr,
               .alerts = cluster ? cluster->alerts.get() : nullptr,
               .recordings = recordings_.has_value() ? &*recordings_ : nullptr,
-              .may_fork = visitor->role >= Role::kOperator && !options_.read_only};
+              .may_fork = visitor.role >= Role::kOperator && !options_.read_only};
     call.state = source->At(ctx, at);
     RMQ_TRY(const Route* route, FindRoute(request.method, path, call.names));
     if (route->path == "session") return AnswerSession(ctx, request);
     if (route->path == "audit") return JsonResponse(audit_.List(call));
-    RMQ_TRY(CheckAllowed(*route, *visitor));
+    RMQ_TRY(CheckAllowed(*route, visitor));
     call.asks_cluster = route->needs != Route::Needs::kState;
     if (call.asks_cluster && !calls_.TryAcquire()) {
       return Refuse(429, "too many requests wait for the cluster", "Try again in some seconds.");
@@ -180,7 +197,7 @@ class Console {
     const Reply reply = route->handler(call);
     if (call.asks_cluster) calls_.Release();
     if (!call.change.subject.empty())
-      NoteChange(ctx, request, *visitor, *route, reply, body.root(), call.change);
+      NoteChange(ctx, request, visitor, *route, reply, body.root(), call.change);
     if (!reply.has_value() || !call.response.has_value()) return JsonResponse(reply);
     if (call.response->events) RMQ_TRY(Guard(request, call.response->events));
     return *std::move(call.response);

@@ -83,8 +83,7 @@ class Server::Connection : public ListNode {
     }
   }
 
-  void Refuse(Context& ctx, const Refusal& refusal) {
-    Response response = TextResponse(refusal.status, refusal.reason + "\n");
+  void Refuse(Context& ctx, Response response) {
     (void)Write(ctx, response, /*with_body=*/true, /*keep_alive=*/false);
   }
 
@@ -113,12 +112,12 @@ class Server::Connection : public ListNode {
   // Returns whether another request may follow.
   bool ServeRequest(Context& ctx) {
     Parser parser(Parser::Kind::kRequest, options_.limits);
-    if (const auto read = ReadRequest(ctx, parser); !read.has_value()) {
-      Refuse(ctx, read.error());
-      return false;
-    }
     Request& request = parser.message().request;
     request.peer = stream_.peer();
+    if (std::optional<Response> refusal = ReadRequest(ctx, parser)) {
+      Refuse(ctx, *std::move(refusal));
+      return false;
+    }
     const bool head = request.method == "HEAD";
     if (head) request.method = "GET";
 
@@ -130,21 +129,29 @@ class Server::Connection : public ListNode {
     return keep_alive;
   }
 
-  std::expected<void, Refusal> ReadRequest(Context& ctx, Parser& parser) {
+  // Returns the answer to a request that is not read to its end.
+  std::optional<Response> ReadRequest(Context& ctx, Parser& parser) {
     Context timed = ctx.WithTimeout(options_.request_timeout);
     bool invited = false;
+    bool screened = !options_.screen;
     for (;;) {
-      RMQ_TRY(parser.Take(input_));
+      if (const auto taken = parser.Take(input_); !taken.has_value()) {
+        return TextResponse(taken.error().status, taken.error().reason + "\n");
+      }
       const Parser::Message& message = parser.message();
-      if (message.done) return {};
+      if (message.done) return std::nullopt;
+      if (message.request.body.size() > options_.unscreened_bytes &&
+          !std::exchange(screened, true)) {
+        if (auto refusal = options_.screen(timed, message.request)) return refusal;
+      }
       if (message.head_done && !std::exchange(invited, true) &&
           SameIgnoringCase(message.request.header("Expect").value_or(""), "100-continue")) {
         (void)runtime::WriteFully(timed, stream_, AsBytes("HTTP/1.1 100 Continue\r\n\r\n"));
       }
       const Result<size_t> read = ReadMore(timed, stream_, input_);
-      if (read == size_t{0}) return std::unexpected(Refusal{400, "the request is not complete"});
+      if (read == size_t{0}) return TextResponse(400, "the request is not complete\n");
       if (!read.has_value() || !timed.Yield().has_value()) {
-        return std::unexpected(Refusal{408, "the request takes too long"});
+        return TextResponse(408, "the request takes too long\n");
       }
     }
   }
@@ -249,7 +256,7 @@ void Server::Admit(Context& ctx, std::unique_ptr<Stream> stream) {
                          if (admitted) {
                            connection.Serve(own);
                          } else {
-                           connection.Refuse(own, {503, "too many connections"});
+                           connection.Refuse(own, TextResponse(503, "too many connections\n"));
                          }
                          connection.Linger(own);
                          --count;

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -52,6 +53,10 @@ using Handler = UniqueFunction<Response(Context&, const Request&)>;
 
 struct ServerOptions {
   SizeLimits limits;
+  // If set, it is called once for a request whose body has passed `unscreened_bytes` and is not
+  // complete. If it returns a response, that is sent and the connection ends (HTTP-9).
+  std::function<std::optional<Response>(Context&, const Request&)> screen;
+  size_t unscreened_bytes = 0;
   size_t max_connections = 256;
   milliseconds idle_timeout{120'000};    // until the first byte of a request
   milliseconds request_timeout{10'000};  // from its first byte to its last
