@@ -14,6 +14,7 @@ constexpr size_t kMostTopicsTailed = 16;
 constexpr milliseconds kTailPause{500};
 constexpr size_t kMostTopicsSearched = 200;
 constexpr size_t kMostFound = 200;
+constexpr size_t kMostFoundByTime = 50;
 
 struct Found {
   std::string_view as;
@@ -33,6 +34,11 @@ std::vector<const TopicState*> TopicsToSearch(const State& state) {
   });
   topics.resize(count);
   return topics;
+}
+
+std::string HintOfTopicsLeftOut() {
+  return fmt::format("Only the {} topics written to last were searched: name the topic.",
+                     kMostTopicsSearched);
 }
 
 // "Orders/0@17" or "broker-a/Orders/0@17"; empty if `text` is none, or names no topic.
@@ -116,17 +122,32 @@ Found FindByText(Call& call, const std::string& text, const TopicState* topic, M
         "There may be more: a broker tells of the newest 64 in a topic. Browse it with a filter.";
   } else if (!found.messages.empty()) {
     return found;
-  } else if (ParseTime(text).has_value() && text.contains(':')) {
-    found.hint = "A time needs a topic.";
   } else if (topic == nullptr && call.state->topics.size() > kMostTopicsSearched) {
-    found.hint = fmt::format("Only the {} topics written to last were searched: name the topic.",
-                             kMostTopicsSearched);
+    found.hint = HintOfTopicsLeftOut();
   } else {
     found.hint =
         "Keys must match in full and in case. The message may have expired, or its broker may "
         "have messageIndexEnable=false.";
   }
   return found;
+}
+
+// Without a topic, those of the system are left out: they hold copies and traces.
+Json FindByTime(Call& call, int64_t time, const TopicState* topic, Missing& missing) {
+  auto topics = topic != nullptr ? std::vector{topic} : TopicsToSearch(*call.state);
+  std::string hint;
+  if (topic == nullptr) {
+    if (topics.size() == kMostTopicsSearched && topics.back()->last_write >= time)
+      hint = HintOfTopicsLeftOut();
+    std::erase_if(topics, [](const TopicState* one) { return one->kind == TopicKind::kSystem; });
+  }
+  const BrowsedPage page =
+      FirstSince(call.ctx, *call.client, call.masks, topics, time, kMostFoundByTime, missing);
+  if (page.count == 0 && hint.empty()) hint = "Nothing has been stored since then.";
+  return Json::Object({{"missing", missing.ToJson()},
+                       {"as", "time"},
+                       {"items", page.items},
+                       {"hint", Json::TextOrNull(hint)}});
 }
 
 }  // namespace
@@ -209,17 +230,9 @@ Reply GetSearch(Call& call) {
   }
   Missing missing;
   const auto time = text.contains(':') ? ParseTime(text) : std::nullopt;
-  if (time.has_value() && topic != nullptr) {
-    RMQ_TRY(const BrowsedPage page,
-            Browse(call.ctx, *call.client, {.topic = *topic, .masks = call.masks, .time = time},
-                   missing));
-    return Json::Object(
-        {{"missing", missing.ToJson()},
-         {"as", "time"},
-         {"items", page.items},
-         {"hint", page.count > 0 ? Json() : Json("Nothing has been stored since then.")}});
-  }
-  const Found found = FindByText(call, text, topic, missing);
+  if (time.has_value() && topic != nullptr) return FindByTime(call, *time, topic, missing);
+  const Found found = FindByText(call, text, topic, missing);  // A key may look like a time.
+  if (time.has_value() && found.messages.empty()) return FindByTime(call, *time, nullptr, missing);
   Json items = Json::Array();
   for (const auto& message : found.messages | std::views::reverse | std::views::take(kMostFound)) {
     items.Push(MessageJson(*message, kBodyInLists));

@@ -27,7 +27,8 @@ struct Lane {
   MessageQueue queue;
   int64_t min = 0;
   int64_t max = 0;
-  int64_t read_to = 0;  // where reading goes on: forwards from it, backwards before it
+  int64_t last_write = 0;  // 0: not known
+  int64_t read_to = 0;     // where reading goes on: forwards from it, backwards before it
   std::deque<Seen> ahead;
   bool failed = false;
 };
@@ -73,8 +74,25 @@ std::vector<Lane> LanesOf(Context& ctx, client::ClientInstance& client, const To
     for (const auto& [queue, bounds] : stats[i]->offset_table) {
       if (queue.queue_id >= parts[i]->row->read_queues) continue;
       const int64_t max = std::max<int64_t>(bounds.max_offset, 0);
-      lanes.push_back(
-          {parts[i]->broker, queue, std::clamp<int64_t>(bounds.min_offset, 0, max), max});
+      lanes.push_back({parts[i]->broker, queue, std::clamp<int64_t>(bounds.min_offset, 0, max), max,
+                       bounds.last_update_timestamp});
+    }
+  }
+  return lanes;
+}
+
+// The lanes of all topics that may have a message of `time` or later.
+std::vector<Lane> LanesSince(Context& ctx, client::ClientInstance& client,
+                             const std::vector<const TopicState*>& topics, int64_t time,
+                             Missing& missing) {
+  auto of_topics = client::AskEach(ctx, topics, [&](Context& own, const TopicState* topic) {
+    return Result<std::vector<Lane>>(LanesOf(own, client, *topic, std::nullopt, missing));
+  });
+  std::vector<Lane> lanes;
+  for (Result<std::vector<Lane>>& some : of_topics) {
+    for (Lane& lane : std::move(some).value_or(std::vector<Lane>())) {
+      const bool older = lane.last_write > 0 && lane.last_write < time;
+      if (lane.min < lane.max && !older) lanes.push_back(std::move(lane));
     }
   }
   return lanes;
@@ -248,6 +266,41 @@ Result<BrowsedPage> Browse(Context& ctx, client::ClientInstance& client,
     return Fail(ErrorCode::kInvalidArgument, "cursor is not the `next` of an earlier page");
   }
   return PageReader(client, request, *std::move(cursor), missing).Read(ctx);
+}
+
+// Only the `limit` queues whose first message is earliest can have a part in the page, so the
+// others are read for one message alone.
+BrowsedPage FirstSince(Context& ctx, client::ClientInstance& client, const Masks& masks,
+                       const std::vector<const TopicState*>& topics, int64_t time, size_t limit,
+                       Missing& missing) {
+  const Filter all = Filter::Parse(filter::kTagType, "*").value();
+  const auto read = [&](Context& own, Lane& lane, int64_t count) -> Result<void> {
+    const int64_t end = std::min(lane.read_to + count, lane.max);
+    RMQ_TRY(lane.ahead, ReadRange(own, client, lane, masks, all, lane.read_to, end));
+    return {};
+  };
+  std::vector<Lane> lanes = LanesSince(ctx, client, topics, time, missing);
+  ForLanes(ctx, lanes, missing, [&](Context& own, Lane& lane) -> Result<void> {
+    RMQ_TRY(const QueueOffset first,
+            client::FetchOffsetByTime(own, client, lane.broker->address, lane.queue, {time}));
+    lane.read_to = std::clamp(first.value, lane.min, lane.max);
+    return read(own, lane, 1);
+  });
+  std::erase_if(lanes, [](const Lane& lane) { return lane.ahead.empty(); });
+  std::ranges::stable_sort(lanes, {}, [](const Lane& lane) { return lane.ahead.front().stored; });
+  lanes.resize(std::min(lanes.size(), limit));
+  ForLanes(ctx, lanes, missing,
+           [&](Context& own, Lane& lane) { return read(own, lane, static_cast<int64_t>(limit)); });
+  std::vector<const Seen*> found;
+  for (const Lane& lane : lanes) {
+    for (const Seen& seen : lane.ahead) {
+      if (seen.stored >= time) found.push_back(&seen);
+    }
+  }
+  std::ranges::stable_sort(found, {}, &Seen::stored);
+  BrowsedPage page{.count = std::min(found.size(), limit), .scanned = std::ssize(found)};
+  for (size_t i = 0; i < page.count; ++i) page.items.Push(found[i]->row);
+  return page;
 }
 
 Json Tail::Next(Context& ctx, const State& state) {

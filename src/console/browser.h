@@ -35,6 +35,12 @@ struct BrowsedPage {
 Result<BrowsedPage> Browse(Context& ctx, client::ClientInstance& client,
                            const BrowseRequest& request, Missing& missing);
 
+// The first `limit` messages that were stored in any of the topics at or after `time`, the oldest
+// first. The page has no `next`.
+BrowsedPage FirstSince(Context& ctx, client::ClientInstance& client, const Masks& masks,
+                       const std::vector<const TopicState*>& topics, int64_t time, size_t limit,
+                       Missing& missing);
+
 class Tail {
  public:
   // An event has the newest `most_items` of what has matched.

@@ -48,6 +48,33 @@ journey("row 17: the one search box takes ids, a key, a place and a time", async
   await sees(page, "Nothing matches.");
 });
 
+journey("row 17: a time without a topic finds what all topics have stored since", async (open) => {
+  await Promise.all([topicWith("North", 2), topicWith("South", 2)]);
+  const since = Date.now() + 1;
+  for (const [i, topic] of ["South", "North", "South"].entries()) {
+    const sent = Date.now();
+    await until(() => Date.now() > sent + 1);
+    await client.send(topic, `later ${i}`, { queue: i % 2 });
+  }
+  const page = await open(server, "messages");
+  const search = async (time) => {
+    await page.getByRole("searchbox").fill(new Date(time).toISOString());
+    await press(page, "Search");
+  };
+  await search(since);
+  await sees(page, "3 found by time");
+  assert.deepEqual(await page.locator("tbody code").allInnerTexts(), [
+    "later 0",
+    "later 1",
+    "later 2",
+  ]);
+  await row(page, "North", "later 1").waitFor();
+  await search(0);
+  await sees(page, "50 found by time");
+  await search(since + 3600e3);
+  await sees(page, "Nothing has been stored since then.");
+});
+
 journey("row 18: browsing shows each message once, and filters", async (open) => {
   const page = await open(server, "topics/Orders/messages");
   const seen = [];
