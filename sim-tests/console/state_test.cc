@@ -284,8 +284,60 @@ SIM_TEST(WhyItLags, NoMemberTakesAQueue) {
   desk.Watch(seconds(25));
 
   EXPECT_THAT(Reasons(desk), ElementsAre("queue_without_owner"));
-  EXPECT_THAT(desk.Get("groups/billing")["why"],
-              HasSubstr("broker-a/orders/1, which has 3 messages"));
+  EXPECT_THAT(desk.Get("groups/billing")["why"], HasSubstr("broker-a/orders/1, with 3 messages"));
+}
+
+// CONSOLE-6.
+SIM_TEST(WhyItLags, EachStuckQueueHasItsOwnMessage) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const Reader reader(s, {.group = "billing"}, [](Context& own, const auto& message) {
+    if (message.body.text() == "m3") (void)own.SleepFor(hours(1));
+    return ConsumeResult::kSuccess;
+  });
+  SendNumbered(s, 5, Scenario::Queue(1), 2);
+  desk.Watch(seconds(20));
+  SendNumbered(s, 5, Scenario::Queue(0));
+  desk.Watch(seconds(40));
+
+  const Answer group = desk.Get("groups/billing");
+  EXPECT_THAT(group["why"], testing::StartsWith("2 queues have stood"));
+  EXPECT_THAT(group.Each("findings.0.places"),
+              ElementsAre("broker-a/orders/1/1", "broker-a/orders/0/3"));
+  EXPECT_THAT(group["findings.0.remedy"], HasSubstr("never gets the messages that it skips"));
+  EXPECT_THAT(group["findings.0.remedy"], testing::Not(HasSubstr("orderly")));
+  desk.Call("PATCH", "groups/billing", R"({"consumeMessageOrderly": true})");
+  EXPECT_THAT(desk.Get("groups/billing")["findings.0.remedy"], HasSubstr("The group is orderly"));
+}
+
+// CONSOLE-42.
+SIM_TEST(WhyItLags, ABrokerThatHasNotHeardOfTheGroupCounts) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+  SendNumbered(s, 3);
+  SendNumbered(s, 4, Scenario::Queue(1, 1));
+  const auto heartbeat = [&] {
+    wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
+    request.body = Bytes::Copy(R"({"clientID": "near", "consumerDataSet": [{"groupName":
+        "billing", "subscriptionDataSet": [{"topic": "orders", "subString": "*"}]}]})");
+    return client::TellServer(ctx, s.client(), s.cluster().broker_address(0), std::move(request),
+                              "join");
+  };
+  ASSERT_TRUE(heartbeat().has_value());
+  desk.Watch(seconds(5));
+
+  const Answer group = desk.Get("groups/billing");
+  EXPECT_THAT(group.Each("brokers"), ElementsAre("broker-a"));
+  EXPECT_EQ(group["lag"], "7");
+  EXPECT_THAT(group.Each("queueList", "lag"), ElementsAre("3", "0", "0", "4"));
+  EXPECT_THAT(group.Each("byBroker", "lag"), ElementsAre("3", "4"));
+  desk.Watch(seconds(25));
+  EXPECT_EQ(desk.Get("groups/billing")["why"],
+            "No member reads broker-a/orders/0, with 3 messages waiting.");
+  desk.Watch(seconds(20));
+  EXPECT_THAT(desk.Get("groups/billing")["why"], HasSubstr("(and 1 other queue), with 7 messages"));
 }
 
 // CONSOLE-6.

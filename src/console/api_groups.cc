@@ -12,11 +12,30 @@ namespace {
 constexpr size_t kMostGroupQueuesListed = 4096;
 constexpr size_t kMostBrokersOfGroup = 1000;
 constexpr std::string_view kTimeNotRead = "the time of the oldest message has not been read yet";
+constexpr std::string_view kNotKnownToBroker = "this broker has not heard of the group";
 
 std::string_view ModeOf(const GroupState& group) {
   if (group.members.empty()) return {};
   if (group.consume_type == static_cast<int32_t>(wire::ConsumeType::kActively)) return "pull";
   return group.consume_type == static_cast<int32_t>(wire::ConsumeType::kPop) ? "pop" : "push";
+}
+
+// The brokers that have queues of the group's topics.
+Json SharesOfBrokers(const GroupState& group) {
+  std::map<std::string_view, int64_t> lags;
+  for (const QueueLag& queue : group.queues) {
+    if (queue.subscribed) lags[queue.broker->name] += queue.lag;
+  }
+  Json shares = Json::Array();
+  for (const auto& [broker, lag] : lags) {
+    std::optional<double> rate;
+    for (const GroupState::Part& part : group.parts) {
+      if (part.broker->name == broker && !group.broadcasting) rate = part.out_rate;
+    }
+    shares.Push(Json::Object(
+        {{"broker", broker}, {"lag", group.lag ? Json(lag) : Json()}, {"outRate", rate}}));
+  }
+  return shares;
 }
 
 Json GroupRow(const GroupState& group) {
@@ -41,6 +60,7 @@ Json GroupRow(const GroupState& group) {
        {"retrying", group.retrying},
        {"deadLetters", group.dead_letters},
        {"consistent", !differ},
+       {"byBroker", SharesOfBrokers(group)},
        {"level", LevelName(group.level())},
        {"why", group.findings.empty() ? Json() : Json(group.findings.front().text)}});
   return unknown.Into(row);
@@ -48,6 +68,9 @@ Json GroupRow(const GroupState& group) {
 
 Json QueueRow(const GroupState& group, const QueueLag& queue) {
   const bool known = group.lag.has_value();
+  const std::string_view why_no_time = !known                  ? group.lag_unknown
+                                       : queue.known_to_broker ? kTimeNotRead
+                                                               : kNotKnownToBroker;
   Unknown unknown;
   unknown("owner", queue.owner, "neither the broker nor the members have told");
   const Json row = Json::Object(
@@ -58,8 +81,7 @@ Json QueueRow(const GroupState& group, const QueueLag& queue) {
        {"max", Json::Offset(queue.max)},
        {"committed", queue.committed < 0 ? Json() : Json::Offset(queue.committed)},
        {"lag", unknown("lag", known ? std::optional(queue.lag) : std::nullopt, group.lag_unknown)},
-       {"lagSeconds", unknown("lagSeconds", known ? queue.lag_seconds : std::nullopt,
-                              known ? kTimeNotRead : group.lag_unknown)},
+       {"lagSeconds", unknown("lagSeconds", known ? queue.lag_seconds : std::nullopt, why_no_time)},
        {"owner", Json::TextOrNull(queue.owner.value_or(""))}});
   return unknown.Into(row);
 }

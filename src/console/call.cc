@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "client/admin.h"
+#include "console/messages.h"
 #include "console/poller.h"
 
 namespace rmq::console {
@@ -204,10 +205,15 @@ Json WithState(const State& state, Json object) {
 }
 
 Json ToJson(const Finding& finding) {
+  Json places = Json::Array();
+  for (const auto& [broker, topic, queue, offset] : finding.messages) {
+    places.Push(PlaceOf({std::string(topic), std::string(broker), queue}, {offset}));
+  }
   return Json::Object({{"code", finding.code},
                        {"level", LevelName(finding.level)},
                        {"text", finding.text},
-                       {"remedy", finding.remedy}});
+                       {"remedy", finding.remedy},
+                       {"places", places}});
 }
 
 Json ToJson(const std::vector<Finding>& findings) {

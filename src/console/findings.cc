@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <ranges>
+
 #include "filter/tag_expression.h"
 #include "wire/name_rules.h"
 #include "wire/topic_config.h"
@@ -15,6 +17,9 @@ namespace {
 constexpr double kBehindSeconds = 15;
 // The offset passes messages that a filter leaves out only when a long poll ends.
 constexpr double kBehindSecondsWithFilter = 45;
+// Members look for new brokers every 30 s.
+constexpr double kSecondsToFindBroker = 45;
+constexpr size_t kMostMessagesNamed = 8;
 constexpr int64_t kRecentMs = 10 * 60 * 1000;
 constexpr int64_t kFarBehindBytes = int64_t{256} << 20;
 
@@ -143,36 +148,65 @@ double PatienceWith(const GroupState& group) {
   return kBehindSeconds;
 }
 
+Finding UnownedFinding(const std::vector<const QueueLag*>& unowned) {
+  int64_t lag = 0;
+  for (const QueueLag* queue : unowned) lag += queue->lag;
+  return {"queue_without_owner", Level::kError,
+          fmt::format("No member reads {}{}, with {} waiting.", QueueName(*unowned.front()),
+                      AndOthers(unowned.size()), Counted(lag, "message")),
+          "All members must have the same subscriptions and the same allocation strategy, and "
+          "reach this broker."};
+}
+
+// A listener can be orderly without the group's setting, so the other remedy names no cause.
+Finding StuckFinding(const GroupState& group, std::vector<const QueueLag*> stuck) {
+  const auto seconds_of = [](const QueueLag* queue) {
+    return std::min(queue->still_seconds, queue->lag_seconds.value_or(0));
+  };
+  const auto offset_of = [](const QueueLag* queue) {
+    return std::max(queue->committed, queue->min);
+  };
+  std::ranges::stable_sort(stuck, std::greater<>(), seconds_of);
+  const QueueLag* longest = stuck.front();
+  const std::string span = SpanInWords(seconds_of(longest));
+  const bool orderly = std::ranges::any_of(
+      group.parts, [](const GroupState::Part& part) { return part.row->settings.orderly; });
+  Finding finding{
+      "stuck_queue", Level::kError,
+      stuck.size() == 1
+          ? fmt::format("{} has stood at offset {} for {}: {} does not get past that message.",
+                        QueueName(*longest), offset_of(longest), span,
+                        longest->owner.value_or("its member"))
+          : fmt::format("{} queues have stood for up to {}, each at a message that its member does "
+                        "not get past.",
+                        stuck.size(), span),
+      orderly ? "The group is orderly: a message on which the listener hangs or fails holds up all "
+                "behind it. Look at the message, and at the member's threads and log. A reset of "
+                "the offset is the last resort: the group never gets the messages that it skips."
+              : "The listener does not finish the message. Look at it, and at the member's threads "
+                "and log. A reset of the offset is the last resort: the group never gets the "
+                "messages that it skips."};
+  for (const QueueLag* queue : stuck | std::views::take(kMostMessagesNamed)) {
+    finding.messages.push_back({queue->broker->name, queue->topic, queue->queue, offset_of(queue)});
+  }
+  return finding;
+}
+
+bool StandsStill(const QueueLag& queue, double patience) {
+  if (!queue.subscribed || !queue.broker->up() || queue.lag == 0) return false;
+  if (!queue.known_to_broker) return queue.still_seconds >= kSecondsToFindBroker;
+  return queue.lag_seconds.value_or(0) >= patience && queue.still_seconds >= kBehindSeconds;
+}
+
 // True: there are some.
 bool FindStillQueues(const GroupState& group, double patience, Findings& findings) {
   std::vector<const QueueLag*> unowned;
   std::vector<const QueueLag*> stuck;
   for (const QueueLag& queue : group.queues) {
-    if (!queue.subscribed || !queue.broker->up() || queue.lag == 0) continue;
-    if (queue.lag_seconds.value_or(0) < patience || queue.still_seconds < kBehindSeconds) continue;
-    (queue.owner == "" ? unowned : stuck).push_back(&queue);
+    if (StandsStill(queue, patience)) (queue.owner == "" ? unowned : stuck).push_back(&queue);
   }
-  if (!unowned.empty()) {
-    findings.push_back(
-        {"queue_without_owner", Level::kError,
-         fmt::format("No member reads {}{}, which has {} waiting.", QueueName(*unowned.front()),
-                     AndOthers(unowned.size()), Counted(unowned.front()->lag, "message")),
-         "All members must have the same subscriptions and the same allocation strategy, and reach "
-         "this broker."});
-  }
-  if (!stuck.empty()) {
-    const QueueLag& queue = *stuck.front();
-    findings.push_back(
-        {"stuck_queue", Level::kError,
-         fmt::format("{}{} has stood at offset {} for {}: {} does not get past that message.",
-                     QueueName(queue), AndOthers(stuck.size()),
-                     std::max(queue.committed, queue.min),
-                     SpanInWords(std::min(queue.still_seconds, *queue.lag_seconds)),
-                     queue.owner.value_or("its member")),
-         "The listener hangs, or fails again and again in an orderly group. Look at the message "
-         "and at "
-         "the member's threads, or reset the offset past it."});
-  }
+  if (!unowned.empty()) findings.push_back(UnownedFinding(unowned));
+  if (!stuck.empty()) findings.push_back(StuckFinding(group, stuck));
   return !unowned.empty() || !stuck.empty();
 }
 

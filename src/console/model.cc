@@ -13,6 +13,8 @@ constexpr int64_t kNoticeableSkewMs = 1000;
 // Of times that a peer tells: the year 5000.
 constexpr int64_t kLatestTimeMs = 100'000'000'000'000;
 constexpr int64_t kLargestOffset = int64_t{1} << 56;
+constexpr int32_t kMostQueuesUnknownToBroker = 4096;  // of one topic
+constexpr std::string_view kNotCounted = "the broker has not been asked for it yet";
 
 void AddRate(std::optional<double>& sum, const BrokerState& broker, std::optional<double> rate) {
   if (broker.up() && rate.has_value()) sum = sum.value_or(0) + *rate;
@@ -78,6 +80,18 @@ bool IsStillWanted(const GroupState& group, std::string_view topic) {
   return !any;  // Pull consumers need not subscribe.
 }
 
+// The topics that a broker has offsets of, and those that a member subscribes to.
+std::set<std::string_view> TopicsNamedBy(const GroupState& group) {
+  std::set<std::string_view> topics;
+  for (const GroupState::Part& part : group.parts) {
+    for (const auto& [topic, progress] : part.row->progress) topics.insert(topic);
+  }
+  for (const wire::SurveyedMember* member : group.members) {
+    for (const auto& subscription : member->subscriptions) topics.insert(subscription.topic);
+  }
+  return topics;
+}
+
 void SumUpGroup(size_t index, State& state) {
   GroupState& group = state.groups[index];
   const auto by_id = [](const wire::SurveyedMember* member) -> const std::string& {
@@ -85,7 +99,6 @@ void SumUpGroup(size_t index, State& state) {
   };
   std::ranges::stable_sort(group.members, {}, by_id);
   group.members.erase(std::ranges::unique(group.members, {}, by_id).begin(), group.members.end());
-  if (group.parts.size() > 1) std::ranges::stable_sort(group.queues, {}, &QueueLag::topic);
 
   int64_t lag = 0;
   std::string_view topic;
@@ -207,6 +220,7 @@ void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const {
       if (queue.last_write == 0) queue.last_write = queue.max > before.max ? at : before.last_write;
     }
   }
+  if (topic.row == nullptr) topic.first_seen = at;
   if (row.counted) topic.stored.Add(at, step, window_ms_);
   topic.row = std::make_shared<const wire::SurveyedTopic>(std::move(row));
 }
@@ -227,6 +241,11 @@ void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {
   }
   if (row.counted) group.consumed.Add(at, step, window_ms_);
   group.as_of = at;
+  if (row.members.empty()) {
+    group.joined_at = 0;
+  } else if (group.joined_at == 0) {
+    group.joined_at = at;
+  }
   group.moved_at = std::move(moved_at);
   group.row = std::make_shared<const wire::SurveyedGroup>(std::move(row));
 }
@@ -327,6 +346,7 @@ void Model::AddGroups(const Sources& sources, State& state) {
     for (const auto& [name, known] : broker->groups) {
       GroupState& group = groups[known.row->name];
       group.parts.push_back({at, known.row});
+      AddRate(group.parts.back().out_rate, *at, known.consumed.PerSecond());
       AddRate(group.out_rate, *at, known.consumed.PerSecond());
       AddQueues(*at, *broker, known, group);
       if (!at->up() || known.row->members.empty()) continue;
@@ -339,13 +359,18 @@ void Model::AddGroups(const Sources& sources, State& state) {
   for (auto& [name, group] : groups) {
     group.name = name;
     group.system = IsGroupOfSystem(name);
+    if (sources.size() > 1) {
+      AddQueuesUnknownToBrokers(sources, group);
+      std::ranges::stable_sort(group.queues, {}, [](const QueueLag& queue) {
+        return std::tie(queue.topic, queue.broker->name);
+      });
+    }
     state.groups.push_back(std::move(group));
   }
 }
 
 void Model::AddQueues(const BrokerState& at, const Broker& broker, const Group& known,
                       GroupState& group) {
-  constexpr std::string_view kNotCounted = "the broker has not been asked for it yet";
   if (!known.row->counted) group.lag_unknown = kNotCounted;
   const auto seconds_since = [&](int64_t time) {
     return static_cast<double>(std::max<int64_t>(known.as_of - time, 0)) / 1000;
@@ -376,6 +401,42 @@ void Model::AddQueues(const BrokerState& at, const Broker& broker, const Group& 
       }
       if (known.row->owners_known && at.up()) queue.owner = progress[i].owner;
       group.queues.push_back(queue);
+    }
+  }
+}
+
+// CONSOLE-42. A broker tells a group's progress only in topics that the group has named to it.
+void Model::AddQueuesUnknownToBrokers(const Sources& sources, GroupState& group) {
+  const std::set<std::string_view> topics = TopicsNamedBy(group);
+  int64_t joined_at = 0;
+  for (const auto& [at, broker] : sources) {
+    const auto known = broker->groups.find(group.name);
+    if (known != broker->groups.end()) joined_at = std::max(joined_at, known->second.joined_at);
+  }
+  for (const auto& [at, broker] : sources) {
+    const auto known = broker->groups.find(group.name);
+    for (const std::string_view name : topics) {
+      const auto topic = broker->topics.find(name);
+      if (topic == broker->topics.end()) continue;
+      if (known != broker->groups.end() && known->second.row->progress.contains(topic->first))
+        continue;
+      const wire::SurveyedTopic& row = *topic->second.row;
+      if (!row.counted) group.lag_unknown = kNotCounted;
+      const int64_t still_ms = at->seen - std::max(joined_at, topic->second.first_seen);
+      for (int32_t id = 0; id < std::min(row.read_queues, kMostQueuesUnknownToBroker); ++id) {
+        const wire::SurveyedQueue bounds = QueueOf(row, id);
+        QueueLag queue{.topic = row.name,
+                       .broker = at,
+                       .queue = id,
+                       .min = bounds.min,
+                       .max = bounds.max,
+                       .lag = bounds.max - bounds.min,
+                       .still_seconds = static_cast<double>(std::max<int64_t>(still_ms, 0)) / 1000,
+                       .known_to_broker = false};
+        if (queue.lag == 0) queue.lag_seconds = 0;
+        if (at->up()) queue.owner = "";
+        group.queues.push_back(queue);
+      }
     }
   }
 }

@@ -67,11 +67,13 @@ class Model {
   struct Topic {
     std::shared_ptr<const wire::SurveyedTopic> row;
     Meter stored;
+    int64_t first_seen = 0;
   };
   struct Group {
     std::shared_ptr<const wire::SurveyedGroup> row;
     Meter consumed;
     int64_t as_of = 0;
+    int64_t joined_at = 0;  // since when it has had members without a break; 0: it has none
     std::map<std::string, std::vector<int64_t>> moved_at;  // beside row->progress
   };
   struct Broker {
@@ -95,6 +97,7 @@ class Model {
   static void AddGroups(const Sources& sources, State& state);
   static void AddQueues(const BrokerState& at, const Broker& broker, const Group& known,
                         GroupState& group);
+  static void AddQueuesUnknownToBrokers(const Sources& sources, GroupState& group);
 
   int64_t window_ms_;
   std::map<std::string, NameServer> name_servers_;

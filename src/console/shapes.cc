@@ -11,7 +11,7 @@ OfState = {at: time, ...Partial}
 Unknown = {unknown?: {*: text}}
 Paging = {q?: text, sort?: text, offset?: int, limit?: int}
 Page = {total: int, offset: int, ...OfState}
-Finding = {code: text, level: 'info' | 'warning' | 'error', text: text, remedy: text}
+Finding = {code: text, level: 'info' | 'warning' | 'error', text: text, remedy: text, places: [text]}
 Effect = 'live' | 'start' | 'none'
 Results = {ok: bool, results: [{server: text, address: text, ok: bool, note: text,
   changes?: [{key: text, before: text, after: text, effect: Effect?}]}]}
@@ -74,7 +74,8 @@ TopicChange = {readQueues?: int, writeQueues?: int, perm?: Perm, order?: bool, b
 GroupRow = {name: text, kind: 'normal' | 'system', members: int, mode: 'push' | 'pull' | 'pop'?,
   model: 'CLUSTERING' | 'BROADCASTING'?, topics: [text], lag: int?, lagSeconds: number?,
   outRate: number?, inRate: number?, retrying: int, deadLetters: int, consistent: bool,
-  level: 'ok' | 'info' | 'warning' | 'error', why: text?, ...Unknown}
+  level: 'ok' | 'info' | 'warning' | 'error', why: text?,
+  byBroker: [{broker: text, lag: int?, outRate: number?}], ...Unknown}
 GroupSettings = {consumeEnable?: bool, consumeBroadcastEnable?: bool, consumeMessageOrderly?: bool,
   retryQueueNums?: int, retryMaxTimes?: int, consumeTimeoutMinute?: int}
 Subscription = {topic: text, type: text, expression: text}

@@ -23,11 +23,20 @@ inline std::string_view LevelName(Level level) {
                                          "error"}[static_cast<size_t>(level)];
 }
 
+// Where a message is stored.
+struct MessagePlace {
+  std::string_view broker;
+  std::string_view topic;
+  int32_t queue = 0;
+  int64_t offset = 0;
+};
+
 struct Finding {
   std::string_view code;
   Level level = Level::kInfo;
   std::string text;
   std::string remedy;
+  std::vector<MessagePlace> messages;  // that it is about
 };
 
 struct NameServerState {
@@ -91,12 +100,14 @@ struct QueueLag {
   double still_seconds = 0;  // since the Console has seen `committed` move, or first seen it
   std::optional<std::string_view> owner;  // empty text: none; no value: not known
   bool subscribed = true;                 // false: the members have left this topic
+  bool known_to_broker = true;  // false: the broker has neither offsets nor members for the topic
 };
 
 struct GroupState {
   struct Part {
     const BrokerState* broker = nullptr;
     std::shared_ptr<const wire::SurveyedGroup> row;
+    std::optional<double> out_rate;
   };
   std::string_view name;
   bool system = false;

@@ -18,13 +18,17 @@ export default {
   "No consumer is connected.": "没有消费者连接。",
   "Start a consumer of this group, or delete the group if it is no longer used.":
     "启动该组的消费者；若不再使用，请删除该组。",
-  "No member reads {0}, which has {1} waiting.": "没有成员读取 {0}，其中 {1}在等待。",
+  "No member reads {0}, with {1} waiting.": "没有成员读取 {0}，{1}在等待。",
   "All members must have the same subscriptions and the same allocation strategy, and reach this broker.":
     "所有成员的订阅和分配策略必须相同，并且都能连接该 Broker。",
   "{0} has stood at offset {1} for {2}: {3} does not get past that message.":
     "{0} 停在位点 {1} 已有 {2}：{3} 无法越过这条消息。",
-  "The listener hangs, or fails again and again in an orderly group. Look at the message and at the member's threads, or reset the offset past it.":
-    "监听器卡住，或在顺序消费中反复失败。请查看该消息和成员的线程，或重置位点跳过它。",
+  "{0} queues have stood for up to {1}, each at a message that its member does not get past.":
+    "{0} 个队列已停滞，最长 {1}：每个队列都停在其成员无法越过的一条消息上。",
+  "The group is orderly: a message on which the listener hangs or fails holds up all behind it. Look at the message, and at the member's threads and log. A reset of the offset is the last resort: the group never gets the messages that it skips.":
+    "该组为顺序消费：监听器在一条消息上卡住或失败，其后的消息都会被阻塞。请查看该消息以及成员的线程和日志。重置位点是最后的手段：被跳过的消息该组将永远收不到。",
+  "The listener does not finish the message. Look at it, and at the member's threads and log. A reset of the offset is the last resort: the group never gets the messages that it skips.":
+    "监听器没有处理完这条消息。请查看该消息以及成员的线程和日志。重置位点是最后的手段：被跳过的消息该组将永远收不到。",
   "Catching up: consumes {0}, and is done in about {1}.": "正在追赶：{0}，预计还需 {1}。",
   "Wait, or add members to be done sooner.": "请等待，或增加成员以加快速度。",
   "Too slow: consumes {0}, and is {1} behind.": "消费太慢：{0}，落后 {1}。",
