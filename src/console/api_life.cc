@@ -82,8 +82,8 @@ LifeEvent EventOfCopy(const MessageExt& copy, std::string_view held_in) {
                   .place = PlaceOf(copy)};
   const std::string_view to = DestinationOf(copy);
   const bool waits = to != copy.queue.topic;
-  const std::string where =
-      fmt::format("{} at offset {}", ToString(copy.queue), copy.queue_offset.value);
+  const std::string queue = ToString(copy.queue);
+  const int64_t offset = copy.queue_offset.value;
   if (wire::IsDlqTopic(to)) {
     event.kind = "dead";
     event.ok = false;
@@ -103,12 +103,12 @@ LifeEvent EventOfCopy(const MessageExt& copy, std::string_view held_in) {
                      : "Stored, and held back until its time";
   } else if (held_in == wire::kTransHalfTopic) {
     event.kind = "transaction";
-    event.text = "Committed, and put into " + where;
+    event.text = fmt::format("Committed, and put into {} at offset {}", queue, offset);
   } else if (!held_in.empty()) {
     event.kind = "due";
-    event.text = "Due, and put into " + where;
+    event.text = fmt::format("Due, and put into {} at offset {}", queue, offset);
   } else {
-    event.text = "Stored in " + where;
+    event.text = fmt::format("Stored in {} at offset {}", queue, offset);
   }
   return event;
 }
@@ -134,8 +134,10 @@ void AddTraceEvents(const std::vector<client::TraceRecord>& records,
       event.text = fmt::format("Sent by {}", record.client_host);
     } else if (record.type == Type::kEndTransaction) {
       event.kind = "transaction";
-      event.text = fmt::format("The producer says {}{}", record.transaction_state,
-                               record.from_transaction_check ? ", asked by the broker" : "");
+      event.text =
+          record.from_transaction_check
+              ? fmt::format("The producer says {}, asked by the broker", record.transaction_state)
+              : fmt::format("The producer says {}", record.transaction_state);
     } else if (record.type == Type::kRecall) {
       event.kind = "sent";
       event.text = "Recalled by its producer";
@@ -146,11 +148,11 @@ void AddTraceEvents(const std::vector<client::TraceRecord>& records,
       event.ok = end != nullptr && end->success;
       if (end != nullptr) event.ms = end->cost_ms;
       if (record.type == Type::kSubAfter) event.at -= record.cost_ms;
-      event.text = fmt::format("{} on {}",
-                               end == nullptr ? "Handed to the listener, which has not returned,"
-                               : event.ok     ? "Consumed"
-                                              : "The listener failed",
-                               record.client_host);
+      const std::string& host = record.client_host;
+      event.text = end == nullptr
+                       ? fmt::format("Handed to the listener, which has not returned, on {}", host)
+                   : event.ok ? fmt::format("Consumed on {}", host)
+                              : fmt::format("The listener failed on {}", host);
     }
     events.push_back(std::move(event));
   }
@@ -187,11 +189,12 @@ std::pair<std::string_view, std::string> StandingOf(const GroupState& group,
     return one.topic == last->queue.topic && one.broker->name == last->queue.broker_name &&
            one.queue == last->queue.queue_id;
   });
-  if (!group.lag.has_value()) return {"unknown", fmt::format("Not known: {}.", group.lag_unknown)};
+  if (!group.lag.has_value()) return {"unknown", fmt::format("Not known: {}", group.lag_unknown)};
   if (queue == group.queues.end()) return {"unknown", "The group has no offset in its queue."};
   if (queue->committed > last->queue_offset.value) {
-    return {"consumed", fmt::format("The group's offset {} is past {}.", queue->committed,
-                                    again ? "its last retry" : "it")};
+    return {"consumed",
+            again ? fmt::format("The group's offset {} is past its last retry.", queue->committed)
+                  : fmt::format("The group's offset {} is past it.", queue->committed)};
   }
   const int64_t before = last->queue_offset.value - std::max(queue->committed, queue->min);
   return {again ? "retrying" : "waiting",
@@ -350,7 +353,7 @@ Reply GetLife(Call& call) {
     const MessageExt& first = *copies.front();
     events.push_back({.kind = "sent",
                       .at = first.born_time.ms,
-                      .text = "Sent by " + first.born_host.ToString(),
+                      .text = fmt::format("Sent by {}", first.born_host.ToString()),
                       .host = first.born_host.ip.ToString(),
                       .place = PlaceOf(first)});
   }
@@ -405,9 +408,10 @@ Reply GetExplanation(Call& call) {
     text = matches ? "The condition is true of these values."
                    : "The condition is not true of these values.";
     if (!matches && !absent.empty()) {
-      text +=
-          fmt::format(" The message has no {}, and no comparison with a missing property is true.",
-                      absent.front());
+      text = fmt::format(
+          "The condition is not true of these values. The message has no {}, and no comparison "
+          "with a missing property is true.",
+          absent.front());
     }
   } else if (matches) {
     text = "The expression takes its tag.";

@@ -16,6 +16,7 @@ import {
   visit,
 } from "./browser.js";
 import { until } from "./cluster.js";
+import { inspectInAllLooks } from "./inspection.js";
 import { openShop } from "./shop.js";
 
 const GET_BROKER_CONFIG = 26;
@@ -117,6 +118,30 @@ journey(
       other.process.kill("SIGCONT");
     }
     await misses(page, "Incomplete");
+  },
+);
+
+journey(
+  "row 2: a line from a broker to a group has the lag and the traffic there",
+  async (open) => {
+    const second = await cluster.client(other.address);
+    await Promise.all([client, second].map((each) => each.createTopic("Spread", 1)));
+    await Promise.all([client, second].map((each) => each.createGroup("audit")));
+    await client.sendMany("Spread", 30, undefined, 1);
+    await second.sendMany("Spread", 500, undefined, 1);
+    await client.commit("audit", "Spread", 0, 7);
+    const page = await open(server, "brokers");
+    const edge = (name) => card(page, "Map").locator(".edge", { hasText: `${name} → audit` });
+    await sees(edge("broker-a"), "Lag 23 · Out/s 0");
+    await sees(edge("broker-b"), "Lag 500 ·");
+    let offset = 0;
+    await until(async () => {
+      await second.commit("audit", "Spread", 0, ++offset);
+      return /Out\/s [1-9]/.test(await edge("broker-b").innerText());
+    });
+    await sees(edge("broker-a"), "Lag 23 · Out/s 0");
+    await inspectInAllLooks(page, "map_edges");
+    assert.ok((await server.api("groups/audit", "DELETE")).ok);
   },
 );
 

@@ -20,6 +20,14 @@ import { openShop } from "./shop.js";
 
 const GET_SUBSCRIPTIONGROUP_CONFIG = 352;
 const { cluster, broker, client, server, topicWith } = await openShop(4);
+
+// A queue counts as stuck after 15 s, so these stand while the other tests run.
+await topicWith("Jammed", 10);
+const jammed = await cluster.client(broker.address);
+await jammed.join("jam", "10.0.0.7@jam", "Jammed", "*", [0, 1]);
+await jammed.commit("jam", "Jammed", 0, 1);
+await jammed.commit("jam", "Jammed", 1, 3);
+
 const offsets = (group, topic = "Orders") =>
   Promise.all([0, 1].map((queue) => client.committed(group, topic, queue)));
 
@@ -127,6 +135,21 @@ journey("row 35: a retry policy is set, and the broker has it", async (open) => 
   await press(page, "Change the policy");
   await submit(page, "Save", { Type: "CUSTOMIZED", "Waits in ms": "1000, 60000" });
   await sees(page, "A list of waits: 1 s, 1 min");
+});
+
+journey("queues that stand still lead to the messages that block them", async (open) => {
+  await jammed.join("jam", "10.0.0.7@jam", "Jammed", "*", [0, 1]);
+  const page = await open(server);
+  await sees(card(page, "Needs attention"), "broker-a/Jammed/0@1");
+  await follow(card(page, "Needs attention"), "jam");
+  const why = card(page, "Why it lags");
+  await sees(why, "2 queues have stood");
+  await sees(why, "the group never gets the messages that it skips");
+  assert.doesNotMatch(await why.innerText(), /orderly/);
+  await inspectInAllLooks(page, "stuck");
+  await follow(why, "broker-a/Jammed/1@3");
+  await sees(page, "message 7");
+  await row(page, "jam", "It is number 1 of those that wait in its queue.").waitFor();
 });
 
 journey("row 31: a running consumer gets the messages again", async (open) => {

@@ -1,6 +1,6 @@
 // What holds for all pages: screen readers, themes, small screens, the keyboard, languages.
 import assert from "node:assert/strict";
-import { dialog, fill, journey, press, row, sees, visit } from "./browser.js";
+import { dialog, fill, follow, journey, press, row, sees, visit } from "./browser.js";
 import { inspect, LOOKS } from "./inspection.js";
 import { openShop } from "./shop.js";
 
@@ -125,6 +125,50 @@ journey("row 50: a Chinese browser gets Chinese, and can choose English", async 
   await press(page, "选项");
   await fill(dialog(page), { 语言: "en" });
   await sees(page, "Why it lags");
+});
+
+journey("row 50: errors and the sentences of answers are Chinese, too", async (open) => {
+  const page = await open(server, "topics/Ordres", { locale: "zh-CN" });
+  await sees(page.getByRole("alert"), "主题 Ordres 不存在");
+  await sees(page.getByRole("alert"), "请在主题列表中查找。");
+  await visit(page, "topics/Orders/messages?by=sql&filter=price%3E");
+  await sees(page.getByRole("alert"), "第 7 个字符处: 条件不完整，缺少属性、数字或文本");
+  await visit(page, "messages?q=Orders/0@999");
+  await sees(page, /中没有消息 999.*其中有 0 到 99。/);
+  await visit(page, "messages/broker-a/Orders/1/0");
+  await sees(page, "该组的位点 100 已越过它。");
+  assert.deepEqual(await inspect(page, "message-chinese"), []);
+  await visit(page, "brokers/broker-a/status?q=保留");
+  await sees(page, "消息保留的小时数");
+  await visit(page, "settings?q=flushIntervalCommitLog");
+  await fill(page, { flushIntervalCommitLog: "Sent by me" });
+  await page.locator(".pending .primary").click();
+  await dialog(page).locator(".primary").click();
+  await sees(dialog(page).getByRole("alert"), "flushIntervalCommitLog=Sent by me: 不是整数");
+});
+
+journey("row 54: a page turns pale only when the next one is slow", async (open) => {
+  const page = await open(server, "groups");
+  await page.clock.install();
+  await page.clock.pauseAt(Date.now() + 60_000);
+  const look = () =>
+    page.evaluate(() => [
+      getComputedStyle(document.querySelector("main")).opacity,
+      document.getAnimations().length,
+    ]);
+  let release;
+  const released = new Promise((done) => (release = done));
+  await page.route("**/api/v1/groups/billing", (request) =>
+    released.then(() => request.continue()),
+  );
+  await follow(page, "billing");
+  await page.locator("main[aria-busy]").waitFor();
+  assert.deepEqual(await look(), ["1", 0]);
+  await page.clock.runFor(400);
+  assert.deepEqual(await look(), ["0.6", 0]);
+  release();
+  await sees(page, "Why it lags");
+  assert.deepEqual(await look(), ["1", 0]);
 });
 
 journey("row 53: times are local, UTC or relative", async (open) => {

@@ -62,4 +62,39 @@ for (let round = 0; round < ROUNDS; ++round) {
   }
 }
 for (const [route, all] of times) print(`#/${route}`, all);
+
+// From `act` on the list of topics to the frame that has the topic.
+async function timeOfList(act, value, name) {
+  await page.waitForTimeout(100);
+  return page.evaluate(
+    async ([act, value, name]) => {
+      const begin = performance.now();
+      if (act === "scroll") document.querySelector(".long").scrollTop = value;
+      else
+        Object.assign(document.querySelector("[type=search]"), { value }).dispatchEvent(
+          new Event("input"),
+        );
+      let end;
+      do end = await shown();
+      while (!document.querySelector(`main a[href$="/${name}"]`));
+      return end - begin;
+    },
+    [act, value, name],
+  );
+}
+
+await page.goto(`${url}#/topics`);
+await page.locator(".long").waitFor();
+const { total } = await (await fetch(`${url}api/v1/topics`)).json();
+const [jumps, filters] = [[], []];
+const nameAt = async (row) =>
+  (await (await fetch(`${url}api/v1/topics?sort=name&offset=${row}`)).json()).items[0].name;
+const rows = Array.from({ length: ROUNDS }, (_, i) => Math.floor((total * (i + 1)) / (ROUNDS + 1)));
+for (const row of rows) jumps.push(await timeOfList("scroll", row * 32, await nameAt(row)));
+for (const row of rows) {
+  const name = await nameAt(row);
+  filters.push(await timeOfList("filter", name.slice(0, -2), `${name.slice(0, -2)}00`));
+}
+print("a jump in the list of topics", jumps);
+print("a change of its filter", filters);
 await browser.close();

@@ -30,6 +30,7 @@ journey(
     assert.equal(await page.getByRole("button", { name: "Make it the master" }).count(), 0);
     await visit(page, "brokers");
     await sees(card(page, "Map"), "1 of 1 replicas in sync");
+    await sees(card(page, "Map").locator(".edge"), "Behind 0 B");
     await visit(page, `brokers/${master.address}`);
     await card(page, `Behind: ${slave.address}`).locator("svg").waitFor();
     await inspectInAllLooks(page, "replication");

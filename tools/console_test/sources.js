@@ -11,10 +11,8 @@ export const files = readdirSync(PAGES, { recursive: true, withFileTypes: true }
 
 export const isOfRuns = (file) => /^\/(run\/|pages\/run)/.test(file.slice(PAGES.length));
 
-// What a browser fetches before it shows the first page: main.js with all that it imports, and
-// Chinese.
-export function firstLoad() {
-  const names = ["index.html", "console.css", "icon.svg", "zh.js", "zh_findings.js", "main.js"];
+// The modules with all that they import.
+export function withImports(...names) {
   const found = new Set(names.map((name) => join(PAGES, name)));
   for (const file of found) {
     for (const [, name] of readFileSync(file, "utf8").matchAll(/^import [^;]*"([^"]+)";/gm))
@@ -22,6 +20,19 @@ export function firstLoad() {
   }
   return [...found];
 }
+
+// What a Chinese browser fetches before it shows its first page, if that is pages/NAME.js.
+export const firstLoad = (name) =>
+  withImports(
+    "index.html",
+    "console.css",
+    "icon.svg",
+    "main.js",
+    `pages/${name}.js`,
+    "zh.js",
+    "zh_findings.js",
+    "zh_answers.js",
+  );
 
 // t`Reset ${group}` gives "Reset {0}". A value in a text must not have a template of its own.
 export function texts(some = files) {

@@ -1,12 +1,16 @@
 // What can be told of the pages without a browser.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { files, firstLoad, isOfRuns, PAGES, texts } from "./sources.js";
+import { files, firstLoad, isOfRuns, PAGES, texts, withImports } from "./sources.js";
 
 for (const [what, some, most] of [
-  ["the first load", firstLoad(), 60_000],
+  ...["overview", "brokers", "topics", "group", "messages"].map((name) => [
+    `the first load of ${name}`,
+    firstLoad(name),
+    60_000,
+  ]),
   ["all pages", files, 250_000],
 ]) {
   test(`row 54: ${what}, each file gzipped by itself, has ${most} bytes at most`, (t) => {
@@ -16,21 +20,82 @@ for (const [what, some, most] of [
   });
 }
 
+test("index.html names all that main.js imports, and nothing else", () => {
+  const named = readFileSync(`${PAGES}/index.html`, "utf8").matchAll(/"([^"]+\.js)"/g);
+  assert.deepEqual(
+    [...named].map(([, name]) => `${PAGES}/${name}`).sort(),
+    withImports("main.js").sort(),
+  );
+});
+
 const read = async (name) =>
   (await import(`data:text/javascript;base64,${readFileSync(`${PAGES}/${name}`, "base64")}`))
     .default;
 
-test("row 50: Chinese has each sentence of a finding, and no other", async () => {
-  const code = readFileSync(`${PAGES}/../findings.cc`, "utf8")
-    .replace(/^\s*\/\/.*/gm, "")
+const withoutValues = (text) => text.replace(/({[^}]*})+/g, "{}");
+
+// The string literals of a file below src/console, but those of log lines.
+function literalsOf(name) {
+  const code = readFileSync(`${PAGES}/../${name}`, "utf8")
+    .replace(/^\s*\/\/.*|'"'|RMQ_LOG\([^;]*;/gm, "")
     .replace(/"\s*\n\s*"/g, "");
-  const sentences = (all) =>
-    [...new Set(all)]
-      .filter((text) => text.endsWith("."))
-      .map((text) => text.replace(/({[^}]*})+/g, "{}"))
-      .sort();
-  const literals = [...code.matchAll(/"((?:\\.|[^"\\])*)"/g)].map(([, text]) => text);
-  assert.deepEqual(sentences(Object.keys(await read("zh_findings.js"))), sentences(literals));
+  return [...code.matchAll(/"((?:\\.|[^"\\])*)"/g)].map(([, text]) =>
+    withoutValues(text.replaceAll('\\"', '"')),
+  );
+}
+
+test("row 50: Chinese has each sentence of a finding, and no other", async () => {
+  const sentences = (all) => [...new Set(all)].filter((text) => text.endsWith(".")).sort();
+  assert.deepEqual(
+    sentences(Object.keys(await read("zh_findings.js")).map(withoutValues)),
+    sentences(literalsOf("findings.cc")),
+  );
+});
+
+test("row 50: Chinese has each sentence of the API's answers, and none that is gone", async () => {
+  const answering = readdirSync(`${PAGES}/..`).filter((name) =>
+    /^(api_.*|access|alerts|browser|call|console|input|messages|model|poller|recordings|status_keys|webhook)\.cc$/.test(
+      name,
+    ),
+  );
+  const passedOn = [
+    "config/schema",
+    "config/settings",
+    "wire/name_rules",
+    "client/admin_call",
+    "filter/sql_parser",
+    "filter/sql_token",
+    "filter/tag_expression",
+  ];
+  // Errors of the start, names of a record's fields, and headers.
+  const notShown =
+    /--add-user|holds no hash|list of rules|IPv6|'self'|HttpOnly|filename=|^read the|^console:|^ /;
+  const formats = Object.keys(await read("zh_answers.js")).map(withoutValues);
+  const own = answering.flatMap(literalsOf);
+  const isKnown = (text) =>
+    formats.includes(text) ||
+    formats.includes(`{} ${text}`) ||
+    formats.includes(text.split(": ")[0]);
+  const isSentence = (text) => /(\b[a-z']+\b.*){3}|^[A-Z].* .*\.$/i.test(text) && / /.test(text);
+  assert.deepEqual(
+    own.filter((text) => isSentence(text) && !notShown.test(text) && !isKnown(text)),
+    [],
+  );
+  const all = [...own, ...passedOn.flatMap((name) => literalsOf(`../${name}.cc`))];
+  // Some are a format with a value filled in.
+  const literals = new Set(all);
+  const fits = (format, text) => {
+    const [before, after] = text.split(/{}(.*)/);
+    const value = format.slice(before.length, format.length - after?.length);
+    return (
+      text.includes(format.replace(/^{} /, "")) ||
+      (before && literals.has(value) && before + value + after === format)
+    );
+  };
+  assert.deepEqual(
+    formats.filter((format) => !all.some((text) => fits(format, text))),
+    [],
+  );
 });
 
 test("row 50: Chinese has each text with its values, and no other", async () => {

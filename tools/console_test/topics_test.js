@@ -16,6 +16,7 @@ import {
   tile,
   visit,
 } from "./browser.js";
+import { inspectInAllLooks } from "./inspection.js";
 import { openShop } from "./shop.js";
 
 const { client, server, topicWith } = await openShop(2);
@@ -176,17 +177,72 @@ journey(
   },
 );
 
-journey("row 12: of 10,000 topics one page is shown, and the filter finds any", async (open) => {
-  await client.createTopics(Array.from({ length: 10_000 }, (_, i) => `bulk-${i}`));
-  const page = await open(server, "topics?q=bulk-");
-  await sees(page, "1–50 of 10,000");
+const bulk = (i) => `bulk-${`${i}`.padStart(4, "0")}`;
+let made;
+async function openBulk(open, query = "") {
+  await (made ??= client.createTopics(Array.from({ length: 10_000 }, (_, i) => bulk(i))));
+  const page = await open(server, `topics?q=bulk-${query}`);
+  await sees(page, "of 10,000");
+  return page;
+}
+
+// Waits until the topic is not only in the document, but on the screen and uncovered.
+const showsTopic = (page, name) =>
+  page.waitForFunction(
+    (wanted) =>
+      [...document.querySelectorAll("tbody a")].some((link) => {
+        const { x, y, height } = link.getBoundingClientRect();
+        return link.text === wanted && document.elementFromPoint(x + 2, y + height / 2) === link;
+      }),
+    name,
+  );
+
+journey("row 12: 10,000 topics scroll as one list, of which few rows are drawn", async (open) => {
+  const page = await openBulk(open);
+  await row(page, bulk(3)).hover();
+  await page.mouse.wheel(0, 5000 * 32);
+  await showsTopic(page, bulk(5000));
+  await sees(page, "5,001–5,019 of 10,000");
+  assert.ok((await page.locator("tbody tr").count()) < 50);
+  assert.equal(await page.getByRole("table").getAttribute("aria-rowcount"), "10001");
+  assert.equal(await row(page, bulk(5000)).getAttribute("aria-rowindex"), "5002");
+  await inspectInAllLooks(page, "long_list");
+  await page.waitForURL(/offset=5000/);
+  await follow(page, bulk(5007));
+  await page.getByRole("heading", { name: bulk(5007) }).waitFor();
+  await page.goBack();
+  await showsTopic(page, bulk(5000));
   await follow(page, "Next");
-  await sees(page, "51–100 of 10,000");
-  assert.equal(await page.locator("tbody tr").count(), 50);
-  await page.getByRole("searchbox").fill("BULK-9999");
-  await row(page, "bulk-9999").waitFor();
+  await showsTopic(page, bulk(5037));
+
+  await page.getByRole("searchbox").fill("BULK-99");
+  await showsTopic(page, bulk(9900));
   await page.getByRole("searchbox").fill("DLQ");
   await sees(page, "Nothing matches.");
   await fill(page, { Show: "dlq" });
   await row(page, "%DLQ%billing").waitFor();
+  await visit(page, "topics?q=bulk-&offset=20000");
+  await showsTopic(page, bulk(9999));
 });
+
+journey(
+  "row 12: the keyboard goes through 10,000 topics, row by row or to the end",
+  async (open) => {
+    const page = await openBulk(open, "&offset=30");
+    const hasFocus = (name) => page.locator(`a:focus:text-is("${name}")`).waitFor();
+    for (let i = 30; i < 90; ++i) {
+      await row(page, bulk(i)).waitFor();
+      await page.keyboard.press(i < 60 ? "j" : "Tab");
+      await hasFocus(bulk(i));
+    }
+    await showsTopic(page, bulk(89));
+    await page.keyboard.press("End");
+    await showsTopic(page, bulk(9999));
+    await sees(page, "9,982–10,000 of 10,000");
+    await page.locator(".long:focus").waitFor();
+    await page.keyboard.press("j");
+    await hasFocus(bulk(9981));
+    await page.keyboard.press("Home");
+    await showsTopic(page, bulk(0));
+  },
+);

@@ -17,47 +17,67 @@ import { keyTable, listenToKeys } from "./components/keys.js";
 import { failure } from "./components/notices.js";
 import { openPalette } from "./components/palette.js";
 import { badge, button, navigation } from "./components/parts.js";
-import { openAtViolation, slider } from "./components/slider.js";
 import { h, render } from "./dom.js";
-import { broker, brokers } from "./pages/brokers.js";
-import { group } from "./pages/group.js";
-import { editGroup, groups } from "./pages/groups.js";
-import { login } from "./pages/login.js";
-import { messages } from "./pages/messages.js";
-import { applyTheme, openOptions } from "./pages/options.js";
 import { overview } from "./pages/overview.js";
-import { editTopic, sendMessage } from "./pages/topic_forms.js";
-import { topic, topics } from "./pages/topics.js";
+import { applyTheme } from "./preferences.js";
 import { go, href, route } from "./router.js";
 import { language, learn, t } from "./words.js";
 
+// Calls a function of a module, which is loaded for that if it has to be.
+const lazy =
+  (file, name) =>
+  async (...values) =>
+    (await import(`./${file}.js`))[name](...values);
+const pageOf = (name, file = name) => lazy(`pages/${file}`, name);
+
 async function run(place) {
   await learn("./zh_run.js");
-  return (await import("./pages/run.js")).run(place);
+  return pageOf("run")(place);
 }
-const message = async (place) => (await import("./pages/message.js")).message(place);
 
-const settings = async () => (await import("./pages/settings.js")).settings();
-const alerts = async () => (await import("./pages/alerts.js")).alerts();
-const audit = async () => (await import("./pages/audit.js")).audit();
+// These are loaded once the first page is on the screen, so that a change of page waits for data alone.
+const NEXT_PAGES = ["brokers", "topics", "group", "messages", "message", "settings", "options"];
+const loadNextPages = () =>
+  Promise.allSettled(NEXT_PAGES.map((file) => import(`./pages/${file}.js`)));
 
 // `key` follows "g". A recording lacks what is `live`, a cluster what is `recorded`.
 const SECTIONS = [
   { name: "", title: t`Overview`, key: "o", all: overview },
-  { name: "brokers", title: t`Brokers`, key: "b", all: brokers, one: broker },
-  { name: "topics", title: t`Topics`, key: "t", all: topics, one: topic },
-  { name: "groups", title: t`Groups`, key: "g", all: groups, one: group },
+  {
+    name: "brokers",
+    title: t`Brokers`,
+    key: "b",
+    all: pageOf("brokers"),
+    one: pageOf("broker", "brokers"),
+  },
+  {
+    name: "topics",
+    title: t`Topics`,
+    key: "t",
+    all: pageOf("topics"),
+    one: pageOf("topic", "topics"),
+  },
+  { name: "groups", title: t`Groups`, key: "g", all: pageOf("groups"), one: pageOf("group") },
   { name: "run", title: t`Run`, key: "r", all: run, recorded: true },
-  { name: "messages", title: t`Messages`, key: "m", all: messages, one: message, live: true },
-  { name: "alerts", title: t`Alerts`, key: "l", all: alerts, live: true },
-  { name: "settings", title: t`Settings`, key: "s", all: settings, live: true },
-  { name: "audit", title: t`Audit`, key: "a", all: audit, live: true },
+  {
+    name: "messages",
+    title: t`Messages`,
+    key: "m",
+    all: pageOf("messages"),
+    one: pageOf("message"),
+    live: true,
+  },
+  { name: "alerts", title: t`Alerts`, key: "l", all: pageOf("alerts"), live: true },
+  { name: "settings", title: t`Settings`, key: "s", all: pageOf("settings"), live: true },
+  { name: "audit", title: t`Audit`, key: "a", all: pageOf("audit"), live: true },
 ];
 const sections = () =>
   SECTIONS.filter(({ live, recorded }) => !(session.recording ? live : recorded));
 const find = (selector) => document.querySelector(selector);
 
 let stream;
+let listeningAs;
+let paling;
 let offline = false;
 let shown = { number: 0 };
 let drawings = 0;
@@ -65,6 +85,7 @@ let drawings = 0;
 // A hidden tab lets go of its stream: browsers allow six connections to a server.
 function listen() {
   stream?.close();
+  listeningAs = session.role;
   stream =
     session.role && !session.recording && !document.hidden
       ? new EventSource(url(["stream"]))
@@ -84,12 +105,10 @@ function listen() {
 }
 
 async function content(place) {
-  const { role } = session;
   Object.assign(session, await ask(["session"]));
   settleCluster();
-  if (role !== session.role) listen();
-  if (!session.role) return login();
-  if (session.recording && !location.hash) await openAtViolation();
+  if (!session.role) return pageOf("login")();
+  if (session.recording && !location.hash) await lazy("components/slider", "openAtViolation")();
   const section = SECTIONS.find(({ name }) => name === place.path[0]);
   if (!section) throw { cause: t`There is no such page.` };
   return ((place.path[1] && section.one) || section.all)(place);
@@ -119,30 +138,45 @@ const header = (open, recording) =>
       !mayChange() && !session.recording && badge(t`Read-only`),
       button([t`Go to`, " ", h("kbd", "Ctrl K")], palette),
     ],
-    button(t`Options`, () => openOptions(help)),
+    button(t`Options`, () => lazy("pages/options", "openOptions")(help)),
     session.role &&
       session.login !== "none" &&
       button(t`Log out`, () => change("DELETE", ["session"])),
     recording,
   );
 
+// A page turns pale only if the next one is slow, and by a timer: with a delayed transition the
+// browser would paint the old page once more at each change.
+function markBusy(isBusy) {
+  const main = find("main");
+  if (!main || isBusy === main.hasAttribute("aria-busy")) return;
+  main.ariaBusy = isBusy ? "true" : null;
+  main.classList.remove("outdated");
+  clearTimeout(paling);
+  if (isBusy) paling = setTimeout(() => main.classList.add("outdated"), 300);
+}
+
 async function draw() {
   const [number, { hash }, place] = [++drawings, location, route()];
   const page = place.path.slice(0, 2).join();
-  if (hash !== shown.hash) find("main")?.setAttribute("aria-busy", true);
+  if (hash !== shown.hash) markBusy(true);
   const view = await content(place).catch((error) => {
     if (error.code === "login_required" && session.role) renewAll();
     return error.code === "offline" && hash === shown.hash
       ? shown.view
       : [h("h1", t`This page can't be shown`), failure(error)];
   });
-  const recording = session.recording && session.role && (await slider().catch(failure));
+  const recording =
+    session.recording &&
+    session.role &&
+    (await lazy("components/slider", "slider")().catch(failure));
   if (hash !== location.hash || number < shown.number) return;
   render(find("#app"), [
     header(place.path[0], recording),
     h("main", { tabindex: -1 }, h(".stack", { key: page }, view)),
   ]);
-  find("main").removeAttribute("aria-busy");
+  markBusy(false);
+  if (session.role !== listeningAs) listen();
   document.title = `${find("h1").textContent} · ${cluster() ?? "RocketMQ"}`;
   if (shown.number && page !== shown.page) {
     (find("main [autofocus]") ?? find("main")).focus();
@@ -154,9 +188,9 @@ async function draw() {
 function palette() {
   const pages = sections().map(({ name, title }) => [title, () => go([name])]);
   const actions = [
-    [t`New topic`, editTopic],
-    [t`New group`, editGroup],
-    [t`Send a message`, sendMessage],
+    [t`New topic`, lazy("pages/topic_forms", "editTopic")],
+    [t`New group`, lazy("pages/groups", "editGroup")],
+    [t`Send a message`, lazy("pages/topic_forms", "sendMessage")],
   ];
   if (session.role) openPalette([...pages, ...(mayChange() ? actions : [])]);
 }
@@ -168,7 +202,11 @@ function step(by) {
   const now = links.findIndex((link) =>
     link.closest("tr, .notice").contains(document.activeElement),
   );
-  links[Math.max(0, now + by)]?.focus();
+  // A long list has rows above its view, and its head covers one more.
+  const isInView = (link) =>
+    link.getBoundingClientRect().top >=
+    (link.closest(".long")?.querySelector("th").getBoundingClientRect().bottom ?? -Infinity);
+  (now < 0 ? links.find(isInView) : links[Math.max(0, now + by)])?.focus();
 }
 
 const help = () => dialog(t`Shortcuts`, () => keyTable(KEYS));
@@ -191,4 +229,4 @@ listenToKeys(KEYS);
 addEventListener("redraw", draw);
 addEventListener("hashchange", () => (closeDialog(), leavePage()));
 document.addEventListener("visibilitychange", listen);
-draw();
+draw().then(() => requestAnimationFrame(() => setTimeout(loadNextPages)));

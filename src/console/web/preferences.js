@@ -15,3 +15,5 @@ export function prefer(name, value) {
     // The browser forbids storage.
   }
 }
+
+export const applyTheme = () => (document.documentElement.dataset.theme = preference("theme"));

@@ -4,17 +4,21 @@ import { preference } from "./preferences.js";
 export const language =
   preference("language") || (navigator.language.startsWith("zh") ? "zh" : "en");
 const translations = {};
+const read = async (file) => (language === "zh" ? (await import(file)).default : {});
 
 // Adds the texts of a file, before the modules that have them are loaded.
-export const learn = async (file) =>
-  language === "zh" && Object.assign(translations, (await import(file)).default);
+export const learn = async (file) => Object.assign(translations, await read(file));
 
-await learn("./zh.js");
-const findings = language === "zh" ? (await import("./zh_findings.js")).default : {};
+const formatsOf = (texts) =>
+  Object.entries(texts).map(([format, translation]) => [format.split(/{\d}/), translation]);
+const [findings, answers] = await Promise.all([
+  read("./zh_findings.js").then(formatsOf),
+  read("./zh_answers.js").then(formatsOf),
+  learn("./zh.js"),
+]);
 
-// What stands in `text` for each {n} of `format`; nothing if it has another form.
-function valuesIn(text, format) {
-  const [first, ...others] = format.split(/{\d}/);
+// What stands in `text` between the parts of a format; nothing if it has another form.
+function valuesIn(text, [first, ...others]) {
   if (!others.length) return text === first && [];
   const last = others.pop();
   if (!text.startsWith(first) || !text.endsWith(last)) return;
@@ -29,16 +33,36 @@ function valuesIn(text, format) {
   return [...values, rest];
 }
 
+const filled = (format, valueOf) => format.replace(/{(\d)}/g, (_, i) => valueOf(i));
+
 // The text or the remedy of a finding, which the Console sends in English, in the user's language.
 export function inWords(text, depth = 0) {
-  for (const [format, translation] of text && depth < 2 ? Object.entries(findings) : []) {
-    const values = valuesIn(text, format);
-    if (values) return translation.replace(/{(\d)}/g, (_, i) => inWords(values[i], depth + 1));
+  for (const [parts, translation] of text && depth < 2 ? findings : []) {
+    const values = valuesIn(text, parts);
+    if (values) return filled(translation, (i) => inWords(values[i], depth + 1));
   }
   return text;
 }
 
+const JOINT = /[:.;] /;
+
+// Any other sentence of an answer in the user's language. One that is not known as a whole is
+// translated clause by clause, since errors are passed on as "context: cause". Values and clauses
+// that are not known stay as they are.
+export function told(text) {
+  if (!text || !answers.length) return text;
+  for (const [parts, translation] of answers) {
+    const values = valuesIn(text, parts);
+    if (values && !values.some((value) => JOINT.test(value)))
+      return filled(translation, (i) => values[i]);
+  }
+  const at = text.search(JOINT);
+  return at < 0
+    ? text
+    : told(text.slice(0, at)) + text.slice(at, at + 2) + told(text.slice(at + 2));
+}
+
 export function t(parts, ...values) {
   const key = parts.reduce((text, part, i) => `${text}{${i - 1}}${part}`);
-  return (translations[key] ?? key).replace(/{(\d)}/g, (_, i) => values[i]);
+  return filled(translations[key] ?? key, (i) => values[i]);
 }

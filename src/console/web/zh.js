@@ -37,6 +37,7 @@ export default {
   Before: "之前",
   "Begin of the log": "日志起点",
   Behind: "落后",
+  "Blocked by:": "阻塞的消息：",
   Body: "消息体",
   Broker: "Broker",
   Brokers: "Broker",

@@ -1,7 +1,7 @@
 // Dialogs that change something.
 import { change, curl, mayAdminister, mayChange } from "../api.js";
 import { h } from "../dom.js";
-import { t } from "../words.js";
+import { t, told } from "../words.js";
 import { closeDialog, dialog } from "./dialog.js";
 import { failure, notice, say } from "./notices.js";
 import { button, select } from "./parts.js";
@@ -38,7 +38,7 @@ const results = (answer) =>
     notice(
       row.ok ? "ok" : "error",
       [h("b", row.server ?? row.place), " ", h("span.dim", row.address)],
-      row.note,
+      told(row.note),
     ),
   );
 

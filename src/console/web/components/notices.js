@@ -1,6 +1,6 @@
 // What is wrong, in words: the cause, and below it the remedy.
 import { h } from "../dom.js";
-import { inWords, t } from "../words.js";
+import { inWords, t, told } from "../words.js";
 
 export const TONES = { ok: "good", info: "info", warning: "warn", error: "bad" };
 export const LEVELS = { ok: t`OK`, info: t`Note`, warning: t`Warning`, error: t`Error` };
@@ -17,8 +17,8 @@ export function failure(error) {
   if (error instanceof Error) reportError(error); // A mistake of the page's own.
   return notice(
     "error",
-    [error.cause ?? `${error}`, " ", h("code.dim", error.code)],
-    error.remedy,
+    [told(error.cause) ?? `${error}`, " ", h("code.dim", error.code)],
+    told(error.remedy),
     { role: "alert" },
   );
 }
@@ -30,13 +30,15 @@ export const missing = (answer) =>
   notice(
     "warning",
     t`Incomplete: not all servers have answered.`,
-    answer.missing.map(({ server, address, why }) => `${server} (${address}): ${why}`).join("; "),
+    answer.missing
+      .map(({ server, address, why }) => `${server} (${address}): ${told(why)}`)
+      .join("; "),
   );
 
 // A field of the API's that may be unknown, with the reason.
 export const known = (row, field, format) =>
   row.unknown?.[field]
-    ? h("abbr.dim", { title: row.unknown[field] }, t`unknown`)
+    ? h("abbr.dim", { title: told(row.unknown[field]) }, t`unknown`)
     : format(row[field]);
 
 let saidUntil;

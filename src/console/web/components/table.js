@@ -26,6 +26,20 @@ function head([title, , look, field], sort) {
   );
 }
 
+export const headRow = (columns, sort, attributes) =>
+  h(
+    "tr",
+    { ...attributes },
+    columns.map((column) => head(column, sort)),
+  );
+
+export const bodyRow = (columns, row, attributes) =>
+  h(
+    "tr",
+    { key: row.place ?? row.clientId ?? row.address ?? row.name ?? row.key, ...attributes },
+    columns.map(([, cell, look]) => h("td", { class: look }, cell(row))),
+  );
+
 // With `sort`, the titles are links that change it in the address.
 export function table(label, rows, wanted, { sort, empty = t`None.` } = {}) {
   if (!rows.length) return h("p.dim", empty);
@@ -35,24 +49,28 @@ export function table(label, rows, wanted, { sort, empty = t`None.` } = {}) {
     { role: "group", "aria-label": label, tabindex: 0 },
     h(
       "table",
-      h(
-        "thead",
-        h(
-          "tr",
-          columns.map((column) => head(column, sort)),
-        ),
-      ),
+      h("thead", headRow(columns, sort)),
       h(
         "tbody",
-        rows.map((row) =>
-          h(
-            "tr",
-            { key: row.place ?? row.clientId ?? row.address ?? row.name ?? row.key },
-            columns.map(([, cell, look]) => h("td", { class: look }, cell(row))),
-          ),
-        ),
+        rows.map((row) => bodyRow(columns, row)),
       ),
     ),
+  );
+}
+
+// Says that `size` rows from `first` on are shown, and leads to those before and behind.
+export function pager(first, size, total) {
+  const end = Math.min(first + size, total);
+  const turn = (text, by) =>
+    h("a.button", { key: text, href: here({ offset: Math.max(0, first + by) || null }) }, text);
+  return (
+    total > 0 &&
+    h(
+      "p.row",
+      h("small.grow", t`${count(first + 1)}–${count(end)} of ${count(total)}`),
+      first > 0 && turn(t`Previous`, -size),
+      end < total && turn(t`Next`, size),
+    )
   );
 }
 
@@ -60,19 +78,10 @@ export function table(label, rows, wanted, { sort, empty = t`None.` } = {}) {
 export async function list(name, label, columns, defaultSort) {
   const { q, kind, sort = defaultSort, offset = 0 } = route().query;
   const answer = await get([name], { q, kind, sort, offset, limit: PAGE });
-  const end = +offset + answer.items.length;
-  const turn = (text, by) =>
-    h("a.button", { href: here({ offset: Math.max(0, +offset + by) || null }) }, text);
   const view = h(
     ".card",
     table(label, answer.items, columns, { sort, empty: q ? t`Nothing matches.` : t`None.` }),
-    answer.total > 0 &&
-      h(
-        "p.row",
-        h("small.grow", t`${+offset + 1}–${end} of ${count(answer.total)}`),
-        offset > 0 && turn(t`Previous`, -PAGE),
-        end < answer.total && turn(t`Next`, PAGE),
-      ),
+    pager(+offset, PAGE, answer.total),
   );
   return [answer, view];
 }

@@ -6,7 +6,7 @@ import { badge, card, filterBox, heading, link, spaced } from "../components/par
 import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, seconds, time } from "../format.js";
-import { inWords, t } from "../words.js";
+import { inWords, t, told } from "../words.js";
 
 const MEASURES = {
   error: t`An error is found`,
@@ -61,7 +61,7 @@ const COLUMNS = [
     "cut",
   ],
   [t`Since`, (row) => time(row.since)],
-  [t`Details`, (row) => inWords(row.text), "prose"],
+  [t`Details`, (row) => (row.code ? inWords : told)(row.text), "prose"],
 ];
 
 function delivery(webhook) {
@@ -75,7 +75,7 @@ function delivery(webhook) {
   return notice(
     why ? "error" : dropped ? "warning" : "ok",
     t`Webhook ${server}: ${count(delivered)} delivered, ${count(dropped)} lost.`,
-    why,
+    told(why),
   );
 }
 

@@ -7,7 +7,7 @@ import { list } from "../components/table.js";
 import { h } from "../dom.js";
 import { time } from "../format.js";
 import { route } from "../router.js";
-import { t } from "../words.js";
+import { t, told } from "../words.js";
 import { confirmation } from "./settings.js";
 
 const json = (value) => value != null && h("code", JSON.stringify(value));
@@ -59,14 +59,14 @@ const COLUMNS = [
         (!session.clusters.length || row.cluster === cluster()) &&
         Object.keys(row.before ?? {}).length > 0 &&
         adminAction(t`Undo`, () => undo(row)),
-      h("small", row.note),
+      h("small", told(row.note)),
     ],
     "prose",
   ],
 ];
 
 const save = async () =>
-  (await import("./export.js")).exportAudit(route().query.q).catch(({ cause }) => say(cause));
+  (await import("./export.js")).exportAudit(route().query.q).catch(({ cause }) => say(told(cause)));
 
 export async function audit() {
   const [, view] = await list("audit", t`Audit`, COLUMNS);

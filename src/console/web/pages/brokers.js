@@ -1,6 +1,7 @@
 // The list of brokers, and one broker.
 import { ask, get, session } from "../api.js";
-import { bar, history, trafficCard } from "../components/chart.js";
+import { history, trafficCard } from "../components/chart.js";
+import { BROKER_COLUMNS, brokerBadge, CLIENT_COLUMNS } from "../components/columns.js";
 import { action, form } from "../components/form.js";
 import { finding, known, missing } from "../components/notices.js";
 import {
@@ -8,45 +9,21 @@ import {
   card,
   filterBox,
   heading,
-  link,
   matcher,
   spaced,
   tabs,
   tiles,
 } from "../components/parts.js";
-import { figure, list, plain, table } from "../components/table.js";
+import { list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
-import { bytes, count, percent, rate, time } from "../format.js";
+import { count, percent, rate, time } from "../format.js";
 import { href } from "../router.js";
-import { t } from "../words.js";
+import { t, told } from "../words.js";
 import { map } from "./map.js";
-
-const state = ({ up, writable }) =>
-  !up
-    ? badge(t`Down`, "bad")
-    : writable === false
-      ? badge(t`No writes`, "warn")
-      : badge(t`Up`, "good");
-const disk = (used) => [percent(used), bar(used, used > 0.85 ? "bad" : used > 0.75 && "warn")];
-
-const COLUMNS = [
-  [t`Broker`, (row) => link(row.name, ["brokers", row.address]), "", "name"],
-  [t`State`, state],
-  plain(t`Role`, "role"),
-  plain(t`Address`, "address"),
-  plain(t`Cluster`, "cluster"),
-  plain(t`Version`, "version"),
-  figure(t`In/s`, "inRate", rate),
-  figure(t`Out/s`, "outRate", rate),
-  figure(t`Behind`, "behindBytes", bytes),
-  figure(t`Disk`, "diskUsed", disk),
-];
-
-export const brokerTable = (rows) => table(t`Brokers`, rows, COLUMNS);
 
 export async function brokers() {
   const [[answer, view], drawn] = await Promise.all([
-    list("brokers", t`Brokers`, COLUMNS, "name"),
+    list("brokers", t`Brokers`, BROKER_COLUMNS, "name"),
     map(),
   ]);
   return [heading(t`Brokers`, "", filterBox(t`Filter`)), missing(answer), view, drawn];
@@ -61,11 +38,13 @@ function readable({ key, value }) {
 
 function status(rows) {
   const matches = matcher();
-  const found = rows.filter(({ key, section, meaning }) => matches(key, section, meaning));
+  const found = rows.filter(({ key, section, meaning }) =>
+    matches(key, told(section), told(meaning)),
+  );
   const columns = [
     [t`Key`, (row) => h("code", row.key)],
     [t`Value`, readable, "prose"],
-    [t`Meaning`, (row) => row.meaning, "prose dim"],
+    [t`Meaning`, (row) => told(row.meaning), "prose dim"],
   ];
   return [
     h("", filterBox(t`Filter`)),
@@ -74,9 +53,9 @@ function status(rows) {
       h(
         ".even",
         card(
-          name,
+          told(name),
           table(
-            name,
+            told(name),
             found.filter(({ section }) => section === name),
             columns,
           ),
@@ -85,11 +64,6 @@ function status(rows) {
     ),
   ];
 }
-
-export const CLIENT_COLUMNS = [
-  plain(t`Address`, "address"),
-  [t`Version`, (row) => `${row.language} ${row.version}`],
-];
 
 async function producers(address) {
   const { items } = await ask(["brokers", address, "producers"]);
@@ -123,7 +97,7 @@ export async function broker({ path: [, given] }) {
   return [
     heading(
       shown.name,
-      spaced([state(shown), badge(shown.role), badge(address)]),
+      spaced([brokerBadge(shown), badge(shown.role), badge(address)]),
       live && h("a.button", { href: href(["settings"], { server: address }) }, t`Settings`),
       shown.up && action(writesTitle(shown), () => switchWrites(shown)),
     ),

@@ -2,13 +2,12 @@
 import { ask, renewAll } from "../api.js";
 import { failure, missing } from "../components/notices.js";
 import { button, input, link, select, submitted, topicLink } from "../components/parts.js";
+import { pathOf } from "../components/places.js";
 import { plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { bytes, count, exactTime, isoTime, parseTime } from "../format.js";
 import { go, here, route } from "../router.js";
 import { t } from "../words.js";
-
-export const pathOf = (place) => ["messages", ...place.split("/").map(decodeURIComponent)];
 
 export const messageTable = (items, withTopic, more) =>
   table(

@@ -4,7 +4,7 @@ import { field, fields, form } from "../components/form.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { t } from "../words.js";
-import { pathOf } from "./browse.js";
+import { pathOf } from "../components/places.js";
 
 const MOST_BYTES = 256 << 20; // All of a file is in the browser's memory.
 

@@ -1,6 +1,13 @@
 // One ConsumerGroup. Why it lags comes first.
 import { ask, get, session } from "../api.js";
 import { bar, chart, history, spanChoice } from "../components/chart.js";
+import {
+  BROKER_COLUMN,
+  CLIENT_COLUMNS,
+  GROUP_COLUMNS,
+  levelBadge,
+  offsetLink,
+} from "../components/columns.js";
 import { action, adminAction, confirmDeletion } from "../components/form.js";
 import { failure, known, missing, notice } from "../components/notices.js";
 import {
@@ -15,16 +22,15 @@ import {
   toned,
   topicLink,
 } from "../components/parts.js";
+import { blockers } from "../components/places.js";
 import { figure, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, rate, seconds, time } from "../format.js";
 import { route } from "../router.js";
 import { inWords, t } from "../words.js";
-import { CLIENT_COLUMNS } from "./brokers.js";
 import { deadLetters } from "./dead_letters.js";
-import { editGroup, GROUP_COLUMNS, levelBadge } from "./groups.js";
+import { editGroup } from "./groups.js";
 import { resetOffsets } from "./reset.js";
-import { BROKER_COLUMN, offsetLink } from "./topics.js";
 
 const QUEUE_COLUMNS = [
   [t`Topic`, (row) => topicLink(row.topic)],
@@ -106,7 +112,7 @@ async function members({ name, memberList, consistent }) {
 }
 
 // A finding, with a link to where its remedy begins.
-function reason(name, { code, level, text, remedy }) {
+function reason(name, { code, level, text, remedy, places }) {
   const members = [t`Members`, ["groups", name, "members"]];
   const way = {
     subscriptions_differ: members,
@@ -119,7 +125,7 @@ function reason(name, { code, level, text, remedy }) {
   }[code];
   return notice(
     level,
-    inWords(text),
+    [inWords(text), blockers(places)],
     [inWords(remedy), " ", way && !session.recording && link(...way)],
     { key: code },
   );

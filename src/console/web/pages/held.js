@@ -3,7 +3,7 @@ import { action, form } from "../components/form.js";
 import { h } from "../dom.js";
 import { exactTime } from "../format.js";
 import { t } from "../words.js";
-import { pathOf } from "./browse.js";
+import { pathOf } from "../components/places.js";
 
 const order = (title, verb, { place }, text) =>
   action(title, () =>

@@ -10,37 +10,43 @@ const column = (boxes) => h(".boxes", boxes);
 const box = (tone, ...content) => h(".box", { class: tone }, content);
 
 // The boxes of a column are equally high, so a line's ends follow from their places in the lists.
-function lines(left, right, areJoined) {
-  const y = (i, all) => ((i + 0.5) / all.length) * 100;
-  const d = left.flatMap((from, i) =>
-    right.map((to, j) =>
-      areJoined(from, to)
-        ? `M0 ${y(i, left)}C50 ${y(i, left)} 50 ${y(j, right)} 100 ${y(j, right)}`
-        : "",
-    ),
-  );
-  return h(
+const middleOf = (i, all) => (i + 0.5) / all.length;
+
+// Each of `ends` is [left, right], as parts of the map's height.
+const lines = (ends) =>
+  h(
     "",
     h(
       "svg",
-      { viewBox: "0 0 100 100", preserveAspectRatio: "none", "aria-hidden": "true" },
-      h("path", { d: d.join("") }),
+      { viewBox: "0 0 2 1", preserveAspectRatio: "none", "aria-hidden": "true" },
+      h("path", { d: ends.map(([a, b]) => `M0 ${a}C1 ${a} 1 ${b} 2 ${b}`).join("") }),
     ),
   );
-}
 
-const member = ({ role, address, up, inRate, behindBytes }) =>
-  h(
-    "small",
+const leads = ({ role }) => role === "master" || role === "leader";
+
+// A replica hangs on a line that has its distance from the master.
+function member({ role, address, up, inRate, behindBytes }) {
+  const server = [
     role,
     " ",
     link(address, ["brokers", address]),
     " ",
-    !up
-      ? toned(t`Down`, "bad")
-      : behindBytes == null
-        ? `${t`In/s`} ${rate(inRate)}`
-        : `${t`Behind`} ${bytes(behindBytes)}`,
+    !up && toned(t`Down`, "bad"),
+  ];
+  if (leads({ role })) return h("small", server, up && `${t`In/s`} ${rate(inRate)}`);
+  return h(
+    "small.replica",
+    h("span.edge", `${t`Behind`} ${bytes(behindBytes)}`),
+    h("span", server),
+  );
+}
+
+const flow = (group, { broker, lag, outRate }) =>
+  h(
+    "small.edge",
+    h("span.unseen", `${broker} → ${group}: `),
+    `${t`Lag`} ${count(lag)} · ${t`Out/s`} ${rate(outRate)}`,
   );
 
 // What the master says of the others of its name.
@@ -56,12 +62,22 @@ function agreement(members) {
 }
 
 export async function map() {
-  const { nameServers, brokers, laggards } = await get(["overview"]);
-  const groups = await Promise.all(
-    laggards.map((row) => get(["groups", row.name]).catch(() => row)),
-  );
+  const { nameServers, brokers, laggards: groups } = await get(["overview"]);
   const names = [...new Set(brokers.map(({ name }) => name))];
   const named = (name) => brokers.filter((row) => row.name === name);
+  const registrations = nameServers.flatMap(({ up }, i) =>
+    names
+      .filter((name) => up && named(name).some((row) => row.up))
+      .map((name) => [middleOf(i, nameServers), middleOf(names.indexOf(name), names)]),
+  );
+  // The lines to a group share the height of its box, so that their figures never overlap.
+  const flows = groups.flatMap(({ byBroker }, i) =>
+    byBroker.map(({ broker }, k) => ({
+      from: middleOf(names.indexOf(broker), names),
+      through: (i + middleOf(k, byBroker)) / groups.length,
+      to: middleOf(i, groups),
+    })),
+  );
   return card(
     t`Map`,
     h(
@@ -78,20 +94,25 @@ export async function map() {
             ),
           ),
         ),
-        lines(nameServers, names, ({ up }, name) => up && named(name).some((row) => row.up)),
+        lines(registrations),
         column(
           names.map((name) =>
             box(
               named(name).every(({ up }) => up) ? "good" : "bad",
               h("b", name),
-              named(name).map(member),
+              named(name)
+                .toSorted((a, b) => leads(b) - leads(a))
+                .map(member),
               agreement(named(name)),
             ),
           ),
         ),
-        lines(names, groups, (name, { queueList }) =>
-          queueList?.some(({ broker }) => broker === name),
+        lines(flows.map(({ from, through }) => [from, through])),
+        h(
+          ".boxes.flows",
+          groups.map(({ name, byBroker }) => column(byBroker.map((each) => flow(name, each)))),
         ),
+        lines(flows.map(({ through, to }) => [through, to])),
         column(
           groups.map(({ name, level, lag, outRate }) =>
             box(

@@ -16,13 +16,14 @@ import {
   submitted,
   topicLink,
 } from "../components/parts.js";
+import { pathOf } from "../components/places.js";
 import { plain, table } from "../components/table.js";
 import { took, waterfall } from "../components/waterfall.js";
 import { h } from "../dom.js";
 import { exactTime } from "../format.js";
 import { amend, here, href } from "../router.js";
-import { t } from "../words.js";
-import { filterFields, filterOf, pathOf } from "./browse.js";
+import { t, told } from "../words.js";
+import { filterFields, filterOf } from "./browse.js";
 import { sendMessage } from "./topic_forms.js";
 
 const MEANINGS = {
@@ -106,7 +107,7 @@ function stepsOf({ events, spans }, own) {
         ms,
         who: group,
         whoLeadsTo: ofConsumer && href(["groups", group]),
-        text,
+        text: told(text),
         leadsTo: place && place !== own && href(pathOf(place)),
       },
       ...take((span) => isCopy && span.kind === "answer"),
@@ -140,7 +141,7 @@ function standings(groups, path) {
     [t`Group`, (row) => groupLink(row.group)],
     [t`State`, (row) => badge(...STATES[row.state])],
     [t`End to end`, ({ ms }) => took(ms), "number"],
-    plain(t`Details`, "text", "prose"),
+    [t`Details`, (row) => told(row.text), "prose"],
     [
       t`Actions`,
       ({ group }) =>
@@ -155,7 +156,7 @@ function standings(groups, path) {
 const explanation = ({ matches, expression, text, values }) =>
   notice(
     matches ? "ok" : "info",
-    [h("code", expression), " ", text],
+    [h("code", expression), " ", told(text)],
     values.map(({ name, value }) => `${name} = ${value}`).join(", "),
   );
 
@@ -202,7 +203,7 @@ export async function message({ path, query }) {
       : waterfall(shown.id, stepsOf(life, shown.place), {
           whoTitle: t`Group`,
           timeOf: exactTime,
-          below: !life.trace.found && notice("info", life.trace.why, life.trace.remedy),
+          below: !life.trace.found && notice("info", told(life.trace.why), told(life.trace.remedy)),
         }),
     h(
       ".columns",

@@ -1,6 +1,7 @@
 // One search box for all that names a message, and the messages that brokers hold back.
 import { ask, get, renewAll } from "../api.js";
 import { bar } from "../components/chart.js";
+import { TOPIC_COLUMNS } from "../components/columns.js";
 import { action } from "../components/form.js";
 import { failure, missing, notice } from "../components/notices.js";
 import {
@@ -16,10 +17,9 @@ import { figure, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, seconds } from "../format.js";
 import { go } from "../router.js";
-import { t } from "../words.js";
+import { t, told } from "../words.js";
 import { messageTable } from "./browse.js";
 import { sendMessage } from "./topic_forms.js";
-import { TOPIC_COLUMNS } from "./topics.js";
 
 function dueTimes(spans) {
   const most = Math.max(1, ...spans.map(({ waiting }) => waiting));
@@ -98,9 +98,9 @@ async function found({ q, topic }) {
     answer.items.length
       ? card(t`${answer.items.length} found by ${answer.as}`, [
           messageTable(answer.items, true),
-          answer.hint && notice("info", answer.hint),
+          answer.hint && notice("info", told(answer.hint)),
         ])
-      : notice("info", t`Nothing matches.`, answer.hint),
+      : notice("info", t`Nothing matches.`, told(answer.hint)),
   ];
 }
 

@@ -4,11 +4,9 @@ import { closeDialog, dialog } from "../components/dialog.js";
 import { field, fields } from "../components/form.js";
 import { button } from "../components/parts.js";
 import { h } from "../dom.js";
-import { prefer, preference } from "../preferences.js";
+import { applyTheme, prefer, preference } from "../preferences.js";
 import { redraw } from "../router.js";
 import { t } from "../words.js";
-
-export const applyTheme = () => (document.documentElement.dataset.theme = preference("theme"));
 
 function option(name, label, options) {
   const oninput = ({ target }) => {

@@ -1,23 +1,26 @@
 // The first page. What is wrong comes first.
 import { get, session } from "../api.js";
 import { chart, history, trafficCard } from "../components/chart.js";
+import { brokerTable, GROUP_COLUMNS, TOPIC_COLUMNS } from "../components/columns.js";
 import { missing, notice } from "../components/notices.js";
 import { badge, card, heading, link, spaced, tiles } from "../components/parts.js";
-import { latestEvents } from "../components/slider.js";
+import { blockers } from "../components/places.js";
 import { table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, rate } from "../format.js";
 import { inWords, t } from "../words.js";
-import { brokerTable } from "./brokers.js";
-import { GROUP_COLUMNS } from "./groups.js";
-import { TOPIC_COLUMNS } from "./topics.js";
 
 const FIRST_ALARMS = 6;
 
-const alarm = ({ level, kind, name, text, remedy, code }) =>
+const alarm = ({ level, kind, name, text, remedy, code, places }) =>
   notice(
     level,
-    [h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])), " · ", inWords(text)],
+    [
+      h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])),
+      " · ",
+      inWords(text),
+      blockers(places),
+    ],
     inWords(remedy),
     { key: name + code },
   );
@@ -45,7 +48,7 @@ export async function overview({ query }) {
     ),
     attention(state.alarms, query.all),
     missing(state),
-    session.recording && (await latestEvents()),
+    session.recording && (await (await import("../components/slider.js")).latestEvents()),
     tiles(
       [t`Brokers up`, `${up} / ${brokers.length}`],
       [t`Topics`, count(state.topics)],

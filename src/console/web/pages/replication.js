@@ -1,6 +1,7 @@
 // A broker among its replicas: who follows and how far behind, votes, and who has written the log.
 import { get } from "../api.js";
 import { chart, history } from "../components/chart.js";
+import { brokerTable } from "../components/columns.js";
 import { adminAction, field, form } from "../components/form.js";
 import { notice } from "../components/notices.js";
 import { badge, card, facts, link } from "../components/parts.js";
@@ -8,7 +9,6 @@ import { figure, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { bytes, count } from "../format.js";
 import { t } from "../words.js";
-import { brokerTable } from "./brokers.js";
 
 const REPLICA_COLUMNS = [
   plain(t`Address`, "address"),

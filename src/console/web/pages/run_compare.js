@@ -2,7 +2,7 @@
 import { url } from "../api.js";
 import { bar } from "../components/chart.js";
 import { notice, say } from "../components/notices.js";
-import { button, card, choice, facts, toned } from "../components/parts.js";
+import { button, choice, facts, toned } from "../components/parts.js";
 import { table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";

@@ -2,12 +2,12 @@
 import { ask, renewAll } from "../api.js";
 import { failure, notice } from "../components/notices.js";
 import { badge, button, card, input, link, submitted, tiles } from "../components/parts.js";
+import { pathOf } from "../components/places.js";
 import { figure, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { bytes, count, exactTime } from "../format.js";
 import { amend, here, route } from "../router.js";
 import { t } from "../words.js";
-import { pathOf } from "./browse.js";
 import { filterSteps } from "./filter_steps.js";
 
 const DIRECTORIES = { commitlog: "CommitLog", index: "IndexFile", consumequeue: "ConsumeQueue" };

@@ -1,23 +1,22 @@
 // The list of topics, and one topic.
 import { get, mayChange, session } from "../api.js";
-import { history, sparkline, trafficCard } from "../components/chart.js";
+import { history, trafficCard } from "../components/chart.js";
+import { BROKER_COLUMN, offsetLink, TOPIC_COLUMNS } from "../components/columns.js";
 import { action, adminAction, confirmDeletion } from "../components/form.js";
+import { longList } from "../components/long_list.js";
 import { finding, known, missing, notice } from "../components/notices.js";
 import {
   badge,
-  brokerLink,
   card,
   choice,
   filterBox,
   groupLink,
   heading,
-  link,
   spaced,
   tabs,
   tiles,
-  topicLink,
 } from "../components/parts.js";
-import { figure, list, plain, table } from "../components/table.js";
+import { figure, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, rate, seconds, time } from "../format.js";
 import { t } from "../words.js";
@@ -25,21 +24,8 @@ import { browse } from "./browse.js";
 import { tail } from "./tail.js";
 import { editTopic, sendMessage } from "./topic_forms.js";
 
-export const TOPIC_COLUMNS = {
-  name: [t`Topic`, (row) => topicLink(row.name), "cut", "name"],
-  type: plain(t`Type`, "type"),
-  perm: plain(t`Permission`, "perm"),
-  queues: figure(t`Queues`, "queues"),
-  groups: figure(t`Groups`, "groups"),
-  messages: figure(t`Stored`, "messages"),
-  inRate: figure(t`In/s`, "inRate", rate),
-  spark: [t`Trend`, (row) => sparkline(row.spark)],
-  retention: figure(t`Kept for`, "retentionHours", (hours) => seconds(hours * 3600)),
-  lastWrite: figure(t`Last write`, "lastWrite", time),
-};
-
 export async function topics() {
-  const [answer, view] = await list("topics", t`Topics`, Object.values(TOPIC_COLUMNS), "name");
+  const [answer, view] = await longList("topics", t`Topics`, Object.values(TOPIC_COLUMNS), "name");
   const kinds = Object.entries({
     normal: t`Normal`,
     retry: t`Retries`,
@@ -58,14 +44,6 @@ export async function topics() {
     view,
   ];
 }
-
-export const BROKER_COLUMN = [t`Broker`, (row) => brokerLink(row.broker)];
-
-// An offset that leads to the messages from there on.
-export const offsetLink = (topic, { broker, queue }, offset) =>
-  offset == null || session.recording
-    ? count(offset)
-    : link(count(offset), ["topics", topic, "messages"], { broker, queue, offset });
 
 const status = async ({ name, consumers, configs, queueList }) => [
   h(

@@ -4,7 +4,7 @@ import { card, link } from "../components/parts.js";
 import { figure, table } from "../components/table.js";
 import { exactTime } from "../format.js";
 import { t } from "../words.js";
-import { pathOf } from "./browse.js";
+import { pathOf } from "../components/places.js";
 import { checkColumn } from "./held.js";
 
 export async function transactions(address) {
