@@ -1,0 +1,57 @@
+// Opens the pages of Apache's dashboard in Chromium, for tools/interop/dashboard:
+// node apache_pages.js URL TOPIC GROUP. Prints a line of JSON for each: [name, [what is wrong…]].
+import { launch } from "./chromium.js";
+
+const [url, topic, group] = process.argv.slice(2);
+
+// Route, the text of a row, a button of that row, and a text that the page or dialog then has.
+const VIEWS = [
+  ["", "", "", "Broker TOP 10"],
+  ["ops", "", "", "127.0.0.1"],
+  ["cluster", "broker-a", "Status", "putTps"],
+  ["cluster", "broker-a", "Config", "flushDiskType"],
+  ["topic", topic, "Status", "broker-a"],
+  ["topic", topic, "Router", "broker-a"],
+  ["topic", topic, "Consumer Manage", group],
+  ["topic", topic, "Topic Config", "NORMAL"],
+  ["consumer", group, "CLIENT", topic],
+  ["consumer", group, "CONSUME DETAIL", topic],
+  ["consumer", group, "Config", "broker-a"],
+  ...["producer", "message", "dlqMessage", "messageTrace"].map((route) => [
+    route,
+    "",
+    "",
+    "Search",
+  ]),
+];
+
+const browser = await launch();
+for (const [route, name, button, text] of VIEWS) {
+  const page = await browser.newPage({ viewport: { width: 1600, height: 900 } });
+  const troubles = [];
+  page.setDefaultTimeout(60_000);
+  page.on("pageerror", (error) => troubles.push(error.message));
+  page.on("response", async (response) => {
+    const answer = await response.json().catch(() => null);
+    if (answer?.status) troubles.push(`${response.url()}: ${answer.errMsg ?? answer.error}`);
+  });
+  await page.route(
+    (target) => !target.href.startsWith(url),
+    (request) => request.abort(),
+  );
+  try {
+    await page.goto(`${url}#/${route}`);
+    if (button) {
+      const cell = page.getByRole("cell", { name, exact: true });
+      await page.locator("tr", { has: cell }).getByRole("button", { name: button }).click();
+    }
+    await (button ? page.getByRole("dialog") : page).getByText(text).first().waitFor();
+  } catch (error) {
+    troubles.push(error.message);
+  }
+  const title = `${route || "home"} ${button}`.trim();
+  if (process.env.PICTURES) await page.screenshot({ path: `${process.env.PICTURES}/${title}.png` });
+  console.log(JSON.stringify([title, troubles]));
+  await page.context().close();
+}
+await browser.close();
