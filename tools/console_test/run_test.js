@@ -110,8 +110,7 @@ journey("row 56: the lag at a time is what the log of events has", async (open) 
       text.match(/^UPDATE_CONSUMER_OFFSET (t0\S+) commitOffset=(\d+)/) ?? [];
     if (queue) committed.set(`${lanes[target].name.split("/")[0]}/${queue}`, +offset);
   }
-  // A broker that the group has not heard of yet has no lag of it.
-  const acked = before.filter(({ text }) => committed.has(text.match(/ acked at (\S+)/)?.[1]));
+  const acked = before.filter(({ text }) => / acked at [^/]+\/t0\b/.test(text));
   const lag = [...committed.values()].reduce((left, offset) => left - offset, acked.length);
   assert.ok(lag > 0);
   const page = await open(green, `groups/concurrent?at=${at}`);
