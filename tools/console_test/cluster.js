@@ -106,6 +106,9 @@ export class Cluster {
       storePathRootDir: join(this.directory, `store-${port}`),
       mappedFileSizeCommitLog: 64 << 20,
       traceTopicEnable: true,
+      // The clients of tests send no heartbeats, and a file may run for more than two minutes.
+      channelExpiredTimeout: 3_600_000,
+      serverChannelMaxIdleTimeSeconds: 3600,
       ...keys,
     });
     const broker = {
