@@ -144,7 +144,10 @@ void ReplicaScenario::Rot(int member, std::string_view body) {
 void ReplicaScenario::RotAt(int member, size_t at, char byte) {
   group_.Stop(member);
   ASSERT_TRUE(WaitUntil(ctx_, seconds(30), [&] { return !group_.Runs(member); }));
-  group_.machine(member).disk().Corrupt(kFirstLogFile, at, AsBytes(std::string_view(&byte, 1))).value();
+  group_.machine(member)
+      .disk()
+      .Corrupt(kFirstLogFile, at, AsBytes(std::string_view(&byte, 1)))
+      .value();
   group_.Start(member);
 }
 

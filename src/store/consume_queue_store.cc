@@ -110,9 +110,11 @@ Result<void> ConsumeQueueStore::Read(Context* ctx, const QueueRef& queue, QueueO
     if (!read.has_value()) {
       RMQ_REACHED("store: the units of a queue can't be read");
       NoteFailing(queue, number, read.error());
-      return Fail(WithContext(
-          std::move(read).error(),
-          fmt::format("{}/{}: read unit {}", QueuePath(*queue), FileName(number), from.value)));
+      // To a reader kNotFound means that there is no such message, and it would go on behind it.
+      const ErrorCode code = read.error().code();
+      return Fail(code == ErrorCode::kNotFound ? ErrorCode::kIoError : code,
+                  fmt::format("{}/{}: read unit {}: {}", QueuePath(*queue), FileName(number),
+                              from.value, read.error().message()));
     }
     for (size_t i = 0; i < raw.size(); i += kUnitSize) out.push_back(DecodeUnit(raw.data() + i));
     from = to;

@@ -68,6 +68,15 @@ SIM_TEST(QueueMender, MakesAFileAgainThatIsGoneOrShort) {
   }
 }
 
+// STORE-95: delays, timers and transactions pass over a unit that is not found.
+SIM_TEST(QueueMender, AUnitInAFileThatIsGoneIsNotTakenForAHole) {
+  LosingStore losing(ctx, sim);
+  ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
+  auto store = losing.Open(ctx);
+  EXPECT_EQ(store->UnitAt(ctx, "T", 0, QueueOffset{500}).error().code(), ErrorCode::kIoError);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 // STORE-94, STORE-95: the neighbours of each file are gone, too.
 SIM_TEST(QueueMender, MakesAllFilesOfAQueueAgainAndWritesOn) {
   LosingStore losing(ctx, sim);

@@ -21,8 +21,7 @@ bool IsOf(const ConsumeQueue& queue, const wire::StoredMessage& message) {
 }
 
 bool IsOfFailingFile(const Error& error) {
-  return error.code() == ErrorCode::kIoError || error.code() == ErrorCode::kNotFound ||
-         error.code() == ErrorCode::kCorruption;
+  return error.code() == ErrorCode::kIoError || error.code() == ErrorCode::kCorruption;
 }
 
 }  // namespace

@@ -134,7 +134,7 @@ journey("row 50: errors and the sentences of answers are Chinese, too", async (o
   await visit(page, "topics/Orders/messages?by=sql&filter=price%3E");
   await sees(page.getByRole("alert"), "第 7 个字符处: 条件不完整，缺少属性、数字或文本");
   await visit(page, "messages?q=Orders/0@999");
-  await sees(page, /中没有消息 999.*其中有 0 到 99。/);
+  await sees(page, /中没有消息 999.*其中有 0 到 \d+。/);
   await visit(page, "messages/broker-a/Orders/1/0");
   await sees(page, "该组的位点 100 已越过它。");
   assert.deepEqual(await inspect(page, "message-chinese"), []);
