@@ -14,12 +14,12 @@ HOME = servers.ROOT / "build" / "peers"
 
 # What a reader of the table has to know.
 UNFAIR = """\
-- Kafka's client and ours (auto_batch) join the messages in flight into batches. Kafka's server works
-  for each batch, ours for each message in it. NATS gets a request for each message.
+- Kafka's client and ours (auto_batch) join the messages in flight into batches. Kafka's server
+  works for each batch, ours for each message in it. NATS gets a request for each message.
 - Ours indexes each message by its id, and checks each one that it reads from a file. Kafka hands
   its files to the socket unread.
-- The reader of ours is a group that commits offsets. Those of the peers acknowledge nothing. It reads
-  4 queues, as it has one pull at a time for each; the peers read one stream or partition.
+- The reader of ours is a group that commits offsets. Those of the peers acknowledge nothing. It
+  reads 4 queues, as it has one pull at a time for each; the peers read one stream or partition.
 - Each has its own client (C++ for ours, Go for the peers), on the same processors as the server.
   A rate may be the client's limit; the server's CPU is not.
 - Kafka is also its controller; our NameServer is counted with our broker. Kafka's heap is 1 GiB,
