@@ -42,7 +42,9 @@ Result<ConsumeQueueStore::Front> ConsumeQueueStore::FindFront(Context& ctx, cons
       RMQ_SOMETIMES("store: a queue was removed while its front was sought", units.empty());
       if (units.empty()) return front;  // Deleted meanwhile.
       for (const ConsumeQueueUnit& unit : units) {
-        if (!unit.hole() && unit.size > 0 && unit.offset >= expired) position = unit.offset;
+        // No message has the size of a hole, whatever the disk has made of the hole's offset.
+        const bool is_message = unit.size > 0 && unit.size != ConsumeQueueUnit::Hole().size;
+        if (is_message && unit.offset >= expired) position = unit.offset;
         if (position.has_value() || at >= high) break;
         at = at + 1;
       }

@@ -77,6 +77,26 @@ SIM_TEST(QueueMender, AUnitInAFileThatIsGoneIsNotTakenForAHole) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-22, STORE-25: the oldest log file is gone, and the rebuilt queue begins with holes.
+SIM_TEST(QueueMender, ARottenHoleInFrontOfAQueueIsNotItsMinimum) {
+  LosingStore losing(ctx, sim);
+  ASSERT_TRUE(sim.disk().RemoveFile("store/commitlog/00000000000000000000").has_value());
+  for (const std::string& file : sim.disk().ListFiles()) {
+    if (file.starts_with("store/commitlog/") || file == "store/lock") continue;
+    ASSERT_TRUE(sim.disk().RemoveFile(file).has_value());
+  }
+  auto store = losing.Open(ctx);
+  const std::optional<QueueOffset> min = store->MinOffset("T", 0);
+  ASSERT_GT(min, QueueOffset{0});
+  ASSERT_TRUE(store->Close(ctx).has_value());
+  ASSERT_TRUE(sim.disk().RemoveFile("store/queuesnapshot").has_value());
+  ASSERT_TRUE(sim.disk().RotBit(LosingStore::File(0), 0, 1).has_value());
+  sim.disk().DropCache();
+  store = losing.Open(ctx);
+  EXPECT_EQ(store->MinOffset("T", 0), min);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 // STORE-94, STORE-95: the neighbours of each file are gone, too.
 SIM_TEST(QueueMender, MakesAllFilesOfAQueueAgainAndWritesOn) {
   LosingStore losing(ctx, sim);
