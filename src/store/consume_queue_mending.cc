@@ -12,8 +12,13 @@
 
 namespace rmq::store {
 
+// Whether a file is missing or short.
+bool ConsumeQueueStore::IsGone(const Error& error) {
+  return error.code() == ErrorCode::kNotFound || error.code() == ErrorCode::kCorruption;
+}
+
 void ConsumeQueueStore::NoteFailing(const QueueRef& queue, int64_t file, const Error& why) {
-  const bool gone = why.code() == ErrorCode::kNotFound || why.code() == ErrorCode::kCorruption;
+  const bool gone = IsGone(why);
   if (gone) {
     found_damage_ = true;
     // OpenToWrite checks the size of a file that it opens, and of no other.

@@ -110,11 +110,10 @@ Result<void> ConsumeQueueStore::Read(Context* ctx, const QueueRef& queue, QueueO
     if (!read.has_value()) {
       RMQ_REACHED("store: the units of a queue can't be read");
       NoteFailing(queue, number, read.error());
-      // To a reader kNotFound means that there is no such message, and it would go on behind it.
-      const ErrorCode code = read.error().code();
-      return Fail(code == ErrorCode::kNotFound ? ErrorCode::kIoError : code,
-                  fmt::format("{}/{}: read unit {}: {}", QueuePath(*queue), FileName(number),
-                              from.value, read.error().message()));
+      // Readers go on behind a message that is kNotFound or kCorruption. These units come back.
+      const ErrorCode code = IsGone(read.error()) ? ErrorCode::kIoError : read.error().code();
+      return Fail(code, fmt::format("{}/{}: read unit {}: {}", QueuePath(*queue), FileName(number),
+                                    from.value, read.error().message()));
     }
     for (size_t i = 0; i < raw.size(); i += kUnitSize) out.push_back(DecodeUnit(raw.data() + i));
     from = to;

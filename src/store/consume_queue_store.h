@@ -104,7 +104,8 @@ class ConsumeQueueStore {
   void Append(const QueueRef& queue, const ConsumeQueueUnit& unit);
 
   // Appends units [from, from + count) of `queue` to `out`, fewer at its end. kWouldBlock: they are
-  // not in memory and `ctx` is null. REQUIRES: queue->min() <= from.
+  // not in memory and `ctx` is null. kIoError: their file fails, is short or is gone.
+  // REQUIRES: queue->min() <= from.
   Result<void> Read(Context* ctx, const QueueRef& queue, QueueOffset from, size_t count,
                     std::vector<ConsumeQueueUnit>& out);
 
@@ -265,6 +266,7 @@ class ConsumeQueueStore {
   Result<Front> FindFront(Context& ctx, const QueueRef& queue, CommitLogOffset log_begin);
   int64_t FirstFileToKeep(const ConsumeQueue& queue) const;
 
+  static bool IsGone(const Error& error);
   void NoteFailing(const QueueRef& queue, int64_t file, const Error& why);
   void LookAgainAt(const QueueRef& queue, int64_t file);
   Stretch StretchOfBytes(const QueueRef& queue, int64_t file, int64_t at, int64_t size) const;

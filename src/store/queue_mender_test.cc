@@ -69,12 +69,18 @@ SIM_TEST(QueueMender, MakesAFileAgainThatIsGoneOrShort) {
 }
 
 // STORE-95: delays, timers and transactions pass over a unit that is not found.
-SIM_TEST(QueueMender, AUnitInAFileThatIsGoneIsNotTakenForAHole) {
+SIM_TEST(QueueMender, AUnitThatItsFileLacksIsNotTakenForAHole) {
   LosingStore losing(ctx, sim);
-  ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
-  auto store = losing.Open(ctx);
-  EXPECT_EQ(store->UnitAt(ctx, "T", 0, QueueOffset{500}).error().code(), ErrorCode::kIoError);
-  EXPECT_TRUE(store->Close(ctx).has_value());
+  const sim::DiskImage image = sim.disk().Image();
+  for (const bool gone : {true, false}) {
+    SCOPED_TRACE(gone);
+    sim.disk().Restore(image);
+    ASSERT_TRUE(sim.disk().RemoveFile(LosingStore::File(1)).has_value());
+    if (!gone) sim.disk().WriteFile(LosingStore::File(1), "");
+    auto store = losing.Open(ctx);
+    EXPECT_EQ(store->UnitAt(ctx, "T", 0, QueueOffset{500}).error().code(), ErrorCode::kIoError);
+    EXPECT_TRUE(store->Close(ctx).has_value());
+  }
 }
 
 // STORE-22, STORE-25: the oldest log file is gone, and the rebuilt queue begins with holes.
@@ -90,7 +96,8 @@ SIM_TEST(QueueMender, ARottenHoleInFrontOfAQueueIsNotItsMinimum) {
   ASSERT_GT(min, QueueOffset{0});
   ASSERT_TRUE(store->Close(ctx).has_value());
   ASSERT_TRUE(sim.disk().RemoveFile("store/queuesnapshot").has_value());
-  ASSERT_TRUE(sim.disk().RotBit(LosingStore::File(0), 0, 1).has_value());
+  // Not the first hole: a start checks the edges of each file, and would rebuild the queue.
+  ASSERT_TRUE(sim.disk().RotBit(LosingStore::File(0), 5 * 20, 1).has_value());
   sim.disk().DropCache();
   store = losing.Open(ctx);
   EXPECT_EQ(store->MinOffset("T", 0), min);

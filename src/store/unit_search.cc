@@ -20,10 +20,6 @@ bool IsOf(const ConsumeQueue& queue, const wire::StoredMessage& message) {
          wire::EntersConsumeQueue(message.sys_flag);
 }
 
-bool IsOfFailingFile(const Error& error) {
-  return error.code() == ErrorCode::kIoError || error.code() == ErrorCode::kCorruption;
-}
-
 }  // namespace
 
 Result<std::optional<ConsumeQueueUnit>> UnitSearch::RightUnit(
@@ -108,7 +104,9 @@ Result<UnitSearch::Surroundings> UnitSearch::SurroundingsOf(
       units.clear();
       const Result<void> read =
           state_.queues->Read(&ctx, queue, edge + direction * distance, 1, units);
-      if (!read.has_value() && !IsOfFailingFile(read.error())) return Fail(read.error());
+      if (!read.has_value() && read.error().code() != ErrorCode::kIoError) {
+        return Fail(read.error());
+      }
       if (read.has_value() && units.empty()) break;
       RMQ_TRY(const bool good,
               read.has_value() ? BeginsRecord(ctx, units[0]) : Result<bool>(false));
