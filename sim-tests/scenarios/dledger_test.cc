@@ -139,12 +139,8 @@ SIM_TEST(DLedger, AMemberWithANewDiskDoesNotElectOneThatLacksMessages) {
   EXPECT_TRUE(three.AwaitEqualLogs(emptied, leader));
 }
 
-// HA-15.
-SIM_TEST(DLedger, ALeaderMendsWhatANewMemberFindsRotten) {
-  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n0"}}});
-  three.SendMany(three.Begin(), "m", 100);
-  three.SleepFor(seconds(1));
-  three.Rot(0, "m-1");
+// Member 0, whose log is rotten, leads again; then member 2 comes with an empty disk.
+void ExpectANewMemberToGetTheWholeLog(ReplicaScenario& three) {
   three.SleepFor(seconds(15));
   ASSERT_EQ(three.AwaitMaster(2), 0);
   three.group().LoseDisk(2);
@@ -153,18 +149,22 @@ SIM_TEST(DLedger, ALeaderMendsWhatANewMemberFindsRotten) {
   EXPECT_TRUE(three.AwaitEqualLogs(0, 1));
 }
 
+// HA-15.
+SIM_TEST(DLedger, ALeaderMendsWhatANewMemberFindsRotten) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n0"}}});
+  three.SendMany(three.Begin(), "m", 100);
+  three.SleepFor(seconds(1));
+  three.Rot(0, "m-1");
+  ExpectANewMemberToGetTheWholeLog(three);
+}
+
 // HA-15. The first record claims some 8 KiB, which is more than the whole log has.
 SIM_TEST(DLedger, ANewMemberWaitsNotForTheEndOfARecordWithARottenSize) {
   ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n0"}}});
   three.SendMany(three.Begin(), "m", 10);
   three.SleepFor(seconds(1));
   three.RotAt(0, 2, 0x20);
-  three.SleepFor(seconds(15));
-  ASSERT_EQ(three.AwaitMaster(2), 0);
-  three.group().LoseDisk(2);
-  three.group().Start(2);
-  EXPECT_TRUE(three.AwaitEqualLogs(2, 1));
-  EXPECT_TRUE(three.AwaitEqualLogs(0, 1));
+  ExpectANewMemberToGetTheWholeLog(three);
 }
 
 // HA-41, M20.

@@ -55,6 +55,7 @@ class ReplicaScenario {
   bool HasTopic(int member, const std::string& topic);
   // Stops the member, changes the first byte of `body` in its first log file, and starts it.
   void Rot(int member, std::string_view body);
+  // The same for the byte at `at`, which becomes `byte`.
   void RotAt(int member, size_t at, char byte);
   void Isolate(int member);
   void SleepFor(nanoseconds duration) { static_cast<void>(ctx_.SleepFor(duration)); }

@@ -95,15 +95,20 @@ SIM_TEST(AssignmentScenario, ABrokerDividesTheQueuesOfAllBrokers) {
               HasSubstr("PULL alone"));
 }
 
+constexpr const char* kTraceTopic = "RMQ_SYS_TRACE_TOPIC";
+
+std::unique_ptr<client::ClientInstance> TracingClient(sim::Simulation& sim, Scenario& town) {
+  return client::ClientInstance::Create(
+             sim.runtime(),
+             {.name_servers = town.cluster().name_server_list(), .trace_topic = kTraceTopic})
+      .value();
+}
+
 // CLIENT-92. The client closes before it would have sent its records.
 SIM_TEST(TraceScenario, TheLifeOfAMessageIsFoundByItsId) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
   town.Begin();
-  const std::string traces = "RMQ_SYS_TRACE_TOPIC";
-  const auto client =
-      client::ClientInstance::Create(
-          sim.runtime(), {.name_servers = town.cluster().name_server_list(), .trace_topic = traces})
-          .value();
+  const auto client = TracingClient(sim, town);
   const auto producer = client::Producer::Create(*client, {.group = "shop"}).value();
   const auto consumer = client::PushConsumer::Create(*client, {.group = "billing"}, [](auto&&...) {
                           return client::ConsumeResult::kRetry;
@@ -121,7 +126,7 @@ SIM_TEST(TraceScenario, TheLifeOfAMessageIsFoundByItsId) {
   town.SleepFor(seconds(1));
 
   const auto found =
-      client::QueryMessages(ctx, town.client(), {.topic = traces, .key = id}).value();
+      client::QueryMessages(ctx, town.client(), {.topic = kTraceTopic, .key = id}).value();
   std::string text;
   for (const auto& message : found) text += message->body.text();
   std::ranges::replace(text, '\x01', ' ');
@@ -136,11 +141,7 @@ SIM_TEST(TraceScenario, TheLifeOfAMessageIsFoundByItsId) {
 SIM_TEST(TraceScenario, EachMessageOfABatchHasItsTagsAndKeys) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
   town.Begin();
-  const std::string traces = "RMQ_SYS_TRACE_TOPIC";
-  const auto client =
-      client::ClientInstance::Create(
-          sim.runtime(), {.name_servers = town.cluster().name_server_list(), .trace_topic = traces})
-          .value();
+  const auto client = TracingClient(sim, town);
   const auto producer = client::Producer::Create(*client, {.auto_batch = true}).value();
   for (const std::string name : {"one", "other"}) {
     producer
@@ -156,7 +157,7 @@ SIM_TEST(TraceScenario, EachMessageOfABatchHasItsTagsAndKeys) {
   town.SleepFor(seconds(1));
 
   const auto found =
-      client::QueryMessages(ctx, town.client(), {.topic = traces, .key = "other"}).value();
+      client::QueryMessages(ctx, town.client(), {.topic = kTraceTopic, .key = "other"}).value();
   ASSERT_EQ(found.size(), 1U);
   std::string text(found[0]->body.text());
   std::ranges::replace(text, '\x01', ' ');

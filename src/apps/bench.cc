@@ -22,6 +22,11 @@ Bytes MakeBody(client::ClientInstance& client, size_t size) {
   });
 }
 
+void NoteFailure(Measured& measured, const Error& error) {
+  ++measured.failed;
+  if (!measured.first_failure.has_value()) measured.first_failure = error;
+}
+
 void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, int64_t& begun,
                    Measured& measured) {
   while (begun < count && ctx.Now() < end && ctx.Check().has_value()) {
@@ -30,8 +35,7 @@ void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, i
     if (sent.has_value()) {
       measured.latencies_ns.push_back((ctx.Now() - begin).count());
     } else if (ctx.Check().has_value()) {
-      ++measured.failed;
-      if (!measured.first_failure.has_value()) measured.first_failure = sent.error();
+      NoteFailure(measured, sent.error());
       (void)ctx.SleepFor(kPauseAfterFailure);
     }
   }
@@ -42,10 +46,6 @@ void SendAsyncUntilDone(Context& ctx, client::Producer& producer, const Load& lo
                         std::span<const client::Message> messages, Tick end, Measured& measured) {
   int in_flight = 0;
   runtime::Condition ended;
-  const auto fail = [&](const Error& error) {
-    ++measured.failed;
-    if (!measured.first_failure.has_value()) measured.first_failure = error;
-  };
   Context patient = ctx.WithoutEnd();
   int64_t failures_seen = 0;
   for (int64_t number = 0; number < load.count && ctx.Check().has_value(); ++number) {
@@ -58,12 +58,12 @@ void SendAsyncUntilDone(Context& ctx, client::Producer& producer, const Load& lo
     const Result<void> begun = producer.SendAsync(
         messages[number % messages.size()], {}, [&, begin](const Result<client::SendResult>& sent) {
           if (sent.has_value()) measured.latencies_ns.push_back((ctx.Now() - begin).count());
-          if (!sent.has_value()) fail(sent.error());
+          if (!sent.has_value()) NoteFailure(measured, sent.error());
           --in_flight;
           ended.NotifyAll();
         });
     if (begun.has_value()) ++in_flight;
-    if (!begun.has_value()) fail(begun.error());
+    if (!begun.has_value()) NoteFailure(measured, begun.error());
   }
   while (in_flight > 0) (void)ended.Wait(patient);
 }

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "base/unique_function.h"
 #include "client/message.h"
 #include "client/producer_options.h"
 #include "client/send_result.h"

@@ -62,10 +62,10 @@ void Tracer::Sent(const SendRequest& request, const SendResult& sent,
   const wire::SendMessageRequestHeader& header = request.header;
   if (header.topic == topic_ || answer.ext_fields.Find(wire::kPropertyTraceSwitch) == "false")
     return;
+  const wire::BatchRecord alone{.body = request.body.view(), .properties = header.properties};
   wire::BatchReader batch(header.batch ? request.body.view() : Slice());
   std::string_view places = sent.offset_msg_id;
   for (std::string_view ids = sent.msg_id; !ids.empty();) {
-    const wire::BatchRecord alone{.body = request.body.view(), .properties = header.properties};
     const wire::BatchRecord message = batch.Next().value_or(std::nullopt).value_or(alone);
     const wire::PropertiesView properties(message.properties);
     const std::string_view keys = properties.Find(wire::kPropertyKeys).value_or("");
