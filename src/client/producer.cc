@@ -214,7 +214,7 @@ Result<void> Producer::SendAsync(Message message, SendOptions options, SendCallb
 void Producer::EndAsync(const Message& message, SendCallback& done, Result<SendResult> result) {
   --async_count_;
   async_bytes_ -= message.body.size();
-  std::exchange(done, nullptr)(std::move(result));
+  done(std::move(result));
 }
 
 // CLIENT-82.
@@ -251,11 +251,6 @@ void Producer::SendEachAlone(Context& ctx, SendBatcher::Batch& batch) {
     });
   }
   senders.Wait();
-  // A group that is cancelled begins no fiber.
-  for (size_t i = 0; i < batch.messages.size(); ++i) {
-    if (!batch.callbacks[i]) continue;
-    EndAsync(batch.messages[i], batch.callbacks[i], Fail(ErrorCode::kClosed, "closed"));
-  }
 }
 
 // CLIENT-90.
