@@ -240,6 +240,7 @@ std::string Cluster::DamageDisk(int number, uint64_t place) {
   disks_are_whole_ = false;
   if (damage->log_to > damage->log_from) {
     oracle_.LogDamaged(BrokerName(number), damage->log_from, damage->log_to);
+    if (!damage->is_rot) ++bad_log_sectors_;
   }
   node.files_damaged = node.files_damaged || damage->is_rot || damage->is_index;
   node.index_damaged = node.index_damaged || damage->is_index;

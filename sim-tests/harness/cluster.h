@@ -65,6 +65,7 @@ class Cluster {
   // next start to go on without what is lost.
   std::string DamageDisk(int number, uint64_t place);
   bool disks_are_whole() const { return disks_are_whole_; }
+  int bad_log_sectors() const { return bad_log_sectors_; }
   // Whether its index may have bad sectors.
   bool IndexIsDamaged(const std::string& broker_name) const;
   // Ends what FaultPlan does to a broken disk, and kills the broker that runs on it.
@@ -128,6 +129,7 @@ class Cluster {
   std::vector<Node> name_servers_;
   std::vector<Node> brokers_;
   bool disks_are_whole_ = true;
+  int bad_log_sectors_ = 0;
   bool may_have_lost_ = false;
 };
 

@@ -12,6 +12,8 @@ constexpr seconds kStopTime{120};
 // Idle for this long, a broker has flushed everything, whatever its knobs are.
 constexpr seconds kEverythingFlushed{60};
 constexpr seconds kRevival{15};
+// The 10 s of STORE-91, and a reader's longest pause.
+constexpr seconds kBadSectorPassed{13};
 constexpr seconds kHealedWork{5};
 // Longer than a server keeps a silent peer, and than its scan for them takes.
 constexpr seconds kQuiet{150};
@@ -66,7 +68,7 @@ void Phases::Heal(Context& ctx) {
   network.SetOptions({});
   cluster_.HealAndWait(ctx, kConverge);
   const Tick healed = ctx.Now();
-  workload_.CheckRevival(ctx, kRevival);
+  workload_.CheckRevival(ctx, kRevival + cluster_.bad_log_sectors() * kBadSectorPassed);
   network.SetOptions(weather);
   (void)ctx.SleepUntil(healed + kHealedWork);  // What is acked here needs no excuse.
   workload_.StopProducers(ctx, kStopTime);

@@ -13,7 +13,9 @@ constexpr minutes kLongestPause{10};
 constexpr minutes kForgottenAfter{1};
 
 nanoseconds PauseAfter(nanoseconds failing) {
-  return std::clamp<nanoseconds>(failing / 2, kShortestPause, kLongestPause);
+  const auto pause = std::clamp<nanoseconds>(failing / 2, kShortestPause, kLongestPause);
+  // Readers wait for the try that makes it a bad sector.
+  return failing < kBadSectorAfter ? std::min(pause, kBadSectorAfter - failing) : pause;
 }
 
 }  // namespace

@@ -16,6 +16,8 @@ namespace rmq::store {
 
 // The kernel reads no less, nor with one bad sector in it.
 inline constexpr int64_t kDiskPage = 4096;
+// A page that has failed for so long is a bad sector (STORE-91).
+inline constexpr seconds kBadSectorAfter{10};
 
 class FailingPages {
  public:

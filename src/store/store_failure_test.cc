@@ -298,6 +298,16 @@ SIM_TEST(StoreFailure, OfAReadIsForgottenWithTheNextOne) {
   EXPECT_EQ(log->FailingFor({0}), nanoseconds(0));
 }
 
+// Seed 978904343743: the pause behind a try at 9 s kept a queue's readers waiting until 13.5 s.
+TEST(FailingPages, AreTriedAgainWhenTheyWouldCountAsBadSectors) {
+  FailingPages pages(kDiskPage);
+  const Tick first{0};
+  pages.NoteFailure({0}, {kDiskPage}, first);
+  pages.NoteFailure({0}, {kDiskPage}, first + seconds(9));
+  EXPECT_TRUE(pages.IsKnownToFail({0}, {1}, first + milliseconds(9500)));
+  EXPECT_FALSE(pages.IsKnownToFail({0}, {1}, first + kBadSectorAfter));
+}
+
 // The failed sync has left bytes in the cache that the disk does not have and that no later sync
 // writes. The next run finds them, believes them, and builds on them: it must write them again.
 // STORE-71.

@@ -1,13 +1,13 @@
 #include "store/unreadable.h"
 
 #include "base/marks.h"
+#include "store/failing_pages.h"
 #include "store/log_scanner.h"
 #include "store/store_state.h"
 
 namespace rmq::store {
 namespace {
 
-constexpr seconds kPatience{10};
 // More than that is no bad sector but a bad disk.
 constexpr int64_t kMostUnreadable = 256 << 10;
 
@@ -24,7 +24,7 @@ Result<bool> NoteEndOfScan(Context& ctx, StoreState& state, LogScanner& scanner,
 
 Result<bool> NoteUnreadable(Context& ctx, StoreState& state, CommitLogOffset at) {
   if (state.damage.Find(at) != nullptr) return true;
-  if (state.log->FailingFor(at) < kPatience) return false;
+  if (state.log->FailingFor(at) < kBadSectorAfter) return false;
 
   LogScanner scanner(*state.log, at, state.readable,
                      {.most_unreadable = kMostUnreadable, .damage = &state.damage});
