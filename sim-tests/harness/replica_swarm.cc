@@ -155,17 +155,18 @@ class ReplicaRun {
 
   // I11, I3.
   void StopAndCompare(Context& ctx) {
-    const auto equal_logs = [&] {
-      if (!EndsAreKnown(ctx, /*equal=*/true)) return false;
+    const std::string fault = WaitUntilFine(ctx, seconds(30), [&]() -> std::string {
+      if (!EndsAreKnown(ctx, /*equal=*/true)) return "at their ends";
       const std::string first = group_.LogOf(0);
       for (int i = 1; i < group_.size(); ++i) {
-        if (group_.LogOf(i) != first) return false;
+        const std::string other = group_.LogOf(i);
+        if (other == first) continue;
+        const auto at = std::ranges::mismatch(first, other).in1 - first.begin();
+        return fmt::format("at byte {} of n0 and n{}", at, i);
       }
-      return true;
-    };
-    const std::string fault =
-        WaitUntilFine(ctx, seconds(30), [&] { return std::string(equal_logs() ? "" : "differ"); });
-    if (!fault.empty()) return oracle_.Report("I11", "the members' logs differ");
+      return {};
+    });
+    if (!fault.empty()) return oracle_.Report("I11", "the members' logs differ " + fault);
     for (int i = 0; i < group_.size(); ++i) group_.Stop(i);
     for (int i = 0; i < group_.size(); ++i) {
       if (Expect(ctx, kGroupConverges, "a member does not stop", [&] { return !group_.Runs(i); })) {

@@ -15,6 +15,7 @@ namespace {
 constexpr int64_t kChunkSize = 256 << 10;
 constexpr int64_t kBytesAtATime = 16 << 20;
 constexpr int64_t kSectorSize = 512;
+constexpr int64_t kZerosBehindACut = 8;
 // Enough to read every size field but those behind the body: IPv6 hosts.
 constexpr size_t kLargestHead = 112;
 // Sizes, topic and properties behind a body, at most.
@@ -24,6 +25,18 @@ bool LooksSealed(std::string_view properties) {
   return properties.size() >= wire::kPropertyCrcSize &&
          properties.substr(properties.size() - wire::kPropertyCrcSize)
              .starts_with(wire::kPropertyCrc32);
+}
+
+// Whether a sector ends with zeros in `text`, which lies at `at` in its file. One that ends a few
+// bytes behind the text counts, too: ZerosFollow would look into the next.
+bool SectorEndsWithZero(std::string_view text, int64_t at) {
+  const int64_t size = std::ssize(text);
+  if (size == 0) return false;
+  for (int64_t end = kSectorSize - at % kSectorSize; end < size + kZerosBehindACut;
+       end += kSectorSize) {
+    if (text[static_cast<size_t>(std::min(end, size) - 1)] == '\0') return true;
+  }
+  return false;
 }
 
 // A size that its own fields contradict must not make us read, and allocate, a gigabyte.
@@ -175,7 +188,7 @@ const LogDamage::Range* LogScanner::Known(CommitLogOffset at) const {
 }
 
 Result<bool> LogScanner::ZerosFollow(Context& ctx, CommitLogOffset at) {
-  std::array<std::byte, sizeof(int64_t)> next{};
+  std::array<std::byte, kZerosBehindACut> next{};
   // Behind a record there is a place for a blank, at least (STORE-2).
   if (!log_.HasFile(at) || log_.SpaceLeft(at) < static_cast<int64_t>(next.size())) return false;
   RMQ_TRY(log_.Read(ctx, at, next));
@@ -258,6 +271,9 @@ bool EndsWithZero(const wire::StoredMessage& message) {
 bool HasLostSector(const wire::StoredMessage& message, Slice record, int64_t at) {
   if (LooksSealed(message.properties)) {
     return !wire::DecodeStoredMessage(record, {.verify_property_crc = true}).has_value();
+  }
+  for (const std::string_view part : {message.topic, message.properties}) {
+    if (SectorEndsWithZero(part, at + (AsBytes(part).data() - record.data()))) return true;
   }
   const auto size = static_cast<int64_t>(record.size());
   for (int64_t sector = kSectorSize - at % kSectorSize; sector < size; sector += kSectorSize) {

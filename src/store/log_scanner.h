@@ -90,7 +90,8 @@ class LogScanner {
 
 // Power cuts lose whole sectors, which then read as zeros, and the CRC covers the body alone. Says
 // whether a sector of `record`, which lies at `at` in its file, has lost its part of the topic or
-// the properties. A message whose own checksum covers all of it (MSG-10) is judged by that.
+// the properties, or the end of that part. A message whose own checksum covers all of it (MSG-10)
+// is judged by that.
 bool HasLostSector(const wire::StoredMessage& message, Slice record, int64_t at);
 // Whether the topic or the properties end with a zero, as those of a message do of which only a
 // part was written. Nothing but a checksum of its own tells it from a whole one that ends so.

@@ -1418,6 +1418,20 @@ TEST(LostSector, IsFoundInThePropertiesWhereverTheRecordLies) {
   }
 }
 
+// Seed 30000692: the disk kept a sector as a short write had left it, and the next one as it
+// became.
+TEST(LostSector, IsFoundWhereOnlyItsEndIsMissing) {
+  const std::string whole = EncodedMessage(std::string(100, 'p'));
+  const size_t cut = whole.size() - 50;
+  for (size_t sector_end = cut + 1; sector_end < whole.size() + 8; ++sector_end) {
+    std::string torn = whole;
+    const size_t size = std::min(sector_end, whole.size()) - cut;
+    torn.replace(cut, size, size, '\0');
+    const auto at = static_cast<int64_t>(512 - sector_end);
+    EXPECT_TRUE(HasLostSector(Decoded(AsBytes(torn)).value(), AsBytes(torn), at)) << sector_end;
+  }
+}
+
 TEST(LostSector, IsNoSizeFieldWhoseBytesAreZeros) {
   const std::string record = EncodedMessage("");  // Ends with the properties' size, 0.
   for (int64_t at = 0; at < 512; ++at) {
