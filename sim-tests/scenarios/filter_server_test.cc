@@ -57,7 +57,7 @@ class Market : public Scenario {
                                        wire::MakeRequest(RequestCode::kPullMessage, pull));
     std::string text =
         fmt::format("{} {}", answer.code, answer.ext_fields.Find("nextBeginOffset").value_or("-"));
-    const auto messages = client::DecodeMessages(answer.body.view(), "").value();
+    const auto messages = client::DecodeMessages(answer.body, "").value();
     for (const auto& message : messages) text += " " + IdOf(message->body);
     return text;
   }

@@ -113,7 +113,7 @@ std::vector<std::string> ReplicaScenario::Read(int member, const std::string& to
   for (;;) {
     const wire::RemotingCommand answer = Pull(member, std::ssize(bodies), topic);
     if (answer.response_code() != ResponseCode::kSuccess) return bodies;
-    const auto messages = client::DecodeMessages(answer.body.view(), ReplicaGroup::kName).value();
+    const auto messages = client::DecodeMessages(answer.body, ReplicaGroup::kName).value();
     for (const client::MessagePtr& message : messages) bodies.emplace_back(message->body.text());
   }
 }

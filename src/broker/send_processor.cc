@@ -478,16 +478,11 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
   const ResponseCode code = ResponseCodeOf(result->status);
   if (code == ResponseCode::kMessageIllegal) return work.Fail(code, std::string(kIllegalRemark));
   wire::SendMessageResponseHeader header;
-  const auto id_of = [&](CommitLogOffset offset) {
-    return wire::OffsetMessageId{parts_.store_host, offset}.ToString();
-  };
-  if (result->batch_offsets.empty()) {
-    header.msg_id = id_of(result->offset);
-  } else {
-    for (const CommitLogOffset offset : result->batch_offsets) {
-      if (!header.msg_id.empty()) header.msg_id += ',';
-      header.msg_id += id_of(offset);
-    }
+  std::span<const CommitLogOffset> offsets = result->batch_offsets;
+  if (offsets.empty()) offsets = {&result->offset, 1};
+  for (const CommitLogOffset offset : offsets) {
+    if (!header.msg_id.empty()) header.msg_id += ',';
+    wire::OffsetMessageId{parts_.store_host, offset}.AppendTo(header.msg_id);
   }
   header.queue_id = work.queue_id;
   header.queue_offset = result->queue_offset.value;
@@ -495,9 +490,9 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
   header.recall_handle = std::move(work.recall_handle);
   wire::RemotingCommand response = work.Response(code);
   wire::EncodeHeader(header, response.ext_fields);
-  parts_.traffic_stats.Stored(work.topic, work.type,
-                              {.messages = std::max<size_t>(result->batch_offsets.size(), 1),
-                               .bytes = static_cast<uint64_t>(result->size_bytes)});
+  parts_.traffic_stats.Stored(
+      work.topic, work.type,
+      {.messages = offsets.size(), .bytes = static_cast<uint64_t>(result->size_bytes)});
   if (work.made_topic.has_value() && !parts_.gate.closed()) {
     return ReplyWhenAnnounced(work, std::move(response));
   }

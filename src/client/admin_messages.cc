@@ -38,7 +38,7 @@ bool HasKey(const MessageExt& message, const MessageQuery& query) {
 Result<Found> AskForMessages(Context& ctx, ClientInstance& client, const BrokerNode& broker,
                              wire::RemotingCommand request, std::string_view what) {
   const auto answer = AskServer(ctx, client, broker.address, std::move(request), what);
-  if (answer.has_value()) return DecodeMessages(answer->body.view(), broker.name);
+  if (answer.has_value()) return DecodeMessages(answer->body, broker.name);
   if (answer.error().code() == ErrorCode::kNotFound) return Found();
   return Fail(answer.error());
 }
@@ -113,7 +113,7 @@ Result<MessagePtr> ViewMessage(Context& ctx, ClientInstance& client, const std::
   if (!Succeeded(answer)) {
     return Fail(AnswerError(fmt::format("view message {}", offset_msg_id), answer));
   }
-  RMQ_TRY(Found messages, DecodeMessages(answer.body.view(), {}));
+  RMQ_TRY(Found messages, DecodeMessages(answer.body, {}));
   if (messages.empty()) {
     return Fail(ErrorCode::kNotFound, fmt::format("no message {}", offset_msg_id));
   }
@@ -180,7 +180,7 @@ Result<QueueSlice> ReadQueueSlice(Context& ctx, ClientInstance& client, const st
   if (offset < slice.min) slice.next = slice.min;
   if (code != Code::kSuccess) return slice;
   slice.records = answer->body;
-  RMQ_TRY(slice.messages, DecodeMessages(answer->body.view(), queue.broker_name));
+  RMQ_TRY(slice.messages, DecodeMessages(answer->body, queue.broker_name));
   std::erase_if(slice.messages, [&](const MessagePtr& message) {
     return message->queue_offset < offset || !wanted.MatchesTag(message->tags());
   });

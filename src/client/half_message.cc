@@ -41,7 +41,7 @@ Result<TransactionQuestion> TransactionQuestion::Read(std::shared_ptr<remoting::
                                                       const wire::RemotingCommand& request) {
   RMQ_TRY(const auto header, wire::DecodeHeader<wire::CheckTransactionStateRequestHeader>(request));
   RMQ_TRY(const auto rpc, wire::DecodeHeader<wire::RpcRequestHeader>(request));
-  RMQ_TRY(const auto messages, DecodeMessages(request.body.view(), rpc.broker_name));
+  RMQ_TRY(const auto messages, DecodeMessages(request.body, rpc.broker_name));
   if (messages.size() != 1) {
     return Fail(ErrorCode::kInvalidArgument, "the request carries no single message");
   }

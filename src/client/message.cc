@@ -18,24 +18,25 @@ constexpr size_t kMaxPlainBody = 256 << 20;
 
 // A body that can't be decompressed is handed over as it is: withholding the message would lose it,
 // and failing would stop its queue for ever (CLIENT-35).
-void TakeBody(Slice stored, MessageExt& message) {
+void TakeBody(Bytes stored, MessageExt& message) {
   const auto type = wire::CompressionTypeOf(message.sys_flag);
   if ((message.sys_flag & wire::kCompressedFlag) != 0 && type.has_value()) {
-    const auto plain = wire::Decompress(*type, stored, kMaxPlainBody);
+    const auto plain = wire::Decompress(*type, stored.view(), kMaxPlainBody);
     if (plain.has_value()) {
       message.body = Bytes::Copy(*plain);
       message.sys_flag = wire::WithoutCompression(message.sys_flag);
       return;
     }
   }
-  message.body = Bytes::Copy(stored);
+  message.body = std::move(stored);
 }
 
 void NameIt(MessageExt& message) {
   message.msg_id = message.properties.Find(wire::kPropertyUniqKey).value_or(message.offset_msg_id);
 }
 
-MessagePtr MakeMessage(const wire::StoredMessage& stored, std::string_view broker_name) {
+MessagePtr MakeMessage(const wire::StoredMessage& stored, const Bytes& records,
+                       std::string_view broker_name) {
   auto message = std::make_shared<MessageExt>();
   message->topic = stored.topic;
   message->queue = {.topic = message->topic,
@@ -54,7 +55,9 @@ MessagePtr MakeMessage(const wire::StoredMessage& stored, std::string_view broke
   message->store_time = stored.store_time;
   message->born_host = stored.born_host;
   message->store_host = stored.store_host;
-  TakeBody(stored.body, *message);
+  TakeBody(
+      records.Sub(static_cast<size_t>(stored.body.data() - records.data()), stored.body.size()),
+      *message);
   NameIt(*message);
   return message;
 }
@@ -92,12 +95,12 @@ bool IsWrapped(const MessageExt& message) {
 
 }  // namespace
 
-Result<std::vector<MessagePtr>> DecodeMessages(Slice records, std::string_view broker_name) {
+Result<std::vector<MessagePtr>> DecodeMessages(const Bytes& records, std::string_view broker_name) {
   std::vector<MessagePtr> messages;
-  while (!records.empty()) {
-    RMQ_TRY(const wire::StoredMessage stored, wire::DecodeStoredMessage(records));
-    records = records.subspan(stored.total_size);
-    MessagePtr message = MakeMessage(stored, broker_name);
+  for (Slice rest = records.view(); !rest.empty();) {
+    RMQ_TRY(const wire::StoredMessage stored, wire::DecodeStoredMessage(rest));
+    rest = rest.subspan(stored.total_size);
+    MessagePtr message = MakeMessage(stored, records, broker_name);
     if (IsWrapped(*message)) {
       RMQ_TRY(Unwrap(*message, messages));
     } else {
@@ -115,7 +118,7 @@ MessagePtr DecodeReply(const wire::ReplyMessageRequestHeader& header, Slice body
   reply->sys_flag = header.sys_flag;
   reply->born_time = WallTime{header.born_timestamp};
   reply->store_time = WallTime{header.store_timestamp};
-  TakeBody(body, *reply);
+  TakeBody(Bytes::Copy(body), *reply);
   NameIt(*reply);
   return reply;
 }

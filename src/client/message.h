@@ -69,8 +69,8 @@ struct MessageExt {
 using MessagePtr = std::shared_ptr<MessageExt>;
 
 // Decodes the messages of a pull, view or query answer that came from `broker_name`, in order;
-// inner batches are taken apart. kCorruption.
-Result<std::vector<MessagePtr>> DecodeMessages(Slice records, std::string_view broker_name);
+// inner batches are taken apart. Bodies share `records`: one that is kept keeps all. kCorruption.
+Result<std::vector<MessagePtr>> DecodeMessages(const Bytes& records, std::string_view broker_name);
 
 // The message of a PUSH_REPLY_MESSAGE_TO_CLIENT. It has no place in a queue.
 MessagePtr DecodeReply(const wire::ReplyMessageRequestHeader& header, Slice body);

@@ -36,7 +36,7 @@ TEST(DecodeMessages, ReadsAllThatIsStored) {
               .store_host = {.ip = IpAddress::V4(10, 0, 0, 1), .port = 10911}}) +
       Record({.topic = "orders", .body = AsBytes("second")});
 
-  const auto messages = DecodeMessages(AsBytes(records), "broker-a");
+  const auto messages = DecodeMessages(Bytes::Copy(records), "broker-a");
 
   ASSERT_TRUE(messages.has_value()) << messages.error().ToString();
   ASSERT_THAT(*messages, SizeIs(2));
@@ -71,7 +71,7 @@ TEST(DecodeMessages, TakesAnInnerBatchApart) {
                                      .sys_flag = wire::kInnerBatchFlag | wire::kNeedUnwrapFlag,
                                      .queue_offset = QueueOffset{40}});
 
-  const auto messages = DecodeMessages(AsBytes(record), "broker-a");
+  const auto messages = DecodeMessages(Bytes::Copy(record), "broker-a");
 
   ASSERT_TRUE(messages.has_value()) << messages.error().ToString();
   ASSERT_THAT(*messages, SizeIs(2));
@@ -86,7 +86,7 @@ TEST(DecodeMessages, TakesAnInnerBatchApart) {
 TEST(DecodeMessages, RefusesWhatIsCutOff) {
   const std::string record = Record({.topic = "orders", .body = AsBytes("body")});
   for (size_t size = 1; size < record.size(); ++size) {
-    const auto messages = DecodeMessages(AsBytes(record).first(size), "broker-a");
+    const auto messages = DecodeMessages(Bytes::Copy(record.substr(0, size)), "broker-a");
     EXPECT_EQ(messages.error().code(), ErrorCode::kCorruption) << size;
   }
   EXPECT_THAT(*DecodeMessages({}, "broker-a"), SizeIs(0));

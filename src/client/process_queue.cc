@@ -16,7 +16,8 @@ std::vector<MessagePtr> ProcessQueue::Put(std::vector<MessagePtr> messages, Queu
   for (MessagePtr& message : messages) {
     const int64_t offset = message->queue_offset.value;
     // An inner batch begins before the offset that was asked for.
-    if (offset < first || !unfinished_.try_emplace(offset, message).second) continue;
+    if (offset < first) continue;
+    if (unfinished_.try_emplace(unfinished_.end(), offset, message)->second != message) continue;
     bytes_ += message->body.size();
     next_ = std::max(next_, QueueOffset{offset + 1});
     taken.push_back(std::move(message));
@@ -32,7 +33,12 @@ void ProcessQueue::SkipTo(QueueOffset next) {
 
 void ProcessQueue::Finish(std::span<const MessagePtr> messages) {
   for (const MessagePtr& message : messages) {
-    if (unfinished_.erase(message->queue_offset.value) > 0) bytes_ -= message->body.size();
+    const int64_t offset = message->queue_offset.value;
+    const bool oldest = !unfinished_.empty() && unfinished_.begin()->first == offset;
+    const auto found = oldest ? unfinished_.begin() : unfinished_.find(offset);
+    if (found == unfinished_.end()) continue;
+    bytes_ -= message->body.size();
+    unfinished_.erase(found);
   }
   changed_.NotifyAll();
 }

@@ -887,7 +887,7 @@ SIM_TEST(AutoBatch, JoinsTheMessagesOfATopicAndGivesEachItsResult) {
   EXPECT_THAT(joining.broker.Bodies("bills", 0), ElementsAre("d"));
   for (const int64_t offset : {0, 1, 2}) {
     const MessagePtr stored =
-        DecodeMessages(joining.broker.Record("orders", 0, offset).view(), "broker-a")->front();
+        DecodeMessages(joining.broker.Record("orders", 0, offset), "broker-a")->front();
     const SendResult& sent = joining.results.at(std::string(AsText(stored->body.view()))).value();
     EXPECT_EQ(sent.queue_offset.value, offset);
     EXPECT_EQ(sent.msg_id, stored->msg_id);

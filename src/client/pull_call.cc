@@ -63,7 +63,7 @@ Result<PullResult> ReadAnswer(const PullRequest& request, const RemotingCommand&
                     .reset = answer.remark == kResetRemark,
                     .suggested_broker_id = header.suggest_which_broker_id};
   if (*status != PullStatus::kFound) return result;
-  auto messages = DecodeMessages(answer.body.view(), request.queue.broker_name);
+  auto messages = DecodeMessages(answer.body, request.queue.broker_name);
   if (!messages.has_value()) return Fail(WithContext(std::move(messages).error(), what()));
   for (MessagePtr& message : *messages) {
     // CLIENT-10: the broker compared hashes.

@@ -30,6 +30,8 @@ std::shared_ptr<SendBatcher::Batch> SendBatcher::Add(Message&& message, SendCall
   auto place = open_.find(message.topic);
   if (place == open_.end()) {
     opened = std::make_shared<Batch>();
+    opened->messages.reserve(last_count_);
+    opened->callbacks.reserve(last_count_);
     place = open_.emplace(message.topic, opened).first;
   }
   Batch& batch = *place->second;
@@ -58,6 +60,7 @@ void SendBatcher::CloseAll() {
 // The batch's fiber, or the caller of Add, keeps it alive.
 void SendBatcher::Close(Batch& batch) {
   batch.open = false;
+  last_count_ = batch.messages.size();
   batch.closed.NotifyAll();
   open_.erase(batch.messages.front().topic);
 }

@@ -41,6 +41,7 @@ class SendBatcher {
 
   const ProducerOptions& options_;
   std::map<std::string, std::shared_ptr<Batch>, std::less<>> open_;  // by topic
+  size_t last_count_ = 0;  // of the batch that was closed last: the next is likely to have as many
 };
 
 // Cuts the result of a batch into those of its messages, in their order.

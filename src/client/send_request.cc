@@ -17,6 +17,8 @@ constexpr int32_t kFirstRetryDelayLevel = 3;
 // Above this, compressing takes so long that it must not hold up the other fibers.
 constexpr size_t kOffloadAbove = 64 * 1024;
 
+constexpr size_t kUsualProperties = 96;  // bytes of one message
+
 std::unexpected<Error> Invalid(std::string what) {
   return Fail(ErrorCode::kInvalidArgument, std::move(what));
 }
@@ -55,9 +57,10 @@ void AppendIfAny(std::string& text, std::string_view name, std::string_view valu
   if (!value.empty()) wire::AppendProperty(text, name, value);
 }
 
-std::string PropertiesOf(const Message& message, std::string_view uniq_id) {
-  std::string text = message.properties.ToString();
-  AppendIfAny(text, wire::kPropertyKeys, Joined(message.keys));
+// REQUIRES: `text` is empty, or ends with a whole pair.
+void AppendPropertiesOf(const Message& message, std::string_view uniq_id, std::string& text) {
+  for (const auto& [name, value] : message.properties) wire::AppendProperty(text, name, value);
+  if (!message.keys.empty()) AppendIfAny(text, wire::kPropertyKeys, Joined(message.keys));
   AppendIfAny(text, wire::kPropertyTags, message.tags);
   AppendIfAny(text, wire::kPropertyShardingKey, message.sharding_key);
   wire::AppendProperty(text, wire::kPropertyUniqKey, uniq_id);
@@ -73,7 +76,6 @@ std::string PropertiesOf(const Message& message, std::string_view uniq_id) {
   if (message.delay > milliseconds(0)) {
     wire::AppendProperty(text, wire::kPropertyTimerDelayMs, fmt::to_string(message.delay.count()));
   }
-  return text;
 }
 
 Result<void> CheckProperties(std::string_view properties) {
@@ -113,11 +115,25 @@ Result<void> CompressBody(Context& ctx, const ProducerOptions& options, SendRequ
   return {};
 }
 
+// All but the topic.
+Result<void> CheckContent(const Message& message, const ProducerOptions& options) {
+  if (message.body.empty()) return Invalid("the message body length is zero");
+  if (message.body.size() > options.max_message_size) {
+    return Invalid(
+        fmt::format("the message body size over max value, MAX: {}", options.max_message_size));
+  }
+  if (message.delay > milliseconds(0) && (message.delay_level > 0 || message.deliver_time)) {
+    return Invalid("a message with a delay has a delay level or a time of delivery, too");
+  }
+  return CheckWords(message);
+}
+
 Result<void> CheckBatch(std::span<const Message> messages, const ProducerOptions& options) {
   if (messages.empty()) return Invalid("the batch is empty");
   const Message& first = messages.front();
   for (const Message& message : messages) {
-    RMQ_TRY(CheckMessage(message, options));
+    const bool topic_checked = &message != &first && message.topic == first.topic;
+    RMQ_TRY(topic_checked ? CheckContent(message, options) : CheckMessage(message, options));
     if (message.topic != first.topic) {
       return Invalid("The topic of the messages in one batch should be the same");
     }
@@ -154,15 +170,7 @@ Result<void> CheckMessage(const Message& message, const ProducerOptions& options
   if (wire::IsSendForbidden(message.topic)) {
     return Invalid(fmt::format("Sending message to topic [{}] is forbidden.", message.topic));
   }
-  if (message.body.empty()) return Invalid("the message body length is zero");
-  if (message.body.size() > options.max_message_size) {
-    return Invalid(
-        fmt::format("the message body size over max value, MAX: {}", options.max_message_size));
-  }
-  if (message.delay > milliseconds(0) && (message.delay_level > 0 || message.deliver_time)) {
-    return Invalid("a message with a delay has a delay level or a time of delivery, too");
-  }
-  return CheckWords(message);
+  return CheckContent(message, options);
 }
 
 Result<SendRequest> MakeSendRequest(Context& ctx, runtime::Runtime& runtime, UniqIdSource& ids,
@@ -172,7 +180,8 @@ Result<SendRequest> MakeSendRequest(Context& ctx, runtime::Runtime& runtime, Uni
   request.header = HeaderFor(runtime, options, message.topic);
   request.header.flag = message.flag;
   request.msg_id = ids.Next();
-  request.header.properties = PropertiesOf(message, request.msg_id);
+  request.header.properties.reserve(kUsualProperties);
+  AppendPropertiesOf(message, request.msg_id, request.header.properties);
   RMQ_TRY(CheckProperties(request.header.properties));
   request.body = message.body;
   RMQ_TRY(CompressBody(ctx, options, request));
@@ -270,17 +279,24 @@ Result<SendRequest> MakeBatchRequest(runtime::Runtime& runtime, UniqIdSource& id
                                      const ProducerOptions& options,
                                      std::span<const Message> messages) {
   RMQ_TRY(CheckBatch(messages, options));
-  std::vector<std::string> properties;
-  std::vector<wire::BatchRecord> records;
-  properties.reserve(messages.size());  // Records point into it.
   SendRequest request;
+  std::string properties;  // of all messages, one after the other
+  properties.reserve(messages.size() * kUsualProperties);
+  std::vector<size_t> ends;
+  ends.reserve(messages.size());
   for (const Message& message : messages) {
-    const std::string id = ids.Next();
     if (!request.msg_id.empty()) request.msg_id += ',';
-    request.msg_id += id;
-    properties.push_back(PropertiesOf(message, id));
-    records.push_back(
-        {.flag = message.flag, .body = message.body.view(), .properties = properties.back()});
+    const size_t id_at = request.msg_id.size();
+    ids.AppendNext(request.msg_id);
+    AppendPropertiesOf(message, std::string_view(request.msg_id).substr(id_at), properties);
+    ends.push_back(properties.size());
+  }
+  std::vector<wire::BatchRecord> records;
+  records.reserve(messages.size());
+  for (size_t i = 0, begin = 0; i < messages.size(); begin = ends[i++]) {
+    records.push_back({.flag = messages[i].flag,
+                       .body = messages[i].body.view(),
+                       .properties = std::string_view(properties).substr(begin, ends[i] - begin)});
   }
   request.code = wire::RequestCode::kSendBatchMessage;
   request.header = HeaderFor(runtime, options, messages.front().topic);

@@ -128,7 +128,7 @@ Answer ServerRequests::RunningInfo(Request& request) {
 
 Answer ServerRequests::ConsumeDirectly(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ConsumeMessageDirectlyResultRequestHeader>());
-  RMQ_TRY(const auto messages, DecodeMessages(request.body(), header.broker_name));
+  RMQ_TRY(const auto messages, DecodeMessages(request.command().body, header.broker_name));
   if (messages.size() != 1) {
     return request.Refuse(ResponseCode::kSystemError, "the request carries no single message");
   }

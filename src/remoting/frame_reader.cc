@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <optional>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/marks.h"
@@ -65,7 +66,7 @@ Bytes FrameReader::Filled(size_t count) {
 // The block is written through at_ only while nobody else can see it.
 void FrameReader::Reserve(size_t needed) {
   if (needed <= block_.size()) return;
-  const size_t size = std::min(frame_size_, std::max(2 * needed, kLeastBlock));
+  const size_t size = std::min(frame_size_, std::max(2 * std::max(needed, largest_), kLeastBlock));
   std::byte* at = nullptr;
   Bytes block = Bytes::Make(size, [&](std::span<std::byte> whole) { at = whole.data(); });
   if (have_ > 0) std::memcpy(at, at_, have_);
@@ -84,7 +85,7 @@ void FrameReader::Append(Slice bytes) {
 Bytes FrameReader::TakeIfComplete() {
   if (have_ < frame_size_) return {};
   RMQ_ASSERT(block_.size() == frame_size_);
-  frame_size_ = 0;
+  largest_ = std::max(largest_, std::exchange(frame_size_, 0));
   have_ = 0;
   at_ = nullptr;
   return std::move(block_);

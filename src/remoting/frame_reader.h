@@ -3,10 +3,10 @@
 //
 // A frame that is there as a whole is copied into a block of its own size, so that keeping one
 // keeps nothing else alive. One that comes in pieces is collected in a block that never exceeds
-// twice the bytes received so far (or 4 KiB): announcing a large frame costs us nothing. Once it
-// is large, the connection reads straight into the block (Room), and the frame's body shares it.
-// After an error the stream can't be resynchronised: close it. Rules CONN-1 and CONN-2 of
-// spec/wire/connection.md.
+// twice the bytes received of it or of an earlier frame (or 4 KiB): announcing a large frame costs
+// us nothing. Once it is large, the connection reads straight into the block (Room), and the
+// frame's body shares it. After an error the stream can't be resynchronised: close it. Rules CONN-1
+// and CONN-2 of spec/wire/connection.md.
 #pragma once
 
 #include <array>
@@ -46,6 +46,7 @@ class FrameReader {
   std::array<std::byte, 8> prefix_{};  // what came of a frame whose size is not known yet
   size_t frame_size_ = 0;              // 0: not known yet
   size_t have_ = 0;
+  size_t largest_ = 0;       // of the frames that came in pieces
   Bytes block_;              // of the frame under way; ours alone until it is complete
   std::byte* at_ = nullptr;  // of block_
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <utility>
 
 #include "base/bytes.h"
 
@@ -18,12 +19,17 @@ UniqIdSource::UniqIdSource(runtime::Runtime& runtime) : clock_(runtime.clock()) 
 }
 
 std::string UniqIdSource::Next() {
-  latest_ = std::max(latest_, clock_.WallNow());
+  std::string id;
+  AppendNext(id);
+  return id;
+}
+
+void UniqIdSource::AppendNext(std::string& text) {
+  const WallTime before = std::exchange(latest_, std::max(latest_, clock_.WallNow()));
   if (++id_.counter == 0) ++latest_.ms;  // All numbers of this millisecond may have been used.
-  const wire::Month month = wire::MonthOf(latest_, minutes(0));
-  month_start_ = std::max(month_start_, month.start);
+  if (latest_ != before) month_start_ = wire::MonthOf(latest_, minutes(0)).start;
   id_.span_ms = wire::UniqIdSpan(latest_, month_start_);
-  return id_.ToString();
+  id_.AppendTo(text);
 }
 
 }  // namespace rmq::remoting

@@ -16,6 +16,7 @@ class UniqIdSource {
  public:
   explicit UniqIdSource(runtime::Runtime& runtime);
   std::string Next();
+  void AppendNext(std::string& text);
 
  private:
   runtime::Clock& clock_;

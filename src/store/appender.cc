@@ -22,6 +22,8 @@ constexpr size_t kUsualBatch = 256;  // requests; for more the vectors grow
 // As much gets its zeros at one time (STORE-89); less where files are small.
 constexpr int64_t kZeroedPart = 1 << 20;
 constexpr int64_t kLeastParts = 8;
+// A sync begins at this part of what may be unsynced: appends go on in the rest while it runs.
+constexpr int64_t kSyncedInParts = 8;
 
 wire::MessageToStore ToWire(const MessageToStore& message, const StoreOptions& options) {
   // A topic that can be stored has no zeros (STORE-3).
@@ -45,18 +47,16 @@ wire::MessageToStore ToWire(const MessageToStore& message, const StoreOptions& o
 // Where a message lies in light queues is for the broker to say, and this one has none: a rebuild
 // would make them (STORE-92).
 void DropLightOffsets(MessageToStore& message) {
-  if (!message.properties.contains(wire::kPropertyInnerMultiQueueOffset)) return;
+  if (!wire::PropertiesView(message.properties).Find(wire::kPropertyInnerMultiQueueOffset)) return;
   wire::Properties properties = wire::Properties::Parse(message.properties);
-  if (properties.Remove(wire::kPropertyInnerMultiQueueOffset)) {
-    message.properties = properties.ToString();
-  }
+  properties.Remove(wire::kPropertyInnerMultiQueueOffset);
+  message.properties = properties.ToString();
 }
 
 // Java's brokers read this property of any message, and take one that they can't read it of for the
 // end of the log (STORE-96).
 bool ClaimsToBeABatch(const MessageToStore& message) {
   return (message.sys_flag & wire::kInnerBatchFlag) == 0 &&
-         message.properties.contains(wire::kPropertyInnerNum) &&
          wire::PropertiesView(message.properties).Find(wire::kPropertyInnerNum).has_value();
 }
 
@@ -91,11 +91,12 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
   const auto max_body = static_cast<size_t>(state_.options.max_message_size);
   std::optional<PutStatus> refused;
   request.size_bytes = 0;
-  request.ForEach([&](MessageToStore& message) {
+  const MessageToStore& first = request.messages().front();
+  const bool storable = IsStorableQueue(first.topic, first.queue_id);
+  for (MessageToStore& message : request.messages()) {
     DropLightOffsets(message);
     const wire::MessageToStore encoded = ToWire(message, state_.options);
-    if (!IsStorableQueue(message.topic, message.queue_id) || message.body.size() > max_body ||
-        ClaimsToBeABatch(message)) {
+    if (!storable || message.body.size() > max_body || ClaimsToBeABatch(message)) {
       RMQ_REACHED("store: a message is illegal");
       refused = PutStatus::kMessageIllegal;
     } else if (!wire::CheckStorable(encoded, max_body).has_value()) {
@@ -104,7 +105,7 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
     } else {
       request.size_bytes += wire::StoredMessageSize(encoded);
     }
-  });
+  }
   if (refused.has_value()) return refused;
   const auto file_size = static_cast<size_t>(state_.options.commit_log_file_size);
   const auto largest = static_cast<size_t>(state_.options.LargestPut());
@@ -337,21 +338,26 @@ void Appender::Encode(PutRequest& request, Batch& batch) {
                            .batch_offsets = {}},
                 .waits_for_sync = false};
   const size_t first_entry = batch.entries.size();
-  request.ForEach([&](const MessageToStore& message) {
-    const CommitLogOffset offset = EncodeOne(message, batch);
-    if (!request.more.empty()) answer.result.batch_offsets.push_back(offset);
+  const std::span<const MessageToStore> messages = request.messages();
+  if (messages.size() > 1) answer.result.batch_offsets.reserve(messages.size());
+  ConsumeQueueStore::QueueRef queue;  // of all that enter one
+  for (const MessageToStore& message : messages) {
+    const CommitLogOffset offset = EncodeOne(message, queue, batch);
+    if (messages.size() > 1) answer.result.batch_offsets.push_back(offset);
     ++answer.result.message_count;
     answer.waits_for_sync = answer.waits_for_sync || message.wait_store_ok;
-  });
+  }
   answer.result.queue_offset = batch.entries[first_entry].queue_offset;
   batch.answers.push_back(std::move(answer));
 }
 
-CommitLogOffset Appender::EncodeOne(const MessageToStore& message, Batch& batch) {
+CommitLogOffset Appender::EncodeOne(const MessageToStore& message,
+                                    ConsumeQueueStore::QueueRef& queue, Batch& batch) {
   wire::MessageToStore encoded = ToWire(message, state_.options);
   Entry entry;
   if (wire::EntersConsumeQueue(message.sys_flag)) {
-    entry.queue = state_.queues->FindOrMake(message.topic, message.queue_id);
+    if (queue == nullptr) queue = state_.queues->FindOrMake(message.topic, message.queue_id);
+    entry.queue = queue;
     entry.queue_offset = entry.queue->AssignOffset();
   }
   encoded.queue_offset = entry.queue_offset;
@@ -488,7 +494,7 @@ void Appender::SyncLoop(Context& ctx) {
       continue;
     }
     const Tick due = last_sync + state_.options.flush_interval;
-    const bool much = UnsyncedBytes() >= state_.options.max_unsynced_bytes / 2;
+    const bool much = UnsyncedBytes() >= state_.options.max_unsynced_bytes / kSyncedInParts;
     if (sync_wanted_ <= state_.flushed && !much && ctx.Now() < due) {
       Context until_due = ctx.WithDeadline(due);
       static_cast<void>(sync_work_.Wait(until_due));

@@ -31,16 +31,14 @@ namespace rmq::store {
 
 // One Put or PutBatch.
 struct PutRequest {
-  MessageToStore first;
-  std::vector<MessageToStore> more;
+  MessageToStore single;  // unless there is a batch
+  std::vector<MessageToStore> batch;
   MessageStore::PutCallback done;
   size_t size_bytes = 0;  // encoded; set by Submit
   Tick since;             // likewise
 
-  template <typename Visit>
-  void ForEach(Visit&& visit) {
-    visit(first);
-    for (MessageToStore& message : more) visit(message);
+  std::span<MessageToStore> messages() {
+    return batch.empty() ? std::span(&single, 1) : std::span(batch);
   }
 };
 
@@ -148,7 +146,8 @@ class Appender {
   Batch NewBatch() const;
   Batch Form();
   void Encode(PutRequest& request, Batch& batch);
-  CommitLogOffset EncodeOne(const MessageToStore& message, Batch& batch);
+  CommitLogOffset EncodeOne(const MessageToStore& message, ConsumeQueueStore::QueueRef& queue,
+                            Batch& batch);
   void EndFile();
   Result<void> Write(Context& ctx, const Batch& batch);
   void AddZeros(const Batch& batch);

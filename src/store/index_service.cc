@@ -165,14 +165,9 @@ void IndexService::Collect(const wire::StoredMessage& message, Keys& into) {
                          .offset = message.physical_offset,
                          .stored_at = message.store_time});
   };
-  // One pass over the properties for both.
-  std::string_view unique_key;
-  std::string_view keys;
-  for (const auto [name, value] : wire::PropertiesView(message.properties)) {
-    if (name == wire::kPropertyUniqKey) unique_key = value;
-    if (name == wire::kPropertyKeys) keys = value;
-  }
-  if (!unique_key.empty()) add(unique_key);
+  const wire::PropertiesView properties(message.properties);
+  if (const auto unique_key = properties.Find(wire::kPropertyUniqKey)) add(*unique_key);
+  std::string_view keys = properties.Find(wire::kPropertyKeys).value_or("");
   while (!keys.empty()) {
     const std::string_view key = TakePart(keys, wire::kKeySeparator);
     if (!key.empty()) add(key);

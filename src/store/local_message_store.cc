@@ -198,7 +198,7 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
 // --- putting ---
 
 void LocalMessageStore::PutAsync(MessageToStore message, PutCallback done) {
-  appender_.Submit({.first = std::move(message), .more = {}, .done = std::move(done)});
+  appender_.Submit({.single = std::move(message), .batch = {}, .done = std::move(done)});
 }
 
 void LocalMessageStore::PutBatchAsync(std::vector<MessageToStore> messages, PutCallback done) {
@@ -207,10 +207,7 @@ void LocalMessageStore::PutBatchAsync(std::vector<MessageToStore> messages, PutC
     RMQ_ASSERT(message.topic == messages.front().topic);
     RMQ_ASSERT(message.queue_id == messages.front().queue_id);
   }
-  PutRequest request{.first = std::move(messages.front()), .more = {}, .done = std::move(done)};
-  messages.erase(messages.begin());
-  request.more = std::move(messages);
-  appender_.Submit(std::move(request));
+  appender_.Submit({.single = {}, .batch = std::move(messages), .done = std::move(done)});
 }
 
 Result<PutResult> LocalMessageStore::Put(Context& ctx, MessageToStore message) {

@@ -2,6 +2,8 @@
 // inline: for such sizes the call of memchr or memcpy costs more than its work.
 #pragma once
 
+#include <algorithm>
+#include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -40,6 +42,33 @@ inline constexpr uint64_t kEachByte = 0x0101010101010101;
   }
   while (at < end && *at != one && *at != other) ++at;
   return at;
+}
+
+// The first byte in [at, end) that is `first` and has `second` at `distance` behind it, before
+// `end`; `end` if there is none.
+[[gnu::always_inline]] inline const char* FindSpaced(const char* at, const char* end, char first,
+                                                     char second, size_t distance) {
+  using Lanes = char __attribute__((vector_size(16)));
+  constexpr ptrdiff_t kLanes = sizeof(Lanes);
+  const auto reach = static_cast<ptrdiff_t>(distance);
+  if (end - at < reach + kLanes) {
+    for (; end - at > reach; ++at) {
+      if (*at == first && at[reach] == second) return at;
+    }
+    return end;
+  }
+  // The last step goes over some bytes again.
+  for (const char* const last = end - reach - kLanes;; at = std::min(at + kLanes, last)) {
+    Lanes firsts;
+    Lanes seconds;
+    std::memcpy(&firsts, at, kLanes);
+    std::memcpy(&seconds, at + reach, kLanes);
+    const auto [low, high] =
+        std::bit_cast<std::array<uint64_t, 2>>((firsts == first) & (seconds == second));
+    if ((low | high) != 0)
+      return at + (low != 0 ? std::countr_zero(low) : 64 + std::countr_zero(high)) / 8;
+    if (at == last) return end;
+  }
 }
 
 // Returns the end of the copy.

@@ -6,6 +6,8 @@
 #include <cmath>
 #include <cstdint>
 
+#include "wire/byte_scan.h"
+
 namespace rmq::wire {
 namespace {
 
@@ -92,6 +94,13 @@ constexpr PlainTable kPlain = MakePlainTable(true);
 
 size_t CountPlain(std::string_view text, const PlainTable& plain) {
   size_t count = 0;
+  for (; text.size() - count >= 8; count += 8) {  // Up to the first word that may have another.
+    const uint64_t word = LoadWord(text.data() + count);
+    const uint64_t special = BytesBelow(word, ' ') | BytesEqual(word, '"') | BytesEqual(word, '/') |
+                             BytesEqual(word, '\\') |
+                             ((word | (word + kEachByte)) & (kEachByte << 7));
+    if (special != 0) break;
+  }
   while (count < text.size() && plain[static_cast<unsigned char>(text[count])]) ++count;
   return count;
 }

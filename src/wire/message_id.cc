@@ -17,20 +17,21 @@ struct Raw {
   size_t size = 0;
 };
 
-std::string ToHex(const Raw& raw) {
+void AppendHex(std::string& text, const Raw& raw) {
   static constexpr auto kPairs = [] {
     constexpr std::string_view kDigits = "0123456789ABCDEF";
     std::array<std::array<char, 2>, 256> pairs{};
     for (size_t i = 0; i < pairs.size(); ++i) pairs[i] = {kDigits[i >> 4], kDigits[i & 15]};
     return pairs;
   }();
-  const size_t size = raw.size;
-  std::string text(2 * size, '\0');
-  char* const to = text.data();
-  for (size_t i = 0; i < size; ++i) {
-    std::memcpy(to + 2 * i, kPairs[static_cast<size_t>(raw.bytes[i])].data(), 2);
-  }
-  return text;
+  const size_t size = text.size() + 2 * raw.size;
+  text.resize_and_overwrite(size, [&](char* begin, size_t) {
+    char* const to = begin + size - 2 * raw.size;
+    for (size_t i = 0, count = raw.size; i < count; ++i) {
+      std::memcpy(to + 2 * i, kPairs[static_cast<size_t>(raw.bytes[i])].data(), 2);
+    }
+    return size;
+  });
 }
 
 // -1: not a digit.
@@ -60,10 +61,16 @@ Result<Raw> FromHex(std::string_view text) {
 }  // namespace
 
 std::string OffsetMessageId::ToString() const {
+  std::string text;
+  AppendTo(text);
+  return text;
+}
+
+void OffsetMessageId::AppendTo(std::string& text) const {
   Raw raw{.size = store_host.ip.v6 ? kLongIdSize : kShortIdSize};
   StoreHostAddress(raw.bytes.data(), store_host);
   StoreBigEndian(raw.bytes.data() + raw.size - 8, physical_offset.value);
-  return ToHex(raw);
+  AppendHex(text, raw);
 }
 
 Result<OffsetMessageId> OffsetMessageId::Parse(std::string_view text) {
@@ -78,6 +85,12 @@ Result<OffsetMessageId> OffsetMessageId::Parse(std::string_view text) {
 }
 
 std::string UniqId::ToString() const {
+  std::string text;
+  AppendTo(text);
+  return text;
+}
+
+void UniqId::AppendTo(std::string& text) const {
   Raw raw{.size = ip.v6 ? kLongIdSize : kShortIdSize};
   std::byte* const after_ip = raw.bytes.data() + raw.size - 12;
   std::memcpy(raw.bytes.data(), ip.bytes.data(), ip.size());
@@ -85,7 +98,7 @@ std::string UniqId::ToString() const {
   StoreBigEndian(after_ip + 2, class_hash);
   StoreBigEndian(after_ip + 6, span_ms);
   StoreBigEndian(after_ip + 10, counter);
-  return ToHex(raw);
+  AppendHex(text, raw);
 }
 
 Result<UniqId> UniqId::Parse(std::string_view text) {

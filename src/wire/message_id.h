@@ -23,6 +23,7 @@ struct OffsetMessageId {
 
   // MSG-50: 32 characters, or 56 with an IPv6 host.
   std::string ToString() const;
+  void AppendTo(std::string& text) const;
   // Accepts lower-case digits too. kInvalidArgument names the text.
   static Result<OffsetMessageId> Parse(std::string_view text);
   bool operator==(const OffsetMessageId&) const = default;
@@ -37,6 +38,7 @@ struct UniqId {
 
   // MSG-51: 32 characters, or 56 with an IPv6 address.
   std::string ToString() const;
+  void AppendTo(std::string& text) const;
   static Result<UniqId> Parse(std::string_view text);
   bool operator==(const UniqId&) const = default;
 };

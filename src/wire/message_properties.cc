@@ -102,20 +102,20 @@ void PropertiesView::Iterator::Advance() {
   rest_ = {};
 }
 
-// From pair to pair: quicker than taking each one apart.
+// Only the pairs whose name has the right first byte and length are looked at.
 std::optional<std::string_view> PropertiesView::Find(std::string_view name) const {
   std::optional<std::string_view> found;
   if (name.empty()) return found;
-  for (std::string_view rest = text_; !rest.empty();) {
-    const auto end =
-        static_cast<size_t>(EndOfPair(rest.data(), rest.data() + rest.size()) - rest.data());
-    const size_t value_at = name.size() + 1;
-    if (end > value_at && rest[name.size()] == kNameValueSeparator && rest.starts_with(name)) {
-      found = rest.substr(value_at, end - value_at);
-    }
-    rest.remove_prefix(std::min(end + 1, rest.size()));
+  const char* const end = text_.data() + text_.size();
+  for (const char* at = text_.data();; ++at) {
+    at = FindSpaced(at, end, name.front(), kNameValueSeparator, name.size());
+    if (at == end) return found;
+    if (at != text_.data() && at[-1] != kPropertySeparator) continue;
+    const char* const value = at + name.size() + 1;
+    const char* const pair_end = EndOfPair(at, end);
+    if (pair_end > value && std::string_view(at, name.size()) == name)
+      found.emplace(value, pair_end);
   }
-  return found;
 }
 
 Properties Properties::Parse(std::string_view text) {
