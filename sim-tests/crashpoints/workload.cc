@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "runtime/gate.h"
+#include "store/batch_for_test.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 
@@ -232,7 +233,7 @@ bool Session::PutBatch(std::string_view topic, int32_t queue, int count, const S
     messages.push_back(Make(topic, queue, shape));
     bodies.emplace_back(messages.back().body.text());
   }
-  const Result<PutResult> put = store_.PutBatch(ctx_, std::move(messages));
+  const Result<PutResult> put = store_.Put(ctx_, BatchOf(messages));
   if (!put.has_value() || put->status != PutStatus::kPutOk) return false;
   for (size_t i = 0; i < bodies.size(); ++i) {
     stage_.ledger().Promised(

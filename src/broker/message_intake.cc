@@ -52,10 +52,6 @@ void MessageIntake::PutDueAsync(store::MessageToStore message, Done done) {
   store_.PutAsync(std::move(message), std::move(done));
 }
 
-void MessageIntake::PutBatchAsync(std::vector<store::MessageToStore> messages, Done done) {
-  store_.PutBatchAsync(std::move(messages), std::move(done));
-}
-
 // BROKER-70. A delay begins when the message's transaction has been committed.
 void MessageIntake::Redirect(store::MessageToStore& message) const {
   if (message.topic == wire::kTransHalfTopic || message.topic == wire::kTransCheckMaxTimeTopic ||

@@ -25,11 +25,9 @@ class MessageIntake {
   // As MessageStore::PutAsync and Put.
   void PutAsync(store::MessageToStore message, Done done);
   Result<store::PutResult> Put(Context& ctx, store::MessageToStore message);
-  // For a message that has waited, or has been through Redirect: it goes to its queue, whatever
-  // delay it names.
+  // For a batch, or a message that has waited or has been through Redirect: it goes to its queue,
+  // whatever delay it names.
   void PutDueAsync(store::MessageToStore message, Done done);
-  // Messages next to each other, none of which waits for anything.
-  void PutBatchAsync(std::vector<store::MessageToStore> messages, Done done);
 
   // Sends a message that is to wait to the topic where it does. PutAsync and Put do it, too.
   void Redirect(store::MessageToStore& message) const;

@@ -83,21 +83,24 @@ void AppendBrokerProperties(std::string& text, const BrokerConfig& config) {
   wire::AppendProperty(text, wire::kPropertyCluster, config.cluster_name);
 }
 
-// WAIT=true is what an absent property means: dropping it saves 10 bytes in every message. The
-// result has room for the broker's properties.
-std::string KeptProperties(std::string_view sent, const BrokerConfig& config) {
+// WAIT=true is what an absent property means: dropping it saves 10 bytes in every message.
+void AppendKeptProperties(std::string& text, std::string_view sent) {
   static constexpr std::string_view kWaitTrue = "WAIT\x01true\x02";
-  std::string kept;
-  kept.reserve(sent.size() + config.cluster_name.size() + config.region_id.size() + 48);
+  const size_t begin = text.size();
   const size_t at = sent.find(kWaitTrue);
   const bool whole_pair = at != std::string_view::npos && (at == 0 || sent[at - 1] == '\x02');
   if (whole_pair) {
-    kept.append(sent.substr(0, at)).append(sent.substr(at + kWaitTrue.size()));
+    text.append(sent.substr(0, at)).append(sent.substr(at + kWaitTrue.size()));
   } else {
-    kept.append(sent);
+    text.append(sent);
   }
-  if (!kept.empty() && kept.back() != wire::kPropertySeparator) kept += wire::kPropertySeparator;
-  return kept;
+  if (text.size() > begin && text.back() != wire::kPropertySeparator)
+    text += wire::kPropertySeparator;
+}
+
+// Room for `sent` and the broker's properties.
+size_t StoredSizeOf(std::string_view sent, const BrokerConfig& config) {
+  return sent.size() + config.cluster_name.size() + config.region_id.size() + 48;
 }
 
 constexpr std::string_view kIllegalRemark =
@@ -382,7 +385,8 @@ void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageReques
   store::MessageToStore message =
       MessageOf(header, work->request.connection()->peer(), std::move(body));
   message.wait_store_ok = sent.waits_for_store;
-  message.properties = KeptProperties(header.properties, parts_.config);
+  message.properties.reserve(StoredSizeOf(header.properties, parts_.config));
+  AppendKeptProperties(message.properties, header.properties);
   AppendBrokerProperties(message.properties, parts_.config);
   if (work->in_transaction) Transactions::Prepare(message, header.producer_group);
   if (!sent.ordinary) {
@@ -412,9 +416,13 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
   if (body.size() > static_cast<size_t>(parts_.config.max_message_size)) {
     return work->Fail(ResponseCode::kMessageIllegal, std::string(kIllegalRemark));
   }
-  std::vector<store::MessageToStore> messages;
-  messages.reserve(wire::CountBatchRecords(body.view()).value_or(0));
-  const Endpoint peer = work->request.connection()->peer();
+  store::MessageToStore batch = MessageOf(header, work->request.connection()->peer(), body);
+  batch.wait_store_ok = sent.waits_for_store;
+  const size_t count = wire::CountBatchRecords(body.view()).value_or(0);
+  batch.parts.reserve(count);
+  // Most messages have what the header has: an id, and WAIT.
+  batch.properties.reserve(
+      std::min(count * StoredSizeOf(header.properties, parts_.config), body.size()));
   std::string brokers_properties;
   AppendBrokerProperties(brokers_properties, parts_.config);
   wire::BatchReader reader(body.view());
@@ -429,21 +437,22 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
         !why.empty()) {
       return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
     }
-    store::MessageToStore& message = messages.emplace_back(MessageOf(header, peer, Bytes()));
-    const auto at = static_cast<size_t>((*record)->body.data() - body.data());
-    message.body = (*record)->body.empty() ? Bytes() : body.Sub(at, (*record)->body.size());
-    message.flag = (*record)->flag;
-    message.wait_store_ok = sent.waits_for_store;
-    message.properties = KeptProperties((*record)->properties, parts_.config);
-    message.properties += brokers_properties;
+    const size_t properties_at = batch.properties.size();
+    AppendKeptProperties(batch.properties, (*record)->properties);
+    batch.properties += brokers_properties;
+    batch.parts.push_back({.flag = (*record)->flag,
+                           .body_at = static_cast<size_t>((*record)->body.data() - body.data()),
+                           .body_size = (*record)->body.size(),
+                           .properties_at = properties_at,
+                           .properties_size = batch.properties.size() - properties_at});
   }
-  if (messages.empty()) return work->Fail(ResponseCode::kMessageIllegal, "the batch is empty");
+  if (batch.parts.empty()) return work->Fail(ResponseCode::kMessageIllegal, "the batch is empty");
   Began(*work, std::move(header.topic));
   // No batchUniqId in the answer: with it, clients take the batch for one message.
-  intake_.PutBatchAsync(std::move(messages),
-                        [this, work = std::move(work)](const Result<store::PutResult>& result) {
-                          Finish(*work, result);
-                        });
+  intake_.PutDueAsync(std::move(batch),
+                      [this, work = std::move(work)](const Result<store::PutResult>& result) {
+                        Finish(*work, result);
+                      });
 }
 
 void SendProcessor::Began(Work& work, std::string topic) {

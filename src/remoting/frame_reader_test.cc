@@ -99,6 +99,16 @@ TEST(FrameReader, HoldsAtMostTwiceWhatCame) {
   EXPECT_GT(fed, kSize / 3);
 }
 
+// CONN-1.
+TEST(FrameReader, MakesRoomAtOnceForTwiceAnEarlierFrame) {
+  FrameReader reader;
+  const std::string first = FrameOfSize(100'000, 'x');
+  EXPECT_TRUE(Cut(reader, AsBytes(first).first(8)).empty());
+  EXPECT_EQ(Cut(reader, AsBytes(first).subspan(8)).size(), 1);
+  EXPECT_TRUE(Cut(reader, AsBytes(FrameOfSize(1'000'000, 'x')).first(8)).empty());
+  EXPECT_EQ(reader.block_size(), 2 * first.size());
+}
+
 TEST(FrameReader, LetsALargeFrameBeReadIntoItsOwnBlock) {
   const std::string frame = FrameOfSize(1'000'000, 'x');
   FrameReader reader;

@@ -25,13 +25,31 @@ constexpr int64_t kLeastParts = 8;
 // A sync begins at this part of what may be unsynced: appends go on in the rest while it runs.
 constexpr int64_t kSyncedInParts = 8;
 
-wire::MessageToStore ToWire(const MessageToStore& message, const StoreOptions& options) {
+// Calls `visit(BatchPart&)` for each message; a single one is its own part.
+template <typename Visit>
+void ForEachPart(MessageToStore& message, const Visit& visit) {
+  for (BatchPart& part : message.parts) visit(part);
+  if (!message.parts.empty()) return;
+  BatchPart whole{.flag = message.flag,
+                  .body_size = message.body.size(),
+                  .properties_size = message.properties.size()};
+  visit(whole);
+}
+
+std::string_view PropertiesOf(const MessageToStore& message, const BatchPart& part) {
+  return std::string_view(message.properties).substr(part.properties_at, part.properties_size);
+}
+
+wire::MessageToStore ToWire(const MessageToStore& message, const BatchPart& part,
+                            const StoreOptions& options) {
+  const std::string_view properties = PropertiesOf(message, part);
+  RMQ_ASSERT(part.body_at + part.body_size <= message.body.size());
   // A topic that can be stored has no zeros (STORE-3).
   return {.topic = message.topic,
-          .body = message.body.view(),
-          .properties = message.properties,
+          .body = message.body.view().subspan(part.body_at, part.body_size),
+          .properties = properties,
           .queue_id = message.queue_id,
-          .flag = message.flag,
+          .flag = part.flag,
           .sys_flag = message.sys_flag,
           .reconsume_times = message.reconsume_times,
           .queue_offset = {},
@@ -41,21 +59,25 @@ wire::MessageToStore ToWire(const MessageToStore& message, const StoreOptions& o
           .store_time = {},
           .born_host = message.born_host,
           .store_host = message.store_host,
-          .append_property_crc = options.append_property_crc || NeedsSeal(message.properties)};
+          .append_property_crc = options.append_property_crc || NeedsSeal(properties)};
 }
 
 // Where a message lies in light queues is for the broker to say, and this one has none: a rebuild
 // would make them (STORE-92).
-void DropLightOffsets(MessageToStore& message) {
-  if (!wire::PropertiesView(message.properties).Find(wire::kPropertyInnerMultiQueueOffset)) return;
-  wire::Properties properties = wire::Properties::Parse(message.properties);
+void DropLightOffsets(MessageToStore& message, BatchPart& part) {
+  const std::string_view text = PropertiesOf(message, part);
+  if (!wire::PropertiesView(text).Find(wire::kPropertyInnerMultiQueueOffset).has_value()) return;
+  wire::Properties properties = wire::Properties::Parse(text);
   properties.Remove(wire::kPropertyInnerMultiQueueOffset);
-  message.properties = properties.ToString();
+  if (message.parts.empty()) message.properties.clear();
+  part.properties_at = message.properties.size();
+  message.properties += properties.ToString();
+  part.properties_size = message.properties.size() - part.properties_at;
 }
 
 // Java's brokers read this property of any message, and take one that they can't read it of for the
 // end of the log (STORE-96).
-bool ClaimsToBeABatch(const MessageToStore& message) {
+bool ClaimsToBeABatch(const wire::MessageToStore& message) {
   return (message.sys_flag & wire::kInnerBatchFlag) == 0 &&
          wire::PropertiesView(message.properties).Find(wire::kPropertyInnerNum).has_value();
 }
@@ -91,12 +113,12 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
   const auto max_body = static_cast<size_t>(state_.options.max_message_size);
   std::optional<PutStatus> refused;
   request.size_bytes = 0;
-  const MessageToStore& first = request.messages().front();
-  const bool storable = IsStorableQueue(first.topic, first.queue_id);
-  for (MessageToStore& message : request.messages()) {
-    DropLightOffsets(message);
-    const wire::MessageToStore encoded = ToWire(message, state_.options);
-    if (!storable || message.body.size() > max_body || ClaimsToBeABatch(message)) {
+  MessageToStore& message = request.message;
+  const bool storable = IsStorableQueue(message.topic, message.queue_id);
+  ForEachPart(message, [&](BatchPart& part) {
+    DropLightOffsets(message, part);
+    const wire::MessageToStore encoded = ToWire(message, part, state_.options);
+    if (!storable || encoded.body.size() > max_body || ClaimsToBeABatch(encoded)) {
       RMQ_REACHED("store: a message is illegal");
       refused = PutStatus::kMessageIllegal;
     } else if (!wire::CheckStorable(encoded, max_body).has_value()) {
@@ -105,7 +127,7 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
     } else {
       request.size_bytes += wire::StoredMessageSize(encoded);
     }
-  }
+  });
   if (refused.has_value()) return refused;
   const auto file_size = static_cast<size_t>(state_.options.commit_log_file_size);
   const auto largest = static_cast<size_t>(state_.options.LargestPut());
@@ -336,48 +358,44 @@ void Appender::Encode(PutRequest& request, Batch& batch) {
                            .size_bytes = static_cast<int64_t>(request.size_bytes),
                            .store_time = batch.store_time,
                            .batch_offsets = {}},
-                .waits_for_sync = false};
-  const size_t first_entry = batch.entries.size();
-  const std::span<const MessageToStore> messages = request.messages();
-  if (messages.size() > 1) answer.result.batch_offsets.reserve(messages.size());
-  ConsumeQueueStore::QueueRef queue;  // of all that enter one
-  for (const MessageToStore& message : messages) {
-    const CommitLogOffset offset = EncodeOne(message, queue, batch);
-    if (messages.size() > 1) answer.result.batch_offsets.push_back(offset);
-    ++answer.result.message_count;
-    answer.waits_for_sync = answer.waits_for_sync || message.wait_store_ok;
+                .waits_for_sync = request.message.wait_store_ok};
+  MessageToStore& message = request.message;
+  ConsumeQueueStore::QueueRef queue;
+  if (wire::EntersConsumeQueue(message.sys_flag)) {
+    queue = state_.queues->FindOrMake(message.topic, message.queue_id);
+    answer.result.queue_offset = queue->next();
   }
-  answer.result.queue_offset = batch.entries[first_entry].queue_offset;
+  const bool several = message.parts.size() > 1;
+  if (several) answer.result.batch_offsets.reserve(message.parts.size());
+  ForEachPart(message, [&](const BatchPart& part) {
+    if (several) answer.result.batch_offsets.push_back(state_.hot.end());
+    EncodeOne(ToWire(message, part, state_.options), queue, batch);
+    ++answer.result.message_count;
+  });
   batch.answers.push_back(std::move(answer));
 }
 
-CommitLogOffset Appender::EncodeOne(const MessageToStore& message,
-                                    ConsumeQueueStore::QueueRef& queue, Batch& batch) {
-  wire::MessageToStore encoded = ToWire(message, state_.options);
-  Entry entry;
-  if (wire::EntersConsumeQueue(message.sys_flag)) {
-    if (queue == nullptr) queue = state_.queues->FindOrMake(message.topic, message.queue_id);
-    entry.queue = queue;
-    entry.queue_offset = entry.queue->AssignOffset();
-  }
+void Appender::EncodeOne(wire::MessageToStore encoded, const ConsumeQueueStore::QueueRef& queue,
+                         Batch& batch) {
+  Entry entry{.queue = queue, .queue_offset = {}, .unit = {}};
+  if (queue != nullptr) entry.queue_offset = queue->AssignOffset();
   encoded.queue_offset = entry.queue_offset;
   encoded.physical_offset = state_.hot.end();
   encoded.store_time = batch.store_time;
-  encoded.body_crc = wire::MessageBodyCrc(message.body.view());
+  encoded.body_crc = wire::MessageBodyCrc(encoded.body);
   const std::span<std::byte> record = state_.hot.Extend(wire::StoredMessageSize(encoded));
   wire::EncodeStoredMessage(encoded, record);
   if (encoded.append_property_crc) wire::SealPropertyCrc(record);
 
   const wire::StoredMessage stored{.total_size = static_cast<uint32_t>(record.size()),
-                                   .sys_flag = message.sys_flag,
+                                   .sys_flag = encoded.sys_flag,
                                    .physical_offset = encoded.physical_offset,
                                    .store_time = batch.store_time,
-                                   .topic = message.topic,
-                                   .properties = message.properties};
+                                   .topic = encoded.topic,
+                                   .properties = encoded.properties};
   entry.unit = UnitOf(stored, state_.options.delay_levels);
   if (state_.index != nullptr) IndexService::Collect(stored, batch.keys);
   batch.entries.push_back(std::move(entry));
-  return encoded.physical_offset;
 }
 
 // The next request doesn't fit: a blank fills the file, and the log goes on in the next one.

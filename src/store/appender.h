@@ -29,17 +29,11 @@
 
 namespace rmq::store {
 
-// One Put or PutBatch.
 struct PutRequest {
-  MessageToStore single;  // unless there is a batch
-  std::vector<MessageToStore> batch;
+  MessageToStore message;
   MessageStore::PutCallback done;
   size_t size_bytes = 0;  // encoded; set by Submit
   Tick since;             // likewise
-
-  std::span<MessageToStore> messages() {
-    return batch.empty() ? std::span(&single, 1) : std::span(batch);
-  }
 };
 
 class Appender {
@@ -146,8 +140,8 @@ class Appender {
   Batch NewBatch() const;
   Batch Form();
   void Encode(PutRequest& request, Batch& batch);
-  CommitLogOffset EncodeOne(const MessageToStore& message, ConsumeQueueStore::QueueRef& queue,
-                            Batch& batch);
+  void EncodeOne(wire::MessageToStore encoded, const ConsumeQueueStore::QueueRef& queue,
+                 Batch& batch);
   void EndFile();
   Result<void> Write(Context& ctx, const Batch& batch);
   void AddZeros(const Batch& batch);

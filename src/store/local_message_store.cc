@@ -198,30 +198,14 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
 // --- putting ---
 
 void LocalMessageStore::PutAsync(MessageToStore message, PutCallback done) {
-  appender_.Submit({.single = std::move(message), .batch = {}, .done = std::move(done)});
-}
-
-void LocalMessageStore::PutBatchAsync(std::vector<MessageToStore> messages, PutCallback done) {
-  RMQ_ASSERT(!messages.empty());
-  for (const MessageToStore& message : messages) {
-    RMQ_ASSERT(message.topic == messages.front().topic);
-    RMQ_ASSERT(message.queue_id == messages.front().queue_id);
-  }
-  appender_.Submit({.single = {}, .batch = std::move(messages), .done = std::move(done)});
+  appender_.Submit({.message = std::move(message), .done = std::move(done)});
 }
 
 Result<PutResult> LocalMessageStore::Put(Context& ctx, MessageToStore message) {
-  std::vector<MessageToStore> messages;
-  messages.push_back(std::move(message));
-  RMQ_TRY(PutResult result, PutBatch(ctx, std::move(messages)));
-  return result;
-}
-
-Result<PutResult> LocalMessageStore::PutBatch(Context& ctx, std::vector<MessageToStore> messages) {
   // Outlives a caller that gives up.
   auto answer = std::make_shared<runtime::Future<Result<PutResult>>>();
-  PutBatchAsync(std::move(messages),
-                [answer](Result<PutResult> result) { answer->Set(std::move(result)); });
+  PutAsync(std::move(message),
+           [answer](Result<PutResult> result) { answer->Set(std::move(result)); });
   RMQ_TRY(Result<PutResult> * result, answer->Get(ctx));
   return std::move(*result);
 }

@@ -31,9 +31,7 @@ class LocalMessageStore final : public MessageStore {
 
   Result<void> Close(Context& ctx) override;
   Result<PutResult> Put(Context& ctx, MessageToStore message) override;
-  Result<PutResult> PutBatch(Context& ctx, std::vector<MessageToStore> messages) override;
   void PutAsync(MessageToStore message, PutCallback done) override;
-  void PutBatchAsync(std::vector<MessageToStore> messages, PutCallback done) override;
 
   Result<GetResult> Get(Context& ctx, const GetRequest& request) override;
   Result<GetResult> TryGet(const GetRequest& request) override;

@@ -44,7 +44,17 @@ namespace rmq::store {
 
 class ReplicatedLog;
 
-// One message on its way in. The store assigns queue offset, position and store time.
+// What one message of a batch has for itself: a flag, and ranges of the batch's body and
+// properties.
+struct BatchPart {
+  int32_t flag = 0;
+  size_t body_at = 0;
+  size_t body_size = 0;
+  size_t properties_at = 0;
+  size_t properties_size = 0;
+};
+
+// One message on its way in, or a batch. The store assigns queue offset, position and store time.
 struct MessageToStore {
   std::string topic;
   std::string properties;  // see wire/message_properties.h
@@ -59,6 +69,8 @@ struct MessageToStore {
   Endpoint store_host;
   // The property WAIT: false is answered once written, whatever the flush mode.
   bool wait_store_ok = true;
+  // Not empty: a batch. Its messages lie next to each other in one CommitLog file, all or none.
+  std::vector<BatchPart> parts;
 };
 
 // Java's PutMessageStatus, as far as a store decides it.
@@ -83,7 +95,7 @@ struct PutResult {
   int32_t message_count = 0;
   int64_t size_bytes = 0;
   WallTime store_time;
-  std::vector<CommitLogOffset> batch_offsets;  // of each message, for PutBatch alone
+  std::vector<CommitLogOffset> batch_offsets;  // of each message, if there are several
 };
 
 // Decides which messages of a queue a reader gets. Called within Get and TryGet; must not suspend.
@@ -224,15 +236,11 @@ class MessageStore {
   virtual Result<void> Close(Context& ctx) = 0;
 
   // --- writing ---
-  // Appends one message and waits for the promise of the flush mode. Cancelled or expired: the
+  // Appends and waits for the promise of the flush mode. Cancelled or expired: the
   // message may be stored nevertheless.
   virtual Result<PutResult> Put(Context& ctx, MessageToStore message) = 0;
-  // Several messages of one topic and queue, next to each other in one CommitLog file: all of them
-  // are stored or none. REQUIRES: not empty, same topic and queue id.
-  virtual Result<PutResult> PutBatch(Context& ctx, std::vector<MessageToStore> messages) = 0;
   // The same without a fiber. `done` is called once, later, through the run queue.
   virtual void PutAsync(MessageToStore message, PutCallback done) = 0;
-  virtual void PutBatchAsync(std::vector<MessageToStore> messages, PutCallback done) = 0;
 
   // --- reading ---
   virtual Result<GetResult> Get(Context& ctx, const GetRequest& request) = 0;

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/sim_test.h"
+#include "store/batch_for_test.h"
 #include "store/consume_queue_store.h"
 #include "store/store_for_test.h"
 #include "wire/java_hash.h"
@@ -134,13 +135,31 @@ SIM_TEST(MessageStore, StoresABatchWholeInOneFile) {
   for (const auto* body : {"1", "2", "3"}) {
     batch.push_back(TestMessage("a", 0, body + std::string(500, 'y')));
   }
-  const PutResult put = store->PutBatch(ctx, std::move(batch)).value();
+  const PutResult put = store->Put(ctx, BatchOf(batch)).value();
   EXPECT_EQ(put.offset.value, 4096);  // It had not fitted into the first file any more.
   EXPECT_EQ(put.message_count, 3);
   EXPECT_EQ(put.queue_offset.value, 2);
   ASSERT_THAT(put.batch_offsets, SizeIs(3));
   EXPECT_EQ(put.batch_offsets[1] - put.batch_offsets[0], 91 + 1 + 501);
   EXPECT_THAT(BodiesOf(ctx, *store, "a", 0), SizeIs(5));
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// STORE-92.
+SIM_TEST(MessageStore, TakesLightOffsetsFromOneMessageOfABatch) {
+  auto store = OpenStore(ctx, sim.runtime());
+  std::vector<MessageToStore> batch;
+  for (const auto* tag : {"A", "B", "C"}) batch.push_back(TaggedMessage("a", 0, "x", tag));
+  std::vector<std::string> expected;
+  for (const MessageToStore& message : batch) expected.push_back(message.properties);
+  wire::AppendProperty(batch[1].properties, wire::kPropertyInnerMultiQueueOffset, "0");
+  const PutResult put = store->Put(ctx, BatchOf(batch)).value();
+  std::vector<std::string> stored;
+  for (const CommitLogOffset offset : put.batch_offsets) {
+    const Bytes record = store->MessageAt(ctx, offset).value();
+    stored.emplace_back(wire::DecodeStoredMessage(record.view()).value().properties);
+  }
+  EXPECT_EQ(stored, expected);
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
@@ -152,7 +171,7 @@ SIM_TEST(MessageStore, RefusesABatchThatTakesMoreThanRecoveryExpects) {
   const auto status = [&](size_t count) {
     std::vector<MessageToStore> batch;
     while (batch.size() < count) batch.push_back(TestMessage("a", 0, std::string(908, 'x')));
-    return store->PutBatch(ctx, std::move(batch)).value().status;
+    return store->Put(ctx, BatchOf(batch)).value().status;
   };
   // Of 1000 bytes each: 16 times 2000 bytes and 1 MiB.
   EXPECT_EQ(status(1080), PutStatus::kPutOk);
@@ -406,7 +425,7 @@ SIM_TEST(MessageStore, HasMadeReadableWhatItAnswers) {
 SIM_TEST(MessageStore, CountsWhatComesAndWhatIsRead) {
   auto store = OpenStore(ctx, sim.runtime());
   const PutResult put =
-      store->PutBatch(ctx, {TestMessage("a", 0, "1"), TestMessage("a", 0, "2")}).value();
+      store->Put(ctx, BatchOf({TestMessage("a", 0, "1"), TestMessage("a", 0, "2")})).value();
   EXPECT_EQ(store->Put(ctx, TestMessage("a", -1, "x")).value().status, PutStatus::kMessageIllegal);
   store->Get(ctx, {.topic = "a"}).value();
   store->Get(ctx, {.topic = "a", .from = {2}}).value();

@@ -12,8 +12,6 @@ namespace {
 
 // Read beyond what was asked for: the next messages of this and of other queues are there.
 constexpr int64_t kReadAlong = 8 << 10;
-// Behind so many bytes of one queue, the next queue has a run for a read of its own.
-constexpr int64_t kLongRun = 4 * kReadAlong;
 constexpr size_t kMostSharedBlocks = 32;
 
 }  // namespace
@@ -41,9 +39,7 @@ Result<void> RecordReader::Load(Context* ctx, CommitLogOffset at, size_t size, B
     block.shared = true;
     return {};
   }
-  const int64_t run = until.value_or(at) - at;
-  const int64_t wanted =
-      std::max(static_cast<int64_t>(size), run < kLongRun ? run + kReadAlong : run);
+  const int64_t wanted = std::max(static_cast<int64_t>(size), until.value_or(at) - at + kReadAlong);
   const uint64_t resets = state_.hot.resets();
   RMQ_TRY(block, ReadFile(*ctx, at, size, std::min(wanted, readable)));
   if (until.has_value() && resets == state_.hot.resets()) Share(block);

@@ -12,6 +12,7 @@
 #include <set>
 
 #include "sim/sim_test.h"
+#include "store/batch_for_test.h"
 #include "store/commit_log.h"
 #include "store/log_scanner.h"
 #include "store/store_for_test.h"
@@ -120,7 +121,7 @@ void PutSome(Context& ctx, Dice dice, MessageStore& store, Ledger& ledger) {
       bodies.emplace_back(message.body.text());
       wait = wait || message.wait_store_ok;
     }
-    const Result<PutResult> put = store.PutBatch(ctx, std::move(messages));
+    const Result<PutResult> put = store.Put(ctx, BatchOf(messages));
     if (!put.has_value()) {
       if (store.failure().has_value() || put.error().code() == ErrorCode::kUnavailable) return;
     } else if (put->status == PutStatus::kPutOk &&

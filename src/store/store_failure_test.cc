@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "sim/sim_test.h"
+#include "store/batch_for_test.h"
 #include "store/commit_log.h"
 #include "store/consume_queue_store.h"
 #include "store/store_for_test.h"
@@ -40,8 +41,8 @@ void CutABatchShort(Context& ctx, sim::Simulation& sim, MessageStore& store, nan
   store.Put(ctx, TestMessage("b", 0, "0")).value();
   ctx.SleepFor(seconds(5)).value();
   const uint64_t changes = sim.disk().change_count();
-  store.PutBatchAsync(ThreeMessages(),
-                      [&](const Result<PutResult>& put) { failed = !put.has_value(); });
+  store.PutAsync(BatchOf(ThreeMessages()),
+                 [&](const Result<PutResult>& put) { failed = !put.has_value(); });
   while (sim.disk().change_count() == changes) ctx.SleepFor(nanoseconds(100)).value();
   sim.disk().SetReadOnly(true);
   ctx.SleepFor(time).value();
@@ -99,7 +100,7 @@ SIM_TEST(StoreFailure, OfABatchUsesUpNoneOfItsOffsets) {
   auto store = OpenStore(ctx, sim.runtime());
   store->Put(ctx, TestMessage("a", 0, "0")).value();
   sim.disk().SetReadOnly(true);
-  EXPECT_FALSE(store->PutBatch(ctx, ThreeMessages()).has_value());
+  EXPECT_FALSE(store->Put(ctx, BatchOf(ThreeMessages())).has_value());
   sim.disk().SetReadOnly(false);
   EXPECT_EQ(store->Put(ctx, TestMessage("a", 0, "1")).value().queue_offset.value, 1);
   EXPECT_TRUE(store->Close(ctx).has_value());
@@ -112,7 +113,7 @@ SIM_TEST_OPTIONS(StoreFailure, OfHalfAWriteLeavesNothingToBeFound, 50, WithShort
     auto store = OpenStore(ctx, sim.runtime());
     store->Put(ctx, TestMessage("a", 0, "0")).value();
     sim.disk().FailNthOperation(2);
-    const bool failed = !store->PutBatch(ctx, ThreeMessages()).has_value();
+    const bool failed = !store->Put(ctx, BatchOf(ThreeMessages())).has_value();
     sim.disk().FailNthOperation(0);
     if (failed) store->Put(ctx, TestMessage("b", 0, "1")).value();
     ASSERT_TRUE(store->Close(ctx).has_value());
@@ -134,7 +135,7 @@ SIM_TEST_OPTIONS(StoreFailure, OfHalfAWriteLeavesNothingForTheNextRun, 50, WithS
     auto store = OpenStore(own, runtime);
     store->Put(own, TestMessage("b", 0, "0")).value();
     machine.disk().FailNthOperation(2);
-    failed = !store->PutBatch(own, ThreeMessages()).has_value();
+    failed = !store->Put(own, BatchOf(ThreeMessages())).has_value();
     static_cast<void>(own.SleepUntil(kNever));
   });
   ctx.SleepFor(seconds(1)).value();
@@ -482,7 +483,7 @@ SIM_TEST(StoreFailure, AnswersABatchOnceItIsSyncedIfAnyOfItWaits) {
   batch[1].wait_store_ok = false;
   sim.disk().SetThrottle(0, 300);
   bool answered = false;
-  store->PutBatchAsync(std::move(batch), [&](const Result<PutResult>&) { answered = true; });
+  store->PutAsync(BatchOf(batch), [&](const Result<PutResult>&) { answered = true; });
   ASSERT_TRUE(ctx.SleepFor(milliseconds(500)).has_value());
   EXPECT_FALSE(answered);
   sim.disk().SetThrottle(0, 0);

@@ -27,6 +27,7 @@
 
 #include "runtime/channel.h"
 #include "sim/simulation.h"
+#include "store/batch_for_test.h"
 #include "store/store_for_test.h"
 #include "wire/java_hash.h"
 
@@ -496,7 +497,7 @@ class Life {
     std::vector<MessageToStore> messages;
     for (int i = 0; i < count; ++i) messages.push_back(Make(command, queue));
     const auto put = count == 1 ? store_->Put(ctx_, std::move(messages[0]))
-                                : store_->PutBatch(ctx_, std::move(messages));
+                                : store_->Put(ctx_, BatchOf(messages));
     if (!Answered(put, command, first, model().log.size() - first)) model().log.resize(first);
     CheckPlaces(first);
   }

@@ -215,6 +215,20 @@ TEST(JsonWriter, EscapesAsFastjsonDoes) {
             "\\uD83D\\uDE00\"");
 }
 
+TEST(JsonWriter, TreatsEachByteAlikeAtAnyDistance) {
+  const auto inside = [](const std::string& text) {
+    const std::string quoted = Written([&](JsonWriter& w) { w.String(text); }, kStandardJson);
+    return quoted.substr(1, quoted.size() - 2);
+  };
+  for (int byte = 0; byte < 256; ++byte) {
+    const std::string alone(1, static_cast<char>(byte));
+    for (size_t before = 0; before < 17; ++before) {
+      const std::string plain(before, 'p');
+      EXPECT_EQ(inside(plain + alone + "12345678"), plain + inside(alone) + "12345678") << byte;
+    }
+  }
+}
+
 TEST(JsonWriter, ReplacesBytesThatAreNoUtf8) {
   EXPECT_EQ(Written([](JsonWriter& w) { w.String("a\xff\xc3z\xed\xa0\x80"); }),
             "\"a\xef\xbf\xbd\xef\xbf\xbdz\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\"");

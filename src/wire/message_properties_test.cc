@@ -39,6 +39,17 @@ TEST(PropertiesView, FindsWhatItLists) {
 }
 
 // MSG-21
+TEST(PropertiesView, FindsAPairAtAnyDistanceFromBothEnds) {
+  for (size_t before = 0; before < 40; ++before) {
+    for (size_t size = 1; size < 40; ++size) {
+      const std::string value(size, 'v');
+      const std::string text = std::string(before, 'T') + "\x02TAGS\x01" + value;
+      EXPECT_EQ(PropertiesView(text).Find("TAGS"), value) << before << " " << size;
+      EXPECT_EQ(PropertiesView(text).Find("AGS"), std::nullopt) << before << " " << size;
+    }
+  }
+}
+
 TEST(PropertiesView, DropsPairsWithoutNameOrValue) {
   EXPECT_THAT(Pairs("A\x01\x02\x01v\x02name\x02\x02\x01\x02Z\x01z\x02Y\x01"),
               ElementsAre(Property{"Z", "z"}));
@@ -173,6 +184,9 @@ RC_GTEST_PROP(Properties, ReadAnyTextAsASimpleReaderDoes, ()) {
     read[std::string(entry.name)] = entry.value;
   }
   RC_ASSERT(read == expected);
+  for (const std::string name : {"a", "b", "ab", "ba", "abb"}) {
+    RC_ASSERT(PropertiesView(text).Find(name).value_or("") == expected[name]);
+  }
 }
 
 }  // namespace
