@@ -73,6 +73,7 @@ void Finder::FindAllWays(Context& ctx, client::ClientInstance& client, client::P
   const Result<client::MessagePtr> read = ReadAt(ctx, reader, queue, at);
   if (!read.has_value()) return;  // Whoever reads all queues reports it.
   const client::MessageExt& message = **read;
+  if (IsOnlyInMemory(message)) return;
   client::MessageQuery by_key{.key = IdOf(message.body)};
   client::MessageQuery by_id{.key = message.msg_id, .uniq_key = true};
   // The index can't say when a message came whose time is before that of its predecessors.
@@ -105,10 +106,16 @@ void Finder::FindByTime(Context& ctx, client::ClientInstance& client, client::Pu
   const bool begins_here = here.has_value() ? (*here)->store_time >= message.store_time
                                             : !cluster_.sim().clocks_are_good();
   const auto before = *found > min ? ReadAt(ctx, reader, queue, *found + -1) : here;
-  const bool begins_before =
-      *found > min && before.has_value() && (*before)->store_time >= message.store_time;
+  const bool begins_before = *found > min && before.has_value() && !IsOnlyInMemory(**before) &&
+                             (*before)->store_time >= message.store_time;
   if (begins_here && !begins_before) return;
   Report(message, fmt::format("its time, which leads to offset {}", found->value));
+}
+
+// A pull may be served from a block that was read before the disk went bad (STORE-100).
+bool Finder::IsOnlyInMemory(const client::MessageExt& message) const {
+  const int64_t at = message.commit_log_offset.value;
+  return oracle_.IsLogDamaged(message.queue.broker_name, at, at + message.store_size);
 }
 
 void Finder::Report(const client::MessageExt& message, const std::string& how) {

@@ -26,6 +26,7 @@ class Finder {
                    const MessageQueue& queue, QueueOffset min, QueueOffset at);
   void FindByTime(Context& ctx, client::ClientInstance& client, client::PullConsumer& reader,
                   const client::MessageExt& message, QueueOffset min);
+  bool IsOnlyInMemory(const client::MessageExt& message) const;
   void Report(const client::MessageExt& message, const std::string& how);
 
   Cluster& cluster_;

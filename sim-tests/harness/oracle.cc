@@ -87,6 +87,13 @@ void Oracle::NoteDamage(Send& send) {
   }
 }
 
+bool Oracle::IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const {
+  const auto [first, last] = damage_.equal_range(broker_name);
+  return std::any_of(first, last, [&](const auto& damage) {
+    return damage.second.first < to && from < damage.second.second;
+  });
+}
+
 void Oracle::LogDamaged(const std::string& broker_name, int64_t from, int64_t to) {
   damage_.emplace(broker_name, std::pair(from, to));
   HandedBackMayBeGone();

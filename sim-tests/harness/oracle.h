@@ -87,6 +87,7 @@ class Oracle {
   // nobody can tell whether a group has skipped one (I5).
   void LogDamaged(const std::string& broker_name, int64_t from, int64_t to);
   bool IsLogDamaged(const std::string& broker_name) const { return damage_.contains(broker_name); }
+  bool IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const;
   // A broker starts whose wall clock may be wrong: by that it judges how long messages of earlier
   // runs have waited.
   void WaitingMayComeEarly();
