@@ -1,5 +1,8 @@
 cmake_minimum_required(VERSION 3.25)
-project(rocketmq-cpp VERSION 0.1.0 LANGUAGES CXX)
+file(STRINGS src/base/version.h RMQ_VERSION REGEX "kVersion")
+string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" RMQ_VERSION "${RMQ_VERSION}")
+project(rocketmq-cpp VERSION ${RMQ_VERSION} LANGUAGES CXX)
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
 
 option(RMQ_WARNINGS_AS_ERRORS "Treat compiler warnings as errors" OFF)
 option(RMQ_FUZZ "Build the fuzz targets with libFuzzer (clang only)" OFF)
