@@ -1,6 +1,7 @@
 rmq_library(NAME broker
   SRCS
     announcements.cc
+    apache_leftovers.cc
     assignments.cc
     attributes.cc
     broker.cc
@@ -15,10 +16,12 @@ rmq_library(NAME broker
     consumer_copy.cc
     consumer_offsets.cc
     delayed_delivery.cc
+    dropped_messages.cc
     earlier_copies.cc
     filter_servers.cc
     group_admin.cc
     lag_meter.cc
+    later_copy.cc
     measures.cc
     message_intake.cc
     message_type.cc
@@ -35,19 +38,24 @@ rmq_library(NAME broker
     replication.cc
     reply_processor.cc
     retry_processor.cc
+    saved_subscriptions.cc
     selectors.cc
     send_processor.cc
+    sent_again.cc
+    sent_sizes.cc
     shift.cc
     store_admin.cc
     subscription_groups.cc
     surveyor.cc
     table_copier.cc
+    takeover.cc
     timed_delivery.cc
     timed_message.cc
     topic_admin.cc
     topics.cc
     traffic_stats.cc
     transactions.cc
+    transactions_given_up.cc
     unread_alarm.cc
     waiting_message.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
@@ -62,6 +70,7 @@ rmq_test(NAME broker_test
     config_admin_test.cc
     config_files_test.cc
     delayed_delivery_test.cc
+    dropped_messages_test.cc
     monitor_test.cc
     offset_processor_test.cc
     pull_processor_test.cc
@@ -72,6 +81,7 @@ rmq_test(NAME broker_test
     send_processor_test.cc
     store_admin_test.cc
     store_formats_test.cc
+    takeover_test.cc
     timed_delivery_test.cc
     transactions_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)

@@ -12,6 +12,8 @@
 #include "broker/old_sizes.h"
 #include "broker/replication.h"
 #include "broker/shift.h"
+#include "broker/takeover.h"
+#include "broker/unread_alarm.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
 #include "wire/client_headers.h"
@@ -142,12 +144,13 @@ class Broker {
                  [this](std::string_view name, const ConsumerGroup& group) {
                    NotifyMembers(runtime_, config_, groups_, name, group);
                  }),
-        unread_alarm_(runtime.log(), offsets_, clients_),
+        dropped_(runtime),
+        unread_alarm_(dropped_, offsets_, clients_),
         stats_(ctx.Now(), runtime.clock().WallNow()) {}
 
   // Closes the store, too.
-  Result<void> Run(Context& ctx) {
-    Result<void> served = Start(ctx);
+  Result<void> Run(Context& ctx, const Takeover& takeover) {
+    Result<void> served = Start(ctx, takeover);
     OfferGlance([this](std::string_view since) {
       return hears_arrivals_ ? std::optional(shift_->service().Glance(since)) : std::nullopt;
     });
@@ -176,7 +179,7 @@ class Broker {
     if (options_.offer_glance) options_.offer_glance(std::move(glance));
   }
 
-  Result<void> Start(Context& ctx) {
+  Result<void> Start(Context& ctx, const Takeover& takeover) {
     // First: if something else fails, the store says at the next start that all went well.
     RMQ_TRY(recovered_ends_.Begin(ctx, runtime_, config_.store_root, *store_,
                                   {.aborted = store_->was_aborted(),
@@ -184,6 +187,7 @@ class Broker {
                                    .accepts_loss = config_.accept_data_loss}));
     RMQ_TRY(metadata_,
             Metadata::Load(ctx, runtime_, config_.store_root, topics_, groups_, offsets_));
+    RMQ_TRY(takeover.Check(ctx, *store_, offsets_, dropped_));
     if (config_.is_replica()) metadata_->BecomeCopy();
     metadata_->AgreeWith(*store_);
     // Nothing goes before it is known who has read what.
@@ -251,7 +255,7 @@ class Broker {
                                .clients = clients_,
                                .queue_locks = queue_locks_,
                                .recovered_ends = recovered_ends_,
-                               .unread_alarm = unread_alarm_,
+                               .dropped = dropped_,
                                .stats = stats_,
                                .traffic_stats = traffic_stats_,
                                .announcements = announcements_,
@@ -304,6 +308,7 @@ class Broker {
   ConsumerOffsets offsets_;
   ClientTable clients_;
   QueueLocks queue_locks_;
+  DroppedMessages dropped_;
   UnreadAlarm unread_alarm_;
   BrokerStats stats_;
   TrafficStats traffic_stats_;
@@ -323,6 +328,7 @@ Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOpti
   const IpAddress address = StoreAddress(ctx, runtime, config.broker_ip);
 
   RecoveredEnds recovered_ends;
+  const Takeover takeover = Takeover::Begin(ctx, runtime, config);
   auto opened = OpenStore(ctx, runtime, config);
   if (!opened.has_value()) {
     const bool told = opened.error().code() == ErrorCode::kCancelled && runtime.stop().cancelled();
@@ -334,7 +340,7 @@ Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOpti
   }
   Broker broker(ctx, runtime, options, config, settings, recovered_ends, monitor,
                 *std::move(opened), address);
-  return broker.Run(ctx);
+  return broker.Run(ctx, takeover);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/offset_headers.h"
+#include "wire/route_data.h"
 #include "wire/subscription_group_config.h"
 
 namespace rmq::broker {
@@ -277,6 +278,30 @@ int64_t Send(TestClient& client, const TestBroker& broker, const SendSpec& spec)
   const RemotingCommand answer = client.Ask(broker, SendRequest(spec));
   if (answer.response_code() != ResponseCode::kSuccess) return -1;
   return Number(answer, "queueOffset");
+}
+
+std::map<std::string, std::string> RuntimeInfo(TestClient& client, const TestBroker& broker) {
+  return wire::FromJson<wire::KVTable>(
+             client.TextOf(broker, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)))
+      ->table;
+}
+
+DropCounts Dropped(TestClient& client, const TestBroker& broker) {
+  constexpr std::string_view kPrefix = "droppedMessages.";
+  DropCounts counts;
+  for (const auto& [key, value] : RuntimeInfo(client, broker)) {
+    if (key.starts_with(kPrefix) && value != "0") {
+      counts[key.substr(kPrefix.size())] = std::stoll(value);
+    }
+  }
+  return counts;
+}
+
+std::string PulledProperties(TestClient& client, const TestBroker& broker, const PullSpec& spec) {
+  const RemotingCommand pulled = client.Ask(broker, PullRequestOf(spec));
+  const auto message = wire::DecodeStoredMessage(pulled.body.view());
+  EXPECT_TRUE(message.has_value()) << "no message in " << spec.topic << " at " << spec.offset;
+  return message.has_value() ? std::string(message->properties) : std::string();
 }
 
 void MakeGroup(TestClient& client, const TestBroker& broker, std::string_view group) {

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -176,6 +177,13 @@ std::vector<std::string> VisibleBodies(TestClient& client, const TestBroker& bro
 int64_t Send(TestClient& client, const TestBroker& broker, const SendSpec& spec);
 // As a consumer's first heartbeat or an operator does it.
 void MakeGroup(TestClient& client, const TestBroker& broker, std::string_view group);
+// The rows of GET_BROKER_RUNTIME_INFO.
+std::map<std::string, std::string> RuntimeInfo(TestClient& client, const TestBroker& broker);
+// The reasons for which the broker has dropped messages, with their counts.
+using DropCounts = std::map<std::string, int64_t>;
+DropCounts Dropped(TestClient& client, const TestBroker& broker);
+// The properties of the first message that a pull brings.
+std::string PulledProperties(TestClient& client, const TestBroker& broker, const PullSpec& spec);
 // The committed offset, -1 without one.
 int64_t Committed(TestClient& client, const TestBroker& broker, std::string_view group,
                   std::string_view topic, int32_t queue_id);

@@ -12,11 +12,11 @@
 #include "broker/broker_stats.h"
 #include "broker/client_table.h"
 #include "broker/consumer_offsets.h"
+#include "broker/dropped_messages.h"
 #include "broker/recovered_ends.h"
 #include "broker/subscription_groups.h"
 #include "broker/topics.h"
 #include "broker/traffic_stats.h"
-#include "broker/unread_alarm.h"
 #include "config/settings.h"
 #include "ha/shifts.h"
 #include "remoting/dispatcher.h"
@@ -44,7 +44,7 @@ struct BrokerParts {
   ClientTable& clients;
   QueueLocks& queue_locks;
   RecoveredEnds& recovered_ends;
-  UnreadAlarm& unread_alarm;
+  DroppedMessages& dropped;
   BrokerStats& stats;
   TrafficStats& traffic_stats;
   Announcements& announcements;

@@ -23,6 +23,7 @@ using wire::RequestCode;
 using wire::ResponseCode;
 
 constexpr minutes kPatienceWithBadSectors{2};
+constexpr milliseconds kQuietAfterLastPull{100};
 
 BrokerService::BrokerService(BrokerParts& parts)
     : parts_(parts),
@@ -232,16 +233,22 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
   return entries;
 }
 
-std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request& request) const {
+std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request& request) {
   const wire::RemotingCommand& command = request.command();
   // One-way senders hear nothing: what can still be done for them is done.
   if (!leaving_ || command.IsOneway()) return std::nullopt;
+  const RequestCode code = request.code();
+  // After this answer every client pauses before it pulls again.
+  if (code == RequestCode::kPullMessage || code == RequestCode::kLitePullMessage) {
+    RMQ_REACHED("broker: a pull comes too late");
+    last_pull_ = request.arrived();
+    return request.Refuse(ResponseCode::kServiceNotAvailable, "this broker is stopping");
+  }
   // Older clients don't know the code and would take it for a failure.
   if (command.version > wire::kVersion5_3_1) {
     RMQ_REACHED("broker: a client is sent away");
     return request.Refuse(ResponseCode::kGoAway, "please go away, this broker is stopping");
   }
-  const RequestCode code = request.code();
   const bool stores = code == RequestCode::kSendMessage || code == RequestCode::kSendMessageV2 ||
                       code == RequestCode::kSendBatchMessage ||
                       code == RequestCode::kConsumerSendMsgBack;
@@ -258,7 +265,15 @@ void BrokerService::ConnectionClosed(remoting::Connection& connection) {
 
 void BrokerService::SendClientsAway() {
   leaving_ = true;
+  if (pull_.held_count() > 0) last_pull_ = parts_.runtime.clock().Now();
   pull_.ReleaseAll();
+}
+
+void BrokerService::WaitForLastPulls(Context& ctx) const {
+  if (!last_pull_.has_value()) return;
+  while (ctx.Now() < *last_pull_ + kQuietAfterLastPull) {
+    if (!ctx.SleepUntil(*last_pull_ + kQuietAfterLastPull).has_value()) return;
+  }
 }
 
 void BrokerService::FinishSends(Context& ctx) {
@@ -287,6 +302,7 @@ Result<void> BrokerService::Measure(Context& ctx, Context& reading, metrics::Pag
     waiting.Add(static_cast<int64_t>(pull_.cold_read_count()), R"(processor="pull")");
   }
   if (wanted.requests) metrics::MeasureRequests(dispatcher_.stats(), page);
+  parts_.dropped.Measure(page);
   if (!parts_.role.master()) return {};
   if (wanted.store) RMQ_TRY(timed_.Measure(ctx, page));
   if (wanted.transactions) RMQ_TRY(transactions_.Measure(ctx, reading, page));
@@ -301,6 +317,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   delays_.Describe(state.table);
   timed_.Describe(state.table);
   state.table["transactionsOpen"] = fmt::to_string(transactions_.open_count());
+  parts_.dropped.Describe(state.table);
   // BROKER-103.
   const store::StoreStats store = parts_.store.Stats();
   const std::pair<std::string_view, size_t> in_use[] = {
@@ -333,6 +350,7 @@ wire::BrokerSurvey BrokerService::Glance(std::string_view since) {
   wire::BrokerSurvey survey = surveyor_.Glance(since);
   survey.status = StoreStatus(parts_);
   survey.status["transactionsOpen"] = fmt::to_string(transactions_.open_count());
+  parts_.dropped.Describe(survey.status);
   return survey;
 }
 

@@ -58,9 +58,13 @@ class BrokerService : public remoting::RequestHandler {
   // Requests, timers and transactions. Reads the store until `reading` ends at the latest.
   Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
 
-  // From now on every request of a client that knows it is answered with GO_AWAY, and pulls that
-  // are held are answered.
+  // Answers the pulls that are held. From now on pulls are refused, and other requests are answered
+  // with GO_AWAY if their client knows that code.
   void SendClientsAway();
+  // Consumers pull again as soon as they are answered. This waits for those pulls, at most until
+  // the deadline of `ctx`: Java's client waits 30 s for a pull that crosses the end of its
+  // connection.
+  void WaitForLastPulls(Context& ctx) const;
   // Refuses new sends, and waits until all others are answered, at most until the deadline of
   // `ctx`.
   void FinishSends(Context& ctx);
@@ -68,7 +72,7 @@ class BrokerService : public remoting::RequestHandler {
  private:
   std::vector<remoting::RequestEntry> Requests();
   std::vector<remoting::RequestEntry> RequestsOfRole();
-  std::optional<wire::RemotingCommand> RefusalOfStop(const Request& request) const;
+  std::optional<wire::RemotingCommand> RefusalOfStop(const Request& request);
   Answer DeleteTopicAndWakeReaders(Context& ctx, Request& request);
   Answer ListDelayOffsets(Context& ctx, Request& request);
   Answer DescribeBroker(Context& ctx, Request& request);
@@ -89,6 +93,7 @@ class BrokerService : public remoting::RequestHandler {
   Surveyor surveyor_{parts_};
   remoting::Dispatcher dispatcher_;
   bool leaving_ = false;
+  std::optional<Tick> last_pull_;  // that was answered while leaving
   bool refuses_sends_ = false;
 };
 

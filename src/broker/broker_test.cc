@@ -532,6 +532,24 @@ SIM_TEST(BrokerStop, SendsClientsAwayWhoUnderstandIt) {
   EXPECT_EQ(old->response_code(), ResponseCode::kSuccess);
 }
 
+// BROKER-43: a client that is sent away connects anew, and Java's loses its pull if it is sent away
+// again.
+SIM_TEST(BrokerStop, TakesNoNewConnectionWhileItSendsClientsAway) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  TestClient newcomer(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  broker.disk().StallFor(seconds(2));
+  std::optional<RemotingCommand> created;
+  client.AskAsync(broker, CreateTopicRequest("T"), created);
+  ctx.SleepFor(milliseconds(100)).value();
+  sim.Stop(broker.process());
+  ctx.SleepFor(milliseconds(50)).value();
+  Context timed = ctx.WithTimeout(seconds(1));
+  EXPECT_FALSE(newcomer.client().Call(timed, broker.address(), PullRequestOf({})).has_value());
+  EXPECT_TRUE(sim.WaitForEnd(ctx, broker.process()).has_value());
+}
+
 // BROKER-43: consumers commit one-way, and would not learn that it did not count.
 SIM_TEST(BrokerStop, CarriesOutOneWayRequestsToTheEnd) {
   TestBroker broker(sim);
@@ -571,6 +589,40 @@ SIM_TEST(BrokerStop, AnswersPullsThatAreHeld) {
   EXPECT_TRUE(broker.StopAndWait(ctx));
   ASSERT_TRUE(held.has_value());
   EXPECT_EQ(held->response_code(), ResponseCode::kPullNotFound);
+}
+
+// BROKER-109.
+SIM_TEST(BrokerStop, LeavesSubscriptionsForAStartThatFollowsSoon) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Send(client, broker, {.body = "red", .properties = Property("TAGS", "red")});
+  Send(client, broker, {.body = "blue", .properties = Property("TAGS", "blue")});
+  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("me", "G", "T", "blue")));
+  const auto pull_after_a_pause = [&](seconds pause) {
+    EXPECT_TRUE(broker.StopAndWait(ctx));
+    ctx.SleepFor(pause).value();
+    EXPECT_TRUE(broker.StartAndWait(ctx));
+    return client.Ask(broker, PullRequestOf({.with_subscription = false}));
+  };
+  EXPECT_THAT(BodiesOf(pull_after_a_pause(seconds(5))), testing::ElementsAre("blue"));
+  EXPECT_EQ(pull_after_a_pause(seconds(125)).response_code(), ResponseCode::kSubscriptionNotExist);
+}
+
+// BROKER-43: a consumer pulls again at once, and must not be left without an answer.
+SIM_TEST(BrokerStop, RefusesThePullThatFollowsAHeldOne) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Send(client, broker, {});
+  std::optional<RemotingCommand> held;
+  client.AskAsync(broker, PullRequestOf({.offset = 1, .suspend_ms = 15'000}), held);
+  ctx.SleepFor(seconds(1)).value();
+  sim.Stop(broker.process());
+  while (!held.has_value()) ctx.SleepFor(milliseconds(20)).value();
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 1, .suspend_ms = 15'000})),
+            ResponseCode::kServiceNotAvailable);
+  EXPECT_TRUE(sim.WaitForEnd(ctx, broker.process()).has_value());
 }
 
 // BROKER-43: what was accepted is stored and answered before the broker goes.

@@ -98,8 +98,9 @@ void DescribeRetention(BrokerParts& parts, const store::StoreStats& stats,
   t["diskFull"] = stats.disk_full ? "true" : "false";
   t["expiredCommitLogFiles"] = fmt::to_string(stats.expired_file_count);
   t["forciblyDeletedCommitLogFiles"] = fmt::to_string(stats.forced_file_count);
-  t["unreadMessagesExpired"] = fmt::to_string(parts.unread_alarm.expired_count());
-  t["unreadMessagesForciblyDeleted"] = fmt::to_string(parts.unread_alarm.forced_count());
+  t["unreadMessagesExpired"] = fmt::to_string(parts.dropped.count(DropReason::kExpiredUnread));
+  t["unreadMessagesForciblyDeleted"] =
+      fmt::to_string(parts.dropped.count(DropReason::kDeletedUnread));
 }
 
 }  // namespace

@@ -5,8 +5,10 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "broker/timed_message.h"
 #include "broker/waiting_message.h"
 #include "runtime/replace_file.h"
+#include "wire/from_chars.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
 #include "wire/message.h"
@@ -20,6 +22,7 @@ constexpr std::string_view kDelaysFile = "delayOffset.json";
 constexpr seconds kPauseAfterFailedDelivery{1};
 // Store times are whole milliseconds, cut off: a message is due up to so much later than they say.
 constexpr milliseconds kRounding{1};
+constexpr hours kLongestPlausibleDelay{10 * 365 * 24};
 // Messages that come within this part of their delay count as one arrival: the first of them wait
 // for so much longer.
 constexpr int64_t kArrivalsOfADelay = 1000;
@@ -138,14 +141,18 @@ void DelayedDelivery::Deliver(Context& ctx, Level& level) {
 // that clock is looked at once, at the start.
 Result<void> DelayedDelivery::DeliverOld(Context& ctx, Level& level) {
   const int32_t queue_id = level.number - 1;
-  level.next =
-      std::max(level.next,
-               parts_.store.MinOffset(wire::kScheduleTopic, queue_id).value_or(level.first_of_run));
+  const QueueOffset min =
+      std::min(parts_.store.MinOffset(wire::kScheduleTopic, queue_id).value_or(level.first_of_run),
+               level.first_of_run);
+  // Without a noted offset it is not known whether the expired messages were still waiting.
+  if (written_.offset_table.contains(level.number)) ReportUnreadable(level, level.next, min);
+  level.next = std::max(level.next, min);
   if (level.next >= level.first_of_run) return {};
   const auto unit = parts_.store.UnitAt(ctx, wire::kScheduleTopic, queue_id, level.next);
   if (!unit.has_value()) {
     if (unit.error().code() != ErrorCode::kNotFound) return Fail(unit.error());
-    level.next = level.next + 1;  // A hole.
+    ReportUnreadable(level, level.next, level.next + 1);  // A hole.
+    level.next = level.next + 1;
     return {};
   }
   level.old_at = unit->offset;
@@ -181,10 +188,16 @@ Result<void> DelayedDelivery::DeliverUpTo(Context& ctx, Level& level, QueueOffse
   if (!got.messages.empty()) return Hand(ctx, level, got.messages);
   // Its bytes are lost, or an operator has had it removed.
   RMQ_REACHED("broker: a delayed message can't be read");
-  RMQ_LOG(parts_.runtime.log(), kError, "broker", "delay level {}: message {} is lost",
-          level.number, level.next.value);
+  ReportUnreadable(level, level.next, level.next + 1);
   CameTo(level, level.next + 1);
   return {};
+}
+
+void DelayedDelivery::ReportUnreadable(const Level& level, QueueOffset from, QueueOffset until) {
+  if (from >= until) return;
+  const std::string detail = fmt::format("the messages {} to {} of delay level {} can't be read",
+                                         from.value, until.value - 1, level.number);
+  parts_.dropped.Report(DropReason::kUnreadable, {.detail = detail, .count = until - from});
 }
 
 void DelayedDelivery::CameTo(Level& level, QueueOffset next) {
@@ -198,21 +211,62 @@ Result<void> DelayedDelivery::Hand(Context& ctx, Level& level, const std::vector
   QueueOffset next = level.next;
   for (const Bytes& record : records) {
     RMQ_TRY(const wire::StoredMessage waiting, wire::DecodeStoredMessage(record.view()));
+    RMQ_TRY(auto copy, OwedCopy(ctx, level, waiting));
+    ReportUnreadable(level, next, waiting.queue_offset);
     next = waiting.queue_offset + 1;
-    Result<store::MessageToStore> copy = Revealed(waiting, parts_.store_host);
-    if (!copy.has_value()) {
-      RMQ_LOG(parts_.runtime.log(), kError, "broker", "not delivered: {}", copy.error().message());
-      continue;
-    }
-    if (waiting.queue_offset < level.first_of_run) {
-      const WallTime due{waiting.store_time.ms + level.delay / milliseconds(1)};
-      RMQ_TRY(const bool delivered, earlier_->Has(ctx, *copy, due));
-      if (delivered) continue;
-    }
-    MakeItsQueueKnown(parts_, *copy);
-    round->copies.push_back(*std::move(copy));
+    if (copy.has_value()) round->copies.push_back(*std::move(copy));
   }
   return PutAll(ctx, level, next, std::move(round));
+}
+
+// What is to be stored for a message whose level says that it is due. Empty: nothing is.
+Result<std::optional<store::MessageToStore>> DelayedDelivery::OwedCopy(
+    Context& ctx, const Level& level, const wire::StoredMessage& waiting) {
+  Result<store::MessageToStore> copy = Revealed(waiting, parts_.store_host);
+  if (!copy.has_value()) {
+    ReportDropped(parts_, DropReason::kUndeliverable, waiting, copy.error().message());
+    return std::nullopt;
+  }
+  wire::Properties properties = wire::Properties::Parse(copy->properties);
+  if (properties.Remove(kPropertyDelayLevelMs)) copy->properties = properties.ToString();
+  if (waiting.queue_offset >= level.first_of_run) {
+    MakeItsQueueKnown(parts_, *copy);
+    return *std::move(copy);
+  }
+  RMQ_TRY(const milliseconds delay, PromisedDelay(ctx, level, waiting));
+  const WallTime due{waiting.store_time.ms + delay.count()};
+  RMQ_TRY(const bool delivered, earlier_->Has(ctx, *copy, due));
+  if (delivered) return std::nullopt;
+  if (delay > level.delay) {
+    // The level has been shortened. As a timer the message does not hold up the newer ones.
+    RMQ_REACHED("broker: a message waits longer than its delay level says now");
+    store::MessageToStore timer = *copy;
+    HideUntil(timer, due, parts_.config);
+    RMQ_TRY(const bool moved, earlier_->Has(ctx, timer, waiting.store_time));
+    if (moved) return std::nullopt;
+    const milliseconds left = std::min(milliseconds(due.ms - started_wall_.ms), delay) + kRounding;
+    if (ctx.Now() < started_ + left && parts_.config.timer_wheel_enable) return timer;
+    RMQ_TRY(ctx.SleepUntil(started_ + std::max(left, kRounding)));
+  }
+  MakeItsQueueKnown(parts_, *copy);
+  return *std::move(copy);
+}
+
+// The delay that the message's level had when it was stored. Messages of Apache's broker and of
+// version 0.1 do not name it: their units have the time at which they are due.
+Result<milliseconds> DelayedDelivery::PromisedDelay(Context& ctx, const Level& level,
+                                                    const wire::StoredMessage& waiting) {
+  int64_t ms = 0;
+  if (const auto text = wire::PropertiesView(waiting.properties).Find(kPropertyDelayLevelMs)) {
+    wire::FromChars(text->data(), text->data() + text->size(), ms);
+  } else {
+    RMQ_TRY(const store::ConsumeQueueUnit unit,
+            parts_.store.UnitAt(ctx, wire::kScheduleTopic, level.number - 1, waiting.queue_offset));
+    if (__builtin_sub_overflow(unit.tags_code, waiting.store_time.ms, &ms)) ms = -1;
+  }
+  // Levels are whole seconds. Neither number has a checksum, and a flipped bit shows here.
+  const bool plausible = ms >= 0 && ms % 1000 == 0 && milliseconds(ms) < kLongestPlausibleDelay;
+  return plausible ? milliseconds(ms) : std::chrono::duration_cast<milliseconds>(level.delay);
 }
 
 // The level has come to `next` when all copies are in the log, also if `ctx` has ended by then.
@@ -244,12 +298,11 @@ Result<void> DelayedDelivery::PutAll(Context& ctx, Level& level, QueueOffset nex
 
 // A message that can't be stored at all is dropped with a word: it would hold up its level for
 // ever.
-bool DelayedDelivery::IsStored(const store::PutResult& put,
-                               const store::MessageToStore& copy) const {
+bool DelayedDelivery::IsStored(const store::PutResult& put, const store::MessageToStore& copy) {
   if (!store::IsWritten(put.status)) {
-    RMQ_LOG(parts_.runtime.log(), kError, "broker",
-            "a delayed message for topic {} can't be stored and is dropped; it lies at {}",
-            copy.topic, copy.prepared_transaction_offset.value);
+    parts_.dropped.Report(
+        DropReason::kUndeliverable,
+        {.topic = copy.topic, .properties = copy.properties, .detail = kCopyDoesNotFit});
   }
   return true;
 }

@@ -72,8 +72,13 @@ class DelayedDelivery {
   Result<void> DeliverUpTo(Context& ctx, Level& level, QueueOffset end,
                            const store::MessageFilter* filter);
   Result<void> Hand(Context& ctx, Level& level, const std::vector<Bytes>& records);
+  Result<std::optional<store::MessageToStore>> OwedCopy(Context& ctx, const Level& level,
+                                                        const wire::StoredMessage& waiting);
+  Result<milliseconds> PromisedDelay(Context& ctx, const Level& level,
+                                     const wire::StoredMessage& waiting);
+  void ReportUnreadable(const Level& level, QueueOffset from, QueueOffset until);
   Result<void> PutAll(Context& ctx, Level& level, QueueOffset next, std::shared_ptr<Round> round);
-  bool IsStored(const store::PutResult& put, const store::MessageToStore& copy) const;
+  bool IsStored(const store::PutResult& put, const store::MessageToStore& copy);
   void CameTo(Level& level, QueueOffset next);
 
   void PersistPeriodically(Context& ctx);

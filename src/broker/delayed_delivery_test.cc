@@ -169,6 +169,7 @@ SIM_TEST(DelayedDelivery, BringsNoMessageEarlyInPlaceOfADamagedOne) {
   EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
   ctx.SleepFor(seconds(2)).value();
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("later"));
+  EXPECT_EQ(Dropped(client, broker), (DropCounts{{"unreadable", 1}}));
 }
 
 // BROKER-79: the crash has taken the topic T.
@@ -188,6 +189,47 @@ SIM_TEST(DelayedDelivery, BringsBackALostTopicButNoDeletedOne) {
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("hello"));
   EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.topic = "deleted"})),
             wire::ResponseCode::kTopicNotExist);
+}
+
+// BROKER-71: level 2 was 10 min and is 3 s. A kill makes the start compute the units anew.
+SIM_TEST_SEEDS(DelayedDelivery, MakesNoMessageEarlyOrLateWhenTheLevelsChange, /*seeds=*/6) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  const auto restart = [&] {
+    if (sim.runtime().random().Draw("test: how", 0, 2) == 0) {
+      EXPECT_TRUE(broker.StopAndWait(ctx));
+    }
+    broker.Kill();
+    EXPECT_TRUE(broker.StartAndWait(ctx, {{"messageDelayLevel", "1s 3s 10m"}}));
+    client.Disconnect(broker);
+  };
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"messageDelayLevel", "1s 10m"}}));
+  const Tick sent = ctx.Now();
+  Send(client, broker, {.body = "10 min", .properties = Property("DELAY", "2")});
+  restart();
+  Send(client, broker, {.body = "3 s", .properties = Property("DELAY", "2")});
+  ctx.SleepFor(seconds(4)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("3 s"));
+  restart();
+  ctx.SleepUntil(sent + seconds(599)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("3 s"));
+  ctx.SleepFor(seconds(3)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("3 s", "10 min"));
+}
+
+// BROKER-71.
+SIM_TEST(DelayedDelivery, MakesNoMessageEarlyWithoutTimersEither) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"messageDelayLevel", "1s 1m"}}));
+  Send(client, broker, {.properties = Property("DELAY", "2")});
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  ASSERT_TRUE(
+      broker.StartAndWait(ctx, {{"messageDelayLevel", "1s"}, {"timerWheelEnable", "false"}}));
+  ctx.SleepFor(seconds(58)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
+  ctx.SleepFor(seconds(3)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("hello"));
 }
 
 }  // namespace

@@ -32,23 +32,24 @@ int32_t DelayLevelOf(std::string_view properties) {
 MessageIntake::MessageIntake(const BrokerConfig& config, const runtime::Clock& clock,
                              store::MessageStore& store, TrafficStats& traffic)
     : store_(store),
-      delay_level_count_(
-          static_cast<int32_t>(wire::ParseDelayLevels(config.message_delay_level)->size())),
+      delay_levels_(wire::ParseDelayLevels(config.message_delay_level).value()),
       config_(config),
       clock_(clock),
       traffic_(traffic) {}
 
 void MessageIntake::PutAsync(store::MessageToStore message, Done done) {
   Redirect(message);
-  store_.PutAsync(std::move(message), std::move(done));
+  PutDueAsync(std::move(message), std::move(done));
 }
 
 Result<store::PutResult> MessageIntake::Put(Context& ctx, store::MessageToStore message) {
   Redirect(message);
+  if (message.is_copy) ShrinkToFit(message.properties);
   return store_.Put(ctx, std::move(message));
 }
 
 void MessageIntake::PutDueAsync(store::MessageToStore message, Done done) {
+  if (message.is_copy) ShrinkToFit(message.properties);
   store_.PutAsync(std::move(message), std::move(done));
 }
 
@@ -59,14 +60,13 @@ void MessageIntake::Redirect(store::MessageToStore& message) const {
     return;
   }
   const int32_t asked = DelayLevelOf(message.properties);
-  const int32_t level = std::min(asked, delay_level_count_);
+  const int32_t level = std::min(asked, static_cast<int32_t>(delay_levels_.size()));
   if (level == 0) return RedirectToTimer(message);
   RMQ_REACHED("broker: a message is delayed");
-  if (level < asked) {
-    wire::Properties properties = wire::Properties::Parse(message.properties);
-    properties.Set(wire::kPropertyDelayTimeLevel, fmt::to_string(level));
-    message.properties = properties.ToString();
-  }
+  wire::Properties properties = wire::Properties::Parse(message.properties);
+  if (level < asked) properties.Set(wire::kPropertyDelayTimeLevel, fmt::to_string(level));
+  properties.Set(kPropertyDelayLevelMs, fmt::to_string(delay_levels_[level - 1].count()));
+  message.properties = properties.ToString();
   HideIn(message, wire::kScheduleTopic, level - 1);
 }
 

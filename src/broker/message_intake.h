@@ -3,7 +3,8 @@
 //
 // A message that names a delay level goes to the queue of that level first (BROKER-70), where
 // DelayedDelivery takes it from, and one that names a moment to the timer topic (BROKER-75), for
-// TimedDelivery. One executor.
+// TimedDelivery. The limits of a send do not apply to a copy that the broker owes (BROKER-106). One
+// executor.
 #pragma once
 
 #include <vector>
@@ -36,7 +37,7 @@ class MessageIntake {
   void RedirectToTimer(store::MessageToStore& message) const;
 
   store::MessageStore& store_;
-  const int32_t delay_level_count_;
+  const std::vector<milliseconds> delay_levels_;
   const BrokerConfig& config_;
   const runtime::Clock& clock_;
   TrafficStats& traffic_;

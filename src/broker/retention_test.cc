@@ -55,12 +55,6 @@ void SetUse(TestBroker& broker, uint64_t percent) {
   broker.disk().SetCapacity(broker.disk().used_bytes() * 100 / percent);
 }
 
-std::map<std::string, std::string> RuntimeInfo(TestClient& client, const TestBroker& broker) {
-  return wire::FromJson<wire::KVTable>(
-             client.TextOf(broker, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)))
-      ->table;
-}
-
 int64_t MinOffset(TestClient& client, const TestBroker& broker) {
   return Number(client.Ask(broker, RawRequest(RequestCode::kGetMinOffset,
                                               {{"topic", "T"}, {"queueId", "0"}})),
@@ -92,6 +86,7 @@ SIM_TEST(BrokerRetention, CountsWhatGroupsLoseUnread) {
   auto info = RuntimeInfo(client, broker);
   EXPECT_EQ(info["unreadMessagesForciblyDeleted"], fmt::to_string(min - 3 + min));
   EXPECT_EQ(info["unreadMessagesExpired"], "0");
+  EXPECT_EQ(Dropped(client, broker), (DropCounts{{"deleted_unread", min - 3 + min}}));
   EXPECT_NE(info["forciblyDeletedCommitLogFiles"], "0");
   EXPECT_EQ(info["diskFull"], "false");
 
@@ -117,6 +112,7 @@ SIM_TEST(BrokerRetention, CountsWhatExpiresUnread) {
   auto info = RuntimeInfo(client, broker);
   EXPECT_EQ(info["unreadMessagesExpired"], fmt::to_string(min - 3));
   EXPECT_EQ(info["unreadMessagesForciblyDeleted"], "0");
+  EXPECT_EQ(Dropped(client, broker), (DropCounts{{"expired_unread", min - 3}}));
 }
 
 // RETAIN-6: whoever starts a broker on a disk without a free byte, after a kill or after a stop,

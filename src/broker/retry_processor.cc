@@ -36,15 +36,21 @@ std::optional<int64_t> WaitByPolicy(const wire::GroupRetryPolicy& policy, int32_
   return waits[std::min<size_t>(times + kFirstRetryLevel - 1, waits.size() - 1)];
 }
 
-// Replaces the message's delay level, and the timer that it may have had once.
-void WaitForTimer(store::MessageToStore& message, int64_t wait_ms) {
+// Replaces the message's delay level, and the timer that it may have had once. A moment, unlike a
+// duration, has no effect on a consumer that sends the message on (BROKER-108).
+void WaitForTimer(store::MessageToStore& message, WallTime until) {
   wire::Properties properties = wire::Properties::Parse(message.properties);
-  for (const auto name : {wire::kPropertyDelayTimeLevel, wire::kPropertyTimerOutMs,
-                          wire::kPropertyTimerDelaySec, wire::kPropertyTimerDequeueMs}) {
+  for (const auto name :
+       {wire::kPropertyDelayTimeLevel, wire::kPropertyTimerOutMs, wire::kPropertyTimerDelaySec,
+        wire::kPropertyTimerDelayMs, wire::kPropertyTimerDequeueMs}) {
     properties.Remove(name);
   }
-  properties.Set(wire::kPropertyTimerDelayMs, fmt::to_string(wait_ms));
+  properties.Set(wire::kPropertyTimerDeliverMs, fmt::to_string(until.ms));
   message.properties = properties.ToString();
+}
+
+bool IsRetryOrDeadLetter(std::string_view topic) {
+  return wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic);
 }
 
 // Clients name a message by its uniq id, by its place, or not at all.
@@ -56,11 +62,24 @@ bool MayBeNamed(const wire::StoredMessage& message, std::string_view id) {
 
 }  // namespace
 
+void ReportDeadLetter(BrokerParts& parts, std::string_view group, std::string_view topic,
+                      std::string_view properties) {
+  parts.traffic_stats.GaveUp(group, topic);
+  const std::string detail = fmt::format("the message is in {}", wire::DlqTopic(group));
+  parts.dropped.Report(DropReason::kDeadLettered,
+                       {.topic = topic, .properties = properties, .detail = detail});
+}
+
 // What goes to `topic`, of retries or dead letters, for a message that was sent back.
 store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& original,
                                                    const wire::TopicConfig& topic,
                                                    int32_t delay_level) {
   wire::Properties properties = wire::Properties::Parse(original.properties);
+  // BROKER-108: a message that was sent on may still have these from its retries in another topic.
+  if (!IsRetryOrDeadLetter(original.topic)) {
+    properties.Remove(wire::kPropertyRetryTopic);
+    properties.Remove(wire::kPropertyOriginMessageId);
+  }
   if (!properties.Find(wire::kPropertyRetryTopic).has_value()) {
     properties.Set(wire::kPropertyRetryTopic, original.topic);
   }
@@ -91,6 +110,7 @@ store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& or
   message.store_host = parts_.store_host;
   message.body = Bytes::Copy(original.body);
   message.properties = properties.ToString();
+  message.is_copy = true;
   return message;
 }
 
@@ -109,6 +129,13 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   }
   const wire::SubscriptionGroupConfig group = *found;  // It may be deleted during the read.
   if (group.retry_queue_nums <= 0) {
+    const Bytes record =
+        parts_.store.MessageAt(ctx, CommitLogOffset{header.offset}).value_or(Bytes());
+    const auto failed = wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{});
+    const std::string detail = fmt::format("group {} has retryQueueNums=0", header.group);
+    parts_.dropped.Report(
+        DropReason::kNoRetryQueue,
+        {.topic = failed.topic, .properties = failed.properties, .detail = detail});
     return request.Ok();
   }
   const wire::TopicConfig* retries = parts_.topics.Find(wire::RetryTopic(header.group));
@@ -146,7 +173,8 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   store::MessageToStore copy = CopyForRetry(*original, topic, give_up ? 0 : asked);
   const std::optional<int64_t> wait = WaitByPolicy(group.group_retry_policy, times);
   if (wait.has_value() && !give_up && header.delay_level == 0 && parts_.config.timer_wheel_enable) {
-    WaitForTimer(copy, std::min(*wait, int64_t{parts_.config.timer_max_delay_sec} * 1000));
+    const int64_t longest = int64_t{parts_.config.timer_max_delay_sec} * 1000;
+    WaitForTimer(copy, WallTime{parts_.now().ms + std::clamp<int64_t>(*wait, 0, longest)});
   }
   const auto put = intake_.Put(ctx, std::move(copy));
   RMQ_SOMETIMES("broker: what is sent back can't be stored", !put.has_value());
@@ -154,9 +182,12 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   // Without a slave the consumer would send it anew, and it would come twice.
   if (store::IsWritten(put->status) && put->status != store::PutStatus::kFlushDiskTimeout) {
     const wire::PropertiesView properties(original->properties);
-    const auto first_topic = properties.Find(wire::kPropertyRetryTopic).value_or(original->topic);
+    const std::string_view first_topic =
+        IsRetryOrDeadLetter(original->topic)
+            ? properties.Find(wire::kPropertyRetryTopic).value_or(original->topic)
+            : original->topic;
     parts_.traffic_stats.SentBack(header.group, first_topic);
-    if (give_up) parts_.traffic_stats.GaveUp(header.group, first_topic);
+    if (give_up) ReportDeadLetter(parts_, header.group, first_topic, original->properties);
     return request.Ok();
   }
   return request.Refuse(ResponseCodeOf(put->status), "the message could not be stored again");

@@ -9,6 +9,10 @@
 
 namespace rmq::broker {
 
+// Counts and logs a message of `topic` that goes to the dead letters of `group`.
+void ReportDeadLetter(BrokerParts& parts, std::string_view group, std::string_view topic,
+                      std::string_view properties);
+
 class RetryProcessor {
  public:
   RetryProcessor(BrokerParts& parts, MessageIntake& intake) : parts_(parts), intake_(intake) {}

@@ -10,6 +10,9 @@
 #include "base/text.h"
 #include "broker/message_type.h"
 #include "broker/metadata.h"
+#include "broker/retry_processor.h"
+#include "broker/sent_again.h"
+#include "broker/sent_sizes.h"
 #include "broker/timed_message.h"
 #include "broker/transactions.h"
 #include "wire/from_chars.h"
@@ -26,11 +29,15 @@ using wire::ResponseCode;
 
 // A send between its arrival and its answer.
 struct SendProcessor::Work {
-  Work(Request& from, const BrokerConfig& of) : request(std::move(from)), config(of) {}
+  Work(Request& from, const BrokerParts& parts)
+      : request(std::move(from)), config(parts.config), dropped(parts.dropped) {}
 
   Request request;  // without its header fields and body
   const BrokerConfig& config;
+  DroppedMessages& dropped;
   std::string topic;
+  std::string oneway_properties;  // for the report of a refusal
+  SentSizes sizes;
   int32_t queue_id = 0;
   std::string transaction_id;
   std::string recall_handle;
@@ -45,6 +52,10 @@ struct SendProcessor::Work {
     return response;
   }
   void Fail(ResponseCode code, std::string remark) {
+    if (request.command().IsOneway()) {
+      dropped.Report(DropReason::kOnewayRefused,
+                     {.topic = topic, .properties = oneway_properties, .detail = remark});
+    }
     request.Reply(Response(code, std::move(remark)));
   }
 };
@@ -102,11 +113,6 @@ void AppendKeptProperties(std::string& text, std::string_view sent) {
 size_t StoredSizeOf(std::string_view sent, const BrokerConfig& config) {
   return sent.size() + config.cluster_name.size() + config.region_id.size() + 48;
 }
-
-constexpr std::string_view kIllegalRemark =
-    "the message is illegal, maybe msg body or properties length not matched. msg body length "
-    "limit "
-    "is maxMessageSize, properties length limit 32k.";
 
 // What a slow disk may take seconds for, and producers send again when they have waited that long.
 size_t MostWaitingBytes(const BrokerConfig& config) {
@@ -182,10 +188,15 @@ Answer SendProcessor::HandleSend(Request& request) {
 void SendProcessor::Take(Request& request) {
   auto header = wire::DecodeSendMessageHeader(request.command());
   Bytes body = request.TakeBody();
-  auto work = std::make_unique<Work>(request, parts_.config);
+  auto work = std::make_unique<Work>(request, parts_);
   if (!header.has_value()) {
     RMQ_REACHED("broker: a send can't be read");
     return work->Fail(ResponseCode::kSystemError, header.error().message());
+  }
+  work->sizes = {.body_bytes = body.size(), .properties_bytes = header->properties.size()};
+  if (work->request.command().IsOneway()) {
+    work->topic = header->topic;
+    work->oneway_properties = header->properties;
   }
   // BROKER-94.
   const int64_t opens_at = parts_.config.start_accept_send_request_time;
@@ -197,7 +208,7 @@ void SendProcessor::Take(Request& request) {
   // BROKER-8. Before anybody reads them: it takes the square of their number.
   if (header->properties.size() > wire::kMaxPropertiesSize) {
     RMQ_REACHED("broker: a send has too many properties");
-    return work->Fail(ResponseCode::kMessageIllegal, std::string(kIllegalRemark));
+    return work->Fail(ResponseCode::kMessageIllegal, WhyPropertiesAreRefused(work->sizes));
   }
   if (RefusedForLoad(*work)) return;
   const wire::DataVersion topics_before = parts_.topics.data_version();
@@ -209,7 +220,10 @@ void SendProcessor::Take(Request& request) {
   if (wire::IsRetryTopic(header->topic) || wire::IsDlqTopic(header->topic)) {
     DropWhatRetriesDoNotHave(*header);
   }
-  const SentProperties sent(header->properties);
+  SentProperties sent(header->properties);
+  if ((sent.prepared || !sent.ordinary) && ForgetEarlierWaits(*header)) {
+    sent = SentProperties(header->properties);
+  }
   // Some clients set the bits of the sysFlag alone. Stored with them, a message is in no
   // ConsumeQueue.
   work->in_transaction = sent.prepared || !wire::EntersConsumeQueue(header->sys_flag);
@@ -349,7 +363,7 @@ bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header, Work& 
   RMQ_REACHED("broker: a consumer sends a message to the dead letters");
   const auto first = wire::PropertiesView(header.properties).Find(wire::kPropertyRetryTopic);
   const bool known = first.has_value() && parts_.topics.Find(*first) != nullptr;
-  parts_.traffic_stats.GaveUp(group, known ? *first : header.topic);
+  ReportDeadLetter(parts_, group, known ? *first : header.topic, header.properties);
   header.topic = wire::DlqTopic(group);
   header.queue_id = 0;
   parts_.topics.CreateForGroup(header.topic, 1, /*unit_mode=*/false, now);
@@ -393,6 +407,11 @@ void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageReques
     intake_.Redirect(message);
     work->recall_handle = RecallHandleOf(message, parts_.config);
   }
+  work->sizes.properties_bytes = message.properties.size();
+  if (message.topic != header.topic && !LeavesRoomForCopies(work->sizes, parts_.config)) {
+    return work->Fail(ResponseCode::kMessageIllegal,
+                      WhyRecordIsRefused(work->sizes, parts_.config));
+  }
   Began(*work, std::move(header.topic));
   intake_.PutDueAsync(std::move(message),
                       [this, work = std::move(work)](const Result<store::PutResult>& result) {
@@ -414,7 +433,8 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
     return work->Fail(ResponseCode::kMessageIllegal, "a batch can't be sent in a transaction");
   }
   if (body.size() > static_cast<size_t>(parts_.config.max_message_size)) {
-    return work->Fail(ResponseCode::kMessageIllegal, std::string(kIllegalRemark));
+    return work->Fail(ResponseCode::kMessageIllegal,
+                      WhyRecordIsRefused(work->sizes, parts_.config));
   }
   store::MessageToStore batch = MessageOf(header, work->request.connection()->peer(), body);
   batch.wait_store_ok = sent.waits_for_store;
@@ -445,6 +465,9 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
                            .body_size = (*record)->body.size(),
                            .properties_at = properties_at,
                            .properties_size = batch.properties.size() - properties_at});
+  }
+  for (const store::BatchPart& part : batch.parts) {
+    work->sizes.properties_bytes = std::max(work->sizes.properties_bytes, part.properties_size);
   }
   if (batch.parts.empty()) return work->Fail(ResponseCode::kMessageIllegal, "the batch is empty");
   Began(*work, std::move(header.topic));
@@ -485,7 +508,12 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
                      fmt::format("service not available now: {}", result.error().ToString()));
   }
   const ResponseCode code = ResponseCodeOf(result->status);
-  if (code == ResponseCode::kMessageIllegal) return work.Fail(code, std::string(kIllegalRemark));
+  if (result->status == store::PutStatus::kPropertiesSizeExceeded) {
+    return work.Fail(code, WhyPropertiesAreRefused(work.sizes));
+  }
+  if (code == ResponseCode::kMessageIllegal) {
+    return work.Fail(code, WhyRecordIsRefused(work.sizes, parts_.config));
+  }
   wire::SendMessageResponseHeader header;
   std::span<const CommitLogOffset> offsets = result->batch_offsets;
   if (offsets.empty()) offsets = {&result->offset, 1};

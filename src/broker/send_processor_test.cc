@@ -191,7 +191,32 @@ SIM_TEST(Send, MakesNoTopicWithoutOneToInheritFrom) {
   }
   ASSERT_TRUE(broker.StopAndWait(ctx));
   ASSERT_TRUE(broker.StartAndWait(ctx, {{"autoCreateTopicEnable", "false"}}));
-  EXPECT_EQ(client.CodeOf(broker, SendRequest({})), ResponseCode::kTopicNotExist);
+  for (const char* default_topic : {"TBW102", "c", "broker-a"}) {
+    EXPECT_EQ(client.CodeOf(broker, SendRequest({.default_topic = default_topic})),
+              ResponseCode::kTopicNotExist)
+        << default_topic;
+  }
+}
+
+// BROKER-8.
+SIM_TEST(Send, NamesTheSizeAndTheLimitOfWhatIsTooLarge) {
+  using testing::HasSubstr;
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"maxMessageSize", "2000000"}}));
+  const auto remark = [&](size_t body_bytes, const std::string& properties) {
+    const RemotingCommand answer = client.Ask(
+        broker, SendRequest({.body = std::string(body_bytes, 'x'), .properties = properties}));
+    EXPECT_EQ(answer.response_code(), ResponseCode::kMessageIllegal);
+    return answer.remark;
+  };
+  EXPECT_THAT(remark(2'000'001, ""), HasSubstr("2000001 bytes, and maxMessageSize is 2000000"));
+  EXPECT_THAT(remark(1'500'000, ""), HasSubstr("mappedFileSizeCommitLog is 1048576"));
+  EXPECT_THAT(remark(1, Property("p", std::string(40'000, 'x'))),
+              HasSubstr("40003 bytes, and the limit is 32767"));
+  // BROKER-106: it would fit, and its copy might not.
+  EXPECT_THAT(remark(1'048'200, Property("TIMER_DELAY_SEC", "9")),
+              HasSubstr("1048200 bytes it does not fit"));
 }
 
 // BROKER-4.
@@ -956,12 +981,11 @@ SIM_TEST(SendBack, StoresNothingForAGroupWithoutRetryQueues) {
 }
 
 // The store refuses it: its consumer must not commit it.
-SIM_TEST(SendBack, SaysSoWhenTheMessageIsTooLargeByNow) {
+SIM_TEST(SendBack, SaysSoWhenTheCopyFitsIntoNoFile) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
-  ASSERT_EQ(Send(client, broker, {.body = "12345"}), 0);
-  ASSERT_EQ(client.CodeOf(broker, ConfigRequest("maxMessageSize=4\n")), ResponseCode::kSuccess);
+  ASSERT_EQ(Send(client, broker, {.body = std::string((1 << 20) - 250, 'x')}), 0);
   EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kMessageIllegal);
 }
 

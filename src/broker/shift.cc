@@ -4,6 +4,7 @@
 #include "broker/peers.h"
 #include "broker/registration.h"
 #include "broker/replication.h"
+#include "broker/saved_subscriptions.h"
 #include "remoting/network_executors.h"
 #include "remoting/server.h"
 
@@ -12,6 +13,7 @@ namespace {
 
 constexpr seconds kUnregisterTimeout{3};
 constexpr seconds kDrainTimeout{10};
+constexpr milliseconds kLastPullsTimeout{500};
 constexpr seconds kClientScanInterval{10};
 
 // What has to be closed in order, whether serving ended well or not.
@@ -19,6 +21,10 @@ struct Listeners {
   std::unique_ptr<remoting::Server> main;
   std::unique_ptr<remoting::Server> fast;  // listenPort - 2, Apache's "VIP channel"
 
+  void StopAccepting(Context& ctx) {
+    if (fast) fast->StopAccepting(ctx);
+    if (main) main->StopAccepting(ctx);
+  }
   void Close(Context& ctx) {
     Context timed = ctx.WithTimeout(kDrainTimeout);
     if (fast) fast->Close(timed);
@@ -56,7 +62,9 @@ void SampleStats(Context& ctx, BrokerParts& parts) {
     const milliseconds offset = clock.LocalOffset(now);
     parts.stats.Sample(parts.store.Stats(), ctx.Now(), WallTime{now.ms + offset.count()});
     parts.traffic_stats.Sample();
+    parts.dropped.LogSuppressed();
   } while (ctx.SleepFor(BrokerStats::kSamplePeriod).has_value());
+  parts.dropped.LogSuppressed();
 }
 
 void ExpireClients(Context& ctx, BrokerParts& parts) {
@@ -118,6 +126,7 @@ void Shift::StartBackground(runtime::Gate& background) {
 Result<void> Shift::Serve(Context& ctx, Context& serving, const std::function<void()>& ready) {
   if (parts_.role.master()) RMQ_TRY(service_.Load(ctx));
   loaded_ = true;
+  if (parts_.role.master() && parts_.clients.inherited().empty()) RestoreSubscriptions(ctx, parts_);
   NameServerLink link;
   remoting::Client client(parts_.runtime, &link);
   Peers peers(parts_.config, client);
@@ -148,6 +157,9 @@ Result<void> Shift::Serve(Context& ctx, Context& serving, const std::function<vo
     Context timed = ctx.WithTimeout(kUnregisterTimeout);
     registration.UnregisterEverywhere(timed);
   }
+  // A client that gets GO_AWAY connects anew. It must not be sent away a second time.
+  listeners->StopAccepting(ctx);
+  ConsumerCopy consumers = ConsumerCopy::Of(parts_.clients, parts_.queue_locks, ctx.Now());
   service_.SendClientsAway();
   parts_.gate.Close(ctx);
   if (parts_.role.master()) {
@@ -156,8 +168,13 @@ Result<void> Shift::Serve(Context& ctx, Context& serving, const std::function<vo
     service_.FinishDuties(timed);
   }
   duties = nullptr;
+  Context briefly = ctx.WithTimeout(kLastPullsTimeout);
+  service_.WaitForLastPulls(briefly);
   listeners->Close(ctx);
   client.Close(ctx);
+  if (parts_.role.master() && parts_.runtime.stop().cancelled()) {
+    SaveSubscriptions(ctx, parts_, std::move(consumers));
+  }
   return {};
 }
 

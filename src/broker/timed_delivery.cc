@@ -53,6 +53,15 @@ Result<void> TimedDelivery::Load(Context& ctx) {
   }
   RMQ_TRY(timers_,
           store::TimerStore::Open(ctx, parts_.runtime, parts_.store, config.ToTimerOptions()));
+  timers_->OnLost([this](const store::LostTimers& lost) {
+    const wire::PropertiesView properties(lost.properties);
+    parts_.dropped.Report(
+        lost.properties.empty() ? DropReason::kUnreadable : DropReason::kUndeliverable,
+        {.topic = properties.Find(wire::kPropertyRealTopic).value_or(""),
+         .properties = lost.properties,
+         .detail = lost.detail,
+         .count = lost.count});
+  });
   return {};
 }
 
@@ -101,14 +110,18 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
   for (size_t i = 0; i < due.size(); ++i) {
     Result<store::MessageToStore> copy = CopyOf(due[i]);
     if (!copy.has_value()) {
-      RMQ_LOG(parts_.runtime.log(), kError, "broker", "not delivered: {}", copy.error().message());
+      ReportUndeliverable(due[i].record, copy.error().message());
       round->stored[i] = true;
       --round->unanswered;
       continue;
     }
     MakeItsQueueKnown(parts_, *copy);
     if (!due[i].rolls) topics[i] = copy->topic;
-    intake_.PutDueAsync(*std::move(copy), [round, i](const Result<store::PutResult>& put) {
+    intake_.PutDueAsync(*std::move(copy), [this, round, i, record = due[i].record](
+                                              const Result<store::PutResult>& put) {
+      if (put.has_value() && !store::IsWritten(put->status)) {
+        ReportUndeliverable(record, kCopyDoesNotFit);
+      }
       // One that the store refuses for itself would come again for ever.
       round->stored[i] = put.has_value();
       if (!put.has_value()) round->trouble = put.error();
@@ -122,6 +135,11 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
   }
   if (round->trouble.has_value()) return Fail(*round->trouble);
   return true;
+}
+
+void TimedDelivery::ReportUndeliverable(const Bytes& record, std::string_view detail) {
+  ReportDropped(parts_, DropReason::kUndeliverable,
+                wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{}), detail);
 }
 
 Result<store::MessageToStore> TimedDelivery::CopyOf(const store::DueTimer& timer) const {

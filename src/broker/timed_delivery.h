@@ -49,6 +49,7 @@ class TimedDelivery {
 
   void Deliver(Context& ctx);
   Result<bool> DeliverSome(Context& ctx);
+  void ReportUndeliverable(const Bytes& record, std::string_view detail);
   Result<store::MessageToStore> CopyOf(const store::DueTimer& timer) const;
   Result<void> WaitForWork(Context& ctx);
   void FlushPeriodically(Context& ctx);

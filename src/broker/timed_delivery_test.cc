@@ -197,5 +197,37 @@ SIM_TEST(TimedDelivery, BringsRetriesAsThePolicyOfTheirGroupSays) {
               ElementsAre(4, 7, 7));
 }
 
+// BROKER-106: the due copy has two properties more than the message that waits.
+SIM_TEST(TimedDelivery, BringsEachMessageThatItHasTakenWhateverItsProperties) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  size_t taken = 0;
+  for (size_t size = 32'500; size < 32'700; size += 10) {
+    const std::string properties = InSeconds(2) + Property("big", std::string(size, 'x'));
+    taken += Send(client, broker, {.properties = properties}) >= 0 ? 1 : 0;
+  }
+  ASSERT_GE(taken, 7U);
+  ctx.SleepFor(seconds(4)).value();
+  const std::string last =
+      PulledProperties(client, broker, {.offset = static_cast<int64_t>(taken) - 1});
+  EXPECT_EQ(wire::PropertiesView(last).Find("big").value_or("").size(), 32'490 + 10 * taken);
+}
+
+// BROKER-108.
+SIM_TEST(TimedDelivery, TakesTheNewTimeOfAMessageThatIsSentAgain) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Send(client, broker, {.properties = InSeconds(1)});
+  ctx.SleepFor(seconds(3)).value();
+  Send(client, broker,
+       {.topic = "U", .properties = PulledProperties(client, broker, {}) + InSeconds(10)});
+  ctx.SleepFor(seconds(9)).value();
+  EXPECT_THAT(VisibleBodies(client, broker, "U"), IsEmpty());
+  ctx.SleepFor(seconds(3)).value();
+  EXPECT_THAT(VisibleBodies(client, broker, "U"), ElementsAre("hello"));
+}
+
 }  // namespace
 }  // namespace rmq::broker

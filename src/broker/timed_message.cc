@@ -66,7 +66,7 @@ std::string WhyTimeIsRefused(std::string_view properties, const BrokerConfig& co
       most);
 }
 
-// BROKER-75. The time is rounded down to the begin of a slot, which is due at its end.
+// BROKER-75.
 std::optional<milliseconds> HideUntilItsTime(store::MessageToStore& message,
                                              const BrokerConfig& config, WallTime now) {
   const Result<std::optional<WallTime>> time = TimeOfDelivery(message.properties, now);
@@ -74,11 +74,16 @@ std::optional<milliseconds> HideUntilItsTime(store::MessageToStore& message,
     return std::nullopt;
   }
   RMQ_REACHED("broker: a message waits for its moment");
+  HideUntil(message, **time, config);
+  return milliseconds((*time)->ms - now.ms);
+}
+
+// The time is rounded down to the begin of a slot, which is due at its end.
+void HideUntil(store::MessageToStore& message, WallTime time, const BrokerConfig& config) {
   const int64_t precision = config.timer_precision_ms;
-  const int64_t out = ((*time)->ms - 1) / precision * precision;
+  const int64_t out = (time.ms - 1) / precision * precision;
   wire::AppendProperty(message.properties, wire::kPropertyTimerOutMs, fmt::to_string(out));
   HideIn(message, wire::kTimerTopic, 0);
-  return milliseconds((*time)->ms - now.ms);
 }
 
 std::string RecallHandleOf(const store::MessageToStore& message, const BrokerConfig& config) {

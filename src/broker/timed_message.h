@@ -30,6 +30,9 @@ std::string WhyTimeIsRefused(std::string_view properties, const BrokerConfig& co
 std::optional<milliseconds> HideUntilItsTime(store::MessageToStore& message,
                                              const BrokerConfig& config, WallTime now);
 
+// Sends a message to the timer topic first, where it waits until `time`.
+void HideUntil(store::MessageToStore& message, WallTime time, const BrokerConfig& config);
+
 // What brings a message back that was hidden so; "" for any other.
 std::string RecallHandleOf(const store::MessageToStore& message, const BrokerConfig& config);
 

@@ -138,9 +138,7 @@ bool Topics::Remove(std::string_view topic, WallTime now) {
 const wire::TopicConfig* Topics::CreateForSend(std::string_view topic,
                                                std::string_view default_topic, int32_t queue_nums,
                                                bool unit_mode, WallTime now) {
-  if (default_topic == wire::kAutoCreateTopicKeyTopic && !config_.auto_create_topic_enable) {
-    return nullptr;
-  }
+  if (!config_.auto_create_topic_enable) return nullptr;
   const wire::TopicConfig* origin = Find(default_topic);
   if (origin == nullptr || (origin->perm & wire::kPermInherit) == 0) return nullptr;
   wire::TopicConfig made;

@@ -59,17 +59,30 @@ std::string_view WhyAnother(const wire::StoredMessage& half,
   return {};
 }
 
-std::string_view RealTopicOf(const wire::StoredMessage& half) {
-  return wire::PropertiesView(half.properties).Find(wire::kPropertyRealTopic).value_or("");
+// BROKER-83: how long producers are not asked about a transaction. Clients write -1 for "as the
+// broker says".
+milliseconds ImmunityOf(const wire::StoredMessage& half, const BrokerConfig& config) {
+  constexpr int64_t kLongestSeconds = 1'000'000;
+  const wire::PropertiesView properties(half.properties);
+  const auto own =
+      NumbersOf(properties.Find(wire::kPropertyCheckImmunityTimeInSeconds).value_or(""));
+  if (own.empty() || own.front() < 0) return milliseconds(config.transaction_timeout_ms);
+  return seconds(std::min(own.front(), kLongestSeconds));
+}
+
+// END_TRANSACTION is one-way: its producer does not learn of a refusal.
+void ReportCommitWithoutMessage(BrokerParts& parts,
+                                const wire::EndTransactionRequestHeader& header) {
+  if (static_cast<TransactionType>(header.commit_or_rollback) != TransactionType::kCommit) return;
+  std::string id;
+  wire::AppendProperty(id, wire::kPropertyUniqKey, header.msg_id);
+  const std::string detail = fmt::format("a commit came, and its half message is not at offset {}",
+                                         header.commit_log_offset);
+  parts.dropped.Report(DropReason::kUnreadable,
+                       {.topic = header.topic, .properties = id, .detail = detail});
 }
 
 }  // namespace
-
-// A message on its way to its queue. Its answer may come after the request's time is over.
-struct Transactions::Ending {
-  std::optional<Result<store::PutResult>> put;
-  runtime::Condition answered;
-};
 
 // BROKER-80.
 void Transactions::Prepare(store::MessageToStore& message, std::string_view producer_group) {
@@ -106,7 +119,7 @@ Result<void> Transactions::LoadHalves(Context& ctx) {
   for (; at < max; at = at + 1) {
     const auto unit = parts_.store.UnitAt(ctx, wire::kTransHalfTopic, 0, at);
     if (unit.has_value()) {
-      open_[at.value] = {.at = unit->offset, .since = ctx.Now(), .is_old = true};
+      open_[at.value] = {.at = unit->offset, .since = started_, .is_old = true};
     } else if (unit.error().code() != ErrorCode::kNotFound) {
       return Fail(unit.error());
     }
@@ -160,43 +173,62 @@ Answer Transactions::End(Context& ctx, Request& request) {
   const auto record = parts_.store.MessageAt(ctx, CommitLogOffset{header.commit_log_offset});
   if (!record.has_value()) {
     RMQ_REACHED("broker: a transaction ends whose message is gone");
+    // After an error of the disk the transaction is still open, and will be checked.
+    if (!open_.contains(header.tran_state_table_offset)) ReportCommitWithoutMessage(parts_, header);
     return request.Refuse(ResponseCode::kSystemError, "Find prepared transaction message failed");
   }
   RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record->view()));
   if (const std::string_view why = WhyAnother(half, header); !why.empty()) {
     RMQ_REACHED("broker: a transaction ends that is another one's");
+    if (wire::PropertiesView(half.properties).Find(wire::kPropertyUniqKey) != header.msg_id) {
+      ReportCommitWithoutMessage(parts_, header);
+    }
     return request.Refuse(ResponseCode::kSystemError, std::string(why));
   }
-  const auto open = open_.find(half.queue_offset.value);
-  RMQ_SOMETIMES("broker: a transaction ends twice", open == open_.end());
-  if (open == open_.end()) return request.Ok();
-  if (open->second.ending) {
-    return request.Refuse(ResponseCode::kSystemBusy, "the transaction is being committed");
+  const Answer answer = EndAs(ctx, request, *record, outcome);
+  return answer.has_value() ? answer : RefuseFor(request, answer.error());
+}
+
+// Ends the transaction of the half message `record`. If that was given up, this goes on with the
+// half message that stands for it now.
+Answer Transactions::EndAs(Context& ctx, const Request& request, Bytes record,
+                           TransactionType outcome) {
+  const bool commits = outcome == TransactionType::kCommit;
+  for (;;) {
+    RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record.view()));
+    const int64_t offset = half.queue_offset.value;
+    while (open_.contains(offset) && open_.at(offset).ending) RMQ_TRY(settled_.Wait(ctx));
+    if (commits && open_.contains(offset)) RMQ_TRY(EndedEarlier(ctx, half));
+    if (open_.contains(offset)) {
+      if (commits) return Commit(ctx, request, half);
+      RMQ_REACHED("broker: a transaction is rolled back");
+      Ended(offset, RealTopicOf(half), half.store_time, /*committed=*/false);
+      return request.Ok();
+    }
+    RMQ_REACHED("broker: a transaction ends that is not open");
+    RMQ_TRY(Sequel sequel, Continue(ctx, record));
+    if (!sequel.half.has_value()) {
+      if (commits && !sequel.committed) {
+        ReportDropped(parts_, DropReason::kCommitAfterRollback, half,
+                      "a commit came after the transaction had been rolled back");
+      }
+      return request.Ok();
+    }
+    record = *std::move(sequel.half);
   }
-  if (outcome == TransactionType::kCommit) return Commit(ctx, request, half);
-  RMQ_REACHED("broker: a transaction is rolled back");
-  Ended(half.queue_offset.value, RealTopicOf(half), /*committed=*/false);
-  return request.Ok();
 }
 
 // The message as consumers see it. It names its half message in prepared_transaction_offset.
 Result<store::MessageToStore> Transactions::FinalMessage(const wire::StoredMessage& half) const {
   RMQ_TRY(store::MessageToStore message, Revealed(half, parts_.store_host));
   wire::Properties properties = wire::Properties::Parse(message.properties);
+  // Without PGROUP it is told from a half message when a consumer sends it on (BROKER-108).
   for (const auto name : {wire::kPropertyRealTopic, wire::kPropertyRealQueueId,
-                          wire::kPropertyTransactionCheckTimes}) {
+                          wire::kPropertyProducerGroup, wire::kPropertyTransactionCheckTimes}) {
     properties.Remove(name);
   }
   message.properties = properties.ToString();
   message.sys_flag = wire::WithTransactionType(message.sys_flag, TransactionType::kCommit);
-  return message;
-}
-
-// The message as operators find it when its transaction has been given up.
-Result<store::MessageToStore> Transactions::GivenUpMessage(const wire::StoredMessage& half) const {
-  RMQ_TRY(store::MessageToStore message, Revealed(half, parts_.store_host));
-  message.topic = wire::kTransCheckMaxTimeTopic;
-  message.queue_id = 0;
   return message;
 }
 
@@ -211,7 +243,7 @@ Result<bool> Transactions::EndedEarlier(Context& ctx, const wire::StoredMessage&
   open.ending = true;
   Result<bool> ended = earlier_->Has(ctx, committed, half.store_time);
   if (ended.has_value() && !*ended) ended = earlier_->Has(ctx, given_up, half.store_time);
-  open.ending = false;
+  StopEnding(half.queue_offset.value);
   if (ended.value_or(false)) {
     RMQ_REACHED("broker: a transaction has ended before the start");
     Done(half.queue_offset.value);
@@ -219,29 +251,51 @@ Result<bool> Transactions::EndedEarlier(Context& ctx, const wire::StoredMessage&
   return ended;
 }
 
+// REQUIRES: it is open, and not ending.
 Answer Transactions::Commit(Context& ctx, const Request& request, const wire::StoredMessage& half) {
   const int64_t offset = half.queue_offset.value;
   RMQ_TRY(store::MessageToStore message, FinalMessage(half));
-  const Result<bool> ended = EndedEarlier(ctx, half);
-  if (!ended.has_value()) return RefuseFor(request, ended.error());
-  if (*ended) return request.Ok();
+  RMQ_ASSERT(!open_.at(offset).ending);
   open_.at(offset).ending = true;  // From here on this is the only one to change or remove it.
   MakeItsQueueKnown(parts_, message);
-  const auto ending = std::make_shared<Ending>();
-  intake_.PutAsync(
-      std::move(message),
-      [this, offset, ending, topic = std::string(RealTopicOf(half))](Result<store::PutResult> put) {
-        const bool stored = put.has_value() && store::IsWritten(put->status);
-        open_.at(offset).ending = false;
-        if (stored) Ended(offset, topic, /*committed=*/true);
-        ending->put = std::move(put);
-        ending->answered.NotifyAll();
-      });
-  while (!ending->put.has_value()) RMQ_TRY(ending->answered.Wait(ctx));
-  const Result<store::PutResult>& put = *ending->put;
-  if (!put.has_value()) return RefuseFor(request, put.error());
-  if (store::IsWritten(put->status)) return request.Ok();
-  return request.Refuse(ResponseCodeOf(put->status), {});
+  auto answered = [this, offset, topic = message.topic, time = half.store_time](bool stored) {
+    StopEnding(offset);
+    if (stored) Ended(offset, topic, time, /*committed=*/true);
+  };
+  RMQ_TRY(const store::PutResult put, PutThen(ctx, std::move(message), std::move(answered)));
+  if (store::IsWritten(put.status)) return request.Ok();
+  return request.Refuse(ResponseCodeOf(put.status), std::string(kCopyDoesNotFit));
+}
+
+Result<store::PutResult> Transactions::PutThen(Context& ctx, store::MessageToStore message,
+                                               UniqueFunction<void(bool stored)> answered) {
+  struct Pending {
+    std::optional<Result<store::PutResult>> put;
+    runtime::Condition done;
+  };
+  const auto pending = std::make_shared<Pending>();
+  intake_.PutAsync(std::move(message),
+                   [pending, answered = std::move(answered)](Result<store::PutResult> put) mutable {
+                     answered(put.has_value() && store::IsWritten(put->status));
+                     pending->put = std::move(put);
+                     pending->done.NotifyAll();
+                   });
+  while (!pending->put.has_value()) RMQ_TRY(pending->done.Wait(ctx));
+  return *std::move(pending->put);
+}
+
+void Transactions::StopEnding(int64_t half) {
+  open_.at(half).ending = false;
+  settled_.NotifyAll();
+}
+
+// BROKER-83. The wall clock is read once, at the start, for what an earlier run has left. A store
+// time has no checksum, and may be any number.
+nanoseconds Transactions::AgeOf(const Half& half, WallTime stored) const {
+  constexpr int64_t kOldestMs = int64_t{10} * 365 * 24 * 3600 * 1000;
+  const int64_t from = std::clamp(stored.ms, started_wall_.ms - kOldestMs, started_wall_.ms);
+  const milliseconds before_start(half.is_old ? started_wall_.ms - from : 0);
+  return parts_.runtime.clock().Now() - half.since + before_start;
 }
 
 Result<void> Transactions::Measure(Context& ctx, Context& reading, metrics::Page& page) {
@@ -276,8 +330,8 @@ std::string Transactions::ReadTopic(Context& reading, int64_t half) {
   return topic;
 }
 
-void Transactions::Ended(int64_t half, std::string_view topic, bool committed) {
-  const nanoseconds took = parts_.runtime.clock().Now() - open_.at(half).since;
+void Transactions::Ended(int64_t half, std::string_view topic, WallTime stored, bool committed) {
+  const nanoseconds took = AgeOf(open_.at(half), stored);
   parts_.traffic_stats.TransactionEnded(topic, committed, std::chrono::round<seconds>(took));
   Done(half);
 }
@@ -289,27 +343,6 @@ void Transactions::Done(int64_t half) {
   if (unmarked_.size() * digits >= static_cast<size_t>(parts_.config.transaction_op_msg_max_size)) {
     many_unmarked_.NotifyAll();
   }
-}
-
-// BROKER-85.
-Answer Transactions::Resume(Context& ctx, Request& request) {
-  RMQ_TRY(const auto header, request.Decode<wire::ResumeCheckHalfMessageRequestHeader>());
-  RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
-  RMQ_TRY(const Bytes record, parts_.store.MessageAt(ctx, id.physical_offset));
-  RMQ_TRY(const wire::StoredMessage given_up, wire::DecodeStoredMessage(record.view()));
-  if (given_up.topic == wire::kTransHalfTopic) return CheckNow(request, given_up);
-  if (given_up.topic != wire::kTransCheckMaxTimeTopic) {
-    return request.Refuse(ResponseCode::kSystemError,
-                          fmt::format("message {} is of topic {}, not of {}", header.msg_id,
-                                      given_up.topic, wire::kTransCheckMaxTimeTopic));
-  }
-  RMQ_TRY(store::MessageToStore half, Revealed(given_up, parts_.store_host));
-  half.topic = wire::kTransHalfTopic;
-  half.queue_id = 0;
-  half.prepared_transaction_offset = {};
-  const auto put = intake_.Put(ctx, std::move(half));
-  if (!put.has_value()) return RefuseFor(request, put.error());
-  return request.Refuse(ResponseCodeOf(put->status), {});
 }
 
 // --- producers that say nothing ---
@@ -342,22 +375,24 @@ Result<void> Transactions::Check(Context& ctx, int64_t offset) {
   if (!read.has_value() || read->queue_offset.value != offset) {
     RMQ_REACHED("broker: the message of an open transaction is lost");
     Done(offset);
-    return Fail(ErrorCode::kNotFound, "it is lost");
+    const std::string detail = fmt::format("the half message {} can't be read", offset);
+    parts_.dropped.Report(DropReason::kUnreadable, {.detail = detail});
+    return {};
   }
   const wire::StoredMessage& half = *read;
   RMQ_TRY(const bool ended, EndedEarlier(ctx, half));
   if (ended) return {};
   Half& waiting = open_.at(offset);
-  const wire::PropertiesView properties(half.properties);
-  const auto immunity =
-      NumbersOf(properties.Find(wire::kPropertyCheckImmunityTimeInSeconds).value_or(""));
-  const nanoseconds patience = immunity.empty()
-                                   ? nanoseconds(milliseconds(parts_.config.transaction_timeout_ms))
-                                   : seconds(std::clamp<int64_t>(immunity.front(), 0, 1'000'000));
-  const nanoseconds age = ctx.Now() - waiting.since;
-  if (!waiting.is_old && age < patience) return {};
-  const bool too_old = age >= hours(std::max<int64_t>(parts_.config.file_reserved_time_hours, 1));
-  if (waiting.asked >= parts_.config.transaction_check_max || too_old) return GiveUp(ctx, half);
+  const BrokerConfig& config = parts_.config;
+  const milliseconds immunity = ImmunityOf(half, config);
+  const nanoseconds age = AgeOf(waiting, half.store_time);
+  if (age < immunity) return {};
+  // BROKER-84: age counts only when producers have had as long to come as all checks would take.
+  const nanoseconds askable = std::min<nanoseconds>(age - immunity, ctx.Now() - started_);
+  const bool too_old =
+      age >= hours(std::max<int64_t>(config.file_reserved_time_hours, 1)) &&
+      askable / milliseconds(config.transaction_check_interval_ms) >= config.transaction_check_max;
+  if (waiting.asked >= config.transaction_check_max || too_old) return GiveUp(ctx, half);
   if (AskProducer(half, waiting.asked + 1)) ++waiting.asked;
   return {};
 }
@@ -403,7 +438,8 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
           .transaction_id = id,
           .offset_msg_id =
               wire::OffsetMessageId{parts_.store_host, half.physical_offset}.ToString()});
-  const std::string text = properties.ToString();
+  std::string text = properties.ToString();
+  ShrinkToFit(text);
   const wire::MessageToStore as_sent{.topic = message->topic,
                                      .body = half.body,
                                      .properties = text,
@@ -424,22 +460,6 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
   auto chosen = producers->second.begin();
   std::advance(chosen, next_producer_++ % producers->second.size());
   return chosen->second.connection->SendOneway(std::move(question)).has_value();
-}
-
-// BROKER-84: an operator may look at it there and have it checked again (Resume).
-Result<void> Transactions::GiveUp(Context& ctx, const wire::StoredMessage& half) {
-  RMQ_REACHED("broker: a transaction is given up");
-  RMQ_TRY(store::MessageToStore message, GivenUpMessage(half));
-  RMQ_LOG(parts_.runtime.log(), kWarn, "broker",
-          "a message for topic {} has an open transaction that no producer ends: it is in {} now",
-          *wire::PropertiesView(half.properties).Find(wire::kPropertyRealTopic), message.topic);
-  const int64_t offset = half.queue_offset.value;
-  open_.at(offset).ending = true;
-  const auto put = intake_.Put(ctx, std::move(message));
-  open_.at(offset).ending = false;
-  RMQ_TRY(put);
-  Done(offset);
-  return {};
 }
 
 // --- what the next start reads ---

@@ -93,6 +93,7 @@ SIM_TEST(Transactions, EndOnceWhateverIsSaidLater) {
     EXPECT_EQ(End(client, broker, no, TransactionType::kCommit), ResponseCode::kSuccess);
   }
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("yes"));
+  EXPECT_EQ(Dropped(client, broker), (DropCounts{{"commit_after_rollback", 2}}));
 }
 
 // BROKER-81: in Java's words.
@@ -225,6 +226,7 @@ SIM_TEST(Transactions, AreNotEndedForAnotherMessageAtTheirPlace) {
   EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
   EXPECT_THAT(client.TextOf(broker, RawRequest(RequestCode::kGetBrokerRuntimeInfo, {})),
               testing::HasSubstr(R"("transactionsOpen":"1")"));
+  EXPECT_EQ(Dropped(client, broker), (DropCounts{{"unreadable", 1}}));
 }
 
 // BROKER-86, M35: the first kill takes the marks of both; other marks follow before the second.
@@ -294,6 +296,181 @@ SIM_TEST(Transactions, DoNotKeepAStopWaitingForTheNextFlush) {
   const Tick began = ctx.Now();
   ASSERT_TRUE(broker.StopAndWait(ctx));
   EXPECT_LT(ctx.Now() - began, milliseconds(500));
+}
+
+// Keeps the producer connected, and returns how often it was asked meanwhile.
+size_t ChecksWithin(Context& ctx, TestClient& client, const TestBroker& broker, seconds time) {
+  const size_t before = client.asked(RequestCode::kCheckTransactionState);
+  client.Disconnect(broker);
+  for (const Tick end = ctx.Now() + time; ctx.Now() < end;) {
+    JoinProducers(client, broker);
+    ctx.SleepUntil(std::min(end, ctx.Now() + seconds(30))).value();
+  }
+  return client.asked(RequestCode::kCheckTransactionState) - before;
+}
+
+// BROKER-83.
+SIM_TEST(Transactions, KeepTheirImmunityThroughARestart) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"transactionCheckInterval", "5000"}}));
+  Prepare(client, broker, "slow", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "600"));
+  ctx.SleepFor(seconds(100)).value();
+  broker.Kill();
+  ctx.SleepFor(seconds(100)).value();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_EQ(ChecksWithin(ctx, client, broker, seconds(398)), 0U);
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(8)), 1U);
+}
+
+// BROKER-83.
+SIM_TEST(Transactions, WaitForTheTimeoutAcrossARestartIfTheirImmunityIsMinusOne) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "20000"}}));
+  Prepare(client, broker, "usual", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "-1"));
+  EXPECT_EQ(ChecksWithin(ctx, client, broker, seconds(10)), 0U);
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_EQ(ChecksWithin(ctx, client, broker, seconds(9)), 0U);
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(3)), 1U);
+}
+
+// BROKER-84: the age counts across starts, and producers still get their chance.
+SIM_TEST(Transactions, AreGivenUpForTheirAgeOnceProducersHaveHadTimeToCome) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"fileReservedTime", "1"}}));
+  Prepare(client, broker, "forgotten");
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  ctx.SleepFor(hours(2)).value();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ctx.SleepFor(minutes(7)).value();
+  EXPECT_THAT(VisibleBodies(client, broker, "TRANS_CHECK_MAX_TIME_TOPIC"), IsEmpty());
+  ctx.SleepFor(minutes(1)).value();
+  EXPECT_THAT(VisibleBodies(client, broker, "TRANS_CHECK_MAX_TIME_TOPIC"), SizeIs(1));
+}
+
+// BROKER-84.
+SIM_TEST(Transactions, AreCheckedAfterAnImmunityThatIsLongerThanTheRetention) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"fileReservedTime", "1"}}));
+  Prepare(client, broker, "slow", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "4000"));
+  ctx.SleepFor(seconds(3990)).value();
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(60)), 1U);
+}
+
+// A broker that has given up the transaction "late", and gives up no other.
+struct GivenUpTransaction {
+  GivenUpTransaction(Context& ctx, sim::Simulation& sim, KeyValues keys = {})
+      : broker(sim), client(ctx, sim) {
+    keys.insert(keys.end(), {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "0"}});
+    EXPECT_TRUE(broker.StartAndWait(ctx, std::move(keys)));
+    client.Ask(broker, ConfigRequest("transactionCheckMax=0"));
+    prepared = Prepare(client, broker, "late");
+    ctx.SleepFor(milliseconds(1500)).value();
+    client.Ask(broker, ConfigRequest("transactionCheckMax=15"));
+    const RemotingCommand pulled =
+        client.Ask(broker, PullRequestOf({.topic = "TRANS_CHECK_MAX_TIME_TOPIC"}));
+    const auto copy = wire::DecodeStoredMessage(pulled.body.view()).value();
+    id = wire::OffsetMessageId{copy.store_host, copy.physical_offset}.ToString();
+  }
+  ResponseCode Commit() { return End(client, broker, prepared, TransactionType::kCommit); }
+  ResponseCode Resume() {
+    return client.CodeOf(broker, RawRequest(RequestCode::kResumeCheckHalfMessage, {{"msgId", id}}));
+  }
+  std::string open_count() { return RuntimeInfo(client, broker)["transactionsOpen"]; }
+
+  TestBroker broker;
+  TestClient client;
+  Prepared prepared;
+  std::string id;  // of its copy in TRANS_CHECK_MAX_TIME_TOPIC
+};
+
+// BROKER-82, BROKER-105.
+SIM_TEST_SEEDS(Transactions, DeliverOnceForACommitThatComesAfterTheyWereGivenUp, /*seeds=*/6) {
+  const bool indexes = sim.runtime().random().Draw("test: index", 0, 2) == 0;
+  GivenUpTransaction late(ctx, sim, {{"messageIndexEnable", indexes ? "true" : "false"}});
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), ElementsAre("late"));
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_EQ(Dropped(late.client, late.broker), (DropCounts{{"transaction_given_up", 1}}));
+  late.broker.Kill();
+  ASSERT_TRUE(late.broker.StartAndWait(ctx));
+  late.client.Disconnect(late.broker);
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.Resume(), ResponseCode::kSuccess);
+  EXPECT_EQ(ChecksWithin(ctx, late.client, late.broker, seconds(3)), 0U);
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), ElementsAre("late"));
+  EXPECT_THAT(Dropped(late.client, late.broker), IsEmpty());
+}
+
+// BROKER-85.
+SIM_TEST(Transactions, AreOpenedOnceHoweverOftenTheyAreResumed) {
+  GivenUpTransaction late(ctx, sim);
+  EXPECT_EQ(late.Resume(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.Resume(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.open_count(), "1");
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.open_count(), "0");
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), ElementsAre("late"));
+}
+
+// BROKER-82.
+SIM_TEST(Transactions, StayRolledBackAfterTheyWereGivenUp) {
+  GivenUpTransaction late(ctx, sim);
+  End(late.client, late.broker, late.prepared, TransactionType::kRollback);
+  late.Commit();
+  late.Resume();
+  EXPECT_EQ(late.open_count(), "0");
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), IsEmpty());
+  EXPECT_EQ(Dropped(late.client, late.broker)["commit_after_rollback"], 1);
+}
+
+// BROKER-82: the copy for TRANS_CHECK_MAX_TIME_TOPIC is on its way to a slow disk.
+SIM_TEST(Transactions, TakeACommitThatComesWhileTheyAreGivenUp) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"flushDiskType", "SYNC_FLUSH"},
+                                        {"transactionCheckInterval", "1000"},
+                                        {"transactionTimeOut", "0"},
+                                        {"transactionCheckMax", "0"}}));
+  const Prepared prepared = Prepare(client, broker, "late");
+  broker.disk().StallFor(seconds(2));
+  ctx.SleepFor(milliseconds(1050)).value();
+  client.Ask(broker, RawRequest(RequestCode::kGetMaxOffset, {{"topic", "T"}, {"queueId", "0"}}));
+  EXPECT_EQ(End(client, broker, prepared, TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("late"));
+}
+
+// BROKER-106: the question has one property more than the half message.
+SIM_TEST(Transactions, AreCheckedThoughTheirPropertiesFillARecord) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "0"}}));
+  const Prepared prepared = Prepare(client, broker, "k", Property("big", std::string(32'625, 'x')));
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(2)), 1U);
+  End(client, broker, prepared, TransactionType::kCommit);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("k"));
+}
+
+// BROKER-108: by a producer of the same group, too.
+SIM_TEST(Transactions, DoNotHideACommittedMessageThatIsSentOn) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  End(client, broker, Prepare(client, broker, "first"), TransactionType::kCommit);
+  const std::string received = PulledProperties(client, broker, {});
+  Send(client, broker, {.topic = "U", .body = "sent on", .properties = received});
+  Send(client, broker,
+       {.topic = "U", .body = "of Apache's", .properties = received + Property("PGROUP", "Q")});
+  Send(client, broker,
+       {.topic = "U", .body = "new half", .properties = received + Property("PGROUP", "P")});
+  EXPECT_THAT(VisibleBodies(client, broker, "U"), ElementsAre("sent on", "of Apache's"));
+  EXPECT_EQ(RuntimeInfo(client, broker)["transactionsOpen"], "1");
 }
 
 }  // namespace

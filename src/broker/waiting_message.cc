@@ -40,7 +40,35 @@ Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpo
   message.born_time = waiting.born_time;
   message.born_host = waiting.born_host;
   message.store_host = store_host;
+  message.is_copy = true;
   return message;
+}
+
+std::string_view RealTopicOf(const wire::StoredMessage& waiting) {
+  return wire::PropertiesView(waiting.properties).Find(wire::kPropertyRealTopic).value_or("");
+}
+
+void ShrinkToFit(std::string& properties) {
+  // The store may add a checksum.
+  constexpr size_t kRoom = wire::kMaxPropertiesSize - wire::kPropertyCrcSize;
+  if (properties.size() <= kRoom) return;
+  wire::Properties kept = wire::Properties::Parse(properties);
+  // The last ones help a start to find out what was delivered.
+  for (const std::string_view name :
+       {wire::kPropertyCrc32, wire::kPropertyTimerEnqueueMs, wire::kPropertyTimerRollTimes,
+        wire::kPropertyCluster, wire::kPropertyMsgRegion, wire::kPropertyTraceSwitch,
+        wire::kPropertyOriginMessageId, wire::kPropertyTransactionCheckTimes, kPropertyDelayLevelMs,
+        wire::kPropertyTimerDequeueMs}) {
+    kept.Remove(name);
+    properties = kept.ToString();
+    if (properties.size() <= kRoom) return;
+  }
+}
+
+void ReportDropped(BrokerParts& parts, DropReason reason, const wire::StoredMessage& waiting,
+                   std::string_view detail) {
+  parts.dropped.Report(
+      reason, {.topic = RealTopicOf(waiting), .properties = waiting.properties, .detail = detail});
 }
 
 void MakeItsQueueKnown(BrokerParts& parts, const store::MessageToStore& copy) {

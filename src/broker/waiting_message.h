@@ -2,6 +2,7 @@
 // system. Its properties REAL_TOPIC and REAL_QID name where it belongs, as in Apache's stores.
 #pragma once
 
+#include <string>
 #include <string_view>
 
 #include "base/endpoint.h"
@@ -12,6 +13,13 @@
 
 namespace rmq::broker {
 
+// On a message in SCHEDULE_TOPIC_XXXX: the delay that its level had when it was stored (BROKER-71).
+inline constexpr std::string_view kPropertyDelayLevelMs = "DELAY_LEVEL_MS";
+
+// Why the store refuses a copy.
+inline constexpr std::string_view kCopyDoesNotFit =
+    "the message does not fit into a record or a file of the CommitLog";
+
 // Sends `message` to a queue of the system's `topic` first.
 void HideIn(store::MessageToStore& message, std::string_view topic, int32_t queue_id);
 
@@ -19,6 +27,16 @@ void HideIn(store::MessageToStore& message, std::string_view topic, int32_t queu
 // copy names the place of the original in prepared_transaction_offset: EarlierCopies knows it by
 // that. kCorruption if `waiting` does not name a topic and a queue.
 Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpoint store_host);
+
+// Empty if `waiting` names none.
+std::string_view RealTopicOf(const wire::StoredMessage& waiting);
+
+// BROKER-106: removes properties that the broker has added for information, as many as it takes to
+// fit into a record. The producer's properties stay.
+void ShrinkToFit(std::string& properties);
+
+void ReportDropped(BrokerParts& parts, DropReason reason, const wire::StoredMessage& waiting,
+                   std::string_view detail);
 
 // BROKER-79: gives the topic of `copy` the queue that it is about to begin.
 void MakeItsQueueKnown(BrokerParts& parts, const store::MessageToStore& copy);

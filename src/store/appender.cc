@@ -110,10 +110,11 @@ void Appender::Start(runtime::Gate& gate) {
 
 // The judgements that Java's store makes before it stores, and sums the size up.
 std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
-  const auto max_body = static_cast<size_t>(state_.options.max_message_size);
   std::optional<PutStatus> refused;
   request.size_bytes = 0;
   MessageToStore& message = request.message;
+  const size_t max_body =
+      message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.max_message_size);
   const bool storable = IsStorableQueue(message.topic, message.queue_id);
   ForEachPart(message, [&](BatchPart& part) {
     DropLightOffsets(message, part);
@@ -130,7 +131,8 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
   });
   if (refused.has_value()) return refused;
   const auto file_size = static_cast<size_t>(state_.options.commit_log_file_size);
-  const auto largest = static_cast<size_t>(state_.options.LargestPut());
+  const size_t largest =
+      message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.LargestPut());
   if (request.size_bytes > largest || request.size_bytes + wire::kBlankRecordSize > file_size) {
     RMQ_REACHED("store: a batch is too large");
     return PutStatus::kMessageIllegal;

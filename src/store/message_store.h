@@ -69,6 +69,8 @@ struct MessageToStore {
   Endpoint store_host;
   // The property WAIT: false is answered once written, whatever the flush mode.
   bool wait_store_ok = true;
+  // A copy of a message that was accepted earlier: max_message_size does not apply to it.
+  bool is_copy = false;
   // Not empty: a batch. Its messages lie next to each other in one CommitLog file, all or none.
   std::vector<BatchPart> parts;
 };

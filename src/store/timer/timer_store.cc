@@ -87,7 +87,23 @@ int64_t TimerStore::NowSlot() const {
   return runtime_.clock().WallNow().ms / options_.precision.count();
 }
 
+void TimerStore::Lose(const LostTimers& lost) {
+  lost_count_ += static_cast<uint64_t>(lost.count);
+  if (on_lost_) on_lost_(lost);
+}
+
 // --- taking ---
+
+// Moves past holes, and past records whose files are gone.
+void TimerStore::SkipTo(QueueOffset next) {
+  // Records in front of done.next were taken before the wheel was made again.
+  const QueueOffset first = std::max(state_.next, state_.done.next);
+  state_.next = std::max(state_.next, next);
+  if (next <= first) return;
+  Lose({.detail = fmt::format("the records {} to {} of {} can't be read", first.value,
+                              next.value - 1, wire::kTimerTopic),
+        .count = next - first});
+}
 
 Result<void> TimerStore::TakeArrivals(Context& ctx) {
   const CommitLogOffset readable = store_.MaxCommitLogOffset();
@@ -99,13 +115,13 @@ Result<void> TimerStore::TakeArrivals(Context& ctx) {
                                                   .max_count = kRecordsAtOnce}));
     for (const Bytes& record : got.messages) {
       RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record.view()));
+      SkipTo(message.queue_offset);
       if (!Take(message)) return {};
       state_.next = message.queue_offset + 1;
       changed_ = true;
     }
     if (got.next_begin <= state_.next && got.messages.empty()) break;
-    // Behind holes, and what has expired.
-    state_.next = std::max(state_.next, got.next_begin);
+    SkipTo(got.next_begin);
     RMQ_TRY(ctx.Yield());  // What is in memory is read without a pause.
   }
   taken_until_ = readable;
@@ -117,8 +133,7 @@ Result<void> TimerStore::TakeArrivals(Context& ctx) {
 bool TimerStore::Take(const wire::StoredMessage& message) {
   const std::optional<TimerRecord> record = ParseTimerRecord(message.properties);
   if (!record.has_value()) {
-    RMQ_LOG(runtime_.log(), kError, "store", "message {} of {} has no time of delivery: dropped",
-            message.queue_offset.value, wire::kTimerTopic);
+    Lose({.properties = message.properties, .detail = "the message has no time of delivery"});
     return true;
   }
   Place place = PlaceFor(record->out);
@@ -261,10 +276,8 @@ Result<std::optional<Bytes>> TimerStore::RecordAt(Context& ctx, CommitLogOffset 
   if (code != ErrorCode::kNotFound && code != ErrorCode::kCorruption) {
     return Fail(std::move(record).error());
   }
-  ++lost_count_;
   RMQ_REACHED("timers: a message is lost");
-  RMQ_LOG(runtime_.log(), kError, "store", "a delayed message is lost: {}",
-          record.error().message());
+  Lose({.detail = fmt::format("a timed message: {}", record.error().message())});
   return std::nullopt;
 }
 

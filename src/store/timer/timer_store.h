@@ -19,6 +19,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <set>
@@ -51,11 +52,21 @@ struct DueTimer {
   size_t index = 0;  // TimerStore's
 };
 
+// Records of the timer topic that will never be due.
+struct LostTimers {
+  std::string_view properties;  // of a record that names no time; empty: they can't be read
+  std::string_view detail;
+  int64_t count = 1;
+};
+
 class TimerStore {
  public:
   // Brings the files in line with the log of `store`, which is open and outlives it.
   static Result<std::unique_ptr<TimerStore>> Open(Context& ctx, runtime::Runtime& runtime,
                                                   MessageStore& store, TimerOptions options);
+
+  // `lost` is called within TakeArrivals and Due, and must not suspend.
+  void OnLost(std::function<void(const LostTimers&)> lost) { on_lost_ = std::move(lost); }
 
   // Takes the records that have become readable in the timer topic.
   Result<void> TakeArrivals(Context& ctx);
@@ -90,7 +101,7 @@ class TimerStore {
   milliseconds Behind() const;
   uint64_t taken_count() const { return taken_count_; }
   uint64_t delivered_count() const { return delivered_count_; }
-  uint64_t lost_count() const { return lost_count_; }  // their messages were gone or damaged
+  uint64_t lost_count() const { return lost_count_; }
 
  private:
   // A timer of the slots that are being delivered.
@@ -114,7 +125,9 @@ class TimerStore {
 
   Result<void> RemakeIfDamaged(Context& ctx, Result<void> read);
   int64_t NowSlot() const;
+  void Lose(const LostTimers& lost);
   // --- taking ---
+  void SkipTo(QueueOffset next);
   bool Take(const wire::StoredMessage& message);
   bool WasTaken(CommitLogOffset message, const TimerRecord& record);
   struct Place {
@@ -155,6 +168,7 @@ class TimerStore {
   uint64_t taken_count_ = 0;
   uint64_t delivered_count_ = 0;
   uint64_t lost_count_ = 0;
+  std::function<void(const LostTimers&)> on_lost_;
 };
 
 }  // namespace rmq::store

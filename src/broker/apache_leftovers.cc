@@ -1,0 +1,272 @@
+#include "broker/apache_leftovers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <functional>
+#include <map>
+#include <set>
+#include <tuple>
+
+#include "store/timer/timer_checkpoint.h"
+#include "store/timer/timer_record.h"
+#include "wire/java_hash.h"
+#include "wire/json_bean.h"
+#include "wire/message_properties.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr std::string_view kReviveGroup = "CID_RMQ_SYS_REVIVE_GROUP";
+constexpr std::string_view kRocksDbHalfTopic = "RMQ_SYS_ROCKSDB_TRANS_HALF_TOPIC";
+constexpr std::string_view kRocksDbOpTopic = "RMQ_SYS_ROCKSDB_TRANS_OP_HALF_TOPIC";
+constexpr std::string_view kDrainPop =
+    "Run Apache's broker with the group's POP consumers until they have acknowledged all";
+
+// The body of a checkpoint (tag "ck"), an ack ("ack") or a batch of acks ("bAck") of the revive
+// log.
+struct ReviveRecord {
+  std::string group;
+  std::string topic;
+  int32_t queue_id = 0;
+  int64_t pop_time = 0;
+  int64_t start_offset = 0;
+  std::vector<int32_t> distances;  // of a checkpoint's messages from start_offset
+  int32_t count = 0;               // of a checkpoint without distances: they are 0, 1, …
+  int32_t acked_bits = 0;          // of a checkpoint, by the position of a message in it
+  int64_t ack_offset = 0;
+  std::vector<int64_t> ack_offsets;  // of a batch
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("ao", ack_offset);
+    v.Field("aol", ack_offsets);
+    v.Field("bm", acked_bits);
+    v.Field("c", group);
+    v.Field("d", distances);
+    v.Field("n", count);
+    v.Field("pt", pop_time);
+    v.Field("q", queue_id);
+    v.Field("so", start_offset);
+    v.Field("t", topic);
+  }
+};
+
+class OneOfTags final : public store::MessageFilter {
+ public:
+  OneOfTags(std::initializer_list<std::string_view> tags) {
+    for (const std::string_view tag : tags) codes_.insert(wire::TagsCode(tag));
+  }
+  bool MatchesTagsCode(int64_t tags_code) const override { return codes_.contains(tags_code); }
+
+ private:
+  std::set<int64_t> codes_;
+};
+
+// Pairs the checkpoints of pops with their acks. Both wait as timers first, and then lie in the
+// revive topic until the offset of kReviveGroup has passed them.
+class PoppedMessages {
+ public:
+  PoppedMessages(store::MessageStore& store, const ConsumerOffsets& offsets,
+                 const store::TimerCheckpoint& timers)
+      : store_(store), offsets_(offsets), timers_(timers) {}
+
+  Result<void> FindUnacknowledged(Context& ctx, std::vector<Leftover>& leftovers) {
+    RMQ_TRY(ForEachRecord(ctx, {"ck"}, [this](const ReviveRecord& record, bool is_pending) {
+      if (is_pending) AddCheckpoint(record);
+    }));
+    if (in_flight_.empty()) return {};
+    RMQ_TRY(ForEachRecord(ctx, {"ack", "bAck"}, [this](const ReviveRecord& record, bool) {
+      if (record.ack_offsets.empty()) in_flight_.erase(LeaseOf(record, record.ack_offset));
+      for (const int64_t offset : record.ack_offsets) in_flight_.erase(LeaseOf(record, offset));
+    }));
+    std::map<std::pair<std::string, std::string>, int64_t> counts;
+    for (const Lease& lease : in_flight_) ++counts[{std::get<0>(lease), std::get<1>(lease)}];
+    for (const auto& [names, count] : counts) {
+      const auto& [group, topic] = names;
+      leftovers.push_back(
+          {.what =
+               fmt::format("Group {} has popped {} messages of topic {} and not acknowledged them",
+                           group, count, topic),
+           .way_out = std::string(kDrainPop),
+           .topic = topic,
+           .lost_count = count});
+    }
+    return {};
+  }
+
+ private:
+  // Group, topic, queue, the time of the pop, and the message's offset.
+  using Lease = std::tuple<std::string, std::string, int32_t, int64_t, uint64_t>;
+  using Visit = std::function<void(const ReviveRecord& record, bool is_pending)>;
+
+  static Lease LeaseOf(const ReviveRecord& record, uint64_t offset) {
+    return {record.group, record.topic, record.queue_id, record.pop_time, offset};
+  }
+
+  void AddCheckpoint(const ReviveRecord& record) {
+    constexpr int32_t kMostOfOnePop = 32;
+    const bool has_distances = !record.distances.empty();
+    const int64_t count = has_distances ? std::ssize(record.distances) : record.count;
+    for (int32_t i = 0; i < std::min<int64_t>(count, kMostOfOnePop); ++i) {
+      if (((static_cast<uint32_t>(record.acked_bits) >> i) & 1U) != 0) continue;
+      const auto distance = static_cast<uint64_t>(has_distances ? record.distances[i] : i);
+      in_flight_.insert(LeaseOf(record, static_cast<uint64_t>(record.start_offset) + distance));
+    }
+  }
+
+  bool IsPending(const wire::StoredMessage& message) const {
+    if (message.topic != wire::kTimerTopic) {
+      const auto revived = offsets_.Find(kReviveGroup, message.topic, message.queue_id);
+      return !revived.has_value() || message.queue_offset > *revived;
+    }
+    const auto timer = store::ParseTimerRecord(message.properties);
+    return timer.has_value() && timer->topic.starts_with(wire::kReviveTopicPrefix) &&
+           (timer->out >= timers_.read_until || message.queue_offset >= timers_.queue_offset);
+  }
+
+  Result<void> ForEachRecord(Context& ctx, const OneOfTags& tags, const Visit& visit) {
+    for (const std::string& topic : store_.Topics()) {
+      if (topic != wire::kTimerTopic && !topic.starts_with(wire::kReviveTopicPrefix)) continue;
+      for (const store::QueueInfo& queue : store_.Queues(topic)) {
+        RMQ_TRY(ForEachRecordOf(ctx, queue, tags, visit));
+      }
+    }
+    return {};
+  }
+
+  Result<void> ForEachRecordOf(Context& ctx, const store::QueueInfo& queue, const OneOfTags& tags,
+                               const Visit& visit) {
+    for (QueueOffset at = queue.min; at < queue.max;) {
+      RMQ_TRY(const store::GetResult got,
+              store_.Get(
+                  ctx,
+                  {.topic = queue.topic, .queue_id = queue.queue_id, .from = at, .filter = &tags}));
+      for (const Bytes& bytes : got.messages) {
+        RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(bytes.view()));
+        // A user's timed message may have such a tag, too.
+        const auto record = wire::FromJson<ReviveRecord>(AsText(message.body));
+        if (record.has_value()) visit(*record, IsPending(message));
+      }
+      at = std::max(got.next_begin, at + 1);
+    }
+    return {};
+  }
+
+  store::MessageStore& store_;
+  const ConsumerOffsets& offsets_;
+  const store::TimerCheckpoint& timers_;
+  std::set<Lease> in_flight_;
+};
+
+// Popped messages whose time has run out wait in a retry topic that only POP reads.
+void FindPopRetries(const store::MessageStore& store, const ConsumerOffsets& offsets,
+                    std::vector<Leftover>& leftovers) {
+  for (const std::string& retries : store.Topics()) {
+    if (!wire::IsRetryTopic(retries)) continue;
+    for (const auto& [group, committed] : offsets.OfTopic(retries)) {
+      const std::string_view topic = wire::NormalTopic(retries, group);
+      if (topic == retries) continue;
+      int64_t count = 0;
+      for (const store::QueueInfo& queue : store.Queues(retries)) {
+        const auto next = committed->find(queue.queue_id);
+        const QueueOffset from{next == committed->end() ? 0 : next->second};
+        count += queue.max - std::clamp(from, queue.min, queue.max);
+      }
+      if (count == 0) continue;
+      leftovers.push_back(
+          {.what = fmt::format("Group {} has yet to pop {} retries in {}", group, count, retries),
+           .way_out = std::string(kDrainPop),
+           .topic = std::string(topic),
+           .lost_count = count});
+    }
+  }
+}
+
+// A transaction has ended when a record of the op topic names its id.
+Result<void> FindRocksDbTransactions(Context& ctx, store::MessageStore& store,
+                                     std::vector<Leftover>& leftovers) {
+  if (store.Queues(kRocksDbHalfTopic).empty()) return {};
+  std::map<std::string, std::string, std::less<>> open;  // topics by transaction id
+  RMQ_TRY(store.ForEachMessage(
+      ctx, store.MinCommitLogOffset(), [&](const wire::StoredMessage& message) {
+        if (message.topic != kRocksDbHalfTopic && message.topic != kRocksDbOpTopic) return;
+        const wire::PropertiesView properties(message.properties);
+        const std::string id(properties.Find(wire::kPropertyTransactionId)
+                                 .value_or(properties.Find(wire::kPropertyUniqKey).value_or("")));
+        if (message.topic == kRocksDbOpTopic) {
+          open.erase(id);
+        } else {
+          open[id] = properties.Find(wire::kPropertyRealTopic).value_or("");
+        }
+      }));
+  std::map<std::string, int64_t> counts;
+  for (const auto& [id, topic] : open) ++counts[topic];
+  for (const auto& [topic, count] : counts) {
+    leftovers.push_back(
+        {.what = fmt::format(
+             "{} transactions for topic {} are open in RocksDB (transRocksDBEnable)", count, topic),
+         .way_out = "Run Apache's broker with their producers until they have ended",
+         .topic = topic,
+         .lost_count = count});
+  }
+  return {};
+}
+
+// Whether the RocksDB in the directory `name` has ever been written to.
+Result<bool> HasRocksDbData(Context& ctx, runtime::Directory& root, std::string_view name) {
+  const auto directory = root.OpenDirectory(ctx, name, /*create=*/false);
+  if (!directory.has_value() && directory.error().code() == ErrorCode::kNotFound) return false;
+  if (!directory.has_value()) return Fail(directory.error());
+  RMQ_TRY(const auto entries, (*directory)->List(ctx));
+  for (const runtime::DirectoryEntry& entry : entries) {
+    if (!entry.name.ends_with(".sst") && !entry.name.ends_with(".log")) continue;
+    RMQ_TRY(const auto file, (*directory)->Open(ctx, entry.name, runtime::OpenMode::kRead));
+    RMQ_TRY(const uint64_t size, file->Size(ctx));
+    if (size > 0) return true;
+  }
+  return false;
+}
+
+Result<store::TimerCheckpoint> LastTimerCheckpoint(Context& ctx, runtime::Directory& root) {
+  RMQ_TRY(const auto config, root.OpenDirectory(ctx, "config", /*create=*/true));
+  RMQ_TRY(const auto checkpoint, store::ReadTimerCheckpoint(ctx, *config));
+  return checkpoint.value_or(store::TimerCheckpoint{});
+}
+
+}  // namespace
+
+Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& root,
+                                            store::MessageStore& store,
+                                            const ConsumerOffsets& offsets) {
+  std::vector<Leftover> leftovers;
+  RMQ_TRY(const store::TimerCheckpoint timers, LastTimerCheckpoint(ctx, root));
+  RMQ_TRY(PoppedMessages(store, offsets, timers).FindUnacknowledged(ctx, leftovers));
+  FindPopRetries(store, offsets, leftovers);
+  RMQ_TRY(const bool has_pop_records, HasRocksDbData(ctx, root, "kvStore"));
+  if (has_pop_records) {
+    leftovers.push_back(
+        {.what = "kvStore may hold popped messages that were not acknowledged "
+                 "(popConsumerKVServiceEnable)",
+         .way_out = fmt::format("{}, then remove the directory kvStore", kDrainPop)});
+  }
+  RMQ_TRY(FindRocksDbTransactions(ctx, store, leftovers));
+
+  // While RocksDB takes the timers, the wheel's checkpoint stands still.
+  const QueueOffset min = store.MinOffset(wire::kTimerTopic, 0).value_or(QueueOffset{});
+  const QueueOffset max = store.MaxOffset(wire::kTimerTopic, 0).value_or(QueueOffset{});
+  const int64_t untaken = max - std::clamp(timers.queue_offset, min, max);
+  RMQ_TRY(const bool has_records, HasRocksDbData(ctx, root, "rocksdbstore"));
+  if (untaken > 0 && has_records) {
+    leftovers.push_back(
+        {.what =
+             fmt::format("{} timed messages are in RocksDB (timerRocksDBEnable), and this broker "
+                         "would deliver those again that were delivered already",
+                         untaken),
+         .way_out = "Run Apache's broker without new timed messages until these have expired"});
+  }
+  return leftovers;
+}
+
+}  // namespace rmq::broker

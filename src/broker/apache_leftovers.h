@@ -1,0 +1,27 @@
+// Finds messages in a store of Apache's broker that wait in state which this broker does not read:
+// popped messages without an ack, and timers and transactions in RocksDB. Rule: BROKER-107.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "broker/consumer_offsets.h"
+#include "runtime/file_system.h"
+#include "store/message_store.h"
+
+namespace rmq::broker {
+
+struct Leftover {
+  std::string what;  // a sentence for the operator, without its full stop
+  std::string way_out;
+  std::string topic;       // empty if that is not known
+  int64_t lost_count = 0;  // messages that would never come, as far as they can be counted
+};
+
+// `root` is the directory of `store`. Changes nothing. Errors are those of the disk.
+Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& root,
+                                            store::MessageStore& store,
+                                            const ConsumerOffsets& offsets);
+
+}  // namespace rmq::broker

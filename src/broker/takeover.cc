@@ -1,0 +1,64 @@
+#include "broker/takeover.h"
+
+#include <fmt/format.h>
+
+#include <string>
+
+#include "broker/apache_leftovers.h"
+#include "store/checkpoint.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr std::string_view kTakeoverFile = "takeover";
+
+}  // namespace
+
+Takeover Takeover::Begin(Context& ctx, runtime::Runtime& runtime, const BrokerConfig& config) {
+  const auto root = runtime.files().OpenDirectory(ctx, config.store_root, /*create=*/false);
+  if (!root.has_value()) return {runtime, config, /*pending=*/false};
+  const auto checkpoint =
+      store::ReadCheckpoint(ctx, **root, config.mapped_file_size_commit_log).value_or(std::nullopt);
+  const bool is_apaches = checkpoint.has_value() && !checkpoint->positions.has_value();
+  const auto mode = is_apaches ? runtime::OpenMode::kCreate : runtime::OpenMode::kRead;
+  const bool is_marked = (*root)->Open(ctx, kTakeoverFile, mode).has_value();
+  return {runtime, config, is_apaches || is_marked};
+}
+
+Result<void> Takeover::Check(Context& ctx, store::MessageStore& store,
+                             const ConsumerOffsets& offsets, DroppedMessages& dropped) const {
+  if (!pending_) return {};
+  RMQ_TRY(const auto root,
+          runtime_.files().OpenDirectory(ctx, config_.store_root, /*create=*/false));
+  RMQ_TRY(const std::vector<Leftover> leftovers, FindLeftovers(ctx, *root, store, offsets));
+  std::string all;
+  for (const Leftover& leftover : leftovers) {
+    all += fmt::format(" {}. {}.", leftover.what, leftover.way_out);
+  }
+  if (config_.is_replica()) {
+    if (!all.empty()) {
+      RMQ_LOG(runtime_.log(), kWarn, "broker",
+              "as a master this broker would not deliver all that Apache's has left.{}", all);
+    }
+  } else if (config_.accept_data_loss) {
+    for (const Leftover& leftover : leftovers) {
+      RMQ_LOG(runtime_.log(), kWarn, "broker", "acceptDataLoss=true: {}", leftover.what);
+      if (leftover.lost_count == 0) continue;
+      dropped.Report(
+          DropReason::kLeftByApache,
+          {.topic = leftover.topic, .detail = leftover.what, .count = leftover.lost_count});
+    }
+  } else if (!all.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{} has messages that only Apache's broker delivers.{} Apache's broker "
+                            "can still open this store. To go on here nevertheless, start once "
+                            "with acceptDataLoss=true",
+                            config_.store_root, all));
+  }
+  const Result<void> removed = root->Remove(ctx, kTakeoverFile);
+  if (!removed.has_value() && removed.error().code() == ErrorCode::kNotFound) return {};
+  RMQ_TRY(removed);
+  return root->Sync(ctx);
+}
+
+}  // namespace rmq::broker
