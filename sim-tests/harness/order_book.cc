@@ -27,10 +27,16 @@ std::vector<MessageId> OrderBook::Missing(const Shown& shown) const {
 
 void OrderBook::Check(const Shown& shown) {
   for (const MessageId& id : Missing(shown)) Report(id, "is owed and did not come");
+  for (const auto& [id, order] : orders_) {
+    // A store time has no checksum (STORE-62).
+    if (order.first_check < order.immune_until && clocks_are_good_ && !RecordsMayBeLost(order)) {
+      Report(id, "was checked before its immunity was over");
+    }
+  }
   for (const auto& [id, times] : shown) {
     const Order& order = orders_.at(id);
     if (order.fate == Fate::kRolledBack) Report(id, "is visible and was not committed");
-    if (std::cmp_greater(times.size(), order.most_copies) && !oracle_.IsLogDamaged(order.broker)) {
+    if (times.size() > 1 && !oracle_.IsLogDamaged(order.broker)) {
       Report(id, fmt::format("came {} times", times.size()));
     }
     if (!clocks_are_good_) continue;

@@ -27,9 +27,10 @@ class OrderBook {
     Fate fate = Fate::kOpen;
     WallTime not_before;            // by the broker's clock
     Tick hidden_until;              // retention can't take it before
-    int most_copies = 1;            // more if an operator's resume had to be repeated
     int cuts_before = 0;            // set by Add
     WallTime not_after{INT64_MAX};  // by the broker's clock
+    Tick immune_until;              // its producers are not asked before
+    Tick first_check = kNever;
   };
   // The store times of each order's copies in the queues that consumers read.
   using Shown = std::map<MessageId, std::vector<WallTime>>;

@@ -19,6 +19,7 @@ constexpr milliseconds kMeanTimeToSale{150};
 constexpr seconds kMeanShopLife{12};
 constexpr seconds kTimeBetweenLooks{10};
 constexpr seconds kCalmSales{2};
+constexpr seconds kImmunity{12};             // longer than a broker mostly stays away
 constexpr milliseconds kSaleIsPrompt{1500};  // Timers have a precision of 1 s.
 
 MessageQueue FirstQueue(std::string_view topic, int broker) {
@@ -81,6 +82,8 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
           .value();
   const auto timers = client::Producer::Create(*client, {.group = "shop"}).value();
   const auto check = [this](Context&, const client::MessageExt& half) {
+    OrderBook::Order& order = book_.at(IdOf(half.body));
+    order.first_check = std::min(order.first_check, sim_.Now());
     return StateOf(IdOf(half.body));
   };
   const auto transactions = client::TransactionProducer::Create(*client, {.group = "shop"},
@@ -157,7 +160,13 @@ void Shop::SendInTransaction(Context& ctx, client::TransactionProducer& producer
     (void)own.SleepFor(sale.work / 2);
     return StateOf(sale.id);
   };
-  (void)producer.Send(ctx, sale.message, work, sale.options());
+  client::Message message = sale.message;
+  if (sale.variant && sale.work.count() % 2 == 1) {
+    order.immune_until = sim_.Now() + (kImmunity - milliseconds(2));  // Store times are cut.
+    message.properties.Set(wire::kPropertyCheckImmunityTimeInSeconds,
+                           fmt::to_string(kImmunity.count()));
+  }
+  (void)producer.Send(ctx, message, work, sale.options());
 }
 
 TransactionState Shop::StateOf(const MessageId& id) {
@@ -172,12 +181,7 @@ Result<void> Shop::ResumeGivenUp(Context& ctx, client::ClientInstance& client,
           ReadMessages(ctx, reader, FirstQueue(wire::kTransCheckMaxTimeTopic, broker)));
   for (const client::MessagePtr& message : given_up) {
     if (resumed_.contains(message->offset_msg_id)) continue;
-    Result<void> resumed =
-        ResumeTransaction(ctx, client, cluster_.broker_at(broker), message->offset_msg_id);
-    if (!resumed.has_value()) {
-      ++book_.at(IdOf(message->body)).most_copies;
-      return resumed;
-    }
+    RMQ_TRY(ResumeTransaction(ctx, client, cluster_.broker_at(broker), message->offset_msg_id));
     resumed_.insert(message->offset_msg_id);
   }
   return {};
