@@ -1,9 +1,14 @@
 """A NameServer and the brokers of one name as processes: a DLedger group, or master and slaves."""
 
+import argparse
 import json
 import pathlib
+import shutil
+import signal
 import struct
 import subprocess
+import sys
+import tempfile
 import time
 from collections.abc import Callable, Mapping
 from typing import Any, TypeVar
@@ -54,6 +59,13 @@ class Member:
         if self.process:
             self.process.kill()
             self.process.wait()
+
+    def stop(self) -> None:
+        """In order, as SIGTERM asks for it."""
+        if self.process:
+            self.process.terminate()
+            if self.process.wait(60) != 0:
+                raise servers.Trouble(f"{self.name} has ended with {self.process.returncode}")
 
     def status(self) -> dict[str, Any]:
         """What `mqadmin haStatus` shows; empty if it does not answer."""
@@ -143,3 +155,30 @@ class Group:
     def routes_to(self, master: Member) -> bool:
         _, route = servers.exchange(self.address, GET_ROUTEINFO_BY_TOPIC, b"", topic="TBW102")
         return f"0:{master.address}".encode() in route.replace(b'"', b"")
+
+
+Trial = Callable[[Group, argparse.Namespace], None]
+
+
+def passes(trial: Trial, options: argparse.Namespace) -> bool:
+    """A trial that fails keeps its directory."""
+    name = trial.__name__
+    print(f"--- {name}", flush=True)
+    directory = pathlib.Path(tempfile.mkdtemp(prefix=f"trial-{name}-"))
+    ports = [servers.free_ports() for _ in range(4)]
+    try:
+        with Group(directory, options.bin.resolve(), ports[0][0], [p[1] for p in ports]) as group:
+            trial(group, options)
+    except (servers.Trouble, subprocess.SubprocessError) as trouble:
+        print(f"FAIL {name}: {trouble}; see {directory}")
+        return False
+    shutil.rmtree(directory)
+    return True
+
+
+def run_trials(trials: list[Trial], options: argparse.Namespace) -> None:
+    """Runs each with a group of its own, of the programs in `options.bin`, and exits."""
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
+    results = [passes(trial, options) for trial in trials]
+    print(f"{sum(results)} passed, {results.count(False)} failed")
+    sys.exit(0 if all(results) else 1)
