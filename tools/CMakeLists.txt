@@ -1,3 +1,5 @@
 rmq_program(NAME filterbench SRCS filterbench.cc DEPS rmq::filter)
 add_subdirectory(bench_store)
 add_subdirectory(storectl)
+add_test(NAME servers_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/servers_test.py)
+set_tests_properties(servers_test PROPERTIES TIMEOUT 120)

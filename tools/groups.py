@@ -117,10 +117,8 @@ class Group:
         return self
 
     def __exit__(self, *_: object) -> None:
-        for process in (*(member.process for member in self.members), self.namesrv):
-            if process and process.poll() is None:
-                process.terminate()
-                process.wait(60)
+        started = [member.process for member in self.members if member.process]
+        servers.stop_all([*started, self.namesrv], seconds=60)
 
     def start_dledger(self, keys: Keys) -> list[Member]:
         """Of the first three members."""

@@ -93,18 +93,13 @@ class OurServers:
         self.broker.send_signal(number)
 
     def stop(self):
-        for process in (*self.filter_servers, self.broker, self.namesrv):
-            if process is None or process.poll() is not None:
-                continue
-            process.terminate()
-            try:
-                process.wait(20)
-            except subprocess.TimeoutExpired:
-                process.kill()
-                process.wait()
-                raise Trouble(f"{process.args[0]} does not stop") from None
-            if process.returncode != 0:
-                raise Trouble(f"{process.args[0]} ended with {process.returncode}")
+        processes = (*self.filter_servers, self.broker, self.namesrv)
+        running = [process for process in processes if process and process.poll() is None]
+        stop_all(running, seconds=20)
+        failed = [f"{process.args[0]} ended with {process.returncode}"
+                  for process in running if process.returncode != 0]
+        if failed:
+            raise Trouble("; ".join(failed))
 
 
 class JavaServers:
@@ -194,6 +189,21 @@ class RunningServers:
 
     def stop(self):
         pass
+
+
+def stop_all(processes, seconds):
+    """Stops one after the other, and kills one that takes longer. Raises only when all are gone."""
+    killed = []
+    for process in processes:
+        process.terminate()
+        try:
+            process.wait(seconds)
+        except subprocess.TimeoutExpired:
+            process.kill()
+            process.wait()
+            killed.append(f"{process.args[0]} does not stop")
+    if killed:
+        raise Trouble("; ".join(killed))
 
 
 def await_route(address, alive):
