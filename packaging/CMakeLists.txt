@@ -30,6 +30,7 @@ if(NOT RMQ_CLIENT_ONLY)
   set(programs mqnamesrv mqbroker mqfiltersrv mqstandalone mqadmin mqconsole storectl)
   add_dependencies(installed ${programs})
   install(TARGETS ${programs} DESTINATION bin COMPONENT servers OPTIONAL)
-  install(DIRECTORY monitoring DESTINATION share/rocketmq COMPONENT servers)
+  install(DIRECTORY monitoring DESTINATION share/rocketmq COMPONENT servers
+    PATTERN "*_test.yml" EXCLUDE)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/rocketmq-cpp COMPONENT servers)
 endif()

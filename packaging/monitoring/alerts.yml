@@ -2,6 +2,39 @@
 groups:
   - name: rocketmq
     rules:
+      # A dead server exports nothing, and `up` does not say which server it is. This series remembers
+      # the last server of each target for as long as the target is down, whatever its job is called.
+      # It lives through a day without Prometheus, and ends when the target is removed.
+      - record: rocketmq:known_server
+        expr: >
+          max by (job, instance, cluster, node_type, node_id) (rocketmq_start_time_seconds)
+          or on (job, instance) (
+            topk by (job, instance) (1, last_over_time(rocketmq:known_server[1d]))
+            and on (job, instance) up == 0
+          )
+      - alert: RocketMQBrokerDown
+        expr: >
+          (up == 0) * on (job, instance) group_left (cluster, node_id)
+          topk by (job, instance) (1, rocketmq:known_server{node_type="broker"})
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The broker {{ $labels.node_id }} at {{ $labels.instance }} does not answer"}
+      - alert: RocketMQNameServerDown
+        expr: up == 0 and on (job, instance) rocketmq:known_server{node_type="nameserver"}
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The NameServer at {{ $labels.instance }} does not answer"}
+      # Only the name of its job tells that a target which has never answered is one of ours.
+      - alert: RocketMQTargetDown
+        expr: up{job=~"(?i).*rocketmq.*"} == 0 unless on (job, instance) rocketmq:known_server
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} does not answer: it is down, or lacks metricsExporterType=PROM"}
+      # Such a server may never be down, or not ready, for long enough to fire another alert.
+      - alert: RocketMQRestartsOften
+        expr: changes(rocketmq_start_time_seconds[15m]) >= 3
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has started {{ $value }} times in 15 minutes"}
       - alert: RocketMQNotReady
         expr: rocketmq_ready == 0
         for: 5m
@@ -9,11 +42,24 @@ groups:
         annotations: {summary: "{{ $labels.instance }} is not ready; its /readyz says why"}
       - alert: RocketMQNoMaster
         expr: >
-          count by (cluster, node_id) (rocketmq_ready{node_type="broker"})
+          count by (cluster, node_id) (rocketmq:known_server{node_type="broker"})
           unless count by (cluster, node_id) (rocketmq_broker_role{broker_id="0"})
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.node_id }} has no master and takes no messages"}
+      # An ASYNC_MASTER is not told how many slaves it should have. So the second comparison expects
+      # each target of the same name to be a master or a replica in sync.
+      - alert: RocketMQReplicaMissing
+        expr: >
+          sum by (cluster, node_id) (rocketmq_replicas_in_sync)
+            < sum by (cluster, node_id) (rocketmq_replicas_expected)
+          or
+          sum by (cluster, node_id) (rocketmq_replicas_in_sync)
+            < count by (cluster, node_id) (rocketmq:known_server{node_type="broker"})
+              - count by (cluster, node_id) (rocketmq_replicas_in_sync)
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.node_id }} lacks a replica; replicas in sync: {{ $value }}"}
       - alert: RocketMQUnknownToNameServers
         expr: rocketmq_name_servers_registered == 0
         for: 2m
@@ -42,7 +88,22 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.consumer_group }} is more than 10 minutes behind in {{ $labels.topic }}"}
+      # increase() misses what a counter has counted before its first scrape. In both rules below, the
+      # part after `or` finds that.
       - alert: RocketMQDeadLetters
-        expr: sum by (cluster, consumer_group, topic) (increase(rocketmq_send_to_dlq_messages_total[10m])) > 0
+        expr: >
+          sum by (cluster, consumer_group, topic) (
+            increase(rocketmq_send_to_dlq_messages_total[10m]) > 0
+            or (rocketmq_send_to_dlq_messages_total > 0 unless rocketmq_send_to_dlq_messages_total offset 10m)
+              and on (job, instance) up offset 10m == 1
+          )
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.consumer_group }} has given up messages of {{ $labels.topic }}"}
+      - alert: RocketMQMessagesDropped
+        expr: >
+          sum by (cluster, node_id, reason) (
+            increase(rocketmq_dropped_messages_total[10m]) > 0
+            or rocketmq_dropped_messages_total > 0 and on (job, instance) time() - rocketmq_start_time_seconds < 600
+          )
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.node_id }} has dropped messages ({{ $labels.reason }}); its log says which"}

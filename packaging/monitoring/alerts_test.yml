@@ -1,0 +1,369 @@
+# Tests of alerts.yml: promtool test rules alerts_test.yml
+# The series have the labels that servers export, with one sample a minute. `stale` is how Prometheus
+# ends the series of a target that does not answer. The clock begins at 0, so a server that was started
+# a day earlier has the start time -86400.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+tests:
+  - name: a dead lone broker fires for as long as it is dead, whatever its job is called
+    interval: 1m
+    input_series:
+      - series: 'up{job="mq",instance="a:5557"}'
+        values: 1x4 0x2999 1x5
+      - series: 'rocketmq_start_time_seconds{job="mq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x4 stale _x2999 180290x5
+      - series: 'rocketmq_ready{job="mq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x4 stale _x2999 1x5
+      - series: 'rocketmq_broker_role{job="mq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="0",role="master"}'
+        values: 1x4 stale _x2999 1x5
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQBrokerDown, exp_alerts: []}
+      - {eval_time: 4m, alertname: RocketMQNoMaster, exp_alerts: []}
+      - eval_time: 6m
+        alertname: RocketMQBrokerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: mq, instance: "a:5557", cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The broker broker-a at a:5557 does not answer"}
+      - eval_time: 6m
+        alertname: RocketMQNoMaster
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a has no master and takes no messages"}
+      - {eval_time: 6m, alertname: RocketMQNameServerDown, exp_alerts: []}
+      - eval_time: 50h
+        alertname: RocketMQBrokerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: mq, instance: "a:5557", cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The broker broker-a at a:5557 does not answer"}
+      - eval_time: 50h
+        alertname: RocketMQNoMaster
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a has no master and takes no messages"}
+      - {eval_time: 50h6m, alertname: RocketMQBrokerDown, exp_alerts: []}
+      - {eval_time: 50h6m, alertname: RocketMQNoMaster, exp_alerts: []}
+
+  - name: a dead NameServer fires one alert
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="ns:5558"}'
+        values: 1x4 0x120
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="ns:5558",node_id="10.0.0.1:9876",node_type="nameserver"}'
+        values: -86400x4 stale
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQNameServerDown, exp_alerts: []}
+      - eval_time: 6m
+        alertname: RocketMQNameServerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: rocketmq, instance: "ns:5558"}
+            exp_annotations: {summary: "The NameServer at ns:5558 does not answer"}
+      - eval_time: 2h
+        alertname: RocketMQNameServerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: rocketmq, instance: "ns:5558"}
+            exp_annotations: {summary: "The NameServer at ns:5558 does not answer"}
+      - {eval_time: 2h, alertname: RocketMQBrokerDown, exp_alerts: []}
+      - {eval_time: 2h, alertname: RocketMQTargetDown, exp_alerts: []}
+      - {eval_time: 2h, alertname: RocketMQNoMaster, exp_alerts: []}
+
+  - name: a target that has never answered fires if its job is named after RocketMQ
+    interval: 1m
+    input_series:
+      - series: 'up{job="RocketMQ-prod",instance="a:5557"}'
+        values: 0x10
+      - series: 'up{job="node",instance="a:9100"}'
+        values: 0x10
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: RocketMQTargetDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: RocketMQ-prod, instance: "a:5557"}
+            exp_annotations: {summary: "a:5557 does not answer: it is down, or lacks metricsExporterType=PROM"}
+      - {eval_time: 10m, alertname: RocketMQBrokerDown, exp_alerts: []}
+
+  - name: a restart that one scrape misses fires nothing
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x4 0 1x10
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x4 stale 330x10
+      - series: 'rocketmq_broker_role{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="0",role="master"}'
+        values: 1x4 stale 1x10
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RocketMQBrokerDown, exp_alerts: []}
+      - {eval_time: 6m, alertname: RocketMQBrokerDown, exp_alerts: []}
+      - {eval_time: 6m, alertname: RocketMQNoMaster, exp_alerts: []}
+      - {eval_time: 10m, alertname: RocketMQRestartsOften, exp_alerts: []}
+
+  - name: a broker that keeps restarting fires
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1 0 1 0 1 0 1
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400 stale 100 stale 220 stale 340
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RocketMQRestartsOften
+        exp_alerts:
+          - exp_labels: {severity: warning, job: rocketmq, instance: "a:5557", cluster: c, node_id: broker-a, node_type: broker}
+            exp_annotations: {summary: "a:5557 has started 3 times in 15 minutes"}
+
+  - name: a broker is still known after an hour without scrapes, by its last name
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x4 0 stale _x60 0x10
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="renamed",node_type="broker"}'
+        values: -86400x1 stale
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: _x2 100x2 stale
+    alert_rule_test:
+      - eval_time: 75m
+        alertname: RocketMQBrokerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: rocketmq, instance: "a:5557", cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The broker broker-a at a:5557 does not answer"}
+
+  - name: removing the target of a dead broker ends its alerts
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x4 0x4 stale
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x4 stale
+    alert_rule_test:
+      - eval_time: 9m
+        alertname: RocketMQBrokerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: rocketmq, instance: "a:5557", cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The broker broker-a at a:5557 does not answer"}
+      - {eval_time: 10m, alertname: RocketMQBrokerDown, exp_alerts: []}
+      - {eval_time: 10m, alertname: RocketMQNoMaster, exp_alerts: []}
+
+  - name: the dead slave of an ASYNC_MASTER is missing until its target is removed
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x130
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x130
+      - series: 'rocketmq_broker_role{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="0",role="master"}'
+        values: 1x130
+      - series: 'rocketmq_replicas_in_sync{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x4 0x125
+      - series: 'rocketmq_replicas_expected{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 0x130
+      - series: 'up{job="rocketmq",instance="b:5557"}'
+        values: 1x4 0x115 stale
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="b:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x4 stale
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQReplicaMissing, exp_alerts: []}
+      - eval_time: 7m
+        alertname: RocketMQReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a lacks a replica; replicas in sync: 0"}
+      - eval_time: 7m
+        alertname: RocketMQBrokerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: rocketmq, instance: "b:5557", cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "The broker broker-a at b:5557 does not answer"}
+      - {eval_time: 7m, alertname: RocketMQNoMaster, exp_alerts: []}
+      - eval_time: 2h
+        alertname: RocketMQReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a lacks a replica; replicas in sync: 0"}
+      - {eval_time: 2h2m, alertname: RocketMQReplicaMissing, exp_alerts: []}
+
+  - name: a slave that answers but does not keep up is missing
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'up{job="rocketmq",instance="b:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="b:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_replicas_in_sync{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x4 0x9 1x9
+      - series: 'rocketmq_replicas_expected{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 0x30
+    alert_rule_test:
+      - eval_time: 7m
+        alertname: RocketMQReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a lacks a replica; replicas in sync: 0"}
+      - {eval_time: 16m, alertname: RocketMQReplicaMissing, exp_alerts: []}
+
+  - name: the slave of a SYNC_MASTER is missing even if it was never a target
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_replicas_in_sync{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 0x30
+      - series: 'rocketmq_replicas_expected{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 1x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: RocketMQReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a lacks a replica; replicas in sync: 0"}
+
+  - name: a DLedger group misses its dead leader, also when that is no target any more
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="n0:5557"}'
+        values: 1x4 stale
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="n0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x4 stale
+      - series: 'rocketmq_broker_role{job="rocketmq",instance="n0:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="0",role="leader"}'
+        values: 1x4 stale
+      - series: 'rocketmq_replicas_in_sync{job="rocketmq",instance="n0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 2x4 stale
+      - series: 'rocketmq_replicas_expected{job="rocketmq",instance="n0:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 2x4 stale
+      - series: 'up{job="rocketmq",instance="n1:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="n1:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_broker_role{job="rocketmq",instance="n1:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="0",role="leader"}'
+        values: _x5 1x25
+      - series: 'rocketmq_replicas_in_sync{job="rocketmq",instance="n1:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: _x5 1x25
+      - series: 'rocketmq_replicas_expected{job="rocketmq",instance="n1:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: _x5 2x25
+      - series: 'up{job="rocketmq",instance="n2:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="n2:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQReplicaMissing, exp_alerts: []}
+      - eval_time: 7m
+        alertname: RocketMQReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a lacks a replica; replicas in sync: 1"}
+      - eval_time: 30m
+        alertname: RocketMQReplicaMissing
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a lacks a replica; replicas in sync: 1"}
+      - {eval_time: 30m, alertname: RocketMQNoMaster, exp_alerts: []}
+
+  - name: a slave whose master is dead takes no messages
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x4 0x25
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x4 stale
+      - series: 'rocketmq_broker_role{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="0",role="master"}'
+        values: 1x4 stale
+      - series: 'up{job="rocketmq",instance="b:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="b:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_broker_role{job="rocketmq",instance="b:5557",cluster="c",node_id="broker-a",node_type="broker",broker_id="1",role="slave"}'
+        values: 1x30
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQNoMaster, exp_alerts: []}
+      - eval_time: 30m
+        alertname: RocketMQNoMaster
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster: c, node_id: broker-a}
+            exp_annotations: {summary: "broker-a has no master and takes no messages"}
+
+  - name: lone brokers of two installations with the same names miss no replica
+    interval: 1m
+    input_series:
+      - series: 'up{job="prod",instance="a:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="prod",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_replicas_in_sync{job="prod",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 0x30
+      - series: 'rocketmq_replicas_expected{job="prod",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 0x30
+      - series: 'up{job="test",instance="b:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="test",instance="b:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_replicas_in_sync{job="test",instance="b:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 0x30
+      - series: 'rocketmq_replicas_expected{job="test",instance="b:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: 0x30
+    alert_rule_test:
+      - {eval_time: 30m, alertname: RocketMQReplicaMissing, exp_alerts: []}
+
+  - name: a dropped message fires for ten minutes, with its reason
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x30
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x30
+      - series: 'rocketmq_dropped_messages_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="transaction_given_up"}'
+        values: 0x4 1x25
+      - series: 'rocketmq_dropped_messages_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="unreadable"}'
+        values: 0x30
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQMessagesDropped, exp_alerts: []}
+      - eval_time: 5m
+        alertname: RocketMQMessagesDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, reason: transaction_given_up}
+            exp_annotations: {summary: "broker-a has dropped messages (transaction_given_up); its log says which"}
+      - {eval_time: 16m, alertname: RocketMQMessagesDropped, exp_alerts: []}
+
+  - name: a message that is dropped before the first scrape fires
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 0x4 1x25
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: _x5 290x25
+      - series: 'rocketmq_dropped_messages_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="unreadable"}'
+        values: _x5 1x25
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: RocketMQMessagesDropped
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, reason: unreadable}
+            exp_annotations: {summary: "broker-a has dropped messages (unreadable); its log says which"}
+      - {eval_time: 16m, alertname: RocketMQMessagesDropped, exp_alerts: []}
+
+  - name: a dead letter fires, also if it is the first sample of its series
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="a:5557"}'
+        values: 1x50
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker"}'
+        values: -86400x50
+      - series: 'rocketmq_send_to_dlq_messages_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",consumer_group="billing",is_system="false",topic="orders"}'
+        values: 7x14 8x35
+      - series: 'rocketmq_send_to_dlq_messages_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",consumer_group="shipping",is_system="false",topic="orders"}'
+        values: _x35 1x15
+    alert_rule_test:
+      - {eval_time: 5m, alertname: RocketMQDeadLetters, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RocketMQDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: billing, topic: orders}
+            exp_annotations: {summary: "billing has given up messages of orders"}
+      - eval_time: 35m
+        alertname: RocketMQDeadLetters
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, consumer_group: shipping, topic: orders}
+            exp_annotations: {summary: "shipping has given up messages of orders"}
+      - {eval_time: 46m, alertname: RocketMQDeadLetters, exp_alerts: []}
