@@ -115,3 +115,6 @@ rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc c
   console/messages_test.cc console/recording_test.cc console/replicas_test.cc console/state_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq_recorder rmq::console rmq::http_for_test)
+target_sources(console_test PRIVATE console/stored_files_test.cc)
+set_source_files_properties(console/stored_files_test.cc PROPERTIES
+  COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/console/testdata")

@@ -1,0 +1,91 @@
+// The Console opens the files of each release. testdata/ keeps them as that release has left them.
+//
+// release-0.1 was written by mqconsole of 679797f: --add-user three times, a start with --login,
+// and the three changes of the audit through the API, the last one with --clusters.
+
+#include <filesystem>
+#include <fstream>
+#include <iterator>
+
+#include "console/desk.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::ElementsAre;
+
+// To the directory that a Desk gives its Console.
+void CopyFilesOfFirstRelease(sim::Disk& disk) {
+  for (const auto& entry : std::filesystem::directory_iterator(RMQ_TEST_DATA "/release-0.1")) {
+    std::ifstream file(entry.path(), std::ios::binary);
+    disk.WriteFile("/console/" + entry.path().filename().string(),
+                   std::string(std::istreambuf_iterator<char>(file), {}));
+  }
+}
+
+SIM_TEST(FilesOfTheFirstRelease, KeepThePasswordsAndRolesOfUsers) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  CopyFilesOfFirstRelease(sim.disk());
+  Desk desk(s, {.users_file = "/console/users"});
+  const auto log_in = [&](std::string_view user, std::string_view password) {
+    return desk.Call("POST", "session",
+                     fmt::format(R"({{"user": "{}", "password": "{}"}})", user, password));
+  };
+
+  EXPECT_EQ(log_in("ann", "password of ann")["role"], "admin");
+  EXPECT_EQ(log_in("bob", "password of bob")["role"], "operator");
+  EXPECT_EQ(log_in("eve", "password of eve")["role"], "viewer");
+  EXPECT_EQ(log_in("eve", "password of ann").status(), 401);
+}
+
+SIM_TEST(FilesOfTheFirstRelease, KeepTheTokenValid) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  CopyFilesOfFirstRelease(sim.disk());
+  Desk desk(s, {.login = true});
+  const std::string token = "b99458620fb6df26228fcd08a2bd05e392867749";
+
+  EXPECT_EQ(desk.token(), "");
+  EXPECT_EQ(desk.Get("audit").status(), 401);
+  EXPECT_EQ(desk.Get("audit", {{"Authorization", "Bearer " + token}}).status(), 200);
+}
+
+SIM_TEST(FilesOfTheFirstRelease, KeepTheAuditAndTakeNewEntries) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  CopyFilesOfFirstRelease(sim.disk());
+  Desk desk(s);
+  desk.Call("DELETE", "alerts/rule", R"({"name": "errors"})");
+  desk.Restart();
+
+  const Answer audit = desk.Get("audit");
+  EXPECT_THAT(audit.Each("items", "subject"), ElementsAre("errors", "disk", "积压", "refunds"));
+  EXPECT_EQ(audit["items.1.cluster"], "prod");
+  EXPECT_EQ(audit["items.3.at"], "1798309417687");
+  EXPECT_EQ(audit["items.3.user"], "bob");
+  EXPECT_EQ(audit["items.3.action"], "topic.create");
+  EXPECT_EQ(audit["items.3.after.name"], "refunds");
+}
+
+SIM_TEST(FilesOfTheFirstRelease, KeepTheAlertRules) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  CopyFilesOfFirstRelease(sim.disk());
+  Desk desk(s);
+
+  const Answer alerts = desk.Get("alerts");
+  EXPECT_THAT(alerts.Each("rules", "name"), ElementsAre("errors", "积压"));
+  EXPECT_THAT(alerts.Each("rules", "when"), ElementsAre("error", "lag"));
+  EXPECT_THAT(alerts.Each("rules", "subject"), ElementsAre("*", "bill*"));
+  EXPECT_THAT(alerts.Each("rules", "above"), ElementsAre("0", "10"));
+  EXPECT_THAT(alerts.Each("rules", "forSeconds"), ElementsAre("60", "600"));
+}
+
+SIM_TEST(FilesOfTheFirstRelease, KeepTheAlertRulesOfANamedCluster) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  CopyFilesOfFirstRelease(sim.disk());
+  WriteTestFile(ctx, sim.files(), "/clusters", "prod=" + s.cluster().name_server_list());
+  Desk desk(s, {.clusters_file = "/clusters"});
+
+  EXPECT_THAT(desk.Get("alerts?cluster=prod").Each("rules", "name"), ElementsAre("disk", "errors"));
+}
+
+}  // namespace
+}  // namespace rmq::simtest
