@@ -103,6 +103,48 @@ SIM_TEST_SEEDS(Monitoring, FollowsTheLeaderOfDLedger, 3) {
   EXPECT_EQ(trio.Scrape(last).Sum("rocketmq_ready"), 0);
 }
 
+// METRICS-20, here and in the next three.
+SIM_TEST(Monitoring, ALeaderExpectsADeadMemberUntilItIsRemoved) {
+  WatchedGroup trio(ctx, sim, GroupMode::kDLedger, 3);
+  const int dead = trio.Begin();
+  trio.group().Kill(dead);
+  const int leader = trio.AwaitMaster(1);
+  ASSERT_GE(leader, 0);
+  EXPECT_EQ(trio.Scrape(leader).Sum("rocketmq_replicas_expected"), 2);
+  EXPECT_EQ(trio.Scrape(leader).Sum("rocketmq_replicas_in_sync"), 1);
+
+  const std::string living = trio.group().Peers({leader, 3 - leader - dead});
+  ASSERT_TRUE(trio.group().SetPeers(ctx, trio.client(), leader, living).has_value());
+  trio.SleepFor(seconds(10));
+  EXPECT_EQ(trio.Scrape(leader).Sum("rocketmq_replicas_expected"), 1);
+}
+
+SIM_TEST(Monitoring, ALearnerIsExpectedAndInSync) {
+  WatchedGroup trio(ctx, sim, GroupMode::kDLedger, 3);
+  const int leader = trio.Begin();
+  const std::string peers = trio.group().Peers({leader, (leader + 1) % 3}, {(leader + 2) % 3});
+  ASSERT_TRUE(trio.group().SetPeers(ctx, trio.client(), leader, peers).has_value());
+  trio.SleepFor(seconds(10));
+  EXPECT_EQ(trio.Scrape(leader).Sum("rocketmq_replicas_expected"), 2);
+  EXPECT_EQ(trio.Scrape(leader).Sum("rocketmq_replicas_in_sync"), 2);
+}
+
+SIM_TEST(Monitoring, ASyncMasterExpectsTheSlavesThatItWaitsFor) {
+  WatchedGroup trio(ctx, sim, GroupMode::kSyncMaster, 3);
+  trio.Begin();
+  trio.group().Kill(2);
+  trio.SleepFor(seconds(10));
+  EXPECT_EQ(trio.Scrape(0).Sum("rocketmq_replicas_expected"), 2);
+  EXPECT_EQ(trio.Scrape(0).Sum("rocketmq_replicas_in_sync"), 1);
+  EXPECT_EQ(trio.Scrape(1).Sum("rocketmq_replicas_expected"), std::nullopt);
+}
+
+SIM_TEST(Monitoring, ALoneBrokerExpectsNoReplica) {
+  WatchedGroup lone(ctx, sim, GroupMode::kAsyncMaster, 1);
+  lone.Begin();
+  EXPECT_EQ(lone.Scrape(0).Sum("rocketmq_replicas_expected"), 0);
+}
+
 // Without the ends that the series of a histogram have.
 std::set<std::string> MetricsNamedIn(const std::string& path) {
   std::stringstream file;

@@ -41,6 +41,8 @@ void MeasureReplication(BrokerParts& parts, metrics::Page& page) {
   const wire::HaRuntimeInfo status = parts.replication.status();
   page.Gauge("rocketmq_replicas_in_sync", "Replicas of this master that keep up, without itself.")
       .Add(status.in_sync_slave_nums);
+  page.Gauge("rocketmq_replicas_expected", "Replicas that this master should have, without itself.")
+      .Add(parts.replication.ExpectedReplicaCount());
   Family& lag = page.Gauge("rocketmq_replica_lag_bytes", "Log that a replica has not confirmed.");
   for (const auto& replica : status.ha_connection_info) {
     lag.Add(replica.diff, Labels({{"replica", replica.addr}}));

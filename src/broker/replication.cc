@@ -347,6 +347,14 @@ void Replication::DescribeHistory(std::map<std::string, std::string>& facts) con
   if (dledger_ != nullptr) facts["dLegerVotedFor"] = node_.note.voted_for;
 }
 
+int64_t Replication::ExpectedReplicaCount() const {
+  if (dledger_ != nullptr) {
+    const auto stays = [](const raft::Seat& seat) { return seat.goal != raft::Goal::kGone; };
+    return std::ranges::count_if(dledger_->roster().Others(), stays);
+  }
+  return config_.ha.role == ha::kSyncMaster ? std::max(config_.ha.in_sync_replicas, 1) - 1 : 0;
+}
+
 remoting::Answer Replication::Status(remoting::Request& request) {
   return request.OkWithJson(status());
 }

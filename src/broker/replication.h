@@ -48,6 +48,8 @@ class Replication final : private ha::Host {
   CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }
 
   wire::HaRuntimeInfo status() const;
+  // How many replicas this broker should have as a master. An ASYNC_MASTER is not told: 0.
+  int64_t ExpectedReplicaCount() const;
   // With DLedger, for GET_BROKER_RUNTIME_INFO: members, leader and term.
   void Describe(std::map<std::string, std::string>& facts) const;
   // For the Console: the last epochs, as "term:begin term:begin", and whom it has voted for.
