@@ -1,5 +1,5 @@
 // A condition is refused with a reason, or evaluated on the properties that follow its first NUL.
-// Parentheses around it change no answer.
+// Parentheses around it change no answer. Explain, which skips no operand, gives the same answer.
 #include <string>
 
 #include "base/assert.h"
@@ -16,6 +16,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     return 0;
   }
   const bool matches = condition->Matches(properties);
+  RMQ_ASSERT(condition->Explain(properties).front().holds.value_or(false) == matches);
   const auto enclosed = SqlExpression::Parse("(" + text + "\n)");  // It may exceed a limit.
   if (enclosed.has_value()) RMQ_ASSERT(enclosed->Matches(properties) == matches);
   return 0;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 #include "base/text.h"
 #include "wire/message_properties.h"
@@ -9,46 +10,24 @@
 namespace rmq::filter {
 namespace {
 
-// `%` stands for any text, `_` for one character, and `escape` takes that from the next one.
-bool IsLike(std::string_view text, std::string_view pattern, char escape) {
-  size_t at = 0;
-  size_t in_pattern = 0;
-  size_t after_percent = pattern.npos;  // where to go on when what follows a % does not fit
-  size_t retry = 0;
-  while (at < text.size()) {
-    if (in_pattern < pattern.size() && pattern[in_pattern] == '%' && escape != '%') {
-      after_percent = ++in_pattern;
-      retry = at;
-      continue;
-    }
-    const bool escaped =
-        escape != 0 && in_pattern + 1 < pattern.size() && pattern[in_pattern] == escape;
-    const size_t literal = in_pattern + (escaped ? 1 : 0);
-    const bool any = !escaped && literal < pattern.size() && pattern[literal] == '_';
-    if (literal < pattern.size() && (any || pattern[literal] == text[at])) {
-      // One character, however many bytes it has.
-      for (++at; any && at < text.size() && (text[at] & 0xc0) == 0x80;) ++at;
-      in_pattern = literal + 1;
-    } else if (after_percent != pattern.npos) {
-      in_pattern = after_percent;
-      at = ++retry;
-    } else {
-      return false;
-    }
-  }
-  while (in_pattern < pattern.size() && pattern[in_pattern] == '%') ++in_pattern;
-  return in_pattern == pattern.size();
+// Up to so many names are compared with each property. More are looked up.
+constexpr size_t kFewNames = 4;
+
+// Whether this operand is the result of its AND or OR, whatever follows it (SQL-4, SQL-5).
+bool Decides(const SqlValue& operand, bool is_or) {
+  return operand.is_error() || (operand.is_bool() && operand.boolean == is_or);
 }
 
 }  // namespace
 
-bool SqlExpression::Matches(std::string_view properties) const {
-  std::array<SqlValue, 4> few;
-  std::vector<SqlValue> many(names_.size() > few.size() ? names_.size() : 0);
-  const std::span<SqlValue> values = many.empty() ? std::span<SqlValue>(few) : many;
-  // One pass, in which only the pairs with a wanted name are taken apart.
+void SqlExpression::ReadProperties(std::string_view properties, std::span<SqlValue> values) const {
   while (!names_.empty() && !properties.empty()) {
-    const std::string_view pair = TakePart(properties, wire::kPropertySeparator);
+    std::string_view pair = TakePart(properties, wire::kPropertySeparator);
+    if (names_.size() > kFewNames) {
+      const auto slot = slots_.find(TakePart(pair, wire::kNameValueSeparator));
+      if (slot != slots_.end() && !pair.empty()) values[slot->second] = SqlValue::Text(pair);
+      continue;
+    }
     for (size_t slot = 0; slot < names_.size(); ++slot) {
       const std::string& name = names_[slot];
       if (pair.size() > name.size() + 1 && pair[0] == name[0] &&
@@ -57,123 +36,109 @@ bool SqlExpression::Matches(std::string_view properties) const {
       }
     }
   }
-  return Evaluate(root_, values).is_true();
 }
 
-// SQL-4.
-std::vector<SqlExpression::Step> SqlExpression::Explain(std::string_view properties) const {
-  std::vector<SqlValue> values;
-  for (const std::string& name : names_) {
-    const auto text = wire::PropertiesView(properties).Find(name);
-    values.push_back(text.has_value() ? SqlValue::Text(*text) : SqlValue::Null());
+bool SqlExpression::Matches(std::string_view properties) const {
+  const size_t count = names_.size() + nodes_.size();
+  std::array<SqlValue, 20> few;
+  std::vector<SqlValue> many(count > few.size() ? count : 0);
+  const std::span<SqlValue> room = many.empty() ? std::span<SqlValue>(few) : many;
+  const std::span<SqlValue> values = room.first(names_.size());
+  const std::span<SqlValue> results = room.subspan(names_.size(), nodes_.size());
+  ReadProperties(properties, values);
+  for (size_t i = 0; i < nodes_.size(); ++i) {
+    const SqlValue result = Evaluate(nodes_[i], values, results);
+    // The nodes between an operand and its junction are the later operands: they are skipped.
+    while (nodes_[i].junction != 0 && Decides(result, nodes_[nodes_[i].junction].op == Op::kOr)) {
+      i = nodes_[i].junction;
+    }
+    results[i] = result;
   }
+  return results.back().is_true();
+}
+
+std::vector<SqlExpression::Step> SqlExpression::Explain(std::string_view properties) const {
+  std::vector<SqlValue> values(names_.size());
+  ReadProperties(properties, values);
+  std::vector<SqlValue> results(nodes_.size());
+  for (size_t i = 0; i < nodes_.size(); ++i) results[i] = Evaluate(nodes_[i], values, results);
+
   std::vector<Step> steps;
-  AddSteps(root_, 0, values, steps);
+  // Nodes yet to visit, the next one last, each with the step that it is a part of.
+  std::vector<std::pair<size_t, size_t>> pending = {{nodes_.size() - 1, 0}};
+  while (!pending.empty()) {
+    auto [index, step] = pending.back();
+    pending.pop_back();
+    const Node& node = nodes_[index];
+    if (node.end > 0) {
+      const int depth = steps.empty() ? 0 : steps[step].depth + 1;
+      step = steps.size();
+      steps.push_back({.depth = depth, .begin = node.begin, .end = node.end});
+      if (results[index].is_bool()) steps.back().holds = results[index].boolean;
+    }
+    std::vector<std::string>& names = steps[step].names;
+    if (node.op == Op::kProperty && std::ranges::find(names, names_[node.slot]) == names.end()) {
+      names.push_back(names_[node.slot]);
+    }
+    for (const uint32_t operand : std::views::reverse(node.operands)) {
+      pending.emplace_back(operand, step);
+    }
+  }
   return steps;
 }
 
-void SqlExpression::AddSteps(uint32_t index, size_t parent, std::span<const SqlValue> properties,
-                             std::vector<Step>& steps) const {
-  const Node& node = nodes_[index];
-  if (node.end > 0) {
-    const SqlValue value = Evaluate(index, properties);
-    Step step{
-        .depth = steps.empty() ? 0 : steps[parent].depth + 1, .begin = node.begin, .end = node.end};
-    if (value.kind == SqlValue::Kind::kBool) step.holds = value.boolean;
-    parent = steps.size();
-    steps.push_back(std::move(step));
-  }
-  if (node.op == Op::kProperty) {
-    std::vector<std::string>& names = steps[parent].names;
-    if (std::ranges::find(names, names_[node.slot]) == names.end())
-      names.push_back(names_[node.slot]);
-  }
-  for (const uint32_t operand : node.operands) AddSteps(operand, parent, properties, steps);
-}
-
-SqlValue SqlExpression::Evaluate(uint32_t index, std::span<const SqlValue> properties) const {
-  const Node& node = nodes_[index];
-  const auto operand = [&](size_t i) {
-    const Node& part = nodes_[node.operands[i]];  // Most are leaves, which need no call.
-    if (part.op == Op::kConstant) return part.constant;
-    return part.op == Op::kProperty ? properties[part.slot]
-                                    : Evaluate(node.operands[i], properties);
-  };
+SqlValue SqlExpression::Evaluate(const Node& node, std::span<const SqlValue> properties,
+                                 std::span<const SqlValue> results) const {
+  const auto operand = [&](size_t i) -> const SqlValue& { return results[node.operands[i]]; };
   switch (node.op) {
     case Op::kConstant:
       return node.constant;
     case Op::kProperty:
       return properties[node.slot];
     case Op::kOr:
-    case Op::kAnd: {
-      const bool decisive = node.op == Op::kOr;
-      bool unknown = false;
-      for (size_t i = 0; i < node.operands.size(); ++i) {
-        const SqlValue value = operand(i);
-        if (value.is_error() || (value.kind == SqlValue::Kind::kBool && value.boolean == decisive))
-          return value;
-        unknown = unknown || value.is_null();
-      }
-      return unknown ? SqlValue::Null() : SqlValue::Bool(!decisive);
-    }
-    case Op::kNot: {
-      const SqlValue value = operand(0);
-      return value.kind == SqlValue::Kind::kBool ? SqlValue::Bool(!value.boolean) : value;
-    }
-    case Op::kCast: {
-      const SqlValue value = operand(0);
-      if (value.is_null() || value.is_error()) return value;
-      return SqlValue::Bool(value.is_true());
-    }
+    case Op::kAnd:
+      return Join(node, results);
+    case Op::kNot:
+      return operand(0).is_bool() ? SqlValue::Bool(!operand(0).boolean) : operand(0);
     case Op::kNegate: {
-      SqlValue value = operand(0);
-      if (value.is_error()) return value;
-      if (!value.is_number()) return SqlValue::Null();
-      value.integer = -value.integer;
-      value.real = -value.real;
-      return value;
+      const SqlValue negated = ComputeSql('-', SqlValue::Whole(0), operand(0));
+      return negated.is_error() && operand(0).is_text() ? SqlValue::Null() : negated;
     }
-    case Op::kCompute: {
-      const SqlValue left = operand(0);
-      if (left.is_error()) return left;
-      const SqlValue right = operand(1);
-      return right.is_error() ? right : ComputeSql(node.symbol, left, right);
-    }
+    case Op::kCompute:
+      return ComputeSql(node.symbol, operand(0), operand(1));
     case Op::kContains:
     case Op::kStartsWith:
     case Op::kEndsWith:
     case Op::kLike:
-      return Find(node, operand(0), node.constant.text);
+      return Find(node, operand(0));
     case Op::kIn:
-      return FindIn(node, properties);
+      return FindIn(node, results);
     default:
-      break;
+      return Compare(node, operand(0), operand(1));
   }
-  const SqlValue left = operand(0);
-  if (left.is_error()) return left;
-  return Compare(node, left, operand(1));
 }
 
-SqlValue SqlExpression::Compare(const Node& node, const SqlValue& left,
-                                const SqlValue& right) const {
-  if (right.is_error()) return right;
+SqlValue SqlExpression::Join(const Node& node, std::span<const SqlValue> results) {
+  const bool is_or = node.op == Op::kOr;
+  bool unknown = false;
+  for (const uint32_t operand : node.operands) {
+    if (Decides(results[operand], is_or)) return results[operand];
+    unknown = unknown || results[operand].is_null();
+  }
+  return unknown ? SqlValue::Null() : SqlValue::Bool(!is_or);
+}
+
+// SQL-4, SQL-5.
+SqlValue SqlExpression::Compare(const Node& node, const SqlValue& left, const SqlValue& right) {
+  if (left.is_error() || right.is_error()) return SqlValue::Error();
   if (node.op == Op::kEqual) {
-    if (left.is_null()) return right.is_null() ? SqlValue::Bool(true) : SqlValue::Null();
-    if (right.is_null()) return SqlValue::Bool(false);
-    const auto order = CompareSqlValues(left, right);
-    return order.has_value() ? SqlValue::Bool(*order == 0) : SqlValue::Error();
+    if (left.is_null()) return right.is_null() ? SqlValue::Bool(!node.negated) : SqlValue::Null();
+    if (right.is_null()) return SqlValue::Bool(node.negated);
+    const std::optional<bool> equal = SqlValuesEqual(left, right);
+    return equal.has_value() ? SqlValue::Bool(*equal != node.negated) : SqlValue::Error();
   }
   if (left.is_null() || right.is_null()) return SqlValue::Null();
-  std::optional<int> order;
-  if (left.kind == SqlValue::Kind::kText && right.kind == SqlValue::Kind::kText) {
-    // SQL-5: only numbers have an order.
-    const auto a = SqlDoubleOf(left.text);
-    const auto b = SqlDoubleOf(right.text);
-    if (a.has_value() && b.has_value())
-      order = CompareSqlValues(SqlValue::Double(*a), SqlValue::Double(*b));
-  } else {
-    order = CompareSqlValues(left, right);
-  }
+  const std::optional<int> order = CompareSqlNumbers(left, right);
   if (!order.has_value()) return SqlValue::Error();
   switch (node.op) {
     case Op::kGreater:
@@ -187,30 +152,29 @@ SqlValue SqlExpression::Compare(const Node& node, const SqlValue& left,
   }
 }
 
-// SQL-6. A property that is not there contains nothing, and doesn't not contain it either.
-SqlValue SqlExpression::Find(const Node& node, const SqlValue& value,
-                             std::string_view wanted) const {
-  if (value.is_error()) return value;
-  if (node.op == Op::kLike) {
-    if (value.kind != SqlValue::Kind::kText) return SqlValue::Null();
-    return SqlValue::Bool(IsLike(value.text, wanted, node.escape) != node.negated);
-  }
-  if (wanted.empty() || value.kind != SqlValue::Kind::kText) return SqlValue::Bool(false);
+// SQL-6. Without the property, CONTAINS and NOT CONTAINS are both false.
+SqlValue SqlExpression::Find(const Node& node, const SqlValue& value) const {
+  if (value.is_null()) return node.op == Op::kLike ? value : SqlValue::Bool(false);
+  const std::string_view wanted = node.constant.text;
   bool found = false;
-  if (node.op == Op::kContains) found = value.text.find(wanted) != value.text.npos;
+  if (node.op == Op::kLike) found = patterns_[node.slot].Matches(value.text);
+  if (node.op == Op::kContains) found = FindText(value.text, wanted) != std::string_view::npos;
   if (node.op == Op::kStartsWith) found = value.text.starts_with(wanted);
   if (node.op == Op::kEndsWith) found = value.text.ends_with(wanted);
   return SqlValue::Bool(found != node.negated);
 }
 
-SqlValue SqlExpression::FindIn(const Node& node, std::span<const SqlValue> properties) const {
-  const SqlValue value = Evaluate(node.operands.front(), properties);
-  if (value.is_null() || value.is_error()) return value;
-  const bool found =
-      std::ranges::any_of(node.operands.begin() + 1, node.operands.end(), [&](uint32_t i) {
-        const SqlValue& element = nodes_[i].constant;
-        return CompareSqlValues(value, element) == 0;  // A text is no number: it is not this one.
-      });
+// A text that is no number is no error here: it differs from each number in the list.
+SqlValue SqlExpression::FindIn(const Node& node, std::span<const SqlValue> results) {
+  const SqlValue& value = results[node.operands.front()];
+  if (value.is_null()) return value;
+  std::optional<SqlValue> number;
+  const auto equals_value = [&](uint32_t element) {
+    if (results[element].is_text()) return results[element].text == value.text;
+    if (!number.has_value()) number = SqlNumberOf(value);
+    return CompareSqlNumbers(*number, results[element]) == 0;
+  };
+  const bool found = std::any_of(node.operands.begin() + 1, node.operands.end(), equals_value);
   return SqlValue::Bool(found != node.negated);
 }
 

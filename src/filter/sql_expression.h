@@ -4,11 +4,13 @@
 //
 // Apache's grammar, and what it lacks: LIKE, arithmetic, IN over numbers. Compiled once, evaluated
 // on the properties as they are stored. A message matches if the condition is true of it; null and
-// errors are not true. Pure; immutable after Parse. Rules: spec/filter/sql92.md.
+// errors are not true. Nothing here recurses, so the 64 KiB of a fiber's stack do for any filter.
+// Pure; immutable after Parse. Rules: spec/filter/sql92.md.
 #pragma once
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -17,6 +19,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "filter/like_pattern.h"
 #include "filter/sql_value.h"
 
 namespace rmq::filter {
@@ -25,9 +28,10 @@ inline constexpr std::string_view kSqlType = "SQL92";
 
 class SqlExpression {
  public:
-  // Conditions beyond these are refused (SQL-9).
+  // Conditions beyond these are refused (SQL-9, SQL-11).
   static constexpr size_t kMaxLength = 32 * 1024;
-  static constexpr int kMaxDepth = 64;
+  static constexpr int kMaxDepth = 64;      // of parentheses
+  static constexpr int kMaxSearches = 256;  // through one property
 
   // kInvalidArgument names the place and the reason: "at character 12: …".
   static Result<SqlExpression> Parse(std::string_view text);
@@ -49,6 +53,7 @@ class SqlExpression {
   std::vector<Step> Explain(std::string_view properties) const;
 
  private:
+  friend class SqlBuilder;
   friend class SqlParser;
   enum class Op : uint8_t {
     kConstant,
@@ -56,8 +61,7 @@ class SqlExpression {
     kOr,  // of all operands
     kAnd,
     kNot,
-    kCast,    // a property where a condition stands: only a Boolean could be true
-    kNegate,  // of numbers; of all else null
+    kNegate,  // null for a text that is no number
     kCompute,
     kEqual,
     kGreater,
@@ -72,26 +76,31 @@ class SqlExpression {
   };
   struct Node {
     Op op = Op::kConstant;
-    bool negated = false;            // NOT CONTAINS, NOT IN, …
+    bool negated = false;            // <>, NOT CONTAINS, NOT IN, …
     char symbol = 0;                 // of kCompute
-    char escape = 0;                 // of kLike; 0: none
-    uint32_t slot = 0;               // of kProperty, in names_
+    uint32_t slot = 0;               // of kProperty, in names_; of kLike, in patterns_
+    uint32_t junction = 0;           // the kAnd or kOr that has this operand; 0: none
     SqlValue constant;               // its text is in texts_
     std::vector<uint32_t> operands;  // nodes
     uint32_t begin = 0;              // of a Step
     uint32_t end = 0;                // likewise; 0: it is none
   };
 
-  SqlValue Evaluate(uint32_t node, std::span<const SqlValue> properties) const;
-  void AddSteps(uint32_t node, size_t parent, std::span<const SqlValue> properties,
-                std::vector<Step>& steps) const;
-  SqlValue Compare(const Node& node, const SqlValue& left, const SqlValue& right) const;
-  SqlValue Find(const Node& node, const SqlValue& value, std::string_view wanted) const;
-  SqlValue FindIn(const Node& node, std::span<const SqlValue> properties) const;
+  // Fills `values`, which has a place for each of names_.
+  void ReadProperties(std::string_view properties, std::span<SqlValue> values) const;
+  // `results` has the value of each of its operands, by node.
+  SqlValue Evaluate(const Node& node, std::span<const SqlValue> properties,
+                    std::span<const SqlValue> results) const;
+  static SqlValue Join(const Node& node, std::span<const SqlValue> results);
+  static SqlValue Compare(const Node& node, const SqlValue& left, const SqlValue& right);
+  SqlValue Find(const Node& node, const SqlValue& value) const;
+  static SqlValue FindIn(const Node& node, std::span<const SqlValue> results);
 
+  // In postfix order: each node follows the nodes of its operands, and the last is the whole.
   std::vector<Node> nodes_;
-  uint32_t root_ = 0;
-  std::vector<std::string> names_;  // of the properties that it asks for
+  std::vector<std::string> names_;                      // of the properties that it asks for
+  std::map<std::string, uint32_t, std::less<>> slots_;  // the place of each in names_
+  std::vector<LikePattern> patterns_;
   // Texts in quotes. Shared, so that copies of the condition may go on pointing into them.
   std::shared_ptr<std::deque<std::string>> texts_;
 };

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 
+#include "wire/unicode_escape.h"
+
 namespace rmq::filter {
 namespace {
 
@@ -18,10 +20,25 @@ char Upper(char c) {
   return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
 }
 
+// Whether `text` begins with a date such as 2024-10-15 or 2024/10/15.
+bool BeginsWithDate(std::string_view text) {
+  if (text.size() < 10 || (text.size() > 10 && IsDigit(text[10]))) return false;
+  if (text[4] != text[7] || (text[4] != '-' && text[4] != '/')) return false;
+  const auto within = [&](size_t at, std::string_view first, std::string_view last) {
+    const std::string_view part = text.substr(at, first.size());
+    return std::ranges::all_of(part, IsDigit) && part >= first && part <= last;
+  };
+  return within(0, "1900", "2099") && within(5, "01", "12") && within(8, "01", "31");
+}
+
 }  // namespace
 
-std::unexpected<Error> SqlError(size_t at, std::string_view what) {
-  return Fail(ErrorCode::kInvalidArgument, fmt::format("at character {}: {}", at + 1, what));
+std::unexpected<Error> SqlError(std::string_view condition, size_t at, std::string_view what) {
+  size_t number = 1;
+  for (std::string_view before = condition.substr(0, at); !before.empty(); ++number) {
+    before.remove_prefix(std::max<size_t>(wire::Utf8CharacterSize(before), 1));
+  }
+  return Fail(ErrorCode::kInvalidArgument, fmt::format("at character {}: {}", number, what));
 }
 
 bool SqlToken::IsWord(std::string_view upper_case) const {
@@ -32,7 +49,7 @@ std::string SqlToken::Unquoted() const {
   std::string text;
   for (size_t i = 1; i + 1 < image.size(); ++i) {
     text += image[i];
-    if (image[i] == '\'') ++i;
+    if (image[i] == image.front()) ++i;
   }
   return text;
 }
@@ -47,7 +64,7 @@ Result<void> SqlLexer::SkipBlanks() {
       at_ = std::min(text_.find_first_of("\r\n", at_), text_.size());
     } else if (rest.starts_with("/*")) {
       const size_t end = text_.find("*/", at_ + 2);
-      if (end == text_.npos) return SqlError(at_, "a comment without an end");
+      if (end == text_.npos) return SqlError(text_, at_, "a comment without an end");
       at_ = end + 2;
     } else {
       break;
@@ -70,15 +87,7 @@ Result<SqlToken> SqlLexer::Next() {
   }
   const bool point = c == '.' && begin + 1 < text_.size() && IsDigit(text_[begin + 1]);
   if (IsDigit(c) || point) return Number();
-  if (c == '\'') {
-    for (++at_;; at_ += 2) {
-      at_ = text_.find('\'', at_);
-      if (at_ == text_.npos) return SqlError(begin, "a text without its closing quote");
-      if (!text_.substr(at_ + 1).starts_with('\'')) break;
-    }
-    ++at_;
-    return token(SqlToken::Kind::kText);
-  }
+  if (c == '\'' || c == '`') return Quoted();
   constexpr std::array<std::string_view, 15> kSymbols = {"<>", "<=", ">=", "!=", "=", "<", ">", "(",
                                                          ")",  ",",  "+",  "-",  "*", "/", "%"};
   for (const std::string_view symbol : kSymbols) {
@@ -86,12 +95,56 @@ Result<SqlToken> SqlLexer::Next() {
     at_ += symbol.size();
     return token(SqlToken::Kind::kSymbol);
   }
-  return SqlError(begin, fmt::format("'{}' means nothing here", c));
+  return UnknownCharacter();
 }
 
-// 0, 17, 17L, 5.5, 5., .5, 5E10. A whole number does not begin with 0.
-SqlToken SqlLexer::Number() {
+std::unexpected<Error> SqlLexer::UnknownCharacter() const {
+  const auto byte = static_cast<uint8_t>(text_[at_]);
+  const size_t size = wire::Utf8CharacterSize(text_.substr(at_));
+  const std::string shown = size == 0 || byte < ' ' ? fmt::format("\\x{:02x}", byte)
+                                                    : std::string(text_.substr(at_, size));
+  std::string what = fmt::format("'{}' means nothing here", shown);
+  constexpr std::array<std::string_view, 5> kOtherQuotes = {"\"", "‘", "’", "“", "”"};
+  if (std::ranges::find(kOtherQuotes, shown) != kOtherQuotes.end()) {
+    what += ": write a text in 'single quotes', and a name in `backticks`";
+  } else if (byte == '.') {
+    what += ": write a name with a dot in `backticks`";
+  } else if (byte >= 0x80) {
+    what += ": outside of quotes, write ASCII characters";
+  }
+  return SqlError(text_, at_, what);
+}
+
+// A text in single quotes, or a name in backticks.
+Result<SqlToken> SqlLexer::Quoted() {
   const size_t begin = at_;
+  const char quote = text_[begin];
+  const bool is_name = quote == '`';
+  for (++at_;; at_ += 2) {
+    at_ = text_.find(quote, at_);
+    if (at_ == text_.npos) {
+      return SqlError(
+          text_, begin,
+          is_name ? "a name without its closing backtick" : "a text without its closing quote");
+    }
+    if (!text_.substr(at_ + 1).starts_with(quote)) break;
+  }
+  ++at_;
+  if (is_name && at_ - begin == 2) return SqlError(text_, begin, "the name is empty");
+  return SqlToken{.kind = is_name ? SqlToken::Kind::kQuotedName : SqlToken::Kind::kText,
+                  .image = text_.substr(begin, at_ - begin),
+                  .at = begin};
+}
+
+// 0, 17, 17L, 5.5, 5., .5, 5E10.
+Result<SqlToken> SqlLexer::Number() {
+  const size_t begin = at_;
+  if (BeginsWithDate(text_.substr(begin))) {  // SQL-10
+    return SqlError(text_, begin,
+                    fmt::format("{0} is read as arithmetic: write the text '{0}', or for < and > "
+                                "keep the date as a number",
+                                text_.substr(begin, 10)));
+  }
   const auto digits = [&] {
     while (at_ < text_.size() && IsDigit(text_[at_])) ++at_;
   };
@@ -111,12 +164,14 @@ SqlToken SqlLexer::Number() {
       digits();
     }
   }
-  if (kind == SqlToken::Kind::kWhole && text_[begin] == '0') {
-    at_ = begin + 1;
-  } else if (kind == SqlToken::Kind::kWhole && at_ < text_.size() && Upper(text_[at_]) == 'L') {
-    ++at_;
+  if (kind == SqlToken::Kind::kWhole && text_[begin] == '0' && at_ - begin > 1) {
+    return SqlError(text_, begin,
+                    fmt::format("a whole number does not begin with 0: write it without, or write "
+                                "the text '{}'",
+                                text_.substr(begin, at_ - begin)));
   }
-  return {.kind = kind, .image = text_.substr(begin, at_ - begin), .at = begin};
+  if (kind == SqlToken::Kind::kWhole && at_ < text_.size() && Upper(text_[at_]) == 'L') ++at_;
+  return SqlToken{.kind = kind, .image = text_.substr(begin, at_ - begin), .at = begin};
 }
 
 }  // namespace rmq::filter

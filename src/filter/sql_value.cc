@@ -1,14 +1,16 @@
 #include "filter/sql_value.h"
 
-#include <bit>
 #include <cmath>
-#include <compare>
 #include <limits>
 
+#include "base/text.h"
 #include "wire/from_chars.h"
 
 namespace rmq::filter {
 namespace {
+
+// Bounds the work of each comparison. The largest double has 309 digits.
+constexpr size_t kLongestNumber = 400;
 
 template <typename T>
 int Order(const T& a, const T& b) {
@@ -16,55 +18,21 @@ int Order(const T& a, const T& b) {
   return b < a ? 1 : 0;
 }
 
-// Double.compare: -0.0 is in front of 0.0, and NaN behind everything.
-int OrderOfDoubles(double a, double b) {
-  if (a < b) return -1;
-  if (b < a) return 1;
-  const auto bits = [](double value) {
-    return std::bit_cast<int64_t>(std::isnan(value) ? std::numeric_limits<double>::quiet_NaN()
-                                                    : value);
-  };
-  return Order(bits(a), bits(b));
+// Exact: converting `whole` to a double would round it.
+int OrderOfWholeAndDouble(int64_t whole, double real) {
+  if (real >= 0x1p63) return -1;
+  if (real < -0x1p63) return 1;
+  const auto truncated = static_cast<int64_t>(real);
+  if (whole != truncated) return Order(whole, truncated);
+  return Order(static_cast<double>(truncated), real);
 }
 
 double AsDouble(const SqlValue& number) {
   return number.kind == SqlValue::Kind::kDouble ? number.real : static_cast<double>(number.integer);
 }
 
-// `text` as a number of the kind of `model`.
-std::optional<SqlValue> AsKindOf(const SqlValue& model, std::string_view text) {
-  if (model.kind != SqlValue::Kind::kDouble) {
-    const auto whole = SqlLongOf(text);
-    const bool fits = whole.has_value() && (model.kind != SqlValue::Kind::kInt ||
-                                            (*whole >= std::numeric_limits<int32_t>::min() &&
-                                             *whole <= std::numeric_limits<int32_t>::max()));
-    if (fits) return SqlValue::Whole(model.kind, *whole);
-    if (model.kind != SqlValue::Kind::kComputed) return std::nullopt;
-  }
-  const auto real = SqlDoubleOf(text);
-  if (!real.has_value()) return std::nullopt;
-  return SqlValue::Double(*real);
-}
-
-int OrderOfNumbers(const SqlValue& a, const SqlValue& b) {
-  if (a.kind == SqlValue::Kind::kDouble || b.kind == SqlValue::Kind::kDouble) {
-    return OrderOfDoubles(AsDouble(a), AsDouble(b));
-  }
-  return Order(a.integer, b.integer);
-}
-
-bool IsTrueText(std::string_view text) {
-  constexpr std::string_view kTrue = "true";
-  if (text.size() != kTrue.size()) return false;
-  for (size_t i = 0; i < text.size(); ++i) {
-    if ((text[i] | 0x20) != kTrue[i]) return false;
-  }
-  return true;
-}
-
-}  // namespace
-
-std::optional<int64_t> SqlLongOf(std::string_view text) {
+// As Java's Long.valueOf.
+std::optional<int64_t> WholeOf(std::string_view text) {
   if (text.starts_with('+')) {
     text.remove_prefix(1);
     if (text.starts_with('-')) return std::nullopt;
@@ -76,7 +44,8 @@ std::optional<int64_t> SqlLongOf(std::string_view text) {
   return number;
 }
 
-std::optional<double> SqlDoubleOf(std::string_view text) {
+// As Java's Double.valueOf, without NaN and hexadecimal numbers.
+std::optional<double> DoubleOf(std::string_view text) {
   const auto is_space = [](char c) { return static_cast<unsigned char>(c) <= ' '; };
   while (!text.empty() && is_space(text.front())) text.remove_prefix(1);
   while (!text.empty() && is_space(text.back())) text.remove_suffix(1);
@@ -86,7 +55,6 @@ std::optional<double> SqlDoubleOf(std::string_view text) {
     text.remove_prefix(1);
   }
   const double sign = negative ? -1 : 1;
-  if (text == "NaN") return std::numeric_limits<double>::quiet_NaN();
   if (text == "Infinity") return sign * std::numeric_limits<double>::infinity();
   constexpr std::string_view kSuffixes = "dDfF";
   if (text.size() > 1 && kSuffixes.find(text.back()) != kSuffixes.npos) text.remove_suffix(1);
@@ -103,36 +71,6 @@ std::optional<double> SqlDoubleOf(std::string_view text) {
   }
   if (error != std::errc{}) return std::nullopt;
   return sign * number;
-}
-
-std::optional<int> CompareSqlValues(const SqlValue& a, const SqlValue& b) {
-  if (a.is_number() && b.is_number()) return OrderOfNumbers(a, b);
-  if (a.kind == SqlValue::Kind::kText && b.kind == SqlValue::Kind::kText)
-    return Order(a.text, b.text);
-  if (a.kind == SqlValue::Kind::kBool && b.kind == SqlValue::Kind::kBool)
-    return Order(a.boolean, b.boolean);
-  if (a.kind == SqlValue::Kind::kText && b.kind == SqlValue::Kind::kBool)
-    return Order(IsTrueText(a.text), b.boolean);
-  if (a.kind == SqlValue::Kind::kBool && b.kind == SqlValue::Kind::kText) return std::nullopt;
-  if (a.is_number() && b.kind == SqlValue::Kind::kText) {
-    const auto number = AsKindOf(a, b.text);
-    if (!number.has_value()) return std::nullopt;
-    return OrderOfNumbers(a, *number);
-  }
-  if (a.kind == SqlValue::Kind::kText && b.is_number()) {
-    const auto number = AsKindOf(b, a.text);
-    if (!number.has_value()) return std::nullopt;
-    return OrderOfNumbers(*number, b);
-  }
-  return -1;
-}
-
-namespace {
-
-std::optional<SqlValue> AsNumber(const SqlValue& value) {
-  if (value.is_number()) return value;
-  if (value.kind != SqlValue::Kind::kText) return std::nullopt;
-  return AsKindOf(SqlValue::Whole(SqlValue::Kind::kComputed, 0), value.text);
 }
 
 std::optional<int64_t> ComputeWhole(char op, int64_t a, int64_t b) {
@@ -172,19 +110,58 @@ double ComputeReal(char op, double a, double b) {
 
 }  // namespace
 
-SqlValue ComputeSql(char op, const SqlValue& a, const SqlValue& b) {
-  if (a.is_null() || b.is_null()) return SqlValue::Null();
-  const auto left = AsNumber(a);
-  const auto right = AsNumber(b);
-  if (!left.has_value() || !right.has_value()) return SqlValue::Error();
-  const bool divides = op == '/' || op == '%';
-  if (divides && AsDouble(*right) == 0) return SqlValue::Null();
-  if (left->kind != SqlValue::Kind::kDouble && right->kind != SqlValue::Kind::kDouble) {
-    if (const auto whole = ComputeWhole(op, left->integer, right->integer)) {
-      return SqlValue::Whole(SqlValue::Kind::kComputed, *whole);
+SqlValue SqlNumberOf(const SqlValue& value) {
+  if (value.is_number()) return value;
+  if (!value.is_text() || value.text.size() > kLongestNumber) return SqlValue::Error();
+  if (const auto whole = WholeOf(value.text)) return SqlValue::Whole(*whole);
+  const std::optional<double> real = DoubleOf(value.text);
+  if (!real.has_value()) return SqlValue::Error();
+  if (std::abs(*real) >= 0x1p53) {  // From here on a double would round "9007199254740993.0".
+    std::string_view fraction = value.text;
+    const std::optional<int64_t> whole = WholeOf(TakePart(fraction, '.'));
+    if (whole.has_value() && fraction.find_first_not_of('0') == std::string_view::npos) {
+      return SqlValue::Whole(*whole);
     }
   }
-  return SqlValue::Double(ComputeReal(op, AsDouble(*left), AsDouble(*right)));
+  return SqlValue::Double(*real);
+}
+
+std::optional<int> CompareSqlNumbers(const SqlValue& a, const SqlValue& b) {
+  const SqlValue left = SqlNumberOf(a);
+  const SqlValue right = SqlNumberOf(b);
+  if (left.is_error() || right.is_error()) return std::nullopt;
+  if (left.kind == SqlValue::Kind::kWhole) {
+    return right.kind == SqlValue::Kind::kWhole ? Order(left.integer, right.integer)
+                                                : OrderOfWholeAndDouble(left.integer, right.real);
+  }
+  return right.kind == SqlValue::Kind::kWhole ? -OrderOfWholeAndDouble(right.integer, left.real)
+                                              : Order(left.real, right.real);
+}
+
+std::optional<bool> SqlValuesEqual(const SqlValue& a, const SqlValue& b) {
+  if (a.is_text() && b.is_text()) return a.text == b.text;
+  if (a.is_text() && b.is_bool()) return IsTrue(a.text) == b.boolean;
+  if (a.is_bool() && b.is_bool()) return a.boolean == b.boolean;
+  const std::optional<int> order = CompareSqlNumbers(a, b);
+  if (!order.has_value()) return std::nullopt;
+  return *order == 0;
+}
+
+SqlValue ComputeSql(char op, const SqlValue& a, const SqlValue& b) {
+  if (a.is_error() || b.is_error()) return SqlValue::Error();
+  if (a.is_null() || b.is_null()) return SqlValue::Null();
+  const SqlValue left = SqlNumberOf(a);
+  const SqlValue right = SqlNumberOf(b);
+  if (left.is_error() || right.is_error()) return SqlValue::Error();
+  const bool divides = op == '/' || op == '%';
+  if (divides && AsDouble(right) == 0) return SqlValue::Null();
+  if (left.kind == SqlValue::Kind::kWhole && right.kind == SqlValue::Kind::kWhole) {
+    if (const auto whole = ComputeWhole(op, left.integer, right.integer)) {
+      return SqlValue::Whole(*whole);
+    }
+  }
+  const double real = ComputeReal(op, AsDouble(left), AsDouble(right));
+  return std::isnan(real) ? SqlValue::Error() : SqlValue::Double(real);
 }
 
 }  // namespace rmq::filter

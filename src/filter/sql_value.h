@@ -1,7 +1,6 @@
-// The values that a condition works on, compared the way Apache's filter does it: a property is a
-// text, and becomes a number of the kind that stands on the other side of the comparison. A text
-// that is no such number makes the whole condition fail (kError), and then no message matches.
-// Pure. Rules: SQL-4 to SQL-6 in spec/filter/sql92.md.
+// The values that a SQL filter works on. A property is a text, and is read as a number when it is
+// compared with one. A text that is no number makes the whole filter fail (kError), so the message
+// does not match. Pure. Rules: SQL-4 to SQL-6 in spec/filter/sql92.md.
 #pragma once
 
 #include <cstdint>
@@ -14,11 +13,9 @@ struct SqlValue {
   enum class Kind : uint8_t {
     kNull,
     kBool,
-    kInt,   // a constant of 32 bits
-    kLong,  // one of 64 bits
-    kDouble,
-    kComputed,  // a whole number that arithmetic has made
-    kText,      // a property, or a text in quotes
+    kWhole,
+    kDouble,  // never NaN
+    kText,    // a property, or a text in quotes
     kError,
   };
 
@@ -33,25 +30,23 @@ struct SqlValue {
   static SqlValue Bool(bool value) { return {.kind = Kind::kBool, .boolean = value}; }
   static SqlValue Text(std::string_view value) { return {.kind = Kind::kText, .text = value}; }
   static SqlValue Double(double value) { return {.kind = Kind::kDouble, .real = value}; }
-  static SqlValue Whole(Kind kind, int64_t value) { return {.kind = kind, .integer = value}; }
+  static SqlValue Whole(int64_t value) { return {.kind = Kind::kWhole, .integer = value}; }
 
   bool is_null() const { return kind == Kind::kNull; }
   bool is_error() const { return kind == Kind::kError; }
-  bool is_true() const { return kind == Kind::kBool && boolean; }
-  bool is_false() const { return kind == Kind::kBool && !boolean; }
-  bool is_number() const {
-    return kind == Kind::kInt || kind == Kind::kLong || kind == Kind::kDouble ||
-           kind == Kind::kComputed;
-  }
+  bool is_bool() const { return kind == Kind::kBool; }
+  bool is_true() const { return is_bool() && boolean; }
+  bool is_text() const { return kind == Kind::kText; }
+  bool is_number() const { return kind == Kind::kWhole || kind == Kind::kDouble; }
 };
 
-// Below 0, 0 or above 0, as Java's compareTo; what can't be compared is -1. Empty: an error.
-// REQUIRES: neither is null or an error.
-std::optional<int> CompareSqlValues(const SqlValue& a, const SqlValue& b);
+// A number as it is, and a text as the number that it spells (SQL-5). Anything else is an error.
+SqlValue SqlNumberOf(const SqlValue& value);
 
-// As Java's Double.valueOf, Long.valueOf: which texts are numbers.
-std::optional<double> SqlDoubleOf(std::string_view text);
-std::optional<int64_t> SqlLongOf(std::string_view text);
+// Below 0, 0 or above 0. Empty: one of them is no number.
+std::optional<int> CompareSqlNumbers(const SqlValue& a, const SqlValue& b);
+// Two texts are compared as texts, a text and a number as numbers. Empty: they can't be compared.
+std::optional<bool> SqlValuesEqual(const SqlValue& a, const SqlValue& b);
 
 // `op` is one of + - * / %. Texts that are numbers count as such; others are an error. A division
 // by zero is null.

@@ -63,6 +63,7 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
     "config/settings",
     "wire/name_rules",
     "client/admin_call",
+    "filter/sql_builder",
     "filter/sql_parser",
     "filter/sql_token",
     "filter/tag_expression",

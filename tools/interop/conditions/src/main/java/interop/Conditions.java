@@ -4,13 +4,16 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Random;
 import java.util.StringJoiner;
+import java.util.regex.Pattern;
 import org.apache.rocketmq.filter.expression.EvaluationContext;
 import org.apache.rocketmq.filter.expression.Expression;
 import org.apache.rocketmq.filter.parser.SelectorParser;
 
 /**
  * Makes up conditions and messages, and prints what Apache's filter says of them: a line each with the
- * condition, the message's properties and "yes", "no" or "refused", separated by tabs.
+ * condition, the message's properties and two answers, separated by tabs. An answer is "yes", "no" or
+ * "refused". The first is Apache's own. The second is what it says when it is made to compare numbers as
+ * numbers, as our filter does (SQL-5).
  *
  * <p>Arguments: the number of lines and a seed.
  */
@@ -21,6 +24,7 @@ public final class Conditions {
   };
   private static final String[] NUMBERS = {"5", "10", "0", "7L", "5.5", "3000000000", "1E1", "-3", "+5", "- 7"};
   private static final String[] TEXTS = {"'5'", "'abc'", "'EU'", "'true'", "'x''y'", "''", "'b'", "'5.5'"};
+  private static final Pattern WHOLE = Pattern.compile("(?<![\\w.'])(\\d+)L?(?![\\w.'])");
 
   private final Random random;
 
@@ -89,7 +93,7 @@ public final class Conditions {
     }
   }
 
-  private static String answer(String condition, Map<String, String> properties) {
+  private static String answer(String condition, Map<String, ?> properties) {
     Expression expression;
     try {
       expression = SelectorParser.parse(condition);
@@ -115,6 +119,24 @@ public final class Conditions {
     }
   }
 
+  /**
+   * Apache's filter reads any number beside a decimal constant, so each whole constant becomes one. It
+   * refuses 0.0; no property lies between 0 and the number that stands in for it. It negates only what is a
+   * number already, and it takes NaN for the greatest number.
+   */
+  private static String answerWithNumbers(String condition, Map<String, String> properties) {
+    Map<String, Object> values = new LinkedHashMap<>(properties);
+    values.replaceAll((name, value) -> value.equals("NaN") ? "NaN?" : value);
+    try {
+      values.put("numberA", Double.valueOf((String) values.get("a")));
+    } catch (NumberFormatException noNumber) {
+      values.put("numberA", values.get("a"));
+    }
+    String decimal =
+        WHOLE.matcher(condition).replaceAll(whole -> whole.group(1).equals("0") ? "1E-300" : "$1.0");
+    return answer(decimal.replace("-a", "-numberA"), values);
+  }
+
   public static void main(String[] arguments) {
     int count = Integer.parseInt(arguments[0]);
     Conditions made = new Conditions(Long.parseLong(arguments[1]));
@@ -127,7 +149,9 @@ public final class Conditions {
         printed.add(name + "=" + value);
       }
       String condition = made.condition(2);
-      System.out.println(condition + "\t" + printed + "\t" + answer(condition, properties));
+      String own = answer(condition, properties);
+      String corrected = own.equals("refused") ? own : answerWithNumbers(condition, properties);
+      System.out.println(String.join("\t", condition, printed.toString(), own, corrected));
     }
   }
 }

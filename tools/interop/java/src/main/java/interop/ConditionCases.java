@@ -17,6 +17,8 @@ final class ConditionCases {
 
   static void addTo(Trials trials) {
     trials.add("condition_on_numbers", t -> selects(t, "price BETWEEN 1 AND 2 OR price > 4.5", 1, 2, 5));
+    trials.add("condition_on_a_decimal", t -> comparesAsNumbers(t, "99.5"));
+    trials.add("condition_beyond_32_bits", t -> comparesAsNumbers(t, "4100000000"));
     trials.add("condition_on_texts", t -> selects(t, "region IN ('eu') AND TAGS = 'TagA'", 0, 3));
     trials.add("condition_on_what_is_missing", t -> selects(t, "region IS NULL", 2, 5));
     trials.add("condition_that_is_null", t -> selects(t, "NOT (region = 'eu')", 1, 4));
@@ -51,6 +53,18 @@ final class ConditionCases {
     sendOffers(trial);
     inbox.awaitExactly(trial, numbers);
     return condition;
+  }
+
+  private static String comparesAsNumbers(Trial trial, String price) throws Exception {
+    Inbox inbox = trial.listen(where(trial, "price > 10"), Trial.failing(0));
+    String[] prices = {"9.5", price, "11"};
+    for (int i = 0; i < prices.length; ++i) {
+      Message message = trial.message(i);
+      message.putUserProperty("price", prices[i]);
+      trial.send(message);
+    }
+    inbox.awaitExactly(trial, 1, 2);
+    return price + " > 10";
   }
 
   private static String thatIsNone(Trial trial) throws Exception {
