@@ -365,7 +365,9 @@ Result<runtime::DiskSpace> RealFileSystem::Space(Context& ctx, std::string_view 
   if (space.f_blocks == 0) {  // It has no size, or doesn't say: not a full disk.
     return runtime::DiskSpace{.total_bytes = kMaxSpace, .available_bytes = kMaxSpace};
   }
-  return runtime::DiskSpace{.total_bytes = uint64_t{space.f_blocks} * space.f_frsize,
+  // RETAIN-13: blocks that are free but reserved are left out of the total, as `df` does for Use%.
+  const uint64_t used = space.f_blocks - std::min(space.f_bfree, space.f_blocks);
+  return runtime::DiskSpace{.total_bytes = (used + space.f_bavail) * space.f_frsize,
                             .available_bytes = uint64_t{space.f_bavail} * space.f_frsize};
 }
 

@@ -301,7 +301,10 @@ Result<std::unique_ptr<Listener>> ListenAt(Context& ctx, const Endpoint& at, IpA
   SocketAddress address = ToSocketAddress(at);
   if (::bind(descriptor.fd(), address.get(), address.size) != 0 ||
       ::listen(descriptor.fd(), kBacklog) != 0) {
-    return Fail(SystemError(errno, fmt::format("listen on {}", at.ToString())));
+    const int failed = errno;
+    const std::string_view why =
+        failed == EADDRNOTAVAIL ? ": no interface of this machine has that address" : "";
+    return Fail(SystemError(failed, fmt::format("listen on {}{}", at.ToString(), why)));
   }
   return std::make_unique<RealListener>(std::move(descriptor), shown);
 }

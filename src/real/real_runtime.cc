@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/assert.h"
+#include "real/cgroup.h"
 #include "real/disk_ring.h"
 #include "real/event_loop.h"
 #include "real/real_file_system.h"
@@ -193,7 +194,8 @@ int32_t RealRuntime::process_id() const {
 }
 
 int64_t RealRuntime::machine_memory() const {
-  return int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE);
+  const int64_t installed = int64_t{sysconf(_SC_PHYS_PAGES)} * sysconf(_SC_PAGESIZE);
+  return std::min(installed, ReadCgroupLimits().memory_bytes.value_or(installed));
 }
 
 // A container may see all processors of its machine, and have the time of a few.
@@ -202,11 +204,7 @@ int32_t RealRuntime::processor_count() const {
   int64_t count = ::sched_getaffinity(0, sizeof allowed, &allowed) == 0
                       ? CPU_COUNT(&allowed)
                       : ::sysconf(_SC_NPROCESSORS_ONLN);
-  int64_t quota = 0;
-  int64_t period = 0;
-  if (std::ifstream("/sys/fs/cgroup/cpu.max") >> quota >> period && period > 0) {
-    count = std::min(count, quota / period);
-  }
+  count = std::min(count, ReadCgroupLimits().processor_count.value_or(count));
   return static_cast<int32_t>(std::max<int64_t>(count, 1));
 }
 

@@ -1,6 +1,7 @@
 // What only the real runtime has: signals, threads, limits of the system, logs, seeds. What it
 // shares with the simulated one is in conformance_test.
 #include "real/real_runtime.h"
+#include "real/cgroup.h"
 #include "real/local_address.h"
 
 #include <arpa/inet.h>
@@ -359,10 +360,11 @@ TEST(RealRuntime, KnowsHowFarLocalTimeIsAhead) {
   }));
 }
 
-TEST(RealRuntime, KnowsTheMemoryOfItsMachine) {
+TEST(RealRuntime, KnowsTheMemoryOfItsMachineOrCgroup) {
   struct sysinfo machine{};
   ASSERT_EQ(::sysinfo(&machine), 0);
-  const auto bytes = static_cast<double>(machine.totalram) * machine.mem_unit;
+  const auto limit = static_cast<double>(ReadCgroupLimits().memory_bytes.value_or(INT64_MAX));
+  const double bytes = std::min(static_cast<double>(machine.totalram) * machine.mem_unit, limit);
   RunWith(Quiet(), [&](Context&, Runtime& world) {
     EXPECT_NEAR(static_cast<double>(world.machine_memory()) / bytes, 1, 0.1);
   });
@@ -1340,14 +1342,14 @@ TEST(RealRuntime, AFileSystemWithoutASizeIsNotFull) {
   });
 }
 
-// Else old messages would not go before the disk is full for us.
-TEST(RealRuntime, SpaceThatIsReservedForTheSuperuserIsNotAvailable) {
+// RETAIN-13. 900 blocks are used, and 95 are available.
+TEST(RealRuntime, SpaceThatIsReservedForTheSuperuserIsNeitherUsedNorAvailable) {
   RunWith(Quiet(), [](Context& ctx, Runtime& world) {
     space_is_reserved = true;
     const auto space = world.files().Space(ctx, "/");
     space_is_reserved = false;
     ASSERT_TRUE(space.has_value());
-    EXPECT_EQ(space->total_bytes, 1000U * 4096);
+    EXPECT_EQ(space->total_bytes, 995U * 4096);
     EXPECT_EQ(space->available_bytes, 95U * 4096);
   });
 }
@@ -1381,6 +1383,19 @@ TEST(RealRuntime, AFullDeviceIsNoSpace) {
   EXPECT_EQ(SystemError(EDQUOT, "f: write at 0").code(), ErrorCode::kNoSpace);
   EXPECT_EQ(SystemError(EIO, "f: sync").code(), ErrorCode::kIoError);
   EXPECT_EQ(SystemError(EIO, "f: sync").message(), "f: sync: EIO");
+}
+
+// Programs end with exit code 2 at kInvalidArgument, and systemd does not start them again.
+TEST(RealRuntime, AnAddressThatIsNotUpYetIsUnavailable) {
+  RunWith(Quiet(), [](Context& ctx, Runtime& world) {
+    // No machine has this address: RFC 5737 keeps it for documentation.
+    const auto listener =
+        world.network().Listen(ctx, {IpAddress::Parse("203.0.113.77").value(), 0});
+    ASSERT_FALSE(listener.has_value());
+    EXPECT_EQ(listener.error().code(), ErrorCode::kUnavailable);
+    EXPECT_THAT(listener.error().message(), HasSubstr("no interface of this machine has"));
+  });
+  EXPECT_EQ(SystemError(EAFNOSUPPORT, "listen on [::1]:1").code(), ErrorCode::kUnavailable);
 }
 
 TEST(RealRuntime, ALostPeerIsAConnectionReset) {

@@ -48,9 +48,11 @@ ErrorCode CodeOf(int number) {
     case ENAMETOOLONG:
     case ELOOP:
     case EXDEV:
+      return ErrorCode::kInvalidArgument;
+    // At boot the address may not be up yet, or IPv6 not loaded: a later start may succeed.
     case EADDRNOTAVAIL:
     case EAFNOSUPPORT:
-      return ErrorCode::kInvalidArgument;
+      return ErrorCode::kUnavailable;
     default:
       return ErrorCode::kIoError;
   }
