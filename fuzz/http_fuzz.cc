@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/assert.h"
+#include "http/accept_encoding.h"
 #include "http/parser.h"
 
 namespace {
@@ -34,6 +35,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   RMQ_ASSERT(whole->target == pieces->target);
   RMQ_ASSERT(whole->headers == pieces->headers);
   RMQ_ASSERT(whole->body == pieces->body);
+  RMQ_ASSERT(whole->header("Accept-Encoding").has_value() || !rmq::http::AcceptsGzip(*whole));
   RMQ_ASSERT(!whole->cookie("id").value_or("").contains(';'));
   return 0;
 }

@@ -47,8 +47,8 @@ SIM_TEST(Access, ALargeBodyIsNotReadWithoutALogin) {
   Desk desk(s, WithAnnAndBob(ctx, sim));
   const auto status_of = [&](std::string_view path, std::string_view framing) {
     auto client = http::Client::Connect(ctx, sim.runtime(), desk.address()).value();
-    const std::string head =
-        fmt::format("POST {} HTTP/1.1\r\nX-Requested-With: test\r\n{}", path, framing);
+    const std::string head = fmt::format(
+        "POST {} HTTP/1.1\r\nHost: console\r\nX-Requested-With: test\r\n{}", path, framing);
     client.Write(ctx, head + std::string(5000, ' ')).value();
     return client.ReadReply(ctx).value().status;
   };

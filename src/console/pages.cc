@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
+#include "http/accept_encoding.h"
 #include "http/gzip.h"
 #include "runtime/replace_file.h"
 
@@ -55,8 +56,7 @@ http::Response Pages::Serve(Context& ctx, const http::Request& request) {
                                       {"Vary", "Accept-Encoding"}}};
   if (request.header("If-None-Match").value_or("").contains(page->etag)) {
     response.status = 304;
-  } else if (!page->gzipped.empty() &&
-             request.header("Accept-Encoding").value_or("").contains("gzip")) {
+  } else if (!page->gzipped.empty() && http::AcceptsGzip(request)) {
     response.headers.emplace_back("Content-Encoding", "gzip");
     response.body = std::move(page->gzipped);
   } else {

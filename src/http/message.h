@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "base/endpoint.h"
+#include "base/time.h"
 
 namespace rmq::http {
 
@@ -27,13 +28,18 @@ std::string PercentDecode(std::string_view text);
 // "a=1&b=x+y": a query, or the body of a form.
 Fields ParseForm(std::string_view text);
 
+// Without the spaces and tabs around it: for a part of a header's value.
+std::string_view WithoutBlanks(std::string_view text);
+// "Tue, 03 Feb 2026 04:05:06 GMT"
+std::string DateText(WallTime time);
+
 // "Not Found"; empty for a status that we never send.
 std::string_view ReasonOf(int status);
 
 // The decoded parts are any bytes, which need not be UTF-8; `path` may hold "..".
 struct Request {
   std::string method;  // "GET", also for HEAD: the server leaves the body out
-  std::string target;  // as it was sent: "/a%20b?x=1"
+  std::string target;  // as it was sent, without scheme and host: "/a%20b?x=1"
   std::string path;    // decoded: "/a b"
   Fields query;        // decoded
   Fields headers;

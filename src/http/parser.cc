@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <boost/beast/http/basic_parser.hpp>
 
 #include "base/text.h"
@@ -15,24 +16,78 @@ std::unexpected<Refusal> Refuse(int status, std::string reason) {
   return std::unexpected(Refusal{.status = status, .reason = std::move(reason)});
 }
 
+// A name or an address, and perhaps a port. It may be empty.
+bool IsAuthority(std::string_view text) {
+  const bool bracketed = text.starts_with('[');
+  if (bracketed && !text.contains(']')) return false;
+  const std::string_view host = text.substr(0, bracketed ? text.find(']') + 1 : text.find(':'));
+  const std::string_view port = text.substr(host.size());
+  const auto in_host = [](char c) {
+    return c > ' ' && c <= '~' && !std::string_view("\"#/<>?@[\\]^`{|}").contains(c);
+  };
+  return std::ranges::all_of(bracketed ? host.substr(1, host.size() - 2) : host, in_host) &&
+         (port.empty() ||
+          (port[0] == ':' && port.find_first_not_of("0123456789", 1) == std::string_view::npos));
+}
+
 // HTTP-3: a proxy before us must not be able to see another host or another end of the body.
-std::expected<void, Refusal> CheckHeaders(const Fields& headers) {
+std::expected<void, Refusal> CheckHeaders(const Parser::Message& message) {
   int hosts = 0;
-  for (const auto& [name, value] : headers) {
+  for (const auto& [name, value] : message.request.headers) {
     if (SameIgnoringCase(name, "Host") && ++hosts > 1) return Refuse(400, "two Host headers");
-    if (SameIgnoringCase(name, "Transfer-Encoding") && !SameIgnoringCase(value, "chunked")) {
-      return Refuse(400, "the only Transfer-Encoding is chunked");
+    if (!SameIgnoringCase(name, "Transfer-Encoding")) continue;
+    if (message.is_http_1_0) return Refuse(400, "HTTP/1.0 has no Transfer-Encoding");
+    if (!SameIgnoringCase(value, "chunked")) {
+      const std::string_view last = std::string_view(value).substr(value.rfind(',') + 1);
+      return Refuse(SameIgnoringCase(WithoutBlanks(last), "chunked") ? 501 : 400,
+                    "the only Transfer-Encoding is chunked");
     }
   }
   return {};
 }
 
-std::expected<void, Refusal> DecodeTarget(Request& request) {
+// HTTP-3.
+std::expected<void, Refusal> CheckHost(const Parser::Message& message) {
+  const std::optional<std::string_view> host = message.request.header("Host");
+  if (!host.has_value() && !message.is_http_1_0) return Refuse(400, "HTTP/1.1 needs a Host header");
+  if (!IsAuthority(host.value_or(""))) return Refuse(400, "the Host header is not host:port");
+  return {};
+}
+
+// HTTP-10: turns "http://host/path" into "/path", with that host in the Host header.
+std::expected<void, Refusal> MoveHostToHeader(Request& request) {
   std::string_view rest = request.target;
-  if (!rest.starts_with('/')) return Refuse(400, "the target does not begin with /");
+  const std::string_view scheme = TakePart(rest, ':');
+  if ((!SameIgnoringCase(scheme, "http") && !SameIgnoringCase(scheme, "https")) ||
+      !rest.starts_with("//")) {
+    return Refuse(400, "the target begins neither with / nor with http://");
+  }
+  rest.remove_prefix(2);
+  const std::string_view host = rest.substr(0, rest.find_first_of("/?"));
+  if (host.empty() || host.starts_with(':') || !IsAuthority(host)) {
+    return Refuse(400, "the host of the target is not host:port");
+  }
+  std::erase_if(request.headers,
+                [](const auto& header) { return SameIgnoringCase(header.first, "Host"); });
+  request.headers.emplace_back("Host", host);
+  rest.remove_prefix(host.size());
+  request.target = fmt::format("{}{}", rest.starts_with('/') ? "" : "/", rest);
+  return {};
+}
+
+std::expected<void, Refusal> DecodeTarget(Request& request) {
+  if (request.method == "OPTIONS" && request.target == "*") return {};
+  if (!request.target.starts_with('/')) RMQ_TRY(MoveHostToHeader(request));
+  std::string_view rest = request.target;
   request.path = PercentDecode(TakePart(rest, '?'));
   request.query = ParseForm(rest);
   return {};
+}
+
+// Whether a request line ends in "HTTP/2.0", or in another version that is not 1.
+bool HasOtherMajorVersion(std::string_view line) {
+  const std::string_view version = line.substr(line.rfind(' ') + 1);
+  return version.size() == 8 && version.starts_with("HTTP/") && version[5] != '1';
 }
 
 // Whether `text` has the line of a chunk and, if that is the last one, its trailers.
@@ -90,7 +145,8 @@ class Parser::BeastSyntax final : public Syntax, private beast::http::basic_pars
   using Code = beast::error_code;
   using Text = beast::string_view;
 
-  void on_request_impl(beast::http::verb, Text method, Text target, int, Code&) override {
+  void on_request_impl(beast::http::verb, Text method, Text target, int version, Code&) override {
+    message_.is_http_1_0 = version == 10;
     message_.request.method.assign(method.data(), method.size());
     message_.request.target.assign(target.data(), target.size());
   }
@@ -158,14 +214,22 @@ std::expected<void, Refusal> Parser::TakeHead(std::string& input) {
   if (end == std::string_view::npos) {
     searched_ = head.size();
     if (head.size() < limits_.header_bytes) return {};
+    if (!head.contains('\n')) {
+      return Refuse(414,
+                    fmt::format("the first line has more than {} bytes", limits_.header_bytes));
+    }
     return Refuse(431, fmt::format("the headers have more than {} bytes", limits_.header_bytes));
+  }
+  if (kind_ == Kind::kRequest && HasOtherMajorVersion(head.substr(0, head.find('\r')))) {
+    return Refuse(505, "this port speaks HTTP/1.1");
   }
   RMQ_TRY(const size_t used, syntax_->Put(head.substr(0, end + 3)));
   if (!message_.head_done) return Refuse(400, "bad header");
   input.erase(0, used);
-  RMQ_TRY(CheckHeaders(message_.request.headers));
-  if (kind_ == Kind::kRequest) return DecodeTarget(message_.request);
-  return {};
+  RMQ_TRY(CheckHeaders(message_));
+  if (kind_ != Kind::kRequest) return {};
+  RMQ_TRY(CheckHost(message_));
+  return DecodeTarget(message_.request);
 }
 
 }  // namespace rmq::http

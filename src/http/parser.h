@@ -29,6 +29,7 @@ class Parser {
   struct Message {
     Request request;  // of a response, `headers` and `body` alone
     int status = 0;   // of a response
+    bool is_http_1_0 = false;
     bool head_done = false;
     bool done = false;
     bool keep_alive = false;

@@ -114,15 +114,17 @@ class Server::Connection : public ListNode {
     Parser parser(Parser::Kind::kRequest, options_.limits);
     Request& request = parser.message().request;
     request.peer = stream_.peer();
-    if (std::optional<Response> refusal = ReadRequest(ctx, parser)) {
-      Refuse(ctx, *std::move(refusal));
+    std::optional<Response> refusal = ReadRequest(ctx, parser);
+    const bool head = request.method == "HEAD";
+    if (refusal.has_value()) {
+      (void)Write(ctx, *refusal, !head, /*keep_alive=*/false);
       return false;
     }
-    const bool head = request.method == "HEAD";
     if (head) request.method = "GET";
 
     Context timed = ctx.WithTimeout(options_.handler_timeout);
-    Response response = server_.handler_(timed, request);
+    Response response =
+        request.target == "*" ? Response{.status = 204} : server_.handler_(timed, request);
     const bool keep_alive = parser.message().keep_alive && !response.events;
     if (!Write(ctx, response, !head, keep_alive).has_value()) return false;
     if (response.events && !head) SendEvents(ctx, response.events);
@@ -144,7 +146,7 @@ class Server::Connection : public ListNode {
           !std::exchange(screened, true)) {
         if (auto refusal = options_.screen(timed, message.request)) return refusal;
       }
-      if (message.head_done && !std::exchange(invited, true) &&
+      if (message.head_done && !message.is_http_1_0 && !std::exchange(invited, true) &&
           SameIgnoringCase(message.request.header("Expect").value_or(""), "100-continue")) {
         (void)runtime::WriteFully(timed, stream_, AsBytes("HTTP/1.1 100 Continue\r\n\r\n"));
       }
@@ -164,7 +166,8 @@ class Server::Connection : public ListNode {
     }
     const bool has_body = response.status != 204 && response.status != 304 && !response.events;
     std::string head =
-        fmt::format("HTTP/1.1 {} {}\r\n{}", response.status, ReasonOf(response.status), *lines);
+        fmt::format("HTTP/1.1 {} {}\r\nDate: {}\r\n{}", response.status, ReasonOf(response.status),
+                    DateText(server_.runtime_.clock().WallNow()), *lines);
     if (has_body) head += fmt::format("Content-Length: {}\r\n", response.body.size());
     head += keep_alive ? "Connection: keep-alive\r\n\r\n" : "Connection: close\r\n\r\n";
 

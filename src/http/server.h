@@ -40,7 +40,7 @@ using EventSource = UniqueFunction<void(Context&, EventSink&)>;
 
 struct Response {
   int status = 200;
-  Fields headers;  // the server adds Content-Length and Connection
+  Fields headers;  // the server adds Date, Content-Length and Connection
   std::string body;
   EventSource events;  // if set, in place of the body
 };

@@ -78,7 +78,10 @@ SIM_TEST_SEEDS(HttpServer, HandsOverTheDecodedRequest, 10) {
 SIM_TEST(HttpServer, JoinsChunksAndDropsTrailers) {
   Site site(ctx, sim);
   Client client = site.Connect(ctx);
-  client.Write(ctx, "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue\r\n\r\n")
+  client
+      .Write(ctx,
+             "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\nExpect: "
+             "100-continue\r\n\r\n")
       .value();
   EXPECT_EQ(client.ReadReply(ctx)->status, 100);
   client.Write(ctx, "2\r\nab\r\n1\r\nc\r\n0\r\nOrigin: late\r\n\r\n").value();
@@ -90,7 +93,7 @@ SIM_TEST(HttpServer, JoinsChunksAndDropsTrailers) {
 // HTTP-1.
 TEST(HttpParser, TakesAnEmptyChunkedBodyByteByByte) {
   Parser parser(Parser::Kind::kRequest, {});
-  std::string input = "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
+  std::string input = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n";
   for (const char c : std::string_view("0\r\n\r\n")) {
     EXPECT_FALSE(parser.message().done);
     ASSERT_TRUE(parser.Take(input += c).has_value());
@@ -106,7 +109,7 @@ SIM_TEST_SEEDS(HttpServer, AnswersInOrderOnOneConnection, 10) {
   EXPECT_EQ(head.header("content-length"), "4");
   EXPECT_EQ(site.last.method, "GET");
   EXPECT_EQ(client.Get(ctx, "/empty")->status, 204);
-  client.Write(ctx, "GET /1 HTTP/1.1\r\n\r\nGET /2 HTTP/1.0\r\n\r\n").value();
+  client.Write(ctx, "GET /1 HTTP/1.1\r\nHost: a\r\n\r\nGET /2 HTTP/1.0\r\n\r\n").value();
   EXPECT_EQ(client.ReadReply(ctx)->body, "/1");
   EXPECT_EQ(client.ReadReply(ctx)->body, "/2");
   EXPECT_EQ(client.ReadReply(ctx).error().code(), ErrorCode::kClosed);
@@ -117,24 +120,106 @@ SIM_TEST_SEEDS(HttpServer, AnswersInOrderOnOneConnection, 10) {
 SIM_TEST(HttpServer, RefusesAtOnceWhatIsNoRequest) {
   Site site(ctx, sim);
   for (const std::string_view bytes :
-       {"\x16\x03\x01", "GET / HTTP/1.1\n\n", "GET x HTTP/1.1\r\n\r\n", "GET /\r\n\r\n",
+       {"\x16\x03\x01", "GET / HTTP/1.1\n\n", "GET x HTTP/1.1\r\nHost: a\r\n\r\n", "GET /\r\n\r\n",
         "GET / HTTP/1.1\r\nHost: a\r\nhost: b\r\n\r\n",
-        "POST / HTTP/1.1\r\nTransfer-Encoding: gzip\r\n\r\n",
-        "POST / HTTP/1.1\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
-        "POST / HTTP/1.1\r\nContent-Length: 5\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"}) {
+        "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip\r\n\r\n",
+        "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
+        "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\nTransfer-Encoding: "
+        "chunked\r\n\r\n0\r\n\r\n"}) {
     EXPECT_EQ(site.StatusOf(ctx, bytes), 400) << bytes;
   }
   EXPECT_EQ(site.last.method, "");
   site.server->Close(ctx);
 }
 
+// HTTP-3.
+SIM_TEST(HttpServer, NeedsOneValidHostFromHttp11) {
+  Site site(ctx, sim);
+  EXPECT_EQ(site.StatusOf(ctx, "GET / HTTP/1.1\r\n\r\n"), 400);
+  EXPECT_EQ(site.StatusOf(ctx, "GET / HTTP/1.0\r\n\r\n"), 200);
+  for (const char* host : {"a b", "a/b", "user@a", "a:b", "[::1", "a:1:2"}) {
+    EXPECT_EQ(site.Connect(ctx).Get(ctx, "/", {{"Host", host}})->status, 400) << host;
+  }
+  for (const char* host : {"", "my_host.example", "10.0.0.1:80", "[::1]", "[fe80::1%eth0]:80"}) {
+    EXPECT_EQ(site.Connect(ctx).Get(ctx, "/", {{"Host", host}})->status, 200) << host;
+  }
+  site.server->Close(ctx);
+}
+
+// HTTP-3.
+SIM_TEST(HttpServer, NamesTheVersionOrCodingThatItLacks) {
+  Site site(ctx, sim);
+  EXPECT_EQ(site.StatusOf(ctx, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), 505);
+  EXPECT_EQ(
+      site.StatusOf(ctx, "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: gzip, chunked\r\n\r\n"),
+      501);
+  EXPECT_EQ(site.StatusOf(ctx, "POST / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n"),
+            400);
+  site.server->Close(ctx);
+}
+
+// HTTP-2.
+SIM_TEST(HttpServer, SendsNoContinueToHttp10) {
+  Site site(ctx, sim);
+  EXPECT_EQ(
+      site.StatusOf(ctx, "POST / HTTP/1.0\r\nExpect: 100-continue\r\nContent-Length: 1\r\n\r\n"),
+      408);
+  site.server->Close(ctx);
+}
+
+// HTTP-2. A body would be read as the next reply, and be corrupt.
+SIM_TEST(HttpServer, RefusesHeadWithoutABody) {
+  Site site(ctx, sim);
+  Client client = site.Connect(ctx);
+  EXPECT_EQ(client.Call(ctx, "HEAD", "x")->status, 400);
+  EXPECT_EQ(client.ReadReply(ctx).error().code(), ErrorCode::kClosed);
+  site.server->Close(ctx);
+}
+
+// HTTP-10.
+SIM_TEST(HttpServer, TakesPathAndHostFromAnAbsoluteTarget) {
+  Site site(ctx, sim);
+  EXPECT_EQ(site.Connect(ctx).Get(ctx, "http://broker:5557/livez?a=1")->body, "/livez");
+  EXPECT_EQ(site.last.target, "/livez?a=1");
+  EXPECT_EQ(site.last.header("Host"), "broker:5557");
+  EXPECT_EQ(site.Connect(ctx).Get(ctx, "HTTPS://[::1]?a=/b")->body, "/");
+  EXPECT_EQ(site.last.parameter("a"), "/b");
+  EXPECT_EQ(site.StatusOf(ctx, "GET http://old HTTP/1.0\r\n\r\n"), 200);
+  EXPECT_EQ(site.last.header("Host"), "old");
+  for (const char* target : {"http:///a", "http://:80/", "http://user@a/", "ftp://a/", "*"}) {
+    EXPECT_EQ(site.Connect(ctx).Get(ctx, target)->status, 400) << target;
+  }
+  site.server->Close(ctx);
+}
+
+// HTTP-10.
+SIM_TEST(HttpServer, AnswersOptionsForTheWholeServerItself) {
+  Site site(ctx, sim);
+  EXPECT_EQ(site.Connect(ctx).Call(ctx, "OPTIONS", "*")->status, 204);
+  EXPECT_EQ(site.last.method, "");
+  site.server->Close(ctx);
+}
+
+// HTTP-11. The simulator's clock begins with the year 2026.
+SIM_TEST(HttpServer, DatesEachResponse) {
+  Site site(ctx, sim);
+  ctx.SleepFor(minutes(5) + milliseconds(6300)).value();
+  for (const char* target : {"/", "/empty", "/events", "wrong"}) {
+    EXPECT_EQ(site.Connect(ctx).Get(ctx, target)->header("Date"), "Thu, 01 Jan 2026 00:05:06 GMT")
+        << target;
+  }
+  EXPECT_EQ(DateText({1'709'251'199'999}), "Thu, 29 Feb 2024 23:59:59 GMT");
+  site.server->Close(ctx);
+}
+
 // HTTP-4.
 SIM_TEST(HttpServer, RefusesWhatIsTooLargeBeforeItsEnd) {
   Site site(ctx, sim, {.limits = {.header_bytes = 100, .body_bytes = 3}});
-  const std::string chunked = "POST / HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n";
-  EXPECT_EQ(site.StatusOf(ctx, "GET /" + std::string(100, 'a')), 431);
-  EXPECT_EQ(site.StatusOf(ctx, "POST / HTTP/1.1\r\nContent-Length: 3\r\n\r\nabc"), 200);
-  EXPECT_EQ(site.StatusOf(ctx, "POST / HTTP/1.1\r\nContent-Length: 4\r\n\r\n"), 413);
+  const std::string chunked = "POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n";
+  EXPECT_EQ(site.StatusOf(ctx, "GET /" + std::string(100, 'a')), 414);
+  EXPECT_EQ(site.StatusOf(ctx, "GET / HTTP/1.1\r\nHost: " + std::string(100, 'a')), 431);
+  EXPECT_EQ(site.StatusOf(ctx, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nabc"), 200);
+  EXPECT_EQ(site.StatusOf(ctx, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n\r\n"), 413);
   EXPECT_EQ(site.StatusOf(ctx, chunked + "2\r\nab\r\n2\r\n"), 413);
   EXPECT_EQ(site.StatusOf(ctx, chunked + "1;" + std::string(100, 'a')), 400);
   site.server->Close(ctx);
@@ -147,7 +232,7 @@ SIM_TEST(HttpServer, WaitsForNobodyForever) {
   EXPECT_EQ(site.Connect(ctx).Get(ctx, "/slow")->status, 504);
   const Client silent = site.Connect(ctx);
   Client deaf = site.Connect(ctx);
-  deaf.Write(ctx, "GET /large HTTP/1.1\r\n\r\n").value();
+  deaf.Write(ctx, "GET /large HTTP/1.1\r\nHost: a\r\n\r\n").value();
   ctx.SleepFor(seconds(20)).value();
   EXPECT_EQ(site.server->connection_count(), 2U);
   ctx.SleepFor(seconds(20)).value();
