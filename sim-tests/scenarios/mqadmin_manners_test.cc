@@ -1,5 +1,7 @@
 // What holds for all subcommands of mqadmin: usage, exit codes, JSON, silent brokers, foreign text.
 #include "apps/mqadmin/text.h"
+#include "apps/mqadmin/times.h"
+#include "base/version.h"
 #include "scenarios/mqadmin_desk.h"
 #include "wire/json.h"
 
@@ -18,7 +20,7 @@ std::set<std::string> SubcommandsIn(std::string_view overview) {
   return names;
 }
 
-// MQADMIN-1, MQADMIN-2. No cluster is there.
+// MQADMIN-1, MQADMIN-2, MQADMIN-9. No cluster is there.
 SIM_TEST(MqadminUsage, NamesWhatIsWrong) {
   const std::pair<const char*, const char*> kCases[] = {
       {"topicLst", "mqadmin: there is no subcommand topicLst; did you mean topicList?\n"},
@@ -43,6 +45,16 @@ SIM_TEST(MqadminUsage, NamesWhatIsWrong) {
       {"printMsg -n a:1 -t a -c Klingon", "there is no charset Klingon"},
       {"resetOffsetByTime -g g -t a -s 2025-02-30#10:00:00:000", "-s (--timestamp) takes now, "},
       {"resetOffsetByTime -n a:1 -g g -t a -o 5", "-o needs -q"},
+      {"printMsg -t a -b 1709164805", "looks like seconds: write 1709164805000"},
+      {"queryMsgByKey -t a -k k -e 1709164805007000",
+       "looks like microseconds: write 1709164805007 "},
+      {"consumeMessage -t a -s 1709164805007000000",
+       "looks like nanoseconds: write 1709164805007 "},
+      {"printMsg -t a -b 20240229080005", "looks like a date: write 2024-02-29#08:00:05\n"},
+      {"printMsg -t a -b 2024022908", "looks like a date: write 2024-02-29#08:00:00\n"},
+      {"printMsg -t a -b 20240229", "looks like a date: write 2024-02-29#00:00:00\n"},
+      {"printMsg -t a -b 3600", "3600 would be 1970-01-01 00:00:03"},
+      {"printMsg -t a -b 2024-03-01 -e 2024-02-01", "-e (--endTimestamp) is before -b"},
       {"printMsg -t a -l b", "-l (--lmqParentTopic) is not supported"},
       {"completion fish", "bash or zsh"}};
   for (const auto& [line, expected] : kCases) {
@@ -51,6 +63,21 @@ SIM_TEST(MqadminUsage, NamesWhatIsWrong) {
     EXPECT_EQ(run.out, "") << line;
     EXPECT_EQ(std::ranges::count(run.err, '\n'), 1) << line;
     EXPECT_THAT(run.err, HasSubstr(expected)) << line;
+  }
+}
+
+SIM_TEST(MqadminUsage, PrintsItsVersion) {
+  const MqadminRun run = RunMqadmin(ctx, sim, "", "--version");
+  EXPECT_EQ(run.code, 0);
+  EXPECT_EQ(run.out, "mqadmin " + std::string(kVersion) + "\n");
+}
+
+// MQADMIN-9.
+SIM_TEST(MqadminUsage, TakesTheUsualNumbersForTheBeginningAndTheEndOfTime) {
+  Desk desk(ctx, sim);
+  desk.Put("one");
+  for (const std::string range : {"-b 0 -e 9223372036854775807", "-b 1 -e 9999999999999"}) {
+    EXPECT_THAT(desk.Ok("printMsg -t orders " + range), HasSubstr("BODY: one"));
   }
 }
 
@@ -242,6 +269,14 @@ TEST(MqadminText, TimesAreLocal) {
   for (const char* wrong : {"", "2024-02", "2024-02-29#24:00", "2023-02-29", "yesterday", "-5"}) {
     EXPECT_EQ(mqadmin::ParseTime(clock, wrong), std::nullopt) << wrong;
   }
+}
+
+// MQADMIN-9.
+TEST(MqadminText, DigitsAfterAPointAreAFractionOfASecond) {
+  const ClockInShanghai clock;
+  EXPECT_EQ(mqadmin::ParseTime(clock, "2024-02-29T08:00:05.5"), WallTime{1'709'164'805'500});
+  EXPECT_EQ(mqadmin::ParseTime(clock, "2024-02-29 08:00:05,007999"), WallTime{1'709'164'805'007});
+  EXPECT_EQ(mqadmin::ParseTime(clock, "2024-02-29#08:00:05:5"), WallTime{1'709'164'805'005});
 }
 
 // CLIENT-92: the forms of Apache's clients 4.4 to 5.5.

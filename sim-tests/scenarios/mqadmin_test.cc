@@ -37,6 +37,48 @@ SIM_TEST(MqadminBrokers, ChangesSettings) {
   EXPECT_THAT(desk.Ok("getNamesrvConfig -n $M"), HasSubstr("\norderMessageEnable = true\n"));
 }
 
+// MQADMIN-8.
+SIM_TEST(MqadminBrokers, AnUnknownKeyFailsAndTheNearestIsNamed) {
+  Desk desk(ctx, sim);
+  const MqadminRun run = desk.Run("updateBrokerConfig -b $A -k flushDisktype -v SYNC_FLUSH");
+  EXPECT_EQ(run.code, 1);
+  EXPECT_EQ(run.out, "");
+  EXPECT_EQ(run.err, desk.With("mqadmin updateBrokerConfig: $A has no setting flushDisktype; did "
+                               "you mean flushDiskType?\n"));
+  EXPECT_THAT(desk.Refused(1, "updateNamesrvConfig -n $N -k orderMessageEnabled -v true"),
+              HasSubstr("did you mean orderMessageEnable?"));
+}
+
+// MQADMIN-8.
+SIM_TEST(MqadminBrokers, DeletingWhatDoesNotExistFails) {
+  Desk desk(ctx, sim);
+  desk.Ok("updateSubGroup -b $A -g billing");
+  const std::pair<const char*, const char*> cases[] = {
+      {"deleteTopic -c sim -t order", "topic order does not exist; did you mean orders?"},
+      {"deleteSubGroup -c sim -g biling", "group biling does not exist; did you mean billing?"},
+      {"deleteSubGroup -b $B -g billing", "group billing does not exist"},
+      {"deleteKvConfig -s space -k key", "namespace space has no key key"},
+      {"updateOrderConf -m delete -t orders", "ORDER_TOPIC_CONFIG has no key orders"}};
+  for (const auto& [line, expected] : cases) {
+    const MqadminRun run = desk.Run(line);
+    EXPECT_EQ(run.code, 1) << line;
+    EXPECT_EQ(run.out, "") << line;
+    EXPECT_THAT(run.err, HasSubstr(expected)) << line;
+  }
+  desk.Ok("deleteSubGroup -c sim -g billing");
+}
+
+// MQADMIN-8.
+SIM_TEST(MqadminBrokers, WhatOnlySomeServersKnowIsDeleted) {
+  Desk desk(ctx, sim);
+  desk.Ok("updateKvConfig -n $M -s space -k key -v 1");
+  desk.Ok("deleteKvConfig -s space -k key");
+  desk.Ok("updateTopic -b $B -t bills");
+  desk.SleepFor(seconds(1));
+  client::DeleteTopicInNameServer(ctx, desk.client(), desk.With("$N"), "bills", "sim").value();
+  desk.Ok("deleteTopic -n $N -c sim -t bills");
+}
+
 SIM_TEST(MqadminBrokers, CleansUp) {
   Desk desk(ctx, sim, {{"fileReservedTime", "0"}, {"deleteWhen", ""}});
   for (int i = 0; i < 8; ++i) desk.Put(std::string(4000, 'x'));
@@ -281,6 +323,23 @@ SIM_TEST(MqadminOffsets, MovesAGroupWithoutMembers) {
               HasSubstr("group none does not exist"));
   EXPECT_THAT(desk.Refused(1, "cloneGroupOffset -s none -d copy -t orders"),
               HasSubstr("group none has no offsets"));
+}
+
+// MQADMIN-9.
+SIM_TEST(MqadminOffsets, SecondsMoveNoGroupAndTheDateThatWasUnderstoodIsShown) {
+  Desk desk(ctx, sim);
+  desk.Put("a");
+  desk.Commit(1);
+  const std::string reset = "resetOffsetByTime -g billing -t orders -s ";
+  EXPECT_EQ(desk.Refused(2, reset + "1767225599"),
+            "mqadmin resetOffsetByTime: -s (--timestamp) takes milliseconds, and 1767225599 looks "
+            "like seconds: write 1767225599000 for 2025-12-31 23:59:59\n");
+  EXPECT_EQ(desk.Committed(), 1);
+  EXPECT_EQ(desk.Run(reset + "1767225599000").err,
+            "mqadmin resetOffsetByTime: -s 1767225599000 is 2025-12-31 23:59:59,000 UTC+00:00\n");
+  EXPECT_EQ(desk.Committed(), 0);
+  EXPECT_THAT(desk.Run(reset + "2062-01-01 --preview").err,
+              HasSubstr("is 2062-01-01 00:00:00,000 UTC+00:00, which is in the future\n"));
 }
 
 SIM_TEST(MqadminOffsets, MovesMembersThatRun) {

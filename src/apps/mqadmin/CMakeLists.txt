@@ -19,6 +19,7 @@ rmq_library(NAME mqadmin_commands
     sending.cc
     session.cc
     text.cc
+    times.cc
     topics.cc
   DEPS rmq::apps rmq::client)
 rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)

@@ -7,6 +7,7 @@
 
 #include "apps/flags.h"
 #include "apps/mqadmin/text.h"
+#include "apps/mqadmin/times.h"
 #include "base/endpoint.h"
 #include "base/text.h"
 
@@ -64,6 +65,20 @@ Result<void> RefuseStrayWord(const std::string& stray, const std::vector<std::st
               fmt::format("'{}' belongs to no flag; a value with blanks needs quotes", stray));
 }
 
+// Of two options that take a time, the first is the begin and the second is the end.
+Result<void> RefuseReversedTimes(const Arguments& arguments, const std::vector<Option>& options) {
+  const Option* begin = nullptr;
+  for (const Option& option : options) {
+    if (option.takes != kTime || arguments.Number(KeyOf(option), -1) < 0) continue;
+    if (begin != nullptr && arguments.Number(KeyOf(option)) < arguments.Number(KeyOf(*begin))) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("{} is before {}", BothNames(option), BothNames(*begin)));
+    }
+    begin = &option;
+  }
+  return {};
+}
+
 }  // namespace
 
 std::vector<Option> AllOptions(const Subcommand& subcommand) {
@@ -110,6 +125,10 @@ Result<Arguments::Value> Arguments::Check(const Option& option, std::string_view
     case kTime: {
       const std::optional<WallTime> time = ParseTime(clock, text);
       if (!time.has_value()) return wanted("now, milliseconds or yyyy-MM-dd#HH:mm:ss:SSS");
+      if (const auto why = WhyNotMilliseconds(clock, text)) {
+        return Fail(ErrorCode::kInvalidArgument,
+                    fmt::format("{} takes milliseconds, and {}", BothNames(option), *why));
+      }
       value.number = time->ms;
       break;
     }
@@ -158,6 +177,7 @@ Result<Arguments> Arguments::Parse(const Subcommand& subcommand,
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("{} is missing", fmt::join(either, " or ")));
   }
+  RMQ_TRY(RefuseReversedTimes(arguments, options));
   return arguments;
 }
 

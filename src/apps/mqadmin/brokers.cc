@@ -1,6 +1,6 @@
 #include <algorithm>
 
-#include "apps/mqadmin/session.h"
+#include "apps/mqadmin/lookups.h"
 #include "client/admin_call.h"
 #include "wire/from_chars.h"
 
@@ -139,10 +139,12 @@ Result<void> GetBrokerConfig(Context& ctx, Session& s) {
 
 Result<void> SetBrokerConfig(Context& ctx, Session& s) {
   RMQ_TRY(const Brokers brokers, s.Targets(ctx, s.args.Bool("a") ? Roles::kAll : Roles::kMasters));
-  const TextMap change = {{s.args.Text("k"), std::string(Trimmed(s.args.Text("v")))}};
+  const std::string key = s.args.Text("k");
+  const TextMap change = {{key, std::string(Trimmed(s.args.Text("v")))}};
   for (const auto& [broker, remark] :
        s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
-         return client::UpdateBrokerConfig(own, s.client(), asked.address, change);
+         return ChangeSetting(own, s.client(), ServerKind::kBroker, asked.address, key,
+                              change.at(key));
        })) {
     s.out.Print("update broker config success, {}\n", broker.address);
     s.out.Row({{"address", broker.address}, {"changed", change}, {"remark", remark}});

@@ -114,20 +114,25 @@ Result<void> UpdateSubGroupList(Context& ctx, Session& s) {
   return {};
 }
 
+// A group that does not exist is deleted all the same: it may have left offsets or topics behind.
 Result<void> DeleteSubGroup(Context& ctx, Session& s) {
   const std::string group = s.args.Text("g");
   const std::string cluster = s.args.Has("b") ? "" : s.args.Text("c");
   RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
-  for (const BrokerNode& master : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
-         return client::DeleteGroup(own, s.client(), asked.address, group, s.args.Bool("r"));
-       })) {
+  const auto existed = FindGroup(ctx, s, masters, group);
+  const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
+    return client::DeleteGroup(own, s.client(), master.address, group, s.args.Bool("r"));
+  });
+  if (!cluster.empty() && !s.out.failed()) {
+    for (const std::string& topic : {wire::RetryTopic(group), wire::DlqTopic(group)}) {
+      DeleteTopicEverywhere(ctx, s, masters, cluster, topic);
+    }
+  }
+  if (!existed.has_value()) return Fail(existed.error());
+  for (const BrokerNode& master : done) {
     s.out.Print("delete subscription group [{}] from broker [{}]{} success.\n", group,
                 master.address, cluster.empty() ? "" : " in cluster [" + cluster + "]");
     s.out.Row({{"address", master.address}, {"group", group}});
-  }
-  if (cluster.empty() || s.out.failed()) return {};
-  for (const std::string& topic : {wire::RetryTopic(group), wire::DlqTopic(group)}) {
-    DeleteTopicEverywhere(ctx, s, masters, cluster, topic);
   }
   return {};
 }

@@ -1,8 +1,38 @@
 #include "apps/mqadmin/lookups.h"
 
+#include <algorithm>
+
+#include "client/admin_call.h"
+#include "wire/config_description.h"
 #include "wire/name_rules.h"
+#include "wire/namesrv_headers.h"
+#include "wire/properties_text.h"
 
 namespace rmq::mqadmin {
+namespace {
+
+// Our servers are asked to describe their keys: their plain list also has the misspelled keys of
+// their file.
+Result<std::vector<std::string>> FetchSettingKeys(Context& ctx, client::ClientInstance& client,
+                                                  ServerKind kind, const std::string& address) {
+  wire::RemotingCommand request =
+      wire::MakeRequest(kind == ServerKind::kBroker ? wire::RequestCode::kGetBrokerConfig
+                                                    : wire::RequestCode::kGetNamesrvConfig);
+  request.ext_fields.Set(wire::kDescribeField, true);
+  RMQ_TRY(const auto answer,
+          client::AskServer(ctx, client, address, std::move(request), "read settings"));
+  std::vector<std::string> keys;
+  if (answer.ext_fields.Find(wire::kDescribeField).has_value()) {
+    RMQ_TRY(const auto description, wire::FromJson<wire::ConfigDescription>(answer.body));
+    for (const wire::KeyDescription& key : description.keys) keys.push_back(key.name);
+  } else {
+    RMQ_TRY(const auto properties, wire::ParseProperties(answer.body.text()));
+    for (const wire::ConfigProperty& property : properties) keys.push_back(property.key);
+  }
+  return keys;
+}
+
+}  // namespace
 
 Result<client::TextMap> ParseAttributes(std::string_view text) {
   client::TextMap changes;
@@ -20,16 +50,44 @@ Result<client::TextMap> ParseAttributes(std::string_view text) {
   return changes;
 }
 
+Result<std::string> ChangeSetting(Context& ctx, client::ClientInstance& client, ServerKind kind,
+                                  const std::string& address, const std::string& key,
+                                  const std::string& value) {
+  const auto update =
+      kind == ServerKind::kBroker ? client::UpdateBrokerConfig : client::UpdateNameServerConfig;
+  RMQ_TRY(std::string remark, update(ctx, client, address, {{key, value}}));
+  // Afterwards, since Apache's servers list a key only once it has a value. If the list can't be
+  // read, the server's SUCCESS stands.
+  const auto known = FetchSettingKeys(ctx, client, kind, address);
+  if (!known.has_value() || std::ranges::find(*known, key) != known->end()) return remark;
+  return Fail(ErrorCode::kNotFound,
+              fmt::format("{} has no setting {}{}", address, key, DidYouMean(key, *known)));
+}
+
 bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,
                       const std::string& key, const std::optional<std::string>& value) {
   const Brokers servers = session.NameServers();
-  const Brokers done = session.Each(ctx, servers, [&](Context& own, const BrokerNode& server) {
-    if (!value.has_value()) {
+  size_t lacking = 0;
+  const auto change = [&](Context& own, const BrokerNode& server) -> Result<void> {
+    if (value.has_value()) {
+      return client::PutKvConfig(own, session.client(), server.address, space, key, *value);
+    }
+    const wire::GetKVConfigRequestHeader header{.kv_namespace = space, .key = key};
+    Result<void> found = client::TellServer(
+        own, session.client(), server.address,
+        wire::MakeRequest(wire::RequestCode::kGetKvConfig, header), "key " + key + " of " + space);
+    if (found.has_value()) {
       return client::DeleteKvConfig(own, session.client(), server.address, space, key);
     }
-    return client::PutKvConfig(own, session.client(), server.address, space, key, *value);
-  });
-  return done == servers;
+    if (found.error().code() != ErrorCode::kNotFound) return found;
+    ++lacking;
+    return {};
+  };
+  if (session.Each(ctx, servers, change) != servers) return false;
+  if (lacking < servers.size()) return true;
+  session.out.Report(
+      Error(ErrorCode::kNotFound, fmt::format("namespace {} has no key {}", space, key)));
+  return false;
 }
 
 bool DeleteTopicEverywhere(Context& ctx, Session& session, const Brokers& masters,

@@ -9,7 +9,15 @@ namespace rmq::mqadmin {
 // "+a=b,-c" as client::CreateTopic takes it. kInvalidArgument.
 Result<client::TextMap> ParseAttributes(std::string_view text);
 
-// Sets a key of the key-value store, or without a value deletes it. False: a NameServer has failed.
+enum class ServerKind : uint8_t { kBroker, kNameServer };
+// Changes one setting, and returns the server's remark. kNotFound, with the nearest key, if the
+// server has no such setting; the server itself answers SUCCESS then (MQADMIN-8).
+Result<std::string> ChangeSetting(Context& ctx, client::ClientInstance& client, ServerKind kind,
+                                  const std::string& address, const std::string& key,
+                                  const std::string& value);
+
+// Sets a key of the key-value store, or without a value deletes it. False: a NameServer has failed,
+// or none had the key to delete; that is reported.
 bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,
                       const std::string& key, const std::optional<std::string>& value);
 // Deletes a topic on `masters` of `cluster`, and then its route. False: a server has failed.

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "apps/mqadmin/session.h"
+#include "apps/mqadmin/times.h"
 #include "apps/program.h"
 #include "base/text.h"
+#include "base/version.h"
 
 namespace rmq::mqadmin {
 namespace {
@@ -76,7 +78,8 @@ std::string Overview(const std::vector<Subject>& subjects) {
   }
   return text +
          "\n'mqadmin help SUBCOMMAND' shows its flags; 'mqadmin completion bash' (or zsh) prints\n"
-         "completion. Exit codes: 0 done, 1 failed in whole or in part, 2 wrong usage.\n";
+         "completion; 'mqadmin --version' prints the version.\n"
+         "Exit codes: 0 done, 1 failed in whole or in part, 2 wrong usage.\n";
 }
 
 std::string HelpOf(const Subcommand& subcommand) {
@@ -133,11 +136,23 @@ Result<client::ClientOptions> ClientOptionsOf(const Shell& shell, const Argument
   return options;
 }
 
+// MQADMIN-9. On stderr, since stdout has Apache's lines.
+void NoteTimes(Session& s, const Subcommand& subcommand) {
+  for (const Option& option : subcommand.options) {
+    if (option.takes != kTime) continue;
+    const std::string text = s.args.Text(option.short_name);
+    const WallTime time{s.args.Number(option.short_name, -1)};
+    if (time.ms < 0 || text == "now") continue;
+    s.out.Note(fmt::format("{} {} is {}", FlagName(option), text, DescribeTime(s.clock(), time)));
+  }
+}
+
 Result<void> RunInSession(Context& ctx, runtime::Runtime& runtime, const Shell& shell,
                           const Subcommand& subcommand, const Arguments& arguments, Output& out) {
   RMQ_TRY(client::ClientOptions options, ClientOptionsOf(shell, arguments));
   Session session(runtime, shell, arguments, out, std::move(options));
   if (!arguments.names_broker_address()) RMQ_TRY(session.NeedNameServer());
+  NoteTimes(session, subcommand);
   Result<void> ran = subcommand.run(ctx, session);
   session.Close(ctx);
   return ran;
@@ -155,6 +170,10 @@ int RunMqadmin(Context& ctx, runtime::Runtime& runtime, const Shell& shell) {
   const std::vector<std::string>& words = shell.arguments;
   if (words.empty()) {
     shell.out(Overview(subjects));
+    return 0;
+  }
+  if (words[0] == "--version") {
+    shell.out(fmt::format("mqadmin {}\n", kVersion));
     return 0;
   }
   if (words[0] == "help" || words[0] == "-h" || words[0] == "--help" || words[0] == "completion") {

@@ -23,7 +23,8 @@ Result<void> UpdateNamesrvConfig(Context& ctx, Session& s) {
   std::vector<std::string> changed;
   for (const auto& [server, remark] :
        s.Each(ctx, s.NameServers(), [&](Context& own, const BrokerNode& asked) {
-         return client::UpdateNameServerConfig(own, s.client(), asked.address, change);
+         return ChangeSetting(own, s.client(), ServerKind::kNameServer, asked.address, key,
+                              change.at(key));
        })) {
     changed.push_back(server.address);
     s.out.Row({{"address", server.address}, {"changed", change}, {"remark", remark}});

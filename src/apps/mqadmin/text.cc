@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <chrono>
 #include <numeric>
 
@@ -13,8 +12,6 @@
 
 namespace rmq::mqadmin {
 namespace {
-
-constexpr int64_t kLastMsOfYear9999 = 253'402'300'799'999;
 
 struct Character {
   uint32_t value = 0;
@@ -60,13 +57,6 @@ size_t EditDistance(std::string_view a, std::string_view b) {
     }
   }
   return row.back();
-}
-
-std::optional<int64_t> Digits(std::string_view text) {
-  int64_t number = 0;
-  const auto [end, fault] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (fault != std::errc() || end != text.data() + text.size() || number < 0) return std::nullopt;
-  return number;
 }
 
 }  // namespace
@@ -158,29 +148,6 @@ std::string SecondText(const runtime::Clock& clock, int64_t ms) {
 
 std::string MillisecondText(const runtime::Clock& clock, int64_t ms) {
   return fmt::format("{},{:03}", SecondText(clock, ms), std::max<int64_t>(ms, 0) % 1000);
-}
-
-std::optional<WallTime> ParseTime(const runtime::Clock& clock, std::string_view text) {
-  if (text == "now") return clock.WallNow();
-  if (text == "-1") return WallTime{-1};  // Apache's number for the end of a queue
-  if (const auto ms = Digits(text)) return WallTime{*ms};
-  constexpr std::array<int64_t, 7> kMost = {9999, 12, 31, 23, 59, 59, 999};
-  constexpr std::array<std::string_view, 7> kEnds = {"-", "-", "# T", ":", ":", ":,.", ""};
-  std::array<int, 7> parts{};
-  size_t count = 0;
-  for (; count < parts.size() && !text.empty(); ++count) {
-    const auto number = Digits(TakePart(text, kEnds[count]));
-    if (!number.has_value() || *number > kMost[count]) return std::nullopt;
-    parts[count] = static_cast<int>(*number);
-  }
-  const auto date = std::chrono::year(parts[0]) / parts[1] / parts[2];
-  if (count < 3 || count == 4 || !date.ok() || parts[0] < 1970) return std::nullopt;
-  const milliseconds local = std::chrono::sys_days(date).time_since_epoch() + hours(parts[3]) +
-                             minutes(parts[4]) + seconds(parts[5]) + milliseconds(parts[6]);
-  // The offset is that of the time sought, which a first guess comes close to.
-  const milliseconds guess = local - clock.LocalOffset(WallTime{local.count()});
-  const milliseconds time = local - clock.LocalOffset(WallTime{guess.count()});
-  return WallTime{std::max<int64_t>(time.count(), 0)};
 }
 
 std::string JavaPretty(std::string_view json) {

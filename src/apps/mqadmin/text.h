@@ -44,12 +44,11 @@ Result<std::string> FromCharset(std::string_view text, const std::string& charse
 // "; did you mean X?" with the closest of `known`, or nothing if none is close.
 std::string DidYouMean(std::string_view wrong, const std::vector<std::string>& known);
 
+// Later times are printed as this one.
+inline constexpr int64_t kLastMsOfYear9999 = 253'402'300'799'999;
 // In local time: "2025-03-01 17:05:09", and with ",123" behind it.
 std::string SecondText(const runtime::Clock& clock, int64_t ms);
 std::string MillisecondText(const runtime::Clock& clock, int64_t ms);
-// "now", milliseconds since 1970, or the local time "2025-03-01#17:05:09:123", which may end after
-// the day, the minute or the second.
-std::optional<WallTime> ParseTime(const runtime::Clock& clock, std::string_view text);
 
 // As Java prints them: "{a=1, b=2}", "1.0E10", "MessageQueue [topic=…]".
 template <typename Pairs>

@@ -164,11 +164,29 @@ Result<void> UpdateOrderConf(Context& ctx, Session& s) {
   return {};
 }
 
+// kNotFound, with the nearest name, if the cluster has no route to the topic and no master has it.
+Result<void> CheckTopicExists(Context& ctx, Session& s, const Brokers& masters,
+                              const std::string& cluster, const std::string& topic) {
+  const Result<Brokers> routed = s.OfTopic(ctx, topic, cluster);
+  if (routed.has_value() || routed.error().code() != ErrorCode::kNotFound) return {};
+  const auto tables = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
+    return client::FetchAllTopicConfigs(own, s.client(), master.address);
+  });
+  for (const auto& [master, table] : tables) {
+    if (table.topic_config_table.contains(topic)) return {};
+  }
+  if (s.out.failed()) return {};  // The broker that has failed may have it.
+  return Fail(routed.error());
+}
+
+// A topic that does not exist is deleted all the same: it may have left queues or offsets behind.
 Result<void> DeleteTopic(Context& ctx, Session& s) {
   const std::string topic = s.args.Text("t");
   const std::string cluster = s.args.Text("c");
   RMQ_TRY(const Brokers masters, s.OfCluster(ctx, cluster, Roles::kMasters));
+  const Result<void> existed = CheckTopicExists(ctx, s, masters, cluster, topic);
   if (!DeleteTopicEverywhere(ctx, s, masters, cluster, topic) || s.out.failed()) return {};
+  RMQ_TRY(existed);
   s.out.Print("delete topic [{}] from cluster [{}] success.\n", topic, cluster);
   s.out.Print("delete topic [{}] from NameServer success.\n", topic);
   s.out.Row({{"cluster", cluster}, {"topic", topic}});

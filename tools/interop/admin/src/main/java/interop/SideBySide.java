@@ -82,10 +82,11 @@ public final class SideBySide {
     same("getNamesrvConfig");
     same("updateNamesrvConfig -k orderMessageEnable -v false");
     same("updateKvConfig -s space -k key -v value");
-    same("deleteKvConfig -s space -k key");
+    sameDeletion("deleteKvConfig -s space -k key", "updateKvConfig -s space -k key -v value");
     same("addWritePerm -b " + name);
     same("updateOrderConf -m get -t " + spare);
-    same("updateOrderConf -m delete -t " + spare);
+    sameDeletion(
+        "updateOrderConf -m delete -t " + spare, "updateOrderConf -m put -v other:1 -t " + spare);
     same("updateTopicPerm -p 6" + topic + cluster);
     same("topicList");
     same("topicList -c");
@@ -124,10 +125,10 @@ public final class SideBySide {
     same("sendMessage -p hello -i 2 -b " + name + topic, IDS);
     same("sendMsgStatus -c 2 -b " + name, IDS);
     same("checkMsgSendRT -a 3" + topic, " \\d+$");
-    same("deleteSubGroup -r true" + group + cluster);
-    same("deleteSubGroup -g " + spare + broker);
-    same("deleteTopic -t " + spare + cluster);
-    same("deleteTopic" + topic + cluster);
+    sameDeletion("deleteSubGroup -r true" + group + cluster, "updateSubGroup" + group + cluster);
+    sameDeletion("deleteSubGroup -g " + spare + broker, "updateSubGroup -g " + spare + broker);
+    sameDeletion("deleteTopic -t " + spare + cluster, "updateTopic -t " + spare + cluster);
+    sameDeletion("deleteTopic" + topic + cluster, "updateTopic" + topic + cluster);
   }
 
   private void same(String line) {
@@ -136,10 +137,21 @@ public final class SideBySide {
 
   /** `masked` is a regular expression for what else may differ. */
   private void same(String line, String masked) {
+    compare(line, masked, List.of());
+  }
+
+  /** Ours refuses to delete what does not exist, so `creation` restores what Apache's has deleted. */
+  private void sameDeletion(String line, String creation) {
+    compare(line, "$^", List.of(creation));
+  }
+
+  /** Runs Apache's with `line`, ours with each of `between`, and ours with `line`. */
+  private void compare(String line, String masked, List<String> between) {
     report.run(
         line.split(" ")[0],
         () -> {
           List<String> expected = comparable(apaches.run(line.split(" ")).lines(), masked);
+          for (String other : between) ours(other);
           List<String> found = comparable(ours(line), masked);
           Check.that(!expected.isEmpty(), "Apache's prints nothing for %s", line);
           List<String> missing = new ArrayList<>(expected);
