@@ -18,6 +18,7 @@
 #include <utility>
 
 #include "base/text.h"
+#include "base/version.h"
 #include "crashpoints/sweep.h"
 #include "crashpoints/workloads.h"
 #include "explore/explorer.h"
@@ -51,6 +52,7 @@ constexpr std::string_view kUsage =
     "       rmq-sim recording FILE|--seed N [--out FILE] [--odds RUNS]\n"
     "       rmq-sim fork FILE|--seed N --at SECONDS --on BROKER [--for SECONDS] [--out FILE]\n"
     "                    --fault crash|power-cut|partition|pause|slow-disk|clock-skew|lose-disk\n"
+    "       rmq-sim --version\n"
     "       rmq-sim bisect --seed N --with PROGRAM\n"
     "       rmq-sim load --load w1|w2|w3 [--seed N] [--seconds N]\n"
     "       rmq-sim crashpoints [--workload NAME] [--personality strict|ext4|xfs|lying|honest]\n"
@@ -458,6 +460,10 @@ int Main(int argc, char** argv) {
   const auto asks_for_help = [](std::string_view word) { return word == "--help" || word == "-h"; };
   if (command == "help" || std::any_of(argv + 1, argv + argc, asks_for_help)) {
     fmt::print("{}", kUsage);
+    return 0;
+  }
+  if (command == "--version") {
+    fmt::print("rmq-sim {}\n", kVersion);
     return 0;
   }
   auto arguments = Arguments::Parse(argc, argv);

@@ -54,7 +54,8 @@ void AddTexts(const ConfigKey& key, HotKey& hot) {
     hot.legal = {"", "00", "04;16;23"};
     hot.illegal = {"24", "x", "4:30", "-1"};
   } else if (key.name == "dLegerPeers" || key.name == "preferredLeaderId") {
-    hot.legal = {"", "n0"};  // They count with DLedger alone: dledger_members_test.cc.
+    hot.legal = {""};  // They need DLedger: dledger_members_test.cc.
+    hot.illegal = {"n0"};
   } else if (key.name == "regionId") {
     hot.legal = {"", "r", "a region = with anything\\"};
   } else {

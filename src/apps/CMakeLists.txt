@@ -1,5 +1,6 @@
 # What the programs share.
-rmq_library(NAME apps SRCS flags.cc program.cc DEPS rmq::real)
+rmq_library(NAME apps SRCS daemon.cc flags.cc java_options.cc process_stats.cc program.cc
+            DEPS rmq::config rmq::real)
 rmq_test(NAME apps_test SRCS flags_test.cc program_test.cc DEPS rmq::apps)
 rmq_test(NAME standalone_test SRCS standalone_test.cc standalone.cc demo.cc
          DEPS rmq::namesrv rmq::broker rmq::filtersrv rmq::console rmq::http_for_test rmq::sim)
@@ -12,5 +13,7 @@ add_dependencies(apps_test mqbroker)  # It is run.
 rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc
             DEPS rmq::apps rmq::namesrv rmq::broker rmq::filtersrv rmq::console)
 rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
-rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc process_stats.cc DEPS rmq::apps rmq::client)
+rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc DEPS rmq::apps rmq::client)
+rmq_test(NAME daemons_test SRCS daemons_test.cc DEPS rmq::real rmq::remoting rmq::http_for_test)
+add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqstandalone)  # They are run.
 rmq_test(NAME network_threads_test SRCS network_threads_test.cc DEPS rmq::remoting rmq::real)

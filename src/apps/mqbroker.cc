@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "apps/program.h"
+#include "apps/daemon.h"
 #include "broker/broker.h"
 
 namespace {
@@ -38,18 +38,20 @@ rmq::broker::BrokerOptions OptionsFrom(const FlagValues& flags) {
   }
   // Scripts wait for this line.
   options.started = [](const std::string& name, const std::string& address) {
-    rmq::apps::Print(
-        fmt::format("The broker[{}, {}] boot success. serializeType=JSON\n", name, address));
+    rmq::apps::PrintStartLine(
+        fmt::format("The broker[{}, {}] boot success. serializeType=JSON", name, address));
   };
   return options;
 }
 
-rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
+rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
+                      rmq::config::Launch launch) {
   if (flags.Has("enable-proxy")) {
     return rmq::Fail(rmq::ErrorCode::kInvalidArgument,
                      "--enable-proxy: there is no gRPC proxy yet; other clients need none");
   }
   rmq::broker::BrokerOptions options = OptionsFrom(flags);
+  options.launch = std::move(launch);
   const bool important = flags.Has("printImportantConfig");
   if (important || flags.Has("printConfigItem")) {
     RMQ_TRY(const std::string text,
@@ -63,5 +65,5 @@ rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVa
 }  // namespace
 
 int main(int argc, char** argv) {
-  return rmq::apps::RunProgram("mqbroker", kFlags, argc, argv, Run);
+  return rmq::apps::RunDaemon("mqbroker", kFlags, argc, argv, Run, {.runs_broker = true});
 }

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "apps/child_process.h"
-#include "apps/program.h"
+#include "apps/daemon.h"
 #include "console/console.h"
 #include "console/users.h"
 
@@ -75,7 +75,8 @@ Result<void> AddUser(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVal
   return {};
 }
 
-Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
+Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
+                 const rmq::config::Launch&) {
   if (flags.Has("add-user")) return AddUser(ctx, runtime, flags);
   // A script's variable that is not set must not open the Console to all.
   for (const std::string_view name :
@@ -119,7 +120,7 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   options.started = [](const rmq::Endpoint& at, const std::string& token) {
     if (!token.empty())
       rmq::apps::Print(fmt::format("Token for the login, shown only now: {}\n", token));
-    rmq::apps::Print(fmt::format("The Console boot success, http://{}/\n", at.ToString()));
+    rmq::apps::PrintStartLine(fmt::format("The Console boot success, http://{}/", at.ToString()));
   };
   return rmq::console::RunConsole(ctx, runtime, std::move(options));
 }
@@ -127,5 +128,5 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
 }  // namespace
 
 int main(int argc, char** argv) {
-  return rmq::apps::RunProgram("mqconsole", kFlags, argc, argv, Run);
+  return rmq::apps::RunDaemon("mqconsole", kFlags, argc, argv, Run, {.reads_config_file = false});
 }

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "apps/program.h"
+#include "apps/daemon.h"
 #include "broker/broker_config.h"
 #include "filtersrv/filter_server.h"
 
@@ -36,10 +36,12 @@ std::vector<std::string> KeysOfBrokers() {
   return names;
 }
 
-rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
+rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
+                      rmq::config::Launch launch) {
   rmq::filtersrv::FilterServerOptions options;
   options.config_file = flags.Get("configFile");
   options.keys_of_brokers = KeysOfBrokers();
+  options.launch = std::move(launch);
   if (flags.Has("connectWhichBroker")) {
     options.overrides.emplace_back("connectWhichBroker", flags.Get("connectWhichBroker"));
   }
@@ -51,7 +53,7 @@ rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const F
   }
   // Scripts wait for this line.
   options.started = [](const std::string& address) {
-    rmq::apps::Print(fmt::format("The Filter Server boot success, {}\n", address));
+    rmq::apps::PrintStartLine(fmt::format("The Filter Server boot success, {}", address));
   };
   return rmq::filtersrv::RunFilterServer(ctx, runtime, std::move(options));
 }
@@ -59,5 +61,5 @@ rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const F
 }  // namespace
 
 int main(int argc, char** argv) {
-  return rmq::apps::RunProgram("mqfiltersrv", kFlags, argc, argv, Run);
+  return rmq::apps::RunDaemon("mqfiltersrv", kFlags, argc, argv, Run);
 }

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "apps/program.h"
+#include "apps/daemon.h"
 #include "namesrv/name_server.h"
 
 namespace {
@@ -32,14 +32,16 @@ NameServerOptions OptionsFrom(const FlagValues& flags) {
   options.working_directory = rmq::apps::WorkingDirectory();
   // Scripts wait for this line.
   options.started = [](Endpoint at) {
-    rmq::apps::Print(fmt::format("The Name Server boot success. serializeType=JSON, address {}\n",
-                                 at.ToString()));
+    rmq::apps::PrintStartLine(
+        fmt::format("The Name Server boot success. serializeType=JSON, address {}", at.ToString()));
   };
   return options;
 }
 
-rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
+rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
+                      rmq::config::Launch launch) {
   NameServerOptions options = OptionsFrom(flags);
+  options.launch = std::move(launch);
   if (flags.Has("printConfigItem")) {
     RMQ_TRY(const std::string text, rmq::namesrv::DescribeNameServerConfig(ctx, runtime, options));
     rmq::apps::Print(text);
@@ -51,5 +53,5 @@ rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVa
 }  // namespace
 
 int main(int argc, char** argv) {
-  return rmq::apps::RunProgram("mqnamesrv", kFlags, argc, argv, Run);
+  return rmq::apps::RunDaemon("mqnamesrv", kFlags, argc, argv, Run);
 }

@@ -6,8 +6,8 @@
 #include <cstdio>
 #include <filesystem>
 
+#include "apps/daemon.h"
 #include "apps/demo.h"
-#include "apps/program.h"
 #include "apps/standalone.h"
 #include "console/console.h"
 
@@ -15,23 +15,37 @@ namespace {
 
 using rmq::Context;
 using rmq::ErrorCode;
+using rmq::IpAddress;
 using rmq::Result;
 using rmq::apps::DemoResult;
 using rmq::apps::Flag;
 using rmq::apps::FlagValues;
 using rmq::apps::NumberFlag;
+using rmq::apps::ReachableAddress;
 using rmq::apps::Standalone;
 using rmq::apps::StandaloneOptions;
 
 constexpr Flag kFlags[] = {
     {.long_name = "data", .takes_value = true, .help = "Directory of all files (default: ./data)"},
+    {.long_name = "store",
+     .takes_value = true,
+     .help = "Directory of the broker's store (default: store, in the directory of --data)"},
+    {.long_name = "bind-address",
+     .takes_value = true,
+     .help = "The IP address that NameServer and broker listen on (default: all)"},
     {.long_name = "namesrv-port", .takes_value = true, .help = "Default: 9876"},
     {.long_name = "broker-port",
      .takes_value = true,
      .help = "Default: 10911; the port two below is taken as well"},
     {.long_name = "console-port",
      .takes_value = true,
-     .help = "Default: 8082, on loopback; if it is taken, a free one"},
+     .help = "Default: 8082; if it is taken, a free one"},
+    {.long_name = "console-address",
+     .takes_value = true,
+     .help = "The IP address of the Console (default: 127.0.0.1). Any other needs a login"},
+    {.long_name = "console-users",
+     .takes_value = true,
+     .help = "File of the Console's users; without one, a login is by token"},
     {.long_name = "port-offset", .takes_value = true, .help = "Added to all three ports"},
     {.long_name = "no-console", .help = "Run no Console"},
     {.long_name = "console-pages",
@@ -39,7 +53,7 @@ constexpr Flag kFlags[] = {
      .help = "Serve the pages of this directory"},
     {.long_name = "broker-ip",
      .takes_value = true,
-     .help = "The address clients are told (default: 127.0.0.1)"},
+     .help = "The address clients are told (default: that of --bind-address, else 127.0.0.1)"},
     {.long_name = "filter-server", .help = "Run a Filter Server, too"},
     {.long_name = "demo",
      .takes_value = true,
@@ -53,11 +67,53 @@ Result<uint16_t> PortFrom(const FlagValues& flags, std::string_view name, int64_
   RMQ_TRY(const int64_t port, NumberFlag(flags, name, fallback, 1, kLastPort));
   if (port + offset >= 1 && port + offset <= kLastPort) return static_cast<uint16_t>(port + offset);
   return rmq::Fail(ErrorCode::kInvalidArgument,
-                   fmt::format("--{} and --port-offset make {}", name, port + offset));
+                   fmt::format("--{} and --port-offset make {}: a port is from 1 to {}", name,
+                               port + offset, kLastPort));
 }
 
-Result<StandaloneOptions> OptionsFrom(const FlagValues& flags) {
+Result<IpAddress> AddressFrom(const FlagValues& flags, std::string_view name) {
+  auto address = IpAddress::Parse(flags.Get(name));
+  if (address.has_value()) return address;
+  return rmq::Fail(rmq::WithContext(address.error(), fmt::format("--{}", name)));
+}
+
+std::string AbsolutePath(std::string_view path) {
+  return std::filesystem::absolute(path).lexically_normal().string();
+}
+
+Result<void> ReadPaths(const FlagValues& flags, StandaloneOptions& options) {
+  // A script's variable that is not set must neither move the store nor change the login.
+  for (const std::string_view name : {"data", "store", "console-users"}) {
+    if (flags.Has(name) && flags.Get(name).empty()) {
+      return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} is empty", name));
+    }
+  }
+  // CONFIG-13.
+  for (const rmq::config::Variable& variable : options.launch.variables) {
+    if (variable.key != "storePathRootDir" || flags.Has("data")) continue;
+    return rmq::Fail(
+        ErrorCode::kInvalidArgument,
+        fmt::format("{}: mqstandalone keeps no files in the home directory; name their "
+                    "directory with --data",
+                    variable.name));
+  }
+  options.data = AbsolutePath(flags.Has("data") ? flags.Get("data") : "data");
+  if (flags.Has("store")) options.store = AbsolutePath(flags.Get("store"));
+  options.console_users = flags.Get("console-users");
+  return {};
+}
+
+Result<StandaloneOptions> OptionsFrom(const FlagValues& flags, rmq::config::Launch launch) {
   StandaloneOptions options;
+  options.launch = std::move(launch);
+  RMQ_TRY(ReadPaths(flags, options));
+  if (flags.Has("bind-address")) {
+    RMQ_TRY(options.bind_address, AddressFrom(flags, "bind-address"));
+    options.broker_ip = ReachableAddress(*options.bind_address).ToString();
+  }
+  if (flags.Has("console-address")) {
+    RMQ_TRY(options.console_address, AddressFrom(flags, "console-address"));
+  }
   RMQ_TRY(options.name_server_port, PortFrom(flags, "namesrv-port", 9876));
   RMQ_TRY(options.broker_port, PortFrom(flags, "broker-port", 10911));
   const Result<uint16_t> console = PortFrom(flags, "console-port", rmq::console::kDefaultPort);
@@ -66,8 +122,6 @@ Result<StandaloneOptions> OptionsFrom(const FlagValues& flags) {
   options.console_pages = flags.Get("console-pages");
   if (flags.Has("broker-ip")) options.broker_ip = flags.Get("broker-ip");
   options.filter_server = flags.Has("filter-server");
-  const std::filesystem::path data = flags.Has("data") ? flags.Get("data") : "data";
-  options.data = std::filesystem::absolute(data).lexically_normal().string();
   return options;
 }
 
@@ -88,39 +142,61 @@ void Print(const DemoResult& demo) {
       Milliseconds(demo.consuming), PerSecond(demo.consumed, demo.consuming), demo.duplicates));
 }
 
-void PrintAddresses(const Standalone& cluster, const std::string& data, bool shown) {
+std::string WhereItListens(const IpAddress& ip) {
+  return ip.bytes == IpAddress::Any().bytes ? "all addresses of this machine" : ip.ToString();
+}
+
+void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options, bool shown) {
   if (const auto& console = cluster.console()) {
-    rmq::apps::Print(fmt::format("Console    http://{}/{}\n", console->ToString(),
+    const rmq::Endpoint link{ReachableAddress(console->ip), console->port};
+    rmq::apps::Print(fmt::format("Console    http://{}/{}\n", link.ToString(),
                                  shown ? "#/topics/demo/messages" : ""));
   }
-  rmq::apps::Print(fmt::format(
-      "NameServer {}\nBroker     {}\nFiles      {}\n\n"
-      "Clients need the NameServer's address alone. Java:\n"
-      "  producer.setNamesrvAddr(\"{}\");\n"
-      "or NAMESRV_ADDR={} in the environment.\n\nCtrl-C stops it.\n",
-      cluster.name_server(), cluster.broker(), data, cluster.name_server(), cluster.name_server()));
+  rmq::apps::Print(fmt::format("NameServer {}\nBroker     {}\nFiles      {}\n\n",
+                               cluster.name_server(), cluster.broker(), options.data));
+  const IpAddress bound = options.bind_address.value_or(IpAddress::Any());
+  if (!rmq::IsLoopback(bound)) {
+    rmq::apps::Print(
+        fmt::format("NameServer and broker listen on {}, and ask for no login.\n"
+                    "--bind-address 127.0.0.1 keeps other machines out.\n\n",
+                    WhereItListens(bound)));
+  }
+  if (cluster.console().has_value() && !rmq::IsLoopback(options.console_address)) {
+    rmq::apps::Print(fmt::format("The Console listens on {}, and asks for a login.\n\n",
+                                 WhereItListens(options.console_address)));
+  }
+  rmq::apps::Print(
+      fmt::format("Clients need the NameServer's address alone. Java:\n"
+                  "  producer.setNamesrvAddr(\"{0}\");\n"
+                  "or NAMESRV_ADDR={0} in the environment.\n\nCtrl-C stops it.\n",
+                  cluster.name_server()));
 }
 
 // Until it is told to stop.
 Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
-                   Standalone& cluster, const std::string& data) {
+                   Standalone& cluster, const StandaloneOptions& options) {
   RMQ_TRY(const int64_t demo, NumberFlag(flags, "demo", 1000, 0, 10'000'000));
   const rmq::Tick begin = ctx.Now();
   RMQ_TRY(cluster.Start(ctx));
-  rmq::apps::Print(fmt::format("Ready after {:.0f} ms.\n", Milliseconds(ctx.Now() - begin)));
+  rmq::apps::PrintStartLine(fmt::format("Ready after {:.0f} ms.", Milliseconds(ctx.Now() - begin)));
+  if (!cluster.console_token().empty()) {
+    rmq::apps::Print(fmt::format("Token for the Console's login, shown only now: {}\n",
+                                 cluster.console_token()));
+  }
   if (demo > 0) {
     RMQ_TRY(const DemoResult shown, rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), demo));
     Print(shown);
   }
-  PrintAddresses(cluster, data, demo > 0);
+  PrintAddresses(cluster, options, demo > 0);
   return cluster.Wait(ctx);
 }
 
-Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
-  RMQ_TRY(const StandaloneOptions options, OptionsFrom(flags));
+Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
+                 rmq::config::Launch launch) {
+  RMQ_TRY(const StandaloneOptions options, OptionsFrom(flags, std::move(launch)));
   Standalone cluster(runtime, options);
   Context serving = ctx.WithCancellation(runtime.stop());
-  Result<void> served = Serve(serving, runtime, flags, cluster, options.data);
+  Result<void> served = Serve(serving, runtime, flags, cluster, options);
   const Result<void> stopped = cluster.Stop(ctx);
   if (!served.has_value() && served.error().code() == ErrorCode::kCancelled) served = {};
   if (served.has_value()) {
@@ -138,6 +214,6 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
 }  // namespace
 
 int main(int argc, char** argv) {
-  return rmq::apps::RunProgram("mqstandalone", kFlags, argc, argv, Run,
-                               rmq::runtime::LogLevel::kWarn);
+  return rmq::apps::RunDaemon("mqstandalone", kFlags, argc, argv, Run,
+                              {.log_level = rmq::runtime::LogLevel::kWarn, .runs_broker = true});
 }

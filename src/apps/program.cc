@@ -11,6 +11,7 @@
 #include <cstdlib>
 #include <filesystem>
 
+#include "base/version.h"
 #include "real/real_runtime.h"
 #include "real/system_log.h"
 
@@ -25,15 +26,19 @@ void PrintTo(std::FILE* stream, std::string_view text) {
   (void)std::fflush(stream);
 }
 
-// A reader who has stopped must not keep a program from ending: its supervisor waits for that.
-int Report(std::string_view name, const Error& error) {
-  if (real::TakesMore(STDERR_FILENO, kReaderPatience)) {
-    PrintTo(stderr, fmt::format("{}: {}\n", name, error.ToString()));
-  }
+}  // namespace
+
+int ExitCodeOf(const Error& error) {
   return error.code() == ErrorCode::kInvalidArgument ? kWrongUsage : kFailed;
 }
 
-}  // namespace
+// A reader who has stopped must not keep a program from ending: its supervisor waits for that.
+int ReportFailure(std::string_view name, const Error& error) {
+  if (real::TakesMore(STDERR_FILENO, kReaderPatience)) {
+    PrintTo(stderr, fmt::format("{}: {}\n", name, error.ToString()));
+  }
+  return ExitCodeOf(error);
+}
 
 void OpenStandardStreams() {
   for (const int stream : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO}) {
@@ -46,30 +51,40 @@ void OpenStandardStreams() {
   }
 }
 
-int RunProgram(std::string_view name, std::span<const Flag> flags, int argc, char** argv,
-               ProgramBody body, runtime::LogLevel log_level) {
+std::expected<FlagValues, int> ReadCommandLine(std::string_view name, std::span<const Flag> flags,
+                                               int argc, char** argv) {
   OpenStandardStreams();
   std::vector<Flag> all(flags.begin(), flags.end());
   all.push_back({.short_name = "h", .long_name = "help", .help = "Print help"});
-  const auto values = ParseFlags(all, Arguments(argc, argv));
+  all.push_back({.long_name = "version", .help = "Print the version"});
+  auto values = ParseFlags(all, Arguments(argc, argv));
   if (!values.has_value()) {
     PrintTo(stderr, fmt::format("{}\n{}", values.error().message(), DescribeFlags(name, all)));
-    return kWrongUsage;
+    return std::unexpected(kWrongUsage);
   }
-  if (values->Has("help")) {
-    Print(DescribeFlags(name, all));
-    return 0;
+  if (!values->Has("help") && !values->Has("version")) return *std::move(values);
+  Print(values->Has("help") ? DescribeFlags(name, all) : fmt::format("{} {}\n", name, kVersion));
+  return std::unexpected(0);
+}
+
+// Apache's servers take no notice of them, and scripts have them ("autoCreateTopicEnable=true").
+void WarnOfArguments(std::string_view name, const FlagValues& flags, runtime::Log& log) {
+  for (const std::string& argument : flags.arguments()) {
+    RMQ_LOG(log, kWarn, name, "'{}' has no effect, see --help", argument);
   }
-  // Apache's servers take no notice of them, and scripts have them ("autoCreateTopicEnable=true").
-  for (const std::string& argument : values->arguments()) {
-    PrintTo(stderr, fmt::format("{}: '{}' has no effect, see --help\n", name, argument));
-  }
+}
+
+int RunProgram(std::string_view name, std::span<const Flag> flags, int argc, char** argv,
+               ProgramBody body, runtime::LogLevel log_level) {
+  const auto values = ReadCommandLine(name, flags, argc, argv);
+  if (!values.has_value()) return values.error();
   auto runtime = real::RealRuntime::Create({.log_level = log_level});
-  if (!runtime.has_value()) return Report(name, runtime.error());
+  if (!runtime.has_value()) return ReportFailure(name, runtime.error());
+  WarnOfArguments(name, *values, (*runtime)->log());
   int code = 0;
   (*runtime)->Run([&](Context& ctx, runtime::Runtime& world) {
     const Result<void> ran = body(ctx, world, *values);
-    if (!ran.has_value()) code = Report(name, ran.error());
+    if (!ran.has_value()) code = ReportFailure(name, ran.error());
   });
   return code;
 }

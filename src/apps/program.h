@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <expected>
 #include <span>
 #include <string>
 #include <string_view>
@@ -19,10 +20,22 @@ inline constexpr int kWrongUsage = 2;
 
 using ProgramBody = UniqueFunction<Result<void>(Context&, runtime::Runtime&, const FlagValues&)>;
 
-// Parses the flags (-h is added) and runs `body` as a fiber of a real Runtime. An error is printed
-// on stderr behind the program's name, and so are log lines of `log_level` and above.
+// Parses the flags (-h and --version are added) and runs `body` as a fiber of a real Runtime. An
+// error is printed on stderr behind the program's name, and so are log lines of `log_level` and
+// above.
 int RunProgram(std::string_view name, std::span<const Flag> flags, int argc, char** argv,
                ProgramBody body, runtime::LogLevel log_level = runtime::LogLevel::kInfo);
+
+// The steps of RunProgram, for RunDaemon.
+//
+// Adds -h and --version to `flags`. Fails with the exit code if the program is done: it has printed
+// its help, its version, or what is wrong.
+std::expected<FlagValues, int> ReadCommandLine(std::string_view name, std::span<const Flag> flags,
+                                               int argc, char** argv);
+void WarnOfArguments(std::string_view name, const FlagValues& flags, runtime::Log& log);
+int ExitCodeOf(const Error& error);
+// Prints the error on stderr and returns its exit code.
+int ReportFailure(std::string_view name, const Error& error);
 
 // The value of a flag as a number of [min, max]; `fallback` if it was not given. kInvalidArgument
 // names the flag.

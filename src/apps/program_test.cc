@@ -55,7 +55,7 @@ TEST(ProgramDeathTest, SaysThatAnArgumentHasNoEffect) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   const auto end = [](Context&, runtime::Runtime&, const FlagValues&) { return Result<void>(); };
   EXPECT_EXIT(std::exit(RunWith({"broker.conf"}, end)), testing::ExitedWithCode(0),
-              "mqx: 'broker.conf' has no effect");
+              "mqx 'broker.conf' has no effect");
 }
 
 TEST(ProgramDeathTest, LogsIntoNoSocketIfItHasNoStderr) {

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "broker/broker.h"
+#include "broker/store_keys.h"
 #include "client/client_instance.h"
 #include "console/console.h"
 #include "filtersrv/filter_server.h"
@@ -22,6 +23,10 @@ constexpr seconds kRegistrationTimeout{30};
 
 }  // namespace
 
+IpAddress ReachableAddress(const IpAddress& bound) {
+  return bound.bytes == IpAddress::Any().bytes ? IpAddress::Loopback() : bound;
+}
+
 Standalone::Standalone(runtime::Runtime& world, StandaloneOptions options)
     : world_(world),
       options_(std::move(options)),
@@ -35,11 +40,12 @@ Standalone::~Standalone() {
 }
 
 std::string Standalone::name_server() const {
-  return fmt::format("127.0.0.1:{}", options_.name_server_port);
+  const IpAddress ip = ReachableAddress(options_.bind_address.value_or(IpAddress::Any()));
+  return Endpoint{ip, options_.name_server_port}.ToString();
 }
 
 std::string Standalone::broker() const {
-  return fmt::format("{}:{}", options_.broker_ip, options_.broker_port);
+  return JoinHostAndPort(options_.broker_ip, options_.broker_port);
 }
 
 template <typename Run, typename Options>
@@ -57,10 +63,16 @@ void Standalone::StartPart(Part& part, std::string_view name, Run run, Options o
                           });
 }
 
+void Standalone::AddBindAddress(std::vector<std::pair<std::string, std::string>>& overrides) const {
+  if (!options_.bind_address.has_value()) return;
+  overrides.emplace_back("bindAddress", options_.bind_address->ToString());
+}
+
 void Standalone::StartNameServer() {
   namesrv::NameServerOptions options;
   options.home = options_.data;
   options.overrides = {{"listenPort", fmt::to_string(options_.name_server_port)}};
+  AddBindAddress(options.overrides);
   StartPart(name_server_, "name server", namesrv::RunNameServer, std::move(options));
 }
 
@@ -71,15 +83,24 @@ Result<void> Standalone::StartBroker(Context& ctx) {
     RMQ_TRY(runtime::WriteFully(ctx, *made, 0, AsBytes(kFirstBrokerConf)));
     RMQ_TRY(made->SyncData(ctx));
   }
+  std::string store = options_.data + "/store";
+  if (!options_.store.empty() && !broker::HoldsStore(ctx, world_.files(), store)) {
+    store = options_.store;
+  } else if (!options_.store.empty() && options_.store != store) {
+    RMQ_LOG(world_.log(), kWarn, "broker", "opening the store in {} instead of one in {}", store,
+            options_.store);
+  }
   broker::BrokerOptions options;
+  options.launch = options_.launch;
   options.config_file = fmt::format("{}/{}", options_.data, kBrokerConf);
   options.home = options_.data;
   options.overrides = {{"brokerName", "broker-a"},
                        {"brokerIP1", options_.broker_ip},
                        {"listenPort", fmt::to_string(options_.broker_port)},
                        {"namesrvAddr", name_server()},
-                       {"storePathRootDir", options_.data + "/store"}};
+                       {"storePathRootDir", store}};
   for (const auto& key : options_.broker_keys) options.overrides.push_back(key);
+  AddBindAddress(options.overrides);
   StartPart(broker_, "broker", broker::RunBroker, std::move(options));
   return Await(ctx, broker_);
 }
@@ -88,20 +109,28 @@ void Standalone::StartFilterServer() {
   filtersrv::FilterServerOptions options;
   options.overrides = {{"listenPort", fmt::to_string(options_.broker_port)},
                        {"filterServerIP", options_.broker_ip}};
+  AddBindAddress(options.overrides);
   StartPart(filter_server_, "filter server", filtersrv::RunFilterServer, std::move(options));
 }
 
 Result<void> Standalone::StartConsole(Context& ctx, uint16_t port) {
   console_.ended.reset();
-  StartPart(console_, "console", console::RunConsole,
-            console::ConsoleOptions{
-                .name_servers = name_server(),
-                .listen = {IpAddress::Loopback(), port},
-                .directory = options_.data + "/console",
-                .pages = options_.console_pages,
-                .started = [this](const Endpoint& at, const std::string&) { console_at_ = at; }});
+  StartPart(
+      console_, "console", console::RunConsole,
+      console::ConsoleOptions{.name_servers = name_server(),
+                              .listen = {options_.console_address, port},
+                              .directory = options_.data + "/console",
+                              .users_file = options_.console_users,
+                              .pages = options_.console_pages,
+                              .started = [this](const Endpoint& at, const std::string& token) {
+                                console_at_ = at;
+                                console_token_ = token;
+                              }});
   Result<void> serves = Await(ctx, console_);
   if (serves.has_value() || !console_.ended.has_value()) return serves;
+  if (serves.error().code() == ErrorCode::kInvalidArgument && !options_.console_users.empty()) {
+    return serves;
+  }
   // The cluster is of use without it.
   RMQ_LOG(world_.log(), kWarn, "console", "{}", serves.error().ToString());
   console_.ended = Result<void>();

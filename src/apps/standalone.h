@@ -12,23 +12,34 @@
 #include "apps/part_runtime.h"
 #include "base/endpoint.h"
 #include "base/result.h"
+#include "config/launch.h"
 #include "runtime/channel.h"
 #include "runtime/gate.h"
 
 namespace rmq::apps {
 
 struct StandaloneOptions {
-  std::string data;  // an absolute path; holds broker.conf, store/, namesrv/ and console/
+  std::string data;  // an absolute path; holds broker.conf, namesrv/ and console/
+  // The broker's storePathRootDir. data/store is used if this is empty, or if it holds a store.
+  std::string store;
+  // Of NameServer, broker and Filter Server. None: all addresses, or what broker.conf says.
+  std::optional<IpAddress> bind_address;
   uint16_t name_server_port = 9876;
   uint16_t broker_port = 10911;  // the broker also takes the one two below
   std::string broker_ip = "127.0.0.1";
   // Keys of broker.conf and their values.
   std::vector<std::pair<std::string, std::string>> broker_keys;
   bool filter_server = false;  // one beside the broker, at any free port
-  // On loopback; if it is taken, any free one. None: there is no Console.
+  // If it is taken, any free one. None: there is no Console.
   std::optional<uint16_t> console_port;
+  IpAddress console_address = IpAddress::Loopback();  // Any other needs a login.
+  std::string console_users;                          // a file; empty: a login is by token
   std::string console_pages;
+  config::Launch launch;  // for the broker, whose file also has the settings of the log
 };
+
+// The address at which this machine reaches a server that listens on `bound`.
+IpAddress ReachableAddress(const IpAddress& bound);
 
 class Standalone {
  public:
@@ -51,6 +62,8 @@ class Standalone {
   std::string broker() const;
   // Empty unless it serves.
   const std::optional<Endpoint>& console() const { return console_at_; }
+  // Empty unless this start has made it.
+  const std::string& console_token() const { return console_token_; }
 
  private:
   struct Part {
@@ -63,6 +76,7 @@ class Standalone {
 
   template <typename Run, typename Options>
   void StartPart(Part& part, std::string_view name, Run run, Options options);
+  void AddBindAddress(std::vector<std::pair<std::string, std::string>>& overrides) const;
   void StartNameServer();
   Result<void> StartBroker(Context& ctx);
   void StartFilterServer();
@@ -78,6 +92,7 @@ class Standalone {
   Part filter_server_;
   Part console_;
   std::optional<Endpoint> console_at_;
+  std::string console_token_;
   runtime::Condition changed_;
   runtime::Gate gate_;
 };

@@ -68,6 +68,23 @@ SIM_TEST(Standalone, ASettingThatIsChangedSurvivesARestart) {
   }
 }
 
+// CONSOLE-19: the image's volume, as releases before 0.2.0 wrote it.
+SIM_TEST(Standalone, OpensTheStoreInItsDataDirectoryWhateverStoreIsNamed) {
+  StandaloneOptions options = Options(sim);
+  for (const std::string_view store : {"", "/data"}) {
+    options.store = store;
+    Standalone cluster(sim.runtime(), options);
+    EXPECT_TRUE(cluster.Start(ctx).has_value());
+    const auto admin =
+        client::ClientInstance::Create(sim.runtime(), {.name_servers = cluster.name_server()})
+            .value();
+    EXPECT_EQ(client::FetchBrokerConfig(ctx, *admin, cluster.broker()).value()["storePathRootDir"],
+              "/data/store");
+    admin->Close(ctx);
+    EXPECT_TRUE(cluster.Stop(ctx).has_value());
+  }
+}
+
 // 32 messages at a time take 0.3 s.
 SIM_TEST(Standalone, ADemonstrationMayTakeMinutes) {
   Standalone cluster(sim.runtime(), Options(sim));

@@ -7,6 +7,7 @@ rmq_library(NAME broker
     broker.cc
     broker_config.cc
     broker_config_ignored.cc
+    broker_config_unsupported.cc
     broker_parts.cc
     broker_service.cc
     broker_stats.cc
@@ -45,6 +46,7 @@ rmq_library(NAME broker
     sent_sizes.cc
     shift.cc
     store_admin.cc
+    store_keys.cc
     subscription_groups.cc
     surveyor.cc
     table_copier.cc
@@ -84,6 +86,8 @@ rmq_test(NAME broker_test
     takeover_test.cc
     timed_delivery_test.cc
     transactions_test.cc
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+rmq_test(NAME broker_config_test SRCS broker_config_test.cc broker_for_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 set_source_files_properties(store_formats_test.cc PROPERTIES
   COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

@@ -12,8 +12,10 @@
 #include "broker/old_sizes.h"
 #include "broker/replication.h"
 #include "broker/shift.h"
+#include "broker/store_keys.h"
 #include "broker/takeover.h"
 #include "broker/unread_alarm.h"
+#include "config/host_address.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
 #include "wire/client_headers.h"
@@ -33,6 +35,16 @@ void SetDefaults(const BrokerOptions& options, BrokerConfig& config) {
   if (!options.default_name.empty()) config.broker_name = options.default_name;
 }
 
+// BROKER-46. Apache's broker, too, asks the address server only if namesrvAddr is empty.
+Result<void> CheckAddressServer(const BrokerConfig& config, const config::ConfigSchema& schema) {
+  const config::ConfigKey& key = *schema.Find("fetchNamesrvAddrByAddressServer");
+  if (key.text != "true" || !config.namesrv_addr.empty()) return {};
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("{}: {}=true: this broker asks no address server, so clients would not "
+                          "find it; write the NameServers into namesrvAddr",
+                          key.place, key.name));
+}
+
 // What the broker starts with. `config` belongs to `settings`.
 Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOptions& options,
                         BrokerConfig& config, config::Settings& settings) {
@@ -40,13 +52,17 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
   config.network_threads = remoting::NetworkExecutors::CountFor(runtime.processor_count());
   config::ConfigSchema& schema = settings.schema();
   AddBrokerKeys(schema, config);
-  RMQ_TRY(settings.Read(ctx, {.file = options.config_file,
-                              .environment = {{.key = "namesrvAddr",
-                                               .name = "NAMESRV_ADDR",
-                                               .value = options.environment_name_servers}},
-                              .command_line = options.overrides,
-                              .working_directory = options.working_directory}));
+  RMQ_TRY(settings.Read(ctx,
+                        {.file = options.config_file,
+                         .environment = {{.key = "namesrvAddr",
+                                          .name = "NAMESRV_ADDR",
+                                          .value = options.environment_name_servers}},
+                         .command_line = options.overrides,
+                         .working_directory = options.working_directory},
+                        options.launch));
+  config.metrics.read_process_usage = options.launch.read_process_usage;
   RMQ_TRY(CheckReplicationKeys(config, schema));
+  RMQ_TRY(CheckAddressServer(config, schema));
   if (config.broker_id != 0 && !config.is_replica()) {
     RMQ_LOG(runtime.log(), kWarn, "broker",
             "{}: brokerId={}: it is 0, since this broker is a master",
@@ -72,7 +88,10 @@ IpAddress StoreAddress(Context& ctx, runtime::Runtime& runtime, const std::strin
   if (const auto address = IpAddress::Parse(broker_ip); address.has_value()) return *address;
   Context timed = ctx.WithTimeout(kResolveTimeout);
   const auto found = runtime.network().Resolve(timed, broker_ip);
-  if (found.has_value()) return IsLoopback(found->front()) ? own : found->front();
+  if (found.has_value()) {
+    const IpAddress address = config::PreferIpv4(*found);
+    return IsLoopback(address) ? own : address;
+  }
   RMQ_LOG(runtime.log(), kWarn, "broker", "brokerIP1={}: {}; message ids have {}", broker_ip,
           found.error().ToString(), own.ToString());
   return own;
@@ -325,6 +344,7 @@ class Broker {
 
 Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOptions& options,
                              BrokerConfig& config, config::Settings& settings, Monitor& monitor) {
+  RMQ_TRY(CheckStoreKeys(ctx, runtime, config, settings.schema()));
   const IpAddress address = StoreAddress(ctx, runtime, config.broker_ip);
 
   RecoveredEnds recovered_ends;
@@ -350,6 +370,7 @@ Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime
   BrokerConfig config;
   config::Settings settings(runtime, "broker");
   RMQ_TRY(ReadConfig(ctx, runtime, options, config, settings));
+  RMQ_TRY(CheckStoreKeys(ctx, runtime, config, settings.schema()));
   using Keys = config::ConfigSchema::Keys;
   return settings.schema().FileText(important_only ? Keys::kImportant : Keys::kAll);
 }

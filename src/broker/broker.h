@@ -13,6 +13,7 @@
 
 #include "base/result.h"
 #include "base/unique_function.h"
+#include "config/launch.h"
 #include "runtime/runtime.h"
 #include "wire/survey.h"
 
@@ -35,6 +36,7 @@ struct BrokerOptions {
   std::string home = "/";
   // What relative paths begin with, for messages; empty: unknown.
   std::string working_directory;
+  config::Launch launch;
   // Called once, when requests are served; must not suspend. `address` is what clients are told.
   UniqueFunction<void(const std::string& broker_name, const std::string& address)> started;
   // For recordings. Called with a Glance once the store is open, and with an empty one before it

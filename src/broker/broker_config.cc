@@ -26,6 +26,7 @@ store::StoreOptions BrokerConfig::ToStoreOptions(int64_t machine_memory) const {
   options.index_slot_count = static_cast<uint32_t>(max_hash_slot_num);
   options.index_entry_count = static_cast<uint32_t>(max_index_num);
   options.index_enabled = message_index_enable;
+  options.append_property_crc = append_property_crc;
   options.flush_disk_type = flush_mode_of_store();
   options.flush_interval = milliseconds(flush_interval_commit_log_ms);
   options.sync_flush_timeout = milliseconds(sync_flush_timeout_ms);
@@ -98,7 +99,8 @@ std::string FaultOfDelayLevels(std::string_view text) {
 // Java deals the files of a log out to several directories; with one of them alone it would seem to
 // have lost the others.
 constexpr const char* kOneLogDirectory =
-    "this broker keeps its log in one directory; all files of the log have to be moved there";
+    "this broker keeps its log in one directory; move all files of the log there, and name that "
+    "one in storePathCommitLog only";
 std::string FaultOfLogDirectory(std::string_view text) {
   return text.contains(',') ? kOneLogDirectory : "";
 }
@@ -254,6 +256,7 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("maxHashSlotNum", c.max_hash_slot_num, ConfigEffect::kAtStart, {.min = 1});
   schema.Add("maxIndexNum", c.max_index_num, ConfigEffect::kAtStart, {.min = 2});
   schema.Add("messageIndexEnable", c.message_index_enable, ConfigEffect::kAtStart);
+  schema.Add("enabledAppendPropCRC", c.append_property_crc, ConfigEffect::kAtStart);
   schema.Add("flushDiskType", c.flush_disk_type, c.followers.flush_mode,
              {.one_of = {"ASYNC_FLUSH", kSyncFlush}, .important = true});
   schema.Add("flushIntervalCommitLog", c.flush_interval_commit_log_ms, c.followers.store_limits,
@@ -325,11 +328,27 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("haSendHeartbeatInterval", o.heartbeat_interval_ms, ConfigEffect::kLive, {.min = 1});
   schema.Add("haHousekeepingInterval", o.housekeeping_interval_ms, ConfigEffect::kLive, {.min = 1});
   schema.Add("haTransferBatchSize", o.transfer_batch_size, ConfigEffect::kLive, {.min = 1});
-  schema.Add("enableDLegerCommitLog", o.dledger, ConfigEffect::kAtStart);
-  schema.Add("dLegerGroup", o.dledger_group, ConfigEffect::kAtStart);
-  schema.Add("dLegerPeers", o.dledger_peers, c.followers.members);
-  schema.Add("dLegerSelfId", o.dledger_self_id, ConfigEffect::kAtStart);
-  schema.Add("preferredLeaderId", o.preferred_leader_id, c.followers.preferred_leader);
+  constexpr std::string_view kDLedger = "enableDLegerCommitLog";
+  schema.Add(kDLedger, o.dledger, ConfigEffect::kAtStart);
+  schema.Add("dLegerPeers", o.dledger_peers, c.followers.members, {.needs = kDLedger});
+  schema.Add("dLegerGroup", o.dledger_group, ConfigEffect::kAtStart, {.needs = kDLedger});
+  schema.Add("dLegerSelfId", o.dledger_self_id, ConfigEffect::kAtStart, {.needs = kDLedger});
+  schema.Add("preferredLeaderId", o.preferred_leader_id, c.followers.preferred_leader,
+             {.needs = kDLedger});
+}
+
+// CONFIG-10.
+void MarkCriticalKeys(ConfigSchema& schema) {
+  schema.MarkCritical({"flushDiskType", "flushIntervalCommitLog", "fileReservedTime",
+                       "cleanFileForciblyEnable", "diskSpaceCleanForciblyRatio",
+                       "messageDelayLevel", "enabledAppendPropCRC"});
+  schema.MarkCritical({"brokerClusterName", "brokerName", "brokerId", "brokerRole",
+                       "haMasterAddress", "recoverFromSlave", "inSyncReplicas", "minInSyncReplicas",
+                       "enableAutoInSyncReplicas", "enableDLegerCommitLog", "dLegerGroup",
+                       "dLegerPeers", "dLegerSelfId"});
+  schema.MarkCritical({"bindAddress", "brokerPermission", "configBlackList",
+                       "autoCreateTopicEnable", "autoCreateSubscriptionGroup"});
+  schema.MarkCritical({"storePathRootDir", "storePathCommitLog", "readOnlyCommitLogStorePaths"});
 }
 
 // Notes on the web name them, and no broker has ever had them.
@@ -367,7 +386,9 @@ void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   schema.AddIgnored("readOnlyCommitLogStorePaths", config::ConfigType::kString, "",
                     {.fault = FaultOfFurtherLogDirectories});
   AddIgnoredBrokerKeys(schema);
+  AddUnsupportedBrokerKeys(schema);
   AddMyths(schema);
+  MarkCriticalKeys(schema);
 }
 
 }  // namespace rmq::broker

@@ -2,7 +2,8 @@
 // `mqbroker -p`, GET_BROKER_CONFIG and UPDATE_BROKER_CONFIG (config/schema.h).
 //
 // Only keys that do something have a field; the others of Apache's BrokerConfig,
-// MessageStoreConfig and NettyServerConfig are accepted and named in one warning at start.
+// MessageStoreConfig and NettyServerConfig are accepted and named in one warning at start, or
+// refused if they would change what is stored or who gets it.
 #pragma once
 
 #include <cstdint>
@@ -103,6 +104,7 @@ struct BrokerConfig {
   int32_t max_hash_slot_num = 5'000'000;
   int32_t max_index_num = 20'000'000;
   bool message_index_enable = true;
+  bool append_property_crc = false;  // enabledAppendPropCRC
   std::string flush_disk_type = "ASYNC_FLUSH";
   int32_t flush_interval_commit_log_ms = 500;
   int32_t sync_flush_timeout_ms = 5'000;
@@ -194,5 +196,8 @@ void AddBrokerKeys(config::ConfigSchema& schema, BrokerConfig& config);
 
 // Adds the keys that Apache knows and we accept without effect (broker_config_ignored.cc).
 void AddIgnoredBrokerKeys(config::ConfigSchema& schema);
+
+// Adds the keys of which we accept the default only (broker_config_unsupported.cc).
+void AddUnsupportedBrokerKeys(config::ConfigSchema& schema);
 
 }  // namespace rmq::broker

@@ -1,4 +1,3 @@
-#include <algorithm>
 #include <array>
 #include <string_view>
 
@@ -16,7 +15,8 @@ struct IgnoredKey {
 };
 
 // The settable properties of BrokerConfig, MessageStoreConfig, NettyServerConfig, NettyClientConfig
-// and AuthConfig of Apache RocketMQ 5.5.0 that have no effect here, with their defaults.
+// and AuthConfig of Apache RocketMQ 5.5.0 that have no effect here, with their defaults. Keys that
+// would change what is stored or who gets it belong in broker_config_unsupported.cc.
 constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"accessMessageInMemoryHotRatio", kInt, "26"},
     {"accountStatsEnable", kBool, "true"},
@@ -26,25 +26,14 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"aclCacheExpiredSecond", kInt, "600"},
     {"aclCacheMaxNum", kInt, "1000"},
     {"aclCacheRefreshSecond", kInt, "60"},
-    {"aclEnable", kBool, "false"},
     {"adminBrokerThreadPoolNums", kInt, "16"},
     {"adminBrokerThreadPoolQueueCapacity", kInt, "10000"},
-    {"allAckInSyncStateSet", kBool, "false"},
-    {"allowRecallWhenBrokerNotWriteable", kBool, "true"},
     {"appendAckAsync", kBool, "false"},
     {"appendCkAsync", kBool, "false"},
-    {"appendTopicForTimerDeleteKey", kBool, "false"},
-    {"asyncLearner", kBool, "false"},
     {"asyncSendEnable", kBool, "true"},
     {"authConfigPath", kString, ""},
-    {"authenticationEnabled", kBool, "false"},
-    {"authenticationMetadataProvider", kString, ""},
-    {"authenticationProvider", kString, ""},
     {"authenticationStrategy", kString, ""},
     {"authenticationWhitelist", kString, ""},
-    {"authorizationEnabled", kBool, "false"},
-    {"authorizationMetadataProvider", kString, ""},
-    {"authorizationProvider", kString, ""},
     {"authorizationStrategy", kString, ""},
     {"authorizationWhitelist", kString, ""},
     {"autoDeleteUnusedStats", kBool, "true"},
@@ -102,19 +91,16 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"compactionScheduleInternal", kInt, "900000"},
     {"compactionThreadNum", kInt, "6"},
     {"compatibleWithOldNameSrv", kBool, "true"},
-    {"configManagerVersion", kString, "v1"},
     {"configName", kString, ""},
     {"connectTimeoutMillis", kInt, "3000"},
     {"consumerManageThreadPoolNums", kInt, "32"},
     {"consumerManagerThreadPoolQueueCapacity", kInt, "1000000"},
     {"consumerOffsetUpdateVersionStep", kLong, "500"},
-    {"controllerAddr", kString, ""},
     {"controllerHeartBeatTimeoutMills", kLong, "10000"},
     {"correctLogicMinOffsetForceInterval", kInt, "300000"},
     {"correctLogicMinOffsetSleepInterval", kInt, "1"},
     {"dataReadAheadEnable", kBool, "true"},
     {"debugLockEnable", kBool, "false"},
-    {"defaultMessageRequestMode", kString, "PULL"},
     {"defaultPopShareQueueNum", kInt, "-1"},
     {"delayOffsetUpdateVersionStep", kLong, "200"},
     {"destroyMapedFileIntervalForcibly", kInt, "120000"},
@@ -125,7 +111,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"dispatchCqCacheNum", kInt, "4096"},
     {"dispatchCqThreads", kInt, "10"},
     {"dispatchFromSenderThread", kBool, "false"},
-    {"duplicationEnable", kBool, "false"},
     {"enableAcceleratedRecovery", kBool, "false"},
     {"enableAsyncReput", kBool, "true"},
     {"enableBatchPush", kBool, "false"},
@@ -135,16 +120,13 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"enableCleanExpiredOffset", kBool, "false"},
     {"enableCompaction", kBool, "true"},
     {"enableConsumeQueueExt", kBool, "false"},
-    {"enableControllerMode", kBool, "false"},
     {"enableDetailStat", kBool, "true"},
     {"enableFastChannelEventProcess", kBool, "false"},
     {"enableLiteEventMode", kBool, "true"},
     {"enableLitePopLog", kBool, "false"},
-    {"enableLmq", kBool, "false"},
     {"enableLmqQuota", kBool, "false"},
     {"enableLmqStats", kBool, "false"},
     {"enableLogConsumeQueueRepeatedlyBuildWhenRecover", kBool, "false"},
-    {"enableMultiDispatch", kBool, "false"},
     {"enableNetWorkFlowControl", kBool, "false"},
     {"enableNotifyAfterPopOrderLockRelease", kBool, "true"},
     {"enableNotifyBeforePopCalculateLag", kBool, "true"},
@@ -155,7 +137,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"enablePopMetrics", kBool, "true"},
     {"enableReconnectForGoAway", kBool, "true"},
     {"enableRegisterProducer", kBool, "true"},
-    {"enableRemoteEscape", kBool, "false"},
     {"enableRetryTopicV2", kBool, "false"},
     {"enableRocksDBLog", kBool, "false"},
     {"enableRunningFlagsInFlush", kBool, "false"},
@@ -164,9 +145,7 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"enableShutdownGracefully", kBool, "false"},
     {"enableSingleTopicRegister", kBool, "false"},
     {"enableSkipLongAwaitingAck", kBool, "false"},
-    {"enableSlaveActingMaster", kBool, "false"},
     {"enableSplitRegistration", kBool, "false"},
-    {"enabledAppendPropCRC", kBool, "false"},
     {"endTransactionPoolQueueCapacity", kInt, "100000"},
     {"endTransactionThreadPoolNums", kInt, "12"},
     {"estimateAccumulation", kBool, "true"},
@@ -184,7 +163,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"flushConsumerOffsetHistoryInterval", kInt, "60000"},
     {"flushLeastPagesWhenWarmMapedFile", kInt, "4096"},
     {"forceRegister", kBool, "true"},
-    {"forceVerifyPropCRC", kBool, "false"},
     {"forwardTimeout", kLong, "3000"},
     {"globalColdReadThreshold", kLong, "104857600"},
     {"haMaxTimeSlaveNotCatchup", kLong, "15000"},
@@ -192,12 +170,7 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"heartbeatThreadPoolQueueCapacity", kInt, "50000"},
     {"highSpeedMode", kBool, "false"},
     {"inBrokerContainer", kBool, "false"},
-    {"indexFileReadEnable", kBool, "true"},
-    {"indexFileWriteEnable", kBool, "true"},
-    {"indexRocksDBEnable", kBool, "false"},
-    {"initAuthenticationUser", kString, ""},
     {"initPopOffsetByCheckMsgInMem", kBool, "true"},
-    {"innerClientAuthenticationCredentials", kString, ""},
     {"isolateLogEnable", kBool, "false"},
     {"iteratorWhenUseRocksdbConsumeQueue", kBool, "true"},
     {"liteEventCheckInterval", kLong, "10000"},
@@ -215,7 +188,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"loadBalancePollNameServerInterval", kLong, "30000"},
     {"loadBalanceProcessorThreadPoolNums", kInt, "32"},
     {"loadBalanceThreadPoolQueueCapacity", kInt, "100000"},
-    {"lockInStrictMode", kBool, "false"},
     {"logicQueueForceSwapMapInterval", kLong, "43200000"},
     {"logicQueueSwapMapInterval", kLong, "3600000"},
     {"logicQueueSwapMapReserveFileNum", kInt, "20"},
@@ -244,7 +216,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"maxTopicLength", kInt, "127"},
     {"memTableFlushIntervalMs", kLong, "3600000"},
     {"messageIndexSafe", kBool, "false"},
-    {"messageStorePlugIn", kString, ""},
     {"metricGrpcExporterIntervalInMills", kLong, "60000"},
     {"metricGrpcExporterTimeOutInMills", kLong, "3000"},
     {"metricLoggingExporterIntervalInMills", kLong, "10000"},
@@ -253,7 +224,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"metricsGrpcExporterTarget", kString, ""},
     {"metricsInDelta", kBool, "false"},
     {"metricsOtelCardinalityLimit", kInt, "50000"},
-    {"migrateAuthFromV1Enabled", kBool, "false"},
     {"minLiteTTl", kLong, "900000"},
     {"offsetCheckInSlave", kBool, "false"},
     {"persistConsumerOffsetIncrementally", kBool, "false"},
@@ -262,8 +232,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"popCkStayBufferTime", kInt, "10000"},
     {"popCkStayBufferTimeOut", kInt, "3000"},
     {"popConsumerFSServiceInit", kBool, "true"},
-    {"popConsumerKVServiceEnable", kBool, "false"},
-    {"popConsumerKVServiceInit", kBool, "false"},
     {"popConsumerKVServiceLog", kBool, "false"},
     {"popFromRetryProbability", kInt, "20"},
     {"popFromRetryProbabilityForPriority", kInt, "0"},
@@ -298,7 +266,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"recoverConcurrently", kBool, "false"},
     {"recoverThreadPoolNums", kInt, "32"},
     {"redeleteHangedFileInterval", kInt, "120000"},
-    {"replicasPerDiskPartition", kInt, "1"},
     {"replyThreadPoolQueueCapacity", kInt, "10000"},
     {"retrieveMessageFromPopRetryTopicV1", kBool, "true"},
     {"reviveAckWaitMs", kLong, "180000"},
@@ -307,7 +274,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"reviveQueueNum", kInt, "8"},
     {"reviveScanTime", kLong, "10000"},
     {"rocketmqHome", kString, ""},
-    {"rocksdbCQDoubleWriteEnable", kBool, "false"},
     {"rocksdbCompressionType", kString, "lz4"},
     {"rocksdbFlushWalFrequency", kInt, "1024"},
     {"rocksdbWalFileRollingThreshold", kLong, "1073741824"},
@@ -332,7 +298,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"shutdownWaitTimeSeconds", kInt, "30"},
     {"skipPreOnline", kBool, "false"},
     {"skipWhenCKRePutReachMaxTimes", kBool, "false"},
-    {"socksProxyConfig", kString, "{}"},
     {"spinLockCollisionRetreatOptimalDegree", kInt, "1000"},
     {"splitRegistrationSize", kInt, "800"},
     {"statRocksDBCQIntervalSec", kLong, "10"},
@@ -341,14 +306,11 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"statefulAuthorizationCacheExpiredSecond", kInt, "60"},
     {"statefulAuthorizationCacheMaxNum", kInt, "10000"},
     {"storePathBrokerIdentity", kString, ""},
-    {"storePathDLedgerCommitLog", kString, ""},
     {"storePathEpochFile", kString, ""},
-    {"storeType", kString, "default"},
     {"subscriptionExpiredTimeout", kLong, "600000"},
     {"syncBrokerMemberGroupPeriod", kInt, "1000"},
     {"syncBrokerMetadataPeriod", kLong, "5000"},
     {"syncControllerMetadataPeriod", kLong, "10000"},
-    {"syncFromLastFile", kBool, "false"},
     {"syncMasterFlushOffsetWhenStartup", kBool, "false"},
     {"timerCheckMetricsWhen", kString, "05"},
     {"timerColdDataCheckIntervalMs", kInt, "60000"},
@@ -361,12 +323,10 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"timerMetricSmallThreshold", kInt, "1000000"},
     {"timerProgressLogIntervalMs", kInt, "10000"},
     {"timerPutMessageThreadNum", kInt, "3"},
-    {"timerRecallToTimeWheelEnable", kBool, "true"},
     {"timerRecallToTimelineEnable", kBool, "true"},
     {"timerReputServiceCorePoolSize", kInt, "6"},
     {"timerReputServiceMaxPoolSize", kInt, "6"},
     {"timerReputServiceQueueCapacity", kInt, "10000"},
-    {"timerRocksDBEnable", kBool, "false"},
     {"timerRocksDBPrecisionMs", kLong, "1000"},
     {"timerRocksDBRollIntervalHours", kInt, "1"},
     {"timerRocksDBRollMaxTps", kDouble, "8000.0"},
@@ -374,14 +334,11 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"timerRocksDBStopScan", kBool, "false"},
     {"timerRocksDBTimeExpiredMaxTps", kDouble, "200000.0"},
     {"timerSkipUnknownError", kBool, "false"},
-    {"timerStopDequeue", kBool, "false"},
-    {"timerStopEnqueue", kBool, "false"},
     {"timerWarmEnable", kBool, "false"},
     {"timerWheelSnapshotFlush", kBool, "false"},
     {"timerWheelSnapshotIntervalMs", kInt, "10000"},
     {"topicQueueLockNum", kInt, "32"},
     {"totalReplicas", kInt, "1"},
-    {"transRocksDBEnable", kBool, "false"},
     {"transWriteOriginTransHalfEnable", kBool, "true"},
     {"transactionCheckRocksdbCoreThreads", kInt, "2"},
     {"transactionCheckRocksdbMaxThreads", kInt, "5"},
@@ -402,7 +359,6 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"useServerSideResetOffset", kBool, "true"},
     {"useSingleRocksDBForAllConfigs", kBool, "false"},
     {"useStaticSubscription", kBool, "false"},
-    {"useTLS", kBool, "false"},
     {"userCacheExpiredSecond", kInt, "600"},
     {"userCacheMaxNum", kInt, "1000"},
     {"userCacheRefreshSecond", kInt, "60"},
@@ -421,22 +377,11 @@ constexpr auto kIgnoredKeys = std::to_array<IgnoredKey>({
     {"writeWithoutMmap", kBool, "false"},
 });
 
-// Those of them whose default alone is taken: another value would be a promise that this broker
-// does not keep (BROKER-46).
-constexpr std::string_view kFixedKeys[] = {
-    "storeType",           "enableControllerMode", "authenticationEnabled", "authorizationEnabled",
-    "aclEnable",           "enableMultiDispatch",  "enableConsumeQueueExt",
-    "enableLmq",  // keeps the offsets of all groups in another file
-    "configManagerVersion"};
-
 }  // namespace
 
 void AddIgnoredBrokerKeys(config::ConfigSchema& schema) {
   for (const IgnoredKey& key : kIgnoredKeys) {
-    config::ConfigRule rule;
-    const bool fixed = std::ranges::find(kFixedKeys, key.name) != std::end(kFixedKeys);
-    if (fixed) rule.one_of = {key.default_text};
-    schema.AddIgnored(key.name, key.type, key.default_text, std::move(rule));
+    schema.AddIgnored(key.name, key.type, key.default_text);
   }
 }
 

@@ -270,11 +270,11 @@ SIM_TEST(BrokerStart, RefusesABadValueAndNamesFileLineAndKey) {
 // are answered to operators.
 SIM_TEST(BrokerStart, AcceptsKeysWithoutEffectAndUnknownOnes) {
   TestBroker broker(sim);
-  broker.WriteConfigFile("brokerNmae=typo\nsendMessageThreadPoolNums=16\n");
+  broker.WriteConfigFile("regionDi=typo\nsendMessageThreadPoolNums=16\n");
   ASSERT_TRUE(broker.StartAndWait(ctx, {})) << broker.error()->ToString();
   TestClient client(ctx, sim);
   const std::string text = client.TextOf(broker, wire::MakeRequest(RequestCode::kGetBrokerConfig));
-  EXPECT_THAT(text, HasSubstr("brokerNmae=typo\n"));
+  EXPECT_THAT(text, HasSubstr("regionDi=typo\n"));
   EXPECT_THAT(text, HasSubstr("sendMessageThreadPoolNums=16\n"));
 }
 
@@ -308,8 +308,7 @@ SIM_TEST(BrokerStart, RefusesWhatWouldBreakAPromise) {
                                             {"brokerClusterName", ""},
                                             {"storePathRootDir", ""},
                                             {"storePathCommitLog", "/disk1/log,/disk2/log"},
-                                            {"readOnlyCommitLogStorePaths", "/disk1/log"},
-                                            {"enableConsumeQueueExt", "true"}}) {
+                                            {"readOnlyCommitLogStorePaths", "/disk1/log"}}) {
     TestBroker broker(sim, fmt::format("b{}", ++number));
     EXPECT_FALSE(broker.StartAndWait(ctx, {{key, value}}));
     ASSERT_TRUE(broker.error().has_value()) << key;

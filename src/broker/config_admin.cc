@@ -5,6 +5,7 @@
 #include <map>
 #include <string>
 
+#include "base/version.h"
 #include "broker/replication.h"
 #include "wire/admin_headers.h"
 #include "wire/data_version.h"
@@ -111,6 +112,7 @@ Result<wire::KVTable> RuntimeInfo(Context& ctx, BrokerParts& parts) {
   auto& t = body.table;
   t["brokerVersion"] = fmt::to_string(wire::kOurVersion);
   t["brokerVersionDesc"] = "V5_4_0";
+  t["serverVersion"] = kVersion;  // Not Apache's: the release of this program.
   t["brokerActive"] = "true";
   t["startAcceptSendRequestTimeStamp"] =
       fmt::to_string(parts.config.start_accept_send_request_time);

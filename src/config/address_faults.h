@@ -29,7 +29,8 @@ inline std::string FaultOfAnnouncedAddress(std::string_view text) {
   if (text.empty() || IsHostName(text)) return "";
   const auto ip = IpAddress::Parse(text);
   if (!ip.has_value()) return "neither an IP address nor the name of a host";
-  return ip->bytes == IpAddress::Any().bytes ? "clients can't connect to that" : "";
+  if (ip->bytes != IpAddress::Any().bytes) return "";
+  return "clients can't connect to that; write an address or a name of this machine";
 }
 
 inline bool IsHostAndPort(std::string_view text) {

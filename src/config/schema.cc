@@ -8,6 +8,8 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/text.h"
+#include "config/spelling.h"
 #include "wire/from_chars.h"
 #include "wire/json_text.h"
 #include "wire/unicode_escape.h"
@@ -47,14 +49,6 @@ std::string_view Trim(std::string_view text) {
   return text;
 }
 
-char Lower(char c) {
-  return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-}
-
-bool SameIgnoringCase(std::string_view a, std::string_view b) {
-  return std::ranges::equal(a, b, {}, Lower, Lower);
-}
-
 template <typename Number>
 std::optional<Number> ParseNumber(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);  // As Java's parseInt does.
@@ -64,20 +58,18 @@ std::optional<Number> ParseNumber(std::string_view text) {
   return number;
 }
 
-// Levenshtein's distance, ignoring case.
-size_t Distance(std::string_view a, std::string_view b) {
-  std::vector<size_t> row(b.size() + 1);
-  for (size_t j = 0; j <= b.size(); ++j) row[j] = j;
-  for (size_t i = 1; i <= a.size(); ++i) {
-    size_t diagonal = std::exchange(row[0], i);
-    for (size_t j = 1; j <= b.size(); ++j) {
-      const size_t replaced = diagonal + (Lower(a[i - 1]) == Lower(b[j - 1]) ? 0 : 1);
-      diagonal = row[j];
-      row[j] = std::min({replaced, row[j] + 1, row[j - 1] + 1});
-    }
-  }
-  return row[b.size()];
+// Digits, perhaps more than a number can hold.
+bool IsWholeNumber(std::string_view text) {
+  if (text.starts_with('+') || text.starts_with('-')) text.remove_prefix(1);
+  return !text.empty() && text.find_first_not_of("0123456789") == text.npos;
 }
+
+std::string OutOfRange(const ConfigRule& rule) {
+  return fmt::format("not between {} and {}", rule.min, rule.max);
+}
+
+// A longer name is no misspelling of any key; comparing it would only take time.
+constexpr size_t kLongestName = 128;
 
 // What a value has that its author hardly meant to be a part of it; "" if there is nothing.
 std::string_view Surprise(std::string_view value) {
@@ -111,6 +103,23 @@ void ConfigSchema::AddIgnored(std::string_view name, ConfigType type, std::strin
                               ConfigRule rule) {
   AddKey(name, type, ConfigEffect::kNone, std::move(rule), std::string(default_text),
          std::monostate());
+}
+
+void ConfigSchema::AddUnsupported(std::string_view name, ConfigType type,
+                                  std::string_view default_text, std::string_view reason,
+                                  ConfigRule rule) {
+  rule.one_of = {default_text};
+  AddIgnored(name, type, default_text, std::move(rule));
+  keys_.back().critical = true;
+  keys_.back().unsupported = reason;
+}
+
+void ConfigSchema::MarkCritical(std::initializer_list<std::string_view> names) {
+  for (const std::string_view name : names) {
+    const auto found = by_name_.find(name);
+    RMQ_ASSERT(found != by_name_.end());
+    keys_[found->second].critical = true;
+  }
 }
 
 void ConfigSchema::AddMyth(std::string_view name, std::string_view why) {
@@ -155,11 +164,15 @@ std::expected<ConfigSchema::Value, std::string> ConfigSchema::ParseType(const Co
     case ConfigType::kInt:  // The rule has its bounds.
     case ConfigType::kLong:
       if (const auto number = ParseNumber<int64_t>(text)) return *number;
+      if (IsWholeNumber(text)) return std::unexpected(OutOfRange(key.rule));
       break;
     case ConfigType::kDouble:
       if (const auto number = ParseNumber<double>(text)) return *number;
       break;
     case ConfigType::kString:
+      for (const std::string_view choice : key.rule.one_of) {
+        if (key.rule.any_case && SameIgnoringCase(choice, text)) return std::string(choice);
+      }
       return std::string(text);
   }
   return std::unexpected(fmt::format("not {}", TypeName(key.type)));
@@ -172,12 +185,16 @@ std::expected<ConfigSchema::Value, std::string> ConfigSchema::Parse(const Config
   if (!value.has_value()) return value;
   const auto* number = std::get_if<int64_t>(&*value);
   if (number != nullptr && (*number < rule.min || *number > rule.max)) {
-    return std::unexpected(fmt::format("not between {} and {}", rule.min, rule.max));
+    return std::unexpected(OutOfRange(rule));
+  }
+  if (!key.unsupported.empty()) {
+    // An empty value turns nothing on.
+    if (text.empty() || Print(*value) == key.default_text) return ParseType(key, key.default_text);
+    return std::unexpected(fmt::format("{}; write {}={} or remove the key", key.unsupported,
+                                       key.name, key.default_text));
   }
   if (!rule.one_of.empty() && std::ranges::find(rule.one_of, Print(*value)) == rule.one_of.end()) {
-    return std::unexpected(rule.one_of.size() == 1
-                               ? fmt::format("{} alone is supported", rule.one_of.front())
-                               : fmt::format("not one of {}", fmt::join(rule.one_of, ", ")));
+    return std::unexpected(fmt::format("not one of {}", fmt::join(rule.one_of, ", ")));
   }
   if (rule.required && text.empty()) return std::unexpected("it must not be empty");
   if (!wire::IsUtf8(text)) return std::unexpected("not UTF-8; the file has another encoding");
@@ -193,7 +210,7 @@ Result<ConfigSchema::Value> ConfigSchema::ParseOrExplain(const ConfigKey& key,
   if (value.has_value()) return *std::move(value);
   const std::string_view surprise = Surprise(trimmed);
   return Fail(ErrorCode::kInvalidArgument,
-              fmt::format("{}={}: {}{}{}", key.name, trimmed, value.error(),
+              fmt::format("{}={}: {}{}{}", key.name, key.rule.secret ? "…" : trimmed, value.error(),
                           surprise.empty() ? "" : "; ", surprise));
 }
 
@@ -246,6 +263,7 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
   for (const ConfigProperty& property : *properties) last_line[property.key] = property.line;
 
   std::vector<std::string> warnings;
+  std::vector<const ConfigProperty*> unknown;
   bool knows_any = false;
   for (const ConfigProperty& property : *properties) {
     const std::string place = fmt::format("{}:{}", path, property.line);
@@ -261,17 +279,68 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
     if (!set.has_value()) {
       if (set.error().code() != ErrorCode::kNotFound) return Fail(set.error());
       warn(DescribeUnknown(property.key, property.value));
+      unknown.push_back(&property);
     } else if (const std::string_view surprise = Surprise(Trim(property.value));
                !surprise.empty()) {
       warn(fmt::format("{}={}: all of this is the value; {}", property.key, Trim(property.value),
                        surprise));
     }
   }
+  std::vector<std::string> misspelled;
+  for (const ConfigProperty* property : unknown) {
+    const Result<void> spelled =
+        CheckSpelling(*property, fmt::format("{}:{}", path, property->line));
+    if (!spelled.has_value()) misspelled.push_back(spelled.error().message());
+  }
+  if (!misspelled.empty()) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("{}", fmt::join(misspelled, ". ")));
+  }
   if (!knows_any) {
     warnings.push_back(
         fmt::format("{}: it sets no key that is known; all have their defaults", path));
   }
   return warnings;
+}
+
+// CONFIG-10.
+Result<void> ConfigSchema::CheckSpelling(const ConfigProperty& unknown,
+                                         std::string_view place) const {
+  if (unknown.key.size() > kLongestName || myths_.contains(unknown.key)) return {};
+  constexpr size_t kMostMistakes = 2;
+  // Of two keys that are equally near, one that takes the value was meant.
+  const ConfigKey* meant = nullptr;
+  std::pair least(kMostMistakes + 1, false);
+  for (const ConfigKey& key : keys_) {
+    const size_t distance = SpellingDistance(unknown.key, key.name);
+    if (distance > kMostMistakes) continue;
+    const std::pair rank(distance, !Parse(key, Trim(unknown.value)).has_value());
+    if (rank >= least) continue;
+    least = rank;
+    meant = &key;
+  }
+  if (meant == nullptr || !meant->critical) return {};
+  const Result<std::string> text = Check(meant->name, unknown.value);
+  if (meant->origin == ConfigOrigin::kFile && text.has_value() && *text == meant->text) return {};
+  return Fail(
+      ErrorCode::kInvalidArgument,
+      fmt::format("{}: unknown key '{}' would have no effect; write '{}' or remove the line", place,
+                  unknown.key, meant->name));
+}
+
+Result<void> ConfigSchema::CheckModes(const std::map<std::string, std::string>& changes) const {
+  const auto text_of = [&](const ConfigKey& key) -> const std::string& {
+    const auto changed = changes.find(key.name);
+    return changed == changes.end() ? key.text : changed->second;
+  };
+  for (const ConfigKey& key : keys_) {
+    if (key.rule.needs.empty() || text_of(key) == key.default_text) continue;
+    if (text_of(*Find(key.rule.needs)) == "true") continue;
+    const std::string place = changes.contains(key.name) ? "" : key.place + ": ";
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}{}={}: it has no effect without {}=true; set that, or remove {}",
+                            place, key.name, text_of(key), key.rule.needs, key.name));
+  }
+  return {};
 }
 
 Result<void> ConfigSchema::Update(std::string_view name, std::string_view value) {
@@ -310,13 +379,12 @@ const ConfigKey* ConfigSchema::Find(std::string_view name) const {
 }
 
 std::string_view ConfigSchema::Nearest(std::string_view name, std::string_view value) const {
-  // A third of the letters may be wrong. Longer than any key is no misspelling: it would only cost.
-  constexpr size_t kLongest = 128;
-  if (name.size() > kLongest) return {};
+  // A third of the letters may be wrong.
+  if (name.size() > kLongestName) return {};
   std::string_view nearest;
   size_t least = name.size() / 3 + 1;
   for (const ConfigKey& key : keys_) {
-    const size_t distance = Distance(name, key.name);
+    const size_t distance = SpellingDistance(name, key.name);
     if (distance >= least || !Parse(key, Trim(value)).has_value()) continue;
     least = distance;
     nearest = key.name;

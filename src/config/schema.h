@@ -13,6 +13,7 @@
 #pragma once
 
 #include <cstdint>
+#include <initializer_list>
 #include <limits>
 #include <map>
 #include <string>
@@ -54,11 +55,15 @@ struct ConfigRule {
   int64_t min = std::numeric_limits<int64_t>::min();  // of numbers
   int64_t max = std::numeric_limits<int64_t>::max();
   std::vector<std::string_view> one_of;  // of texts; empty = any. Static storage.
+  bool any_case = false;                 // of `one_of`
   bool required = false;                 // a text that may not be empty
   bool is_path = false;                  // a text that names a file or a directory
   // Says what else is wrong with a text: "clients can't connect to that"; nothing if it is fine.
   std::string (*fault)(std::string_view text) = nullptr;
   bool important = false;  // shown by mqbroker -m
+  bool secret = false;     // an error leaves the value out
+  // The boolean key that has to be true if this one is not at its default. Static storage.
+  std::string_view needs;
 };
 
 struct ConfigKey {
@@ -70,7 +75,9 @@ struct ConfigKey {
   std::string text;       // as it will be printed: numbers and booleans in Java's form
   std::string used_text;  // the one that counts now; `text` may be that of the next start
   ConfigOrigin origin = ConfigOrigin::kDefault;
-  std::string place;  // where the value was found: "broker.conf:3"; empty for a default
+  std::string place;             // where the value was found: "broker.conf:3"; empty for a default
+  bool critical = false;         // see MarkCritical
+  std::string_view unsupported;  // why only the default is accepted; empty: any value is
 };
 
 class ConfigSchema {
@@ -87,6 +94,13 @@ class ConfigSchema {
   void Add(std::string_view name, std::string& field, ConfigUse use, ConfigRule rule = {});
   void AddIgnored(std::string_view name, ConfigType type, std::string_view default_text,
                   ConfigRule rule = {});
+  // A critical key of which only the default is accepted. `reason` is a part of the refusal. Both
+  // texts have static storage.
+  void AddUnsupported(std::string_view name, ConfigType type, std::string_view default_text,
+                      std::string_view reason, ConfigRule rule = {});
+  // These keys decide about durability, replication, safety or the place of data: a file with a
+  // misspelling of one is refused (CONFIG-10). REQUIRES: they have been added.
+  void MarkCritical(std::initializer_list<std::string_view> names);
   // A name that no daemon knows, but notes on the web do. `why` is what to say of it.
   void AddMyth(std::string_view name, std::string_view why);
 
@@ -100,7 +114,7 @@ class ConfigSchema {
   // value. Returns what to warn of, each with file, line and key: keys that nobody knows (Apache
   // takes no notice of them, and files are shared between versions), and values that probably mean
   // something else than their text. kInvalidArgument names `path`, line and key, or the line that
-  // can't be read.
+  // can't be read, or a misspelled critical key.
   Result<std::vector<std::string>> SetFromFile(std::string_view path, std::string_view text);
 
   // The same while it runs: the text changes always, the field only of a kLive key. A key that is
@@ -108,6 +122,9 @@ class ConfigSchema {
   Result<void> Update(std::string_view name, std::string_view value);
   // What Set and Update would say, without changing anything. Returns what the text would become.
   Result<std::string> Check(std::string_view name, std::string_view value) const;
+
+  // kInvalidArgument if, with `changes`, a key is set whose mode is off (CONFIG-11).
+  Result<void> CheckModes(const std::map<std::string, std::string>& changes = {}) const;
 
   // Null if there is none. Exact spelling.
   const ConfigKey* Find(std::string_view name) const;
@@ -141,6 +158,7 @@ class ConfigSchema {
   static std::expected<Value, std::string> Parse(const ConfigKey& key, std::string_view text);
   static std::expected<Value, std::string> ParseType(const ConfigKey& key, std::string_view text);
   static Result<Value> ParseOrExplain(const ConfigKey& key, std::string_view text);
+  Result<void> CheckSpelling(const wire::ConfigProperty& unknown, std::string_view place) const;
   static std::string Print(const Value& value);
   void AddKey(std::string_view name, ConfigType type, ConfigUse use, ConfigRule rule,
               const Value& value, Field field);

@@ -78,7 +78,7 @@ TEST_F(ConfigSchemaTest, RefusesABadValueByNameAndChangesNothing) {
   EXPECT_EQ(MessageOf("supportActingMaster", "yes"), "supportActingMaster=yes: not true or false");
   EXPECT_EQ(MessageOf("flushDiskType", "NEVER"),
             "flushDiskType=NEVER: not one of ASYNC_FLUSH, SYNC_FLUSH");
-  EXPECT_EQ(MessageOf("brokerRole", "SLAVE"), "brokerRole=SLAVE: ASYNC_MASTER alone is supported");
+  EXPECT_EQ(MessageOf("brokerRole", "SLAVE"), "brokerRole=SLAVE: not one of ASYNC_MASTER");
   EXPECT_EQ(MessageOf("brokerName", " "), "brokerName=: it must not be empty");
   EXPECT_EQ(MessageOf("brokerIP1", "0.0.0.0"), "brokerIP1=0.0.0.0: nobody can connect to that");
 

@@ -47,22 +47,79 @@ wire::KeyDescription DescribeKey(const ConfigKey& key) {
   return described;
 }
 
+// Whether `path` is a file, or a directory that is not empty.
+bool HoldsData(Context& ctx, runtime::FileSystem& files, const std::string& path) {
+  if (const auto directory = files.OpenDirectory(ctx, path, /*create=*/false)) {
+    const auto entries = (*directory)->List(ctx);
+    return !entries.has_value() || !entries->empty();
+  }
+  const auto parent = files.OpenDirectory(ctx, runtime::DirectoryOf(path), /*create=*/false);
+  return parent.has_value() &&
+         (*parent)->Open(ctx, runtime::NameOf(path), runtime::OpenMode::kRead).has_value();
+}
+
 }  // namespace
 
 Result<void> Settings::Read(Context& ctx, const Sources& sources) {
   file_ = sources.file;
   if (!sources.file.empty()) RMQ_TRY(ReadFile(ctx, sources.file));
-  for (const Sources::Variable& variable : sources.environment) {
-    const ConfigKey& key = *schema_.Find(variable.key);
-    if (variable.value.empty() || key.text != key.default_text) continue;
-    RMQ_TRY(schema_.Set(variable.key, variable.value, ConfigOrigin::kEnvironment, variable.name));
+  for (const Variable& variable : sources.environment) {
+    const auto is_its_key = [&](const auto& flag) { return flag.first == variable.key; };
+    if (std::ranges::none_of(sources.command_line, is_its_key)) {
+      RMQ_TRY(ReadVariable(ctx, variable));
+    }
   }
   for (const auto& [key, value] : sources.command_line) {
     RMQ_TRY(schema_.Set(key, value, ConfigOrigin::kFlag, "the command line"));
   }
+  RMQ_TRY(schema_.CheckModes());
   WarnOfPaths(sources.working_directory);
   WarnOfIgnoredKeys();
   return {};
+}
+
+Result<void> Settings::Read(Context& ctx, Sources sources, const Launch& launch) {
+  using runtime::kLogFormatNames;
+  using runtime::kLogLevelNames;
+  log_level_ = kLogLevelNames[static_cast<size_t>(launch.log.level)];
+  log_format_ = kLogFormatNames[static_cast<size_t>(launch.log.format)];
+  schema_.Add("logLevel", log_level_, log_follower_,
+              {.one_of = {kLogLevelNames.begin(), kLogLevelNames.end()}, .any_case = true});
+  schema_.Add("logFormat", log_format_, log_follower_,
+              {.one_of = {kLogFormatNames.begin(), kLogFormatNames.end()}, .any_case = true});
+  configure_log_ = launch.configure_log;
+  log_follower_.Connect([this] { ConfigureLog(); });
+
+  sources.environment.insert(sources.environment.begin(), launch.variables.begin(),
+                             launch.variables.end());
+  sources.command_line.insert(sources.command_line.begin(), launch.flags.begin(),
+                              launch.flags.end());
+  Result<void> read = Read(ctx, sources);
+  ConfigureLog();  // Also after a failure: its report is a line of the log.
+  return read;
+}
+
+void Settings::ConfigureLog() {
+  if (!configure_log_) return;
+  configure_log_(
+      {.level = *runtime::ParseLogName<runtime::LogLevel>(runtime::kLogLevelNames, log_level_),
+       .format =
+           *runtime::ParseLogName<runtime::LogFormat>(runtime::kLogFormatNames, log_format_)});
+}
+
+// CONFIG-1, CONFIG-13.
+Result<void> Settings::ReadVariable(Context& ctx, const Variable& variable) {
+  const ConfigKey* key = schema_.Find(variable.key);
+  if (key == nullptr || key->use.effect == ConfigEffect::kNone || variable.value.empty()) return {};
+  const bool is_set = key->origin != ConfigOrigin::kDefault && !key->text.empty();
+  if (is_set && !variable.wins_over_file) return {};
+  if (key->rule.is_path && variable.value != key->text &&
+      HoldsData(ctx, runtime_.files(), key->text)) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{} moves {} to {}, but {} holds data; set {} to the one that is meant",
+                            variable.name, key->name, variable.value, key->text, key->name));
+  }
+  return schema_.Set(variable.key, variable.value, ConfigOrigin::kEnvironment, variable.name);
 }
 
 Result<void> Settings::ReadFile(Context& ctx, const std::string& path) {
@@ -162,6 +219,7 @@ Settings::Answer Settings::Update(Context& ctx, std::string_view properties) {
 
 Result<void> Settings::Apply(Context& ctx, const Changes& changes) {
   RMQ_TRY(const auto changing, changing_.Lock(ctx));
+  RMQ_TRY(schema_.CheckModes(changes));
   std::vector<Follower*> followers;  // each once
   for (const auto& [name, text] : changes) {
     const ConfigKey* key = schema_.Find(name);

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "config/launch.h"
 #include "config/schema.h"
 #include "runtime/mutex.h"
 #include "runtime/runtime.h"
@@ -29,12 +30,7 @@ namespace rmq::config {
 // Where values come from; later ones win.
 struct Sources {
   std::string file;  // a .properties file; empty: none
-  // A variable of the environment counts where the file says nothing of its key.
-  struct Variable {
-    std::string_view key;
-    std::string_view name;
-    std::string value;
-  };
+  // A variable takes effect where the file says nothing of its key, unless it wins over the file.
   std::vector<Variable> environment;
   std::vector<std::pair<std::string, std::string>> command_line;  // keys and values
   std::string working_directory;                                  // for messages; empty: unknown
@@ -51,6 +47,9 @@ class Settings {
   // Fills the fields, and warns of what probably means something else than its author thinks, and
   // of keys that are unknown or without effect. kInvalidArgument names file, line and key.
   Result<void> Read(Context& ctx, const Sources& sources);
+  // The same for a daemon: adds the keys logLevel and logFormat, which then govern the log, and
+  // takes the variables and flags of `launch` before those of `sources`.
+  Result<void> Read(Context& ctx, Sources sources, const Launch& launch);
 
   // Updates go to `path`, a file that need not exist, instead of the one that was read.
   void StoreIn(std::string path);
@@ -69,6 +68,8 @@ class Settings {
  private:
   using Changes = std::map<std::string, std::string>;  // keys and their texts
   Result<void> ReadFile(Context& ctx, const std::string& path);
+  Result<void> ReadVariable(Context& ctx, const Variable& variable);
+  void ConfigureLog();
   void WarnOfPaths(const std::string& working_directory);
   void WarnOfIgnoredKeys();
   bool IsBlackListed(std::string_view key) const;
@@ -82,6 +83,10 @@ class Settings {
   std::string file_;  // that updates go to; empty: none
   bool file_may_be_missing_ = false;
   runtime::Mutex changing_;
+  std::string log_level_;
+  std::string log_format_;
+  Follower log_follower_;
+  std::function<void(const runtime::LogSettings&)> configure_log_;
 };
 
 }  // namespace rmq::config

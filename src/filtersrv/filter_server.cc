@@ -4,6 +4,7 @@
 
 #include "config/address_faults.h"
 #include "config/settings.h"
+#include "config/transport_keys.h"
 #include "filtersrv/filter_service.h"
 #include "remoting/server.h"
 
@@ -37,6 +38,8 @@ Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, Filter
   schema.Add("bindAddress", c.bind_address, kAtStart,
              {.fault = config::FaultOfAddress, .important = true});
   schema.Add("filterServerCacheSize", c.cache_bytes, kAtStart, {.min = 0, .important = true});
+  config::AddUnsupportedTransportKeys(schema);
+  schema.MarkCritical({"bindAddress"});
   std::vector<std::string> ignored = {"namesrvAddr",
                                       "rocketmqHome",
                                       "compressMsgBodyOverHowmuch",
@@ -50,7 +53,8 @@ Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, Filter
   for (const std::string& key : ignored) {
     if (schema.Find(key) == nullptr) schema.AddIgnored(key, config::ConfigType::kString, "");
   }
-  RMQ_TRY(settings.Read(ctx, {.file = options.config_file, .command_line = options.overrides}));
+  RMQ_TRY(settings.Read(ctx, {.file = options.config_file, .command_line = options.overrides},
+                        options.launch));
   if (c.broker.empty()) {
     const bool anywhere = c.bind_address == "0.0.0.0" || c.bind_address == "::";
     c.broker = JoinHostAndPort(anywhere ? "127.0.0.1" : c.bind_address, c.broker_port);

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "base/unique_function.h"
+#include "config/launch.h"
 #include "runtime/runtime.h"
 
 namespace rmq::filtersrv {
@@ -21,6 +22,7 @@ struct FilterServerOptions {
   std::vector<std::pair<std::string, std::string>> overrides;
   // The keys that a broker's file may have: they are accepted without effect.
   std::vector<std::string> keys_of_brokers;
+  config::Launch launch;
   // Called once, when the port is open, with what consumers are told; must not suspend.
   UniqueFunction<void(const std::string& address)> started;
 };

@@ -6,6 +6,8 @@
 #include <set>
 
 #include "base/text.h"
+#include "base/version.h"
+#include "config/host_address.h"
 #include "http/gzip.h"
 #include "http/server.h"
 
@@ -60,6 +62,20 @@ std::string CommonLabels(runtime::Log& log, const Node& node, std::string_view w
   return labels;
 }
 
+// METRICS-16.
+void MeasureProcess(const ProcessUsage& usage, Page& page) {
+  page.Counter("process_cpu_seconds_total", "Processor time in user and kernel mode.")
+      .AddSeconds(usage.processor_time);
+  page.Gauge("process_start_time_seconds", "When the process was started, in Unix time.")
+      .Add(usage.started.ms / 1000);
+  page.Gauge("process_resident_memory_bytes", "Resident memory.").Add(usage.resident_bytes);
+  page.Gauge("process_virtual_memory_bytes", "Virtual memory.").Add(usage.virtual_bytes);
+  page.Gauge("process_threads", "Threads of the process.").Add(usage.thread_count);
+  page.Gauge("process_open_fds", "Open file descriptors.").Add(usage.open_descriptor_count);
+  page.Gauge("process_max_fds", "The limit of open file descriptors.")
+      .Add(usage.max_descriptor_count);
+}
+
 }  // namespace
 
 Exporter::Exporter(runtime::Runtime& runtime, Source& source)
@@ -78,6 +94,7 @@ Result<void> Exporter::Start(Context& ctx, const Options& options, std::string_v
     return {};
   }
   labels_ = CommonLabels(log, node, options.labels);
+  read_process_usage_ = options.read_process_usage;
 
   const std::string_view host = options.host.empty() ? bind_address : options.host;
   Context timed = ctx.WithTimeout(kResolveTimeout);
@@ -87,7 +104,7 @@ Result<void> Exporter::Start(Context& ctx, const Options& options, std::string_v
                 fmt::format("metricsPromExporterHost {}: no such address", host));
   }
   auto server = http::Server::Listen(
-      ctx, runtime_, {ips->front(), static_cast<uint16_t>(options.port)},
+      ctx, runtime_, {config::PreferIpv4(*ips), static_cast<uint16_t>(options.port)},
       [this](Context& own, const http::Request& request) { return Answer(own, request); },
       {.limits = {.body_bytes = 0}, .max_connections = kMaxConnections});
   if (!server.has_value()) {
@@ -140,9 +157,13 @@ Result<std::string> Exporter::Scrape(Context& ctx, bool gzip) {
   page->Gauge("rocketmq_ready", "1 if /readyz answers 200.").Add(CheckReadiness().ready ? 1 : 0);
   page->Gauge("rocketmq_start_time_seconds", "When the server was started, in Unix time.")
       .Add(started_.ms / 1000);
+  page->Gauge("rocketmq_build_info", "1, with the version of the server.")
+      .Add(1, Labels({{"version", kVersion}}));
   RMQ_TRY(source_.Measure(ctx, *page));
   Result<std::string> text;
   ctx.executor().Offload(ctx, [&] {
+    const auto usage = read_process_usage_ ? read_process_usage_() : std::nullopt;
+    if (usage.has_value()) MeasureProcess(*usage, *page);
     text = page->Text();
     page.reset();
     if (gzip) text = http::Gzip(*text, http::GzipFor::kSpeed);

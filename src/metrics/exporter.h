@@ -61,6 +61,7 @@ class Exporter {
   Source& source_;
   const WallTime started_;
   std::string labels_;
+  decltype(Options::read_process_usage) read_process_usage_;
   runtime::Mutex scraping_;
   std::unique_ptr<http::Server> server_;
 };

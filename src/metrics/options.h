@@ -2,8 +2,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <optional>
 #include <string>
 
+#include "base/process_usage.h"
 #include "config/schema.h"
 
 namespace rmq::metrics {
@@ -13,6 +16,8 @@ struct Options {
   std::string host;              // metricsPromExporterHost; empty: the daemon's bindAddress
   int32_t port = 5557;           // metricsPromExporterPort
   std::string labels;            // metricsLabel: "zone:a,team:shop"
+  // No key: see config::Launch. Empty: there are no process_* metrics.
+  std::function<std::optional<ProcessUsage>()> read_process_usage;
 };
 
 void AddKeys(config::ConfigSchema& schema, Options& options);

@@ -63,14 +63,17 @@ void Family::AppendText(std::string_view common_labels, std::string& text) const
       if (!labels.empty()) text.append(",").append(labels);
       text.append(bucket).append("} ").append(fmt::to_string(number)).append("\n");
     };
+    const auto divided = [&](int64_t number) {
+      return static_cast<double>(number) / static_cast<double>(divisor_);
+    };
     if (bounds_.empty()) {
-      line("", "", *value++);
+      divisor_ == 1 ? line("", "", *value++) : line("", "", divided(*value++));
       continue;
     }
     int64_t count = 0;
     for (const std::string& bucket : buckets) line("_bucket", bucket, count += *value++);
     line("_count", "", count);
-    line("_sum", "", static_cast<double>(*value++) / static_cast<double>(divisor_));
+    line("_sum", "", divided(*value++));
   }
 }
 

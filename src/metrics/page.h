@@ -35,6 +35,11 @@ class Family {
     labels_.push_back(std::move(labels));
     values_.push_back(value);
   }
+  // The only series of a gauge or a counter, in seconds.
+  void AddSeconds(nanoseconds time) {
+    divisor_ = nanoseconds(seconds(1)).count();
+    Add(time.count());
+  }
   // Of a histogram, whose values are divided by `divisor`. REQUIRES: all series are alike in both.
   template <int64_t... kUpper>
   void Add(const Histogram<kUpper...>& histogram, std::string labels, int64_t divisor = 1) {

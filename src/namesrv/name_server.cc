@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "config/host_address.h"
 #include "config/settings.h"
 #include "namesrv/name_server_config.h"
 #include "namesrv/name_server_handler.h"
@@ -13,9 +14,12 @@ namespace {
 Result<void> ReadConfig(Context& ctx, const NameServerOptions& options, NameServerConfig& config,
                         config::Settings& settings) {
   DescribeKeys(config, settings.schema());
-  RMQ_TRY(settings.Read(ctx, {.file = options.config_file,
-                              .command_line = options.overrides,
-                              .working_directory = options.working_directory}));
+  RMQ_TRY(settings.Read(ctx,
+                        {.file = options.config_file,
+                         .command_line = options.overrides,
+                         .working_directory = options.working_directory},
+                        options.launch));
+  config.metrics.read_process_usage = options.launch.read_process_usage;
   if (options.config_file.empty()) {
     settings.StoreIn(config.config_store_path);
     return {};
@@ -32,7 +36,8 @@ Result<Endpoint> BindEndpoint(Context& ctx, runtime::Runtime& runtime,
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("bindAddress {}: no such address", config.bind_address));
   }
-  return Endpoint{.ip = ips->front(), .port = static_cast<uint16_t>(config.listen_port)};
+  return Endpoint{.ip = config::PreferIpv4(*ips),
+                  .port = static_cast<uint16_t>(config.listen_port)};
 }
 
 // The wait under way follows a new interval.

@@ -14,6 +14,7 @@
 #include "base/endpoint.h"
 #include "base/result.h"
 #include "base/unique_function.h"
+#include "config/launch.h"
 #include "runtime/runtime.h"
 
 namespace rmq::namesrv {
@@ -29,6 +30,7 @@ struct NameServerOptions {
   std::string home = "/";
   // What relative paths begin with, for messages; empty: unknown.
   std::string working_directory;
+  config::Launch launch;
   // Called once, when the port is open and every stored value is loaded; must not suspend.
   UniqueFunction<void(Endpoint)> started;
 };

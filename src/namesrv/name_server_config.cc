@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "config/transport_keys.h"
+
 namespace rmq::namesrv {
 
 using config::ConfigEffect;
@@ -27,17 +29,24 @@ void AddRouteKeys(NameServerConfig& c, ConfigSchema& schema) {
              {.min = 0, .max = config::kLongestMs / 1000});
 }
 
-// What sizes Apache's threads and queues, and roles that this daemon does not play.
+// CONFIG-12.
+void AddUnsupportedNamesrvKeys(ConfigSchema& schema) {
+  schema.AddUnsupported("enableControllerInNamesrv", ConfigType::kBool, "false",
+                        "this NameServer has no controller, so no master would be elected");
+  schema.AddUnsupported("clusterTest", ConfigType::kBool, "false",
+                        "this NameServer asks no other cluster for the routes that it lacks");
+  config::AddUnsupportedTransportKeys(schema);
+}
+
+// What sizes Apache's threads and queues.
 void AddIgnoredNamesrvKeys(ConfigSchema& schema) {
   schema.AddIgnored("rocketmqHome", ConfigType::kString, "");
   schema.AddIgnored("productEnvName", ConfigType::kString, "center");
-  schema.AddIgnored("clusterTest", ConfigType::kBool, "false");
   schema.AddIgnored("clientRequestThreadPoolNums", ConfigType::kInt, "8");
   schema.AddIgnored("defaultThreadPoolNums", ConfigType::kInt, "16");
   schema.AddIgnored("clientRequestThreadPoolQueueCapacity", ConfigType::kInt, "50000");
   schema.AddIgnored("defaultThreadPoolQueueCapacity", ConfigType::kInt, "10000");
   schema.AddIgnored("unRegisterBrokerQueueCapacity", ConfigType::kInt, "3000");
-  schema.AddIgnored("enableControllerInNamesrv", ConfigType::kBool, "false");
 }
 
 void AddIgnoredServerKeys(ConfigSchema& schema) {
@@ -72,8 +81,6 @@ void AddIgnoredClientKeys(ConfigSchema& schema) {
   schema.AddIgnored("clientSocketRcvBufSize", ConfigType::kInt, "0");
   schema.AddIgnored("clientPooledByteBufAllocatorEnable", ConfigType::kBool, "false");
   schema.AddIgnored("clientCloseSocketIfTimeout", ConfigType::kBool, "true");
-  schema.AddIgnored("useTLS", ConfigType::kBool, "false");
-  schema.AddIgnored("socksProxyConfig", ConfigType::kString, "{}");
   schema.AddIgnored("disableCallbackExecutor", ConfigType::kBool, "false");
   schema.AddIgnored("disableNettyWorkerGroup", ConfigType::kBool, "false");
   schema.AddIgnored("maxReconnectIntervalTimeSeconds", ConfigType::kLong, "60");
@@ -105,6 +112,9 @@ void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
   AddIgnoredNamesrvKeys(schema);
   AddIgnoredServerKeys(schema);
   AddIgnoredClientKeys(schema);
+  AddUnsupportedNamesrvKeys(schema);
+  schema.MarkCritical(
+      {"bindAddress", "configBlackList", "configStorePath", "kvConfigPath", "orderMessageEnable"});
 }
 
 }  // namespace rmq::namesrv

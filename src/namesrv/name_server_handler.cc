@@ -130,6 +130,9 @@ Answer NameServerHandler::RegisterBroker(Request& request) {
     RMQ_LOG(runtime_.log(), kInfo, "namesrv", "broker {} id {} at {} of {} registered", name, id,
             broker.address, broker.cluster);
   }
+  if (!registered->displaced_master.empty()) {
+    WarnOfDisplacedMaster(name, broker.address, registered->displaced_master);
+  }
   if (registered->min_id_change.has_value()) Tell({*registered->min_id_change});
 
   wire::RemotingCommand response = request.OkWith(wire::RegisterBrokerResponseHeader{
@@ -140,6 +143,22 @@ Answer NameServerHandler::RegisterBroker(Request& request) {
     response.body = Bytes::Copy(wire::ToJson(wire::KVTable{.table = *order_topics}));
   }
   return response;
+}
+
+// NS-27. Two masters of one name displace each other with each registration.
+void NameServerHandler::WarnOfDisplacedMaster(const std::string& name, std::string_view by,
+                                              std::string_view master) {
+  constexpr size_t kMostNames = 100;
+  const Tick now = runtime_.clock().Now();
+  std::erase_if(displacement_warned_at_,
+                [&](const auto& warned) { return now - warned.second >= minutes(1); });
+  if (displacement_warned_at_.size() >= kMostNames) return;
+  if (!displacement_warned_at_.try_emplace(name, now).second) return;
+  RMQ_LOG(runtime_.log(), kWarn, "namesrv",
+          "broker {}: {} has displaced the master {}, which is still registered. If both run, each "
+          "acknowledges messages that the other lacks: check brokerName, brokerRole and "
+          "enableDLegerCommitLog",
+          name, by, master);
 }
 
 Result<Registration> NameServerHandler::ReadRegistration(const Request& request) {

@@ -75,6 +75,7 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
 
   void Remove(const std::vector<Removal>& removals, std::string_view why);
   void Tell(const std::vector<MinBrokerIdChange>& changes);
+  void WarnOfDisplacedMaster(const std::string& name, std::string_view by, std::string_view master);
   bool serving() const;
 
   runtime::Runtime& runtime_;
@@ -82,6 +83,7 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   config::Settings& settings_;
   const Tick started_at_;
   RouteTable routes_;
+  std::map<std::string, Tick> displacement_warned_at_;  // by broker name, of the last minute
   KvConfig kv_;
   remoting::Client client_;
   runtime::Gate gate_;

@@ -748,6 +748,48 @@ SIM_TEST(NameServer, CanBeStartedWithTheFileThatItPrints) {
   }
 }
 
+// CONFIG-10, CONFIG-12.
+SIM_TEST(NameServer, RefusesUnsupportedModesAndMisspelledCriticalKeys) {
+  for (const auto& [line, advice] :
+       {std::pair{"enableControllerInNamesrv=true", "write enableControllerInNamesrv=false"},
+        std::pair{"useTLS=true", "write useTLS=false"},
+        std::pair{"kv_config_path=/data/kv.json", "'kvConfigPath'"}}) {
+    sim.disk().WriteFile("/n.conf", line);
+    const auto printed = DescribeNameServerConfig(ctx, sim.runtime(), {.config_file = "/n.conf"});
+    EXPECT_THAT(printed.has_value() ? "" : printed.error().message(),
+                testing::AllOf(HasSubstr("/n.conf:1: "), HasSubstr(advice)));
+  }
+}
+
+// NS-27.
+SIM_TEST_OPTIONS(NameServer, WarnsOnceAMinuteOfTwoMastersOfOneName, 1, sim::WithWarnings()) {
+  sim::TheWarnings().lines.clear();
+  Server server(sim, "ns");
+  server.Start();
+  ctx.SleepFor(seconds(1)).value();
+  Asker brokers(ctx, sim);
+  const auto register_at = [&](const char* address, int64_t term) {
+    wire::RegisterBrokerBody topics = TopicsNamed({"T", "U"});
+    topics.topic_config_serialize_wrapper.data_version.state_version = term;
+    RemotingCommand request = RegisterRequest("shop", topics);
+    request.ext_fields.Set("brokerAddr", std::string_view(address));
+    EXPECT_EQ(brokers.CodeOf(server, std::move(request)), ResponseCode::kSuccess);
+    ctx.SleepFor(seconds(5)).value();
+  };
+  register_at("a:1", 1);
+  register_at("a:1", 1);
+  register_at("b:1", 2);  // The winner of an election.
+  EXPECT_THAT(sim::TheWarnings().lines, IsEmpty());
+
+  for (int i = 0; i < 7; ++i) {
+    register_at("a:1", 2);
+    register_at("b:1", 2);
+  }
+  EXPECT_THAT(sim::TheWarnings().lines,
+              ElementsAre(HasSubstr("broker shop: a:1 has displaced the master b:1"),
+                          HasSubstr("broker shop: ")));
+}
+
 // CONFIG-2.
 SIM_TEST(NameServer, RefusesAnEmptyPath) {
   Server server(sim, "ns");

@@ -39,6 +39,21 @@ bool RouteTable::IsNewerAtSameId(const Registration& registration, const BrokerD
          live->second.data_version.state_version > registration.topics.data_version.state_version;
 }
 
+// The live master whose id `registration` takes without a newer state version; empty if there is
+// none. A master of another cluster is a rival whatever its version: the two had no election.
+std::string RouteTable::RivalMaster(const Registration& registration,
+                                    const BrokerData& group) const {
+  const auto master = group.broker_addrs.find(kMasterId);
+  if (registration.broker_id != kMasterId || master == group.broker_addrs.end() ||
+      master->second == registration.broker.address) {
+    return {};
+  }
+  const auto live = live_.find({registration.broker.cluster, master->second});
+  const bool succeeds = live != live_.end() && live->second.data_version.state_version <
+                                                   registration.topics.data_version.state_version;
+  return succeeds ? std::string() : master->second;
+}
+
 Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   const BrokerAddress& broker = registration.broker;
   const int64_t id = registration.broker_id;
@@ -68,6 +83,7 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
 
   clusters_[broker.cluster].insert(registration.broker_name);
   BrokerData& group = groups_[registration.broker_name];
+  std::string rival = RivalMaster(registration, group);
   group.cluster = broker.cluster;
   group.broker_name = registration.broker_name;
   group.enable_acting_master = registration.enable_acting_master.value_or(false);
@@ -100,6 +116,7 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   }
 
   Registered answer = AnswerTo(registration, group);
+  answer.displaced_master = std::move(rival);
   if (below_all) {
     MinBrokerIdChange change{.min_broker_id = id,
                              .min_broker_address = broker.address,

@@ -61,6 +61,9 @@ struct Registered {
   std::string master_address;
   std::string ha_address;
   std::optional<MinBrokerIdChange> min_id_change;
+  // The address of a live master that this one has replaced without a newer state version; else
+  // empty (NS-27).
+  std::string displaced_master;
 };
 
 // The decision to remove a registration. Void once the broker has registered again.
@@ -140,6 +143,7 @@ class RouteTable {
   using QueuesByBroker = std::map<std::string, wire::QueueData, std::less<>>;
 
   bool IsNewerAtSameId(const Registration& registration, const wire::BrokerData* group) const;
+  std::string RivalMaster(const Registration& registration, const wire::BrokerData& group) const;
   void ForgetOtherName(const BrokerAddress& broker, std::string_view broker_name);
   void TakeTopics(const Registration& registration, const wire::BrokerData& group, bool first,
                   bool stands_in);

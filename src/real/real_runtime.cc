@@ -116,6 +116,7 @@ Result<std::unique_ptr<RealRuntime>> RealRuntime::Create(RealOptions options) {
   }
   RMQ_TRY(auto log,
           SystemLog::Open(options.log_level, options.log_file, std::move(options.log_sink)));
+  if (options.log_waits_for_settings) log->WaitForSettings();
   const Result<void> ring = TryRing(options.io_uring);
   if (!ring.has_value() && options.io_uring == IoUring::kOn) {
     return Fail(WithContext(ring.error(), "io_uring"));
@@ -155,6 +156,10 @@ int RealRuntime::Run(UniqueFunction<void(Context&, runtime::Runtime&)> main) {
   loop.Run();
   RMQ_ASSERT(gate.fiber_count() == 0);
   return 0;
+}
+
+SystemLog& RealRuntime::system_log() {
+  return *parts_->log;
 }
 
 runtime::Clock& RealRuntime::clock() {

@@ -24,6 +24,8 @@
 
 namespace rmq::real {
 
+class SystemLog;
+
 enum class IoUring {
   kAuto,  // where the kernel allows it
   kOn,    // Create fails with kUnavailable if it doesn't
@@ -36,6 +38,8 @@ struct RealOptions {
   std::string log_file;
   // Takes the lines (without newline) instead, one at a time, on any thread.
   UniqueFunction<void(std::string_view)> log_sink;
+  // No line is written before system_log().Configure is called.
+  bool log_waits_for_settings = false;
 
   IoUring io_uring = IoUring::kAuto;
   // For the disk, and as many for computation. Started when needed.
@@ -63,6 +67,8 @@ class RealRuntime final : public runtime::Runtime {
   // Runs `main` as a fiber of executor() on the calling thread and returns when `main` does: 0.
   // Once.
   int Run(UniqueFunction<void(runtime::Context&, runtime::Runtime&)> main);
+
+  SystemLog& system_log();
 
   runtime::Clock& clock() override;
   runtime::Random& random() override;

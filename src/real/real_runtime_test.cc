@@ -192,7 +192,7 @@ TEST(RealRuntime, WritesLogLinesWithTimeLevelAndArea) {
     RMQ_LOG(world.log(), kWarn, "store", "recovered {} bytes", 7);
   });
   EXPECT_THAT(lines, ElementsAre(MatchesRegex("[0-9]{4}-[0-9]{2}-[0-9]{2} "
-                                              "[0-9]{2}:[0-9]{2}:[0-9]{2}[.][0-9]{3} "
+                                              "[0-9]{2}:[0-9]{2}:[0-9]{2}[.][0-9]{3}[-+][0-9:]{5} "
                                               "WARN store recovered 7 bytes")));
 }
 

@@ -1,7 +1,7 @@
 // The clocks of the operating system. Any thread.
 #pragma once
 
-#include "runtime/clock.h"
+#include "runtime/precise_clock.h"
 
 namespace rmq::real {
 
@@ -9,11 +9,12 @@ namespace rmq::real {
 Tick MonotonicNow(int64_t start_ns);
 int64_t MonotonicNanoseconds();
 
-class SystemClock final : public runtime::Clock {
+class SystemClock final : public runtime::PreciseClock {
  public:
   explicit SystemClock(int64_t start_ns) : start_ns_(start_ns) {}
   // On the thread of an EventLoop: what its Executor says.
   Tick Now() const override;
+  Tick ReadNow() const override { return MonotonicNow(start_ns_); }
   WallTime WallNow() const override;
   seconds LocalOffset(WallTime at) const override;
 

@@ -11,9 +11,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <climits>
+#include <cstdlib>
 #include <cstring>
 #include <system_error>
 #include <utility>
+
+#include "runtime/log_settings.h"
 
 namespace rmq::real {
 namespace {
@@ -21,32 +24,21 @@ namespace {
 constexpr size_t kMostWaiting = 10'000;  // lines
 constexpr milliseconds kPatience{100};
 
-std::string_view LevelName(runtime::LogLevel level) {
-  switch (level) {
-    case runtime::LogLevel::kDebug:
-      return "DEBUG";
-    case runtime::LogLevel::kInfo:
-      return "INFO";
-    case runtime::LogLevel::kWarn:
-      return "WARN";
-    case runtime::LogLevel::kError:
-      return "ERROR";
-  }
-  return "?";
-}
-
-std::string LocalTimeNow() {
+LogRecord RecordNow(runtime::LogLevel level, std::string_view area, std::string_view text) {
   timespec now{};
   ::clock_gettime(CLOCK_REALTIME, &now);
   tm parts{};
   ::localtime_r(&now.tv_sec, &parts);
-  return fmt::format("{:04}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}", parts.tm_year + 1900,
-                     parts.tm_mon + 1, parts.tm_mday, parts.tm_hour, parts.tm_min, parts.tm_sec,
-                     now.tv_nsec / 1'000'000);
-}
-
-std::string Line(runtime::LogLevel level, std::string_view area, std::string_view text) {
-  return fmt::format("{} {} {} {}", LocalTimeNow(), LevelName(level), area, text);
+  const int64_t zone_minutes = std::abs(parts.tm_gmtoff) / 60;
+  return {
+      .date =
+          fmt::format("{:04}-{:02}-{:02}", parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday),
+      .time = fmt::format("{:02}:{:02}:{:02}.{:03}{}{:02}:{:02}", parts.tm_hour, parts.tm_min,
+                          parts.tm_sec, now.tv_nsec / 1'000'000, parts.tm_gmtoff < 0 ? '-' : '+',
+                          zone_minutes / 60, zone_minutes % 60),
+      .level = level,
+      .area = std::string(area),
+      .text = std::string(text)};
 }
 
 // The same pipe or terminal opened once more: O_NONBLOCK on the descriptor that we were given would
@@ -61,6 +53,25 @@ int OpenStderr() {
 }
 
 }  // namespace
+
+std::string_view LogRecord::level_name() const {
+  return runtime::kLogLevelNames[static_cast<size_t>(level)];
+}
+
+std::string TextLine(const LogRecord& record) {
+  std::string line =
+      fmt::format("{} {} {} {} ", record.date, record.time, record.level_name(), record.area);
+  for (const char c : record.text) {
+    if (c == '\n') {
+      line += "\\n";
+    } else if (static_cast<unsigned char>(c) < ' ' && c != '\t') {
+      line += fmt::format("\\x{:02X}", static_cast<int>(c));
+    } else {
+      line += c;
+    }
+  }
+  return line;
+}
 
 bool TakesMore(int fd, milliseconds patience) {
   pollfd output{.fd = fd, .events = POLLOUT, .revents = 0};
@@ -91,10 +102,35 @@ SystemLog::~SystemLog() {
   if (fd_ != STDERR_FILENO) ::close(fd_);
 }
 
+void SystemLog::WaitForSettings() {
+  const std::lock_guard lock(mutex_);
+  waits_for_settings_ = true;
+  level_ = runtime::LogLevel::kDebug;
+}
+
+void SystemLog::Configure(runtime::LogLevel level, LogFormatter format) {
+  const std::lock_guard lock(mutex_);
+  waits_for_settings_ = false;
+  level_ = level;
+  format_ = format;
+  for (const LogRecord& record : std::exchange(before_settings_, {})) {
+    if (enabled(record.level)) Emit(record);
+  }
+}
+
 void SystemLog::Write(runtime::LogLevel level, std::string_view area, std::string_view line) {
   if (!enabled(level)) return;
-  std::string text = Line(level, area, line);
+  LogRecord record = RecordNow(level, area, line);
   const std::lock_guard lock(mutex_);
+  if (waits_for_settings_ && before_settings_.size() < kMostWaiting) {
+    before_settings_.push_back(std::move(record));
+  } else {
+    Emit(record);
+  }
+}
+
+void SystemLog::Emit(const LogRecord& record) {
+  std::string text = format_(record);
   if (sink_) return sink_(text);
   if (missing_ > 0 || waiting_.size() >= kMostWaiting) {
     ++missing_;
@@ -117,9 +153,9 @@ void SystemLog::WriteWhatFits() {
     line.erase(0, written > 0 ? static_cast<size_t>(written) : line.size());
     if (line.empty()) waiting_.pop_front();
     if (waiting_.empty() && missing_ > 0) {
-      waiting_.push_back(Line(runtime::LogLevel::kWarn, "real",
-                              fmt::format("{} lines are missing here: nobody read the log\n",
-                                          std::exchange(missing_, 0))));
+      const std::string text =
+          fmt::format("{} lines are missing here: nobody read the log", std::exchange(missing_, 0));
+      waiting_.push_back(format_(RecordNow(runtime::LogLevel::kWarn, "real", text)) + '\n');
     }
   }
 }

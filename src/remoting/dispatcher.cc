@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "runtime/precise_clock.h"
 
 namespace rmq::remoting {
 
@@ -91,7 +92,7 @@ Answer Dispatcher::InFiber(Request request, nanoseconds timeout,
 void Dispatcher::Answered(const Request& request, ResponseCode code) {
   const RequestEntry* entry = Find(request.code());
   if (entry == nullptr) return;  // A peer can make up any number of codes.
-  stats_.Add(request, code, runtime_.clock().Now());
+  stats_.Add(request, code, runtime::PreciseNow(runtime_.clock()));
   const Access access = entry->subject.access;
   if (access == Access::kChange || access == Access::kDelete) {
     LogChange(request, entry->subject, code);

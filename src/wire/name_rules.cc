@@ -43,9 +43,18 @@ Result<milliseconds> ParseDelayLevel(std::string_view level) {
   int64_t number = 0;
   const char* const end = level.data() + level.size() - 1;
   const auto parsed = std::from_chars(level.data(), end, number);
-  if (unit == 0 || parsed.ec != std::errc() || parsed.ptr != end || number < 0 ||
-      number > std::numeric_limits<int64_t>::max() / unit) {
-    return Fail(ErrorCode::kInvalidArgument, fmt::format("delay level '{}'", level));
+  if (unit == 0 || parsed.ec == std::errc::invalid_argument || parsed.ptr != end ||
+      level.starts_with('-')) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("delay level '{}' is not a whole number with the unit s, m, h or d; "
+                            "levels are separated by blanks, as in 1s 5m 2h",
+                            level));
+  }
+  const int64_t most = std::numeric_limits<int64_t>::max() / unit;
+  if (parsed.ec != std::errc() || number > most) {
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        fmt::format("delay level '{}' is too long: {}{} at most", level, most, level.back()));
   }
   return milliseconds(number * unit);
 }
@@ -112,9 +121,9 @@ std::string_view NormalTopic(std::string_view topic, std::string_view group) {
 Result<std::vector<milliseconds>> ParseDelayLevels(std::string_view text) {
   std::vector<milliseconds> levels;
   while (true) {
-    text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+    text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
     if (text.empty()) return levels;
-    const std::string_view level = text.substr(0, text.find(' '));
+    const std::string_view level = text.substr(0, text.find_first_of(" \t"));
     RMQ_TRY(const milliseconds delay, ParseDelayLevel(level));
     levels.push_back(delay);
     text.remove_prefix(level.size());

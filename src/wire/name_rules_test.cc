@@ -95,7 +95,7 @@ TEST(NameRules, DelayLevelsAreNumbersWithUnits) {
   for (const char* bad : {"1", "s", "1x", "-1s", "1.5s", "1s,2s", "9223372036854775807d"}) {
     EXPECT_FALSE(ParseDelayLevels(bad).has_value()) << bad;
   }
-  EXPECT_EQ(ParseDelayLevels("1s 5y").error().message(), "delay level '5y'");
+  EXPECT_THAT(ParseDelayLevels("1s 5y").error().message(), testing::StartsWith("delay level '5y'"));
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 
+#include "base/version.h"
 #include "storectl/dump.h"
 #include "storectl/mapped_store.h"
 
@@ -19,6 +20,7 @@ constexpr std::string_view kHelp =
     "storectl dump DIR --log | --queue TOPIC/ID | --index | --checkpoint | --config\n"
     "    [--from N] [--count N] [--index-slots N]\n"
     "    prints its files, field by field\n"
+    "storectl --version\n"
     "Nobody should write to the store meanwhile. Exit code: 0 clean, 1 findings, 2 usage.\n";
 
 struct Arguments {
@@ -140,6 +142,10 @@ int Dump(const StoreFiles& files, const Arguments& arguments, DumpRange range, u
 }  // namespace
 
 int RunCommand(std::span<const std::string> words, std::string& out, std::string& err) {
+  if (std::ranges::find(words, "--version") != words.end()) {
+    out += fmt::format("storectl {}\n", kVersion);
+    return kClean;
+  }
   Arguments arguments;
   DumpRange range;
   int64_t slots = 0;

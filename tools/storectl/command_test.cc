@@ -7,6 +7,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "base/version.h"
 #include "storectl/good_store.h"
 
 namespace rmq::storectl {
@@ -58,6 +59,12 @@ TEST_F(Storectl, FindsNothingInAGoodStore) {
             "index: 1 files, 2 keys\n"
             "not closed in order by this broker: what is behind is a note\n"
             "0 findings, 0 notes\n");
+}
+
+TEST_F(Storectl, PrintsItsVersion) {
+  const Answer answer = Run("--version", {});
+  EXPECT_EQ(answer.code, kClean);
+  EXPECT_EQ(answer.out, "storectl " + std::string(kVersion) + "\n");
 }
 
 TEST_F(Storectl, SaysThatADirectoryIsNoStore) {

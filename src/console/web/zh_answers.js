@@ -95,7 +95,6 @@ export default {
   "not a whole number": "不是整数",
   "not a number with a point": "不是小数",
   "not true or false": "不是 true 或 false",
-  "{0} alone is supported": "只支持 {0}",
   "it must not be empty": "不能为空",
   "from the next start on": "下次启动后生效",
   "until the next start, since there is no file (-c) to store it in":

@@ -1,0 +1,312 @@
+// The daemons as processes: their environment, their version and their log.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+#include <regex>
+
+#include "base/text.h"
+#include "base/version.h"
+#include "http/client_for_test.h"
+#include "real/real_runtime.h"
+#include "remoting/client.h"
+#include "wire/json.h"
+#include "wire/unicode_escape.h"
+
+namespace rmq::apps {
+namespace {
+
+using testing::AllOf;
+using testing::ContainsRegex;
+using testing::HasSubstr;
+using testing::Not;
+
+// A shell command with our programs in its PATH and nothing else in its environment. It is ended
+// after a minute.
+class Command {
+ public:
+  Command(const std::filesystem::path& home, const std::string& command) {
+    const std::string programs =
+        std::filesystem::read_symlink("/proc/self/exe").parent_path() / "../../bin";
+    const std::string line =
+        fmt::format("cd {0}; echo $$; exec timeout 60 env -i HOME={0} PATH={1} {2} 2>&1",
+                    home.string(), programs, command);
+    output_ = ::popen(line.c_str(), "r");
+    pid_ = std::stoi(ReadUntil(""));
+  }
+  Command(const Command&) = delete;
+  Command& operator=(const Command&) = delete;
+  ~Command() {
+    if (output_ == nullptr) return;
+    ::kill(pid_, SIGTERM);
+    (void)Finish();
+  }
+
+  // The next lines, up to the first that has `text`, or to the end.
+  std::string ReadUntil(std::string_view text) {
+    std::string lines;
+    for (int c = std::fgetc(output_); c != EOF; c = std::fgetc(output_)) {
+      lines += static_cast<char>(c);
+      if (c == '\n' && lines.contains(text)) break;
+    }
+    return lines;
+  }
+  // "exit 2: " and the rest of the output.
+  std::string Finish() {
+    const std::string rest = ReadUntil(std::string_view("\0", 1));
+    const int status = ::pclose(std::exchange(output_, nullptr));
+    return fmt::format("exit {}: {}", WEXITSTATUS(status), rest);
+  }
+
+ private:
+  std::FILE* output_;
+  pid_t pid_;
+};
+
+class Daemons : public testing::Test {
+ protected:
+  Daemons() { std::filesystem::create_directories(home_); }
+  ~Daemons() override { std::filesystem::remove_all(home_); }
+
+  std::string OutputOf(const std::string& command) { return Command(home_, command).Finish(); }
+  void Write(const std::string& name, std::string_view text) {
+    std::filesystem::create_directories((home_ / name).parent_path());
+    std::ofstream(home_ / name) << text;
+  }
+
+  const std::filesystem::path home_ =
+      testing::TempDir() + fmt::format("rmq-daemons-test-{}", ::getpid());
+};
+
+// The first group of `pattern` in `text`; "0" if it does not match.
+std::string Captured(const std::string& text, const std::string& pattern) {
+  std::smatch match;
+  return std::regex_search(text, match, std::regex(pattern)) ? match[1].str() : "0";
+}
+
+// Flags of mqstandalone for ports that were free a moment ago.
+std::string FreePortFlags(Context& ctx, runtime::Runtime& runtime) {
+  constexpr int kPorts = 6;  // The broker takes the second, the fourth and the fifth.
+  for (int first = 22'000; first < 23'000 - kPorts; first += kPorts) {
+    int free = 0;
+    for (int port = first; port < first + kPorts; ++port) {
+      const Endpoint at{IpAddress::Any(), static_cast<uint16_t>(port)};
+      if (runtime.network().Listen(ctx, at).has_value()) ++free;
+    }
+    if (free < kPorts) continue;
+    return fmt::format("--namesrv-port {} --broker-port {} --console-port {}", first, first + 3,
+                       first + 5);
+  }
+  ADD_FAILURE() << "no free ports";
+  return "";
+}
+
+// CONFIG-15.
+TEST_F(Daemons, PrintTheirNameAndVersion) {
+  for (const std::string name :
+       {"mqbroker", "mqnamesrv", "mqfiltersrv", "mqconsole", "mqstandalone"}) {
+    EXPECT_EQ(OutputOf(name + " --version"), fmt::format("exit 0: {} {}\n", name, kVersion));
+  }
+}
+
+// CONFIG-13. The flags make a daemon end at once that takes no notice of the variable.
+TEST_F(Daemons, DoNotStartIfAJavaOptionDemandsTls) {
+  for (const std::string daemon : {"mqbroker -p", "mqnamesrv -p", "mqfiltersrv -p",
+                                   "mqconsole --users=", "mqstandalone --namesrv-port 0"}) {
+    EXPECT_THAT(OutputOf("JAVA_OPT='-Xmx1g -Dtls.server.mode=enforcing' " + daemon),
+                AllOf(HasSubstr("exit 2: "), HasSubstr("JAVA_OPT: -Dtls.server.mode=enforcing: "),
+                      HasSubstr("no TLS")));
+  }
+}
+
+// CONFIG-12.
+TEST_F(Daemons, DoNotStartIfTheirFileDemandsTls) {
+  Write("a.conf", "useTLS=true\n");
+  for (const std::string daemon : {"mqbroker", "mqnamesrv", "mqfiltersrv"}) {
+    EXPECT_THAT(OutputOf(daemon + " -p -c a.conf"),
+                AllOf(HasSubstr("exit 2: "), HasSubstr("a.conf:1: useTLS=true: ")));
+  }
+}
+
+// CONFIG-13.
+TEST_F(Daemons, RefuseJavaOptionsThatTheyCannotFollow) {
+  for (const auto& [variables, named] : std::vector<std::pair<std::string, std::string>>{
+           {"JAVA_OPT_EXT=-Dtls.enable=TRUE", "JAVA_OPT_EXT: -Dtls.enable"},
+           {"JAVA_OPT=-Dtls.server.mode=disabled JAVA_OPT_EXT=-Dtls.server.mode=enforcing", "EXT"},
+           {"JAVA_OPT='\"-Dtls.enable=true -Xmx1g\"'", "quote"},
+           {"JAVA_OPT='-Duser.home=\"/my data\"'", "quote"},
+           {"JAVA_TOOL_OPTIONS='\"-Dtls.config.file=/a b\"'", "-Dtls.config.file=/a b: "},
+           {"JAVA_OPT=-Drocketmq.acl.plain.file=/acl.yml", "rocketmq.acl.plain.file"},
+           {"JAVA_OPT=-Drocketmq.broker.rebalance.lockMaxLiveTime=5000", "60000"},
+           {"JAVA_OPT=-Drocketmq.broker.diskSpaceWarningLevelRatio=most", "from 0 to 1"},
+           {"JAVA_OPT=-Drocketmq.zone=east", "rocketmq.zone"},
+           {"JAVA_OPT=@options", "@options"}}) {
+    EXPECT_THAT(OutputOf(variables + " mqbroker -m"),
+                AllOf(HasSubstr("exit 2: "), HasSubstr(named)))
+        << variables;
+  }
+  EXPECT_THAT(OutputOf("JAVA_OPT=-Dtls.server.keyPassword=s3cret mqbroker -m"),
+              AllOf(HasSubstr("exit 2: "), Not(HasSubstr("s3cret"))));
+}
+
+// CONFIG-13.
+TEST_F(Daemons, StartWithHarmlessJavaOptions) {
+  for (const std::string options :
+       {"-server -Xms512m\t-XX:+UseG1GC -Drocketmq.home.dir=/opt -Dfile.encoding=UTF-8",
+        "\"-Xms512m -Xmx512m\"", "-Dtls.enable=false -Dtls.server.mode=permissive",
+        "-Dtls.server.mode=disabled -Dtls.server.certPath=/a.pem",
+        "-Dtls.enable=true -Dtls.enable=false"}) {
+    EXPECT_THAT(OutputOf("JAVA_OPT='" + options + "' mqbroker -m"), HasSubstr("exit 0: "));
+  }
+}
+
+// CONFIG-13.
+TEST_F(Daemons, FollowJavaOptionsForDataAndNameServers) {
+  const std::string variables =
+      "NAMESRV_ADDR=e:1 JAVA_OPT='-Duser.home=/first -Drocketmq.namesrv.addr=a:1;b:2' "
+      "JAVA_OPT_EXT='-Duser.home=/opt -Drocketmq.broker.diskSpaceCleanForciblyRatio=0.7' ";
+  EXPECT_THAT(OutputOf(variables + "mqbroker -m"), AllOf(HasSubstr("storePathRootDir=/opt/store\n"),
+                                                         HasSubstr("namesrvAddr=a:1;b:2\n")));
+  EXPECT_THAT(OutputOf(variables + "mqnamesrv -p"),
+              HasSubstr("kvConfigPath=/opt/namesrv/kvConfig.json\n"));
+
+  const std::string root = fmt::format("storePathRootDir={}/store\n", home_.string());
+  Write("b.conf", root + "diskSpaceCleanForciblyRatio=80\n");
+  EXPECT_THAT(OutputOf(variables + "mqbroker -c b.conf -m"),
+              AllOf(HasSubstr(root), HasSubstr("diskSpaceCleanForciblyRatio=70\n")));
+}
+
+// CONFIG-13: releases before 0.2.0 took no notice of -Duser.home.
+TEST_F(Daemons, LeaveNoStoreBehindForAnotherUserHome) {
+  Write("store/config/topics.json", "{}");
+  EXPECT_THAT(OutputOf("JAVA_OPT=-Duser.home=/opt mqbroker -m"),
+              AllOf(HasSubstr("exit 2: "), HasSubstr(home_.string() + "/store"),
+                    HasSubstr("storePathRootDir")));
+  EXPECT_THAT(OutputOf(fmt::format("JAVA_OPT=-Duser.home={}/ mqbroker -m", home_.string())),
+              HasSubstr("exit 0: "));
+}
+
+// CONFIG-14.
+TEST_F(Daemons, LogTheTimeWithItsZone) {
+  EXPECT_THAT(OutputOf("TZ=IST-5:30 mqnamesrv -p"), ContainsRegex("[.][0-9]{3}[+]05:30 INFO "));
+  EXPECT_THAT(OutputOf("TZ=NST+3:30 mqnamesrv -p"), ContainsRegex("[.][0-9]{3}-03:30 INFO "));
+}
+
+// CONFIG-14.
+TEST_F(Daemons, TakeTheLogLevelFromFlagFileAndEnvironmentInThisOrder) {
+  Write("a.conf", "logLevel=warn\nnoSuchKey=1\n");
+  for (const std::string daemon : {"mqbroker", "mqnamesrv", "mqfiltersrv"}) {
+    EXPECT_THAT(OutputOf("ROCKETMQ_LOG_LEVEL=ERROR " + daemon + " -p -c a.conf"),
+                AllOf(HasSubstr(" WARN "), Not(HasSubstr(" INFO "))));
+    EXPECT_THAT(OutputOf(daemon + " -p -c a.conf --log-level info"), HasSubstr(" INFO "));
+    EXPECT_THAT(OutputOf("ROCKETMQ_LOG_LEVEL=ERROR " + daemon + " -p"), Not(HasSubstr(" INFO ")));
+  }
+  EXPECT_THAT(OutputOf("mqconsole --users= --log-level loud"),
+              AllOf(HasSubstr("exit 2: "), HasSubstr("loud: not one of DEBUG, INFO, WARN, ERROR")));
+}
+
+// CONFIG-14.
+TEST_F(Daemons, LogEachLineAsJsonWhateverItHolds) {
+  Write("a.conf", "logFormat=json\nlistenPort=quote\"\\\\\\n\\u0001\xff\xed\xa0\x80组\n");
+  for (const char* command : {"mqbroker -p -c a.conf", "mqconsole --users= --log-format json"}) {
+    const std::string output = OutputOf(command);
+    ASSERT_THAT(output, testing::StartsWith("exit 2: {"));
+    for (std::string_view rest = std::string_view(output).substr(8); !rest.empty();) {
+      const std::string_view line = TakePart(rest, '\n');
+      EXPECT_TRUE(wire::IsUtf8(line) && wire::ParseJson(line).has_value()) << line;
+    }
+    EXPECT_THAT(output, ContainsRegex(R"("time":"[-0-9]+T[:.0-9]+[-+][:0-9]+","level":"ERROR")"));
+  }
+  EXPECT_THAT(OutputOf("mqbroker -p -c a.conf"), HasSubstr(R"(quote\"\\\n\u0001����组)"));
+}
+
+// CONFIG-14.
+TEST_F(Daemons, LetNoTextBeginALogLineOfItsOwn) {
+  Write("a.conf", "one\\ntwo=1\n");
+  EXPECT_THAT(OutputOf("mqnamesrv -p -c a.conf"), HasSubstr(R"('one\ntwo')"));
+}
+
+// CONSOLE-19.
+TEST_F(Daemons, MqstandaloneSaysWhereItListensAndItsConsoleAsksOtherMachinesForALogin) {
+  const auto world = real::RealRuntime::Create({.log_level = runtime::LogLevel::kWarn}).value();
+  world->Run([&](Context& main, runtime::Runtime& runtime) {
+    Context ctx = main.WithTimeout(seconds(50));
+    Command cluster(home_, fmt::format("mqstandalone --demo 0 --data d --store d {} "
+                                       "--console-address 0.0.0.0",
+                                       FreePortFlags(ctx, runtime)));
+    const std::string start = cluster.ReadUntil("Ctrl-C");
+    ASSERT_THAT(start, HasSubstr("listen on all addresses"));
+    EXPECT_THAT(start, HasSubstr(fmt::format("version {}", kVersion)));
+    EXPECT_TRUE(std::filesystem::exists(home_ / "d/config/topics.json"));
+    const Endpoint console = Endpoint::Parse(Captured(start, "http://([^/]+)/")).value();
+    const std::string bearer = "Bearer " + Captured(start, R"(shown only now: (\S+))");
+    EXPECT_EQ(http::Get(ctx, runtime, console, "/api/v1/topics").value().status, 401);
+    EXPECT_EQ(http::Get(ctx, runtime, console, "/api/v1/topics", {{"Authorization", bearer}})
+                  .value()
+                  .status,
+              200);
+  });
+}
+
+// CONSOLE-19. A port that a server has on all addresses can't be taken on another one.
+TEST_F(Daemons, MqstandaloneListensOnItsBindAddressOnly) {
+  const auto world = real::RealRuntime::Create({.log_level = runtime::LogLevel::kWarn}).value();
+  world->Run([&](Context& ctx, runtime::Runtime& runtime) {
+    Command cluster(home_, "mqstandalone --demo 0 --no-console --bind-address 127.0.0.1 " +
+                               FreePortFlags(ctx, runtime));
+    const std::string start = cluster.ReadUntil("Ctrl-C");
+    ASSERT_THAT(start, AllOf(HasSubstr("Ctrl-C"), Not(HasSubstr("all addresses"))));
+    for (const std::string server : {"NameServer", "Broker"}) {
+      Endpoint at = Endpoint::Parse(Captured(start, server + R"( +(\S+))")).value();
+      EXPECT_FALSE(runtime.network().Listen(ctx, at).has_value()) << server;
+      at.ip = IpAddress::V4(127, 0, 0, 2);
+      EXPECT_TRUE(runtime.network().Listen(ctx, at).has_value()) << server;
+    }
+  });
+}
+
+// CONFIG-14, CONFIG-15, METRICS-16, METRICS-17.
+TEST_F(Daemons, ARunningOneMeasuresItsProcessAndItsRequestsAndChangesItsLog) {
+  Write("n.conf",
+        "bindAddress=127.0.0.1\nlistenPort=0\nmetricsExporterType=PROM\nmetricsPromExporterPort=0");
+  Command server(home_, "mqnamesrv -c n.conf");
+  const std::string start = server.ReadUntil("boot success");
+  EXPECT_THAT(start, ContainsRegex(fmt::format("boot success.*version {}", kVersion)));
+  const std::string address = Captured(start, R"(address (\S+))");
+  const Endpoint exporter = Endpoint::Parse(Captured(start, R"(http://(\S+)/metrics)")).value();
+
+  std::string page;
+  const auto world = real::RealRuntime::Create({.log_level = runtime::LogLevel::kWarn}).value();
+  world->Run([&](Context& main, runtime::Runtime& runtime) {
+    Context ctx = main.WithTimeout(seconds(30));
+    remoting::Client client(runtime, nullptr);
+    const auto read = wire::MakeRequest(wire::RequestCode::kGetNamesrvConfig);
+    EXPECT_TRUE(client.Call(ctx, address, read).has_value());
+    page = http::Get(ctx, runtime, exporter, "/metrics").value().body;
+    auto update = wire::MakeRequest(wire::RequestCode::kUpdateNamesrvConfig);
+    update.body = Bytes::Copy("logFormat=JSON");
+    EXPECT_TRUE(client.Call(ctx, address, update).has_value());
+    client.Close(ctx);
+  });
+  const auto value = [&](const std::string& name) {
+    return std::stod(Captured(page, "\n" + name + R"(\{[^}]*\} (\S+))"));
+  };
+  for (const char* name :
+       {"rocketmq_rpc_latency_milliseconds_sum", "process_cpu_seconds_total",
+        "process_resident_memory_bytes", "process_open_fds", "process_threads"}) {
+    EXPECT_GT(value(name), 0) << name;
+  }
+  EXPECT_GT(value("process_virtual_memory_bytes"), value("process_resident_memory_bytes"));
+  EXPECT_GT(value("process_max_fds"), value("process_open_fds"));
+  EXPECT_NEAR(value("process_start_time_seconds"), value("rocketmq_start_time_seconds"), 60);
+  EXPECT_THAT(server.ReadUntil("UPDATE_NAMESRV_CONFIG"), HasSubstr(R"({"time":)"));
+}
+
+}  // namespace
+}  // namespace rmq::apps

@@ -1,0 +1,195 @@
+#include "apps/java_options.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cmath>
+#include <map>
+#include <string>
+
+#include "apps/program.h"
+#include "base/text.h"
+#include "config/transport_keys.h"
+#include "wire/from_chars.h"
+
+namespace rmq::apps {
+namespace {
+
+constexpr std::string_view kQuotes = "\"'";
+
+struct OptionVariable {
+  const char* name;
+  // The JVM removes quotes. Apache's scripts expand their variables unquoted, so a quote is a
+  // character like any other.
+  bool read_by_jvm;
+};
+
+// A later one wins.
+constexpr auto kOptionVariables = std::to_array<OptionVariable>({{"JAVA_TOOL_OPTIONS", true},
+                                                                 {"JDK_JAVA_OPTIONS", true},
+                                                                 {"JAVA_OPT", false},
+                                                                 {"JAVA_OPT_EXT", false},
+                                                                 {"_JAVA_OPTIONS", true}});
+
+struct SystemProperty {
+  std::string value;
+  std::string place;  // "JAVA_OPT: -Duser.home"
+  bool has_quote = false;
+};
+using SystemProperties = std::map<std::string, SystemProperty, std::less<>>;
+
+std::vector<std::string> SplitWords(std::string_view text, bool remove_quotes) {
+  std::vector<std::string> words(1);
+  char open_quote = 0;
+  for (const char c : text) {
+    if (remove_quotes && (open_quote == 0 ? kQuotes.contains(c) : c == open_quote)) {
+      open_quote = open_quote == 0 ? c : '\0';
+    } else if (open_quote == 0 && std::string_view(" \t\r\n").contains(c)) {
+      words.emplace_back();
+    } else {
+      words.back() += c;
+    }
+  }
+  return words;
+}
+
+Result<SystemProperties> ReadSystemProperties() {
+  SystemProperties properties;
+  if (std::string zone = Environment("ROCKETMQ_ZONE"); !zone.empty()) {
+    properties["rocketmq.zone"] = {.value = std::move(zone), .place = "ROCKETMQ_ZONE"};
+  }
+  for (const OptionVariable& variable : kOptionVariables) {
+    for (const std::string& word : SplitWords(Environment(variable.name), variable.read_by_jvm)) {
+      std::string_view option = word;
+      option.remove_prefix(std::min(option.find_first_not_of(kQuotes), option.size()));
+      if (option.starts_with('@') || option.starts_with("-XX:VMOptionsFile=")) {
+        return Fail(ErrorCode::kInvalidArgument,
+                    fmt::format("{0}: {1}: this server reads no file of Java options; write its -D "
+                                "options into {0}",
+                                variable.name, word));
+      }
+      if (!option.starts_with("-D")) continue;
+      option.remove_prefix(2);
+      const std::string name(TakePart(option, '='));
+      properties[name] = {
+          .value = std::string(option),
+          .place = fmt::format("{}: -D{}", variable.name, name),
+          .has_quote = !variable.read_by_jvm && word.find_first_of(kQuotes) != word.npos};
+    }
+  }
+  return properties;
+}
+
+std::unexpected<Error> RefuseOption(const SystemProperty& property, std::string_view why) {
+  const bool secret = property.place.ends_with("Password");
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("{}={}: {}", property.place, secret ? "…" : property.value, why));
+}
+
+// Java would take the quote for a part of the value, or not start at all.
+Result<void> CheckQuotes(const SystemProperty& property) {
+  if (!property.has_quote) return {};
+  return RefuseOption(property,
+                      "Apache's scripts split this variable at blanks and keep each quote; remove "
+                      "the quotes");
+}
+
+// Whether an option tls.* leaves TLS off, or optional without a certificate, as it is by default.
+bool AsksForNoTls(std::string_view name, std::string_view value) {
+  if (name == "tls.server.mode") {
+    return value.empty() || SameIgnoringCase(value, "disabled") ||
+           SameIgnoringCase(value, "permissive");
+  }
+  if (name == "tls.test.mode.enable") return IsTrue(value);
+  return value.empty() || SameIgnoringCase(value, "false") || SameIgnoringCase(value, "none");
+}
+
+Result<void> CheckTls(const SystemProperties& properties) {
+  const auto mode = properties.find("tls.server.mode");
+  const bool disabled = mode != properties.end() && mode->second.value == "disabled";
+  for (const auto& [name, property] : properties) {
+    if (!name.starts_with("tls.")) continue;
+    RMQ_TRY(CheckQuotes(property));
+    // tls.enable is about the connections that a server makes; the mode does not turn it off.
+    if (AsksForNoTls(name, property.value) || (disabled && name != "tls.enable")) continue;
+    return RefuseOption(property,
+                        fmt::format("{}; remove the option to run without TLS", config::kNoTls));
+  }
+  return {};
+}
+
+struct FixedProperty {
+  std::string_view name;
+  std::string_view value;  // the only one that is accepted
+  std::string_view reason;
+};
+
+constexpr auto kFixedBrokerProperties = std::to_array<FixedProperty>({
+    {"rocketmq.acl.plain.file", "", "this broker has no access control: any client could use it"},
+    {"rocketmq.broker.multiPathSplitter", ",", "this broker keeps its log in one directory"},
+    {"rocketmq.broker.rebalance.lockMaxLiveTime", "60000",
+     "a queue lock of this broker lasts 60000 ms"},
+    {"rocketmq.zone", "", "this broker registers no zone, so the zone's clients would not find it"},
+});
+
+Result<void> CheckFixedProperties(const SystemProperties& properties) {
+  for (const FixedProperty& fixed : kFixedBrokerProperties) {
+    const auto found = properties.find(fixed.name);
+    if (found == properties.end() || found->second.value == fixed.value) continue;
+    return RefuseOption(found->second, fmt::format("{}; remove this setting", fixed.reason));
+  }
+  return {};
+}
+
+// "0.85" is "85".
+Result<std::string> PercentOf(const SystemProperty& property) {
+  const char* const end = property.value.data() + property.value.size();
+  double ratio = 0;
+  const auto [rest, error] = wire::FromChars(property.value.data(), end, ratio);
+  if (error != std::errc() || rest != end || !(ratio >= 0 && ratio <= 1)) {
+    return RefuseOption(property, "not a number from 0 to 1, such as 0.85");
+  }
+  return fmt::to_string(std::lround(ratio * 100));
+}
+
+Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& properties) {
+  std::vector<config::Variable> variables;
+  for (const auto& [name, property] : properties) {
+    if (property.value.empty()) continue;
+    const auto add = [&, &given = property](std::string_view key, std::string value) {
+      variables.push_back({.key = key, .name = given.place, .value = std::move(value)});
+      return CheckQuotes(given);
+    };
+    if (name == "user.home") {
+      const std::string home = property.value.substr(0, property.value.find_last_not_of('/') + 1);
+      RMQ_TRY(add("storePathRootDir", home + "/store"));
+      RMQ_TRY(add("kvConfigPath", home + "/namesrv/kvConfig.json"));
+      RMQ_TRY(add("configStorePath", home + "/namesrv/namesrv.properties"));
+    } else if (name == "user.dir" && property.value != WorkingDirectory()) {
+      return RefuseOption(property,
+                          "relative paths begin at the working directory; start the server there");
+    } else if (name == "rocketmq.namesrv.addr") {
+      RMQ_TRY(add("namesrvAddr", property.value));
+    }
+    for (const std::string_view key :
+         {"diskSpaceCleanForciblyRatio", "diskSpaceWarningLevelRatio"}) {
+      if (name != fmt::format("rocketmq.broker.{}", key)) continue;
+      RMQ_TRY(std::string percent, PercentOf(property));
+      RMQ_TRY(add(key, std::move(percent)));
+      variables.back().wins_over_file = true;  // As in Apache's broker.
+    }
+  }
+  return variables;
+}
+
+}  // namespace
+
+Result<std::vector<config::Variable>> ReadJavaOptions(bool runs_broker) {
+  RMQ_TRY(const SystemProperties properties, ReadSystemProperties());
+  RMQ_TRY(CheckTls(properties));
+  if (runs_broker) RMQ_TRY(CheckFixedProperties(properties));
+  return VariablesOf(properties);
+}
+
+}  // namespace rmq::apps
