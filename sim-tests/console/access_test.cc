@@ -2,6 +2,7 @@
 #include "console/desk.h"
 #include "console/routes.h"
 #include "console/users.h"
+#include "wire/base64.h"
 
 namespace rmq::simtest {
 namespace {
@@ -216,9 +217,10 @@ SIM_TEST(Access, AFileOfUsersThatBecomesUnreadableEndsTheSessions) {
 }
 
 // CONSOLE-15. The tests above believe what a route says that it needs.
-TEST(Access, OfAllRoutesThatAreNoGetOnlyThePreviewIsForViewers) {
+TEST(Access, OfAllRoutesThatAreNoGetOnlyPreviewsAreForViewers) {
   for (const console::Route& route : console::Routes()) {
     EXPECT_EQ(route.changes(), route.method != "GET" && route.path != "groups/{group}/reset" &&
+                                   route.path != "config/{servers}/preview" &&
                                    route.path != "session")
         << route.method << " " << route.path;
   }
@@ -234,6 +236,50 @@ SIM_TEST(Access, AfterFiveWrongLoginsAnAddressWaitsAMinute) {
   EXPECT_EQ(LogIn(desk, "ann", "password of ann").status(), 429);
   s.SleepFor(minutes(1));
   EXPECT_EQ(LogIn(desk, "ann", "password of ann").status(), 200);
+}
+
+// The statuses of logins of ann that are all sent before the first one is answered.
+std::vector<int> LogInAtOnce(Context& ctx, Desk& desk, const std::vector<std::string>& passwords) {
+  std::vector<int> statuses;
+  runtime::TaskGroup logins(ctx);
+  for (const std::string& password : passwords) {
+    logins.Spawn("login", [&](Context& own) {
+      const std::string header = "Basic " + wire::ToBase64("ann:" + password);
+      statuses.push_back(desk.GetOn(own, "topics", {{"Authorization", header}}).status());
+    });
+  }
+  logins.Wait();
+  return statuses;
+}
+
+// CONSOLE-17.
+SIM_TEST(Access, ManyFirstCallsAtOnceWithTheRightPasswordAllGetIn) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+
+  EXPECT_THAT(LogInAtOnce(ctx, desk, std::vector<std::string>(100, "password of ann")),
+              testing::Each(200));
+}
+
+// CONSOLE-17.
+SIM_TEST(Access, OfManyWrongPasswordsAtOnceOnlyFiveAreTried) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, WithAnnAndBob(ctx, sim));
+
+  const auto statuses = LogInAtOnce(ctx, desk, std::vector<std::string>(100, "a guess"));
+
+  EXPECT_EQ(std::ranges::count(statuses, 401), 5);
+  EXPECT_EQ(std::ranges::count(statuses, 429), 95);
+}
+
+// CONSOLE-48.
+SIM_TEST(Access, LivezNeedsNeitherALoginNorACluster) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  Desk desk(s, {.listen = kEverywhere});
+  s.cluster().KillNameServer(0);
+
+  EXPECT_EQ(desk.Get("/livez").status(), 200);
+  EXPECT_EQ(desk.Get("/livez").reply().body, "alive\n");
 }
 
 // CONSOLE-16.
@@ -296,6 +342,30 @@ SIM_TEST(Users, AFileAsPeopleSaveItIsReadOrTheLineIsNamed) {
               HasSubstr("/users:2: not name:hash:role"));
   EXPECT_THAT(read("ann:" + hash + ":boss").error().message(),
               HasSubstr("/users:1: the role of ann"));
+}
+
+// CONSOLE-47.
+SIM_TEST(Users, AFileWithCarriageReturnsKeepsItsOtherUsersWhenOneIsChanged) {
+  const std::string hash = console::HashPassword(ctx, sim.runtime().random(), "secret").value();
+  WriteTestFile(ctx, sim.files(), "/users", "ann:" + hash + "\rbob:" + hash + "\r");
+
+  console::PutUser(ctx, sim.runtime(), "/users", "ann", "another password", "admin").value();
+
+  EXPECT_EQ(console::ReadUsers(ctx, sim.runtime(), "/users").value().size(), 2U);
+}
+
+// CONSOLE-47.
+SIM_TEST(Access, TheFilesOfTokenAndAuditMayHaveBeenSavedByAnEditor) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  const std::string hash = console::HashPassword(ctx, sim.runtime().random(), "sesame").value();
+  WriteTestFile(ctx, sim.files(), "/console/token", "\xEF\xBB\xBF" + hash + "\r\n");
+  WriteTestFile(ctx, sim.files(), "/console/audit.jsonl",
+                "\xEF\xBB\xBF{\"action\": \"kv.set\"}\r{\"action\": \"kv.delete\"}\r");
+  Desk desk(s, {.login = true});
+
+  ASSERT_TRUE(desk.ended().has_value());
+  EXPECT_THAT(desk.Get("audit", {{"Authorization", "Bearer sesame"}}).Each("items", "action"),
+              testing::ElementsAre("kv.delete", "kv.set"));
 }
 
 }  // namespace

@@ -115,6 +115,53 @@ SIM_TEST(Config, AKeyOfTheNextStartSaysSoAndSurvivesAPowerCut) {
   sim.Kill(again);
 }
 
+// CONSOLE-49.
+SIM_TEST(Config, AKeyOfOneServerIsRefusedForSeveral) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+
+  for (const std::string_view setting :
+       {R"("brokerRole": "SLAVE")", R"("brokerId": 1)", R"("brokerName": "x")",
+        R"("listenPort": 9)", R"("brokerIP1": "10.0.0.9")", R"("storePathRootDir": "/x")",
+        R"("dLegerSelfId": "n0")", R"("haMasterAddress": "a:1")", R"("acceptDataLoss": true)"}) {
+    const Answer refused = desk.Call(
+        "PATCH", "config/brokers", fmt::format(R"({{"set": {{"traceOn": false, {}}}}})", setting));
+    EXPECT_THAT(refused["error.cause"], HasSubstr("one server at a time")) << setting;
+  }
+  EXPECT_EQ(desk.Call("PATCH", "config/nameservers", R"({"set": {"listenPort": 9}})").status(),
+            400);
+  const Answer config = desk.Get("config/brokers");
+  EXPECT_THAT(config.Each(KeyNamed(config, "traceOn") + "values", "value"),
+              ElementsAre("true", "true"));
+  EXPECT_EQ(config[KeyNamed(config, "brokerRole") + "perServer"], "true");
+  EXPECT_EQ(config[KeyNamed(config, "namesrvAddr") + "perServer"], "false");
+  EXPECT_EQ(desk.Call("PATCH", "config/brokers",
+                      fmt::format(R"({{"set": {{"listenPort": 9}}, "servers": ["{}"]}})",
+                                  s.cluster().broker_address(1)))["ok"],
+            "true");
+}
+
+// CONSOLE-50.
+SIM_TEST(Config, APreviewSaysWhatADangerousValueWillDoAndChangesNothing) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const auto warnings = [&](std::string_view setting) {
+    return desk.Call("POST", "config/brokers/preview", fmt::format(R"({{"set": {{{}}}}})", setting))
+        .Each("warnings", "text");
+  };
+
+  EXPECT_THAT(warnings(R"("brokerRole": "SLAVE")"), ElementsAre(HasSubstr("stops being")));
+  EXPECT_THAT(warnings(R"("fileReservedTime": 1)"), ElementsAre(HasSubstr("deleted")));
+  EXPECT_THAT(warnings(R"("brokerPermission": 4)"), ElementsAre(HasSubstr("Producers")));
+  EXPECT_THAT(warnings(R"("storePathRootDir": "/x")"), ElementsAre(HasSubstr("not moved")));
+  EXPECT_THAT(warnings(R"("acceptDataLoss": "TRUE")"), ElementsAre(HasSubstr("acknowledged")));
+  EXPECT_THAT(warnings(R"("fileReservedTime": 100, "brokerName": "broker-a")"), IsEmpty());
+  EXPECT_THAT(desk.Get("audit").Each("items"), IsEmpty());
+  EXPECT_TRUE(s.Send("a"));
+}
+
 SIM_TEST(Broker, IsNoTargetOfProducersWhileItIsNotWritable) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();

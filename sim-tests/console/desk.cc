@@ -24,6 +24,35 @@ std::string TextOfValue(const wire::JsonValue* value) {
   return value == nullptr ? "absent" : value->is_null() ? "null" : std::string(value->text());
 }
 
+// Passes one direction of a connection on, frame by frame, and makes the fields unknown by which
+// the Console asks for more than Apache's brokers tell.
+void PassOnAsApache(Context& ctx, runtime::Stream& from, runtime::Stream& to) {
+  for (std::string frame(4, '\0');; frame.resize(4)) {
+    if (!runtime::ReadFully(ctx, from, std::as_writable_bytes(std::span(frame))).has_value())
+      return;
+    frame.resize(4 + LoadBigEndian<uint32_t>(AsBytes(frame).data()));
+    if (!runtime::ReadFully(ctx, from, std::as_writable_bytes(std::span(frame)).subspan(4))
+             .has_value())
+      return;
+    for (const std::string_view field : {"\"survey\"", "\"describe\"", "\"inspect\""}) {
+      if (const size_t at = frame.find(field); at != std::string::npos) frame[at + 1] = '_';
+    }
+    if (!runtime::WriteFully(ctx, to, AsBytes(frame)).has_value()) return;
+  }
+}
+
+void RunApacheFront(Context& ctx, runtime::Runtime& runtime, Endpoint broker) {
+  const auto listener = runtime.network().Listen(ctx, {IpAddress::Any(), broker.port}).value();
+  runtime::TaskGroup links(ctx);
+  while (auto accepted = listener->Accept(ctx)) {
+    const std::shared_ptr<runtime::Stream> near = *std::move(accepted);
+    const std::shared_ptr<runtime::Stream> far = runtime.network().Connect(ctx, broker).value();
+    links.Spawn("forth", [near, far](Context& own) { PassOnAsApache(own, *near, *far); });
+    links.Spawn("back", [near, far](Context& own) { PassOnAsApache(own, *far, *near); });
+  }
+  links.Wait();
+}
+
 }  // namespace
 
 Answer::Answer(http::Reply reply) : reply_(std::move(reply)) {
@@ -88,6 +117,11 @@ Answer Desk::Call(std::string_view method, std::string_view path, std::string_vi
   return Answer(client.Call(ctx_, method, target, std::move(headers), body).value());
 }
 
+Answer Desk::GetOn(Context& ctx, std::string_view path, http::Fields headers) {
+  auto client = http::Client::Connect(ctx, sim_.runtime(), at_).value();
+  return Answer(client.Get(ctx, "/api/v1/" + std::string(path), std::move(headers)).value());
+}
+
 http::Client Desk::Listen(std::string_view path, http::Fields headers) {
   auto client = http::Client::Connect(ctx_, sim_.runtime(), at_).value();
   EXPECT_EQ(client.Get(ctx_, "/api/v1/" + std::string(path), std::move(headers)).value().status,
@@ -121,6 +155,12 @@ Reader::Reader(Scenario& scenario, client::PushConsumerOptions options, Handle h
 Reader::~Reader() {
   consumer_->Close(ctx_);
   client_->Close(ctx_);
+}
+
+sim::Process& StartApacheFront(Scenario& scenario, sim::Machine& front) {
+  return scenario.sim().Start(front, "front", [&scenario](Context& own, runtime::Runtime& runtime) {
+    RunApacheFront(own, runtime, Endpoint::Parse(scenario.cluster().broker_address(0)).value());
+  });
 }
 
 void WriteTestFile(Context& ctx, runtime::FileSystem& files, const std::string& path,

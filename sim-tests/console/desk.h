@@ -45,6 +45,8 @@ class Desk {
   Answer Get(std::string_view path, http::Fields headers = {}) {
     return Call("GET", path, {}, std::move(headers));
   }
+  // Get for a fiber other than the test's own.
+  Answer GetOn(Context& ctx, std::string_view path, http::Fields headers);
   // An open stream of events.
   http::Client Listen(std::string_view path, http::Fields headers = {});
   // Keeps looking for so long, as an open page does.
@@ -87,6 +89,10 @@ class Reader {
   std::unique_ptr<client::ClientInstance> client_;
   std::unique_ptr<client::PushConsumer> consumer_;
 };
+
+// Starts a relay that makes the first broker look like one of Apache's. That broker's brokerIP1
+// must be the address of `front`. The caller kills the process.
+sim::Process& StartApacheFront(Scenario& scenario, sim::Machine& front);
 
 void WriteTestFile(Context& ctx, runtime::FileSystem& files, const std::string& path,
                    std::string_view text);

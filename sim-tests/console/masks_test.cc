@@ -80,5 +80,48 @@ SIM_TEST(Masks, AWrongLineIsNamed) {
   EXPECT_THAT(why("a property keys"), HasSubstr("property of the system"));
 }
 
+// What the masks of `text` leave of the body of a message of the topic Pay; or why they are
+// refused.
+std::string MaskedBy(Context& ctx, sim::Simulation& sim, std::string_view text,
+                     std::string_view body = R"({"card":1,"cvv":2,"n":3})") {
+  WriteTestFile(ctx, sim.files(), "/masks", text);
+  const auto masks = console::Masks::Read(ctx, sim.files(), "/masks");
+  if (!masks.has_value()) return masks.error().message();
+  client::MessageExt message{.body = Bytes::Copy(body), .queue = {.topic = "Pay"}};
+  masks->Apply(message);
+  return std::string(message.body.text());
+}
+
+// CONSOLE-47.
+SIM_TEST(Masks, TakeListsQuotesAndEachKindOfLineEnd) {
+  for (const std::string_view text :
+       {"Pay field card, cvv", "Pay field card,cvv, # ours", "Pay field \"card\", 'cvv'",
+        "pay field card, cvv", "# ours\rPay field card\rPay field cvv\r",
+        "\xEF\xBB\xBFPay field card\r\n\xEF\xBB\xBFPay field cvv\r\n"}) {
+    EXPECT_EQ(MaskedBy(ctx, sim, text), R"({"card":"***","cvv":"***","n":3})") << text;
+  }
+  EXPECT_EQ(MaskedBy(ctx, sim, R"(Pay field "card #, old")", R"({"card #, old":1,"card":2})"),
+            R"({"card #, old":"***","card":2})");
+}
+
+// CONSOLE-47.
+SIM_TEST(Masks, ANameWithDotsIsAPath) {
+  EXPECT_EQ(MaskedBy(ctx, sim, "Pay field card.no",
+                     R"({"a":{"card":[{"no":1}]},"card.no":2,"no":3,"giftcard":{"no":4}})"),
+            R"({"a":{"card":[{"no":"***"}]},"card.no":"***","no":3,"giftcard":{"no":4}})");
+}
+
+// CONSOLE-47.
+SIM_TEST(Masks, ALineThatWouldHideNothingIsNamed) {
+  for (const std::string line :
+       {"Pay field card cvv", "Pay field card;cvv", "Pay field card*", "Pay field $.card",
+        "Pay field cards[0]", "Pay field \"card", "Pay field \"\"", "Pay field ,",
+        "Pay field card#", "Pay field card，cvv", "Pay field “card”", "Pay field card\u00A0",
+        "Pay field \xBF\xA8\xBA\xC5", "Pay property email, KEYS", "Pay,Orders body", "\"Pay\" body",
+        "RMQ_SYS_TRACE_TOPIC body"}) {
+    EXPECT_THAT(MaskedBy(ctx, sim, "# ours\r" + line), testing::StartsWith("/masks:2: ")) << line;
+  }
+}
+
 }  // namespace
 }  // namespace rmq::simtest

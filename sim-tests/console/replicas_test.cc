@@ -156,5 +156,20 @@ SIM_TEST(ReplicaView, OpenTransactionsAreCountedAtTheLeader) {
   EXPECT_THAT(open(), ElementsAre("2"));
 }
 
+// CONSOLE-50.
+SIM_TEST(ReplicaView, ThePreviewOfAPromotionSaysThatTheMasterIsDeposed) {
+  ReplicaScenario s(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  s.Begin();
+  Desk desk(ctx, s.name_servers());
+  desk.Watch(seconds(5));
+
+  const Answer preview =
+      desk.Call("POST", "config/brokers/preview",
+                fmt::format(R"({{"set": {{"brokerRole": "ASYNC_MASTER"}}, "servers": ["{}"]}})",
+                            s.group().broker_at(1).address));
+
+  EXPECT_THAT(preview.Each("warnings", "text"), ElementsAre(HasSubstr("deposes")));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -127,6 +127,24 @@ SIM_TEST(Console, RatesAreThoseOfTheTrafficAndHaveAHistory) {
 }
 
 // CONSOLE-21.
+SIM_TEST(Console, TheRateOfTheOverviewIsThatOfItsTopicsWithoutTraces) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const http::Client page = desk.Listen("stream");
+  const Tick begin = ctx.Now();
+  for (int i = 1; i <= 150; ++i) {
+    SendNumbered(s, 1);
+    SendNumbered(s, 1, {.topic = "RMQ_SYS_TRACE_TOPIC", .broker_name = "broker-a"});
+    (void)ctx.SleepUntil(begin + milliseconds(100) * i);
+  }
+
+  const Answer overview = desk.Get("overview");
+  EXPECT_NEAR(overview.Number("inRate"), 10, 0.5);
+  EXPECT_EQ(overview["inRate"], overview["busiest.0.inRate"]);
+}
+
+// CONSOLE-21.
 TEST(History, KeepsFourteenDaysInFewPoints) {
   console::History history;
   console::State state;
@@ -299,7 +317,7 @@ SIM_TEST(WhyItLags, EachStuckQueueHasItsOwnMessage) {
   SendNumbered(s, 5, Scenario::Queue(1), 2);
   desk.Watch(seconds(20));
   SendNumbered(s, 5, Scenario::Queue(0));
-  desk.Watch(seconds(40));
+  desk.Watch(seconds(70));
 
   const Answer group = desk.Get("groups/billing");
   EXPECT_THAT(group["why"], testing::StartsWith("2 queues have stood"));
@@ -361,42 +379,86 @@ SIM_TEST(WhyItLags, ItIsSlowerThanItsProducersAndThenCatchesUp) {
   EXPECT_NEAR(desk.Get("groups/billing").Number("drainSeconds"), 100, 25);
 }
 
-// Passes one direction of a connection on, frame by frame, and makes the fields unknown by which
-// the Console asks for more than Apache's brokers tell.
-void PassOnAsApache(Context& ctx, runtime::Stream& from, runtime::Stream& to) {
-  for (std::string frame(4, '\0');; frame.resize(4)) {
-    if (!runtime::ReadFully(ctx, from, std::as_writable_bytes(std::span(frame))).has_value())
-      return;
-    frame.resize(4 + LoadBigEndian<uint32_t>(AsBytes(frame).data()));
-    if (!runtime::ReadFully(ctx, from, std::as_writable_bytes(std::span(frame)).subspan(4))
-             .has_value())
-      return;
-    for (const std::string_view field : {"\"survey\"", "\"describe\""}) {
-      if (const size_t at = frame.find(field); at != std::string::npos) frame[at + 1] = '_';
-    }
-    if (!runtime::WriteFully(ctx, to, AsBytes(frame)).has_value()) return;
+// Whether the group is called stuck at any time within `duration`.
+bool IsEverStuck(Scenario& s, Desk& desk, nanoseconds duration) {
+  for (const Tick end = s.ctx().Now() + duration; s.ctx().Now() < end; s.SleepFor(seconds(2))) {
+    if (std::ranges::count(Reasons(desk), "stuck_queue") > 0) return true;
   }
+  return false;
 }
 
-void RunApacheFront(Context& ctx, runtime::Runtime& runtime, Endpoint broker) {
-  const auto listener = runtime.network().Listen(ctx, {IpAddress::Any(), broker.port}).value();
-  runtime::TaskGroup links(ctx);
-  while (auto accepted = listener->Accept(ctx)) {
-    const std::shared_ptr<runtime::Stream> near = *std::move(accepted);
-    const std::shared_ptr<runtime::Stream> far = runtime.network().Connect(ctx, broker).value();
-    links.Spawn("forth", [near, far](Context& own) { PassOnAsApache(own, *near, *far); });
-    links.Spawn("back", [near, far](Context& own) { PassOnAsApache(own, *far, *near); });
+Reader::Handle TakingFor(nanoseconds duration) {
+  return [duration](Context& own, const client::MessageExt&) {
+    (void)own.SleepFor(duration);
+    return ConsumeResult::kSuccess;
+  };
+}
+
+// CONSOLE-6. The member's one thread works through a batch of one queue while the others wait.
+SIM_TEST(WhyItLags, AQueueThatWaitsForItsTurnAtASlowMemberIsNotStuck) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin(4);
+  for (int queue = 0; queue < 4; ++queue) SendNumbered(s, 32, Scenario::Queue(queue));
+  Desk desk(s);
+  const Reader reader(s, {.group = "billing", .concurrency = 1}, TakingFor(seconds(3)));
+
+  EXPECT_FALSE(IsEverStuck(s, desk, minutes(5)));
+  EXPECT_THAT(Reasons(desk), ElementsAre(testing::AnyOf("catching_up", "too_slow")));
+}
+
+// CONSOLE-6.
+SIM_TEST(WhyItLags, AListenerThatTakesMinutesIsNotStuckOnceItsPaceIsKnown) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const Reader reader(s, {.group = "billing", .concurrency = 1}, TakingFor(seconds(100)));
+  SendNumbered(s, 10);
+
+  EXPECT_FALSE(IsEverStuck(s, desk, seconds(55)));
+  desk.Watch(seconds(60));
+  EXPECT_FALSE(IsEverStuck(s, desk, minutes(6)));
+}
+
+// CONSOLE-6.
+SIM_TEST(WhyItLags, AMemberThatHasJustJoinedAnOldBacklogIsNotStuck) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  SendNumbered(s, 1);
+  {
+    const Reader earlier(s, {.group = "billing"});
+    s.SleepFor(seconds(6));
   }
-  links.Wait();
+  SendNumbered(s, 10);
+  s.SleepFor(minutes(5));
+  const Reader reader(s, {.group = "billing", .concurrency = 1}, TakingFor(seconds(20)));
+
+  EXPECT_FALSE(IsEverStuck(s, desk, minutes(2)));
+}
+
+// CONSOLE-6. No page is open, so the Console looks every 15 s.
+SIM_TEST(WhyItLags, AQueueIsStuckWhileItsMemberKeepsUpWithAnother) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const Reader reader(s, {.group = "billing"}, [](Context& own, const auto& message) {
+    if (message.queue.queue_id == 0) (void)own.SleepFor(hours(1));
+    return ConsumeResult::kSuccess;
+  });
+  SendNumbered(s, 1);
+  for (int i = 0; i < 100; ++i) {
+    SendNumbered(s, 1, Scenario::Queue(1));
+    s.SleepFor(seconds(1));
+  }
+
+  EXPECT_THAT(Reasons(desk), ElementsAre("stuck_queue"));
 }
 
 // CONSOLE-5.
 SIM_TEST(Console, ShowsTheSameOfABrokerThatHasOnlyApachesRequests) {
   sim::Machine& front = sim.AddMachine("front");
   Scenario s(ctx, sim, {.brokers = 1, .broker_keys = {{"brokerIP1", front.ip().ToString()}}});
-  sim::Process& relay = sim.Start(front, "front", [&](Context& own, runtime::Runtime& runtime) {
-    RunApacheFront(own, runtime, Endpoint::Parse(s.cluster().broker_address(0)).value());
-  });
+  sim::Process& relay = StartApacheFront(s, front);
   s.Begin();
   {
     Desk desk(s);
@@ -405,13 +467,13 @@ SIM_TEST(Console, ShowsTheSameOfABrokerThatHasOnlyApachesRequests) {
       return ConsumeResult::kSuccess;
     });
     SendNumbered(s, 5);
-    desk.Watch(seconds(40));
+    desk.Watch(seconds(70));
 
     EXPECT_EQ(desk.Get("brokers")["items.0.native"], "false");
     EXPECT_EQ(desk.Get("topics/orders")["messages"], "5");
     const Answer group = desk.Get("groups/billing");
     EXPECT_EQ(group["lag"], "3");
-    EXPECT_NEAR(group.Number("lagSeconds"), 39, 3);
+    EXPECT_NEAR(group.Number("lagSeconds"), 69, 3);
     EXPECT_THAT(group["why"], HasSubstr(reader.id() + " does not get past"));
     EXPECT_EQ(desk.Get("config/brokers")["keys.0.type"], "null");
     EXPECT_EQ(desk.Call("POST", "topics", R"({"name": "refunds"})")["ok"], "true");

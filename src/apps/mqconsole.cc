@@ -1,6 +1,7 @@
 // mqconsole: the Console, for a cluster of ours or of Apache's, or for a recording.
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 
 #include "apps/child_process.h"
 #include "apps/daemon.h"
@@ -65,6 +66,14 @@ Result<rmq::Endpoint> ListenAddress(std::string text) {
   return address;
 }
 
+// The mode of an existing file is the operator's choice, so it is not changed.
+void WarnIfAllMayRead(rmq::runtime::Runtime& runtime, const std::string& users_file) {
+  struct stat status{};
+  if (::stat(users_file.c_str(), &status) != 0 || (status.st_mode & S_IROTH) == 0) return;
+  RMQ_LOG(runtime.log(), kWarn, "console",
+          "every user of this machine can read the password hashes: run chmod o-r {}", users_file);
+}
+
 Result<void> AddUser(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags) {
   const std::string file(flags.Get("users"));
   if (file.empty()) return rmq::Fail(ErrorCode::kInvalidArgument, "--add-user needs --users FILE");
@@ -77,6 +86,8 @@ Result<void> AddUser(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVal
 
 Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
                  const rmq::config::Launch&) {
+  ::umask(S_IRWXG | S_IRWXO);  // CONSOLE-14: its files hold hashes, and the audit.
+  WarnIfAllMayRead(runtime, std::string(flags.Get("users")));
   if (flags.Has("add-user")) return AddUser(ctx, runtime, flags);
   // A script's variable that is not set must not open the Console to all.
   for (const std::string_view name :

@@ -410,7 +410,9 @@ Answer Transactions::CheckNow(const Request& request, const wire::StoredMessage&
 Answer Transactions::Inspect(Request& request) const {
   constexpr size_t kMostShown = 50;
   std::vector<wire::InspectedTransaction> oldest;
-  for (auto half = open_.begin(); half != open_.end() && oldest.size() < kMostShown; ++half) {
+  const auto from = NumbersOf(request.command().ext_fields.Find("from").value_or(""));
+  auto half = from.empty() ? open_.begin() : open_.lower_bound(from.front());
+  for (; half != open_.end() && oldest.size() < kMostShown; ++half) {
     oldest.push_back({half->first, half->second.asked});
   }
   wire::RemotingCommand response = request.OkWithJson(oldest);

@@ -8,7 +8,7 @@ add_custom_command(OUTPUT embedded_pages.cc DEPENDS ${pages} embed_pages.cmake
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # What the Console knows, without a cluster and without HTTP: the simulator writes recordings with it.
-rmq_library(NAME console_model SRCS findings.cc history.cc json.cc model.cc recording.cc state.cc
+rmq_library(NAME console_model SRCS drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
   DEPS rmq::filter rmq::runtime)
 
 rmq_library(NAME console
@@ -19,7 +19,7 @@ rmq_library(NAME console
     openapi.cc shapes.cc status_keys.cc users.cc
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_send.cc api_topics.cc browser.cc messages.cc
+    mask_line.cc outcome.cc setting_rules.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc
   DEPS rmq::console_model rmq::client rmq::http
   PRIVATE ${RMQ_CRYPT})
-target_compile_definitions(rmq_console PRIVATE RMQ_VERSION="${PROJECT_VERSION}")

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/text.h"
+#include "console/saved_lines.h"
 #include "runtime/replace_file.h"
 #include "wire/base64.h"
 
@@ -18,9 +19,10 @@ constexpr hours kSessionLasts{12};
 constexpr size_t kMostSessionsOfUser = 100;
 constexpr size_t kMostVerified = 1000;
 constexpr seconds kUsersAreReadAfter{5};
-constexpr minutes kAttemptsCount{1};
-constexpr int64_t kMostAttemptsOfOne = 5;
-constexpr size_t kMostAttempts = 100;
+constexpr minutes kFailureWindow{1};
+constexpr int64_t kMostFailuresOfAddress = 5;
+constexpr size_t kMostFailures = 100;
+constexpr seconds kVerifyTimeout{20};
 
 // A site whose name an attacker points at 127.0.0.1 still sends that name.
 bool NamesThisMachine(std::string_view host) {
@@ -50,12 +52,14 @@ Result<std::string> Access::Open(Context& ctx) {
     RMQ_TRY(hash, HashPassword(ctx, runtime_.random(), token));
     RMQ_TRY(runtime::ReplaceFile(ctx, *directory, kTokenFile, *hash, runtime::OldFile::kGoes));
   }
-  if (!hash->starts_with('$')) {
+  const std::string lines = NormalizedText(*hash);
+  const std::string_view line = WithoutSpace(std::string_view(lines).substr(0, lines.find('\n')));
+  if (!line.starts_with('$')) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("{}/{} holds no hash: delete it to get a new token", options_.directory,
                             kTokenFile));
   }
-  users_[kTokenUser] = {hash->substr(0, hash->find_first_of("\r\n")), Role::kAdmin};
+  users_[kTokenUser] = {std::string(line), Role::kAdmin};
   return token;
 }
 
@@ -132,13 +136,20 @@ Checked<std::optional<Visitor>> Access::Identify(Context& ctx, const http::Reque
   return Verify(ctx, request.peer.ip, name, std::string(password));
 }
 
-// An attempt counts before its hash is made, so that many at once gain nothing.
+// CONSOLE-17. Logins are verified one at a time, also those with a remembered secret. So each one
+// sees all earlier failures, and many guesses at once gain nothing. The server's limit of
+// connections bounds how many wait.
 Checked<Visitor> Access::Verify(Context& ctx, const IpAddress& from, const std::string& name,
                                 const std::string& secret) {
-  while (!attempts_.empty() && ctx.Now() - attempts_.front().at >= kAttemptsCount)
-    attempts_.pop_front();
-  if (attempts_.size() >= kMostAttempts ||
-      std::ranges::count(attempts_, from, &Attempt::from) >= kMostAttemptsOfOne) {
+  Context limited = ctx.WithTimeout(kVerifyTimeout);
+  const auto turn = verifying_.Lock(limited);
+  if (!turn.has_value()) {
+    return Refuse(429, "too many logins wait to be verified", "Try again in some seconds.");
+  }
+  while (!failures_.empty() && ctx.Now() - failures_.front().at >= kFailureWindow)
+    failures_.pop_front();
+  if (failures_.size() >= kMostFailures ||
+      std::ranges::count(failures_, from, &Failure::from) >= kMostFailuresOfAddress) {
     return Refuse(429, "there have been too many wrong logins", "Try again in a minute.");
   }
   const bool known = users_.contains(name);
@@ -148,9 +159,8 @@ Checked<Visitor> Access::Verify(Context& ctx, const IpAddress& from, const std::
   if (known && verified != verified_.end() && SameSecret(verified->second, secret)) {
     return Visitor{name, user.role};
   }
-  const Attempt attempt{from, ctx.Now()};
-  attempts_.push_back(attempt);
   if (!PasswordFits(ctx, secret, user.hash) || !known) {
+    failures_.push_back({from, ctx.Now()});
     RMQ_LOG(runtime_.log(), kWarn, "console", "a wrong login from {}", from.ToString());
     if (options_.login == Login::kPassword)
       return Refuse(401, "name or password is wrong", "Try again.");
@@ -158,9 +168,6 @@ Checked<Visitor> Access::Verify(Context& ctx, const IpAddress& from, const std::
         401, "the token is wrong",
         "It was printed at the first start. For a new one delete the file `token` and restart.");
   }
-  const auto own = std::ranges::find_if(
-      attempts_, [&](const Attempt& one) { return one.from == from && one.at == attempt.at; });
-  if (own != attempts_.end()) attempts_.erase(own);
   if (verified_.size() >= kMostVerified) verified_.clear();
   verified_[user.hash] = secret;
   return Visitor{name, user.role};

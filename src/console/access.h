@@ -10,6 +10,7 @@
 
 #include "console/call.h"
 #include "console/users.h"
+#include "runtime/mutex.h"
 
 namespace rmq::console {
 
@@ -56,7 +57,7 @@ class Access {
     Tick ends;
     std::string csrf_token;
   };
-  struct Attempt {
+  struct Failure {
     IpAddress from;
     Tick at;
   };
@@ -76,7 +77,8 @@ class Access {
   std::string users_fault_;
   std::map<std::string, Session, std::less<>> sessions_;
   std::map<std::string, std::string> verified_;  // by hash: scripts send their secret each time
-  std::deque<Attempt> attempts_;                 // of the last minute that have not succeeded
+  std::deque<Failure> failures_;                 // of the last minute
+  runtime::Mutex verifying_;
 };
 
 }  // namespace rmq::console

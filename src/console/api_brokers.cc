@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "client/admin.h"
 #include "client/admin_call.h"
+#include "console/drop_counter.h"
 #include "console/handlers.h"
 #include "console/status_keys.h"
 #include "wire/mq_version.h"
@@ -115,6 +116,7 @@ Json BrokerRow(const BrokerState& broker, const State& state) {
                     {"why", Json::TextOrNull(broker.why)},
                     {"seen", Json::TimeOrNull(broker.seen)},
                     {"version", Json::TextOrNull(StatusText(broker, "brokerVersionDesc"))},
+                    {"serverVersion", Json::TextOrNull(StatusText(broker, "serverVersion"))},
                     {"native", broker.native},
                     {"started", StatusCount(broker, "bootTimestamp")},
                     {"writable", broker.seen == 0 || (broker.permission & wire::kPermWrite) != 0},
@@ -178,6 +180,19 @@ std::map<int64_t, int64_t> DelayedOf(const BrokerState& broker, const State& sta
     }
   }
   return waiting;
+}
+
+// CONSOLE-46. Null if the broker does not count them.
+Json DroppedJson(const BrokerState& broker) {
+  const auto total = StatusCount(broker, "droppedMessages");
+  if (!total.has_value()) return {};
+  Json reasons = Json::Array();
+  for (const auto& [reason, count] : DropsOf(broker)) {
+    reasons.Push(Json::Object({{"reason", reason},
+                               {"count", count},
+                               {"meaning", Json::TextOrNull(DescribeDropReason(reason))}}));
+  }
+  return Json::Object({{"total", *total}, {"reasons", reasons}});
 }
 
 struct TimerCount {
@@ -245,6 +260,7 @@ Reply GetBroker(Call& call) {
                        .Set("timers", unknown.Into(Json::Object({{"waiting", timers}})))
                        .Set("delays", delays)
                        .Set("transactions", OpenTransactions(*broker, Json::Object({})))
+                       .Set("dropped", DroppedJson(*broker))
                        .Set("findings", ToJson(broker->findings)));
 }
 

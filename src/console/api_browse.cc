@@ -87,15 +87,25 @@ std::vector<client::MessagePtr> FindByOffsetId(Call& call, const std::string& id
   return found;
 }
 
-// A transaction's id is that of its half message, which is in no queue of its topic before the
-// commit.
-std::vector<client::MessagePtr> FindHalves(Call& call, const TopicState& topic,
-                                           const std::string& id, Missing& missing) {
-  const TopicState* halves = call.state->FindTopic(wire::kTransHalfTopic);
-  if (halves == nullptr) return {};
-  auto found = FindByKey(call, {halves}, id, /*uniq_key=*/true, missing);
-  std::erase_if(found,
-                [&](const client::MessagePtr& half) { return OriginOf(*half) != topic.name; });
+// CONSOLE-45. Of a message that is not in the topic, the newest copy that a broker holds back.
+std::vector<client::MessagePtr> FindInTopic(Call& call, const TopicState& topic,
+                                            const std::string& key, bool uniq_key,
+                                            Missing& missing) {
+  std::vector<const TopicState*> topics = WaitingTopics(*call.state);
+  if (std::ranges::count(topics, &topic) == 0) topics.push_back(&topic);
+  const auto copies = FindByKey(call, topics, key, uniq_key, missing);
+  std::set<std::string_view> ids;
+  for (const client::MessagePtr& copy : copies) {
+    if (copy->queue.topic == topic.name) ids.insert(copy->msg_id);
+  }
+  std::vector<client::MessagePtr> found;
+  for (const client::MessagePtr& copy : copies | std::views::reverse) {
+    const bool waits = DestinationOf(*copy) == topic.name && !IsRecallMark(*copy);
+    if (copy->queue.topic == topic.name || (waits && ids.insert(copy->msg_id).second)) {
+      found.push_back(copy);
+    }
+  }
+  std::ranges::reverse(found);
   return found;
 }
 
@@ -104,18 +114,20 @@ Found FindByText(Call& call, const std::string& text, const TopicState* topic, M
   if (auto messages = FindByOffsetId(call, text); !messages.empty()) {
     return {"offsetId", std::move(messages)};
   }
-  const auto topics = topic != nullptr ? std::vector{topic} : TopicsToSearch(*call.state);
+  const auto find = [&](const std::string& key, bool uniq_key) {
+    return topic != nullptr ? FindInTopic(call, *topic, key, uniq_key, missing)
+                            : FindByKey(call, TopicsToSearch(*call.state), key, uniq_key, missing);
+  };
   constexpr size_t kShortestId = 32;
   const bool like_id = text.size() >= kShortestId &&
                        text.find_first_not_of("0123456789ABCDEFabcdef") == std::string::npos;
   if (like_id) {
     std::string id = text;
     for (char& digit : id) digit = digit >= 'a' ? static_cast<char>(digit - 'a' + 'A') : digit;
-    auto messages = FindByKey(call, topics, id, /*uniq_key=*/true, missing);
-    if (messages.empty() && topic != nullptr) messages = FindHalves(call, *topic, id, missing);
+    auto messages = find(id, /*uniq_key=*/true);
     if (!messages.empty()) return {"id", std::move(messages)};
   }
-  Found found{"key", FindByKey(call, topics, text, /*uniq_key=*/false, missing)};
+  Found found{"key", find(text, /*uniq_key=*/false)};
   if (found.messages.empty() && like_id) found.as = "id";
   if (std::ssize(found.messages) >= kMostFoundAtBroker) {
     found.hint =

@@ -3,6 +3,8 @@
 #include "client/admin.h"
 #include "client/admin_call.h"
 #include "console/handlers.h"
+#include "console/saved_lines.h"
+#include "console/setting_rules.h"
 #include "wire/config_description.h"
 #include "wire/properties_text.h"
 
@@ -45,7 +47,7 @@ Checked<std::vector<Configured>> ConfiguredServers(
       return Refuse(404, fmt::format("{} is none of the cluster's {}", address, call.names[0]),
                     "Take an address from the overview.");
     }
-    named.push_back(*found);
+    if (std::ranges::count(named, address, &Configured::address) == 0) named.push_back(*found);
   }
   return named;
 }
@@ -80,14 +82,6 @@ std::string_view Shown(std::string_view key, std::string_view value) {
   return secret && !value.empty() ? "(hidden)" : value;
 }
 
-// What says who and where a server is.
-bool MayDiffer(std::string_view key) {
-  constexpr std::string_view kWords[] = {"brokerName",  "brokerId",       "brokerIP", "brokerRole",
-                                         "Port",        "Path",           "Home",     "dLeger",
-                                         "bindAddress", "haMasterAddress"};
-  return std::ranges::any_of(kWords, [&](std::string_view word) { return key.contains(word); });
-}
-
 Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
   const wire::KeyDescription* described = nullptr;
   std::set<std::string_view> different;
@@ -117,7 +111,8 @@ Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
                        {"effect", Json::TextOrNull(key.effect)},
                        {"important", key.important},
                        {"locked", key.locked},
-                       {"drift", different.size() > 1 && !MayDiffer(name)},
+                       {"drift", different.size() > 1 && !IsPerServerKey(name)},
+                       {"perServer", IsPerServerKey(name)},
                        {"values", values}});
 }
 
@@ -161,16 +156,46 @@ Result<Applied> ApplySettings(Context& ctx, const Call& call, const Configured& 
   return applied;
 }
 
+struct ConfigRequest {
+  client::TextMap changes;
+  std::vector<Configured> servers;
+};
+
+// CONSOLE-49.
+Checked<ConfigRequest> ReadConfigRequest(Call& call) {
+  const client::TextMap changes = call.input.TextsByName("set");
+  const auto addresses = call.input.Texts("servers", kMostServersNamed);
+  if (changes.empty()) call.input.Refuse("set", "must name a key");
+  for (const auto& [name, value] : changes) {
+    if (value == "(hidden)") call.input.Refuse(name, "needs its real value");
+  }
+  RMQ_TRY(call.input.Check());
+  RMQ_TRY(const std::vector<Configured> servers, ConfiguredServers(call, addresses));
+  if (servers.empty()) return Refuse(504, "no broker is known", "Check that brokers run.");
+  for (const auto& [name, value] : changes) {
+    if (servers.size() == 1 || !IsPerServerKey(name)) continue;
+    return Refuse(400, fmt::format("{} is set for one server at a time", name),
+                  "Choose one server. In the API, name its address in `servers`.");
+  }
+  return ConfigRequest{changes, servers};
+}
+
+// Servers that are known not to answer are not asked.
+std::vector<Result<ServerConfig>> FetchServerConfigs(Call& call,
+                                                     const std::vector<Configured>& servers) {
+  return client::AskEach(call.ctx, servers, [&](Context& ctx, const Configured& server) {
+    if (!server.why.empty()) return Result<ServerConfig>(Fail(ErrorCode::kUnavailable, server.why));
+    return FetchServerConfig(ctx, call, server);
+  });
+}
+
 }  // namespace
 
 Reply GetConfig(Call& call) {
   std::optional<std::vector<std::string>> addresses;
   if (const auto one = call.input.Text("server")) addresses.emplace(1, *one);
   RMQ_TRY(const std::vector<Configured> servers, ConfiguredServers(call, addresses));
-  auto answers = client::AskEach(call.ctx, servers, [&](Context& ctx, const Configured& server) {
-    if (!server.why.empty()) return Result<ServerConfig>(Fail(ErrorCode::kUnavailable, server.why));
-    return FetchServerConfig(ctx, call, server);
-  });
+  auto answers = FetchServerConfigs(call, servers);
   Missing missing;
   Json server_rows = Json::Array();
   std::vector<ServerConfig> configs;
@@ -192,21 +217,39 @@ Reply GetConfig(Call& call) {
   return Json::Object({{"missing", missing.ToJson()}, {"servers", server_rows}, {"keys", keys}});
 }
 
-Reply PatchConfig(Call& call) {
-  const client::TextMap changes = call.input.TextsByName("set");
-  const auto addresses = call.input.Texts("servers", kMostServersNamed);
-  if (changes.empty()) call.input.Refuse("set", "must name a key");
-  Json after = Json::Object({});
-  for (const auto& [name, value] : changes) {
-    if (value == "(hidden)") call.input.Refuse(name, "needs its real value");
-    after.Set(name, Shown(name, value));
+// CONSOLE-50.
+Reply PostConfigPreview(Call& call) {
+  RMQ_TRY(const ConfigRequest request, ReadConfigRequest(call));
+  const auto configs = FetchServerConfigs(call, request.servers);
+  Missing missing;
+  Json warnings = Json::Array();
+  for (size_t i = 0; i < configs.size(); ++i) {
+    const Configured& server = request.servers[i];
+    if (!configs[i].has_value()) {
+      missing.Add(server.name, server.address, configs[i].error().message());
+      continue;
+    }
+    for (const auto& [name, value] : request.changes) {
+      const auto key = configs[i]->keys.find(name);
+      if (key == configs[i]->keys.end()) continue;
+      const std::string_view text = WarningFor({name, key->second.value, WithoutSpace(value)},
+                                               call.state->FindBroker(server.address));
+      if (text.empty()) continue;
+      warnings.Push(Json::Object(
+          {{"server", server.name}, {"address", server.address}, {"key", name}, {"text", text}}));
+    }
   }
-  RMQ_TRY(call.input.Check());
-  RMQ_TRY(const std::vector<Configured> servers, ConfiguredServers(call, addresses));
-  if (servers.empty()) return Refuse(504, "no broker is known", "Check that brokers run.");
+  return Json::Object({{"missing", missing.ToJson()}, {"warnings", warnings}});
+}
+
+Reply PatchConfig(Call& call) {
+  RMQ_TRY(const ConfigRequest request, ReadConfigRequest(call));
+  const std::vector<Configured>& servers = request.servers;
+  Json after = Json::Object({});
+  for (const auto& [name, value] : request.changes) after.Set(name, Shown(name, value));
   const auto applied =
       client::AskEach(call.ctx, servers, [&](Context& ctx, const Configured& server) {
-        return ApplySettings(ctx, call, server, changes);
+        return ApplySettings(ctx, call, server, request.changes);
       });
   call.change = {.subject = call.names[0], .before = Json::Object({}), .after = after};
   std::vector<Outcome> outcomes;

@@ -68,7 +68,7 @@ Reply PostRecall(Call& call) {
   const wire::Properties& properties = message->properties;
   const auto due = ParseTime(properties.Find(wire::kPropertyTimerOutMs).value_or(""));
   if (message->queue.topic != wire::kTimerTopic || due.value_or(INT64_MAX) == INT64_MAX ||
-      properties.Find(wire::kPropertyTimerDelUniqKey).has_value()) {
+      IsRecallMark(*message)) {
     return Refuse(409, "this message waits for no timer",
                   fmt::format("Take one of {}.", wire::kTimerTopic));
   }

@@ -2,6 +2,7 @@
 
 #include "console/handlers.h"
 #include "console/messages.h"
+#include "console/outcome.h"
 #include "wire/name_rules.h"
 
 namespace rmq::console {
@@ -41,20 +42,13 @@ const wire::SimpleSubscriptionData* SubscriptionOf(const GroupState& group,
   return nullptr;
 }
 
-// Of a copy that waits in a topic of the system, the topic where it will go.
-std::string_view DestinationOf(const MessageExt& copy) {
-  if (!wire::IsSystemTopic(copy.queue.topic)) return copy.queue.topic;
-  return copy.properties.Find(wire::kPropertyRealTopic).value_or(copy.queue.topic);
-}
-
 // All stored messages with its id: in its topic, where they wait, and among retries and dead
 // letters.
 std::vector<MessagePtr> CopiesOf(Call& call, const MessagePtr& message, const std::string& origin,
                                  Missing& missing) {
   const State& state = *call.state;
-  std::set<std::string> names = {origin, std::string(wire::kScheduleTopic),
-                                 std::string(wire::kTimerTopic),
-                                 std::string(wire::kTransHalfTopic)};
+  std::set<std::string> names = {origin};
+  for (const TopicState* topic : WaitingTopics(state)) names.emplace(topic->name);
   if (const TopicState* topic = state.FindTopic(origin)) {
     for (const size_t group : topic->groups | std::views::take(kMostGroupsFollowed)) {
       names.insert(
@@ -74,8 +68,8 @@ std::vector<MessagePtr> CopiesOf(Call& call, const MessagePtr& message, const st
   return copies;
 }
 
-// `held_in`: where the message has waited before, if it has.
-LifeEvent EventOfCopy(const MessageExt& copy, std::string_view held_in) {
+// `held`: the copy that has waited before this one; null if there is none.
+LifeEvent EventOfCopy(const MessageExt& copy, const MessageExt* held) {
   LifeEvent event{.kind = "stored",
                   .at = copy.store_time.ms,
                   .host = copy.store_host.ToString(),
@@ -97,14 +91,22 @@ LifeEvent EventOfCopy(const MessageExt& copy, std::string_view held_in) {
                  : copy.reconsume_times == 0
                      ? "Resent from the dead letters"
                      : fmt::format("Offered again: retry {}", copy.reconsume_times);
-  } else if (waits) {
-    event.text = copy.queue.topic == wire::kTransHalfTopic
-                     ? "Stored, and held back until its transaction ends"
-                     : "Stored, and held back until its time";
-  } else if (held_in == wire::kTransHalfTopic) {
+  } else if (IsRecallMark(copy)) {
+    event.kind = "recalled";
+    event.text = "Recalled before it was due";
+  } else if (copy.queue.topic == wire::kTransCheckMaxTimeTopic) {
     event.kind = "transaction";
-    event.text = fmt::format("Committed, and put into {} at offset {}", queue, offset);
-  } else if (!held_in.empty()) {
+    event.ok = false;
+    event.text = "Given up, since no producer ended its transaction";
+  } else if (copy.queue.topic == wire::kTransHalfTopic) {
+    event.text = "Stored, and held back until its transaction ends";
+  } else if (held != nullptr && IsUncommitted(*held)) {
+    event.kind = "transaction";
+    event.text = waits ? "Committed, and held back until its time"
+                       : fmt::format("Committed, and put into {} at offset {}", queue, offset);
+  } else if (waits) {
+    event.text = "Stored, and held back until its time";
+  } else if (held != nullptr) {
     event.kind = "due";
     event.text = fmt::format("Due, and put into {} at offset {}", queue, offset);
   } else {
@@ -139,7 +141,7 @@ void AddTraceEvents(const std::vector<client::TraceRecord>& records,
               ? fmt::format("The producer says {}, asked by the broker", record.transaction_state)
               : fmt::format("The producer says {}", record.transaction_state);
     } else if (record.type == Type::kRecall) {
-      event.kind = "sent";
+      event.kind = "recalled";
       event.text = "Recalled by its producer";
     } else {
       if (record.type == Type::kSubAfter && partner(record, Type::kSubBefore) != nullptr) continue;
@@ -158,25 +160,36 @@ void AddTraceEvents(const std::vector<client::TraceRecord>& records,
   }
 }
 
-// The state, and a sentence.
-std::pair<std::string_view, std::string> StandingOf(const GroupState& group,
-                                                    const std::string& origin,
-                                                    const std::vector<MessagePtr>& copies) {
+// Where a group stands with a message.
+struct Standing {
+  std::string_view state;
+  std::string text;
+  std::optional<int64_t> due;
+};
+
+// The same for all groups while the broker has not put the message into its topic.
+std::optional<Standing> StandingBy(const MessageOutcome& outcome) {
+  if (outcome.state == "committed" || outcome.state == "released") return std::nullopt;
+  const bool waits = outcome.state == "open" || outcome.state == "scheduled";
+  return Standing{waits ? "waiting" : outcome.state, std::string(outcome.text),
+                  waits ? outcome.due : std::nullopt};
+}
+
+Standing StandingOf(Call& call, const GroupState& group, const std::string& origin,
+                    const std::vector<MessagePtr>& copies) {
   const std::string retry = wire::RetryTopic(group.name);
   const std::string dead = wire::DlqTopic(group.name);
   const MessageExt* last = nullptr;
   for (const MessagePtr& copy : copies) {
     const std::string_view to = DestinationOf(*copy);
-    if (to == retry || to == dead || to == origin) last = copy.get();
+    if (to == retry || to == dead || copy->queue.topic == origin) last = copy.get();
   }
   if (last == nullptr) return {"unknown", "The message is no longer in its topic."};
   const bool again = DestinationOf(*last) == retry;
   if (DestinationOf(*last) == dead) return {"dead", "It is among the group's dead letters."};
   if (DestinationOf(*last) != last->queue.topic) {
-    if (again) return {"retrying", fmt::format("It waits for retry {}.", last->reconsume_times)};
-    return {"waiting",
-            "The broker has not released it: its time has not come, or its transaction is not "
-            "committed."};
+    return {"retrying", fmt::format("It waits for retry {}.", last->reconsume_times),
+            DueTimeOf(call, *last)};
   }
   if (const auto* subscription = again ? nullptr : SubscriptionOf(group, origin)) {
     const auto filter = Filter::Parse(subscription->expression_type, subscription->expression);
@@ -302,6 +315,10 @@ Json KeptJson(const State& state, const MessageExt& message) {
   return list;
 }
 
+Json OutcomeJson(const MessageOutcome& outcome) {
+  return Json::Object({{"state", outcome.state}, {"text", outcome.text}, {"due", outcome.due}});
+}
+
 Json LifeEventsJson(const std::vector<LifeEvent>& events) {
   Json list = Json::Array();
   for (const LifeEvent& event : events) {
@@ -327,12 +344,17 @@ Reply GetLife(Call& call) {
   const State& state = *call.state;
   const std::string origin = OriginOf(*message);
   Missing missing;
-  const std::vector<MessagePtr> copies = CopiesOf(call, message, origin, missing);
+  std::vector<MessagePtr> copies = CopiesOf(call, message, origin, missing);
+  const std::optional<MessageOutcome> outcome = OutcomeOf(call, origin, copies);
+  // The transaction may have ended since the copies were searched.
+  if (outcome.has_value() && outcome->state == "committed" && IsUncommitted(*copies.back())) {
+    copies = CopiesOf(call, message, origin, missing);
+  }
   std::vector<LifeEvent> events;
-  std::string_view held_in;
+  const MessageExt* held = nullptr;
   for (const MessagePtr& copy : copies) {
-    events.push_back(EventOfCopy(*copy, held_in));
-    if (DestinationOf(*copy) == origin && copy->queue.topic != origin) held_in = copy->queue.topic;
+    events.push_back(EventOfCopy(*copy, held));
+    if (DestinationOf(*copy) == origin && copy->queue.topic != origin) held = copy.get();
   }
   const TopicState* trace_topic = state.FindTopic(trace_name);
   std::vector<client::TraceRecord> records;
@@ -358,13 +380,17 @@ Reply GetLife(Call& call) {
                       .place = PlaceOf(first)});
   }
   std::ranges::stable_sort(events, {}, OrderOf);
+  const auto of_all_groups = outcome.has_value() ? StandingBy(*outcome) : std::nullopt;
   Json groups = Json::Array();
   if (const TopicState* topic = state.FindTopic(origin)) {
     for (const size_t index : topic->groups | std::views::take(kMostGroupsFollowed)) {
-      const auto [standing, text] = StandingOf(state.groups[index], origin, copies);
+      const Standing standing = of_all_groups.has_value()
+                                    ? *of_all_groups
+                                    : StandingOf(call, state.groups[index], origin, copies);
       groups.Push(Json::Object({{"group", state.groups[index].name},
-                                {"state", standing},
-                                {"text", text},
+                                {"state", standing.state},
+                                {"text", standing.text},
+                                {"due", standing.due},
                                 {"ms", EndToEnd(events, state.groups[index].name)}}));
     }
   }
@@ -373,6 +399,7 @@ Reply GetLife(Call& call) {
                          : Json::Object({{"found", true}, {"why", Json()}, {"remedy", Json()}});
   return Json::Object({{"missing", missing.ToJson()},
                        {"message", MessageJson(*message, kBodyAlone)},
+                       {"outcome", outcome.has_value() ? OutcomeJson(*outcome) : Json()},
                        {"events", LifeEventsJson(events)},
                        {"spans", SpansJson(SpansOf(events))},
                        {"kept", KeptJson(state, *message)},

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "console/saved_lines.h"
 #include "runtime/replace_file.h"
 
 namespace rmq::console {
@@ -34,7 +35,8 @@ void Audit::Load(Context& ctx) {
               text.error().ToString());
       continue;
     }
-    for (std::string_view rest = *text; !rest.empty();) {
+    const std::string lines = NormalizedText(*text);
+    for (std::string_view rest = lines; !rest.empty();) {
       const auto entry = wire::ParseJson(TakePart(rest, '\n'));  // A power cut may have torn one.
       if (entry.has_value() && entry->root().Find("action") != nullptr)
         Keep(Json::Of(entry->root()));

@@ -109,6 +109,7 @@ class Missing {
   bool Answers(const BrokerState& broker);
   void Add(const BrokerState& broker, const Error& error);
   void Add(std::string_view server, const std::string& address, std::string_view why);
+  bool Has(const BrokerState& broker) const { return rows_.contains(broker.address); }
   bool empty() const { return rows_.empty(); }
   Json ToJson() const;
 

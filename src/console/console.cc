@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/version.h"
 #include "console/access.h"
 #include "console/audit.h"
 #include "console/clusters.h"
@@ -103,6 +104,10 @@ class Console {
   Result<void> OpenSource(Context& ctx) {
     if (!options_.masks_file.empty()) {
       RMQ_TRY(masks_, Masks::Read(ctx, runtime_.files(), options_.masks_file));
+      if (masks_.empty()) {
+        RMQ_LOG(runtime_.log(), kWarn, "console", "{} has no mask: nothing is hidden",
+                options_.masks_file);
+      }
     }
     if (options_.recording.empty()) return clusters_.Open(ctx, options_);
     recordings_.emplace(runtime_.files(), options_.simulator);
@@ -154,6 +159,7 @@ class Console {
   http::Response Handle(Context& ctx, const http::Request& request) {
     const std::string_view path =
         std::string_view(request.target).substr(0, request.target.find('?'));
+    if (request.path == "/livez") return Secured(http::TextResponse(200, "alive\n"));  // CONSOLE-48
     if (!path.starts_with(kApi)) return Secured(pages_.Serve(ctx, request));
     auto answer = Answer(ctx, request, path.substr(kApi.size()));
     return Secured(answer.has_value() ? *std::move(answer)
@@ -288,7 +294,7 @@ class Console {
          {"login", kLogins[static_cast<size_t>(access_.login())]},
          {"csrfToken", in ? Json::TextOrNull(visitor->csrf_token) : Json()},
          {"readOnly", looks_only},
-         {"version", RMQ_VERSION},
+         {"version", kVersion},
          {"now", runtime_.clock().WallNow().ms},
          {"nameServers",
           in && cluster ? Json::Array(cluster->client->name_servers().addresses()) : Json::Array()},

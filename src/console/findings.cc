@@ -4,7 +4,9 @@
 #include <fmt/ranges.h>
 
 #include <ranges>
+#include <set>
 
+#include "console/drop_counter.h"
 #include "filter/tag_expression.h"
 #include "wire/name_rules.h"
 #include "wire/topic_config.h"
@@ -19,6 +21,11 @@ constexpr double kBehindSeconds = 15;
 constexpr double kBehindSecondsWithFilter = 45;
 // Members look for new brokers every 30 s.
 constexpr double kSecondsToFindBroker = 45;
+// A listener may take its time: an offset is stuck when it has stood for a minute, and much longer
+// than the group's offsets have lately stood before they moved on.
+constexpr double kLeastStuckSeconds = 60;
+constexpr double kStuckPauses = 3;
+constexpr double kMostStuckSeconds = 15 * 60;  // Java's consumers give up on a listener then.
 constexpr size_t kMostMessagesNamed = 8;
 constexpr int64_t kRecentMs = 10 * 60 * 1000;
 constexpr int64_t kFarBehindBytes = int64_t{256} << 20;
@@ -158,17 +165,19 @@ Finding UnownedFinding(const std::vector<const QueueLag*>& unowned) {
           "reach this broker."};
 }
 
+// For how long the offset has stood in front of a message.
+double SecondsAtMessage(const QueueLag* queue) {
+  return std::min(queue->still_seconds, queue->lag_seconds.value_or(0));
+}
+
 // A listener can be orderly without the group's setting, so the other remedy names no cause.
 Finding StuckFinding(const GroupState& group, std::vector<const QueueLag*> stuck) {
-  const auto seconds_of = [](const QueueLag* queue) {
-    return std::min(queue->still_seconds, queue->lag_seconds.value_or(0));
-  };
   const auto offset_of = [](const QueueLag* queue) {
     return std::max(queue->committed, queue->min);
   };
-  std::ranges::stable_sort(stuck, std::greater<>(), seconds_of);
+  std::ranges::stable_sort(stuck, std::greater<>(), SecondsAtMessage);
   const QueueLag* longest = stuck.front();
-  const std::string span = SpanInWords(seconds_of(longest));
+  const std::string span = SpanInWords(SecondsAtMessage(longest));
   const bool orderly = std::ranges::any_of(
       group.parts, [](const GroupState::Part& part) { return part.row->settings.orderly; });
   Finding finding{
@@ -198,12 +207,33 @@ bool StandsStill(const QueueLag& queue, double patience) {
   return queue.lag_seconds.value_or(0) >= patience && queue.still_seconds >= kBehindSeconds;
 }
 
+// The members that have moved on in a backlog within `seconds`. Their other queues wait for a free
+// thread.
+std::set<std::optional<std::string_view>> BusyMembers(const GroupState& group, double patience,
+                                                      double seconds) {
+  std::set<std::optional<std::string_view>> busy;
+  for (const QueueLag& queue : group.queues) {
+    if (queue.lag_seconds_at_move >= patience && queue.still_seconds < seconds) {
+      busy.insert(queue.owner);
+    }
+  }
+  return busy;
+}
+
 // True: there are some.
 bool FindStillQueues(const GroupState& group, double patience, Findings& findings) {
+  const double stuck_seconds =
+      std::clamp(kStuckPauses * group.longest_pause_seconds, kLeastStuckSeconds, kMostStuckSeconds);
+  const auto busy = BusyMembers(group, patience, stuck_seconds);
   std::vector<const QueueLag*> unowned;
   std::vector<const QueueLag*> stuck;
   for (const QueueLag& queue : group.queues) {
-    if (StandsStill(queue, patience)) (queue.owner == "" ? unowned : stuck).push_back(&queue);
+    if (!StandsStill(queue, patience)) continue;
+    if (queue.owner == "") {
+      unowned.push_back(&queue);
+    } else if (SecondsAtMessage(&queue) >= stuck_seconds && !busy.contains(queue.owner)) {
+      stuck.push_back(&queue);
+    }
   }
   if (!unowned.empty()) findings.push_back(UnownedFinding(unowned));
   if (!stuck.empty()) findings.push_back(StuckFinding(group, stuck));
@@ -298,6 +328,26 @@ void FindStoreTrouble(const BrokerState& broker, Findings& findings) {
   }
 }
 
+// CONSOLE-46. It is an error if a message is lost that was to be delivered.
+void FindDrops(const BrokerState& broker, Findings& findings) {
+  if (broker.recent_drops.empty()) return;
+  int64_t total = 0;
+  bool lost = false;
+  std::vector<std::string> reasons;
+  for (const auto& [reason, count] : broker.recent_drops) {
+    total += count;
+    lost |=
+        reason == "unreadable" || reason == "undeliverable" || reason == "commit_after_rollback";
+    reasons.push_back(fmt::format("{} {}", reason, count));
+  }
+  findings.push_back(
+      {"dropped_messages", lost ? Level::kError : Level::kWarning,
+       fmt::format("{} has dropped {} in the last {} minutes: {}.", broker.name,
+                   Counted(total, "message"), DropCounter::kWindowMinutes,
+                   fmt::join(reasons, ", ")),
+       "The broker's log has their topics and keys. Its page explains the reasons."});
+}
+
 }  // namespace
 
 std::string SpanInWords(double span_seconds) {
@@ -358,6 +408,7 @@ std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state) {
          "Look at the network between them, and at its disk."});
   }
   FindStoreTrouble(broker, findings);
+  FindDrops(broker, findings);
   return WorstFirst(std::move(findings));
 }
 

@@ -31,6 +31,7 @@ Reply PutWritable(Call& call);
 
 // api_config.cc
 Reply GetConfig(Call& call);
+Reply PostConfigPreview(Call& call);
 Reply PatchConfig(Call& call);
 
 // api_topics.cc

@@ -1,10 +1,7 @@
 #include "console/masks.h"
 
-#include <fmt/format.h>
-
 #include "base/text.h"
 #include "console/messages.h"
-#include "console/name_pattern.h"
 #include "console/saved_lines.h"
 #include "wire/name_rules.h"
 
@@ -18,9 +15,23 @@ bool IsAmong(std::string_view name, const std::vector<std::string_view>& names) 
                              [&](std::string_view one) { return SameIgnoringCase(one, name); });
 }
 
-// Numbers keep their digits. The parser bounds the depth.
+bool FitsInAnyCase(std::string_view topic, std::string_view pattern) {
+  if (!pattern.ends_with('*')) return SameIgnoringCase(topic, pattern);
+  pattern.remove_suffix(1);
+  return SameIgnoringCase(topic.substr(0, pattern.size()), pattern);
+}
+
+// `path` has a dot in front of each key: ".order.card.number" ends with the field "card.number".
+bool EndsWithField(std::string_view path, const std::vector<std::string_view>& fields) {
+  return std::ranges::any_of(fields, [&](std::string_view field) {
+    return path.size() > field.size() && path[path.size() - field.size() - 1] == '.' &&
+           SameIgnoringCase(path.substr(path.size() - field.size()), field);
+  });
+}
+
+// Numbers keep their digits. The parser bounds the depth. `path` leads to `value`.
 void AppendMasked(const wire::JsonValue& value, const std::vector<std::string_view>& fields,
-                  std::string& out) {
+                  std::string& path, std::string& out) {
   using Type = wire::JsonValue::Type;
   if (value.type() != Type::kArray && value.type() != Type::kObject) {
     out += value.is_null()                 ? "null"
@@ -31,15 +42,18 @@ void AppendMasked(const wire::JsonValue& value, const std::vector<std::string_vi
   out += value.type() == Type::kArray ? '[' : '{';
   std::string_view comma;
   for (const wire::JsonValue& item : value.items()) {
-    AppendMasked(item, fields, out.append(std::exchange(comma, ",")));
+    AppendMasked(item, fields, path, out.append(std::exchange(comma, ",")));
   }
   for (const wire::JsonMember& member : value.members()) {
     out.append(std::exchange(comma, ",")).append(Json(member.key.text()).text()).append(":");
-    if (IsAmong(member.key.text(), fields)) {
+    const size_t parent_size = path.size();
+    path.append(".").append(member.key.text());
+    if (EndsWithField(path, fields)) {
       out += Json(kMasked).text();
     } else {
-      AppendMasked(member.value, fields, out);
+      AppendMasked(member.value, fields, path, out);
     }
+    path.resize(parent_size);
   }
   out += value.type() == Type::kArray ? ']' : '}';
 }
@@ -50,8 +64,9 @@ std::string MaskedBody(std::string_view body, const std::vector<std::string_view
       (document->root().items().empty() && document->root().members().empty())) {
     return std::string(kMasked);
   }
+  std::string path;
   std::string masked;
-  AppendMasked(document->root(), fields, masked);
+  AppendMasked(document->root(), fields, path, masked);
   return masked;
 }
 
@@ -59,45 +74,23 @@ std::string MaskedBody(std::string_view body, const std::vector<std::string_view
 
 Result<Masks> Masks::Read(Context& ctx, runtime::FileSystem& files, const std::string& path) {
   Masks masks;
-  RMQ_TRY(ForEachSavedLine(ctx, files, path,
-                           [&](std::string_view line) { return masks.AddRule(line); }));
+  const auto take = [&](std::string_view line) -> std::string {
+    Result<MaskRule> rule = ParseMaskLine(line);
+    if (!rule.has_value()) return rule.error().message();
+    masks.rules_.push_back(*std::move(rule));
+    return "";
+  };
+  RMQ_TRY(ForEachSavedLine(ctx, files, path, take, Comments::kAtLineBegin));
   return masks;
 }
 
-std::string Masks::AddRule(std::string_view line) {
-  const auto take_word = [&line] {
-    const std::string_view word = TakePart(line, " \t");
-    line = WithoutSpace(line);
-    return word;
-  };
-  Rule rule{.topic = std::string(take_word())};
-  const std::string_view part = take_word();
-  rule.name = line;
-  if (SameIgnoringCase(part, "field")) rule.part = Part::kField;
-  if (SameIgnoringCase(part, "property")) rule.part = Part::kProperty;
-  const bool whole = SameIgnoringCase(part, "body") && line.empty();
-  if (!whole && (rule.part == Part::kBody || line.empty())) {
-    return "not TOPIC body, TOPIC field NAME or TOPIC property NAME";
-  }
-  if (!IsPattern(rule.topic)) return "a * may stand at the end of a topic alone";
-  std::string capitals = rule.name;
-  for (char& c : capitals) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-  if (rule.part == Part::kProperty &&
-      (capitals == wire::kPropertyKeys || capitals == wire::kPropertyTags ||
-       wire::IsReservedProperty(rule.name))) {
-    return fmt::format("{} is a property of the system, which traces and searches show", rule.name);
-  }
-  rules_.push_back(std::move(rule));
-  return "";
-}
-
-std::vector<const Masks::Rule*> Masks::RulesFor(const client::MessageExt& message) const {
-  std::vector<const Rule*> found;
+std::vector<const MaskRule*> Masks::RulesFor(const client::MessageExt& message) const {
+  std::vector<const MaskRule*> found;
   // Traces have ids, tags and keys of other messages, and nothing that can be masked.
   if (rules_.empty() || message.queue.topic == wire::kTraceTopic) return found;
   const std::string origin = OriginOf(message);
-  for (const Rule& rule : rules_) {
-    if (FitsPattern(message.queue.topic, rule.topic) || FitsPattern(origin, rule.topic)) {
+  for (const MaskRule& rule : rules_) {
+    if (FitsInAnyCase(message.queue.topic, rule.topic) || FitsInAnyCase(origin, rule.topic)) {
       found.push_back(&rule);
     }
   }
@@ -112,10 +105,10 @@ void Masks::Apply(client::MessageExt& message) const {
   std::vector<std::string_view> fields;
   std::vector<std::string_view> properties;
   bool whole = false;
-  for (const Rule* rule : RulesFor(message)) {
-    whole |= rule->part == Part::kBody;
-    if (rule->part == Part::kField) fields.push_back(rule->name);
-    if (rule->part == Part::kProperty) properties.push_back(rule->name);
+  for (const MaskRule* rule : RulesFor(message)) {
+    whole |= rule->part == MaskRule::Part::kBody;
+    auto& names = rule->part == MaskRule::Part::kField ? fields : properties;
+    names.insert(names.end(), rule->names.begin(), rule->names.end());
   }
   if (whole || !fields.empty()) {
     message.body =

@@ -53,11 +53,34 @@ Json MessageJson(const client::MessageExt& message, size_t most_body_bytes) {
 
 std::string OriginOf(const client::MessageExt& message) {
   const wire::Properties& properties = message.properties;
-  std::string_view topic = message.queue.topic;
-  if (wire::IsSystemTopic(topic)) topic = properties.Find(wire::kPropertyRealTopic).value_or(topic);
+  std::string_view topic = DestinationOf(message);
   if (!wire::IsRetryTopic(topic) && !wire::IsDlqTopic(topic)) return std::string(topic);
   topic = properties.Find(wire::kPropertyDlqOriginTopic).value_or(topic);
   return std::string(properties.Find(wire::kPropertyRetryTopic).value_or(topic));
+}
+
+std::string_view DestinationOf(const client::MessageExt& copy) {
+  if (!wire::IsSystemTopic(copy.queue.topic)) return copy.queue.topic;
+  return copy.properties.Find(wire::kPropertyRealTopic).value_or(copy.queue.topic);
+}
+
+bool IsUncommitted(const client::MessageExt& copy) {
+  return copy.queue.topic == wire::kTransHalfTopic ||
+         copy.queue.topic == wire::kTransCheckMaxTimeTopic;
+}
+
+bool IsRecallMark(const client::MessageExt& copy) {
+  return copy.queue.topic == wire::kTimerTopic &&
+         copy.properties.Find(wire::kPropertyTimerDelUniqKey).has_value();
+}
+
+std::vector<const TopicState*> WaitingTopics(const State& state) {
+  std::vector<const TopicState*> topics;
+  for (const std::string_view name : {wire::kScheduleTopic, wire::kTimerTopic,
+                                      wire::kTransHalfTopic, wire::kTransCheckMaxTimeTopic}) {
+    if (const TopicState* topic = state.FindTopic(name)) topics.push_back(topic);
+  }
+  return topics;
 }
 
 Checked<client::MessagePtr> FetchMessage(Call& call, const std::vector<std::string>& place) {

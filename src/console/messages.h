@@ -23,6 +23,14 @@ inline std::string PlaceOf(const client::MessageExt& message) {
 Json MessageJson(const client::MessageExt& message, size_t most_body_bytes);
 // The topic that it was sent to, also if it waits, is retried or is dead.
 std::string OriginOf(const client::MessageExt& message);
+// Of a copy that waits in a topic of the system, the topic where it will go; else its own.
+std::string_view DestinationOf(const client::MessageExt& copy);
+// Whether it is a half message, or the copy of one that was given up.
+bool IsUncommitted(const client::MessageExt& copy);
+// A recall is a message in the timer topic with the id of the one that it takes back.
+bool IsRecallMark(const client::MessageExt& copy);
+// The topics in which brokers hold messages back: of delays, timers and transactions.
+std::vector<const TopicState*> WaitingTopics(const State& state);
 
 // The message at a place, given as its four decoded parts, masked. Problems: 400, that is no place;
 // 404, no such broker, topic or message; 502, the broker refuses; 504, it does not answer.

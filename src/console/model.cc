@@ -14,6 +14,7 @@ constexpr int64_t kNoticeableSkewMs = 1000;
 constexpr int64_t kLatestTimeMs = 100'000'000'000'000;
 constexpr int64_t kLargestOffset = int64_t{1} << 56;
 constexpr int32_t kMostQueuesUnknownToBroker = 4096;  // of one topic
+constexpr int64_t kPauseIsRememberedMs = 30 * 60 * 1000;
 constexpr std::string_view kNotCounted = "the broker has not been asked for it yet";
 
 void AddRate(std::optional<double>& sum, const BrokerState& broker, std::optional<double> rate) {
@@ -180,6 +181,7 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   state.term = survey.term;
   state.permission = survey.permission;
   state.status = std::move(survey.status);
+  broker.drops.Add(at, state);
   const auto count = [&](Meter& meter, std::optional<double> before, const std::string& key) {
     const double step = state.Number(key).value_or(0) - before.value_or(0);
     meter.Add(at, step > 0 && step < 1e15 ? static_cast<int64_t>(step) : 0, window_ms_);
@@ -192,10 +194,7 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   DropGone(survey.whole, survey.groups, survey.gone_groups, broker.groups);
   if (state.native) {  // It has looked at all rows, also at those that it leaves out.
     for (auto& [name, topic] : broker.topics) topic.stored.Add(at, 0, window_ms_);
-    for (auto& [name, group] : broker.groups) {
-      group.consumed.Add(at, 0, window_ms_);
-      group.as_of = at;
-    }
+    for (auto& [name, group] : broker.groups) group.consumed.Add(at, 0, window_ms_);
   }
   for (wire::SurveyedTopic& row : survey.topics) {
     Topic& topic = broker.topics[row.name];
@@ -209,6 +208,8 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
     Group& group = broker.groups[row.name];
     TakeGroup(at, std::move(row), group);
   }
+  if (!state.native) return;
+  for (auto& [name, group] : broker.groups) group.as_of = at;  // TakeGroup needs the earlier time.
 }
 
 void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const {
@@ -227,16 +228,21 @@ void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const {
 
 void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {
   int64_t step = 0;
-  std::map<std::string, std::vector<int64_t>> moved_at;
+  std::map<std::string, std::vector<Move>> moves;
   for (const auto& [topic, queues] : row.progress) {
-    std::vector<int64_t>& moved = moved_at[topic] = std::vector<int64_t>(queues.size(), at);
-    const auto earlier = group.moved_at.find(topic);
-    if (earlier == group.moved_at.end()) continue;
+    std::vector<Move>& moved = moves[topic] = std::vector<Move>(queues.size(), {.at = at});
+    const auto earlier = group.moves.find(topic);
+    if (earlier == group.moves.end()) continue;
     const std::vector<wire::SurveyedProgress>& before = group.row->progress.at(topic);
     for (size_t i = 0; i < queues.size() && i < before.size(); ++i) {
-      const int64_t by = queues[i].committed - before[i].committed;
+      // A first commit of offset 0 is no move.
+      const int64_t by =
+          std::max<int64_t>(queues[i].committed, 0) - std::max<int64_t>(before[i].committed, 0);
       if (by == 0) moved[i] = earlier->second[i];
       if (by > 0 && before[i].committed >= 0) step += by;
+      if (by <= 0 || before[i].oldest <= 0 || group.joined_at == 0) continue;
+      moved[i].lag_ms = group.as_of - before[i].oldest;
+      NotePause(at, std::max({earlier->second[i].at, before[i].oldest, group.joined_at}), group);
     }
   }
   if (row.counted) group.consumed.Add(at, step, window_ms_);
@@ -246,8 +252,16 @@ void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {
   } else if (group.joined_at == 0) {
     group.joined_at = at;
   }
-  group.moved_at = std::move(moved_at);
+  group.moves = std::move(moves);
   group.row = std::make_shared<const wire::SurveyedGroup>(std::move(row));
+}
+
+// An offset that has stood at a message from `since` on has moved `at`.
+void Model::NotePause(int64_t at, int64_t since, Group& group) {
+  const bool remembered = at - group.longest_pause_at < kPauseIsRememberedMs;
+  if (remembered && at - since < group.longest_pause_ms) return;
+  group.longest_pause_ms = at - since;
+  group.longest_pause_at = at;
 }
 
 bool Model::IsRegistered(const std::string& address) const {
@@ -268,6 +282,7 @@ std::shared_ptr<const State> Model::StateAt(int64_t at) const {
   }
   const Sources sources = AddBrokers(*state);
   AddTopics(sources, *state);
+  SumUpInRate(sources, *state);
   AddGroups(sources, *state);
   if (!sources.empty()) state->lag = 0;
   for (size_t i = 0; i < state->groups.size(); ++i) {
@@ -282,7 +297,9 @@ std::shared_ptr<const State> Model::StateAt(int64_t at) const {
 }
 
 Model::Sources Model::AddBrokers(State& state) const {
-  for (const auto& [address, broker] : brokers_) state.brokers.push_back(broker.state);
+  for (const auto& [address, broker] : brokers_) {
+    state.brokers.emplace_back(broker.state).recent_drops = broker.drops.Recent(state.at);
+  }
   std::ranges::stable_sort(state.brokers, {}, [](const BrokerState& broker) {
     return std::tie(broker.name, broker.id);
   });
@@ -297,7 +314,6 @@ Model::Sources Model::AddBrokers(State& state) const {
     if (chosen == nullptr || rank(broker) > rank(*chosen)) chosen = &broker;
     if (!broker.up()) broker.in_rate = broker.out_rate = std::nullopt;
     AddRate(state.out_rate, broker, broker.out_rate);
-    if (broker.master()) AddRate(state.in_rate, broker, broker.in_rate);
   }
   for (BrokerState& broker : state.brokers) {
     const BrokerState& master = *best[broker.name];
@@ -340,6 +356,23 @@ void Model::AddTopics(const Sources& sources, State& state) {
   }
 }
 
+// CONSOLE-21. A broker's own rate also counts traces, retries and the copies of waiting messages.
+// It stands in while not all topics of one of Apache's brokers have had their turn.
+void Model::SumUpInRate(const Sources& sources, State& state) {
+  for (const auto& [at, broker] : sources) {
+    if (!at->master() || !at->in_rate.has_value()) continue;
+    double sum = 0;
+    bool complete = true;
+    for (const auto& [name, known] : broker->topics) {
+      if (state.FindTopic(name)->kind != TopicKind::kNormal) continue;
+      const std::optional<double> rate = known.stored.PerSecond();
+      sum += rate.value_or(0);
+      complete &= rate.has_value();
+    }
+    AddRate(state.in_rate, *at, complete || at->native ? sum : *at->in_rate);
+  }
+}
+
 void Model::AddGroups(const Sources& sources, State& state) {
   std::map<std::string_view, GroupState> groups;
   for (const auto& [at, broker] : sources) {
@@ -375,6 +408,10 @@ void Model::AddQueues(const BrokerState& at, const Broker& broker, const Group& 
   const auto seconds_since = [&](int64_t time) {
     return static_cast<double>(std::max<int64_t>(known.as_of - time, 0)) / 1000;
   };
+  if (known.as_of - known.longest_pause_at < kPauseIsRememberedMs) {
+    group.longest_pause_seconds =
+        std::max(group.longest_pause_seconds, static_cast<double>(known.longest_pause_ms) / 1000);
+  }
   size_t queue_count = group.queues.size();
   for (const auto& [name, progress] : known.row->progress) queue_count += progress.size();
   group.queues.reserve(queue_count);
@@ -382,7 +419,7 @@ void Model::AddQueues(const BrokerState& at, const Broker& broker, const Group& 
     const auto topic = broker.topics.find(name);
     if (topic == broker.topics.end()) continue;
     if (!topic->second.row->counted) group.lag_unknown = kNotCounted;
-    const std::vector<int64_t>& moved_at = known.moved_at.at(name);
+    const std::vector<Move>& moves = known.moves.at(name);
     for (size_t i = 0; i < progress.size(); ++i) {
       const wire::SurveyedQueue bounds = QueueOf(*topic->second.row, progress[i].queue);
       const int64_t first = std::max(progress[i].committed, bounds.min);
@@ -393,7 +430,8 @@ void Model::AddQueues(const BrokerState& at, const Broker& broker, const Group& 
                      .max = bounds.max,
                      .committed = progress[i].committed,
                      .lag = std::max<int64_t>(bounds.max - first, 0),
-                     .still_seconds = seconds_since(moved_at[i])};
+                     .still_seconds = seconds_since(std::max(moves[i].at, known.joined_at)),
+                     .lag_seconds_at_move = static_cast<double>(moves[i].lag_ms) / 1000};
       if (queue.lag == 0) {
         queue.lag_seconds = 0;
       } else if (progress[i].oldest > 0) {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "console/drop_counter.h"
 #include "console/meter.h"
 #include "console/state.h"
 
@@ -69,17 +70,25 @@ class Model {
     Meter stored;
     int64_t first_seen = 0;
   };
+  // The last move of a group's offset in one queue.
+  struct Move {
+    int64_t at = 0;
+    int64_t lag_ms = 0;  // the age of the oldest waiting message just before
+  };
   struct Group {
     std::shared_ptr<const wire::SurveyedGroup> row;
     Meter consumed;
     int64_t as_of = 0;
     int64_t joined_at = 0;  // since when it has had members without a break; 0: it has none
-    std::map<std::string, std::vector<int64_t>> moved_at;  // beside row->progress
+    std::map<std::string, std::vector<Move>> moves;  // beside row->progress
+    int64_t longest_pause_ms = 0;                    // GroupState::longest_pause_seconds
+    int64_t longest_pause_at = 0;
   };
   struct Broker {
     BrokerState state;
     Meter put;
     Meter got;
+    DropCounter drops;
     std::map<std::string, Topic, std::less<>> topics;
     std::map<std::string, Group, std::less<>> groups;
   };
@@ -92,8 +101,10 @@ class Model {
   void TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const;
   void TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const;
   void TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const;
+  static void NotePause(int64_t at, int64_t since, Group& group);
   Sources AddBrokers(State& state) const;
   static void AddTopics(const Sources& sources, State& state);
+  static void SumUpInRate(const Sources& sources, State& state);
   static void AddGroups(const Sources& sources, State& state);
   static void AddQueues(const BrokerState& at, const Broker& broker, const Group& known,
                         GroupState& group);

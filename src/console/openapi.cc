@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "base/version.h"
 #include "console/handlers.h"
 #include "console/routes.h"
 #include "console/shapes.h"
@@ -238,7 +239,7 @@ Reply GetOpenApi(Call&) {
                                 R"( "token": {"type": "http", "scheme": "bearer"}})");
   return Json::Object(
       {{"openapi", "3.1.0"},
-       {"info", Json::Object({{"title", "RocketMQ Console"}, {"version", RMQ_VERSION}})},
+       {"info", Json::Object({{"title", "RocketMQ Console"}, {"version", kVersion}})},
        {"servers", Json::Raw(R"([{"url": "."}])")},
        {"security", Json::Raw(R"([{}, {"password": []}, {"token": []}])")},
        {"paths", paths},

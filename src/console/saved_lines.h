@@ -9,14 +9,21 @@
 
 namespace rmq::console {
 
-// In UTF-8, however an editor has saved it. Fails as ReadWholeFile does, also above 1 MiB.
+// The text of a file in UTF-8, without byte order marks and with "\n" for each kind of line end.
+std::string NormalizedText(std::string_view bytes);
+
+// A file's NormalizedText. Fails as ReadWholeFile does, also above 1 MiB.
 Result<std::string> ReadSavedText(Context& ctx, runtime::FileSystem& files,
                                   const std::string& path);
 
-// Calls `take` for each line that has more than space and a `#` comment, without these. It returns
+// Where a `#` begins a comment.
+enum class Comments : uint8_t { kAnywhere, kAtLineBegin };
+
+// Calls `take` for each line that has more than space and a comment, without these. It returns
 // why the line is wrong, or "". kInvalidArgument names the file, and that line.
 Result<void> ForEachSavedLine(Context& ctx, runtime::FileSystem& files, const std::string& path,
-                              const std::function<std::string(std::string_view line)>& take);
+                              const std::function<std::string(std::string_view line)>& take,
+                              Comments comments = Comments::kAnywhere);
 
 std::string_view WithoutSpace(std::string_view text);
 

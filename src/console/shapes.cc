@@ -35,7 +35,7 @@ KeyValues = {...Partial, namespace: text, namespaces: [text], servers: [text],
 
 BrokerRow = {name: text, id: int, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
-  version: text?, native: bool, started: time?, writable: bool, inRate: number?, outRate: number?,
+  version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, inRate: number?, outRate: number?,
   diskUsed: number?, term: int?, replicasInSync: int?, behindBytes: int?, ...Unknown}
 Broker = {...BrokerRow, ...OfState, findings: [Finding],
   status: [{key: text, value: text, section: text, meaning: text?}],
@@ -43,7 +43,8 @@ Broker = {...BrokerRow, ...OfState, findings: [Finding],
     peers: [{id: text?, address: text, up: bool, role: text, term: int?, votedFor: text?, logEnd: offset?}],
     replicas: [{address: text, offset: offset, behindBytes: int, inSync: bool}]},
   timers: {waiting: int?, ...Unknown}, delays: [{level: int, waiting: int}],
-  transactions: {open: int?, ...Unknown}}
+  transactions: {open: int?, ...Unknown},
+  dropped: {total: int, reasons: [{reason: text, count: int, meaning: text?}]}?}
 Client = {clientId: text, address: text, language: text, version: text}
 Waiting = {...Partial, timers: [{broker: text, topic: text, waiting: int}],
   delays: [{broker: text, level: int, waiting: int}],
@@ -57,7 +58,7 @@ Record = {place: text, next: offset, checksumFits: bool,
   fields: [{name: text, at: int, size: int, hex: text?, value: text}]}
 Config = {...Partial, servers: [{server: text, address: text, described: bool, file: text?}],
   keys: [{name: text, type: text?, default: text?, min: offset?, max: offset?, oneOf: [text]?,
-    effect: Effect?, important: bool, locked: bool, drift: bool,
+    effect: Effect?, important: bool, locked: bool, drift: bool, perServer: bool,
     values: [{value: text, running: text?, origin: text?}?]}]}
 
 Perm = 'RW' | 'R' | 'W' | '-'
@@ -101,11 +102,14 @@ Message = {id: text, offsetId: text, place: text, ...Queue, offset: offset, tag:
   size: int, text: text?, base64: text?, truncated: bool}
 Messages = {...Partial, items: [Message]}
 Life = {...Partial, message: Message,
+  outcome: {text: text, due: time?, state: 'open' | 'committed' | 'rolled_back' | 'given_up' |
+    'scheduled' | 'released' | 'recalled' | 'unknown'}?,
   events: [{kind: text, at: time, ms: number?, group: text?, host: text?, ok: bool, text: text,
     source: 'trace' | 'broker', place: text?}],
   spans: [{kind: text, at: time, ms: int, group: text?}],
   kept: [{address: text, master: bool, state: 'synced' | 'written' | 'behind' | 'unknown'}],
-  groups: [{group: text, state: text, text: text, ms: int?}], trace: {found: bool, why: text?, remedy: text?}}
+  groups: [{group: text, state: text, text: text, ms: int?, due: time?}],
+  trace: {found: bool, why: text?, remedy: text?}}
 Explanation = {matches: bool, type: 'TAG' | 'SQL92', expression: text, text: text,
   values: [{name: text, value: text?}]}
 NewMessage = {body: text, tag?: text, keys?: text, properties?: {*: text}, delayLevel?: int,

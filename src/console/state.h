@@ -62,6 +62,7 @@ struct BrokerState {
   std::optional<double> in_rate;
   std::optional<double> out_rate;
   std::optional<int64_t> behind_bytes;
+  std::map<std::string, int64_t> recent_drops;  // by reason (drop_counter.h)
   bool source = false;  // the topics and groups of its name are taken from it
   std::vector<Finding> findings;
 
@@ -97,7 +98,9 @@ struct QueueLag {
   int64_t committed = -1;
   int64_t lag = 0;
   std::optional<double> lag_seconds;
-  double still_seconds = 0;  // since the Console has seen `committed` move, or first seen it
+  // Since the Console has seen `committed` move, first seen it, or seen the group's first member.
+  double still_seconds = 0;
+  double lag_seconds_at_move = 0;         // just before `committed` moved last
   std::optional<std::string_view> owner;  // empty text: none; no value: not known
   bool subscribed = true;                 // false: the members have left this topic
   bool known_to_broker = true;  // false: the broker has neither offsets nor members for the topic
@@ -122,6 +125,8 @@ struct GroupState {
   std::optional<double> lag_seconds;
   std::optional<double> in_rate;
   std::optional<double> out_rate;
+  // The longest time for which an offset has lately stood at a message and then moved on.
+  double longest_pause_seconds = 0;
   int64_t retrying = 0;
   int64_t dead_letters = 0;
   std::vector<Finding> findings;  // the worst first
@@ -141,7 +146,7 @@ struct State {
   std::vector<BrokerState> brokers;  // by name and id
   std::vector<TopicState> topics;    // by name
   std::vector<GroupState> groups;    // by name
-  std::optional<double> in_rate;
+  std::optional<double> in_rate;     // of the normal topics
   std::optional<double> out_rate;
   std::optional<int64_t> lag;
 

@@ -1,5 +1,7 @@
 #include "console/status_keys.h"
 
+#include <utility>
+
 namespace rmq::console {
 namespace {
 
@@ -10,6 +12,7 @@ constexpr StatusKey kStatusKeys[] = {
     {"runtime", "Broker", "How long it has run"},
     {"brokerActive", "Broker", "Whether it serves"},
     {"brokerVersion", "Broker", "The version of Apache RocketMQ that it speaks"},
+    {"serverVersion", "Broker", "The release of rocketmq-cpp that it runs"},
     {"startAcceptSendRequestTimeStamp", "Broker", "It takes no messages before this time"},
     {"commitLogDiskRatio", "Disk", "Part of the log's disk that is in use"},
     {"consumeQueueDiskRatio", "Disk", "Part of the queues' disk that is in use"},
@@ -49,10 +52,19 @@ constexpr StatusKey kStatusKeys[] = {
     {"timer", "Waiting", "Timed messages taken in or delivered a second"},
     {"scheduleMessageOffset", "Waiting", "Of a delay level: delivered until, and stored until"},
     {"transactionsOpen", "Waiting", "Half messages whose transaction has not ended"},
+    {"droppedMessages", "Dropped messages", "Messages that it has dropped or given up since its start"},
     {"haEpochs", "Replication", "Term and first position of the last masters' parts of the log"},
     {"dLeger", "Replication", "The DLedger group as this member sees it"},
     {"inUse_", "In use", "How many of these it holds now"},
     {"request_", "Requests", "How many there were, how many were refused, how long they took"},
+};
+
+constexpr std::pair<std::string_view, std::string_view> kDropReasons[] = {
+    {"transaction_given_up", "No producer ended the transaction. The message is in TRANS_CHECK_MAX_TIME_TOPIC"},
+    {"commit_after_rollback", "A commit came for a transaction that had been rolled back"},
+    {"unreadable", "A waiting message is corrupt, or its file is gone"},
+    {"undeliverable", "A waiting message names no valid topic, or its copy can't be stored"},
+    {"expired_unread", "Log files were deleted with messages that a group had not read"},
 };
 // clang-format on
 
@@ -63,6 +75,13 @@ StatusKey DescribeStatusKey(std::string_view key) {
     if (key.starts_with(known.begin)) return known;
   }
   return {.section = "Other"};
+}
+
+std::string_view DescribeDropReason(std::string_view reason) {
+  for (const auto& [known, meaning] : kDropReasons) {
+    if (known == reason) return meaning;
+  }
+  return {};
 }
 
 }  // namespace rmq::console

@@ -14,4 +14,7 @@ struct StatusKey {
 // The section "Other" for a key that is not known.
 StatusKey DescribeStatusKey(std::string_view key);
 
+// What the key "droppedMessages.<reason>" counts. Empty for a reason that is not known.
+std::string_view DescribeDropReason(std::string_view reason);
+
 }  // namespace rmq::console

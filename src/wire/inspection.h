@@ -64,7 +64,7 @@ struct InspectedStore {
   }
 };
 
-// The answer is a list of the 50 oldest that are open.
+// The answer is a list of the 50 oldest that are open, from the offset in the field `from` on.
 struct InspectedTransaction {
   int64_t offset = 0;  // in RMQ_SYS_TRANS_HALF_TOPIC
   int32_t checks = 0;  // since this broker has become the master

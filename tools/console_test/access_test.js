@@ -1,6 +1,7 @@
 // Who gets in, who may change things, and the Console inside of mqstandalone.
 import assert from "node:assert/strict";
 import { once } from "node:events";
+import { chmodSync, copyFileSync, readdirSync, statSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -17,6 +18,7 @@ import {
   submit,
   visit,
 } from "./browser.js";
+import { until } from "./cluster.js";
 import { breaches } from "./contract.js";
 import { inspect, LOOKS } from "./inspection.js";
 import { openShop } from "./shop.js";
@@ -33,6 +35,35 @@ for (const [name, role] of [
   assert.deepEqual(await adding.ended, [0, null], adding.output());
 }
 const guarded = await cluster.startConsole("--users", users);
+
+test("twelve first calls at once with the right password are all answered", async () => {
+  const headers = { Authorization: `Basic ${btoa("vic:vic's password")}` };
+  const call = async () => (await fetch(`${guarded.url}api/v1/topics`, { headers })).status;
+  assert.deepEqual(await Promise.all(Array.from({ length: 12 }, call)), Array(12).fill(200));
+});
+
+test("the users file and the token's hash can be read by their owner alone", async () => {
+  await cluster.startConsole("--login");
+  const token = await until(() =>
+    readdirSync(cluster.directory, { recursive: true }).find((name) => name.endsWith("/token")),
+  );
+  for (const file of [users, join(cluster.directory, token)])
+    assert.equal((statSync(file).mode & 0o777).toString(8), "600", file);
+});
+
+test("the start warns of a file of masks that has none", async () => {
+  const warned = await cluster.startConsole("--masks", cluster.file("no-masks", "# none\n"));
+  assert.match(warned.process.output(), /no-masks has no mask/);
+});
+
+test("the start warns of a users file that all may read", async () => {
+  const readable = join(cluster.directory, "readable");
+  copyFileSync(users, readable);
+  chmodSync(readable, 0o644);
+  const warned = await cluster.startConsole("--users", readable);
+  assert.match(warned.process.output(), /chmod o-r .*readable/);
+  assert.doesNotMatch(guarded.process.output(), /chmod/);
+});
 
 async function logIn(page, name, password = `${name}'s password`) {
   await fill(page, { User: name, Password: password });

@@ -87,6 +87,23 @@ journey(
   },
 );
 
+journey(
+  "a key of one server can't be edited for all, and a dangerous value says what it does",
+  async (open) => {
+    const page = await open(server, "settings?q=brokerRole");
+    await sees(page.locator("tbody"), "One server at a time");
+    assert.equal(await page.getByLabel("brokerRole", { exact: true }).count(), 0);
+    await inspectInAllLooks(page, "settings_all");
+    await fill(page, { Server: broker.address });
+    await fill(page, { brokerRole: "SLAVE" });
+    await press(page, "Review");
+    await sees(dialog(page), "It stops being the master.");
+    await inspectInAllLooks(page, "settings_danger");
+    await press(page, "Cancel");
+    assert.equal(await valueOf("brokerRole"), "ASYNC_MASTER");
+  },
+);
+
 journey("row 5: a key in which brokers differ is named, with the value of each", async (open) => {
   const page = await open(server, "settings?show=drift");
   await sees(page, "The servers differ in fileReservedTime.");

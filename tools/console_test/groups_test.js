@@ -21,7 +21,7 @@ import { openShop } from "./shop.js";
 const GET_SUBSCRIPTIONGROUP_CONFIG = 352;
 const { cluster, broker, client, server, topicWith } = await openShop(4);
 
-// A queue counts as stuck after 15 s, so these stand while the other tests run.
+// A queue counts as stuck after a minute, so these stand while the other tests run.
 await topicWith("Jammed", 10);
 const jammed = await cluster.client(broker.address);
 await jammed.join("jam", "10.0.0.7@jam", "Jammed", "*", [0, 1]);
@@ -139,6 +139,7 @@ journey("row 35: a retry policy is set, and the broker has it", async (open) => 
 
 journey("queues that stand still lead to the messages that block them", async (open) => {
   await jammed.join("jam", "10.0.0.7@jam", "Jammed", "*", [0, 1]);
+  await until(async () => (await server.api("groups/jam")).findings[0].code === "stuck_queue", 90);
   const page = await open(server);
   await sees(card(page, "Needs attention"), "broker-a/Jammed/0@1");
   await follow(card(page, "Needs attention"), "jam");

@@ -163,6 +163,36 @@ journey("row 26: timers are counted by when they are due, and one is recalled", 
 });
 
 journey(
+  "a message that is held back is found by its key, and says what became of it",
+  async (open) => {
+    await topicWith("Held", 0);
+    const due = Date.now() + 3600e3;
+    await client.send("Held", "timed", { TIMER_DELIVER_MS: due, KEYS: "held-1" });
+    const half = await client.send("Held", "half", {
+      sysFlag: 4,
+      TRAN_MSG: true,
+      PGROUP: "shop",
+      KEYS: "held-2",
+    });
+    await client.ask(END_TRANSACTION, {
+      producerGroup: "shop",
+      tranStateTableOffset: half.offset,
+      commitLogOffset: BigInt(`0x${half.offsetId.slice(16)}`),
+      commitOrRollback: 12,
+      msgId: half.id,
+    });
+    const page = await open(server, "messages?q=held-1&topic=Held", { timezoneId: "UTC" });
+    await row(page, "timed").getByRole("link").first().click();
+    await sees(page, `Due at ${new Date(due).toISOString().slice(0, -1).replace("T", " ")}.`);
+    await inspectInAllLooks(page, "scheduled");
+    await visit(page, "messages?q=held-2&topic=Held");
+    await row(page, "half").getByRole("link").first().click();
+    await sees(page, /^Rolled back$/);
+    await inspectInAllLooks(page, "rolled_back");
+  },
+);
+
+journey(
   "rows 17 and 27: an open transaction is found by its id, listed, and checked at once",
   async (open) => {
     await topicWith("Payments", 0);

@@ -62,6 +62,20 @@ for (const [look, options] of Object.entries(LOOKS)) {
   });
 }
 
+journey("the label of a notice keeps its distance from the text in a wide font", async (open) => {
+  const page = await open(server, "groups/billing");
+  const gap = await page
+    .locator(".notice.warn")
+    .first()
+    .evaluate((notice) => {
+      notice.style.fontFamily = "DejaVu Sans, Verdana";
+      const label = document.createRange();
+      label.selectNodeContents(notice.firstChild);
+      return notice.lastChild.getBoundingClientRect().left - label.getBoundingClientRect().right;
+    });
+  assert.ok(gap >= 6, `${gap} px`);
+});
+
 journey("row 47: the theme follows the system until one is chosen", async (open) => {
   const page = await open(server, "", LOOKS.dark);
   const isDark = () =>

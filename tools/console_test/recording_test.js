@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after } from "node:test";
 import { card, follow, journey, row, sees, tile, visit } from "./browser.js";
 import { Cluster, until } from "./cluster.js";
-import { inspect, LOOKS } from "./inspection.js";
+import { inspect, inspectInAllLooks, LOOKS } from "./inspection.js";
 
 const cluster = new Cluster(7);
 after(() => cluster.stop());
@@ -65,3 +65,41 @@ journey("row 51: axe finds nothing in a recording", async (open) => {
   }
   assert.deepEqual(found, []);
 });
+
+// A Console whose one broker answers with each of these status tables in turn.
+function consoleWithStatus(...tables) {
+  const frames = tables.map((status, i) => {
+    const at = Date.UTC(2026, 0, 1) + i * 2000;
+    const survey = { version: "1", now: at, name: "broker-a", permission: 6, status };
+    return { at, observations: [{ address: "10.0.0.1:10911", survey }] };
+  });
+  const recording = JSON.stringify({ consoleRecording: 1, title: "made up", frames });
+  return cluster.startConsole("--recording", cluster.file("made-up.recording", recording));
+}
+
+journey(
+  "versions and dropped messages show on the overview and on the broker's page",
+  async (open) => {
+    const status = (count) => ({
+      brokerVersionDesc: "V5_4_0",
+      serverVersion: "7.8.9",
+      droppedMessages: `${count + 1}`,
+      "droppedMessages.brand_new": "1",
+      "droppedMessages.transaction_given_up": `${count}`,
+      "droppedMessages.unreadable": "0",
+    });
+    const madeUp = await consoleWithStatus(status(0), status(3));
+    const page = await open(madeUp);
+    await sees(page, /^Console \d+\.\d+\.\d+$/);
+    await row(page, "broker-a", "7.8.9").waitFor();
+    await sees(card(page, "Needs attention"), "has dropped 3 messages in the last 10 minutes");
+    await inspectInAllLooks(page, "dropped_overview");
+    await follow(card(page, "Needs attention"), "10.0.0.1:10911");
+    await sees(tile(page, "Dropped messages"), /^4$/);
+    await sees(tile(page, "Protocol"), "V5_4_0");
+    await row(page, "brand_new", "1").waitFor();
+    await sees(row(page, "transaction_given_up", "3"), "TRANS_CHECK_MAX_TIME_TOPIC");
+    await inspectInAllLooks(page, "dropped_broker");
+    await sees(await open(madeUp, "", { locale: "zh-CN" }), "在最近 10 分钟内丢弃了 3 条消息");
+  },
+);

@@ -9,6 +9,7 @@ export default {
   "the token is wrong": "令牌错误",
   "It was printed at the first start. For a new one delete the file `token` and restart.":
     "令牌在首次启动时已打印。如需新令牌，请删除文件 `token` 并重启。",
+  "too many logins wait to be verified": "等待验证的登录过多",
   "there have been too many wrong logins": "登录失败的次数过多",
   "Try again in a minute.": "请一分钟后重试。",
   "this Console has no login": "该控制台无需登录",
@@ -89,6 +90,9 @@ export default {
   "the command line sets {0} again at the next start": "下次启动时命令行会再次设置 {0}",
   "this server neither checks values nor says when they count":
     "该服务器既不校验取值，也不说明何时生效",
+  "{0} is set for one server at a time": "{0} 须逐台设置",
+  "Choose one server. In the API, name its address in `servers`.":
+    "请选择一台服务器。使用 API 时，请在 `servers` 中给出其地址。",
   "not changed": "未修改",
   "not between {0} and {1}": "不在 {0} 到 {1} 之间",
   "not one of {0}": "不是 {0} 之一",
@@ -105,6 +109,57 @@ export default {
   "no readable record begins at {0}": "位置 {0} 不是可读记录的起点",
   "Take a position from a ConsumeQueue. Behind the last record of a file the log goes on with the next file.":
     "请使用 ConsumeQueue 中的位置。一个文件的最后一条记录之后，日志从下一个文件继续。",
+
+  // Dangerous settings
+  "From its next start its queues have another name. Ordered keys move to other queues, and it leaves its replicas.":
+    "下次启动后其队列将改名。顺序消息的 Key 会落到其他队列，它也会脱离原有副本。",
+  "From its next start it belongs to another cluster. Commands for this cluster no longer reach it.":
+    "下次启动后它属于另一个集群，针对本集群的命令不再作用于它。",
+  "From its next start it registers with this id. Two brokers with one name and one id displace each other.":
+    "下次启动后它以此 ID 注册。名称和 ID 都相同的两个 Broker 会互相顶替。",
+  "From its next start it has another address. Clients that can't reach that address lose this server.":
+    "下次启动后它的地址将改变，无法访问新地址的客户端将连不上它。",
+  "From its next start replication uses another address. It stops if that address is wrong.":
+    "下次启动后复制将使用另一个地址。地址有误则复制中断。",
+  "It registers with these NameServers only. Clients of the others no longer find it.":
+    "它只向这些 NameServer 注册，其他 NameServer 的客户端将找不到它。",
+  "From its next start it looks for its data there. The present data is not moved.":
+    "下次启动后它到该位置查找数据。现有数据不会被移动。",
+  "The files of its store have the present size. With another size the next start may refuse the store.":
+    "现有存储文件是当前的大小。改变大小后，下次启动可能拒绝打开存储。",
+  "From its next start it replicates in another mode, and no longer works with its present replicas.":
+    "下次启动后它使用另一种复制模式，无法再与现有副本协作。",
+  "From its next start its DLedger group no longer knows it as the same member.":
+    "下次启动后其 DLedger 组不再把它视为同一个成员。",
+  "The members of the DLedger group change. A member that is left out is removed.":
+    "DLedger 组的成员将改变，未列出的成员会被移除。",
+  "Its next start opens a damaged store without the acknowledged messages that are missing.":
+    "下次启动时它会打开损坏的存储，并放弃其中缺失的已确认消息。",
+  "Messages older than this many hours will be deleted, also unread ones.":
+    "超过该小时数的消息将被删除，未读的也不例外。",
+  "Once the disk is this full, messages are deleted before their time, also unread ones.":
+    "磁盘使用率达到该值后消息会被提前删除，未读的也不例外。",
+  "Once the disk is this full, all sends are refused.":
+    "磁盘使用率达到该值后，所有发送都会被拒绝。",
+  "Producers can no longer send to it, and consumers can no longer read from it.":
+    "生产者不能再向它发送，消费者也不能再从它读取。",
+  "Producers can no longer send to it.": "生产者不能再向它发送。",
+  "Consumers can no longer read from it.": "消费者不能再从它读取。",
+  "Sends are acknowledged before they are on disk. A power cut can lose them.":
+    "消息落盘前就会被确认，断电可能丢失消息。",
+  "Sends are acknowledged with fewer copies. A lost disk can lose them.":
+    "确认发送所需的副本变少，磁盘损坏可能丢失消息。",
+  "Sends to a SYNC_MASTER fail while fewer replicas than this are in sync.":
+    "同步的副本少于该值时，向 SYNC_MASTER 的发送会失败。",
+  "Larger messages are refused.": "更大的消息会被拒绝。",
+  "Transactional messages are refused.": "事务消息会被拒绝。",
+  "From its next start timed messages are refused, and those that wait are not delivered.":
+    "下次启动后定时消息会被拒绝，等待中的也不再投递。",
+  "It becomes the master and deposes the present one. Messages that only the present master has are lost.":
+    "它将成为主节点并取代现有主节点。只有现有主节点才有的消息会丢失。",
+  "Sends fail while too few slaves are in sync.": "同步的从节点不足时，发送会失败。",
+  "It stops being the master. Nothing can be sent to its queues until a slave is promoted.":
+    "它将不再是主节点。在提升一个从节点之前，无法向其队列发送消息。",
 
   // Topics and groups
   "there is no topic {0}": "主题 {0} 不存在",
@@ -200,8 +255,24 @@ export default {
   "The message is no longer in its topic.": "该消息已不在其主题中。",
   "It is among the group's dead letters.": "它在该组的死信中。",
   "It waits for retry {0}.": "它在等待第 {0} 次重试。",
-  "The broker has not released it: its time has not come, or its transaction is not committed.":
-    "Broker 尚未投递它：时间未到，或事务尚未提交。",
+  "Recalled before it was due": "到期前已被撤回",
+  "Given up, since no producer ended its transaction": "没有生产者结束其事务，已放弃",
+  "Committed, and held back until its time": "已提交，到期前暂不投递",
+  "Its transaction is open: no producer has committed it or rolled it back.":
+    "其事务尚未结束：还没有生产者提交或回滚。",
+  "Its transaction was committed.": "其事务已提交。",
+  "Its transaction was rolled back. No consumer gets it.": "其事务已回滚，消费者不会收到它。",
+  "No producer ended its transaction, and the broker gave up checking. It is in TRANS_CHECK_MAX_TIME_TOPIC, where it can be checked again.":
+    "没有生产者结束其事务，Broker 已放弃回查。它在 TRANS_CHECK_MAX_TIME_TOPIC 中，可在那里再次回查。",
+  "The broker does not tell whether its transaction is open.":
+    "无法从 Broker 得知其事务是否已结束。",
+  "Its transaction has ended, but the broker's index does not tell how.":
+    "其事务已结束，但无法从 Broker 的索引得知结果。",
+  "It fell due, and the broker put it into its topic.": "它已到期，Broker 已将其写入主题。",
+  "It was recalled. No consumer gets it.": "它已被撤回，消费者不会收到它。",
+  "It is overdue, and no copy of it is found in its topic.":
+    "它已过到期时间，但主题中找不到它的副本。",
+  "The broker holds it back until it is due.": "Broker 在到期前暂不投递它。",
   'The subscription "{0}" leaves it out.': "订阅“{0}”将它过滤掉了。",
   "Not known": "未知",
   "The group has no offset in its queue.": "该组在其队列中没有位点。",
@@ -283,6 +354,17 @@ export default {
   Requests: "请求",
   Other: "其他",
   "In use": "使用中",
+  "Dropped messages": "丢弃的消息",
+  "The release of rocketmq-cpp that it runs": "所运行的 rocketmq-cpp 版本",
+  "Messages that it has dropped or given up since its start": "启动以来丢弃或放弃的消息数",
+  "No producer ended the transaction. The message is in TRANS_CHECK_MAX_TIME_TOPIC":
+    "没有生产者结束该事务。消息在 TRANS_CHECK_MAX_TIME_TOPIC 中",
+  "A commit came for a transaction that had been rolled back": "事务回滚之后又收到了提交",
+  "A waiting message is corrupt, or its file is gone": "等待中的消息已损坏，或其文件已不存在",
+  "A waiting message names no valid topic, or its copy can't be stored":
+    "等待中的消息没有有效的主题，或其副本无法存储",
+  "Log files were deleted with messages that a group had not read":
+    "被删除的日志文件中有消费组尚未读取的消息",
   "When it was started, in ms since 1970": "启动时间（自 1970 年起的毫秒数）",
   "How long it has run": "已运行的时间",
   "Whether it serves": "是否在提供服务",

@@ -52,6 +52,9 @@ export default {
   "Parts of the log of {0} can't be read.": "{0} 的部分日志无法读取。",
   "The broker's own log names them. Replace the disk.":
     "Broker 的运行日志列出了具体位置。请更换磁盘。",
+  "{0} has dropped {1} in the last {2} minutes: {3}.": "{0} 在最近 {2} 分钟内丢弃了 {1}：{3}。",
+  "The broker's log has their topics and keys. Its page explains the reasons.":
+    "Broker 的运行日志记录了它们的主题和 Key。其页面解释了各个原因。",
   "{0} does not answer: its queues are shown as they were last.":
     "{0} 没有响应：其队列显示的是最后已知的状态。",
   "See to that broker.": "请检查该 Broker。",

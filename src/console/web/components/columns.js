@@ -21,7 +21,7 @@ export const BROKER_COLUMNS = [
   plain(t`Role`, "role"),
   plain(t`Address`, "address"),
   plain(t`Cluster`, "cluster"),
-  plain(t`Version`, "version"),
+  [t`Version`, (row) => row.serverVersion ?? row.version ?? "–"],
   figure(t`In/s`, "inRate", rate),
   figure(t`Out/s`, "outRate", rate),
   figure(t`Behind`, "behindBytes", bytes),

@@ -8,7 +8,7 @@ import { h } from "../dom.js";
 import { time } from "../format.js";
 import { route } from "../router.js";
 import { t, told } from "../words.js";
-import { confirmation } from "./settings.js";
+import { confirmation, dangersOf } from "./settings.js";
 
 const json = (value) => value != null && h("code", JSON.stringify(value));
 
@@ -25,10 +25,15 @@ async function undo({ subject, before }) {
         .map(({ address }) => address),
     },
   ]);
+  const { danger, notices } = await dangersOf(...requests);
   form({
     title: t`Undo`,
+    danger,
     submit: t`Apply`,
-    view: () => Object.entries(before).map(([name, set]) => h("p", h("b", name), " ", json(set))),
+    view: () => [
+      Object.entries(before).map(([name, set]) => h("p", h("b", name), " ", json(set))),
+      notices,
+    ],
     request: () => requests.every(([, , body]) => body.servers.length) && requests[0],
     async send() {
       const results = (await Promise.all(requests.map((request) => change(...request)))).flatMap(

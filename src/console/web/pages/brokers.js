@@ -14,7 +14,7 @@ import {
   tabs,
   tiles,
 } from "../components/parts.js";
-import { list, plain, table } from "../components/table.js";
+import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, percent, rate, time } from "../format.js";
 import { href } from "../router.js";
@@ -65,6 +65,16 @@ function status(rows) {
   ];
 }
 
+const dropped = ({ reasons }) =>
+  card(
+    t`Dropped since the broker's start`,
+    table(t`Dropped messages`, reasons, [
+      [t`Reason`, (row) => h("code", row.reason)],
+      figure(t`Messages`, "count"),
+      [t`Meaning`, (row) => told(row.meaning), "prose dim"],
+    ]),
+  );
+
 async function producers(address) {
   const { items } = await ask(["brokers", address, "producers"]);
   return h(
@@ -106,9 +116,12 @@ export async function broker({ path: [, given] }) {
       [t`In/s`, known(shown, "inRate", rate)],
       [t`Out/s`, known(shown, "outRate", rate)],
       [t`Disk`, known(shown, "diskUsed", percent)],
-      [t`Version`, shown.version ?? "–"],
+      [t`Version`, shown.serverVersion ?? shown.version ?? "–"],
+      shown.serverVersion && [t`Protocol`, shown.version ?? "–"],
+      shown.dropped && [t`Dropped messages`, count(shown.dropped.total)],
       [t`Started`, time(shown.started)],
     ),
+    shown.dropped?.total > 0 && dropped(shown.dropped),
     await tabs(t`Broker`, ["brokers", given], {
       traffic: [
         t`Traffic and replicas`,

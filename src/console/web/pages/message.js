@@ -52,8 +52,17 @@ const EVENTS = {
   consumed: t`Consumed`,
   retry: t`Retry`,
   dead: t`Dead letter`,
+  recalled: t`Recalled`,
 };
+// Of the message as a whole, and of one group.
 const STATES = {
+  open: [t`Open transaction`, "info"],
+  committed: [t`Committed`, "good"],
+  rolled_back: [t`Rolled back`],
+  given_up: [t`Given up`, "bad"],
+  scheduled: [t`Scheduled`, "info"],
+  released: [t`Released`, "good"],
+  recalled: [t`Recalled`],
   consumed: [t`Consumed`, "good"],
   waiting: [t`Waiting`, "info"],
   filtered: [t`Filtered out`],
@@ -126,6 +135,9 @@ function post(path, verb, title, name, label, values, done) {
   });
 }
 
+const withDueTime = ({ text, due }) =>
+  spaced([told(text), due != null && t`Due at ${exactTime(due)}.`]);
+
 function standings(groups, path) {
   const handOver = (group) =>
     post(
@@ -141,7 +153,7 @@ function standings(groups, path) {
     [t`Group`, (row) => groupLink(row.group)],
     [t`State`, (row) => badge(...STATES[row.state])],
     [t`End to end`, ({ ms }) => took(ms), "number"],
-    [t`Details`, (row) => told(row.text), "prose"],
+    [t`Details`, withDueTime, "prose"],
     [
       t`Actions`,
       ({ group }) =>
@@ -186,7 +198,7 @@ export async function message({ path, query }) {
   return [
     heading(
       `${topic} · ${shown.broker}/${shown.queue}@${shown.offset}`,
-      "",
+      life.outcome && badge(...STATES[life.outcome.state]),
       button(t`Refresh`, renewAll),
       text != null &&
         !shown.truncated &&
@@ -198,6 +210,8 @@ export async function message({ path, query }) {
       ),
     ),
     missing(life),
+    life.outcome &&
+      notice(life.outcome.state === "given_up" ? "warning" : "info", withDueTime(life.outcome)),
     life.error
       ? failure(life.error)
       : waterfall(shown.id, stepsOf(life, shown.place), {

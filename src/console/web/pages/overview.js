@@ -45,6 +45,7 @@ export async function overview({ query }) {
           badge(`NameServer ${address}${up ? "" : ` · ${t`Down`}`}`, !up && "bad"),
         ),
       ),
+      h("small", t`Console ${session.version}`),
     ),
     attention(state.alarms, query.all),
     missing(state),

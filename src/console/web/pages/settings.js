@@ -1,7 +1,7 @@
 // The configuration of brokers or NameServers. Edits are collected, reviewed, and sent together.
-import { ask, mayAdminister } from "../api.js";
+import { ask, call, mayAdminister, url } from "../api.js";
 import { action, form } from "../components/form.js";
-import { missing, notice } from "../components/notices.js";
+import { failure, missing, notice } from "../components/notices.js";
 import {
   badge,
   button,
@@ -17,7 +17,7 @@ import {
 import { plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { redraw, route } from "../router.js";
-import { t } from "../words.js";
+import { t, told } from "../words.js";
 
 const EFFECTS = {
   live: [t`At once`, "good"],
@@ -44,9 +44,9 @@ function common({ values }) {
   return all.size === 1 ? values[0]?.value : undefined;
 }
 
-function editor(key, draft) {
+function editor(key, draft, toAll) {
   const now = common(key);
-  if (!mayAdminister() || key.locked) return h("code", now);
+  if (!mayAdminister() || key.locked || (key.perServer && toAll)) return h("code", now);
   const attributes = {
     "aria-label": key.name,
     class: key.name in draft && "edited",
@@ -82,11 +82,35 @@ export const confirmation = ({ results }) =>
     ? t`Saved. Some of it counts from the next start.`
     : t`Saved.`;
 
-function review(kind, { keys, servers }, draft, server) {
+// What the dangerous values of some changes will do. A change is [method, path, body].
+export async function dangersOf(...changes) {
+  const preview = ([, path, body]) => call("POST", url([...path, "preview"]), body);
+  try {
+    const answers = await Promise.all(changes.map(preview));
+    const byText = {};
+    for (const warning of answers.flatMap(({ warnings }) => warnings))
+      (byText[warning.key + warning.text] ??= []).push(warning);
+    const warnings = Object.values(byText).map((same) =>
+      notice(
+        "warning",
+        [h("code", same[0].key), " · ", told(same[0].text)],
+        same.map(nameOf).join(", "),
+      ),
+    );
+    return { danger: warnings.length > 0, notices: [warnings, answers.map(missing)] };
+  } catch (error) {
+    return { danger: true, notices: failure(error) };
+  }
+}
+
+async function review(kind, { keys, servers }, draft, server) {
+  const request = ["PATCH", ["config", kind], { set: draft, servers: server && [server] }];
+  const { danger, notices } = await dangersOf(request);
   const changed = keys.filter(({ name }) => name in draft);
   form({
     title: t`Change settings`,
     submit: t`Apply`,
+    danger,
     look: "wide",
     view: () => [
       h("p", t`On ${servers.map(nameOf).join(", ")}`),
@@ -103,10 +127,11 @@ function review(kind, { keys, servers }, draft, server) {
           [t`Effect`, effectOf],
         ]),
       ),
+      notices,
       servers.some(({ described, file }) => described && !file) &&
         notice("warning", t`A server without a configuration file forgets changes when it stops.`),
     ],
-    request: () => ["PATCH", ["config", kind], { set: draft, servers: server && [server] }],
+    request: () => request,
     done: (answer) => (discard(draft), confirmation(answer)),
   });
 }
@@ -123,6 +148,7 @@ async function keysOf(kind) {
     ask(["config", kind], { server }),
   ]);
   const draft = (drafts[[kind, server]] ??= {});
+  const toAll = !server && all.servers.length + all.missing.length > 1;
   const edits = Object.keys(draft).length;
   const isSet = (key) => key.values.some((entry) => entry?.origin && entry.value !== key.default);
   const isWanted = {
@@ -162,9 +188,14 @@ async function keysOf(kind) {
                 h("code", key.name),
                 key.drift && badge(t`Differing`, "warn"),
                 key.locked && badge(t`In the file only`),
+                key.perServer && toAll && !key.locked && badge(t`One server at a time`),
               ]),
           ],
-          [t`Value`, (key) => [editor(key, draft), exceptions(key, config.servers)], "prose"],
+          [
+            t`Value`,
+            (key) => [editor(key, draft, toAll), exceptions(key, config.servers)],
+            "prose",
+          ],
           plain(t`Default`, "default", "cut dim"),
           [t`Type`, range, "dim"],
           [t`Effect`, effectOf],
