@@ -102,8 +102,9 @@ groups:
       - alert: RocketMQMessagesDropped
         expr: >
           sum by (cluster, node_id, reason) (
-            increase(rocketmq_dropped_messages_total[10m]) > 0
-            or rocketmq_dropped_messages_total > 0 and on (job, instance) time() - rocketmq_start_time_seconds < 600
+            increase(rocketmq_dropped_messages_total{reason!="dead_lettered"}[10m]) > 0
+            or rocketmq_dropped_messages_total{reason!="dead_lettered"} > 0
+              and on (job, instance) time() - rocketmq_start_time_seconds < 600
           )
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.node_id }} has dropped messages ({{ $labels.reason }}); its log says which"}

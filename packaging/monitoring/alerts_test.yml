@@ -317,6 +317,9 @@ tests:
         values: 0x4 1x25
       - series: 'rocketmq_dropped_messages_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="unreadable"}'
         values: 0x30
+      # Dead letters have an alert of their own.
+      - series: 'rocketmq_dropped_messages_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="dead_lettered"}'
+        values: 0+1x30
     alert_rule_test:
       - {eval_time: 4m, alertname: RocketMQMessagesDropped, exp_alerts: []}
       - eval_time: 5m

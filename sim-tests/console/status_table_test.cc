@@ -33,7 +33,8 @@ Answer GetAtMinute(Desk& desk, std::string_view path, int64_t minute) {
 
 StatusTable Drops(int given_up, int unreadable, int64_t started = 1) {
   return {{"bootTimestamp", fmt::to_string(started)},
-          {"droppedMessages", fmt::to_string(given_up + unreadable)},
+          {"droppedMessages", fmt::to_string(2 * given_up + unreadable)},
+          {"droppedMessages.dead_lettered", fmt::to_string(given_up)},  // is in no finding
           {"droppedMessages.transaction_given_up", fmt::to_string(given_up)},
           {"droppedMessages.unreadable", fmt::to_string(unreadable)}};
 }

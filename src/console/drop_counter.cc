@@ -29,6 +29,7 @@ void DropCounter::Add(int64_t at, const BrokerState& broker) {
     counts_.clear();
   }
   for (const auto& [reason, count] : counts) {
+    if (reason == "dead_lettered") continue;  // The group has a finding of its own for those.
     if (count > counts_[reason]) growths_.push_back({at, reason, count - counts_[reason]});
   }
   while (!growths_.empty() && at - growths_.front().at >= kDropWindowMs) growths_.pop_front();

@@ -64,7 +64,12 @@ constexpr std::pair<std::string_view, std::string_view> kDropReasons[] = {
     {"commit_after_rollback", "A commit came for a transaction that had been rolled back"},
     {"unreadable", "A waiting message is corrupt, or its file is gone"},
     {"undeliverable", "A waiting message names no valid topic, or its copy can't be stored"},
-    {"expired_unread", "Log files were deleted with messages that a group had not read"},
+    {"expired_unread", "Log files expired with messages that a group had not read"},
+    {"deleted_unread", "The disk was nearly full, and messages were deleted that a group had not read"},
+    {"dead_lettered", "A group used up its retries. The message is among the group's dead letters"},
+    {"no_retry_queue", "A group without retry queues failed to consume the message"},
+    {"oneway_refused", "A one-way send was refused. Its producer gets no answer"},
+    {"left_by_apache", "The message waited in state that only Apache's broker reads"},
 };
 // clang-format on
 

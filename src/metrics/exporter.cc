@@ -19,11 +19,31 @@ constexpr seconds kResolveTimeout{5};
 constexpr size_t kMaxConnections = 32;
 
 // Labels of our own series. One that a series has twice makes Prometheus drop the whole page.
-constexpr std::string_view kOwnLabels[] = {
-    "broker_id", "cluster",        "consume_mode", "consumer_group", "is_long_polling", "is_retry",
-    "is_system", "language",       "le",           "message_type",   "node_id",         "node_type",
-    "processor", "protocol_type",  "replica",      "request_code",   "response_code",   "result",
-    "role",      "storage_medium", "storage_type", "timer_bound_s",  "topic",           "version"};
+constexpr std::string_view kOwnLabels[] = {"broker_id",
+                                           "cluster",
+                                           "consume_mode",
+                                           "consumer_group",
+                                           "is_long_polling",
+                                           "is_retry",
+                                           "is_system",
+                                           "language",
+                                           "le",
+                                           "message_type",
+                                           "node_id",
+                                           "node_type",
+                                           "processor",
+                                           "protocol_type",
+                                           "reason",
+                                           "replica",
+                                           "request_code",
+                                           "response_code",
+                                           "result",
+                                           "role",
+                                           "storage_medium",
+                                           "storage_type",
+                                           "timer_bound_s",
+                                           "topic",
+                                           "version"};
 
 std::string_view WithoutSpace(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));

@@ -363,8 +363,17 @@ export default {
   "A waiting message is corrupt, or its file is gone": "等待中的消息已损坏，或其文件已不存在",
   "A waiting message names no valid topic, or its copy can't be stored":
     "等待中的消息没有有效的主题，或其副本无法存储",
-  "Log files were deleted with messages that a group had not read":
-    "被删除的日志文件中有消费组尚未读取的消息",
+  "Log files expired with messages that a group had not read":
+    "过期的日志文件中有消费组尚未读取的消息",
+  "The disk was nearly full, and messages were deleted that a group had not read":
+    "磁盘将满，消费组尚未读取的消息已被删除",
+  "A group used up its retries. The message is among the group's dead letters":
+    "消费组的重试次数已用完。消息在该组的死信中",
+  "A group without retry queues failed to consume the message":
+    "没有重试队列的消费组未能消费该消息",
+  "A one-way send was refused. Its producer gets no answer": "单向发送被拒绝，生产者不会收到应答",
+  "The message waited in state that only Apache's broker reads":
+    "消息所在的状态只有 Apache 的 Broker 能读取",
   "When it was started, in ms since 1970": "启动时间（自 1970 年起的毫秒数）",
   "How long it has run": "已运行的时间",
   "Whether it serves": "是否在提供服务",
