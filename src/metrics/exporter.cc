@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "base/version.h"
 #include "config/host_address.h"
+#include "http/accept_encoding.h"
 #include "http/gzip.h"
 #include "http/server.h"
 
@@ -158,7 +159,7 @@ http::Response Exporter::Answer(Context& ctx, const http::Request& request) {
   if (request.path != "/metrics" && request.path != "/") {
     return http::TextResponse(404, "there are /metrics, /livez and /readyz\n");
   }
-  const bool gzip = request.header("Accept-Encoding").value_or("").contains("gzip");
+  const bool gzip = http::AcceptsGzip(request);
   Result<std::string> text = Scrape(ctx, gzip);
   if (!text.has_value()) return http::TextResponse(503, text.error().ToString() + "\n");
   http::Response response{.headers = {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}},

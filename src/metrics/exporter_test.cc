@@ -125,6 +125,9 @@ SIM_TEST(Exporter, CompressesForThoseWhoAsk) {
   http::Reply packed =
       http::Get(ctx, sim.runtime(), daemon.at, "/metrics", {{"Accept-Encoding", "gzip"}}).value();
   EXPECT_EQ(packed.header("Content-Encoding"), "gzip");
+  EXPECT_EQ(
+      http::Get(ctx, sim.runtime(), daemon.at, "/metrics", {{"Accept-Encoding", "gzip;q=0"}})->body,
+      plain);
   std::string unpacked(plain.size(), '\0');
   z_stream stream{.next_in = reinterpret_cast<Bytef*>(packed.body.data()),
                   .avail_in = static_cast<uInt>(packed.body.size()),

@@ -62,7 +62,7 @@ struct StoreOptions {
   // Writes wait when so much is not synced.
   int64_t max_unsynced_bytes = int64_t{256} << 20;
   // All messages get a checksum of their own (MSG-10), not only those that need one (STORE-7).
-  bool append_property_crc = false;  // fixed; Apache: enabledAppendPropCRC
+  bool append_property_crc = false;  // enabledAppendPropCRC
 
   // --- limits ---
   int32_t max_message_size = 4 << 20;                // maxMessageSize; of the body
