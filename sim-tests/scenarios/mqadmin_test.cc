@@ -49,8 +49,8 @@ SIM_TEST(MqadminBrokers, AnUnknownKeyFailsAndTheNearestIsNamed) {
               HasSubstr("did you mean orderMessageEnable?"));
 }
 
-// MQADMIN-8.
-SIM_TEST(MqadminBrokers, DeletingWhatDoesNotExistFails) {
+// MQADMIN-8: a script may delete the same thing twice.
+SIM_TEST(MqadminBrokers, DeletingWhatDoesNotExistSucceedsWithAWarning) {
   Desk desk(ctx, sim);
   desk.Ok("updateSubGroup -b $A -g billing");
   const std::pair<const char*, const char*> cases[] = {
@@ -61,22 +61,21 @@ SIM_TEST(MqadminBrokers, DeletingWhatDoesNotExistFails) {
       {"updateOrderConf -m delete -t orders", "ORDER_TOPIC_CONFIG has no key orders"}};
   for (const auto& [line, expected] : cases) {
     const MqadminRun run = desk.Run(line);
-    EXPECT_EQ(run.code, 1) << line;
-    EXPECT_EQ(run.out, "") << line;
+    EXPECT_EQ(run.code, 0) << line;
     EXPECT_THAT(run.err, HasSubstr(expected)) << line;
   }
-  desk.Ok("deleteSubGroup -c sim -g billing");
+  EXPECT_EQ(desk.Run("deleteSubGroup -c sim -g billing").err, "");
 }
 
 // MQADMIN-8.
 SIM_TEST(MqadminBrokers, WhatOnlySomeServersKnowIsDeleted) {
   Desk desk(ctx, sim);
   desk.Ok("updateKvConfig -n $M -s space -k key -v 1");
-  desk.Ok("deleteKvConfig -s space -k key");
+  EXPECT_EQ(desk.Run("deleteKvConfig -s space -k key").err, "");
   desk.Ok("updateTopic -b $B -t bills");
   desk.SleepFor(seconds(1));
   client::DeleteTopicInNameServer(ctx, desk.client(), desk.With("$N"), "bills", "sim").value();
-  desk.Ok("deleteTopic -n $N -c sim -t bills");
+  EXPECT_EQ(desk.Run("deleteTopic -n $N -c sim -t bills").err, "");
 }
 
 SIM_TEST(MqadminBrokers, CleansUp) {

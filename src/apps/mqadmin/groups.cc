@@ -128,7 +128,7 @@ Result<void> DeleteSubGroup(Context& ctx, Session& s) {
       DeleteTopicEverywhere(ctx, s, masters, cluster, topic);
     }
   }
-  if (!existed.has_value()) return Fail(existed.error());
+  if (!existed.has_value()) s.out.Note(existed.error().message());
   for (const BrokerNode& master : done) {
     s.out.Print("delete subscription group [{}] from broker [{}]{} success.\n", group,
                 master.address, cluster.empty() ? "" : " in cluster [" + cluster + "]");

@@ -84,10 +84,10 @@ bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,
     return {};
   };
   if (session.Each(ctx, servers, change) != servers) return false;
-  if (lacking < servers.size()) return true;
-  session.out.Report(
-      Error(ErrorCode::kNotFound, fmt::format("namespace {} has no key {}", space, key)));
-  return false;
+  if (lacking == servers.size()) {
+    session.out.Note(fmt::format("namespace {} has no key {}", space, key));
+  }
+  return true;
 }
 
 bool DeleteTopicEverywhere(Context& ctx, Session& session, const Brokers& masters,

@@ -16,8 +16,8 @@ Result<std::string> ChangeSetting(Context& ctx, client::ClientInstance& client, 
                                   const std::string& address, const std::string& key,
                                   const std::string& value);
 
-// Sets a key of the key-value store, or without a value deletes it. False: a NameServer has failed,
-// or none had the key to delete; that is reported.
+// Sets a key of the key-value store, or without a value deletes it. False: a NameServer has failed.
+// If none had the key to delete, a line on stderr says so.
 bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,
                       const std::string& key, const std::optional<std::string>& value);
 // Deletes a topic on `masters` of `cluster`, and then its route. False: a server has failed.
