@@ -246,6 +246,9 @@ SIM_TEST(Pull, RefusesSubscriptionsThatMakeNoSense) {
   Send(client, broker, {});
   EXPECT_EQ(client.CodeOf(broker, SqlPullRequest("a >", {})),
             ResponseCode::kSubscriptionParseFailed);
+  const std::string long_filter = "a = '" + std::string(194, 'x') + "上海' AND";
+  EXPECT_THAT(client.Ask(broker, SqlPullRequest(long_filter, {})).remark,
+              testing::HasSubstr("xx上\" can't be read"));
   EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.subscription = "||"})),
             ResponseCode::kSubscriptionParseFailed);
   EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.subscription = ""})), ResponseCode::kSuccess);

@@ -2,11 +2,27 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/marks.h"
+#include "wire/unicode_escape.h"
 
 namespace rmq::broker {
 
 using wire::ResponseCode;
+
+namespace {
+
+// Some 200 bytes, in whole characters.
+std::string_view BeginOf(std::string_view expression) {
+  size_t end = 0;
+  while (end < std::min<size_t>(expression.size(), 200)) {
+    end += std::max<size_t>(wire::Utf8CharacterSize(expression.substr(end)), 1);
+  }
+  return expression.substr(0, end);
+}
+
+}  // namespace
 
 std::expected<filter::MessageSelector, Selectors::Refusal> Selectors::Select(
     const BrokerConfig& config, std::string_view type, std::string_view expression) {
@@ -30,7 +46,7 @@ std::expected<filter::MessageSelector, Selectors::Refusal> Selectors::Select(
   if (!condition.has_value()) {
     RMQ_REACHED("broker: a condition makes no sense");
     return refuse(ResponseCode::kSubscriptionParseFailed,
-                  fmt::format("the condition \"{}\" can't be read: {}", expression.substr(0, 200),
+                  fmt::format("the condition \"{}\" can't be read: {}", BeginOf(expression),
                               condition.error().message()));
   }
   if (conditions_.size() >= kMostKept) conditions_.clear();

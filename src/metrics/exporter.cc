@@ -164,6 +164,7 @@ http::Response Exporter::Answer(Context& ctx, const http::Request& request) {
   if (!text.has_value()) return http::TextResponse(503, text.error().ToString() + "\n");
   http::Response response{.headers = {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}},
                           .body = *std::move(text)};
+  response.headers.emplace_back("Vary", "Accept-Encoding");
   if (gzip) response.headers.emplace_back("Content-Encoding", "gzip");
   return response;
 }

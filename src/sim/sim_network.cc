@@ -218,7 +218,7 @@ uint16_t SimNetwork::FreePort(const Machine& machine) {
 Result<std::shared_ptr<SimListenSocket>> SimNetwork::Listen(Process& process, Endpoint at) {
   const Machine& machine = process.machine();
   if (at.ip != IpAddress::Any() && at.ip != IpAddress::Loopback() && at.ip != machine.ip()) {
-    return Fail(ErrorCode::kInvalidArgument,
+    return Fail(ErrorCode::kUnavailable,
                 fmt::format("listen {}: not an address of this machine", at.ToString()));
   }
   if (at.port == 0) at.port = FreePort(machine);
