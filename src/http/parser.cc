@@ -46,14 +46,6 @@ std::expected<void, Refusal> CheckHeaders(const Parser::Message& message) {
   return {};
 }
 
-// HTTP-3.
-std::expected<void, Refusal> CheckHost(const Parser::Message& message) {
-  const std::optional<std::string_view> host = message.request.header("Host");
-  if (!host.has_value() && !message.is_http_1_0) return Refuse(400, "HTTP/1.1 needs a Host header");
-  if (!IsAuthority(host.value_or(""))) return Refuse(400, "the Host header is not host:port");
-  return {};
-}
-
 // HTTP-10: turns "http://host/path" into "/path", with that host in the Host header.
 std::expected<void, Refusal> MoveHostToHeader(Request& request) {
   std::string_view rest = request.target;
@@ -228,7 +220,9 @@ std::expected<void, Refusal> Parser::TakeHead(std::string& input) {
   input.erase(0, used);
   RMQ_TRY(CheckHeaders(message_));
   if (kind_ != Kind::kRequest) return {};
-  RMQ_TRY(CheckHost(message_));
+  if (!IsAuthority(message_.request.header("Host").value_or(""))) {
+    return Refuse(400, "the Host header is not host:port");
+  }
   return DecodeTarget(message_.request);
 }
 
