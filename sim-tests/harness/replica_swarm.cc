@@ -36,7 +36,8 @@ GroupOptions DrawGroup(sim::Draws& draws, ClusterOptions servers) {
   options.keys.insert(options.keys.end(), {{"mappedFileSizeCommitLog", fmt::to_string(log_file)},
                                            {"transactionCheckInterval", "2000"},
                                            {"transactionCheckMax", "1000"}});
-  if (draws.Draw("replicas: preferred leader", sim::kNoObject, 4) == 1) {
+  if (draws.Draw("replicas: preferred leader", sim::kNoObject, 4) == 1 &&
+      mode == GroupMode::kDLedger) {
     options.keys.emplace_back("preferredLeaderId", "n1");
   }
   return options;
