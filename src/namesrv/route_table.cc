@@ -162,11 +162,13 @@ void RouteTable::TakeTopics(const Registration& registration, const BrokerData& 
   const wire::DataVersion* before = FindDataVersion(registration.broker);
   const bool changed = first || before == nullptr || *before != topics.data_version;
   if (first) wiped_.erase(registration.broker_name);
+  if (!stands_in) ForgetTopicsOfStandIns(registration);
   for (const auto& [topic, config] : topics.topic_config_table) {
     const auto known = topics_.find(topic);
     const bool lacks_broker =
         known == topics_.end() || !known->second.contains(registration.broker_name);
     if (!changed && !lacks_broker) continue;
+    if (stands_in && lacks_broker) stand_in_topics_[registration.broker_name].insert(topic);
     const bool read_only = (stands_in && group.enable_acting_master) ||
                            (!lacks_broker && wiped_.contains(registration.broker_name));
     PutQueue(config.topic_name, {.broker_name = registration.broker_name,
@@ -178,6 +180,15 @@ void RouteTable::TakeTopics(const Registration& registration, const BrokerData& 
   if (!changed) return;
   for (const auto& [topic, mapping] : topics.topic_queue_mapping_info_map) {
     if (topics_.contains(topic)) mappings_[topic].insert_or_assign(mapping.bname, mapping);
+  }
+}
+
+// NS-28: a slave that was away may still have topics that were deleted.
+void RouteTable::ForgetTopicsOfStandIns(const Registration& master) {
+  const auto brought = stand_in_topics_.extract(master.broker_name);
+  if (brought.empty()) return;
+  for (const std::string& topic : brought.mapped()) {
+    if (!master.topics.topic_config_table.contains(topic)) EraseQueue(topic, master.broker_name);
   }
 }
 
@@ -299,6 +310,7 @@ std::optional<MinBrokerIdChange> RouteTable::RemoveMember(const BrokerAddress& b
 // NS-12.
 void RouteTable::RemoveName(const std::string& broker_name) {
   groups_.erase(broker_name);
+  stand_in_topics_.erase(broker_name);
   for (auto cluster = clusters_.begin(); cluster != clusters_.end();) {
     cluster->second.erase(broker_name);
     cluster = cluster->second.empty() ? clusters_.erase(cluster) : std::next(cluster);

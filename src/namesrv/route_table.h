@@ -147,6 +147,7 @@ class RouteTable {
   void ForgetOtherName(const BrokerAddress& broker, std::string_view broker_name);
   void TakeTopics(const Registration& registration, const wire::BrokerData& group, bool first,
                   bool stands_in);
+  void ForgetTopicsOfStandIns(const Registration& master);
   void PutQueue(std::string_view topic, wire::QueueData queue);
   void DeleteMissingTopics(std::string_view broker_name,
                            const std::map<std::string, wire::TopicConfig>& present);
@@ -169,6 +170,8 @@ class RouteTable {
   std::map<std::string, std::set<std::string>, std::less<>> clusters_;
   std::map<std::string, QueuesByBroker, std::less<>> topics_;
   std::set<std::string, std::less<>> wiped_;  // broker names whose topics are read-only (NS-22)
+  // By broker name: the topics that a slave has brought, and no master since (NS-28).
+  std::map<std::string, std::set<std::string>> stand_in_topics_;
   std::map<std::string, std::map<std::string, wire::TopicQueueMappingInfo>, std::less<>> mappings_;
 };
 

@@ -159,6 +159,18 @@ TEST_F(RouteTableTest, TakesNoTopicsFromASlaveBesideItsMaster) {
   EXPECT_FALSE(table_.FindRoute("V").has_value());
 }
 
+// NS-28.
+TEST_F(RouteTableTest, ForgetsADeletedTopicThatASlaveHasBroughtBeforeItsMaster) {
+  Registration slave = Slave(1, "10.0.0.2:10911");
+  slave.enable_acting_master = false;
+  slave.topics.topic_config_table["deleted"] = Topic("deleted");
+  Register(slave);
+  ASSERT_TRUE(table_.FindRoute("deleted").has_value());
+  Register(Master());
+  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
+  EXPECT_TRUE(table_.FindRoute("T").has_value());
+}
+
 // NS-4.
 TEST_F(RouteTableTest, ASlaveThatBecomesTheMasterLeavesItsOldId) {
   Register(Master());
