@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "broker/broker_config.h"
-#include "broker/metadata.h"
+#include "broker/tables/metadata.h"
 #include "store/message_store.h"
 #include "store_for_fuzz.h"
 #include "wire/json_bean.h"
@@ -14,59 +14,64 @@ using namespace rmq::fuzz;
 
 namespace {
 
-struct Tables {
+broker::BrokerConfig ConfigOfStore() {
   broker::BrokerConfig config;
-  broker::Topics topics{config};
-  broker::SubscriptionGroups groups{config};
-  broker::ConsumerOffsets offsets;
-
-  auto Load(Context& ctx, sim::Simulation& sim) {
-    return broker::Metadata::Load(ctx, sim.runtime(), "store", topics, groups, offsets);
-  }
-  std::string Text(Context& ctx) const {
-    return wire::ToJson(topics.Snapshot()) + wire::ToJson(groups.Snapshot()) +
-           offsets.ToJson(ctx, /*pretty=*/false);
-  }
-};
-
-void Change(Tables& tables, WallTime now) {
-  tables.topics.Put({.topic_name = "fuzzed"}, now);
-  tables.groups.Put({.group_name = "fuzzed"}, now);
-  tables.offsets.Commit("fuzzed", "fuzzed", 0, QueueOffset{1});
+  config.store_root = "store";
+  return config;
 }
 
-std::string WrittenAndLoaded(Context& ctx, sim::Simulation& sim, Tables& tables,
-                             broker::Metadata& metadata) {
-  Change(tables, WallTime{1'700'000'000'000});
-  const Result<void> persisted = metadata.PersistAll(ctx);
-  Expect(persisted.has_value(), "not persisted");
-  Tables again;
-  const auto loaded = again.Load(ctx, sim);
+// A store with the tables of a broker.
+struct Tables {
+  Tables(Context& ctx, sim::Simulation& sim)
+      : store(store::MessageStore::Open(ctx, sim.runtime(), FuzzedStore()).value()),
+        clients(ctx.executor(), [](std::string_view, const broker::ConsumerGroup&) {}),
+        metadata(sim.runtime(), config, *store, clients) {}
+
+  std::string Text(Context& ctx) {
+    return wire::ToJson(metadata.topics().ToWire()) + wire::ToJson(metadata.groups().ToWire()) +
+           metadata.offsets().ToJson(ctx);
+  }
+
+  const broker::BrokerConfig config = ConfigOfStore();
+  const std::unique_ptr<store::MessageStore> store;
+  broker::ClientTable clients;
+  broker::Metadata metadata;
+};
+
+// Returns the tables as they were loaded, and as they were written after a change.
+std::pair<std::string, std::string> LoadChangeAndWrite(Context& ctx, sim::Simulation& sim) {
+  Tables tables(ctx, sim);
+  broker::Metadata& metadata = tables.metadata;
+  const Result<void> loaded = metadata.Load(ctx);
   if (!loaded.has_value()) Violation(fmt::format("not again: {}", loaded.error().ToString()));
-  return again.Text(ctx);
+  std::string before = tables.Text(ctx);
+  metadata.AdoptStoredTopics([](const std::string&) { return false; });
+  Expect(metadata.BecomeMaster(ctx, /*term=*/0, /*diverged=*/false).has_value(), "no master");
+  metadata.topics().RegistrationChanged();
+  metadata.groups().Rebase(metadata.groups().applied_offset());
+  metadata.offsets().Commit("fuzzed", "fuzzed", 0, QueueOffset{1});
+  Expect(metadata.Save(ctx).has_value(), "not persisted");
+  std::string after = tables.Text(ctx);
+  tables.store->Close(ctx).value();
+  return {std::move(before), std::move(after)};
 }
 
 void UseTables(const std::string& path, const std::string& text) {
   Simulate([&](Context& ctx, sim::Simulation& sim) {
+    for (const auto& [file, bytes] : ValidStore()) sim.disk().WriteFile(file, bytes);
     sim.disk().WriteFile(path, text);
-    Tables tables;
-    auto metadata = tables.Load(ctx, sim);
-    if (!metadata.has_value()) {
-      Expect(metadata.error().message().find(path) != std::string::npos, "the file is not named");
+    Tables tables(ctx, sim);
+    const Result<void> loaded = tables.metadata.Load(ctx);
+    tables.store->Close(ctx).value();
+    if (!loaded.has_value()) {
+      Expect(loaded.error().message().find(path) != std::string::npos, "the file is not named");
       Expect(sim.disk().ReadFile(path).value() == text, "refused, but written");
       return;
     }
-    for (const auto& [file, bytes] : ValidStore()) sim.disk().WriteFile(file, bytes);
-    const auto store = store::MessageStore::Open(ctx, sim.runtime(), FuzzedStore()).value();
-    (*metadata)->AgreeWith(*store);
     // Bytes that are no UTF-8 are replaced the first time, which can make two keys one.
-    static_cast<void>(WrittenAndLoaded(ctx, sim, tables, **metadata));
-    Tables second;
-    metadata = second.Load(ctx, sim);
-    Expect(metadata.has_value(), "not loaded a second time");
-    const std::string loaded = WrittenAndLoaded(ctx, sim, second, **metadata);
-    Expect(loaded == second.Text(ctx), "what was written is read otherwise");
-    store->Close(ctx).value();
+    LoadChangeAndWrite(ctx, sim);
+    const std::string written = LoadChangeAndWrite(ctx, sim).second;
+    Expect(LoadChangeAndWrite(ctx, sim).first == written, "what was written is read otherwise");
   });
 }
 

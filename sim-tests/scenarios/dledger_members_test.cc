@@ -105,6 +105,7 @@ SIM_TEST(DLedgerMembers, ALearnerCopiesAllAndConfirmsNothing) {
   four.group().Kill(1);
   four.group().Kill(2);
   EXPECT_NE(four.Send(0, "n0 and the learner have it"), ResponseCode::kSuccess);
+  four.SleepFor(seconds(1));  // The sender gives up as early as the leader does.
   EXPECT_EQ(four.AwaitMaster(), -1);
 }
 

@@ -1,7 +1,5 @@
 // A DLedger group of three goes on without any one member, and never shows or acknowledges what a
 // later leader lacks.
-#include <regex>
-
 #include "broker/broker.h"
 #include "harness/broker_view.h"
 #include "runtime/gate.h"
@@ -34,31 +32,6 @@ SIM_TEST_SEEDS(DLedger, EachLeaderInTurnIsKilledAndAnotherGoesOnWithinTwoSeconds
     ASSERT_EQ(three.AwaitMaster(2), leader);
   }
   EXPECT_EQ(three.Read(leader), acked);
-}
-
-// DLEDGER-14. With their version it would displace the later leader at the NameServers.
-SIM_TEST(DLedger, ALeaderTakesNoTablesOfALaterTerm) {
-  ReplicaScenario three(ctx, sim, {});
-  const int old = three.Begin();
-  const int next = (old + 1) % 3;  // It has the longer log.
-  const int other = (old + 2) % 3;
-  three.SleepFor(seconds(10));
-  three.group().Kill(other);
-  three.Send(old, "longer");
-  three.group().Kill(old);
-  const auto topics_of = [&](int member) {
-    return three.group().machine(member).disk().ReadFile("store/config/topics.json").value();
-  };
-  const std::regex version(R"("stateVersion":\s*\d+)");
-  const std::string later = std::regex_replace(topics_of(other), version, R"("stateVersion":999)");
-  ASSERT_NE(later, topics_of(other));
-  three.group().machine(other).disk().WriteFile("store/config/topics.json", later);
-  const int64_t term = three.group().NoteOf(next).term;
-  three.group().Start(other);
-  three.SleepFor(seconds(20));
-
-  ASSERT_EQ(three.group().LeaderAfter(term), next);
-  EXPECT_FALSE(std::regex_search(topics_of(next), std::regex(R"("stateVersion":\s*999)")));
 }
 
 // DLEDGER-5, DLEDGER-7, HA-4, M17.

@@ -379,7 +379,7 @@ SIM_TEST(MasterSlave, WhatRestedOnACutEndIsTakenBack) {
   ASSERT_EQ(pair.AwaitMaster(), 0);
   pair.SleepFor(seconds(10));
   EXPECT_THAT(pair.Read(0), testing::UnorderedElementsAre("both", "delay", "timer"));
-  EXPECT_EQ(pair.Committed(0), 1);
+  EXPECT_EQ(pair.Committed(0), -1);  // As the second master had it.
 }
 
 // No slave exists that it could wait for.

@@ -14,19 +14,17 @@ rmq_library(NAME broker
     client_processor.cc
     client_table.cc
     config_admin.cc
-    consumer_copy.cc
-    consumer_offsets.cc
     delayed_delivery.cc
     dropped_messages.cc
     earlier_copies.cc
     filter_servers.cc
     group_admin.cc
+    java_tables.cc
     lag_meter.cc
     later_copy.cc
     measures.cc
     message_intake.cc
     message_type.cc
-    metadata.cc
     monitor.cc
     offset_processor.cc
     old_sizes.cc
@@ -39,22 +37,29 @@ rmq_library(NAME broker
     replication.cc
     reply_processor.cc
     retry_processor.cc
-    saved_subscriptions.cc
     selectors.cc
+    send_checks.cc
     send_processor.cc
     sent_again.cc
     sent_sizes.cc
     shift.cc
     store_admin.cc
     store_keys.cc
-    subscription_groups.cc
     surveyor.cc
-    table_copier.cc
+    table_changes.cc
+    tables/consumer_offsets.cc
+    tables/delivery_progress.cc
+    tables/metadata.cc
+    tables/metadata_log.cc
+    tables/queue_locks.cc
+    tables/state_machine.cc
+    tables/subscription_groups.cc
+    tables/subscriptions.cc
+    tables/topics.cc
     takeover.cc
     timed_delivery.cc
     timed_message.cc
     topic_admin.cc
-    topics.cc
     traffic_stats.cc
     transactions.cc
     transactions_given_up.cc
@@ -73,6 +78,7 @@ rmq_test(NAME broker_test
     config_files_test.cc
     delayed_delivery_test.cc
     dropped_messages_test.cc
+    metadata_test.cc
     monitor_test.cc
     offset_processor_test.cc
     pull_processor_test.cc
@@ -83,6 +89,7 @@ rmq_test(NAME broker_test
     send_processor_test.cc
     store_admin_test.cc
     store_formats_test.cc
+    tables/tables_test.cc
     takeover_test.cc
     timed_delivery_test.cc
     transactions_test.cc

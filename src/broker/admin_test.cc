@@ -82,7 +82,9 @@ SIM_TEST(TopicAdmin, SaysSoWhenATopicCannotBeStored) {
   broker.disk().SetReadOnly(true);
   EXPECT_EQ(client.CodeOf(broker, CreateTopicRequest("T")), ResponseCode::kSystemError);
   broker.disk().SetReadOnly(false);
-  ctx.SleepFor(seconds(10)).value();  // It is there, and stored as soon as that is possible.
+  EXPECT_EQ(client.CodeOf(broker, RawRequest(RequestCode::kGetTopicConfig, {{"topic", "T"}})),
+            ResponseCode::kTopicNotExist);
+  EXPECT_EQ(client.CodeOf(broker, CreateTopicRequest("T")), ResponseCode::kSuccess);
   EXPECT_THAT(broker.disk().ReadDurableFile(kTopicsFile).value(), HasSubstr("\"T\""));
 }
 
@@ -764,7 +766,9 @@ SIM_TEST(GroupAdmin, CountsTheMessagesOfADay) {
   EXPECT_THAT(sums("BROKER_GET_NUMS", "another"), IsEmpty());
   EXPECT_THAT(sums("SNDBCK_PUT_NUMS", "T@G"), IsEmpty());
   client.Ask(broker, RawRequest(RequestCode::kConsumerSendMsgBack,
-                                {{"group", "G"}, {"offset", "0"}, {"delayLevel", "0"}}));
+                                {{"group", "G"},
+                                 {"offset", fmt::to_string(FirstMessageAt(client, broker))},
+                                 {"delayLevel", "0"}}));
   EXPECT_THAT(sums("SNDBCK_PUT_NUMS", "T@G"), ElementsAre(1, 1, 1));
   ctx.SleepFor(minutes(30)).value();
   Send(client, broker, {});

@@ -6,9 +6,8 @@
 
 namespace rmq::broker {
 
-void Announcements::Heard(std::string_view name_server, const wire::DataVersion& version,
-                          Tick until) {
-  heard_.insert_or_assign(std::string(name_server), Listener{.version = version, .until = until});
+void Announcements::Heard(std::string_view name_server, const wire::DataVersion& version) {
+  heard_.insert_or_assign(std::string(name_server), version);
   changed_.NotifyAll();
 }
 
@@ -18,15 +17,10 @@ void Announcements::Silent(std::string_view name_server) {
   changed_.NotifyAll();
 }
 
-int64_t Announcements::name_server_count() const {
-  return std::ranges::count_if(heard_, [](const auto& one) { return one.second.until == kNever; });
-}
-
 void Announcements::Wait(Context& ctx, const wire::DataVersion& version) {
   Context patient = ctx.WithTimeout(kPatience);
   const auto late = [&](const auto& name_server) {
-    return name_server.second.version.counter < version.counter &&
-           ctx.Now() < name_server.second.until;
+    return name_server.second.counter < version.counter;
   };
   while (std::ranges::any_of(heard_, late)) {
     RMQ_REACHED("broker: a new topic waits for the NameServers");

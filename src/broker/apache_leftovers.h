@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/consumer_offsets.h"
+#include "broker/tables/consumer_offsets.h"
 #include "runtime/file_system.h"
 #include "store/message_store.h"
 

@@ -7,17 +7,18 @@
 #include <optional>
 
 #include "base/marks.h"
-#include "broker/metadata.h"
 #include "broker/monitor.h"
 #include "broker/old_sizes.h"
 #include "broker/replication.h"
 #include "broker/shift.h"
 #include "broker/store_keys.h"
+#include "broker/tables/metadata.h"
 #include "broker/takeover.h"
 #include "broker/unread_alarm.h"
 #include "config/host_address.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
+#include "store/replicated_log.h"
 #include "wire/client_headers.h"
 
 namespace rmq::broker {
@@ -106,18 +107,6 @@ Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Ru
                                    config.ToStoreOptions(runtime.machine_memory()));
 }
 
-// On a full disk retention makes some (RETAIN-6).
-Result<void> PersistOnceThereIsSpace(Context& ctx, runtime::Runtime& runtime, Metadata& metadata) {
-  Context stoppable = ctx.WithCancellation(runtime.stop());
-  Context patient = stoppable.WithTimeout(minutes(1));
-  for (;;) {
-    Result<void> persisted = metadata.PersistAll(ctx);
-    if (persisted.has_value() || persisted.error().code() != ErrorCode::kNoSpace) return persisted;
-    RMQ_REACHED("broker: a start waits for space on the disk");
-    if (!patient.SleepFor(seconds(1)).has_value()) return persisted;
-  }
-}
-
 // Tells the members of a group that it has changed.
 void NotifyMembers(runtime::Runtime& runtime, const BrokerConfig& config,
                    const SubscriptionGroups& groups, std::string_view name,
@@ -157,14 +146,13 @@ class Broker {
         network_(runtime, "network",
                  {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
                   .move_after = config.network_thread_after}),
-        topics_(config),
-        groups_(config),
         clients_(runtime.executor(),
                  [this](std::string_view name, const ConsumerGroup& group) {
-                   NotifyMembers(runtime_, config_, groups_, name, group);
+                   NotifyMembers(runtime_, config_, metadata_.groups(), name, group);
                  }),
+        metadata_(runtime, config, *store_, clients_),
         dropped_(runtime),
-        unread_alarm_(dropped_, offsets_, clients_),
+        unread_alarm_(dropped_, metadata_.offsets(), clients_),
         stats_(ctx.Now(), runtime.clock().WallNow()) {}
 
   // Closes the store, too.
@@ -178,7 +166,11 @@ class Broker {
     OfferGlance(nullptr);
     monitor_.EndOfShift();
     if (replication_.has_value()) replication_->Close(ctx);
-    if (served.has_value()) served = metadata_->PersistAll(ctx);
+    metadata_.Stop(ctx);
+    if (served.has_value()) {
+      if (!replication_->has_had_replicas()) metadata_.queue_locks().NoteStop();
+      served = metadata_.Save(ctx);
+    }
     Result<void> closed = store_->Close(ctx);
     watchers_.Close(ctx);
     if (!closed.has_value()) recovered_ends_.DiskHasFailed(ctx, runtime_, config_.store_root);
@@ -204,22 +196,26 @@ class Broker {
                                   {.aborted = store_->was_aborted(),
                                    .sync_flush = config_.sync_flush(),
                                    .accepts_loss = config_.accept_data_loss}));
-    RMQ_TRY(metadata_,
-            Metadata::Load(ctx, runtime_, config_.store_root, topics_, groups_, offsets_));
-    RMQ_TRY(takeover.Check(ctx, *store_, offsets_, dropped_));
-    if (config_.is_replica()) metadata_->BecomeCopy();
-    metadata_->AgreeWith(*store_);
+    RMQ_TRY(metadata_.Load(ctx));
+    // Only a leader knows what is committed (HA-9).
+    if (config_.ha.dledger) store_->log().RequireQuorum();
+    RMQ_TRY(metadata_.CatchUp(ctx));
+    RMQ_TRY(takeover.Check(ctx, *store_, metadata_.offsets(), dropped_));
+    metadata_.AdoptStoredTopics(
+        [this](const std::string& topic) { return recovered_ends_.WasDeleted(topic); });
     // Nothing goes before it is known who has read what.
     store_->OnExpiry([this](const store::Expiry& expiry) { unread_alarm_.Expiring(expiry); });
+    store_->KeepWhatIsNeeded([this] { return metadata_.OldestNeeded(); });
     store_->SetRetention(config_.ToRetentionOptions());
     store_->SetLongestWait(config_.longest_wait());
-    // Before anybody is served: a second crash must not find the offsets that were taken back.
-    RMQ_TRY(PersistOnceThereIsSpace(ctx, runtime_, *metadata_));
-    replication_.emplace(runtime_, config_, settings_.schema(), *store_, *metadata_, announcements_,
+    RMQ_TRY(metadata_.SaveBeforeServing(ctx));
+    metadata_.Start();
+    replication_.emplace(runtime_, config_, settings_.schema(), *store_, metadata_,
                          host_name_.empty() ? address_.ToString() : host_name_);
     store_->KeepWhatIsNeeded([this] {
       if (!shift_.has_value()) return CommitLogOffset{};
-      return std::min(shift_->OldestNeeded(), replication_->OldestNeeded());
+      return std::min(
+          {shift_->OldestNeeded(), replication_->OldestNeeded(), metadata_.OldestNeeded()});
     });
     store_->OnArrival([this](const store::MessageArrival& arrival) {
       if (hears_arrivals_) shift_->service().Arrived(arrival);
@@ -252,33 +248,25 @@ class Broker {
 
   Result<void> BeginShift(Context& ctx, const ha::Role& role) {
     if (role.master()) {
-      metadata_->BecomeOriginal(role.term);
       if (role.may_lack_messages) RMQ_TRY(recovered_ends_.NoteLoss(ctx));
-      if (role.may_lack_messages || replication_->has_had_replicas()) {
-        metadata_->AgreeWith(*store_);
-        RMQ_TRY(PersistOnceThereIsSpace(ctx, runtime_, *metadata_));
-      }
-    } else {
-      metadata_->BecomeCopy();
+      RMQ_TRY(metadata_.BecomeMaster(ctx, role.term, /*diverged=*/role.may_lack_messages));
     }
-    queue_locks_ = {};
-    if (role.master()) replication_->tables().HandOverConsumers(clients_, queue_locks_, ctx.Now());
     shift_.emplace(BrokerParts{.runtime = runtime_,
                                .config = config_,
                                .settings = settings_,
                                .store = *store_,
                                .network = network_,
-                               .topics = topics_,
-                               .groups = groups_,
-                               .offsets = offsets_,
+                               .topics = metadata_.topics(),
+                               .groups = metadata_.groups(),
+                               .offsets = metadata_.offsets(),
                                .clients = clients_,
-                               .queue_locks = queue_locks_,
+                               .queue_locks = metadata_.queue_locks(),
                                .recovered_ends = recovered_ends_,
                                .dropped = dropped_,
                                .stats = stats_,
                                .traffic_stats = traffic_stats_,
                                .announcements = announcements_,
-                               .metadata = *metadata_,
+                               .metadata = metadata_,
                                .gate = requests_.emplace(),
                                .store_host = {address_, static_cast<uint16_t>(config_.listen_port)},
                                .host_name = host_name_,
@@ -304,6 +292,7 @@ class Broker {
     hears_arrivals_ = false;
     if (shift_->parts().role.master()) {
       RMQ_TRY(replication_->StopWriting(ctx));
+      metadata_.log().BecomeReplica();
       RMQ_TRY(store_->Sync(ctx));
       // With older progress the next shift looks at more of the log.
       static_cast<void>(shift_->service().PersistDuties(ctx));
@@ -322,17 +311,13 @@ class Broker {
   const IpAddress address_;
   const std::string host_name_;  // brokerIP1 if it is a name
   remoting::NetworkExecutors network_;
-  Topics topics_;
-  SubscriptionGroups groups_;
-  ConsumerOffsets offsets_;
   ClientTable clients_;
-  QueueLocks queue_locks_;
+  Metadata metadata_;
   DroppedMessages dropped_;
   UnreadAlarm unread_alarm_;
   BrokerStats stats_;
   TrafficStats traffic_stats_;
   Announcements announcements_;
-  std::unique_ptr<Metadata> metadata_;
   std::optional<Replication> replication_;
   runtime::Cancellation store_failed_;
   runtime::Gate watchers_;

@@ -5,10 +5,12 @@
 #include <charconv>
 
 #include "wire/admin_headers.h"
+#include "wire/client_bodies.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/offset_headers.h"
 #include "wire/route_data.h"
+#include "wire/stats_bodies.h"
 #include "wire/subscription_group_config.h"
 
 namespace rmq::broker {
@@ -302,6 +304,16 @@ std::string PulledProperties(TestClient& client, const TestBroker& broker, const
   const auto message = wire::DecodeStoredMessage(pulled.body.view());
   EXPECT_TRUE(message.has_value()) << "no message in " << spec.topic << " at " << spec.offset;
   return message.has_value() ? std::string(message->properties) : std::string();
+}
+
+int64_t FirstMessageAt(TestClient& client, const TestBroker& broker) {
+  const std::string units = client.TextOf(
+      broker, RawRequest(wire::RequestCode::kQueryConsumeQueue,
+                         {{"topic", "T"}, {"queueId", "0"}, {"index", "0"}, {"count", "1"}}));
+  return wire::FromJson<wire::QueryConsumeQueueResponseBody>(units)
+      .value()
+      .queue_data.at(0)
+      .physic_offset;
 }
 
 void MakeGroup(TestClient& client, const TestBroker& broker, std::string_view group) {

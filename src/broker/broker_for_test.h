@@ -175,6 +175,8 @@ std::vector<std::string> VisibleBodies(TestClient& client, const TestBroker& bro
 
 // Sends a message and returns its queue offset, -1 for a refusal.
 int64_t Send(TestClient& client, const TestBroker& broker, const SendSpec& spec);
+// The CommitLog offset of the first message in queue 0 of T. Metadata records lie in front of it.
+int64_t FirstMessageAt(TestClient& client, const TestBroker& broker);
 // As a consumer's first heartbeat or an operator does it.
 void MakeGroup(TestClient& client, const TestBroker& broker, std::string_view group);
 // The rows of GET_BROKER_RUNTIME_INFO.

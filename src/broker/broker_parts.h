@@ -11,11 +11,12 @@
 #include "broker/broker_config.h"
 #include "broker/broker_stats.h"
 #include "broker/client_table.h"
-#include "broker/consumer_offsets.h"
 #include "broker/dropped_messages.h"
 #include "broker/recovered_ends.h"
-#include "broker/subscription_groups.h"
-#include "broker/topics.h"
+#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/queue_locks.h"
+#include "broker/tables/subscription_groups.h"
+#include "broker/tables/topics.h"
 #include "broker/traffic_stats.h"
 #include "config/settings.h"
 #include "ha/shifts.h"
@@ -48,7 +49,7 @@ struct BrokerParts {
   BrokerStats& stats;
   TrafficStats& traffic_stats;
   Announcements& announcements;
-  Metadata& metadata;     // persists topics, groups and offsets
+  Metadata& metadata;     // owns the tables
   runtime::Gate& gate;    // of the fibers of requests that suspend
   Endpoint store_host;    // brokerIP1 and the listening port: part of message ids
   std::string host_name;  // brokerIP1 if it is a name

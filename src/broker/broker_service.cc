@@ -37,7 +37,7 @@ BrokerService::BrokerService(BrokerParts& parts)
       pull_(parts, dispatcher_),
       offsets_(parts, dispatcher_),
       filter_servers_(parts),
-      clients_(parts, filter_servers_),
+      clients_(parts, filter_servers_, dispatcher_),
       query_(parts),
       dispatcher_(parts.runtime, parts.gate, RequestsOfRole(),
                   {.who = "broker",
@@ -70,11 +70,12 @@ Result<void> BrokerService::Load(Context& ctx) {
   return load(transactions_);
 }
 
-TableCopier::Duties BrokerService::Progress() const {
+Deliveries BrokerService::Progress() const {
   const CommitLogOffset end = parts_.store.MaxCommitLogOffset();
   const bool delivers = parts_.config.timer_wheel_enable;
   return {.delays = delays_.Progress(),
-          .oldest_timer = delivers ? std::min(timed_.OldestNeeded(), end) : CommitLogOffset{}};
+          .oldest_timer = delivers ? std::min(timed_.OldestNeeded(), end).value : 0,
+          .log_end = end.value};
 }
 
 CommitLogOffset BrokerService::OldestNeeded() const {
@@ -220,7 +221,9 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
     const Access access = entry.subject.access;
     const bool consumes = access == Access::kConsume && parts_.role.serves_consumers &&
                           entry.code != RequestCode::kConsumerSendMsgBack;
-    if (access == Access::kNone || access == Access::kRead || consumes ||
+    const bool locks =
+        entry.code == RequestCode::kLockBatchMq || entry.code == RequestCode::kUnlockBatchMq;
+    if ((access == Access::kNone && !locks) || access == Access::kRead || consumes ||
         std::ranges::find(kOfEveryRole, entry.code) != kOfEveryRole.end()) {
       continue;
     }
@@ -289,9 +292,9 @@ Answer BrokerService::DeleteTopicAndWakeReaders(Context& ctx, Request& request) 
   return answer;
 }
 
-Answer BrokerService::ListDelayOffsets(Context& ctx, Request& request) {
-  RMQ_TRY(const auto progress, parts_.replication.tables().Delays(ctx));
-  return request.OkWithJson(progress);
+Answer BrokerService::ListDelayOffsets(Request& request) {
+  return request.OkWithJson(parts_.role.master() ? delays_.Progress()
+                                                 : parts_.metadata.deliveries().delays());
 }
 
 Result<void> BrokerService::Measure(Context& ctx, Context& reading, metrics::Page& page) {

@@ -13,7 +13,7 @@
 #include "broker/retry_processor.h"
 #include "broker/send_processor.h"
 #include "broker/surveyor.h"
-#include "broker/table_copier.h"
+#include "broker/tables/delivery_progress.h"
 #include "broker/timed_delivery.h"
 #include "broker/transactions.h"
 #include "remoting/dispatcher.h"
@@ -44,7 +44,7 @@ class BrokerService : public remoting::RequestHandler {
   Result<void> Load(Context& ctx);
   // Begins the duties of a master.
   void StartDuties(runtime::Gate& gate);
-  TableCopier::Duties Progress() const;
+  Deliveries Progress() const;
   CommitLogOffset OldestNeeded() const;
   // Writes what the duties still have to store. REQUIRES: their gate is closed, and sends are
   // finished.
@@ -74,7 +74,7 @@ class BrokerService : public remoting::RequestHandler {
   std::vector<remoting::RequestEntry> RequestsOfRole();
   std::optional<wire::RemotingCommand> RefusalOfStop(const Request& request);
   Answer DeleteTopicAndWakeReaders(Context& ctx, Request& request);
-  Answer ListDelayOffsets(Context& ctx, Request& request);
+  Answer ListDelayOffsets(Request& request);
   Answer DescribeBroker(Context& ctx, Request& request);
 
   BrokerParts& parts_;

@@ -591,7 +591,7 @@ SIM_TEST(BrokerStop, AnswersPullsThatAreHeld) {
 }
 
 // BROKER-109.
-SIM_TEST(BrokerStop, LeavesSubscriptionsForAStartThatFollowsSoon) {
+SIM_TEST(BrokerStop, LeavesSubscriptionsUntilTheirGroupExpires) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
@@ -605,7 +605,8 @@ SIM_TEST(BrokerStop, LeavesSubscriptionsForAStartThatFollowsSoon) {
     return client.Ask(broker, PullRequestOf({.with_subscription = false}));
   };
   EXPECT_THAT(BodiesOf(pull_after_a_pause(seconds(5))), testing::ElementsAre("blue"));
-  EXPECT_EQ(pull_after_a_pause(seconds(125)).response_code(), ResponseCode::kSubscriptionNotExist);
+  ctx.SleepFor(seconds(135)).value();
+  EXPECT_EQ(pull_after_a_pause(seconds(5)).response_code(), ResponseCode::kSubscriptionNotExist);
 }
 
 // BROKER-43: a consumer pulls again at once, and must not be left without an answer.

@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "broker/table_changes.h"
+#include "broker/tables/metadata.h"
 #include "wire/client_bodies.h"
 #include "wire/client_headers.h"
 #include "wire/filter_server_headers.h"
@@ -16,6 +18,8 @@ namespace rmq::broker {
 using wire::ResponseCode;
 
 namespace {
+
+constexpr seconds kLockTimeout{5};
 
 bool WantsFilterServers(const wire::HeartbeatData& heartbeat) {
   return std::ranges::any_of(heartbeat.consumer_data_set, [](const wire::ConsumerData& consumer) {
@@ -58,9 +62,9 @@ Answer ClientProcessor::Heartbeat(Request& request) {
   // the answer, and next after 20 s.
   parts_.runtime.executor().Spawn(
       parts_.gate, "announce retry topic",
-      [this, version = parts_.topics.data_version(), new_groups = std::move(new_groups),
-       request = std::move(request), response = std::move(response)](Context& ctx) mutable {
-        parts_.announcements.Wait(ctx, version);
+      [this, new_groups = std::move(new_groups), request = std::move(request),
+       response = std::move(response)](Context& ctx) mutable {
+        AwaitNewTopics(ctx, parts_);
         for (const std::string& group : new_groups) parts_.clients.Tell(group);
         request.Reply(std::move(response));
       });
@@ -77,17 +81,17 @@ bool ClientProcessor::RegisterConsumer(const ClientChannel& channel,
       consumer.consume_type == wire::ConsumeType::kActively) {
     return false;
   }
-  const WallTime now = parts_.runtime.clock().WallNow();
-  const auto* group = parts_.groups.FindOrCreate(consumer.group_name, now);
+  const auto* group = parts_.groups.FindOrCreate(consumer.group_name);
   if (group == nullptr) return false;
   // Also where nothing is ever sent back: mqadmin and the dashboard look for the members of a group
   // at the brokers that the route of its retry topic names.
   const std::string retry_topic = wire::RetryTopic(consumer.group_name);
-  const bool is_new = parts_.topics.Find(retry_topic) == nullptr;
+  const bool is_new = parts_.role.master() && parts_.topics.Find(retry_topic) == nullptr;
   parts_.topics.CreateForGroup(retry_topic, std::max(group->retry_queue_nums, 1),
-                               consumer.unit_mode, now);
+                               consumer.unit_mode);
   subscriptions_changed |= parts_.clients.RegisterConsumer(channel, consumer, heartbeat.without_sub,
                                                            /*tell=*/!is_new);
+  if (!heartbeat.without_sub) parts_.metadata.subscriptions().Record(consumer.group_name);
   return is_new;
 }
 
@@ -138,9 +142,24 @@ Answer ClientProcessor::LockQueues(Request& request) {
   if (!body.has_value()) {
     return request.Refuse(ResponseCode::kSystemError, body.error().ToString());
   }
-  const auto held = parts_.queue_locks.Lock(body->consumer_group, body->client_id, body->mq_set,
-                                            parts_.runtime.clock().Now());
-  return request.OkWithJson(wire::LockBatchResponseBody{.lock_ok_mq_set = held});
+  const auto answer = [this, asked = *body](const Request& own) -> Answer {
+    return own.OkWithJson(
+        wire::LockBatchResponseBody{.lock_ok_mq_set = parts_.queue_locks.Renew(
+                                        asked.consumer_group, asked.client_id, asked.mq_set)});
+  };
+  // Also renews what it holds: that must not lapse while the grant is on its way.
+  Answer renewed = answer(request);
+  std::optional<TableChange> grant =
+      parts_.queue_locks.Grant(body->consumer_group, body->client_id, body->mq_set);
+  if (!grant.has_value()) return renewed;
+  const MetadataLog::Outcome outcome =
+      parts_.metadata.log().Begin({*std::move(grant)}, Flush::kSync);
+  return dispatcher_.InFiber(std::move(request), kLockTimeout,
+                             [answer, outcome](Context& ctx, Request& own) -> Answer {
+                               // After a failure it gets the queues that it holds.
+                               static_cast<void>(MetadataLog::Await(ctx, outcome));
+                               return answer(own);
+                             });
 }
 
 Answer ClientProcessor::UnlockQueues(Request& request) {
@@ -148,8 +167,16 @@ Answer ClientProcessor::UnlockQueues(Request& request) {
   if (!body.has_value()) {
     return request.Refuse(ResponseCode::kSystemError, body.error().ToString());
   }
-  parts_.queue_locks.Unlock(body->consumer_group, body->client_id, body->mq_set);
-  return request.Ok();
+  std::optional<TableChange> release =
+      parts_.queue_locks.Release(body->consumer_group, body->client_id, body->mq_set);
+  if (!release.has_value()) return request.Ok();
+  const MetadataLog::Outcome outcome =
+      parts_.metadata.log().Begin({*std::move(release)}, Flush::kSync);
+  return dispatcher_.InFiber(
+      std::move(request), kLockTimeout, [outcome](Context& ctx, Request& own) -> Answer {
+        const Result<void> released = MetadataLog::Await(ctx, outcome);
+        return released.has_value() ? own.Ok() : RefuseFor(own, released.error());
+      });
 }
 
 Answer ClientProcessor::CheckCondition(Request& request) {

@@ -12,8 +12,9 @@ namespace rmq::broker {
 
 class ClientProcessor {
  public:
-  ClientProcessor(BrokerParts& parts, FilterServers& filter_servers)
-      : parts_(parts), filter_servers_(filter_servers) {}
+  ClientProcessor(BrokerParts& parts, FilterServers& filter_servers,
+                  remoting::Dispatcher& dispatcher)
+      : parts_(parts), filter_servers_(filter_servers), dispatcher_(dispatcher) {}
 
   Answer Heartbeat(Request& request);
   Answer Unregister(Request& request);
@@ -30,6 +31,7 @@ class ClientProcessor {
 
   BrokerParts& parts_;
   FilterServers& filter_servers_;
+  remoting::Dispatcher& dispatcher_;
   Selectors selectors_;
 };
 

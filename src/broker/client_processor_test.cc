@@ -528,15 +528,6 @@ SIM_TEST(Locks, BelongToOneClientUntilTheyRunOut) {
   EXPECT_EQ(locked("one"), 2U);
 }
 
-TEST(QueueLocks, OfGroupsAreIndependent) {
-  QueueLocks locks;
-  const std::set<MessageQueue> queue = {{"T", "b", 0}};
-  EXPECT_EQ(locks.Lock("G", "one", queue, Tick{}), queue);
-  EXPECT_EQ(locks.Lock("H", "two", queue, Tick{}), queue);
-  EXPECT_TRUE(locks.Lock("G", "two", queue, Tick{} + seconds(60)).empty());
-  EXPECT_EQ(locks.Lock("G", "two", queue, Tick{} + seconds(60) + nanoseconds(1)), queue);
-}
-
 // BROKER-36.
 SIM_TEST(CheckClientConfig, JudgesSubscriptions) {
   TestBroker broker(sim);

@@ -1,5 +1,4 @@
-// ClientTable: the producers and consumers that are connected, by group, as their heartbeats say;
-// and who holds which queue's lock in orderly consumption.
+// ClientTable: the producers and consumers that are connected, by group, as their heartbeats say.
 //
 // A client leaves by UNREGISTER_CLIENT, with its connection, or when no heartbeat came for
 // channelExpiredTimeout. When the members of a consumer group change, those that are left are told
@@ -131,34 +130,6 @@ class ClientTable {
   Producers producers_;
   ConsumerGroups inherited_;
   Tick inherited_at_;
-};
-
-// Who may consume a queue in order. A lock lives 60 s beyond its last renewal (Apache:
-// rocketmq.broker.rebalance.lockMaxLiveTime); clients renew every 20 s.
-class QueueLocks {
- public:
-  static constexpr seconds kLockLifetime{60};
-
-  // Locks or renews for `client_id` what nobody else holds; returns what it holds now.
-  std::set<MessageQueue> Lock(std::string_view group, std::string_view client_id,
-                              const std::set<MessageQueue>& queues, Tick now);
-  void Unlock(std::string_view group, std::string_view client_id,
-              const std::set<MessageQueue>& queues);
-  // Whether somebody holds a queue of `group` now: it consumes in order.
-  bool AnyHeld(std::string_view group, Tick now) const;
-  // The locks that are held `now`.
-  void ForEach(Tick now,
-               const std::function<void(const std::string& group, const std::string& client_id,
-                                        const MessageQueue&)>& visit) const;
-  void ForgetLapsed(Tick now);
-  size_t group_count() const { return locks_.size(); }
-
- private:
-  struct Owner {
-    std::string client_id;
-    Tick renewed;
-  };
-  std::map<std::string, std::map<MessageQueue, Owner>, std::less<>> locks_;  // by group
 };
 
 }  // namespace rmq::broker

@@ -56,7 +56,7 @@ SIM_TEST(ConfigAdmin, ShowsHowFullItsDiskAndHowOldItsLogIs) {
                    ->table;
   EXPECT_NEAR(std::stod(state["commitLogDiskRatio"]), 0.8, 0.001);
   EXPECT_NEAR(std::stod(state["earliestMessageTimeStamp"]), static_cast<double>(sent), 100);
-  const int64_t end = std::stoll(state["commitLogMaxOffset"]);
+  const int64_t end = std::stoll(state["commitLogMaxOffset"]) - FirstMessageAt(client, broker);
   EXPECT_GT(end, 200);
   EXPECT_EQ(state["putMessageSizeTotal"], fmt::to_string(end));
   EXPECT_EQ(state["putMessageAverageSize"], fmt::format("{:.2f}", static_cast<double>(end) / 2));

@@ -4,9 +4,7 @@
 
 #include "broker/broker_config.h"
 #include "broker/broker_for_test.h"
-#include "broker/consumer_offsets.h"
-#include "broker/subscription_groups.h"
-#include "broker/topics.h"
+#include "broker/tables/tables_for_test.h"
 #include "wire/admin_headers.h"
 
 namespace rmq::broker {
@@ -20,12 +18,6 @@ using testing::Not;
 using wire::RequestCode;
 using wire::ResponseCode;
 
-constexpr WallTime kNow{1'700'000'000'000};
-
-std::unique_ptr<runtime::Directory> ConfigDirectory(Context& ctx, sim::Simulation& sim) {
-  return sim.files().OpenDirectory(ctx, "config", /*create=*/true).value();
-}
-
 std::string PathOf(std::string_view file) {
   return fmt::format("/store/config/{}", file);
 }
@@ -35,15 +27,14 @@ std::string PathOf(std::string_view file) {
 // CONFIG-FILE-3.
 SIM_TEST(TopicsFile, HasTheFormOfApaches) {
   BrokerConfig config;
-  const auto directory = ConfigDirectory(ctx, sim);
   sim.disk().WriteFile("config/topics.json",
                        R"({"dataVersion":{"counter":7,"stateVersion":2,"timestamp":5},)"
                        R"("topicConfigTable":{"T":{"attributes":{"+message.type":"FIFO"},)"
                        R"("order":true,"perm":4,"readQueueNums":3,"topicFilterType":"MULTI_TAG",)"
                        R"("topicName":"T","topicSysFlag":1,"unknown":[1],"writeQueueNums":2}}})");
-  Topics topics(config);
-  ASSERT_TRUE(topics.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  const wire::TopicConfig* topic = topics.Find("T");
+  TestTables tables(ctx, sim, config);
+  ASSERT_TRUE(tables.Load(tables.topics));
+  const wire::TopicConfig* topic = tables.topics.Find("T");
   ASSERT_NE(topic, nullptr);
   EXPECT_EQ(topic->read_queue_nums, 3);
   EXPECT_EQ(topic->write_queue_nums, 2);
@@ -51,21 +42,22 @@ SIM_TEST(TopicsFile, HasTheFormOfApaches) {
   EXPECT_TRUE(topic->order);
   EXPECT_THAT(topic->attributes, Contains(Key("+message.type")));
   // The topics of the system were missing: one more change.
-  EXPECT_EQ(topics.data_version(), (wire::DataVersion{2, 8, kNow.ms}));
+  EXPECT_EQ(tables.topics.data_version().state_version, 2);
+  EXPECT_EQ(tables.topics.data_version().counter, 8);
   for (const auto* name : {"SELF_TEST_TOPIC", "TBW102", "BenchmarkTest", "DefaultCluster",
                            "broker-a", "OFFSET_MOVED_EVENT", "SCHEDULE_TOPIC_XXXX",
                            "RMQ_SYS_TRACE_TOPIC", "DefaultCluster_REPLY_TOPIC"}) {
-    EXPECT_NE(topics.Find(name), nullptr) << name;
-    EXPECT_TRUE(topics.IsSystem(name)) << name;
+    EXPECT_NE(tables.topics.Find(name), nullptr) << name;
+    EXPECT_TRUE(tables.topics.IsSystem(name)) << name;
   }
 
-  ASSERT_TRUE(topics.Persist(ctx, *directory).has_value());
+  ASSERT_TRUE(tables.Save(tables.topics));
   const std::string text = sim.disk().ReadFile("config/topics.json").value();
   EXPECT_THAT(text, HasSubstr("\t\"dataVersion\":{\n\t\t\"counter\":8,"));
   EXPECT_THAT(text, HasSubstr("\"topicFilterType\":\"MULTI_TAG\""));
-  Topics again(config);
-  ASSERT_TRUE(again.Load(ctx, sim.runtime().log(), *directory, WallTime{0}).has_value());
-  EXPECT_EQ(again.Snapshot(), topics.Snapshot());
+  TestTables again(ctx, sim, config);
+  ASSERT_TRUE(again.Load(again.topics));
+  EXPECT_EQ(again.topics.ToWire(), tables.topics.ToWire());
 }
 
 // CONFIG-FILE-3: TBW102 comes and goes with autoCreateTopicEnable, but a topic that is in the file
@@ -73,17 +65,18 @@ SIM_TEST(TopicsFile, HasTheFormOfApaches) {
 SIM_TEST(TopicsFile, KeepsWhatAnOperatorHasSetOfTheSystemsTopics) {
   BrokerConfig config;
   config.auto_create_topic_enable = false;
-  const auto directory = ConfigDirectory(ctx, sim);
-  Topics topics(config);
-  ASSERT_TRUE(topics.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  EXPECT_EQ(topics.Find("TBW102"), nullptr);
-  topics.Put({.read_queue_nums = 2, .topic_name = "BenchmarkTest", .write_queue_nums = 2}, kNow);
-  ASSERT_TRUE(topics.Persist(ctx, *directory).has_value());
+  TestTables tables(ctx, sim, config);
+  ASSERT_TRUE(tables.Load(tables.topics));
+  EXPECT_EQ(tables.topics.Find("TBW102"), nullptr);
+  tables.Apply(tables.topics.Encode(
+      {.put = {{.read_queue_nums = 2, .topic_name = "BenchmarkTest", .write_queue_nums = 2}}}));
+  ASSERT_TRUE(tables.Save(tables.topics));
   config.auto_create_topic_enable = true;
-  Topics again(config);
-  ASSERT_TRUE(again.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  EXPECT_EQ(again.Find("BenchmarkTest")->write_queue_nums, 2);
-  EXPECT_EQ(again.Find("TBW102")->perm, wire::kPermInherit | wire::kPermRead | wire::kPermWrite);
+  TestTables again(ctx, sim, config);
+  ASSERT_TRUE(again.Load(again.topics));
+  EXPECT_EQ(again.topics.Find("BenchmarkTest")->write_queue_nums, 2);
+  EXPECT_EQ(again.topics.Find("TBW102")->perm,
+            wire::kPermInherit | wire::kPermRead | wire::kPermWrite);
 }
 
 // CONFIG-FILE-3: who sends to an unknown topic may name these two to inherit from.
@@ -93,27 +86,25 @@ SIM_TEST(TopicsFile, LetsTopicsInheritFromTheClustersAndTheBrokersOwnIfThatIsAll
     config.cluster_topic_enable = enabled;
     config.broker_topic_enable = enabled;
     sim.EmptyDisk();
-    const auto directory = ConfigDirectory(ctx, sim);
-    Topics topics(config);
-    ASSERT_TRUE(topics.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
+    TestTables tables(ctx, sim, config);
+    ASSERT_TRUE(tables.Load(tables.topics));
     const int32_t perm = wire::kPermInherit | (enabled ? wire::kPermRead | wire::kPermWrite : 0);
-    EXPECT_EQ(topics.Find("DefaultCluster")->perm, perm);
-    EXPECT_EQ(topics.Find("broker-a")->perm, perm);
+    EXPECT_EQ(tables.topics.Find("DefaultCluster")->perm, perm);
+    EXPECT_EQ(tables.topics.Find("broker-a")->perm, perm);
   }
 }
 
 // CONFIG-FILE-6.
 SIM_TEST(TopicsFile, IsWrittenOnlyIfSomethingHasChanged) {
   BrokerConfig config;
-  const auto directory = ConfigDirectory(ctx, sim);
-  Topics topics(config);
-  ASSERT_TRUE(topics.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  ASSERT_TRUE(topics.Persist(ctx, *directory).has_value());
+  TestTables tables(ctx, sim, config);
+  ASSERT_TRUE(tables.Load(tables.topics));
+  ASSERT_TRUE(tables.Save(tables.topics));
   const uint64_t before = sim.disk().operation_count();
-  ASSERT_TRUE(topics.Persist(ctx, *directory).has_value());
+  ASSERT_TRUE(tables.Save(tables.topics));
   EXPECT_EQ(sim.disk().operation_count(), before);
-  topics.Put({.topic_name = "T"}, kNow);
-  ASSERT_TRUE(topics.Persist(ctx, *directory).has_value());
+  tables.Apply(tables.topics.Encode({.put = {{.topic_name = "T"}}}));
+  ASSERT_TRUE(tables.Save(tables.topics));
   EXPECT_GT(sim.disk().operation_count(), before);
 }
 
@@ -122,16 +113,15 @@ SIM_TEST(TopicsFile, IsWrittenAgainAfterAFailure) {
   BrokerConfig config;
   for (uint64_t nth = 1;; ++nth) {
     sim.EmptyDisk();
-    const auto directory = ConfigDirectory(ctx, sim);
-    Topics topics(config);
-    ASSERT_TRUE(topics.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
+    TestTables tables(ctx, sim, config);
+    ASSERT_TRUE(tables.Load(tables.topics));
     sim.disk().FailNthOperation(nth);
-    const bool failed = !topics.Persist(ctx, *directory).has_value();
+    const bool failed = !tables.Save(tables.topics);
     sim.disk().FailNthOperation(0);
-    ASSERT_TRUE(topics.Persist(ctx, *directory).has_value());
-    Topics again(config);
-    ASSERT_TRUE(again.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-    EXPECT_EQ(again.Snapshot(), topics.Snapshot()) << nth;
+    ASSERT_TRUE(tables.Save(tables.topics));
+    TestTables again(ctx, sim, config);
+    ASSERT_TRUE(again.Load(again.topics));
+    EXPECT_EQ(again.topics.ToWire(), tables.topics.ToWire()) << nth;
     if (!failed) break;
   }
 }
@@ -156,41 +146,41 @@ SIM_TEST(TopicsFile, HasATopicSoonThatIsMadeWhileAnotherIsWritten) {
 // CONFIG-FILE-4.
 SIM_TEST(GroupsFile, HasTheFormOfApaches) {
   BrokerConfig config;
-  const auto directory = ConfigDirectory(ctx, sim);
   sim.disk().WriteFile("config/subscriptionGroup.json",
                        R"({"dataVersion":{"counter":3,"stateVersion":0,"timestamp":5},)"
                        R"("forbiddenTable":{"G":{"T":4}},)"
                        R"("subscriptionGroupTable":{"G":{"groupName":"G","retryMaxTimes":9,)"
                        R"("consumeEnable":false}}})");
-  SubscriptionGroups groups(config);
-  ASSERT_TRUE(groups.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  ASSERT_NE(groups.Find("G"), nullptr);
-  EXPECT_EQ(groups.Find("G")->retry_max_times, 9);
-  EXPECT_FALSE(groups.Find("G")->consume_enable);
-  EXPECT_EQ(groups.Find("G")->retry_queue_nums, 1);
+  TestTables tables(ctx, sim, config);
+  ASSERT_TRUE(tables.Load(tables.groups));
+  ASSERT_NE(tables.groups.Find("G"), nullptr);
+  EXPECT_EQ(tables.groups.Find("G")->retry_max_times, 9);
+  EXPECT_FALSE(tables.groups.Find("G")->consume_enable);
+  EXPECT_EQ(tables.groups.Find("G")->retry_queue_nums, 1);
   for (const auto* name : {"TOOLS_CONSUMER", "CID_ONSAPI_PULL", "CID_RMQ_SYS_TRANS"}) {
-    EXPECT_NE(groups.Find(name), nullptr) << name;
+    EXPECT_NE(tables.groups.Find(name), nullptr) << name;
   }
-  EXPECT_EQ(groups.Snapshot().forbidden_table.at("G").at("T"), 4);
-  groups.Put({.group_name = "H"}, kNow);
-  EXPECT_EQ(groups.Snapshot().data_version, (wire::DataVersion{0, 4, kNow.ms}));
-  ASSERT_TRUE(groups.Persist(ctx, *directory).has_value());
-  SubscriptionGroups again(config);
-  ASSERT_TRUE(again.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  EXPECT_EQ(again.Snapshot(), groups.Snapshot());
+  EXPECT_EQ(tables.groups.ToWire().forbidden_table.at("G").at("T"), 4);
+  tables.Apply(tables.groups.Encode({.put = {{.group_name = "H"}}}));
+  EXPECT_EQ(tables.groups.ToWire().data_version,
+            (wire::DataVersion{0, 4, sim.runtime().clock().WallNow().ms}));
+  ASSERT_TRUE(tables.Save(tables.groups));
+  TestTables again(ctx, sim, config);
+  ASSERT_TRUE(again.Load(again.groups));
+  EXPECT_EQ(again.groups.ToWire(), tables.groups.ToWire());
 }
 
 // CONFIG-FILE-4, BROKER-10.
 SIM_TEST(GroupsFile, GetsGroupsThatShowUpIfThatIsAllowed) {
   BrokerConfig config;
-  SubscriptionGroups groups(config);
-  EXPECT_NE(groups.FindOrCreate("G", kNow), nullptr);
-  EXPECT_EQ(groups.FindOrCreate("a b", kNow), nullptr);
-  EXPECT_EQ(groups.FindOrCreate(std::string(121, 'g'), kNow), nullptr);
+  TestTables tables(ctx, sim, config);
+  EXPECT_NE(tables.groups.FindOrCreate("G"), nullptr);
+  EXPECT_EQ(tables.groups.FindOrCreate("a b"), nullptr);
+  EXPECT_EQ(tables.groups.FindOrCreate(std::string(121, 'g')), nullptr);
   config.auto_create_subscription_group = false;
-  EXPECT_NE(groups.FindOrCreate("G", kNow), nullptr);
-  EXPECT_EQ(groups.FindOrCreate("H", kNow), nullptr);
-  EXPECT_NE(groups.FindOrCreate("CID_RMQ_SYS_x", kNow), nullptr);
+  EXPECT_NE(tables.groups.FindOrCreate("G"), nullptr);
+  EXPECT_EQ(tables.groups.FindOrCreate("H"), nullptr);
+  EXPECT_NE(tables.groups.FindOrCreate("CID_RMQ_SYS_x"), nullptr);
 }
 
 // CONFIG-FILE-6.
@@ -215,22 +205,22 @@ SIM_TEST(GroupsFile, HasAGroupThatShowsUpWhileAnotherIsWritten) {
 
 // CONFIG-FILE-5.
 SIM_TEST(OffsetsFile, HasTheFormOfApaches) {
-  const auto directory = ConfigDirectory(ctx, sim);
   sim.disk().WriteFile("config/consumerOffset.json",
                        R"({"dataVersion":{"counter":1},"offsetTable":{"T@G":{0:5,"1":6},)"
                        R"("%RETRY%G@G":{0:1},"nonsense":{0:9},"T@a@b":{0:2}}})");
-  ConsumerOffsets offsets;
-  ASSERT_TRUE(offsets.Load(ctx, sim.runtime().log(), *directory).has_value());
-  EXPECT_EQ(offsets.Find("G", "T", 0), QueueOffset{5});
-  EXPECT_EQ(offsets.Find("G", "T", 1), QueueOffset{6});
-  EXPECT_EQ(offsets.Find("G", "T", 2), std::nullopt);
-  EXPECT_EQ(offsets.Find("a@b", "T", 0), QueueOffset{2});
-  EXPECT_THAT(offsets.TopicsOf("G"), ElementsAre("%RETRY%G", "T"));
-  EXPECT_THAT(offsets.GroupsOf("T"), ElementsAre("G", "a@b"));
-  offsets.Commit("G", "T", 0, QueueOffset{7});
-  ASSERT_TRUE(offsets.Persist(ctx, *directory).has_value());
+  TestTables tables(ctx, sim);
+  ASSERT_TRUE(tables.Load(tables.offsets));
+  EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{5});
+  EXPECT_EQ(tables.offsets.Find("G", "T", 1), QueueOffset{6});
+  EXPECT_EQ(tables.offsets.Find("G", "T", 2), std::nullopt);
+  EXPECT_EQ(tables.offsets.Find("a@b", "T", 0), QueueOffset{2});
+  EXPECT_THAT(tables.offsets.TopicsOf("G"), ElementsAre("%RETRY%G", "T"));
+  EXPECT_THAT(tables.offsets.GroupsOf("T"), ElementsAre("G", "a@b"));
+  tables.offsets.Commit("G", "T", 0, QueueOffset{7});
+  tables.offsets.ForgetUnlogged();
+  ASSERT_TRUE(tables.Save(tables.offsets));
   EXPECT_EQ(sim.disk().ReadFile("config/consumerOffset.json").value(),
-            "{\n\t\"offsetTable\":{\n"
+            "{\n\t\"appliedOffset\":0,\n\t\"offsetTable\":{\n"
             "\t\t\"%RETRY%G@G\":{0:1\n\t\t},\n"
             "\t\t\"T@G\":{0:7,1:6\n\t\t},\n"
             "\t\t\"T@a@b\":{0:2\n\t\t}\n\t}\n}");
@@ -238,55 +228,56 @@ SIM_TEST(OffsetsFile, HasTheFormOfApaches) {
 
 // CONFIG-FILE-8.
 SIM_TEST(OffsetsFile, IsCompletedFromTheOneOfEnableLmq) {
-  const auto directory = ConfigDirectory(ctx, sim);
   sim.disk().WriteFile("config/consumerOffset.json", R"({"offsetTable":{"T@G":{0:5}}})");
   sim.disk().WriteFile(
       "config/lmqConsumerOffset.json",
       R"({"lmqOffsetTable":{"%LMQ%a@G":3},"offsetTable":{"T@G":{0:9},"T@H":{0:7}}})");
-  ConsumerOffsets offsets;
-  ASSERT_TRUE(offsets.Load(ctx, sim.runtime().log(), *directory).has_value());
-  EXPECT_EQ(offsets.Find("G", "T", 0), QueueOffset{5});
-  EXPECT_EQ(offsets.Find("H", "T", 0), QueueOffset{7});
+  TestTables tables(ctx, sim);
+  ASSERT_TRUE(tables.Load(tables.offsets));
+  EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{5});
+  EXPECT_EQ(tables.offsets.Find("H", "T", 0), QueueOffset{7});
 
   // But not again: what is deleted stays so.
-  offsets.RemoveGroup("H");
-  ASSERT_TRUE(offsets.Persist(ctx, *directory).has_value());
-  ConsumerOffsets later;
-  ASSERT_TRUE(later.Load(ctx, sim.runtime().log(), *directory).has_value());
-  EXPECT_EQ(later.Find("G", "T", 0), QueueOffset{5});
-  EXPECT_EQ(later.Find("H", "T", 0), std::nullopt);
+  tables.offsets.RemoveGroup("H");
+  ASSERT_TRUE(tables.Save(tables.offsets));
+  TestTables later(ctx, sim);
+  ASSERT_TRUE(later.Load(later.offsets));
+  EXPECT_EQ(later.offsets.Find("G", "T", 0), QueueOffset{5});
+  EXPECT_EQ(later.offsets.Find("H", "T", 0), std::nullopt);
 }
 
-TEST(ConsumerOffsets, StayWhenAGroupOrATopicGoesWhoseNameBeginsAlike) {
-  ConsumerOffsets offsets;
+SIM_TEST(ConsumerOffsets, StayWhenAGroupOrATopicGoesWhoseNameBeginsAlike) {
+  TestTables tables(ctx, sim);
   for (const char* topic : {"order", "orders"}) {
-    for (const char* group : {"bill", "billing"}) offsets.Commit(group, topic, 0, QueueOffset{1});
+    for (const char* group : {"bill", "billing"})
+      tables.offsets.Commit(group, topic, 0, QueueOffset{1});
   }
-  offsets.RemoveGroup("bill");
-  EXPECT_EQ(offsets.Find("bill", "orders", 0), std::nullopt);
-  offsets.RemoveTopic("order");
-  EXPECT_EQ(offsets.Find("billing", "order", 0), std::nullopt);
-  EXPECT_EQ(offsets.Find("billing", "orders", 0), QueueOffset{1});
+  tables.offsets.RemoveGroup("bill");
+  EXPECT_EQ(tables.offsets.Find("bill", "orders", 0), std::nullopt);
+  tables.Apply(tables.offsets.Encode({.remove_topic = "order"}));
+  EXPECT_EQ(tables.offsets.Find("billing", "order", 0), std::nullopt);
+  EXPECT_EQ(tables.offsets.Find("billing", "orders", 0), QueueOffset{1});
 }
 
 // BROKER-ADMIN-14: where the old queue was reset to, the new one has other messages.
-TEST(ConsumerOffsets, AResetEndsWithItsQueue) {
-  ConsumerOffsets offsets;
-  offsets.Reset("G", "cleaned", 0, QueueOffset{5}, Tick{});
-  offsets.BeginAnew("cleaned", 0);
-  EXPECT_EQ(offsets.FollowReset("G", "cleaned", 0, QueueOffset{0}, Tick{}), std::nullopt);
-  offsets.Reset("G", "deleted", 0, QueueOffset{5}, Tick{});
-  offsets.RemoveTopic("deleted");
-  EXPECT_EQ(offsets.FollowReset("G", "deleted", 0, QueueOffset{0}, Tick{}), std::nullopt);
+SIM_TEST(ConsumerOffsets, AResetEndsWithItsQueue) {
+  TestTables tables(ctx, sim);
+  tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"cleaned@G", {{0, 5}}}}}));
+  tables.offsets.BeginAnew("cleaned", 0);
+  EXPECT_EQ(tables.offsets.FollowReset("G", "cleaned", 0, QueueOffset{0}, Tick{}), std::nullopt);
+  tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"deleted@G", {{0, 5}}}}}));
+  tables.Apply(tables.offsets.Encode({.remove_topic = "deleted"}));
+  EXPECT_EQ(tables.offsets.FollowReset("G", "deleted", 0, QueueOffset{0}, Tick{}), std::nullopt);
 }
 
 // BROKER-ADMIN-15: they may belong to different members.
-TEST(ConsumerOffsets, AResetOfOneQueueOutlivesThatOfAnother) {
-  ConsumerOffsets offsets;
-  for (const int32_t queue : {0, 1}) offsets.Reset("G", "T", queue, QueueOffset{5}, Tick{});
-  EXPECT_EQ(offsets.FollowReset("G", "T", 0, QueueOffset{9}, Tick{}), QueueOffset{5});
-  EXPECT_EQ(offsets.FollowReset("G", "T", 0, QueueOffset{5}, Tick{}), std::nullopt);
-  EXPECT_EQ(offsets.FollowReset("G", "T", 1, QueueOffset{9}, Tick{}), QueueOffset{5});
+SIM_TEST(ConsumerOffsets, AResetOfOneQueueOutlivesThatOfAnother) {
+  TestTables tables(ctx, sim);
+  for (const int32_t queue : {0, 1})
+    tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"T@G", {{queue, 5}}}}}));
+  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 0, QueueOffset{9}, Tick{}), QueueOffset{5});
+  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 0, QueueOffset{5}, Tick{}), std::nullopt);
+  EXPECT_EQ(tables.offsets.FollowReset("G", "T", 1, QueueOffset{9}, Tick{}), QueueOffset{5});
 }
 
 // CONFIG-FILE-5: a crash takes a group back by what it committed since the last time, never more.
@@ -368,7 +359,6 @@ SIM_TEST_OPTIONS(ConfigFiles, AreTakenFromTheirBackupWithAWarning, 1, WithWarnin
 
 // JSON-19: the newest offsets count, though an operator's editor has added a mark to them.
 SIM_TEST(ConfigFiles, AreReadAsEditorsOfWindowsSaveThem) {
-  const auto directory = ConfigDirectory(ctx, sim);
   const std::string text =
       "{\r\n\t\"offsetTable\":{\r\n\t\t\"orders@billing\":{0:6}\r\n\t}\r\n}\r\n";
   std::string utf16 = "\xFF\xFE";
@@ -377,25 +367,23 @@ SIM_TEST(ConfigFiles, AreReadAsEditorsOfWindowsSaveThem) {
     sim.disk().WriteFile("config/consumerOffset.json", bytes);
     sim.disk().WriteFile("config/consumerOffset.json.bak",
                          R"({"offsetTable":{"orders@billing":{0:2}}})");
-    ConsumerOffsets offsets;
-    ASSERT_TRUE(offsets.Load(ctx, sim.runtime().log(), *directory).has_value());
-    EXPECT_EQ(offsets.Find("billing", "orders", 0), QueueOffset{6});
+    TestTables tables(ctx, sim);
+    ASSERT_TRUE(tables.Load(tables.offsets));
+    EXPECT_EQ(tables.offsets.Find("billing", "orders", 0), QueueOffset{6});
   }
 }
 
 // CONFIG-FILE-3, CONFIG-FILE-4.
 SIM_TEST(ConfigFiles, WrittenByHandMayNameATopicOrAGroupOnlyOnce) {
   const BrokerConfig config;
-  const auto directory = ConfigDirectory(ctx, sim);
   sim.disk().WriteFile("config/topics.json", R"({"topicConfigTable":{"T":{"perm":4}}})");
   sim.disk().WriteFile("config/subscriptionGroup.json",
                        R"({"subscriptionGroupTable":{"G":{"retryMaxTimes":3}}})");
-  Topics topics(config);
-  SubscriptionGroups groups(config);
-  ASSERT_TRUE(topics.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  ASSERT_TRUE(groups.Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  EXPECT_EQ(topics.Find("T")->topic_name, "T");
-  EXPECT_EQ(groups.Find("G")->group_name, "G");
+  TestTables tables(ctx, sim, config);
+  ASSERT_TRUE(tables.Load(tables.topics));
+  ASSERT_TRUE(tables.Load(tables.groups));
+  EXPECT_EQ(tables.topics.Find("T")->topic_name, "T");
+  EXPECT_EQ(tables.groups.Find("G")->group_name, "G");
 }
 
 // CONFIG-FILE-2: an empty table would be a disaster that nobody notices.
@@ -422,12 +410,10 @@ SIM_TEST(ConfigFiles, AreReadHoweverManyValuesTheyHold) {
   for (const auto* file : {"topics.json", "subscriptionGroup.json", "consumerOffset.json"}) {
     sim.disk().WriteFile(fmt::format("config/{}", file), text);
   }
-  const BrokerConfig config;
-  const auto directory = ConfigDirectory(ctx, sim);
-  EXPECT_TRUE(Topics(config).Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  EXPECT_TRUE(
-      SubscriptionGroups(config).Load(ctx, sim.runtime().log(), *directory, kNow).has_value());
-  EXPECT_TRUE(ConsumerOffsets().Load(ctx, sim.runtime().log(), *directory).has_value());
+  TestTables tables(ctx, sim);
+  EXPECT_TRUE(tables.Load(tables.topics));
+  EXPECT_TRUE(tables.Load(tables.groups));
+  EXPECT_TRUE(tables.Load(tables.offsets));
 }
 
 // CONFIG-FILE-1: whatever the power cut takes, the old or the new table is there, and what was

@@ -5,12 +5,10 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "broker/tables/delivery_progress.h"
 #include "broker/timed_message.h"
 #include "broker/waiting_message.h"
-#include "runtime/replace_file.h"
 #include "wire/from_chars.h"
-#include "wire/json_bean.h"
-#include "wire/json_file.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -18,7 +16,6 @@
 namespace rmq::broker {
 namespace {
 
-constexpr std::string_view kDelaysFile = "delayOffset.json";
 constexpr seconds kPauseAfterFailedDelivery{1};
 // Store times are whole milliseconds, cut off: a message is due up to so much later than they say.
 constexpr milliseconds kRounding{1};
@@ -42,23 +39,6 @@ class DueFilter : public store::MessageFilter {
 };
 
 }  // namespace
-
-Result<wire::DelayOffsetSerializeWrapper> ReadDelayProgress(Context& ctx, runtime::Log& log,
-                                                            runtime::Directory& config) {
-  // Without a file, copies may lie anywhere. That of a Java broker does not say.
-  wire::DelayOffsetSerializeWrapper progress{.delivered_behind = 0};
-  const auto parse = [&](std::string_view text) -> Result<void> {
-    RMQ_TRY(progress, wire::FromJsonFile<wire::DelayOffsetSerializeWrapper>(text));
-    return {};
-  };
-  RMQ_TRY(runtime::LoadReplacedFile(ctx, log, config, kDelaysFile, parse));
-  return progress;
-}
-
-Result<void> WriteDelayProgress(Context& ctx, runtime::Directory& config,
-                                const wire::DelayOffsetSerializeWrapper& progress) {
-  return runtime::ReplaceFile(ctx, config, kDelaysFile, wire::ToJson(progress, wire::kPrettyJson));
-}
 
 // Copies on their way into the log. Their answers may come after the fiber has been told to stop.
 struct DelayedDelivery::Round {
@@ -229,10 +209,7 @@ Result<std::optional<store::MessageToStore>> DelayedDelivery::OwedCopy(
   }
   wire::Properties properties = wire::Properties::Parse(copy->properties);
   if (properties.Remove(kPropertyDelayLevelMs)) copy->properties = properties.ToString();
-  if (waiting.queue_offset >= level.first_of_run) {
-    MakeItsQueueKnown(parts_, *copy);
-    return *std::move(copy);
-  }
+  if (waiting.queue_offset >= level.first_of_run) return *std::move(copy);
   RMQ_TRY(const milliseconds delay, PromisedDelay(ctx, level, waiting));
   const WallTime due{waiting.store_time.ms + delay.count()};
   RMQ_TRY(const bool delivered, earlier_->Has(ctx, *copy, due));
@@ -248,7 +225,6 @@ Result<std::optional<store::MessageToStore>> DelayedDelivery::OwedCopy(
     if (ctx.Now() < started_ + left && parts_.config.timer_wheel_enable) return timer;
     RMQ_TRY(ctx.SleepUntil(started_ + std::max(left, kRounding)));
   }
-  MakeItsQueueKnown(parts_, *copy);
   return *std::move(copy);
 }
 
@@ -300,9 +276,9 @@ Result<void> DelayedDelivery::PutAll(Context& ctx, Level& level, QueueOffset nex
 // ever.
 bool DelayedDelivery::IsStored(const store::PutResult& put, const store::MessageToStore& copy) {
   if (!store::IsWritten(put.status)) {
-    parts_.dropped.Report(
-        DropReason::kUndeliverable,
-        {.topic = copy.topic, .properties = copy.properties, .detail = kCopyDoesNotFit});
+    parts_.dropped.Report(DropReason::kUndeliverable, {.topic = copy.topic,
+                                                       .properties = copy.properties,
+                                                       .detail = WhyCopyIsRefused(put.status)});
   }
   return true;
 }

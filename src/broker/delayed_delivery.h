@@ -24,12 +24,6 @@
 
 namespace rmq::broker {
 
-// delayOffset.json in the directory `config`.
-Result<wire::DelayOffsetSerializeWrapper> ReadDelayProgress(Context& ctx, runtime::Log& log,
-                                                            runtime::Directory& config);
-Result<void> WriteDelayProgress(Context& ctx, runtime::Directory& config,
-                                const wire::DelayOffsetSerializeWrapper& progress);
-
 class DelayedDelivery {
  public:
   DelayedDelivery(BrokerParts& parts, MessageIntake& intake);

@@ -59,7 +59,7 @@ void FilterServers::Update() {
   if (listed == parts_.filter_servers) return;
   RMQ_LOG(parts_.runtime.log(), kInfo, "broker", "Filter Servers: [{}]", fmt::join(listed, ", "));
   parts_.filter_servers = std::move(listed);
-  parts_.topics.RegistrationChanged(parts_.now());
+  parts_.topics.RegistrationChanged();
 }
 
 void FilterServers::UpdatePeriodically(Context& ctx) {

@@ -8,8 +8,7 @@
 #include "base/marks.h"
 #include "base/text.h"
 #include "broker/attributes.h"
-#include "broker/metadata.h"
-#include "broker/replication.h"
+#include "broker/table_changes.h"
 #include "broker/table_part.h"
 #include "broker/topic_admin.h"
 #include "wire/admin_headers.h"
@@ -60,6 +59,7 @@ const KnownAttribute kGroupAttributes[] = {
 // All or none.
 Answer PutGroups(Context& ctx, BrokerParts& parts, Request& request,
                  std::vector<wire::SubscriptionGroupConfig> groups) {
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
   for (wire::SubscriptionGroupConfig& group : groups) {
     const Result<void> possible = CheckGroup(group);
     if (!possible.has_value()) {
@@ -69,14 +69,7 @@ Answer PutGroups(Context& ctx, BrokerParts& parts, Request& request,
         group.attributes,
         ChangedAttributes(kGroupAttributes, parts.groups.Find(group.group_name), group.attributes));
   }
-  for (wire::SubscriptionGroupConfig& group : groups) {
-    const auto* existing = parts.groups.Find(group.group_name);
-    if (existing == nullptr || *existing != group) {
-      parts.groups.Put(std::move(group), parts.now());
-    }
-  }
-  RMQ_TRY(parts.metadata.PersistTopicsAndGroups(ctx));
-  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
+  RMQ_TRY(change.Commit(ctx, {parts.groups.Encode({.put = std::move(groups)})}));
   return request.Ok();
 }
 
@@ -96,16 +89,17 @@ Answer UpdateGroupList(Context& ctx, BrokerParts& parts, Request& request) {
 
 Answer DeleteGroup(Context& ctx, BrokerParts& parts, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::DeleteSubscriptionGroupRequestHeader>());
-  parts.groups.Remove(header.group_name, parts.now());
-  const bool with_offsets = header.clean_offset || header.remove_offset;
-  if (with_offsets) parts.offsets.RemoveGroup(header.group_name);
-  RMQ_TRY(parts.metadata.PersistAll(ctx));
-  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
+  std::vector<TableChange> record = {parts.groups.Encode({.remove = {header.group_name}})};
+  if (header.clean_offset || header.remove_offset) {
+    record.push_back(parts.offsets.Encode({.remove_group = header.group_name}));
+  }
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  RMQ_TRY(change.Commit(ctx, std::move(record)));
   return request.Ok();
 }
 
 Answer ListGroups(BrokerParts& parts, Request& request) {
-  wire::SubscriptionGroupWrapper groups = parts.groups.Snapshot();
+  wire::SubscriptionGroupWrapper groups = parts.groups.ToWire();
   const auto total = static_cast<int32_t>(groups.subscription_group_table.size());
   if (parts.config.enable_split_metadata && request.command().ext_fields.Find("groupSeq")) {
     RMQ_TRY(const auto header, request.Decode<wire::GetAllSubscriptionGroupRequestHeader>());
@@ -342,14 +336,15 @@ Answer SubscriptionOfGroup(BrokerParts& parts, Request& request) {
 
 Answer AllConsumerOffsets(Context& ctx, BrokerParts& parts, Request& request) {
   wire::RemotingCommand response = request.Ok();
-  response.body = Bytes::Copy(parts.offsets.ToJson(ctx, /*pretty=*/false));
+  response.body = Bytes::Copy(parts.offsets.ToJson(ctx));
   return response;
 }
 
 Answer CloneOffsets(Context& ctx, BrokerParts& parts, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::CloneGroupOffsetRequestHeader>());
-  parts.offsets.Clone(header.src_group, header.dest_group, header.topic);
-  RMQ_TRY(parts.metadata.PersistAll(ctx));
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  const OffsetsChange copy = parts.offsets.Clone(header.src_group, header.dest_group, header.topic);
+  RMQ_TRY(change.Commit(ctx, {parts.offsets.Encode(copy)}));
   return request.Ok();
 }
 
@@ -377,6 +372,7 @@ Result<QueueOffset> OffsetToResetTo(Context& ctx, BrokerParts& parts,
 // BROKER-ADMIN-15.
 Answer ResetOffsets(Context& ctx, BrokerParts& parts, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ResetOffsetRequestHeader>());
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
   const wire::TopicConfig* topic = parts.topics.Find(header.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
@@ -386,7 +382,7 @@ Answer ResetOffsets(Context& ctx, BrokerParts& parts, Request& request) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("Group {} does not exist", header.group));
   }
-  const int32_t queues = topic->read_queue_nums;  // The topic may be deleted meanwhile.
+  const int32_t queues = topic->read_queue_nums;
   if (header.queue_id >= queues) {
     return request.Refuse(ResponseCode::kSystemError,
                           fmt::format("queueId[{}] is illegal, topic[{}] has {} queues",
@@ -398,10 +394,11 @@ Answer ResetOffsets(Context& ctx, BrokerParts& parts, Request& request) {
     RMQ_TRY(const QueueOffset offset, OffsetToResetTo(ctx, parts, header, queue_id));
     body.offset_table[{header.topic, parts.config.broker_name, queue_id}] = offset.value;
   }
+  OffsetTable reset;
   for (const auto& [queue, offset] : body.offset_table) {
-    parts.offsets.Reset(header.group, header.topic, queue.queue_id, QueueOffset{offset}, ctx.Now());
+    reset[OffsetKey(header.topic, header.group)][queue.queue_id] = offset;
   }
-  RMQ_TRY(parts.metadata.PersistAll(ctx));
+  RMQ_TRY(change.Commit(ctx, {parts.offsets.Encode({.reset = std::move(reset)})}));
   return request.OkWithJson(body);
 }
 

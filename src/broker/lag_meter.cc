@@ -47,8 +47,7 @@ bool LagMeter::IsConsumed(const std::string& group, const std::string& topic) co
 }
 
 std::pair<LagMeter::Backlog, LagMeter::Backlog> LagMeter::BacklogsOf(
-    const std::string& group, const std::string& topic,
-    const ConsumerOffsets::QueueOffsets& offsets) const {
+    const std::string& group, const std::string& topic, const QueueOffsets& offsets) const {
   const int32_t readable_queues = parts_.topics.Find(topic)->read_queue_nums;
   const bool online = parts_.clients.FindConsumers(group) != nullptr;
   std::pair<Backlog, Backlog> backlogs;

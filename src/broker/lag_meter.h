@@ -40,7 +40,7 @@ class LagMeter {
   bool IsConsumed(const std::string& group, const std::string& topic) const;
   // Not committed, and not pulled.
   std::pair<Backlog, Backlog> BacklogsOf(const std::string& group, const std::string& topic,
-                                         const ConsumerOffsets::QueueOffsets& offsets) const;
+                                         const QueueOffsets& offsets) const;
   std::optional<int64_t> AgeMs(Context& reading, const std::string& topic, const Backlog& backlog);
   Place* Locate(Context& reading, const std::string& topic, int32_t queue_id, QueueOffset offset);
 

@@ -90,6 +90,8 @@ ResponseCode ResponseCodeOf(store::PutStatus status) {
     case store::PutStatus::kMessageIllegal:
     case store::PutStatus::kPropertiesSizeExceeded:
       return ResponseCode::kMessageIllegal;
+    case store::PutStatus::kTopicDeleted:
+      return ResponseCode::kTopicNotExist;
   }
   return ResponseCode::kSystemError;
 }

@@ -53,7 +53,9 @@ SIM_TEST(Monitor, CountsWhatWasStoredAndHandedOut) {
   EXPECT_EQ(page.Sum("rocketmq_message_size_bucket", {R"(le="1024.0")"}), 2);
   EXPECT_EQ(page.Sum("rocketmq_message_size_bucket", {R"(le="4096.0")"}), 3);
   EXPECT_EQ(page.Sum("rocketmq_throughput_in_total"), bytes);
-  EXPECT_EQ(page.Sum("rocketmq_storage_commit_log_bytes"), bytes);
+  const auto status = broker.Ask(wire::MakeRequest(wire::RequestCode::kGetBrokerRuntimeInfo));
+  EXPECT_EQ(page.Sum("rocketmq_storage_commit_log_bytes"),
+            std::stod(wire::FromJson<wire::KVTable>(status.body)->table["commitLogMaxOffset"]));
   EXPECT_EQ(page.Sum("rocketmq_throughput_out_total", {R"(consumer_group="G")", kOfT}), bytes);
   EXPECT_EQ(page.Sum("rocketmq_messages_out_total"), 3);
 
@@ -134,7 +136,9 @@ SIM_TEST(Monitor, ReadsTheAgeOfAMessageOnce) {
 SIM_TEST(Monitor, CountsDeadLettersUnderTheirFirstTopic) {
   WatchedBroker broker(ctx, sim);
   broker.Ask(SendRequest({}));
-  broker.Ask(PullRequestOf({}));
+  const auto pulled = broker.Ask(PullRequestOf({}));
+  const std::string offset =
+      fmt::to_string(wire::DecodeStoredMessage(pulled.body.view())->physical_offset.value);
   const auto dead = [&] {
     return broker.Scrape().Sum("rocketmq_send_to_dlq_messages_total",
                                {R"(consumer_group="G")", kOfT});
@@ -142,7 +146,7 @@ SIM_TEST(Monitor, CountsDeadLettersUnderTheirFirstTopic) {
   for (const char* level : {"0", "-1"}) {
     EXPECT_EQ(dead(), 0);
     broker.Ask(RawRequest(wire::RequestCode::kConsumerSendMsgBack,
-                          {{"group", "G"}, {"offset", "0"}, {"delayLevel", level}}));
+                          {{"group", "G"}, {"offset", offset}, {"delayLevel", level}}));
   }
   EXPECT_EQ(dead(), 1);
   broker.Ask(SendRequest(

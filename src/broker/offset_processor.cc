@@ -74,7 +74,7 @@ Answer OffsetProcessor::QueryConsumerOffset(Request& request) {
 
 Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::UpdateConsumerOffsetRequestHeader>());
-  if (parts_.groups.Find(header.consumer_group) == nullptr) {
+  if (parts_.groups.FindAdmitted(header.consumer_group) == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("Group {} not exist!", header.consumer_group));
   }

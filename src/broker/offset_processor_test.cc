@@ -246,7 +246,7 @@ SIM_TEST(Query, FindsAMessageByItsOffset) {
     return client.Ask(
         broker, RawRequest(RequestCode::kViewMessageById, {{"offset", std::to_string(offset)}}));
   };
-  EXPECT_THAT(BodiesOf(view(0)), ElementsAre("hello"));
+  EXPECT_THAT(BodiesOf(view(FirstMessageAt(client, broker))), ElementsAre("hello"));
   for (const int64_t offset : {int64_t{1}, int64_t{-1}, int64_t{1'000'000}, INT64_MAX, INT64_MIN}) {
     const RemotingCommand answer = view(offset);
     EXPECT_EQ(answer.response_code(), ResponseCode::kSystemError);

@@ -140,7 +140,7 @@ void PullProcessor::Resume(PullRequest pull) {
   pull.request.Resumed(parts_.runtime.clock().Now());
   // Sends its reader to the begin of the topic's next life (BROKER-15).
   if (parts_.topics.Find(pull.header.topic) == nullptr) return Pull(std::move(pull));
-  if (parts_.role.master() && parts_.groups.Find(pull.header.consumer_group) == nullptr) {
+  if (parts_.role.master() && parts_.groups.FindAdmitted(pull.header.consumer_group) == nullptr) {
     return Refuse(pull, ResponseCode::kSubscriptionGroupNotExist, "the group has been deleted");
   }
   if (Check(pull) && CheckSubscription(pull) && !FollowsReset(pull)) Pull(std::move(pull));
@@ -164,9 +164,7 @@ bool PullProcessor::Check(PullRequest& pull) {
                   fmt::format("the broker[{}] for lite pull consumer is forbidden",
                               parts_.store_host.ip.ToString()));
   }
-  const WallTime now = parts_.runtime.clock().WallNow();
-  const wire::SubscriptionGroupConfig* group =
-      parts_.groups.FindOrCreate(header.consumer_group, now);
+  const wire::SubscriptionGroupConfig* group = parts_.groups.FindOrCreate(header.consumer_group);
   if (group == nullptr) {
     return refuse(ResponseCode::kSubscriptionGroupNotExist,
                   fmt::format("subscription group [{}] does not exist", header.consumer_group));
@@ -276,7 +274,7 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
       return false;
     }
     if (group->message_model == wire::MessageModel::kBroadcasting &&
-        !parts_.groups.Find(header.consumer_group)->consume_broadcast_enable) {
+        !parts_.groups.FindAdmitted(header.consumer_group)->consume_broadcast_enable) {
       Refuse(pull, ResponseCode::kNoPermission,
              fmt::format("the consumer group[{}] can not consume by broadcast way",
                          header.consumer_group));
@@ -417,7 +415,7 @@ int64_t PullProcessor::NextBroker(const wire::PullMessageRequestHeader& header,
   if (!parts_.config.slave_read_enable || parts_.config.ha.dledger || got.messages.empty())
     return 0;
   if (parts_.role.master() && !parts_.replication.has_replicas()) return 0;
-  const wire::SubscriptionGroupConfig* group = parts_.groups.Find(header.consumer_group);
+  const wire::SubscriptionGroupConfig* group = parts_.groups.FindAdmitted(header.consumer_group);
   if (group == nullptr) return 0;
   return parts_.store.InMemory(got.last_offset) ? group->broker_id
                                                 : group->which_broker_when_consume_slowly;
@@ -428,15 +426,15 @@ void PullProcessor::DisableIfSlow(const wire::PullMessageRequestHeader& header,
                                   const store::GetResult& got) {
   if (got.messages.empty()) return;
   const int64_t behind = parts_.store.Stats().readable_offset - got.last_offset;
-  const wire::SubscriptionGroupConfig* group = parts_.groups.Find(header.consumer_group);
-  if (behind <= parts_.config.consumer_fallbehind_threshold || group == nullptr) return;
+  const wire::SubscriptionGroupConfig* group = parts_.groups.FindAdmitted(header.consumer_group);
+  if (behind <= parts_.config.consumer_fallbehind_threshold || group == nullptr ||
+      !parts_.role.master())
+    return;
   RMQ_LOG(parts_.runtime.log(), kWarn, "broker",
           "group {} reads topic {} {} bytes behind the newest message: it may not consume any more "
           "(consumerFallbehindThreshold)",
           header.consumer_group, header.topic, behind);
-  wire::SubscriptionGroupConfig disabled = *group;
-  disabled.consume_enable = false;
-  parts_.groups.Put(std::move(disabled), parts_.runtime.clock().WallNow());
+  parts_.groups.Disable(header.consumer_group);
 }
 
 void PullProcessor::ReplyNotFound(PullRequest& pull, wire::RemotingCommand response) {

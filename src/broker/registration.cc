@@ -182,7 +182,8 @@ wire::RemotingCommand Registration::RegisterRequest(const Encoded& topics) const
   header.broker_addr = parts_.address();
   header.cluster_name = parts_.config.cluster_name;
   header.broker_id = parts_.role.broker_id;
-  header.enable_acting_master = false;
+  // NS-7. A DLedger follower serves no client, and its topics may be out of date.
+  if (parts_.role.serves_consumers) header.enable_acting_master = false;
   header.compressed = topics.compressed;
   header.body_crc32 = topics.body_crc32;
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kRegisterBroker, header);
@@ -202,7 +203,7 @@ Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_se
   // BROKER-92.
   const auto in_order = wire::FromJson<wire::KVTable>(response.body);
   if (!response.body.empty() && in_order.has_value()) {
-    parts_.topics.MarkInOrder(in_order->table, parts_.runtime.clock().WallNow());
+    parts_.topics.MarkInOrder(in_order->table);
   }
   return {};
 }

@@ -174,8 +174,6 @@ SIM_TEST(Registration, AnnouncesTheNameOfAHostAsItIs) {
   FakeNameServer server(ctx, sim, 9876);
   TestBroker broker(sim);
   TestClient client(ctx, sim);
-  const std::string first_id =
-      wire::OffsetMessageId{{broker.machine().ip(), 10911}, CommitLogOffset{0}}.ToString();
   sim.RegisterHost("as-debian-has-it", {IpAddress::V4(127, 0, 1, 1)});  // in /etc/hosts
   for (const std::string name : {"broker-a", "not_yet.known", "as-debian-has-it"}) {
     broker.disk().Wipe();
@@ -183,7 +181,10 @@ SIM_TEST(Registration, AnnouncesTheNameOfAHostAsItIs) {
     ctx.SleepFor(seconds(1)).value();
     EXPECT_EQ(server.last.broker_addr, name + ":10911");
     EXPECT_EQ(broker.announced(), name + ":10911");
-    EXPECT_EQ(client.Ask(broker, SendRequest({})).ext_fields.Find("msgId"), first_id);
+    const wire::RemotingCommand sent = client.Ask(broker, SendRequest({}));
+    const wire::OffsetMessageId id{{broker.machine().ip(), 10911},
+                                   CommitLogOffset{FirstMessageAt(client, broker)}};
+    EXPECT_EQ(sent.ext_fields.Find("msgId"), id.ToString());
     ASSERT_TRUE(broker.StopAndWait(ctx));
   }
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "broker/java_tables.h"
 #include "broker/peers.h"
 #include "ha/master_slave.h"
 #include "ha/mender.h"
@@ -89,14 +90,17 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
 
 Replication::Replication(runtime::Runtime& runtime, BrokerConfig& config,
                          config::ConfigSchema& schema, store::MessageStore& store,
-                         Metadata& metadata, Announcements& announcements, std::string host)
+                         Metadata& metadata, std::string host)
     : config_(config),
       schema_(schema),
-      topics_(metadata.topics()),
+      metadata_(metadata),
       host_(std::move(host)),
       client_(runtime, nullptr),
-      node_(runtime, store, config.ha, *this, IdentityOf(config, host_)),
-      tables_(node_, metadata, announcements, client_, config.ToTimerOptions()) {}
+      node_(runtime, store, config.ha, *this, IdentityOf(config, host_)) {}
+
+void Replication::FollowJavaTables(Context& ctx, const ha::Member& master) {
+  broker::FollowJavaTables(ctx, node_, client_, metadata_, master);
+}
 
 Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
   node_.replicas.Shut();
@@ -132,7 +136,7 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
 
 void Replication::StartDLedger(bool may_have_lost) {
   // NameServers know the term as this version, which outlasts a note that was deleted.
-  if (node_.note.term == 0) node_.note.term = topics_.data_version().state_version;
+  if (node_.note.term == 0) node_.note.term = metadata_.topics().data_version().state_version;
   auto dledger = std::make_unique<ha::DLedger>(node_, PeersOf(config_), may_have_lost);
   dledger_ = dledger.get();
   protocol_ = std::move(dledger);

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "broker/broker_config.h"
-#include "broker/table_copier.h"
+#include "broker/tables/metadata.h"
 #include "config/schema.h"
 #include "ha/dledger.h"
 #include "ha/log_server.h"
@@ -27,8 +27,7 @@ class Replication final : private ha::Host {
  public:
   // All but `host`, the address of this machine as clients are told it, outlive it.
   Replication(runtime::Runtime& runtime, BrokerConfig& config, config::ConfigSchema& schema,
-              store::MessageStore& store, Metadata& metadata, Announcements& announcements,
-              std::string host);
+              store::MessageStore& store, Metadata& metadata, std::string host);
 
   // `may_have_lost`: the log may have lost its end since the last run; that is noted durably.
   Result<void> Start(Context& ctx, bool may_have_lost);
@@ -36,7 +35,11 @@ class Replication final : private ha::Host {
   void Close(Context& ctx);
 
   ha::Shifts& shifts() { return node_.shifts; }
-  TableCopier& tables() { return tables_; }
+  // HA-41: returns when the slaves that keep up have the log up to `end`, or `ctx` ends. What a
+  // DLedger leader has committed is safe already.
+  void AwaitSlaves(Context& ctx, CommitLogOffset end) {
+    if (dledger_ == nullptr) static_cast<void>(node_.replicas.AwaitCopies(ctx, end));
+  }
   // Ends a master's shift: puts fail, and the last of their callbacks has come when it returns.
   Result<void> StopWriting(Context& ctx);
 
@@ -58,16 +61,20 @@ class Replication final : private ha::Host {
 
  private:
   std::vector<ha::Member> FindMembers(Context& ctx) override;
-  Result<Bytes> AnswerTables(Context& ctx, const ha::Question& question, Slice body) override {
-    return tables_.Answer(ctx, question, body);
+  int64_t StateId() const override { return metadata_.log().state_id(); }
+  Bytes TakeSnapshot(Context& ctx) override { return metadata_.TakeSnapshot(ctx); }
+  Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) override {
+    return metadata_.InstallSnapshot(ctx, snapshot);
   }
-  void FollowTables(Context& ctx, const ha::Member& master) override {
-    tables_.Follow(ctx, master);
+  void Committed() override { metadata_.log().Wake(); }
+  Bytes UnloggedOffsets() const override {
+    return Bytes::Copy(metadata_.offsets().UnloggedToJson());
   }
-  Result<void> CatchUpTables(Context& ctx, const ha::Member& member, bool took_log) override {
-    return tables_.CatchUp(ctx, member, took_log);
+  Result<void> TakeUnloggedOffsets(std::string_view offsets) override {
+    return metadata_.offsets().RaiseToUnlogged(offsets);
   }
-  Result<void> LogWillBeCut(Context& ctx) override { return tables_.LogWillBeCut(ctx); }
+  void FollowJavaTables(Context& ctx, const ha::Member& master) override;
+  Result<void> LogWillBeCut(Context& ctx) override { return metadata_.LogWillBeCut(ctx); }
   void Fenced() override;
   void MembersChanged() override;
 
@@ -81,11 +88,10 @@ class Replication final : private ha::Host {
 
   BrokerConfig& config_;
   config::ConfigSchema& schema_;
-  const Topics& topics_;
+  Metadata& metadata_;
   const std::string host_;
   remoting::Client client_;
   ha::Node node_;
-  TableCopier tables_;
   std::unique_ptr<ha::Protocol> protocol_;
   ha::DLedger* dledger_ = nullptr;  // `protocol_`, if it is that
   std::string told_members_;        // as the log has last said them

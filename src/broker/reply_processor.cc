@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "broker/peers.h"
+#include "broker/send_checks.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
 
@@ -29,6 +30,9 @@ Answer ReplyProcessor::Reply(Context& ctx, Request& request) {
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist, apply first please!", reply.topic));
+  }
+  if (auto refusal = CheckReply(parts_, reply, *topic)) {
+    return request.Refuse(refusal->code, std::move(refusal->remark));
   }
   const bool passed_on = request.command().ext_fields.Find(kPassedOnField).has_value();
   std::string why_not = Push(ctx, request, reply);

@@ -48,6 +48,22 @@ SIM_TEST(Replies, GoToTheClientThatHasAsked) {
               ElementsAre("42"));
 }
 
+// BROKER-100.
+SIM_TEST(Replies, PassTheChecksOfASend) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"brokerClusterName", "DefaultCluster"}}));
+  const auto code_of = [&](const SendSpec& spec) {
+    return client.CodeOf(broker, SendRequest(spec, RequestCode::kSendReplyMessageV2));
+  };
+  EXPECT_EQ(code_of({.topic = "RMQ_SYS_TRANS_OP_HALF_TOPIC"}), ResponseCode::kNoPermission);
+  EXPECT_EQ(code_of({.topic = std::string(kReplyTopic), .queue_id = 7}),
+            ResponseCode::kInvalidParameter);
+  EXPECT_EQ(code_of({.topic = std::string(kReplyTopic),
+                     .properties = Property("TIMER_DELAY_SEC", "999999999")}),
+            ResponseCode::kMessageIllegal);
+}
+
 // BROKER-99.
 SIM_TEST(Replies, SayThatNobodyTakesThem) {
   TestBroker broker(sim);

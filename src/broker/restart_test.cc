@@ -85,9 +85,8 @@ SIM_TEST(BrokerRestart, LeavesATopicAloneThatHasAllItsQueues) {
   EXPECT_EQ(broker.disk().ReadFile(kTopicsFile).value(), before);
 }
 
-// BROKER-50: an operator has taken queues away that still have messages. They come back, and all
-// else stays.
-SIM_TEST(BrokerRestart, ChangesNothingButTheNumberOfQueues) {
+// BROKER-50: an operator has taken queues away that still have messages.
+SIM_TEST(BrokerRestart, ChangesNothingOfATopicThatHasFewerQueuesThanItsStore) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
@@ -101,10 +100,9 @@ SIM_TEST(BrokerRestart, ChangesNothingButTheNumberOfQueues) {
         client.TextOf(broker, RawRequest(wire::RequestCode::kGetTopicConfig, {{"topic", "T"}}));
     return wire::FromJson<wire::TopicConfigAndQueueMapping>(text).value();
   };
-  wire::TopicConfig before = topic();
+  const wire::TopicConfig before = topic();
   EXPECT_TRUE(before.order);
   ASSERT_TRUE(broker.StopAndWait(ctx) && broker.StartAndWait(ctx));
-  before.read_queue_nums = before.write_queue_nums = 8;
   EXPECT_EQ(static_cast<wire::TopicConfig>(topic()), before);
 }
 
@@ -485,6 +483,7 @@ SIM_TEST(BrokerRestart, FollowsWhenASyncHasFailed) {
   ASSERT_TRUE(
       broker.StartAndWait(ctx, {{"flushDiskType", "SYNC_FLUSH"}, {"messageIndexEnable", "false"}}));
   EXPECT_EQ(Send(client, broker, {}), 0);
+  ctx.SleepFor(seconds(1)).value();  // Its topic is on the disk.
   broker.disk().FailNextSync(sim::SyncFailure::kKeepCache);
   EXPECT_NE(client.CodeOf(broker, SendRequest({})), ResponseCode::kSuccess);
   ctx.SleepFor(seconds(20)).value();

@@ -284,7 +284,12 @@ SIM_TEST_SEEDS(BrokerRetention, LosesNothingThatComesWhileQueuesAreCleanedAway, 
                   cleaned);
   std::vector<int64_t> sent;
   for (const std::string& topic : topics) {
-    sent.push_back(Send(client, broker, {.topic = topic, .body = "new"}));
+    // META-9: a topic takes no message while it is being deleted, and its producer tries again.
+    int64_t offset = -1;
+    for (int tries = 0; offset < 0 && tries < 1000; ++tries) {
+      offset = Send(client, broker, {.topic = topic, .body = "new"});
+    }
+    sent.push_back(offset);
     const auto pause = sim.runtime().random().Draw("test: pause", 1, 3'000);
     ASSERT_TRUE(ctx.SleepFor(microseconds(pause)).has_value());
   }
@@ -299,7 +304,7 @@ SIM_TEST_SEEDS(BrokerRetention, LosesNothingThatComesWhileQueuesAreCleanedAway, 
 }
 
 // BROKER-ADMIN-5: the deletion waits for a slow disk.
-SIM_TEST(BrokerRetention, KeepsAnUnusedTopicThatASendMakesAgain) {
+SIM_TEST(BrokerRetention, AcknowledgesNoMessageThatTheCleaningOfItsTopicWouldTake) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   KeyValues keys = Keys();
@@ -320,8 +325,9 @@ SIM_TEST(BrokerRetention, KeepsAnUnusedTopicThatASendMakesAgain) {
   client.AskAsync(broker, SendRequest({.topic = "old", .body = "new"}), sent);
   ASSERT_TRUE(ctx.SleepFor(seconds(5)).has_value());
   ASSERT_TRUE(cleaned.has_value() && sent.has_value());
-  EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.topic = "old", .offset = 1}))),
-              ElementsAre("new"));
+  EXPECT_EQ(sent->response_code(), ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(Send(client, broker, {.topic = "old", .body = "new"}), 0);
+  EXPECT_THAT(VisibleBodies(client, broker, "old"), ElementsAre("new"));
 }
 
 // BROKER-ADMIN-5, BROKER-ADMIN-14.

@@ -116,8 +116,7 @@ store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& or
 
 Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ConsumerSendMsgBackRequestHeader>());
-  const WallTime now = parts_.runtime.clock().WallNow();
-  const wire::SubscriptionGroupConfig* found = parts_.groups.FindOrCreate(header.group, now);
+  const wire::SubscriptionGroupConfig* found = parts_.groups.FindOrCreate(header.group);
   if (found == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("subscription group not exist, {}", header.group));
@@ -167,7 +166,7 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   RMQ_SOMETIMES("broker: a message is sent back once too often", give_up);
   const wire::TopicConfig& topic = parts_.topics.CreateForGroup(
       give_up ? wire::DlqTopic(header.group) : wire::RetryTopic(header.group),
-      give_up ? 1 : group.retry_queue_nums, !give_up && header.unit_mode, now);
+      give_up ? 1 : group.retry_queue_nums, !give_up && header.unit_mode);
   const int32_t times = std::clamp(original->reconsume_times, 0, INT32_MAX - kFirstRetryLevel);
   const int32_t asked = header.delay_level == 0 ? kFirstRetryLevel + times : header.delay_level;
   store::MessageToStore copy = CopyForRetry(*original, topic, give_up ? 0 : asked);

@@ -9,10 +9,11 @@
 #include "base/marks.h"
 #include "base/text.h"
 #include "broker/message_type.h"
-#include "broker/metadata.h"
 #include "broker/retry_processor.h"
+#include "broker/send_checks.h"
 #include "broker/sent_again.h"
 #include "broker/sent_sizes.h"
+#include "broker/table_changes.h"
 #include "broker/timed_message.h"
 #include "broker/transactions.h"
 #include "wire/from_chars.h"
@@ -43,7 +44,7 @@ struct SendProcessor::Work {
   std::string recall_handle;
   bool in_transaction = false;
   MessageType type = MessageType::kNormal;
-  std::optional<wire::DataVersion> made_topic;  // the topics' version since then
+  bool makes_topic = false;
 
   wire::RemotingCommand Response(ResponseCode code, std::string remark = {}) const {
     wire::RemotingCommand response = request.Refuse(code, std::move(remark));
@@ -51,6 +52,7 @@ struct SendProcessor::Work {
     response.ext_fields.Set(wire::kPropertyTraceSwitch, config.trace_on);
     return response;
   }
+  void Fail(SendRefusal refusal) { Fail(refusal.code, std::move(refusal.remark)); }
   void Fail(ResponseCode code, std::string remark) {
     if (request.command().IsOneway()) {
       dropped.Report(DropReason::kOnewayRefused,
@@ -120,36 +122,12 @@ size_t MostWaitingBytes(const BrokerConfig& config) {
   return std::max(kAtLeast, 64 * static_cast<size_t>(config.max_message_size));
 }
 
-// The one that comes first counts, as in Java.
-constexpr std::array kTimesOfDelivery = {wire::kPropertyTimerDelaySec, wire::kPropertyTimerDelayMs,
-                                         wire::kPropertyTimerDeliverMs};
-
 std::optional<int64_t> NumberOf(std::string_view text) {
   int64_t number = 0;
   const char* const end = text.data() + text.size();
   const auto [stop, error] = wire::FromChars(text.data(), end, number);
   if (error != std::errc{} || stop != end) return std::nullopt;
   return number;
-}
-
-// BROKER-5, BROKER-7: why a message with these properties is refused; empty: it is not. Each one is
-// read once, for a batch may have thousands of messages.
-std::string WhyRefused(std::string_view topic, std::string_view properties, bool in_batch,
-                       const BrokerParts& parts) {
-  if (wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic)) return {};
-  for (const auto [name, value] : wire::PropertiesView(properties)) {
-    if (name == wire::kPropertyLiteTopic) return "this broker has no lite topics";
-    if (!in_batch) continue;
-    const bool delayed =
-        name == wire::kPropertyDelayTimeLevel && value != "0" && !value.starts_with('-');
-    if (!delayed && std::ranges::find(kTimesOfDelivery, name) == kTimesOfDelivery.end()) continue;
-    RMQ_REACHED("broker: a batch with a delayed message is refused");
-    return "messages of a batch can't be delayed";
-  }
-  if (!in_batch && MentionsTimer(properties)) {
-    return WhyTimeIsRefused(properties, parts.config, parts.now());
-  }
-  return {};
 }
 
 // BROKER-93: the queue of a message with a priority, the greatest being the last queue's. One that
@@ -198,25 +176,10 @@ void SendProcessor::Take(Request& request) {
     work->topic = header->topic;
     work->oneway_properties = header->properties;
   }
-  // BROKER-94.
-  const int64_t opens_at = parts_.config.start_accept_send_request_time;
-  if (opens_at > 0 && parts_.runtime.clock().WallNow().ms < opens_at) {
-    return work->Fail(ResponseCode::kSystemError, fmt::format("broker unable to service, until {} "
-                                                              "(startAcceptSendRequestTimeStamp)",
-                                                              opens_at));
-  }
-  // BROKER-8. Before anybody reads them: it takes the square of their number.
-  if (header->properties.size() > wire::kMaxPropertiesSize) {
-    RMQ_REACHED("broker: a send has too many properties");
-    return work->Fail(ResponseCode::kMessageIllegal, WhyPropertiesAreRefused(work->sizes));
-  }
+  if (auto refusal = CheckRequest(parts_, *header)) return work->Fail(*std::move(refusal));
   if (RefusedForLoad(*work)) return;
-  const wire::DataVersion topics_before = parts_.topics.data_version();
   const wire::TopicConfig* topic = CheckedTopic(*header, *work);
   if (topic == nullptr) return;
-  if (parts_.topics.data_version() != topics_before) {
-    work->made_topic = parts_.topics.data_version();
-  }
   if (wire::IsRetryTopic(header->topic) || wire::IsDlqTopic(header->topic)) {
     DropWhatRetriesDoNotHave(*header);
   }
@@ -285,63 +248,33 @@ int32_t SendProcessor::AnyQueue(int32_t queue_count) {
 // BROKER-1 to BROKER-4: permission, name, existence, queue id, in Java's order and with its codes.
 const wire::TopicConfig* SendProcessor::CheckedTopic(wire::SendMessageRequestHeader& header,
                                                      Work& work) {
-  const auto refuse = [&](ResponseCode code, std::string remark) {
-    work.Fail(code, std::move(remark));
+  const auto refuse = [&](SendRefusal refusal) {
+    work.Fail(std::move(refusal));
     return nullptr;
   };
   const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
-  if (!parts_.config.writable() && topic != nullptr && topic->order) {
-    return refuse(ResponseCode::kNoPermission,
-                  fmt::format("the broker[{}] sending message is forbidden",
-                              parts_.store_host.ip.ToString()));
-  }
-  if (const auto valid = wire::ValidateTopic(header.topic); !valid.has_value()) {
-    RMQ_REACHED("broker: a send to an impossible topic");
-    return refuse(ResponseCode::kInvalidParameter, valid.error().message());
-  }
-  if (wire::IsSendForbidden(header.topic)) {
-    RMQ_REACHED("broker: a send to a forbidden topic");
-    return refuse(ResponseCode::kNoPermission,
-                  fmt::format("Sending message to topic[{}] is forbidden.", header.topic));
-  }
-  if (wire::IsRetryTopic(header.topic)) {
+  if (auto refusal = CheckTopicName(parts_, header, topic)) return refuse(*std::move(refusal));
+  const bool of_group = wire::IsRetryTopic(header.topic);
+  if (of_group) {
     if (!RedirectToDlq(header, work)) return nullptr;
     topic = parts_.topics.Find(header.topic);
   }
-  if (topic == nullptr && wire::IsRetryTopic(header.topic)) {
+  work.makes_topic = topic == nullptr;
+  if (topic == nullptr && of_group) {
     RMQ_REACHED("broker: a send makes the retry topic of its group");
-    topic = &parts_.topics.CreateForGroup(header.topic, 1, header.unit_mode, parts_.now());
+    const bool unit_mode = header.unit_mode && wire::IsRetryTopic(header.topic);
+    topic = &parts_.topics.CreateForGroup(header.topic, 1, unit_mode);
   } else if (topic == nullptr) {
     RMQ_REACHED("broker: a send needs a new topic");
     topic = parts_.topics.CreateForSend(header.topic, header.default_topic,
-                                        header.default_topic_queue_nums, header.unit_mode,
-                                        parts_.now());
+                                        header.default_topic_queue_nums, header.unit_mode);
   }
   if (topic == nullptr) {
     RMQ_REACHED("broker: a send to a topic that can't be made");
-    return refuse(ResponseCode::kTopicNotExist,
-                  fmt::format("topic[{}] not exist, apply first please!", header.topic));
+    return refuse({ResponseCode::kTopicNotExist,
+                   fmt::format("topic[{}] not exist, apply first please!", header.topic)});
   }
-  // BROKER-62.
-  if (wire::HasBatchQueues(*topic) || (header.sys_flag & wire::kInnerBatchFlag) != 0) {
-    return refuse(ResponseCode::kMessageIllegal,
-                  fmt::format("topic[{}]: this broker has no queues of type BatchCQ, and stores no "
-                              "batch as one message",
-                              header.topic));
-  }
-  if (wire::IsCompacted(*topic)) {
-    return refuse(ResponseCode::kMessageIllegal,
-                  fmt::format("topic[{}]: this broker does no compaction (cleanup.policy): the "
-                              "newest message of a key would expire like all others",
-                              header.topic));
-  }
-  const int32_t queues = std::max(topic->write_queue_nums, topic->read_queue_nums);
-  if (header.queue_id >= queues) {
-    RMQ_REACHED("broker: a send to a queue that its topic lacks");
-    return refuse(ResponseCode::kInvalidParameter,
-                  fmt::format("request queueId[{}] is illegal, topic[{}] has {} queues",
-                              header.queue_id, header.topic, queues));
-  }
+  if (auto refusal = CheckQueue(header, *topic)) return refuse(*std::move(refusal));
   return topic;
 }
 
@@ -350,15 +283,14 @@ const wire::TopicConfig* SendProcessor::CheckedTopic(wire::SendMessageRequestHea
 // refused, and answered.
 bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work) {
   const std::string group = header.topic.substr(wire::kRetryTopicPrefix.size());
-  const WallTime now = parts_.runtime.clock().WallNow();
-  const wire::SubscriptionGroupConfig* config = parts_.groups.FindOrCreate(group, now);
+  const wire::SubscriptionGroupConfig* config = parts_.groups.FindOrCreate(group);
   if (config == nullptr) {
     work.Fail(ResponseCode::kSubscriptionGroupNotExist,
               fmt::format("subscription group not exist, {}", group));
     return false;
   }
   const int32_t limit = header.max_reconsume_times.value_or(config->retry_max_times);
-  const bool in_order = parts_.queue_locks.AnyHeld(group, parts_.runtime.clock().Now());
+  const bool in_order = parts_.queue_locks.AnyHeld(group);
   if (header.reconsume_times <= limit && !in_order) return true;
   RMQ_REACHED("broker: a consumer sends a message to the dead letters");
   const auto first = wire::PropertiesView(header.properties).Find(wire::kPropertyRetryTopic);
@@ -366,7 +298,6 @@ bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header, Work& 
   ReportDeadLetter(parts_, group, known ? *first : header.topic, header.properties);
   header.topic = wire::DlqTopic(group);
   header.queue_id = 0;
-  parts_.topics.CreateForGroup(header.topic, 1, /*unit_mode=*/false, now);
   return true;
 }
 
@@ -388,7 +319,8 @@ store::MessageToStore SendProcessor::MessageOf(const wire::SendMessageRequestHea
 void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
                              const SentProperties& sent, Bytes body) {
   if (!sent.ordinary) {
-    std::string why = WhyRefused(header.topic, header.properties, /*in_batch=*/false, parts_);
+    std::string why =
+        WhyPropertiesAreRefused(parts_, header.topic, header.properties, /*in_batch=*/false);
     if (!why.empty()) return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
   }
   work->transaction_id = sent.uniq_id;
@@ -425,7 +357,8 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
     RMQ_REACHED("broker: a batch for a retry topic is refused");
     return work->Fail(ResponseCode::kMessageIllegal, "batch request does not support retry group");
   }
-  if (auto why = WhyRefused(header.topic, header.properties, /*in_batch=*/true, parts_);
+  if (auto why =
+          WhyPropertiesAreRefused(parts_, header.topic, header.properties, /*in_batch=*/true);
       !why.empty()) {
     return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
   }
@@ -453,7 +386,8 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
       return work->Fail(ResponseCode::kMessageIllegal, record.error().message());
     }
     if (!record->has_value()) break;
-    if (auto why = WhyRefused(header.topic, (*record)->properties, /*in_batch=*/true, parts_);
+    if (auto why =
+            WhyPropertiesAreRefused(parts_, header.topic, (*record)->properties, /*in_batch=*/true);
         !why.empty()) {
       return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
     }
@@ -511,6 +445,9 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
   if (result->status == store::PutStatus::kPropertiesSizeExceeded) {
     return work.Fail(code, WhyPropertiesAreRefused(work.sizes));
   }
+  if (code == ResponseCode::kTopicNotExist) {
+    return work.Fail(code, fmt::format("topic[{}] not exist, apply first please!", work.topic));
+  }
   if (code == ResponseCode::kMessageIllegal) {
     return work.Fail(code, WhyRecordIsRefused(work.sizes, parts_.config));
   }
@@ -530,7 +467,7 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
   parts_.traffic_stats.Stored(
       work.topic, work.type,
       {.messages = offsets.size(), .bytes = static_cast<uint64_t>(result->size_bytes)});
-  if (work.made_topic.has_value() && !parts_.gate.closed()) {
+  if (work.makes_topic && !parts_.gate.closed()) {
     return ReplyWhenAnnounced(work, std::move(response));
   }
   work.request.Reply(std::move(response));
@@ -538,13 +475,12 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
 
 // BROKER-68.
 void SendProcessor::ReplyWhenAnnounced(Work& work, wire::RemotingCommand response) {
-  parts_.runtime.executor().Spawn(
-      parts_.gate, "announce topic",
-      [this, version = *work.made_topic, request = std::move(work.request),
-       response = std::move(response)](Context& ctx) mutable {
-        parts_.announcements.Wait(ctx, version);
-        request.Reply(std::move(response));
-      });
+  parts_.runtime.executor().Spawn(parts_.gate, "announce topic",
+                                  [this, request = std::move(work.request),
+                                   response = std::move(response)](Context& ctx) mutable {
+                                    AwaitNewTopics(ctx, parts_);
+                                    request.Reply(std::move(response));
+                                  });
 }
 
 }  // namespace rmq::broker

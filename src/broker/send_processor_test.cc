@@ -561,6 +561,7 @@ SIM_TEST(Send, AnswersATimeoutWhenTheSyncTakesTooLong) {
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx, {{"flushDiskType", "SYNC_FLUSH"}}));
   EXPECT_EQ(Send(client, broker, {}), 0);
+  ctx.SleepFor(seconds(1)).value();   // Its topic is on the disk.
   broker.disk().SetThrottle(0, 500);  // A sync of a page takes eight seconds.
   std::optional<RemotingCommand> answer;
   client.AskAsync(broker, SendRequest({.body = "slow"}), answer);
@@ -827,7 +828,8 @@ SIM_TEST(SendBack, StoresTheMessageAgainUnderTheRetryTopic) {
   const RemotingCommand sent = client.Ask(
       broker, SendRequest({.properties = Property("TAGS", "red") + Property("DELAY", "0")}));
   const std::string id(*sent.ext_fields.Find("msgId"));
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0, 3)), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker), 3)),
+            ResponseCode::kSuccess);
   ctx.SleepFor(kFirstRetry).value();
   RemotingCommand pulled = client.Ask(broker, PullRequestOf({.topic = "%RETRY%G"}));
   ASSERT_THAT(BodiesOf(pulled), ElementsAre("hello"));
@@ -859,10 +861,12 @@ SIM_TEST(SendBack, IsAsDurableAsASend) {
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx, {{"flushDiskType", "SYNC_FLUSH"}}));
   EXPECT_EQ(Send(client, broker, {}), 0);
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+            ResponseCode::kSuccess);
   ctx.SleepFor(seconds(1)).value();  // Its topic is on the disk.
   broker.disk().FailNextSync(sim::SyncFailure::kRevertCache);
-  EXPECT_NE(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
+  EXPECT_NE(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+            ResponseCode::kSuccess);
   broker.Kill();
   broker.disk().CutPowerLosingEverythingPending();
   ASSERT_TRUE(broker.StartAndWait(ctx));
@@ -881,7 +885,8 @@ SIM_TEST(SendBack, LeavesTheMessageAsItsProducerSentIt) {
   producer.Ask(broker, std::move(request));
   const RemotingCommand first = producer.Ask(broker, PullRequestOf({}));
   TestClient consumer(ctx, sim);
-  EXPECT_EQ(consumer.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
+  EXPECT_EQ(consumer.CodeOf(broker, SendBackRequest(FirstMessageAt(consumer, broker))),
+            ResponseCode::kSuccess);
   ctx.SleepFor(kFirstRetry).value();
   const RemotingCommand pulled = consumer.Ask(broker, PullRequestOf({.topic = "%RETRY%G"}));
   const wire::StoredMessage message = FirstOf(pulled);
@@ -896,9 +901,12 @@ SIM_TEST(SendBack, GivesUpAtTheLimitOrWhenToldTo) {
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   Send(client, broker, {.body = "limit", .reconsume_times = 16});
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0, -1, 100)), ResponseCode::kSuccess);
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0, 0, 17)), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+            ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker), -1, 100)),
+            ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker), 0, 17)),
+            ResponseCode::kSuccess);
   EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.topic = "%DLQ%G"}))), SizeIs(2));
   ctx.SleepFor(minutes(121)).value();
   client.Disconnect(broker);
@@ -912,10 +920,12 @@ SIM_TEST(SendBack, StoresInAQueueThatTheRetryTopicHas) {
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   Send(client, broker, {});
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+            ResponseCode::kSuccess);
   UpdateGroup(client, broker, "G", 16, /*retry_queues=*/4);
   for (int i = 0; i < 4; ++i) {
-    EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
+    EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+              ResponseCode::kSuccess);
   }
   ctx.SleepFor(kFirstRetry).value();
   EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.topic = "%RETRY%G"}))), SizeIs(5));
@@ -928,11 +938,12 @@ SIM_TEST(SendBack, GoesOnWhenItsGroupIsDeletedMeanwhile) {
   ASSERT_TRUE(broker.StartAndWait(ctx, {{"hotTailSize", "0"}}));
   UpdateGroup(client, broker, "G", 16, /*retry_queues=*/3);
   Send(client, broker, {});
+  const int64_t offset = FirstMessageAt(client, broker);
   ASSERT_TRUE(broker.StopAndWait(ctx) && broker.StartAndWait(ctx));  // Now it has to read.
   broker.disk().StallFor(seconds(2));
   std::optional<RemotingCommand> sent_back;
   std::optional<RemotingCommand> deleted;
-  client.AskAsync(broker, SendBackRequest(0), sent_back);
+  client.AskAsync(broker, SendBackRequest(offset), sent_back);
   ctx.SleepFor(milliseconds(100)).value();
   client.AskAsync(broker, RawRequest(RequestCode::kDeleteSubscriptionGroup, {{"groupName", "G"}}),
                   deleted);
@@ -952,7 +963,8 @@ SIM_TEST(SendBack, SurvivesAMessageThatWasTriedTwoBillionTimes) {
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   Send(client, broker, {.reconsume_times = INT32_MAX});
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+            ResponseCode::kSuccess);
   EXPECT_EQ(FirstOf(client.Ask(broker, PullRequestOf({.topic = "%DLQ%G"}))).reconsume_times,
             INT32_MAX);
 }
@@ -975,7 +987,8 @@ SIM_TEST(SendBack, StoresNothingForAGroupWithoutRetryQueues) {
   ASSERT_TRUE(broker.StartAndWait(ctx));
   UpdateGroup(client, broker, "G", 16, /*retry_queues=*/0);
   Send(client, broker, {});
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+            ResponseCode::kSuccess);
   EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.topic = "%RETRY%G"})),
             ResponseCode::kTopicNotExist);
 }
@@ -986,7 +999,8 @@ SIM_TEST(SendBack, SaysSoWhenTheCopyFitsIntoNoFile) {
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   ASSERT_EQ(Send(client, broker, {.body = std::string((1 << 20) - 250, 'x')}), 0);
-  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(0)), ResponseCode::kMessageIllegal);
+  EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
+            ResponseCode::kMessageIllegal);
 }
 
 // BROKER-13: of a Java broker's store.

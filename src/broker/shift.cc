@@ -1,10 +1,10 @@
 #include "broker/shift.h"
 
-#include "broker/metadata.h"
 #include "broker/peers.h"
 #include "broker/registration.h"
 #include "broker/replication.h"
-#include "broker/saved_subscriptions.h"
+#include "broker/table_changes.h"
+#include "broker/tables/metadata.h"
 #include "remoting/network_executors.h"
 #include "remoting/server.h"
 
@@ -15,6 +15,9 @@ constexpr seconds kUnregisterTimeout{3};
 constexpr seconds kDrainTimeout{10};
 constexpr milliseconds kLastPullsTimeout{500};
 constexpr seconds kClientScanInterval{10};
+constexpr seconds kProgressInterval{1};
+// Less than a DLedger leader waits for the end of its shift.
+constexpr milliseconds kHandOverTimeout{400};
 
 // What has to be closed in order, whether serving ended well or not.
 struct Listeners {
@@ -72,8 +75,28 @@ void ExpireClients(Context& ctx, BrokerParts& parts) {
     const milliseconds limit(parts.config.channel_expired_timeout_ms);
     const Tick now = ctx.Now();
     if (now - Tick{} > limit) parts.clients.ExpireBefore(Tick{(now - Tick{} - limit).count()});
-    parts.queue_locks.ForgetLapsed(now);
+    if (!parts.role.master()) continue;
+    if (!parts.metadata.log().HasProposalFor(parts.queue_locks)) parts.queue_locks.ReleaseLapsed();
+    Subscriptions& subscriptions = parts.metadata.subscriptions();
+    if (!parts.metadata.log().HasProposalFor(subscriptions)) subscriptions.RecordAll();
   }
+}
+
+void RecordDeliveries(Context& ctx, BrokerParts& parts, const BrokerService& service) {
+  DeliveryProgress& deliveries = parts.metadata.deliveries();
+  while (ctx.SleepFor(kProgressInterval).has_value()) {
+    if (parts.replication.has_had_replicas() && !parts.metadata.log().HasProposalFor(deliveries)) {
+      deliveries.Record(service.Progress());
+    }
+  }
+}
+
+// META-10: the next master begins where the consumers are.
+void HandOverOffsets(Context& ctx, BrokerParts& parts) {
+  if (!parts.role.master() || parts.store.failure().has_value()) return;
+  Context timed = ctx.WithTimeout(kHandOverTimeout);
+  if (!parts.metadata.FlushOffsets(timed).has_value()) return;
+  parts.replication.AwaitSlaves(timed, parts.metadata.log().applied_offset());
 }
 
 // Changes of the configuration reach the parts that keep something of their own for a key.
@@ -91,8 +114,8 @@ void ConnectFollowers(BrokerParts& parts) {
   });
   config.followers.retention.Connect(
       [&parts, &config] { parts.store.SetRetention(config.ToRetentionOptions()); });
-  config.followers.topics.Connect([&parts] { parts.topics.AddSystemTopics(parts.now()); });
-  config.followers.permission.Connect([&parts] { parts.topics.RegistrationChanged(parts.now()); });
+  config.followers.topics.Connect([&parts] { parts.topics.AddSystemTopics(); });
+  config.followers.permission.Connect([&parts] { parts.topics.RegistrationChanged(); });
   config.followers.registration.Connect([&parts] { parts.topics.changed().NotifyAll(); });
   config.followers.persistence.Connect([&parts] { parts.metadata.IntervalChanged(); });
 }
@@ -110,23 +133,22 @@ CommitLogOffset Shift::OldestNeeded() const {
 
 void Shift::StartBackground(runtime::Gate& background) {
   runtime::Executor& executor = parts_.runtime.executor();
-  executor.Spawn(background, "persist metadata", [this](Context& own) {
-    parts_.metadata.PersistPeriodically(own, parts_.config.flush_consumer_offset_interval_ms);
-  });
-  executor.Spawn(background, "persist topics",
-                 [this](Context& own) { parts_.metadata.PersistTopicsWhenChanged(own); });
   executor.Spawn(background, "expire clients",
                  [this](Context& own) { ExpireClients(own, parts_); });
   executor.Spawn(background, "forget recovered ends",
                  [this](Context& own) { parts_.recovered_ends.ForgetInTime(own); });
   executor.Spawn(background, "sample stats", [this](Context& own) { SampleStats(own, parts_); });
-  if (parts_.role.master()) service_.StartDuties(background);
+  if (!parts_.role.master()) return;
+  executor.Spawn(background, "purge deleted topics",
+                 [this](Context& own) { PurgeLeftovers(own, parts_); });
+  executor.Spawn(background, "record deliveries",
+                 [this](Context& own) { RecordDeliveries(own, parts_, service_); });
+  service_.StartDuties(background);
 }
 
 Result<void> Shift::Serve(Context& ctx, Context& serving, const std::function<void()>& ready) {
   if (parts_.role.master()) RMQ_TRY(service_.Load(ctx));
   loaded_ = true;
-  if (parts_.role.master() && parts_.clients.inherited().empty()) RestoreSubscriptions(ctx, parts_);
   NameServerLink link;
   remoting::Client client(parts_.runtime, &link);
   Peers peers(parts_.config, client);
@@ -141,8 +163,6 @@ Result<void> Shift::Serve(Context& ctx, Context& serving, const std::function<vo
   runtime::Gate background;
   registration.Start(background);
   StartBackground(background);
-  auto& duties = parts_.replication.tables().duties;
-  if (parts_.role.master()) duties = [this] { return service_.Progress(); };
   ready();
 
   static_cast<void>(parts_.store.WaitForFailure(serving));
@@ -159,22 +179,24 @@ Result<void> Shift::Serve(Context& ctx, Context& serving, const std::function<vo
   }
   // A client that gets GO_AWAY connects anew. It must not be sent away a second time.
   listeners->StopAccepting(ctx);
-  ConsumerCopy consumers = ConsumerCopy::Of(parts_.clients, parts_.queue_locks, ctx.Now());
   service_.SendClientsAway();
+  {
+    // Who has changed a table learns whether that has taken effect.
+    Context timed = ctx.WithTimeout(kDrainTimeout);
+    static_cast<void>(parts_.metadata.log().AwaitProposed(timed));
+  }
   parts_.gate.Close(ctx);
   if (parts_.role.master()) {
     Context timed = ctx.WithTimeout(kDrainTimeout);
     service_.FinishSends(timed);
     service_.FinishDuties(timed);
   }
-  duties = nullptr;
+  HandOverOffsets(ctx, parts_);
   Context briefly = ctx.WithTimeout(kLastPullsTimeout);
   service_.WaitForLastPulls(briefly);
   listeners->Close(ctx);
   client.Close(ctx);
-  if (parts_.role.master() && parts_.runtime.stop().cancelled()) {
-    SaveSubscriptions(ctx, parts_, std::move(consumers));
-  }
+  HandOverOffsets(ctx, parts_);  // Older clients commit until their connections close.
   return {};
 }
 

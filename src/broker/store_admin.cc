@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/metadata.h"
 #include "broker/replication.h"
-#include "broker/topic_admin.h"
+#include "broker/table_changes.h"
+#include "broker/tables/metadata.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
 #include "wire/inspection.h"
@@ -51,35 +51,26 @@ Answer CleanExpiredQueues(Context& ctx, BrokerParts& parts, Request& request) {
   // A queue that is written to keeps its offsets (BROKER-ADMIN-14).
   const auto in_use = [&](std::string_view topic, int32_t queue_id) {
     const wire::TopicConfig* config = topics.Find(topic);
-    if (config == nullptr) return false;
+    if (config == nullptr) return topic == store::kMetadataTopic;
     return queue_id < std::max(config->write_queue_nums, config->read_queue_nums) ||
            topics.IsSystem(topic);
   };
   const Result<int> removed = parts.store.CleanExpiredQueues(
       ctx, in_use,
       [&](std::string_view topic, int32_t queue_id) { parts.offsets.BeginAnew(topic, queue_id); });
-  RMQ_TRY(parts.metadata.PersistAll(ctx));
+  RMQ_TRY(parts.metadata.FlushOffsets(ctx));
+  RMQ_TRY(parts.metadata.Save(ctx));
   RMQ_TRY(removed);
   return request.Ok();
 }
 
 Answer CleanUnusedTopics(Context& ctx, BrokerParts& parts, Request& request) {
-  Result<void> cleaned;
   for (const std::string& topic : parts.store.Topics()) {
-    const auto unused = [&] {
-      return parts.topics.Find(topic) == nullptr && !parts.topics.IsSystem(topic);
-    };
-    if (!unused()) continue;
-    cleaned = parts.store.DeleteTopic(ctx, topic, [&] {
-      if (!unused()) return false;  // A send has made it meanwhile.
-      ForgetReaders(ctx, parts, topic);
-      return true;
-    });
-    if (!cleaned.has_value()) break;
+    if (parts.topics.Find(topic) != nullptr || parts.topics.IsSystem(topic)) continue;
+    RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+    if (parts.topics.IsKnown(topic)) continue;  // A send has made it meanwhile.
+    RMQ_TRY(change.DeleteTopic(ctx, topic));
   }
-  RMQ_TRY(parts.metadata.PersistAll(ctx));
-  RMQ_TRY(parts.recovered_ends.Save(ctx));
-  RMQ_TRY(cleaned);
   return request.Ok();
 }
 

@@ -33,8 +33,9 @@ SIM_TEST(StoreAdmin, ShowsTheUnitsOfAQueue) {
   EXPECT_EQ(units.min_queue_index, 0);
   EXPECT_EQ(units.max_queue_index, 5);
   ASSERT_THAT(units.queue_data, SizeIs(3));
-  EXPECT_EQ(units.queue_data[0].physic_offset, units.queue_data[0].physic_size);
-  EXPECT_EQ(units.queue_data[1].physic_offset, 2 * units.queue_data[0].physic_size);
+  const int64_t first = FirstMessageAt(client, broker);
+  EXPECT_EQ(units.queue_data[0].physic_offset, first + units.queue_data[0].physic_size);
+  EXPECT_EQ(units.queue_data[1].physic_offset, first + 2 * units.queue_data[0].physic_size);
   EXPECT_THAT(read("4", "10").queue_data, SizeIs(1));
   EXPECT_THAT(read("5", "10").queue_data, IsEmpty());
   EXPECT_THAT(read("0", "-1").queue_data, IsEmpty());

@@ -177,7 +177,7 @@ std::vector<wire::SurveyedProgress> Surveyor::ProgressOf(const std::string& grou
                                                          const ConsumerGroup* online) {
   std::vector<wire::SurveyedProgress> queues(static_cast<size_t>(queue_count));
   for (int32_t id = 0; id < queue_count; ++id) queues[id].queue = id;
-  if (const ConsumerOffsets::QueueOffsets* offsets = parts_.offsets.FindAll(group, topic)) {
+  if (const QueueOffsets* offsets = parts_.offsets.FindAll(group, topic)) {
     for (const auto& [id, offset] : *offsets) {
       if (id >= 0 && id < queue_count) queues[id].committed = offset;
     }

@@ -7,8 +7,8 @@
 #pragma once
 
 #include "broker/broker_config.h"
-#include "broker/consumer_offsets.h"
 #include "broker/dropped_messages.h"
+#include "broker/tables/consumer_offsets.h"
 #include "runtime/runtime.h"
 #include "store/message_store.h"
 

@@ -115,12 +115,11 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
       --round->unanswered;
       continue;
     }
-    MakeItsQueueKnown(parts_, *copy);
     if (!due[i].rolls) topics[i] = copy->topic;
     intake_.PutDueAsync(*std::move(copy), [this, round, i, record = due[i].record](
                                               const Result<store::PutResult>& put) {
       if (put.has_value() && !store::IsWritten(put->status)) {
-        ReportUndeliverable(record, kCopyDoesNotFit);
+        ReportUndeliverable(record, WhyCopyIsRefused(put->status));
       }
       // One that the store refuses for itself would come again for ever.
       round->stored[i] = put.has_value();

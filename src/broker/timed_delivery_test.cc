@@ -177,7 +177,7 @@ SIM_TEST(TimedDelivery, BringsRetriesAsThePolicyOfTheirGroupSays) {
                RawRequest(RequestCode::kUpdateAndCreateSubscriptionGroup, {},
                           R"({"groupName":")" + group + R"(","groupRetryPolicy":)" + policy + "}"));
     std::vector<int64_t> waited;
-    for (int64_t i = 0, at = 0; i < 3; ++i) {
+    for (int64_t i = 0, at = FirstMessageAt(client, broker); i < 3; ++i) {
       const Tick sent = ctx.Now();
       client.Ask(broker, wire::MakeRequest(
                              RequestCode::kConsumerSendMsgBack,

@@ -1,6 +1,7 @@
 // What a producer says in the properties of a message about the moment of its delivery.
 #pragma once
 
+#include <array>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -9,8 +10,13 @@
 #include "base/time.h"
 #include "broker/broker_config.h"
 #include "store/message_store.h"
+#include "wire/message_properties.h"
 
 namespace rmq::broker {
+
+// The one that comes first counts, as in Java.
+inline constexpr std::array kTimesOfDelivery = {
+    wire::kPropertyTimerDelaySec, wire::kPropertyTimerDelayMs, wire::kPropertyTimerDeliverMs};
 
 // Whether they may say anything of the kind. Most messages don't.
 inline bool MentionsTimer(std::string_view properties) {

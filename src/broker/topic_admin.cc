@@ -7,8 +7,7 @@
 
 #include "base/marks.h"
 #include "broker/attributes.h"
-#include "broker/metadata.h"
-#include "broker/replication.h"
+#include "broker/table_changes.h"
 #include "broker/table_part.h"
 #include "wire/admin_headers.h"
 #include "wire/message.h"
@@ -73,6 +72,13 @@ Result<void> CheckMessageType(const BrokerParts& parts, const Attributes& change
   return {};
 }
 
+// A topic that was deleted begins with empty queues.
+Result<OperatorChange> BeginTopicChange(Context& ctx, BrokerParts& parts) {
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  RMQ_TRY(PurgeDeletedTopics(ctx, parts));
+  return change;
+}
+
 Answer InvalidParameter(Request& request, const Error& error) {
   RMQ_REACHED("broker: an impossible topic is refused");
   return request.Refuse(ResponseCode::kInvalidParameter, error.message());
@@ -95,23 +101,18 @@ Answer UpdateTopic(Context& ctx, BrokerParts& parts, Request& request) {
   RMQ_TRY(const auto changes, ParseAttributeChanges(header.attributes));
   const Result<void> has_type = CheckMessageType(parts, changes);
   if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
+  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, parts));
   RMQ_TRY(topic.attributes,
           ChangedAttributes(kTopicAttributes, parts.topics.Find(header.topic), changes));
   const Result<void> creatable = CheckCreatable(parts, topic);
   if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
-  const auto* existing = parts.topics.Find(topic.topic_name);
-  const bool is_as_it_was = existing != nullptr && *existing == topic;
-  RMQ_SOMETIMES("broker: a topic is changed to what it is", is_as_it_was);
-  if (!is_as_it_was) parts.topics.Put(std::move(topic), parts.now());
-  // Also what is as it was: the one who made it so may have failed to store it.
-  RMQ_TRY(parts.metadata.PersistTopicsAndGroups(ctx));
-  parts.announcements.Wait(ctx, parts.topics.data_version());
-  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
+  RMQ_TRY(change.Commit(ctx, {parts.topics.Encode({.put = {std::move(topic)}})}));
   return request.Ok();
 }
 
 Answer UpdateTopicList(Context& ctx, BrokerParts& parts, Request& request) {
   RMQ_TRY(auto body, request.DecodeJson<wire::CreateTopicListRequestBody>());
+  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, parts));
   for (wire::TopicConfig& topic : body.topic_config_list) {
     const Result<void> has_type = CheckMessageType(parts, topic.attributes);
     if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
@@ -121,18 +122,8 @@ Answer UpdateTopicList(Context& ctx, BrokerParts& parts, Request& request) {
     const Result<void> creatable = CheckCreatable(parts, topic);
     if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
   }
-  for (const wire::TopicConfig& topic : body.topic_config_list) {
-    parts.topics.Put(topic, parts.now());
-  }
-  RMQ_TRY(parts.metadata.PersistTopicsAndGroups(ctx));
-  parts.announcements.Wait(ctx, parts.topics.data_version());
-  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
+  RMQ_TRY(change.Commit(ctx, {parts.topics.Encode({.put = std::move(body.topic_config_list)})}));
   return request.Ok();
-}
-
-void ForgetReaders(Context& ctx, BrokerParts& parts, const std::string& topic) {
-  parts.offsets.RemoveTopic(topic);
-  parts.recovered_ends.TopicDeleted(topic, ctx.Now(), parts.now());
 }
 
 Answer DeleteTopic(Context& ctx, BrokerParts& parts, Request& request) {
@@ -146,23 +137,13 @@ Answer DeleteTopic(Context& ctx, BrokerParts& parts, Request& request) {
         ResponseCode::kInvalidParameter,
         fmt::format("The topic[{}] is conflict with system topic.", header.topic));
   }
-  parts.topics.Remove(header.topic, parts.now());
-  ForgetReaders(ctx, parts, header.topic);
-  RMQ_TRY(parts.metadata.PersistAll(ctx));
-  RMQ_TRY(parts.recovered_ends.Save(ctx));
-  // Until its queues are gone a send may make it again, and consumers may commit to them.
-  RMQ_TRY(parts.store.DeleteTopic(ctx, header.topic, [&] {
-    ForgetReaders(ctx, parts, header.topic);
-    return true;
-  }));
-  // A registration that is on its way would bring it back to a NameServer that forgets it next.
-  parts.announcements.Wait(ctx, parts.topics.data_version());
-  RMQ_TRY(parts.replication.tables().AwaitMajority(ctx));
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  RMQ_TRY(change.DeleteTopic(ctx, header.topic));
   return request.Ok();
 }
 
 Answer ListTopicConfigs(BrokerParts& parts, Request& request) {
-  wire::TopicConfigSerializeWrapper topics = parts.topics.Snapshot();
+  wire::TopicConfigSerializeWrapper topics = parts.topics.ToWire();
   wire::TopicConfigAndMappingSerializeWrapper body;
   body.data_version = topics.data_version;
   body.topic_config_table = std::move(topics.topic_config_table);

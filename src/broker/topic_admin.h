@@ -14,9 +14,6 @@ Answer ReadTopicConfig(BrokerParts& parts, Request& request);                // 
 Answer CountTopic(Context& ctx, BrokerParts& parts, Request& request);       // 202, topicStatus
 Answer ListSystemTopics(BrokerParts& parts, Request& request);               // 305
 
-// `topic` begins anew: forgets how far its readers have come, and sends back who goes on there.
-void ForgetReaders(Context& ctx, BrokerParts& parts, const std::string& topic);
-
 // When the message at `offset` of a queue was stored; 0 if there is none.
 int64_t StoreTimeAt(Context& ctx, BrokerParts& parts, std::string_view topic, int32_t queue_id,
                     QueueOffset offset);

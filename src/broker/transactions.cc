@@ -257,14 +257,17 @@ Answer Transactions::Commit(Context& ctx, const Request& request, const wire::St
   RMQ_TRY(store::MessageToStore message, FinalMessage(half));
   RMQ_ASSERT(!open_.at(offset).ending);
   open_.at(offset).ending = true;  // From here on this is the only one to change or remove it.
-  MakeItsQueueKnown(parts_, message);
   auto answered = [this, offset, topic = message.topic, time = half.store_time](bool stored) {
     StopEnding(offset);
     if (stored) Ended(offset, topic, time, /*committed=*/true);
   };
   RMQ_TRY(const store::PutResult put, PutThen(ctx, std::move(message), std::move(answered)));
   if (store::IsWritten(put.status)) return request.Ok();
-  return request.Refuse(ResponseCodeOf(put.status), std::string(kCopyDoesNotFit));
+  const std::string_view why = WhyCopyIsRefused(put.status);
+  if (put.status == store::PutStatus::kTopicDeleted) {
+    ReportDropped(parts_, DropReason::kUndeliverable, half, why);
+  }
+  return request.Refuse(ResponseCodeOf(put.status), std::string(why));
 }
 
 Result<store::PutResult> Transactions::PutThen(Context& ctx, store::MessageToStore message,
@@ -276,7 +279,9 @@ Result<store::PutResult> Transactions::PutThen(Context& ctx, store::MessageToSto
   const auto pending = std::make_shared<Pending>();
   intake_.PutAsync(std::move(message),
                    [pending, answered = std::move(answered)](Result<store::PutResult> put) mutable {
-                     answered(put.has_value() && store::IsWritten(put->status));
+                     // A message for a deleted topic is done with, too.
+                     answered(put.has_value() && (store::IsWritten(put->status) ||
+                                                  put->status == store::PutStatus::kTopicDeleted));
                      pending->put = std::move(put);
                      pending->done.NotifyAll();
                    });

@@ -50,7 +50,7 @@ Result<void> Transactions::GiveUp(Context& ctx, const wire::StoredMessage& half)
   RMQ_TRY(put);
   Done(offset);
   if (!store::IsWritten(put->status)) {
-    ReportDropped(parts_, DropReason::kUndeliverable, half, kCopyDoesNotFit);
+    ReportDropped(parts_, DropReason::kUndeliverable, half, WhyCopyIsRefused(put->status));
     return {};
   }
   ReportDropped(parts_, DropReason::kTransactionGivenUp, half,
@@ -104,7 +104,7 @@ Result<Bytes> Transactions::Reopen(Context& ctx, const wire::StoredMessage& give
             settled_.NotifyAll();
           }));
   if (!store::IsWritten(put.status)) {
-    return Fail(ErrorCode::kInvalidArgument, std::string(kCopyDoesNotFit));
+    return Fail(ErrorCode::kInvalidArgument, std::string(WhyCopyIsRefused(put.status)));
   }
   RMQ_TRY(WaitUntilReadable(ctx, parts_.store));
   return parts_.store.MessageAt(ctx, put.offset);

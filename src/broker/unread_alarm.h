@@ -6,8 +6,8 @@
 
 #include "base/ids.h"
 #include "broker/client_table.h"
-#include "broker/consumer_offsets.h"
 #include "broker/dropped_messages.h"
+#include "broker/tables/consumer_offsets.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {

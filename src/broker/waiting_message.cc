@@ -71,12 +71,9 @@ void ReportDropped(BrokerParts& parts, DropReason reason, const wire::StoredMess
       reason, {.topic = RealTopicOf(waiting), .properties = waiting.properties, .detail = detail});
 }
 
-void MakeItsQueueKnown(BrokerParts& parts, const store::MessageToStore& copy) {
-  if (parts.store.MaxOffset(copy.topic, copy.queue_id).has_value()) return;
-  // A client may send to the timer topic, and name anything.
-  if (copy.queue_id >= kMaxQueuesOfTopic || !wire::ValidateTopic(copy.topic).has_value()) return;
-  if (!parts.config.auto_create_topic_enable || parts.recovered_ends.WasDeleted(copy.topic)) return;
-  parts.topics.AddStored(copy.topic, copy.queue_id + 1, parts.now());
+std::string_view WhyCopyIsRefused(store::PutStatus status) {
+  if (status == store::PutStatus::kTopicDeleted) return "its topic was deleted";  // BROKER-79
+  return "the message does not fit into a record or a file of the CommitLog";
 }
 
 }  // namespace rmq::broker

@@ -16,9 +16,8 @@ namespace rmq::broker {
 // On a message in SCHEDULE_TOPIC_XXXX: the delay that its level had when it was stored (BROKER-71).
 inline constexpr std::string_view kPropertyDelayLevelMs = "DELAY_LEVEL_MS";
 
-// Why the store refuses a copy.
-inline constexpr std::string_view kCopyDoesNotFit =
-    "the message does not fit into a record or a file of the CommitLog";
+// Why the store has refused a copy.
+std::string_view WhyCopyIsRefused(store::PutStatus status);
 
 // Sends `message` to a queue of the system's `topic` first.
 void HideIn(store::MessageToStore& message, std::string_view topic, int32_t queue_id);
@@ -37,8 +36,5 @@ void ShrinkToFit(std::string& properties);
 
 void ReportDropped(BrokerParts& parts, DropReason reason, const wire::StoredMessage& waiting,
                    std::string_view detail);
-
-// BROKER-79: gives the topic of `copy` the queue that it is about to begin.
-void MakeItsQueueKnown(BrokerParts& parts, const store::MessageToStore& copy);
 
 }  // namespace rmq::broker

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/assert.h"
 #include "base/marks.h"
 #include "ha/log_copier.h"
 #include "runtime/gate.h"
@@ -57,6 +58,10 @@ void DLedger::OnTerm(int64_t term) {
 
 // To be called after each step of the election, before anything suspends.
 void DLedger::Stepped() {
+  // DLEDGER-1: a term only grows, and has one vote.
+  RMQ_ASSERT(election_.term() >= node_.note.term);
+  RMQ_ASSERT(election_.term() > node_.note.term || node_.note.voted_for.empty() ||
+             election_.promises().voted_for == node_.note.voted_for);
   node_.note.term = election_.term();
   node_.note.voted_for = election_.promises().voted_for;
   node_.note.whole = election_.promises().whole;
@@ -288,16 +293,14 @@ Result<void> DLedger::Follow(Context& ctx) {
   const std::string leader = election_.leader();
   const raft::Seat* listed = roster_.listed().Find(leader);
   const std::string address = listed != nullptr ? listed->address : leader_address_;
-  runtime::Gate tables;
-  const Error error = Copy(ctx, address, tables).error();
-  tables.Close(ctx);
+  const Error error = Copy(ctx, address).error();
   leader_has_left_ = true;
   return Fail(WithContext(error, fmt::format("the leader {} is not followed: {}", leader,
                                              ErrorCodeName(error.code()))));
 }
 
 // Ends with an error.
-Result<void> DLedger::Copy(Context& ctx, const std::string& address, runtime::Gate& tables) {
+Result<void> DLedger::Copy(Context& ctx, const std::string& address) {
   LogCopier copier(node_, *episode_, LogCopier::Purpose::kFollow, kLeaderSilence);
   RMQ_TRY(copier.Connect(ctx, address));
   const raft::Members* shown = LastMembers(copier.described().log.epochs);
@@ -307,16 +310,13 @@ Result<void> DLedger::Copy(Context& ctx, const std::string& address, runtime::Ga
   Stepped();
   RMQ_TRY(copier.Match(ctx));
   node_.shifts.Offer(FollowerRole());
-  ctx.executor().Spawn(tables, "ha tables", [this, address](Context& own) {
-    node_.host.FollowTables(own, {.ha_address = address});
-  });
   for (int64_t told = 0;;) {
     RMQ_TRY(copier.Step(ctx));
     leader_heard_ = ctx.Now();
     if (!copier.caught_up()) continue;
     const int64_t epoch = node_.note.epochs.back().id;
     if (std::exchange(told, epoch) != epoch) node_.host.MembersChanged();
-    if (election_.promises().whole || !node_.source->gave_tables) continue;
+    if (election_.promises().whole) continue;
     RMQ_TRY(node_.store.Sync(ctx));
     election_.CaughtUp();
     Stepped();

@@ -53,7 +53,7 @@ class DLedger final : public Protocol {
   Result<void> OnFollower(Context& ctx, const Question& question);
   Result<void> LearnTerm(Context& ctx, const raft::Members& members);
   Result<void> Follow(Context& ctx);
-  Result<void> Copy(Context& ctx, const std::string& address, runtime::Gate& tables);
+  Result<void> Copy(Context& ctx, const std::string& address);
   Result<void> Lead(Context& ctx);
 
   Node& node_;

@@ -104,7 +104,6 @@ void Leadership::Announce(Context& ctx, const std::string& id) {
 // DLEDGER-5, DLEDGER-11. Ends with an error.
 Result<void> Leadership::Govern(Context& ctx) {
   RMQ_TRY(AwaitMajority(ctx));
-  RMQ_TRY(TakeTables(ctx));
   if (!node_.leads) return Fail(ErrorCode::kUnavailable, "it has resigned");
   node_.replicas.Open();
   node_.shifts.Offer({.term = node_.note.term});
@@ -125,36 +124,6 @@ Result<void> Leadership::Govern(Context& ctx) {
 Result<void> Leadership::AwaitMajority(Context& ctx) const {
   while (!established()) RMQ_TRY(ctx.SleepFor(kLookInterval));
   return {};
-}
-
-// HA-43, DLEDGER-14. Members in this epoch take no tables from an earlier leader any more.
-Result<void> Leadership::TakeTables(Context& ctx) {
-  raft::Ids asked = {node_.identity.member};
-  raft::Ids taken = asked;
-  raft::Ids taken_from_whole = asked;
-  runtime::Gate takers;
-  const auto take = [&](Context& own, const std::string& id, bool whole) {
-    if (!node_.host.CatchUpTables(own, {.ha_address = roster_.AddressOf(id)}, false).has_value()) {
-      static_cast<void>(own.SleepFor(kFetchHold));
-      asked.erase(id);
-      return;
-    }
-    taken.insert(id);
-    if (whole) taken_from_whole.insert(id);
-  };
-  Result<void> waited;
-  while (waited.has_value() && !roster_.members().IsMajority(taken_from_whole) &&
-         !std::ranges::includes(taken, roster_.members().Voters())) {
-    for (const auto& [id, replica] : node_.replicas.all()) {
-      if (!replica.in_epoch || !asked.insert(id).second) continue;
-      ctx.executor().Spawn(
-          takers, "dledger tables",
-          [&take, id, whole = replica.whole](Context& own) { take(own, id, whole); });
-    }
-    waited = ctx.SleepFor(kLookInterval);
-  }
-  takers.Close(ctx);
-  return waited;
 }
 
 // DLEDGER-13. After a failure the node must resign before anything suspends.

@@ -45,7 +45,6 @@ class Leadership {
   void Announce(Context& ctx, const std::string& id);
   Result<void> Govern(Context& ctx);
   Result<void> AwaitMajority(Context& ctx) const;
-  Result<void> TakeTables(Context& ctx);
   Result<void> Change(Context& ctx, raft::Members members);
   raft::Progress Progress(Tick now) const;
 

@@ -8,9 +8,17 @@ namespace rmq::ha {
 namespace {
 
 constexpr uint32_t kLargestQuestion = 64 << 10;
-constexpr uint32_t kLargestReply = 256 << 20;  // a broker's tables
+constexpr uint32_t kLargestReply = 256 << 20;  // a snapshot
 
 }  // namespace
+
+Result<void> CheckLinkVersion(int32_t theirs) {
+  if (theirs == kLinkVersion) return {};
+  return Fail(ErrorCode::kRejected,
+              fmt::format("replication protocol versions {} and {} do not work together; stop all "
+                          "brokers of this group, and start them with one release",
+                          std::min(theirs, kLinkVersion), std::max(theirs, kLinkVersion)));
+}
 
 Result<Link> Link::Connect(Context& ctx, runtime::Network& network, std::string_view address,
                            nanoseconds silence, int64_t first) {
@@ -93,30 +101,32 @@ Result<std::pair<Bytes, Bytes>> Link::ReadFrame(Context& ctx, uint32_t most) {
   return std::pair(frame.Sub(0, header), body == 0 ? Bytes() : frame.Sub(header, body));
 }
 
-Result<Reply> Link::Call(Context& ctx, const Question& question, Slice body) {
-  RMQ_TRY(Pose(ctx, question, body));
+Result<Reply> Link::Call(Context& ctx, const Question& question) {
+  RMQ_TRY(Pose(ctx, question));
   return Await(ctx);
 }
 
-Result<void> Link::Pose(Context& ctx, const Question& question, Slice body) {
-  return WriteFrame(ctx, wire::ToJson(question), body);
+Result<void> Link::Pose(Context& ctx, Question question) {
+  question.version = kLinkVersion;
+  return WriteFrame(ctx, wire::ToJson(question), {});
 }
 
 Result<Reply> Link::Await(Context& ctx) {
   RMQ_TRY(auto frame, ReadFrame(ctx, kLargestReply));
   RMQ_TRY(Reply reply, wire::FromJson<Reply>(frame.first));
   if (!reply.refusal.empty()) return Fail(ErrorCode::kRejected, std::move(reply.refusal));
+  RMQ_TRY(CheckLinkVersion(reply.version));
   reply.body = std::move(frame.second);
   return reply;
 }
 
-Result<Link::Asked> Link::Receive(Context& ctx) {
-  RMQ_TRY(auto frame, ReadFrame(ctx, kLargestQuestion));
-  RMQ_TRY(Question question, wire::FromJson<Question>(frame.first));
-  return Asked{.question = std::move(question), .body = std::move(frame.second)};
+Result<Question> Link::Receive(Context& ctx) {
+  RMQ_TRY(const auto frame, ReadFrame(ctx, kLargestQuestion));
+  return wire::FromJson<Question>(frame.first);
 }
 
-Result<void> Link::Send(Context& ctx, const Reply& reply) {
+Result<void> Link::Send(Context& ctx, Reply reply) {
+  reply.version = kLinkVersion;
   return WriteFrame(ctx, wire::ToJson(reply), reply.body.view());
 }
 

@@ -22,14 +22,28 @@
 namespace rmq::ha {
 
 inline constexpr int64_t kLinkGreeting = -1;
+// HA-35. Version 1, of release 0.1, does not name itself.
+inline constexpr int32_t kLinkVersion = 2;
+// kRejected, with what an operator is to do, unless `theirs` is kLinkVersion.
+Result<void> CheckLinkVersion(int32_t theirs);
 
-enum class Ask : uint8_t { kDescribe, kChecksum, kFetch, kCheck, kTables, kVote, kLead };
+enum class Ask : uint8_t {
+  kDescribe,
+  kChecksum,
+  kFetch,
+  kCheck,
+  kSnapshot,
+  kOffsets,
+  kVote,
+  kLead
+};
 constexpr auto JsonNames(Ask) {
   return std::to_array<std::string_view>(
-      {"DESCRIBE", "CHECKSUM", "FETCH", "CHECK", "TABLES", "VOTE", "LEAD"});
+      {"DESCRIBE", "CHECKSUM", "FETCH", "CHECK", "SNAPSHOT", "OFFSETS", "VOTE", "LEAD"});
 }
 
 struct Question {
+  int32_t version = 1;
   Ask ask = Ask::kDescribe;
   std::string group;   // both sides must be of the same
   std::string member;  // who asks
@@ -70,17 +84,22 @@ struct Question {
     v.Field("pre", pre);
     v.Field("term", term);
     v.Field("until", until);
+    v.Field("version", version);
     v.Field("whole", whole);
   }
 };
 
 struct Reply {
+  int32_t version = 1;
   std::string refusal;  // empty: none
   int64_t term = 0;
   bool master = false;
   History log;                               // kFetch: without epochs
   int64_t file_size = 0;                     // kDescribe
   std::map<std::string, int64_t> deletions;  // kDescribe: ReplicatedLog::LastDeletions
+  bool has_messages = false;                 // kDescribe: ReplicatedLog::has_messages
+  int64_t committed = 0;                     // kFetch
+  int64_t state_id = 0;                      // kFetch: Host::StateId
   int64_t checksum = 0;                      // kChecksum
   bool sync = false;                         // kFetch: the bytes are to be synced
   std::vector<std::string> deleted;          // kFetch: topics, in front of the bytes
@@ -92,16 +111,20 @@ struct Reply {
   template <typename V>
   void Fields(V& v) {
     v.Field("checksum", checksum);
+    v.Field("committed", committed);
     v.Field("deleted", deleted);
     v.Field("deletions", deletions);
     v.Field("fileSize", file_size);
     v.Field("granted", granted);
+    v.Field("hasMessages", has_messages);
     v.Field("log", log);
     v.Field("master", master);
     v.Field("newEpoch", new_epoch);
     v.Field("refusal", refusal);
+    v.Field("stateId", state_id);
     v.Field("sync", sync);
     v.Field("term", term);
+    v.Field("version", version);
     v.Field("whole", whole);
   }
 };
@@ -116,16 +139,12 @@ class Link {
                               nanoseconds silence, int64_t first = kLinkGreeting);
 
   // kRejected: the peer has refused; its reason is the message.
-  Result<Reply> Call(Context& ctx, const Question& question, Slice body = {});
+  Result<Reply> Call(Context& ctx, const Question& question);
   // The two halves of Call.
-  Result<void> Pose(Context& ctx, const Question& question, Slice body = {});
+  Result<void> Pose(Context& ctx, Question question);
   Result<Reply> Await(Context& ctx);
-  struct Asked {
-    Question question;
-    Bytes body;
-  };
-  Result<Asked> Receive(Context& ctx);
-  Result<void> Send(Context& ctx, const Reply& reply);
+  Result<Question> Receive(Context& ctx);
+  Result<void> Send(Context& ctx, Reply reply);
 
   // For Java's wire.
   Result<void> Read(Context& ctx, std::span<std::byte> into);

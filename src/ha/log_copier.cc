@@ -121,7 +121,8 @@ Result<Common> LogCopier::CompareWithoutEpochs(Context& ctx, const History& own)
   const History& other = described_.log;
   // A leader's first epoch may have reached no majority.
   const int64_t end = node_.options.dledger && !own.epochs.empty() ? own.epochs[0].begin : own.end;
-  const auto unrelated = [&] {
+  const auto unrelated = [&]() -> Result<Common> {
+    if (!node_.log.has_messages()) return Common{.epoch_count = 0, .end = own.begin};
     RMQ_REACHED("ha: two logs have no history in common");
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("its log, {} to {}, is another one than this, {} to {}; {}",
@@ -175,7 +176,7 @@ Result<void> LogCopier::AdoptEpochs(Context& ctx) {
 }
 
 bool LogCopier::caught_up() const {
-  return adopted_ == described_.log.epochs.size() &&
+  return has_state_ && adopted_ == described_.log.epochs.size() &&
          node_.log.written().value >= described_.log.end;
 }
 
@@ -198,6 +199,9 @@ Result<void> LogCopier::Step(Context& ctx) {
   node_.source->heard = ctx.Now();
   node_.copying.Note(ctx.Now(), node_.log.written());
   node_.source_begin = CommitLogOffset{reply.log.begin};
+  // Before any record is appended to a state that it does not belong to. The bytes come again.
+  if (reply.state_id != node_.host.StateId()) return InstallSnapshot(ctx);
+  has_state_ = true;
   for (const std::string& topic : reply.deleted) RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
   Result<void> added = inflow_.Add(ctx, reply.body.view());
   if (added.has_value()) added = inflow_.CheckEnd(std::min(question.until, reply.log.end));
@@ -209,8 +213,18 @@ Result<void> LogCopier::Step(Context& ctx) {
   }
   RMQ_TRY(added);
   if (reply.sync) RMQ_TRY(node_.store.Sync(ctx));
+  node_.log.Commit(CommitLogOffset{reply.committed});
+  node_.host.Committed();
   TellProgress(ctx.Now());
   return {};
+}
+
+// META-8.
+Result<void> LogCopier::InstallSnapshot(Context& ctx) {
+  RMQ_REACHED("ha: a replica takes a snapshot of the tables");
+  has_state_ = false;
+  RMQ_TRY(const Reply reply, Call(ctx, node_.Asking(Ask::kSnapshot)));
+  return node_.host.InstallSnapshot(ctx, reply.body.text());
 }
 
 void LogCopier::TellProgress(Tick now) {

@@ -47,7 +47,7 @@ class LogCopier {
   Result<void> Match(Context& ctx);
   // Acknowledges what the log has, and appends what comes next, if anything.
   Result<void> Step(Context& ctx);
-  // The log has all epochs and bytes that were described.
+  // The log has all epochs and bytes that were described, and the tables follow the source's.
   bool caught_up() const;
 
  private:
@@ -59,6 +59,7 @@ class LogCopier {
   Result<Common> CompareWithoutEpochs(Context& ctx, const History& own);
   Result<void> Cut(Context& ctx, const Common& common);
   Result<void> AdoptEpochs(Context& ctx);
+  Result<void> InstallSnapshot(Context& ctx);
   void TellProgress(Tick now);
 
   Node& node_;
@@ -67,7 +68,8 @@ class LogCopier {
   const nanoseconds silence_;
   std::string address_;
   std::optional<Link> link_;
-  bool far_ = false;  // the source is: fetches are sent ahead
+  bool far_ = false;        // the source is: fetches are sent ahead
+  bool has_state_ = false;  // the state id of the source
   size_t under_way_ = 0;
   Reply described_;
   std::optional<size_t> adopted_;  // how many of the described epochs are in the saved note

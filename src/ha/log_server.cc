@@ -92,8 +92,8 @@ Result<void> LogServer::Converse(Context& ctx, Connection& connection) {
 Result<void> LogServer::HearAll(Context& ctx, Connection& connection, runtime::Gate& replier) {
   for (;;) {
     Heard heard;
-    RMQ_TRY(heard.asked, connection.link.Receive(ctx));
-    const Question& question = heard.asked.question;
+    RMQ_TRY(heard.question, connection.link.Receive(ctx));
+    const Question& question = heard.question;
     const bool ahead = question.ahead && question.ask == Ask::kFetch;
     if (connection.ahead.size() > (ahead ? kMostFetchesAhead : 1)) {
       return Fail(ErrorCode::kInvalidArgument, "too many questions wait for their replies");
@@ -116,6 +116,10 @@ Result<void> LogServer::HearAll(Context& ctx, Connection& connection, runtime::G
 
 Result<void> LogServer::Hear(Context& ctx, Connection& connection, const Question& question,
                              Reply& reply) {
+  if (const Result<void> known = CheckLinkVersion(question.version); !known.has_value()) {
+    node_.Complain(fmt::format("{}: {}", question.member, known.error().message()));
+    return known;
+  }
   if (question.group != node_.identity.group) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("this is {}, not {}", node_.identity.group, question.group));
@@ -146,20 +150,20 @@ Result<void> LogServer::Describe(Reply& reply) const {
   if (node_.cut_count % 2 == 1) return Fail(ErrorCode::kUnavailable, "its log is being cut");
   reply.log = node_.history();
   reply.deletions = node_.log.last_deletions();
+  reply.has_messages = node_.log.has_messages();
   reply.file_size = node_.log.file_size();
   return {};
 }
 
 Result<void> LogServer::ReplyTo(Context& ctx, Connection& connection, Heard& heard) {
   Result<void> answered = heard.admitted;
-  if (answered.has_value()) answered = Answer(ctx, connection, heard.asked, heard.reply);
+  if (answered.has_value()) answered = Answer(ctx, connection, heard.question, heard.reply);
   if (!answered.has_value()) heard.reply = {.refusal = answered.error().ToString()};
-  return connection.link.Send(ctx, heard.reply);
+  return connection.link.Send(ctx, std::move(heard.reply));
 }
 
-Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Link::Asked& asked,
+Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Question& question,
                                Reply& reply) {
-  const Question& question = asked.question;
   if (question.ask != Ask::kVote) reply.term = node_.note.term;
   reply.master = node_.leads;
   if (!question.ahead) connection.sent_until = 0;
@@ -173,8 +177,11 @@ Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Link:
   } else if (question.ask == Ask::kCheck) {
     RMQ_TRY(CheckSameLog(question));
     return node_.log.Check(ctx, CommitLogOffset{question.end});
-  } else if (question.ask == Ask::kTables) {
-    RMQ_TRY(reply.body, node_.host.AnswerTables(ctx, question, asked.body.view()));
+  } else if (question.ask == Ask::kSnapshot) {
+    RMQ_TRY(CheckSameLog(question));
+    reply.body = node_.host.TakeSnapshot(ctx);
+  } else if (question.ask == Ask::kOffsets) {
+    reply.body = node_.host.UnloggedOffsets();
   }
   return {};
 }
@@ -227,7 +234,9 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Questi
   if (question.ahead) connection.sent_until = from.value + std::ssize(reply.body.view());
   reply.deleted = std::move(deletions.topics);
   reply.log = {.epochs = {}, .begin = log.begin().value, .end = log.held().value};
-  reply.sync = log.syncs();
+  reply.sync = log.NeedsSync(from);
+  reply.committed = log.committed().value;
+  reply.state_id = node_.host.StateId();
   return {};
 }
 

@@ -1,4 +1,4 @@
-// LogServer listens at a node's port for replication. It gives the log and the tables to other
+// LogServer listens at a node's port for replication. It gives the log and snapshots to other
 // members, ours over a Link and Java's slaves on their own wire, and passes elections on to the
 // Protocol. It runs in all roles and between shifts. A fiber for each connection.
 #pragma once
@@ -40,7 +40,7 @@ class LogServer {
  private:
   // A question that has come, and what there is of its reply.
   struct Heard {
-    Link::Asked asked;
+    Question question;
     Result<void> admitted;
     Reply reply;
   };
@@ -58,7 +58,7 @@ class LogServer {
   Result<void> Hear(Context& ctx, Connection& connection, const Question& question, Reply& reply);
   Result<void> Describe(Reply& reply) const;
   Result<void> ReplyTo(Context& ctx, Connection& connection, Heard& heard);
-  Result<void> Answer(Context& ctx, Connection& connection, const Link::Asked& asked, Reply& reply);
+  Result<void> Answer(Context& ctx, Connection& connection, const Question& question, Reply& reply);
   Result<void> CheckSameLog(const Question& question) const;
   bool HasNewEpoch(const Question& question) const;
   Result<void> Fetch(Context& ctx, Connection& connection, const Question& question, Reply& reply);

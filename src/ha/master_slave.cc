@@ -28,7 +28,7 @@ MasterSlave::MasterSlave(Node& node, const Start& start) : node_(node), episode_
   // HA-21.
   const bool waits = node_.options.role == kSyncMaster && start.may_have_lost &&
                      !note.epochs.empty() && !note.was_slave;
-  const bool told = !node_.options.recover_from.empty() && node_.log.empty();
+  const bool told = !node_.options.recover_from.empty() && !node_.log.has_messages();
   if (waits || told) note.owed_until = note.owed_until.value_or(0);
   if (start.accepts_loss && !told) note.owed_until.reset();
 }
@@ -93,25 +93,24 @@ Result<void> MasterSlave::Follow(Context& ctx) {
 
 // Ends with an error.
 Result<void> MasterSlave::Copy(Context& ctx, const Member& master, const Role& role) {
-  LogCopier copier(node_, *episode_, LogCopier::Purpose::kFollow, kMemberSilence);
-  if (!master.java) {
-    RMQ_TRY(copier.Connect(ctx, master.ha_address));
-    if (copier.described().term < node_.note.term) {
-      return Fail(ErrorCode::kUnavailable, "another broker was promoted after it");
-    }
-    node_.note.members = {master.ha_address};
-    RMQ_TRY(copier.Match(ctx));
-    node_.note.term = std::max(node_.note.term, copier.described().term);
-    node_.shifts.Offer(role);
+  if (master.java) {
+    runtime::Gate tables;
+    ctx.executor().Spawn(tables, "ha tables",
+                         [&](Context& own) { node_.host.FollowJavaTables(own, master); });
+    const Result<void> copied = FollowJavaMaster(ctx, node_, *episode_, master);
+    tables.Close(ctx);
+    return copied;
   }
-  runtime::Gate tables;
-  ctx.executor().Spawn(tables, "ha tables",
-                       [&](Context& own) { node_.host.FollowTables(own, master); });
-  Result<void> copied;
-  if (master.java) copied = FollowJavaMaster(ctx, node_, *episode_, master);
-  while (copied.has_value()) copied = copier.Step(ctx);
-  tables.Close(ctx);
-  return copied;
+  LogCopier copier(node_, *episode_, LogCopier::Purpose::kFollow, kMemberSilence);
+  RMQ_TRY(copier.Connect(ctx, master.ha_address));
+  if (copier.described().term < node_.note.term) {
+    return Fail(ErrorCode::kUnavailable, "another broker was promoted after it");
+  }
+  node_.note.members = {master.ha_address};
+  RMQ_TRY(copier.Match(ctx));
+  node_.note.term = std::max(node_.note.term, copier.described().term);
+  node_.shifts.Offer(role);
+  for (;;) RMQ_TRY(copier.Step(ctx));
 }
 
 // --- a master ---
@@ -138,8 +137,8 @@ Result<void> MasterSlave::WatchOthers(Context& ctx) {
   for (;;) {
     const std::vector<Found> found = Survey(stoppable);
     // HA-20: the slave was away when this master began with an empty disk.
-    if (node_.log.empty() && std::ranges::any_of(found, [](const Found& other) {
-          return !other.described.master && !other.described.log.empty();
+    if (std::ranges::any_of(found, [&](const Found& other) {
+          return !other.described.master && HasOnlyCopy(other.described);
         })) {
       node_.Resign();
       RMQ_TRY(TakeOffice(ctx));
@@ -162,7 +161,7 @@ Result<void> MasterSlave::TakeOffice(Context& ctx) {
   }
   RMQ_TRY(node_.Save(ctx));
   RMQ_TRY(node_.shifts.Withdraw(stoppable));
-  const bool has_group = !note.epochs.empty() || note.term > 0 || node_.log.empty() ||
+  const bool has_group = !note.epochs.empty() || note.term > 0 || !node_.log.has_messages() ||
                          !node_.options.recover_from.empty();
   std::vector<Found> found = has_group ? Survey(stoppable) : std::vector<Found>();
   RMQ_TRY(stoppable.Check());
@@ -171,9 +170,10 @@ Result<void> MasterSlave::TakeOffice(Context& ctx) {
   });
   for (const Found& other : found) {
     if (other.described.master) continue;  // Two are configured alike.
-    RMQ_TRY(const bool took_log, Recover(ctx, other));
-    const Result<void> taken = node_.host.CatchUpTables(stoppable, other.member, took_log);
-    if (took_log) RMQ_TRY(taken);
+    RMQ_TRY(Recover(ctx, other));
+  }
+  for (const Found& other : found) {
+    if (!other.described.master) TakeOffsets(stoppable, other.member.ha_address);
   }
   if (note.owed_until.has_value() && (found.empty() || node_.log.held().value < *note.owed_until)) {
     RMQ_REACHED("ha: a master waits for its slave");
@@ -193,24 +193,43 @@ Result<void> MasterSlave::TakeOffice(Context& ctx) {
   return {};
 }
 
-// HA-20. True: the log is that of `found` now, and was not before.
-Result<bool> MasterSlave::Recover(Context& ctx, const Found& found) {
+// HA-43. Without them consumers get some messages again.
+void MasterSlave::TakeOffsets(Context& ctx, const std::string& address) {
+  const Result<Reply> reply =
+      node_.AskOnce(ctx, address, node_.Asking(Ask::kOffsets), kMemberSilence);
+  const Result<void> taken =
+      reply.has_value() ? node_.host.TakeUnloggedOffsets(reply->body.text()) : Fail(reply.error());
+  if (taken.has_value() || !ctx.Check().has_value()) return;
+  RMQ_LOG(node_.runtime.log(), kWarn, "ha", "the offsets of the slave at {} are not taken: {}",
+          address, taken.error().ToString());
+}
+
+// Whether the other member has messages, and this one none.
+bool MasterSlave::HasOnlyCopy(const Reply& described) const {
+  return described.has_messages && !node_.log.has_messages();
+}
+
+// HA-20: takes log and tables of `found` if it has more.
+Result<void> MasterSlave::Recover(Context& ctx, const Found& found) {
   Note& note = node_.note;
-  if (!found.described.log.IsAheadOf(node_.history())) {
-    // An earlier attempt may have ended between the log and the tables.
-    return note.owed_until > 0 && note.owed_until == found.described.log.end;
-  }
+  const auto is_ahead = [&](const Reply& described) {
+    if (node_.log.has_messages() && !described.has_messages) return false;
+    return HasOnlyCopy(described) || described.log.IsAheadOf(node_.history());
+  };
+  if (!is_ahead(found.described)) return {};
   LogCopier copier(node_, *episode_, LogCopier::Purpose::kRecover, kMemberSilence);
   Result<void> matched = copier.Connect(ctx, found.member.ha_address);
-  if (matched.has_value() && !copier.described().log.IsAheadOf(node_.history())) return false;
+  if (matched.has_value() && !is_ahead(copier.described())) return {};
   if (matched.has_value()) matched = copier.Match(ctx);
   if (!matched.has_value()) {
     Error error = WithContext(
         matched.error(),
         fmt::format("the log of the slave at {} is not taken", found.member.ha_address));
-    if (error.code() != ErrorCode::kInvalidArgument || node_.log.empty()) return Fail(error);
+    if (error.code() != ErrorCode::kInvalidArgument || !node_.log.has_messages()) {
+      return Fail(error);
+    }
     node_.Complain(error.message());
-    return false;
+    return {};
   }
   RMQ_REACHED("ha: a master takes its log back from a slave");
   note.owed_until = copier.described().log.end;
@@ -219,7 +238,7 @@ Result<bool> MasterSlave::Recover(Context& ctx, const Found& found) {
   while (!copier.caught_up()) RMQ_TRY(copier.Step(ctx));
   RMQ_LOG(node_.runtime.log(), kWarn, "ha", "the log up to {} was taken back from the slave at {}",
           node_.log.held().value, found.member.ha_address);
-  return true;
+  return {};
 }
 
 // Asks the other members of ours, who learn this node's term by it. May fence this node.
@@ -257,7 +276,7 @@ std::vector<MasterSlave::Found> MasterSlave::Survey(Context& ctx) {
 
 // An empty disk says nothing of the term in which this broker was the master.
 bool MasterSlave::IsBlank() const {
-  return node_.log.empty() && node_.note.term == 0;
+  return !node_.log.has_messages() && node_.note.term == 0;
 }
 
 // HA-24.

@@ -41,7 +41,9 @@ class MasterSlave final : public Protocol {
   Result<void> Lead(Context& ctx);
   Result<void> WatchOthers(Context& ctx);
   Result<void> TakeOffice(Context& ctx);
-  Result<bool> Recover(Context& ctx, const Found& found);
+  Result<void> Recover(Context& ctx, const Found& found);
+  void TakeOffsets(Context& ctx, const std::string& address);
+  bool HasOnlyCopy(const Reply& described) const;
   std::vector<Found> Survey(Context& ctx);
   bool IsBlank() const;
   void Fence(int64_t term);

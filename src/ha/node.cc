@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "runtime/replace_file.h"
 #include "wire/json_file.h"
 
@@ -52,6 +53,7 @@ Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Members> members
                     .id = static_cast<int64_t>(drawn) + 1,
                     .begin = log.held().value,
                     .members = std::move(members)};
+  RMQ_ASSERT(epoch.begin >= history().last().begin);
   RMQ_TRY(store.Sync(ctx));
   DropEpochsBefore(note.epochs, log.begin().value);
   note.epochs.push_back(epoch);

@@ -39,12 +39,19 @@ class Host {
   virtual ~Host() = default;
   // Those that NameServers know and that answer.
   virtual std::vector<Member> FindMembers(Context& ctx) = 0;
-  // The body of a reply to Ask::kTables.
-  virtual Result<Bytes> AnswerTables(Context& ctx, const Question& question, Slice body) = 0;
-  // Keeps topics, groups and offsets as `master` has them, until `ctx` ends.
-  virtual void FollowTables(Context& ctx, const Member& master) = 0;
-  // Before a master's shift: takes what `member` has that is newer. `took_log`: the log is from it.
-  virtual Result<void> CatchUpTables(Context& ctx, const Member& member, bool took_log) = 0;
+  // Two members with one state id derive the same tables from the same log (META-8).
+  virtual int64_t StateId() const = 0;
+  // The tables with their state id, for InstallSnapshot at another member. That is durable when it
+  // returns.
+  virtual Bytes TakeSnapshot(Context& ctx) = 0;
+  virtual Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) = 0;
+  // More of the log may be committed.
+  virtual void Committed() = 0;
+  // What consumers have committed at a slave, for TakeUnloggedOffsets at its master (HA-43).
+  virtual Bytes UnloggedOffsets() const = 0;
+  virtual Result<void> TakeUnloggedOffsets(std::string_view offsets) = 0;
+  // Keeps the tables as a master of Apache's has them, until `ctx` ends.
+  virtual void FollowJavaTables(Context& ctx, const Member& master) = 0;
   // Forgets, durably, what rests on the end of the log. Between shifts.
   virtual Result<void> LogWillBeCut(Context& ctx) = 0;
   // The configuration says master, and another broker has been promoted.
@@ -145,7 +152,6 @@ class Node {
     std::string address;
     CommitLogOffset end;
     Tick heard;
-    bool gave_tables = false;
   };
   std::optional<Source> source;
   Pace copying;

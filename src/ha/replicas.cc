@@ -4,9 +4,14 @@
 #include <functional>
 #include <vector>
 
+#include "base/assert.h"
+
 namespace rmq::ha {
 
 using store::Writing;
+
+// A replica that is silent for longer does not keep up.
+constexpr seconds kLongestSilence{2};
 
 void Pace::Note(Tick now, CommitLogOffset end) {
   if (since_.has_value()) {
@@ -38,6 +43,7 @@ void Replicas::Report(const std::string& name, const Replica& replica) {
   Replica& known = replicas_[name];
   if (known.link > replica.link) return;
   const Pace pace = known.pace;
+  RMQ_ASSERT(replica.end <= log_.held());
   known = replica;
   known.pace = pace;
   known.pace.Note(replica.heard, replica.end);
@@ -69,7 +75,17 @@ size_t Replicas::Needed() const {
   return std::max(std::min(wanted, CountInSync()), others(options_.min_in_sync_replicas));
 }
 
+Result<void> Replicas::AwaitCopies(Context& ctx, CommitLogOffset end) {
+  const auto lags = [&](const auto& named) {
+    const Replica& replica = named.second;
+    return replica.end < end && IsInSync(replica) && ctx.Now() - replica.heard < kLongestSilence;
+  };
+  while (std::ranges::any_of(replicas_, lags)) RMQ_TRY(updated_.Wait(ctx));
+  return {};
+}
+
 void Replicas::Update() {
+  updated_.NotifyAll();
   if (!open_) return;
   const size_t needed = Needed();
   if (needed == 0) return log_.SetWriting(Writing::kAlone);

@@ -9,6 +9,7 @@
 
 #include "base/endpoint.h"
 #include "ha/options.h"
+#include "runtime/mutex.h"
 #include "store/replicated_log.h"
 
 namespace rmq::ha {
@@ -51,6 +52,9 @@ class Replicas {
   // To be called when the options have changed.
   void Update();
 
+  // Returns when all replicas that keep up have the log up to `end`. Fails with the Context.
+  Result<void> AwaitCopies(Context& ctx, CommitLogOffset end);
+
   const std::map<std::string, Replica>& all() const { return replicas_; }
   bool IsInSync(const Replica& replica) const;
 
@@ -63,6 +67,7 @@ class Replicas {
   raft::Ids voters_;
   std::map<std::string, Replica> replicas_;  // each has one entry, whatever its connections
   bool open_ = false;
+  runtime::Condition updated_;
 };
 
 }  // namespace rmq::ha

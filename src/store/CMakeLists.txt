@@ -4,6 +4,7 @@ rmq_library(NAME store
     checkpoint.cc
     checkpointer.cc
     commit_log.cc
+    commit_queue.cc
     consume_queue.cc
     consume_queue_expiry.cc
     consume_queue_mending.cc
@@ -12,6 +13,7 @@ rmq_library(NAME store
     consume_queue_write_back.cc
     disk_use.cc
     dispatch.cc
+    dispatcher.cc
     failing_pages.cc
     file_name.cc
     first_behind.cc
@@ -50,6 +52,7 @@ rmq_test(NAME store_test
   SRCS
     hot_tail_test.cc
     index_file_test.cc
+    log_positions_test.cc
     message_reader_test.cc
     message_store_test.cc
     store_failure_test.cc

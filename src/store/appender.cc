@@ -82,10 +82,6 @@ bool ClaimsToBeABatch(const wire::MessageToStore& message) {
          wire::PropertiesView(message.properties).Find(wire::kPropertyInnerNum).has_value();
 }
 
-Error Unconfirmed() {
-  return {ErrorCode::kCancelled, "this broker is no master any more; the next one may have it"};
-}
-
 Error NoMaster() {
   return {ErrorCode::kUnavailable, "this broker is no master now"};
 }
@@ -94,16 +90,16 @@ Error NoMaster() {
 
 Appender::Appender(StoreState& state, UniqueFunction<void(const MessageArrival&)> arrived)
     : state_(state),
-      arrived_(std::move(arrived)),
+      commits_(state, std::move(arrived), [this] { NoteIfIdle(); }),
       mode_(state.options.flush_disk_type),
-      replicas_late_(state.executor),
       late_(state.executor) {}
 
 void Appender::Start(runtime::Gate& gate) {
   gate_ = &gate;
   state_.executor.Spawn(gate, "store append", [this](Context& ctx) { AppendLoop(ctx); });
   state_.executor.Spawn(gate, "store sync", [this](Context& ctx) { SyncLoop(ctx); });
-  state_.executor.Spawn(gate, "store timeout", [this](Context& ctx) { TimeoutLoop(ctx); });
+  state_.executor.Spawn(gate, "store timeout",
+                        [this](Context& ctx) { commits_.AnswerLateSyncs(ctx); });
 }
 
 // --- requests ---
@@ -115,7 +111,8 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
   MessageToStore& message = request.message;
   const size_t max_body =
       message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.max_message_size);
-  const bool storable = IsStorableQueue(message.topic, message.queue_id);
+  const bool storable = IsStorableQueue(message.topic, message.queue_id) &&
+                        message.is_metadata == (message.topic == kMetadataTopic);
   ForEachPart(message, [&](BatchPart& part) {
     DropLightOffsets(message, part);
     const wire::MessageToStore encoded = ToWire(message, part, state_.options);
@@ -151,8 +148,16 @@ void Appender::Submit(PutRequest request) {
   };
   if (state_.failure.has_value()) return answer(Fail(*state_.failure));
   if (closing_) return answer(Fail(ErrorCode::kUnavailable, "the store is closing"));
-  if (writing_ == Writing::kRefused) return answer(Fail(NoMaster()));
-  if (const std::optional<PutStatus> refused = ReasonToRefuse(request)) {
+  if (writing() == Writing::kRefused) return answer(Fail(NoMaster()));
+  using TopicState = MessageStore::TopicState;
+  const std::string& topic = request.message.topic;
+  const TopicState topic_state = state_.topic_guard ? state_.topic_guard(topic) : TopicState::kOpen;
+  if (topic_state == TopicState::kBeingDeleted) {
+    return answer(Fail(ErrorCode::kUnavailable, fmt::format("topic {} is being deleted", topic)));
+  }
+  const std::optional<PutStatus> refused =
+      topic_state == TopicState::kDeleted ? PutStatus::kTopicDeleted : ReasonToRefuse(request);
+  if (refused.has_value()) {
     return answer(PutResult{.status = *refused,
                             .offset = {},
                             .queue_offset = {},
@@ -192,23 +197,28 @@ void Appender::set_longest_wait(nanoseconds wait) {
 void Appender::WatchWaiting() {
   constexpr milliseconds kAtMostSoOften{10};
   if (late_.armed() || longest_wait_ == nanoseconds::max()) return;
-  const PutRequest* oldest = NextWaiting();
+  const PutRequest* oldest = OldestWaitingMessage();
   if (oldest == nullptr) return;
   late_.Arm(std::max(oldest->since + longest_wait_, state_.executor.Now() + kAtMostSoOften),
             [this] { RefuseLate(); });
 }
 
+const PutRequest* Appender::OldestWaitingMessage() const {
+  for (const auto requests : {std::span(taken_).subspan(next_taken_), std::span(waiting_)}) {
+    for (const PutRequest& request : requests) {
+      if (!request.message.is_metadata) return &request;
+    }
+  }
+  return nullptr;
+}
+
 // Their senders give up soon, and send them again elsewhere (STORE-99).
 void Appender::RefuseLate() {
-  const Tick now = state_.executor.Now();
-  std::vector<MessageStore::PutCallback> late;
-  while (PutRequest* request = NextWaiting()) {
-    if (!writing_since_.has_value() || request->since + longest_wait_ > now) break;
-    late.push_back(TakeCallback(*request));
-  }
-  RMQ_SOMETIMES("store: messages have waited too long for a write", !late.empty());
-  for (MessageStore::PutCallback& done : late) {
-    done(Fail(ErrorCode::kResourceExhausted, "a write to the log hangs"));
+  if (writing_since_.has_value()) {
+    const bool refused =
+        FailWaitingMessages({ErrorCode::kResourceExhausted, "a write to the log hangs"},
+                            state_.executor.Now() + (-longest_wait_));
+    RMQ_SOMETIMES("store: messages have waited too long for a write", refused);
   }
   WatchWaiting();
 }
@@ -228,6 +238,10 @@ void Appender::AppendLoop(Context& ctx) {
       FailWaiting(*state_.failure);
       continue;
     }
+    if (const Result<void> space = CheckSpace(ctx); !space.has_value()) {
+      if (FailWaitingMessages(space.error(), kNever)) ++state_.counters.put_failed_count;
+      if (!HasWaiting()) continue;
+    }
     if (const Result<void> prepared = PrepareBatch(ctx); !prepared.has_value()) {
       ++state_.counters.put_failed_count;
       FailWaiting(prepared.error());
@@ -235,7 +249,7 @@ void Appender::AppendLoop(Context& ctx) {
     }
     if (held_) continue;          // Somebody has come meanwhile who must not meet new messages.
     if (!HasWaiting()) continue;  // All were refused as late: no sync would release an empty batch.
-    static_cast<void>(WriteBatch(ctx, Form()));
+    static_cast<void>(Append(ctx, Form()));
     // A disk that answers at once must not keep everybody else from running.
     if (!ctx.Yield().has_value()) return;
   }
@@ -253,22 +267,21 @@ Result<void> Appender::WaitForRoom(Context& ctx) {
 
 // Where a write has failed there are zeros again.
 Result<void> Appender::BlankTorn(Context& ctx) {
-  if (torn_until_ <= state_.written) return {};
+  if (torn_until_ <= state_.positions.written()) return {};
   RMQ_REACHED("store: the place of a failed write is blanked");
   // The system tells one sync alone of lost pages: a second one would succeed beside it.
   RMQ_TRY(const auto syncing, syncing_.Lock(ctx));
   RMQ_TRY(state_.CheckUsable());
-  RMQ_TRY(state_.log->Blank(ctx, state_.written, torn_until_));
-  torn_until_ = state_.written;
+  RMQ_TRY(state_.log->Blank(ctx, state_.positions.written(), torn_until_));
+  torn_until_ = state_.positions.written();
   return {};
 }
 
 // The place of the next batch exists and holds zeros.
 Result<void> Appender::PrepareTail(Context& ctx) {
   RMQ_TRY(WaitForRoom(ctx));
-  RMQ_TRY(state_.disk.CheckWritable(ctx));
   RMQ_TRY(BlankTorn(ctx));
-  Result<void> prepared = state_.log->PrepareFile(ctx, state_.written);
+  Result<void> prepared = state_.log->PrepareFile(ctx, state_.positions.written());
   if (!prepared.has_value()) return Fail(Explained(ctx, std::move(prepared).error()));
   return {};
 }
@@ -290,6 +303,15 @@ void Appender::NoteRefusing(const Error& error) {
   RMQ_LOG(state_.runtime.log(), kError, "store", "messages can't be stored: {}", error.ToString());
 }
 
+// RETAIN-6: whether the disk has room for messages. Metadata records need no more than their bytes.
+Result<void> Appender::CheckSpace(Context& ctx) {
+  writing_since_ = ctx.Now();
+  const Result<void> writable = state_.disk.CheckWritable(ctx);
+  writing_since_.reset();
+  if (!writable.has_value()) NoteRefusing(writable.error());
+  return writable;
+}
+
 Result<void> Appender::PrepareBatch(Context& ctx) {
   writing_since_ = ctx.Now();
   const Result<void> prepared = PrepareTail(ctx);
@@ -302,14 +324,14 @@ Result<void> Appender::PrepareBatch(Context& ctx) {
 }
 
 // The senders of a batch that fails are answered, too.
-Result<void> Appender::WriteBatch(Context& ctx, Batch batch) {
+Result<void> Appender::Append(Context& ctx, Batch batch) {
   batch.keys.begin = batch.begin;
   batch.end = batch.keys.end = state_.hot.end();
   writing_since_ = ctx.Now();
   const Result<void> written = Write(ctx, batch);
   writing_since_.reset();
   if (written.has_value()) {
-    refusing_ = false;
+    if (batch.entries.size() > batch.metadata_count) refusing_ = false;
     Written(std::move(batch));
   } else {
     NoteRefusing(written.error());
@@ -320,15 +342,18 @@ Result<void> Appender::WriteBatch(Context& ctx, Batch batch) {
     const Result<void> blanked = BlankTorn(ctx);
     RMQ_SOMETIMES("store: the place of a failed write can't be blanked", !blanked.has_value());
     if (!blanked.has_value() && state_.log->sync_failed()) FailStore(blanked.error());
-    AnswerFailed(batch, Explained(ctx, written.error()));
+    const Error error = Explained(ctx, written.error());
+    commits_.AnswerFailed(batch, error);
+    // META-4: a message that waits may be of a topic that this batch was to make.
+    if (batch.metadata_count > 0) FailWaiting(error);
   }
   return written;
 }
 
 Appender::Batch Appender::NewBatch() const {
-  RMQ_ASSERT(state_.hot.end() == state_.written);
+  RMQ_ASSERT(state_.hot.end() == state_.positions.written());
   Batch batch;
-  batch.begin = state_.written;
+  batch.begin = state_.positions.written();
   batch.store_time = state_.runtime.clock().WallNow();
   batch.needs_sync = mode_ == FlushMode::kSyncFlush;
   return batch;
@@ -362,6 +387,11 @@ void Appender::Encode(PutRequest& request, Batch& batch) {
                            .batch_offsets = {}},
                 .waits_for_sync = request.message.wait_store_ok};
   MessageToStore& message = request.message;
+  batch.needs_sync |= message.needs_sync;
+  if (message.is_metadata) {
+    ++batch.metadata_count;
+    batch.metadata_bytes += static_cast<int64_t>(request.size_bytes);
+  }
   ConsumeQueueStore::QueueRef queue;
   if (wire::EntersConsumeQueue(message.sys_flag)) {
     queue = state_.queues->FindOrMake(message.topic, message.queue_id);
@@ -412,7 +442,7 @@ void Appender::EndFile() {
 Result<void> Appender::Write(Context& ctx, const Batch& batch) {
   slices_.clear();
   state_.hot.Gather(batch.begin, slices_);
-  if (batch.needs_sync) AddZeros(batch);
+  if (mode_ == FlushMode::kSyncFlush) AddZeros(batch);
   return state_.log->Write(ctx, batch.begin, slices_);
 }
 
@@ -437,57 +467,36 @@ void Appender::TakeBack(Batch& batch, const Error& error) {
   }
 }
 
-void Appender::AnswerFailed(Batch& batch, const Error& error) {
-  state_.counters.put_failed_count += batch.answers.size();
-  for (Answer& answer : batch.answers) {
-    if (answer.done) std::exchange(answer.done, nullptr)(Fail(error));
-  }
-}
-
 void Appender::Written(Batch batch) {
   if (state_.failure.has_value()) {
     RMQ_REACHED("store: the store failed during a write");
-    AnswerUnsynced(batch);
+    commits_.AnswerUnsynced(batch);
     return TakeBack(batch, *state_.failure);
   }
-  state_.written = batch.end;
+  state_.positions.MarkWritten(batch.end);
   if (!batch.entries.empty()) state_.written_time = batch.store_time;
   batch.written_at = state_.runtime.clock().Now();
   ++state_.counters.write_count;
-  state_.counters.put_count += batch.entries.size();
-  state_.counters.put_bytes += static_cast<uint64_t>(batch.end - batch.begin);
+  state_.counters.put_count += batch.entries.size() - batch.metadata_count;
+  state_.counters.put_bytes +=
+      static_cast<uint64_t>(batch.end - batch.begin - batch.metadata_bytes);
   MakeNextFileAhead();
   if (batch.needs_sync) {
     sync_wanted_ = batch.end;
   } else {
-    state_.held = batch.end;
+    state_.positions.MarkHeld(batch.end);
     state_.held_moved.NotifyAll();
   }
-  AwaitReplicas(batch);
-  const bool waits = batch.needs_sync || batch.needs_replicas;
-  if (!waits && unsynced_.empty()) {
-    Publish(batch);
-    AnswerAll(batch);
-  } else {
-    RMQ_SOMETIMES("store: a batch waits for the sync of an earlier one", !waits);
-    for (Answer& answer : batch.answers) {
-      if (!answer.done || (waits && answer.waits_for_sync)) continue;
-      std::exchange(answer.done, nullptr)(std::move(answer.result));
-    }
-    unsynced_.push_back(std::move(batch));
-    timeout_work_.NotifyOne();
-    WatchReplicas();
-    RMQ_WATERMARK("store: batches waiting for a sync", std::ssize(unsynced_));
-  }
+  commits_.Add(std::move(batch), /*is_copy=*/!appending_);  // Another fiber writes copies.
   sync_work_.NotifyOne();
 }
 
 // So that the next file's making, which takes syncs, does not hold up the batch that needs it.
 void Appender::MakeNextFileAhead() {
-  const int64_t left = state_.log->SpaceLeft(state_.written);
-  const CommitLogOffset next = state_.written + left;
+  const int64_t left = state_.log->SpaceLeft(state_.positions.written());
+  const CommitLogOffset next = state_.positions.written() + left;
   if (next == ahead_tried_ || left > state_.log->file_size() / 4 || state_.log->HasFile(next) ||
-      !state_.log->HasFile(state_.written)) {
+      !state_.log->HasFile(state_.positions.written())) {
     return;
   }
   ahead_tried_ = next;
@@ -509,13 +518,13 @@ void Appender::SyncLoop(Context& ctx) {
   Tick last_sync = ctx.Now();
   for (;;) {
     if (state_.failure.has_value()) return;
-    if (state_.flushed == state_.written) {
+    if (state_.positions.synced() == state_.positions.written()) {
       if (!sync_work_.Wait(ctx).has_value()) return;
       continue;
     }
     const Tick due = last_sync + state_.options.flush_interval;
     const bool much = UnsyncedBytes() >= state_.options.max_unsynced_bytes / kSyncedInParts;
-    if (sync_wanted_ <= state_.flushed && !much && ctx.Now() < due) {
+    if (sync_wanted_ <= state_.positions.synced() && !much && ctx.Now() < due) {
       Context until_due = ctx.WithDeadline(due);
       static_cast<void>(sync_work_.Wait(until_due));
       if (!ctx.Check().has_value()) return;
@@ -529,170 +538,59 @@ void Appender::SyncLoop(Context& ctx) {
 Result<void> Appender::SyncLog(Context& ctx) {
   RMQ_TRY(const auto syncing, syncing_.Lock(ctx));
   RMQ_TRY(state_.CheckUsable());
-  if (state_.flushed == state_.written) return {};
-  const CommitLogOffset target = state_.written;
+  if (state_.positions.synced() == state_.positions.written()) return {};
+  const CommitLogOffset target = state_.positions.written();
   const WallTime time = state_.written_time;
-  const Result<void> synced = state_.log->Sync(ctx, state_.flushed, target);
+  const Result<void> synced = state_.log->Sync(ctx, state_.positions.synced(), target);
   if (!synced.has_value()) {
     if (MayHaveLostData(synced)) FailStore(synced.error());
     return synced;
   }
   ++state_.counters.sync_count;
-  state_.flushed = target;
+  state_.positions.MarkSynced(target);
   state_.flushed_time = time;
-  state_.held = std::max(state_.held, target);
   state_.held_moved.NotifyAll();
   synced_.NotifyAll();
-  ReleaseSynced();
+  commits_.ReleaseCommitted();
   return {};
-}
-
-void Appender::ReleaseSynced() {
-  // In the order of the log: a batch that needs no sync may have to wait for one that does.
-  while (!unsynced_.empty()) {
-    Batch& oldest = unsynced_.front();
-    if (oldest.needs_replicas || (oldest.needs_sync && oldest.end > state_.flushed)) break;
-    Batch batch = std::move(oldest);
-    unsynced_.pop_front();
-    Publish(batch);
-    AnswerAll(batch);
-  }
-  NoteIfIdle();
 }
 
 void Appender::IntervalsChanged() {
   sync_work_.NotifyAll();
-  intervals_changed_.NotifyAll();
-}
-
-// A quorum's answers have their deadline from the leader, which resigns.
-bool Appender::MayTimeOut(const Batch& batch) const {
-  return writing_ != Writing::kWithQuorum && batch.needs_sync && batch.end > state_.flushed;
-}
-
-void Appender::TimeoutLoop(Context& ctx) {
-  for (;;) {
-    // The oldest batch with somebody who waits.
-    Tick since = kNever;
-    for (const Batch& batch : unsynced_) {
-      if (!MayTimeOut(batch)) continue;
-      const bool waits = std::ranges::any_of(
-          batch.answers, [](const Answer& answer) { return static_cast<bool>(answer.done); });
-      if (!waits) continue;
-      since = batch.written_at;
-      break;
-    }
-    if (since == kNever) {
-      if (!timeout_work_.Wait(ctx).has_value()) return;
-      continue;
-    }
-    Context until_due = ctx.WithDeadline(since + state_.options.sync_flush_timeout);
-    if (intervals_changed_.Wait(until_due).has_value()) continue;
-    if (!ctx.Check().has_value()) return;
-    const Tick now = ctx.Now();
-    for (size_t i = 0; i < unsynced_.size(); ++i) {
-      if (unsynced_[i].written_at + state_.options.sync_flush_timeout > now) break;
-      if (!MayTimeOut(unsynced_[i])) continue;
-      RMQ_REACHED("store: a sync takes longer than its sender waits");
-      AnswerUnsynced(unsynced_[i]);
-    }
-  }
-}
-
-// Written, and nobody knows whether it will last: the next run may find these messages or not.
-void Appender::AnswerUnsynced(Batch& batch) {
-  if (writing_ == Writing::kWithQuorum) return AnswerFailed(batch, Unconfirmed());
-  for (Answer& answer : batch.answers) {
-    if (!answer.done) continue;
-    answer.result.status = PutStatus::kFlushDiskTimeout;
-    std::exchange(answer.done, nullptr)(std::move(answer.result));
-  }
+  commits_.SyncTimeoutChanged();
 }
 
 // --- replicas ---
 
-void Appender::AwaitReplicas(Batch& batch) {
-  batch.needs_replicas = writing_ == Writing::kWithReplicas || writing_ == Writing::kWithQuorum;
-  if (writing_ == Writing::kAlone) return;
-  if (writing_ == Writing::kRefused && appending_) {  // A copy is written by another fiber.
-    RMQ_REACHED("store: a batch is written when its broker is no master any more");
-    batch.needs_replicas = true;
-    return AnswerFailed(batch, Unconfirmed());
-  }
-  for (Answer& answer : batch.answers) {
-    if (writing_ == Writing::kWithQuorum) answer.waits_for_sync = true;
-    if (writing_ == Writing::kWithoutReplicas && answer.waits_for_sync) {
-      answer.result.status = PutStatus::kSlaveNotAvailable;
-    }
-  }
-}
-
 void Appender::SetWriting(Writing writing, nanoseconds replica_timeout) {
-  replica_timeout_ = replica_timeout;
-  if (std::exchange(writing_, writing) == writing) return;
-  if (writing == Writing::kAlone) GoOnWithoutReplicas(PutStatus::kPutOk, kNever);
-  if (writing == Writing::kWithoutReplicas) {
-    GoOnWithoutReplicas(PutStatus::kSlaveNotAvailable, kNever);
-  }
-  if (writing != Writing::kRefused) return;
-  FailWaiting(NoMaster());
-  for (Batch& batch : unsynced_) {
-    batch.needs_replicas = true;
-    AnswerFailed(batch, Unconfirmed());
-  }
-}
-
-void Appender::Confirm(CommitLogOffset until) {
-  if (writing_ == Writing::kRefused) return;
-  for (Batch& batch : unsynced_) {
-    if (batch.end > until) break;
-    batch.needs_replicas = false;
-  }
-  ReleaseSynced();
-}
-
-void Appender::GoOnWithoutReplicas(PutStatus status, Tick written_until) {
-  for (Batch& batch : unsynced_) {
-    if (batch.written_at > written_until) break;
-    if (!std::exchange(batch.needs_replicas, false)) continue;
-    for (Answer& answer : batch.answers) answer.result.status = status;
-  }
-  ReleaseSynced();
-}
-
-void Appender::WatchReplicas() {
-  if (writing_ != Writing::kWithReplicas || replicas_late_.armed()) return;
-  const auto oldest = std::ranges::find(unsynced_, true, &Batch::needs_replicas);
-  if (oldest == unsynced_.end()) return;
-  replicas_late_.Arm(oldest->written_at + replica_timeout_, [this] {
-    if (writing_ != Writing::kWithReplicas) return;
-    GoOnWithoutReplicas(PutStatus::kFlushSlaveTimeout, state_.executor.Now() + (-replica_timeout_));
-    WatchReplicas();
-  });
+  commits_.SetWriting(writing, replica_timeout);
+  if (writing == Writing::kRefused) FailWaiting(NoMaster());
 }
 
 nanoseconds Appender::UnconfirmedFor() const {
-  if (unsynced_.empty()) return BusyFor();
-  return std::max(BusyFor(), state_.executor.Now() - unsynced_.front().written_at);
+  const Tick now = state_.executor.Now();
+  return std::max(BusyFor(), now - commits_.waiting_since().value_or(now));
 }
 
 Result<void> Appender::Settle(Context& ctx) {
-  RMQ_ASSERT(writing_ == Writing::kRefused);
+  RMQ_ASSERT(writing() == Writing::kRefused);
   while (appending_ || *deferred_answers_ > 0) RMQ_TRY(ctx.SleepFor(milliseconds(1)));
-  GoOnWithoutReplicas(PutStatus::kPutOk, kNever);
-  while (!unsynced_.empty()) RMQ_TRY(idle_.Wait(ctx));
+  commits_.StopWaitingForReplicas();
+  while (!commits_.empty()) RMQ_TRY(idle_.Wait(ctx));
   return state_.CheckUsable();
 }
 
 Result<void> Appender::Overwrite(Context& ctx, CommitLogOffset at, Slice bytes) {
   RMQ_TRY(const auto syncing, syncing_.Lock(ctx));
   RMQ_TRY(state_.log->Write(ctx, at, std::span(&bytes, 1)));
-  const CommitLogOffset end = std::min(at + state_.log->SpaceLeft(at), state_.written);
+  const CommitLogOffset end = std::min(at + state_.log->SpaceLeft(at), state_.positions.written());
   return FailIfDataMayBeLost(state_.log->Sync(ctx, at, end));
 }
 
 Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, bool ends_file) {
-  RMQ_ASSERT(writing_ == Writing::kRefused && !appending_);
+  RMQ_ASSERT(writing() == Writing::kRefused && !appending_);
+  const auto is_metadata = [](const Copy& copy) { return copy.message.topic == kMetadataTopic; };
+  if (!std::ranges::all_of(copies, is_metadata)) RMQ_TRY(CheckSpace(ctx));
   RMQ_TRY(PrepareBatch(ctx));
   RMQ_TRY(state_.CheckUsable());
   Batch batch = NewBatch();
@@ -708,43 +606,17 @@ Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, 
     std::ranges::copy(record, state_.hot.Extend(record.size()).begin());
     if (state_.index != nullptr) IndexService::Collect(message, batch.keys);
     batch.store_time = message.store_time;
+    if (message.topic == kMetadataTopic) {
+      ++batch.metadata_count;
+      batch.metadata_bytes += std::ssize(record);
+    }
     batch.entries.push_back(std::move(entry));
   }
   const size_t taken = batch.entries.size();
   if (ends_file && taken == copies.size()) EndFile();
-  if (state_.hot.end() > batch.begin) RMQ_TRY(WriteBatch(ctx, std::move(batch)));
+  if (state_.hot.end() > batch.begin) RMQ_TRY(Append(ctx, std::move(batch)));
   RMQ_TRY(state_.CheckUsable());
   return taken;
-}
-
-// --- publishing ---
-
-// From here on readers see the batch.
-void Appender::Publish(Batch& batch) {
-  state_.readable = batch.end;
-  if (!batch.entries.empty()) state_.readable_time = batch.store_time;
-  for (const Entry& entry : batch.entries) {
-    if (entry.queue == nullptr) continue;
-    RMQ_ASSERT(entry.queue->max() == entry.queue_offset);
-    state_.queues->Append(entry.queue, entry.unit);
-  }
-  for (const Entry& entry : batch.entries) {
-    if (entry.queue == nullptr) continue;
-    arrived_(MessageArrival{.topic = entry.queue->topic(),
-                            .queue_id = entry.queue->queue_id(),
-                            .new_max = entry.queue_offset + 1,
-                            .tags_code = entry.unit.tags_code,
-                            .offset = entry.unit.offset});
-  }
-  if (state_.index != nullptr) state_.index->Remember(batch.keys);
-  state_.hot.Trim(batch.begin);
-  state_.published.NotifyAll();
-}
-
-void Appender::AnswerAll(Batch& batch) {
-  for (Answer& answer : batch.answers) {
-    if (answer.done) answer.done(std::move(answer.result));
-  }
 }
 
 // --- the end ---
@@ -757,14 +629,31 @@ void Appender::FailWaiting(const Error& error) {
   }
 }
 
+// Those that came until `since`. Metadata records stay: a later message may need their topic.
+bool Appender::FailWaitingMessages(const Error& error, Tick since) {
+  std::vector<PutRequest> kept;
+  std::vector<MessageStore::PutCallback> failed;
+  while (PutRequest* request = NextWaiting()) {
+    if (request->since > since) break;
+    if (request->message.is_metadata) {
+      kept.push_back(std::move(*request));
+      ++next_taken_;
+    } else {
+      failed.push_back(TakeCallback(*request));
+    }
+  }
+  taken_.insert(taken_.begin() + static_cast<std::ptrdiff_t>(next_taken_),
+                std::make_move_iterator(kept.begin()), std::make_move_iterator(kept.end()));
+  for (MessageStore::PutCallback& done : failed) done(Fail(error));
+  return !failed.empty();
+}
+
 void Appender::FailStore(Error error) {
   if (state_.failure.has_value()) return;
   RMQ_LOG(state_.runtime.log(), kError, "store", "the store has failed: {}", error.ToString());
   RMQ_REACHED("store: the store fails");
   state_.failure = std::move(error);
-  std::deque<Batch> unsynced = std::move(unsynced_);
-  unsynced_.clear();
-  for (Batch& batch : unsynced) AnswerUnsynced(batch);
+  commits_.Abandon();
   state_.failed.NotifyAll();
   state_.published.NotifyAll();
   work_.NotifyAll();
@@ -784,13 +673,13 @@ Result<void> Appender::FailIfDataMayBeLost(Result<void> result) {
 }
 
 void Appender::NoteIfIdle() {
-  if (!appending_ && (held_ || !HasWaiting()) && unsynced_.empty()) idle_.NotifyAll();
+  if (!appending_ && (held_ || !HasWaiting()) && commits_.empty()) idle_.NotifyAll();
 }
 
 Result<void> Appender::Hold(Context& ctx) {
   held_ = true;
   Result<void> idle;
-  while (idle.has_value() && (appending_ || !unsynced_.empty())) idle = idle_.Wait(ctx);
+  while (idle.has_value() && (appending_ || !commits_.empty())) idle = idle_.Wait(ctx);
   if (idle.has_value()) idle = state_.CheckUsable();
   RMQ_SOMETIMES("store: holding back the appends is given up", !idle.has_value());
   if (!idle.has_value()) Resume();
@@ -804,7 +693,7 @@ void Appender::Resume() {
 
 Result<void> Appender::Drain(Context& ctx) {
   closing_ = true;
-  while (appending_ || HasWaiting() || !unsynced_.empty()) RMQ_TRY(idle_.Wait(ctx));
+  while (appending_ || HasWaiting() || !commits_.empty()) RMQ_TRY(idle_.Wait(ctx));
   // There is no next batch to try it again.
   RMQ_TRY(BlankTorn(ctx));
   return state_.CheckUsable();

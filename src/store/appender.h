@@ -1,12 +1,10 @@
 // Appender brings messages into the CommitLog: the requests that arrive while it is busy form the
-// next batch, which is encoded into the hot tail, written with one gather write, synced if the
-// flush mode promises that, dispatched to its queues and answered (spec/store/commit-log.md).
+// next batch, which is encoded into the hot tail and written with one gather write. Its second
+// fiber syncs the log (spec/store/commit-log.md).
 //
-//   Submit ─► waiting ─► [append fiber: encode, write] ─► unsynced ─► [sync fiber] ─► publish
-//                                                            └───── async flush ─────────┘
+//   Submit ─► waiting ─► [encode, write] ─► CommitQueue ─► Dispatcher ─► answer
 //
-// With replicas a batch also waits among the unsynced ones until they have confirmed it (HA-1). On
-// a replica the batches are copies of the master's records (AppendCopy).
+// On a replica the batches are copies of the master's records (AppendCopy).
 //
 // A batch lies in one file. If its write fails, its offsets were never used and what it left behind
 // is overwritten with zeros before anything else is written there (STORE-8, STORE-9). If a sync
@@ -16,12 +14,12 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <vector>
 
 #include "base/result.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
+#include "store/commit_queue.h"
 #include "store/consume_queue_store.h"
 #include "store/message_store.h"
 #include "store/replicated_log.h"
@@ -65,14 +63,15 @@ class Appender {
   // readable. Fails if the store has failed; then nothing is held.
   Result<void> Hold(Context& ctx);
   void Resume();
-  // To be called when the log was truncated to state.written: behind it there are only zeros now,
-  // and perhaps no file.
+  // To be called when the log was truncated to state.positions.written(): behind it there are only
+  // zeros now, and perhaps no file.
   void LogWasCut() { torn_until_ = ahead_tried_ = sync_wanted_ = CommitLogOffset{}; }
 
   // --- for ReplicatedLog, which describes them ---
   void SetWriting(Writing writing, nanoseconds replica_timeout);
-  Writing writing() const { return writing_; }
-  void Confirm(CommitLogOffset until);
+  Writing writing() const { return commits_.writing(); }
+  void Confirm(CommitLogOffset until) { commits_.Confirm(until); }
+  CommitLogOffset sync_wanted() const { return sync_wanted_; }
   nanoseconds UnconfirmedFor() const;
   Result<void> Settle(Context& ctx);
   // Writes `bytes` of one file in front of the log's end again, durably.
@@ -97,36 +96,15 @@ class Appender {
   Result<void> FailIfDataMayBeLost(Result<void> result);
 
  private:
-  // A message on its way from the write to its queue.
-  struct Entry {
-    ConsumeQueueStore::QueueRef queue;  // null: enters none
-    QueueOffset queue_offset;
-    ConsumeQueueUnit unit;
-  };
-  struct Answer {
-    MessageStore::PutCallback done;  // empty: answered already
-    PutResult result;
-    bool waits_for_sync = true;
-  };
-  struct Batch {
-    CommitLogOffset begin;
-    CommitLogOffset end;
-    WallTime store_time;
-    Tick written_at;
-    bool needs_sync = false;
-    bool needs_replicas = false;
-    IndexService::Keys keys;  // of the messages for the index, if there is one
-    std::vector<Entry> entries;
-    std::vector<Answer> answers;
-  };
+  using Batch = WriteBatch;
+  using Entry = Batch::Entry;
+  using Answer = Batch::Answer;
 
   std::optional<PutStatus> ReasonToRefuse(PutRequest& request) const;
   void AppendLoop(Context& ctx);
   void SyncLoop(Context& ctx);
-  void TimeoutLoop(Context& ctx);
-  bool MayTimeOut(const Batch& batch) const;
 
-  int64_t UnsyncedBytes() const { return state_.written - state_.flushed; }
+  int64_t UnsyncedBytes() const { return state_.positions.written() - state_.positions.synced(); }
   Result<void> WaitForRoom(Context& ctx);
   bool HasWaiting() const { return next_taken_ < taken_.size() || !waiting_.empty(); }
   PutRequest* NextWaiting();
@@ -136,7 +114,10 @@ class Appender {
   Result<void> PrepareTail(Context& ctx);
   Error Explained(Context& ctx, Error error);
   Result<void> PrepareBatch(Context& ctx);
-  Result<void> WriteBatch(Context& ctx, Batch batch);
+  Result<void> CheckSpace(Context& ctx);
+  bool FailWaitingMessages(const Error& error, Tick since);
+  const PutRequest* OldestWaitingMessage() const;
+  Result<void> Append(Context& ctx, Batch batch);
   Batch NewBatch() const;
   Batch Form();
   void Encode(PutRequest& request, Batch& batch);
@@ -147,28 +128,17 @@ class Appender {
   void AddZeros(const Batch& batch);
   void TakeBack(Batch& batch, const Error& error);
   Result<void> BlankTorn(Context& ctx);
-  void AnswerFailed(Batch& batch, const Error& error);
   void Written(Batch batch);
   void MakeNextFileAhead();
-  void AwaitReplicas(Batch& batch);
-  void WatchReplicas();
-  void GoOnWithoutReplicas(PutStatus status, Tick written_until);
-  void ReleaseSynced();
-  void AnswerUnsynced(Batch& batch);
-  void Publish(Batch& batch);
-  void AnswerAll(Batch& batch);
   void FailWaiting(const Error& error);
   void NoteRefusing(const Error& error);
   void NoteIfIdle();
 
   StoreState& state_;
-  UniqueFunction<void(const MessageArrival&)> arrived_;
+  CommitQueue commits_;
   FlushMode mode_;
   nanoseconds longest_wait_ = nanoseconds::max();
   runtime::Gate* gate_ = nullptr;
-  Writing writing_ = Writing::kAlone;
-  nanoseconds replica_timeout_{};
-  runtime::Timer replicas_late_;
   // Answers in the run queue, which may outlive the store.
   std::shared_ptr<size_t> deferred_answers_ = std::make_shared<size_t>(0);
 
@@ -187,14 +157,11 @@ class Appender {
   CommitLogOffset sync_wanted_;   // the end of the last batch that needs a sync
   CommitLogOffset torn_until_;    // bytes from written to here may be left from a failed write
 
-  std::deque<Batch> unsynced_;  // written and not readable yet, in order
   runtime::Mutex syncing_;
-  runtime::Condition work_;          // for the append fiber
-  runtime::Condition sync_work_;     // for the sync fiber
-  runtime::Condition timeout_work_;  // for the timeout fiber
-  runtime::Condition intervals_changed_;
-  runtime::Condition synced_;  // for the append fiber that waits for room
-  runtime::Condition idle_;    // for Drain
+  runtime::Condition work_;       // for the append fiber
+  runtime::Condition sync_work_;  // for the sync fiber
+  runtime::Condition synced_;     // for the append fiber that waits for room
+  runtime::Condition idle_;       // for Drain
   std::vector<Slice> slices_;
 };
 

@@ -10,7 +10,7 @@ void Checkpointer::Run(Context& ctx) {
   const StoreOptions& options = state_.options;
   Tick next_checkpoint = ctx.Now() + options.checkpoint_interval;
   for (;;) {
-    while (state_.readable == promised() && state_.queues->unwritten_count() == 0 &&
+    while (state_.positions.readable() == promised() && state_.queues->unwritten_count() == 0 &&
            !state_.failure.has_value()) {
       if (!state_.published.Wait(ctx).has_value()) return;
       next_checkpoint = std::max(next_checkpoint, ctx.Now());
@@ -18,7 +18,7 @@ void Checkpointer::Run(Context& ctx) {
     if (state_.failure.has_value()) return;
     if (!ctx.SleepFor(options.consume_queue_flush_interval).has_value()) return;
     Result<void> written = WriteQueuesBack(ctx);
-    const bool much = state_.readable - promised() >= options.checkpoint_bytes;
+    const bool much = state_.positions.readable() - promised() >= options.checkpoint_bytes;
     if (written.has_value() && (much || ctx.Now() >= next_checkpoint)) {
       written = Write(ctx, /*clean_exit=*/false);
       if (written.has_value()) next_checkpoint = ctx.Now() + options.checkpoint_interval;
@@ -35,8 +35,8 @@ void Checkpointer::Run(Context& ctx) {
 }
 
 Result<void> Checkpointer::WriteQueuesBack(Context& ctx) {
-  return state_.queues->WriteBack(ctx,
-                                  {.log_synced = state_.flushed, .hot_begin = state_.hot.begin()});
+  return state_.queues->WriteBack(
+      ctx, {.log_synced = state_.positions.synced(), .hot_begin = state_.hot.begin()});
 }
 
 Result<void> Checkpointer::Write(Context& ctx, bool clean_exit) {
@@ -51,7 +51,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   // What is promised is what is so now; what comes meanwhile may be synced along with it.
   Checkpoint checkpoint;
   Checkpoint::Positions& positions = checkpoint.positions.emplace();
-  positions.queues_durable = state_.readable;
+  positions.queues_durable = state_.positions.readable();
   positions.log_begin = state_.queues->log_begin();
   const ConsumeQueueStore::Totals totals = state_.queues->totals();
   positions.queue_offset_sum = totals.offset_sum;
@@ -62,14 +62,14 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   std::optional<QueueSnapshot> snapshot = TakeQueueSnapshot();
 
   RMQ_TRY(appender_.SyncLog(ctx));
-  positions.log_durable = state_.flushed;
+  positions.log_durable = state_.positions.synced();
   checkpoint.physic_time = state_.flushed_time;
   RMQ_TRY(WriteQueuesBack(ctx));
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->Sync(ctx)));
   RMQ_TRY(FlushIndex(ctx, checkpoint));
-  state_.damage.Keep(state_.log->min_offset(), state_.written);
+  state_.damage.Keep(state_.log->min_offset(), state_.positions.written());
   RMQ_TRY(state_.damage.Save(ctx, *state_.directory));
-  state_.deletions.Keep(state_.log->min_offset(), state_.written);
+  state_.deletions.Keep(state_.log->min_offset(), state_.positions.written());
   RMQ_TRY(state_.deletions.Save(ctx, *state_.directory));
   RMQ_TRY(SaveUnwrittenQueues(ctx));
   if (state_.queues->unwritten_count() > 0) snapshot.reset();
@@ -133,7 +133,7 @@ std::optional<QueueSnapshot> Checkpointer::TakeQueueSnapshot() const {
   if (queues.found_damage() || queues.queue_count() < state_.options.queue_snapshot_from) {
     return std::nullopt;
   }
-  return queues.Snapshot(state_.readable);
+  return queues.Snapshot(state_.positions.readable());
 }
 
 // Without it, for instance on a full disk, the next start takes longer: an older one is of another
@@ -175,7 +175,8 @@ Result<void> Checkpointer::SaveUnwrittenQueues(Context& ctx) {
       "{} queues can't be written, one is {}/{}: {}; until they can, a start rebuilds all queues",
       unwritten.size(), unwritten[0].queue->topic(), unwritten[0].queue->queue_id(),
       unwritten[0].why.ToString());
-  QueueSnapshot snapshot{.position = state_.readable, .log_begin = state_.queues->log_begin()};
+  QueueSnapshot snapshot{.position = state_.positions.readable(),
+                         .log_begin = state_.queues->log_begin()};
   for (const auto& entry : unwritten) {
     snapshot.queues.push_back(state_.queues->StateOf(*entry.queue));
   }

@@ -35,7 +35,7 @@ bool HasKey(const wire::StoredMessage& message, std::string_view key) {
 
 void Indexer::Run(Context& ctx) {
   for (;;) {
-    while (state_.index->indexed() >= state_.readable) {
+    while (state_.index->indexed() >= state_.positions.readable()) {
       indexed_.NotifyAll();
       if (state_.failure.has_value() || !state_.published.Wait(ctx).has_value()) return;
     }
@@ -58,7 +58,7 @@ void Indexer::Run(Context& ctx) {
 
 Result<void> Indexer::IndexLocked(Context& ctx) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
-  if (state_.index->indexed() >= state_.readable) return {};
+  if (state_.index->indexed() >= state_.positions.readable()) return {};
   RMQ_TRY(IndexSome(ctx));
   return state_.index->RelieveMemory(ctx);
 }
@@ -76,7 +76,7 @@ Result<void> Indexer::IndexSome(Context& ctx) {
 }
 
 Result<void> Indexer::IndexFromLog(Context& ctx) {
-  const CommitLogOffset until = state_.index->UnknownUntil(state_.readable);
+  const CommitLogOffset until = state_.index->UnknownUntil(state_.positions.readable());
   LogScanner scanner(*state_.log, state_.index->indexed(), until,
                      {.verify_crc = false, .detect_lost_sectors = false, .damage = &state_.damage});
   IndexService::Keys keys{.keys = {}, .begin = state_.index->indexed(), .end = {}};
@@ -105,7 +105,8 @@ Result<void> Indexer::IndexFromLog(Context& ctx) {
 }
 
 Result<void> Indexer::WaitFor(Context& ctx, CommitLogOffset until) {
-  while (state_.index->indexed() < std::min(until, state_.readable)) {  // It may be truncated.
+  while (state_.index->indexed() <
+         std::min(until, state_.positions.readable())) {  // It may be truncated.
     RMQ_TRY(state_.CheckUsable());
     RMQ_TRY(trouble_);
     RMQ_TRY(indexed_.Wait(ctx));
@@ -119,7 +120,7 @@ Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::st
   QueryResult result;
   if (state_.index == nullptr || max <= 0) return result;
   // Whoever has just been told that a message is stored finds it.
-  RMQ_TRY(WaitFor(ctx, state_.readable));
+  RMQ_TRY(WaitFor(ctx, state_.positions.readable()));
   const auto wanted = static_cast<size_t>(std::min(max, state_.options.max_query_count));
   // Candidates of other keys with the same hash take places: ask for more until it is enough.
   std::vector<CommitLogOffset> candidates;

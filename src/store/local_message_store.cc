@@ -67,9 +67,9 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
   RMQ_TRY(MarkRunning(ctx));
   RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/false));
   // Last: on a full disk the others need the space that a crash has left in the log's last file.
-  RMQ_TRY(state_.log->Reserve(ctx, state_.written));
+  RMQ_TRY(state_.log->Reserve(ctx, state_.positions.written()));
   RMQ_LOG(state_.runtime.log(), kInfo, "store", "{} is open: log {} to {}, {} queues",
-          state_.options.root, state_.log->min_offset().value, state_.readable.value,
+          state_.options.root, state_.log->min_offset().value, state_.positions.readable().value,
           state_.queues->queue_count());
 
   state_.disk.Watch(state_.log->path(), state_.options.root);
@@ -142,7 +142,7 @@ Result<void> LocalMessageStore::CloseCleanly(Context& ctx) {
   // What it does not get done now it does after the next start.
   if (state_.index != nullptr) {
     Context patient = ctx.WithTimeout(kMostIndexingAtTheEnd);
-    static_cast<void>(indexer_.WaitFor(patient, state_.readable));
+    static_cast<void>(indexer_.WaitFor(patient, state_.positions.readable()));
   }
   RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/true));
   RMQ_TRY(state_.directory->Remove(ctx, kAbortFile));
@@ -156,12 +156,12 @@ Result<void> LocalMessageStore::TruncateTo(Context& ctx, CommitLogOffset end) {
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   RMQ_TRY(appender_.Hold(ctx));
   Result<void> truncated;
-  if (end < state_.log->min_offset() || end > state_.written) {
+  if (end < state_.log->min_offset() || end > state_.positions.written()) {
     RMQ_REACHED("store: truncation to a place outside the log");
     truncated = Fail(ErrorCode::kInvalidArgument,
                      fmt::format("{} is not within the log, {} to {}", end.value,
-                                 state_.log->min_offset().value, state_.written.value));
-  } else if (end < state_.written) {
+                                 state_.log->min_offset().value, state_.positions.written().value));
+  } else if (end < state_.positions.written()) {
     truncated = TruncateHeld(ctx, end);
     RMQ_SOMETIMES("store: truncation fails half-way", !truncated.has_value());
     // Half of it may be done.
@@ -183,7 +183,7 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
   if (const auto unwritten = state_.queues->UnwrittenQueues(); !unwritten.empty()) {
     return Fail(unwritten[0].why);
   }
-  state_.readable = end;
+  state_.positions.HideFrom(end);
   RMQ_TRY(state_.queues->TruncateTo(ctx, end));
   Truncation truncation(state_);
   RMQ_TRY(const WallTime last_time, truncation.NewestTime(ctx));
@@ -218,18 +218,18 @@ Result<GetResult> LocalMessageStore::Get(Context& ctx, const GetRequest& request
     Result<GetResult> result = reader_.Get(&ctx, request);
     const bool missed = result.has_value() ? result->status == GetStatus::kOffsetFoundNull
                                            : result.error().code() == ErrorCode::kNotFound;
-    if (!missed || state_.log->min_offset() == begin) return Counted(std::move(result));
+    if (!missed || state_.log->min_offset() == begin) return Counted(request, std::move(result));
     RMQ_REACHED("store: messages expired under their reader");
     // What it was about to read has expired. Now the queue begins behind it (RETAIN-9).
   }
 }
 
 Result<GetResult> LocalMessageStore::TryGet(const GetRequest& request) {
-  return Counted(reader_.Get(nullptr, request));
+  return Counted(request, reader_.Get(nullptr, request));
 }
 
-Result<GetResult> LocalMessageStore::Counted(Result<GetResult> result) {
-  if (!result.has_value()) return result;
+Result<GetResult> LocalMessageStore::Counted(const GetRequest& request, Result<GetResult> result) {
+  if (!result.has_value() || request.topic == kMetadataTopic) return result;
   const bool found = result->status == GetStatus::kFound;
   ++(found ? state_.counters.get_found_count : state_.counters.get_missed_count);
   state_.counters.get_message_count += result->message_count;
@@ -237,13 +237,24 @@ Result<GetResult> LocalMessageStore::Counted(Result<GetResult> result) {
 }
 
 Result<Bytes> LocalMessageStore::MessageAt(Context& ctx, CommitLogOffset offset) {
-  return reader_.MessageAt(ctx, offset);
+  RMQ_TRY(Bytes record, reader_.MessageAt(ctx, offset));
+  const auto message = wire::DecodeStoredMessage(record.view());
+  if (offset >= state_.positions.committed() ||
+      (message.has_value() && message->topic == kMetadataTopic)) {
+    return Fail(ErrorCode::kNotFound, fmt::format("no message begins at {}", offset.value));
+  }
+  return record;
 }
 
 Result<QueryResult> LocalMessageStore::Query(Context& ctx, std::string_view topic,
                                              std::string_view key, int32_t max, WallTime begin,
                                              WallTime end) {
-  return indexer_.Query(ctx, topic, key, max, begin, end);
+  RMQ_TRY(QueryResult found, indexer_.Query(ctx, topic, key, max, begin, end));
+  std::erase_if(found.messages, [&](const Bytes& record) {
+    const auto message = wire::DecodeStoredMessage(record.view());
+    return message.has_value() && message->physical_offset >= state_.positions.committed();
+  });
+  return found;
 }
 
 Result<void> LocalMessageStore::ForEachMessage(Context& ctx, CommitLogOffset from,
@@ -311,7 +322,7 @@ Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic
 Result<void> LocalMessageStore::NoteDeletion(Context& ctx, std::string_view topic) {
   const CommitLogOffset formed = state_.hot.end();
   const Result<void> held = appender_.Hold(ctx);
-  state_.deletions.Add(topic, held.has_value() ? state_.readable : formed);
+  state_.deletions.Add(topic, held.has_value() ? state_.positions.readable() : formed);
   if (held.has_value()) appender_.Resume();
   Context finishing = ctx.WithoutEnd();
   RMQ_TRY(state_.deletions.Save(finishing, *state_.directory));
@@ -350,11 +361,11 @@ std::vector<QueueInfo> LocalMessageStore::Queues(std::string_view topic) const {
 StoreStats LocalMessageStore::Stats() const {
   StoreStats stats = state_.counters;
   stats.min_offset = state_.log->min_offset();
-  stats.written_offset = state_.written;
-  stats.flushed_offset = state_.flushed;
-  stats.readable_offset = state_.readable;
+  stats.written_offset = state_.positions.written();
+  stats.flushed_offset = state_.positions.synced();
+  stats.readable_offset = state_.positions.readable();
   stats.indexed_offset = state_.index != nullptr ? state_.index->indexed() : CommitLogOffset{};
-  stats.dispatch_behind_bytes = state_.written - state_.readable;
+  stats.dispatch_behind_bytes = state_.positions.written() - state_.positions.readable();
   stats.hot_tail_bytes = state_.hot.allocated_bytes();
   stats.queue_count = state_.queues->queue_count();
   stats.pending_put_count = appender_.pending_count();

@@ -1,8 +1,8 @@
 // LocalMessageStore is the MessageStore on the files of this machine: it owns the parts, their
 // fibers and the store's directory.
 //
-// Fibers: append, sync and timeout (Appender); queues (Checkpointer); index (Indexer); mending (of
-// ConsumeQueues on bad sectors); retention, which ends first.
+// Fibers: append, sync and timeout (Appender, CommitQueue); queues (Checkpointer); index (Indexer);
+// mending (of ConsumeQueues on bad sectors); retention, which ends first.
 #pragma once
 
 #include <memory>
@@ -32,6 +32,7 @@ class LocalMessageStore final : public MessageStore {
   Result<void> Close(Context& ctx) override;
   Result<PutResult> Put(Context& ctx, MessageToStore message) override;
   void PutAsync(MessageToStore message, PutCallback done) override;
+  void GuardTopics(TopicGuard guard) override { state_.topic_guard = std::move(guard); }
 
   Result<GetResult> Get(Context& ctx, const GetRequest& request) override;
   Result<GetResult> TryGet(const GetRequest& request) override;
@@ -47,7 +48,7 @@ class LocalMessageStore final : public MessageStore {
                                   QueueOffset offset) override;
   bool InMemory(CommitLogOffset offset) const override { return state_.InMemory(offset); }
   CommitLogOffset MinCommitLogOffset() const override { return state_.log->min_offset(); }
-  CommitLogOffset MaxCommitLogOffset() const override { return state_.readable; }
+  CommitLogOffset MaxCommitLogOffset() const override { return state_.positions.readable(); }
   Result<WallTime> EarliestStoreTime(Context& ctx, std::string_view topic,
                                      int32_t queue_id) override;
   Result<WallTime> EarliestStoreTime(Context& ctx) override;
@@ -94,7 +95,7 @@ class LocalMessageStore final : public MessageStore {
   Result<void> CloseCleanly(Context& ctx);
   Result<void> TruncateHeld(Context& ctx, CommitLogOffset end);
   Result<void> NoteDeletion(Context& ctx, std::string_view topic);
-  Result<GetResult> Counted(Result<GetResult> result);
+  Result<GetResult> Counted(const GetRequest& request, Result<GetResult> result);
 
   StoreState state_;
   Appender appender_;

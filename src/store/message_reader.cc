@@ -96,7 +96,8 @@ Result<void> MessageReader::Load(Context* ctx, const GetRequest& request,
 Result<Slice> MessageReader::Checked(Context* ctx, const GetRequest& request, QueueOffset at,
                                      const ConsumeQueueUnit& unit, Cursor& cursor) {
   if (!LooksLikeUnit(unit) || unit.offset < state_.log->min_offset() ||
-      unit.offset > state_.readable || unit.size > state_.readable - unit.offset) {
+      unit.offset > state_.positions.readable() ||
+      unit.size > state_.positions.readable() - unit.offset) {
     RMQ_REACHED("store: a unit points outside the log");
     return Fail(ErrorCode::kCorruption, fmt::format("{} queue {}: entry {} points outside the log",
                                                     request.topic, request.queue_id, at.value));
@@ -355,7 +356,7 @@ Result<Bytes> MessageReader::MessageAt(Context& ctx, CommitLogOffset offset) {
   RMQ_SOMETIMES("store: an expired message is asked for by its place",
                 offset < state_.log->min_offset());
   if (offset < state_.log->min_offset()) return not_found("expired");
-  if (state_.readable - offset < static_cast<int64_t>(wire::kMinStoredMessageSize) ||
+  if (state_.positions.readable() - offset < static_cast<int64_t>(wire::kMinStoredMessageSize) ||
       state_.log->SpaceLeft(offset) < static_cast<int64_t>(wire::kMinStoredMessageSize)) {
     return not_found("behind the end");
   }
@@ -373,7 +374,8 @@ Result<Bytes> MessageReader::MessageAt(Context& ctx, CommitLogOffset offset) {
   }
   const Result<wire::RecordHead> peeked = wire::PeekRecord(head.view());
   if (!peeked.has_value()) return damaged(peeked.error().message());
-  if (peeked->kind != wire::RecordKind::kMessage || peeked->total_size > state_.readable - offset ||
+  if (peeked->kind != wire::RecordKind::kMessage ||
+      peeked->total_size > state_.positions.readable() - offset ||
       peeked->total_size > state_.log->SpaceLeft(offset)) {
     return damaged("impossible total size");
   }
@@ -486,7 +488,7 @@ Result<WallTime> MessageReader::FirstStoreTime(Context& ctx) {
   }
   if (first.error().code() != ErrorCode::kCorruption) return Fail(first.error());
   RMQ_REACHED("store: the oldest message is damaged");
-  LogScanner scanner(*state_.log, state_.log->min_offset(), state_.readable,
+  LogScanner scanner(*state_.log, state_.log->min_offset(), state_.positions.readable(),
                      {.damage = &state_.damage});
   RMQ_TRY(const std::optional<wire::StoredMessage> message, scanner.NextGood(ctx));
   if (!message.has_value()) return Fail(ErrorCode::kNotFound, "the log has no good message");

@@ -44,6 +44,10 @@ namespace rmq::store {
 
 class ReplicatedLog;
 
+// The records of the broker's tables (META-1). No client writes or reads them, no count of messages
+// has them, and a disk that is too full for messages still takes them.
+inline constexpr std::string_view kMetadataTopic = "rmq_sys_metadata";
+
 // What one message of a batch has for itself: a flag, and ranges of the batch's body and
 // properties.
 struct BatchPart {
@@ -71,6 +75,10 @@ struct MessageToStore {
   bool wait_store_ok = true;
   // A copy of a message that was accepted earlier: max_message_size does not apply to it.
   bool is_copy = false;
+  // Set for messages of kMetadataTopic, and for them alone.
+  bool is_metadata = false;
+  // Synced before it is readable, here and at the replicas, whatever the flush mode.
+  bool needs_sync = false;
   // Not empty: a batch. Its messages lie next to each other in one CommitLog file, all or none.
   std::vector<BatchPart> parts;
 };
@@ -83,11 +91,13 @@ enum class PutStatus : uint8_t {
   kPropertiesSizeExceeded,  // properties beyond 32,767 bytes
   kSlaveNotAvailable,       // stored here; too few replicas are attached
   kFlushSlaveTimeout,       // stored here; the replicas have not confirmed it in time
+  kTopicDeleted,            // the TopicGuard says so
 };
 
 // Whether the message is in the log.
 inline bool IsWritten(PutStatus status) {
-  return status != PutStatus::kMessageIllegal && status != PutStatus::kPropertiesSizeExceeded;
+  return status != PutStatus::kMessageIllegal && status != PutStatus::kPropertiesSizeExceeded &&
+         status != PutStatus::kTopicDeleted;
 }
 
 struct PutResult {
@@ -244,12 +254,18 @@ class MessageStore {
   // The same without a fiber. `done` is called once, later, through the run queue.
   virtual void PutAsync(MessageToStore message, PutCallback done) = 0;
 
+  // Asked at each put. One for a topic that is being deleted fails with kUnavailable. `guard` must
+  // not suspend, and lives as long as the store.
+  enum class TopicState : uint8_t { kOpen, kBeingDeleted, kDeleted };
+  using TopicGuard = std::function<TopicState(std::string_view topic)>;
+  virtual void GuardTopics(TopicGuard guard) = 0;
+
   // --- reading ---
   virtual Result<GetResult> Get(Context& ctx, const GetRequest& request) = 0;
   // Never suspends: kWouldBlock if it needs the disk. Messages are views into the tail in memory.
   virtual Result<GetResult> TryGet(const GetRequest& request) = 0;
-  // One stored message. kNotFound: no readable message begins there. kCorruption: one did, and its
-  // bytes are damaged; the error names the place.
+  // One stored message. kNotFound: no committed message begins there, or one of kMetadataTopic.
+  // kCorruption: one did, and its bytes are damaged; the error names the place.
   virtual Result<Bytes> MessageAt(Context& ctx, CommitLogOffset offset) = 0;
   // At most `max` messages of `topic` under `key`, stored in [begin, end], by the index: the newest
   // ones. Each is compared with topic and key.

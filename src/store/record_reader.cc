@@ -25,7 +25,7 @@ Result<Bytes> RecordReader::Read(Context* ctx, CommitLogOffset at, size_t size, 
 Result<void> RecordReader::Load(Context* ctx, CommitLogOffset at, size_t size, Block& block,
                                 std::optional<CommitLogOffset> until) {
   if (block.Holds(at, size)) return {};
-  const int64_t readable = std::max(static_cast<int64_t>(size), state_.readable - at);
+  const int64_t readable = std::max(static_cast<int64_t>(size), state_.positions.readable() - at);
   if (until.has_value()) state_.hot.NoteReader(at);
   if (const Slice hot = state_.hot.View(at); !hot.empty() && hot.size() >= size) {
     const auto length = static_cast<size_t>(std::min<int64_t>(std::ssize(hot), readable));

@@ -550,7 +550,7 @@ Result<void> Recovery::Settle(Context& ctx, CommitLogOffset queues_end) {
   RMQ_TRY(state_.log->CompleteLast(ctx));
   RMQ_TRY(state_.damage.Save(ctx, directory_));
   state_.deletions.Keep(state_.log->min_offset(), end_);
-  state_.written = state_.flushed = state_.held = state_.readable = end_;
+  state_.positions.ResetTo(end_);
   state_.written_time = state_.flushed_time = state_.readable_time = last_time_;
   state_.hot.Reset(end_);
   return {};

@@ -60,16 +60,32 @@ CommitLogOffset ReplicatedLog::begin() const {
   return state_.log->min_offset();
 }
 CommitLogOffset ReplicatedLog::held() const {
-  return state_.held;
+  return state_.positions.held();
 }
 CommitLogOffset ReplicatedLog::written() const {
-  return state_.written;
+  return state_.positions.written();
 }
 int64_t ReplicatedLog::file_size() const {
   return state_.log->file_size();
 }
-bool ReplicatedLog::syncs() const {
-  return appender_.flush_mode() == FlushMode::kSyncFlush;
+CommitLogOffset ReplicatedLog::committed() const {
+  return state_.positions.committed();
+}
+void ReplicatedLog::RequireQuorum() {
+  state_.positions.RequireQuorum(begin());
+}
+void ReplicatedLog::Commit(CommitLogOffset until) {
+  state_.positions.MarkCommitted(until);
+}
+bool ReplicatedLog::NeedsSync(CommitLogOffset from) const {
+  return appender_.flush_mode() == FlushMode::kSyncFlush || from < appender_.sync_wanted();
+}
+bool ReplicatedLog::has_messages() const {
+  if (empty()) return false;
+  const bool only_metadata =
+      state_.queues->queue_count() == 1 && state_.queues->Find(kMetadataTopic, 0) != nullptr;
+  return !only_metadata || begin() > CommitLogOffset{} || !state_.deletions.positions().empty() ||
+         !state_.damage.ranges().empty();
 }
 void ReplicatedLog::SetWriting(Writing writing, nanoseconds replica_timeout) {
   appender_.SetWriting(writing, replica_timeout);
@@ -90,7 +106,7 @@ Result<void> ReplicatedLog::Settle(Context& ctx) {
 
 Result<void> ReplicatedLog::WaitBeyond(Context& ctx, CommitLogOffset end) {
   const Writing was = writing();
-  while (state_.held <= end) {
+  while (state_.positions.held() <= end) {
     if (writing() != was) return Fail(ErrorCode::kUnavailable, "the log is written in another way");
     RMQ_TRY(state_.held_moved.Wait(ctx));
   }
@@ -137,7 +153,7 @@ Result<void> ReplicatedLog::MatchDeletions(Context& ctx, const LastDeletions& th
   for (const auto& [topic, before] : own) {
     const int64_t there = theirs.contains(topic) ? theirs.at(topic) : 0;
     // One that lies ahead comes with the bytes; what has expired on one side says nothing.
-    if (there == before || there >= state_.written.value ||
+    if (there == before || there >= state_.positions.written().value ||
         std::max(there, before) <= std::max(their_begin, begin().value)) {
       continue;
     }
@@ -161,7 +177,7 @@ Result<void> ReplicatedLog::RestoreTopic(Context& ctx, const std::string& topic,
   RMQ_TRY(state_.deletions.Save(ctx, *state_.directory));
   RMQ_TRY(state_.queues->RemoveTopic(
       ctx, topic, [] { return true; }, [](Context&) { return Result<void>(); }));
-  QueueReplay replay(state_, {.end = state_.readable,
+  QueueReplay replay(state_, {.end = state_.positions.readable(),
                               .scan = {.detect_lost_sectors = false, .damage = &state_.damage},
                               .only_topic = topic});
   RMQ_TRY(replay.All(ctx));
@@ -227,7 +243,7 @@ Result<void> ReplicatedLog::BeginAt(Context& ctx, CommitLogOffset at) {
   RMQ_REACHED("store: a copy of a log begins behind offset 0");
   // The file comes first: a checkpoint must not promise a place that has none.
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.log->PrepareFile(ctx, at)));
-  state_.written = state_.flushed = state_.held = state_.readable = at;
+  state_.positions.ResetTo(at);
   state_.hot.Reset(at);
   return state_.queues->Expire(ctx, at);
 }
@@ -244,7 +260,7 @@ Result<size_t> ReplicatedLog::Append(Context& ctx, Slice bytes) {
 }
 
 Result<size_t> ReplicatedLog::AppendInOneFile(Context& ctx, Slice bytes) {
-  RMQ_TRY(const WholeRecords whole, SplitRecords(*state_.log, state_.written, bytes));
+  RMQ_TRY(const WholeRecords whole, SplitRecords(*state_.log, state_.positions.written(), bytes));
   if (whole.size == 0) return 0;
   for (std::span<const Appender::Copy> rest = whole.copies;;) {
     RMQ_TRY(const size_t taken, appender_.AppendCopy(ctx, rest, whole.ends_file));

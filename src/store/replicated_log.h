@@ -1,6 +1,6 @@
 // ReplicatedLog is the CommitLog of a MessageStore as replication sees it: bytes at positions.
 //
-//   begin ≤ confirmed ≤ held ≤ written
+//   committed ≤ held ≤ written
 //
 // A master reads bytes up to `held` for its replicas, and says how far they have them; then senders
 // are answered and the messages become readable. A replica appends these bytes, and derives queues
@@ -49,8 +49,13 @@ class ReplicatedLog {
   CommitLogOffset held() const;
   CommitLogOffset written() const;
   int64_t file_size() const;
-  bool syncs() const;  // kSyncFlush
+  // The end of what no election takes back (HA-9).
+  CommitLogOffset committed() const;
+  // Whether a replica is to sync what it copies from `from` on.
+  bool NeedsSync(CommitLogOffset from) const;
   bool empty() const { return begin() == written(); }
+  // False: it is empty, or has never had anything but metadata records.
+  bool has_messages() const;
 
   // Returns when held() is greater than `end`. Fails with the Context, and when writing() changes.
   Result<void> WaitBeyond(Context& ctx, CommitLogOffset end);
@@ -90,6 +95,10 @@ class ReplicatedLog {
   nanoseconds UnconfirmedFor() const;
 
   // --- a replica. REQUIRES: Writing::kRefused ---
+  // With DLedger: nothing of the log counts as committed until a leader says so.
+  void RequireQuorum();
+  // The leader has committed its log, of which this one is a part, up to `until`.
+  void Commit(CommitLogOffset until);
   // Makes readable what is written, confirmed or not; no callback of a put comes afterwards. Fails
   // if the store has.
   Result<void> Settle(Context& ctx);

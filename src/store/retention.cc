@@ -24,7 +24,7 @@ void Retention::Run(Context& ctx) {
   const RetentionOptions& options = state_.retention;
   opened_at_ = ctx.Now();
   opened_wall_ = state_.runtime.clock().WallNow();
-  full_until_ = state_.log->FileBegin(state_.written);
+  full_until_ = state_.log->FileBegin(state_.positions.written());
   for (;;) {
     while (options.interval.count() == 0) {
       if (!state_.retention_wanted.Wait(ctx).has_value()) return;
@@ -89,7 +89,8 @@ Result<void> Retention::CleanLog(Context& ctx) {
 bool Retention::HasRemovable() const {
   if (state_.log->empty()) return false;
   const CommitLogOffset end = state_.log->min_offset() + state_.log->file_size();
-  return end <= state_.flushed && end <= state_.readable && state_.log->HasFile(end);
+  return end <= state_.positions.synced() && end <= state_.positions.readable() &&
+         state_.log->HasFile(end);
 }
 
 // RETAIN-1, RETAIN-2, RETAIN-4, RETAIN-5.
@@ -201,7 +202,7 @@ Result<void> Retention::CleanDerived(Context& ctx) {
 
 // A file is as old as its newest message, and that is as old as the moment when it was full.
 void Retention::NoteAges(Tick now) {
-  const CommitLogOffset current = state_.log->FileBegin(state_.written);
+  const CommitLogOffset current = state_.log->FileBegin(state_.positions.written());
   // The log may have been truncated.
   full_until_ = std::min(std::max(full_until_, state_.log->min_offset()), current);
   full_since_.erase(full_since_.lower_bound(current), full_since_.end());
@@ -220,7 +221,8 @@ Result<nanoseconds> Retention::AgeOfOldest(Context& ctx) {
   if (!stored_.has_value() || stored_->first != oldest) {
     const CommitLogOffset next = oldest + state_.log->file_size();
     RMQ_REACHED("store: the age of a log file is taken from its successor");
-    LogScanner scanner(*state_.log, next, std::min(next + state_.log->file_size(), state_.readable),
+    LogScanner scanner(*state_.log, next,
+                       std::min(next + state_.log->file_size(), state_.positions.readable()),
                        {.verify_crc = false,
                         .detect_lost_sectors = false,
                         .most_unreadable = state_.log->file_size()});

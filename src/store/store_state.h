@@ -1,7 +1,5 @@
 // What the parts of one MessageStore share: the files, and how far the log has come.
 //
-//   min ≤ readable ≤ held ≤ written          flushed ≤ held
-//
 // Fields change between suspensions only; whoever suspends reads them again.
 #pragma once
 
@@ -23,6 +21,7 @@
 #include "store/hot_tail.h"
 #include "store/index_service.h"
 #include "store/log_damage.h"
+#include "store/log_positions.h"
 #include "store/message_store.h"
 #include "store/store_options.h"
 #include "store/topic_deletions.h"
@@ -45,6 +44,7 @@ struct StoreState {
   RetentionOptions retention;  // as it is now
   DiskUse disk;
   std::function<CommitLogOffset()> oldest_needed;  // may be empty
+  MessageStore::TopicGuard topic_guard;            // may be empty
   runtime::Condition retention_wanted;             // the disk should be looked at now
 
   std::unique_ptr<runtime::Directory> directory;  // of the store
@@ -56,13 +56,12 @@ struct StoreState {
 
   // Whether what lies at `at` is new enough to be read without the disk, most likely. Any `at` will
   // do, also one outside of the log.
-  bool InMemory(CommitLogOffset at) const { return at >= readable + -options.memory_window; }
+  bool InMemory(CommitLogOffset at) const {
+    return at >= positions.readable() + -options.memory_window;
+  }
 
-  CommitLogOffset written;   // end of what is in the page cache
-  CommitLogOffset flushed;   // end of what is synced
-  CommitLogOffset held;      // end of what is written or synced, as its flush mode promises
-  CommitLogOffset readable;  // end of what is dispatched, and so visible
-  WallTime written_time;     // store times of the newest messages before these
+  LogPositions positions;
+  WallTime written_time;  // store times of the newest messages before the positions
   WallTime flushed_time;
   WallTime readable_time;
 

@@ -27,7 +27,7 @@ Result<void> Truncation::To(Context& ctx, const Point& point) {
     RMQ_TRY(state_.index->TruncateTo(ctx, state_.log->min_offset(), point.end));
   }
   state_.hot.Reset(point.end);
-  state_.written = state_.flushed = state_.held = state_.readable = point.end;
+  state_.positions.ResetTo(point.end);
   state_.written_time = state_.flushed_time = state_.readable_time = point.last_time;
   return {};
 }

@@ -94,7 +94,8 @@ Result<bool> UnitSearch::IsDamagedRecord(Context& ctx, const ConsumeQueueUnit& u
 Result<UnitSearch::Surroundings> UnitSearch::SurroundingsOf(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset from, QueueOffset to) {
   const CommitLogOffset deleted = state_.deletions.Find(queue->topic()).value_or(CommitLogOffset{});
-  Surroundings where{.from = std::max(state_.log->min_offset(), deleted), .to = state_.readable};
+  Surroundings where{.from = std::max(state_.log->min_offset(), deleted),
+                     .to = state_.positions.readable()};
   std::vector<ConsumeQueueUnit> units;
   for (const int direction : {-1, 1}) {
     const QueueOffset edge = direction < 0 ? from : to + -1;
@@ -122,7 +123,7 @@ Result<ConsumeQueueUnit> UnitSearch::UnitIfThere(Context& ctx,
                                                  const ConsumeQueueStore::QueueRef& queue,
                                                  QueueOffset at, CommitLogOffset place) {
   const ConsumeQueueUnit none = ConsumeQueueUnit::Hole();
-  LogScanner scanner(*state_.log, place, state_.readable, {.damage = &state_.damage});
+  LogScanner scanner(*state_.log, place, state_.positions.readable(), {.damage = &state_.damage});
   const auto next = scanner.Next(ctx);
   if (!next.has_value() && next.error().code() != ErrorCode::kIoError) return Fail(next.error());
   if (!next.has_value() || !next->has_value()) return none;
@@ -151,7 +152,8 @@ Result<bool> UnitSearch::BelongsToNobody(Context& ctx, const ConsumeQueueUnit& u
 Result<bool> UnitSearch::BeginsRecord(Context& ctx, const ConsumeQueueUnit& unit) {
   const auto needed = static_cast<int64_t>(wire::kMinStoredMessageSize);
   if (unit.hole() || unit.offset < state_.log->min_offset() ||
-      unit.offset + needed > state_.readable || state_.log->SpaceLeft(unit.offset) < needed) {
+      unit.offset + needed > state_.positions.readable() ||
+      state_.log->SpaceLeft(unit.offset) < needed) {
     return false;
   }
   RecordReader::Block block;

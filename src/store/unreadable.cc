@@ -26,7 +26,7 @@ Result<bool> NoteUnreadable(Context& ctx, StoreState& state, CommitLogOffset at)
   if (state.damage.Find(at) != nullptr) return true;
   if (state.log->FailingFor(at) < kBadSectorAfter) return false;
 
-  LogScanner scanner(*state.log, at, state.readable,
+  LogScanner scanner(*state.log, at, state.positions.readable(),
                      {.most_unreadable = kMostUnreadable, .damage = &state.damage});
   RMQ_TRY(const std::optional<wire::StoredMessage> message, scanner.Next(ctx));
   if (message.has_value()) return false;

@@ -23,7 +23,7 @@ Result<void> AwaitMending(Context& ctx, const StoreState& state) {
 
 Result<void> VisitMessages(Context& ctx, StoreState& state, CommitLogOffset from,
                            const MessageStore::Visitor& visit) {
-  const CommitLogOffset end = state.readable;
+  const CommitLogOffset end = state.positions.readable();
   // What a replica can give back is waited for; without replicas damage is passed over.
   const bool mends = state.mending_time > nanoseconds(0);
   while (from < end) {

@@ -1,0 +1,265 @@
+// Topics, groups, offsets and locks of a group of replicas are what its log says, whoever leads.
+#include <algorithm>
+
+#include "harness/broker_view.h"
+#include "runtime/gate.h"
+#include "scenarios/replica_scenario.h"
+#include "wire/client_bodies.h"
+#include "wire/route_data.h"
+#include "wire/topic_config.h"
+
+namespace rmq::simtest {
+namespace {
+
+using wire::RequestCode;
+using wire::ResponseCode;
+
+using Fields = std::vector<std::pair<std::string, std::string>>;
+
+wire::RemotingCommand RequestWith(RequestCode code, const Fields& fields) {
+  wire::RemotingCommand request = wire::MakeRequest(code);
+  for (const auto& [name, value] : fields) request.ext_fields.Set(name, value);
+  return request;
+}
+
+wire::RemotingCommand TopicWithQueues(const std::string& topic, int queues) {
+  return RequestWith(RequestCode::kUpdateAndCreateTopic,
+                     {{"topic", topic},
+                      {"defaultTopic", "TBW102"},
+                      {"readQueueNums", fmt::to_string(queues)},
+                      {"writeQueueNums", fmt::to_string(queues)},
+                      {"perm", "6"},
+                      {"topicFilterType", "SINGLE_TAG"},
+                      {"order", "false"}});
+}
+
+bool TakesLock(ReplicaScenario& group, int member, const std::string& client_id) {
+  wire::RemotingCommand request = wire::MakeRequest(RequestCode::kLockBatchMq);
+  request.body = Bytes::Copy(wire::ToJson(wire::LockBatchRequestBody{
+      .client_id = client_id,
+      .consumer_group = "billing",
+      .mq_set = {{.topic = "orders", .broker_name = "broker-a", .queue_id = 0}}}));
+  const wire::RemotingCommand answer = group.Ask(member, std::move(request));
+  return answer.response_code() == ResponseCode::kSuccess &&
+         !wire::FromJson<wire::LockBatchResponseBody>(answer.body).value().lock_ok_mq_set.empty();
+}
+
+// Makes the group "billing", and commits.
+void ReadUpTo(ReplicaScenario& group, int member, int64_t offset) {
+  group.Pull(member, 0);
+  ASSERT_EQ(group.Commit(member, offset), ResponseCode::kSuccess);
+}
+
+// META-2: the member that was away has no vote of the other.
+SIM_TEST_SEEDS(ReplicatedMetadata, AMemberThatWasAwayBringsNoOldOffsetBack, 12) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  const int away = (old + 1) % 3;
+  three.SendMany(old, "m", 9);
+  ReadUpTo(three, old, 1);
+  three.SleepFor(seconds(7));
+  three.group().Stop(away);
+  three.SleepFor(seconds(2));
+  ReadUpTo(three, old, 9);
+  three.SleepFor(seconds(2));
+  three.group().Kill(old);
+  three.group().Start(away);
+  EXPECT_EQ(three.Committed(three.AwaitMaster(1)), 9);
+}
+
+// META-10.
+SIM_TEST_SEEDS(ReplicatedMetadata, ALeaderThatStopsInOrderLosesNoOffset, 5) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  three.SendMany(old, "m", 9);
+  three.SleepFor(seconds(2));
+  ReadUpTo(three, old, 9);
+  three.group().Stop(old);
+  three.SleepFor(seconds(2));
+  EXPECT_EQ(three.Committed(three.AwaitMaster(1)), 9);
+}
+
+// META-3, BROKER-ADMIN-15: a member of the group that has not heard of it does not undo it either.
+SIM_TEST_SEEDS(ReplicatedMetadata, AnAnsweredResetOutlivesItsLeader, 5) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  three.SendMany(old, "m", 9);
+  ReadUpTo(three, old, 9);
+  three.SleepFor(seconds(2));
+  const auto reset = three.Ask(
+      old,
+      RequestWith(
+          RequestCode::kInvokeBrokerToResetOffset,
+          {{"topic", "orders"}, {"group", "billing"}, {"timestamp", "0"}, {"isForce", "true"}}));
+  ASSERT_EQ(reset.response_code(), ResponseCode::kSuccess);
+  three.group().Kill(old);
+  const int leader = three.AwaitMaster(1);
+  EXPECT_EQ(three.Committed(leader), 0);
+  three.Commit(leader, 9);
+  EXPECT_EQ(three.Committed(leader), 0);
+}
+
+// META-11, HA-52.
+SIM_TEST_SEEDS(ReplicatedMetadata, AQueueHasOneHolderAtAllMembers, 5) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  ASSERT_TRUE(TakesLock(three, old, "one"));
+  EXPECT_FALSE(TakesLock(three, (old + 1) % 3, "two"));
+  three.group().Kill(old);
+  const int leader = three.AwaitMaster(1);
+  EXPECT_FALSE(TakesLock(three, leader, "two"));
+  EXPECT_TRUE(TakesLock(three, leader, "one"));
+}
+
+// META-3.
+SIM_TEST(ReplicatedMetadata, ALeaderShowsNoChangeThatNoMajorityHas) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  three.Send(leader, "stays");
+  three.Isolate(leader);
+  runtime::TaskGroup reader(ctx);
+  reader.Spawn("read", [&](Context& own) {
+    own.SleepFor(seconds(1)).value();
+    const auto topic = Call(own, three.client(), three.group().broker_at(leader),
+                            RequestWith(RequestCode::kGetTopicConfig, {{"topic", "orders"}}));
+    EXPECT_TRUE(topic.has_value() && topic->response_code() == ResponseCode::kSuccess);
+  });
+  const auto deleted =
+      three.Ask(leader, RequestWith(RequestCode::kDeleteTopicInBroker, {{"topic", "orders"}}));
+  EXPECT_NE(deleted.response_code(), ResponseCode::kSuccess);
+  reader.Wait();
+}
+
+// HA-9: with five members, the leader and one follower are no majority.
+SIM_TEST(ReplicatedMetadata, AFollowerShowsNoMessageThatIsNotCommitted) {
+  ReplicaScenario five(ctx, sim, {.size = 5});
+  const int leader = five.Begin();
+  const int follower = (leader + 1) % 5;
+  const auto found_at_follower = [&](const std::string& key) {
+    const Fields query = {{"topic", "orders"},
+                          {"key", key},
+                          {"maxNum", "8"},
+                          {"beginTimestamp", "0"},
+                          {"endTimestamp", fmt::to_string(INT64_MAX)}};
+    return five.Ask(follower, RequestWith(RequestCode::kQueryMessage, query)).response_code() ==
+           ResponseCode::kSuccess;
+  };
+  five.Send(leader, "committed", OneProperty("KEYS", "old"));
+  five.SleepFor(seconds(1));
+  for (int i = 2; i < 5; ++i) five.Isolate((leader + i) % 5);
+  ASSERT_NE(five.Send(leader, "two have it", OneProperty("KEYS", "new")), ResponseCode::kSuccess);
+  ASSERT_TRUE(five.group().LogOf(follower).contains("two have it"));
+  EXPECT_TRUE(found_at_follower("old"));
+  EXPECT_FALSE(found_at_follower("new"));
+}
+
+// HA-43.
+SIM_TEST(ReplicatedMetadata, ASlaveThatRestartsKeepsTheOffsetsForItsMaster) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.SendMany(pair.Begin(), "m", 9);
+  ReadUpTo(pair, 0, 1);
+  pair.SleepFor(seconds(2));
+  pair.group().Kill(0);
+  ReadUpTo(pair, 1, 9);
+  pair.group().Stop(1);
+  pair.SleepFor(seconds(2));
+  pair.group().Start(1);
+  pair.SleepFor(seconds(2));
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  EXPECT_EQ(pair.Committed(0), 9);
+}
+
+// META-2, HA-41.
+SIM_TEST(ReplicatedMetadata, APromotedSlaveKeepsATopicAsItWasShrunk) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Send(pair.Begin(), "in queue 0");
+  ASSERT_EQ(pair.Ask(0, TopicWithQueues("orders", 0)).response_code(), ResponseCode::kSuccess);
+  pair.group().Kill(0);
+  ASSERT_TRUE(pair.group().Promote(ctx, pair.client(), 1).has_value());
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  const auto topic = pair.Ask(1, RequestWith(RequestCode::kGetTopicConfig, {{"topic", "orders"}}));
+  EXPECT_EQ(wire::FromJson<wire::TopicConfig>(topic.body).value().read_queue_nums, 0);
+}
+
+// META-3.
+SIM_TEST(ReplicatedMetadata, ASyncMasterWithoutItsSlaveTakesAChange) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
+  pair.Begin();
+  pair.group().Kill(1);
+  EXPECT_EQ(pair.Ask(0, TopicWithQueues("fresh", 2)).response_code(), ResponseCode::kSuccess);
+  pair.group().Start(1);
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  pair.SleepFor(seconds(1));
+  EXPECT_TRUE(pair.HasTopic(1, "fresh"));
+}
+
+// HA-20: the records of what clients do meanwhile make no log worth keeping.
+SIM_TEST(ReplicatedMetadata, AMasterWithANewDiskAndNewTopicsStillTakesItsSlavesLog) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  const std::vector<std::string> acked = pair.SendMany(pair.Begin(), "m", 3);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(1);
+  pair.group().LoseDisk(0);
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(), 0);
+  for (int i = 0; i < 10; ++i) pair.Ask(0, TopicWithQueues(fmt::format("fresh-{}", i), 2));
+  pair.group().Start(1);
+  pair.SleepFor(seconds(10));
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  EXPECT_EQ(pair.Read(0), acked);
+}
+
+// META-8, META-6.
+SIM_TEST(ReplicatedMetadata, AFileThatWasEditedAtTheMasterReachesItsSlave) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  pair.group().Stop(0);
+  pair.SleepFor(seconds(2));
+  pair.group().machine(0).disk().WriteFile("store/config/topics.json",
+                                           R"({"topicConfigTable":{"by-hand":{}}})");
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  pair.SleepFor(seconds(1));
+  EXPECT_TRUE(pair.HasTopic(1, "by-hand"));
+  EXPECT_FALSE(pair.HasTopic(1, "orders"));
+}
+
+// META-8.
+SIM_TEST(ReplicatedMetadata, AFollowerThatStaysUpThroughAnElectionTakesNoSnapshot) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  three.SleepFor(seconds(10));
+  const auto topics_of = [&](int member) {
+    return three.group().machine(member % 3).disk().ReadFile("store/config/topics.json").value();
+  };
+  const std::vector<std::string> before = {topics_of(0), topics_of(1), topics_of(2)};
+  three.group().Kill(old);
+  const int leader = three.AwaitMaster(1);
+  ASSERT_GE(leader, 0);
+  three.Send(leader, "after");
+  three.SleepFor(seconds(10));
+  const int follower = 3 - old - leader;
+  EXPECT_NE(topics_of(leader), before.at(leader));  // It has the new term.
+  EXPECT_EQ(topics_of(follower), before.at(follower));
+}
+
+// HA-35.
+SIM_TEST(ReplicatedMetadata, AMemberOfTheLastReleaseIsRefusedWithTheReason) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  ha::Link old =
+      ha::Link::Connect(ctx, sim.runtime().network(), pair.group().ha_address(0), seconds(3))
+          .value();
+  const std::string question = R"({"ask":"DESCRIBE","group":"broker-a","member":"old"})";
+  std::string sizes;
+  AppendBigEndian(sizes, static_cast<uint32_t>(question.size()));
+  AppendBigEndian(sizes, uint32_t{0});
+  ASSERT_TRUE(old.Write(ctx, AsBytes(sizes), AsBytes(question)).has_value());
+  const Result<ha::Reply> reply = old.Await(ctx);
+  ASSERT_FALSE(reply.has_value());
+  EXPECT_THAT(reply.error().message(), testing::HasSubstr("replication protocol versions 1 and 2"));
+}
+
+}  // namespace
+}  // namespace rmq::simtest

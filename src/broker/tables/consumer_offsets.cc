@@ -1,0 +1,330 @@
+#include "broker/tables/consumer_offsets.h"
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "runtime/executor.h"
+#include "runtime/replace_file.h"
+#include "wire/checksum.h"
+#include "wire/json_bean.h"
+#include "wire/json_file.h"
+
+namespace rmq::broker {
+namespace {
+
+// Where Java keeps the offsets of all groups while enableLmq is set.
+constexpr std::string_view kLmqOffsetsFile = "lmqConsumerOffset.json";
+
+// The most JSON that one offset takes, beside its key.
+constexpr size_t kOffsetSize = 40;
+
+struct UnloggedOffsetsOfSlave {
+  int64_t applied_offset = 0;
+  OffsetTable offsets;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("appliedOffset", applied_offset);
+    v.Field("offsets", offsets);
+  }
+};
+
+template <typename Visit>
+void ForEachOffset(const OffsetTable& table, const Visit& visit) {
+  for (const auto& [key, queues] : table) {
+    for (const auto& [queue_id, offset] : queues) visit(std::pair(key, queue_id), offset);
+  }
+}
+
+std::string_view TopicOf(std::string_view key) {
+  return key.substr(0, key.find('@'));
+}
+std::string_view GroupOf(std::string_view key) {
+  return key.substr(key.find('@') + 1);
+}
+
+}  // namespace
+
+std::string OffsetKey(std::string_view topic, std::string_view group) {
+  return std::string(topic).append("@").append(group);
+}
+
+Result<void> ConsumerOffsets::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
+                                   CommitLogOffset log_end) {
+  RMQ_TRY(StateMachine::Load(ctx, log, config, log_end));
+  OffsetsState lmq;
+  const auto parse = [&](std::string_view text) -> Result<void> {
+    RMQ_TRY(lmq, wire::FromJsonFile<OffsetsState>(text));
+    lmq.lmq_taken = wire::MessageBodyCrc(AsBytes(text));
+    return {};
+  };
+  RMQ_TRY(runtime::LoadReplacedFile(ctx, log, config, kLmqOffsetsFile, parse));
+  if (std::exchange(lmq_taken_, lmq.lmq_taken) == lmq.lmq_taken || !lmq_taken_.has_value()) {
+    return {};
+  }
+  // Nobody knows which of two is newer: whoever has one at all misses nothing.
+  for (const auto& entry : lmq.offset_table) {
+    if (entry.first.contains('@')) offsets_.insert(entry);
+  }
+  MarkChanged();
+  return {};
+}
+
+OffsetsState ConsumerOffsets::CopyState() const {
+  OffsetsState state{.last_operator_change = last_operator_change_,
+                     .lmq_taken = lmq_taken_,
+                     .offset_table = {offsets_.begin(), offsets_.end()}};
+  if (!resets_.empty()) state.pending_resets.emplace();
+  for (const auto& [queue, reset] : resets_) {
+    (*state.pending_resets)[queue.first][queue.second] = reset.to.value;
+  }
+  if (has_unlogged()) state.unlogged = UnloggedOffsets();
+  return state;
+}
+
+void ConsumerOffsets::ReplaceState(OffsetsState state) {
+  std::erase_if(state.offset_table, [](const auto& entry) { return !entry.first.contains('@'); });
+  offsets_ = {state.offset_table.begin(), state.offset_table.end()};
+  lmq_taken_ = state.lmq_taken;
+  last_operator_change_ = state.last_operator_change;
+  resets_.clear();
+  ForEachOffset(
+      state.pending_resets.value_or(OffsetTable()), [&](const QueueKey& queue, int64_t to) {
+        // An operator may have edited the offset since.
+        if (Find(GroupOf(queue.first), TopicOf(queue.first), queue.second) != QueueOffset{to})
+          return;
+        resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetPatience};
+      });
+  unlogged_.clear();
+  MarkUnlogged(state.unlogged.value_or(OffsetTable()));
+}
+
+void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record) {
+  // The master has had its own commits before their record, and may have newer ones.
+  if (!record.own) {
+    ForEachOffset(change.commit,
+                  [&](const QueueKey& queue, int64_t offset) { Set(queue, offset); });
+  }
+  if (!change.commit.empty()) return;
+  last_operator_change_ = record.offset.value;
+  MarkChanged();
+  if (change.remove_group.has_value()) RemoveGroup(*change.remove_group);
+  if (change.remove_topic.has_value()) {
+    RemoveIf([&](std::string_view key) { return TopicOf(key) == *change.remove_topic; });
+  }
+  if (change.replace.has_value()) {
+    RemoveIf([&](std::string_view key) { return change.replace->contains(std::string(key)); });
+    offsets_.insert(change.replace->begin(), change.replace->end());
+  }
+  ForEachOffset(change.reset.value_or(OffsetTable()), [&](const QueueKey& queue, int64_t to) {
+    Set(queue, to);
+    resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetPatience};
+    if (on_reset_) on_reset_(TopicOf(queue.first), queue.second);
+  });
+}
+
+// As a record says.
+void ConsumerOffsets::Set(const QueueKey& queue, int64_t offset) {
+  offsets_[queue.first][queue.second] = offset;
+  resets_.erase(queue);
+  unlogged_.erase(queue);
+  MarkChanged();
+}
+
+void ConsumerOffsets::AddUnlogged(QueueKey queue) {
+  if (unlogged_.empty()) unlogged_added_.NotifyAll();
+  unlogged_.insert(std::move(queue));
+  MarkChanged();
+}
+
+bool ConsumerOffsets::ClampTo(
+    UniqueFunction<QueueOffset(std::string_view topic, int32_t queue_id)> max) {
+  bool clamped = false;
+  for (auto& [key, queues] : offsets_) {
+    for (auto& [queue_id, offset] : queues) {
+      const QueueOffset end = max(TopicOf(key), queue_id);
+      if (offset <= end.value) continue;
+      RMQ_REACHED("broker: a committed offset lies behind what survived");
+      offset = end.value;
+      if (const auto reset = resets_.find({key, queue_id}); reset != resets_.end()) {
+        reset->second.to = end;
+      }
+      clamped = true;
+      MarkChanged();
+    }
+  }
+  return clamped;
+}
+
+std::string ConsumerOffsets::ToJson(Context& ctx) const {
+  const OffsetsState state{.offset_table = {offsets_.begin(), offsets_.end()}};
+  std::string text;
+  ctx.executor().Offload(ctx, [&] { text = wire::ToJson(state); });
+  return text;
+}
+
+std::optional<QueueOffset> ConsumerOffsets::Find(std::string_view group, std::string_view topic,
+                                                 int32_t queue_id) const {
+  const QueueOffsets* queues = FindAll(group, topic);
+  if (queues == nullptr) return std::nullopt;
+  const auto found = queues->find(queue_id);
+  if (found == queues->end()) return std::nullopt;
+  return QueueOffset{found->second};
+}
+
+const QueueOffsets* ConsumerOffsets::FindAll(std::string_view group, std::string_view topic) const {
+  const auto found = offsets_.find(OffsetKey(topic, group));
+  return found == offsets_.end() ? nullptr : &found->second;
+}
+
+void ConsumerOffsets::Commit(std::string_view group, std::string_view topic, int32_t queue_id,
+                             QueueOffset offset) {
+  QueueKey queue(OffsetKey(topic, group), queue_id);
+  const auto [present, is_new] = offsets_[queue.first].try_emplace(queue_id, offset.value);
+  const bool moves = std::exchange(present->second, offset.value) != offset.value;
+  if (resets_.erase(queue) > 0 || is_new || moves) AddUnlogged(std::move(queue));
+}
+
+bool ConsumerOffsets::IgnoresCommits(std::string_view group, std::string_view topic,
+                                     int32_t queue_id, bool by_operator, Tick now) const {
+  if (resets_.empty()) return false;
+  const auto found = resets_.find({OffsetKey(topic, group), queue_id});
+  if (found == resets_.end()) return false;
+  // A member may have so much in work that it asks for no more for a long time.
+  return now < found->second.until || (!by_operator && !found->second.told);
+}
+
+std::optional<QueueOffset> ConsumerOffsets::FollowReset(std::string_view group,
+                                                        std::string_view topic, int32_t queue_id,
+                                                        QueueOffset from, Tick now) {
+  if (resets_.empty()) return std::nullopt;
+  const auto found = resets_.find({OffsetKey(topic, group), queue_id});
+  if (found == resets_.end()) return std::nullopt;
+  PendingReset& reset = found->second;
+  // Who asks for it without having been told may have all in front of it in work.
+  const bool told = std::exchange(reset.told, true);
+  if (!told) reset.until = now + kResetPatience;
+  if (!told || (from != reset.to && now < reset.until)) return reset.to;
+  RMQ_SOMETIMES("broker: a member has followed a reset", from == reset.to);
+  AddUnlogged(found->first);  // The record ends the reset at the replicas.
+  resets_.erase(found);
+  return std::nullopt;
+}
+
+std::vector<std::pair<std::string_view, const QueueOffsets*>> ConsumerOffsets::OfTopic(
+    std::string_view topic) const {
+  std::vector<std::pair<std::string_view, const QueueOffsets*>> groups;
+  for (auto at = offsets_.lower_bound(OffsetKey(topic, ""));
+       at != offsets_.end() && TopicOf(at->first) == topic; ++at) {
+    groups.emplace_back(GroupOf(at->first), &at->second);
+  }
+  return groups;
+}
+
+std::set<std::string> ConsumerOffsets::TopicsOf(std::string_view group) const {
+  std::set<std::string> topics;
+  for (const auto& [key, queues] : offsets_) {
+    if (GroupOf(key) == group) topics.emplace(TopicOf(key));
+  }
+  return topics;
+}
+
+std::map<std::string, std::set<std::string>> ConsumerOffsets::TopicsOfGroups() const {
+  std::map<std::string, std::set<std::string>> groups;
+  for (const auto& [key, queues] : offsets_) {
+    groups[std::string(GroupOf(key))].emplace(TopicOf(key));
+  }
+  return groups;
+}
+
+std::set<std::string> ConsumerOffsets::GroupsOf(std::string_view topic) const {
+  std::set<std::string> groups;
+  for (const auto& [key, queues] : offsets_) {
+    if (TopicOf(key) == topic) groups.emplace(GroupOf(key));
+  }
+  return groups;
+}
+
+OffsetsChange ConsumerOffsets::Clone(std::string_view from_group, std::string_view to_group,
+                                     std::string_view topic) const {
+  OffsetTable copies;
+  for (const std::string& name : TopicsOf(from_group)) {
+    if (topic.empty() || name == topic)
+      copies[OffsetKey(name, to_group)] = *FindAll(from_group, name);
+  }
+  return {.replace = std::move(copies)};
+}
+
+void ConsumerOffsets::RemoveGroup(std::string_view group) {
+  RemoveIf([&](std::string_view key) { return GroupOf(key) == group; });
+}
+
+void ConsumerOffsets::RemoveIf(const std::function<bool(std::string_view key)>& matches) {
+  std::erase_if(resets_, [&](const auto& reset) { return matches(reset.first.first); });
+  std::erase_if(unlogged_, [&](const QueueKey& queue) { return matches(queue.first); });
+  if (std::erase_if(offsets_, [&](const auto& entry) { return matches(entry.first); }) > 0) {
+    MarkChanged();
+  }
+}
+
+void ConsumerOffsets::BeginAnew(std::string_view topic, int32_t queue_id) {
+  for (const auto& [group, queues] : OfTopic(topic)) {
+    if (queues->contains(queue_id)) Commit(group, topic, queue_id, QueueOffset{0});
+  }
+}
+
+// --- commits that no record has ---
+
+OffsetTable ConsumerOffsets::UnloggedOffsets() const {
+  OffsetTable table;
+  for (const auto& [key, queue_id] : unlogged_) {
+    table[key][queue_id] = offsets_.at(key).at(queue_id);
+  }
+  return table;
+}
+
+std::vector<OffsetsChange> ConsumerOffsets::TakeUnlogged(size_t max_size) {
+  std::vector<OffsetsChange> changes;
+  size_t size = 0;
+  for (const auto& [key, queue_id] : std::exchange(unlogged_, {})) {
+    if (changes.empty() || size + key.size() + kOffsetSize > max_size) {
+      changes.emplace_back();
+      size = 0;
+    }
+    QueueOffsets& queues = changes.back().commit[key];
+    size += kOffsetSize + (queues.empty() ? key.size() : 0);
+    queues[queue_id] = offsets_.at(key).at(queue_id);
+  }
+  if (!changes.empty()) MarkChanged();
+  return changes;
+}
+
+void ConsumerOffsets::MarkUnlogged(const OffsetTable& commits) {
+  ForEachOffset(commits, [&](const QueueKey& queue, int64_t) {
+    const auto queues = offsets_.find(queue.first);
+    const bool exists = queues != offsets_.end() && queues->second.contains(queue.second);
+    if (exists && !resets_.contains(queue)) AddUnlogged(queue);
+  });
+}
+
+std::string ConsumerOffsets::UnloggedToJson() const {
+  return wire::ToJson(UnloggedOffsetsOfSlave{.applied_offset = applied_offset().value,
+                                             .offsets = UnloggedOffsets()});
+}
+
+Result<void> ConsumerOffsets::RaiseToUnlogged(std::string_view json) {
+  RMQ_TRY(const auto slave, wire::FromJsonFile<UnloggedOffsetsOfSlave>(json));
+  // They would undo a reset or a deletion that the slave has missed.
+  if (last_operator_change_ >= slave.applied_offset) return {};
+  ForEachOffset(slave.offsets, [&](const QueueKey& queue, int64_t offset) {
+    if (!queue.first.contains('@')) return;
+    const std::string_view group = GroupOf(queue.first);
+    const std::string_view topic = TopicOf(queue.first);
+    if (Find(group, topic, queue.second) < QueueOffset{offset}) {
+      Commit(group, topic, queue.second, QueueOffset{offset});
+    }
+  });
+  return {};
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,309 @@
+#include "broker/tables/metadata.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/marks.h"
+#include "base/text.h"
+#include "runtime/replace_file.h"
+#include "store/replicated_log.h"
+#include "wire/from_chars.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr std::string_view kCheckpointFile = "metadataCheckpoint.json";
+constexpr milliseconds kOffsetsInterval{100};
+constexpr seconds kMetadataRetryPause{1};
+constexpr minutes kPatienceWithLog{2};
+constexpr minutes kPatienceWithFullDisk{1};
+
+struct MetadataCheckpoint {
+  int64_t applied_offset = 0;
+  std::map<std::string, int64_t> files;  // their own applied offsets, by table
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("appliedOffset", applied_offset);
+    v.Field("files", files);
+  }
+};
+
+}  // namespace
+
+Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
+                   store::MessageStore& store, ClientTable& clients)
+    : runtime_(runtime),
+      config_(config),
+      store_(store),
+      log_(runtime, store),
+      topics_(log_, config, runtime.clock()),
+      groups_(log_, config, runtime.clock()),
+      offsets_(runtime.clock()),
+      queue_locks_(log_, runtime.clock()),
+      subscriptions_(log_, clients, runtime.clock()),
+      deliveries_(log_, runtime, store, config.ToTimerOptions()) {
+  for (StateMachine* table : std::initializer_list<StateMachine*>{
+           &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_}) {
+    log_.Add(*table);
+  }
+  store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });
+}
+
+// --- starting ---
+
+Result<void> Metadata::Load(Context& ctx) {
+  RMQ_TRY(directory_, runtime_.files().OpenDirectory(
+                          ctx, fmt::format("{}/config", config_.store_root), /*create=*/true));
+  MetadataCheckpoint file;
+  const auto parse = [&](std::string_view text) -> Result<void> {
+    RMQ_TRY(file, wire::FromJsonFile<MetadataCheckpoint>(text));
+    return {};
+  };
+  RMQ_TRY(runtime::LoadDispensableFile(ctx, runtime_.log(), *directory_, kCheckpointFile, parse));
+  checkpoint_ = CommitLogOffset{file.applied_offset};
+  for (StateMachine* table : log_.tables()) {
+    using enum StateMachine::Origin;
+    RMQ_TRY(table->Load(ctx, runtime_.log(), *directory_, store_.log().written()));
+    // The checkpoint does not speak of an older file that was put in its place.
+    const bool is_current = table->origin() == kNoFile ||
+                            (table->origin() == kFile &&
+                             table->saved_offset().value >= file.files[std::string(table->name())]);
+    if (is_current && table->applied_offset() < checkpoint_) table->Advance(checkpoint_);
+    must_save_ |= table->origin() == kFileWithoutOffset;
+  }
+  return {};
+}
+
+Result<void> Metadata::CatchUp(Context& ctx) {
+  Context stoppable = ctx.WithCancellation(runtime_.stop());
+  const Tick give_up = ctx.Now() + kPatienceWithLog;
+  for (;;) {
+    Result<void> applied = log_.ApplyCommitted(ctx);
+    if (applied.has_value() || store_.failure().has_value() || ctx.Now() >= give_up) return applied;
+    RMQ_TRY(stoppable.SleepFor(kMetadataRetryPause));
+  }
+}
+
+void Metadata::AdoptStoredTopics(const std::function<bool(const std::string&)>& was_deleted) {
+  using enum StateMachine::Origin;
+  // A member of a DLedger group gets its topics from the others.
+  const bool lost = topics_.origin() == kNoFile && !config_.ha.dledger;
+  if (!lost && !(topics_.origin() == kFileWithoutOffset && store_.was_aborted())) return;
+  for (const std::string& topic : store_.Topics()) {
+    if (topic == store::kMetadataTopic || was_deleted(topic)) continue;
+    int32_t queues = 0;
+    for (const store::QueueInfo& queue : store_.Queues(topic)) {
+      if (queue.min == queue.max) continue;
+      // Damaged messages may be of any queue.
+      queues = std::max(queues, std::min(queue.queue_id, kMaxQueuesOfTopic - 1) + 1);
+    }
+    if (queues > 0) must_save_ |= topics_.Adopt(topic, queues);
+  }
+}
+
+// On a full disk retention makes space (RETAIN-6).
+Result<void> Metadata::SaveBeforeServing(Context& ctx) {
+  Context stoppable = ctx.WithCancellation(runtime_.stop());
+  Context patient = stoppable.WithTimeout(kPatienceWithFullDisk);
+  for (;;) {
+    Result<void> saved = Save(ctx);
+    if (saved.has_value()) must_save_ = false;
+    if (saved.has_value() || saved.error().code() != ErrorCode::kNoSpace) return saved;
+    if (!must_save_) return {};
+    RMQ_REACHED("broker: a start waits for space on the disk");
+    if (!patient.SleepFor(kMetadataRetryPause).has_value()) return saved;
+  }
+}
+
+void Metadata::Start() {
+  runtime::Executor& executor = runtime_.executor();
+  executor.Spawn(gate_, "apply metadata", [this](Context& ctx) { log_.Run(ctx); });
+  executor.Spawn(gate_, "save metadata", [this](Context& ctx) { SavePeriodically(ctx); });
+  executor.Spawn(gate_, "save topics", [this](Context& ctx) { SaveWhenTopicsChange(ctx); });
+  executor.Spawn(gate_, "flush offsets", [this](Context& ctx) { FlushOffsetsPeriodically(ctx); });
+}
+
+void Metadata::Stop(Context& ctx) {
+  gate_.Close(ctx);
+  log_.BecomeReplica();
+}
+
+// --- the master ---
+
+Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
+  RMQ_TRY(CatchUp(ctx));
+  // With older progress the duties look at more of the log.
+  static_cast<void>(deliveries_.Save(ctx, *directory_));
+  const CommitLogOffset end = store_.MaxCommitLogOffset();
+  for (StateMachine* table : log_.tables()) {
+    if (table->applied_offset() <= end) continue;
+    RMQ_REACHED("broker: a table is ahead of the log");
+    table->Rebase(end);
+    must_save_ = true;
+  }
+  must_save_ |= checkpoint_ > end;
+  must_save_ |= ClampOffsets();
+  if (must_save_ || diverged) log_.ChangedOutsideLog();
+  // Before the next record: a second crash must not find what was taken back here.
+  if (must_save_) RMQ_TRY(SaveBeforeServing(ctx));
+  for (const std::string& topic : topics_.deleted()) {
+    if (!store_.Queues(topic).empty()) topics_.MarkUnpurged(topic);
+  }
+  log_.BecomeMaster(term);
+  return {};
+}
+
+// BROKER-51.
+bool Metadata::ClampOffsets() {
+  return offsets_.ClampTo([&](std::string_view topic, int32_t queue_id) {
+    // The store knows nothing of such queues.
+    const wire::TopicConfig* config = topics_.Find(topic);
+    if (config != nullptr && wire::HasBatchQueues(*config)) return QueueOffset{INT64_MAX};
+    return store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
+  });
+}
+
+Result<runtime::Mutex::Guard> Metadata::LockChanges(Context& ctx) {
+  RMQ_TRY(runtime::Mutex::Guard guard, changing_.Lock(ctx));
+  RMQ_TRY(log_.AwaitProposed(ctx));
+  return guard;
+}
+
+// META-10. No record of commits follows a reset that is not applied yet: it would undo the reset.
+Result<void> Metadata::FlushOffsets(Context& ctx) {
+  while (log_.HasProposalFor(offsets_)) RMQ_TRY(log_.AwaitProposed(ctx));
+  if (!log_.is_master()) return {};
+  std::vector<MetadataLog::Outcome> outcomes;
+  for (OffsetsChange& change : offsets_.TakeUnlogged(log_.max_change_size())) {
+    auto outcome = outcomes.emplace_back(std::make_shared<runtime::Future<Result<void>>>());
+    std::vector<TableChange> record = {offsets_.Encode(change)};
+    log_.Propose(std::move(record), Flush::kAsMessages,
+                 [this, outcome, commits = std::move(change.commit)](const Result<void>& done) {
+                   if (!done.has_value()) offsets_.MarkUnlogged(commits);
+                   outcome->Set(done);
+                 });
+  }
+  for (const MetadataLog::Outcome& outcome : outcomes) RMQ_TRY(MetadataLog::Await(ctx, outcome));
+  return {};
+}
+
+void Metadata::FlushOffsetsPeriodically(Context& ctx) {
+  for (;;) {
+    while (!log_.is_master() || !offsets_.has_unlogged()) {
+      if (!offsets_.unlogged_added().Wait(ctx).has_value()) return;
+    }
+    if (!ctx.SleepFor(kOffsetsInterval).has_value()) return;
+    if (!FlushOffsets(ctx).has_value() && !ctx.SleepFor(kMetadataRetryPause).has_value()) return;
+  }
+}
+
+// --- the files ---
+
+// META-5.
+Result<void> Metadata::Save(Context& ctx) {
+  RMQ_TRY(const auto saving, saving_.Lock(ctx));
+  const CommitLogOffset applied = log_.applied_offset();
+  if (applied < checkpoint_) RMQ_TRY(SaveCheckpoint(ctx, applied));
+  for (StateMachine* table : log_.tables()) RMQ_TRY(table->Save(ctx, *directory_));
+  // A snapshot may have taken the tables back meanwhile.
+  return SaveCheckpoint(ctx, std::min(applied, log_.applied_offset()));
+}
+
+Result<void> Metadata::SaveCheckpoint(Context& ctx, CommitLogOffset checkpoint) {
+  if (checkpoint == checkpoint_) return {};
+  MetadataCheckpoint file{.applied_offset = checkpoint.value};
+  for (const StateMachine* table : log_.tables()) {
+    file.files[std::string(table->name())] = table->saved_offset().value;
+  }
+  RMQ_TRY(runtime::ReplaceFile(ctx, *directory_, kCheckpointFile, wire::ToJson(file),
+                               runtime::OldFile::kGoes));
+  checkpoint_ = checkpoint;
+  return {};
+}
+
+void Metadata::TrySave(Context& ctx) {
+  const Result<void> saved = Save(ctx);
+  if (saved.has_value() || !ctx.Check().has_value()) return;
+  RMQ_REACHED("broker: the tables can't be saved");
+  RMQ_LOG(runtime_.log(), kError, "broker", "persisting metadata: {}", saved.error().ToString());
+}
+
+void Metadata::SavePeriodically(Context& ctx) {
+  for (Tick last = ctx.Now();; last = ctx.Now()) {
+    const auto due = [&] { return last + milliseconds(config_.flush_consumer_offset_interval_ms); };
+    while (ctx.Now() < due()) {
+      Context until_due = ctx.WithDeadline(due());
+      static_cast<void>(save_wanted_.Wait(until_due));
+      if (!ctx.Check().has_value()) return;
+    }
+    TrySave(ctx);
+  }
+}
+
+// Apache's broker, which may take the store over after a kill, reads no records.
+void Metadata::SaveWhenTopicsChange(Context& ctx) {
+  wire::DataVersion saved = topics_.data_version();
+  while (topics_.data_version() != saved || topics_.changed().Wait(ctx).has_value()) {
+    if (std::exchange(saved, topics_.data_version()) != topics_.data_version()) TrySave(ctx);
+  }
+}
+
+CommitLogOffset Metadata::OldestNeeded() const {
+  const bool saved = !log_.has_unapplied_records() && log_.applied_offset() <= checkpoint_;
+  return saved ? CommitLogOffset{INT64_MAX} : checkpoint_;
+}
+
+// --- replicas ---
+
+// The state id, then a line for each table, as in a record.
+Bytes Metadata::TakeSnapshot(Context& ctx) const {
+  std::string text = fmt::format("{}\n", log_.state_id());
+  std::vector<std::pair<std::string_view, StateMachine::Snapshot>> tables;
+  tables.reserve(log_.tables().size());
+  for (const StateMachine* table : log_.tables()) {
+    tables.emplace_back(table->name(), table->TakeSnapshot());
+  }
+  ctx.executor().Offload(ctx, [&] {
+    for (const auto& [name, snapshot] : tables) text += fmt::format("{} {}\n", name, snapshot({}));
+  });
+  return Bytes::Copy(text);
+}
+
+Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) {
+  RMQ_ASSERT(!log_.is_master());
+  const std::string_view id_text = TakePart(snapshot, '\n');
+  int64_t id = 0;
+  wire::FromChars(id_text.data(), id_text.data() + id_text.size(), id);
+  log_.ChangedOutsideLog();
+  const int64_t while_saving = log_.state_id();
+  for (StateMachine* table : log_.tables()) {
+    std::string_view json = TakePart(snapshot, '\n');
+    if (id == 0 || TakePart(json, ' ') != table->name()) {
+      return Fail(ErrorCode::kCorruption, fmt::format("the snapshot lacks {}", table->name()));
+    }
+    RMQ_TRY(table->Restore(json, store_.log().written()));
+  }
+  offsets_.ForgetUnlogged();
+  must_save_ = true;
+  RMQ_TRY(Save(ctx));
+  must_save_ = false;
+  if (log_.state_id() == while_saving) log_.set_state_id(id);
+  return {};
+}
+
+// HA-14.
+Result<void> Metadata::LogWillBeCut(Context& ctx) {
+  log_.ChangedOutsideLog();
+  offsets_.RemoveGroup(wire::kTransGroup);
+  // A leader's timers rest on committed messages alone, which are never cut.
+  RMQ_TRY(deliveries_.Forget(ctx, *directory_, /*timers_too=*/!config_.ha.dledger));
+  return Save(ctx);
+}
+
+}  // namespace rmq::broker

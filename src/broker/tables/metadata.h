@@ -1,0 +1,100 @@
+// Metadata is all state of a broker beside its messages: the tables, the log that changes them, and
+// their snapshots in storePathRootDir/config. It lives as long as the store, through all roles.
+// Rules: spec/store/metadata.md. One executor.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "broker/broker_config.h"
+#include "broker/client_table.h"
+#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/delivery_progress.h"
+#include "broker/tables/metadata_log.h"
+#include "broker/tables/queue_locks.h"
+#include "broker/tables/subscription_groups.h"
+#include "broker/tables/subscriptions.h"
+#include "broker/tables/topics.h"
+#include "runtime/gate.h"
+
+namespace rmq::broker {
+
+class Metadata {
+ public:
+  // All outlive it. Destroy it after closing the store, whose callbacks use it.
+  Metadata(runtime::Runtime& runtime, const BrokerConfig& config, store::MessageStore& store,
+           ClientTable& clients);
+
+  // Reads the files.
+  Result<void> Load(Context& ctx);
+  // Applies the committed records that the tables lack. It tries for a while if the log can't be
+  // read, or until the broker is told to stop.
+  Result<void> CatchUp(Context& ctx);
+  // BROKER-50. After CatchUp.
+  void AdoptStoredTopics(const std::function<bool(const std::string& topic)>& was_deleted);
+  // Saves before anybody is served. On a full disk it waits for space, if the files have to be
+  // written.
+  Result<void> SaveBeforeServing(Context& ctx);
+  // Begins to apply records and to save in the background.
+  void Start();
+  void Stop(Context& ctx);
+
+  // `diverged`: replicas may have applied records that this log lacks.
+  Result<void> BecomeMaster(Context& ctx, int64_t term, bool diverged);
+  // Returns when the offsets that were committed so far are in the log.
+  Result<void> FlushOffsets(Context& ctx);
+  // One change of an operator at a time, from its check against the tables until it is applied.
+  Result<runtime::Mutex::Guard> LockChanges(Context& ctx);
+
+  // Writes the tables that have changed. Durable when it returns.
+  Result<void> Save(Context& ctx);
+  // The same; a failure is logged. The log has the changes anyway.
+  void TrySave(Context& ctx);
+  // To be called when flushConsumerOffsetInterval has changed.
+  void IntervalChanged() { save_wanted_.NotifyAll(); }
+  // A start needs no record in front of this.
+  [[nodiscard]] CommitLogOffset OldestNeeded() const;
+
+  // As ha::Host describes them.
+  Bytes TakeSnapshot(Context& ctx) const;
+  Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot);
+  Result<void> LogWillBeCut(Context& ctx);
+
+  MetadataLog& log() { return log_; }
+  Topics& topics() { return topics_; }
+  SubscriptionGroups& groups() { return groups_; }
+  ConsumerOffsets& offsets() { return offsets_; }
+  QueueLocks& queue_locks() { return queue_locks_; }
+  Subscriptions& subscriptions() { return subscriptions_; }
+  DeliveryProgress& deliveries() { return deliveries_; }
+  runtime::Directory& directory() { return *directory_; }
+
+ private:
+  Result<void> SaveCheckpoint(Context& ctx, CommitLogOffset checkpoint);
+  void SavePeriodically(Context& ctx);
+  void SaveWhenTopicsChange(Context& ctx);
+  void FlushOffsetsPeriodically(Context& ctx);
+  bool ClampOffsets();
+
+  runtime::Runtime& runtime_;
+  const BrokerConfig& config_;
+  store::MessageStore& store_;
+  MetadataLog log_;
+  Topics topics_;
+  SubscriptionGroups groups_;
+  ConsumerOffsets offsets_;
+  QueueLocks queue_locks_;
+  Subscriptions subscriptions_;
+  DeliveryProgress deliveries_;
+
+  std::unique_ptr<runtime::Directory> directory_;
+  CommitLogOffset checkpoint_;  // the files have all records in front of this
+  bool must_save_ = false;      // the tables have something that no record has
+  runtime::Mutex saving_;
+  runtime::Mutex changing_;
+  runtime::Condition save_wanted_;
+  runtime::Gate gate_;
+};
+
+}  // namespace rmq::broker

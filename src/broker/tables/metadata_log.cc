@@ -1,0 +1,286 @@
+#include "broker/tables/metadata_log.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/marks.h"
+#include "base/text.h"
+#include "store/first_behind.h"
+#include "store/replicated_log.h"
+#include "wire/message.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr milliseconds kPauseAfterFailedRead{200};
+constexpr int64_t kLargestChange = 256 << 10;
+
+Error UnknownOutcome(std::string_view why) {
+  return {
+      ErrorCode::kUnavailable,
+      fmt::format("the change is not committed: {}. It may take effect or not; try again", why)};
+}
+
+}  // namespace
+
+MetadataLog::MetadataLog(runtime::Runtime& runtime, store::MessageStore& store)
+    : runtime_(runtime), store_(store) {
+  ChangedOutsideLog();
+  store_.OnArrival([this](const store::MessageArrival& arrival) {
+    if (arrival.topic != store::kMetadataTopic) return;
+    // The queue was cut, or has begun anew.
+    if (cursor_.has_value() && arrival.new_max <= *cursor_) ForgetCursor();
+    Wake();
+  });
+}
+
+// --- proposing ---
+
+void MetadataLog::Propose(std::vector<TableChange> changes, Flush flush, Done done) {
+  RMQ_ASSERT(is_master() && !changes.empty());
+  const uint64_t number = ++last_number_;
+  Proposal& proposal = proposals_[number];
+  proposal.done = std::move(done);
+  std::string body;
+  for (const TableChange& change : changes) {
+    proposal.tables.push_back(change.table);
+    body += fmt::format("{} {}\n", change.table->name(), change.json);
+  }
+  store::MessageToStore record;
+  record.topic = store::kMetadataTopic;
+  record.body = Bytes::Copy(body);
+  record.born_time = runtime_.clock().WallNow();
+  record.is_copy = true;  // maxMessageSize is a limit for clients.
+  record.is_metadata = true;
+  record.needs_sync = flush == Flush::kSync;
+  store_.PutAsync(std::move(record),
+                  [this, number](const Result<store::PutResult>& put) { Written(number, put); });
+}
+
+// META-3: a record that a slave has not confirmed in time is committed all the same.
+void MetadataLog::Written(uint64_t number, const Result<store::PutResult>& put) {
+  if (!put.has_value()) {
+    RMQ_REACHED("broker: a metadata record is not stored");
+    const bool unknown = put.error().code() == ErrorCode::kCancelled;
+    return Finish(number, Fail(unknown ? UnknownOutcome(put.error().message()) : put.error()));
+  }
+  if (!store::IsWritten(put->status)) {
+    return Finish(number, Fail(ErrorCode::kInvalidArgument,
+                               "the change is larger than mappedFileSizeCommitLog"));
+  }
+  const auto proposal = proposals_.find(number);
+  if (proposal == proposals_.end()) return;
+  proposal->second.end = put->offset + put->size_bytes;
+  FinishApplied();
+}
+
+void MetadataLog::Finish(uint64_t number, const Result<void>& outcome) {
+  auto proposal = proposals_.extract(number);
+  if (proposal.empty()) return;
+  if (proposal.mapped().done) proposal.mapped().done(outcome);
+  finished_.NotifyAll();
+}
+
+void MetadataLog::FinishApplied() {
+  const CommitLogOffset applied = applied_offset();
+  while (!proposals_.empty()) {
+    const auto& [number, proposal] = *proposals_.begin();
+    if (!proposal.end.has_value() || *proposal.end > applied) return;
+    Finish(number, {});
+  }
+}
+
+MetadataLog::Outcome MetadataLog::Begin(std::vector<TableChange> changes, Flush flush) {
+  auto outcome = std::make_shared<runtime::Future<Result<void>>>();
+  Propose(std::move(changes), flush, [outcome](const Result<void>& done) { outcome->Set(done); });
+  return outcome;
+}
+
+Result<void> MetadataLog::Await(Context& ctx, const Outcome& outcome) {
+  const Result<Result<void>*> done = outcome->Get(ctx);
+  if (done.has_value()) return **done;
+  return Fail(UnknownOutcome(done.error().code() == ErrorCode::kCancelled
+                                 ? "this broker stops being the master"
+                                 : "the disk or the replicas take too long"));
+}
+
+Result<void> MetadataLog::AwaitProposed(Context& ctx) {
+  const uint64_t last = last_number_;
+  while (!proposals_.empty() && proposals_.begin()->first <= last) RMQ_TRY(finished_.Wait(ctx));
+  return {};
+}
+
+bool MetadataLog::HasProposalFor(const StateMachine& table) const {
+  return std::ranges::any_of(proposals_, [&](const auto& numbered) {
+    return std::ranges::count(numbered.second.tables, &table) > 0;
+  });
+}
+
+size_t MetadataLog::max_change_size() const {
+  return static_cast<size_t>(std::min(kLargestChange, store_.log().file_size() / 2));
+}
+
+void MetadataLog::BecomeMaster(int64_t term) {
+  RMQ_ASSERT(!is_master() && proposals_.empty());
+  RMQ_ASSERT(applied_offset() <= store_.log().written());
+  master_since_ = store_.log().written();
+  for (StateMachine* table : tables_) table->BecomeMaster(term);
+}
+
+void MetadataLog::BecomeReplica() {
+  if (!is_master()) return;
+  master_since_.reset();
+  while (!proposals_.empty()) {
+    Finish(proposals_.begin()->first, Fail(UnknownOutcome("this broker is no master any more")));
+  }
+  for (StateMachine* table : tables_) table->BecomeReplica();
+  // A master has offsets and renewals of locks before the log does.
+  ChangedOutsideLog();
+}
+
+// --- applying ---
+
+void MetadataLog::Run(Context& ctx) {
+  bool failing = false;
+  for (;;) {
+    while (!std::exchange(has_work_, false)) {
+      if (!work_.Wait(ctx).has_value()) return;
+    }
+    const Result<void> applied = ApplyCommitted(ctx);
+    if (!ctx.Check().has_value() || store_.failure().has_value()) return;
+    const bool failed_before = std::exchange(failing, !applied.has_value());
+    if (applied.has_value()) continue;
+    if (!failed_before) {
+      RMQ_LOG(runtime_.log(), kWarn, "broker", "reading {}: {}; trying again",
+              store::kMetadataTopic, applied.error().ToString());
+    }
+    has_work_ = true;
+    if (!ctx.SleepFor(kPauseAfterFailedRead).has_value()) return;
+  }
+}
+
+void MetadataLog::Wake() {
+  if (!has_unapplied_records()) return;
+  has_work_ = true;
+  work_.NotifyAll();
+}
+
+Result<void> MetadataLog::ApplyCommitted(Context& ctx) {
+  RMQ_TRY(const auto applying, applying_.Lock(ctx));
+  for (;;) {
+    RMQ_TRY(const bool more, ApplySome(ctx));
+    FinishApplied();
+    if (!more) return {};
+    // A long backlog in memory must not keep the others from running.
+    if (has_unapplied_records()) RMQ_TRY(ctx.Yield());
+  }
+}
+
+// False: no committed record is left.
+Result<bool> MetadataLog::ApplySome(Context& ctx) {
+  const uint64_t generation = cursor_generation_;
+  // Taken before the read: what lies behind it may be cut meanwhile.
+  const CommitLogOffset committed = store_.log().committed();
+  if (!cursor_.has_value()) {
+    RMQ_TRY(const QueueOffset first, store::FirstBehind(ctx, store_, store::kMetadataTopic, 0,
+                                                        applied_offset(), queue_end()));
+    if (generation == cursor_generation_) cursor_ = first;
+    return true;
+  }
+  // The copy of a queue begins at the offset of its first record.
+  const QueueOffset from =
+      std::max(*cursor_, store_.MinOffset(store::kMetadataTopic, 0).value_or(QueueOffset{}));
+  cursor_ = from;
+  if (from >= queue_end()) return false;
+  RMQ_TRY(const store::GetResult got,
+          store_.Get(ctx, {.topic = store::kMetadataTopic, .queue_id = 0, .from = from}));
+  if (generation != cursor_generation_) return true;
+  if (got.messages.empty()) SkipTo(std::max(got.next_begin, from + 1));
+  for (const Bytes& bytes : got.messages) {
+    RMQ_TRY(const wire::StoredMessage record, wire::DecodeStoredMessage(bytes.view()));
+    if (record.physical_offset >= committed) return store_.log().committed() > committed;
+    // The cursor goes by the queue: the offset in a record has no checksum.
+    cursor_ = *cursor_ + 1;
+    ApplyRecord(record);
+  }
+  if (!got.messages.empty()) SkipTo(got.next_begin);
+  return true;
+}
+
+// META-7.
+void MetadataLog::SkipTo(QueueOffset next) {
+  const int64_t lost = next - std::exchange(cursor_, next).value_or(next);
+  if (lost <= 0 || next <= reported_until_) return;
+  reported_until_ = next;
+  RMQ_REACHED("broker: metadata records can't be read");
+  RMQ_LOG(runtime_.log(), kError, "broker",
+          "{} records in front of offset {} of {} can't be read: topics, groups or offsets may "
+          "lack changes",
+          lost, next.value, store::kMetadataTopic);
+  if (!is_master()) DrawStateId();
+}
+
+void MetadataLog::ApplyRecord(const wire::StoredMessage& record) {
+  const RecordInfo info{
+      .offset = record.physical_offset,
+      .own = master_since_.has_value() && record.physical_offset >= *master_since_};
+  const auto lacks_record = [&](const StateMachine* table) {
+    return table->applied_offset() <= record.physical_offset;
+  };
+  for (std::string_view lines = AsText(record.body); !lines.empty();) {
+    std::string_view change = TakePart(lines, '\n');
+    const std::string_view name = TakePart(change, ' ');
+    const auto table = std::ranges::find(tables_, name, &StateMachine::name);
+    if (table != tables_.end() && !lacks_record(*table)) continue;
+    const Result<void> applied = table == tables_.end()
+                                     ? Fail(ErrorCode::kCorruption, "there is no such table")
+                                     : (*table)->Apply(change, info);
+    if (applied.has_value()) continue;
+    RMQ_LOG(runtime_.log(), kError, "broker",
+            "a change in the metadata record at {} is left out: {}", record.physical_offset.value,
+            applied.error().ToString());
+  }
+  for (StateMachine* table : tables_) {
+    if (lacks_record(table)) table->Advance(record.physical_offset + int64_t{record.total_size});
+  }
+}
+
+CommitLogOffset MetadataLog::applied_offset() const {
+  CommitLogOffset applied{INT64_MAX};
+  for (const StateMachine* table : tables_) applied = std::min(applied, table->applied_offset());
+  return applied;
+}
+
+QueueOffset MetadataLog::queue_end() const {
+  return store_.MaxOffset(store::kMetadataTopic, 0).value_or(QueueOffset{});
+}
+
+bool MetadataLog::has_unapplied_records() const {
+  return !cursor_.has_value() || *cursor_ < queue_end();
+}
+
+void MetadataLog::ForgetCursor() {
+  cursor_.reset();
+  ++cursor_generation_;
+  Wake();
+}
+
+void MetadataLog::ChangedOutsideLog() {
+  DrawStateId();
+  ForgetCursor();
+}
+
+// Members whose chance is alike still differ.
+void MetadataLog::DrawStateId() {
+  constexpr uint64_t kBound = uint64_t{1} << 52;
+  const std::string seed =
+      fmt::format("{} {} {} {} {}", runtime_.random().Draw("broker: state id", 0, kBound),
+                  state_id_, runtime_.clock().WallNow().ms, runtime_.process_id(),
+                  runtime_.network().LocalAddress().ToString());
+  state_id_ = static_cast<int64_t>(StableHash(seed) % kBound) + 1;
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,144 @@
+#include "broker/tables/queue_locks.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/marks.h"
+
+namespace rmq::broker {
+
+QueueLocks::Holder* QueueLocks::Find(std::string_view group, const MessageQueue& queue) {
+  const auto holders = locks_.find(group);
+  if (holders == locks_.end()) return nullptr;
+  const auto holder = holders->second.find(queue);
+  return holder == holders->second.end() ? nullptr : &holder->second;
+}
+
+bool QueueLocks::IsHeld(const Holder& holder) const {
+  return holder.until != Tick{} && clock_.Now() <= holder.until;
+}
+
+std::set<MessageQueue> QueueLocks::Renew(std::string_view group, std::string_view client_id,
+                                         const std::set<MessageQueue>& queues) {
+  std::set<MessageQueue> held;
+  for (const MessageQueue& queue : queues) {
+    Holder* holder = Find(group, queue);
+    if (holder == nullptr || holder->client_id != client_id || !IsHeld(*holder)) continue;
+    holder->until = clock_.Now() + kLockLifetime;
+    held.insert(queue);
+  }
+  return held;
+}
+
+std::optional<TableChange> QueueLocks::Grant(const std::string& group, const std::string& client_id,
+                                             const std::set<MessageQueue>& queues) {
+  LocksChange change{.group = group, .client_id = client_id, .seen_until = applied_offset().value};
+  for (const MessageQueue& queue : queues) {
+    const Holder* holder = Find(group, queue);
+    RMQ_SOMETIMES("broker: the lock of a queue lapses",
+                  holder != nullptr && holder->until != Tick{} && !IsHeld(*holder));
+    if (holder == nullptr || !IsHeld(*holder)) change.grant.insert(queue);
+  }
+  if (change.grant.empty()) return std::nullopt;
+  return Encode(change);
+}
+
+std::optional<TableChange> QueueLocks::Release(const std::string& group,
+                                               const std::string& client_id,
+                                               const std::set<MessageQueue>& queues) {
+  LocksChange change{.group = group, .client_id = client_id};
+  for (const MessageQueue& queue : queues) {
+    Holder* holder = Find(group, queue);
+    // A free queue may be on its way to this client.
+    if (holder != nullptr && holder->client_id != client_id) continue;
+    if (holder != nullptr) holder->until = Tick{};
+    change.release.insert(queue);
+  }
+  if (change.release.empty()) return std::nullopt;
+  return Encode(change);
+}
+
+void QueueLocks::ReleaseLapsed() {
+  std::map<std::pair<std::string, std::string>, std::set<MessageQueue>> lapsed;
+  for (const auto& [group, holders] : locks_) {
+    for (const auto& [queue, holder] : holders) {
+      if (!IsHeld(holder)) lapsed[{group, holder.client_id}].insert(queue);
+    }
+  }
+  for (auto& [holder, queues] : lapsed) {
+    const LocksChange change{.group = holder.first,
+                             .client_id = holder.second,
+                             .release = std::move(queues),
+                             .seen_until = applied_offset().value};
+    proposer_.Propose({Encode(change)}, Flush::kAsMessages, nullptr);
+  }
+}
+
+void QueueLocks::ApplyChange(LocksChange change, const RecordInfo& record) {
+  Holders& holders = locks_[change.group];
+  for (const MessageQueue& queue : change.release) {
+    const auto holder = holders.find(queue);
+    if (holder == holders.end() || holder->second.client_id != change.client_id) continue;
+    if (holder->second.granted_at < change.seen_until) holders.erase(holder);
+  }
+  for (const MessageQueue& queue : change.grant) {
+    const auto holder = holders.find(queue);
+    if (holder != holders.end() && holder->second.granted_at >= change.seen_until) continue;
+    holders[queue] = {.client_id = change.client_id,
+                      .granted_at = record.offset.value,
+                      .until = clock_.Now() + kLockLifetime};
+  }
+  if (holders.empty()) locks_.erase(change.group);
+  MarkChanged();
+}
+
+bool QueueLocks::AnyHeld(std::string_view group) const {
+  const auto holders = locks_.find(group);
+  return holders != locks_.end() && std::ranges::any_of(holders->second, [&](const auto& lock) {
+           return IsHeld(lock.second);
+         });
+}
+
+void QueueLocks::NoteStop() {
+  if (locks_.empty()) return;
+  stopped_at_ms_ = clock_.WallNow().ms;
+  MarkChanged();
+}
+
+void QueueLocks::BecomeMaster(int64_t /*term*/) {
+  const std::optional<int64_t> stopped_at_ms = std::exchange(stopped_at_ms_, std::nullopt);
+  if (stopped_at_ms.has_value()) MarkChanged();
+  const bool lapsed = stopped_at_ms.has_value() &&
+                      *stopped_at_ms < clock_.WallNow().ms - kLockLifetime / milliseconds(1);
+  for (auto& [group, holders] : locks_) {
+    for (auto& [queue, holder] : holders) {
+      holder.until = lapsed ? Tick{} : clock_.Now() + kLockLifetime;
+      // The log may have lost its end: a later change must count as one that has seen the grant.
+      holder.granted_at = std::min(holder.granted_at, applied_offset().value - 1);
+    }
+  }
+}
+
+LocksState QueueLocks::CopyState() const {
+  LocksState state{.stopped_at_ms = stopped_at_ms_};
+  for (const auto& [group, holders] : locks_) {
+    for (const auto& [queue, holder] : holders) {
+      state.locks.push_back({.group = group,
+                             .client_id = holder.client_id,
+                             .queue = queue,
+                             .granted_at = holder.granted_at});
+    }
+  }
+  return state;
+}
+
+void QueueLocks::ReplaceState(LocksState state) {
+  locks_.clear();
+  for (LocksState::Lock& lock : state.locks) {
+    locks_[lock.group][lock.queue] = {.client_id = std::move(lock.client_id),
+                                      .granted_at = lock.granted_at};
+  }
+  stopped_at_ms_ = state.stopped_at_ms;
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,111 @@
+// QueueLocks says who may consume a queue in order. Grants and releases are records in the log.
+// Renewals are in the master's memory: a new master counts each lock as just renewed (BROKER-35).
+// One executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/tables/state_machine.h"
+#include "runtime/runtime.h"
+
+namespace rmq::broker {
+
+struct LocksChange {
+  std::string group;
+  std::string client_id;
+  std::set<MessageQueue> grant;    // if they are free, or have lapsed
+  std::set<MessageQueue> release;  // if this client holds them
+  // The change does not touch a lock that was granted at or behind this offset: its proposer has
+  // not seen that grant.
+  int64_t seen_until = INT64_MAX;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("clientId", client_id);
+    v.Field("grant", grant);
+    v.Field("group", group);
+    v.Field("release", release);
+    v.Field("seenUntil", seen_until);
+  }
+};
+
+struct LocksState {
+  struct Lock {
+    std::string group;
+    std::string client_id;
+    MessageQueue queue;
+    int64_t granted_at = 0;
+
+    template <typename V>
+    void Fields(V& v) {
+      v.Field("clientId", client_id);
+      v.Field("grantedAt", granted_at);
+      v.Field("group", group);
+      v.Field("queue", queue);
+    }
+  };
+  std::vector<Lock> locks;
+  std::optional<int64_t> stopped_at_ms;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("locks", locks);
+    v.Field("stoppedAt", stopped_at_ms);
+  }
+};
+
+class QueueLocks final : public Table<LocksChange, LocksState> {
+ public:
+  // Apache: rocketmq.broker.rebalance.lockMaxLiveTime. Clients renew every 20 s.
+  static constexpr seconds kLockLifetime{60};
+
+  // Both outlive it.
+  QueueLocks(Proposer& proposer, const runtime::Clock& clock)
+      : Table("queueLocks", OnDamage::kBeginEmpty), proposer_(proposer), clock_(clock) {}
+
+  // Renews those of `queues` that the client holds, and returns them.
+  std::set<MessageQueue> Renew(std::string_view group, std::string_view client_id,
+                               const std::set<MessageQueue>& queues);
+  // The change that gives the client those of `queues` that nobody holds. Empty: there are none.
+  std::optional<TableChange> Grant(const std::string& group, const std::string& client_id,
+                                   const std::set<MessageQueue>& queues);
+  // The change that takes `queues` from the client, who holds them no more from now on.
+  std::optional<TableChange> Release(const std::string& group, const std::string& client_id,
+                                     const std::set<MessageQueue>& queues);
+  void ReleaseLapsed();
+  // A broker without replicas stops: a start after the lifetime of a lock finds all of them lapsed.
+  void NoteStop();
+
+  // Whether somebody holds a queue of `group` now: it consumes in order.
+  [[nodiscard]] bool AnyHeld(std::string_view group) const;
+  [[nodiscard]] size_t group_count() const { return locks_.size(); }
+
+  void BecomeMaster(int64_t term) override;
+
+ private:
+  struct Holder {
+    std::string client_id;
+    int64_t granted_at = 0;  // the offset of the record
+    Tick until;              // at the master; Tick{} once it is released
+  };
+  using Holders = std::map<MessageQueue, Holder>;
+
+  void ApplyChange(LocksChange change, const RecordInfo& record) override;
+  [[nodiscard]] LocksState CopyState() const override;
+  void ReplaceState(LocksState state) override;
+  Holder* Find(std::string_view group, const MessageQueue& queue);
+  [[nodiscard]] bool IsHeld(const Holder& holder) const;
+
+  Proposer& proposer_;
+  const runtime::Clock& clock_;
+  std::map<std::string, Holders, std::less<>> locks_;  // by group
+  std::optional<int64_t> stopped_at_ms_;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,70 @@
+#include "broker/tables/state_machine.h"
+
+#include <fmt/format.h>
+
+#include "base/assert.h"
+#include "runtime/executor.h"
+#include "runtime/replace_file.h"
+
+namespace rmq::broker {
+
+void StateMachine::Advance(CommitLogOffset end) {
+  RMQ_ASSERT(end > applied_offset_);
+  applied_offset_ = end;
+}
+
+void StateMachine::Rebase(CommitLogOffset end) {
+  applied_offset_ = end;
+  MarkChanged();
+}
+
+Result<void> StateMachine::Restore(std::string_view json, CommitLogOffset log_end) {
+  RMQ_TRY(const std::optional<int64_t> applied, Parse(json));
+  Rebase(CommitLogOffset{applied.value_or(log_end.value)});
+  return {};
+}
+
+// META-5, META-6.
+Result<void> StateMachine::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
+                                CommitLogOffset log_end) {
+  const std::string file = fmt::format("{}.json", name_);
+  std::optional<int64_t> applied;
+  const auto parse = [&](std::string_view text) -> Result<void> {
+    RMQ_TRY(applied, Parse(text));
+    return {};
+  };
+  Result<std::string> taken = runtime::LoadReplacedFile(ctx, log, config, file, parse);
+  if (!taken.has_value()) {
+    if (on_damage_ == OnDamage::kFail || !ctx.Check().has_value()) return Fail(taken.error());
+    RMQ_LOG(log, kWarn, "broker", "{}; going on without", taken.error().ToString());
+    taken = std::string();
+  }
+  if (taken->empty()) {
+    origin_ = Origin::kNoFile;
+  } else if (!applied.has_value()) {
+    origin_ = Origin::kFileWithoutOffset;
+    Rebase(log_end);
+  } else if (*taken == file) {
+    origin_ = Origin::kFile;
+    applied_offset_ = saved_offset_ = CommitLogOffset{*applied};
+  } else {
+    origin_ = Origin::kBackup;
+    Rebase(CommitLogOffset{*applied});
+  }
+  return {};
+}
+
+Result<void> StateMachine::Save(Context& ctx, runtime::Directory& config) {
+  if (change_count_ == saved_change_count_) return {};
+  const int64_t change_count = change_count_;
+  const CommitLogOffset applied = applied_offset_;
+  const Snapshot snapshot = TakeSnapshot();
+  std::string text;
+  ctx.executor().Offload(ctx, [&] { text = snapshot(wire::kPrettyJson); });
+  RMQ_TRY(runtime::ReplaceFile(ctx, config, fmt::format("{}.json", name_), text));
+  saved_change_count_ = change_count;
+  saved_offset_ = applied;
+  return {};
+}
+
+}  // namespace rmq::broker

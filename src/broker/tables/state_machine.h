@@ -1,0 +1,154 @@
+// A StateMachine is a table of the broker that follows the log: it changes by committed records of
+// kMetadataTopic, in their order, at every member of a group. Its file in config/ is a snapshot
+// that names the applied offset. Rules: spec/store/metadata.md.
+//
+// A new table derives from Table<Change, State> and is added to the MetadataLog. One executor.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/result.h"
+#include "base/unique_function.h"
+#include "runtime/file_system.h"
+#include "runtime/log.h"
+#include "wire/json_bean.h"
+#include "wire/json_file.h"
+
+namespace rmq::broker {
+
+class StateMachine;
+
+// What one record does to one table. The changes of a record are applied together.
+struct TableChange {
+  StateMachine* table = nullptr;
+  std::string json;
+};
+
+struct RecordInfo {
+  CommitLogOffset offset;
+  bool own = false;  // this broker wrote it, and has been the master since
+};
+
+enum class Flush : uint8_t { kSync, kAsMessages };
+
+// How a table gets its changes into the log.
+class Proposer {
+ public:
+  // Called when the record is applied. After an error the record may still be committed.
+  using Done = UniqueFunction<void(const Result<void>&)>;
+
+  virtual ~Proposer() = default;
+  [[nodiscard]] virtual bool is_master() const = 0;
+  // `done` may be empty. REQUIRES: is_master().
+  virtual void Propose(std::vector<TableChange> changes, Flush flush, Done done) = 0;
+};
+
+class StateMachine {
+ public:
+  // A copy of the table that becomes JSON on any thread.
+  using Snapshot = std::function<std::string(wire::JsonStyle)>;
+  // What a start does if neither the file nor its backup can be read.
+  enum class OnDamage : uint8_t { kFail, kBeginEmpty };
+  // Where a start has found the table.
+  enum class Origin : uint8_t { kNoFile, kFileWithoutOffset, kFile, kBackup };
+
+  // `name` stands in records, and is that of the file without ".json".
+  StateMachine(std::string_view name, OnDamage on_damage) : name_(name), on_damage_(on_damage) {}
+  StateMachine(const StateMachine&) = delete;
+  StateMachine& operator=(const StateMachine&) = delete;
+  virtual ~StateMachine() = default;
+
+  [[nodiscard]] std::string_view name() const { return name_; }
+  // The table has all records in front of this, and no other.
+  [[nodiscard]] CommitLogOffset applied_offset() const { return applied_offset_; }
+  // The applied offset in the file.
+  [[nodiscard]] CommitLogOffset saved_offset() const { return saved_offset_; }
+  [[nodiscard]] Origin origin() const { return origin_; }
+
+  // Fails, and changes nothing, if `change` can't be read.
+  virtual Result<void> Apply(std::string_view change, const RecordInfo& record) = 0;
+  // The records up to `end` are done with. REQUIRES: it lies behind the applied offset.
+  void Advance(CommitLogOffset end);
+  // The table as it is counts as the result of the log up to `end`.
+  void Rebase(CommitLogOffset end);
+
+  [[nodiscard]] virtual Snapshot TakeSnapshot() const = 0;
+  // Replaces the table. Without an applied offset in `json` it counts as that of `log_end`.
+  Result<void> Restore(std::string_view json, CommitLogOffset log_end);
+
+  // Reads the file. One without an applied offset counts as that of `log_end`.
+  virtual Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
+                            CommitLogOffset log_end);
+  // Writes the file if the table has changed. One call at a time.
+  virtual Result<void> Save(Context& ctx, runtime::Directory& config);
+
+  // Called when all of the log is applied, before the broker serves as the master of `term`.
+  virtual void BecomeMaster(int64_t /*term*/) {}
+  virtual void BecomeReplica() {}
+
+ protected:
+  // Returns the applied offset that `json` names.
+  virtual Result<std::optional<int64_t>> Parse(std::string_view json) = 0;
+  void MarkChanged() { ++change_count_; }
+
+ private:
+  const std::string_view name_;
+  const OnDamage on_damage_;
+  Origin origin_ = Origin::kNoFile;
+  CommitLogOffset applied_offset_;
+  CommitLogOffset saved_offset_;
+  int64_t change_count_ = 0;
+  int64_t saved_change_count_ = 0;
+};
+
+// A StateMachine whose changes and state are beans (wire/json_bean.h).
+template <typename Change, typename State>
+class Table : public StateMachine {
+ public:
+  using StateMachine::StateMachine;
+
+  [[nodiscard]] TableChange Encode(const Change& change) {
+    return {.table = this, .json = wire::ToJson(change)};
+  }
+  Result<void> Apply(std::string_view change, const RecordInfo& record) final {
+    RMQ_TRY(Change parsed, wire::FromJson<Change>(change, {.max_value_count = SIZE_MAX}));
+    ApplyChange(std::move(parsed), record);
+    return {};
+  }
+  [[nodiscard]] Snapshot TakeSnapshot() const final {
+    return [file = File{.applied_offset = applied_offset().value, .state = CopyState()}](
+               wire::JsonStyle style) { return wire::ToJson(file, style); };
+  }
+
+ protected:
+  // The result must depend on nothing but the table and the change. Calls MarkChanged.
+  virtual void ApplyChange(Change change, const RecordInfo& record) = 0;
+  [[nodiscard]] virtual State CopyState() const = 0;
+  virtual void ReplaceState(State state) = 0;
+
+ private:
+  struct File {
+    std::optional<int64_t> applied_offset;
+    State state;
+
+    template <typename V>
+    void Fields(V& v) {
+      v.Field("appliedOffset", applied_offset);
+      state.Fields(v);
+    }
+  };
+
+  Result<std::optional<int64_t>> Parse(std::string_view json) final {
+    RMQ_TRY(File file, wire::FromJsonFile<File>(json));
+    ReplaceState(std::move(file.state));
+    return file.applied_offset;
+  }
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,133 @@
+#include "broker/tables/subscription_groups.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+#include "base/marks.h"
+#include "broker/broker_config.h"
+#include "wire/name_rules.h"
+#include "wire/topic_config.h"
+
+namespace rmq::broker {
+namespace {
+
+// The groups of Apache's own tools; broadcasting is allowed to some of them from the start.
+constexpr std::string_view kSystemGroups[] = {
+    "TOOLS_CONSUMER",  "FILTERSRV_CONSUMER",    "SELF_TEST_C_GROUP", "CID_ONS-HTTP-PROXY",
+    "CID_ONSAPI_PULL", "CID_ONSAPI_PERMISSION", "CID_ONSAPI_OWNER",  "CID_RMQ_SYS_TRANS"};
+
+}  // namespace
+
+Result<void> SubscriptionGroups::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
+                                      CommitLogOffset log_end) {
+  RMQ_TRY(StateMachine::Load(ctx, log, config, log_end));
+  if (origin() == Origin::kNoFile) data_version_ = data_version_.Next(clock_.WallNow());
+  for (const std::string_view group : kSystemGroups) {
+    groups_.try_emplace(std::string(group),
+                        wire::SubscriptionGroupConfig{.group_name = std::string(group)});
+  }
+  return {};
+}
+
+void SubscriptionGroups::ReplaceState(wire::SubscriptionGroupWrapper groups) {
+  groups_ = {std::make_move_iterator(groups.subscription_group_table.begin()),
+             std::make_move_iterator(groups.subscription_group_table.end())};
+  for (auto& [name, config] : groups_) {
+    if (config.group_name.empty()) config.group_name = name;  // written by hand
+  }
+  forbidden_ = std::move(groups.forbidden_table);
+  data_version_ = groups.data_version;
+}
+
+void SubscriptionGroups::Changed() {
+  data_version_ = data_version_.Next(clock_.WallNow());
+  MarkChanged();
+}
+
+void SubscriptionGroups::ApplyChange(GroupsChange change, const RecordInfo& /*record*/) {
+  bool changed = false;
+  for (const std::string& name : change.remove) {
+    changed |= groups_.erase(name) > 0;
+    forbidden_.erase(name);  // As Java: a new one of that name begins without.
+  }
+  for (const std::string& name : change.create) {
+    provisional_.erase(name);
+    if (!groups_.contains(name)) change.put.push_back({.group_name = name});
+  }
+  for (const wire::SubscriptionGroupConfig& group : change.put) {
+    const wire::SubscriptionGroupConfig* before = Find(group.group_name);
+    changed |= before == nullptr || *before != group;
+    groups_.insert_or_assign(group.group_name, group);
+  }
+  for (const std::string& name : change.disable) {
+    const auto group = groups_.find(name);
+    if (group != groups_.end()) changed |= std::exchange(group->second.consume_enable, false);
+  }
+  if (changed) Changed();
+}
+
+void SubscriptionGroups::BecomeMaster(int64_t term) {
+  provisional_.clear();
+  if (term <= data_version_.state_version) return;
+  data_version_.state_version = term;
+  Changed();
+}
+
+bool SubscriptionGroups::IsSystem(std::string_view group) {
+  static constexpr std::string_view kOthers[] = {"DEFAULT_CONSUMER", "SCHEDULE_CONSUMER",
+                                                 "__MONITOR_CONSUMER"};
+  return wire::IsSystemGroup(group) ||
+         std::ranges::find(kSystemGroups, group) != std::end(kSystemGroups) ||
+         std::ranges::find(kOthers, group) != std::end(kOthers);
+}
+
+wire::SubscriptionGroupWrapper SubscriptionGroups::ToWire() const {
+  return {.data_version = data_version_,
+          .forbidden_table = forbidden_,
+          .subscription_group_table = {groups_.begin(), groups_.end()}};
+}
+
+const wire::SubscriptionGroupConfig* SubscriptionGroups::Find(std::string_view group) const {
+  const auto found = groups_.find(group);
+  return found == groups_.end() ? nullptr : &found->second;
+}
+
+const wire::SubscriptionGroupConfig* SubscriptionGroups::FindOrCreate(std::string_view group) {
+  const wire::SubscriptionGroupConfig* existing = Find(group);
+  if (existing != nullptr) return existing;
+  const bool may_be_made = config_.auto_create_subscription_group ||
+                           (config_.enable_create_sys_group && wire::IsSystemGroup(group));
+  if (!may_be_made) return nullptr;
+  if (!wire::ValidateGroup(group).has_value()) return nullptr;
+  RMQ_REACHED("broker: the first member makes its group");
+  const std::string name(group);
+  const bool is_new =
+      provisional_.try_emplace(name, wire::SubscriptionGroupConfig{.group_name = name}).second;
+  if (is_new && proposer_.is_master()) {
+    proposer_.Propose({Encode({.create = {name}})}, Flush::kAsMessages,
+                      [this, name](const Result<void>&) { provisional_.erase(name); });
+  }
+  return FindAdmitted(group);
+}
+
+const wire::SubscriptionGroupConfig* SubscriptionGroups::FindAdmitted(
+    std::string_view group) const {
+  const auto provisional = provisional_.find(group);
+  if (provisional == provisional_.end() || groups_.contains(group)) return Find(group);
+  return &provisional->second;
+}
+
+void SubscriptionGroups::Disable(const std::string& group) {
+  if (!proposer_.is_master()) return;
+  proposer_.Propose({Encode({.disable = {group}})}, Flush::kAsMessages, nullptr);
+}
+
+bool SubscriptionGroups::MayRead(std::string_view group, std::string_view topic) const {
+  const auto topics = forbidden_.find(std::string(group));
+  if (topics == forbidden_.end()) return true;
+  const auto bits = topics->second.find(std::string(topic));
+  return bits == topics->second.end() || bits->second < 0 || (bits->second & wire::kPermRead) == 0;
+}
+
+}  // namespace rmq::broker

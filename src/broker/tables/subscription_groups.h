@@ -1,0 +1,82 @@
+// SubscriptionGroups: what the broker knows of each consumer group; subscriptionGroup.json. Groups
+// come into being when they first show up, if autoCreateSubscriptionGroup is on. One executor.
+// They change by records in the log. Rules: spec/store/config-files.md, metadata.md.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/tables/state_machine.h"
+#include "runtime/runtime.h"
+#include "wire/subscription_group_config.h"
+
+namespace rmq::broker {
+
+struct BrokerConfig;
+
+struct GroupsChange {
+  std::vector<wire::SubscriptionGroupConfig> put;
+  std::vector<std::string> create;  // with the defaults, unless they exist
+  std::vector<std::string> remove;
+  std::vector<std::string> disable;  // lose consumeEnable
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("create", create);
+    v.Field("disable", disable);
+    v.Field("put", put);
+    v.Field("remove", remove);
+  }
+};
+
+class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGroupWrapper> {
+ public:
+  using GroupTable = std::map<std::string, wire::SubscriptionGroupConfig, std::less<>>;
+
+  // All outlive it.
+  SubscriptionGroups(Proposer& proposer, const BrokerConfig& config, const runtime::Clock& clock)
+      : Table("subscriptionGroup", OnDamage::kFail),
+        proposer_(proposer),
+        config_(config),
+        clock_(clock) {}
+
+  // Adds the groups of Apache's tools, too.
+  Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
+                    CommitLogOffset log_end) override;
+  void BecomeMaster(int64_t term) override;
+
+  const wire::SubscriptionGroupConfig* Find(std::string_view group) const;
+  // Finds it, or proposes it and returns what it will be, valid until the caller suspends (META-4).
+  // A replica proposes nothing. Null: there is none and none may be made.
+  const wire::SubscriptionGroupConfig* FindOrCreate(std::string_view group);
+  // As Find, or else what FindOrCreate has returned for it.
+  const wire::SubscriptionGroupConfig* FindAdmitted(std::string_view group) const;
+  // At the master: takes consumeEnable from the group.
+  void Disable(const std::string& group);
+  // False: an operator of a Java broker has forbidden the topic to the group (forbiddenTable).
+  bool MayRead(std::string_view group, std::string_view topic) const;
+  // The group of one of Apache's tools, or of a broker's own readers.
+  static bool IsSystem(std::string_view group);
+
+  const GroupTable& all() const { return groups_; }
+  wire::SubscriptionGroupWrapper ToWire() const;
+  const wire::DataVersion& data_version() const { return data_version_; }
+
+ private:
+  void ApplyChange(GroupsChange change, const RecordInfo& record) override;
+  wire::SubscriptionGroupWrapper CopyState() const override { return ToWire(); }
+  void ReplaceState(wire::SubscriptionGroupWrapper groups) override;
+  void Changed();
+
+  Proposer& proposer_;
+  const BrokerConfig& config_;
+  const runtime::Clock& clock_;
+  GroupTable groups_;
+  std::map<std::string, std::map<std::string, int32_t>> forbidden_;
+  wire::DataVersion data_version_;
+  GroupTable provisional_;  // admitted, and not in the log
+};
+
+}  // namespace rmq::broker

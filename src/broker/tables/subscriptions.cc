@@ -1,0 +1,70 @@
+#include "broker/tables/subscriptions.h"
+
+#include <set>
+#include <utility>
+
+namespace rmq::broker {
+
+void Subscriptions::Record(const std::string& group) {
+  if (!proposer_.is_master()) return;
+  wire::ConsumerData present;
+  present.group_name = group;
+  if (const ConsumerGroup* subscribers = clients_.FindSubscribers(group)) {
+    present.message_model = subscribers->message_model;
+    for (const auto& [topic, subscription] : subscribers->subscriptions) {
+      present.subscription_data_set.push_back(subscription);
+    }
+  }
+  const auto recorded = groups_.find(group);
+  const bool is_recorded = recorded == groups_.end() ? present.subscription_data_set.empty()
+                                                     : recorded->second == present;
+  if (is_recorded) return;
+  proposer_.Propose({Encode({.groups = {std::move(present)}})}, Flush::kAsMessages, nullptr);
+}
+
+void Subscriptions::RecordAll() {
+  std::set<std::string> names;
+  for (const auto& [name, group] : groups_) names.insert(name);
+  for (const auto& [name, group] : clients_.consumers()) names.insert(name);
+  for (const std::string& name : names) Record(name);
+}
+
+void Subscriptions::BecomeMaster(int64_t /*term*/) {
+  ClientTable::ConsumerGroups inherited;
+  for (const auto& [name, data] : groups_) {
+    ConsumerGroup& group = inherited[name];
+    group.message_model = data.message_model;
+    for (const wire::SubscriptionData& subscription : data.subscription_data_set) {
+      group.subscriptions[subscription.topic] = subscription;
+    }
+  }
+  clients_.Inherit(std::move(inherited), clock_.Now());
+}
+
+void Subscriptions::ApplyChange(SubscribedGroups change, const RecordInfo& /*record*/) {
+  for (wire::ConsumerData& group : change.groups) {
+    const std::string name = group.group_name;
+    if (group.subscription_data_set.empty()) {
+      groups_.erase(name);
+    } else {
+      groups_[name] = std::move(group);
+    }
+  }
+  MarkChanged();
+}
+
+SubscribedGroups Subscriptions::CopyState() const {
+  SubscribedGroups state;
+  for (const auto& [name, group] : groups_) state.groups.push_back(group);
+  return state;
+}
+
+void Subscriptions::ReplaceState(SubscribedGroups state) {
+  groups_.clear();
+  for (wire::ConsumerData& group : state.groups) {
+    const std::string name = group.group_name;
+    groups_[name] = std::move(group);
+  }
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,53 @@
+// Subscriptions keeps what consumer groups have subscribed to, as their heartbeats have told the
+// master. A broker that becomes the master, or starts again, serves pulls by them until the
+// group's next heartbeat (HA-45). One executor.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/client_table.h"
+#include "broker/tables/state_machine.h"
+#include "wire/heartbeat_data.h"
+
+namespace rmq::broker {
+
+// Both the state and a change of it. In a change, a group without subscriptions is forgotten.
+struct SubscribedGroups {
+  std::vector<wire::ConsumerData> groups;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("groups", groups);
+  }
+};
+
+class Subscriptions final : public Table<SubscribedGroups, SubscribedGroups> {
+ public:
+  // Both outlive it.
+  Subscriptions(Proposer& proposer, ClientTable& clients, const runtime::Clock& clock)
+      : Table("subscriptions", OnDamage::kBeginEmpty),
+        proposer_(proposer),
+        clients_(clients),
+        clock_(clock) {}
+
+  // At the master: proposes what the ClientTable has of `group`, or of all groups, if that is new.
+  void Record(const std::string& group);
+  void RecordAll();
+
+  void BecomeMaster(int64_t term) override;
+
+ private:
+  void ApplyChange(SubscribedGroups change, const RecordInfo& record) override;
+  [[nodiscard]] SubscribedGroups CopyState() const override;
+  void ReplaceState(SubscribedGroups state) override;
+
+  Proposer& proposer_;
+  ClientTable& clients_;
+  const runtime::Clock& clock_;
+  std::map<std::string, wire::ConsumerData> groups_;
+};
+
+}  // namespace rmq::broker

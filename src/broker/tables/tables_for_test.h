@@ -1,0 +1,62 @@
+// The tables of a broker without a log: each change is applied at once.
+#pragma once
+
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "broker/broker_config.h"
+#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/queue_locks.h"
+#include "broker/tables/subscription_groups.h"
+#include "broker/tables/topics.h"
+#include "sim/sim_test.h"
+
+namespace rmq::broker {
+
+class TestTables final : public Proposer {
+ public:
+  // The files are in the directory "config".
+  TestTables(Context& ctx, sim::Simulation& sim) : TestTables(ctx, sim, DefaultConfig()) {}
+  // `config` outlives it.
+  TestTables(Context& ctx, sim::Simulation& sim, const BrokerConfig& config)
+      : topics(*this, config, sim.runtime().clock()),
+        groups(*this, config, sim.runtime().clock()),
+        offsets(sim.runtime().clock()),
+        locks(*this, sim.runtime().clock()),
+        ctx_(ctx),
+        log_(sim.runtime().log()),
+        directory_(sim.files().OpenDirectory(ctx, "config", /*create=*/true).value()) {}
+
+  bool Load(StateMachine& table) { return table.Load(ctx_, log_, *directory_, {}).has_value(); }
+  bool Save(StateMachine& table) { return table.Save(ctx_, *directory_).has_value(); }
+  // As the next record does. `own`: this broker has written it as the master.
+  void Apply(const TableChange& change, bool own = false) {
+    const CommitLogOffset at = change.table->applied_offset();
+    change.table->Apply(change.json, {.offset = at, .own = own}).value();
+    change.table->Advance(at + 1);
+  }
+
+  [[nodiscard]] bool is_master() const override { return true; }
+  void Propose(std::vector<TableChange> changes, Flush /*flush*/, Done done) override {
+    for (const TableChange& change : changes) Apply(change, /*own=*/true);
+    if (done) done({});
+  }
+
+  Topics topics;
+  SubscriptionGroups groups;
+  ConsumerOffsets offsets;
+  QueueLocks locks;
+
+ private:
+  static const BrokerConfig& DefaultConfig() {
+    static const BrokerConfig config;
+    return config;
+  }
+
+  Context& ctx_;
+  runtime::Log& log_;
+  std::unique_ptr<runtime::Directory> directory_;
+};
+
+}  // namespace rmq::broker

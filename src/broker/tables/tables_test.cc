@@ -1,0 +1,104 @@
+// What the tables make of changes that cross each other on their way into the log.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/tables/tables_for_test.h"
+
+namespace rmq::broker {
+namespace {
+
+using testing::IsEmpty;
+
+std::set<MessageQueue> OneQueue() {
+  return {{.topic = "T", .broker_name = "b", .queue_id = 0}};
+}
+
+bool Holds(TestTables& tables, const std::string& group, const std::string& client) {
+  return !tables.locks.Renew(group, client, OneQueue()).empty();
+}
+
+bool TryLock(TestTables& tables, const std::string& group, const std::string& client) {
+  if (const auto grant = tables.locks.Grant(group, client, OneQueue())) tables.Apply(*grant);
+  return Holds(tables, group, client);
+}
+
+// BROKER-35.
+SIM_TEST(QueueLocks, OfGroupsAreIndependent) {
+  TestTables tables(ctx, sim);
+  EXPECT_TRUE(TryLock(tables, "G", "one"));
+  EXPECT_TRUE(TryLock(tables, "H", "two"));
+  ctx.SleepFor(seconds(59)).value();
+  EXPECT_FALSE(TryLock(tables, "G", "two"));
+  ctx.SleepFor(seconds(2)).value();
+  EXPECT_TRUE(TryLock(tables, "G", "two"));
+}
+
+// META-11.
+SIM_TEST(QueueLocks, GoToTheFirstOfTwoGrantsThatAreProposedTogether) {
+  TestTables tables(ctx, sim);
+  ASSERT_TRUE(TryLock(tables, "G", "lapsed"));
+  ctx.SleepFor(seconds(61)).value();
+  const std::optional<TableChange> first = tables.locks.Grant("G", "one", OneQueue());
+  const std::optional<TableChange> second = tables.locks.Grant("G", "two", OneQueue());
+  ASSERT_TRUE(first.has_value() && second.has_value());
+  tables.Apply(first.value_or(TableChange{}));
+  tables.Apply(second.value_or(TableChange{}));
+  EXPECT_TRUE(Holds(tables, "G", "one"));
+  EXPECT_FALSE(Holds(tables, "G", "two"));
+}
+
+// META-10.
+SIM_TEST(ConsumerOffsets, AreNotTakenBackByTheMastersOwnRecord) {
+  TestTables tables(ctx, sim);
+  tables.offsets.Commit("G", "T", 0, QueueOffset{5});
+  const std::vector<OffsetsChange> changes = tables.offsets.TakeUnlogged(1000);
+  ASSERT_EQ(changes.size(), 1U);
+  tables.offsets.Commit("G", "T", 0, QueueOffset{9});
+  tables.Apply(tables.offsets.Encode(changes[0]), /*own=*/true);
+  EXPECT_EQ(tables.offsets.Find("G", "T", 0), QueueOffset{9});
+  EXPECT_TRUE(tables.offsets.has_unlogged());
+}
+
+// META-10.
+SIM_TEST(ConsumerOffsets, ThatDoNotMoveNeedNoRecord) {
+  TestTables tables(ctx, sim);
+  tables.Apply(tables.offsets.Encode({.commit = {{"T@G", {{0, 5}}}}}));
+  tables.offsets.Commit("G", "T", 0, QueueOffset{5});
+  EXPECT_THAT(tables.offsets.TakeUnlogged(1000), IsEmpty());
+}
+
+// META-10.
+SIM_TEST(ConsumerOffsets, AreSplitIntoRecordsThatFitAFile) {
+  constexpr size_t kMaxSize = 2000;
+  TestTables tables(ctx, sim);
+  for (int32_t queue = 0; queue < 1000; ++queue) {
+    tables.offsets.Commit("G", "T", queue, QueueOffset{INT64_MAX});
+  }
+  size_t count = 0;
+  for (const OffsetsChange& change : tables.offsets.TakeUnlogged(kMaxSize)) {
+    EXPECT_LE(tables.offsets.Encode(change).json.size(), kMaxSize);
+    count += change.commit.at("T@G").size();
+  }
+  EXPECT_EQ(count, 1000U);
+}
+
+// HA-43.
+SIM_TEST(ConsumerOffsets, OfASlaveThatHasMissedAResetAreNotTaken) {
+  TestTables master(ctx, sim);
+  TestTables slave(ctx, sim);
+  slave.offsets.Commit("G", "T", 0, QueueOffset{90});
+  master.Apply(master.offsets.Encode({.reset = OffsetTable{{"T@G", {{0, 10}}}}}));
+  ASSERT_TRUE(master.offsets.RaiseToUnlogged(slave.offsets.UnloggedToJson()).has_value());
+  EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{10});
+}
+
+// META-4.
+SIM_TEST(Topics, ThatASendMakesDoNotReplaceThoseOfAnOperator) {
+  TestTables tables(ctx, sim);
+  tables.Apply(tables.topics.Encode({.put = {{.read_queue_nums = 2, .topic_name = "T"}}}));
+  tables.Apply(tables.topics.Encode({.create = {{.read_queue_nums = 4, .topic_name = "T"}}}));
+  EXPECT_EQ(tables.topics.Find("T")->read_queue_nums, 2);
+}
+
+}  // namespace
+}  // namespace rmq::broker

@@ -1,0 +1,217 @@
+#include "broker/tables/topics.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/marks.h"
+#include "broker/broker_config.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr size_t kMostDeletedTopics = 10'000;
+constexpr int32_t kReadWrite = wire::kPermRead | wire::kPermWrite;
+
+}  // namespace
+
+Result<void> Topics::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
+                          CommitLogOffset log_end) {
+  RMQ_TRY(StateMachine::Load(ctx, log, config, log_end));
+  if (origin() == Origin::kNoFile) Changed();
+  AddSystemTopics();
+  return {};
+}
+
+TopicsState Topics::CopyState() const {
+  TopicsState state{.topics = ToWire()};
+  if (!deleted_.empty()) state.deleted.emplace(deleted_.begin(), deleted_.end());
+  return state;
+}
+
+void Topics::ReplaceState(TopicsState state) {
+  topics_ = {std::make_move_iterator(state.topics.topic_config_table.begin()),
+             std::make_move_iterator(state.topics.topic_config_table.end())};
+  topics_.erase(std::string(store::kMetadataTopic));
+  deleted_.clear();
+  if (state.deleted.has_value()) deleted_.insert(state.deleted->begin(), state.deleted->end());
+  for (auto& [name, config] : topics_) {
+    if (config.topic_name.empty()) config.topic_name = name;  // written by hand
+    deleted_.erase(name);
+  }
+  data_version_ = state.topics.data_version;
+  changed_.NotifyAll();
+}
+
+void Topics::ApplyChange(TopicsChange change, const RecordInfo& record) {
+  bool changed = !change.remove.empty();
+  for (const std::string& name : change.remove) Remove(name, record);
+  for (wire::TopicConfig& topic : change.create) {
+    if (!topics_.contains(topic.topic_name)) change.put.push_back(std::move(topic));
+  }
+  for (const wire::TopicConfig& topic : change.put) {
+    const wire::TopicConfig* before = Find(topic.topic_name);
+    changed |= before == nullptr || *before != topic;
+    deleted_.erase(topic.topic_name);
+    topics_.insert_or_assign(topic.topic_name, topic);
+  }
+  for (const std::string& name : change.in_order) {
+    const auto topic = topics_.find(name);
+    if (topic != topics_.end()) changed |= !std::exchange(topic->second.order, true);
+  }
+  if (changed) Changed();
+}
+
+void Topics::Remove(const std::string& topic, const RecordInfo& record) {
+  topics_.erase(topic);
+  deleted_[topic] = record.offset.value;
+  if (record.own) MarkUnpurged(topic);
+  if (deleted_.size() <= kMostDeletedTopics) return;
+  deleted_.erase(
+      std::ranges::min_element(deleted_, {}, [](const auto& one) { return one.second; }));
+}
+
+std::vector<std::string> Topics::deleted() const {
+  std::vector<std::string> names;
+  for (const auto& [name, offset] : deleted_) names.push_back(name);
+  return names;
+}
+
+store::MessageStore::TopicState Topics::StateOf(std::string_view topic) const {
+  using enum store::MessageStore::TopicState;
+  if (deleting_.contains(topic) || unpurged_.contains(topic)) return kBeingDeleted;
+  return deleted_.contains(topic) && !creating_.contains(topic) ? kDeleted : kOpen;
+}
+
+void Topics::BecomeMaster(int64_t term) {
+  if (term > data_version_.state_version) {
+    data_version_.state_version = term;
+    Changed();
+  }
+  AddSystemTopics();
+}
+
+wire::TopicConfigSerializeWrapper Topics::ToWire() const {
+  return {.data_version = data_version_, .topic_config_table = {topics_.begin(), topics_.end()}};
+}
+
+// The topics that Apache's broker makes at start, with its numbers of queues and permissions.
+void Topics::AddSystemTopics() {
+  const size_t before = topics_.size();
+  AddSystem(wire::kSelfTestTopic, 1, kReadWrite);
+  if (config_.auto_create_topic_enable) {
+    AddSystem(wire::kAutoCreateTopicKeyTopic, config_.default_topic_queue_nums,
+              wire::kPermInherit | kReadWrite);
+  }
+  AddSystem(wire::kBenchmarkTopic, 1024, kReadWrite);
+  const int32_t inherit_cluster = config_.cluster_topic_enable ? kReadWrite : 0;
+  AddSystem(config_.cluster_name, 16, wire::kPermInherit | inherit_cluster);
+  const int32_t inherit_broker = config_.broker_topic_enable ? kReadWrite : 0;
+  AddSystem(config_.broker_name, 1, wire::kPermInherit | inherit_broker);
+  AddSystem(wire::kOffsetMovedEventTopic, 1, kReadWrite);
+  AddSystem(wire::kScheduleTopic, 18, kReadWrite);
+  if (config_.timer_wheel_enable) AddSystem(wire::kTimerTopic, 1, kReadWrite);
+  AddSystem(wire::kTraceTopic, 1, kReadWrite);
+  if (config_.trace_topic_enable) AddSystem(config_.msg_trace_topic_name, 1, kReadWrite);
+  AddSystem(fmt::format("{}_{}", config_.cluster_name, wire::kReplyTopicPostfix), 1, kReadWrite);
+  AddSystem(wire::kTransHalfTopic, 1, kReadWrite);
+  AddSystem(wire::kTransOpHalfTopic, 1, kReadWrite);
+  AddSystem(wire::kTransCheckMaxTimeTopic, 1, kReadWrite);
+  if (topics_.size() != before) Changed();
+}
+
+void Topics::AddSystem(std::string_view topic, int32_t queues, int32_t perm) {
+  deleted_.erase(std::string(topic));
+  topics_.try_emplace(std::string(topic), wire::TopicConfig{.perm = perm,
+                                                            .read_queue_nums = queues,
+                                                            .topic_name = std::string(topic),
+                                                            .write_queue_nums = queues});
+}
+
+bool Topics::IsSystem(std::string_view topic) const {
+  return wire::IsSystemTopic(topic) || topic == config_.cluster_name ||
+         topic == config_.broker_name ||
+         (config_.trace_topic_enable && topic == config_.msg_trace_topic_name) ||
+         topic == fmt::format("{}_{}", config_.cluster_name, wire::kReplyTopicPostfix);
+}
+
+const wire::TopicConfig* Topics::Find(std::string_view topic) const {
+  const auto found = topics_.find(topic);
+  return found == topics_.end() ? nullptr : &found->second;
+}
+
+void Topics::Changed() {
+  data_version_ = data_version_.Next(clock_.WallNow());
+  MarkChanged();
+  changed_.NotifyAll();
+}
+
+// The store refuses messages for a topic that is being deleted, and a replica stores none.
+const wire::TopicConfig& Topics::Create(wire::TopicConfig topic) {
+  const std::string name = topic.topic_name;
+  if (!proposer_.is_master() || StateOf(name) == store::MessageStore::TopicState::kBeingDeleted) {
+    return provisional_ = std::move(topic);
+  }
+  const auto [creating, is_new] = creating_.try_emplace(name, topic);
+  if (!is_new) return creating->second;
+  proposer_.Propose({Encode({.create = {topic}})}, Flush::kAsMessages,
+                    [this, name](const Result<void>&) { creating_.erase(name); });
+  return provisional_ = std::move(topic);
+}
+
+const wire::TopicConfig* Topics::CreateForSend(std::string_view topic,
+                                               std::string_view default_topic, int32_t queue_nums,
+                                               bool unit_mode) {
+  if (!config_.auto_create_topic_enable || topic == store::kMetadataTopic) return nullptr;
+  const wire::TopicConfig* origin = Find(default_topic);
+  if (origin == nullptr || (origin->perm & wire::kPermInherit) == 0) return nullptr;
+  wire::TopicConfig made;
+  made.topic_name = topic;
+  made.perm = origin->perm & ~wire::kPermInherit;
+  made.read_queue_nums = made.write_queue_nums =
+      std::max(0, std::min(queue_nums, origin->write_queue_nums));
+  made.topic_filter_type = origin->topic_filter_type;
+  if (unit_mode) made.topic_sys_flag = wire::kTopicFlagUnit;
+  if (made.write_queue_nums == 0) return nullptr;
+  return &Create(std::move(made));
+}
+
+const wire::TopicConfig& Topics::CreateForGroup(std::string_view topic, int32_t queue_nums,
+                                                bool unit_mode) {
+  if (const wire::TopicConfig* existing = Find(topic)) return *existing;
+  return Create({.perm = kReadWrite,
+                 .read_queue_nums = queue_nums,
+                 .topic_name = std::string(topic),
+                 .topic_sys_flag = unit_mode ? wire::kTopicFlagUnitSub : 0,
+                 .write_queue_nums = queue_nums});
+}
+
+void Topics::MarkInOrder(const std::map<std::string, std::string>& topics) {
+  TopicsChange change;
+  for (const auto& [name, queues] : topics) {
+    const wire::TopicConfig* topic = Find(name);
+    if (topic != nullptr && !topic->order) change.in_order.push_back(name);
+  }
+  if (change.in_order.empty() || !proposer_.is_master()) return;
+  proposer_.Propose({Encode(change)}, Flush::kAsMessages, nullptr);
+}
+
+bool Topics::Adopt(const std::string& topic, int32_t queue_nums) {
+  if (topics_.contains(topic) || deleted_.contains(topic)) return false;
+  RMQ_REACHED("broker: a topic is known by its messages alone");
+  topics_[topic] = {
+      .read_queue_nums = queue_nums, .topic_name = topic, .write_queue_nums = queue_nums};
+  Changed();
+  return true;
+}
+
+wire::TopicConfigSerializeWrapper Topics::ForRegistration() const {
+  wire::TopicConfigSerializeWrapper wrapper = ToWire();
+  if (config_.readable() && config_.writable()) return wrapper;
+  for (auto& [name, topic] : wrapper.topic_config_table) topic.perm &= config_.broker_permission;
+  return wrapper;
+}
+
+}  // namespace rmq::broker

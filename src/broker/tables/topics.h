@@ -1,0 +1,140 @@
+// Topics: the broker's topics with their queues and permissions; topics.json. One executor.
+//
+// Topics are made, changed and deleted by records in the log. Every change bumps the data version,
+// by which NameServers see that they are behind. Rules: spec/store/config-files.md, metadata.md.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/tables/state_machine.h"
+#include "runtime/mutex.h"
+#include "runtime/runtime.h"
+#include "store/message_store.h"
+#include "wire/topic_config.h"
+
+namespace rmq::broker {
+
+struct BrokerConfig;
+
+// More would make every list of a topic's queues a burden; Apache sets no bound.
+inline constexpr int32_t kMaxQueuesOfTopic = 100'000;
+
+struct TopicsChange {
+  std::vector<wire::TopicConfig> put;
+  std::vector<wire::TopicConfig> create;  // unless they exist
+  std::vector<std::string> remove;
+  std::vector<std::string> in_order;  // get TopicConfig::order
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("create", create);
+    v.Field("inOrder", in_order);
+    v.Field("put", put);
+    v.Field("remove", remove);
+  }
+};
+
+struct TopicsState {
+  wire::TopicConfigSerializeWrapper topics;
+  std::optional<std::map<std::string, int64_t>> deleted;  // with the offsets of their records
+
+  template <typename V>
+  void Fields(V& v) {
+    topics.Fields(v);
+    v.Field("deletedTopics", deleted);
+  }
+};
+
+class Topics final : public Table<TopicsChange, TopicsState> {
+ public:
+  using TopicTable = std::map<std::string, wire::TopicConfig, std::less<>>;
+
+  // All outlive it.
+  Topics(Proposer& proposer, const BrokerConfig& config, const runtime::Clock& clock)
+      : Table("topics", OnDamage::kFail), proposer_(proposer), config_(config), clock_(clock) {}
+
+  // Adds the system's topics, too.
+  Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
+                    CommitLogOffset log_end) override;
+  // NameServers prefer the master of the later term (NS-5).
+  void BecomeMaster(int64_t term) override;
+
+  const wire::TopicConfig* Find(std::string_view topic) const;
+  // Whether it exists, or a request has proposed it.
+  bool IsKnown(std::string_view topic) const {
+    return topics_.contains(topic) || creating_.contains(topic);
+  }
+  const TopicTable& all() const { return topics_; }
+  const wire::DataVersion& data_version() const { return data_version_; }
+  // True for the system's own topics of this broker: its name and its cluster's too.
+  bool IsSystem(std::string_view topic) const;
+
+  // --- Topics that a client's request makes. Each call proposes the topic, and returns what it
+  // will be, valid until the caller suspends. Find has it once it is committed (META-4).
+  // For a message that was sent to an unknown topic: it inherits permission and queues from
+  // `default_topic` (TBW102, with autoCreateTopicEnable). Null: not allowed. `unit_mode`: its
+  // sender belongs to a unit.
+  const wire::TopicConfig* CreateForSend(std::string_view topic, std::string_view default_topic,
+                                         int32_t queue_nums, bool unit_mode);
+  // The retry or dead-letter topic of a group. `unit_mode`: its members belong to a unit.
+  const wire::TopicConfig& CreateForGroup(std::string_view topic, int32_t queue_nums,
+                                          bool unit_mode);
+
+  // --- Deleting (META-9): BeginDeletion, the record, EndDeletion, and the purge of its queues.
+  store::MessageStore::TopicState StateOf(std::string_view topic) const;
+  void BeginDeletion(const std::string& topic) { deleting_.insert(topic); }
+  void EndDeletion(const std::string& topic) { deleting_.erase(deleting_.find(topic)); }
+  // The last deleted topics that were not made again.
+  std::vector<std::string> deleted() const;
+  // At the master: deleted topics whose queues may still be in the store.
+  const std::set<std::string, std::less<>>& unpurged() const { return unpurged_; }
+  void MarkUnpurged(const std::string& topic) { unpurged_.insert(topic); }
+  void MarkPurged(const std::string& topic) { unpurged_.erase(topic); }
+
+  // --- Without a record.
+  // Those that are missing: TBW102 is there with autoCreateTopicEnable alone.
+  void AddSystemTopics();
+  // A topic that the store holds messages of (BROKER-50). False: it is known, or was deleted.
+  bool Adopt(const std::string& topic, int32_t queue_nums);
+
+  // What is registered with NameServers: every topic, its permission narrowed by the broker's.
+  wire::TopicConfigSerializeWrapper ForRegistration() const;
+  // Their messages are sent in order: `topics` are the keys. Unknown ones are left out.
+  void MarkInOrder(const std::map<std::string, std::string>& topics);
+  // The broker's permission or its Filter Servers are others: NameServers take topics over only
+  // with a new data version.
+  void RegistrationChanged() { Changed(); }
+  wire::TopicConfigSerializeWrapper ToWire() const;
+
+  // Notified after every change: who registers with NameServers waits here.
+  runtime::Condition& changed() { return changed_; }
+
+ private:
+  void AddSystem(std::string_view topic, int32_t queues, int32_t perm);
+  void Changed();
+  const wire::TopicConfig& Create(wire::TopicConfig topic);
+  void Remove(const std::string& topic, const RecordInfo& record);
+  void ApplyChange(TopicsChange change, const RecordInfo& record) override;
+  TopicsState CopyState() const override;
+  void ReplaceState(TopicsState state) override;
+  void BecomeReplica() override { unpurged_.clear(); }
+
+  Proposer& proposer_;
+  const BrokerConfig& config_;
+  const runtime::Clock& clock_;
+  TopicTable topics_;
+  std::map<std::string, int64_t, std::less<>> deleted_;
+  wire::DataVersion data_version_;
+  TopicTable creating_;            // proposed, and not applied
+  wire::TopicConfig provisional_;  // what Create has returned last
+  std::multiset<std::string, std::less<>> deleting_;
+  std::set<std::string, std::less<>> unpurged_;
+  runtime::Condition changed_;
+};
+
+}  // namespace rmq::broker
