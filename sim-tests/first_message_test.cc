@@ -1,9 +1,9 @@
 // The thinnest path: two daemons and our own client in one simulated world.
 #include <gtest/gtest.h>
 
-#include "harness/cluster.h"
-#include "harness/inspector.h"
-#include "harness/workload.h"
+#include "harness/checkers/inspector.h"
+#include "harness/cluster/cluster.h"
+#include "harness/workloads/workload.h"
 #include "sim/sim_test.h"
 
 namespace rmq::simtest {

@@ -18,7 +18,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
-#include "harness/oracle.h"
+#include "harness/checkers/oracle.h"
 
 namespace rmq::simtest {
 

@@ -8,8 +8,8 @@
 
 #include "apps/program.h"
 #include "client/pull_consumer.h"
-#include "harness/broker_view.h"
-#include "harness/queue_reader.h"
+#include "harness/checkers/queue_reader.h"
+#include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
 #include "history.h"
 

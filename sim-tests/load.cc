@@ -7,11 +7,11 @@
 #include <cstdio>
 
 #include "cpu_time.h"
-#include "harness/cluster.h"
-#include "harness/fault_plan.h"
+#include "harness/cluster/cluster.h"
+#include "harness/faults/fault_plan.h"
 #include "harness/phases.h"
 #include "harness/swarm.h"
-#include "harness/workload.h"
+#include "harness/workloads/workload.h"
 
 namespace rmq::simtest {
 namespace {

@@ -1,4 +1,4 @@
-#include "harness/message_names.h"
+#include "harness/checkers/message_names.h"
 
 #include <gtest/gtest.h>
 

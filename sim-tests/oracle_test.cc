@@ -1,12 +1,12 @@
 // The judge is judged: each checker rejects histories in which a promise is broken, and accepts
 // strange ones in which none is. spec/sim/oracle.md.
-#include "harness/oracle.h"
+#include "harness/checkers/oracle.h"
 
 #include <gtest/gtest.h>
 
-#include "harness/config_ledger.h"
-#include "harness/order_book.h"
-#include "harness/promptness.h"
+#include "harness/checkers/config_ledger.h"
+#include "harness/checkers/order_book.h"
+#include "harness/checkers/promptness.h"
 
 namespace rmq::simtest {
 namespace {

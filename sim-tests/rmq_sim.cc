@@ -22,7 +22,7 @@
 #include "crashpoints/sweep.h"
 #include "crashpoints/workloads.h"
 #include "explore/explorer.h"
-#include "harness/cluster.h"
+#include "harness/cluster/cluster.h"
 #include "harness/swarm.h"
 #include "hunt.h"
 #include "load.h"

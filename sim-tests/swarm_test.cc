@@ -1,7 +1,7 @@
 // SWARM-1. A few seeds of the swarm in every test run; CI hunts with thousands (rmq-sim hunt).
 #include <gtest/gtest.h>
 
-#include "harness/log_watch.h"
+#include "harness/faults/log_watch.h"
 #include "harness/swarm.h"
 #include "runtime/gate.h"
 #include "sim/sim_test.h"

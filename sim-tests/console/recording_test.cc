@@ -3,7 +3,7 @@
 
 #include "console/desk.h"
 #include "explain/recorder.h"
-#include "harness/added_faults.h"
+#include "harness/faults/added_faults.h"
 
 namespace rmq::simtest {
 namespace {

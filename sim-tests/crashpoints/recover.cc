@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/hash.h"
-#include "harness/store_reader.h"
+#include "harness/checkers/store_reader.h"
 #include "runtime/replace_file.h"
 #include "sim/trace_hash.h"
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
-#include "harness/glance_sink.h"
+#include "harness/cluster/glance_sink.h"
 #include "sim/sim_clock.h"
 
 namespace rmq::simtest {

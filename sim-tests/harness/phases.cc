@@ -1,6 +1,6 @@
 #include "harness/phases.h"
 
-#include "harness/deployment.h"
+#include "harness/faults/deployment.h"
 
 namespace rmq::simtest {
 namespace {

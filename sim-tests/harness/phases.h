@@ -4,18 +4,18 @@
 // Called on the main fiber of the test process.
 #pragma once
 
-#include "harness/auditor.h"
-#include "harness/caller.h"
-#include "harness/cluster.h"
-#include "harness/fault_plan.h"
-#include "harness/filter_fleet.h"
-#include "harness/finder.h"
-#include "harness/inspector.h"
-#include "harness/operator.h"
-#include "harness/shop.h"
-#include "harness/stranger.h"
-#include "harness/tenant.h"
-#include "harness/workload.h"
+#include "harness/checkers/auditor.h"
+#include "harness/checkers/finder.h"
+#include "harness/checkers/inspector.h"
+#include "harness/cluster/cluster.h"
+#include "harness/cluster/filter_fleet.h"
+#include "harness/faults/fault_plan.h"
+#include "harness/workloads/caller.h"
+#include "harness/workloads/operator.h"
+#include "harness/workloads/shop.h"
+#include "harness/workloads/stranger.h"
+#include "harness/workloads/tenant.h"
+#include "harness/workloads/workload.h"
 
 namespace rmq::simtest {
 

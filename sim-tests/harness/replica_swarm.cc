@@ -4,10 +4,10 @@
 
 #include <array>
 
-#include "harness/broker_view.h"
-#include "harness/replica_storm.h"
-#include "harness/replica_traffic.h"
+#include "harness/cluster/broker_view.h"
+#include "harness/faults/replica_storm.h"
 #include "harness/retry.h"
+#include "harness/workloads/replica_traffic.h"
 #include "runtime/gate.h"
 
 namespace rmq::simtest {

@@ -2,7 +2,7 @@
 // checked (spec/sim/swarm.md, "Replicas").
 #pragma once
 
-#include "harness/cluster.h"
+#include "harness/cluster/cluster.h"
 #include "harness/swarm.h"
 
 namespace rmq::simtest {

@@ -2,13 +2,13 @@
 
 #include <fmt/format.h>
 
-#include "harness/cluster.h"
-#include "harness/fault_plan.h"
+#include "harness/cluster/cluster.h"
+#include "harness/cluster/old_store.h"
+#include "harness/faults/fault_plan.h"
 #include "harness/occasions.h"
-#include "harness/old_store.h"
 #include "harness/phases.h"
 #include "harness/replica_swarm.h"
-#include "harness/workload.h"
+#include "harness/workloads/workload.h"
 
 namespace rmq::simtest {
 namespace {

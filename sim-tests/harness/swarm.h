@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "harness/oracle.h"
+#include "harness/checkers/oracle.h"
 #include "results.h"
 #include "sim/simulation.h"
 

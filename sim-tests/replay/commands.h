@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "harness/added_faults.h"
+#include "harness/faults/added_faults.h"
 #include "harness/swarm.h"
 #include "replay/shrink.h"
 

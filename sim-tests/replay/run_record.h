@@ -9,7 +9,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "harness/oracle.h"
+#include "harness/checkers/oracle.h"
 #include "sim/draws.h"
 #include "sim/trace_hash.h"
 

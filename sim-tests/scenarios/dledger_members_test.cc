@@ -1,5 +1,5 @@
 // The members of a DLedger group change while it serves, and nothing acknowledged is lost.
-#include "harness/broker_view.h"
+#include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"
 #include "sim/disk.h"

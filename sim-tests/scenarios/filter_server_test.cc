@@ -1,6 +1,6 @@
 // Filter Servers between our broker and its consumers: spec/filter/filter-server.md.
-#include "harness/broker_view.h"
-#include "harness/filter_fleet.h"
+#include "harness/cluster/broker_view.h"
+#include "harness/cluster/filter_fleet.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
 #include "wire/json_bean.h"

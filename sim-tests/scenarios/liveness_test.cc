@@ -1,5 +1,5 @@
 // Clients and brokers that lose nothing, and must not be late either.
-#include "harness/broker_view.h"
+#include "harness/cluster/broker_view.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
 #include "wire/client_bodies.h"

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "client/push_consumer.h"
-#include "harness/queue_reader.h"
+#include "harness/checkers/queue_reader.h"
 #include "scenarios/scenario.h"
 
 namespace rmq::simtest {

@@ -8,7 +8,7 @@
 #include "client/admin.h"
 #include "client/answer_error.h"
 #include "client/offset_calls.h"
-#include "harness/broker_view.h"
+#include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
 #include "scenarios/scenario.h"
 #include "sim/disk.h"

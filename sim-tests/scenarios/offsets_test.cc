@@ -4,7 +4,7 @@
 #include <map>
 
 #include "client/offset_calls.h"
-#include "harness/broker_view.h"
+#include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"

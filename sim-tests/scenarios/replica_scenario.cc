@@ -1,6 +1,6 @@
 #include "scenarios/replica_scenario.h"
 
-#include "harness/broker_view.h"
+#include "harness/cluster/broker_view.h"
 #include "wire/message_properties.h"
 #include "wire/offset_headers.h"
 #include "wire/send_headers.h"

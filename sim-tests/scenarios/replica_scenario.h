@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "harness/replica_group.h"
+#include "harness/cluster/replica_group.h"
 #include "scenarios/scenario.h"
 #include "wire/pull_headers.h"
 

@@ -1,6 +1,6 @@
 // What needs more than one broker or client: replies, assignments of queues, traces.
 #include "client/admin.h"
-#include "harness/broker_view.h"
+#include "harness/cluster/broker_view.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
 #include "wire/assignment.h"

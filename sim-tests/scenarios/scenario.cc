@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/admin.h"
-#include "harness/queue_reader.h"
+#include "harness/checkers/queue_reader.h"
 #include "harness/retry.h"
 #include "sim/disk.h"
 #include "wire/message_id.h"

@@ -17,9 +17,9 @@
 #include "client/client_instance.h"
 #include "client/producer.h"
 #include "client/pull_consumer.h"
-#include "harness/cluster.h"
-#include "harness/inspector.h"
-#include "harness/oracle.h"
+#include "harness/checkers/inspector.h"
+#include "harness/checkers/oracle.h"
+#include "harness/cluster/cluster.h"
 #include "sim/machine.h"
 #include "sim/sim_test.h"
 

@@ -1,0 +1,226 @@
+// Oracle watches a run and knows what the cluster owes its users. Every event is checked when it
+// happens, in constant time; the sums are drawn at quiet points. It reads answers and deliveries
+// only, never the inside of a broker, so it can judge any broker's history.
+//
+// What an answer obliges to depends on the broker's flush mode and on the faults it met (the
+// promise, spec/sim/oracle.md): ASYNC_FLUSH survives the death of the process and may lose a suffix
+// of the log in a power cut; SYNC_FLUSH loses nothing. Beyond the promise loss is allowed, lying
+// is not.
+//
+// Checkers here: I1 acked durability, I2 one message per offset, I5 offset sanity, I6 at least
+// once, I8 queue order, I9 delays, I17 retention, and Jepsen's aborted read. Those that need other
+// facts live beside it and report to it: StoreImage (I3), Inspector (I12), Cluster (I13, I15),
+// OrderBook (I9, I10), ConfigLedger (I14), Auditor (I14, I16), Promptness (I7, I15), Stranger
+// (I20).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/ids.h"
+#include "base/time.h"
+#include "harness/checkers/message_names.h"
+
+namespace rmq::simtest {
+
+// A message is known by the text of its body: "p1/2#17", producer, its how-manieth life, number.
+using MessageId = std::string;
+
+struct Violation {
+  std::string checker;  // "I2"
+  std::string text;
+};
+
+class Oracle {
+ public:
+  // --- what clients tell ---
+  // No listener may get it before `not_before`.
+  void SendBegan(const MessageId& id, Tick not_before = Tick{});
+  // Answered SEND_OK. `commit_log_offset` from the offset message id. `queue` is where it lies: of
+  // a delayed message one of SCHEDULE_TOPIC_XXXX.
+  void SendOk(const MessageId& id, const MessageQueue& queue, int64_t queue_offset,
+              int64_t commit_log_offset);
+  // Answered with a code that says: not stored. Whatever ends otherwise (time-out, reset, death of
+  // the client) stays unknown: the message may be there, once or more often.
+  void SendFailed(const MessageId& id);
+
+  // A listener has got it and goes to work.
+  void HandlingBegan(const MessageId& id, Tick now);
+  // `group` has subscribed to something else, and must not get it.
+  void NotFor(const std::string& group, const MessageId& id);
+  // Not all subscriptions that `group` has in the course of the run want it.
+  void MayMiss(const std::string& group, const MessageId& id);
+  // A consumer of `group` got a message. `orderly`: the listener is promised the queue's order.
+  void Delivered(const std::string& group, bool orderly, const MessageId& id,
+                 const MessageQueue& queue, int64_t queue_offset);
+  // A listener of `group` has failed with it: until the group gets it again, from a topic of its
+  // own, it counts as handled for I5, though not for I6.
+  void HandedBack(const std::string& group, const MessageId& id);
+  // Somebody read a message at its place, outside of any group.
+  void Read(const MessageId& id, const MessageQueue& queue, int64_t queue_offset);
+  // A broker said at any time that `group` has committed `offset`: what is known to lie before it
+  // must have been handled by then.
+  void Committed(const std::string& group, const MessageQueue& queue, int64_t offset);
+
+  // --- what the scenario tells ---
+  // Before anything is seen of the queue.
+  void QueueBeginsAt(const MessageQueue& queue, int64_t first) {
+    QueueOf(queue).second.first = first;
+  }
+  // Until the next quiet point retention takes messages, read or not. So long nobody can tell
+  // whether a group has skipped what it commits (I5), or whether what a listener still holds is
+  // late (I8).
+  void LetMessagesExpire() { messages_expire_ = true; }
+  bool messages_expire() const { return messages_expire_; }
+  // A power cut of a broker whose mode does not promise to survive it.
+  void MayLoseSuffix(const std::string& broker_name);
+  // How many of those there have been, and whether a later one has met this broker.
+  int cuts() const { return cuts_; }
+  bool WasCutSince(const std::string& broker_name, int cuts) const;
+  // The bytes [from, to) of a broker's log went bad. Messages there may vanish at any time, and
+  // nobody can tell whether a group has skipped one (I5).
+  void LogDamaged(const std::string& broker_name, int64_t from, int64_t to);
+  bool IsLogDamaged(const std::string& broker_name) const { return damage_.contains(broker_name); }
+  bool IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const;
+  // A broker starts whose wall clock may be wrong: by that it judges how long messages of earlier
+  // runs have waited.
+  void WaitingMayComeEarly();
+  // Retention may have removed what lies before `min`, and nobody is owed it any more (ORACLE-22).
+  void MayHaveExpired(const MessageQueue& queue, int64_t min);
+
+  // --- quiet points ---
+  using WaitingMessage = std::pair<MessageId, MessageQueue>;  // and the queue where it belongs
+  // `contents` is what a queue holds now, from its first to its last offset.
+  struct QueueContents {
+    int64_t min = 0;
+    int64_t max = 0;
+    std::map<int64_t, MessageId> messages;
+    std::vector<WaitingMessage> waited;  // of these: those that wait, or waited before they came
+  };
+  void CheckDurable(const std::map<MessageQueue, QueueContents>& contents);
+  // CheckDurable begins with it after LetMessagesExpire. Retention takes the begin of a log and
+  // nothing else, and what it took is owed to nobody any more.
+  void CheckExpired(const std::map<MessageQueue, QueueContents>& contents);
+  // When all delays are over: each message that waited has come once, as often as it was stored.
+  void CheckCameOnce(const std::map<MessageQueue, QueueContents>& contents);
+  // Every acked message that is still there reached `group`.
+  void CheckDeliveredToAll(const std::string& group);
+  // The queue holds up to `max`; all of it has been looked at since the last commit.
+  void CheckCommitted(const std::string& group, const MessageQueue& queue, int64_t committed,
+                      int64_t max);
+  // What groups had committed when nobody consumed any more, and after a stop that loses nothing.
+  using CommittedOffsets = std::map<std::pair<std::string, MessageQueue>, int64_t>;
+  void CheckCommitsKept(const CommittedOffsets& before, const CommittedOffsets& after);
+  // For checkers that live outside.
+  void Report(std::string checker, std::string text);
+  // `watcher` hears of each violation at once.
+  void WatchViolations(std::function<void(const Violation&)> watcher) {
+    watcher_ = std::move(watcher);
+  }
+
+  // The topics and brokers that hold acked messages, or may hold them.
+  std::set<std::pair<std::string, std::string>> AckedPlaces(bool doubtful_too) const;
+
+  const std::vector<Violation>& violations() const { return violations_; }
+  size_t sent() const { return sends_.size(); }
+  size_t acked() const { return acked_; }
+  size_t delivered() const { return delivered_; }
+  size_t lost_within_promise() const { return lost_; }
+  // How many acked messages `group` has not got yet.
+  size_t MissingOf(const std::string& group) const;
+
+ private:
+  // The number of a message among all, in the order in which their sends began.
+  using Number = MessageNames::Number;
+  static constexpr Number kNobody = ~Number{0};
+
+  static bool IsSet(const std::vector<bool>& bits, Number at) {
+    return at < bits.size() && bits[at];
+  }
+
+  struct Slot {
+    Number message = kNobody;
+    bool promised = true;
+  };
+  // What was seen of a queue, by offset.
+  struct Queue {
+    size_t number = 0;  // among all
+    std::vector<Slot> slots;
+    int64_t begin = 0;  // what lay in front has expired
+    int64_t first = 0;  // the offset of slots[0]
+
+    Slot* Find(int64_t offset) {
+      const auto at = static_cast<size_t>(offset - first);
+      return at < slots.size() ? &slots[at] : nullptr;
+    }
+  };
+  using QueueEntry = std::pair<const MessageQueue, Queue>;
+
+  enum class Outcome { kUnknown, kOk, kFailed };
+  struct Send {
+    Outcome outcome = Outcome::kUnknown;
+    const QueueEntry* queue = nullptr;  // of kOk
+    int64_t queue_offset = -1;
+    int64_t commit_log_offset = -1;
+    bool promised = true;  // false after a power cut that its mode does not cover
+    int first_cut = 0;     // the number of that cut among all; 0: none, or it can't be told
+    int began_after_cut = 0;
+    bool damaged = false;  // its place in the log went bad
+    Tick not_before;       // of a delayed one
+    bool lost = false;
+  };
+
+  struct Group {
+    std::vector<bool> got;          // by message
+    std::vector<bool> not_for;      // by message
+    std::vector<bool> handed_back;  // by message
+    std::vector<bool> may_be_gone;  // by message: the group may get it or not
+    // Of orderly groups: the largest offset that was delivered for the first time.
+    std::map<MessageQueue, int64_t> last_first_time;
+    std::map<MessageQueue, int64_t> handled_to;  // checked by Committed up to here
+
+    // False: it must get it yet.
+    bool IsDoneWith(Number message) const {
+      return IsSet(not_for, message) || IsSet(got, message) || IsSet(may_be_gone, message);
+    }
+  };
+
+  Number NumberOf(const MessageId& id);  // a new one, if it has none
+  QueueEntry& QueueOf(const MessageQueue& queue);
+  // nullopt: it was never sent, which is reported.
+  std::optional<Number> Find(const MessageId& id, const MessageQueue& queue, int64_t queue_offset,
+                             const char* how);
+  // False: the place is doubtful, a power cut may have emptied it.
+  bool Observe(Number message, const MessageQueue& queue, int64_t queue_offset, const char* how);
+  void CheckLossIsASuffix();
+  void PromiseAgain(const std::map<MessageQueue, QueueContents>& contents);
+  void HandedBackMayBeGone();
+  void CheckHandled(const std::string& group, const MessageQueue& queue, int64_t from, int64_t to);
+  bool IsAckedAt(Number message, const MessageQueue& queue, size_t queue_offset) const;
+  bool IsOwed(const Send& send) const;
+  void NoteDamage(Send& send);
+  bool IsOfThisLife(const Send& send, const std::string& broker_name) const;
+
+  MessageNames names_;
+  std::vector<Send> sends_;  // by number
+  std::map<MessageQueue, Queue> queues_;
+  QueueEntry* last_queue_ = nullptr;  // that was asked for: mostly the next one too
+  std::map<std::string, Group> groups_;
+  bool messages_expire_ = false;
+  int cuts_ = 0;
+  std::map<std::string, int> last_cut_;  // by broker: the number of its last cut among all
+  std::multimap<std::string, std::pair<int64_t, int64_t>> damage_;  // of logs, by broker
+  std::vector<Violation> violations_;
+  std::function<void(const Violation&)> watcher_;
+  size_t acked_ = 0;
+  size_t delivered_ = 0;
+  size_t lost_ = 0;
+};
+
+}  // namespace rmq::simtest

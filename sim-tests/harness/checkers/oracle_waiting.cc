@@ -1,0 +1,54 @@
+// What the Oracle checks of messages that wait at their broker until their time has come: I9.
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <iterator>
+
+#include "harness/checkers/oracle.h"
+#include "wire/name_rules.h"
+
+namespace rmq::simtest {
+
+void Oracle::HandlingBegan(const MessageId& id, Tick now) {
+  const std::optional<Number> number = names_.Find(id);
+  if (!number.has_value() || now >= sends_[*number].not_before) return;
+  Report("I9", fmt::format("'{}' came {} ms before its delay was over", id,
+                           (sends_[*number].not_before - now).count() / 1'000'000));
+}
+
+void Oracle::WaitingMayComeEarly() {
+  for (Send& send : sends_) send.not_before = Tick{};
+}
+
+void Oracle::CheckCameOnce(const std::map<MessageQueue, QueueContents>& contents) {
+  std::set<std::string> expired;  // brokers that may have removed what waited, but not what came
+  for (const auto& [queue, held] : contents) {
+    if (queue.topic == wire::kScheduleTopic && held.min > 0) expired.insert(queue.broker_name);
+  }
+  std::vector<WaitingMessage> waited;
+  std::vector<WaitingMessage> came;
+  for (const auto& [queue, held] : contents) {
+    if (IsLogDamaged(queue.broker_name) || expired.contains(queue.broker_name)) continue;
+    for (const WaitingMessage& message : held.waited) {
+      if (queue.topic != wire::kScheduleTopic) {
+        came.push_back(message);
+      } else if (contents.contains(message.second)) {
+        waited.push_back(message);
+      }
+    }
+  }
+  std::ranges::sort(waited);
+  std::ranges::sort(came);
+  std::vector<WaitingMessage> differ;
+  std::ranges::set_difference(waited, came, std::back_inserter(differ));
+  for (const auto& [id, queue] : differ) {
+    Report("I9", fmt::format("'{}' has waited for {} and did not come", id, ToString(queue)));
+  }
+  differ.clear();
+  std::ranges::set_difference(came, waited, std::back_inserter(differ));
+  for (const auto& [id, queue] : differ) {
+    Report("I9", fmt::format("'{}' came to {} more often than it was stored", id, ToString(queue)));
+  }
+}
+
+}  // namespace rmq::simtest

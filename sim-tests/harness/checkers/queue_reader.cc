@@ -1,0 +1,91 @@
+#include "harness/checkers/queue_reader.h"
+
+#include <fmt/format.h>
+
+#include "harness/retry.h"
+#include "wire/from_chars.h"
+#include "wire/name_rules.h"
+
+namespace rmq::simtest {
+
+std::string BodyOf(const MessageId& id, size_t padding) {
+  return id + " " + std::string(padding, 'x');
+}
+
+MessageId IdOf(const Bytes& body) {
+  return MessageId(body.text().substr(0, body.text().find(' ')));
+}
+
+namespace {
+
+// Where a message belongs that waits at its broker, or did so before it came to its queue.
+std::optional<MessageQueue> HomeOf(const client::MessageExt& message) {
+  if (message.queue.topic != wire::kScheduleTopic) {
+    const bool waited = message.properties.Find(wire::kPropertyRealTopic).has_value();
+    return waited ? std::optional(message.queue) : std::nullopt;
+  }
+  MessageQueue home{
+      .topic = std::string(message.properties.Find(wire::kPropertyRealTopic).value_or("")),
+      .broker_name = message.queue.broker_name,
+      .queue_id = -1};
+  const std::string_view queue_id =
+      message.properties.Find(wire::kPropertyRealQueueId).value_or("");
+  wire::FromChars(queue_id.data(), queue_id.data() + queue_id.size(), home.queue_id);
+  return home;
+}
+
+}  // namespace
+
+Result<Oracle::QueueContents> ReadQueue(Context& ctx, client::PullConsumer& consumer,
+                                        const MessageQueue& queue, Oracle& oracle) {
+  RMQ_TRY(const auto min, WithRetries(ctx, [&] { return consumer.MinOffset(ctx, queue); }));
+  RMQ_TRY(const auto max, WithRetries(ctx, [&] { return consumer.MaxOffset(ctx, queue); }));
+  Oracle::QueueContents held{.min = min.value, .max = max.value};
+  int times_sent_back = 0;
+  for (QueueOffset at = min; at < max;) {
+    RMQ_TRY(const auto pulled, WithRetries(ctx, [&] { return consumer.Pull(ctx, queue, at); }));
+    for (const client::MessagePtr& message : pulled.messages) {
+      const MessageId id = IdOf(message->body);
+      // Later ones are of sends whose producers have given them up.
+      // A reader that was sent back sees some twice.
+      if (message->queue_offset < max &&
+          held.messages.insert_or_assign(message->queue_offset.value, id).second) {
+        if (auto home = HomeOf(*message)) held.waited.emplace_back(id, *std::move(home));
+      }
+      oracle.Read(id, queue, message->queue_offset.value);
+    }
+    // A broker that lost a suffix may send a reader back whose connection was torn (BROKER-52).
+    const bool sent_back = pulled.status == client::PullStatus::kOffsetIllegal;
+    if (pulled.next_begin_offset <= at && (!sent_back || ++times_sent_back > 3)) {
+      return Fail(ErrorCode::kCorruption, fmt::format("a pull at {} says to go on at {}", at.value,
+                                                      pulled.next_begin_offset.value));
+    }
+    at = pulled.next_begin_offset;
+  }
+  const bool may_have_holes = oracle.IsLogDamaged(queue.broker_name);
+  if (!may_have_holes && static_cast<int64_t>(held.messages.size()) != held.max - held.min) {
+    oracle.Report("I2", fmt::format("{} holds {} messages from {} to {}", ToString(queue),
+                                    held.messages.size(), held.min, held.max));
+  }
+  return held;
+}
+
+Result<std::vector<client::MessagePtr>> ReadMessages(Context& ctx, client::PullConsumer& reader,
+                                                     const MessageQueue& queue) {
+  std::vector<client::MessagePtr> found;
+  RMQ_TRY(QueueOffset at, reader.MinOffset(ctx, queue));
+  RMQ_TRY(const QueueOffset end, reader.MaxOffset(ctx, queue));
+  while (at < end) {
+    RMQ_TRY(const auto pulled, reader.Pull(ctx, queue, at));
+    found.insert(found.end(), pulled.messages.begin(), pulled.messages.end());
+    if (pulled.next_begin_offset <= at) {
+      return Fail(ErrorCode::kUnavailable,
+                  fmt::format("a pull at {} of {} says to go on at {}", at.value, end.value,
+                              pulled.next_begin_offset.value));
+    }
+    at = pulled.next_begin_offset;
+  }
+  return found;
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,121 @@
+#include "harness/cluster/broker_view.h"
+
+#include <fmt/format.h>
+
+#include "client/admin.h"
+#include "client/answer_error.h"
+#include "wire/admin_headers.h"
+#include "wire/client_headers.h"
+#include "wire/header_codec.h"
+#include "wire/json_bean.h"
+#include "wire/offset_bodies.h"
+#include "wire/offset_headers.h"
+#include "wire/subscription_group_config.h"
+#include "wire/topic_config.h"
+
+namespace rmq::simtest {
+
+Result<wire::RemotingCommand> Call(Context& ctx, client::ClientInstance& client,
+                                   const BrokerAt& broker, wire::RemotingCommand request) {
+  RMQ_TRY(wire::RemotingCommand answer, client.Call(ctx, broker.address, std::move(request)));
+  if (!client::Succeeded(answer)) return Fail(client::AnswerError(broker.name, answer));
+  return answer;
+}
+
+Result<void> Tell(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                  wire::RemotingCommand request) {
+  const auto answer = Call(ctx, client, broker, std::move(request));
+  return answer.has_value() ? Result<void>() : Fail(answer.error());
+}
+
+Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,
+                                                const BrokerAt& broker) {
+  RMQ_TRY(const auto body, Ask<wire::ConsumerOffsetSerializeWrapper>(
+                               ctx, client, broker, wire::RequestCode::kGetAllConsumerOffset));
+  Oracle::CommittedOffsets committed;
+  for (const auto& [topic_at_group, offsets] : body.offset_table) {
+    const size_t at = topic_at_group.find('@');
+    if (at == std::string::npos) continue;
+    for (const auto& [queue_id, offset] : offsets) {
+      const MessageQueue queue{
+          .topic = topic_at_group.substr(0, at), .broker_name = broker.name, .queue_id = queue_id};
+      committed[{topic_at_group.substr(at + 1), queue}] = offset;
+    }
+  }
+  return committed;
+}
+
+Result<std::map<std::string, int>> FetchTopicVersions(Context& ctx, client::ClientInstance& client,
+                                                      const BrokerAt& broker) {
+  RMQ_TRY(const auto body, Ask<wire::TopicConfigSerializeWrapper>(
+                               ctx, client, broker, wire::RequestCode::kGetAllTopicConfig));
+  std::map<std::string, int> versions;
+  for (const auto& [name, topic] : body.topic_config_table) versions[name] = topic.read_queue_nums;
+  return versions;
+}
+
+Result<std::map<std::string, int>> FetchGroupVersions(Context& ctx, client::ClientInstance& client,
+                                                      const BrokerAt& broker) {
+  RMQ_TRY(const auto body,
+          Ask<wire::SubscriptionGroupWrapper>(ctx, client, broker,
+                                              wire::RequestCode::kGetAllSubscriptionGroupConfig));
+  std::map<std::string, int> versions;
+  for (const auto& [name, group] : body.subscription_group_table) {
+    versions[name] = group.retry_max_times;
+  }
+  return versions;
+}
+
+Result<void> SetTopicVersion(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                             const std::string& topic, int version) {
+  wire::TopicConfig config;
+  config.topic_name = topic;
+  config.read_queue_nums = version;
+  config.write_queue_nums = 1;
+  return client::CreateTopic(ctx, client, broker.address, config);
+}
+
+Result<void> DeleteTopic(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                         const std::string& topic) {
+  return Tell(ctx, client, broker,
+              wire::MakeRequest(wire::RequestCode::kDeleteTopicInBroker,
+                                wire::DeleteTopicRequestHeader{.topic = topic}));
+}
+
+Result<void> ResetToBegin(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                          const std::string& topic, const std::string& group) {
+  return Tell(ctx, client, broker,
+              wire::MakeRequest(wire::RequestCode::kInvokeBrokerToResetOffset,
+                                wire::ResetOffsetRequestHeader{
+                                    .group = group, .topic = topic, .is_force = true}));
+}
+
+Result<void> SetReservedHours(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                              int hours) {
+  wire::RemotingCommand change = wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig);
+  change.body = Bytes::Copy(fmt::format("fileReservedTime={}\n", hours));
+  return Tell(ctx, client, broker, std::move(change));
+}
+
+Result<void> ExpireMessages(Context& ctx, client::ClientInstance& client, const BrokerAt& broker) {
+  RMQ_TRY(SetReservedHours(ctx, client, broker, /*hours=*/0));
+  return Tell(ctx, client, broker, wire::MakeRequest(wire::RequestCode::kDeleteExpiredCommitLog));
+}
+
+Result<void> SetGroupVersion(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                             const std::string& group, int version) {
+  wire::SubscriptionGroupConfig config;
+  config.group_name = group;
+  config.retry_max_times = version;
+  return client::CreateGroup(ctx, client, broker.address, config);
+}
+
+Result<void> ResumeTransaction(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                               const std::string& offset_msg_id) {
+  return Tell(
+      ctx, client, broker,
+      wire::MakeRequest(wire::RequestCode::kResumeCheckHalfMessage,
+                        wire::ResumeCheckHalfMessageRequestHeader{.msg_id = offset_msg_id}));
+}
+
+}  // namespace rmq::simtest

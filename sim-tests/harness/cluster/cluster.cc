@@ -1,0 +1,309 @@
+#include "harness/cluster/cluster.h"
+#include "harness/cluster/glance_sink.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "broker/broker.h"
+#include "harness/checkers/store_reader.h"
+#include "harness/faults/disk_damage.h"
+#include "namesrv/name_server.h"
+#include "sim/disk.h"
+#include "sim/machine.h"
+#include "sim/process.h"
+#include "wire/name_rules.h"
+
+namespace rmq::simtest {
+namespace {
+
+constexpr int kNameServerPort = 9876;
+constexpr int kBrokerPort = 10911;
+constexpr const char* kStoreRoot = "/store";
+
+std::vector<milliseconds> DelaysOf(const KeyValues& broker_keys) {
+  const auto levels =
+      std::ranges::find(broker_keys, "messageDelayLevel", &KeyValues::value_type::first);
+  if (levels == broker_keys.end()) {
+    return {wire::kDefaultDelayLevels.begin(), wire::kDefaultDelayLevels.end()};
+  }
+  return wire::ParseDelayLevels(levels->second).value();
+}
+
+}  // namespace
+
+Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
+    : sim_(sim),
+      oracle_(oracle),
+      options_(std::move(options)),
+      delays_(DelaysOf(options_.broker_keys)) {
+  for (int i = 0; i < options_.name_servers; ++i) {
+    name_servers_.push_back({.machine = &sim.AddMachine(fmt::format("ns-{}", i), options_.disk)});
+  }
+  for (int i = 0; i < options_.brokers; ++i) {
+    brokers_.push_back({.machine = &sim.AddMachine(BrokerName(i), options_.disk)});
+  }
+}
+
+std::string Cluster::BrokerName(int number) {
+  return fmt::format("broker-{}", static_cast<char>('a' + number));
+}
+
+std::string Cluster::name_server_address(int number) const {
+  return fmt::format("{}:{}", name_servers_[At(number)].machine->ip().ToString(), kNameServerPort);
+}
+
+std::string Cluster::broker_address(int number) const {
+  return fmt::format("{}:{}", brokers_[At(number)].machine->ip().ToString(), kBrokerPort);
+}
+
+std::string Cluster::name_server_list() const {
+  std::string list;
+  for (int i = 0; i < name_server_count(); ++i) {
+    if (i > 0) list += ';';
+    list += name_server_address(i);
+  }
+  return list;
+}
+
+// A higher one means the last.
+int32_t Cluster::Known(int32_t level) const {
+  return std::min(level, static_cast<int32_t>(delays_.size()));
+}
+
+nanoseconds Cluster::DelayOf(int32_t level) const {
+  return level == 0 ? nanoseconds(0) : delays_[static_cast<size_t>(Known(level)) - 1];
+}
+
+nanoseconds Cluster::LongestDelay() const {
+  return std::ranges::max(delays_);
+}
+
+MessageQueue Cluster::WaitingQueue(MessageQueue queue, int32_t level) const {
+  if (level == 0) return queue;
+  return {.topic = std::string(wire::kScheduleTopic),
+          .broker_name = std::move(queue.broker_name),
+          .queue_id = Known(level) - 1};
+}
+
+void Cluster::StartAll() {
+  for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
+  for (int i = 0; i < broker_count(); ++i) StartBroker(i);
+}
+
+void Cluster::StartNameServer(int number) {
+  Node& node = name_servers_[At(number)];
+  if (Runs(node)) return;
+  const int life = ++node.life;
+  node.serving = node.stopping = false;
+  node.process = &sim_.Start(
+      *node.machine, "namesrv", [this, number, life](Context& ctx, runtime::Runtime& runtime) {
+        namesrv::NameServerOptions options;
+        options.overrides = {{"listenPort", fmt::to_string(kNameServerPort)}};
+        options.started = [this, number, life](Endpoint) {
+          Node& own = name_servers_[At(number)];
+          if (own.life == life) own.serving = !own.stopping;
+        };
+        const Result<void> ran = namesrv::RunNameServer(ctx, runtime, std::move(options));
+        if (!ran.has_value()) {
+          oracle_.Report("I13", fmt::format("ns-{} ended: {}", number, ran.error().ToString()));
+        }
+      });
+}
+
+KeyValues Cluster::BrokerKeys(int number) const {
+  KeyValues keys = {{"brokerName", BrokerName(number)},
+                    {"brokerClusterName", "sim"},
+                    {"namesrvAddr", name_server_list()},
+                    {"listenPort", fmt::to_string(kBrokerPort)},
+                    {"storePathRootDir", kStoreRoot},
+                    {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
+                    {"defaultTopicQueueNums", "4"}};
+  keys.insert(keys.end(), options_.broker_keys.begin(), options_.broker_keys.end());
+  return keys;
+}
+
+void Cluster::StartBroker(int number) {
+  Node& node = brokers_[At(number)];
+  if (Runs(node)) return;
+  const int life = ++node.life;
+  node.serving = node.stopping = false;
+  node.process = &sim_.Start(*node.machine, "broker",
+                             [this, number, life](Context& ctx, runtime::Runtime& runtime) {
+                               RunBroker(ctx, runtime, number, life);
+                             });
+}
+
+void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life) {
+  broker::BrokerOptions options;
+  options.overrides = BrokerKeys(number);
+  options.offer_glance = OfferToTrace(sim_, broker_machine(number));
+  const bool accepts_loss = std::exchange(brokers_[At(number)].accepts_loss, false);
+  if (accepts_loss) options.overrides.emplace_back("acceptDataLoss", "true");
+  bool has_served = false;
+  options.started = [this, number, life, &has_served](const std::string&, const std::string&) {
+    Node& own = brokers_[At(number)];
+    if (own.life == life) own.serving = !own.stopping;
+    has_served = true;
+    if (!sim_.clocks_are_good()) oracle_.WaitingMayComeEarly();
+  };
+  const Result<void> ran = broker::RunBroker(ctx, runtime, std::move(options));
+  Node& own = brokers_[At(number)];
+  const bool refuses_log = !ran.has_value() && !has_served && !accepts_loss &&
+                           oracle_.IsLogDamaged(BrokerName(number)) &&
+                           ran.error().message().contains("/commitlog/");
+  if (!ran.has_value() && (own.disk_broken || refuses_log)) {
+    own.serving = false;
+    own.accepts_loss = refuses_log;
+  } else if (!ran.has_value()) {
+    oracle_.Report("I13", fmt::format("{} ended: {}", BrokerName(number), ran.error().ToString()));
+  } else if (has_served && !own.disk_broken && !own.files_damaged &&
+             !oracle_.IsLogDamaged(BrokerName(number))) {
+    // Else its recovery was cut short (BROKER-67), or the index may be behind: it goes on after the
+    // next start.
+    if (!options_.large_files) CheckDerivedState(*own.machine, options_.broker_keys, oracle_);
+  }
+}
+
+void CheckDerivedState(sim::Machine& machine, const KeyValues& broker_keys, Oracle& oracle,
+                       std::string_view half_deleted) {
+  const auto slots =
+      std::ranges::find(broker_keys, "maxHashSlotNum", &KeyValues::value_type::first);
+  if (slots == broker_keys.end()) return;
+  const sim::Disk& disk = machine.disk();
+  const std::string root = fmt::format("{}/", kStoreRoot + 1);  // Disk's paths begin with a name.
+  StoreFiles files;
+  for (const std::string& path : disk.ListFiles()) {
+    if (path.ends_with("/timerwheel")) continue;  // 38 MB, which StoreImage does not read
+    if (path.starts_with(root)) files[path.substr(root.size())] = *disk.ReadFile(path);
+  }
+  // STORE-94: the next start makes the queues again.
+  if (files.contains("unwrittenqueues")) return;
+  if (!files.contains("checkpoint")) {
+    oracle.Report("I3", fmt::format("{} has left no checkpoint", machine.name()));
+  }
+  const StoreImage image(files, static_cast<uint32_t>(std::stoul(slots->second)));
+  const std::vector<std::string> findings = image.Findings();
+  const std::string queues = fmt::format("{}/", half_deleted);
+  const bool starts_over =
+      !half_deleted.empty() && std::ranges::any_of(findings, [&](const auto& f) {
+        return f.contains("two messages for " + queues);
+      });
+  for (const std::string& finding : findings) {
+    if (starts_over && finding.contains(queues)) continue;
+    oracle.Report("I3", fmt::format("{}: {}", machine.name(), finding));
+  }
+}
+
+void Cluster::StopNode(Node& node) {
+  if (!Runs(node)) return;
+  node.stopping = true;
+  node.serving = false;
+  sim_.Stop(*node.process);
+}
+
+void Cluster::Forget(Node& node) {
+  ++node.life;
+  node.serving = false;
+}
+
+void Cluster::KillNameServer(int number) {
+  Node& node = name_servers_[At(number)];
+  if (!Runs(node)) return;
+  Forget(node);
+  sim_.Kill(*node.process);
+}
+
+void Cluster::KillBroker(int number) {
+  Node& node = brokers_[At(number)];
+  if (!Runs(node)) return;
+  Forget(node);
+  sim_.Kill(*node.process);
+}
+
+void Cluster::PowerCutBroker(int number) {
+  if (!options_.sync_flush) oracle_.MayLoseSuffix(BrokerName(number));
+  PowerCutIdleBroker(number);
+}
+
+void Cluster::PowerCutIdleBroker(int number) {
+  may_have_lost_ = true;
+  Forget(brokers_[At(number)]);
+  sim_.PowerCut(*brokers_[At(number)].machine);
+}
+
+std::string Cluster::DamageDisk(int number, uint64_t place) {
+  if (options_.large_files) return {};
+  Node& node = brokers_[At(number)];
+  const std::optional<DiskDamage> damage = simtest::DamageDisk(node.machine->disk(), place);
+  if (!damage.has_value()) return {};
+  disks_are_whole_ = false;
+  if (damage->log_to > damage->log_from) {
+    oracle_.LogDamaged(BrokerName(number), damage->log_from, damage->log_to);
+    if (!damage->is_rot) ++bad_log_sectors_;
+  }
+  node.files_damaged = node.files_damaged || damage->is_rot || damage->is_index;
+  node.index_damaged = node.index_damaged || damage->is_index;
+  return damage->text;
+}
+
+bool Cluster::IndexIsDamaged(const std::string& broker_name) const {
+  for (int i = 0; i < broker_count(); ++i) {
+    if (BrokerName(i) == broker_name) return brokers_[At(i)].index_damaged;
+  }
+  return false;
+}
+
+void Cluster::RepairDisk(int number) {
+  Node& node = brokers_[At(number)];
+  if (!std::exchange(node.disk_broken, false)) return;
+  sim::Disk& disk = node.machine->disk();
+  disk.CancelPlannedFailures();
+  disk.SetCapacity(options_.disk.capacity_bytes);
+  KillBroker(number);
+}
+
+void Cluster::PowerCutNameServer(int number) {
+  Forget(name_servers_[At(number)]);
+  sim_.PowerCut(*name_servers_[At(number)].machine);
+}
+
+void Cluster::HealAndWait(Context& ctx, nanoseconds at_most) {
+  sim_.Heal();
+  const Tick deadline = ctx.Now() + at_most;
+  const auto all_serve = [this] {
+    bool all = true;
+    for (int i = 0; i < name_server_count(); ++i) all &= NameServerServes(i);
+    for (int i = 0; i < broker_count(); ++i) all &= BrokerServes(i);
+    return all;
+  };
+  while (ctx.Now() < deadline) {
+    for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
+    for (int i = 0; i < broker_count(); ++i) StartBroker(i);
+    if (all_serve()) return;
+    (void)ctx.SleepFor(milliseconds(100));
+  }
+  for (int i = 0; i < broker_count(); ++i) {
+    if (BrokerServes(i)) continue;
+    std::string text = fmt::format("{} does not serve {} s after everything was healed\n",
+                                   BrokerName(i), at_most / seconds(1));
+    if (BrokerRuns(i)) broker(i).DescribeFibers(text);
+    oracle_.Report("I15", text);
+  }
+}
+
+void Cluster::StopAll(Context& ctx, nanoseconds at_most) {
+  for (int i = 0; i < broker_count(); ++i) StopBroker(i);
+  const Tick deadline = ctx.Now() + at_most;
+  const auto wait_for = [&](Node& node, const std::string& name) {
+    while (Runs(node) && ctx.Now() < deadline) (void)ctx.SleepFor(milliseconds(50));
+    if (Runs(node)) oracle_.Report("I15", fmt::format("{} does not stop", name));
+  };
+  for (int i = 0; i < broker_count(); ++i) wait_for(brokers_[At(i)], BrokerName(i));
+  for (int i = 0; i < name_server_count(); ++i) StopNameServer(i);
+  for (int i = 0; i < name_server_count(); ++i) {
+    wait_for(name_servers_[At(i)], fmt::format("ns-{}", i));
+  }
+}
+
+}  // namespace rmq::simtest

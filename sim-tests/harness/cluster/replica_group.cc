@@ -1,0 +1,164 @@
+#include "harness/cluster/replica_group.h"
+
+#include <fmt/format.h>
+
+#include "broker/broker.h"
+#include "harness/cluster/broker_view.h"
+#include "harness/cluster/glance_sink.h"
+#include "sim/disk.h"
+#include "sim/machine.h"
+#include "sim/process.h"
+
+namespace rmq::simtest {
+
+ReplicaGroup::ReplicaGroup(Cluster& name_servers, Oracle& oracle, GroupOptions options)
+    : name_servers_(name_servers),
+      sim_(name_servers.sim()),
+      oracle_(oracle),
+      options_(std::move(options)) {
+  for (int i = 0; i < size(); ++i) {
+    members_.push_back({.machine = &sim_.AddMachine(fmt::format("n{}", i), options_.disk)});
+  }
+}
+
+BrokerAt ReplicaGroup::broker_at(int member) {
+  return {kName, fmt::format("{}:10911", machine(member).ip().ToString())};
+}
+
+std::string ReplicaGroup::ha_address(int member) {
+  return fmt::format("{}:10912", machine(member).ip().ToString());
+}
+
+const char* ReplicaGroup::master_role() const {
+  return options_.mode == GroupMode::kSyncMaster ? "SYNC_MASTER" : "ASYNC_MASTER";
+}
+
+KeyValues ReplicaGroup::KeysOf(int member) {
+  KeyValues keys = {{"brokerName", kName},
+                    {"brokerClusterName", "sim"},
+                    {"namesrvAddr", name_servers_.name_server_list()},
+                    {"storePathRootDir", "/store"},
+                    {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
+                    {"defaultTopicQueueNums", "2"}};
+  if (options_.mode == GroupMode::kDLedger) {
+    std::set<int> listed = {member};
+    for (int i = 0; i < founders(); ++i) listed.insert(i);
+    keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
+                             {"dLegerPeers", Peers(listed)},
+                             {"dLegerSelfId", machine(member).name()}});
+  } else {
+    const bool master = member == designated_;
+    keys.insert(keys.end(), {{"brokerRole", master ? master_role() : "SLAVE"},
+                             {"brokerId", fmt::to_string(master ? 0 : member + 1)},
+                             {"inSyncReplicas", fmt::to_string(size())}});
+  }
+  keys.insert(keys.end(), options_.keys.begin(), options_.keys.end());
+  return keys;
+}
+
+void ReplicaGroup::Start(int member, const KeyValues& keys) {
+  if (Runs(member)) return;
+  At(member).told_to_stop = false;
+  KeyValues all = KeysOf(member);
+  all.insert(all.end(), keys.begin(), keys.end());
+  At(member).process = &sim_.Start(
+      machine(member), "broker", [this, member, all](Context& ctx, runtime::Runtime& runtime) {
+        const Result<void> ran = broker::RunBroker(
+            ctx, runtime, {.overrides = all, .offer_glance = OfferToTrace(sim_, machine(member))});
+        if (ran.has_value() || At(member).disk_broken) return;
+        oracle_.Report("I13", fmt::format("n{} ended: {}", member, ran.error().ToString()));
+      });
+}
+
+void ReplicaGroup::StartAll() {
+  for (int i = 0; i < size(); ++i) Start(i);
+}
+
+void ReplicaGroup::Stop(int member) {
+  if (Runs(member)) sim_.Stop(process(member));
+  At(member).told_to_stop = true;
+}
+
+void ReplicaGroup::Kill(int member) {
+  if (Runs(member)) sim_.Kill(process(member));
+}
+
+void ReplicaGroup::PowerCut(int member) {
+  if (machine(member).up()) sim_.PowerCut(machine(member));
+}
+
+void ReplicaGroup::LoseDisk(int member) {
+  PowerCut(member);
+  machine(member).disk().Wipe();
+}
+
+Result<void> ReplicaGroup::Promote(Context& ctx, client::ClientInstance& client, int member) {
+  return Update(ctx, client, member, fmt::format("brokerRole={}", master_role()));
+}
+
+std::string ReplicaGroup::Peers(const std::set<int>& voters, const std::set<int>& learners) {
+  std::string peers;
+  for (const int i : voters) peers += fmt::format("n{}-{};", i, ha_address(i));
+  for (const int i : learners) peers += fmt::format("n{}-{}/learner;", i, ha_address(i));
+  return peers;
+}
+
+Result<void> ReplicaGroup::SetPeers(Context& ctx, client::ClientInstance& client, int member,
+                                    const std::string& peers) {
+  return Update(ctx, client, member, "dLegerPeers=" + peers);
+}
+
+Result<void> ReplicaGroup::Update(Context& ctx, client::ClientInstance& client, int member,
+                                  const std::string& line) {
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig);
+  request.body = Bytes::Copy(line);
+  return Tell(ctx, client, broker_at(member), std::move(request));
+}
+
+Result<wire::HaRuntimeInfo> ReplicaGroup::Status(Context& ctx, client::ClientInstance& client,
+                                                 int member) {
+  if (!Runs(member)) return Fail(ErrorCode::kUnavailable, "it does not run");
+  return Ask<wire::HaRuntimeInfo>(ctx, client, broker_at(member),
+                                  wire::RequestCode::kGetBrokerHaStatus);
+}
+
+std::optional<int> ReplicaGroup::FindMaster(Context& ctx, client::ClientInstance& client) {
+  for (int i = 0; i < size(); ++i) {
+    Context timed = ctx.WithTimeout(seconds(1));
+    const auto status = Status(timed, client, i);
+    if (status.has_value() && status->master) return i;
+  }
+  return std::nullopt;
+}
+
+ha::Note ReplicaGroup::NoteOf(int member) {
+  const auto text = machine(member).disk().ReadFile("store/config/replica.json");
+  return wire::FromJson<ha::Note>(text.value_or("{}")).value_or(ha::Note{});
+}
+
+int ReplicaGroup::LeaderAfter(int64_t term) {
+  for (int member = 0; member < size(); ++member) {
+    const ha::Note note = NoteOf(member);
+    if (note.term > term && note.voted_for == machine(member).name() && !note.epochs.empty() &&
+        note.epochs.back().term == note.term) {
+      return member;
+    }
+  }
+  return -1;
+}
+
+std::string ReplicaGroup::LogOf(int member) {
+  const sim::Disk& disk = machine(member).disk();
+  std::string log;
+  for (const std::string& path : disk.ListFiles()) {
+    if (path.starts_with("store/commitlog/")) log += *disk.ReadFile(path);
+  }
+  log.erase(log.find_last_not_of('\0') + 1);
+  return log;
+}
+
+void ReplicaGroup::CheckDerivedState(int member, std::string_view half_deleted) {
+  simtest::CheckDerivedState(machine(member), options_.keys, oracle_, half_deleted);
+}
+
+}  // namespace rmq::simtest

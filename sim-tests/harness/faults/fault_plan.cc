@@ -1,0 +1,335 @@
+#include "harness/faults/fault_plan.h"
+
+#include <algorithm>
+
+#include "harness/occasions.h"
+#include "runtime/gate.h"
+#include "sim/disk.h"
+#include "sim/machine.h"
+#include "sim/process.h"
+
+namespace rmq::simtest {
+namespace {
+
+// How long a fault that aims waits for a request.
+constexpr seconds kPatience{1};
+
+// What a fault may wait for, and what its draw is called. The draw says for which write, 1 being
+// the next; more than kFarthestWrite: for none.
+struct AtLog {
+  runtime::Site site;
+  LogMoment moment;
+  std::string_view text;
+};
+constexpr AtLog kAtLog[] = {
+    {"fault: when it writes its log", LogMoment::kWriting, "is about to write its log"},
+    {"fault: when its log is written", LogMoment::kWritten, "has written its log, not synced it"},
+    {"fault: when its log is synced", LogMoment::kSynced, "has synced its log"}};
+constexpr uint64_t kFarthestWrite = 7;
+
+}  // namespace
+
+FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
+    : cluster_(cluster), workload_(workload), sim_(cluster.sim()), storm_(storm) {
+  sim::Draws& draws = sim_.draws();
+  // Swarm: half of the kinds take part, at least one. The seed says which, and not a draw: a fault
+  // shall be of the same kind when a replay changes the others.
+  std::vector<Kind> kinds;
+  for (int k = 0; k < kKinds; ++k) {
+    if (MixBits(sim_.seed() ^ StableHash("kinds of faults")) >> k & 1) {
+      kinds.push_back(static_cast<Kind>(k));
+    }
+  }
+  if (kinds.empty()) kinds.push_back(Kind::kKillBroker);
+  const int64_t wanted =
+      1 + std::min<int64_t>(draws.Exponential("storm: faults", sim::kNoObject, 5), 30);
+  for (int64_t i = 0; i < wanted; ++i) {
+    const bool happens = DrawHappens(draws, "fault: happens");
+    Event event;
+    event.kind = kinds[draws.Draw("fault: kind", sim::kNoObject, kinds.size())];
+    event.at = nanoseconds(
+        draws.Draw("fault: time", sim::kNoObject, static_cast<uint64_t>(storm.count())));
+    event.target = static_cast<int>(draws.Draw("fault: target", sim::kNoObject, 64));
+    // Mostly short, sometimes longer than every lease: 120 s is a NameServer's patience.
+    event.lasts = nanoseconds(draws.Exponential("fault: duration", sim::kNoObject, 2'000'000'000));
+    if (draws.Chance("fault: long", sim::kNoObject, 1, 16)) event.lasts += seconds(130);
+    // REPLAY-6. Half of them aim at a request that is under way. What breaks at one instant only is
+    // then still met when a replay has other messages, or a faster network.
+    const bool aims = draws.Chance("fault: aims", sim::kNoObject, 1, 2);
+    const nanoseconds delay(draws.Exponential("fault: delay", sim::kNoObject, 1'000'000));
+    if (aims) event.after_send = delay;
+    for (const AtLog& at_log : kAtLog) {
+      const uint64_t nth = draws.Draw(at_log.site, sim::kNoObject, 128);
+      if (nth == 0 || nth > kFarthestWrite) continue;
+      event.at_log = at_log.moment;
+      event.nth_write = nth;
+    }
+    event.place = draws.Draw("fault: place", sim::kNoObject, uint64_t{1} << 40);
+    if (!happens) continue;
+    events_.push_back(event);
+    if (event.at_log.has_value() && !logs_.has_value()) logs_.emplace(sim_.scheduler());
+  }
+}
+
+void FaultPlan::Run(Context& ctx) {
+  const Tick end = ctx.Now() + storm_;
+  Context storm = ctx.WithDeadline(end);
+  AddedFaults added(ctx, sim_, end, cluster_.broker_count(),
+                    std::bind_front(&FaultPlan::CarryOutAdded, this));
+  runtime::TaskGroup faults(storm);
+  for (const Event& event : events_) {
+    faults.Spawn("fault", [this, event](Context& own) { CarryOut(own, event); });
+  }
+  faults.Wait();
+  (void)ctx.SleepUntil(end);
+  added.Close(ctx);
+  EndAll();
+}
+
+void FaultPlan::CarryOutAdded(Context& ctx, const AddedFault& fault) {
+  constexpr std::array kAsPlanned = {Kind::kKillBroker,    Kind::kPowerCutBroker,
+                                     Kind::kIsolateBroker, Kind::kPauseBroker,
+                                     Kind::kStallDisk,     Kind::kStepClock};
+  if (fault.kind != AddedFault::Kind::kLoseDisk) {
+    return CarryOut(ctx, {.kind = kAsPlanned.at(static_cast<size_t>(fault.kind)),
+                          .target = fault.broker,
+                          .lasts = fault.lasts});
+  }
+  sim::Machine& machine = cluster_.broker_machine(fault.broker);
+  workload_.LocksMayBeLost();
+  cluster_.PowerCutIdleBroker(fault.broker);
+  machine.disk().Wipe();
+  Count("lose disk", machine, fault.lasts);
+  if (ctx.SleepFor(fault.lasts).has_value()) cluster_.StartBroker(fault.broker);
+}
+
+void FaultPlan::CarryOut(Context& ctx, Event event) {
+  if (!ctx.SleepFor(event.at).has_value()) return;
+  if (event.at_log.has_value()) {
+    AwaitLog(ctx, event);
+  } else if (event.after_send.has_value()) {
+    AwaitSend(ctx, *event.after_send);
+  }
+  if (!ctx.Check().has_value()) return;
+  // What nobody can undo ends with the storm by itself.
+  event.lasts = std::min(event.lasts, ctx.deadline() - ctx.Now());
+  Begin(event);
+  if (ctx.SleepFor(event.lasts).has_value()) End(event);
+}
+
+// Better late than never: a broker that is down writes nothing.
+void FaultPlan::AwaitLog(Context& ctx, const Event& event) {
+  Context patient = ctx.WithDeadline(ctx.deadline() + -kPatience);
+  const sim::Machine& broker = cluster_.broker_machine(event.target % cluster_.broker_count());
+  if (!logs_->Await(patient, broker, *event.at_log, event.nth_write).has_value()) return;
+  const AtLog& at_log = *std::ranges::find(kAtLog, *event.at_log, &AtLog::moment);
+  RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {}", broker.name(), at_log.text);
+}
+
+void FaultPlan::AwaitSend(Context& ctx, nanoseconds delay) {
+  const Tick deadline = ctx.Now() + kPatience;
+  std::optional<Tick> send = workload_.NextSend();
+  while (!send.has_value() && ctx.Now() < deadline) {
+    if (!ctx.SleepFor(milliseconds(1)).has_value()) return;
+    send = workload_.NextSend();
+  }
+  if (send.has_value()) (void)ctx.SleepFor(*send - sim_.Now() + delay);
+}
+
+// What would have lasted longer than the storm, and neither a restart nor Simulation::Heal undoes.
+void FaultPlan::EndAll() {
+  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    EndHang(broker, /*by_power_cut=*/false);
+    cluster_.RepairDisk(broker);
+    SetStragglers(broker, 0);
+    if (cluster_.BrokerRuns(broker)) sim_.SetCpuFactor(cluster_.broker(broker), 1);
+  }
+}
+
+void FaultPlan::SetStragglers(int broker, uint32_t one_in) {
+  sim::DiskFaultOptions faults = cluster_.options().disk.faults;
+  faults.straggler_one_in = one_in;
+  cluster_.broker_machine(broker).disk().SetFaults(faults);
+}
+
+// What a hung disk has not carried out, it never will: whoever waits for it must die first.
+void FaultPlan::EndHang(int broker, bool by_power_cut) {
+  sim::Disk& disk = cluster_.broker_machine(broker).disk();
+  if (disk.frozen()) {
+    by_power_cut ? cluster_.PowerCutBroker(broker) : cluster_.KillBroker(broker);
+  }
+  disk.Thaw();
+}
+
+FaultPlan::Partition FaultPlan::PartitionOf(const Event& event) {
+  sim::Machine& broker = cluster_.broker_machine(event.target % cluster_.broker_count());
+  if (event.kind == Kind::kOneWay) {
+    const int client = event.target % workload_.client_count();
+    return {.from = {&broker},
+            .to = {&workload_.client_machine(client)},
+            .direction = sim::Direction::kForthOnly};
+  }
+  sim::Machine& isolated =
+      event.kind == Kind::kIsolateBroker
+          ? broker
+          : cluster_.name_server_machine(event.target % cluster_.name_server_count());
+  return {.from = {&isolated}, .to = AllBut(isolated)};
+}
+
+sim::Simulation::Machines FaultPlan::AllBut(const sim::Machine& machine) {
+  sim::Simulation::Machines others;
+  const auto add = [&](sim::Machine& other) {
+    if (&other != &machine) others.push_back(&other);
+  };
+  for (int i = 0; i < cluster_.broker_count(); ++i) add(cluster_.broker_machine(i));
+  for (int i = 0; i < cluster_.name_server_count(); ++i) add(cluster_.name_server_machine(i));
+  for (int i = 0; i < workload_.client_count(); ++i) add(workload_.client_machine(i));
+  return others;
+}
+
+void FaultPlan::Count(const char* kind, const sim::Machine& machine, nanoseconds lasts) {
+  ++by_kind_[kind];
+  ++count_;
+  RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}, {:.3f} s", kind, machine.name(),
+          static_cast<double>(lasts.count()) / 1e9);
+}
+
+void FaultPlan::Begin(const Event& event) {
+  workload_.LocksMayBeLost();
+  const int broker = event.target % cluster_.broker_count();
+  const int name_server = event.target % cluster_.name_server_count();
+  const int client = event.target % workload_.client_count();
+  sim::Machine& broker_machine = cluster_.broker_machine(broker);
+  const bool broker_runs = cluster_.BrokerRuns(broker);
+  switch (event.kind) {
+    case Kind::kKillBroker:
+      if (!broker_runs) return;
+      cluster_.KillBroker(broker);
+      return Count("kill broker", broker_machine, event.lasts);
+    case Kind::kPowerCutBroker:
+      if (!broker_machine.up()) return;
+      cluster_.PowerCutBroker(broker);
+      return Count("power cut broker", broker_machine, event.lasts);
+    case Kind::kStopBroker:
+      if (!broker_runs) return;
+      cluster_.StopBroker(broker);
+      return Count("stop broker", broker_machine, event.lasts);
+    case Kind::kPauseBroker:
+      if (!broker_runs || cluster_.broker(broker).paused()) return;
+      sim_.Pause(cluster_.broker(broker), event.lasts,
+                 event.target % 2 == 0 ? sim::PauseMode::kClockRuns : sim::PauseMode::kClockStops);
+      return Count("pause broker", broker_machine, event.lasts);
+    case Kind::kSlowBroker:
+      if (!broker_runs) return;
+      sim_.SetCpuFactor(cluster_.broker(broker), 100);
+      return Count("slow broker", broker_machine, event.lasts);
+    case Kind::kStallDisk:
+      broker_machine.disk().StallFor(std::min<nanoseconds>(event.lasts, seconds(30)));
+      return Count("stall disk", broker_machine, event.lasts);
+    case Kind::kKillNameServer:
+      if (!cluster_.NameServerRuns(name_server)) return;
+      cluster_.KillNameServer(name_server);
+      return Count("kill name server", cluster_.name_server_machine(name_server), event.lasts);
+    case Kind::kPowerCutNameServer:
+      cluster_.PowerCutNameServer(name_server);
+      return Count("power cut name server", cluster_.name_server_machine(name_server), event.lasts);
+    case Kind::kIsolateBroker:
+    case Kind::kIsolateNameServer:
+    case Kind::kOneWay: {
+      const Partition partition = PartitionOf(event);
+      sim_.Partition(partition.from, partition.to, partition.direction);
+      const char* kind = event.kind == Kind::kOneWay          ? "one-way loss"
+                         : event.kind == Kind::kIsolateBroker ? "isolate broker"
+                                                              : "isolate name server";
+      return Count(kind, *partition.from.front(), event.lasts);
+    }
+    case Kind::kResetConnections:
+      sim_.ResetConnections(broker_machine, workload_.client_machine(client));
+      return Count("reset connections", broker_machine, event.lasts);
+    case Kind::kKillClient:
+      workload_.KillClient(client);
+      return Count("kill client", workload_.client_machine(client), event.lasts);
+    case Kind::kStepClock: {
+      const bool back = event.target % 2 == 0;
+      sim_.StepWallClock(broker_machine, back ? -hours(1) : hours(1));
+      return Count("step clock", broker_machine, event.lasts);
+    }
+    case Kind::kHangDisk:
+      if (!broker_runs) return;
+      // At a moment of the log it is the very next operation.
+      broker_machine.disk().CrashBefore(
+          event.at_log.has_value() ? 1 : 1 + static_cast<uint64_t>(event.target) / 2);
+      return Count("hang disk", broker_machine, event.lasts);
+    case Kind::kFailDisk:
+      cluster_.BreakDisk(broker);
+      broker_machine.disk().FailNthOperation(1 + static_cast<uint64_t>(event.target) / 2);
+      return Count("fail disk", broker_machine, event.lasts);
+    case Kind::kFailSync:
+      cluster_.BreakDisk(broker);
+      broker_machine.disk().FailNextSync(event.target % 4 < 2 ? sim::SyncFailure::kKeepCache
+                                                              : sim::SyncFailure::kOneHandleOnly);
+      return Count("fail sync", broker_machine, event.lasts);
+    case Kind::kFillDisk:
+      cluster_.BreakDisk(broker);
+      broker_machine.disk().SetCapacity(broker_machine.disk().used_bytes());
+      return Count("fill disk", broker_machine, event.lasts);
+    case Kind::kSilenceConnection: {
+      const sim::Machine& from =
+          event.place % 4 == 3 ? broker_machine : workload_.client_machine(client);
+      if (sim_.network().SilenceConnection(from, event.place / 4) == nullptr) return;
+      return Count("silence connection", from, event.lasts);
+    }
+    case Kind::kUnevenDisk:
+      SetStragglers(broker, event.place % 2 == 0 ? 10 : 50);
+      return Count("uneven disk", broker_machine, event.lasts);
+    case Kind::kDamageDisk: {
+      const std::string damage = cluster_.DamageDisk(broker, event.place);
+      if (damage.empty()) return;
+      RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{}: {}", broker_machine.name(), damage);
+      return Count("damage disk", broker_machine, event.lasts);
+    }
+  }
+}
+
+void FaultPlan::End(const Event& event) {
+  const int broker = event.target % cluster_.broker_count();
+  switch (event.kind) {
+    case Kind::kKillBroker:
+    case Kind::kPowerCutBroker:
+    case Kind::kStopBroker:
+      return cluster_.StartBroker(broker);
+    case Kind::kDamageDisk:  // It may have refused to start.
+      return cluster_.StartBroker(broker);
+    case Kind::kHangDisk:
+      EndHang(broker, /*by_power_cut=*/event.target / 2 % 2 == 0);
+      return cluster_.StartBroker(broker);
+    case Kind::kFailDisk:
+    case Kind::kFailSync:
+    case Kind::kFillDisk:
+      cluster_.RepairDisk(broker);
+      return cluster_.StartBroker(broker);
+    case Kind::kSlowBroker:
+      if (cluster_.BrokerRuns(broker)) sim_.SetCpuFactor(cluster_.broker(broker), 1);
+      return;
+    case Kind::kKillNameServer:
+    case Kind::kPowerCutNameServer:
+      return cluster_.StartNameServer(event.target % cluster_.name_server_count());
+    case Kind::kIsolateBroker:
+    case Kind::kIsolateNameServer:
+    case Kind::kOneWay: {
+      const Partition partition = PartitionOf(event);
+      return sim_.EndPartition(partition.from, partition.to, partition.direction);
+    }
+    case Kind::kKillClient:
+      return workload_.RestartClient(event.target % workload_.client_count());
+    case Kind::kPauseBroker:
+    case Kind::kStallDisk:
+    case Kind::kResetConnections:
+    case Kind::kStepClock:
+    case Kind::kSilenceConnection:
+    case Kind::kUnevenDisk:  // It lasts, so that later faults meet it.
+      return;
+  }
+}
+
+}  // namespace rmq::simtest

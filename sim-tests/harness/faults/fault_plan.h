@@ -1,0 +1,95 @@
+// The faults of one seed: how many, of which kinds, when and for how long, drawn before the storm.
+// SWARM-12.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/cluster/cluster.h"
+#include "harness/faults/added_faults.h"
+#include "harness/faults/log_watch.h"
+#include "harness/workloads/workload.h"
+
+namespace rmq::simtest {
+
+class FaultPlan {
+ public:
+  // Draws the number of faults (geometric, mean 6, at least 1) and their places in `storm`.
+  FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm);
+
+  // Carries them out, in time; returns at the end of the storm.
+  void Run(Context& ctx);
+
+  int count() const { return count_; }
+  const std::map<std::string, int>& by_kind() const { return by_kind_; }
+
+ private:
+  enum class Kind {
+    kKillBroker,
+    kPowerCutBroker,
+    kStopBroker,
+    kPauseBroker,
+    kSlowBroker,
+    kStallDisk,
+    kKillNameServer,
+    kPowerCutNameServer,
+    kIsolateBroker,
+    kIsolateNameServer,
+    kOneWay,
+    kResetConnections,
+    kKillClient,
+    kStepClock,
+    // The broker goes on until it waits for its disk, then it is killed or loses power.
+    kHangDisk,
+    // Until it is repaired, which takes a restart of the broker.
+    kFailDisk,
+    kFailSync,
+    kFillDisk,
+    kDamageDisk,
+    kSilenceConnection,
+    kUnevenDisk,
+  };
+  static constexpr int kKinds = 21;
+  struct Event {
+    nanoseconds at{0};  // of the storm; from then on it waits for what is below
+    Kind kind = Kind::kKillBroker;
+    int target = 0;
+    nanoseconds lasts{0};
+    std::optional<nanoseconds> after_send;  // the next request, and then so long
+    std::optional<LogMoment> at_log;        // of the broker that is the target
+    uint64_t nth_write = 0;
+    uint64_t place = 0;  // on the disk
+  };
+
+  void CarryOut(Context& ctx, Event event);
+  void CarryOutAdded(Context& ctx, const AddedFault& fault);
+  void AwaitSend(Context& ctx, nanoseconds delay);
+  void AwaitLog(Context& ctx, const Event& event);
+  void Begin(const Event& event);
+  void End(const Event& event);
+  void EndHang(int broker, bool by_power_cut);
+  void EndAll();
+  void SetStragglers(int broker, uint32_t one_in);
+  // What a partition keeps apart.
+  struct Partition {
+    sim::Simulation::Machines from;
+    sim::Simulation::Machines to;
+    sim::Direction direction = sim::Direction::kBoth;
+  };
+  Partition PartitionOf(const Event& event);
+  sim::Simulation::Machines AllBut(const sim::Machine& machine);
+  void Count(const char* kind, const sim::Machine& machine, nanoseconds lasts);
+
+  Cluster& cluster_;
+  Workload& workload_;
+  sim::Simulation& sim_;
+  const nanoseconds storm_;
+  std::vector<Event> events_;
+  std::optional<LogWatch> logs_;  // if somebody waits for one
+  int count_ = 0;
+  std::map<std::string, int> by_kind_;
+};
+
+}  // namespace rmq::simtest

@@ -1,0 +1,131 @@
+#include "harness/workloads/operator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/occasions.h"
+#include "harness/retry.h"
+
+namespace rmq::simtest {
+namespace {
+
+constexpr milliseconds kOperatorsPause{1500};  // mean, between two things it does
+
+std::string NameOf(bool topic, int number) {
+  return fmt::format("op-{}-{}", topic ? "topic" : "group", number);
+}
+
+std::string ItemOf(const BrokerAt& broker, const std::string& name) {
+  return fmt::format("{} of {}", name, broker.name);
+}
+
+}  // namespace
+
+Operator::Operator(Cluster& cluster, Oracle& oracle, std::vector<std::string> groups)
+    : cluster_(cluster),
+      sim_(cluster.sim()),
+      oracle_(oracle),
+      ledger_(oracle),
+      groups_(std::move(groups)),
+      person_(sim_, "operator") {
+  for (int broker = 0; broker < cluster.broker_count(); ++broker) {
+    series_.push_back({.broker = broker, .topics = true});
+    series_.push_back({.broker = broker, .topics = false});
+  }
+}
+
+void Operator::Start() {
+  person_.Start([this](Context& ctx, runtime::Runtime& runtime) { Work(ctx, runtime); });
+}
+
+bool Operator::IsWatched(const std::string& group) const {
+  return std::ranges::find(groups_, group) != groups_.end();
+}
+
+void Operator::Work(Context& ctx, runtime::Runtime& runtime) {
+  auto client =
+      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()});
+  sim::Draws& draws = sim_.draws();
+  for (;;) {
+    const nanoseconds pause = DrawPause(draws, "operator: pause", sim::kNoObject, kOperatorsPause);
+    if (!ctx.SleepFor(pause).has_value()) break;
+    Series& series = series_[draws.Draw("operator: what", sim::kNoObject, series_.size())];
+    const bool changes = draws.Draw("operator: changes", sim::kNoObject, 2) == 1;
+    const bool expires = draws.Draw("operator: expires", sim::kNoObject, 3) == 2;
+    if (changes) Change(ctx, **client, series);
+    if (expires && oracle_.messages_expire())
+      (void)ExpireMessages(ctx, **client, cluster_.broker_at(series.broker));
+    const bool resets = draws.Draw("operator: resets", sim::kNoObject, 25) == 24;
+    if (resets) (void)ResetOne(ctx, **client, series.broker);
+    (void)Look(ctx, **client, series.broker);
+  }
+  (*client)->Close(ctx);
+}
+
+void Operator::Change(Context& ctx, client::ClientInstance& client, Series& series) {
+  const BrokerAt broker = cluster_.broker_at(series.broker);
+  const std::string name = NameOf(series.topics, series.count);
+  const int version = ledger_.ChangeBegan(ItemOf(broker, name));
+  const Result<void> done = series.topics ? SetTopicVersion(ctx, client, broker, name, version)
+                                          : SetGroupVersion(ctx, client, broker, name, version);
+  if (done.has_value()) return ledger_.ChangeAcked(ItemOf(broker, name), version);
+  ++series.count;
+}
+
+Result<void> Operator::ResetOne(Context& ctx, client::ClientInstance& client, int number) {
+  const BrokerAt broker = cluster_.broker_at(number);
+  RMQ_TRY(auto committed, FetchCommitted(ctx, client, broker));
+  std::erase_if(committed, [&](const auto& entry) { return !IsWatched(entry.first.first); });
+  if (committed.empty()) return {};
+  const uint64_t which =
+      sim_.draws().Draw("operator: resets which", sim::kNoObject, committed.size());
+  const auto& [group, queue] = std::next(committed.begin(), static_cast<ptrdiff_t>(which))->first;
+  return ResetToBegin(ctx, client, broker, queue.topic, group);
+}
+
+Result<void> Operator::Look(Context& ctx, client::ClientInstance& client, int number) {
+  const BrokerAt broker = cluster_.broker_at(number);
+  RMQ_TRY(const auto committed, FetchCommitted(ctx, client, broker));
+  for (const auto& [place, offset] : committed) {
+    if (IsWatched(place.first)) oracle_.Committed(place.first, place.second, offset);
+  }
+  for (const Series& series : series_) {
+    if (series.broker != number) continue;
+    RMQ_TRY(const auto versions, series.topics ? FetchTopicVersions(ctx, client, broker)
+                                               : FetchGroupVersions(ctx, client, broker));
+    for (int i = 1; i <= series.count; ++i) {
+      const std::string name = NameOf(series.topics, i);
+      const auto found = versions.find(name);
+      ledger_.Seen(ItemOf(broker, name),
+                   found == versions.end() ? std::nullopt : std::optional<int>(found->second));
+    }
+  }
+  return {};
+}
+
+void Operator::CheckAll(Context& ctx) {
+  AskAll(ctx,
+         [&](client::ClientInstance& client, int broker) { return Look(ctx, client, broker); });
+}
+
+void Operator::SetReservedHours(Context& ctx, int hours) {
+  AskAll(ctx, [&](client::ClientInstance& client, int broker) {
+    return simtest::SetReservedHours(ctx, client, cluster_.broker_at(broker), hours);
+  });
+}
+
+template <typename Ask>
+void Operator::AskAll(Context& ctx, Ask ask) {
+  auto client = client::ClientInstance::Create(
+      sim_.runtime(), {.name_servers = cluster_.name_server_list(), .instance_name = "operator"});
+  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    const Result<void> answered = WithRetries(ctx, [&] { return ask(**client, broker); });
+    if (answered.has_value()) continue;
+    oracle_.Report("I15", fmt::format("{} does not answer its operator: {}",
+                                      Cluster::BrokerName(broker), answered.error().ToString()));
+  }
+  (*client)->Close(ctx);
+}
+
+}  // namespace rmq::simtest

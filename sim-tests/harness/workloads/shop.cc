@@ -1,0 +1,231 @@
+#include "harness/workloads/shop.h"
+
+#include <fmt/format.h>
+
+#include "harness/checkers/queue_reader.h"
+#include "harness/occasions.h"
+#include "harness/retry.h"
+#include "sim/machine.h"
+#include "wire/name_rules.h"
+
+namespace rmq::simtest {
+namespace {
+
+using client::TransactionState;
+using Fate = OrderBook::Fate;
+
+constexpr const char* kShopTopic = "shop";
+constexpr milliseconds kMeanTimeToSale{150};
+constexpr seconds kMeanShopLife{12};
+constexpr seconds kTimeBetweenLooks{10};
+constexpr seconds kCalmSales{2};
+constexpr seconds kImmunity{12};             // longer than a broker mostly stays away
+constexpr milliseconds kSaleIsPrompt{1500};  // Timers have a precision of 1 s.
+
+MessageQueue FirstQueue(std::string_view topic, int broker) {
+  return {.topic = std::string(topic), .broker_name = Cluster::BrokerName(broker), .queue_id = 0};
+}
+
+}  // namespace
+
+// Bound to its queue, a message is sent again only if it surely was not stored.
+struct Shop::Sale {
+  int broker = 0;
+  bool timed = false;
+  bool undone = false;   // recalled, or rolled back
+  bool variant = false;  // a moment instead of a delay; an outcome that is unknown at first
+  milliseconds wait{0};  // of the timer, or until the outcome is known
+  milliseconds work{0};  // until the recall, or of the local transaction
+  MessageId id;
+  client::Message message;
+
+  client::SendOptions options() const { return {.queue = FirstQueue(kShopTopic, broker)}; }
+};
+
+Shop::Shop(Cluster& cluster, Oracle& oracle)
+    : cluster_(cluster),
+      sim_(cluster.sim()),
+      oracle_(oracle),
+      book_(oracle),
+      program_(sim_, "shop") {}
+
+void Shop::Run(Context& ctx, milliseconds longest_wait) {
+  longest_wait_ = longest_wait;
+  do {
+    Restart();
+  } while (ctx.SleepFor(DrawPause(sim_.draws(), "shop: life", sim::kNoObject, kMeanShopLife))
+               .has_value());
+}
+
+void Shop::Restart() {
+  if (longest_wait_ == milliseconds(0)) return;
+  program_.Kill();
+  program_.Start([this](Context& own, runtime::Runtime& runtime) { Work(own, runtime); });
+}
+
+void Shop::SellInCalm(Context& ctx) {
+  longest_wait_ = std::min<milliseconds>(longest_wait_, kCalmSales);
+  calm_ = sells_ = true;
+  Restart();
+  (void)ctx.SleepFor(kCalmSales);
+  StopSelling();
+  (void)ctx.SleepFor(kCalmSales + kSaleIsPrompt);
+}
+
+WallTime Shop::TimeAt(int broker, milliseconds from_now) {
+  return {cluster_.broker_machine(broker).clock().Read(sim_.Now()).ms + from_now.count()};
+}
+
+void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
+  const auto client =
+      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()})
+          .value();
+  const auto timers = client::Producer::Create(*client, {.group = "shop"}).value();
+  const auto check = [this](Context&, const client::MessageExt& half) {
+    OrderBook::Order& order = book_.at(IdOf(half.body));
+    order.first_check = std::min(order.first_check, sim_.Now());
+    return StateOf(IdOf(half.body));
+  };
+  const auto transactions = client::TransactionProducer::Create(*client, {.group = "shop"},
+                                                                {.topics = {kShopTopic}}, check)
+                                .value();
+  const auto draw = [this](runtime::Site site, int64_t below) {
+    return static_cast<int>(sim_.draws().Draw(site, sim::kNoObject, below));
+  };
+  runtime::TaskGroup sales(ctx);
+  while (ctx.SleepFor(DrawPause(sim_.draws(), "sale: pause", sim::kNoObject, kMeanTimeToSale))
+             .has_value() &&
+         sells_) {
+    Sale sale{.broker = draw("sale: where", cluster_.broker_count()),
+              .timed = draw("sale: timed", 2) == 1,
+              .undone = draw("sale: undone", 3) == 1,
+              .variant = draw("sale: variant", 3) == 1,
+              .wait = milliseconds(1 + draw("sale: wait", longest_wait_.count())),
+              .work = milliseconds(draw("sale: work", 2000))};
+    if (!DrawHappens(sim_.draws(), "sale: happens")) continue;
+    if (!brokers_with_topic_.contains(sale.broker)) {
+      if (!SetTopicVersion(ctx, *client, cluster_.broker_at(sale.broker), kShopTopic, 1)
+               .has_value())
+        continue;
+      brokers_with_topic_.insert(sale.broker);
+    }
+    sale.id = fmt::format("{}#{}", sale.timed ? "timer" : "order", sales_++);
+    sale.message = {.topic = kShopTopic, .body = Bytes::Copy(BodyOf(sale.id, 20))};
+    sales.Spawn("sale", [&, sale](Context& own) mutable {
+      RMQ_LOG(runtime.log(), kInfo, "swarm", "sends {} to {}{}", sale.id,
+              Cluster::BrokerName(sale.broker), sale.undone ? ", and takes it back" : "");
+      sale.timed ? SendTimed(own, *timers, sale) : SendInTransaction(own, *transactions, sale);
+    });
+  }
+  sales.Wait();
+  (void)ctx.SleepUntil(kNever);
+  transactions->Close(ctx);
+  timers->Close(ctx);
+  client->Close(ctx);
+}
+
+void Shop::SendTimed(Context& ctx, client::Producer& producer, Sale& sale) {
+  const bool is_far = has_far_timers_ && sale.work.count() % 16 == 1;
+  if (is_far) sale.wait += milliseconds(int64_t{1} << (sale.undone ? 31 : 32));
+  OrderBook::Order& order = book_.Add(sale.id, {.broker = Cluster::BrokerName(sale.broker),
+                                                .timed = true,
+                                                .not_before = TimeAt(sale.broker, sale.wait),
+                                                .hidden_until = sim_.Now() + sale.wait});
+  if (calm_) order.not_after = TimeAt(sale.broker, sale.wait + kSaleIsPrompt);
+  if (sale.variant) {
+    sale.message.deliver_time = order.not_before;
+  } else {
+    sale.message.delay = sale.wait;
+  }
+  const auto sent = producer.Send(ctx, sale.message, sale.options());
+  if (!sent.has_value() || sent->status != client::SendStatus::kSendOk || is_far) return;
+  order.fate = Fate::kOwed;
+  if (!sale.undone || !ctx.SleepFor(sale.work).has_value()) return;
+  order.fate = Fate::kOpen;
+  if (producer.Recall(ctx, sent->recall_handle).has_value()) order.fate = Fate::kRecalled;
+}
+
+// The outcome is unknown while the half message is sent: a question may overtake its answer.
+void Shop::SendInTransaction(Context& ctx, client::TransactionProducer& producer,
+                             const Sale& sale) {
+  OrderBook::Order& order =
+      book_.Add(sale.id, {.broker = Cluster::BrokerName(sale.broker),
+                          .fate = Fate::kRolledBack,
+                          .hidden_until = sim_.Now() + 2 * client::ProducerOptions().send_timeout});
+  if (calm_ && !sale.variant) order.not_after = TimeAt(sale.broker, sale.work + kSaleIsPrompt);
+  const auto work = [&](Context& own, const client::Message&, std::string_view) {
+    (void)own.SleepFor(sale.work / 2);
+    if (!sale.undone) order.fate = Fate::kOwed;
+    order.hidden_until = sim_.Now() + (sale.variant ? sale.wait : milliseconds(0));
+    (void)own.SleepFor(sale.work / 2);
+    return StateOf(sale.id);
+  };
+  client::Message message = sale.message;
+  if (sale.variant && sale.work.count() % 2 == 1) {
+    order.immune_until = sim_.Now() + (kImmunity - milliseconds(2));  // Store times are cut.
+    message.properties.Set(wire::kPropertyCheckImmunityTimeInSeconds,
+                           fmt::to_string(kImmunity.count()));
+  }
+  (void)producer.Send(ctx, message, work, sale.options());
+}
+
+TransactionState Shop::StateOf(const MessageId& id) {
+  const OrderBook::Order& order = book_.at(id);
+  if (sim_.Now() < order.hidden_until) return TransactionState::kUnknown;
+  return order.fate == Fate::kOwed ? TransactionState::kCommit : TransactionState::kRollback;
+}
+
+Result<void> Shop::ResumeGivenUp(Context& ctx, client::ClientInstance& client,
+                                 client::PullConsumer& reader, int broker) {
+  RMQ_TRY(const auto given_up,
+          ReadMessages(ctx, reader, FirstQueue(wire::kTransCheckMaxTimeTopic, broker)));
+  for (const client::MessagePtr& message : given_up) {
+    if (resumed_.contains(message->offset_msg_id)) continue;
+    RMQ_TRY(ResumeTransaction(ctx, client, cluster_.broker_at(broker), message->offset_msg_id));
+    resumed_.insert(message->offset_msg_id);
+  }
+  return {};
+}
+
+Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client,
+                                    client::PullConsumer& reader) {
+  OrderBook::Shown shown;
+  for (const int broker : brokers_with_topic_) {
+    RMQ_TRY(ResumeGivenUp(ctx, client, reader, broker));
+    RMQ_TRY(const auto messages, ReadMessages(ctx, reader, FirstQueue(kShopTopic, broker)));
+    for (const client::MessagePtr& message : messages) {
+      shown[IdOf(message->body)].push_back(message->store_time);
+    }
+  }
+  return shown;
+}
+
+void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
+  if (book_.empty()) return;
+  if (!sim_.clocks_are_good()) book_.ClocksWereWrong();
+  const auto client =
+      client::ClientInstance::Create(
+          sim_.runtime(), {.name_servers = cluster_.name_server_list(), .instance_name = "shop"})
+          .value();
+  const auto reader = client::PullConsumer::Create(*client, {.group = "shop"}).value();
+  const auto look = [&] { return WithRetries(ctx, [&] { return Look(ctx, *client, *reader); }); };
+  const Tick deadline = ctx.Now() + at_most;
+  Result<OrderBook::Shown> shown = look();
+  while (shown.has_value() && !book_.Missing(*shown).empty() && ctx.Now() < deadline) {
+    for (const int broker : brokers_with_topic_) {
+      if (!sim_.clocks_are_good()) sim_.StepWallClock(cluster_.broker_machine(broker), hours(1));
+    }
+    (void)ctx.SleepFor(kTimeBetweenLooks);
+    shown = look();
+  }
+  if (shown.has_value()) {
+    book_.Check(*shown);
+  } else {
+    oracle_.Report("I15",
+                   fmt::format("the shop's queues can't be read: {}", shown.error().ToString()));
+  }
+  reader->Close(ctx);
+  client->Close(ctx);
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,69 @@
+// Shop is a program that sends timed messages, recalls some, and sends others in transactions. It
+// is killed every few seconds; its OrderBook outlives it, as a database would. SWARM-17.
+//
+// Called from fibers of the test process; outlives the simulation's run.
+#pragma once
+
+#include <set>
+#include <string>
+
+#include "client/pull_consumer.h"
+#include "client/transaction_producer.h"
+#include "harness/checkers/order_book.h"
+#include "harness/cluster/broker_view.h"
+#include "harness/cluster/cluster.h"
+#include "harness/workloads/bystander.h"
+
+namespace rmq::simtest {
+
+class Shop {
+ public:
+  Shop(Cluster& cluster, Oracle& oracle);
+  Shop(const Shop&) = delete;
+  Shop& operator=(const Shop&) = delete;
+
+  // Starts the program, and kills and starts it again until `ctx` ends. Its timers and its doubts
+  // about transactions last up to `longest_wait`.
+  void Run(Context& ctx, milliseconds longest_wait);
+  // Starts the program anew, if it has ever run.
+  void Restart();
+  // Sells for two seconds, each with a deadline, and returns when that is over: ORACLE-18.
+  void SellInCalm(Context& ctx);
+  // Some timers wait 2^31 or 2^32 ms longer: they must not come.
+  void AddFarTimers() { has_far_timers_ = true; }
+  bool has_far_timers() const { return has_far_timers_; }
+  // From now on the program only answers the brokers' questions.
+  void StopSelling() { sells_ = false; }
+  void Kill() { program_.Kill(); }
+  void MayHaveExpired() { book_.MayHaveExpired(sim_.Now()); }
+  // Waits for what is owed, in a healed world, and checks what has come. Meanwhile it resumes the
+  // transactions that brokers have given up, and sets clocks forward that were set back.
+  void CheckAll(Context& ctx, nanoseconds at_most);
+
+ private:
+  struct Sale;
+  void Work(Context& ctx, runtime::Runtime& runtime);
+  void SendTimed(Context& ctx, client::Producer& producer, Sale& sale);
+  void SendInTransaction(Context& ctx, client::TransactionProducer& producer, const Sale& sale);
+  client::TransactionState StateOf(const MessageId& id);
+  WallTime TimeAt(int broker, milliseconds from_now);
+  Result<OrderBook::Shown> Look(Context& ctx, client::ClientInstance& client,
+                                client::PullConsumer& reader);
+  Result<void> ResumeGivenUp(Context& ctx, client::ClientInstance& client,
+                             client::PullConsumer& reader, int broker);
+
+  Cluster& cluster_;
+  sim::Simulation& sim_;
+  Oracle& oracle_;
+  OrderBook book_;
+  Bystander program_;
+  milliseconds longest_wait_{0};
+  bool sells_ = true;
+  bool calm_ = false;
+  bool has_far_timers_ = false;
+  int sales_ = 0;
+  std::set<int> brokers_with_topic_;
+  std::set<std::string> resumed_;  // offset ids in TRANS_CHECK_MAX_TIME_TOPIC
+};
+
+}  // namespace rmq::simtest

@@ -1,0 +1,141 @@
+#include "harness/workloads/tenant.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "harness/checkers/queue_reader.h"
+#include "harness/occasions.h"
+#include "harness/retry.h"
+
+namespace rmq::simtest {
+namespace {
+
+constexpr milliseconds kMeanPause{500};  // mean, between two things it does
+
+}  // namespace
+
+std::string Tenant::Room::topic() const {
+  return topics == 0 ? "t" : fmt::format("t-{}", topics);
+}
+
+MessageQueue Tenant::Room::queue() const {
+  return {.topic = topic(), .broker_name = broker.name, .queue_id = 0};
+}
+
+Tenant::Tenant(Cluster& cluster, Oracle& oracle)
+    : cluster_(cluster), sim_(cluster.sim()), oracle_(oracle), person_(sim_, "tenant") {
+  for (int broker = 0; broker < cluster.broker_count(); ++broker) {
+    Room room;
+    room.broker = cluster.broker_at(broker);
+    rooms_.push_back(std::move(room));
+  }
+}
+
+void Tenant::Start() {
+  person_.Start([this](Context& ctx, runtime::Runtime& runtime) { Work(ctx, runtime); });
+}
+
+void Tenant::Work(Context& ctx, runtime::Runtime& runtime) {
+  auto client =
+      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()});
+  auto producer = client::Producer::Create(**client, {.group = "tenant"});
+  sim::Draws& draws = sim_.draws();
+  for (;;) {
+    const nanoseconds pause = DrawPause(draws, "tenant: pause", sim::kNoObject, kMeanPause);
+    const bool comes = DrawHappens(draws, "tenant: comes");
+    Room& room = rooms_[draws.Draw("tenant: where", sim::kNoObject, rooms_.size())];
+    const bool deletes = draws.Draw("tenant: deletes", sim::kNoObject, 6) == 5;
+    if (!ctx.SleepFor(pause).has_value()) break;
+    if (!comes) continue;
+    if (!room.exists) {
+      (void)Make(ctx, **client, room);
+    } else if (deletes) {
+      Delete(ctx, **client, room);
+    } else {
+      Send(ctx, **producer, room);
+    }
+  }
+  (*producer)->Close(ctx);
+  (*client)->Close(ctx);
+}
+
+Result<void> Tenant::Make(Context& ctx, client::ClientInstance& client, Room& room) {
+  RMQ_TRY(SetTopicVersion(ctx, client, room.broker, room.topic(), 1));
+  room.exists = true;
+  return {};
+}
+
+// Bound to its queue, a message is not sent again unless it surely was not stored: no second copy
+// can come after the topic has been deleted.
+void Tenant::Send(Context& ctx, client::Producer& producer, Room& room) {
+  const MessageId id = fmt::format("{}/{}#{}", room.broker.name, room.topic(), room.sent++);
+  const auto sent = producer.Send(ctx, {.topic = room.topic(), .body = Bytes::Copy(BodyOf(id, 50))},
+                                  {.queue = room.queue(), .selector = {}, .timeout = {}});
+  if (sent.has_value() && sent->status == client::SendStatus::kSendOk) room.acked.insert(id);
+}
+
+// Until there is an answer, which may never come, nobody can tell what becomes of the topic.
+void Tenant::Delete(Context& ctx, client::ClientInstance& client, Room& room) {
+  Room next{.broker = room.broker, .topics = room.topics + 1, .sent = room.sent};
+  Room emptied = std::exchange(room, std::move(next));
+  if (!DeleteTopic(ctx, client, emptied.broker, emptied.topic()).has_value()) return;
+  emptied.deleted.merge(std::exchange(emptied.acked, {}));
+  emptied.exists = false;
+  room = std::move(emptied);
+}
+
+std::unique_ptr<client::ClientInstance> Tenant::MakeClient() {
+  return std::move(*client::ClientInstance::Create(
+      sim_.runtime(), {.name_servers = cluster_.name_server_list(), .instance_name = "tenant"}));
+}
+
+void Tenant::MoveOut(Context& ctx) {
+  const auto client = MakeClient();
+  for (Room& room : rooms_) {
+    if (room.exists) Delete(ctx, *client, room);
+  }
+  client->Close(ctx);
+}
+
+void Tenant::CheckAll(Context& ctx) {
+  const auto client = MakeClient();
+  auto reader = client::PullConsumer::Create(*client, {.group = "tenant"});
+  for (Room& room : rooms_) {
+    if (room.acked.empty() && room.deleted.empty()) continue;
+    const auto found = WithRetries(ctx, [&]() -> Result<std::set<MessageId>> {
+      if (!room.exists) RMQ_TRY(Make(ctx, *client, room));
+      RMQ_TRY(const auto messages, ReadMessages(ctx, **reader, room.queue()));
+      std::set<MessageId> ids;
+      for (const client::MessagePtr& message : messages) ids.insert(IdOf(message->body));
+      return ids;
+    });
+    if (found.has_value()) {
+      Check(room, *found);
+    } else {
+      oracle_.Report("I15", fmt::format("{} can't be read: {}", ToString(room.queue()),
+                                        found.error().ToString()));
+    }
+  }
+  (*reader)->Close(ctx);
+  client->Close(ctx);
+}
+
+void Tenant::MayHaveExpired() {
+  for (Room& room : rooms_) room.acked.clear();
+}
+
+void Tenant::Check(const Room& room, const std::set<MessageId>& found) {
+  for (const MessageId& id : room.deleted) {
+    if (!found.contains(id)) continue;
+    oracle_.Report("I3", fmt::format("{} is there again, whose topic was deleted", id));
+  }
+  // A power cut, or the disk, may have taken some.
+  if (!cluster_.options().sync_flush || oracle_.IsLogDamaged(room.broker.name)) return;
+  for (const MessageId& id : room.acked) {
+    if (found.contains(id)) continue;
+    oracle_.Report("I1", fmt::format("{} was acked since its topic was made and is not there", id));
+  }
+}
+
+}  // namespace rmq::simtest
