@@ -1,7 +1,7 @@
 // Topics, groups, offsets and locks of a group of replicas are what its log says, whoever leads.
 #include <algorithm>
 
-#include "harness/broker_view.h"
+#include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"
 #include "wire/client_bodies.h"
