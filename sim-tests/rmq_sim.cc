@@ -62,6 +62,7 @@ constexpr std::string_view kUsage =
     "info|debug]\n"
     "       (all but explain, recording, fork and bisect: [--json FILE], which gets the results, "
     "too)\n"
+    "       (all: [--one-world], groups of replicas under the full workload)\n"
     "\n"
     "run   one seed, with its summary, its violations and what the processes logged\n"
     "hunt  many; a line for each violation, then the sums; a record of each red seed into DIR;\n"
@@ -468,6 +469,7 @@ int Main(int argc, char** argv) {
   }
   auto arguments = Arguments::Parse(argc, argv);
   if (!arguments.has_value()) return Refuse("options begin with --");
+  if (arguments->Take("one-world").has_value()) TurnOnOneWorld();
   for (const auto& [name, run] : kCommandsWithResults) {
     if (command == name) return RunWithResults(run, *arguments);
   }

@@ -1,6 +1,8 @@
 #include "harness/phases.h"
 
+#include "harness/checkers/log_comparison.h"
 #include "harness/faults/deployment.h"
+#include "harness/faults/failover_drill.h"
 
 namespace rmq::simtest {
 namespace {
@@ -24,6 +26,8 @@ constexpr seconds kDelivered{2};
 // A NameServer forgets a silent broker after 120 s, when it looks the next time.
 constexpr seconds kBrokerExpired{120};
 constexpr seconds kNextScan{20};
+constexpr seconds kOffsetsReplicated{1};
+constexpr seconds kLogsAreEqual{30};
 
 }  // namespace
 
@@ -48,6 +52,12 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     stranger_.Start();
     tenant_.Start();
   }
+  if (probes_.has_value()) {
+    operator_.ChangeNothing();
+    probes_->administrator.Start();
+    probes_->offsets.Start();
+    probes_->locks.Start();
+  }
   runtime::Gate storm;
   if (shop_wait_ > milliseconds(0)) {
     ctx.executor().Spawn(storm, "shop", [this](Context& own) { shop_.Run(own, shop_wait_); });
@@ -69,10 +79,16 @@ void Phases::Heal(Context& ctx) {
   cluster_.HealAndWait(ctx, kConverge);
   const Tick healed = ctx.Now();
   workload_.CheckRevival(ctx, kRevival + cluster_.bad_log_sectors() * kBadSectorPassed);
-  network.SetOptions(weather);
+  // A torn connection deposes a leader, and the checks below need one master.
+  if (!cluster_.has_replicas()) network.SetOptions(weather);
   (void)ctx.SleepUntil(healed + kHealedWork);  // What is acked here needs no excuse.
   workload_.StopProducers(ctx, kStopTime);
   operator_.Kill();
+  if (probes_.has_value()) {
+    probes_->administrator.Kill();
+    probes_->offsets.Kill();
+    probes_->locks.Kill();
+  }
   stranger_.Kill();
   tenant_.Kill();
   shop_.StopSelling();
@@ -97,10 +113,17 @@ void Phases::Verify(Context& ctx) {
   oracle_.CheckCameOnce(inspector_.contents());
   inspector_.WaitForCommits(ctx, kConverge);
   if (searches_) finder_.Check(ctx, inspector_.contents());
-  operator_.CheckAll(ctx);
+  CheckMetadata(ctx);
   tenant_.CheckAll(ctx);
   stranger_.CheckAll(ctx);
   shop_.CheckAll(ctx, kConverge);
+}
+
+void Phases::CheckMetadata(Context& ctx) {
+  operator_.CheckAll(ctx);
+  if (!probes_.has_value()) return;
+  probes_->administrator.CheckAll(ctx);
+  probes_->offsets.CheckAll(ctx);
 }
 
 void Phases::Calm(Context& ctx) {
@@ -127,6 +150,13 @@ void Phases::End(Context& ctx, Outage outage) {
   const Oracle::CommittedOffsets before = inspector_.Committed(ctx);
   tenant_.MoveOut(ctx);  // With nothing but what is its own.
   shop_.Kill();
+  if (cluster_.has_replicas()) {
+    (void)ctx.SleepFor(kOffsetsReplicated);
+    RunFailoverDrills(ctx, cluster_, oracle_, probes_->administrator);
+    CheckMetadata(ctx);  // The NameServers may be restarted below.
+    cluster_.RestoreCorruptByte();
+    CheckLogsAreEqual(ctx, cluster_, oracle_, kLogsAreEqual);
+  }
   auditor_.CheckBrokersAreUnused(ctx, kQuiet);
   if (outage == Outage::kNone) {
     cluster_.StopAll(ctx, kStopTime);
@@ -141,11 +171,12 @@ void Phases::End(Context& ctx, Outage outage) {
   inspector_.CheckContents(ctx);
   oracle_.CheckCameOnce(inspector_.contents());
   oracle_.CheckCommitsKept(before, inspector_.Committed(ctx));
-  operator_.CheckAll(ctx);
+  CheckMetadata(ctx);
   tenant_.CheckAll(ctx);
   shop_.CheckAll(ctx, kConverge);
   shop_.Kill();
-  for (int i = 0; i < cluster_.broker_count(); ++i) cluster_.StopBroker(i);
+  CheckLogsAreEqual(ctx, cluster_, oracle_, kLogsAreEqual);
+  cluster_.StopBrokers();
   auditor_.CheckNameServersAreEmpty(ctx, kQuiet);
   cluster_.StopAll(ctx, kStopTime);
 }
@@ -153,9 +184,11 @@ void Phases::End(Context& ctx, Outage outage) {
 // Everything is on the disks: such a power cut loses nothing, in no mode.
 void Phases::CutPower(Context& ctx, Outage outage) {
   (void)ctx.SleepFor(kEverythingFlushed);
-  for (int i = 0; i < cluster_.broker_count(); ++i) cluster_.PowerCutIdleBroker(i);
+  for (int i = 0; i < cluster_.node_count(); ++i) cluster_.PowerCutIdleBroker(i);
   if (outage != Outage::kForgotten) return;
-  for (int i = 1; i < cluster_.broker_count(); ++i) cluster_.StartBroker(i);
+  for (int i = 0; i < cluster_.node_count(); ++i) {
+    if (cluster_.BrokerOf(i) > 0) cluster_.StartBroker(i);
+  }
   (void)ctx.SleepFor(kBrokerExpired);
   inspector_.WaitForRoutes(ctx, kNextScan);
 }

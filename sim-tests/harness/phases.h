@@ -10,7 +10,10 @@
 #include "harness/cluster/cluster.h"
 #include "harness/cluster/filter_fleet.h"
 #include "harness/faults/fault_plan.h"
+#include "harness/workloads/administrator.h"
 #include "harness/workloads/caller.h"
+#include "harness/workloads/lock_prober.h"
+#include "harness/workloads/offset_prober.h"
 #include "harness/workloads/operator.h"
 #include "harness/workloads/shop.h"
 #include "harness/workloads/stranger.h"
@@ -39,6 +42,8 @@ class Phases {
   void AddCaller() { caller_.emplace(cluster_, oracle_); }
   // Storm has a Shop, whose messages wait up to `longest_wait`; 0: it has none.
   void OpenShop(milliseconds longest_wait) { shop_wait_ = longest_wait; }
+  // Storm has an Administrator, and probes of offsets and locks.
+  void AddMetadataProbes() { probes_.emplace(cluster_, oracle_); }
   void AddFarTimers() { shop_.AddFarTimers(); }
 
   // Everybody works, while faults come.
@@ -54,7 +59,15 @@ class Phases {
   void End(Context& ctx, Outage outage);
 
  private:
+  struct MetadataProbes {
+    MetadataProbes(Cluster& cluster, Oracle& oracle)
+        : administrator(cluster, oracle), offsets(cluster, oracle), locks(cluster, oracle) {}
+    Administrator administrator;
+    OffsetProber offsets;
+    LockProber locks;
+  };
   void CutPower(Context& ctx, Outage outage);
+  void CheckMetadata(Context& ctx);
 
   Cluster& cluster_;
   Workload& workload_;
@@ -67,6 +80,7 @@ class Phases {
   Tenant tenant_;
   std::optional<FilterFleet> filters_;
   std::optional<Caller> caller_;
+  std::optional<MetadataProbes> probes_;
   Shop shop_;
   milliseconds shop_wait_{0};
   bool searches_ = true;

@@ -9,9 +9,12 @@
 #include "harness/phases.h"
 #include "harness/replica_swarm.h"
 #include "harness/workloads/workload.h"
+#include "runtime/gate.h"
 
 namespace rmq::simtest {
 namespace {
+
+bool g_one_world = false;
 
 template <typename T, size_t N>
 T Pick(sim::Draws& draws, runtime::Site site, const T (&choices)[N]) {
@@ -84,6 +87,21 @@ ClusterOptions DrawCluster(sim::Draws& draws) {
     options.disk.faults.short_count_one_in = 20;
   }
   return options;
+}
+
+// SWARM-30. A record that names none of these draws has two single brokers.
+std::vector<GroupShape> DrawShapes(sim::Draws& draws) {
+  using enum GroupMode;
+  constexpr GroupShape kGroups[] = {{kDLedger, 3},    {kDLedger, 3},     {kDLedger, 3},
+                                    {kDLedger, 4},    {kDLedger, 5},     {kDLedger, 4, 1},
+                                    {kDLedger, 5, 2}, {kSyncMaster, 2},  {kSyncMaster, 2},
+                                    {kSyncMaster, 3}, {kAsyncMaster, 2}, {kAsyncMaster, 3}};
+  const int groups = Pick(draws, "cluster: groups", {0, 0, 0, 0, 1, 1, 1, 1, 1, 2});
+  std::vector<GroupShape> shapes(2);
+  for (int broker = 2 - groups; broker < 2; ++broker) {
+    shapes[broker] = kGroups[draws.Draw("cluster: group", broker, std::size(kGroups))];
+  }
+  return shapes;
 }
 
 // SWARM-4.
@@ -164,8 +182,15 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
       "transactionCheckMax", fmt::to_string(expires ? 1000 : Pick(draws, "knob: checks", {15, 2})));
   // SWARM-20.
   const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
-  const bool is_old = age > 0 && age <= 6;
-  servers.large_files = age == 6;
+  if (g_one_world && twin == Twin::kNone) servers.shapes = DrawShapes(draws);
+  const auto is_single = [&](size_t broker) {
+    return broker >= servers.shapes.size() || servers.shapes[broker].size == 1;
+  };
+  if (!is_single(1) && draws.Draw("knob: preferred leader", sim::kNoObject, 4) == 1) {
+    servers.broker_keys.emplace_back("preferredLeaderId", "n1");
+  }
+  const bool is_old = age > 0 && age <= 6 && is_single(0);
+  servers.large_files = age == 6 && is_single(1);
   const int log_file =
       servers.large_files ? 1 << 30
                           : Pick(draws, "knob: commit log file", {1 << 20, 65'536, 32'768, 16'384});
@@ -191,6 +216,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
     phases.SearchNothing();
   } else {
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
+    if (g_one_world) phases.AddMetadataProbes();
     phases.OpenShop(seconds(Pick(draws, "workload: the shop waits", {0, 3, 30})));
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {
@@ -204,6 +230,10 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
   const bool calm =
       !NetworkIsStormy(sim.seed()) && draws.Draw("phase: calm", sim::kNoObject, 2) == 1;
 
+  runtime::Gate watching;
+  if (cluster.has_replicas()) {
+    ctx.executor().Spawn(watching, "watch", [&](Context& own) { cluster.WatchGroups(own); });
+  }
   phases.Storm(ctx, faults);
   report.faults = faults.by_kind();
   report.fault_count = faults.count();
@@ -212,15 +242,20 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
   if (calm) phases.Calm(ctx);
   phases.End(ctx, outage);
   workload.KillClients();
+  if (cluster.has_replicas()) watching.Close(ctx);
 }
 
 // SWARM-30. A record that does not name the draw has no replicas.
 bool DrawReplicas(sim::Draws& draws, const SwarmOptions& options) {
-  return options.seed % 4 == 0 && options.twin == Twin::kNone &&
+  return !g_one_world && options.seed % 4 == 0 && options.twin == Twin::kNone &&
          DrawHappens(draws, "replicas: happen");
 }
 
 }  // namespace
+
+void TurnOnOneWorld() {
+  g_one_world = true;
+}
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   SwarmReport report;
@@ -256,7 +291,14 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   sim::Draws draws(seed, hash);
   std::set<std::string_view> traits;
   const bool has_replicas = DrawReplicas(draws, {.seed = seed});
-  traits.insert(!has_replicas ? "alone" : DrawsDLedger(draws) ? "dledger" : "pair");
+  if (g_one_world) {
+    for (const GroupShape& shape : DrawShapes(draws)) {
+      if (shape.size > 1) traits.insert(shape.is_dledger() ? "dledger" : "pair");
+    }
+    if (traits.empty()) traits.insert("alone");
+  } else {
+    traits.insert(!has_replicas ? "alone" : DrawsDLedger(draws) ? "dledger" : "pair");
+  }
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");
   if (std::ranges::find(keys, no_threads) == keys.end()) traits.insert("threads");

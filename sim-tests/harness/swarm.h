@@ -61,6 +61,10 @@ struct SwarmReport {
 
 void PutViolations(const std::vector<Violation>& violations, Results& results);
 
+// From now on, in this process and its children, seeds have groups of replicas under the full
+// workload, and the checks of metadata.
+void TurnOnOneWorld();
+
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
 // What a seed's world is: brokers without replicas, a master with its slave, or a DLedger group;

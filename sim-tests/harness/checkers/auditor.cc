@@ -46,10 +46,21 @@ Result<wire::TopicRouteData> RouteAt(Context& ctx, client::ClientInstance& clien
 }  // namespace
 
 Auditor::Auditor(Cluster& cluster, Oracle& oracle) : cluster_(cluster), oracle_(oracle) {
-  for (int i = 0; i < cluster.broker_count(); ++i) brokers_.push_back(cluster.broker_at(i));
   for (int i = 0; i < cluster.name_server_count(); ++i) {
     name_servers_.push_back({fmt::format("ns-{}", i), cluster.name_server_address(i)});
   }
+}
+
+std::vector<BrokerAt> Auditor::Masters() const {
+  std::vector<BrokerAt> masters;
+  for (int i = 0; i < cluster_.broker_count(); ++i) masters.push_back(cluster_.broker_at(i));
+  return masters;
+}
+
+std::vector<BrokerAt> Auditor::Nodes() const {
+  std::vector<BrokerAt> nodes;
+  for (int i = 0; i < cluster_.node_count(); ++i) nodes.push_back(cluster_.node_at(i));
+  return nodes;
 }
 
 void Auditor::Demand(Context& ctx, const char* invariant, nanoseconds patience,
@@ -73,7 +84,7 @@ void Auditor::MakeTopics(Context& ctx, const std::vector<std::string>& topics) {
     config.read_queue_nums = config.write_queue_nums = 4;
     for (const std::string& topic : topics) {
       config.topic_name = topic;
-      for (const BrokerAt& broker : brokers_)
+      for (const BrokerAt& broker : Masters())
         RMQ_TRY(client::CreateTopic(ctx, client, broker.address, config));
     }
     return {};
@@ -83,7 +94,7 @@ void Auditor::MakeTopics(Context& ctx, const std::vector<std::string>& topics) {
 void Auditor::SendAlone(Context& ctx) {
   MakeTopics(ctx, {"kept", "gone"});
   Demand(ctx, "I15", {}, [&](Client& client) -> Result<void> {
-    const BrokerAt& broker = brokers_.back();
+    const BrokerAt broker = Masters().back();
     const auto producer = client::Producer::Create(client, {.send_timeout = kPromptAnswer}).value();
     const auto send = [&](const std::string& topic) {
       return producer->Send(ctx, {.topic = topic, .body = Bytes::Copy("alone")},
@@ -127,7 +138,7 @@ void Auditor::WatchQuiet(Context& ctx, nanoseconds duration,
 Result<Auditor::Connections> Auditor::ConnectionsOf(Context& ctx, Client& client,
                                                     const std::vector<std::string>& groups) {
   Connections all;
-  for (const BrokerAt& broker : brokers_) {
+  for (const BrokerAt& broker : Masters()) {
     for (const std::string& group : groups) {
       const auto members = Ask<wire::ConsumerConnection>(
           ctx, client, broker, RequestCode::kGetConsumerConnectionList,
@@ -147,7 +158,7 @@ Result<void> Auditor::ShowBrokers(Context& ctx, Client& client, int count) {
   for (const BrokerAt& server : name_servers_) {
     RMQ_TRY(auto shown,
             Ask<wire::ClusterInfo>(ctx, client, server, RequestCode::kGetBrokerClusterInfo));
-    const auto listed = std::ranges::count_if(brokers_, [&](const BrokerAt& broker) {
+    const auto listed = std::ranges::count_if(Masters(), [&](const BrokerAt& broker) {
       return shown.broker_addr_table.contains(broker.name);
     });
     const auto members = std::ssize(shown.cluster_addr_table["sim"]);
@@ -166,7 +177,7 @@ void Auditor::CheckViews(Context& ctx) {
   sim::Simulation& sim = cluster_.sim();
   for (int server = 0; server < cluster_.name_server_count(); ++server) {
     const milliseconds latency(1 + sim.draws().Draw("audit: distance", server, kFarthestMs));
-    for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    for (int broker = 0; broker < cluster_.node_count(); ++broker) {
       sim.ChangeLink(cluster_.broker_machine(broker), cluster_.name_server_machine(server),
                      {.latency = latency});
     }
@@ -182,7 +193,7 @@ void Auditor::CheckViews(Context& ctx) {
 
 Result<void> Auditor::ChangeAndCompare(Context& ctx, Client& client, uint64_t number) {
   sim::Draws& draws = cluster_.sim().draws();
-  const BrokerAt& broker = brokers_[draws.Draw("audit: broker", number, brokers_.size())];
+  const BrokerAt broker = Masters()[draws.Draw("audit: broker", number, cluster_.broker_count())];
   const std::string name = fmt::format("audit-{}", number);
   for (int version = 1; version <= kChangesOfEach; ++version) {
     RMQ_TRY(ctx.SleepFor(DrawPause(draws, "audit: pause", number, kMeanTimeToChange)));
@@ -226,11 +237,12 @@ void Auditor::CheckFilterServers(Context& ctx, const FilterFleet& filters) {
   Demand(ctx, "I12", {}, [&](Client& client) -> Result<void> {
     for (const BrokerAt& server : name_servers_) {
       RMQ_TRY(auto route, RouteAt(ctx, client, server, wire::kAutoCreateTopicKeyTopic));
-      for (int i = 0; i < cluster_.broker_count(); ++i) {
-        const std::vector<std::string>& shown = route.filter_server_table[brokers_[i].address];
+      for (int i = 0; i < cluster_.node_count(); ++i) {
+        const std::vector<std::string>& shown =
+            route.filter_server_table[cluster_.broker_address(i)];
         if (std::ranges::is_permutation(shown, filters.Running(i))) continue;
         return Wrong(fmt::format("{} shows other Filter Servers of {} than run", server.name,
-                                 brokers_[i].name));
+                                 cluster_.broker_machine(i).name()));
       }
     }
     return {};
@@ -239,8 +251,9 @@ void Auditor::CheckFilterServers(Context& ctx, const FilterFleet& filters) {
 
 // --- what returns to zero ---
 
-Result<void> Auditor::RowsAreZero(Context& ctx, Client& client, std::string_view prefix) {
-  for (const BrokerAt& broker : brokers_) {
+Result<void> Auditor::RowsAreZero(Context& ctx, Client& client,
+                                  const std::vector<BrokerAt>& brokers, std::string_view prefix) {
+  for (const BrokerAt& broker : brokers) {
     RMQ_TRY(auto status,
             Ask<wire::KVTable>(ctx, client, broker, RequestCode::kGetBrokerRuntimeInfo));
     std::erase_if(status.table, [&](const auto& row) { return !row.first.starts_with(prefix); });
@@ -254,13 +267,14 @@ Result<void> Auditor::RowsAreZero(Context& ctx, Client& client, std::string_view
 
 void Auditor::CheckNothingWaits(Context& ctx) {
   Demand(ctx, "I16", minutes(2), [&](Client& client) -> Result<void> {
-    RMQ_TRY(RowsAreZero(ctx, client, "transactionsOpen"));
-    return RowsAreZero(ctx, client, "timerCongestNum");
+    RMQ_TRY(RowsAreZero(ctx, client, Masters(), "transactionsOpen"));
+    return RowsAreZero(ctx, client, Masters(), "timerCongestNum");
   });
 }
 
 void Auditor::CheckBrokersAreUnused(Context& ctx, nanoseconds at_most) {
-  Demand(ctx, "I16", at_most, [&](Client& client) { return RowsAreZero(ctx, client, "inUse_"); });
+  Demand(ctx, "I16", at_most,
+         [&](Client& client) { return RowsAreZero(ctx, client, Nodes(), "inUse_"); });
 }
 
 void Auditor::CheckNameServersAreEmpty(Context& ctx, nanoseconds at_most) {

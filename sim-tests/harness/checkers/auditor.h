@@ -43,14 +43,16 @@ class Auditor {
   Result<Connections> ConnectionsOf(Context& ctx, Client& client,
                                     const std::vector<std::string>& groups);
   Result<void> ShowBrokers(Context& ctx, Client& client, int count);
-  Result<void> RowsAreZero(Context& ctx, Client& client, std::string_view prefix);
+  std::vector<BrokerAt> Masters() const;
+  std::vector<BrokerAt> Nodes() const;
+  Result<void> RowsAreZero(Context& ctx, Client& client, const std::vector<BrokerAt>& brokers,
+                           std::string_view prefix);
   Result<void> ChangeAndCompare(Context& ctx, Client& client, uint64_t number);
   Result<void> TopicIs(Context& ctx, Client& client, const BrokerAt& broker,
                        const std::string& topic, int queues);
 
   Cluster& cluster_;
   Oracle& oracle_;
-  std::vector<BrokerAt> brokers_;
   std::vector<BrokerAt> name_servers_;
 };
 

@@ -59,12 +59,13 @@ std::string Inspector::RouteFault(Context& ctx, client::PullConsumer& reader, in
   }
   for (int b = 0; b < cluster_.broker_count(); ++b) {
     const std::string broker = Cluster::BrokerName(b);
+    const bool serves = cluster_.BrokerServes(cluster_.MasterOf(b));
     for (const std::string& topic : topics_) {
       const bool is_shown = shown[topic].contains(broker);
-      if (is_shown && !cluster_.BrokerServes(b)) {
+      if (is_shown && !serves) {
         return fmt::format("ns-{} shows {}, which does not serve", name_server, broker);
       }
-      if (!is_shown && cluster_.BrokerServes(b) &&
+      if (!is_shown && serves &&
           oracle_.AckedPlaces(/*doubtful_too=*/false).contains({topic, broker})) {
         return fmt::format("ns-{} does not show topic {} on {}", name_server, topic, broker);
       }

@@ -68,7 +68,7 @@ void Oracle::SendOk(const MessageId& id, const MessageQueue& queue, int64_t queu
   send.commit_log_offset = commit_log_offset;
   ++acked_;
   Observe(number, queue, queue_offset, "acked");
-  send.promised = IsOfThisLife(send, queue.broker_name);
+  send.promised = !MayHaveLostAckedSince(queue.broker_name, send.began_after_cut);
   NoteDamage(send);
 }
 
@@ -126,6 +126,9 @@ bool Oracle::IsOfThisLife(const Send& send, const std::string& broker_name) cons
 }
 
 bool Oracle::WasCutSince(const std::string& broker_name, int cuts) const {
+  const auto failovers = failovers_.find(broker_name);
+  if (failovers != failovers_.end() && failovers->second.back().doubtful.until == kNever)
+    return true;
   const auto cut = last_cut_.find(broker_name);
   return cut != last_cut_.end() && cut->second > cuts;
 }
@@ -246,6 +249,34 @@ void Oracle::CheckHandled(const std::string& group, const MessageQueue& queue, i
 }
 
 void Oracle::MayLoseSuffix(const std::string& broker_name) {
+  Cut(broker_name, /*kept_end=*/INT64_MIN);
+}
+
+// A failover that begins while another one lasts is a part of that one.
+void Oracle::BeginFailover(const std::string& broker_name, int64_t copied_end, Tick copied_until) {
+  Cut(broker_name, copied_end);
+  std::vector<Failover>& failovers = failovers_[broker_name];
+  if (!failovers.empty() && failovers.back().doubtful.until == kNever) return;
+  failovers.push_back({copied_end, {copied_until, kNever}});
+}
+
+void Oracle::EndFailover(const std::string& broker_name, Tick now) {
+  Failover& failover = failovers_.at(broker_name).back();
+  failover.doubtful.until = now;
+  Cut(broker_name, failover.copied_end);
+}
+
+bool Oracle::MayBeUndone(const std::string& broker_name, Interval request) const {
+  const auto failovers = failovers_.find(broker_name);
+  return failovers != failovers_.end() &&
+         std::ranges::any_of(failovers->second, [&](const Failover& failover) {
+           return failover.doubtful.from <= request.until &&
+                  request.from <= failover.doubtful.until;
+         });
+}
+
+void Oracle::Cut(const std::string& broker_name, int64_t kept_end) {
+  if (keeps_acked_.contains(broker_name)) kept_end = INT64_MAX;
   HandedBackMayBeGone();
   for (auto& [queue, seen] : queues_) {
     if (queue.broker_name != broker_name) continue;
@@ -261,6 +292,11 @@ void Oracle::MayLoseSuffix(const std::string& broker_name) {
   last_cut_[broker_name] = cut;
   for (Send& send : sends_) {
     if (send.outcome != Outcome::kOk || send.queue->first.broker_name != broker_name) continue;
+    if (send.promised && send.commit_log_offset < kept_end) {
+      Slot* slot = QueueOf(send.queue->first).second.Find(send.queue_offset);
+      if (slot != nullptr) *slot = {static_cast<Number>(&send - sends_.data()), true};
+      continue;
+    }
     // Of an answer that may be from before an earlier cut nobody knows whose neighbour it is.
     if (send.promised && send.first_cut == 0) send.first_cut = cut;
     send.promised = false;

@@ -37,6 +37,12 @@ struct Violation {
   std::string text;
 };
 
+// From the begin of a request to its answer.
+struct Interval {
+  Tick from;
+  Tick until;
+};
+
 class Oracle {
  public:
   // --- what clients tell ---
@@ -76,13 +82,26 @@ class Oracle {
   // Until the next quiet point retention takes messages, read or not. So long nobody can tell
   // whether a group has skipped what it commits (I5), or whether what a listener still holds is
   // late (I8).
-  void LetMessagesExpire() { messages_expire_ = true; }
+  void LetMessagesExpire() { messages_expire_ = messages_have_expired_ = true; }
   bool messages_expire() const { return messages_expire_; }
+  bool messages_have_expired() const { return messages_have_expired_; }  // at any time of the run
   // A power cut of a broker whose mode does not promise to survive it.
   void MayLoseSuffix(const std::string& broker_name);
+  // The broker is a SYNC_MASTER: a power cut or a failover takes only messages without an ack.
+  void KeepsAcknowledged(const std::string& broker_name) { keeps_acked_.insert(broker_name); }
+  // ORACLE-45: a master and its slaves go on with the log of one slave. That slave is known to have
+  // the log up to `copied_end`, and all changes that were answered before `copied_until`. The
+  // former master may go on answering until EndFailover.
+  void BeginFailover(const std::string& broker_name, int64_t copied_end, Tick copied_until);
+  void EndFailover(const std::string& broker_name, Tick now);
+  // Whether a failover may have undone the change of a topic, a group, an offset or a lock.
+  bool MayBeUndone(const std::string& broker_name, Interval request) const;
   // How many of those there have been, and whether a later one has met this broker.
   int cuts() const { return cuts_; }
   bool WasCutSince(const std::string& broker_name, int cuts) const;
+  bool MayHaveLostAckedSince(const std::string& broker_name, int cuts) const {
+    return !keeps_acked_.contains(broker_name) && WasCutSince(broker_name, cuts);
+  }
   // The bytes [from, to) of a broker's log went bad. Messages there may vanish at any time, and
   // nobody can tell whether a group has skipped one (I5).
   void LogDamaged(const std::string& broker_name, int64_t from, int64_t to);
@@ -198,6 +217,8 @@ class Oracle {
                              const char* how);
   // False: the place is doubtful, a power cut may have emptied it.
   bool Observe(Number message, const MessageQueue& queue, int64_t queue_offset, const char* how);
+  // Acked messages in front of `kept_end` in the log stay promised.
+  void Cut(const std::string& broker_name, int64_t kept_end);
   void CheckLossIsASuffix();
   void PromiseAgain(const std::map<MessageQueue, QueueContents>& contents);
   void HandedBackMayBeGone();
@@ -213,6 +234,13 @@ class Oracle {
   QueueEntry* last_queue_ = nullptr;  // that was asked for: mostly the next one too
   std::map<std::string, Group> groups_;
   bool messages_expire_ = false;
+  bool messages_have_expired_ = false;
+  std::set<std::string> keeps_acked_;
+  struct Failover {
+    int64_t copied_end = 0;
+    Interval doubtful;  // ends with kNever while it lasts
+  };
+  std::map<std::string, std::vector<Failover>> failovers_;  // by broker
   int cuts_ = 0;
   std::map<std::string, int> last_cut_;  // by broker: the number of its last cut among all
   std::multimap<std::string, std::pair<int64_t, int64_t>> damage_;  // of logs, by broker

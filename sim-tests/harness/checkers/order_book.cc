@@ -12,7 +12,8 @@ OrderBook::Order& OrderBook::Add(const MessageId& id, Order order) {
 }
 
 bool OrderBook::RecordsMayBeLost(const Order& order) const {
-  return oracle_.WasCutSince(order.broker, order.cuts_before) || oracle_.IsLogDamaged(order.broker);
+  return oracle_.MayHaveLostAckedSince(order.broker, order.cuts_before) ||
+         oracle_.IsLogDamaged(order.broker);
 }
 
 std::vector<MessageId> OrderBook::Missing(const Shown& shown) const {

@@ -4,12 +4,14 @@
 
 #include "client/admin.h"
 #include "client/answer_error.h"
+#include "harness/retry.h"
 #include "wire/admin_headers.h"
 #include "wire/client_headers.h"
 #include "wire/header_codec.h"
 #include "wire/json_bean.h"
 #include "wire/offset_bodies.h"
 #include "wire/offset_headers.h"
+#include "wire/send_headers.h"
 #include "wire/subscription_group_config.h"
 #include "wire/topic_config.h"
 
@@ -26,6 +28,74 @@ Result<void> Tell(Context& ctx, client::ClientInstance& client, const BrokerAt& 
                   wire::RemotingCommand request) {
   const auto answer = Call(ctx, client, broker, std::move(request));
   return answer.has_value() ? Result<void>() : Fail(answer.error());
+}
+
+void AskEachBroker(Context& ctx, Cluster& cluster, Oracle& oracle, const std::string& name,
+                   const std::function<Result<void>(client::ClientInstance&, int broker)>& ask) {
+  const auto client = client::ClientInstance::Create(
+                          cluster.sim().runtime(),
+                          {.name_servers = cluster.name_server_list(), .instance_name = name})
+                          .value();
+  for (int broker = 0; broker < cluster.broker_count(); ++broker) {
+    const Result<void> answered = WithRetries(ctx, [&] { return ask(*client, broker); });
+    if (answered.has_value()) continue;
+    oracle.Report("I15", fmt::format("{} does not answer its {}: {}", Cluster::BrokerName(broker),
+                                     name, answered.error().ToString()));
+  }
+  client->Close(ctx);
+}
+
+Result<Tenure> ConfirmMaster(Context& ctx, client::ClientInstance& client, Cluster& cluster,
+                             int broker) {
+  if (cluster.group(broker) == nullptr) return Tenure{.node = broker};
+  const int node = cluster.MasterOf(broker);
+  const Tenure tenure{node, cluster.LifeOf(node),
+                      ReadReplicaFile(cluster.broker_machine(node)).term};
+  RMQ_TRY(ConfirmTenure(ctx, client, cluster, tenure));
+  return tenure;
+}
+
+Result<void> ConfirmTenure(Context& ctx, client::ClientInstance& client, Cluster& cluster,
+                           const Tenure& tenure) {
+  const int node = tenure.node;
+  if (cluster.group(cluster.BrokerOf(node)) == nullptr) return {};
+  RMQ_TRY(const auto status, FetchHaStatus(ctx, client, cluster.node_at(node)));
+  sim::Machine& machine = cluster.broker_machine(node);
+  if (status.master &&
+      tenure == Tenure{node, cluster.LifeOf(node), ReadReplicaFile(machine).term}) {
+    return {};
+  }
+  return Fail(ErrorCode::kUnavailable, fmt::format("{} is not the master", machine.name()));
+}
+
+Result<wire::HaRuntimeInfo> FetchHaStatus(Context& ctx, client::ClientInstance& client,
+                                          const BrokerAt& broker) {
+  return Ask<wire::HaRuntimeInfo>(ctx, client, broker, wire::RequestCode::kGetBrokerHaStatus);
+}
+
+Result<void> UpdateBrokerConfig(Context& ctx, client::ClientInstance& client,
+                                const BrokerAt& broker, const std::string& line) {
+  wire::RemotingCommand change = wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig);
+  change.body = Bytes::Copy(line);
+  return Tell(ctx, client, broker, std::move(change));
+}
+
+Result<int64_t> SendToQueue(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                            const std::string& topic, int32_t queue_id, const std::string& body,
+                            const std::string& properties) {
+  wire::SendMessageRequestHeader header;
+  header.producer_group = "probers";
+  header.topic = topic;
+  header.default_topic = "none";
+  header.default_topic_queue_nums = 1;
+  header.queue_id = queue_id;
+  header.properties = properties;
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kSendMessageV2);
+  wire::EncodeSendMessageHeader(header, request.ext_fields);
+  request.body = Bytes::Copy(body);
+  RMQ_TRY(const auto answer, Call(ctx, client, broker, std::move(request)));
+  RMQ_TRY(const auto sent, wire::DecodeHeader<wire::SendMessageResponseHeader>(answer));
+  return sent.queue_offset;
 }
 
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,
@@ -92,9 +162,7 @@ Result<void> ResetToBegin(Context& ctx, client::ClientInstance& client, const Br
 
 Result<void> SetReservedHours(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
                               int hours) {
-  wire::RemotingCommand change = wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig);
-  change.body = Bytes::Copy(fmt::format("fileReservedTime={}\n", hours));
-  return Tell(ctx, client, broker, std::move(change));
+  return UpdateBrokerConfig(ctx, client, broker, fmt::format("fileReservedTime={}\n", hours));
 }
 
 Result<void> ExpireMessages(Context& ctx, client::ClientInstance& client, const BrokerAt& broker) {

@@ -2,6 +2,7 @@
 // errors are those of ClientInstance::Call, kRejected and kCorruption.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <string>
 
@@ -10,6 +11,7 @@
 #include "harness/cluster/cluster.h"
 #include "wire/header_codec.h"
 #include "wire/json_bean.h"
+#include "wire/stats_bodies.h"
 
 namespace rmq::simtest {
 
@@ -37,6 +39,36 @@ Result<Body> Ask(Context& ctx, client::ClientInstance& client, const BrokerAt& b
           Call(ctx, client, broker, wire::MakeRequest(code, header...)));
   return wire::FromJson<Body>(answer.body);
 }
+
+// Calls `ask` for each broker, with a client of the test process, and tries again if it fails.
+// Reports I15 for a broker that does not answer. `name` is that of the client.
+void AskEachBroker(Context& ctx, Cluster& cluster, Oracle& oracle, const std::string& name,
+                   const std::function<Result<void>(client::ClientInstance&, int broker)>& ask);
+
+// The time for which one node is the master without a break.
+struct Tenure {
+  int node = 0;
+  int life = 0;
+  int64_t term = 0;
+  bool operator==(const Tenure&) const = default;
+};
+// A replica may show old tables. What is read between these two calls is from the master.
+// kUnavailable: the node is not the master, or not in the same tenure. A single broker is not
+// asked.
+Result<Tenure> ConfirmMaster(Context& ctx, client::ClientInstance& client, Cluster& cluster,
+                             int broker);
+Result<void> ConfirmTenure(Context& ctx, client::ClientInstance& client, Cluster& cluster,
+                           const Tenure& tenure);
+
+Result<wire::HaRuntimeInfo> FetchHaStatus(Context& ctx, client::ClientInstance& client,
+                                          const BrokerAt& broker);
+// `line` is "key=value".
+Result<void> UpdateBrokerConfig(Context& ctx, client::ClientInstance& client,
+                                const BrokerAt& broker, const std::string& line);
+// Returns the queue offset. The send makes no topic, and is not repeated.
+Result<int64_t> SendToQueue(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
+                            const std::string& topic, int32_t queue_id, const std::string& body,
+                            const std::string& properties = {});
 
 // Of all groups and queues.
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,

@@ -7,8 +7,11 @@
 
 #include "broker/broker.h"
 #include "harness/checkers/store_reader.h"
+#include "harness/cluster/broker_group.h"
+#include "harness/cluster/broker_view.h"
 #include "harness/faults/disk_damage.h"
 #include "namesrv/name_server.h"
+#include "runtime/gate.h"
 #include "sim/disk.h"
 #include "sim/machine.h"
 #include "sim/process.h"
@@ -41,12 +44,59 @@ Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
     name_servers_.push_back({.machine = &sim.AddMachine(fmt::format("ns-{}", i), options_.disk)});
   }
   for (int i = 0; i < options_.brokers; ++i) {
-    brokers_.push_back({.machine = &sim.AddMachine(BrokerName(i), options_.disk)});
+    const std::string name = BrokerName(i) + (shape(i).size > 1 ? "-0" : "");
+    brokers_.push_back({.machine = &sim.AddMachine(name, options_.disk), .broker = i});
+  }
+  for (int i = 0; i < options_.brokers; ++i) {
+    for (int member = 1; member < shape(i).size; ++member) {
+      const std::string name = fmt::format("{}-{}", BrokerName(i), member);
+      brokers_.push_back(
+          {.machine = &sim.AddMachine(name, options_.disk), .broker = i, .member = member});
+    }
+    groups_.push_back(shape(i).size == 1
+                          ? nullptr
+                          : std::make_unique<BrokerGroup>(*this, oracle, shape(i), NodesOf(i)));
   }
 }
 
-std::string Cluster::BrokerName(int number) {
-  return fmt::format("broker-{}", static_cast<char>('a' + number));
+Cluster::~Cluster() = default;
+
+GroupShape Cluster::shape(int broker) const {
+  return At(broker) < options_.shapes.size() ? options_.shapes[At(broker)] : GroupShape{};
+}
+
+bool Cluster::HasReplicas(const std::string& broker_name) const {
+  for (int i = 0; i < broker_count(); ++i) {
+    if (group(i) != nullptr && BrokerName(i) == broker_name) return true;
+  }
+  return false;
+}
+
+std::vector<int> Cluster::NodesOf(int broker) const {
+  std::vector<int> nodes;
+  for (int node = 0; node < node_count(); ++node) {
+    if (BrokerOf(node) == broker) nodes.push_back(node);
+  }
+  return nodes;
+}
+
+int Cluster::MasterOf(int broker) const {
+  return group(broker) == nullptr ? broker : group(broker)->node(group(broker)->master());
+}
+
+void Cluster::WatchGroups(Context& ctx) {
+  WithClient(ctx, sim_, name_server_list(), "watcher", [&](client::ClientInstance& client) {
+    runtime::TaskGroup watchers(ctx);
+    for (const auto& one : groups_) {
+      if (one == nullptr) continue;
+      watchers.Spawn("watch group", [&](Context& own) { one->Watch(own, client); });
+    }
+    watchers.Wait();
+  });
+}
+
+std::string Cluster::BrokerName(int broker) {
+  return fmt::format("broker-{}", static_cast<char>('a' + broker));
 }
 
 std::string Cluster::name_server_address(int number) const {
@@ -88,7 +138,7 @@ MessageQueue Cluster::WaitingQueue(MessageQueue queue, int32_t level) const {
 
 void Cluster::StartAll() {
   for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
-  for (int i = 0; i < broker_count(); ++i) StartBroker(i);
+  for (int i = 0; i < node_count(); ++i) StartBroker(i);
 }
 
 void Cluster::StartNameServer(int number) {
@@ -112,7 +162,7 @@ void Cluster::StartNameServer(int number) {
 }
 
 KeyValues Cluster::BrokerKeys(int number) const {
-  KeyValues keys = {{"brokerName", BrokerName(number)},
+  KeyValues keys = {{"brokerName", BrokerName(BrokerOf(number))},
                     {"brokerClusterName", "sim"},
                     {"namesrvAddr", name_server_list()},
                     {"listenPort", fmt::to_string(kBrokerPort)},
@@ -120,6 +170,9 @@ KeyValues Cluster::BrokerKeys(int number) const {
                     {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
                     {"defaultTopicQueueNums", "4"}};
   keys.insert(keys.end(), options_.broker_keys.begin(), options_.broker_keys.end());
+  if (has_replicas() && !shape(BrokerOf(number)).is_dledger()) {
+    std::erase_if(keys, [](const auto& key) { return key.first == "preferredLeaderId"; });
+  }
   return keys;
 }
 
@@ -128,15 +181,20 @@ void Cluster::StartBroker(int number) {
   if (Runs(node)) return;
   const int life = ++node.life;
   node.serving = node.stopping = false;
+  KeyValues keys = BrokerKeys(number);
+  if (BrokerGroup* own = group(node.broker)) {
+    std::ranges::move(own->KeysForStart(node.member), std::back_inserter(keys));
+  }
   node.process = &sim_.Start(*node.machine, "broker",
-                             [this, number, life](Context& ctx, runtime::Runtime& runtime) {
-                               RunBroker(ctx, runtime, number, life);
+                             [this, number, life, keys](Context& ctx, runtime::Runtime& runtime) {
+                               RunBroker(ctx, runtime, number, life, keys);
                              });
 }
 
-void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life) {
+void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life,
+                        KeyValues keys) {
   broker::BrokerOptions options;
-  options.overrides = BrokerKeys(number);
+  options.overrides = std::move(keys);
   options.offer_glance = OfferToTrace(sim_, broker_machine(number));
   const bool accepts_loss = std::exchange(brokers_[At(number)].accepts_loss, false);
   if (accepts_loss) options.overrides.emplace_back("acceptDataLoss", "true");
@@ -150,15 +208,15 @@ void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int
   const Result<void> ran = broker::RunBroker(ctx, runtime, std::move(options));
   Node& own = brokers_[At(number)];
   const bool refuses_log = !ran.has_value() && !has_served && !accepts_loss &&
-                           oracle_.IsLogDamaged(BrokerName(number)) &&
+                           oracle_.IsLogDamaged(BrokerName(own.broker)) &&
                            ran.error().message().contains("/commitlog/");
   if (!ran.has_value() && (own.disk_broken || refuses_log)) {
     own.serving = false;
     own.accepts_loss = refuses_log;
   } else if (!ran.has_value()) {
-    oracle_.Report("I13", fmt::format("{} ended: {}", BrokerName(number), ran.error().ToString()));
-  } else if (has_served && !own.disk_broken && !own.files_damaged &&
-             !oracle_.IsLogDamaged(BrokerName(number))) {
+    oracle_.Report("I13", fmt::format("{} ended: {}", own.machine->name(), ran.error().ToString()));
+  } else if (has_served && (group(own.broker) == nullptr || stops_all_) && !own.disk_broken &&
+             !own.files_damaged && !oracle_.IsLogDamaged(BrokerName(own.broker))) {
     // Else its recovery was cut short (BROKER-67), or the index may be behind: it goes on after the
     // next start.
     if (!options_.large_files) CheckDerivedState(*own.machine, options_.broker_keys, oracle_);
@@ -222,8 +280,33 @@ void Cluster::KillBroker(int number) {
 }
 
 void Cluster::PowerCutBroker(int number) {
-  if (!options_.sync_flush) oracle_.MayLoseSuffix(BrokerName(number));
+  const Node& node = brokers_[At(number)];
+  BrokerGroup* own = group(node.broker);
+  if (!options_.sync_flush) {
+    if (own == nullptr) oracle_.MayLoseSuffix(BrokerName(number));
+    if (own != nullptr && !own->AllowLossOfCache(node.member)) return KillBroker(number);
+  }
   PowerCutIdleBroker(number);
+}
+
+void Cluster::LoseDisk(int number) {
+  PowerCutIdleBroker(number);
+  broker_machine(number).disk().Wipe();
+  if (corrupt_byte_.has_value() && corrupt_byte_->node == number) corrupt_byte_->path.clear();
+}
+
+void Cluster::CorruptByte(int number, const std::string& path, size_t at) {
+  sim::Disk& disk = broker_machine(number).disk();
+  const char original = disk.ReadFile(path).value()[at];
+  corrupt_byte_ = {.node = number, .path = path, .at = at, .original = original};
+  disk.Corrupt(path, at, AsBytes(std::string(1, static_cast<char>(~original)))).value();
+}
+
+void Cluster::RestoreCorruptByte() {
+  if (!corrupt_byte_.has_value() || corrupt_byte_->path.empty()) return;
+  const auto& [node, path, at, original] = *corrupt_byte_;
+  sim::Disk& disk = broker_machine(node).disk();
+  if (disk.HasFile(path)) disk.Corrupt(path, at, AsBytes(std::string(1, original))).value();
 }
 
 void Cluster::PowerCutIdleBroker(int number) {
@@ -233,7 +316,7 @@ void Cluster::PowerCutIdleBroker(int number) {
 }
 
 std::string Cluster::DamageDisk(int number, uint64_t place) {
-  if (options_.large_files) return {};
+  if (options_.large_files || group(BrokerOf(number)) != nullptr) return {};
   Node& node = brokers_[At(number)];
   const std::optional<DiskDamage> damage = simtest::DamageDisk(node.machine->disk(), place);
   if (!damage.has_value()) return {};
@@ -271,35 +354,57 @@ void Cluster::PowerCutNameServer(int number) {
 void Cluster::HealAndWait(Context& ctx, nanoseconds at_most) {
   sim_.Heal();
   const Tick deadline = ctx.Now() + at_most;
+  Tick all_run_since = sim_.Now();
+  for (const auto& one : groups_) {
+    if (one != nullptr) one->RestoreMembers();
+  }
+  const auto has_settled = [&](const std::unique_ptr<BrokerGroup>& one) {
+    return one == nullptr || one->IsSettled(all_run_since);
+  };
   const auto all_serve = [this] {
     bool all = true;
     for (int i = 0; i < name_server_count(); ++i) all &= NameServerServes(i);
-    for (int i = 0; i < broker_count(); ++i) all &= BrokerServes(i);
+    for (int i = 0; i < node_count(); ++i) all &= BrokerServes(i);
     return all;
   };
   while (ctx.Now() < deadline) {
     for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
-    for (int i = 0; i < broker_count(); ++i) StartBroker(i);
-    if (all_serve()) return;
+    for (int i = 0; i < node_count(); ++i) StartBroker(i);
+    if (!all_serve()) {
+      all_run_since = sim_.Now();
+    } else if (std::ranges::all_of(groups_, has_settled)) {
+      return;
+    }
     (void)ctx.SleepFor(milliseconds(100));
   }
   for (int i = 0; i < broker_count(); ++i) {
+    if (has_settled(groups_[At(i)]) || !all_serve()) continue;
+    oracle_.Report(
+        "I15", fmt::format("the members of {} do not come to follow one master", BrokerName(i)));
+  }
+  for (int i = 0; i < node_count(); ++i) {
     if (BrokerServes(i)) continue;
     std::string text = fmt::format("{} does not serve {} s after everything was healed\n",
-                                   BrokerName(i), at_most / seconds(1));
+                                   broker_machine(i).name(), at_most / seconds(1));
     if (BrokerRuns(i)) broker(i).DescribeFibers(text);
     oracle_.Report("I15", text);
   }
 }
 
+void Cluster::StopBrokers() {
+  stops_all_ = true;
+  for (int i = 0; i < node_count(); ++i) StopBroker(i);
+}
+
 void Cluster::StopAll(Context& ctx, nanoseconds at_most) {
-  for (int i = 0; i < broker_count(); ++i) StopBroker(i);
+  StopBrokers();
   const Tick deadline = ctx.Now() + at_most;
   const auto wait_for = [&](Node& node, const std::string& name) {
     while (Runs(node) && ctx.Now() < deadline) (void)ctx.SleepFor(milliseconds(50));
     if (Runs(node)) oracle_.Report("I15", fmt::format("{} does not stop", name));
   };
-  for (int i = 0; i < broker_count(); ++i) wait_for(brokers_[At(i)], BrokerName(i));
+  for (Node& node : brokers_) wait_for(node, node.machine->name());
+  stops_all_ = false;
   for (int i = 0; i < name_server_count(); ++i) StopNameServer(i);
   for (int i = 0; i < name_server_count(); ++i) {
     wait_for(name_servers_[At(i)], fmt::format("ns-{}", i));

@@ -2,20 +2,27 @@
 // run by the functions that the real daemons run. A scenario starts, kills and restarts them by
 // number, in the words of an operator.
 //
+// A broker is a name: a single server, or a BrokerGroup. Each server is a node with a number of its
+// own. Node i is the first member of broker i, and further members follow behind those.
+//
 // Whoever ends with an error, does not serve or does not stop is a finding: ORACLE-19, ORACLE-20.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "harness/checkers/oracle.h"
+#include "harness/cluster/group_shape.h"
 #include "sim/simulation.h"
 
 namespace rmq::simtest {
+
+class BrokerGroup;
 
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
@@ -31,6 +38,7 @@ struct ClusterOptions {
   KeyValues broker_keys;  // over the small sizes that make files roll every second
   sim::DiskOptions disk;
   bool large_files = false;  // too large to be read whole: they are neither damaged nor compared
+  std::vector<GroupShape> shapes;  // by broker; those behind its end are single
 };
 
 // I3 of the store of a broker that has stopped in order. Without maxHashSlotNum among its keys the
@@ -42,9 +50,14 @@ void CheckDerivedState(sim::Machine& machine, const KeyValues& broker_keys, Orac
 class Cluster {
  public:
   Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options);
+  ~Cluster();
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;
 
+  // Polls the members of all groups until `ctx` ends. With replicas it has to run all the time.
+  void WatchGroups(Context& ctx);
+
+  // From here on `number` is that of a NameServer or of a node.
   void StartAll();
   void StartNameServer(int number);
   void StartBroker(int number);
@@ -52,11 +65,19 @@ class Cluster {
   void StopBroker(int number) { StopNode(brokers_[At(number)]); }
   void KillNameServer(int number);
   void KillBroker(int number);
-  // Of the broker's machine. Tells the oracle what may be lost.
+  // Of the broker's machine. Tells the oracle what may be lost. A member of a group that would not
+  // survive this is only killed.
   void PowerCutBroker(int number);
   // When nobody has written anything for longer than any flush interval: nothing may be lost.
   void PowerCutIdleBroker(int number);
   void PowerCutNameServer(int number);
+  // A power cut after which the disk is empty. The oracle is not told.
+  void LoseDisk(int number);
+  // Inverts a byte of a file, once in a run. Nothing scrubs a log, so RestoreCorruptByte undoes it
+  // if no reader has met it.
+  void CorruptByte(int number, const std::string& path, size_t at);
+  void RestoreCorruptByte();
+  bool has_corrupt_byte() const { return corrupt_byte_.has_value(); }
   // From now on a broker may end because of its disk, and any that ends is restarted.
   void BreakDisk(int number) { brokers_[At(number)].disk_broken = may_have_lost_ = true; }
   // A broker has lost power or had a broken disk: it may send readers back (BROKER-52).
@@ -83,9 +104,26 @@ class Cluster {
   std::string name_server_list() const;
   std::string name_server_address(int number) const;
   std::string broker_address(int number) const;
-  static std::string BrokerName(int number);
-  BrokerAt broker_at(int number) const { return {BrokerName(number), broker_address(number)}; }
-  int broker_count() const { return static_cast<int>(brokers_.size()); }
+  BrokerAt node_at(int number) const {
+    return {BrokerName(BrokerOf(number)), broker_address(number)};
+  }
+  int node_count() const { return static_cast<int>(brokers_.size()); }
+  int BrokerOf(int number) const { return brokers_[At(number)].broker; }
+
+  static std::string BrokerName(int broker);
+  int broker_count() const { return options_.brokers; }
+  bool has_replicas() const { return node_count() > broker_count(); }
+  bool HasReplicas(const std::string& broker_name) const;
+  GroupShape shape(int broker) const;
+  // Null: the broker is single.
+  BrokerGroup* group(int broker) const { return groups_[At(broker)].get(); }
+  std::vector<int> NodesOf(int broker) const;
+  // The node that was last seen as the master, and its address.
+  int MasterOf(int broker) const;
+  BrokerAt broker_at(int broker) const { return node_at(MasterOf(broker)); }
+  // Changes with each start of the node.
+  int LifeOf(int number) const { return brokers_[At(number)].life; }
+
   int name_server_count() const { return static_cast<int>(name_servers_.size()); }
   const ClusterOptions& options() const { return options_; }
   // How long a message with this delay level waits; 0: not at all.
@@ -95,16 +133,22 @@ class Cluster {
   MessageQueue WaitingQueue(MessageQueue queue, int32_t level) const;
   sim::Simulation& sim() { return sim_; }
 
-  // Starts what is down and waits until everything serves: I13 and I15 if it does not in time.
+  // Starts what is down and waits until everything serves and each group has settled: I13 and I15
+  // if that does not happen in time.
   void HealAndWait(Context& ctx, nanoseconds at_most);
   // Gracefully, and waits: I15 if somebody does not end. Whenever a broker has ended gracefully,
   // here or in the storm, its queues and its index are compared with its log: I3. (With the index
   // of a real size, when broker_keys has no maxHashSlotNum, that would take too long.)
+  // The members of a group are compared here alone: elsewhere a log may have an uncommitted tail.
   void StopAll(Context& ctx, nanoseconds at_most);
+  // The first step of StopAll. It does not wait.
+  void StopBrokers();
 
  private:
   struct Node {
     sim::Machine* machine = nullptr;
+    int broker = 0;
+    int member = 0;
     sim::Process* process = nullptr;
     bool serving = false;
     bool stopping = false;
@@ -114,20 +158,29 @@ class Cluster {
     bool accepts_loss = false;  // the next start does
     int life = 0;               // which process the flags above speak of
   };
+  struct CorruptedByte {
+    int node = 0;
+    std::string path;  // empty: the disk was lost
+    size_t at = 0;
+    char original = 0;
+  };
   int32_t Known(int32_t level) const;
   static size_t At(int number) { return static_cast<size_t>(number); }
   static bool Runs(const Node& node) { return node.process != nullptr && node.process->alive(); }
   void StopNode(Node& node);
   void Forget(Node& node);
   KeyValues BrokerKeys(int number) const;
-  void RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life);
+  void RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life, KeyValues keys);
 
   sim::Simulation& sim_;
   Oracle& oracle_;
   const ClusterOptions options_;
   const std::vector<milliseconds> delays_;  // by level, from 1 on
   std::vector<Node> name_servers_;
-  std::vector<Node> brokers_;
+  std::vector<Node> brokers_;                         // by node
+  std::vector<std::unique_ptr<BrokerGroup>> groups_;  // by broker
+  std::optional<CorruptedByte> corrupt_byte_;
+  bool stops_all_ = false;
   bool disks_are_whole_ = true;
   int bad_log_sectors_ = 0;
   bool may_have_lost_ = false;

@@ -28,18 +28,24 @@ std::string FilterFleet::address(size_t number) const {
   return fmt::format("{}:{}", servers_[number].machine->ip().ToString(), kFilterServerPort);
 }
 
-std::set<std::string> FilterFleet::Running(int broker) const {
+std::set<std::string> FilterFleet::Running(int node) const {
   std::set<std::string> running;
-  for (int i = broker * kFilterServersOfABroker; i < (broker + 1) * kFilterServersOfABroker; ++i) {
-    if (servers_[i].process->alive()) running.insert(address(i));
+  for (size_t i = 0; i < servers_.size(); ++i) {
+    if (NodeOf(i) == node && servers_[i].process->alive()) running.insert(address(i));
   }
   return running;
 }
 
+// Those of a group are connected to its first two members.
+int FilterFleet::NodeOf(size_t number) const {
+  const std::vector<int> nodes =
+      cluster_.NodesOf(static_cast<int>(number) / kFilterServersOfABroker);
+  return nodes[number % kFilterServersOfABroker % nodes.size()];
+}
+
 void FilterFleet::Start(size_t number) {
   KeyValues keys = keys_;
-  keys.emplace_back("connectWhichBroker",
-                    cluster_.broker_address(static_cast<int>(number) / kFilterServersOfABroker));
+  keys.emplace_back("connectWhichBroker", cluster_.broker_address(NodeOf(number)));
   keys.emplace_back("filterServerPort", kFilterServerPort);
   const auto run = [&oracle = oracle_, keys, number](Context& ctx, runtime::Runtime& runtime) {
     const Result<void> ran = filtersrv::RunFilterServer(ctx, runtime, {.overrides = keys});

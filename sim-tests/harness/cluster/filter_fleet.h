@@ -25,13 +25,15 @@ class FilterFleet {
   void Disturb(Context& ctx);
   std::string address(size_t number) const;
   // The addresses of those that run for a broker.
-  std::set<std::string> Running(int broker) const;
+  std::set<std::string> Running(int node) const;
 
  private:
   struct Server {
     sim::Machine* machine = nullptr;
     sim::Process* process = nullptr;
   };
+
+  int NodeOf(size_t number) const;
 
   Cluster& cluster_;
   sim::Simulation& sim_;

@@ -26,11 +26,7 @@ BrokerAt ReplicaGroup::broker_at(int member) {
 }
 
 std::string ReplicaGroup::ha_address(int member) {
-  return fmt::format("{}:10912", machine(member).ip().ToString());
-}
-
-const char* ReplicaGroup::master_role() const {
-  return options_.mode == GroupMode::kSyncMaster ? "SYNC_MASTER" : "ASYNC_MASTER";
+  return HaAddress(machine(member));
 }
 
 KeyValues ReplicaGroup::KeysOf(int member) {
@@ -48,7 +44,7 @@ KeyValues ReplicaGroup::KeysOf(int member) {
                              {"dLegerSelfId", machine(member).name()}});
   } else {
     const bool master = member == designated_;
-    keys.insert(keys.end(), {{"brokerRole", master ? master_role() : "SLAVE"},
+    keys.insert(keys.end(), {{"brokerRole", master ? MasterRole(options_.mode) : "SLAVE"},
                              {"brokerId", fmt::to_string(master ? 0 : member + 1)},
                              {"inSyncReplicas", fmt::to_string(size())}});
   }
@@ -93,7 +89,7 @@ void ReplicaGroup::LoseDisk(int member) {
 }
 
 Result<void> ReplicaGroup::Promote(Context& ctx, client::ClientInstance& client, int member) {
-  return Update(ctx, client, member, fmt::format("brokerRole={}", master_role()));
+  return Update(ctx, client, member, fmt::format("brokerRole={}", MasterRole(options_.mode)));
 }
 
 std::string ReplicaGroup::Peers(const std::set<int>& voters, const std::set<int>& learners) {
@@ -110,16 +106,13 @@ Result<void> ReplicaGroup::SetPeers(Context& ctx, client::ClientInstance& client
 
 Result<void> ReplicaGroup::Update(Context& ctx, client::ClientInstance& client, int member,
                                   const std::string& line) {
-  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUpdateBrokerConfig);
-  request.body = Bytes::Copy(line);
-  return Tell(ctx, client, broker_at(member), std::move(request));
+  return UpdateBrokerConfig(ctx, client, broker_at(member), line);
 }
 
 Result<wire::HaRuntimeInfo> ReplicaGroup::Status(Context& ctx, client::ClientInstance& client,
                                                  int member) {
   if (!Runs(member)) return Fail(ErrorCode::kUnavailable, "it does not run");
-  return Ask<wire::HaRuntimeInfo>(ctx, client, broker_at(member),
-                                  wire::RequestCode::kGetBrokerHaStatus);
+  return FetchHaStatus(ctx, client, broker_at(member));
 }
 
 std::optional<int> ReplicaGroup::FindMaster(Context& ctx, client::ClientInstance& client) {
@@ -132,17 +125,12 @@ std::optional<int> ReplicaGroup::FindMaster(Context& ctx, client::ClientInstance
 }
 
 ha::Note ReplicaGroup::NoteOf(int member) {
-  const auto text = machine(member).disk().ReadFile("store/config/replica.json");
-  return wire::FromJson<ha::Note>(text.value_or("{}")).value_or(ha::Note{});
+  return ReadReplicaFile(machine(member));
 }
 
 int ReplicaGroup::LeaderAfter(int64_t term) {
   for (int member = 0; member < size(); ++member) {
-    const ha::Note note = NoteOf(member);
-    if (note.term > term && note.voted_for == machine(member).name() && !note.epochs.empty() &&
-        note.epochs.back().term == note.term) {
-      return member;
-    }
+    if (TermLedBy(NoteOf(member), member) > term) return member;
   }
   return -1;
 }

@@ -11,13 +11,10 @@
 #include <vector>
 
 #include "client/client_instance.h"
-#include "ha/node.h"
 #include "harness/cluster/cluster.h"
 #include "wire/stats_bodies.h"
 
 namespace rmq::simtest {
-
-enum class GroupMode : uint8_t { kDLedger, kSyncMaster, kAsyncMaster };
 
 struct GroupOptions {
   GroupMode mode = GroupMode::kDLedger;
@@ -91,7 +88,6 @@ class ReplicaGroup {
   KeyValues KeysOf(int member);
   Result<void> Update(Context& ctx, client::ClientInstance& client, int member,
                       const std::string& line);
-  const char* master_role() const;
 
   Cluster& name_servers_;
   sim::Simulation& sim_;

@@ -15,6 +15,8 @@ constexpr seconds kClientIsReplaced{5};
 constexpr seconds kBrokerIsBack{10};
 constexpr seconds kSilenceIsNoticed{13};
 constexpr seconds kServerEndsOrStarts{3};
+// An election, and the 10 s after which its winner hands over to the preferred leader.
+constexpr seconds kGroupSettles{15};
 
 class Deployment {
  public:
@@ -34,7 +36,7 @@ class Deployment {
       if (step == kStepsOfADay && kind % 2 == 1) {
         Silence(client, detail);
       } else if (kind == 6) {
-        for (int i = 0; i < cluster_.broker_count(); ++i) RestartBroker(i);
+        for (int i = 0; i < cluster_.broker_count(); ++i) RestartBroker(i, detail);
       } else if (kind == 7) {
         RestartNameServer(detail % cluster_.name_server_count());
       } else {
@@ -74,8 +76,12 @@ class Deployment {
     (void)ctx_.SleepFor(kSilenceIsNoticed);
   }
 
-  void RestartBroker(int number) {
-    const Tick end = Begin("restart broker", cluster_.broker_machine(number), kBrokerIsBack);
+  // Of a group it restarts the master, or another member.
+  void RestartBroker(int broker, int which) {
+    const std::vector<int> nodes = cluster_.NodesOf(broker);
+    const int number = which % 2 == 0 ? cluster_.MasterOf(broker) : nodes[which / 2 % nodes.size()];
+    const Tick end = Begin("restart broker", cluster_.broker_machine(number),
+                           kBrokerIsBack + (nodes.size() > 1 ? kGroupSettles : seconds(0)));
     LoseConnections(end);
     cluster_.StopBroker(number);
     StartWhenEnded([&] { return cluster_.BrokerRuns(number); });
@@ -98,7 +104,8 @@ class Deployment {
       return runs() ? "a server is slow to stop in a calm world" : "";
     });
     if (!fault.empty()) oracle_.Report("I15", fault);
-    cluster_.HealAndWait(ctx_, kServerEndsOrStarts);
+    cluster_.HealAndWait(
+        ctx_, kServerEndsOrStarts + (cluster_.has_replicas() ? kGroupSettles : seconds(0)));
   }
 
   Context& ctx_;

@@ -41,8 +41,18 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
     }
   }
   if (kinds.empty()) kinds.push_back(Kind::kKillBroker);
+  const bool has_replicas = cluster.has_replicas();
+  // With replicas, two faults of five are a GroupFault.
+  if (has_replicas) kinds.insert(kinds.end(), 1 + kinds.size() * 2 / 3, Kind::kOfGroup);
   const int64_t wanted =
-      1 + std::min<int64_t>(draws.Exponential("storm: faults", sim::kNoObject, 5), 30);
+      (has_replicas ? 4 : 1) +
+      std::min<int64_t>(draws.Exponential("storm: faults", sim::kNoObject, has_replicas ? 10 : 5),
+                        30);
+  for (int broker = 0; broker < cluster.broker_count(); ++broker) {
+    if (cluster.shape(broker).is_dledger() && draws.Draw("storm: members change", broker, 2) == 1) {
+      cluster.group(broker)->ExpectChangesOfMembers();
+    }
+  }
   for (int64_t i = 0; i < wanted; ++i) {
     const bool happens = DrawHappens(draws, "fault: happens");
     Event event;
@@ -65,6 +75,10 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
       event.nth_write = nth;
     }
     event.place = draws.Draw("fault: place", sim::kNoObject, uint64_t{1} << 40);
+    if (has_replicas) {
+      event.of_group = static_cast<GroupFault::Kind>(
+          draws.Draw("fault: kind in a group", sim::kNoObject, GroupFault::kKindCount));
+    }
     if (!happens) continue;
     events_.push_back(event);
     if (event.at_log.has_value() && !logs_.has_value()) logs_.emplace(sim_.scheduler());
@@ -74,7 +88,7 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
 void FaultPlan::Run(Context& ctx) {
   const Tick end = ctx.Now() + storm_;
   Context storm = ctx.WithDeadline(end);
-  AddedFaults added(ctx, sim_, end, cluster_.broker_count(),
+  AddedFaults added(ctx, sim_, end, cluster_.node_count(),
                     std::bind_front(&FaultPlan::CarryOutAdded, this));
   runtime::TaskGroup faults(storm);
   for (const Event& event : events_) {
@@ -93,18 +107,22 @@ void FaultPlan::CarryOutAdded(Context& ctx, const AddedFault& fault) {
   if (fault.kind != AddedFault::Kind::kLoseDisk) {
     return CarryOut(ctx, {.kind = kAsPlanned.at(static_cast<size_t>(fault.kind)),
                           .target = fault.broker,
+                          .node = fault.broker,
                           .lasts = fault.lasts});
+  }
+  if (cluster_.group(cluster_.BrokerOf(fault.broker)) != nullptr) {
+    return CarryOut(ctx, {.kind = Kind::kOfGroup, .node = fault.broker, .lasts = fault.lasts});
   }
   sim::Machine& machine = cluster_.broker_machine(fault.broker);
   workload_.LocksMayBeLost();
-  cluster_.PowerCutIdleBroker(fault.broker);
-  machine.disk().Wipe();
+  cluster_.LoseDisk(fault.broker);
   Count("lose disk", machine, fault.lasts);
   if (ctx.SleepFor(fault.lasts).has_value()) cluster_.StartBroker(fault.broker);
 }
 
 void FaultPlan::CarryOut(Context& ctx, Event event) {
   if (!ctx.SleepFor(event.at).has_value()) return;
+  if (event.node < 0) event.node = ChooseNode(event);
   if (event.at_log.has_value()) {
     AwaitLog(ctx, event);
   } else if (event.after_send.has_value()) {
@@ -113,14 +131,41 @@ void FaultPlan::CarryOut(Context& ctx, Event event) {
   if (!ctx.Check().has_value()) return;
   // What nobody can undo ends with the storm by itself.
   event.lasts = std::min(event.lasts, ctx.deadline() - ctx.Now());
+  if (event.kind == Kind::kOfGroup) return CarryOutAtGroup(ctx, event);
   Begin(event);
   if (ctx.SleepFor(event.lasts).has_value()) End(event);
+}
+
+// A group gets half of the faults that were drawn for a single broker beside it. Half of a group's
+// faults meet its master.
+int FaultPlan::ChooseNode(const Event& event) const {
+  int broker = event.target % cluster_.broker_count();
+  const uint64_t choice = MixBits(event.place);
+  if (cluster_.has_replicas() && (event.kind == Kind::kOfGroup || choice % 2 == 1)) {
+    while (cluster_.group(broker) == nullptr) broker = (broker + 1) % cluster_.broker_count();
+  }
+  const std::vector<int> nodes = cluster_.NodesOf(broker);
+  return choice / 2 % 2 == 0 ? cluster_.MasterOf(broker) : nodes[choice / 4 % nodes.size()];
+}
+
+void FaultPlan::CarryOutAtGroup(Context& ctx, const Event& event) {
+  const int broker = cluster_.BrokerOf(event.node);
+  const std::vector<int> nodes = cluster_.NodesOf(broker);
+  const GroupFault fault{
+      .kind = event.of_group,
+      .member = static_cast<int>(std::ranges::find(nodes, event.node) - nodes.begin()),
+      .choice = event.place,
+      .lasts = event.lasts};
+  simtest::CarryOut(ctx, cluster_, *cluster_.group(broker), fault, [&](const char* name) {
+    workload_.LocksMayBeLost();
+    Count(name, cluster_.broker_machine(event.node), event.lasts);
+  });
 }
 
 // Better late than never: a broker that is down writes nothing.
 void FaultPlan::AwaitLog(Context& ctx, const Event& event) {
   Context patient = ctx.WithDeadline(ctx.deadline() + -kPatience);
-  const sim::Machine& broker = cluster_.broker_machine(event.target % cluster_.broker_count());
+  const sim::Machine& broker = cluster_.broker_machine(event.node);
   if (!logs_->Await(patient, broker, *event.at_log, event.nth_write).has_value()) return;
   const AtLog& at_log = *std::ranges::find(kAtLog, *event.at_log, &AtLog::moment);
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {}", broker.name(), at_log.text);
@@ -138,7 +183,7 @@ void FaultPlan::AwaitSend(Context& ctx, nanoseconds delay) {
 
 // What would have lasted longer than the storm, and neither a restart nor Simulation::Heal undoes.
 void FaultPlan::EndAll() {
-  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+  for (int broker = 0; broker < cluster_.node_count(); ++broker) {
     EndHang(broker, /*by_power_cut=*/false);
     cluster_.RepairDisk(broker);
     SetStragglers(broker, 0);
@@ -146,23 +191,23 @@ void FaultPlan::EndAll() {
   }
 }
 
-void FaultPlan::SetStragglers(int broker, uint32_t one_in) {
+void FaultPlan::SetStragglers(int node, uint32_t one_in) {
   sim::DiskFaultOptions faults = cluster_.options().disk.faults;
   faults.straggler_one_in = one_in;
-  cluster_.broker_machine(broker).disk().SetFaults(faults);
+  cluster_.broker_machine(node).disk().SetFaults(faults);
 }
 
 // What a hung disk has not carried out, it never will: whoever waits for it must die first.
-void FaultPlan::EndHang(int broker, bool by_power_cut) {
-  sim::Disk& disk = cluster_.broker_machine(broker).disk();
+void FaultPlan::EndHang(int node, bool by_power_cut) {
+  sim::Disk& disk = cluster_.broker_machine(node).disk();
   if (disk.frozen()) {
-    by_power_cut ? cluster_.PowerCutBroker(broker) : cluster_.KillBroker(broker);
+    by_power_cut ? cluster_.PowerCutBroker(node) : cluster_.KillBroker(node);
   }
   disk.Thaw();
 }
 
 FaultPlan::Partition FaultPlan::PartitionOf(const Event& event) {
-  sim::Machine& broker = cluster_.broker_machine(event.target % cluster_.broker_count());
+  sim::Machine& broker = cluster_.broker_machine(event.node);
   if (event.kind == Kind::kOneWay) {
     const int client = event.target % workload_.client_count();
     return {.from = {&broker},
@@ -181,7 +226,7 @@ sim::Simulation::Machines FaultPlan::AllBut(const sim::Machine& machine) {
   const auto add = [&](sim::Machine& other) {
     if (&other != &machine) others.push_back(&other);
   };
-  for (int i = 0; i < cluster_.broker_count(); ++i) add(cluster_.broker_machine(i));
+  for (int i = 0; i < cluster_.node_count(); ++i) add(cluster_.broker_machine(i));
   for (int i = 0; i < cluster_.name_server_count(); ++i) add(cluster_.name_server_machine(i));
   for (int i = 0; i < workload_.client_count(); ++i) add(workload_.client_machine(i));
   return others;
@@ -196,7 +241,7 @@ void FaultPlan::Count(const char* kind, const sim::Machine& machine, nanoseconds
 
 void FaultPlan::Begin(const Event& event) {
   workload_.LocksMayBeLost();
-  const int broker = event.target % cluster_.broker_count();
+  const int broker = event.node;
   const int name_server = event.target % cluster_.name_server_count();
   const int client = event.target % workload_.client_count();
   sim::Machine& broker_machine = cluster_.broker_machine(broker);
@@ -209,7 +254,8 @@ void FaultPlan::Begin(const Event& event) {
     case Kind::kPowerCutBroker:
       if (!broker_machine.up()) return;
       cluster_.PowerCutBroker(broker);
-      return Count("power cut broker", broker_machine, event.lasts);
+      return Count(broker_machine.up() ? "kill broker" : "power cut broker", broker_machine,
+                   event.lasts);
     case Kind::kStopBroker:
       if (!broker_runs) return;
       cluster_.StopBroker(broker);
@@ -282,6 +328,8 @@ void FaultPlan::Begin(const Event& event) {
     case Kind::kUnevenDisk:
       SetStragglers(broker, event.place % 2 == 0 ? 10 : 50);
       return Count("uneven disk", broker_machine, event.lasts);
+    case Kind::kOfGroup:
+      return;
     case Kind::kDamageDisk: {
       const std::string damage = cluster_.DamageDisk(broker, event.place);
       if (damage.empty()) return;
@@ -292,7 +340,7 @@ void FaultPlan::Begin(const Event& event) {
 }
 
 void FaultPlan::End(const Event& event) {
-  const int broker = event.target % cluster_.broker_count();
+  const int broker = event.node;
   switch (event.kind) {
     case Kind::kKillBroker:
     case Kind::kPowerCutBroker:
@@ -326,6 +374,7 @@ void FaultPlan::End(const Event& event) {
     case Kind::kStallDisk:
     case Kind::kResetConnections:
     case Kind::kStepClock:
+    case Kind::kOfGroup:
     case Kind::kSilenceConnection:
     case Kind::kUnevenDisk:  // It lasts, so that later faults meet it.
       return;

@@ -9,6 +9,7 @@
 
 #include "harness/cluster/cluster.h"
 #include "harness/faults/added_faults.h"
+#include "harness/faults/group_faults.h"
 #include "harness/faults/log_watch.h"
 #include "harness/workloads/workload.h"
 
@@ -16,7 +17,7 @@ namespace rmq::simtest {
 
 class FaultPlan {
  public:
-  // Draws the number of faults (geometric, mean 6, at least 1) and their places in `storm`.
+  // Draws the number of faults (geometric, mean 6, with replicas 14) and their places in `storm`.
   FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm);
 
   // Carries them out, in time; returns at the end of the storm.
@@ -50,12 +51,15 @@ class FaultPlan {
     kDamageDisk,
     kSilenceConnection,
     kUnevenDisk,
+    kOfGroup,  // GroupFault
   };
   static constexpr int kKinds = 21;
   struct Event {
     nanoseconds at{0};  // of the storm; from then on it waits for what is below
     Kind kind = Kind::kKillBroker;
+    GroupFault::Kind of_group = GroupFault::Kind::kLoseDisk;
     int target = 0;
+    int node = -1;  // of the broker that is the target; chosen when its time comes
     nanoseconds lasts{0};
     std::optional<nanoseconds> after_send;  // the next request, and then so long
     std::optional<LogMoment> at_log;        // of the broker that is the target
@@ -65,13 +69,15 @@ class FaultPlan {
 
   void CarryOut(Context& ctx, Event event);
   void CarryOutAdded(Context& ctx, const AddedFault& fault);
+  int ChooseNode(const Event& event) const;
+  void CarryOutAtGroup(Context& ctx, const Event& event);
   void AwaitSend(Context& ctx, nanoseconds delay);
   void AwaitLog(Context& ctx, const Event& event);
   void Begin(const Event& event);
   void End(const Event& event);
-  void EndHang(int broker, bool by_power_cut);
+  void EndHang(int node, bool by_power_cut);
   void EndAll();
-  void SetStragglers(int broker, uint32_t one_in);
+  void SetStragglers(int node, uint32_t one_in);
   // What a partition keeps apart.
   struct Partition {
     sim::Simulation::Machines from;

@@ -53,9 +53,12 @@ void Operator::Work(Context& ctx, runtime::Runtime& runtime) {
     Series& series = series_[draws.Draw("operator: what", sim::kNoObject, series_.size())];
     const bool changes = draws.Draw("operator: changes", sim::kNoObject, 2) == 1;
     const bool expires = draws.Draw("operator: expires", sim::kNoObject, 3) == 2;
-    if (changes) Change(ctx, **client, series);
-    if (expires && oracle_.messages_expire())
-      (void)ExpireMessages(ctx, **client, cluster_.broker_at(series.broker));
+    if (changes && changes_) Change(ctx, **client, series);
+    if (expires && oracle_.messages_expire()) {
+      for (const int node : cluster_.NodesOf(series.broker)) {
+        (void)ExpireMessages(ctx, **client, cluster_.node_at(node));
+      }
+    }
     const bool resets = draws.Draw("operator: resets", sim::kNoObject, 25) == 24;
     if (resets) (void)ResetOne(ctx, **client, series.broker);
     (void)Look(ctx, **client, series.broker);
@@ -105,27 +108,19 @@ Result<void> Operator::Look(Context& ctx, client::ClientInstance& client, int nu
 }
 
 void Operator::CheckAll(Context& ctx) {
-  AskAll(ctx,
-         [&](client::ClientInstance& client, int broker) { return Look(ctx, client, broker); });
+  AskEachBroker(
+      ctx, cluster_, oracle_, "operator",
+      [&](client::ClientInstance& client, int broker) { return Look(ctx, client, broker); });
 }
 
 void Operator::SetReservedHours(Context& ctx, int hours) {
-  AskAll(ctx, [&](client::ClientInstance& client, int broker) {
-    return simtest::SetReservedHours(ctx, client, cluster_.broker_at(broker), hours);
-  });
-}
-
-template <typename Ask>
-void Operator::AskAll(Context& ctx, Ask ask) {
-  auto client = client::ClientInstance::Create(
-      sim_.runtime(), {.name_servers = cluster_.name_server_list(), .instance_name = "operator"});
-  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
-    const Result<void> answered = WithRetries(ctx, [&] { return ask(**client, broker); });
-    if (answered.has_value()) continue;
-    oracle_.Report("I15", fmt::format("{} does not answer its operator: {}",
-                                      Cluster::BrokerName(broker), answered.error().ToString()));
-  }
-  (*client)->Close(ctx);
+  AskEachBroker(ctx, cluster_, oracle_, "operator",
+                [&](client::ClientInstance& client, int broker) -> Result<void> {
+                  for (const int node : cluster_.NodesOf(broker)) {
+                    RMQ_TRY(simtest::SetReservedHours(ctx, client, cluster_.node_at(node), hours));
+                  }
+                  return {};
+                });
 }
 
 }  // namespace rmq::simtest

@@ -25,6 +25,8 @@ class Operator {
   Operator& operator=(const Operator&) = delete;
 
   void Start();
+  // It leaves topics and groups to the Administrator.
+  void ChangeNothing() { changes_ = false; }
   void Kill() { person_.Kill(); }
   // Looks at every broker once: nothing may be missing. I15 if one can't be asked.
   void CheckAll(Context& ctx);
@@ -40,9 +42,6 @@ class Operator {
     int count = 1;
   };
   void Work(Context& ctx, runtime::Runtime& runtime);
-  // I15 if `ask` fails for one.
-  template <typename Ask>
-  void AskAll(Context& ctx, Ask ask);
   void Change(Context& ctx, client::ClientInstance& client, Series& series);
   Result<void> Look(Context& ctx, client::ClientInstance& client, int broker);
   // Makes one of the groups begin again with one of its topics.
@@ -56,6 +55,7 @@ class Operator {
   const std::vector<std::string> groups_;
   Bystander person_;
   std::vector<Series> series_;
+  bool changes_ = true;
 };
 
 }  // namespace rmq::simtest

@@ -73,7 +73,8 @@ void Shop::SellInCalm(Context& ctx) {
 }
 
 WallTime Shop::TimeAt(int broker, milliseconds from_now) {
-  return {cluster_.broker_machine(broker).clock().Read(sim_.Now()).ms + from_now.count()};
+  return {cluster_.broker_machine(cluster_.MasterOf(broker)).clock().Read(sim_.Now()).ms +
+          from_now.count()};
 }
 
 void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
@@ -191,6 +192,9 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
                                     client::PullConsumer& reader) {
   OrderBook::Shown shown;
   for (const int broker : brokers_with_topic_) {
+    if (oracle_.MayBeUndone(Cluster::BrokerName(broker), {Tick{}, sim_.Now()})) {
+      RMQ_TRY(SetTopicVersion(ctx, client, cluster_.broker_at(broker), kShopTopic, 1));
+    }
     RMQ_TRY(ResumeGivenUp(ctx, client, reader, broker));
     RMQ_TRY(const auto messages, ReadMessages(ctx, reader, FirstQueue(kShopTopic, broker)));
     for (const client::MessagePtr& message : messages) {
@@ -213,7 +217,10 @@ void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
   Result<OrderBook::Shown> shown = look();
   while (shown.has_value() && !book_.Missing(*shown).empty() && ctx.Now() < deadline) {
     for (const int broker : brokers_with_topic_) {
-      if (!sim_.clocks_are_good()) sim_.StepWallClock(cluster_.broker_machine(broker), hours(1));
+      if (sim_.clocks_are_good()) break;
+      for (const int node : cluster_.NodesOf(broker)) {
+        sim_.StepWallClock(cluster_.broker_machine(node), hours(1));
+      }
     }
     (void)ctx.SleepFor(kTimeBetweenLooks);
     shown = look();

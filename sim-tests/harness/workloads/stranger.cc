@@ -77,7 +77,7 @@ void Stranger::Start() {
 
 std::vector<std::string> Stranger::Addresses() const {
   std::vector<std::string> all;
-  for (int i = 0; i < cluster_.broker_count(); ++i) all.push_back(cluster_.broker_address(i));
+  for (int i = 0; i < cluster_.node_count(); ++i) all.push_back(cluster_.broker_address(i));
   for (int i = 0; i < cluster_.name_server_count(); ++i) {
     all.push_back(cluster_.name_server_address(i));
   }

@@ -20,15 +20,13 @@ std::string Tenant::Room::topic() const {
 }
 
 MessageQueue Tenant::Room::queue() const {
-  return {.topic = topic(), .broker_name = broker.name, .queue_id = 0};
+  return {.topic = topic(), .broker_name = Cluster::BrokerName(broker), .queue_id = 0};
 }
 
 Tenant::Tenant(Cluster& cluster, Oracle& oracle)
     : cluster_(cluster), sim_(cluster.sim()), oracle_(oracle), person_(sim_, "tenant") {
   for (int broker = 0; broker < cluster.broker_count(); ++broker) {
-    Room room;
-    room.broker = cluster.broker_at(broker);
-    rooms_.push_back(std::move(room));
+    rooms_.push_back({.broker = broker});
   }
 }
 
@@ -61,7 +59,7 @@ void Tenant::Work(Context& ctx, runtime::Runtime& runtime) {
 }
 
 Result<void> Tenant::Make(Context& ctx, client::ClientInstance& client, Room& room) {
-  RMQ_TRY(SetTopicVersion(ctx, client, room.broker, room.topic(), 1));
+  RMQ_TRY(SetTopicVersion(ctx, client, cluster_.broker_at(room.broker), room.topic(), 1));
   room.exists = true;
   return {};
 }
@@ -69,18 +67,25 @@ Result<void> Tenant::Make(Context& ctx, client::ClientInstance& client, Room& ro
 // Bound to its queue, a message is not sent again unless it surely was not stored: no second copy
 // can come after the topic has been deleted.
 void Tenant::Send(Context& ctx, client::Producer& producer, Room& room) {
-  const MessageId id = fmt::format("{}/{}#{}", room.broker.name, room.topic(), room.sent++);
+  const MessageId id = fmt::format("{}/{}#{}", room.queue().broker_name, room.topic(), room.sent++);
+  const Tick began = sim_.Now();
   const auto sent = producer.Send(ctx, {.topic = room.topic(), .body = Bytes::Copy(BodyOf(id, 50))},
                                   {.queue = room.queue(), .selector = {}, .timeout = {}});
-  if (sent.has_value() && sent->status == client::SendStatus::kSendOk) room.acked.insert(id);
+  if (sent.has_value() && sent->status == client::SendStatus::kSendOk) {
+    room.acked[id] = {began, sim_.Now()};
+  }
 }
 
 // Until there is an answer, which may never come, nobody can tell what becomes of the topic.
 void Tenant::Delete(Context& ctx, client::ClientInstance& client, Room& room) {
   Room next{.broker = room.broker, .topics = room.topics + 1, .sent = room.sent};
   Room emptied = std::exchange(room, std::move(next));
-  if (!DeleteTopic(ctx, client, emptied.broker, emptied.topic()).has_value()) return;
-  emptied.deleted.merge(std::exchange(emptied.acked, {}));
+  const Tick began = sim_.Now();
+  const BrokerAt master = cluster_.broker_at(emptied.broker);
+  if (!DeleteTopic(ctx, client, master, emptied.topic()).has_value()) return;
+  for (const auto& [id, send] : std::exchange(emptied.acked, {})) {
+    emptied.deleted[id] = {began, sim_.Now()};
+  }
   emptied.exists = false;
   room = std::move(emptied);
 }
@@ -104,7 +109,8 @@ void Tenant::CheckAll(Context& ctx) {
   for (Room& room : rooms_) {
     if (room.acked.empty() && room.deleted.empty()) continue;
     const auto found = WithRetries(ctx, [&]() -> Result<std::set<MessageId>> {
-      if (!room.exists) RMQ_TRY(Make(ctx, *client, room));
+      const bool may_be_lost = oracle_.MayBeUndone(room.queue().broker_name, {Tick{}, sim_.Now()});
+      if (!room.exists || may_be_lost) RMQ_TRY(Make(ctx, *client, room));
       RMQ_TRY(const auto messages, ReadMessages(ctx, **reader, room.queue()));
       std::set<MessageId> ids;
       for (const client::MessagePtr& message : messages) ids.insert(IdOf(message->body));
@@ -126,14 +132,17 @@ void Tenant::MayHaveExpired() {
 }
 
 void Tenant::Check(const Room& room, const std::set<MessageId>& found) {
-  for (const MessageId& id : room.deleted) {
-    if (!found.contains(id)) continue;
+  const std::string broker = Cluster::BrokerName(room.broker);
+  for (const auto& [id, deletion] : room.deleted) {
+    if (!found.contains(id) || oracle_.MayBeUndone(broker, deletion)) continue;
     oracle_.Report("I3", fmt::format("{} is there again, whose topic was deleted", id));
   }
   // A power cut, or the disk, may have taken some.
-  if (!cluster_.options().sync_flush || oracle_.IsLogDamaged(room.broker.name)) return;
-  for (const MessageId& id : room.acked) {
-    if (found.contains(id)) continue;
+  const bool waits_for_replicas = cluster_.shape(room.broker).mode != GroupMode::kAsyncMaster;
+  if (!(cluster_.options().sync_flush || waits_for_replicas) || oracle_.IsLogDamaged(broker))
+    return;
+  for (const auto& [id, send] : room.acked) {
+    if (found.contains(id) || (!waits_for_replicas && oracle_.MayBeUndone(broker, send))) continue;
     oracle_.Report("I1", fmt::format("{} was acked since its topic was made and is not there", id));
   }
 }

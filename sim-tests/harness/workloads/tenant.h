@@ -5,6 +5,7 @@
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -39,12 +40,12 @@ class Tenant {
   // One topic at a time on each broker. When nobody can tell whether it is deleted, it is left
   // alone and another one follows.
   struct Room {
-    BrokerAt broker;
+    int broker = 0;
     int topics = 0;  // so far
     bool exists = false;
     int sent = 0;
-    std::set<MessageId> acked;  // since it was made
-    std::set<MessageId> deleted;
+    std::map<MessageId, Interval> acked;    // since it was made, each with its send
+    std::map<MessageId, Interval> deleted;  // each with its deletion
 
     // Others' topics begin with this name: what is deleted must not be theirs.
     std::string topic() const;

@@ -351,7 +351,10 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
                                        const MessageQueue& queue) {
   for (const client::MessagePtr& message : messages) {
     const MessageId id = IdOf(message->body);
-    oracle_.HandlingBegan(id, sim_.Now());
+    // A new master judges by its own wall clock how long a message has waited (ORACLE-31).
+    if (sim_.clocks_are_good() || !cluster_.HasReplicas(queue.broker_name)) {
+      oracle_.HandlingBegan(id, sim_.Now());
+    }
     const bool may_be_sent_back = self.broadcasting() && cluster_.may_have_lost();
     if (calm_ && !may_be_sent_back) promptness_.Handed(self.audience(), id, sim_.Now());
     if (id.contains('?')) deaf_.erase({queue.topic, self.audience()});

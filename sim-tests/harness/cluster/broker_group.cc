@@ -1,0 +1,244 @@
+#include "harness/cluster/broker_group.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "harness/cluster/broker_view.h"
+#include "runtime/gate.h"
+
+namespace rmq::simtest {
+namespace {
+
+constexpr milliseconds kPollInterval{400};
+constexpr seconds kPollTimeout{5};
+
+}  // namespace
+
+BrokerGroup::BrokerGroup(Cluster& cluster, Oracle& oracle, GroupShape shape, std::vector<int> nodes)
+    : cluster_(cluster),
+      oracle_(oracle),
+      shape_(shape),
+      nodes_(std::move(nodes)),
+      members_(nodes_.size()) {
+  if (shape_.mode == GroupMode::kSyncMaster) oracle_.KeepsAcknowledged(name());
+}
+
+KeyValues BrokerGroup::KeysForStart(int member) {
+  Member& own = members_[member];
+  if (own.lacks_data_since.has_value()) own.lacks_data_since = cluster_.sim().Now();
+  if (shape_.is_dledger()) {
+    return {{"enableDLegerCommitLog", "true"},
+            {"dLegerPeers", FirstPeers()},
+            {"dLegerSelfId", MemberId(member)}};
+  }
+  const bool is_master = member == designated_;
+  KeyValues keys = {{"brokerRole", is_master ? MasterRole(shape_.mode) : "SLAVE"},
+                    {"brokerId", fmt::to_string(is_master ? 0 : member + 1)},
+                    {"inSyncReplicas", fmt::to_string(size())}};
+  if (is_master && own.disk_is_new) {
+    keys.emplace_back("recoverFromSlave", HaAddress(machine((member + 1) % size())));
+  }
+  return keys;
+}
+
+// --- polls ---
+
+void BrokerGroup::Watch(Context& ctx, client::ClientInstance& client) {
+  client_ = &client;
+  runtime::TaskGroup polls(ctx);
+  for (int member = 0; member < size(); ++member) {
+    polls.Spawn("poll member", [this, member](Context& own) {
+      while (own.SleepFor(kPollInterval).has_value()) Poll(own, member);
+    });
+  }
+  polls.Wait();
+  client_ = nullptr;
+}
+
+void BrokerGroup::Poll(Context& ctx, int member) {
+  if (!cluster_.BrokerRuns(node(member))) return;
+  const Tick began = cluster_.sim().Now();
+  Context timed = ctx.WithTimeout(kPollTimeout);
+  auto status = FetchHaStatus(timed, *client_, cluster_.node_at(node(member)));
+  if (!status.has_value()) return;
+  members_[member].polled_at = began;
+  members_[member].status = *std::move(status);
+  shape_.is_dledger() ? PolledDLedger(timed, member) : PolledMasterOrSlave(timed, member);
+}
+
+void BrokerGroup::PolledDLedger(Context& ctx, int member) {
+  const ha::Note note = ReadReplicaFile(machine(member));
+  CheckOneLeaderPerTerm(note);
+  if (note.whole) MarkIntact(member);
+  const int64_t term = TermLedBy(note, member);
+  if (!members_[member].status.master || term == 0 || term < master_term_) return;
+  master_ = member;
+  master_term_ = term;
+  if (restores_members_ && !HasFirstMembers(note)) SetPeers(ctx, FirstPeers());
+}
+
+void BrokerGroup::PolledMasterOrSlave(Context& ctx, int member) {
+  Member& own = members_[member];
+  if (member == designated_ && !own.status.master) {
+    static_cast<void>(UpdateBrokerConfig(ctx, *client_, cluster_.node_at(node(member)),
+                                         fmt::format("brokerRole={}", MasterRole(shape_.mode))));
+    return;
+  }
+  if (member == designated_) {
+    master_ = member;
+    MarkIntact(member);
+    if (!own.lacks_data_since)
+      master_ends_[own.status.master_commit_log_max_offset] = own.polled_at;
+    return;
+  }
+  const auto& link = own.status.ha_client_runtime_info;
+  if (!link.has_value() || link->master_addr != HaAddress(machine(designated_))) return;
+  const bool master_is_intact = !members_[designated_].lacks_data_since.has_value();
+  if (master_is_intact && link->max_offset >= link->master_flush_offset) MarkIntact(member);
+  if (own.lacks_data_since.has_value()) return;
+  own.copied_end = link->max_offset;
+  const auto behind = master_ends_.upper_bound(own.copied_end);
+  if (behind != master_ends_.begin()) own.copied_until = std::prev(behind)->second;
+}
+
+void BrokerGroup::MarkIntact(int member) {
+  Member& own = members_[member];
+  if (!own.lacks_data_since.has_value() || *own.lacks_data_since >= own.polled_at) return;
+  own.lacks_data_since.reset();
+  own.disk_is_new = false;
+  if (!in_failover_ || !all_logs_intact()) return;
+  in_failover_ = false;
+  oracle_.EndFailover(name(), cluster_.sim().Now());
+  RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the failover of {} is over", name());
+}
+
+// ORACLE-46. Later epochs of a term are changes of members.
+void BrokerGroup::CheckOneLeaderPerTerm(const ha::Note& note) {
+  // Retention may have dropped the first epochs of the oldest term.
+  int64_t term = note.epochs.empty() || note.epochs[0].begin == 0 ? 0 : note.epochs[0].term;
+  for (const ha::Epoch& epoch : note.epochs) {
+    if (std::exchange(term, epoch.term) == epoch.term) continue;
+    if (first_epoch_of_term_.emplace(epoch.term, epoch.id).first->second == epoch.id) continue;
+    oracle_.Report("I11", fmt::format("term {} of {} has had two leaders", epoch.term, name()));
+  }
+}
+
+bool BrokerGroup::all_logs_intact() const {
+  return std::ranges::none_of(members_,
+                              [](const Member& one) { return one.lacks_data_since.has_value(); });
+}
+
+bool BrokerGroup::IsSettled(Tick since) const {
+  if (!all_logs_intact() || members_[master_].status.in_sync_slave_nums != size() - 1) return false;
+  for (int member = 0; member < size(); ++member) {
+    const Member& own = members_[member];
+    if (own.polled_at < since || own.status.master != (member == master_)) return false;
+    const auto& link = own.status.ha_client_runtime_info;
+    if (member != master_ && link->master_addr != HaAddress(machine(master_))) return false;
+  }
+  if (!shape_.is_dledger()) return true;
+  const KeyValues& keys = cluster_.options().broker_keys;
+  const auto preferred =
+      std::ranges::find(keys, "preferredLeaderId", &KeyValues::value_type::first);
+  return (preferred == keys.end() || preferred->second == MemberId(master_)) &&
+         HasFirstMembers(ReadReplicaFile(machine(master_)));
+}
+
+// --- loss of data ---
+
+bool BrokerGroup::MarkLacking(int member) {
+  const int bearable = shape_.is_dledger() && !members_change_ ? shape_.voters() / 2 : 1;
+  int others = 0;
+  for (int i = 0; i < size(); ++i) others += i != member && members_[i].lacks_data_since ? 1 : 0;
+  if (others >= bearable) return false;
+  members_[member].lacks_data_since = kNever;  // until its next start
+  return true;
+}
+
+// Their logs may differ from the one that the master will have.
+void BrokerGroup::MarkSlavesLacking() {
+  master_ends_.clear();
+  for (int member = 0; member < size(); ++member) {
+    if (member != designated_) members_[member].lacks_data_since = cluster_.sim().Now();
+  }
+}
+
+// The group goes on with the log of the slave `source`.
+void BrokerGroup::BeginFailover(int source) {
+  in_failover_ = true;
+  oracle_.BeginFailover(name(), members_[source].copied_end, members_[source].copied_until);
+  MarkSlavesLacking();
+}
+
+bool BrokerGroup::AllowLossOfCache(int member) {
+  if (!MarkLacking(member)) return false;
+  if (shape_.is_dledger() || member != designated_) return true;
+  oracle_.MayLoseSuffix(name());
+  MarkSlavesLacking();
+  return true;
+}
+
+bool BrokerGroup::AllowLossOfDisk(int member) {
+  if (!MarkLacking(member)) return false;
+  members_[member].disk_is_new = true;
+  if (!shape_.is_dledger() && member == designated_) BeginFailover((member + 1) % size());
+  return true;
+}
+
+bool BrokerGroup::Promote(int member) {
+  if (shape_.is_dledger() || member == designated_ || !all_logs_intact()) return false;
+  designated_ = member;
+  members_[member].lacks_data_since = cluster_.sim().Now();
+  BeginFailover(member);
+  return true;
+}
+
+// --- members of a DLedger group ---
+
+void BrokerGroup::ChangeMembers(Context& ctx, const std::set<int>& voters,
+                                const std::set<int>& learners) {
+  restores_members_ = false;
+  SetPeers(ctx, Peers(voters, learners));
+}
+
+// The caller finds out by polls whether the change took effect.
+void BrokerGroup::SetPeers(Context& ctx, const std::string& peers) {
+  Context timed = ctx.WithTimeout(kPollTimeout);
+  static_cast<void>(
+      UpdateBrokerConfig(timed, *client_, cluster_.node_at(node(master_)), "dLegerPeers=" + peers));
+}
+
+bool BrokerGroup::HasFirstMembers(const ha::Note& note) const {
+  const raft::Members* members = ha::LastMembers(note.epochs);
+  for (int member = 0; member < size(); ++member) {
+    const auto* peer = members == nullptr ? nullptr : members->Find(MemberId(member));
+    const bool votes = member < shape_.voters();
+    if (peer == nullptr || peer->goal != (votes ? raft::Goal::kVoter : raft::Goal::kLearner) ||
+        peer->votes != votes || peer->voted != votes) {
+      return false;
+    }
+  }
+  return true;
+}
+
+std::string BrokerGroup::Peers(const std::set<int>& voters, const std::set<int>& learners) const {
+  std::string peers;
+  for (int member = 0; member < size(); ++member) {
+    if (!voters.contains(member) && !learners.contains(member)) continue;
+    peers += fmt::format("{}-{}{};", MemberId(member), HaAddress(machine(member)),
+                         learners.contains(member) ? "/learner" : "");
+  }
+  return peers;
+}
+
+std::string BrokerGroup::FirstPeers() const {
+  std::set<int> voters;
+  std::set<int> learners;
+  for (int member = 0; member < size(); ++member) {
+    (member < shape_.voters() ? voters : learners).insert(member);
+  }
+  return Peers(voters, learners);
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,103 @@
+// BrokerGroup is one broker of a Cluster that has replicas, and the operator who watches it.
+//
+// It polls the members, so it knows the master and which members may lack acknowledged data. With
+// that it keeps faults within what the mode survives (SWARM-31), and tells the Oracle what a
+// failover of master and slave may lose (ORACLE-45). It checks that a term has one leader.
+//
+// The Cluster owns it. Called from fibers of the test process. Members are numbered from 0.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "client/client_instance.h"
+#include "harness/cluster/cluster.h"
+#include "wire/stats_bodies.h"
+
+namespace rmq::simtest {
+
+class BrokerGroup {
+ public:
+  // `nodes`: the Cluster's number of each member.
+  BrokerGroup(Cluster& cluster, Oracle& oracle, GroupShape shape, std::vector<int> nodes);
+
+  // Polls the members until `ctx` ends.
+  void Watch(Context& ctx, client::ClientInstance& client);
+  // The replication keys of a member that starts now.
+  KeyValues KeysForStart(int member);
+
+  // A member is about to lose its page cache, or its whole disk. False: the group would not survive
+  // that, because too many others lack data.
+  bool AllowLossOfCache(int member);
+  bool AllowLossOfDisk(int member);
+  // Makes a slave the master, as soon as it answers. False: a member lacks data.
+  bool Promote(int member);
+  // Asks the leader once for another configuration. It stays until RestoreMembers.
+  void ChangeMembers(Context& ctx, const std::set<int>& voters, const std::set<int>& learners);
+  void RestoreMembers() { restores_members_ = true; }
+  // From now on ChangeMembers may be called, so one member at a time may lack data.
+  void ExpectChangesOfMembers() { members_change_ = true; }
+
+  // Polls since `since` show that all members follow one master, lack nothing, and vote as at
+  // first.
+  bool IsSettled(Tick since) const;
+  bool all_logs_intact() const;
+  bool members_change() const { return members_change_; }
+  // The master of the highest term that a poll has shown.
+  int master() const { return master_; }
+  const GroupShape& shape() const { return shape_; }
+  int size() const { return shape_.size; }
+  int node(int member) const { return nodes_[member]; }
+  sim::Machine& machine(int member) const { return cluster_.broker_machine(node(member)); }
+
+ private:
+  struct Member {
+    // Set while it may lack acknowledged data. Polls that began before that time prove nothing.
+    std::optional<Tick> lacks_data_since = Tick{};
+    bool disk_is_new = false;
+    Tick polled_at;  // the begin of the last poll that it has answered
+    wire::HaRuntimeInfo status;
+    // Of a slave: it has the master's log up to this offset, and all that was done before this
+    // time.
+    int64_t copied_end = 0;
+    Tick copied_until;
+  };
+
+  void Poll(Context& ctx, int member);
+  void PolledDLedger(Context& ctx, int member);
+  void PolledMasterOrSlave(Context& ctx, int member);
+  void MarkIntact(int member);
+  void CheckOneLeaderPerTerm(const ha::Note& note);
+  bool MarkLacking(int member);
+  void MarkSlavesLacking();
+  void BeginFailover(int source);
+  bool HasFirstMembers(const ha::Note& note) const;
+  void SetPeers(Context& ctx, const std::string& peers);
+  std::string Peers(const std::set<int>& voters, const std::set<int>& learners) const;
+  std::string FirstPeers() const;
+  std::string name() const { return Cluster::BrokerName(cluster_.BrokerOf(node(0))); }
+
+  Cluster& cluster_;
+  Oracle& oracle_;
+  const GroupShape shape_;
+  const std::vector<int> nodes_;
+  client::ClientInstance* client_ = nullptr;  // while Watch runs
+  std::vector<Member> members_;
+  int master_ = 0;
+
+  // DLedger.
+  int64_t master_term_ = 0;
+  std::map<int64_t, int64_t> first_epoch_of_term_;
+  bool members_change_ = false;
+  bool restores_members_ = false;
+
+  // Master and slave.
+  int designated_ = 0;                   // the member that the operator wants as the master
+  std::map<int64_t, Tick> master_ends_;  // the last poll that showed each end of the master's log
+  bool in_failover_ = false;
+};
+
+}  // namespace rmq::simtest

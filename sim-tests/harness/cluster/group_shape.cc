@@ -1,0 +1,33 @@
+#include "harness/cluster/group_shape.h"
+
+#include <fmt/format.h>
+
+#include "sim/disk.h"
+#include "wire/json_bean.h"
+
+namespace rmq::simtest {
+
+const char* MasterRole(GroupMode mode) {
+  return mode == GroupMode::kSyncMaster ? "SYNC_MASTER" : "ASYNC_MASTER";
+}
+
+std::string MemberId(int member) {
+  return fmt::format("n{}", member);
+}
+
+std::string HaAddress(const sim::Machine& machine) {
+  return fmt::format("{}:10912", machine.ip().ToString());
+}
+
+ha::Note ReadReplicaFile(sim::Machine& machine) {
+  const auto text = machine.disk().ReadFile("store/config/replica.json");
+  return wire::FromJson<ha::Note>(text.value_or("{}")).value_or(ha::Note{});
+}
+
+int64_t TermLedBy(const ha::Note& note, int member) {
+  const bool leads = note.voted_for == MemberId(member) && !note.epochs.empty() &&
+                     note.epochs.back().term == note.term;
+  return leads ? note.term : 0;
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,35 @@
+// What a group of replicas consists of, and what its members keep on their disks. SWARM-30.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "ha/node.h"
+#include "sim/machine.h"
+
+namespace rmq::simtest {
+
+enum class GroupMode : uint8_t { kDLedger, kSyncMaster, kAsyncMaster };
+
+struct GroupShape {
+  GroupMode mode = GroupMode::kAsyncMaster;
+  int size = 1;      // 1: a single broker
+  int learners = 0;  // of a DLedger group: its last members
+
+  bool is_dledger() const { return mode == GroupMode::kDLedger; }
+  int voters() const { return size - learners; }
+};
+
+// The brokerRole of the master. REQUIRES: not kDLedger.
+const char* MasterRole(GroupMode mode);
+// The dLegerSelfId of a member: "n0".
+std::string MemberId(int member);
+// Where replicas connect to the broker on `machine`.
+std::string HaAddress(const sim::Machine& machine);
+// config/replica.json of the store on `machine`. Empty if there is no such file.
+ha::Note ReadReplicaFile(sim::Machine& machine);
+// The term that `member` has begun to lead last, if it has not voted since. Else 0.
+int64_t TermLedBy(const ha::Note& note, int member);
+
+}  // namespace rmq::simtest

@@ -1,0 +1,220 @@
+#include "harness/faults/group_faults.h"
+
+#include <algorithm>
+
+#include "base/bytes.h"
+#include "harness/retry.h"
+#include "sim/disk.h"
+
+namespace rmq::simtest {
+namespace {
+
+constexpr const char* kOldestLogFile = "store/commitlog/00000000000000000000";
+// A byte is corrupted only if all members have so much of the log.
+constexpr size_t kCommonBytes = 12'000;
+
+// The offset of a byte in the size, the magic or the body of one of the first records. No checksum
+// covers the other fields.
+size_t ChecksummedByte(std::string_view log, uint64_t choice) {
+  constexpr size_t kBodySizeAt = 84;
+  const auto number_at = [&](size_t at) -> size_t {
+    return LoadBigEndian<uint32_t>(AsBytes(log).data() + at);
+  };
+  size_t record = 0;
+  for (uint64_t left = choice % 16; left > 0; --left) {
+    const size_t next = record + number_at(record);
+    if (next + kBodySizeAt + 4 > log.size() || next + number_at(next) > log.size()) break;
+    record = next;
+  }
+  const size_t body_size = number_at(record + kBodySizeAt);
+  const uint64_t byte = choice / 32;
+  if (choice % 32 < 16 || body_size == 0) return record + byte % 8;
+  return record + kBodySizeAt + 4 + byte % body_size;
+}
+
+class GroupFaultRun {
+ public:
+  GroupFaultRun(Context& ctx, Cluster& cluster, BrokerGroup& group, const GroupFault& fault,
+                const CountFault& count)
+      : ctx_(ctx),
+        cluster_(cluster),
+        sim_(cluster.sim()),
+        group_(group),
+        fault_(fault),
+        count_(count),
+        member_(fault.member),
+        other_((member_ + 1 + static_cast<int>(fault.choice % (group.size() - 1))) % group.size()) {
+  }
+
+  void Run() {
+    using Kind = GroupFault::Kind;
+    switch (fault_.kind) {
+      case Kind::kLoseDisk:
+        return LoseDisk();
+      case Kind::kIsolateMember:
+        return Isolate("isolate member", {member_});
+      case Kind::kIsolateTwo:
+        return Isolate("isolate two members", {member_, other_});
+      case Kind::kOneWay:
+        return LoseOneWay();
+      case Kind::kResetConnections:
+        sim_.ResetConnections(group_.machine(member_), group_.machine(other_));
+        return count_("reset connections of members");
+      case Kind::kChangeMaster:
+        return group_.shape().is_dledger() ? IsolateLeadersInTurn() : Promote();
+      case Kind::kCrashMajority:
+        return group_.shape().is_dledger() ? CrashMajority() : Promote();
+      case Kind::kCorruptByte:
+        return CorruptByte();
+      case Kind::kChangeMembers:
+        return group_.shape().is_dledger() ? ChangeMembers() : Promote();
+    }
+  }
+
+ private:
+  bool Sleep(nanoseconds duration) { return ctx_.SleepFor(duration).has_value(); }
+
+  void LoseDisk() {
+    if (!group_.AllowLossOfDisk(member_)) return;
+    cluster_.LoseDisk(group_.node(member_));
+    count_("lose disk");
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(member_));
+  }
+
+  void Isolate(const char* name, const std::set<int>& members) {
+    Isolation isolation(cluster_, group_, members);
+    count_(name);
+    if (Sleep(fault_.lasts)) isolation.End();
+  }
+
+  void LoseOneWay() {
+    const sim::Simulation::Machines from = {&group_.machine(member_)};
+    const sim::Simulation::Machines to = {&group_.machine(other_)};
+    sim_.Partition(from, to, sim::Direction::kForthOnly);
+    count_("one-way loss between members");
+    if (Sleep(fault_.lasts)) sim_.EndPartition(from, to, sim::Direction::kForthOnly);
+  }
+
+  void Promote() {
+    if (group_.Promote(member_ == group_.master() ? other_ : member_)) count_("promote slave");
+  }
+
+  // Each leader is isolated soon after its epoch is durable, and the one before it comes back. Logs
+  // of several terms then end differently.
+  void IsolateLeadersInTurn() {
+    count_("isolate leaders in turn");
+    std::optional<int> leader = group_.master();
+    for (uint64_t round = 0; round < 3 && leader.has_value(); ++round) {
+      const int64_t term = ReadReplicaFile(group_.machine(*leader)).term;
+      Isolation isolation(cluster_, group_, {*leader});
+      leader = AwaitLeaderAfter(term);
+      if (!Sleep(milliseconds(200) * ((fault_.choice >> (3 * round)) % 8))) return;
+      isolation.End();
+    }
+  }
+
+  std::optional<int> AwaitLeaderAfter(int64_t term) {
+    Context patient = ctx_.WithTimeout(seconds(4));
+    while (patient.SleepFor(milliseconds(25)).has_value()) {
+      for (int member = 0; member < group_.size(); ++member) {
+        if (TermLedBy(ReadReplicaFile(group_.machine(member)), member) > term) return member;
+      }
+    }
+    return std::nullopt;
+  }
+
+  // While one member is isolated, the leader is killed and a third member loses power. Only these
+  // two had the last messages, and the leader is the last to come back.
+  void CrashMajority() {
+    const int leader = group_.master();
+    const int third = group_.node((leader + 2) % group_.size());
+    Isolation isolation(cluster_, group_, {(leader + 1) % group_.size()});
+    count_("crash a majority");
+    if (!Sleep(microseconds(200) * (fault_.choice % 4096))) return;
+    cluster_.KillBroker(group_.node(leader));
+    cluster_.PowerCutBroker(third);
+    isolation.End();
+    if (Sleep(milliseconds(100))) cluster_.StartBroker(third);
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(leader));
+  }
+
+  // The member is stopped in order meanwhile. The others have good copies (HA-15).
+  void CorruptByte() {
+    const auto applies = [&] {
+      return group_.shape().is_dledger() && group_.shape().voters() >= 3 &&
+             !group_.members_change() && group_.all_logs_intact() && !cluster_.has_corrupt_byte();
+    };
+    if (!applies()) return;
+    const int node = group_.node(member_);
+    cluster_.StopBroker(node);
+    count_("stop broker");
+    Context patient = ctx_.WithTimeout(seconds(3));
+    while (cluster_.BrokerRuns(node) && patient.SleepFor(milliseconds(100)).has_value()) {
+    }
+    const std::optional<std::string> log = CommonBeginOfLog();
+    if (!cluster_.BrokerRuns(node) && !group_.machine(member_).disk().HasFile("store/abort") &&
+        applies() && log.has_value()) {
+      cluster_.CorruptByte(node, kOldestLogFile, ChecksummedByte(*log, fault_.choice));
+      count_("corrupt a byte on disk");
+    }
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(node);
+  }
+
+  std::optional<std::string> CommonBeginOfLog() {
+    std::set<std::string> begins;
+    for (int member = 0; member < group_.size(); ++member) {
+      std::string log = group_.machine(member).disk().ReadFile(kOldestLogFile).value_or("");
+      if (log.find_first_not_of('\0', kCommonBytes) == std::string::npos) return std::nullopt;
+      begins.insert(log.substr(0, kCommonBytes));
+    }
+    return begins.size() == 1 ? std::optional(*begins.begin()) : std::nullopt;
+  }
+
+  // Two bits of the choice say for each member whether it leaves, learns or votes. A member that
+  // leaves keeps running.
+  void ChangeMembers() {
+    std::set<int> voters;
+    std::set<int> learners;
+    for (int member = 0; member < group_.size(); ++member) {
+      const uint64_t role = (fault_.choice >> (2 * member)) % 4;
+      if (role >= 2) voters.insert(member);
+      if (role == 1 || (role == 0 && member == group_.master())) learners.insert(member);
+    }
+    if (voters.size() < 2 || !group_.members_change()) return;
+    count_("change members");
+    group_.ChangeMembers(ctx_, voters, learners);
+  }
+
+  Context& ctx_;
+  Cluster& cluster_;
+  sim::Simulation& sim_;
+  BrokerGroup& group_;
+  const GroupFault& fault_;
+  const CountFault& count_;
+  const int member_;
+  const int other_;
+};
+
+}  // namespace
+
+void CarryOut(Context& ctx, Cluster& cluster, BrokerGroup& group, const GroupFault& fault,
+              const CountFault& count) {
+  GroupFaultRun(ctx, cluster, group, fault, count).Run();
+}
+
+Isolation::Isolation(Cluster& cluster, const BrokerGroup& group, const std::set<int>& members)
+    : sim_(cluster.sim()) {
+  for (int member = 0; member < group.size(); ++member) {
+    (members.contains(member) ? inside_ : outside_).push_back(&group.machine(member));
+  }
+  for (int i = 0; i < cluster.name_server_count(); ++i) {
+    outside_.push_back(&cluster.name_server_machine(i));
+  }
+  sim_.Partition(inside_, outside_);
+}
+
+void Isolation::End() {
+  sim_.EndPartition(inside_, outside_);
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,55 @@
+// The faults that only a broker with replicas can meet. FaultPlan draws them. SWARM-32.
+//
+// Called from fibers of the test process.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <string_view>
+
+#include "harness/cluster/broker_group.h"
+
+namespace rmq::simtest {
+
+struct GroupFault {
+  enum class Kind : uint8_t {
+    kLoseDisk,
+    kIsolateMember,  // from the other members and the NameServers; clients still reach it
+    kIsolateTwo,
+    kOneWay,
+    kResetConnections,
+    kChangeMaster,  // a promotion; with DLedger, three leaders are isolated in turn
+    kCrashMajority,
+    kCorruptByte,
+    kChangeMembers,
+  };
+  static constexpr int kKindCount = 9;
+
+  Kind kind = Kind::kLoseDisk;
+  int member = 0;
+  uint64_t choice = 0;  // of a second member, a configuration or a byte
+  nanoseconds lasts{0};
+};
+
+// Called with the name of the fault when it begins.
+using CountFault = std::function<void(const char* name)>;
+
+// Carries the fault out, and undoes it after `lasts`, unless `ctx` ends first. Does nothing if the
+// fault does not apply to the group's mode, or if the group would not survive it.
+void CarryOut(Context& ctx, Cluster& cluster, BrokerGroup& group, const GroupFault& fault,
+              const CountFault& count);
+
+// Cuts `members` off from the other members and from the NameServers, until its end.
+class Isolation {
+ public:
+  Isolation(Cluster& cluster, const BrokerGroup& group, const std::set<int>& members);
+  void End();
+
+ private:
+  sim::Simulation& sim_;
+  sim::Simulation::Machines inside_;
+  sim::Simulation::Machines outside_;
+};
+
+}  // namespace rmq::simtest
