@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "harness/checkers/change_ledger.h"
 #include "harness/checkers/config_ledger.h"
 #include "harness/checkers/order_book.h"
 #include "harness/checkers/promptness.h"
@@ -583,6 +584,102 @@ TEST(Metadata, AcceptsThatATopicIsNotThereWhoseCreationHadNoAnswer) {
   ledger.ChangeBegan("topic");
   ledger.Seen("topic", std::nullopt);
   EXPECT_EQ(history.Verdict(), "");
+}
+
+// Requests take no time, and come at full seconds.
+struct AnsweredChanges : testing::Test {
+  static Tick At(int second) { return Tick{} + seconds(second); }
+  void Acked(ChangeLedger::Value value, int second) {
+    ledger.ChangeBegan(topic, value);
+    ledger.ChangeAcked(topic, {At(second), At(second)});
+  }
+  void Seen(ChangeLedger::Value value, int second) {
+    ledger.Seen(topic, value, {At(second), At(second)});
+  }
+  void Failover(int copied_until, int over) {
+    history.oracle.BeginFailover("broker-a", /*copied_end=*/0, At(copied_until));
+    history.oracle.EndFailover("broker-a", At(over));
+  }
+  History history;
+  ChangeLedger ledger{history.oracle};
+  const ChangeLedger::Item topic{"broker-a", "topic t"};
+};
+
+TEST_F(AnsweredChanges, RejectsThatAShrunkTopicGrowsAgain) {
+  Acked(8, 1);
+  Acked(4, 2);
+  Seen(8, 3);
+  EXPECT_EQ(history.Verdict(), "I14");
+}
+
+TEST_F(AnsweredChanges, RejectsThatADeletedTopicIsBack) {
+  Acked(8, 1);
+  Acked(std::nullopt, 2);
+  Seen(8, 3);
+  EXPECT_EQ(history.Verdict(), "I14");
+}
+
+TEST_F(AnsweredChanges, AcceptsAChangeWithoutAnswerAtAnyTimeButNotItsUndoing) {
+  Acked(8, 1);
+  ledger.ChangeBegan(topic, 4);
+  Seen(8, 2);
+  Seen(4, 3);
+  EXPECT_EQ(history.Verdict(), "");
+  Seen(8, 4);
+  EXPECT_EQ(history.Verdict(), "I14");
+}
+
+// ORACLE-45.
+TEST_F(AnsweredChanges, AFailoverUndoesOnlyWhatTheSlaveHadNotCopied) {
+  Acked(8, 1);
+  Acked(4, 3);
+  Failover(/*copied_until=*/2, /*over=*/5);
+  Seen(8, 4);
+  EXPECT_EQ(history.Verdict(), "");
+  Seen(std::nullopt, 6);
+  EXPECT_EQ(history.Verdict(), "I14");
+}
+
+TEST_F(AnsweredChanges, AFailoverUndoesNoLaterChange) {
+  Acked(8, 1);
+  Failover(/*copied_until=*/2, /*over=*/5);
+  Acked(4, 6);
+  Seen(8, 7);
+  EXPECT_EQ(history.Verdict(), "I14");
+}
+
+// --- I1 at a failover of master and slave: ORACLE-45 ---
+
+// The slave has reported "a". The former master acks "c" before it learns of the promotion.
+void AckThreeAroundAFailover(History& history) {
+  history.Acked("a", 0);
+  history.Acked("b", 1);
+  history.oracle.BeginFailover("broker-a", /*copied_end=*/100, Tick{});
+  history.Acked("c", 2);
+  history.oracle.EndFailover("broker-a", Tick{});
+}
+
+TEST(Failover, MayLoseWhatAnAsyncSlaveHadNotCopied) {
+  History history;
+  AckThreeAroundAFailover(history);
+  history.Acked("d", 1);
+  history.Holds({"a", "d"});
+  EXPECT_EQ(history.Verdict(), "");
+}
+
+TEST(Failover, MayNotLoseWhatTheSlaveHadCopied) {
+  History history;
+  AckThreeAroundAFailover(history);
+  history.Holds({});
+  EXPECT_EQ(history.Verdict(), "I1");
+}
+
+TEST(Failover, MayNotLoseWhatASyncMasterHasAcked) {
+  History history;
+  history.oracle.KeepsAcknowledged("broker-a");
+  AckThreeAroundAFailover(history);
+  history.Holds({"a"});
+  EXPECT_EQ(history.oracle.violations().size(), 2U);
 }
 
 // --- I7 and I15 in a calm world: ORACLE-18, ORACLE-40, ORACLE-42 ---

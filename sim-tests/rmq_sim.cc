@@ -235,7 +235,7 @@ nanoseconds TakeSeconds(Arguments& arguments, const std::string& name, std::stri
   return {};
 }
 
-// `broker` is "broker-b", or with replicas "n1".
+// `broker` is "broker-b", or with replicas "broker-b-1" or "n1".
 AddedFault TakeFault(Arguments& arguments, const std::string& broker) {
   const std::string kind = arguments.Take("fault").value_or("is needed");
   const auto* const named = std::ranges::find(AddedFault::kNames, kind);
@@ -244,7 +244,8 @@ AddedFault TakeFault(Arguments& arguments, const std::string& broker) {
                    .broker = -1,
                    .at = Tick{} + TakeSeconds(arguments, "at", ""),
                    .lasts = TakeSeconds(arguments, "for", "3")};
-  for (int i = 0; i < 10; ++i) {
+  for (int i = 0; i < AddedFault::kMostTargets; ++i) {
+    if (broker == fmt::format("{}-{}", Cluster::BrokerName(i % 2), i / 2)) fault.broker = i;
     if (broker == Cluster::BrokerName(i) || broker == fmt::format("n{}", i)) fault.broker = i;
   }
   if (fault.broker < 0) arguments.Refuse("on", broker.empty() ? "needs a broker" : broker);

@@ -89,15 +89,16 @@ ClusterOptions DrawCluster(sim::Draws& draws) {
   return options;
 }
 
-// SWARM-30. A record that names none of these draws has two single brokers.
+// SWARM-34. A record that names none of these draws has two single brokers.
 std::vector<GroupShape> DrawShapes(sim::Draws& draws) {
   using enum GroupMode;
   constexpr GroupShape kGroups[] = {{kDLedger, 3},    {kDLedger, 3},     {kDLedger, 3},
                                     {kDLedger, 4},    {kDLedger, 5},     {kDLedger, 4, 1},
                                     {kDLedger, 5, 2}, {kSyncMaster, 2},  {kSyncMaster, 2},
                                     {kSyncMaster, 3}, {kAsyncMaster, 2}, {kAsyncMaster, 3}};
-  const int groups = Pick(draws, "cluster: groups", {0, 0, 0, 0, 1, 1, 1, 1, 1, 2});
   std::vector<GroupShape> shapes(2);
+  if (!draws.Chance("cluster: replicas", sim::kNoObject, 9, 16)) return shapes;
+  const int groups = draws.Chance("cluster: two groups", sim::kNoObject, 1, 6) ? 2 : 1;
   for (int broker = 2 - groups; broker < 2; ++broker) {
     shapes[broker] = kGroups[draws.Draw("cluster: group", broker, std::size(kGroups))];
   }

@@ -11,6 +11,7 @@ namespace rmq::simtest {
 namespace {
 
 constexpr milliseconds kPollInterval{400};
+constexpr int kRarePollTurns = 25;
 constexpr seconds kPollTimeout{5};
 
 }  // namespace
@@ -49,7 +50,9 @@ void BrokerGroup::Watch(Context& ctx, client::ClientInstance& client) {
   runtime::TaskGroup polls(ctx);
   for (int member = 0; member < size(); ++member) {
     polls.Spawn("poll member", [this, member](Context& own) {
-      while (own.SleepFor(kPollInterval).has_value()) Poll(own, member);
+      for (int turn = 0; own.SleepFor(kPollInterval).has_value(); ++turn) {
+        if (!polls_rarely_ || turn % kRarePollTurns == 0) Poll(own, member);
+      }
     });
   }
   polls.Wait();

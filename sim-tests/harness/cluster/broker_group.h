@@ -1,7 +1,7 @@
 // BrokerGroup is one broker of a Cluster that has replicas, and the operator who watches it.
 //
 // It polls the members, so it knows the master and which members may lack acknowledged data. With
-// that it keeps faults within what the mode survives (SWARM-31), and tells the Oracle what a
+// that it keeps faults within what the mode survives (SWARM-35), and tells the Oracle what a
 // failover of master and slave may lose (ORACLE-45). It checks that a term has one leader.
 //
 // The Cluster owns it. Called from fibers of the test process. Members are numbered from 0.
@@ -26,6 +26,8 @@ class BrokerGroup {
 
   // Polls the members until `ctx` ends.
   void Watch(Context& ctx, client::ClientInstance& client);
+  // While no fault comes, a poll every few seconds is enough.
+  void PollRarely(bool rarely) { polls_rarely_ = rarely; }
   // The replication keys of a member that starts now.
   KeyValues KeysForStart(int member);
 
@@ -87,6 +89,7 @@ class BrokerGroup {
   client::ClientInstance* client_ = nullptr;  // while Watch runs
   std::vector<Member> members_;
   int master_ = 0;
+  bool polls_rarely_ = false;
 
   // DLedger.
   int64_t master_term_ = 0;

@@ -356,7 +356,9 @@ void Cluster::HealAndWait(Context& ctx, nanoseconds at_most) {
   const Tick deadline = ctx.Now() + at_most;
   Tick all_run_since = sim_.Now();
   for (const auto& one : groups_) {
-    if (one != nullptr) one->RestoreMembers();
+    if (one == nullptr) continue;
+    one->RestoreMembers();
+    one->PollRarely(false);
   }
   const auto has_settled = [&](const std::unique_ptr<BrokerGroup>& one) {
     return one == nullptr || one->IsSettled(all_run_since);
@@ -373,6 +375,9 @@ void Cluster::HealAndWait(Context& ctx, nanoseconds at_most) {
     if (!all_serve()) {
       all_run_since = sim_.Now();
     } else if (std::ranges::all_of(groups_, has_settled)) {
+      for (const auto& one : groups_) {
+        if (one != nullptr) one->PollRarely(true);
+      }
       return;
     }
     (void)ctx.SleepFor(milliseconds(100));

@@ -1,4 +1,4 @@
-// What a group of replicas consists of, and what its members keep on their disks. SWARM-30.
+// What a group of replicas consists of, and what its members keep on their disks. SWARM-34.
 #pragma once
 
 #include <cstdint>

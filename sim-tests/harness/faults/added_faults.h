@@ -25,8 +25,11 @@ struct AddedFault {
   static constexpr std::array<std::string_view, 7> kNames = {
       "crash", "power-cut", "partition", "pause", "slow-disk", "clock-skew", "lose-disk"};
 
+  // Of the two brokers of the swarm, each with up to five members.
+  static constexpr int kMostTargets = 10;
+
   Kind kind = Kind::kCrash;
-  int broker = 0;
+  int broker = 0;  // the broker's number, plus twice the member's
   Tick at;
   nanoseconds lasts{0};
 

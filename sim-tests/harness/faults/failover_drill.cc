@@ -32,6 +32,7 @@ class FailoverDrill {
   // An error is a request that has failed in a healed cluster.
   Result<void> Run(uint64_t kind) {
     RMQ_TRY(SetTopicVersion(ctx_, client_, At(master_), kDrillName, 1));
+    RMQ_TRY(SetGroupVersion(ctx_, client_, At(master_), kDrillName, 1));
     for (int i = 0; i < 2; ++i)
       RMQ_TRY(SendToQueue(ctx_, client_, At(master_), kDrillName, 0, "m"));
     RMQ_TRY(Commit(master_, 1));

@@ -1,5 +1,5 @@
 // A failover of each group in a healed cluster in which no message is sent. Offsets and tables
-// must survive it although no later message carries them to the replicas. SWARM-33, ORACLE-50.
+// must survive it although no later message carries them to the replicas. SWARM-37, ORACLE-50.
 #pragma once
 
 #include "harness/cluster/cluster.h"

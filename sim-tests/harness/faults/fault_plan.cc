@@ -88,7 +88,8 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
 void FaultPlan::Run(Context& ctx) {
   const Tick end = ctx.Now() + storm_;
   Context storm = ctx.WithDeadline(end);
-  AddedFaults added(ctx, sim_, end, cluster_.node_count(),
+  AddedFaults added(ctx, sim_, end,
+                    cluster_.has_replicas() ? AddedFault::kMostTargets : cluster_.broker_count(),
                     std::bind_front(&FaultPlan::CarryOutAdded, this));
   runtime::TaskGroup faults(storm);
   for (const Event& event : events_) {
@@ -104,20 +105,23 @@ void FaultPlan::CarryOutAdded(Context& ctx, const AddedFault& fault) {
   constexpr std::array kAsPlanned = {Kind::kKillBroker,    Kind::kPowerCutBroker,
                                      Kind::kIsolateBroker, Kind::kPauseBroker,
                                      Kind::kStallDisk,     Kind::kStepClock};
+  const std::vector<int> members = cluster_.NodesOf(fault.broker % 2);
+  if (fault.broker / 2 >= std::ssize(members)) return;
+  const int node = members[fault.broker / 2];
   if (fault.kind != AddedFault::Kind::kLoseDisk) {
     return CarryOut(ctx, {.kind = kAsPlanned.at(static_cast<size_t>(fault.kind)),
                           .target = fault.broker,
-                          .node = fault.broker,
+                          .node = node,
                           .lasts = fault.lasts});
   }
-  if (cluster_.group(cluster_.BrokerOf(fault.broker)) != nullptr) {
-    return CarryOut(ctx, {.kind = Kind::kOfGroup, .node = fault.broker, .lasts = fault.lasts});
+  if (cluster_.group(cluster_.BrokerOf(node)) != nullptr) {
+    return CarryOut(ctx, {.kind = Kind::kOfGroup, .node = node, .lasts = fault.lasts});
   }
-  sim::Machine& machine = cluster_.broker_machine(fault.broker);
+  sim::Machine& machine = cluster_.broker_machine(node);
   workload_.LocksMayBeLost();
-  cluster_.LoseDisk(fault.broker);
+  cluster_.LoseDisk(node);
   Count("lose disk", machine, fault.lasts);
-  if (ctx.SleepFor(fault.lasts).has_value()) cluster_.StartBroker(fault.broker);
+  if (ctx.SleepFor(fault.lasts).has_value()) cluster_.StartBroker(node);
 }
 
 void FaultPlan::CarryOut(Context& ctx, Event event) {

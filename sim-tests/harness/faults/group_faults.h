@@ -1,4 +1,4 @@
-// The faults that only a broker with replicas can meet. FaultPlan draws them. SWARM-32.
+// The faults that only a broker with replicas can meet. FaultPlan draws them. SWARM-36.
 //
 // Called from fibers of the test process.
 #pragma once

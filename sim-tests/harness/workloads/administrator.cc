@@ -138,7 +138,10 @@ void Administrator::Send(Context& ctx, client::ClientInstance& client, int broke
   if (way % 3 == 1) wire::AppendProperty(properties, wire::kPropertyDelayTimeLevel, "2");
   if (way % 3 == 2) wire::AppendProperty(properties, wire::kPropertyTimerDelayMs, "3000");
   const MessageId id = fmt::format("admin#{}", sent_++);
-  oracle_.SendBegan(id);  // The Inspector meets a delayed one in the schedule topic.
+  // The Inspector and the Finder meet a delayed one in the schedule topic.
+  oracle_.SendBegan(id);
+  wire::AppendProperty(properties, wire::kPropertyKeys, id);
+  wire::AppendProperty(properties, wire::kPropertyUniqKey, fmt::format("{:032X}", sent_));
   // The outcome does not matter: this send can't make the topic again.
   static_cast<void>(SendToQueue(ctx, client, cluster_.broker_at(broker), NewestTopic(broker),
                                 topics.back().queues - 1, id, properties));

@@ -75,12 +75,15 @@ Result<void> OffsetProber::RunRound(Context& ctx, client::ClientInstance& client
   Probed& probed = probed_[broker];
   RMQ_TRY(const Tenure tenure, Look(ctx, client, broker));
   const BrokerAt master = cluster_.node_at(tenure.node);
-  if (!probed.has_topic) RMQ_TRY(SetTopicVersion(ctx, client, master, kProbedTopic, 1));
-  probed.has_topic = false;  // A failed send may say that a failover has lost the topic.
+  // After a failed round both are made again: a failover may have lost them.
+  if (!std::exchange(probed.is_set_up, false)) {
+    RMQ_TRY(SetTopicVersion(ctx, client, master, kProbedTopic, 1));
+    RMQ_TRY(SetGroupVersion(ctx, client, master, kCommittingGroup, 1));
+  }
   RMQ_TRY(const int64_t offset, SendToQueue(ctx, client, master, kProbedTopic, 0, "probe"));
-  probed.has_topic = true;
   RMQ_TRY(client::UpdateConsumerOffset(ctx, client, master.address, kCommittingGroup,
                                        ProbedQueue(broker), {offset + 1}));
+  probed.is_set_up = true;
   if (reset == 0) return {};
   return Reset(ctx, client, broker, std::max<int64_t>(offset + 1 - static_cast<int64_t>(reset), 0));
 }

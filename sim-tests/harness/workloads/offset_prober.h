@@ -26,7 +26,7 @@ class OffsetProber {
 
  private:
   struct Probed {
-    bool has_topic = false;
+    bool is_set_up = false;     // The topic and the committing group exist.
     int reset_group_count = 1;  // Only the newest one is reset.
     // The offsets that the master has shown in the last rounds of `tenure`, the oldest first.
     std::optional<Tenure> tenure;

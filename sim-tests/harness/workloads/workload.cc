@@ -355,7 +355,8 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
     if (sim_.clocks_are_good() || !cluster_.HasReplicas(queue.broker_name)) {
       oracle_.HandlingBegan(id, sim_.Now());
     }
-    const bool may_be_sent_back = self.broadcasting() && cluster_.may_have_lost();
+    const bool may_be_sent_back =
+        self.broadcasting() && (cluster_.may_have_lost() || oracle_.cuts() > 0);
     if (calm_ && !may_be_sent_back) promptness_.Handed(self.audience(), id, sim_.Now());
     if (id.contains('?')) deaf_.erase({queue.topic, self.audience()});
     RMQ_LOG(log, kDebug, "swarm", "begins with {} from {} offset {}", IdOf(message->body),
