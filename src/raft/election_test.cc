@@ -42,6 +42,14 @@ TEST(Election, AMemberAloneLeadsAtOnce) {
 }
 
 // DLEDGER-1, M22: a high term, or a long log of an old term, wins nothing.
+TEST(Election, AMemberInTheLastTermDoesNotCampaign) {
+  Election a("a", {});
+  a.OnTerm(INT64_MAX);
+  a.Campaign({}, Members::Found({{.id = "a"}}));
+  EXPECT_FALSE(a.leads());
+  EXPECT_EQ(a.term(), INT64_MAX);
+}
+
 TEST(Election, ALogThatIsBehindGetsNoVote) {
   Election voter("b", kWholeInTerm3);
   EXPECT_FALSE(voter.OnBallot({"a", 9, {.term = 3, .offset = 99}, false}, kEnd, false).granted);

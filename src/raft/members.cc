@@ -3,6 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
+
+#include "base/assert.h"
 
 namespace rmq::raft {
 namespace {
@@ -37,6 +40,13 @@ std::optional<size_t> NextVoteToChange(const Members& members, const Progress& p
     leaders = i;
   }
   return leaders;
+}
+
+size_t CountChangedVotes(const Members& before, const Members& after) {
+  std::vector<std::string> changed;
+  std::ranges::set_symmetric_difference(before.Voters(), after.Voters(),
+                                        std::back_inserter(changed));
+  return changed.size();
 }
 
 }  // namespace
@@ -106,6 +116,7 @@ Members Members::Wish(const std::vector<Seat>& wanted) const {
     seat.goal = wish.goal;
   }
   std::ranges::sort(next.seats);
+  RMQ_ASSERT(CountChangedVotes(*this, next) == 0);
   return next;
 }
 
@@ -118,8 +129,12 @@ std::optional<Members> Members::Step(const Progress& progress) const {
   const std::optional<size_t> due = NextVoteToChange(next, progress);
   if (due.has_value() && next.seats[*due].id != progress.leader) {
     next.seats[*due].votes = !next.seats[*due].votes;
+    RMQ_ASSERT(next.IsMajority(progress.ready));  // The group can commit the step.
   }
   if (next == *this) return std::nullopt;
+  // With one vote more or less, each majority before the step meets each majority after it.
+  RMQ_ASSERT(CountChangedVotes(*this, next) <= 1);
+  RMQ_ASSERT(next.Votes(progress.leader) == Votes(progress.leader));
   return next;
 }
 
