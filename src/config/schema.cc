@@ -9,6 +9,7 @@
 
 #include "base/assert.h"
 #include "base/text.h"
+#include "base/trim.h"
 #include "config/spelling.h"
 #include "wire/from_chars.h"
 #include "wire/json_text.h"
@@ -36,18 +37,7 @@ std::string_view TypeName(ConfigType type) {
 }
 
 // What is copied from web pages has spaces that are none of ASCII, and that no editor shows.
-std::string_view Trim(std::string_view text) {
-  static constexpr auto kSpaces = std::to_array<std::string_view>(
-      {" ", "\t", "\r", "\n", "\f", "\u00A0", "\u200B", "\u3000", "\uFEFF"});
-  for (size_t before = text.size() + 1; text.size() < before;) {
-    before = text.size();
-    for (const std::string_view space : kSpaces) {
-      if (text.starts_with(space)) text.remove_prefix(space.size());
-      if (text.ends_with(space)) text.remove_suffix(space.size());
-    }
-  }
-  return text;
-}
+constexpr std::string_view kBlanks = " \t\r\n\f\u00A0\u200B\u3000\uFEFF";
 
 template <typename Number>
 std::optional<Number> ParseNumber(std::string_view text) {
@@ -205,7 +195,7 @@ std::expected<ConfigSchema::Value, std::string> ConfigSchema::Parse(const Config
 
 Result<ConfigSchema::Value> ConfigSchema::ParseOrExplain(const ConfigKey& key,
                                                          std::string_view text) {
-  const std::string_view trimmed = Trim(text);
+  const std::string_view trimmed = Trim(text, kBlanks);
   auto value = Parse(key, trimmed);
   if (value.has_value()) return *std::move(value);
   const std::string_view surprise = Surprise(trimmed);
@@ -229,7 +219,7 @@ Result<void> ConfigSchema::Set(std::string_view name, std::string_view value, Co
                                std::string_view place) {
   const auto found = by_name_.find(name);
   if (found == by_name_.end()) {
-    unknown_.insert_or_assign(std::string(name), Trim(value));
+    unknown_.insert_or_assign(std::string(name), Trim(value, kBlanks));
     return Fail(ErrorCode::kNotFound, fmt::format("{}: no such key", name));
   }
   ConfigKey& key = keys_[found->second];
@@ -280,10 +270,10 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
       if (set.error().code() != ErrorCode::kNotFound) return Fail(set.error());
       warn(DescribeUnknown(property.key, property.value));
       unknown.push_back(&property);
-    } else if (const std::string_view surprise = Surprise(Trim(property.value));
+    } else if (const std::string_view surprise = Surprise(Trim(property.value, kBlanks));
                !surprise.empty()) {
-      warn(fmt::format("{}={}: all of this is the value; {}", property.key, Trim(property.value),
-                       surprise));
+      warn(fmt::format("{}={}: all of this is the value; {}", property.key,
+                       Trim(property.value, kBlanks), surprise));
     }
   }
   std::vector<std::string> misspelled;
@@ -313,7 +303,7 @@ Result<void> ConfigSchema::CheckSpelling(const ConfigProperty& unknown,
   for (const ConfigKey& key : keys_) {
     const size_t distance = SpellingDistance(unknown.key, key.name);
     if (distance > kMostMistakes) continue;
-    const std::pair rank(distance, !Parse(key, Trim(unknown.value)).has_value());
+    const std::pair rank(distance, !Parse(key, Trim(unknown.value, kBlanks)).has_value());
     if (rank >= least) continue;
     least = rank;
     meant = &key;
@@ -346,7 +336,7 @@ Result<void> ConfigSchema::CheckModes(const std::map<std::string, std::string>& 
 Result<void> ConfigSchema::Update(std::string_view name, std::string_view value) {
   const auto unknown = unknown_.find(name);
   if (unknown != unknown_.end()) {
-    unknown->second = Trim(value);
+    unknown->second = Trim(value, kBlanks);
     return {};
   }
   const auto found = by_name_.find(name);
@@ -366,7 +356,7 @@ Result<void> ConfigSchema::Update(std::string_view name, std::string_view value)
 }
 
 Result<std::string> ConfigSchema::Check(std::string_view name, std::string_view value) const {
-  if (unknown_.contains(name)) return std::string(Trim(value));
+  if (unknown_.contains(name)) return std::string(Trim(value, kBlanks));
   const ConfigKey* key = Find(name);
   if (key == nullptr) return Fail(ErrorCode::kNotFound, fmt::format("{}: no such key", name));
   RMQ_TRY(const Value parsed, ParseOrExplain(*key, value));
@@ -385,7 +375,7 @@ std::string_view ConfigSchema::Nearest(std::string_view name, std::string_view v
   size_t least = name.size() / 3 + 1;
   for (const ConfigKey& key : keys_) {
     const size_t distance = SpellingDistance(name, key.name);
-    if (distance >= least || !Parse(key, Trim(value)).has_value()) continue;
+    if (distance >= least || !Parse(key, Trim(value, kBlanks)).has_value()) continue;
     least = distance;
     nearest = key.name;
   }

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/text.h"
+#include "base/trim.h"
 #include "console/saved_lines.h"
 #include "runtime/replace_file.h"
 #include "wire/base64.h"
@@ -53,7 +54,8 @@ Result<std::string> Access::Open(Context& ctx) {
     RMQ_TRY(runtime::ReplaceFile(ctx, *directory, kTokenFile, *hash, runtime::OldFile::kGoes));
   }
   const std::string lines = NormalizedText(*hash);
-  const std::string_view line = WithoutSpace(std::string_view(lines).substr(0, lines.find('\n')));
+  const std::string_view line =
+      Trim(std::string_view(lines).substr(0, lines.find('\n')), kLineBlanks);
   if (!line.starts_with('$')) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("{}/{} holds no hash: delete it to get a new token", options_.directory,

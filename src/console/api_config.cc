@@ -1,9 +1,9 @@
 #include <fmt/format.h>
 
+#include "base/trim.h"
 #include "client/admin.h"
 #include "client/admin_call.h"
 #include "console/handlers.h"
-#include "console/saved_lines.h"
 #include "console/setting_rules.h"
 #include "wire/config_description.h"
 #include "wire/properties_text.h"
@@ -232,7 +232,7 @@ Reply PostConfigPreview(Call& call) {
     for (const auto& [name, value] : request.changes) {
       const auto key = configs[i]->keys.find(name);
       if (key == configs[i]->keys.end()) continue;
-      const std::string_view text = WarningFor({name, key->second.value, WithoutSpace(value)},
+      const std::string_view text = WarningFor({name, key->second.value, Trim(value, kLineBlanks)},
                                                call.state->FindBroker(server.address));
       if (text.empty()) continue;
       warnings.Push(Json::Object(

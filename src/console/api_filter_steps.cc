@@ -1,9 +1,9 @@
 // The steps by which a subscription takes a message or leaves it out (CONSOLE-26).
 #include <fmt/format.h>
 
+#include "base/trim.h"
 #include "console/handlers.h"
 #include "console/messages.h"
-#include "console/saved_lines.h"
 #include "wire/java_hash.h"
 
 namespace rmq::console {
@@ -20,7 +20,7 @@ Json StepsOfCondition(const Filter& filter, const client::MessageExt& message) {
     for (const std::string& name : step.names) values.Set(name, message.properties.Find(name));
     const std::string_view text =
         std::string_view(filter.expression()).substr(step.begin, step.end - step.begin);
-    steps.Push(StepRow(step.depth, WithoutSpace(text), step.holds, values));
+    steps.Push(StepRow(step.depth, Trim(text, kLineBlanks), step.holds, values));
   }
   return steps;
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "base/trim.h"
 #include "console/saved_lines.h"
 
 namespace rmq::console {
@@ -27,13 +28,13 @@ Result<void> Clusters::Open(Context& ctx, const ConsoleOptions& options) {
 
 Result<void> Clusters::ReadFile(Context& ctx, const ConsoleOptions& options) {
   const auto take = [&](std::string_view line) -> std::string {
-    const std::string name(WithoutSpace(TakePart(line, '=')));
+    const std::string name(Trim(TakePart(line, '='), kLineBlanks));
     if (name.empty() || line.empty()) return "not name=host:port;host:port";
     if (name.size() > kLongestClusterName || name.contains('/')) {
       return "a name has no / and at most 100 bytes";
     }
     if (Find(name) != nullptr) return name + " is there twice";
-    const Result<void> added = Add(name, WithoutSpace(line), options.directory);
+    const Result<void> added = Add(name, Trim(line, kLineBlanks), options.directory);
     return added.has_value() ? "" : added.error().message();
   };
   RMQ_TRY(ForEachSavedLine(ctx, runtime_.files(), options.clusters_file, take));

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "base/trim.h"
 #include "console/json.h"
 #include "console/name_pattern.h"
-#include "console/saved_lines.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
@@ -29,7 +29,7 @@ bool IsAtLineEnd(std::string_view rest) {
 // Takes the text in front of one of `ends`, and the blanks behind that text.
 std::string_view TakeUntil(std::string_view& rest, std::string_view ends) {
   const std::string_view word = rest.substr(0, rest.find_first_of(ends));
-  rest = WithoutSpace(rest.substr(word.size()));
+  rest = Trim(rest.substr(word.size()), kLineBlanks);
   return word;
 }
 
@@ -68,7 +68,7 @@ Result<std::string_view> TakeMaskedName(std::string_view& rest) {
   if (end == std::string_view::npos) return WrongMask(fmt::format("{} has no closing quote", rest));
   const std::string_view name = rest.substr(1, end - 1);
   if (name.empty()) return WrongMask("a name is empty");
-  rest = WithoutSpace(rest.substr(end + 1));
+  rest = Trim(rest.substr(end + 1), kLineBlanks);
   return name;
 }
 
@@ -85,7 +85,7 @@ Result<std::vector<std::string>> ParseMaskedNames(std::string_view rest) {
           "blanks",
           rest, name));
     }
-    rest = WithoutSpace(rest.substr(1));
+    rest = Trim(rest.substr(1), kLineBlanks);
   }
   return names;
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "base/trim.h"
 #include "runtime/replace_file.h"
 #include "wire/saved_text.h"
 
@@ -38,9 +39,9 @@ Result<void> ForEachSavedLine(Context& ctx, runtime::FileSystem& files, const st
   }
   int number = 0;
   for (std::string_view rest = *text; !rest.empty();) {
-    std::string_view line = WithoutSpace(TakePart(rest, '\n'));
+    std::string_view line = Trim(TakePart(rest, '\n'), kLineBlanks);
     if (comments == Comments::kAnywhere || line.starts_with('#')) {
-      line = WithoutSpace(TakePart(line, '#'));
+      line = Trim(TakePart(line, '#'), kLineBlanks);
     }
     ++number;
     const std::string why = line.empty() ? "" : take(line);
@@ -48,12 +49,6 @@ Result<void> ForEachSavedLine(Context& ctx, runtime::FileSystem& files, const st
     return Fail(ErrorCode::kInvalidArgument, fmt::format("{}:{}: {}", path, number, why));
   }
   return {};
-}
-
-std::string_view WithoutSpace(std::string_view text) {
-  const size_t first = text.find_first_not_of(" \t\r");
-  if (first == std::string_view::npos) return {};
-  return text.substr(first, text.find_last_not_of(" \t\r") + 1 - first);
 }
 
 }  // namespace rmq::console

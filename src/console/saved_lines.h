@@ -25,6 +25,4 @@ Result<void> ForEachSavedLine(Context& ctx, runtime::FileSystem& files, const st
                               const std::function<std::string(std::string_view line)>& take,
                               Comments comments = Comments::kAnywhere);
 
-std::string_view WithoutSpace(std::string_view text);
-
 }  // namespace rmq::console

@@ -6,6 +6,7 @@
 #include <array>
 
 #include "base/text.h"
+#include "base/trim.h"
 #include "console/saved_lines.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
@@ -36,9 +37,9 @@ std::string Crypt(Context& ctx, const std::string& password, const std::string& 
 }
 
 std::string AddUserOfLine(std::string_view line, Users& users) {
-  const std::string name(WithoutSpace(TakePart(line, ':')));
-  const std::string hash(WithoutSpace(TakePart(line, ':')));
-  const std::optional<Role> role = RoleNamed(WithoutSpace(line));
+  const std::string name(Trim(TakePart(line, ':'), kLineBlanks));
+  const std::string hash(Trim(TakePart(line, ':'), kLineBlanks));
+  const std::optional<Role> role = RoleNamed(Trim(line, kLineBlanks));
   const int usable = hash.starts_with('$') ? crypt_checksalt(hash.c_str()) : CRYPT_SALT_INVALID;
   if (name.empty() || (usable != CRYPT_SALT_OK && usable != CRYPT_SALT_METHOD_LEGACY)) {
     return "not name:hash:role with a hash of `mqconsole --add-user` or `htpasswd -B`";
@@ -75,7 +76,7 @@ Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string&
   std::string text;
   for (std::string_view rest = old.has_value() ? std::string_view(*old) : ""; !rest.empty();) {
     const std::string_view line = TakePart(rest, '\n');
-    if (WithoutSpace(line.substr(0, line.find(':'))) != name) text.append(line).append("\n");
+    if (Trim(line.substr(0, line.find(':')), kLineBlanks) != name) text.append(line).append("\n");
   }
   RMQ_TRY(const std::string hash, HashPassword(ctx, runtime.random(), password));
   text += fmt::format("{}:{}:{}\n", name, hash, RoleName(*RoleNamed(role)));

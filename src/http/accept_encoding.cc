@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "base/text.h"
+#include "base/trim.h"
 
 namespace rmq::http {
 namespace {
@@ -13,8 +14,8 @@ namespace {
 int WeightOf(std::string_view parameters) {
   while (!parameters.empty()) {
     std::string_view value = TakePart(parameters, ';');
-    if (!SameIgnoringCase(WithoutBlanks(TakePart(value, '=')), "q")) continue;
-    value = WithoutBlanks(value);
+    if (!SameIgnoringCase(Trim(TakePart(value, '='), kSpaceAndTab), "q")) continue;
+    value = Trim(value, kSpaceAndTab);
     const std::string_view whole = TakePart(value, '.');
     if (value.find_first_not_of("0123456789") != std::string_view::npos) return 0;
     if (whole == "1") return 1000;
@@ -36,7 +37,7 @@ bool AcceptsGzip(const Request& request) {
     if (!SameIgnoringCase(name, "Accept-Encoding")) continue;
     for (std::string_view list = value; !list.empty();) {
       std::string_view element = TakePart(list, ',');
-      const std::string_view coding = WithoutBlanks(TakePart(element, ';'));
+      const std::string_view coding = Trim(TakePart(element, ';'), kSpaceAndTab);
       const int weight = WeightOf(element);
       if (SameIgnoringCase(coding, "gzip") || SameIgnoringCase(coding, "x-gzip")) gzip = weight;
       if (SameIgnoringCase(coding, "identity")) identity = weight;

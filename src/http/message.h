@@ -28,8 +28,6 @@ std::string PercentDecode(std::string_view text);
 // "a=1&b=x+y": a query, or the body of a form.
 Fields ParseForm(std::string_view text);
 
-// Without the spaces and tabs around it: for a part of a header's value.
-std::string_view WithoutBlanks(std::string_view text);
 // "Tue, 03 Feb 2026 04:05:06 GMT"
 std::string DateText(WallTime time);
 

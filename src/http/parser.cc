@@ -6,6 +6,7 @@
 #include <boost/beast/http/basic_parser.hpp>
 
 #include "base/text.h"
+#include "base/trim.h"
 
 namespace rmq::http {
 namespace {
@@ -39,7 +40,7 @@ std::expected<void, Refusal> CheckHeaders(const Parser::Message& message) {
     if (message.is_http_1_0) return Refuse(400, "HTTP/1.0 has no Transfer-Encoding");
     if (!SameIgnoringCase(value, "chunked")) {
       const std::string_view last = std::string_view(value).substr(value.rfind(',') + 1);
-      return Refuse(SameIgnoringCase(WithoutBlanks(last), "chunked") ? 501 : 400,
+      return Refuse(SameIgnoringCase(Trim(last, kSpaceAndTab), "chunked") ? 501 : 400,
                     "the only Transfer-Encoding is chunked");
     }
   }

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "base/text.h"
+#include "base/trim.h"
 #include "base/version.h"
 #include "config/host_address.h"
 #include "http/accept_encoding.h"
@@ -46,11 +47,6 @@ constexpr std::string_view kOwnLabels[] = {"broker_id",
                                            "topic",
                                            "version"};
 
-std::string_view WithoutSpace(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return text.substr(0, text.find_last_not_of(" \t") + 1);
-}
-
 // As OpenTelemetry does it: "k8s.pod" is k8s_pod.
 std::string LabelName(std::string_view text) {
   std::string name(text);
@@ -68,16 +64,16 @@ std::string CommonLabels(runtime::Log& log, const Node& node, std::string_view w
   labels += Labels({{"node_id", node.id}, {"node_type", node.type}});
   std::set<std::string, std::less<>> taken(std::begin(kOwnLabels), std::end(kOwnLabels));
   while (!wanted.empty()) {
-    const std::string_view item = WithoutSpace(TakePart(wanted, ','));
+    const std::string_view item = Trim(TakePart(wanted, ','), kSpaceAndTab);
     if (item.empty()) continue;
     std::string_view value = item;
-    const std::string name = LabelName(WithoutSpace(TakePart(value, ':')));
+    const std::string name = LabelName(Trim(TakePart(value, ':'), kSpaceAndTab));
     if (name.empty() || value.empty()) {
       RMQ_LOG(log, kWarn, "metrics", "metricsLabel: '{}' is left out: it is not name:value", item);
     } else if (name.starts_with("__") || !taken.insert(name).second) {
       RMQ_LOG(log, kWarn, "metrics", "metricsLabel: '{}' is left out: its name is taken", item);
     } else {
-      labels += "," + Labels({{name, WithoutSpace(value)}});
+      labels += "," + Labels({{name, Trim(value, kSpaceAndTab)}});
     }
   }
   return labels;
