@@ -19,6 +19,8 @@ T = TypeVar("T")
 Keys = Mapping[str, object]
 UPDATE_BROKER_CONFIG, GET_BROKER_RUNTIME_INFO = 25, 28
 GET_ROUTEINFO_BY_TOPIC, GET_BROKER_HA_STATUS = 105, 907
+SMALL_FILES = {"mappedFileSizeCommitLog": 8 << 20, "mappedFileSizeConsumeQueue": 20 * 5000,
+               "maxHashSlotNum": 100_000, "maxIndexNum": 400_000}
 
 
 def wait_for(what: str, look: Callable[[], T | None], seconds: float = 90) -> T:
@@ -35,6 +37,13 @@ def log_of(store: pathlib.Path) -> bytes:
     """A store's CommitLog up to its last byte that is not 0."""
     files = sorted((store / "commitlog").glob("[0-9]*"))
     return b"".join(file.read_bytes() for file in files).rstrip(b"\0")
+
+
+def expect_equal_logs(*stores: pathlib.Path) -> None:
+    def equal() -> int:
+        first = log_of(stores[0])
+        return len(first) if all(log_of(store) == first for store in stores[1:]) else 0
+    print(f"{len(stores)} logs of {wait_for('equal logs', equal)} bytes are equal")
 
 
 class Member:
@@ -110,11 +119,14 @@ class Group:
                         for i, port in enumerate(ports)]
 
     def __enter__(self) -> "Group":
+        self.start_namesrv()
+        return self
+
+    def start_namesrv(self) -> None:
         config = self.directory / "namesrv.conf"
         servers.write_properties(config, {"listenPort": self.namesrv_port,
                                           "kvConfigPath": self.directory / "kvConfig.json"})
         self.namesrv = launch(self.binaries / "mqnamesrv", config)
-        return self
 
     def __exit__(self, *_: object) -> None:
         started = [member.process for member in self.members if member.process]

@@ -232,16 +232,29 @@ def ask(address, code, **fields):
 
 def exchange(address, code, body, **fields):
     """Returns header and body of the answer to a request."""
-    header = json.dumps({"code": code, "flag": 0, "language": "PYTHON", "opaque": 1,
+    with connect(address) as stream:
+        stream.sendall(frame(code, body, fields))
+        return read_frame(stream.makefile("rb"))
+
+
+def connect(address, timeout=5):
+    host, port = address.rsplit(":", 1)
+    return socket.create_connection((host, int(port)), timeout=timeout)
+
+
+def frame(code, body, fields, flag=0):
+    """Returns the bytes of a request."""
+    header = json.dumps({"code": code, "flag": flag, "language": "PYTHON", "opaque": 1,
                          "version": 0, "serializeTypeCurrentRPC": "JSON",
                          "extFields": fields}).encode()
-    host, port = address.rsplit(":", 1)
-    with socket.create_connection((host, int(port)), timeout=5) as stream:
-        stream.sendall(struct.pack(">ii", 4 + len(header) + len(body), len(header)) + header + body)
-        answer = stream.makefile("rb")
-        length, header_length = struct.unpack(">ii", answer.read(8))
-        rest = answer.read(length - 4)
-        return json.loads(rest[:header_length & 0xffffff]), rest[header_length & 0xffffff:]
+    return struct.pack(">ii", 4 + len(header) + len(body), len(header)) + header + body
+
+
+def read_frame(file):
+    """Returns header and body of the next command."""
+    length, header_length = struct.unpack(">ii", file.read(8))
+    rest = file.read(length - 4)
+    return json.loads(rest[:header_length & 0xffffff]), rest[header_length & 0xffffff:]
 
 
 def memory_kib(pid, key):
