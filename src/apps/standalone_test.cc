@@ -71,7 +71,7 @@ SIM_TEST(Standalone, ASettingThatIsChangedSurvivesARestart) {
 // CONSOLE-19: the image's volume, as releases before 0.2.0 wrote it.
 SIM_TEST(Standalone, OpensTheStoreInItsDataDirectoryWhateverStoreIsNamed) {
   StandaloneOptions options = Options(sim);
-  for (const std::string_view store : {"", "/data"}) {
+  for (const std::string_view store : {"", "/data", "/elsewhere"}) {
     options.store = store;
     Standalone cluster(sim.runtime(), options);
     EXPECT_TRUE(cluster.Start(ctx).has_value());
