@@ -30,6 +30,7 @@ sim::SyncFailure FailureOf(const sim::Simulation& sim) {
 void FailOneSync(Scenario& town) {
   town.Begin();
   for (const MessageId& id : Numbered("before", 3)) EXPECT_TRUE(town.Send(id));
+  town.SleepFor(seconds(1));  // The tables are on the disk.
   town.disk().FailNextSync(FailureOf(town.sim()));
   town.SetPadding(30'000);  // On pages of its own, which nobody else makes dirty again.
   EXPECT_FALSE(town.Send("unlucky"));

@@ -149,7 +149,7 @@ SIM_TEST(FilterServer, LeavesReadersToABrokerThatHasLostMessages) {
   market.cluster().PowerCutBroker(0);
   ASSERT_TRUE(market.StartBroker());
   market.Offer("red");
-  EXPECT_EQ(market.Pull("g", 0, market.broker().address), "24 -");
+  EXPECT_EQ(market.Pull("unknown", 0, market.broker().address), "24 -");
   market.Subscribe("g", "TAGS = 'red'");
   market.SleepFor(seconds(20));
   EXPECT_EQ(market.Pull("g", 1), "14 -");

@@ -114,15 +114,6 @@ SIM_TEST(Liveness, ABrokerForgetsTheLocksOfTheDead) {
   EXPECT_EQ(groups_with_locks(), "0");
 }
 
-// STORE-99: the only message is refused while its file is prepared, and no batch is left to sync.
-SIM_TEST(Liveness, ABrokerStopsAfterItHasRefusedALateSend) {
-  Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1, .sync_flush = true});
-  town.Begin();
-  town.disk().StallFor(seconds(1));
-  EXPECT_FALSE(town.Send("late"));
-  EXPECT_TRUE(town.StopBroker());
-}
-
 // SIM-DISK-22.
 SIM_TEST(UnevenDisk, LetsLaterOperationsOvertakeASlowOne) {
   std::vector<int> ended;

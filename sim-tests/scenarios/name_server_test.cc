@@ -68,8 +68,9 @@ SIM_TEST(NameServerScenario, ABrokerThatRegistersAsItExpiresIsShown) {
   sim::Machine& name_server = town.cluster().name_server_machine(0);
   for (int silence = 112; silence <= 128; ++silence) {
     sim.Clog(town.machine(), name_server, seconds(silence));
-    town.SleepFor(seconds(silence));
-    EXPECT_TRUE(RouteGetsRight(town, 0, seconds(10))) << silence;
+    // Until the broker has connected anew, the route may be right and about to expire.
+    town.SleepFor(seconds(silence + 4));
+    EXPECT_TRUE(RouteGetsRight(town, 0, seconds(6))) << silence;
     EXPECT_TRUE(RouteStaysRight(town, 0, seconds(20))) << silence;
   }
 }

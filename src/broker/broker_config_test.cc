@@ -184,7 +184,7 @@ SIM_TEST(BrokerAddress, IsTheIpv4AddressOfANameThatHasBoth) {
   ASSERT_TRUE(broker.StartAndWait(ctx, {{"brokerIP1", "both"},
                                         {"metricsExporterType", "PROM"},
                                         {"metricsPromExporterHost", "both"}}));
-  EXPECT_EQ(client.Ask(broker, SendRequest({})).ext_fields.Find("msgId"),
+  EXPECT_EQ(client.Ask(broker, SendRequest({.topic = "BenchmarkTest"})).ext_fields.Find("msgId"),
             (wire::OffsetMessageId{{v4, 10911}, CommitLogOffset{0}}.ToString()));
   EXPECT_EQ(metrics::Probe(ctx, sim.runtime(), {v4, 5557}, "/livez"), "200 alive");
 }

@@ -575,6 +575,17 @@ SIM_TEST(BrokerStop, CarriesOutOneWayRequestsToTheEnd) {
   EXPECT_EQ(Committed(client, broker, "G", "T", 0), 2);
 }
 
+// STORE-99: the only message is refused while its file is prepared, and no batch is left to sync.
+SIM_TEST(BrokerStop, FollowsALateSendThatWasRefused) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"flushDiskType", "SYNC_FLUSH"}}));
+  broker.disk().StallFor(seconds(1));
+  EXPECT_EQ(client.CodeOf(broker, SendRequest({.topic = "BenchmarkTest"})),
+            ResponseCode::kSystemBusy);
+  EXPECT_TRUE(broker.StopAndWait(ctx));
+}
+
 // BROKER-43: a pull that is held is answered.
 SIM_TEST(BrokerStop, AnswersPullsThatAreHeld) {
   TestBroker broker(sim);

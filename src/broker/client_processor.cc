@@ -28,6 +28,17 @@ bool WantsFilterServers(const wire::HeartbeatData& heartbeat) {
   });
 }
 
+// Whether a heartbeat has the version of a subscription that the member has not named before.
+bool NamesNewVersion(const ConsumerGroup* group, const std::string& client_id,
+                     const wire::ConsumerData& consumer) {
+  if (group == nullptr || !group->named_versions.contains(client_id)) return true;
+  const std::map<std::string, int64_t>& named = group->named_versions.find(client_id)->second;
+  return std::ranges::any_of(consumer.subscription_data_set, [&](const auto& subscription) {
+    const auto before = named.find(subscription.topic);
+    return before == named.end() || before->second != subscription.sub_version;
+  });
+}
+
 }  // namespace
 
 Answer ClientProcessor::Heartbeat(Request& request) {
@@ -89,9 +100,14 @@ bool ClientProcessor::RegisterConsumer(const ClientChannel& channel,
   const bool is_new = parts_.role.master() && parts_.topics.Find(retry_topic) == nullptr;
   parts_.topics.CreateForGroup(retry_topic, std::max(group->retry_queue_nums, 1),
                                consumer.unit_mode);
+  const bool has_new_version =
+      !heartbeat.without_sub && NamesNewVersion(parts_.clients.FindConsumers(consumer.group_name),
+                                                channel.client_id, consumer);
   subscriptions_changed |= parts_.clients.RegisterConsumer(channel, consumer, heartbeat.without_sub,
                                                            /*tell=*/!is_new);
-  if (!heartbeat.without_sub) parts_.metadata.subscriptions().Record(consumer.group_name);
+  if (!heartbeat.without_sub) {
+    parts_.metadata.subscriptions().Record(consumer.group_name, has_new_version);
+  }
   return is_new;
 }
 

@@ -216,7 +216,7 @@ void MetadataLog::SkipTo(QueueOffset next) {
   if (lost <= 0 || next <= reported_until_) return;
   reported_until_ = next;
   RMQ_REACHED("broker: metadata records can't be read");
-  RMQ_LOG(runtime_.log(), kError, "broker",
+  RMQ_LOG(runtime_.log(), kWarn, "broker",
           "{} records in front of offset {} of {} can't be read: topics, groups or offsets may "
           "lack changes",
           lost, next.value, store::kMetadataTopic);

@@ -4,8 +4,18 @@
 #include <utility>
 
 namespace rmq::broker {
+namespace {
 
-void Subscriptions::Record(const std::string& group) {
+wire::ConsumerData WithoutVersions(wire::ConsumerData group) {
+  for (wire::SubscriptionData& subscription : group.subscription_data_set) {
+    subscription.sub_version = 0;
+  }
+  return group;
+}
+
+}  // namespace
+
+void Subscriptions::Record(const std::string& group, bool has_new_version) {
   if (!proposer_.is_master()) return;
   wire::ConsumerData present;
   present.group_name = group;
@@ -16,8 +26,10 @@ void Subscriptions::Record(const std::string& group) {
     }
   }
   const auto recorded = groups_.find(group);
-  const bool is_recorded = recorded == groups_.end() ? present.subscription_data_set.empty()
-                                                     : recorded->second == present;
+  const bool is_recorded =
+      recorded == groups_.end()
+          ? present.subscription_data_set.empty()
+          : !has_new_version && WithoutVersions(recorded->second) == WithoutVersions(present);
   if (is_recorded) return;
   proposer_.Propose({Encode({.groups = {std::move(present)}})}, Flush::kAsMessages, nullptr);
 }
@@ -26,7 +38,7 @@ void Subscriptions::RecordAll() {
   std::set<std::string> names;
   for (const auto& [name, group] : groups_) names.insert(name);
   for (const auto& [name, group] : clients_.consumers()) names.insert(name);
-  for (const std::string& name : names) Record(name);
+  for (const std::string& name : names) Record(name, /*has_new_version=*/false);
 }
 
 void Subscriptions::BecomeMaster(int64_t /*term*/) {

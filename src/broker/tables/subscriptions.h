@@ -34,7 +34,9 @@ class Subscriptions final : public Table<SubscribedGroups, SubscribedGroups> {
         clock_(clock) {}
 
   // At the master: proposes what the ClientTable has of `group`, or of all groups, if that is new.
-  void Record(const std::string& group);
+  // Versions are times by the members' clocks, and decide nothing here (I18): the caller says
+  // whether a member has named a new one.
+  void Record(const std::string& group, bool has_new_version);
   void RecordAll();
 
   void BecomeMaster(int64_t term) override;
