@@ -11,6 +11,11 @@ namespace {
 
 constexpr size_t kMaxRecycled = 64;
 
+bool IsPageOfZeros(Slice bytes) {
+  static constexpr std::array<std::byte, kPageSize> kZeros{};
+  return bytes.size() == kPageSize && std::memcmp(bytes.data(), kZeros.data(), kPageSize) == 0;
+}
+
 }  // namespace
 
 FileContent::FileContent() : sizes_(1) {}
@@ -202,8 +207,11 @@ void FileContent::Write(uint64_t at, Slice from, DiskSequence sequence) {
     for (uint64_t s = within / kSectorSize; s <= last_sector; ++s) {
       Save(page, number, s, sequence, false);
     }
-    Reserve(page, last_sector + 1);
-    std::memcpy(page.bytes.get() + within, from.data(), part);
+    // A page of zeros needs no memory: a recovery may write hundreds of megabytes of holes again.
+    if (page.sectors > 0 || !IsPageOfZeros(from.first(part))) {
+      Reserve(page, last_sector + 1);
+      std::memcpy(page.bytes.get() + within, from.data(), part);
+    }
     at += part;
     from = from.subspan(part);
   }
