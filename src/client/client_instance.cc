@@ -90,7 +90,10 @@ Result<RemotingCommand> ClientInstance::CallBroker(Context& ctx, const MessageQu
   RMQ_TRY(const std::string address,
           BrokerAddress(ctx, queue.topic, queue.broker_name, id, only_this));
   auto answer = Call(ctx, address, std::move(request));
-  if (!answer.has_value()) routes_->RefreshSoon(queue.topic);
+  // A former master refuses with SERVICE_NOT_AVAILABLE.
+  if (!answer.has_value() || answer->response_code() == wire::ResponseCode::kServiceNotAvailable) {
+    routes_->RefreshSoon(queue.topic);
+  }
   return answer;
 }
 

@@ -1012,6 +1012,26 @@ SIM_TEST(PushConsumer, ReadsOnAtASlaveWhileTheMasterIsAway) {
   EXPECT_THAT(reader.bodies(), ElementsAre("x"));
 }
 
+// CLIENT-13.
+SIM_TEST(PushConsumer, FindsTheMasterWhenAFollowerNamesNoMembers) {
+  FakeCluster cluster(sim);
+  FakeBroker& master = cluster.AddBroker("broker-a");
+  FakeBroker& follower = cluster.AddBroker("broker-a", /*id=*/1);
+  for (FakeBroker* broker : {&master, &follower}) broker->AddTopic("orders", 1);
+  follower.SetJudge(
+      Only({RequestCode::kGetConsumerListByGroup}, {.refuse = ResponseCode::kServiceNotAvailable}));
+  master.Append("orders", 0, "x");
+  cluster.name_server().hidden().insert(master.address());
+  ASSERT_TRUE(cluster.Start(ctx));
+  Reader reader(ctx, cluster);
+  Sleep(ctx, seconds(1));
+
+  cluster.name_server().hidden().clear();
+  Sleep(ctx, seconds(10));
+
+  EXPECT_THAT(reader.bodies(), ElementsAre("x"));
+}
+
 // CLIENT-49: it is behind.
 SIM_TEST(PushConsumer, BelievesASlaveNoOffsetsWhileTheMasterIsAway) {
   FakeCluster cluster(sim);

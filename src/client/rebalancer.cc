@@ -170,7 +170,10 @@ Result<std::vector<std::string>> Rebalancer::Members(Context& ctx, const TopicRo
     RMQ_REACHED("client: a broker does not tell the members of a group");
     RMQ_TRY(ctx.Check());
   }
-  if (all.empty()) return Fail(std::move(last));
+  if (all.empty()) {
+    parts_.client.routes().RefreshSoon(route.topic());  // The route may name a former master.
+    return Fail(std::move(last));
+  }
   if (all != members_) AddMembersOf(ctx, std::span(addresses).subspan(asked), all);
   RMQ_TRY(ctx.Check());
   if (all != members_ && all.size() > 1 && !parts_.locks()) handed_over_ = ctx.Now() + kHandOver;

@@ -19,6 +19,15 @@ std::unexpected<Error> NoRoute(const std::string& topic) {
   return Fail(ErrorCode::kNotFound, fmt::format("no route info of topic {}", topic));
 }
 
+// CLIENT-12: a broker counts once, and once more if it has a master.
+size_t CountServers(const TopicRoute& route) {
+  size_t count = 0;
+  for (const auto& [name, addresses] : route.brokers()) {
+    count += addresses.contains(wire::kMasterId) ? 2 : 1;
+  }
+  return count;
+}
+
 }  // namespace
 
 RouteCache::RouteCache(runtime::Runtime& runtime, NameServers& name_servers,
@@ -36,7 +45,7 @@ Result<RoutePtr> RouteCache::Get(Context& ctx, const std::string& topic) {
 
 Result<RoutePtr> RouteCache::GetForSend(Context& ctx, const std::string& topic,
                                         int32_t max_queues) {
-  if (RoutePtr known = Find(topic); known && !known->write_queues().empty()) return known;
+  if (RoutePtr own = Find(topic); own && !own->write_queues().empty()) return own;
   const auto made = new_topics_.find(topic);
   if (made == new_topics_.end()) {
     const Result<RoutePtr> own = Refresh(ctx, topic);
@@ -48,13 +57,16 @@ Result<RoutePtr> RouteCache::GetForSend(Context& ctx, const std::string& topic,
     // (CLIENT-6).
     RefreshSoon(topic);
   }
-  const Result<RoutePtr> basis = Get(ctx, std::string(wire::kAutoCreateTopicKeyTopic));
+  const std::string default_topic(wire::kAutoCreateTopicKeyTopic);
+  const RoutePtr known = Find(default_topic);
+  const Result<RoutePtr> basis =
+      known && !known->write_queues().empty() ? known : Refresh(ctx, default_topic);
   if (!basis.has_value()) {
     return basis.error().code() == ErrorCode::kNotFound ? NoRoute(topic) : Fail(basis.error());
   }
   RMQ_REACHED("client: a send will make its topic");
   RoutePtr route = TopicRoute::ForNewTopic(**basis, topic, max_queues);
-  new_topics_[topic] = {.route = route, .made = ctx.Now()};
+  if (!route->write_queues().empty()) new_topics_[topic] = {.route = route, .made = ctx.Now()};
   return route;
 }
 
@@ -119,10 +131,10 @@ void RouteCache::Take(const std::string& topic, RoutePtr route) {
   if (!entry.route) entry.asked_for = runtime_.clock().Now();
   if (same) return;
   RMQ_REACHED("client: a route changes");
-  if (entry.route && route->brokers().size() < entry.route->brokers().size()) {
+  if (entry.route && CountServers(*route) < CountServers(*entry.route)) {
     const Tick now = runtime_.clock().Now();
-    if (now >= entry.awaited_until) entry.broker_count = 0;
-    entry.broker_count = std::max(entry.broker_count, entry.route->brokers().size());
+    if (now >= entry.awaited_until) entry.server_count = 0;
+    entry.server_count = std::max(entry.server_count, CountServers(*entry.route));
     entry.awaited_until = now + kLostBrokerIsAwaited;
     next_look_ = std::min(next_look_, now + kLookForLostBroker);
     wake_.NotifyAll();
@@ -172,7 +184,7 @@ void RouteCache::Run(Context& ctx) {
 bool RouteCache::WantIncomplete() {
   bool any = false;
   for (const auto& [topic, entry] : routes_) {
-    if (entry.route->brokers().size() >= entry.broker_count ||
+    if (CountServers(*entry.route) >= entry.server_count ||
         runtime_.clock().Now() >= entry.awaited_until)
       continue;
     wanted_.insert(topic);

@@ -61,8 +61,9 @@ class RouteCache {
   struct Entry {
     RoutePtr route;
     Tick asked_for;  // when somebody last wanted it
-    // CLIENT-12: the route has had this many brokers, and one that left is awaited until then.
-    size_t broker_count = 0;
+    // CLIENT-12: the route has had this many brokers and masters. One that left is awaited until
+    // then.
+    size_t server_count = 0;
     Tick awaited_until;
   };
   struct NewTopic {

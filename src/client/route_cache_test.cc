@@ -8,6 +8,7 @@
 #include "client/fake_cluster_for_test.h"
 #include "client/offset_calls.h"
 #include "sim/sim_test.h"
+#include "wire/offset_headers.h"
 
 namespace rmq::client {
 namespace {
@@ -94,6 +95,68 @@ SIM_TEST(RouteCache, ListsQueuesByBrokerAndNumber) {
                                                     MessageQueue{"orders", "broker-a", 1},
                                                     MessageQueue{"orders", "broker-b", 0}));
   EXPECT_EQ(client.Get("unknown").error().code(), ErrorCode::kNotFound);
+}
+
+// CLIENT-5: a follower may register before its group has elected a leader.
+SIM_TEST(RouteCache, KeepsNoRouteWithoutMasterForANewTopic) {
+  FakeCluster cluster(sim);
+  FakeBroker& master = cluster.AddBroker("broker-a");
+  master.AddTopic("TBW102", 1);
+  cluster.AddBroker("broker-a", /*id=*/1).AddTopic("TBW102", 1);
+  cluster.name_server().hidden().insert(master.address());
+  ASSERT_TRUE(cluster.Start(ctx));
+  Client client(ctx, cluster);
+  EXPECT_THAT(client->routes().GetForSend(ctx, "new", 4).value()->write_queues(), SizeIs(0));
+
+  cluster.name_server().hidden().clear();
+
+  EXPECT_THAT(client->routes().GetForSend(ctx, "new", 4).value()->write_queues(), SizeIs(1));
+}
+
+// CLIENT-12.
+SIM_TEST(RouteCache, FindsAMasterSoonThatHasLeftItsSlaveAlone) {
+  FakeCluster cluster(sim);
+  FakeBroker& master = cluster.AddBroker("broker-a");
+  master.AddTopic("orders", 1);
+  cluster.AddBroker("broker-a", /*id=*/1).AddTopic("orders", 1);
+  ASSERT_TRUE(cluster.Start(ctx));
+  Client client(ctx, cluster);
+  ASSERT_TRUE(client.Get("orders").has_value());
+  cluster.name_server().hidden().insert(master.address());
+  ASSERT_THAT(client->routes().Refresh(ctx, "orders").value()->write_queues(), SizeIs(0));
+
+  cluster.name_server().hidden().clear();
+  Sleep(ctx, seconds(5));
+
+  EXPECT_THAT(client.Get("orders").value()->write_queues(), SizeIs(1));
+}
+
+// CLIENT-13.
+SIM_TEST(RouteCache, IsFetchedAgainWhenAFormerMasterRefuses) {
+  FakeCluster cluster(sim);
+  FakeBroker& former = cluster.AddBroker("broker-a", /*id=*/1);
+  FakeBroker& master = cluster.AddBroker("broker-a");
+  for (FakeBroker* broker : {&former, &master}) broker->AddTopic("orders", 1);
+  former.SetJudge(Only({wire::RequestCode::kGetMaxOffset},
+                       {.refuse = wire::ResponseCode::kServiceNotAvailable}));
+  cluster.name_server().hidden().insert(master.address());
+  ASSERT_TRUE(cluster.Start(ctx));
+  Client client(ctx, cluster);
+  ASSERT_TRUE(client.Get("orders").has_value());
+  cluster.name_server().hidden().clear();
+  const auto ask = [&] {
+    const auto request = wire::MakeRequest(wire::RequestCode::kGetMaxOffset,
+                                           wire::GetMaxOffsetRequestHeader{.topic = "orders"});
+    return client
+        ->CallBroker(ctx, master.Queue("orders", 0), request, wire::kMasterId, /*only_this=*/false)
+        .value()
+        .response_code();
+  };
+
+  EXPECT_EQ(ask(), wire::ResponseCode::kServiceNotAvailable);
+  Sleep(ctx, seconds(2));
+
+  EXPECT_EQ(ask(), wire::ResponseCode::kSuccess);
 }
 
 SIM_TEST(RouteCache, AsksOnceForAllWhoWantATopic) {
