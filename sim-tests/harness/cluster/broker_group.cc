@@ -76,6 +76,7 @@ void BrokerGroup::PolledDLedger(Context& ctx, int member) {
   if (note.whole) MarkIntact(member);
   const int64_t term = TermLedBy(note, member);
   if (!members_[member].status.master || term == 0 || term < master_term_) return;
+  if (term > master_term_ && (!ServesAsMaster(ctx, member) || term < master_term_)) return;
   master_ = member;
   master_term_ = term;
   if (restores_members_ && !HasFirstMembers(note)) SetPeers(ctx, FirstPeers());
@@ -89,6 +90,7 @@ void BrokerGroup::PolledMasterOrSlave(Context& ctx, int member) {
     return;
   }
   if (member == designated_) {
+    if (own.lacks_data_since && (!ServesAsMaster(ctx, member) || member != designated_)) return;
     master_ = member;
     MarkIntact(member);
     if (!own.lacks_data_since)
@@ -103,6 +105,10 @@ void BrokerGroup::PolledMasterOrSlave(Context& ctx, int member) {
   own.copied_end = link->max_offset;
   const auto behind = master_ends_.upper_bound(own.copied_end);
   if (behind != master_ends_.begin()) own.copied_until = std::prev(behind)->second;
+}
+
+bool BrokerGroup::ServesAsMaster(Context& ctx, int member) {
+  return CheckServesAsMaster(ctx, *client_, cluster_.node_at(node(member))).has_value();
 }
 
 void BrokerGroup::MarkIntact(int member) {
@@ -141,6 +147,7 @@ bool BrokerGroup::IsSettled(Tick since) const {
     if (member != master_ && link->master_addr != HaAddress(machine(master_))) return false;
   }
   if (!shape_.is_dledger()) return true;
+  if (TermLedBy(ReadReplicaFile(machine(master_)), master_) != master_term_) return false;
   const KeyValues& keys = cluster_.options().broker_keys;
   const auto preferred =
       std::ranges::find(keys, "preferredLeaderId", &KeyValues::value_type::first);

@@ -71,6 +71,7 @@ class BrokerGroup {
   void Poll(Context& ctx, int member);
   void PolledDLedger(Context& ctx, int member);
   void PolledMasterOrSlave(Context& ctx, int member);
+  bool ServesAsMaster(Context& ctx, int member);
   void MarkIntact(int member);
   void CheckOneLeaderPerTerm(const ha::Note& note);
   bool MarkLacking(int member);

@@ -6,6 +6,7 @@
 #include "client/answer_error.h"
 #include "harness/retry.h"
 #include "wire/admin_headers.h"
+#include "wire/client_bodies.h"
 #include "wire/client_headers.h"
 #include "wire/header_codec.h"
 #include "wire/json_bean.h"
@@ -59,13 +60,21 @@ Result<void> ConfirmTenure(Context& ctx, client::ClientInstance& client, Cluster
                            const Tenure& tenure) {
   const int node = tenure.node;
   if (cluster.group(cluster.BrokerOf(node)) == nullptr) return {};
-  RMQ_TRY(const auto status, FetchHaStatus(ctx, client, cluster.node_at(node)));
+  RMQ_TRY(CheckServesAsMaster(ctx, client, cluster.node_at(node)));
   sim::Machine& machine = cluster.broker_machine(node);
-  if (status.master &&
-      tenure == Tenure{node, cluster.LifeOf(node), ReadReplicaFile(machine).term}) {
+  if (tenure == Tenure{node, cluster.LifeOf(node), ReadReplicaFile(machine).term}) {
     return {};
   }
   return Fail(ErrorCode::kUnavailable, fmt::format("{} is not the master", machine.name()));
+}
+
+// Only a master takes this request, and it changes nothing.
+Result<void> CheckServesAsMaster(Context& ctx, client::ClientInstance& client,
+                                 const BrokerAt& broker) {
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUnlockBatchMq);
+  request.body = Bytes::Copy(wire::ToJson(
+      wire::UnlockBatchRequestBody{.client_id = "watcher", .consumer_group = "watchers"}));
+  return Tell(ctx, client, broker, std::move(request));
 }
 
 Result<wire::HaRuntimeInfo> FetchHaStatus(Context& ctx, client::ClientInstance& client,

@@ -60,6 +60,10 @@ Result<Tenure> ConfirmMaster(Context& ctx, client::ClientInstance& client, Clust
 Result<void> ConfirmTenure(Context& ctx, client::ClientInstance& client, Cluster& cluster,
                            const Tenure& tenure);
 
+// Fails unless `broker` serves as the master. Its HA status says "master" earlier: from the
+// election on, while it still shows the tables of a follower.
+Result<void> CheckServesAsMaster(Context& ctx, client::ClientInstance& client,
+                                 const BrokerAt& broker);
 Result<wire::HaRuntimeInfo> FetchHaStatus(Context& ctx, client::ClientInstance& client,
                                           const BrokerAt& broker);
 // `line` is "key=value".

@@ -23,7 +23,6 @@ LockProber::LockProber(Cluster& cluster, Oracle& oracle)
       locks_(cluster.broker_count()) {}
 
 void LockProber::Start() {
-  if (!cluster_.has_replicas()) return;
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) { Work(ctx, runtime); });
 }
 
@@ -38,7 +37,7 @@ void LockProber::Work(Context& ctx, runtime::Runtime& runtime) {
         static_cast<int>(draws.Draw("locks: node", sim::kNoObject, cluster_.node_count()));
     const uint64_t action = draws.Draw("locks: action", sim::kNoObject, 6);
     const int broker = cluster_.BrokerOf(node);
-    if (!DrawHappens(draws, "locks: happens") || cluster_.group(broker) == nullptr) continue;
+    if (!DrawHappens(draws, "locks: happens")) continue;
     Context timed = ctx.WithTimeout(kLockTimeout);
     if (action == 5) {
       Release(timed, *client, broker);

@@ -1,5 +1,6 @@
-// LockProber asks the members of each group for the lock of one queue, each time as another client.
-// While one client holds the lock, no member may grant it to another (I8, ORACLE-51). SWARM-24.
+// LockProber asks the members of each broker for the lock of one queue, each time as another
+// client. While one client holds the lock, no member may grant it to another (I8, ORACLE-51).
+// SWARM-24.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
