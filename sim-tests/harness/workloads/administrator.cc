@@ -59,6 +59,7 @@ void Administrator::Start() {
 void Administrator::Kill() {
   person_.Kill();
   for (Owned& owned : owned_) {
+    for (Topic& topic : owned.topics) topic.may_be_registered_late = true;
     owned.topics.emplace_back();
     ++owned.group_count;
   }
@@ -180,7 +181,7 @@ Result<void> Administrator::Look(Context& ctx, client::ClientInstance& client, i
 
 // ORACLE-48.
 Result<void> Administrator::CheckRoutes(Context& ctx, client::ClientInstance& client, int broker) {
-  const std::vector<Topic>& topics = owned_[broker].topics;
+  std::vector<Topic>& topics = owned_[broker].topics;
   for (int server = 0; server < cluster_.name_server_count(); ++server) {
     const BrokerAt name_server{fmt::format("ns-{}", server), cluster_.name_server_address(server)};
     RMQ_TRY(const auto routed,
@@ -192,10 +193,16 @@ Result<void> Administrator::CheckRoutes(Context& ctx, client::ClientInstance& cl
           oracle_.MayBeUndone(Cluster::BrokerName(broker), *deleted)) {
         continue;
       }
+      if (topics[i].may_be_registered_late) {
+        RMQ_TRY(client::DeleteTopicInNameServer(ctx, client, name_server.address,
+                                                TopicName(broker, i), /*cluster=*/""));
+        continue;
+      }
       oracle_.Report("I14", fmt::format("{} has a route of topic {} after its deletion",
                                         name_server.name, TopicName(broker, i)));
     }
   }
+  for (Topic& topic : topics) topic.may_be_registered_late = false;
   return {};
 }
 
