@@ -50,7 +50,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   RMQ_TRY(state_.CheckUsable());
   // What is promised is what is so now; what comes meanwhile may be synced along with it.
   Checkpoint checkpoint;
-  Checkpoint::Positions& positions = checkpoint.positions.emplace();
+  Checkpoint::Positions& positions = checkpoint.positions.emplace(Checkpoint::Positions{});
   positions.queues_durable = state_.positions.readable();
   positions.log_begin = state_.queues->log_begin();
   const ConsumeQueueStore::Totals totals = state_.queues->totals();
