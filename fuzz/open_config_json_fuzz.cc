@@ -3,7 +3,7 @@
 // changed, brought in line with a store, written and loaded again; one that can't is named.
 #include <fmt/format.h>
 
-#include "broker/broker_config.h"
+#include "broker/config/broker_config.h"
 #include "broker/tables/metadata.h"
 #include "store/message_store.h"
 #include "store_for_fuzz.h"

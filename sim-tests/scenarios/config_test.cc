@@ -2,7 +2,7 @@
 #include <limits>
 #include <set>
 
-#include "broker/broker_config.h"
+#include "broker/config/broker_config.h"
 #include "client/offset_calls.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "apps/daemon.h"
-#include "broker/broker_config.h"
+#include "broker/config/broker_config.h"
 #include "filtersrv/filter_server.h"
 
 namespace {

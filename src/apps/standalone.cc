@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "broker/broker.h"
-#include "broker/store_keys.h"
+#include "broker/config/store_keys.h"
 #include "client/client_instance.h"
 #include "console/console.h"
 #include "filtersrv/filter_server.h"

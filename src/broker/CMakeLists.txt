@@ -1,100 +1,100 @@
 rmq_library(NAME broker
   SRCS
-    announcements.cc
+    admin/config_admin.cc
+    admin/group_admin.cc
+    admin/lag_meter.cc
+    admin/measures.cc
+    admin/query_processor.cc
+    admin/store_admin.cc
+    admin/surveyor.cc
+    admin/topic_admin.cc
     apache_leftovers.cc
-    assignments.cc
-    attributes.cc
     broker.cc
-    broker_config.cc
-    broker_config_ignored.cc
-    broker_config_unsupported.cc
     broker_parts.cc
     broker_service.cc
-    broker_stats.cc
-    client_processor.cc
-    client_table.cc
-    config_admin.cc
-    delayed_delivery.cc
-    dropped_messages.cc
-    earlier_copies.cc
-    filter_servers.cc
-    group_admin.cc
-    java_tables.cc
-    lag_meter.cc
-    later_copy.cc
-    measures.cc
-    message_intake.cc
-    message_type.cc
+    cluster/announcements.cc
+    cluster/filter_servers.cc
+    cluster/java_tables.cc
+    cluster/peers.cc
+    cluster/registration.cc
+    cluster/replication.cc
+    cluster/table_changes.cc
+    config/attributes.cc
+    config/broker_config.cc
+    config/broker_config_ignored.cc
+    config/broker_config_unsupported.cc
+    config/message_type.cc
+    config/old_sizes.cc
+    config/store_keys.cc
+    consume/assignments.cc
+    consume/client_processor.cc
+    consume/offset_processor.cc
+    consume/pull_hold.cc
+    consume/pull_processor.cc
+    consume/selectors.cc
+    consume/unread_alarm.cc
+    deferred/delayed_delivery.cc
+    deferred/earlier_copies.cc
+    deferred/later_copy.cc
+    deferred/timed_delivery.cc
+    deferred/transactions.cc
+    deferred/transactions_given_up.cc
+    intake/message_intake.cc
+    intake/send_checks.cc
+    intake/sent_again.cc
+    intake/sent_sizes.cc
+    intake/timed_message.cc
+    intake/waiting_message.cc
     monitor.cc
-    offset_processor.cc
-    old_sizes.cc
-    peers.cc
-    pull_hold.cc
-    pull_processor.cc
-    query_processor.cc
-    recovered_ends.cc
-    registration.cc
-    replication.cc
-    reply_processor.cc
-    retry_processor.cc
-    selectors.cc
-    send_checks.cc
-    send_processor.cc
-    sent_again.cc
-    sent_sizes.cc
+    produce/reply_processor.cc
+    produce/retry_processor.cc
+    produce/send_processor.cc
     shift.cc
-    store_admin.cc
-    store_keys.cc
-    surveyor.cc
-    table_changes.cc
+    stats/broker_stats.cc
+    stats/dropped_messages.cc
+    stats/traffic_stats.cc
+    tables/client_table.cc
     tables/consumer_offsets.cc
     tables/delivery_progress.cc
     tables/metadata.cc
     tables/metadata_log.cc
     tables/queue_locks.cc
+    tables/recovered_ends.cc
     tables/state_machine.cc
     tables/subscription_groups.cc
     tables/subscriptions.cc
     tables/topics.cc
     takeover.cc
-    timed_delivery.cc
-    timed_message.cc
-    topic_admin.cc
-    traffic_stats.cc
-    transactions.cc
-    transactions_given_up.cc
-    unread_alarm.cc
-    waiting_message.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
   SRCS
-    admin_test.cc
+    admin/admin_test.cc
+    admin/config_admin_test.cc
+    admin/store_admin_test.cc
     broker_for_test.cc
-    broker_stats_test.cc
     broker_test.cc
-    client_processor_test.cc
-    config_admin_test.cc
-    config_files_test.cc
-    delayed_delivery_test.cc
-    dropped_messages_test.cc
-    metadata_test.cc
+    cluster/registration_test.cc
+    consume/client_processor_test.cc
+    consume/offset_processor_test.cc
+    consume/pull_processor_test.cc
+    deferred/delayed_delivery_test.cc
+    deferred/timed_delivery_test.cc
+    deferred/transactions_test.cc
     monitor_test.cc
-    offset_processor_test.cc
-    pull_processor_test.cc
-    registration_test.cc
-    reply_processor_test.cc
+    produce/reply_processor_test.cc
+    produce/send_processor_test.cc
     restart_test.cc
     retention_test.cc
-    send_processor_test.cc
-    store_admin_test.cc
+    stats/broker_stats_test.cc
+    stats/dropped_messages_test.cc
     store_formats_test.cc
+    tables/config_files_test.cc
+    tables/metadata_test.cc
     tables/tables_test.cc
     takeover_test.cc
-    timed_delivery_test.cc
-    transactions_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
-rmq_test(NAME broker_config_test SRCS broker_config_test.cc broker_for_test.cc
+rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 set_source_files_properties(store_formats_test.cc PROPERTIES
   COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

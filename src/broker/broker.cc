@@ -7,14 +7,14 @@
 #include <optional>
 
 #include "base/marks.h"
+#include "broker/cluster/replication.h"
+#include "broker/config/old_sizes.h"
+#include "broker/config/store_keys.h"
+#include "broker/consume/unread_alarm.h"
 #include "broker/monitor.h"
-#include "broker/old_sizes.h"
-#include "broker/replication.h"
 #include "broker/shift.h"
-#include "broker/store_keys.h"
 #include "broker/tables/metadata.h"
 #include "broker/takeover.h"
-#include "broker/unread_alarm.h"
 #include "config/host_address.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"

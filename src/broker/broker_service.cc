@@ -4,12 +4,12 @@
 #include <array>
 
 #include "base/marks.h"
-#include "broker/assignments.h"
-#include "broker/config_admin.h"
-#include "broker/group_admin.h"
-#include "broker/replication.h"
-#include "broker/store_admin.h"
-#include "broker/topic_admin.h"
+#include "broker/admin/config_admin.h"
+#include "broker/admin/group_admin.h"
+#include "broker/admin/store_admin.h"
+#include "broker/admin/topic_admin.h"
+#include "broker/cluster/replication.h"
+#include "broker/consume/assignments.h"
 #include "metrics/requests.h"
 #include "wire/inspection.h"
 #include "wire/mq_version.h"

@@ -2,20 +2,20 @@
 // processors behind them. Destroy it after closing the store, whose callbacks use it.
 #pragma once
 
+#include "broker/admin/query_processor.h"
+#include "broker/admin/surveyor.h"
 #include "broker/broker_parts.h"
-#include "broker/client_processor.h"
-#include "broker/delayed_delivery.h"
-#include "broker/message_intake.h"
-#include "broker/offset_processor.h"
-#include "broker/pull_processor.h"
-#include "broker/query_processor.h"
-#include "broker/reply_processor.h"
-#include "broker/retry_processor.h"
-#include "broker/send_processor.h"
-#include "broker/surveyor.h"
+#include "broker/consume/client_processor.h"
+#include "broker/consume/offset_processor.h"
+#include "broker/consume/pull_processor.h"
+#include "broker/deferred/delayed_delivery.h"
+#include "broker/deferred/timed_delivery.h"
+#include "broker/deferred/transactions.h"
+#include "broker/intake/message_intake.h"
+#include "broker/produce/reply_processor.h"
+#include "broker/produce/retry_processor.h"
+#include "broker/produce/send_processor.h"
 #include "broker/tables/delivery_progress.h"
-#include "broker/timed_delivery.h"
-#include "broker/transactions.h"
 #include "remoting/dispatcher.h"
 
 namespace rmq::broker {

@@ -4,9 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/broker_config.h"
 #include "broker/broker_for_test.h"
-#include "broker/old_sizes.h"
+#include "broker/config/broker_config.h"
+#include "broker/config/old_sizes.h"
 #include "wire/admin_headers.h"
 
 namespace rmq::broker {

@@ -2,8 +2,8 @@
 
 #include <fmt/format.h>
 
-#include "broker/measures.h"
-#include "broker/replication.h"
+#include "broker/admin/measures.h"
+#include "broker/cluster/replication.h"
 #include "wire/stats_bodies.h"
 
 namespace rmq::broker {

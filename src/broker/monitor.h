@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "broker/lag_meter.h"
+#include "broker/admin/lag_meter.h"
 #include "broker/shift.h"
 #include "metrics/exporter.h"
 

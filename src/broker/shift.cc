@@ -1,9 +1,9 @@
 #include "broker/shift.h"
 
-#include "broker/peers.h"
-#include "broker/registration.h"
-#include "broker/replication.h"
-#include "broker/table_changes.h"
+#include "broker/cluster/peers.h"
+#include "broker/cluster/registration.h"
+#include "broker/cluster/replication.h"
+#include "broker/cluster/table_changes.h"
 #include "broker/tables/metadata.h"
 #include "remoting/network_executors.h"
 #include "remoting/server.h"

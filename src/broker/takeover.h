@@ -6,8 +6,8 @@
 // that the check has yet to pass.
 #pragma once
 
-#include "broker/broker_config.h"
-#include "broker/dropped_messages.h"
+#include "broker/config/broker_config.h"
+#include "broker/stats/dropped_messages.h"
 #include "broker/tables/consumer_offsets.h"
 #include "runtime/runtime.h"
 #include "store/message_store.h"

@@ -7,8 +7,8 @@
 #include <memory>
 #include <string>
 
-#include "broker/broker_config.h"
-#include "broker/client_table.h"
+#include "broker/config/broker_config.h"
+#include "broker/tables/client_table.h"
 #include "broker/tables/consumer_offsets.h"
 #include "broker/tables/delivery_progress.h"
 #include "broker/tables/metadata_log.h"

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "broker/broker_config.h"
+#include "broker/config/broker_config.h"
 #include "wire/name_rules.h"
 #include "wire/topic_config.h"
 

@@ -8,7 +8,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/client_table.h"
+#include "broker/tables/client_table.h"
 #include "broker/tables/state_machine.h"
 #include "wire/heartbeat_data.h"
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/broker_config.h"
+#include "broker/config/broker_config.h"
 #include "broker/tables/consumer_offsets.h"
 #include "broker/tables/queue_locks.h"
 #include "broker/tables/subscription_groups.h"

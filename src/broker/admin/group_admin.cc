@@ -1,0 +1,448 @@
+#include "broker/admin/group_admin.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/marks.h"
+#include "base/text.h"
+#include "broker/admin/table_part.h"
+#include "broker/admin/topic_admin.h"
+#include "broker/cluster/table_changes.h"
+#include "broker/config/attributes.h"
+#include "wire/admin_headers.h"
+#include "wire/client_bodies.h"
+#include "wire/client_headers.h"
+#include "wire/message_id.h"
+#include "wire/name_rules.h"
+#include "wire/offset_bodies.h"
+#include "wire/offset_headers.h"
+#include "wire/route_data.h"
+#include "wire/stats_bodies.h"
+#include "wire/subscription_group_config.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+
+namespace {
+
+wire::Connection Describe(const ClientChannel& channel) {
+  return {.client_addr = channel.connection->peer().ToString(),
+          .client_id = channel.client_id,
+          .language = channel.language,
+          .version = channel.version};
+}
+
+Result<void> CheckGroup(const wire::SubscriptionGroupConfig& group) {
+  RMQ_TRY(wire::ValidateGroup(group.group_name));
+  if (group.retry_queue_nums < 0 || group.retry_queue_nums > kMaxQueuesOfTopic) {
+    RMQ_REACHED("broker: an impossible group is refused");
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("group {}: retryQueueNums {}: must be 0 to {}", group.group_name,
+                            group.retry_queue_nums, kMaxQueuesOfTopic));
+  }
+  return {};
+}
+
+// Apache: SubscriptionGroupAttributes, LiteSubscription….
+const KnownAttribute kGroupAttributes[] = {
+    {"priority.factor", AttributeKind::kNumber, {}},
+    {"lite.bind.topic", AttributeKind::kText, {}},
+    {"lite.sub.model", AttributeKind::kOneOf, {"Shared", "Exclusive"}},
+    {"lite.sub.reset.offset.exclusive", AttributeKind::kOneOf, {"true", "false"}},
+    {"lite.sub.reset.offset.unsubscribe", AttributeKind::kOneOf, {"true", "false"}},
+    {"lite.sub.client.quota", AttributeKind::kNumber, {}},
+    {"lite.sub.client.max.event.cnt", AttributeKind::kNumber, {}}};
+
+// All or none.
+Answer PutGroups(Context& ctx, BrokerParts& parts, Request& request,
+                 std::vector<wire::SubscriptionGroupConfig> groups) {
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  for (wire::SubscriptionGroupConfig& group : groups) {
+    const Result<void> possible = CheckGroup(group);
+    if (!possible.has_value()) {
+      return request.Refuse(ResponseCode::kInvalidParameter, possible.error().message());
+    }
+    RMQ_TRY(
+        group.attributes,
+        ChangedAttributes(kGroupAttributes, parts.groups.Find(group.group_name), group.attributes));
+  }
+  RMQ_TRY(change.Commit(ctx, {parts.groups.Encode({.put = std::move(groups)})}));
+  return request.Ok();
+}
+
+}  // namespace
+
+Answer UpdateGroup(Context& ctx, BrokerParts& parts, Request& request) {
+  if (request.command().body.empty())
+    return request.Ok();  // NewLife.RocketMQ puts it into its header.
+  RMQ_TRY(auto group, request.DecodeJson<wire::SubscriptionGroupConfig>());
+  return PutGroups(ctx, parts, request, {std::move(group)});
+}
+
+Answer UpdateGroupList(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(auto list, request.DecodeJson<wire::SubscriptionGroupList>());
+  return PutGroups(ctx, parts, request, std::move(list.group_config_list));
+}
+
+Answer DeleteGroup(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::DeleteSubscriptionGroupRequestHeader>());
+  std::vector<TableChange> record = {parts.groups.Encode({.remove = {header.group_name}})};
+  if (header.clean_offset || header.remove_offset) {
+    record.push_back(parts.offsets.Encode({.remove_group = header.group_name}));
+  }
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  RMQ_TRY(change.Commit(ctx, std::move(record)));
+  return request.Ok();
+}
+
+Answer ListGroups(BrokerParts& parts, Request& request) {
+  wire::SubscriptionGroupWrapper groups = parts.groups.ToWire();
+  const auto total = static_cast<int32_t>(groups.subscription_group_table.size());
+  if (parts.config.enable_split_metadata && request.command().ext_fields.Find("groupSeq")) {
+    RMQ_TRY(const auto header, request.Decode<wire::GetAllSubscriptionGroupRequestHeader>());
+    KeepPart(groups.subscription_group_table, groups.data_version,
+             {header.group_seq, header.max_group_num, header.data_version}, parts.config);
+    std::erase_if(groups.forbidden_table, [&](const auto& group) {
+      return !groups.subscription_group_table.contains(group.first);
+    });
+  }
+  wire::RemotingCommand response = request.OkWithJson(groups);
+  wire::EncodeHeader(wire::GetAllSubscriptionGroupResponseHeader{.total_group_num = total},
+                     response.ext_fields);
+  return response;
+}
+
+Answer ReadGroup(BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::GetSubscriptionGroupConfigRequestHeader>());
+  const auto* group = parts.groups.Find(header.group);
+  if (group == nullptr) {
+    return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
+                          fmt::format("No group in this broker. group: {}", header.group));
+  }
+  return request.OkWithJson(*group);
+}
+
+Answer ListConsumerConnections(BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::GetConsumerConnectionListRequestHeader>());
+  const ConsumerGroup* group = parts.clients.FindConsumers(header.consumer_group);
+  if (group == nullptr) {
+    return request.Refuse(ResponseCode::kConsumerNotOnline,
+                          fmt::format("the consumer group[{}] not online", header.consumer_group));
+  }
+  wire::ConsumerConnection body;
+  body.consume_from_where = group->consume_from_where;
+  body.consume_type = group->consume_type;
+  body.message_model = group->message_model;
+  body.subscription_table.insert(group->subscriptions.begin(), group->subscriptions.end());
+  for (const auto& [client_id, channel] : group->members) {
+    body.connection_set.push_back(Describe(channel));
+  }
+  return request.OkWithJson(body);
+}
+
+Answer ListProducerConnections(BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::GetProducerConnectionListRequestHeader>());
+  const auto& producers = parts.clients.producers();
+  const auto group = producers.find(header.producer_group);
+  if (group == producers.end()) {
+    return request.Refuse(ResponseCode::kSystemError,
+                          fmt::format("the producer group[{}] not exist", header.producer_group));
+  }
+  wire::ProducerConnection body;
+  for (const auto& [client_id, channel] : group->second) {
+    body.connection_set.push_back(Describe(channel));
+  }
+  return request.OkWithJson(body);
+}
+
+Answer ListAllProducers(Context& ctx, BrokerParts& parts, Request& request) {
+  wire::ProducerTableInfo body;
+  const WallTime wall = parts.now();
+  const Tick now = ctx.Now();
+  for (const auto& [group, members] : parts.clients.producers()) {
+    for (const auto& [client_id, channel] : members) {
+      const auto silent = std::chrono::duration_cast<milliseconds>(now - channel.last_heartbeat);
+      body.data[group].push_back({.client_id = client_id,
+                                  .language = channel.language,
+                                  .last_update_timestamp = wall.ms - silent.count(),
+                                  .remote_ip = channel.connection->peer().ToString(),
+                                  .version = channel.version});
+    }
+  }
+  return request.OkWithJson(body);
+}
+
+namespace {
+
+// Adds one topic's queues to the statistics of a group.
+void AddConsumption(Context& ctx, BrokerParts& parts, const std::string& group,
+                    const std::string& topic, wire::ConsumeStats& stats) {
+  const wire::TopicConfig* config = parts.topics.Find(topic);
+  if (config == nullptr) return;
+  stats.consume_tps += parts.traffic_stats.ReadPerSecond(group, topic);
+  const int32_t queues = config->read_queue_nums;  // The topic may be deleted meanwhile.
+  for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
+    const QueueOffset max = parts.store.MaxOffset(topic, queue_id).value_or(QueueOffset{});
+    const QueueOffset consumed = parts.offsets.Find(group, topic, queue_id).value_or(QueueOffset{});
+    wire::OffsetWrapper& offsets = stats.offset_table[{topic, parts.config.broker_name, queue_id}];
+    offsets.broker_offset = max.value;
+    offsets.consumer_offset = consumed.value;
+    // Its members may have been sent on since.
+    offsets.pull_offset =
+        std::max(consumed, parts.traffic_stats.Next(group, topic, queue_id).value_or(consumed))
+            .value;
+    if (consumed.value > 0) {
+      offsets.last_timestamp = StoreTimeAt(ctx, parts, topic, queue_id, consumed + -1);
+    }
+  }
+}
+
+// Without topics that the members no longer subscribe to: those would show a lag that nobody works
+// off.
+std::set<std::string> StillConsumed(BrokerParts& parts, const std::string& group,
+                                    std::set<std::string> topics) {
+  const ConsumerGroup* online = parts.clients.FindConsumers(group);
+  if (online == nullptr || online->subscriptions.empty()) return topics;
+  std::erase_if(topics, [&](const auto& topic) { return !online->subscriptions.contains(topic); });
+  return topics;
+}
+
+}  // namespace
+
+Answer CountConsumption(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::GetConsumeStatsRequestHeader>());
+  wire::ConsumeStats stats;
+  std::set<std::string> topics;
+  if (!header.topic_list.empty()) {
+    for (std::string_view list = header.topic_list; !list.empty();) {
+      topics.emplace(TakePart(list, ';'));
+    }
+  } else {
+    topics = header.topic.empty() ? parts.offsets.TopicsOf(header.consumer_group)
+                                  : std::set{header.topic};
+    topics = StillConsumed(parts, header.consumer_group, std::move(topics));
+  }
+  for (const std::string& topic : topics) {
+    AddConsumption(ctx, parts, header.consumer_group, topic, stats);
+  }
+  return request.OkWithJson(stats);
+}
+
+Answer CountAllConsumption(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::GetConsumeStatsInBrokerHeader>());
+  wire::ConsumeStatsList body{.broker_addr = parts.address()};
+  for (const auto& [group, topics] : parts.offsets.TopicsOfGroups()) {
+    std::vector<wire::ConsumeStats> stats_of_topics;
+    for (const std::string& topic : StillConsumed(parts, group, topics)) {
+      const wire::TopicConfig* config = parts.topics.Find(topic);
+      if (config == nullptr || (header.is_order && !config->order)) continue;
+      wire::ConsumeStats stats;
+      AddConsumption(ctx, parts, group, topic, stats);
+      for (const auto& [queue, offsets] : stats.offset_table) {
+        body.total_diff += offsets.broker_offset - offsets.consumer_offset;
+        body.total_inflight_diff += offsets.pull_offset - offsets.consumer_offset;
+      }
+      stats_of_topics.push_back(std::move(stats));
+    }
+    body.consume_stats_list.push_back({{group, std::move(stats_of_topics)}});
+  }
+  return request.OkWithJson(body);
+}
+
+// Exporters say nothing of a refusal in these words, and log any other for each topic and group.
+Answer ViewTraffic(BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::ViewBrokerStatsDataRequestHeader>());
+  const bool known =
+      !header.stats_name.starts_with("BROKER_") || header.stats_key == parts.config.cluster_name;
+  const std::optional<TrafficStats::Sums> sums =
+      known ? parts.traffic_stats.SumsOf(header.stats_name, header.stats_key) : std::nullopt;
+  if (!sums.has_value()) {
+    return request.Refuse(
+        ResponseCode::kSystemError,
+        fmt::format("The stats <{}> <{}> not exist", header.stats_name, header.stats_key));
+  }
+  const auto item = [](uint64_t sum, minutes time) {
+    const double per_second = static_cast<double>(sum) / static_cast<double>(time / seconds(1));
+    return wire::BrokerStatsItem{.sum = static_cast<int64_t>(sum), .tps = per_second};
+  };
+  return request.OkWithJson(wire::BrokerStatsData{.stats_day = item(sums->day, hours(24)),
+                                                  .stats_hour = item(sums->hour, hours(1)),
+                                                  .stats_minute = item(sums->minute, minutes(1))});
+}
+
+Answer ConsumeTimeSpan(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::QueryConsumeTimeSpanRequestHeader>());
+  const wire::TopicConfig* topic = parts.topics.Find(header.topic);
+  if (topic == nullptr) {
+    return request.Refuse(ResponseCode::kTopicNotExist,
+                          fmt::format("topic[{}] not exist", header.topic));
+  }
+  const int32_t queues = topic->write_queue_nums;  // The topic may be deleted meanwhile.
+  wire::QueryConsumeTimeSpanBody body;
+  for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
+    wire::QueueTimeSpan span;
+    span.message_queue = {header.topic, parts.config.broker_name, queue_id};
+    const auto earliest = parts.store.EarliestStoreTime(ctx, header.topic, queue_id);
+    span.min_time_stamp = earliest.has_value() ? earliest->ms : -1;
+    const QueueOffset max = parts.store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+    if (max.value > 0) {
+      span.max_time_stamp = StoreTimeAt(ctx, parts, header.topic, queue_id, max + -1);
+    }
+    const QueueOffset consumed =
+        parts.offsets.Find(header.group, header.topic, queue_id).value_or(QueueOffset{});
+    span.consume_time_stamp = consumed.value > 0
+                                  ? StoreTimeAt(ctx, parts, header.topic, queue_id, consumed + -1)
+                                  : span.min_time_stamp;
+    if (consumed < max) {
+      span.delay_time = parts.now().ms - StoreTimeAt(ctx, parts, header.topic, queue_id, consumed);
+    }
+    body.consume_time_span_set.push_back(span);
+  }
+  return request.OkWithJson(body);
+}
+
+Answer GroupsOfTopic(BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::QueryTopicConsumeByWhoRequestHeader>());
+  wire::GroupList body;
+  body.group_list = parts.offsets.GroupsOf(header.topic);
+  for (const auto& [name, group] : parts.clients.consumers()) {
+    if (group.subscriptions.contains(header.topic)) body.group_list.insert(name);
+  }
+  return request.OkWithJson(body);
+}
+
+Answer TopicsOfGroup(BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::QueryTopicsByConsumerRequestHeader>());
+  wire::TopicList body;
+  body.broker_addr = parts.address();
+  body.topic_list = parts.offsets.TopicsOf(header.group);
+  return request.OkWithJson(body);
+}
+
+Answer SubscriptionOfGroup(BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::QuerySubscriptionByConsumerRequestHeader>());
+  wire::QuerySubscriptionResponseBody body;
+  body.group = header.group;
+  body.topic = header.topic;
+  if (const ConsumerGroup* group = parts.clients.FindConsumers(header.group)) {
+    const auto found = group->subscriptions.find(header.topic);
+    if (found != group->subscriptions.end()) body.subscription_data = found->second;
+  }
+  return request.OkWithJson(body);
+}
+
+Answer AllConsumerOffsets(Context& ctx, BrokerParts& parts, Request& request) {
+  wire::RemotingCommand response = request.Ok();
+  response.body = Bytes::Copy(parts.offsets.ToJson(ctx));
+  return response;
+}
+
+Answer CloneOffsets(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::CloneGroupOffsetRequestHeader>());
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  const OffsetsChange copy = parts.offsets.Clone(header.src_group, header.dest_group, header.topic);
+  RMQ_TRY(change.Commit(ctx, {parts.offsets.Encode(copy)}));
+  return request.Ok();
+}
+
+namespace {
+
+Result<QueueOffset> OffsetToResetTo(Context& ctx, BrokerParts& parts,
+                                    const wire::ResetOffsetRequestHeader& header,
+                                    int32_t queue_id) {
+  const QueueOffset min = parts.store.MinOffset(header.topic, queue_id).value_or(QueueOffset{});
+  const QueueOffset max = parts.store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+  if (header.queue_id < 0 || header.offset.value_or(-1) == -1) {
+    if (header.timestamp < 0) return max;
+    return parts.store.OffsetByTime(ctx, header.topic, queue_id, WallTime{header.timestamp},
+                                    store::TimeBoundary::kLower);
+  }
+  const QueueOffset offset{*header.offset};
+  if (offset >= min && offset <= max) return offset;
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("Target offset {} not in consume queue range [{}-{}]", offset.value,
+                          min.value, max.value));
+}
+
+}  // namespace
+
+// BROKER-ADMIN-15.
+Answer ResetOffsets(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::ResetOffsetRequestHeader>());
+  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  const wire::TopicConfig* topic = parts.topics.Find(header.topic);
+  if (topic == nullptr) {
+    return request.Refuse(ResponseCode::kTopicNotExist,
+                          fmt::format("Topic {} does not exist", header.topic));
+  }
+  if (parts.groups.Find(header.group) == nullptr) {
+    return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
+                          fmt::format("Group {} does not exist", header.group));
+  }
+  const int32_t queues = topic->read_queue_nums;
+  if (header.queue_id >= queues) {
+    return request.Refuse(ResponseCode::kSystemError,
+                          fmt::format("queueId[{}] is illegal, topic[{}] has {} queues",
+                                      header.queue_id, header.topic, queues));
+  }
+  wire::ResetOffsetBody body;
+  for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
+    if (header.queue_id >= 0 && header.queue_id != queue_id) continue;
+    RMQ_TRY(const QueueOffset offset, OffsetToResetTo(ctx, parts, header, queue_id));
+    body.offset_table[{header.topic, parts.config.broker_name, queue_id}] = offset.value;
+  }
+  OffsetTable reset;
+  for (const auto& [queue, offset] : body.offset_table) {
+    reset[OffsetKey(header.topic, header.group)][queue.queue_id] = offset;
+  }
+  RMQ_TRY(change.Commit(ctx, {parts.offsets.Encode({.reset = std::move(reset)})}));
+  return request.OkWithJson(body);
+}
+
+namespace {
+
+// Passes `question` on to the member that `request` names.
+Answer PassOn(Context& ctx, BrokerParts& parts, const Request& request,
+              wire::RemotingCommand question) {
+  // Both headers name the group and the client alike.
+  const auto group_name = request.command().ext_fields.Find("consumerGroup").value_or("");
+  const auto client_id = request.command().ext_fields.Find("clientId").value_or("");
+  const ConsumerGroup* group = parts.clients.FindConsumers(group_name);
+  const ClientChannel* member = group == nullptr ? nullptr : group->FindMember(client_id);
+  if (member == nullptr) {
+    return request.Refuse(ResponseCode::kSystemError,
+                          fmt::format("The Consumer <{}> <{}> not online", group_name, client_id));
+  }
+  const std::shared_ptr<remoting::Connection> channel = member->connection;
+  question.header_type = wire::HeaderType::kJson;  // Clients in C++ and JavaScript read no other.
+  auto answer = channel->Call(ctx, std::move(question));
+  if (!answer.has_value()) {
+    RMQ_REACHED("broker: a member does not answer an operator");
+    return request.Refuse(
+        ResponseCode::kConsumeMsgTimeout,
+        fmt::format("consumer <{}> <{}>: {}", group_name, client_id, answer.error().ToString()));
+  }
+  wire::RemotingCommand response = request.Refuse(answer->response_code(), answer->remark);
+  response.body = answer->body;
+  return response;
+}
+
+}  // namespace
+
+Answer AskClient(Context& ctx, BrokerParts& parts, Request& request) {
+  return PassOn(ctx, parts, request, request.command());
+}
+
+Answer HandMessageToClient(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::ConsumeMessageDirectlyResultRequestHeader>());
+  RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
+  wire::RemotingCommand question = request.command();
+  RMQ_TRY(question.body, parts.store.MessageAt(ctx, id.physical_offset));
+  question.ext_fields.Set("brokerName", parts.config.broker_name);
+  return PassOn(ctx, parts, request, std::move(question));
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,158 @@
+#include "broker/admin/store_admin.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/cluster/replication.h"
+#include "broker/cluster/table_changes.h"
+#include "broker/tables/metadata.h"
+#include "wire/admin_headers.h"
+#include "wire/client_bodies.h"
+#include "wire/inspection.h"
+#include "wire/stats_bodies.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+
+namespace {
+
+// A terabyte of messages has a billion.
+constexpr int64_t kMostUnitsShown = 10'000;
+constexpr size_t kMostFilesShown = 100;
+
+// One that does not exist yet is empty. A file that expires meanwhile is left out.
+Result<wire::InspectedDirectory> InspectDirectory(Context& ctx, BrokerParts& parts,
+                                                  std::string kind, std::string path) {
+  wire::InspectedDirectory seen{.kind = std::move(kind), .path = std::move(path)};
+  const auto directory = parts.runtime.files().OpenDirectory(ctx, seen.path, false);
+  if (!directory.has_value() && directory.error().code() == ErrorCode::kNotFound) return seen;
+  if (!directory.has_value()) return Fail(directory.error());
+  RMQ_TRY(auto entries, (*directory)->List(ctx));
+  std::erase_if(entries, [](const runtime::DirectoryEntry& entry) { return entry.is_directory; });
+  seen.file_count = std::ssize(entries);
+  for (size_t i = entries.size() - std::min(entries.size(), kMostFilesShown); i < entries.size();
+       ++i) {
+    const auto file = (*directory)->Open(ctx, entries[i].name, runtime::OpenMode::kRead);
+    if (!file.has_value() && file.error().code() == ErrorCode::kNotFound) continue;
+    if (!file.has_value()) return Fail(file.error());
+    RMQ_TRY(const uint64_t size, (*file)->Size(ctx));
+    seen.files.push_back({entries[i].name, static_cast<int64_t>(size)});
+  }
+  return seen;
+}
+
+}  // namespace
+
+Answer CleanExpiredQueues(Context& ctx, BrokerParts& parts, Request& request) {
+  const Topics& topics = parts.topics;
+  // A queue that is written to keeps its offsets (BROKER-ADMIN-14).
+  const auto in_use = [&](std::string_view topic, int32_t queue_id) {
+    const wire::TopicConfig* config = topics.Find(topic);
+    if (config == nullptr) return topic == store::kMetadataTopic;
+    return queue_id < std::max(config->write_queue_nums, config->read_queue_nums) ||
+           topics.IsSystem(topic);
+  };
+  const Result<int> removed = parts.store.CleanExpiredQueues(
+      ctx, in_use,
+      [&](std::string_view topic, int32_t queue_id) { parts.offsets.BeginAnew(topic, queue_id); });
+  RMQ_TRY(parts.metadata.FlushOffsets(ctx));
+  RMQ_TRY(parts.metadata.Save(ctx));
+  RMQ_TRY(removed);
+  return request.Ok();
+}
+
+Answer CleanUnusedTopics(Context& ctx, BrokerParts& parts, Request& request) {
+  for (const std::string& topic : parts.store.Topics()) {
+    if (parts.topics.Find(topic) != nullptr || parts.topics.IsSystem(topic)) continue;
+    RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+    if (parts.topics.IsKnown(topic)) continue;  // A send has made it meanwhile.
+    RMQ_TRY(change.DeleteTopic(ctx, topic));
+  }
+  return request.Ok();
+}
+
+Answer DeleteExpiredCommitLog(BrokerParts& parts, Request& request) {
+  parts.store.DeleteExpired();
+  return request.Ok();
+}
+
+// BROKER-ADMIN-17.
+Answer ReadConsumeQueue(Context& ctx, BrokerParts& parts, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::QueryConsumeQueueRequestHeader>());
+  const auto max = parts.store.MaxOffset(header.topic, header.queue_id);
+  if (!max.has_value()) {
+    return request.Refuse(ResponseCode::kSystemError,
+                          fmt::format("{}@{} is not exist!", header.queue_id, header.topic));
+  }
+  const QueueOffset min =
+      parts.store.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{});
+  wire::QueryConsumeQueueResponseBody body;
+  body.min_queue_index = min.value;
+  body.max_queue_index = max->value;
+  if (!header.consumer_group.empty()) {
+    const ConsumerGroup* group = parts.clients.FindConsumers(header.consumer_group);
+    if (group != nullptr && group->subscriptions.contains(header.topic)) {
+      body.subscription_data = group->subscriptions.find(header.topic)->second;
+    } else {
+      body.filter_data = fmt::format("{}@{} is not online!", header.consumer_group, header.topic);
+    }
+  }
+  const QueueOffset begin = std::max(min, QueueOffset{header.index});
+  const QueueOffset end =
+      std::min(*max, begin + std::clamp<int64_t>(header.count, 0, kMostUnitsShown));
+  for (QueueOffset at = begin; at < end; at = at + 1) {
+    auto unit = parts.store.UnitAt(ctx, header.topic, header.queue_id, at);
+    if (!unit.has_value()) {
+      if (unit.error().code() != ErrorCode::kNotFound) return Fail(std::move(unit).error());
+      unit = store::ConsumeQueueUnit::Hole();
+    }
+    body.queue_data.push_back({.physic_offset = unit->offset.value,
+                               .physic_size = unit->size,
+                               .tags_code = unit->tags_code});
+  }
+  return request.OkWithJson(body);
+}
+
+Answer InspectStore(Context& ctx, BrokerParts& parts, Request& request) {
+  const store::StoreStats stats = parts.store.Stats();
+  wire::InspectedStore seen{.min = stats.min_offset.value,
+                            .written = stats.written_offset.value,
+                            .flushed = stats.flushed_offset.value,
+                            .readable = stats.readable_offset.value,
+                            .indexed = stats.indexed_offset.value};
+  const std::string& root = parts.config.store_root;
+  const std::string& log = parts.config.store_commit_log_path;
+  std::vector<std::pair<std::string, std::string>> paths = {
+      {"commitlog", log.empty() ? root + "/commitlog" : log}, {"index", root + "/index"}};
+  // The path is made of a queue that the store has, never of the request's text.
+  const wire::ExtFields& fields = request.command().ext_fields;
+  for (const store::QueueInfo& queue : parts.store.Queues(fields.Find("topic").value_or(""))) {
+    if (fields.Find("queueId") != fmt::to_string(queue.queue_id)) continue;
+    paths.emplace_back("consumequeue",
+                       fmt::format("{}/consumequeue/{}/{}", root, queue.topic, queue.queue_id));
+  }
+  for (const auto& [kind, path] : paths) {
+    RMQ_TRY(seen.directories.emplace_back(), InspectDirectory(ctx, parts, kind, path));
+  }
+  wire::RemotingCommand response = request.OkWithJson(seen);
+  response.ext_fields.Set(wire::kInspectField, wire::kInspectStore);
+  return response;
+}
+
+// HA-33.
+Answer ReplicationAddress(BrokerParts& parts, Request& request) {
+  return request.OkWith(
+      wire::ExchangeHaInfoResponseHeader{.master_ha_address = parts.replication.ha_address(),
+                                         .master_address = parts.address(),
+                                         .own_broker_id = parts.role.broker_id});
+}
+
+// Nobody is slowed down: tools show that there is no table.
+Answer ColdReaders(BrokerParts&, Request& request) {
+  return request.Ok();
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,69 @@
+#include "broker/cluster/filter_servers.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "config/address_faults.h"
+#include "wire/filter_server_headers.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr size_t kMostFilterServers = 64;
+constexpr size_t kLongestAddress = 260;  // a host's name and a port
+constexpr seconds kFilterServerLease{30};
+constexpr seconds kFilterServerScan{10};
+
+}  // namespace
+
+Answer FilterServers::Register(Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::RegisterFilterServerRequestHeader>());
+  const std::string& address = header.filter_server_addr;
+  if (address.size() > kLongestAddress || !config::IsHostAndPort(address)) {
+    return Fail(ErrorCode::kInvalidArgument, "filterServerAddr is not host:port");
+  }
+  if (servers_.size() >= kMostFilterServers && !servers_.contains(address)) {
+    return Fail(ErrorCode::kResourceExhausted,
+                fmt::format("this broker has {} Filter Servers already", servers_.size()));
+  }
+  servers_[address] = {.connection = request.connection()->id(), .heard = request.arrived()};
+  Update();
+  return request.OkWith(wire::RegisterFilterServerResponseHeader{
+      .broker_name = parts_.config.broker_name, .broker_id = parts_.role.broker_id});
+}
+
+void FilterServers::ConnectionClosed(const remoting::Connection& connection) {
+  const auto is_its = [&](const auto& server) {
+    return server.second.connection == connection.id();
+  };
+  if (std::erase_if(servers_, is_its) > 0) Update();
+}
+
+bool FilterServers::BrokerHasToServe(Tick now) const {
+  for (const auto& [name, group] : parts_.clients.consumers()) {
+    for (const auto& [topic, subscription] : group.subscriptions) {
+      if (!subscription.class_filter_mode) continue;
+      if (servers_.empty() || parts_.recovered_ends.Watches(topic, now)) return true;
+    }
+  }
+  return false;
+}
+
+void FilterServers::Update() {
+  const Tick now = parts_.runtime.clock().Now();
+  std::erase_if(servers_,
+                [&](const auto& server) { return now - server.second.heard > kFilterServerLease; });
+  std::vector<std::string> listed;
+  for (const auto& [address, server] : servers_) listed.push_back(address);
+  if (BrokerHasToServe(now)) listed = {parts_.address()};
+  if (listed == parts_.filter_servers) return;
+  RMQ_LOG(parts_.runtime.log(), kInfo, "broker", "Filter Servers: [{}]", fmt::join(listed, ", "));
+  parts_.filter_servers = std::move(listed);
+  parts_.topics.RegistrationChanged();
+}
+
+void FilterServers::UpdatePeriodically(Context& ctx) {
+  while (ctx.SleepFor(kFilterServerScan).has_value()) Update();
+}
+
+}  // namespace rmq::broker

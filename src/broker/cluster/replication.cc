@@ -1,0 +1,396 @@
+#include "broker/cluster/replication.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "broker/cluster/java_tables.h"
+#include "broker/cluster/peers.h"
+#include "ha/master_slave.h"
+#include "ha/mender.h"
+#include "wire/admin_headers.h"
+#include "wire/from_chars.h"
+#include "wire/namesrv_headers.h"
+#include "wire/route_data.h"
+
+namespace rmq::broker {
+namespace {
+
+using wire::RequestCode;
+
+constexpr seconds kMemberPatience{1};
+
+// Empty without DLedger. REQUIRES: the keys are checked.
+std::vector<raft::Seat> PeersOf(const BrokerConfig& config) {
+  if (!config.ha.dledger) return {};
+  return ha::ParsePeers(config.ha.dledger_peers).value();
+}
+
+// 0 for what is negative or no number.
+int64_t ParseCount(std::string_view text) {
+  int64_t value = 0;
+  wire::FromChars(text.data(), text.data() + text.size(), value);
+  return std::max<int64_t>(value, 0);
+}
+
+// The same whoever else is a member. Apache's DLedger makes 3 of "n2", too.
+int64_t BrokerIdOf(const std::string& member) {
+  const int64_t number = ParseCount(std::string_view(member).substr(1));
+  if (number < 1000 && member == fmt::format("n{}", number)) return number + 1;
+  return 1001 + static_cast<int64_t>(StableHash(member) % 1'000'000);
+}
+
+ha::Identity IdentityOf(const BrokerConfig& config, std::string_view host) {
+  if (!config.ha.dledger) {
+    return {
+        .group = config.broker_name,
+        .member = fmt::format("{} {}", JoinHostAndPort(host, config.listen_port), config.broker_id),
+        .broker_id = config.broker_id};
+  }
+  const ha::Options& options = config.ha;
+  return {.group = options.dledger_group.empty() ? config.broker_name : options.dledger_group,
+          .member = options.dledger_self_id,
+          .broker_id = BrokerIdOf(options.dledger_self_id)};
+}
+
+// Empty: nothing is wrong.
+std::string FaultOfMember(const raft::Members& members, const std::string& id, bool leads) {
+  const raft::Seat* seat = members.Find(id);
+  if (seat == nullptr) return "dLegerPeers has no such member";
+  return leads && seat->goal != raft::Goal::kVoter ? "that member is not to vote" : "";
+}
+
+}  // namespace
+
+Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::ConfigSchema& schema) {
+  const auto refuse = [&](std::string_view key, std::string_view cause, std::string_view why) {
+    const config::ConfigKey& wrong = *schema.Find(key);
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        fmt::format("{}: {}={}: {}", wrong.place.empty() ? schema.Find(cause)->place : wrong.place,
+                    key, wrong.text, why));
+  };
+  if (!config.ha.dledger) {
+    if (config.ha.role != ha::kSlave || config.broker_id > 0) return {};
+    return refuse("brokerId", "brokerRole", "with brokerRole=SLAVE it must be greater than 0");
+  }
+  const auto peers = ha::ParsePeers(config.ha.dledger_peers);
+  const std::string_view on = "enableDLegerCommitLog";
+  if (!peers.has_value()) return refuse("dLegerPeers", on, peers.error().message());
+  if (peers->empty()) return refuse("dLegerPeers", on, "DLedger needs its members: id-host:port;…");
+  const raft::Members members = raft::Members::Found(*peers);
+  if (members.Voters().empty()) return refuse("dLegerPeers", on, "all members are learners");
+  std::string fault = FaultOfMember(members, config.ha.dledger_self_id, /*leads=*/false);
+  if (!fault.empty()) return refuse("dLegerSelfId", on, fault);
+  if (config.ha.preferred_leader_id.empty()) return {};
+  fault = FaultOfMember(members, config.ha.preferred_leader_id, /*leads=*/true);
+  return fault.empty() ? Result<void>() : refuse("preferredLeaderId", on, fault);
+}
+
+Replication::Replication(runtime::Runtime& runtime, BrokerConfig& config,
+                         config::ConfigSchema& schema, store::MessageStore& store,
+                         Metadata& metadata, std::string host)
+    : config_(config),
+      schema_(schema),
+      metadata_(metadata),
+      host_(std::move(host)),
+      client_(runtime, nullptr),
+      node_(runtime, store, config.ha, *this, IdentityOf(config, host_)) {}
+
+void Replication::FollowJavaTables(Context& ctx, const ha::Member& master) {
+  broker::FollowJavaTables(ctx, node_, client_, metadata_, master);
+}
+
+Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
+  node_.replicas.Shut();
+  RMQ_TRY(node_.Load(ctx, config_.store_root));
+  if (config_.ha.dledger) {
+    RMQ_TRY(RefuseJavasDLedgerStore(ctx));
+    StartDLedger(may_have_lost);
+  } else {
+    protocol_ = std::make_unique<ha::MasterSlave>(
+        node_, ha::MasterSlave::Start{.may_have_lost = may_have_lost,
+                                      .accepts_loss = config_.accept_data_loss});
+  }
+  RMQ_TRY(node_.Save(ctx));
+  RMQ_TRY(Listen(ctx));
+  if (config_.ha.role == ha::kSyncMaster && config_.ha.in_sync_replicas < 2 &&
+      !config_.ha.dledger) {
+    RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+            "{}: inSyncReplicas={}: this SYNC_MASTER waits for no slave; 2 waits for one",
+            schema_.Find("inSyncReplicas")->place, config_.ha.in_sync_replicas);
+  }
+  config_.followers.role.Connect(
+      [this] { protocol_->RoleChanged(); },
+      [this](Context&, std::string_view role) { return PrepareRole(role); });
+  config_.followers.replicas.Connect([this] { node_.replicas.Update(); });
+  ctx.executor().Spawn(gate_, "replication", [this](Context& own) {
+    protocol_->Run(own);
+    ended_.NotifyAll();
+  });
+  ctx.executor().Spawn(mending_, "mend log",
+                       [this](Context& own) { ha::MendFromReplicas(own, node_, *protocol_); });
+  return {};
+}
+
+void Replication::StartDLedger(bool may_have_lost) {
+  // NameServers know the term as this version, which outlasts a note that was deleted.
+  if (node_.note.term == 0) node_.note.term = metadata_.topics().data_version().state_version;
+  auto dledger = std::make_unique<ha::DLedger>(node_, PeersOf(config_), may_have_lost);
+  dledger_ = dledger.get();
+  protocol_ = std::move(dledger);
+  const ha::Roster& roster = dledger_->roster();
+  if (!ha::HaveSameGoals(roster.members(), roster.listed())) {
+    RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+            "{}: dLegerPeers={}: the members in this broker's store count instead ({}); they are "
+            "changed by mqadmin updateBrokerConfig at the leader",
+            schema_.Find("dLegerPeers")->place, config_.ha.dledger_peers,
+            roster.members().Describe());
+  }
+  MembersChanged();
+  config_.followers.members.Connect(
+      [this] { dledger_->roster().List(PeersOf(config_)); },
+      [this](Context& ctx, std::string_view peers) { return PrepareMembers(ctx, peers); });
+  config_.followers.preferred_leader.Connect(
+      nullptr, [this](Context&, std::string_view id) { return PreparePreferredLeader(id); });
+}
+
+// The key shows the group's goal: an update to the text that a key has is passed over.
+void Replication::MembersChanged() {
+  const ha::Roster& roster = dledger_->roster();
+  static_cast<void>(
+      schema_.Update("dLegerPeers", ha::PeersText(roster.Addressed(roster.members()))));
+  std::string members = roster.members().Describe();
+  if (members == told_members_) return;
+  RMQ_LOG(node_.runtime.log(), kInfo, "ha", "the members: {}", members);
+  told_members_ = std::move(members);
+}
+
+// DLEDGER-10. The next start must take the file that results.
+Result<void> Replication::PrepareMembers(Context& ctx, std::string_view peers) {
+  const auto refuse = [&](const std::string& why) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("dLegerPeers={}: {}", peers, why));
+  };
+  const auto wanted = ha::ParsePeers(peers);
+  if (!wanted.has_value()) return refuse(wanted.error().message());
+  const raft::Members members = raft::Members::Found(*wanted);
+  if (members.Voters().empty()) return refuse("no member would vote");
+  if (members.Find(node_.identity.member) == nullptr) {
+    return refuse(
+        fmt::format("it lacks {}, this member. It is removed at another leader: "
+                    "preferredLeaderId makes one",
+                    node_.identity.member));
+  }
+  const std::string& preferred = config_.ha.preferred_leader_id;
+  if (!preferred.empty() && !members.Votes(preferred)) {
+    return refuse(fmt::format("{} would not vote: change preferredLeaderId first", preferred));
+  }
+  const Result<void> agreed = dledger_->Want(ctx, *wanted);
+  return agreed.has_value() ? agreed : Fail(WithContext(agreed.error(), "dLegerPeers"));
+}
+
+Result<void> Replication::PreparePreferredLeader(std::string_view id) const {
+  if (id.empty()) return {};
+  const ha::Roster& roster = dledger_->roster();
+  for (const raft::Members* members : {&roster.members(), &roster.listed()}) {
+    const std::string fault = FaultOfMember(*members, std::string(id), /*leads=*/true);
+    if (fault.empty()) continue;
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("preferredLeaderId={}: {}", id, fault));
+  }
+  return {};
+}
+
+Result<void> Replication::PrepareRole(std::string_view role) {
+  if (config_.ha.dledger || role != ha::kSlave) return {};
+  const int64_t id = ParseCount(schema_.Find("brokerId")->text);
+  if (id == 0) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "brokerRole=SLAVE: set a brokerId greater than 0 first");
+  }
+  node_.identity.broker_id = id;
+  return {};
+}
+
+// Apache's DLedger keeps its messages elsewhere, with a header in front of each.
+Result<void> Replication::RefuseJavasDLedgerStore(Context& ctx) {
+  const std::string path =
+      fmt::format("{}/dledger-{}", config_.store_root, config_.ha.dledger_self_id);
+  if (!node_.runtime.files().OpenDirectory(ctx, path, /*create=*/false).has_value()) return {};
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("{}: a log of Apache's DLedger can't be read; let its messages be "
+                          "consumed there, and give this broker another storePathRootDir",
+                          path));
+}
+
+// HA-8.
+Result<void> Replication::Listen(Context& ctx) {
+  int port = config_.ha.listen_port;
+  if (port == 0 && config_.listen_port > 0) port = config_.listen_port + 1;
+  if (dledger_ != nullptr) {
+    port = HostPort::Parse(dledger_->roster().listed().Find(node_.identity.member)->address)->port;
+  }
+  RMQ_TRY(const IpAddress ip, IpAddress::Parse(config_.bind_address));
+  server_ = std::make_unique<ha::LogServer>(node_, *protocol_);
+  const Result<Endpoint> at = server_->Listen(ctx, {ip, static_cast<uint16_t>(port)});
+  if (at.has_value()) {
+    const std::string& announced = config_.ha.announced_ip;
+    ha_address_ = JoinHostAndPort(announced.empty() ? host_ : announced, at->port);
+    return schema_.Set("haListenPort", fmt::to_string(at->port), config::ConfigOrigin::kDefault);
+  }
+  const std::string_view key = config_.ha.dledger ? "dLegerPeers" : "haListenPort";
+  const Error error = WithContext(at.error(), fmt::format("the port for replication ({})", key));
+  if (config_.ha.dledger || config_.ha.role != ha::kAsyncMaster) return Fail(error);
+  RMQ_LOG(node_.runtime.log(), kWarn, "ha", "{}; no slave can follow this broker",
+          error.ToString());
+  return {};
+}
+
+void Replication::Close(Context& ctx) {
+  mending_.Close(ctx);
+  if (protocol_ != nullptr) protocol_->Stop();
+  if (gate_.fiber_count() > 0) static_cast<void>(ended_.Wait(ctx));
+  gate_.Close(ctx);
+  if (node_.log.writing() != store::Writing::kAlone) node_.Resign();
+  if (server_ != nullptr) server_->Close(ctx);
+  client_.Close(ctx);
+  if (node_.log.writing() == store::Writing::kRefused) static_cast<void>(node_.log.Settle(ctx));
+  if (protocol_ != nullptr)
+    static_cast<void>(node_.Save(ctx));  // It may have been fenced just now.
+}
+
+Result<void> Replication::StopWriting(Context& ctx) {
+  node_.replicas.Shut();
+  return node_.log.Settle(ctx);
+}
+
+void Replication::Fenced() {
+  RMQ_LOG(node_.runtime.log(), kError, "ha",
+          "another broker of {} was promoted: this one is a slave now. Set brokerRole=SLAVE and a "
+          "brokerId in its file; mqadmin updateBrokerConfig -k brokerRole promotes it again",
+          config_.broker_name);
+  static_cast<void>(schema_.Update("brokerRole", ha::kSlave));
+}
+
+// Every broker has a topic of its own name. NameServers may differ: all are asked.
+std::vector<ha::Member> Replication::FindMembers(Context& ctx) {
+  std::map<std::string, int64_t> ids;  // by address
+  const std::vector<std::string> name_servers = SplitAddresses(config_.namesrv_addr);
+  {
+    Context timed = ctx.WithTimeout(kMemberPatience);
+    runtime::TaskGroup group(timed);
+    for (const std::string& name_server : name_servers) {
+      group.Spawn("find members", [&](Context& own) {
+        const auto route = AskForRoute(own, client_, name_server, config_.broker_name);
+        if (!route.has_value()) return;
+        for (const wire::BrokerData& brokers : route->broker_datas) {
+          if (brokers.broker_name != config_.broker_name) continue;
+          for (const auto& [id, address] : brokers.broker_addrs) ids.emplace(address, id);
+        }
+      });
+    }
+    group.Wait();
+  }
+  ids.erase(JoinHostAndPort(host_, config_.listen_port));
+  std::vector<ha::Member> members;
+  for (const auto& [address, id] : ids) {
+    Result<ha::Member> member = Identify(ctx, id, address);
+    if (member.has_value() && member->ha_address != ha_address_) {
+      members.push_back(*std::move(member));
+    }
+  }
+  if (!has_had_replicas() && config_.ha.role != ha::kSlave) {
+    for (const std::string& name_server : name_servers) client_.Disconnect(name_server);
+  }
+  return members;
+}
+
+// HA-33.
+Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
+                                         const std::string& address) {
+  const auto call = [&](RequestCode code) {
+    Context timed = ctx.WithTimeout(kMemberPatience);
+    return client_.Call(timed, address, wire::MakeRequest(code));
+  };
+  RMQ_TRY(const auto answer, call(RequestCode::kExchangeBrokerHaInfo));
+  RMQ_TRY(const auto header, wire::DecodeHeader<wire::ExchangeHaInfoResponseHeader>(answer));
+  if (header.own_broker_id.has_value()) {
+    return ha::Member{.broker_id = *header.own_broker_id,
+                      .address = address,
+                      .ha_address = header.master_ha_address};
+  }
+  ha::Member java{.broker_id = broker_id,
+                  .address = address,
+                  .ha_address = header.master_ha_address,
+                  .java = true};
+  if (broker_id != 0 || config_.ha.role != ha::kSlave) return java;
+  RMQ_TRY(const HostPort at, HostPort::Parse(address));
+  if (java.ha_address.empty()) java.ha_address = JoinHostAndPort(at.host, at.port + 1);
+  RMQ_TRY(const auto status, call(RequestCode::kGetBrokerRuntimeInfo));
+  RMQ_TRY(wire::KVTable facts, wire::FromJson<wire::KVTable>(status.body));
+  java.java_log = {.begin = ParseCount(facts.table["commitLogMinOffset"]),
+                   .end = ParseCount(facts.table["commitLogMaxOffset"])};
+  return java;
+}
+
+void Replication::Describe(std::map<std::string, std::string>& facts) const {
+  if (dledger_ == nullptr) return;
+  facts["dLegerLeaderId"] = dledger_->leader();
+  facts["dLegerMembers"] = dledger_->roster().members().Describe();
+  facts["dLegerSelfId"] = node_.identity.member;
+  facts["dLegerTerm"] = fmt::to_string(node_.note.term);
+}
+
+void Replication::DescribeHistory(std::map<std::string, std::string>& facts) const {
+  constexpr size_t kMostShown = 20;
+  const std::vector<ha::Epoch>& epochs = node_.note.epochs;
+  for (size_t i = epochs.size() - std::min(epochs.size(), kMostShown); i < epochs.size(); ++i) {
+    std::string& text = facts["haEpochs"];
+    text += fmt::format("{}{}:{}", text.empty() ? "" : " ", epochs[i].term, epochs[i].begin);
+  }
+  if (dledger_ != nullptr) facts["dLegerVotedFor"] = node_.note.voted_for;
+}
+
+int64_t Replication::ExpectedReplicaCount() const {
+  if (dledger_ != nullptr) {
+    const auto stays = [](const raft::Seat& seat) { return seat.goal != raft::Goal::kGone; };
+    return std::ranges::count_if(dledger_->roster().Others(), stays);
+  }
+  return config_.ha.role == ha::kSyncMaster ? std::max(config_.ha.in_sync_replicas, 1) - 1 : 0;
+}
+
+remoting::Answer Replication::Status(remoting::Request& request) {
+  return request.OkWithJson(status());
+}
+
+wire::HaRuntimeInfo Replication::status() const {
+  wire::HaRuntimeInfo info{.master = node_.leads};
+  const CommitLogOffset end = node_.log.written();
+  if (node_.leads) info.master_commit_log_max_offset = end.value;
+  for (const auto& [name, replica] : node_.replicas.all()) {
+    const bool in_sync = node_.replicas.IsInSync(replica);
+    info.in_sync_slave_nums += in_sync ? 1 : 0;
+    info.ha_connection_info.push_back(
+        {.addr = replica.peer.ToString(),
+         .diff = end - replica.end,
+         .in_sync = in_sync,
+         .slave_ack_offset = replica.end.value,
+         .transfer_from_where = replica.end.value,
+         .transferred_byte_in_second = replica.pace.bytes_per_second()});
+  }
+  if (!node_.leads) {
+    wire::HaClientRuntimeInfo& client = info.ha_client_runtime_info.emplace();
+    client.max_offset = end.value;
+    if (const auto& source = node_.source) {
+      const runtime::Clock& clock = node_.runtime.clock();
+      client.transferred_byte_in_second = node_.copying.bytes_per_second();
+      client.master_addr = source->address;
+      client.master_flush_offset = source->end.value;
+      client.last_read_timestamp = client.last_write_timestamp =
+          clock.WallNow().ms - (clock.Now() - source->heard) / milliseconds(1);
+    }
+  }
+  return info;
+}
+
+}  // namespace rmq::broker

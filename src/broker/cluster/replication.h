@@ -1,0 +1,105 @@
+// Replication is the broker's place in its group of one name: it owns the parts of src/ha, and
+// gives them NameServers and tables. It lives from the opening of the store to its closing, through
+// all shifts. A broker without replicas is a master with one shift. One executor.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "broker/config/broker_config.h"
+#include "broker/tables/metadata.h"
+#include "config/schema.h"
+#include "ha/dledger.h"
+#include "ha/log_server.h"
+#include "ha/node.h"
+#include "remoting/client.h"
+#include "remoting/request.h"
+#include "runtime/gate.h"
+#include "wire/stats_bodies.h"
+
+namespace rmq::broker {
+
+// What the keys of replication say together. kInvalidArgument names place and key.
+Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::ConfigSchema& schema);
+
+class Replication final : private ha::Host {
+ public:
+  // All but `host`, the address of this machine as clients are told it, outlive it.
+  Replication(runtime::Runtime& runtime, BrokerConfig& config, config::ConfigSchema& schema,
+              store::MessageStore& store, Metadata& metadata, std::string host);
+
+  // `may_have_lost`: the log may have lost its end since the last run; that is noted durably.
+  Result<void> Start(Context& ctx, bool may_have_lost);
+  // Puts that wait for replicas fail. Also after a Start that has failed.
+  void Close(Context& ctx);
+
+  ha::Shifts& shifts() { return node_.shifts; }
+  // HA-41: returns when the slaves that keep up have the log up to `end`, or `ctx` ends. What a
+  // DLedger leader has committed is safe already.
+  void AwaitSlaves(Context& ctx, CommitLogOffset end) {
+    if (dledger_ == nullptr) static_cast<void>(node_.replicas.AwaitCopies(ctx, end));
+  }
+  // Ends a master's shift: puts fail, and the last of their callbacks has come when it returns.
+  Result<void> StopWriting(Context& ctx);
+
+  // For replicas and NameServers; empty: nobody listens.
+  const std::string& ha_address() const { return ha_address_; }
+  bool has_had_replicas() const { return !node_.note.epochs.empty(); }
+  bool has_replicas() const { return !node_.replicas.all().empty(); }
+  bool follows_master() const { return node_.source.has_value(); }
+  CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }
+
+  wire::HaRuntimeInfo status() const;
+  // How many replicas this broker should have as a master. An ASYNC_MASTER is not told: 0.
+  int64_t ExpectedReplicaCount() const;
+  // With DLedger, for GET_BROKER_RUNTIME_INFO: members, leader and term.
+  void Describe(std::map<std::string, std::string>& facts) const;
+  // For the Console: the last epochs, as "term:begin term:begin", and whom it has voted for.
+  void DescribeHistory(std::map<std::string, std::string>& facts) const;
+  remoting::Answer Status(remoting::Request& request);  // GET_BROKER_HA_STATUS, 907
+
+ private:
+  std::vector<ha::Member> FindMembers(Context& ctx) override;
+  int64_t StateId() const override { return metadata_.log().state_id(); }
+  Bytes TakeSnapshot(Context& ctx) override { return metadata_.TakeSnapshot(ctx); }
+  Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) override {
+    return metadata_.InstallSnapshot(ctx, snapshot);
+  }
+  void Committed() override { metadata_.log().Wake(); }
+  Bytes UnloggedOffsets() const override {
+    return Bytes::Copy(metadata_.offsets().UnloggedToJson());
+  }
+  Result<void> TakeUnloggedOffsets(std::string_view offsets) override {
+    return metadata_.offsets().RaiseToUnlogged(offsets);
+  }
+  void FollowJavaTables(Context& ctx, const ha::Member& master) override;
+  Result<void> LogWillBeCut(Context& ctx) override { return metadata_.LogWillBeCut(ctx); }
+  void Fenced() override;
+  void MembersChanged() override;
+
+  void StartDLedger(bool may_have_lost);
+  Result<void> PrepareMembers(Context& ctx, std::string_view peers);
+  Result<void> PreparePreferredLeader(std::string_view id) const;
+  Result<void> PrepareRole(std::string_view role);
+  Result<void> RefuseJavasDLedgerStore(Context& ctx);
+  Result<void> Listen(Context& ctx);
+  Result<ha::Member> Identify(Context& ctx, int64_t broker_id, const std::string& address);
+
+  BrokerConfig& config_;
+  config::ConfigSchema& schema_;
+  Metadata& metadata_;
+  const std::string host_;
+  remoting::Client client_;
+  ha::Node node_;
+  std::unique_ptr<ha::Protocol> protocol_;
+  ha::DLedger* dledger_ = nullptr;  // `protocol_`, if it is that
+  std::string told_members_;        // as the log has last said them
+  std::unique_ptr<ha::LogServer> server_;
+  std::string ha_address_;
+  runtime::Gate mending_;
+  runtime::Gate gate_;  // of the protocol
+  runtime::Condition ended_;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,74 @@
+#include "broker/config/attributes.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace rmq::broker {
+namespace {
+
+bool CanBe(const KnownAttribute& attribute, std::string_view value) {
+  switch (attribute.kind) {
+    case AttributeKind::kText:
+      return true;
+    case AttributeKind::kNumber:
+      return !value.empty() && value.find_first_not_of("-0123456789") == value.npos;
+    case AttributeKind::kOneOf:
+      return std::ranges::find(attribute.values, value) != attribute.values.end();
+  }
+  return false;
+}
+
+Result<void> CheckAttribute(std::span<const KnownAttribute> known, std::string_view key,
+                            std::string_view value) {
+  const auto attribute = std::ranges::find(known, key, &KnownAttribute::key);
+  if (attribute == known.end()) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("unsupported key: {}", key));
+  }
+  if (CanBe(*attribute, value)) return {};
+  return Fail(ErrorCode::kInvalidArgument, fmt::format("value is not in set: {}={}: [{}]", key,
+                                                       value, fmt::join(attribute->values, ", ")));
+}
+
+std::unexpected<Error> WrongFormat(std::string_view change) {
+  return Fail(ErrorCode::kInvalidArgument, fmt::format("kv string format wrong: {}", change));
+}
+
+}  // namespace
+
+Result<Attributes> ParseAttributeChanges(std::string_view changes) {
+  Attributes parsed;
+  while (!changes.empty()) {
+    const std::string_view change = TakePart(changes, ',');
+    const size_t equals = change.find('=');
+    if (change.starts_with('+') && equals == change.npos) return WrongFormat(change);
+    const std::string_view value = equals == change.npos ? "" : change.substr(equals + 1);
+    parsed.insert_or_assign(std::string(change.substr(0, equals)), std::string(value));
+  }
+  return parsed;
+}
+
+Result<Attributes> ChangedAttributes(std::span<const KnownAttribute> known, Attributes attributes,
+                                     const Attributes& changes) {
+  for (const auto& [change, value] : changes) {
+    const std::string key = change.empty() ? "" : change.substr(1);
+    if (change.starts_with('+') && changes.contains("-" + key)) {
+      return Fail(ErrorCode::kInvalidArgument, fmt::format("key duplication: {}", key));
+    }
+    if (change.starts_with('+') && !key.empty()) {
+      RMQ_TRY(CheckAttribute(known, key, value));
+      attributes.insert_or_assign(key, value);
+    } else if (!change.starts_with('-') || key.empty()) {
+      return WrongFormat(change);
+    } else if (attributes.erase(key) == 0) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("attempt to delete a nonexistent key: {}", key));
+    }
+  }
+  return attributes;
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,210 @@
+#include "broker/consume/client_processor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "broker/cluster/table_changes.h"
+#include "broker/tables/metadata.h"
+#include "wire/client_bodies.h"
+#include "wire/client_headers.h"
+#include "wire/filter_server_headers.h"
+#include "wire/json_bean.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+
+namespace {
+
+constexpr seconds kLockTimeout{5};
+
+bool WantsFilterServers(const wire::HeartbeatData& heartbeat) {
+  return std::ranges::any_of(heartbeat.consumer_data_set, [](const wire::ConsumerData& consumer) {
+    return std::ranges::any_of(consumer.subscription_data_set,
+                               &wire::SubscriptionData::class_filter_mode);
+  });
+}
+
+// Whether a heartbeat has the version of a subscription that the member has not named before.
+bool NamesNewVersion(const ConsumerGroup* group, const std::string& client_id,
+                     const wire::ConsumerData& consumer) {
+  if (group == nullptr || !group->named_versions.contains(client_id)) return true;
+  const std::map<std::string, int64_t>& named = group->named_versions.find(client_id)->second;
+  return std::ranges::any_of(consumer.subscription_data_set, [&](const auto& subscription) {
+    const auto before = named.find(subscription.topic);
+    return before == named.end() || before->second != subscription.sub_version;
+  });
+}
+
+}  // namespace
+
+Answer ClientProcessor::Heartbeat(Request& request) {
+  const auto heartbeat = request.DecodeJson<wire::HeartbeatData>();
+  if (!heartbeat.has_value()) {
+    RMQ_REACHED("broker: a heartbeat can't be read");
+    return request.Refuse(ResponseCode::kSystemError, heartbeat.error().ToString());
+  }
+  const ClientChannel channel{.connection = request.connection(),
+                              .client_id = heartbeat->client_id,
+                              .language = request.command().language,
+                              .version = request.command().version,
+                              .last_heartbeat = parts_.runtime.clock().Now()};
+  bool subscriptions_changed = false;
+  std::vector<std::string> new_groups;
+  for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
+    if (RegisterConsumer(channel, consumer, *heartbeat, subscriptions_changed)) {
+      new_groups.push_back(consumer.group_name);
+    }
+  }
+  if (subscriptions_changed && WantsFilterServers(*heartbeat)) filter_servers_.Update();
+  for (const wire::ProducerData& producer : heartbeat->producer_data_set) {
+    parts_.clients.RegisterProducer(channel, producer.group_name);
+  }
+  wire::RemotingCommand response = request.Ok();
+  response.ext_fields.Set("IS_SUPPORT_HEART_BEAT_V2", true);
+  response.ext_fields.Set("IS_SUB_CHANGE", subscriptions_changed);
+  if (new_groups.empty() || parts_.gate.closed()) {
+    return response;
+  }
+  // BROKER-68. Java's consumers look for the route of the retry topic when they are told, or have
+  // the answer, and next after 20 s.
+  parts_.runtime.executor().Spawn(
+      parts_.gate, "announce retry topic",
+      [this, new_groups = std::move(new_groups), request = std::move(request),
+       response = std::move(response)](Context& ctx) mutable {
+        AwaitNewTopics(ctx, parts_);
+        for (const std::string& group : new_groups) parts_.clients.Tell(group);
+        request.Reply(std::move(response));
+      });
+  return remoting::kAnswersItself;
+}
+
+// BROKER-30: a consumer's first heartbeat makes its group and the group's retry topic. True: this
+// was the first, and its members are yet to be told.
+bool ClientProcessor::RegisterConsumer(const ClientChannel& channel,
+                                       const wire::ConsumerData& consumer,
+                                       const wire::HeartbeatData& heartbeat,
+                                       bool& subscriptions_changed) {
+  if (parts_.config.reject_pull_consumer_enable &&
+      consumer.consume_type == wire::ConsumeType::kActively) {
+    return false;
+  }
+  const auto* group = parts_.groups.FindOrCreate(consumer.group_name);
+  if (group == nullptr) return false;
+  // Also where nothing is ever sent back: mqadmin and the dashboard look for the members of a group
+  // at the brokers that the route of its retry topic names.
+  const std::string retry_topic = wire::RetryTopic(consumer.group_name);
+  const bool is_new = parts_.role.master() && parts_.topics.Find(retry_topic) == nullptr;
+  parts_.topics.CreateForGroup(retry_topic, std::max(group->retry_queue_nums, 1),
+                               consumer.unit_mode);
+  const bool has_new_version =
+      !heartbeat.without_sub && NamesNewVersion(parts_.clients.FindConsumers(consumer.group_name),
+                                                channel.client_id, consumer);
+  subscriptions_changed |= parts_.clients.RegisterConsumer(channel, consumer, heartbeat.without_sub,
+                                                           /*tell=*/!is_new);
+  if (!heartbeat.without_sub) {
+    parts_.metadata.subscriptions().Record(consumer.group_name, has_new_version);
+  }
+  return is_new;
+}
+
+Answer ClientProcessor::Unregister(Request& request) {
+  const auto header = request.Decode<wire::UnregisterClientRequestHeader>();
+  // NewLife.RocketMQ calls itself ClientId. Java takes no notice, too; after an error it would not
+  // close its connection, and stay a member.
+  if (!header.has_value()) return request.Ok();
+  if (!header->producer_group.empty()) {
+    parts_.clients.UnregisterProducer(header->producer_group, header->client_id,
+                                      *request.connection());
+  }
+  if (!header->consumer_group.empty()) {
+    parts_.clients.UnregisterConsumer(header->consumer_group, header->client_id,
+                                      *request.connection());
+  }
+  return request.Ok();
+}
+
+Answer ClientProcessor::ListConsumers(Request& request) {
+  const auto header = request.Decode<wire::GetConsumerListByGroupRequestHeader>();
+  if (!header.has_value()) {
+    return request.Refuse(ResponseCode::kSystemError, header.error().message());
+  }
+  const ConsumerGroup* group = parts_.clients.FindConsumers(header->consumer_group);
+  if (group == nullptr) {
+    RMQ_REACHED("broker: the members of an unknown group are asked for");
+    return request.Refuse(ResponseCode::kSystemError,
+                          fmt::format("no consumer for this group, {}", header->consumer_group));
+  }
+  wire::GetConsumerListByGroupResponseBody body;
+  body.consumer_id_list = group->MemberIds();
+  return request.OkWithJson(body);
+}
+
+Answer ClientProcessor::CheckConfig(Request& request) {
+  const auto body = request.DecodeJson<wire::CheckClientRequestBody>();
+  if (!body.has_value()) {
+    return request.Refuse(ResponseCode::kSystemError, body.error().ToString());
+  }
+  if (!body->subscription_data.has_value()) return request.Ok();
+  return CheckSelector(request, body->subscription_data->expression_type,
+                       body->subscription_data->sub_string);
+}
+
+Answer ClientProcessor::LockQueues(Request& request) {
+  const auto body = request.DecodeJson<wire::LockBatchRequestBody>();
+  if (!body.has_value()) {
+    return request.Refuse(ResponseCode::kSystemError, body.error().ToString());
+  }
+  const auto answer = [this, asked = *body](const Request& own) -> Answer {
+    return own.OkWithJson(
+        wire::LockBatchResponseBody{.lock_ok_mq_set = parts_.queue_locks.Renew(
+                                        asked.consumer_group, asked.client_id, asked.mq_set)});
+  };
+  // Also renews what it holds: that must not lapse while the grant is on its way.
+  Answer renewed = answer(request);
+  std::optional<TableChange> grant =
+      parts_.queue_locks.Grant(body->consumer_group, body->client_id, body->mq_set);
+  if (!grant.has_value()) return renewed;
+  const MetadataLog::Outcome outcome =
+      parts_.metadata.log().Begin({*std::move(grant)}, Flush::kSync);
+  return dispatcher_.InFiber(std::move(request), kLockTimeout,
+                             [answer, outcome](Context& ctx, Request& own) -> Answer {
+                               // After a failure it gets the queues that it holds.
+                               static_cast<void>(MetadataLog::Await(ctx, outcome));
+                               return answer(own);
+                             });
+}
+
+Answer ClientProcessor::UnlockQueues(Request& request) {
+  const auto body = request.DecodeJson<wire::UnlockBatchRequestBody>();
+  if (!body.has_value()) {
+    return request.Refuse(ResponseCode::kSystemError, body.error().ToString());
+  }
+  std::optional<TableChange> release =
+      parts_.queue_locks.Release(body->consumer_group, body->client_id, body->mq_set);
+  if (!release.has_value()) return request.Ok();
+  const MetadataLog::Outcome outcome =
+      parts_.metadata.log().Begin({*std::move(release)}, Flush::kSync);
+  return dispatcher_.InFiber(
+      std::move(request), kLockTimeout, [outcome](Context& ctx, Request& own) -> Answer {
+        const Result<void> released = MetadataLog::Await(ctx, outcome);
+        return released.has_value() ? own.Ok() : RefuseFor(own, released.error());
+      });
+}
+
+Answer ClientProcessor::CheckCondition(Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::RegisterMessageFilterClassRequestHeader>());
+  return CheckSelector(request, filter::kSqlType, header.class_name);
+}
+
+Answer ClientProcessor::CheckSelector(const Request& request, std::string_view type,
+                                      std::string_view expression) {
+  auto selector = selectors_.Select(parts_.config, type, expression);
+  if (selector.has_value()) return request.Ok();
+  return request.Refuse(selector.error().code, std::move(selector.error().remark));
+}
+
+}  // namespace rmq::broker

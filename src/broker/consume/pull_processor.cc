@@ -1,0 +1,457 @@
+#include "broker/consume/pull_processor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "broker/cluster/replication.h"
+#include "broker/consume/offset_processor.h"
+
+namespace rmq::broker {
+
+using store::GetStatus;
+using wire::ResponseCode;
+
+namespace {
+
+// Apache's tools read under this name.
+constexpr std::string_view kToolsConsumerGroup = "TOOLS_CONSUMER";
+
+constexpr seconds kColdReadTimeout{30};
+// Connections don't live that long without a word; more would overflow.
+constexpr int64_t kLongestHoldMs = 24 * 60 * 60 * 1000;
+
+class SelectorFilter : public store::MessageFilter {
+ public:
+  explicit SelectorFilter(const filter::MessageSelector& selector) : selector_(selector) {}
+  bool MatchesTagsCode(int64_t tags_code) const override {
+    return selector_.MatchesCode(tags_code);
+  }
+  bool looks_at_properties() const override { return selector_.looks_at_properties(); }
+  bool MatchesProperties(std::string_view properties) const override {
+    return selector_.MatchesProperties(properties);
+  }
+
+ private:
+  const filter::MessageSelector& selector_;
+};
+
+// CONSOLE-2. `from`: where the reader goes on.
+void NoteReader(BrokerParts& parts, const PullRequest& pull, QueueOffset from) {
+  parts.clients.NotePull(
+      pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
+      {.connection = pull.request.connection()->id(), .from = from, .at = pull.request.arrived()});
+}
+
+// BROKER-12: what a reader is told for what the store found.
+ResponseCode CodeOf(GetStatus status, int64_t asked) {
+  switch (status) {
+    case GetStatus::kFound:
+      return ResponseCode::kSuccess;
+    case GetStatus::kNoMatchedMessage:
+    case GetStatus::kMessageWasRemoving:
+      return ResponseCode::kPullRetryImmediately;
+    case GetStatus::kNoMatchedLogicQueue:
+    case GetStatus::kNoMessageInQueue:
+      return asked == 0 ? ResponseCode::kPullNotFound : ResponseCode::kPullOffsetMoved;
+    case GetStatus::kOffsetFoundNull:
+    case GetStatus::kOffsetOverflowOne:
+      return ResponseCode::kPullNotFound;
+    case GetStatus::kOffsetOverflowBadly:
+    case GetStatus::kOffsetTooSmall:
+      return ResponseCode::kPullOffsetMoved;
+  }
+  return ResponseCode::kSystemError;
+}
+
+std::string_view StatusName(GetStatus status) {
+  switch (status) {
+    case GetStatus::kFound:
+      return "FOUND";
+    case GetStatus::kNoMatchedMessage:
+      return "NO_MATCHED_MESSAGE";
+    case GetStatus::kMessageWasRemoving:
+      return "MESSAGE_WAS_REMOVING";
+    case GetStatus::kOffsetFoundNull:
+      return "OFFSET_FOUND_NULL";
+    case GetStatus::kOffsetOverflowBadly:
+      return "OFFSET_OVERFLOW_BADLY";
+    case GetStatus::kOffsetOverflowOne:
+      return "OFFSET_OVERFLOW_ONE";
+    case GetStatus::kOffsetTooSmall:
+      return "OFFSET_TOO_SMALL";
+    case GetStatus::kNoMatchedLogicQueue:
+      return "NO_MATCHED_LOGIC_QUEUE";
+    case GetStatus::kNoMessageInQueue:
+      return "NO_MESSAGE_IN_QUEUE";
+  }
+  return "UNKNOWN";
+}
+
+}  // namespace
+
+PullProcessor::PullProcessor(BrokerParts& parts, remoting::Dispatcher& dispatcher)
+    : parts_(parts),
+      dispatcher_(dispatcher),
+      hold_(
+          parts.runtime.executor(),
+          [this](const PullRequest& pull, const store::MessageArrival& arrival) {
+            return Wants(pull, arrival);
+          },
+          [this](PullRequest pull) {
+            if (!pull.request.connection()->closed()) Resume(std::move(pull));
+          }) {
+  parts_.offsets.OnReset(
+      [this](std::string_view topic, int32_t queue_id) { hold_.ReleaseQueue(topic, queue_id); });
+}
+
+PullProcessor::~PullProcessor() {
+  parts_.offsets.OnReset(nullptr);
+}
+
+void PullProcessor::Refuse(PullRequest& pull, ResponseCode code, std::string remark) {
+  pull.request.Reply(pull.request.Refuse(code, std::move(remark)));
+}
+
+Answer PullProcessor::HandlePull(Request& request) {
+  auto header = request.Decode<wire::PullMessageRequestHeader>();
+  RMQ_SOMETIMES("broker: a pull can't be read", !header.has_value());
+  RMQ_TRY(header);
+  PullRequest pull{.request = std::move(request), .header = std::move(*header)};
+  pull.may_suspend = (pull.header.sys_flag & wire::kPullSuspendsFlag) != 0;
+  if (!Check(pull) || !CheckSubscription(pull) || FollowsReset(pull) || TakeBack(pull)) {
+    return remoting::kAnswersItself;
+  }
+  NoteReader(parts_, pull, QueueOffset{pull.header.queue_offset});
+  if ((pull.header.sys_flag & wire::kPullCommitsFlag) != 0) {
+    // What may not count is left out: the pull is answered all the same.
+    (void)CommitOffset(parts_, pull.request.connection()->id(), pull.header.consumer_group,
+                       pull.header.topic, pull.header.queue_id, pull.header.commit_offset,
+                       /*by_operator=*/false);
+  }
+  Pull(std::move(pull));
+  return remoting::kAnswersItself;
+}
+
+// Meanwhile the group may have subscribed to something else, or may have been deleted, and its
+// offset may have been reset.
+void PullProcessor::Resume(PullRequest pull) {
+  pull.request.Resumed(parts_.runtime.clock().Now());
+  // Sends its reader to the begin of the topic's next life (BROKER-15).
+  if (parts_.topics.Find(pull.header.topic) == nullptr) return Pull(std::move(pull));
+  if (parts_.role.master() && parts_.groups.FindAdmitted(pull.header.consumer_group) == nullptr) {
+    return Refuse(pull, ResponseCode::kSubscriptionGroupNotExist, "the group has been deleted");
+  }
+  if (Check(pull) && CheckSubscription(pull) && !FollowsReset(pull)) Pull(std::move(pull));
+}
+
+// BROKER-10: permission, group, topic, queue, in Java's order and with its codes.
+bool PullProcessor::Check(PullRequest& pull) {
+  const auto refuse = [&](ResponseCode code, std::string remark) {
+    Refuse(pull, code, std::move(remark));
+    return false;
+  };
+  const wire::PullMessageRequestHeader& header = pull.header;
+  if (!parts_.config.readable()) {
+    return refuse(ResponseCode::kNoPermission,
+                  fmt::format("the broker[{}] pulling message is forbidden",
+                              parts_.store_host.ip.ToString()));
+  }
+  if (pull.request.code() == wire::RequestCode::kLitePullMessage &&
+      !parts_.config.lite_pull_message_enable) {
+    return refuse(ResponseCode::kNoPermission,
+                  fmt::format("the broker[{}] for lite pull consumer is forbidden",
+                              parts_.store_host.ip.ToString()));
+  }
+  const wire::SubscriptionGroupConfig* group = parts_.groups.FindOrCreate(header.consumer_group);
+  if (group == nullptr) {
+    return refuse(ResponseCode::kSubscriptionGroupNotExist,
+                  fmt::format("subscription group [{}] does not exist", header.consumer_group));
+  }
+  if (!group->consume_enable) {
+    return refuse(ResponseCode::kNoPermission,
+                  fmt::format("subscription group no permission, {}", header.consumer_group));
+  }
+  const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
+  if (topic == nullptr) {
+    RMQ_REACHED("broker: a pull from an unknown topic");
+    return refuse(ResponseCode::kTopicNotExist,
+                  fmt::format("topic[{}] not exist, apply first please!", header.topic));
+  }
+  if ((topic->perm & wire::kPermRead) == 0) {
+    return refuse(ResponseCode::kNoPermission,
+                  fmt::format("the topic[{}] pulling message is forbidden", header.topic));
+  }
+  if (header.queue_id < 0 || header.queue_id >= topic->read_queue_nums) {
+    RMQ_REACHED("broker: a pull from a queue that its topic lacks");
+    return refuse(
+        ResponseCode::kInvalidParameter,
+        fmt::format(
+            "queueId[{}] is illegal, topic:[{}] topicConfig.readQueueNums:[{}] consumer:[{}]",
+            header.queue_id, header.topic, topic->read_queue_nums,
+            pull.request.connection()->peer().ToString()));
+  }
+  const bool by_filter_server = (header.sys_flag & wire::kPullAtFilterServerFlag) != 0 &&
+                                !header.proxy_froward_client_id.empty();
+  if (by_filter_server &&
+      parts_.recovered_ends.Watches(header.topic, parts_.runtime.clock().Now())) {  // FILTERSRV-3
+    return refuse(
+        ResponseCode::kServiceNotAvailable,
+        fmt::format(
+            "topic[{}] may have lost messages: for some minutes its consumers pull at the broker",
+            header.topic));
+  }
+  return true;
+}
+
+// BROKER-ADMIN-15: true if the reader was sent to where an operator wants the group.
+bool PullProcessor::FollowsReset(PullRequest& pull) {
+  const wire::PullMessageRequestHeader& header = pull.header;
+  const auto to =
+      parts_.offsets.FollowReset(header.consumer_group, header.topic, header.queue_id,
+                                 QueueOffset{header.queue_offset}, parts_.runtime.clock().Now());
+  if (to.has_value()) ReplyMoved(pull, *to, "OFFSET_RESET");
+  return to.has_value();
+}
+
+// BROKER-52: true if the reader was sent back to what survived the last stop.
+bool PullProcessor::TakeBack(PullRequest& pull) {
+  const wire::PullMessageRequestHeader& header = pull.header;
+  if (header.consumer_group == kToolsConsumerGroup)
+    return false;  // Whoever looks has read nothing.
+  const ConsumerGroup* group = parts_.clients.FindConsumers(header.consumer_group);
+  std::string reader = header.consumer_group;
+  if (group != nullptr && group->message_model == wire::MessageModel::kBroadcasting) {
+    reader = fmt::format("{}@{}", reader, pull.request.connection()->peer().ToString());
+  }
+  const auto end = parts_.recovered_ends.TakeBack(
+      reader, pull.request.connection()->id(), header.topic, header.queue_id,
+      QueueOffset{header.queue_offset},
+      parts_.offsets.Find(header.consumer_group, header.topic, header.queue_id),
+      parts_.runtime.clock().Now());
+  if (!end.has_value()) return false;
+  RMQ_REACHED("broker: a reader is sent back to what survived");
+  ReplyMoved(pull, *end,
+             fmt::format("offset {} is of messages that were lost with the broker's last stop",
+                         header.queue_offset));
+  return true;
+}
+
+void PullProcessor::ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark) {
+  const wire::PullMessageRequestHeader& header = pull.header;
+  wire::RemotingCommand response =
+      pull.request.Refuse(ResponseCode::kPullOffsetMoved, std::move(remark));
+  wire::EncodeHeader(
+      wire::PullMessageResponseHeader{
+          .suggest_which_broker_id = 0,
+          .next_begin_offset = to.value,
+          .min_offset =
+              parts_.store.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value,
+          .max_offset =
+              parts_.store.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value},
+      response.ext_fields);
+  pull.request.Reply(std::move(response));
+}
+
+// BROKER-11: a pull brings its subscription, or the group's heartbeats have brought it.
+bool PullProcessor::CheckSubscription(PullRequest& pull) {
+  const wire::PullMessageRequestHeader& header = pull.header;
+  if (parts_.config.reject_pull_consumer_enable &&
+      !SubscriptionGroups::IsSystem(header.consumer_group) &&
+      parts_.clients.FindConsumers(header.consumer_group) == nullptr) {
+    Refuse(pull, ResponseCode::kSubscriptionNotExist,
+           "the consumer's group info not exist, or the pull consumer is rejected by server.");
+    return false;
+  }
+  std::string_view type = header.expression_type;
+  std::string_view text = header.subscription;
+  if ((header.sys_flag & wire::kPullHasSubscriptionFlag) == 0) {
+    const ConsumerGroup* group = parts_.clients.FindSubscribers(header.consumer_group);
+    if (group == nullptr) {
+      RMQ_REACHED("broker: a pull of an unknown group");
+      Refuse(pull, ResponseCode::kSubscriptionNotExist, "the consumer's group info not exist");
+      return false;
+    }
+    if (group->message_model == wire::MessageModel::kBroadcasting &&
+        !parts_.groups.FindAdmitted(header.consumer_group)->consume_broadcast_enable) {
+      Refuse(pull, ResponseCode::kNoPermission,
+             fmt::format("the consumer group[{}] can not consume by broadcast way",
+                         header.consumer_group));
+      return false;
+    }
+    if (!parts_.groups.MayRead(header.consumer_group, header.topic)) {
+      Refuse(pull, ResponseCode::kNoPermission,
+             fmt::format("the consumer group[{}] is forbidden for topic[{}]", header.consumer_group,
+                         header.topic));
+      return false;
+    }
+    const auto subscription = group->subscriptions.find(header.topic);
+    if (subscription == group->subscriptions.end()) {
+      RMQ_REACHED("broker: a pull of what its group has not subscribed to");
+      Refuse(pull, ResponseCode::kSubscriptionNotExist,
+             fmt::format("the consumer's subscription not exist: group {}, topic {}",
+                         header.consumer_group, header.topic));
+      return false;
+    }
+    if (subscription->second.sub_version < header.sub_version) {
+      RMQ_REACHED("broker: a pull is ahead of its heartbeat");
+      Refuse(pull, ResponseCode::kSubscriptionNotLatest, "the consumer's subscription not latest");
+      return false;
+    }
+    type = subscription->second.expression_type;
+    if (subscription->second.class_filter_mode) type = filter::kSqlType;
+    text = subscription->second.sub_string;
+  }
+  auto selector = selectors_.Select(parts_.config, type, text);
+  if (!selector.has_value()) {
+    RMQ_REACHED("broker: a pull with a subscription that makes no sense");
+    Refuse(pull, selector.error().code, std::move(selector.error().remark));
+    return false;
+  }
+  pull.selector = std::move(*selector);
+  return true;
+}
+
+// A message that has come is in memory; should it not be, the reader looks for itself.
+bool PullProcessor::Wants(const PullRequest& pull, const store::MessageArrival& arrival) const {
+  if (!pull.selector.MatchesCode(arrival.tags_code)) return false;
+  if (!pull.selector.looks_at_properties()) return true;
+  const SelectorFilter filter(pull.selector);
+  const auto got = parts_.store.TryGet({.topic = arrival.topic,
+                                        .queue_id = arrival.queue_id,
+                                        .from = arrival.new_max + -1,
+                                        .max_count = 1,
+                                        .filter = &filter});
+  return !got.has_value() || got->status == GetStatus::kFound;
+}
+
+void PullProcessor::Pull(PullRequest pull) {
+  const SelectorFilter filter(pull.selector);
+  store::GetRequest get{.topic = pull.header.topic,
+                        .queue_id = pull.header.queue_id,
+                        .from = QueueOffset{pull.header.queue_offset},
+                        .max_count = pull.header.max_msg_nums,
+                        .filter = &filter,
+                        .joined = true};
+  Result<store::GetResult> got = parts_.store.TryGet(get);
+  if (got.has_value() || got.error().code() != ErrorCode::kWouldBlock) {
+    return Reply(pull, std::move(got));
+  }
+  RMQ_REACHED("broker: a pull has to read the disk");
+  Request request = std::move(pull.request);
+  (void)dispatcher_.InFiber(
+      std::move(request), kColdReadTimeout,
+      [this, pull = std::move(pull), get](Context& ctx, Request& own) mutable -> Answer {
+        pull.request = std::move(own);
+        const SelectorFilter cold_filter(pull.selector);
+        get.topic = pull.header.topic;
+        get.filter = &cold_filter;
+        Result<store::GetResult> read = ReadCold(ctx, *pull.request.connection(), get);
+        // Messages may have come while it read: only a look that did not suspend may be held.
+        if (read.has_value() && read->status != GetStatus::kFound) {
+          Result<store::GetResult> again = parts_.store.TryGet(get);
+          RMQ_SOMETIMES("broker: messages came while a pull read the disk",
+                        again.has_value() && again->status == GetStatus::kFound);
+          if (again.has_value()) {
+            Reply(pull, std::move(again));
+            return remoting::kAnswersItself;
+          }
+          pull.may_suspend = false;
+        }
+        Reply(pull, std::move(read));
+        return remoting::kAnswersItself;
+      });
+}
+
+// Whoever asks for much and takes none of the answers would have it all in memory.
+Result<store::GetResult> PullProcessor::ReadCold(Context& ctx, remoting::Connection& reader,
+                                                 const store::GetRequest& get) {
+  for (;;) {
+    RMQ_SOMETIMES("broker: a reader of old messages must take its answers first", reader.paused());
+    if (reader.paused()) RMQ_TRY(reader.WaitForRoom(ctx));
+    RMQ_TRY(cold_reads_.Acquire(ctx));
+    const runtime::Mutex::Guard reading(cold_reads_);
+    if (!reader.paused()) return parts_.store.Get(ctx, get);
+  }
+}
+
+void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
+  if (!got.has_value()) {
+    RMQ_REACHED("broker: a pull fails");
+    return Refuse(pull, ResponseCodeOf(got.error()), got.error().ToString());
+  }
+  ResponseCode code = CodeOf(got->status, pull.header.queue_offset);
+  int64_t next = got->next_begin.value;
+  if (code == ResponseCode::kPullOffsetMoved && !parts_.role.master()) {  // HA-51
+    const bool ahead = pull.header.queue_offset > got->max.value;
+    const bool has_master = parts_.replication.follows_master();
+    if (ahead || has_master) {
+      code = ahead ? ResponseCode::kPullNotFound : ResponseCode::kPullRetryImmediately;
+      next = pull.header.queue_offset;
+    }
+  }
+  wire::RemotingCommand response = pull.request.Refuse(
+      code, code == ResponseCode::kSuccess ? "FOUND" : std::string(StatusName(got->status)));
+  wire::EncodeHeader(
+      wire::PullMessageResponseHeader{.suggest_which_broker_id = NextBroker(pull.header, *got),
+                                      .next_begin_offset = next,
+                                      .min_offset = got->min.value,
+                                      .max_offset = got->max.value},
+      response.ext_fields);
+  if (code == ResponseCode::kPullNotFound) return ReplyNotFound(pull, std::move(response));
+  parts_.traffic_stats.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
+                            {.messages = static_cast<uint64_t>(got->message_count),
+                             .bytes = static_cast<uint64_t>(got->total_bytes)},
+                            got->next_begin);
+  if (!got->messages.empty()) NoteReader(parts_, pull, got->next_begin);
+  if (parts_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
+  pull.request.Reply(std::move(response), std::move(got->messages));
+}
+
+// HA-50: a reader of messages that are in no memory is sent to a slave.
+int64_t PullProcessor::NextBroker(const wire::PullMessageRequestHeader& header,
+                                  const store::GetResult& got) const {
+  if (!parts_.config.slave_read_enable || parts_.config.ha.dledger || got.messages.empty())
+    return 0;
+  if (parts_.role.master() && !parts_.replication.has_replicas()) return 0;
+  const wire::SubscriptionGroupConfig* group = parts_.groups.FindAdmitted(header.consumer_group);
+  if (group == nullptr) return 0;
+  return parts_.store.InMemory(got.last_offset) ? group->broker_id
+                                                : group->which_broker_when_consume_slowly;
+}
+
+// BROKER-97: old messages come from the disk, and push the newest out of the system's memory.
+void PullProcessor::DisableIfSlow(const wire::PullMessageRequestHeader& header,
+                                  const store::GetResult& got) {
+  if (got.messages.empty()) return;
+  const int64_t behind = parts_.store.Stats().readable_offset - got.last_offset;
+  const wire::SubscriptionGroupConfig* group = parts_.groups.FindAdmitted(header.consumer_group);
+  if (behind <= parts_.config.consumer_fallbehind_threshold || group == nullptr ||
+      !parts_.role.master())
+    return;
+  RMQ_LOG(parts_.runtime.log(), kWarn, "broker",
+          "group {} reads topic {} {} bytes behind the newest message: it may not consume any more "
+          "(consumerFallbehindThreshold)",
+          header.consumer_group, header.topic, behind);
+  parts_.groups.Disable(header.consumer_group);
+}
+
+void PullProcessor::ReplyNotFound(PullRequest& pull, wire::RemotingCommand response) {
+  if (pull.may_suspend && !parts_.gate.closed()) {
+    const int64_t wait_ms = parts_.config.long_polling_enable ? pull.header.suspend_timeout_millis
+                                                              : parts_.config.short_polling_time_ms;
+    const Tick deadline = parts_.runtime.clock().Now() +
+                          milliseconds(std::clamp<int64_t>(wait_ms, 0, kLongestHoldMs));
+    if (hold_.Hold(pull, deadline, static_cast<size_t>(parts_.config.max_held_pulls))) return;
+    // Java's clients ask again at once after PULL_NOT_FOUND, and 3 s after this.
+    return Refuse(
+        pull, ResponseCode::kSystemBusy,
+        fmt::format("[OVERLOAD]system busy, start flow control for a while: {} pulls wait "
+                    "for messages (maxHeldPulls)",
+                    hold_.held_count()));
+  }
+  pull.request.Reply(std::move(response));
+}
+
+}  // namespace rmq::broker

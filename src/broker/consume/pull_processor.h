@@ -1,0 +1,56 @@
+// PullProcessor answers PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361): at once from the tail in
+// memory, in a fiber when the disk is needed, later when there is nothing yet (PullHold).
+// Rules: spec/wire/broker.md.
+#pragma once
+
+#include "broker/broker_parts.h"
+#include "broker/consume/pull_hold.h"
+#include "broker/consume/selectors.h"
+
+namespace rmq::broker {
+
+class PullProcessor {
+ public:
+  PullProcessor(BrokerParts& parts, remoting::Dispatcher& dispatcher);
+  ~PullProcessor();
+
+  Answer HandlePull(Request& request);
+
+  // From MessageStore::OnArrival.
+  void Arrived(const store::MessageArrival& arrival) { hold_.Arrived(arrival); }
+  void ConnectionClosed(const remoting::Connection& connection) {
+    hold_.ConnectionClosed(connection);
+  }
+  // Answers all held pulls now, for a graceful stop.
+  void ReleaseAll() { hold_.ReleaseAll(); }
+  size_t held_count() const { return hold_.held_count(); }
+  size_t awaited_queue_count() const { return hold_.queue_count(); }
+  size_t cold_read_count() const { return most_cold_reads_ - cold_reads_.available(); }
+
+ private:
+  bool Check(PullRequest& pull);
+  bool CheckSubscription(PullRequest& pull);
+  bool Wants(const PullRequest& pull, const store::MessageArrival& arrival) const;
+  bool FollowsReset(PullRequest& pull);
+  bool TakeBack(PullRequest& pull);
+  int64_t NextBroker(const wire::PullMessageRequestHeader& header,
+                     const store::GetResult& got) const;
+  void DisableIfSlow(const wire::PullMessageRequestHeader& header, const store::GetResult& got);
+  void ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark);
+  void Resume(PullRequest pull);
+  void Pull(PullRequest pull);
+  Result<store::GetResult> ReadCold(Context& ctx, remoting::Connection& reader,
+                                    const store::GetRequest& get);
+  void Reply(PullRequest& pull, Result<store::GetResult> got);
+  void ReplyNotFound(PullRequest& pull, wire::RemotingCommand response);
+  static void Refuse(PullRequest& pull, wire::ResponseCode code, std::string remark);
+
+  BrokerParts& parts_;
+  remoting::Dispatcher& dispatcher_;
+  Selectors selectors_;
+  PullHold hold_;
+  const size_t most_cold_reads_ = static_cast<size_t>(parts_.config.max_cold_reads);
+  runtime::Semaphore cold_reads_{most_cold_reads_};
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,551 @@
+#include "broker/deferred/transactions.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "base/text.h"
+#include "broker/intake/waiting_message.h"
+#include "wire/from_chars.h"
+#include "wire/inspection.h"
+#include "wire/message_id.h"
+#include "wire/message_properties.h"
+#include "wire/message_sys_flag.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+using wire::TransactionType;
+
+namespace {
+
+constexpr std::string_view kDoneTag = "d";
+constexpr seconds kPauseAfterFailedMark{1};
+constexpr milliseconds kLookAtFlush{20};
+
+// Numbers as "12,13,": of a mark, or of one property.
+std::vector<int64_t> NumbersOf(std::string_view text) {
+  std::vector<int64_t> numbers;
+  while (!text.empty()) {
+    const std::string_view part = TakePart(text, ',');
+    int64_t number = 0;
+    const char* const end = part.data() + part.size();
+    const auto [rest, error] = wire::FromChars(part.data(), end, number);
+    if (error == std::errc{} && rest == end) numbers.push_back(number);
+  }
+  return numbers;
+}
+
+// Why a half message is not the one that END_TRANSACTION speaks of, in Java's words; or empty.
+std::string_view WhyAnother(const wire::StoredMessage& half,
+                            const wire::EndTransactionRequestHeader& header) {
+  if (half.topic != wire::kTransHalfTopic) return "Find prepared transaction message failed";
+  const wire::PropertiesView properties(half.properties);
+  if (properties.Find(wire::kPropertyProducerGroup).value_or("") != header.producer_group) {
+    return "The producer group wrong";
+  }
+  if (half.queue_offset.value != header.tran_state_table_offset) {
+    return "The transaction state table offset wrong";
+  }
+  // After a power cut another half message may have both offsets. Clients name theirs by its key;
+  // a name of another form says nothing.
+  const std::string_view key = properties.Find(wire::kPropertyUniqKey).value_or("");
+  if (header.msg_id.size() == key.size() && header.msg_id != key && header.transaction_id != key &&
+      header.msg_id != wire::OffsetMessageId{half.store_host, half.physical_offset}.ToString()) {
+    return "The message id wrong";
+  }
+  return {};
+}
+
+// BROKER-83: how long producers are not asked about a transaction. Clients write -1 for "as the
+// broker says".
+milliseconds ImmunityOf(const wire::StoredMessage& half, const BrokerConfig& config) {
+  constexpr int64_t kLongestSeconds = 1'000'000;
+  const wire::PropertiesView properties(half.properties);
+  const auto own =
+      NumbersOf(properties.Find(wire::kPropertyCheckImmunityTimeInSeconds).value_or(""));
+  if (own.empty() || own.front() < 0) return milliseconds(config.transaction_timeout_ms);
+  return seconds(std::min(own.front(), kLongestSeconds));
+}
+
+// END_TRANSACTION is one-way: its producer does not learn of a refusal.
+void ReportCommitWithoutMessage(BrokerParts& parts,
+                                const wire::EndTransactionRequestHeader& header) {
+  if (static_cast<TransactionType>(header.commit_or_rollback) != TransactionType::kCommit) return;
+  std::string id;
+  wire::AppendProperty(id, wire::kPropertyUniqKey, header.msg_id);
+  const std::string detail = fmt::format("a commit came, and its half message is not at offset {}",
+                                         header.commit_log_offset);
+  parts.dropped.Report(DropReason::kUnreadable,
+                       {.topic = header.topic, .properties = id, .detail = detail});
+}
+
+}  // namespace
+
+// BROKER-80.
+void Transactions::Prepare(store::MessageToStore& message, std::string_view producer_group) {
+  HideIn(message, wire::kTransHalfTopic, 0);
+  wire::Properties properties = wire::Properties::Parse(message.properties);
+  if (const auto id = properties.Find(wire::kPropertyUniqKey)) {
+    properties.Set(wire::kPropertyTransactionId, std::string(*id));
+  }
+  if (!properties.Find(wire::kPropertyProducerGroup).has_value()) {
+    properties.Set(wire::kPropertyProducerGroup, producer_group);
+  }
+  message.properties = properties.ToString();
+  message.sys_flag = wire::WithTransactionType(message.sys_flag, TransactionType::kNone);
+}
+
+// --- the start ---
+
+Result<void> Transactions::Load(Context& ctx) {
+  marks_.clear();  // of a call that has failed
+  earlier_.emplace(parts_.store, CommitLogOffset{});
+  RMQ_TRY(LoadHalves(ctx));
+  RMQ_TRY(LoadMarks(ctx));
+  RMQ_LOG(parts_.runtime.log(), kInfo, "broker", "{} open transactions", open_.size());
+  return {};
+}
+
+// Those in front of the group's offset are done with.
+Result<void> Transactions::LoadHalves(Context& ctx) {
+  const auto min = parts_.store.MinOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
+  const auto max = parts_.store.MaxOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
+  next_half_ = max.value;
+  QueueOffset at =
+      std::max(min, parts_.offsets.Find(wire::kTransGroup, wire::kTransHalfTopic, 0).value_or(min));
+  for (; at < max; at = at + 1) {
+    const auto unit = parts_.store.UnitAt(ctx, wire::kTransHalfTopic, 0, at);
+    if (unit.has_value()) {
+      open_[at.value] = {.at = unit->offset, .since = started_, .is_old = true};
+    } else if (unit.error().code() != ErrorCode::kNotFound) {
+      return Fail(unit.error());
+    }
+  }
+  return {};
+}
+
+Result<void> Transactions::LoadMarks(Context& ctx) {
+  const auto min = parts_.store.MinOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
+  const auto max = parts_.store.MaxOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
+  QueueOffset at = std::max(
+      min, parts_.offsets.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(min));
+  while (at < max) {
+    RMQ_TRY(const store::GetResult got,
+            parts_.store.Get(ctx, {.topic = wire::kTransOpHalfTopic, .from = at}));
+    for (const Bytes& record : got.messages) {
+      RMQ_TRY(const wire::StoredMessage mark, wire::DecodeStoredMessage(record.view()));
+      const std::vector<int64_t> halves = NumbersOf(AsText(mark.body));
+      for (const int64_t half : halves) open_.erase(half);
+      if (!halves.empty()) {
+        marks_.push_back({.offset = mark.queue_offset, .last_half = std::ranges::max(halves)});
+      }
+    }
+    at = std::max(got.next_begin, at + 1);
+  }
+  return {};
+}
+
+void Transactions::Start(runtime::Gate& gate) {
+  runtime::Executor& executor = parts_.runtime.executor();
+  executor.Spawn(gate, "check transactions", [this](Context& ctx) { CheckPeriodically(ctx); });
+  executor.Spawn(gate, "mark transactions", [this](Context& ctx) { WriteMarksPeriodically(ctx); });
+}
+
+void Transactions::Arrived(const store::MessageArrival& arrival) {
+  if (arrival.queue_id != 0) return;
+  next_half_ = arrival.new_max.value;
+  open_[next_half_ - 1] = {.at = arrival.offset, .since = parts_.runtime.clock().Now()};
+}
+
+// --- the end of a transaction ---
+
+// BROKER-81, BROKER-82.
+Answer Transactions::End(Context& ctx, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::EndTransactionRequestHeader>());
+  const auto outcome = static_cast<TransactionType>(header.commit_or_rollback);
+  // The producer does not know yet: it will be asked.
+  if (outcome != TransactionType::kCommit && outcome != TransactionType::kRollback) {
+    return request.Ok();
+  }
+  const auto record = parts_.store.MessageAt(ctx, CommitLogOffset{header.commit_log_offset});
+  if (!record.has_value()) {
+    RMQ_REACHED("broker: a transaction ends whose message is gone");
+    // After an error of the disk the transaction is still open, and will be checked.
+    if (!open_.contains(header.tran_state_table_offset)) ReportCommitWithoutMessage(parts_, header);
+    return request.Refuse(ResponseCode::kSystemError, "Find prepared transaction message failed");
+  }
+  RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record->view()));
+  if (const std::string_view why = WhyAnother(half, header); !why.empty()) {
+    RMQ_REACHED("broker: a transaction ends that is another one's");
+    if (wire::PropertiesView(half.properties).Find(wire::kPropertyUniqKey) != header.msg_id) {
+      ReportCommitWithoutMessage(parts_, header);
+    }
+    return request.Refuse(ResponseCode::kSystemError, std::string(why));
+  }
+  const Answer answer = EndAs(ctx, request, *record, outcome);
+  return answer.has_value() ? answer : RefuseFor(request, answer.error());
+}
+
+// Ends the transaction of the half message `record`. If that was given up, this goes on with the
+// half message that stands for it now.
+Answer Transactions::EndAs(Context& ctx, const Request& request, Bytes record,
+                           TransactionType outcome) {
+  const bool commits = outcome == TransactionType::kCommit;
+  for (;;) {
+    RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record.view()));
+    const int64_t offset = half.queue_offset.value;
+    while (open_.contains(offset) && open_.at(offset).ending) RMQ_TRY(settled_.Wait(ctx));
+    if (commits && open_.contains(offset)) RMQ_TRY(EndedEarlier(ctx, half));
+    if (open_.contains(offset)) {
+      if (commits) return Commit(ctx, request, half);
+      RMQ_REACHED("broker: a transaction is rolled back");
+      Ended(offset, RealTopicOf(half), half.store_time, /*committed=*/false);
+      return request.Ok();
+    }
+    RMQ_REACHED("broker: a transaction ends that is not open");
+    RMQ_TRY(Sequel sequel, Continue(ctx, record));
+    if (!sequel.half.has_value()) {
+      if (commits && !sequel.committed) {
+        ReportDropped(parts_, DropReason::kCommitAfterRollback, half,
+                      "a commit came after the transaction had been rolled back");
+      }
+      return request.Ok();
+    }
+    record = *std::move(sequel.half);
+  }
+}
+
+// The message as consumers see it. It names its half message in prepared_transaction_offset.
+Result<store::MessageToStore> Transactions::FinalMessage(const wire::StoredMessage& half) const {
+  RMQ_TRY(store::MessageToStore message, Revealed(half, parts_.store_host));
+  wire::Properties properties = wire::Properties::Parse(message.properties);
+  // Without PGROUP it is told from a half message when a consumer sends it on (BROKER-108).
+  for (const auto name : {wire::kPropertyRealTopic, wire::kPropertyRealQueueId,
+                          wire::kPropertyProducerGroup, wire::kPropertyTransactionCheckTimes}) {
+    properties.Remove(name);
+  }
+  message.properties = properties.ToString();
+  message.sys_flag = wire::WithTransactionType(message.sys_flag, TransactionType::kCommit);
+  return message;
+}
+
+// BROKER-86. True: an earlier run has committed it or given it up, and has lost the mark; it is
+// done with now. REQUIRES: it is open, and not ending.
+Result<bool> Transactions::EndedEarlier(Context& ctx, const wire::StoredMessage& half) {
+  Half& open = open_.at(half.queue_offset.value);
+  if (!open.is_old) return false;
+  RMQ_TRY(store::MessageToStore committed, FinalMessage(half));
+  intake_.Redirect(committed);
+  RMQ_TRY(const store::MessageToStore given_up, GivenUpMessage(half));
+  open.ending = true;
+  Result<bool> ended = earlier_->Has(ctx, committed, half.store_time);
+  if (ended.has_value() && !*ended) ended = earlier_->Has(ctx, given_up, half.store_time);
+  StopEnding(half.queue_offset.value);
+  if (ended.value_or(false)) {
+    RMQ_REACHED("broker: a transaction has ended before the start");
+    Done(half.queue_offset.value);
+  }
+  return ended;
+}
+
+// REQUIRES: it is open, and not ending.
+Answer Transactions::Commit(Context& ctx, const Request& request, const wire::StoredMessage& half) {
+  const int64_t offset = half.queue_offset.value;
+  RMQ_TRY(store::MessageToStore message, FinalMessage(half));
+  RMQ_ASSERT(!open_.at(offset).ending);
+  open_.at(offset).ending = true;  // From here on this is the only one to change or remove it.
+  auto answered = [this, offset, topic = message.topic, time = half.store_time](bool stored) {
+    StopEnding(offset);
+    if (stored) Ended(offset, topic, time, /*committed=*/true);
+  };
+  RMQ_TRY(const store::PutResult put, PutThen(ctx, std::move(message), std::move(answered)));
+  if (store::IsWritten(put.status)) return request.Ok();
+  const std::string_view why = WhyCopyIsRefused(put.status);
+  if (put.status == store::PutStatus::kTopicDeleted) {
+    ReportDropped(parts_, DropReason::kUndeliverable, half, why);
+  }
+  return request.Refuse(ResponseCodeOf(put.status), std::string(why));
+}
+
+Result<store::PutResult> Transactions::PutThen(Context& ctx, store::MessageToStore message,
+                                               UniqueFunction<void(bool stored)> answered) {
+  struct Pending {
+    std::optional<Result<store::PutResult>> put;
+    runtime::Condition done;
+  };
+  const auto pending = std::make_shared<Pending>();
+  intake_.PutAsync(std::move(message),
+                   [pending, answered = std::move(answered)](Result<store::PutResult> put) mutable {
+                     // A message for a deleted topic is done with, too.
+                     answered(put.has_value() && (store::IsWritten(put->status) ||
+                                                  put->status == store::PutStatus::kTopicDeleted));
+                     pending->put = std::move(put);
+                     pending->done.NotifyAll();
+                   });
+  while (!pending->put.has_value()) RMQ_TRY(pending->done.Wait(ctx));
+  return *std::move(pending->put);
+}
+
+void Transactions::StopEnding(int64_t half) {
+  open_.at(half).ending = false;
+  settled_.NotifyAll();
+}
+
+// BROKER-83. The wall clock is read once, at the start, for what an earlier run has left. A store
+// time has no checksum, and may be any number.
+nanoseconds Transactions::AgeOf(const Half& half, WallTime stored) const {
+  constexpr int64_t kOldestMs = int64_t{10} * 365 * 24 * 3600 * 1000;
+  const int64_t from = std::clamp(stored.ms, started_wall_.ms - kOldestMs, started_wall_.ms);
+  const milliseconds before_start(half.is_old ? started_wall_.ms - from : 0);
+  return parts_.runtime.clock().Now() - half.since + before_start;
+}
+
+Result<void> Transactions::Measure(Context& ctx, Context& reading, metrics::Page& page) {
+  auto& commits = page.Counter("rocketmq_commit_messages_total", "Transactions committed.");
+  auto& rollbacks = page.Counter("rocketmq_rollback_messages_total", "Transactions rolled back.");
+  auto& times = page.Distribution("rocketmq_finish_message_latency_milliseconds",
+                                  "How long transactions were open: in seconds, as in Apache's.");
+  std::map<std::string, int64_t> counts;
+  const auto& transacted = parts_.traffic_stats.transacted();
+  RMQ_TRY(metrics::ForEachInTurns(ctx, transacted, [&](const auto& topic, const auto& ended) {
+    const std::string labels = metrics::Labels({{"topic", topic}});
+    commits.Add(ended.committed, labels);
+    rollbacks.Add(ended.open_seconds.count() - ended.committed, labels);
+    times.Add(ended.open_seconds, labels);
+    counts[topic] = 0;
+  }));
+  RMQ_TRY(metrics::ForEachInTurns(ctx, open_, [&](int64_t offset, const Half& half) {
+    ++counts[half.topic.empty() ? ReadTopic(reading, offset) : half.topic];
+  }));
+  auto& open = page.Gauge("rocketmq_half_messages", "Open transactions.");
+  for (const auto& [topic, count] : counts) open.Add(count, metrics::Labels({{"topic", topic}}));
+  return {};
+}
+
+std::string Transactions::ReadTopic(Context& reading, int64_t half) {
+  if (!reading.Check().has_value()) return {};
+  const Bytes record = parts_.store.MessageAt(reading, open_.at(half).at).value_or(Bytes());
+  const auto message = wire::DecodeStoredMessage(record.view());
+  if (!message.has_value()) return {};
+  std::string topic(RealTopicOf(*message));
+  if (const auto open = open_.find(half); open != open_.end()) open->second.topic = topic;
+  return topic;
+}
+
+void Transactions::Ended(int64_t half, std::string_view topic, WallTime stored, bool committed) {
+  const nanoseconds took = AgeOf(open_.at(half), stored);
+  parts_.traffic_stats.TransactionEnded(topic, committed, std::chrono::round<seconds>(took));
+  Done(half);
+}
+
+void Transactions::Done(int64_t half) {
+  open_.erase(half);
+  unmarked_.insert(half);
+  const size_t digits = fmt::formatted_size("{},", half);
+  if (unmarked_.size() * digits >= static_cast<size_t>(parts_.config.transaction_op_msg_max_size)) {
+    many_unmarked_.NotifyAll();
+  }
+}
+
+// --- producers that say nothing ---
+
+// BROKER-83.
+void Transactions::CheckPeriodically(Context& ctx) {
+  while (ctx.SleepFor(milliseconds(parts_.config.transaction_check_interval_ms)).has_value()) {
+    for (int64_t last = -1;;) {
+      const auto next = open_.upper_bound(last);
+      if (next == open_.end()) break;
+      last = next->first;
+      const Result<void> checked = Check(ctx, last);
+      if (!ctx.Check().has_value()) return;
+      if (checked.has_value()) continue;
+      RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "half message {} can't be checked: {}", last,
+              checked.error().ToString());
+    }
+  }
+}
+
+Result<void> Transactions::Check(Context& ctx, int64_t offset) {
+  // By its queue offset: such a read mends a damaged unit.
+  RMQ_TRY(
+      const store::GetResult got,
+      parts_.store.Get(ctx, {.topic = wire::kTransHalfTopic, .from = {offset}, .max_count = 1}));
+  const auto open = open_.find(offset);
+  if (open == open_.end() || open->second.ending) return {};
+  const auto read =
+      wire::DecodeStoredMessage(got.messages.empty() ? Slice() : got.messages.front().view());
+  if (!read.has_value() || read->queue_offset.value != offset) {
+    RMQ_REACHED("broker: the message of an open transaction is lost");
+    Done(offset);
+    const std::string detail = fmt::format("the half message {} can't be read", offset);
+    parts_.dropped.Report(DropReason::kUnreadable, {.detail = detail});
+    return {};
+  }
+  const wire::StoredMessage& half = *read;
+  RMQ_TRY(const bool ended, EndedEarlier(ctx, half));
+  if (ended) return {};
+  Half& waiting = open_.at(offset);
+  const BrokerConfig& config = parts_.config;
+  const milliseconds immunity = ImmunityOf(half, config);
+  const nanoseconds age = AgeOf(waiting, half.store_time);
+  if (age < immunity) return {};
+  // BROKER-84: age counts only when producers have had as long to come as all checks would take.
+  const nanoseconds askable = std::min<nanoseconds>(age - immunity, ctx.Now() - started_);
+  const bool too_old =
+      age >= hours(std::max<int64_t>(config.file_reserved_time_hours, 1)) &&
+      askable / milliseconds(config.transaction_check_interval_ms) >= config.transaction_check_max;
+  if (waiting.asked >= config.transaction_check_max || too_old) return GiveUp(ctx, half);
+  if (AskProducer(half, waiting.asked + 1)) ++waiting.asked;
+  return {};
+}
+
+// BROKER-85. An operator's question does not count towards transactionCheckMax.
+Answer Transactions::CheckNow(const Request& request, const wire::StoredMessage& half) {
+  const auto open = open_.find(half.queue_offset.value);
+  if (open == open_.end() || open->second.ending) {
+    return request.Refuse(ResponseCode::kSystemError, "its transaction has ended");
+  }
+  if (AskProducer(half, open->second.asked + 1)) return request.Ok();
+  return request.Refuse(ResponseCode::kSystemError, "no producer of its group is connected");
+}
+
+Answer Transactions::Inspect(Request& request) const {
+  constexpr size_t kMostShown = 50;
+  std::vector<wire::InspectedTransaction> oldest;
+  const auto from = NumbersOf(request.command().ext_fields.Find("from").value_or(""));
+  auto half = from.empty() ? open_.begin() : open_.lower_bound(from.front());
+  for (; half != open_.end() && oldest.size() < kMostShown; ++half) {
+    oldest.push_back({half->first, half->second.asked});
+  }
+  wire::RemotingCommand response = request.OkWithJson(oldest);
+  response.ext_fields.Set(wire::kInspectField, wire::kInspectTransactions);
+  return response;
+}
+
+// False: none of the group is there.
+bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) {
+  wire::Properties properties = wire::Properties::Parse(half.properties);
+  properties.Set(wire::kPropertyTransactionCheckTimes, fmt::to_string(number));
+  const auto group = properties.Find(wire::kPropertyProducerGroup).value_or("");
+  const auto producers = parts_.clients.producers().find(group);
+  if (producers == parts_.clients.producers().end() || producers->second.empty()) return false;
+  const Result<store::MessageToStore> message = Revealed(half, parts_.store_host);
+  if (!message.has_value()) return false;
+  const std::string id(properties.Find(wire::kPropertyUniqKey).value_or(""));
+  wire::RemotingCommand question = wire::MakeRequest(
+      wire::RequestCode::kCheckTransactionState,
+      wire::CheckTransactionStateRequestHeader{
+          .topic = message->topic,
+          .tran_state_table_offset = half.queue_offset.value,
+          .commit_log_offset = half.physical_offset.value,
+          .msg_id = id,
+          .transaction_id = id,
+          .offset_msg_id =
+              wire::OffsetMessageId{parts_.store_host, half.physical_offset}.ToString()});
+  std::string text = properties.ToString();
+  ShrinkToFit(text);
+  const wire::MessageToStore as_sent{.topic = message->topic,
+                                     .body = half.body,
+                                     .properties = text,
+                                     .body_crc = half.body_crc,
+                                     .queue_id = message->queue_id,
+                                     .flag = half.flag,
+                                     .sys_flag = half.sys_flag,
+                                     .reconsume_times = half.reconsume_times,
+                                     .queue_offset = half.queue_offset,
+                                     .physical_offset = half.physical_offset,
+                                     .born_time = half.born_time,
+                                     .store_time = half.store_time,
+                                     .born_host = half.born_host,
+                                     .store_host = half.store_host};
+  std::string body(wire::StoredMessageSize(as_sent), '\0');
+  wire::EncodeStoredMessage(as_sent, std::as_writable_bytes(std::span(body)));
+  question.body = Bytes::Copy(body);
+  auto chosen = producers->second.begin();
+  std::advance(chosen, next_producer_++ % producers->second.size());
+  return chosen->second.connection->SendOneway(std::move(question)).has_value();
+}
+
+// --- what the next start reads ---
+
+// BROKER-86.
+void Transactions::WriteMarksPeriodically(Context& ctx) {
+  while (ctx.Check().has_value()) {
+    Context due = ctx.WithTimeout(milliseconds(parts_.config.transaction_op_batch_interval_ms));
+    static_cast<void>(many_unmarked_.Wait(due));
+    while (!unmarked_.empty() && ctx.Check().has_value()) {
+      const Result<void> written = WriteMark(ctx);
+      if (written.has_value() || !ctx.Check().has_value()) continue;
+      RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "ended transactions can't be marked: {}",
+              written.error().ToString());
+      static_cast<void>(ctx.SleepFor(kPauseAfterFailedMark));
+    }
+    NoteProgress();
+  }
+}
+
+Result<void> Transactions::WriteMark(Context& ctx) {
+  store::MessageToStore mark;
+  mark.topic = wire::kTransOpHalfTopic;
+  mark.born_time = parts_.now();
+  mark.born_host = parts_.store_host;
+  mark.store_host = parts_.store_host;
+  wire::AppendProperty(mark.properties, wire::kPropertyTags, kDoneTag);
+  std::string body;
+  std::vector<int64_t> named;
+  const auto most = static_cast<size_t>(parts_.config.transaction_op_msg_max_size);
+  for (const int64_t half : unmarked_) {
+    if (!named.empty() && body.size() >= most) break;
+    body += fmt::format("{},", half);
+    named.push_back(half);
+  }
+  mark.body = Bytes::Copy(body);
+  RMQ_TRY(const store::PutResult put, intake_.Put(ctx, std::move(mark)));
+  for (const int64_t half : named) unmarked_.erase(half);
+  marks_.push_back({.offset = put.queue_offset, .last_half = named.back()});
+  return {};
+}
+
+// The group's offsets are written to consumerOffset.json, which is durable at once: they must not
+// speak of marks that a power cut may take.
+void Transactions::NoteProgress() {
+  const store::StoreStats stats = parts_.store.Stats();
+  if (progress_.has_value() && stats.flushed_offset >= progress_->log_end) {
+    parts_.offsets.Commit(wire::kTransGroup, wire::kTransHalfTopic, 0, progress_->half);
+    parts_.offsets.Commit(wire::kTransGroup, wire::kTransOpHalfTopic, 0, progress_->op);
+    progress_.reset();
+  }
+  if (progress_.has_value()) return;
+  int64_t done = next_half_;
+  if (!open_.empty()) done = std::min(done, open_.begin()->first);
+  if (!unmarked_.empty()) done = std::min(done, *unmarked_.begin());
+  const auto half = parts_.offsets.Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
+  if (half == QueueOffset{done} || (done == 0 && !half.has_value())) return;
+  QueueOffset op =
+      parts_.offsets.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
+  while (!marks_.empty() && marks_.front().last_half < done) {
+    op = marks_.front().offset + 1;
+    marks_.pop_front();
+  }
+  progress_ = {.half = QueueOffset{done}, .op = op, .log_end = stats.written_offset};
+}
+
+void Transactions::Finish(Context& ctx) {
+  while (!unmarked_.empty()) {
+    if (!WriteMark(ctx).has_value()) return;
+  }
+  NoteProgress();
+  while (progress_.has_value() && parts_.store.Sync(ctx).has_value() &&
+         ctx.SleepFor(kLookAtFlush).has_value()) {
+    NoteProgress();
+  }
+}
+
+CommitLogOffset Transactions::OldestNeeded() const {
+  return open_.empty() ? CommitLogOffset{INT64_MAX} : open_.begin()->second.at;
+}
+
+}  // namespace rmq::broker

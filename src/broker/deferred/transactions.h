@@ -1,0 +1,141 @@
+// Transactions keeps the messages of open transactions out of sight, until their producers say what
+// becomes of them.
+//
+// A half message lies in RMQ_SYS_TRANS_HALF_TOPIC. END_TRANSACTION brings it to its own queue or
+// drops it, and a mark in RMQ_SYS_TRANS_OP_HALF_TOPIC says that it is done with. Producers that say
+// nothing are asked. The offsets of the group CID_RMQ_SYS_TRANS in both topics say what the next
+// start need not look at any more: all of that is as in Apache's stores. Rules: BROKER-80 to
+// BROKER-86.
+//
+//   send ─► half topic ─► END_TRANSACTION or a check's answer ─► its own queue, if committed
+//                                                           └─► mark in the op topic
+//
+// A duty of the broker: Start spawns its fibers. One executor.
+#pragma once
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "broker/broker_parts.h"
+#include "broker/deferred/earlier_copies.h"
+#include "broker/intake/message_intake.h"
+#include "metrics/page.h"
+#include "runtime/mutex.h"
+#include "wire/client_headers.h"
+#include "wire/message.h"
+#include "wire/message_sys_flag.h"
+
+namespace rmq::broker {
+
+class Transactions {
+ public:
+  Transactions(BrokerParts& parts, MessageIntake& intake)
+      : parts_(parts),
+        intake_(intake),
+        started_(parts.runtime.clock().Now()),
+        started_wall_(parts.now()) {}
+
+  // Makes a half message of what a producer has sent in a transaction.
+  static void Prepare(store::MessageToStore& message, std::string_view producer_group);
+
+  // Finds out which transactions are open. Before Start and the first request.
+  Result<void> Load(Context& ctx);
+  void Start(runtime::Gate& gate);
+  // From MessageStore::OnArrival, for half messages.
+  void Arrived(const store::MessageArrival& arrival);
+  // Writes the marks that wait. REQUIRES: no more requests come.
+  void Finish(Context& ctx);
+
+  Answer End(Context& ctx, Request& request);     // END_TRANSACTION, 37
+  Answer Resume(Context& ctx, Request& request);  // RESUME_CHECK_HALF_MESSAGE, 323
+  Answer Inspect(Request& request) const;         // CONSOLE-31
+
+  // The oldest half message of an open transaction; beyond the log if there is none.
+  CommitLogOffset OldestNeeded() const;
+  size_t open_count() const { return open_.size(); }
+  // Open ones whose topic can't be read before `reading` ends count for the topic "".
+  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
+
+ private:
+  struct Half {
+    CommitLogOffset at;
+    Tick since;           // it came, or this run began; see AgeOf
+    int32_t asked = 0;    // how often its producers were
+    bool is_old = false;  // of an earlier run
+    bool ending = false;  // its message is on its way to its queue
+    std::string topic;    // empty until a scrape has read it
+  };
+  // A message of the op topic: the half messages that it names are done with.
+  struct Mark {
+    QueueOffset offset;
+    int64_t last_half = 0;
+  };
+  // Offsets of the group that count once the log is durable up to `log_end`.
+  struct Progress {
+    QueueOffset half;
+    QueueOffset op;
+    CommitLogOffset log_end;
+  };
+  // What has become of a transaction since one of its records. Neither is set: it was rolled back.
+  struct Sequel {
+    bool committed = false;
+    std::optional<Bytes> half;  // a newer half message, which may have ended, too
+  };
+
+  Result<void> LoadHalves(Context& ctx);
+  Result<void> LoadMarks(Context& ctx);
+  void Done(int64_t half);
+  void Ended(int64_t half, std::string_view topic, WallTime stored, bool committed);
+  void StopEnding(int64_t half);
+  nanoseconds AgeOf(const Half& half, WallTime stored) const;
+  std::string ReadTopic(Context& reading, int64_t half);
+
+  Result<store::MessageToStore> FinalMessage(const wire::StoredMessage& half) const;
+  Result<bool> EndedEarlier(Context& ctx, const wire::StoredMessage& half);
+  Answer EndAs(Context& ctx, const Request& request, Bytes record, wire::TransactionType outcome);
+  Answer Commit(Context& ctx, const Request& request, const wire::StoredMessage& half);
+  // Puts `message` and waits for the answer. `answered` is told whether the message is in the log,
+  // also if `ctx` has ended by then.
+  Result<store::PutResult> PutThen(Context& ctx, store::MessageToStore message,
+                                   UniqueFunction<void(bool stored)> answered);
+
+  void CheckPeriodically(Context& ctx);
+  Result<void> Check(Context& ctx, int64_t offset);
+  Answer CheckNow(const Request& request, const wire::StoredMessage& half);
+  bool AskProducer(const wire::StoredMessage& half, int32_t number);
+
+  // In transactions_given_up.cc.
+  Result<store::MessageToStore> GivenUpMessage(const wire::StoredMessage& half) const;
+  Result<void> GiveUp(Context& ctx, const wire::StoredMessage& half);
+  Result<bool> HasCommittedCopy(Context& ctx, const wire::StoredMessage& record);
+  // Follows a transaction from a half message that is not open, or from a given-up copy. If its
+  // newest record is a given-up copy, the transaction is opened again.
+  Result<Sequel> Continue(Context& ctx, const Bytes& record);
+  Result<Bytes> Reopen(Context& ctx, const wire::StoredMessage& given_up);
+
+  void WriteMarksPeriodically(Context& ctx);
+  Result<void> WriteMark(Context& ctx);
+  void NoteProgress();
+
+  BrokerParts& parts_;
+  MessageIntake& intake_;
+  const Tick started_;
+  const WallTime started_wall_;
+  std::optional<EarlierCopies> earlier_;  // from Load on
+  std::map<int64_t, Half> open_;          // by offset in the half topic
+  std::set<int64_t> unmarked_;            // done with, and not in the op topic yet
+  std::deque<Mark> marks_;                // that the next start would have to read
+  int64_t next_half_ = 0;                 // offset of the next half message
+  std::optional<Progress> progress_;
+  runtime::Condition many_unmarked_;
+  runtime::Condition settled_;  // a half is no longer `ending`, or `reopening_` is over
+  runtime::Mutex continuing_;   // one call of Continue at a time
+  bool reopening_ = false;      // a new half message is on its way into the log
+  size_t next_producer_ = 0;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,477 @@
+// Transactions: BROKER-80 to BROKER-86.
+
+#include "broker/deferred/transactions.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/broker_for_test.h"
+#include "wire/client_headers.h"
+#include "wire/message.h"
+#include "wire/message_id.h"
+#include "wire/message_properties.h"
+
+namespace rmq::broker {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using testing::SizeIs;
+using wire::RemotingCommand;
+using wire::RequestCode;
+using wire::ResponseCode;
+using wire::TransactionType;
+
+// A half message and what its producer knows of it.
+struct Prepared {
+  int64_t half = -1;      // its offset in the half topic
+  int64_t position = -1;  // in the log
+  std::string key;
+};
+
+Prepared Prepare(TestClient& client, const TestBroker& broker, const std::string& body,
+                 const std::string& properties = "") {
+  const RemotingCommand sent = client.Ask(
+      broker, SendRequest({.body = body,
+                           .properties = Property("TRAN_MSG", "true") + Property("PGROUP", "P") +
+                                         Property("UNIQ_KEY", body) + properties}));
+  EXPECT_EQ(sent.response_code(), ResponseCode::kSuccess);
+  const auto id = wire::OffsetMessageId::Parse(*sent.ext_fields.Find("msgId")).value();
+  return {.half = Number(sent, "queueOffset"), .position = id.physical_offset.value, .key = body};
+}
+
+ResponseCode End(TestClient& client, const TestBroker& broker, const Prepared& prepared,
+                 TransactionType outcome, const std::string& group = "P") {
+  return client.CodeOf(broker,
+                       wire::MakeRequest(RequestCode::kEndTransaction,
+                                         wire::EndTransactionRequestHeader{
+                                             .producer_group = group,
+                                             .tran_state_table_offset = prepared.half,
+                                             .commit_log_offset = prepared.position,
+                                             .commit_or_rollback = static_cast<int32_t>(outcome),
+                                             .msg_id = prepared.key}));
+}
+
+void JoinProducers(TestClient& client, const TestBroker& broker) {
+  wire::HeartbeatData heartbeat{.client_id = "me"};
+  heartbeat.producer_data_set.push_back({.group_name = "P"});
+  client.Ask(broker, HeartbeatRequest(heartbeat));
+}
+
+// BROKER-80, BROKER-81.
+SIM_TEST(Transactions, ShowAMessageWhenItIsCommitted) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const Prepared yes = Prepare(client, broker, "yes", Property("TAGS", "red"));
+  const Prepared no = Prepare(client, broker, "no");
+  EXPECT_EQ(no.half, 1);
+  EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
+  EXPECT_EQ(End(client, broker, yes, TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_EQ(End(client, broker, no, TransactionType::kRollback), ResponseCode::kSuccess);
+  const RemotingCommand pulled = client.Ask(broker, PullRequestOf({}));
+  ASSERT_THAT(BodiesOf(pulled), ElementsAre("yes"));
+  const auto message = wire::DecodeStoredMessage(pulled.body.view()).value();
+  EXPECT_EQ(message.sys_flag & 12, 8);
+  EXPECT_EQ(message.prepared_transaction_offset.value, yes.position);
+  const wire::PropertiesView properties(message.properties);
+  EXPECT_EQ(properties.Find("TAGS"), "red");
+  EXPECT_EQ(properties.Find("__transactionId__"), "yes");
+  EXPECT_EQ(properties.Find("REAL_TOPIC"), std::nullopt);
+}
+
+// BROKER-82, M35.
+SIM_TEST(Transactions, EndOnceWhateverIsSaidLater) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const Prepared yes = Prepare(client, broker, "yes");
+  const Prepared no = Prepare(client, broker, "no");
+  End(client, broker, no, TransactionType::kRollback);
+  for (int i = 0; i < 2; ++i) {
+    EXPECT_EQ(End(client, broker, yes, TransactionType::kCommit), ResponseCode::kSuccess);
+    EXPECT_EQ(End(client, broker, no, TransactionType::kCommit), ResponseCode::kSuccess);
+  }
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("yes"));
+  EXPECT_EQ(Dropped(client, broker), (DropCounts{{"commit_after_rollback", 2}}));
+}
+
+// BROKER-81: in Java's words.
+SIM_TEST(Transactions, AreEndedByTheirOwnProducersAlone) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const Prepared prepared = Prepare(client, broker, "mine");
+  const auto commit = [&](const Prepared& which, const std::string& group) {
+    return End(client, broker, which, TransactionType::kCommit, group);
+  };
+  EXPECT_EQ(commit(prepared, "other"), ResponseCode::kSystemError);
+  EXPECT_EQ(commit({.half = 7, .position = prepared.position}, "P"), ResponseCode::kSystemError);
+  EXPECT_EQ(commit({.half = 0, .position = 12'345}, "P"), ResponseCode::kSystemError);
+  EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
+}
+
+// BROKER-83.
+SIM_TEST(Transactions, AreCheckedWithTheirProducers) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "3000"}}));
+  JoinProducers(client, broker);
+  const Prepared prepared = Prepare(client, broker, "forgotten");
+  Prepare(client, broker, "patient", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "60"));
+  ctx.SleepFor(milliseconds(2900)).value();
+  EXPECT_EQ(client.asked(RequestCode::kCheckTransactionState), 0U);
+  ctx.SleepFor(milliseconds(1100)).value();
+  ASSERT_EQ(client.asked(RequestCode::kCheckTransactionState), 1U);
+  const RemotingCommand& question = client.asked().back();
+  const auto header =
+      wire::DecodeHeader<wire::CheckTransactionStateRequestHeader>(question).value();
+  EXPECT_EQ(header.commit_log_offset, prepared.position);
+  EXPECT_EQ(header.tran_state_table_offset, prepared.half);
+  EXPECT_EQ(header.transaction_id, "forgotten");
+  const auto message = wire::DecodeStoredMessage(question.body.view()).value();
+  EXPECT_EQ(message.topic, "T");
+  EXPECT_EQ(AsText(message.body), "forgotten");
+  EXPECT_EQ(wire::PropertiesView(message.properties).Find("TRANSACTION_CHECK_TIMES"), "1");
+}
+
+// BROKER-84, BROKER-85, M34.
+SIM_TEST(Transactions, AreGivenUpAfterTheLastCheckUntilAnOperatorResumesThem) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"transactionCheckInterval", "1000"},
+                                        {"transactionTimeOut", "0"},
+                                        {"transactionCheckMax", "2"}}));
+  Prepare(client, broker, "forgotten");
+  ctx.SleepFor(seconds(10)).value();  // No producer could have been asked.
+  EXPECT_THAT(VisibleBodies(client, broker, "TRANS_CHECK_MAX_TIME_TOPIC"), IsEmpty());
+  JoinProducers(client, broker);
+  ctx.SleepFor(milliseconds(3500)).value();
+  EXPECT_EQ(client.asked(RequestCode::kCheckTransactionState), 2U);
+  client.Disconnect(broker);
+  const RemotingCommand pulled =
+      client.Ask(broker, PullRequestOf({.topic = "TRANS_CHECK_MAX_TIME_TOPIC"}));
+  ASSERT_THAT(BodiesOf(pulled), ElementsAre("forgotten"));
+
+  const auto given_up = wire::DecodeStoredMessage(pulled.body.view()).value();
+  const wire::OffsetMessageId id{given_up.store_host, given_up.physical_offset};
+  EXPECT_EQ(client.CodeOf(broker, RawRequest(RequestCode::kResumeCheckHalfMessage,
+                                             {{"msgId", id.ToString()}})),
+            ResponseCode::kSuccess);
+  JoinProducers(client, broker);
+  ctx.SleepFor(milliseconds(1500)).value();
+  ASSERT_EQ(client.asked(RequestCode::kCheckTransactionState), 3U);
+  const auto header =
+      wire::DecodeHeader<wire::CheckTransactionStateRequestHeader>(client.asked().back()).value();
+  End(client, broker,
+      {.half = header.tran_state_table_offset, .position = header.commit_log_offset},
+      TransactionType::kCommit);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("forgotten"));
+}
+
+// BROKER-86: what the broker remembers of them survives a stop in order and a power cut, and what
+// it forgets costs no message and shows none twice.
+SIM_TEST_SEEDS(Transactions, SurviveWhateverStopsTheBroker, /*seeds=*/20) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  runtime::Random& random = sim.runtime().random();
+  const KeyValues keys = {{"flushDiskType", "SYNC_FLUSH"},
+                          {"transactionCheckInterval", "1000"},
+                          {"transactionOpBatchInterval", "200"},
+                          {"transactionTimeOut", "0"}};
+  ASSERT_TRUE(broker.StartAndWait(ctx, keys));
+  const Prepared committed = Prepare(client, broker, "committed");
+  const Prepared open = Prepare(client, broker, "open");
+  const Prepared rolled_back = Prepare(client, broker, "rolled back");
+  End(client, broker, committed, TransactionType::kCommit);
+  End(client, broker, rolled_back, TransactionType::kRollback);
+  ctx.SleepFor(milliseconds(random.Draw("test: pause", 0, 1000))).value();
+  if (random.Draw("test: how", 0, 2) == 0) {
+    ASSERT_TRUE(broker.StopAndWait(ctx));
+  } else {
+    broker.PowerCut();
+  }
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  client.Disconnect(broker);
+  // Producers say the same again.
+  End(client, broker, committed, TransactionType::kCommit);
+  End(client, broker, rolled_back, TransactionType::kRollback);
+  EXPECT_EQ(End(client, broker, open, TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("committed", "open"));
+}
+
+// BROKER-80: a transaction with a delay.
+SIM_TEST(Transactions, DelayAMessageFromItsCommitOn) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const Prepared prepared = Prepare(client, broker, "later", Property("DELAY", "2"));
+  ctx.SleepFor(seconds(10)).value();
+  End(client, broker, prepared, TransactionType::kCommit);
+  ctx.SleepFor(seconds(4)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
+  ctx.SleepFor(seconds(2)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("later"));
+}
+
+// BROKER-81: the producer of "old" knows the offsets that a power cut has given to "new".
+SIM_TEST(Transactions, AreNotEndedForAnotherMessageAtTheirPlace) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Prepared lost = Prepare(client, broker, "new");
+  lost.key = "old";
+  EXPECT_EQ(End(client, broker, lost, TransactionType::kCommit), ResponseCode::kSystemError);
+  EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
+  EXPECT_THAT(client.TextOf(broker, RawRequest(RequestCode::kGetBrokerRuntimeInfo, {})),
+              testing::HasSubstr(R"("transactionsOpen":"1")"));
+  EXPECT_EQ(Dropped(client, broker), (DropCounts{{"unreadable", 1}}));
+}
+
+// BROKER-86, M35: the first kill takes the marks of both; other marks follow before the second.
+SIM_TEST(Transactions, StayCommittedThroughTwoKills) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const std::vector<Prepared> both = {Prepare(client, broker, "plain"),
+                                      Prepare(client, broker, "delayed", Property("DELAY", "1"))};
+  for (const Prepared& one : both) End(client, broker, one, TransactionType::kCommit);
+  broker.Kill();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  client.Disconnect(broker);
+  for (int i = 0; i < 5; ++i) {
+    End(client, broker, Prepare(client, broker, "other"), TransactionType::kRollback);
+    ctx.SleepFor(seconds(4)).value();
+  }
+  broker.Kill();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  client.Disconnect(broker);
+  for (const Prepared& one : both) End(client, broker, one, TransactionType::kCommit);
+  ctx.SleepFor(seconds(2)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("plain", "delayed"));
+}
+
+// BROKER-86, M34.
+SIM_TEST(Transactions, StayGivenUpThroughAKill) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"transactionCheckInterval", "1000"},
+                                        {"transactionTimeOut", "0"},
+                                        {"transactionCheckMax", "0"}}));
+  Prepare(client, broker, "forgotten");
+  ctx.SleepFor(milliseconds(1500)).value();
+  broker.Kill();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ctx.SleepFor(seconds(3)).value();
+  EXPECT_THAT(VisibleBodies(client, broker, "TRANS_CHECK_MAX_TIME_TOPIC"), SizeIs(1));
+}
+
+// BROKER-78. The sector holds a mark, which the start reads.
+SIM_TEST(Transactions, LetTheBrokerStartWithABadSector) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const Prepared open = Prepare(client, broker, "open");
+  const SendSpec filler{.topic = "other", .body = std::string(50'000, 'x')};
+  Send(client, broker, filler);
+  const Prepared ended = Prepare(client, broker, "ended");
+  End(client, broker, ended, TransactionType::kRollback);
+  ctx.SleepFor(seconds(4)).value();
+  for (int i = 0; i < 70; ++i) Send(client, broker, filler);
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  broker.disk().BreakSector("/store/commitlog/00000000000000000000", ended.position).value();
+  broker.disk().DropCache();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  client.Disconnect(broker);
+  End(client, broker, open, TransactionType::kCommit);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("open"));
+}
+
+SIM_TEST(Transactions, DoNotKeepAStopWaitingForTheNextFlush) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"flushIntervalCommitLog", "8000"}}));
+  End(client, broker, Prepare(client, broker, "yes"), TransactionType::kCommit);
+  const Tick began = ctx.Now();
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  EXPECT_LT(ctx.Now() - began, milliseconds(500));
+}
+
+// Keeps the producer connected, and returns how often it was asked meanwhile.
+size_t ChecksWithin(Context& ctx, TestClient& client, const TestBroker& broker, seconds time) {
+  const size_t before = client.asked(RequestCode::kCheckTransactionState);
+  client.Disconnect(broker);
+  for (const Tick end = ctx.Now() + time; ctx.Now() < end;) {
+    JoinProducers(client, broker);
+    ctx.SleepUntil(std::min(end, ctx.Now() + seconds(30))).value();
+  }
+  return client.asked(RequestCode::kCheckTransactionState) - before;
+}
+
+// BROKER-83.
+SIM_TEST(Transactions, KeepTheirImmunityThroughARestart) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"transactionCheckInterval", "5000"}}));
+  Prepare(client, broker, "slow", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "600"));
+  ctx.SleepFor(seconds(100)).value();
+  broker.Kill();
+  ctx.SleepFor(seconds(100)).value();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_EQ(ChecksWithin(ctx, client, broker, seconds(398)), 0U);
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(8)), 1U);
+}
+
+// BROKER-83.
+SIM_TEST(Transactions, WaitForTheTimeoutAcrossARestartIfTheirImmunityIsMinusOne) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "20000"}}));
+  Prepare(client, broker, "usual", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "-1"));
+  EXPECT_EQ(ChecksWithin(ctx, client, broker, seconds(10)), 0U);
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_EQ(ChecksWithin(ctx, client, broker, seconds(9)), 0U);
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(3)), 1U);
+}
+
+// BROKER-84: the age counts across starts, and producers still get their chance.
+SIM_TEST(Transactions, AreGivenUpForTheirAgeOnceProducersHaveHadTimeToCome) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"fileReservedTime", "1"}}));
+  Prepare(client, broker, "forgotten");
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  ctx.SleepFor(hours(2)).value();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ctx.SleepFor(minutes(7)).value();
+  EXPECT_THAT(VisibleBodies(client, broker, "TRANS_CHECK_MAX_TIME_TOPIC"), IsEmpty());
+  ctx.SleepFor(minutes(1)).value();
+  EXPECT_THAT(VisibleBodies(client, broker, "TRANS_CHECK_MAX_TIME_TOPIC"), SizeIs(1));
+}
+
+// BROKER-84.
+SIM_TEST(Transactions, AreCheckedAfterAnImmunityThatIsLongerThanTheRetention) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"fileReservedTime", "1"}}));
+  Prepare(client, broker, "slow", Property("CHECK_IMMUNITY_TIME_IN_SECONDS", "4000"));
+  ctx.SleepFor(seconds(3990)).value();
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(60)), 1U);
+}
+
+// A broker that has given up the transaction "late", and gives up no other.
+struct GivenUpTransaction {
+  GivenUpTransaction(Context& ctx, sim::Simulation& sim, KeyValues keys = {})
+      : broker(sim), client(ctx, sim) {
+    keys.insert(keys.end(), {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "0"}});
+    EXPECT_TRUE(broker.StartAndWait(ctx, std::move(keys)));
+    client.Ask(broker, ConfigRequest("transactionCheckMax=0"));
+    prepared = Prepare(client, broker, "late");
+    ctx.SleepFor(milliseconds(1500)).value();
+    client.Ask(broker, ConfigRequest("transactionCheckMax=15"));
+    const RemotingCommand pulled =
+        client.Ask(broker, PullRequestOf({.topic = "TRANS_CHECK_MAX_TIME_TOPIC"}));
+    const auto copy = wire::DecodeStoredMessage(pulled.body.view()).value();
+    id = wire::OffsetMessageId{copy.store_host, copy.physical_offset}.ToString();
+  }
+  ResponseCode Commit() { return End(client, broker, prepared, TransactionType::kCommit); }
+  ResponseCode Resume() {
+    return client.CodeOf(broker, RawRequest(RequestCode::kResumeCheckHalfMessage, {{"msgId", id}}));
+  }
+  std::string open_count() { return RuntimeInfo(client, broker)["transactionsOpen"]; }
+
+  TestBroker broker;
+  TestClient client;
+  Prepared prepared;
+  std::string id;  // of its copy in TRANS_CHECK_MAX_TIME_TOPIC
+};
+
+// BROKER-82, BROKER-105.
+SIM_TEST_SEEDS(Transactions, DeliverOnceForACommitThatComesAfterTheyWereGivenUp, /*seeds=*/6) {
+  const bool indexes = sim.runtime().random().Draw("test: index", 0, 2) == 0;
+  GivenUpTransaction late(ctx, sim, {{"messageIndexEnable", indexes ? "true" : "false"}});
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), ElementsAre("late"));
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_EQ(Dropped(late.client, late.broker), (DropCounts{{"transaction_given_up", 1}}));
+  late.broker.Kill();
+  ASSERT_TRUE(late.broker.StartAndWait(ctx));
+  late.client.Disconnect(late.broker);
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.Resume(), ResponseCode::kSuccess);
+  EXPECT_EQ(ChecksWithin(ctx, late.client, late.broker, seconds(3)), 0U);
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), ElementsAre("late"));
+  EXPECT_THAT(Dropped(late.client, late.broker), IsEmpty());
+}
+
+// BROKER-85.
+SIM_TEST(Transactions, AreOpenedOnceHoweverOftenTheyAreResumed) {
+  GivenUpTransaction late(ctx, sim);
+  EXPECT_EQ(late.Resume(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.Resume(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.open_count(), "1");
+  EXPECT_EQ(late.Commit(), ResponseCode::kSuccess);
+  EXPECT_EQ(late.open_count(), "0");
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), ElementsAre("late"));
+}
+
+// BROKER-82.
+SIM_TEST(Transactions, StayRolledBackAfterTheyWereGivenUp) {
+  GivenUpTransaction late(ctx, sim);
+  End(late.client, late.broker, late.prepared, TransactionType::kRollback);
+  late.Commit();
+  late.Resume();
+  EXPECT_EQ(late.open_count(), "0");
+  EXPECT_THAT(VisibleBodies(late.client, late.broker), IsEmpty());
+  EXPECT_EQ(Dropped(late.client, late.broker)["commit_after_rollback"], 1);
+}
+
+// BROKER-82: the copy for TRANS_CHECK_MAX_TIME_TOPIC is on its way to a slow disk.
+SIM_TEST(Transactions, TakeACommitThatComesWhileTheyAreGivenUp) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"flushDiskType", "SYNC_FLUSH"},
+                                        {"transactionCheckInterval", "1000"},
+                                        {"transactionTimeOut", "0"},
+                                        {"transactionCheckMax", "0"}}));
+  const Prepared prepared = Prepare(client, broker, "late");
+  broker.disk().StallFor(seconds(2));
+  ctx.SleepFor(milliseconds(1050)).value();
+  client.Ask(broker, RawRequest(RequestCode::kGetMaxOffset, {{"topic", "T"}, {"queueId", "0"}}));
+  EXPECT_EQ(End(client, broker, prepared, TransactionType::kCommit), ResponseCode::kSuccess);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("late"));
+}
+
+// BROKER-106: the question has one property more than the half message.
+SIM_TEST(Transactions, AreCheckedThoughTheirPropertiesFillARecord) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"transactionCheckInterval", "1000"}, {"transactionTimeOut", "0"}}));
+  const Prepared prepared = Prepare(client, broker, "k", Property("big", std::string(32'625, 'x')));
+  EXPECT_GE(ChecksWithin(ctx, client, broker, seconds(2)), 1U);
+  End(client, broker, prepared, TransactionType::kCommit);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("k"));
+}
+
+// BROKER-108: by a producer of the same group, too.
+SIM_TEST(Transactions, DoNotHideACommittedMessageThatIsSentOn) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  End(client, broker, Prepare(client, broker, "first"), TransactionType::kCommit);
+  const std::string received = PulledProperties(client, broker, {});
+  Send(client, broker, {.topic = "U", .body = "sent on", .properties = received});
+  Send(client, broker,
+       {.topic = "U", .body = "of Apache's", .properties = received + Property("PGROUP", "Q")});
+  Send(client, broker,
+       {.topic = "U", .body = "new half", .properties = received + Property("PGROUP", "P")});
+  EXPECT_THAT(VisibleBodies(client, broker, "U"), ElementsAre("sent on", "of Apache's"));
+  EXPECT_EQ(RuntimeInfo(client, broker)["transactionsOpen"], "1");
+}
+
+}  // namespace
+}  // namespace rmq::broker

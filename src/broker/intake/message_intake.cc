@@ -1,0 +1,99 @@
+#include "broker/intake/message_intake.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "broker/intake/timed_message.h"
+#include "broker/intake/waiting_message.h"
+#include "wire/from_chars.h"
+#include "wire/message_properties.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+
+namespace {
+
+// 0 if there is none, or one that is no number: Java's clients can't send such a one.
+int32_t DelayLevelOf(std::string_view properties) {
+  // Most messages have none: one search is cheaper than to take the properties apart.
+  if (properties.find(wire::kPropertyDelayTimeLevel) == properties.npos) return 0;
+  const auto text = wire::PropertiesView(properties).Find(wire::kPropertyDelayTimeLevel);
+  int32_t level = 0;
+  if (text.has_value()) wire::FromChars(text->data(), text->data() + text->size(), level);
+  return std::max(level, 0);
+}
+
+}  // namespace
+
+MessageIntake::MessageIntake(const BrokerConfig& config, const runtime::Clock& clock,
+                             store::MessageStore& store, TrafficStats& traffic)
+    : store_(store),
+      delay_levels_(wire::ParseDelayLevels(config.message_delay_level).value()),
+      config_(config),
+      clock_(clock),
+      traffic_(traffic) {}
+
+void MessageIntake::PutAsync(store::MessageToStore message, Done done) {
+  Redirect(message);
+  PutDueAsync(std::move(message), std::move(done));
+}
+
+Result<store::PutResult> MessageIntake::Put(Context& ctx, store::MessageToStore message) {
+  Redirect(message);
+  if (message.is_copy) ShrinkToFit(message.properties);
+  return store_.Put(ctx, std::move(message));
+}
+
+void MessageIntake::PutDueAsync(store::MessageToStore message, Done done) {
+  if (message.is_copy) ShrinkToFit(message.properties);
+  store_.PutAsync(std::move(message), std::move(done));
+}
+
+// BROKER-70. A delay begins when the message's transaction has been committed.
+void MessageIntake::Redirect(store::MessageToStore& message) const {
+  if (message.topic == wire::kTransHalfTopic || message.topic == wire::kTransCheckMaxTimeTopic ||
+      message.topic == wire::kScheduleTopic || message.topic == wire::kTimerTopic) {
+    return;
+  }
+  const int32_t asked = DelayLevelOf(message.properties);
+  const int32_t level = std::min(asked, static_cast<int32_t>(delay_levels_.size()));
+  if (level == 0) return RedirectToTimer(message);
+  RMQ_REACHED("broker: a message is delayed");
+  wire::Properties properties = wire::Properties::Parse(message.properties);
+  if (level < asked) properties.Set(wire::kPropertyDelayTimeLevel, fmt::to_string(level));
+  properties.Set(kPropertyDelayLevelMs, fmt::to_string(delay_levels_[level - 1].count()));
+  message.properties = properties.ToString();
+  HideIn(message, wire::kScheduleTopic, level - 1);
+}
+
+void MessageIntake::RedirectToTimer(store::MessageToStore& message) const {
+  if (!MentionsTimer(message.properties)) return;
+  const std::string topic = message.topic;
+  const std::optional<milliseconds> wait = HideUntilItsTime(message, config_, clock_.WallNow());
+  if (wait.has_value()) traffic_.TimerSet(topic, std::chrono::round<seconds>(*wait));
+}
+
+ResponseCode ResponseCodeOf(store::PutStatus status) {
+  switch (status) {
+    case store::PutStatus::kPutOk:
+      return ResponseCode::kSuccess;
+    case store::PutStatus::kFlushDiskTimeout:
+      return ResponseCode::kFlushDiskTimeout;
+    case store::PutStatus::kSlaveNotAvailable:
+      return ResponseCode::kSlaveNotAvailable;
+    case store::PutStatus::kFlushSlaveTimeout:
+      return ResponseCode::kFlushSlaveTimeout;
+    case store::PutStatus::kMessageIllegal:
+    case store::PutStatus::kPropertiesSizeExceeded:
+      return ResponseCode::kMessageIllegal;
+    case store::PutStatus::kTopicDeleted:
+      return ResponseCode::kTopicNotExist;
+  }
+  return ResponseCode::kSystemError;
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,79 @@
+#include "broker/intake/waiting_message.h"
+
+#include <fmt/format.h>
+
+#include "wire/from_chars.h"
+#include "wire/message_properties.h"
+
+namespace rmq::broker {
+
+void HideIn(store::MessageToStore& message, std::string_view topic, int32_t queue_id) {
+  wire::Properties properties = wire::Properties::Parse(message.properties);
+  properties.Set(wire::kPropertyRealTopic, message.topic);
+  properties.Set(wire::kPropertyRealQueueId, fmt::to_string(message.queue_id));
+  message.properties = properties.ToString();
+  message.topic = topic;
+  message.queue_id = queue_id;
+}
+
+Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpoint store_host) {
+  const wire::PropertiesView properties(waiting.properties);
+  const std::string_view topic = properties.Find(wire::kPropertyRealTopic).value_or("");
+  const std::string_view queue = properties.Find(wire::kPropertyRealQueueId).value_or("");
+  int32_t queue_id = -1;
+  const char* const end = queue.data() + queue.size();
+  const auto [rest, error] = wire::FromChars(queue.data(), end, queue_id);
+  if (topic.empty() || error != std::errc{} || rest != end || queue_id < 0) {
+    return Fail(ErrorCode::kCorruption,
+                fmt::format("the message at {} of {} names no queue to go to",
+                            waiting.physical_offset.value, waiting.topic));
+  }
+  store::MessageToStore message;
+  message.topic = topic;
+  message.queue_id = queue_id;
+  message.properties = waiting.properties;
+  message.body = Bytes::Copy(waiting.body);
+  message.flag = waiting.flag;
+  message.sys_flag = waiting.sys_flag;
+  message.reconsume_times = waiting.reconsume_times;
+  message.prepared_transaction_offset = waiting.physical_offset;
+  message.born_time = waiting.born_time;
+  message.born_host = waiting.born_host;
+  message.store_host = store_host;
+  message.is_copy = true;
+  return message;
+}
+
+std::string_view RealTopicOf(const wire::StoredMessage& waiting) {
+  return wire::PropertiesView(waiting.properties).Find(wire::kPropertyRealTopic).value_or("");
+}
+
+void ShrinkToFit(std::string& properties) {
+  // The store may add a checksum.
+  constexpr size_t kRoom = wire::kMaxPropertiesSize - wire::kPropertyCrcSize;
+  if (properties.size() <= kRoom) return;
+  wire::Properties kept = wire::Properties::Parse(properties);
+  // The last ones help a start to find out what was delivered.
+  for (const std::string_view name :
+       {wire::kPropertyCrc32, wire::kPropertyTimerEnqueueMs, wire::kPropertyTimerRollTimes,
+        wire::kPropertyCluster, wire::kPropertyMsgRegion, wire::kPropertyTraceSwitch,
+        wire::kPropertyOriginMessageId, wire::kPropertyTransactionCheckTimes, kPropertyDelayLevelMs,
+        wire::kPropertyTimerDequeueMs}) {
+    kept.Remove(name);
+    properties = kept.ToString();
+    if (properties.size() <= kRoom) return;
+  }
+}
+
+void ReportDropped(BrokerParts& parts, DropReason reason, const wire::StoredMessage& waiting,
+                   std::string_view detail) {
+  parts.dropped.Report(
+      reason, {.topic = RealTopicOf(waiting), .properties = waiting.properties, .detail = detail});
+}
+
+std::string_view WhyCopyIsRefused(store::PutStatus status) {
+  if (status == store::PutStatus::kTopicDeleted) return "its topic was deleted";  // BROKER-79
+  return "the message does not fit into a record or a file of the CommitLog";
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,195 @@
+#include "broker/produce/retry_processor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "wire/message_id.h"
+#include "wire/message_properties.h"
+#include "wire/name_rules.h"
+#include "wire/send_headers.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+
+namespace {
+
+// The first retry waits for 10 s, each further one for a level longer.
+constexpr int32_t kFirstRetryLevel = 3;
+
+// BROKER-18: the ms that a message waits which has come again `times` before. Empty: the group has
+// no policy of its own.
+std::optional<int64_t> WaitByPolicy(const wire::GroupRetryPolicy& policy, int32_t times) {
+  if (policy.type == wire::GroupRetryPolicyType::kExponential) {
+    const auto growth = policy.exponential_retry_policy.value_or(wire::ExponentialRetryPolicy{});
+    int64_t wait = growth.initial;
+    for (int32_t i = 0; i < std::min(times, 64) && wait < growth.max; ++i) {
+      if (__builtin_mul_overflow(wait, growth.multiplier, &wait)) return growth.max;
+    }
+    return std::min(wait, growth.max);
+  }
+  if (!policy.customized_retry_policy.has_value()) return std::nullopt;
+  const std::vector<int64_t>& waits = policy.customized_retry_policy->next;
+  if (waits.empty()) return std::nullopt;
+  return waits[std::min<size_t>(times + kFirstRetryLevel - 1, waits.size() - 1)];
+}
+
+// Replaces the message's delay level, and the timer that it may have had once. A moment, unlike a
+// duration, has no effect on a consumer that sends the message on (BROKER-108).
+void WaitForTimer(store::MessageToStore& message, WallTime until) {
+  wire::Properties properties = wire::Properties::Parse(message.properties);
+  for (const auto name :
+       {wire::kPropertyDelayTimeLevel, wire::kPropertyTimerOutMs, wire::kPropertyTimerDelaySec,
+        wire::kPropertyTimerDelayMs, wire::kPropertyTimerDequeueMs}) {
+    properties.Remove(name);
+  }
+  properties.Set(wire::kPropertyTimerDeliverMs, fmt::to_string(until.ms));
+  message.properties = properties.ToString();
+}
+
+bool IsRetryOrDeadLetter(std::string_view topic) {
+  return wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic);
+}
+
+// Clients name a message by its uniq id, by its place, or not at all.
+bool MayBeNamed(const wire::StoredMessage& message, std::string_view id) {
+  const auto place = wire::OffsetMessageId::Parse(id);
+  return id.empty() || (place.has_value() && place->physical_offset == message.physical_offset) ||
+         wire::PropertiesView(message.properties).Find(wire::kPropertyUniqKey) == id;
+}
+
+}  // namespace
+
+void ReportDeadLetter(BrokerParts& parts, std::string_view group, std::string_view topic,
+                      std::string_view properties) {
+  parts.traffic_stats.GaveUp(group, topic);
+  const std::string detail = fmt::format("the message is in {}", wire::DlqTopic(group));
+  parts.dropped.Report(DropReason::kDeadLettered,
+                       {.topic = topic, .properties = properties, .detail = detail});
+}
+
+// What goes to `topic`, of retries or dead letters, for a message that was sent back.
+store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& original,
+                                                   const wire::TopicConfig& topic,
+                                                   int32_t delay_level) {
+  wire::Properties properties = wire::Properties::Parse(original.properties);
+  // BROKER-108: a message that was sent on may still have these from its retries in another topic.
+  if (!IsRetryOrDeadLetter(original.topic)) {
+    properties.Remove(wire::kPropertyRetryTopic);
+    properties.Remove(wire::kPropertyOriginMessageId);
+  }
+  if (!properties.Find(wire::kPropertyRetryTopic).has_value()) {
+    properties.Set(wire::kPropertyRetryTopic, original.topic);
+  }
+  if (!properties.Find(wire::kPropertyOriginMessageId).has_value()) {
+    const wire::OffsetMessageId id{original.store_host, original.physical_offset};
+    properties.Set(wire::kPropertyOriginMessageId, id.ToString());
+  }
+  // Without it, a consumer knows a message by its position, and each copy as another message.
+  if (!properties.Find(wire::kPropertyUniqKey).has_value()) {
+    properties.Set(wire::kPropertyUniqKey,
+                   std::string(*properties.Find(wire::kPropertyOriginMessageId)));
+  }
+  properties.Remove(wire::kPropertyDelayTimeLevel);
+  if (delay_level > 0) {
+    properties.Set(wire::kPropertyDelayTimeLevel, fmt::to_string(delay_level));
+  }
+  store::MessageToStore message;
+  message.topic = topic.topic_name;
+  // Not of the group's retryQueueNums: the topic may have been made with fewer.
+  const int32_t queues = std::max(std::min(topic.read_queue_nums, topic.write_queue_nums), 1);
+  message.queue_id = static_cast<int32_t>(next_queue_++ % queues);
+  message.flag = original.flag;
+  message.sys_flag = original.sys_flag;
+  // Hostile clients send any number.
+  message.reconsume_times = original.reconsume_times + (original.reconsume_times < INT32_MAX);
+  message.born_time = original.born_time;
+  message.born_host = original.born_host;
+  message.store_host = parts_.store_host;
+  message.body = Bytes::Copy(original.body);
+  message.properties = properties.ToString();
+  message.is_copy = true;
+  return message;
+}
+
+Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::ConsumerSendMsgBackRequestHeader>());
+  const wire::SubscriptionGroupConfig* found = parts_.groups.FindOrCreate(header.group);
+  if (found == nullptr) {
+    return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
+                          fmt::format("subscription group not exist, {}", header.group));
+  }
+  if (!parts_.config.writable()) {
+    return request.Refuse(ResponseCode::kNoPermission,
+                          fmt::format("the broker[{}] sending message is forbidden",
+                                      parts_.store_host.ip.ToString()));
+  }
+  const wire::SubscriptionGroupConfig group = *found;  // It may be deleted during the read.
+  if (group.retry_queue_nums <= 0) {
+    const Bytes record =
+        parts_.store.MessageAt(ctx, CommitLogOffset{header.offset}).value_or(Bytes());
+    const auto failed = wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{});
+    const std::string detail = fmt::format("group {} has retryQueueNums=0", header.group);
+    parts_.dropped.Report(
+        DropReason::kNoRetryQueue,
+        {.topic = failed.topic, .properties = failed.properties, .detail = detail});
+    return request.Ok();
+  }
+  const wire::TopicConfig* retries = parts_.topics.Find(wire::RetryTopic(header.group));
+  if (retries != nullptr && (retries->perm & wire::kPermWrite) == 0) {
+    return request.Refuse(
+        ResponseCode::kNoPermission,
+        fmt::format("the topic[{}] sending message is forbidden", retries->topic_name));
+  }
+  const int32_t limit = header.max_reconsume_times.value_or(group.retry_max_times);
+  const auto record = parts_.store.MessageAt(ctx, CommitLogOffset{header.offset});
+  if (!record.has_value()) {
+    RMQ_REACHED("broker: a message is sent back that is gone");
+    return request.Refuse(ResponseCode::kSystemError,
+                          fmt::format("look message by offset failed, {}", header.offset));
+  }
+  const auto original = wire::DecodeStoredMessage(record->view());
+  if (!original.has_value()) {
+    return request.Refuse(ResponseCode::kSystemError, original.error().message());
+  }
+  // BROKER-104.
+  if (parts_.recovered_ends.Watches(original->topic, ctx.Now()) &&
+      !MayBeNamed(*original, header.origin_msg_id)) {
+    return request.Refuse(
+        ResponseCode::kSystemError,
+        fmt::format("message {} is no longer at offset {}", header.origin_msg_id, header.offset));
+  }
+
+  const bool give_up = original->reconsume_times >= limit || header.delay_level < 0;
+  RMQ_SOMETIMES("broker: a message is sent back once too often", give_up);
+  const wire::TopicConfig& topic = parts_.topics.CreateForGroup(
+      give_up ? wire::DlqTopic(header.group) : wire::RetryTopic(header.group),
+      give_up ? 1 : group.retry_queue_nums, !give_up && header.unit_mode);
+  const int32_t times = std::clamp(original->reconsume_times, 0, INT32_MAX - kFirstRetryLevel);
+  const int32_t asked = header.delay_level == 0 ? kFirstRetryLevel + times : header.delay_level;
+  store::MessageToStore copy = CopyForRetry(*original, topic, give_up ? 0 : asked);
+  const std::optional<int64_t> wait = WaitByPolicy(group.group_retry_policy, times);
+  if (wait.has_value() && !give_up && header.delay_level == 0 && parts_.config.timer_wheel_enable) {
+    const int64_t longest = int64_t{parts_.config.timer_max_delay_sec} * 1000;
+    WaitForTimer(copy, WallTime{parts_.now().ms + std::clamp<int64_t>(*wait, 0, longest)});
+  }
+  const auto put = intake_.Put(ctx, std::move(copy));
+  RMQ_SOMETIMES("broker: what is sent back can't be stored", !put.has_value());
+  if (!put.has_value()) return RefuseFor(request, put.error());
+  // Without a slave the consumer would send it anew, and it would come twice.
+  if (store::IsWritten(put->status) && put->status != store::PutStatus::kFlushDiskTimeout) {
+    const wire::PropertiesView properties(original->properties);
+    const std::string_view first_topic =
+        IsRetryOrDeadLetter(original->topic)
+            ? properties.Find(wire::kPropertyRetryTopic).value_or(original->topic)
+            : original->topic;
+    parts_.traffic_stats.SentBack(header.group, first_topic);
+    if (give_up) ReportDeadLetter(parts_, header.group, first_topic, original->properties);
+    return request.Ok();
+  }
+  return request.Refuse(ResponseCodeOf(put->status), "the message could not be stored again");
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,486 @@
+#include "broker/produce/send_processor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <optional>
+
+#include "base/marks.h"
+#include "base/text.h"
+#include "broker/cluster/table_changes.h"
+#include "broker/config/message_type.h"
+#include "broker/deferred/transactions.h"
+#include "broker/intake/send_checks.h"
+#include "broker/intake/sent_again.h"
+#include "broker/intake/sent_sizes.h"
+#include "broker/intake/timed_message.h"
+#include "broker/produce/retry_processor.h"
+#include "wire/from_chars.h"
+#include "wire/message.h"
+#include "wire/message_batch.h"
+#include "wire/message_id.h"
+#include "wire/message_properties.h"
+#include "wire/message_sys_flag.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+
+// A send between its arrival and its answer.
+struct SendProcessor::Work {
+  Work(Request& from, const BrokerParts& parts)
+      : request(std::move(from)), config(parts.config), dropped(parts.dropped) {}
+
+  Request request;  // without its header fields and body
+  const BrokerConfig& config;
+  DroppedMessages& dropped;
+  std::string topic;
+  std::string oneway_properties;  // for the report of a refusal
+  SentSizes sizes;
+  int32_t queue_id = 0;
+  std::string transaction_id;
+  std::string recall_handle;
+  bool in_transaction = false;
+  MessageType type = MessageType::kNormal;
+  bool makes_topic = false;
+
+  wire::RemotingCommand Response(ResponseCode code, std::string remark = {}) const {
+    wire::RemotingCommand response = request.Refuse(code, std::move(remark));
+    response.ext_fields.Set(wire::kPropertyMsgRegion, config.region_id);
+    response.ext_fields.Set(wire::kPropertyTraceSwitch, config.trace_on);
+    return response;
+  }
+  void Fail(SendRefusal refusal) { Fail(refusal.code, std::move(refusal.remark)); }
+  void Fail(ResponseCode code, std::string remark) {
+    if (request.command().IsOneway()) {
+      dropped.Report(DropReason::kOnewayRefused,
+                     {.topic = topic, .properties = oneway_properties, .detail = remark});
+    }
+    request.Reply(Response(code, std::move(remark)));
+  }
+};
+
+// What one pass over the properties of a send finds. The views are of its header.
+struct SendProcessor::SentProperties {
+  explicit SentProperties(std::string_view properties) {
+    for (const auto [name, value] : wire::PropertiesView(properties)) {
+      if (name == wire::kPropertyUniqKey) {
+        uniq_id = value;
+      } else if (name == wire::kPropertyWaitStoreMsgOk) {
+        waits_for_store = IsTrue(value);
+      } else if (name == wire::kPropertyTransactionPrepared) {
+        prepared = IsTrue(value);
+      } else if (name == wire::kPropertyDelayTimeLevel || name.starts_with("TIMER_") ||
+                 name.starts_with('_')) {
+        ordinary = false;
+      }
+    }
+  }
+
+  std::string_view uniq_id;
+  bool waits_for_store = true;  // WAIT: the answer comes when the flush mode's promise holds
+  bool prepared = false;
+  // No name may ask for a delay, a timer, a priority, an order or a lite topic. The checks of
+  // those, which each read the properties again, are left out then.
+  bool ordinary = true;
+};
+
+namespace {
+
+// Region, trace switch and cluster are the broker's to say, as in Java.
+void AppendBrokerProperties(std::string& text, const BrokerConfig& config) {
+  wire::AppendProperty(text, wire::kPropertyMsgRegion, config.region_id);
+  wire::AppendProperty(text, wire::kPropertyTraceSwitch, config.trace_on ? "true" : "false");
+  wire::AppendProperty(text, wire::kPropertyCluster, config.cluster_name);
+}
+
+// WAIT=true is what an absent property means: dropping it saves 10 bytes in every message.
+void AppendKeptProperties(std::string& text, std::string_view sent) {
+  static constexpr std::string_view kWaitTrue = "WAIT\x01true\x02";
+  const size_t begin = text.size();
+  const size_t at = sent.find(kWaitTrue);
+  const bool whole_pair = at != std::string_view::npos && (at == 0 || sent[at - 1] == '\x02');
+  if (whole_pair) {
+    text.append(sent.substr(0, at)).append(sent.substr(at + kWaitTrue.size()));
+  } else {
+    text.append(sent);
+  }
+  if (text.size() > begin && text.back() != wire::kPropertySeparator)
+    text += wire::kPropertySeparator;
+}
+
+// Room for `sent` and the broker's properties.
+size_t StoredSizeOf(std::string_view sent, const BrokerConfig& config) {
+  return sent.size() + config.cluster_name.size() + config.region_id.size() + 48;
+}
+
+// What a slow disk may take seconds for, and producers send again when they have waited that long.
+size_t MostWaitingBytes(const BrokerConfig& config) {
+  constexpr size_t kAtLeast = 32 << 20;
+  return std::max(kAtLeast, 64 * static_cast<size_t>(config.max_message_size));
+}
+
+std::optional<int64_t> NumberOf(std::string_view text) {
+  int64_t number = 0;
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = wire::FromChars(text.data(), end, number);
+  if (error != std::errc{} || stop != end) return std::nullopt;
+  return number;
+}
+
+// BROKER-93: the queue of a message with a priority, the greatest being the last queue's. One that
+// is also ordered, timed or of a transaction has none, as in Java.
+std::optional<int32_t> QueueByPriority(std::string_view properties,
+                                       const wire::TopicConfig& topic) {
+  if (!properties.contains(wire::kPropertyPriority)) return std::nullopt;
+  const wire::PropertiesView view(properties);
+  const auto text = view.Find(wire::kPropertyPriority);
+  if (!text.has_value()) return std::nullopt;
+  const auto priority = NumberOf(*text);
+  if (!priority.has_value() || *priority < 0) return std::nullopt;
+  if (AsksForDelay(view) || view.Find(wire::kPropertyShardingKey).has_value()) return std::nullopt;
+  return static_cast<int32_t>(
+      std::min<int64_t>(*priority, std::max(topic.write_queue_nums, 1) - 1));
+}
+
+// Older consumers pass on that the message was sent in a transaction. Dead letters wait for
+// nothing.
+void DropWhatRetriesDoNotHave(wire::SendMessageRequestHeader& header) {
+  wire::Properties properties = wire::Properties::Parse(header.properties);
+  if (wire::IsDlqTopic(header.topic)) properties.Remove(wire::kPropertyDelayTimeLevel);
+  properties.Remove(wire::kPropertyTransactionPrepared);
+  for (const std::string_view name : kTimesOfDelivery) properties.Remove(name);
+  header.properties = properties.ToString();
+  header.sys_flag = wire::WithTransactionType(header.sys_flag, wire::TransactionType::kNone);
+}
+
+}  // namespace
+
+Answer SendProcessor::HandleSend(Request& request) {
+  Take(request);
+  return remoting::kAnswersItself;
+}
+
+void SendProcessor::Take(Request& request) {
+  auto header = wire::DecodeSendMessageHeader(request.command());
+  Bytes body = request.TakeBody();
+  auto work = std::make_unique<Work>(request, parts_);
+  if (!header.has_value()) {
+    RMQ_REACHED("broker: a send can't be read");
+    return work->Fail(ResponseCode::kSystemError, header.error().message());
+  }
+  work->sizes = {.body_bytes = body.size(), .properties_bytes = header->properties.size()};
+  if (work->request.command().IsOneway()) {
+    work->topic = header->topic;
+    work->oneway_properties = header->properties;
+  }
+  if (auto refusal = CheckRequest(parts_, *header)) return work->Fail(*std::move(refusal));
+  if (RefusedForLoad(*work)) return;
+  const wire::TopicConfig* topic = CheckedTopic(*header, *work);
+  if (topic == nullptr) return;
+  if (wire::IsRetryTopic(header->topic) || wire::IsDlqTopic(header->topic)) {
+    DropWhatRetriesDoNotHave(*header);
+  }
+  SentProperties sent(header->properties);
+  if ((sent.prepared || !sent.ordinary) && ForgetEarlierWaits(*header)) {
+    sent = SentProperties(header->properties);
+  }
+  // Some clients set the bits of the sysFlag alone. Stored with them, a message is in no
+  // ConsumeQueue.
+  work->in_transaction = sent.prepared || !wire::EntersConsumeQueue(header->sys_flag);
+  if (work->in_transaction && parts_.config.reject_transaction_message) {
+    RMQ_REACHED("broker: a transaction is refused");
+    return work->Fail(ResponseCode::kNoPermission,
+                      fmt::format("the broker[{}] sending transaction message is forbidden",
+                                  parts_.store_host.ip.ToString()));
+  }
+  work->type =
+      TypeOfMessage(sent.ordinary ? std::string_view() : header->properties, work->in_transaction);
+  const bool batch = header->batch || work->request.code() == wire::RequestCode::kSendBatchMessage;
+  if (header->queue_id < 0) header->queue_id = AnyQueue(topic->write_queue_nums);
+  if (parts_.config.enable_topic_message_type_check) {
+    std::string why = batch ? WhyBatchIsRefused(*topic, body.view())
+                            : WhyTypeIsRefused(*topic, header->properties, work->in_transaction);
+    if (!why.empty()) return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
+  }
+  if (!batch && !work->in_transaction && !sent.ordinary) {
+    header->queue_id = QueueByPriority(header->properties, *topic).value_or(header->queue_id);
+  }
+  work->queue_id = header->queue_id;
+  if (batch) {
+    StoreBatch(std::move(work), *header, sent, std::move(body));
+  } else {
+    StoreOne(std::move(work), *header, sent, std::move(body));
+  }
+}
+
+bool SendProcessor::RefusedForLoad(Work& work) {
+  // BROKER-63.
+  const nanoseconds busy_for = parts_.store.BusyFor();
+  if (busy_for > milliseconds(parts_.config.os_page_cache_busy_timeout_ms)) {
+    RMQ_REACHED("broker: a send is refused since the disk hangs");
+    work.Fail(ResponseCode::kSystemBusy,
+              fmt::format("[PC_SYNCHRONIZED]broker busy, start flow control for a while: "
+                          "the disk has not ended a write for {} ms",
+                          busy_for / milliseconds(1)));
+    return true;
+  }
+  // BROKER-9.
+  const store::StoreStats stats = parts_.store.Stats();
+  if (stats.pending_put_count >= static_cast<size_t>(parts_.config.send_queue_capacity) ||
+      stats.pending_put_bytes >= MostWaitingBytes(parts_.config)) {
+    RMQ_REACHED("broker: a send is refused since too many wait");
+    work.Fail(ResponseCode::kSystemBusy,
+              fmt::format("[OVERLOAD]system busy, start flow control for a while: {} sends "
+                          "with {} bytes wait for the store",
+                          stats.pending_put_count, stats.pending_put_bytes));
+    return true;
+  }
+  return false;
+}
+
+int32_t SendProcessor::AnyQueue(int32_t queue_count) {
+  return static_cast<int32_t>(next_queue_++ % std::max(queue_count, 1));
+}
+
+// BROKER-1 to BROKER-4: permission, name, existence, queue id, in Java's order and with its codes.
+const wire::TopicConfig* SendProcessor::CheckedTopic(wire::SendMessageRequestHeader& header,
+                                                     Work& work) {
+  const auto refuse = [&](SendRefusal refusal) {
+    work.Fail(std::move(refusal));
+    return nullptr;
+  };
+  const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
+  if (auto refusal = CheckTopicName(parts_, header, topic)) return refuse(*std::move(refusal));
+  const bool of_group = wire::IsRetryTopic(header.topic);
+  if (of_group) {
+    if (!RedirectToDlq(header, work)) return nullptr;
+    topic = parts_.topics.Find(header.topic);
+  }
+  work.makes_topic = topic == nullptr;
+  if (topic == nullptr && of_group) {
+    RMQ_REACHED("broker: a send makes the retry topic of its group");
+    const bool unit_mode = header.unit_mode && wire::IsRetryTopic(header.topic);
+    topic = &parts_.topics.CreateForGroup(header.topic, 1, unit_mode);
+  } else if (topic == nullptr) {
+    RMQ_REACHED("broker: a send needs a new topic");
+    topic = parts_.topics.CreateForSend(header.topic, header.default_topic,
+                                        header.default_topic_queue_nums, header.unit_mode);
+  }
+  if (topic == nullptr) {
+    RMQ_REACHED("broker: a send to a topic that can't be made");
+    return refuse({ResponseCode::kTopicNotExist,
+                   fmt::format("topic[{}] not exist, apply first please!", header.topic)});
+  }
+  if (auto refusal = CheckQueue(header, *topic)) return refuse(*std::move(refusal));
+  return topic;
+}
+
+// A consumer's own re-send to %RETRY%group goes to %DLQ%group once it was tried often enough. Who
+// consumes in order sends only what it gives up; clients before 5.x with one try less. False:
+// refused, and answered.
+bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work) {
+  const std::string group = header.topic.substr(wire::kRetryTopicPrefix.size());
+  const wire::SubscriptionGroupConfig* config = parts_.groups.FindOrCreate(group);
+  if (config == nullptr) {
+    work.Fail(ResponseCode::kSubscriptionGroupNotExist,
+              fmt::format("subscription group not exist, {}", group));
+    return false;
+  }
+  const int32_t limit = header.max_reconsume_times.value_or(config->retry_max_times);
+  const bool in_order = parts_.queue_locks.AnyHeld(group);
+  if (header.reconsume_times <= limit && !in_order) return true;
+  RMQ_REACHED("broker: a consumer sends a message to the dead letters");
+  const auto first = wire::PropertiesView(header.properties).Find(wire::kPropertyRetryTopic);
+  const bool known = first.has_value() && parts_.topics.Find(*first) != nullptr;
+  ReportDeadLetter(parts_, group, known ? *first : header.topic, header.properties);
+  header.topic = wire::DlqTopic(group);
+  header.queue_id = 0;
+  return true;
+}
+
+store::MessageToStore SendProcessor::MessageOf(const wire::SendMessageRequestHeader& header,
+                                               Endpoint peer, Bytes body) const {
+  store::MessageToStore message;
+  message.topic = header.topic;
+  message.queue_id = header.queue_id;
+  message.flag = header.flag;
+  message.sys_flag = header.sys_flag;
+  message.reconsume_times = header.reconsume_times;
+  message.born_time = WallTime{header.born_timestamp};
+  message.born_host = peer;
+  message.store_host = parts_.store_host;
+  message.body = std::move(body);
+  return message;
+}
+
+void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                             const SentProperties& sent, Bytes body) {
+  if (!sent.ordinary) {
+    std::string why =
+        WhyPropertiesAreRefused(parts_, header.topic, header.properties, /*in_batch=*/false);
+    if (!why.empty()) return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
+  }
+  work->transaction_id = sent.uniq_id;
+  if (work->transaction_id.empty()) {
+    work->transaction_id = uniq_ids_.Next();
+    wire::AppendProperty(header.properties, wire::kPropertyUniqKey, work->transaction_id);
+  }
+  store::MessageToStore message =
+      MessageOf(header, work->request.connection()->peer(), std::move(body));
+  message.wait_store_ok = sent.waits_for_store;
+  message.properties.reserve(StoredSizeOf(header.properties, parts_.config));
+  AppendKeptProperties(message.properties, header.properties);
+  AppendBrokerProperties(message.properties, parts_.config);
+  if (work->in_transaction) Transactions::Prepare(message, header.producer_group);
+  if (!sent.ordinary) {
+    intake_.Redirect(message);
+    work->recall_handle = RecallHandleOf(message, parts_.config);
+  }
+  work->sizes.properties_bytes = message.properties.size();
+  if (message.topic != header.topic && !LeavesRoomForCopies(work->sizes, parts_.config)) {
+    return work->Fail(ResponseCode::kMessageIllegal,
+                      WhyRecordIsRefused(work->sizes, parts_.config));
+  }
+  Began(*work, std::move(header.topic));
+  intake_.PutDueAsync(std::move(message),
+                      [this, work = std::move(work)](const Result<store::PutResult>& result) {
+                        Finish(*work, result);
+                      });
+}
+
+void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                               const SentProperties& sent, Bytes body) {
+  if (wire::IsRetryTopic(header.topic)) {
+    RMQ_REACHED("broker: a batch for a retry topic is refused");
+    return work->Fail(ResponseCode::kMessageIllegal, "batch request does not support retry group");
+  }
+  if (auto why =
+          WhyPropertiesAreRefused(parts_, header.topic, header.properties, /*in_batch=*/true);
+      !why.empty()) {
+    return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
+  }
+  if (work->in_transaction) {
+    return work->Fail(ResponseCode::kMessageIllegal, "a batch can't be sent in a transaction");
+  }
+  if (body.size() > static_cast<size_t>(parts_.config.max_message_size)) {
+    return work->Fail(ResponseCode::kMessageIllegal,
+                      WhyRecordIsRefused(work->sizes, parts_.config));
+  }
+  store::MessageToStore batch = MessageOf(header, work->request.connection()->peer(), body);
+  batch.wait_store_ok = sent.waits_for_store;
+  const size_t count = wire::CountBatchRecords(body.view()).value_or(0);
+  batch.parts.reserve(count);
+  // Most messages have what the header has: an id, and WAIT.
+  batch.properties.reserve(
+      std::min(count * StoredSizeOf(header.properties, parts_.config), body.size()));
+  std::string brokers_properties;
+  AppendBrokerProperties(brokers_properties, parts_.config);
+  wire::BatchReader reader(body.view());
+  for (;;) {
+    const auto record = reader.Next();
+    if (!record.has_value()) {
+      RMQ_REACHED("broker: a batch can't be read");
+      return work->Fail(ResponseCode::kMessageIllegal, record.error().message());
+    }
+    if (!record->has_value()) break;
+    if (auto why =
+            WhyPropertiesAreRefused(parts_, header.topic, (*record)->properties, /*in_batch=*/true);
+        !why.empty()) {
+      return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
+    }
+    const size_t properties_at = batch.properties.size();
+    AppendKeptProperties(batch.properties, (*record)->properties);
+    batch.properties += brokers_properties;
+    batch.parts.push_back({.flag = (*record)->flag,
+                           .body_at = static_cast<size_t>((*record)->body.data() - body.data()),
+                           .body_size = (*record)->body.size(),
+                           .properties_at = properties_at,
+                           .properties_size = batch.properties.size() - properties_at});
+  }
+  for (const store::BatchPart& part : batch.parts) {
+    work->sizes.properties_bytes = std::max(work->sizes.properties_bytes, part.properties_size);
+  }
+  if (batch.parts.empty()) return work->Fail(ResponseCode::kMessageIllegal, "the batch is empty");
+  Began(*work, std::move(header.topic));
+  // No batchUniqId in the answer: with it, clients take the batch for one message.
+  intake_.PutDueAsync(std::move(batch),
+                      [this, work = std::move(work)](const Result<store::PutResult>& result) {
+                        Finish(*work, result);
+                      });
+}
+
+void SendProcessor::Began(Work& work, std::string topic) {
+  work.topic = std::move(topic);
+  parts_.stats.SendBegan(work.request.arrived());
+  ++unanswered_;
+}
+
+void SendProcessor::WaitForAnswers(Context& ctx) {
+  while (unanswered_ > 0 && answered_.Wait(ctx).has_value()) continue;
+}
+
+void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
+  parts_.stats.SendEnded(work.request.arrived(), parts_.runtime.clock().Now());
+  --unanswered_;
+  answered_.NotifyAll();
+  if (!result.has_value()) {
+    RMQ_REACHED("broker: a send fails");
+    // HA-4: every code of an error tells clients that the message is not stored.
+    if (result.error().code() == ErrorCode::kCancelled) work.request.connection()->Close();
+    if (result.error().code() == ErrorCode::kResourceExhausted) {
+      return work.Fail(
+          ResponseCode::kSystemBusy,
+          fmt::format("[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a "
+                      "while, period in queue: {}ms, size of queue: {}",
+                      (parts_.runtime.clock().Now() - work.request.arrived()) / milliseconds(1),
+                      parts_.store.Stats().pending_put_count));
+    }
+    return work.Fail(ResponseCodeOf(result.error()),
+                     fmt::format("service not available now: {}", result.error().ToString()));
+  }
+  const ResponseCode code = ResponseCodeOf(result->status);
+  if (result->status == store::PutStatus::kPropertiesSizeExceeded) {
+    return work.Fail(code, WhyPropertiesAreRefused(work.sizes));
+  }
+  if (code == ResponseCode::kTopicNotExist) {
+    return work.Fail(code, fmt::format("topic[{}] not exist, apply first please!", work.topic));
+  }
+  if (code == ResponseCode::kMessageIllegal) {
+    return work.Fail(code, WhyRecordIsRefused(work.sizes, parts_.config));
+  }
+  wire::SendMessageResponseHeader header;
+  std::span<const CommitLogOffset> offsets = result->batch_offsets;
+  if (offsets.empty()) offsets = {&result->offset, 1};
+  for (const CommitLogOffset offset : offsets) {
+    if (!header.msg_id.empty()) header.msg_id += ',';
+    wire::OffsetMessageId{parts_.store_host, offset}.AppendTo(header.msg_id);
+  }
+  header.queue_id = work.queue_id;
+  header.queue_offset = result->queue_offset.value;
+  header.transaction_id = std::move(work.transaction_id);
+  header.recall_handle = std::move(work.recall_handle);
+  wire::RemotingCommand response = work.Response(code);
+  wire::EncodeHeader(header, response.ext_fields);
+  parts_.traffic_stats.Stored(
+      work.topic, work.type,
+      {.messages = offsets.size(), .bytes = static_cast<uint64_t>(result->size_bytes)});
+  if (work.makes_topic && !parts_.gate.closed()) {
+    return ReplyWhenAnnounced(work, std::move(response));
+  }
+  work.request.Reply(std::move(response));
+}
+
+// BROKER-68.
+void SendProcessor::ReplyWhenAnnounced(Work& work, wire::RemotingCommand response) {
+  parts_.runtime.executor().Spawn(parts_.gate, "announce topic",
+                                  [this, request = std::move(work.request),
+                                   response = std::move(response)](Context& ctx) mutable {
+                                    AwaitNewTopics(ctx, parts_);
+                                    request.Reply(std::move(response));
+                                  });
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,53 @@
+// SendProcessor stores messages: SEND_MESSAGE (10, 310) and SEND_BATCH_MESSAGE (320). Requests
+// become store appends without a fiber; the answer leaves when the store's promise holds. Rules:
+// spec/wire/broker.md.
+#pragma once
+
+#include "broker/broker_parts.h"
+#include "broker/intake/message_intake.h"
+#include "remoting/uniq_id_source.h"
+#include "runtime/mutex.h"
+#include "wire/message.h"
+#include "wire/send_headers.h"
+
+namespace rmq::broker {
+
+class SendProcessor {
+ public:
+  SendProcessor(BrokerParts& parts, MessageIntake& intake)
+      : parts_(parts), intake_(intake), uniq_ids_(parts.runtime) {}
+
+  Answer HandleSend(Request& request);
+  // Waits until every send is answered, at most until the deadline of `ctx`.
+  void WaitForAnswers(Context& ctx);
+  size_t unanswered_count() const { return unanswered_; }
+
+ private:
+  struct Work;
+  struct SentProperties;
+  void Take(Request& request);
+  // Null: refused, and answered.
+  const wire::TopicConfig* CheckedTopic(wire::SendMessageRequestHeader& header, Work& work);
+  // BROKER-63, BROKER-9. True: it is answered.
+  bool RefusedForLoad(Work& work);
+  bool RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work);
+  store::MessageToStore MessageOf(const wire::SendMessageRequestHeader& header, Endpoint peer,
+                                  Bytes body) const;
+  void StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                const SentProperties& sent, Bytes body);
+  void StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
+                  const SentProperties& sent, Bytes body);
+  void Began(Work& work, std::string topic);
+  void Finish(Work& work, const Result<store::PutResult>& result);
+  void ReplyWhenAnnounced(Work& work, wire::RemotingCommand response);
+  int32_t AnyQueue(int32_t queue_count);
+
+  BrokerParts& parts_;
+  MessageIntake& intake_;
+  remoting::UniqIdSource uniq_ids_;  // for messages that come without an id
+  int64_t next_queue_ = 0;
+  size_t unanswered_ = 0;  // sends that are with the store
+  runtime::Condition answered_;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,224 @@
+#include "broker/tables/recovered_ends.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "runtime/replace_file.h"
+#include "wire/json_bean.h"
+#include "wire/json_file.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr std::string_view kFile = "recoveredEnds.json";
+// An empty file, which most full disks take: kFile lacks the ends of a loss.
+constexpr std::string_view kUnnotedFile = "recoveredEnds.unnoted";
+// For so long readers of a deleted topic may come back.
+constexpr hours kDeletedTopicIsKnown{24};
+
+bool IsForgotten(WallTime deleted, WallTime now) {
+  return now.ms - deleted.ms > kDeletedTopicIsKnown / milliseconds(1);
+}
+
+}  // namespace
+
+Result<std::optional<RecoveredEnds::Note>> RecoveredEnds::ReadNote(Context& ctx, runtime::Log& log,
+                                                                   runtime::Directory& directory) {
+  std::optional<Note> last;
+  RMQ_TRY(runtime::LoadDispensableFile(ctx, log, directory, kFile, [&](std::string_view text) {
+    auto note = wire::FromJsonFile<Note>(text);
+    if (!note.has_value()) return Result<void>(Fail(std::move(note).error()));
+    last = *std::move(note);
+    return Result<void>();
+  }));
+  return last;
+}
+
+Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
+                                  const std::string& store_root, const store::MessageStore& store,
+                                  const Start& start) {
+  store_ = &store;
+  RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, fmt::format("{}/config", store_root),
+                                                    /*create=*/true));
+  RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), *directory_));
+  RMQ_TRY(const auto entries, directory_->List(ctx));
+  is_marked_ = std::ranges::count(entries, kUnnotedFile, &runtime::DirectoryEntry::name) > 0;
+  if (is_marked_) {
+    if (!last.has_value()) last.emplace();
+    last->lost = last->untold = true;
+    last->ends.clear();
+  }
+  const std::string boot_id = runtime.boot_id();
+  const bool same_boot = last.has_value() && !boot_id.empty() && last->boot_id == boot_id;
+  const bool was_async = !start.sync_flush || (last.has_value() && last->async_flush);
+  RMQ_SOMETIMES("broker: a kill has lost nothing", start.aborted && was_async && same_boot);
+  const bool loses = start.accepts_loss || (start.aborted && was_async && !same_boot);
+  const bool has_lost = last.has_value() && last->lost;
+  RMQ_SOMETIMES("broker: readers may come back from before the last run", has_lost);
+
+  note_ = {.boot_id = boot_id,
+           .async_flush = !start.sync_flush,
+           .lost = loses || has_lost,
+           .untold = loses || (last.has_value() && last->untold),
+           .ends = {},
+           .deleted = {}};
+  async_flush_is_noted_ = note_.async_flush;
+  if (note_.lost) TakeEnds(ctx.Now(), has_lost ? &*last : nullptr);
+  if (last.has_value()) {
+    const WallTime now = runtime.clock().WallNow();
+    for (const auto& [topic, deleted] : last->deleted) {
+      // If it was made again, most of its readers have been told.
+      if (!store.Queues(topic).empty() || IsForgotten(WallTime{deleted}, now)) continue;
+      TopicDeleted(topic, ctx.Now(), WallTime{deleted});
+    }
+  }
+  const bool is_as_it_was = same_boot && !note_.lost && !last->lost &&
+                            last->async_flush == note_.async_flush &&
+                            last->deleted == note_.deleted;
+  if (is_as_it_was) return {};
+  Result<void> saved = Save(ctx);
+  // A full disk needs a broker that makes space.
+  if (saved.has_value() || saved.error().code() != ErrorCode::kNoSpace) return saved;
+  if (!loses) return {};
+  const auto mark = directory_->Open(ctx, kUnnotedFile, runtime::OpenMode::kCreate);
+  if (!mark.has_value() && mark.error().code() == ErrorCode::kNoSpace) return {};
+  if (!mark.has_value()) return Fail(mark.error());
+  is_marked_ = true;
+  return directory_->Sync(ctx);
+}
+
+void RecoveredEnds::TakeEnds(Tick now, Note* earlier) {
+  until_ = now + kWindow;
+  for (const std::string& topic : store_->Topics()) {
+    Topic& known = topics_[topic] = {.until = until_, .queues = {}};
+    for (const store::QueueInfo& queue : store_->Queues(topic)) {
+      int64_t end = queue.max.value;
+      if (earlier != nullptr) end = std::min(end, earlier->ends[topic][queue.queue_id]);
+      note_.ends[topic][queue.queue_id] = end;
+      known.queues[queue.queue_id].end = QueueOffset{end};
+    }
+  }
+}
+
+Result<void> RecoveredEnds::NoteLoss(Context& ctx) {
+  note_.lost = true;
+  note_.ends.clear();
+  TakeEnds(ctx.Now(), nullptr);
+  return Save(ctx);
+}
+
+Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool is_replica) {
+  const bool forgets = is_replica && note_.lost;
+  if (!std::exchange(note_.untold, false) && !forgets) return {};
+  if (forgets) {
+    note_.lost = false;
+    note_.ends.clear();
+    std::erase_if(topics_, [&](const auto& topic) { return topic.second.until == until_; });
+    until_ = Tick{};
+  }
+  Result<void> saved = Save(ctx);
+  // On a full disk the next start tells it again.
+  if (!saved.has_value() && saved.error().code() == ErrorCode::kNoSpace) return {};
+  return saved;
+}
+
+Result<void> RecoveredEnds::Save(Context& ctx) {
+  RMQ_TRY(const auto guard, saving_.Lock(ctx));
+  RMQ_TRY(runtime::ReplaceFile(ctx, *directory_, kFile, wire::ToJson(note_)));
+  if (!is_marked_) return {};
+  RMQ_TRY(directory_->Remove(ctx, kUnnotedFile));
+  is_marked_ = false;
+  return directory_->Sync(ctx);
+}
+
+void RecoveredEnds::DiskHasFailed(Context& ctx, runtime::Runtime& runtime,
+                                  const std::string& store_root) {
+  RMQ_REACHED("broker: the next run is to learn that the disk has failed");
+  note_.boot_id.clear();
+  const auto tell = [&]() -> Result<void> {
+    RMQ_TRY(const auto guard, saving_.Lock(ctx));
+    RMQ_TRY(const auto directory,
+            runtime.files().OpenDirectory(ctx, fmt::format("{}/config", store_root),
+                                          /*create=*/false));
+    RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), *directory));
+    if (!last.has_value()) return {};  // Without a note the next run expects the worst.
+    last->boot_id.clear();
+    return runtime::ReplaceFile(ctx, *directory, kFile, wire::ToJson(*last));
+  };
+  static_cast<void>(tell());
+}
+
+Result<void> RecoveredEnds::BeginAsyncFlush(Context& ctx) {
+  if (async_flush_is_noted_) return {};
+  note_.async_flush = true;
+  RMQ_TRY(Save(ctx));
+  async_flush_is_noted_ = true;
+  return {};
+}
+
+void RecoveredEnds::ForgetInTime(Context& ctx) {
+  if (until_ == Tick{} || !ctx.SleepUntil(until_).has_value()) return;
+  std::erase_if(topics_, [&](const auto& topic) { return topic.second.until <= ctx.Now(); });
+  // If it fails, the next run sends readers back who need not go.
+  note_.lost = false;
+  note_.ends.clear();
+  static_cast<void>(Save(ctx));
+}
+
+void RecoveredEnds::TopicDeleted(std::string_view topic, Tick now, WallTime wall_now) {
+  std::erase_if(topics_, [&](const auto& other) { return other.second.until <= now; });
+  std::erase_if(note_.deleted,
+                [&](const auto& other) { return IsForgotten(WallTime{other.second}, wall_now); });
+  topics_.insert_or_assign(
+      std::string(topic), Topic{.until = now + kDeletedTopicIsKnown, .unread = true, .queues = {}});
+  note_.deleted.insert_or_assign(std::string(topic), wall_now.ms);
+}
+
+bool RecoveredEnds::Watches(std::string_view topic, Tick now) const {
+  const auto found = topics_.find(topic);
+  return now < (found == topics_.end() ? until_ : found->second.until);
+}
+
+std::optional<QueueOffset> RecoveredEnds::TakeBack(std::string_view reader, uint64_t connection,
+                                                   std::string_view topic, int32_t queue_id,
+                                                   QueueOffset from,
+                                                   std::optional<QueueOffset> committed, Tick now) {
+  auto found = topics_.find(topic);
+  if (found != topics_.end() && now < found->second.until &&
+      std::exchange(found->second.unread, false)) {
+    found->second.until = now + kWindow;
+  }
+  if (!Watches(topic, now)) return std::nullopt;
+  if (found == topics_.end()) {
+    found = topics_.emplace(std::string(topic), Topic{.until = until_, .queues = {}}).first;
+  }
+  Queue& queue = found->second.queues[queue_id];
+  const auto seen = queue.readers.find(reader);
+  if (seen != queue.readers.end() && seen->second.contains(connection)) return std::nullopt;
+  QueueOffset limit = std::max(queue.end, committed.value_or(queue.end));
+  if (from > limit) {
+    // What had these offsets after the start may have expired.
+    limit = std::max(limit, store_->MinOffset(topic, queue_id).value_or(limit));
+  }
+  if (from > limit) return limit;
+  queue.readers[std::string(reader)].insert(connection);
+  return std::nullopt;
+}
+
+QueueOffset RecoveredEnds::Trusted(std::string_view reader, uint64_t connection,
+                                   std::string_view topic, int32_t queue_id, QueueOffset offset,
+                                   std::optional<QueueOffset> committed, Tick now) const {
+  const auto found = topics_.find(topic);
+  if (!Watches(topic, now)) return offset;
+  if (found == topics_.end()) return QueueOffset{};
+  const auto queue = found->second.queues.find(queue_id);
+  if (queue == found->second.queues.end()) return QueueOffset{};
+  const auto& [end, readers] = queue->second;
+  const auto seen = readers.find(reader);
+  const bool known = seen != readers.end() && seen->second.contains(connection);
+  return known ? offset : std::min(offset, std::max(end, committed.value_or(end)));
+}
+
+}  // namespace rmq::broker
