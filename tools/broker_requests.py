@@ -45,7 +45,7 @@ def expect_success(address: str, code: int, header: Mapping[str, Any]) -> None:
 
 def set_topic(address: str, topic: str, queues: int) -> None:
     call(address, UPDATE_AND_CREATE_TOPIC, topic=topic, readQueueNums=queues,
-         writeQueueNums=queues, perm=6)
+         writeQueueNums=queues, perm=6, topicFilterType="SINGLE_TAG", defaultTopic="TBW102")
 
 
 def delete_topic(address: str, topic: str) -> None:

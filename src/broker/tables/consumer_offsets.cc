@@ -36,6 +36,22 @@ void ForEachOffset(const OffsetTable& table, const Visit& visit) {
   }
 }
 
+std::optional<std::vector<OffsetEntry>> ToEntries(const OffsetTable& table) {
+  if (table.empty()) return std::nullopt;
+  std::vector<OffsetEntry> entries;
+  ForEachOffset(table, [&](const auto& queue, int64_t offset) {
+    entries.push_back({.key = queue.first, .offset = offset, .queue_id = queue.second});
+  });
+  return entries;
+}
+
+OffsetTable ToTable(const std::optional<std::vector<OffsetEntry>>& entries) {
+  OffsetTable table;
+  if (!entries.has_value()) return table;
+  for (const OffsetEntry& entry : *entries) table[entry.key][entry.queue_id] = entry.offset;
+  return table;
+}
+
 std::string_view TopicOf(std::string_view key) {
   return key.substr(0, key.find('@'));
 }
@@ -71,15 +87,13 @@ Result<void> ConsumerOffsets::Load(Context& ctx, runtime::Log& log, runtime::Dir
 }
 
 OffsetsState ConsumerOffsets::CopyState() const {
-  OffsetsState state{.last_operator_change = last_operator_change_,
-                     .lmq_taken = lmq_taken_,
-                     .offset_table = {offsets_.begin(), offsets_.end()}};
-  if (!resets_.empty()) state.pending_resets.emplace();
-  for (const auto& [queue, reset] : resets_) {
-    (*state.pending_resets)[queue.first][queue.second] = reset.to.value;
-  }
-  if (has_unlogged()) state.unlogged = UnloggedOffsets();
-  return state;
+  OffsetTable resets;
+  for (const auto& [queue, reset] : resets_) resets[queue.first][queue.second] = reset.to.value;
+  return {.last_operator_change = last_operator_change_,
+          .lmq_taken = lmq_taken_,
+          .offset_table = {offsets_.begin(), offsets_.end()},
+          .pending_resets = ToEntries(resets),
+          .unlogged = ToEntries(UnloggedOffsets())};
 }
 
 void ConsumerOffsets::ReplaceState(OffsetsState state) {
@@ -88,15 +102,13 @@ void ConsumerOffsets::ReplaceState(OffsetsState state) {
   lmq_taken_ = state.lmq_taken;
   last_operator_change_ = state.last_operator_change;
   resets_.clear();
-  ForEachOffset(
-      state.pending_resets.value_or(OffsetTable()), [&](const QueueKey& queue, int64_t to) {
-        // An operator may have edited the offset since.
-        if (Find(GroupOf(queue.first), TopicOf(queue.first), queue.second) != QueueOffset{to})
-          return;
-        resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetPatience};
-      });
+  ForEachOffset(ToTable(state.pending_resets), [&](const QueueKey& queue, int64_t to) {
+    // An operator may have edited the offset since.
+    if (Find(GroupOf(queue.first), TopicOf(queue.first), queue.second) != QueueOffset{to}) return;
+    resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetPatience};
+  });
   unlogged_.clear();
-  MarkUnlogged(state.unlogged.value_or(OffsetTable()));
+  MarkUnlogged(ToTable(state.unlogged));
 }
 
 void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record) {

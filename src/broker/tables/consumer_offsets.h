@@ -50,13 +50,28 @@ struct OffsetsChange {
   }
 };
 
+// One offset in a field that Apache's broker does not know. Its parser can't skip a number that is
+// a key, and would fall back to the older .bak file.
+struct OffsetEntry {
+  std::string key;  // "topic@group"
+  int64_t offset = 0;
+  int32_t queue_id = 0;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("key", key);
+    v.Field("offset", offset);
+    v.Field("queueId", queue_id);
+  }
+};
+
 struct OffsetsState {
   std::optional<int64_t> last_operator_change;  // the offset of its record
   // The checksum of the lmqConsumerOffset.json whose offsets are among ours (CONFIG-FILE-8).
   std::optional<int64_t> lmq_taken;
   OffsetTable offset_table;
-  std::optional<OffsetTable> pending_resets;
-  std::optional<OffsetTable> unlogged;
+  std::optional<std::vector<OffsetEntry>> pending_resets;
+  std::optional<std::vector<OffsetEntry>> unlogged;
 
   template <typename V>
   void Fields(V& v) {

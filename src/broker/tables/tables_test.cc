@@ -82,6 +82,21 @@ SIM_TEST(ConsumerOffsets, AreSplitIntoRecordsThatFitAFile) {
   EXPECT_EQ(count, 1000U);
 }
 
+// Apache's broker fails on a number as a key inside a field that it does not know.
+SIM_TEST(ConsumerOffsets, HaveNumbersAsKeysInApachesFieldAlone) {
+  TestTables tables(ctx, sim);
+  tables.offsets.Commit("G", "T", 0, QueueOffset{90});
+  tables.Apply(tables.offsets.Encode({.reset = OffsetTable{{"T@G", {{1, 10}}}}}));
+  const std::string file = tables.offsets.TakeSnapshot()({});
+  EXPECT_THAT(file, testing::EndsWith(R"("offsetTable":{"T@G":{0:90,1:10}},)"
+                                      R"("pendingResets":[{"key":"T@G","offset":10,"queueId":1}],)"
+                                      R"("unlogged":[{"key":"T@G","offset":90,"queueId":0}]})"));
+
+  TestTables restarted(ctx, sim);
+  ASSERT_TRUE(restarted.offsets.Restore(file, {}).has_value());
+  EXPECT_EQ(restarted.offsets.TakeSnapshot()({}), file);
+}
+
 // HA-43.
 SIM_TEST(ConsumerOffsets, OfASlaveThatHasMissedAResetAreNotTaken) {
   TestTables master(ctx, sim);
