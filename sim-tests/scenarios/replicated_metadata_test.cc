@@ -151,6 +151,13 @@ SIM_TEST(ReplicatedMetadata, AFollowerShowsNoMessageThatIsNotCommitted) {
   ASSERT_TRUE(five.group().LogOf(follower).contains("two have it"));
   EXPECT_TRUE(found_at_follower("old"));
   EXPECT_FALSE(found_at_follower("new"));
+
+  const Fields queue = {
+      {"topic", "orders"}, {"queueId", "0"}, {"timestamp", fmt::to_string(INT64_MAX)}};
+  for (const RequestCode code :
+       {RequestCode::kGetMaxOffset, RequestCode::kSearchOffsetByTimestamp}) {
+    EXPECT_EQ(five.Ask(follower, RequestWith(code, queue)).ext_fields.Find("offset"), "1");
+  }
 }
 
 // HA-43.

@@ -10,7 +10,7 @@ rmq_library(NAME broker
     admin/topic_admin.cc
     apache_leftovers.cc
     broker.cc
-    broker_parts.cc
+    broker_core.cc
     broker_service.cc
     cluster/announcements.cc
     cluster/filter_servers.cc
@@ -19,6 +19,7 @@ rmq_library(NAME broker
     cluster/registration.cc
     cluster/replication.cc
     cluster/table_changes.cc
+    common/answers.cc
     config/attributes.cc
     config/broker_config.cc
     config/broker_config_ignored.cc
@@ -28,11 +29,13 @@ rmq_library(NAME broker
     config/store_keys.cc
     consume/assignments.cc
     consume/client_processor.cc
+    consume/consumer_positions.cc
     consume/offset_processor.cc
     consume/pull_hold.cc
     consume/pull_processor.cc
     consume/selectors.cc
     consume/unread_alarm.cc
+    deferred/background_service.cc
     deferred/delayed_delivery.cc
     deferred/earlier_copies.cc
     deferred/later_copy.cc
@@ -49,7 +52,7 @@ rmq_library(NAME broker
     produce/reply_processor.cc
     produce/retry_processor.cc
     produce/send_processor.cc
-    shift.cc
+    role_session.cc
     stats/broker_stats.cc
     stats/dropped_messages.cc
     stats/traffic_stats.cc

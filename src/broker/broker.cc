@@ -7,19 +7,17 @@
 #include <optional>
 
 #include "base/marks.h"
-#include "broker/cluster/replication.h"
+#include "broker/broker_core.h"
 #include "broker/config/old_sizes.h"
 #include "broker/config/store_keys.h"
 #include "broker/consume/unread_alarm.h"
 #include "broker/monitor.h"
-#include "broker/shift.h"
-#include "broker/tables/metadata.h"
+#include "broker/role_session.h"
 #include "broker/takeover.h"
 #include "config/host_address.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
 #include "store/replicated_log.h"
-#include "wire/client_headers.h"
 
 namespace rmq::broker {
 namespace {
@@ -27,7 +25,6 @@ namespace {
 using config::ConfigOrigin;
 
 constexpr seconds kResolveTimeout{5};
-constexpr int32_t kMostNetworkThreads = 64;
 
 void SetDefaults(const BrokerOptions& options, BrokerConfig& config) {
   std::string_view home = options.home;
@@ -107,81 +104,48 @@ Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Ru
                                    config.ToStoreOptions(runtime.machine_memory()));
 }
 
-// Tells the members of a group that it has changed.
-void NotifyMembers(runtime::Runtime& runtime, const BrokerConfig& config,
-                   const SubscriptionGroups& groups, std::string_view name,
-                   const ConsumerGroup& group) {
-  const wire::SubscriptionGroupConfig* settings = groups.Find(name);
-  const bool wanted = config.notify_consumer_ids_changed_enable &&
-                      (settings == nullptr || settings->notify_consumer_ids_changed_enable);
-  if (!wanted) return;
-  wire::NotifyConsumerIdsChangedRequestHeader header;
-  header.consumer_group = name;
-  for (const auto& [client_id, channel] : group.members) {
-    const auto sent = channel.connection->SendOneway(
-        wire::MakeRequest(wire::RequestCode::kNotifyConsumerIdsChanged, header));
-    if (!sent.has_value()) {
-      RMQ_REACHED("broker: a member can't be told that its group has changed");
-      RMQ_LOG(runtime.log(), kDebug, "broker", "notify {}: {}", client_id, sent.error().ToString());
-    }
-  }
-}
-
-// A broker with an open store: its tables, its place among its replicas, and one shift after the
-// other.
+// A broker with an open store: its tables, its place among its replicas, and one role session after
+// the other.
 class Broker {
  public:
-  Broker(Context& ctx, runtime::Runtime& runtime, BrokerOptions& options, BrokerConfig& config,
-         config::Settings& settings, RecoveredEnds& recovered_ends, Monitor& monitor,
-         std::unique_ptr<store::MessageStore> store, IpAddress address)
-      : runtime_(runtime),
+  // All outlive it.
+  Broker(BrokerCore& core, BrokerOptions& options, Monitor& monitor, IpAddress address)
+      : core_(core),
         options_(options),
-        config_(config),
-        settings_(settings),
-        recovered_ends_(recovered_ends),
         monitor_(monitor),
-        store_(std::move(store)),
         address_(address),
-        host_name_(IpAddress::Parse(config.broker_ip).has_value() ? "" : config.broker_ip),
-        network_(runtime, "network",
-                 {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
-                  .move_after = config.network_thread_after}),
-        clients_(runtime.executor(),
-                 [this](std::string_view name, const ConsumerGroup& group) {
-                   NotifyMembers(runtime_, config_, metadata_.groups(), name, group);
-                 }),
-        metadata_(runtime, config, *store_, clients_),
-        dropped_(runtime),
-        unread_alarm_(dropped_, metadata_.offsets(), clients_),
-        stats_(ctx.Now(), runtime.clock().WallNow()) {}
+        host_name_(IpAddress::Parse(core.config.broker_ip).has_value() ? ""
+                                                                       : core.config.broker_ip),
+        unread_alarm_(core.stats.dropped, core.metadata.offsets(), core.clients) {}
 
   // Closes the store, too.
   Result<void> Run(Context& ctx, const Takeover& takeover) {
     Result<void> served = Start(ctx, takeover);
     OfferGlance([this](std::string_view since) {
-      return hears_arrivals_ ? std::optional(shift_->service().Glance(since)) : std::nullopt;
+      return hears_arrivals_ ? std::optional(session_->service().Glance(since)) : std::nullopt;
     });
     monitor_.StoreIsRecovered();
-    if (served.has_value()) served = ServeShifts(ctx);
+    if (served.has_value()) served = ServeSessions(ctx);
     OfferGlance(nullptr);
-    monitor_.EndOfShift();
-    if (replication_.has_value()) replication_->Close(ctx);
-    metadata_.Stop(ctx);
+    monitor_.EndOfSession();
+    if (core_.replication.has_value()) core_.replication->Close(ctx);
+    core_.metadata.Stop(ctx);
     if (served.has_value()) {
-      if (!replication_->has_had_replicas()) metadata_.queue_locks().NoteStop();
-      served = metadata_.Save(ctx);
+      if (!core_.replication->has_had_replicas()) core_.metadata.queue_locks().NoteStop();
+      served = core_.metadata.Save(ctx);
     }
-    Result<void> closed = store_->Close(ctx);
+    Result<void> closed = core_.store->Close(ctx);
     watchers_.Close(ctx);
-    if (!closed.has_value()) recovered_ends_.DiskHasFailed(ctx, runtime_, config_.store_root);
-    if (served.has_value() && closed.has_value() && shift_.has_value() &&
-        shift_->parts().role.master()) {
-      closed = shift_->service().PersistDuties(ctx);
+    if (!closed.has_value())
+      core_.recovered_ends.DiskHasFailed(ctx, core_.runtime, core_.config.store_root);
+    if (served.has_value() && closed.has_value() && session_.has_value() &&
+        session_->self().role.master()) {
+      closed = session_->service().background().SaveProgress(ctx);
     }
     RMQ_SOMETIMES("broker: serving ends with an error", !served.has_value());
-    RMQ_LOG(runtime_.log(), kInfo, "broker", "stopped");
+    RMQ_LOG(core_.runtime.log(), kInfo, "broker", "stopped");
     const bool told = !served.has_value() && served.error().code() == ErrorCode::kCancelled &&
-                      runtime_.stop().cancelled();
+                      core_.runtime.stop().cancelled();
     return served.has_value() || told ? closed : served;
   }
 
@@ -192,137 +156,105 @@ class Broker {
 
   Result<void> Start(Context& ctx, const Takeover& takeover) {
     // First: if something else fails, the store says at the next start that all went well.
-    RMQ_TRY(recovered_ends_.Begin(ctx, runtime_, config_.store_root, *store_,
-                                  {.aborted = store_->was_aborted(),
-                                   .sync_flush = config_.sync_flush(),
-                                   .accepts_loss = config_.accept_data_loss}));
-    RMQ_TRY(metadata_.Load(ctx));
+    RMQ_TRY(core_.recovered_ends.Begin(ctx, core_.runtime, core_.config.store_root, *core_.store,
+                                       {.aborted = core_.store->was_aborted(),
+                                        .sync_flush = core_.config.sync_flush(),
+                                        .accepts_loss = core_.config.accept_data_loss}));
+    RMQ_TRY(core_.metadata.Load(ctx));
     // Only a leader knows what is committed (HA-9).
-    if (config_.ha.dledger) store_->log().RequireQuorum();
-    RMQ_TRY(metadata_.CatchUp(ctx));
-    RMQ_TRY(takeover.Check(ctx, *store_, metadata_.offsets(), dropped_));
-    metadata_.AdoptStoredTopics(
-        [this](const std::string& topic) { return recovered_ends_.WasDeleted(topic); });
+    if (core_.config.ha.dledger) core_.store->log().RequireQuorum();
+    RMQ_TRY(core_.metadata.CatchUp(ctx));
+    RMQ_TRY(takeover.Check(ctx, *core_.store, core_.metadata.offsets(), core_.stats.dropped));
+    core_.metadata.AdoptStoredTopics(
+        [this](const std::string& topic) { return core_.recovered_ends.WasDeleted(topic); });
     // Nothing goes before it is known who has read what.
-    store_->OnExpiry([this](const store::Expiry& expiry) { unread_alarm_.Expiring(expiry); });
-    store_->KeepWhatIsNeeded([this] { return metadata_.OldestNeeded(); });
-    store_->SetRetention(config_.ToRetentionOptions());
-    store_->SetLongestWait(config_.longest_wait());
-    RMQ_TRY(metadata_.SaveBeforeServing(ctx));
-    metadata_.Start();
-    replication_.emplace(runtime_, config_, settings_.schema(), *store_, metadata_,
-                         host_name_.empty() ? address_.ToString() : host_name_);
-    store_->KeepWhatIsNeeded([this] {
-      if (!shift_.has_value()) return CommitLogOffset{};
-      return std::min(
-          {shift_->OldestNeeded(), replication_->OldestNeeded(), metadata_.OldestNeeded()});
+    core_.store->OnExpiry([this](const store::Expiry& expiry) { unread_alarm_.Expiring(expiry); });
+    core_.store->KeepWhatIsNeeded([this] { return core_.metadata.OldestNeeded(); });
+    core_.store->SetRetention(core_.config.ToRetentionOptions());
+    core_.store->SetLongestWait(core_.config.longest_wait());
+    RMQ_TRY(core_.metadata.SaveBeforeServing(ctx));
+    core_.metadata.Start();
+    core_.replication.emplace(core_.runtime, core_.config, core_.settings.schema(), *core_.store,
+                              core_.metadata,
+                              host_name_.empty() ? address_.ToString() : host_name_);
+    core_.store->KeepWhatIsNeeded([this] {
+      if (!session_.has_value()) return CommitLogOffset{};
+      return std::min({session_->OldestNeeded(), core_.replication->OldestNeeded(),
+                       core_.metadata.OldestNeeded()});
     });
-    store_->OnArrival([this](const store::MessageArrival& arrival) {
-      if (hears_arrivals_) shift_->service().Arrived(arrival);
+    core_.store->OnArrival([this](const store::MessageArrival& arrival) {
+      if (hears_arrivals_) session_->service().Arrived(arrival);
     });
     ctx.executor().Spawn(watchers_, "watch store", [this](Context& own) {
-      if (store_->WaitForFailure(own).has_value()) store_failed_.Cancel();
+      if (core_.store->WaitForFailure(own).has_value()) store_failed_.Cancel();
     });
-    RMQ_TRY(replication_->Start(ctx, recovered_ends_.loss_is_new()));
-    return recovered_ends_.LossIsKnown(ctx, config_.is_replica());
+    RMQ_TRY(core_.replication->Start(ctx, core_.recovered_ends.loss_is_new()));
+    return core_.recovered_ends.LossIsKnown(ctx, core_.config.is_replica());
   }
 
-  // Until told to stop, or until the store has failed. The last shift is left for Run.
-  Result<void> ServeShifts(Context& ctx) {
-    Context stoppable = ctx.WithCancellation(runtime_.stop());
+  // Until told to stop, or until the store has failed. The last session is left for Run.
+  Result<void> ServeSessions(Context& ctx) {
+    Context stoppable = ctx.WithCancellation(core_.runtime.stop());
     Context running = stoppable.WithCancellation(store_failed_);
-    ha::Shifts& shifts = replication_->shifts();
+    ha::Shifts& shifts = core_.replication->shifts();
     for (;;) {
       const Result<ha::Role> role = shifts.Begin(running);
       if (!role.has_value()) return {};
-      RMQ_TRY(BeginShift(ctx, *role));
+      RMQ_TRY(BeginSession(ctx, *role));
       {
         Context serving = running.WithCancellation(shifts.over());
-        RMQ_TRY(shift_->Serve(ctx, serving, [this] { Ready(); }));
+        RMQ_TRY(session_->Serve(ctx, serving, [this] { Ready(); }));
       }
-      if (!running.Check().has_value() || store_->failure().has_value()) return {};
-      RMQ_TRY(EndShift(ctx));
+      if (!running.Check().has_value() || core_.store->failure().has_value()) return {};
+      RMQ_TRY(EndSession(ctx));
       shifts.End();
     }
   }
 
-  Result<void> BeginShift(Context& ctx, const ha::Role& role) {
+  Result<void> BeginSession(Context& ctx, const ha::Role& role) {
     if (role.master()) {
-      if (role.may_lack_messages) RMQ_TRY(recovered_ends_.NoteLoss(ctx));
-      RMQ_TRY(metadata_.BecomeMaster(ctx, role.term, /*diverged=*/role.may_lack_messages));
+      if (role.may_lack_messages) RMQ_TRY(core_.recovered_ends.NoteLoss(ctx));
+      RMQ_TRY(core_.metadata.BecomeMaster(ctx, role.term, /*diverged=*/role.may_lack_messages));
     }
-    shift_.emplace(BrokerParts{.runtime = runtime_,
-                               .config = config_,
-                               .settings = settings_,
-                               .store = *store_,
-                               .network = network_,
-                               .topics = metadata_.topics(),
-                               .groups = metadata_.groups(),
-                               .offsets = metadata_.offsets(),
-                               .clients = clients_,
-                               .queue_locks = metadata_.queue_locks(),
-                               .recovered_ends = recovered_ends_,
-                               .dropped = dropped_,
-                               .stats = stats_,
-                               .traffic_stats = traffic_stats_,
-                               .announcements = announcements_,
-                               .metadata = metadata_,
-                               .gate = requests_.emplace(),
-                               .store_host = {address_, static_cast<uint16_t>(config_.listen_port)},
-                               .host_name = host_name_,
-                               .replication = *replication_,
-                               .role = role});
+    session_.emplace(core_, role, address_, host_name_);
     hears_arrivals_ = true;
     return {};
   }
 
   void Ready() {
-    monitor_.Watch(*shift_);
-    const BrokerParts& parts = shift_->parts();
-    if (std::exchange(has_served_, true) || config_.is_replica()) {
-      RMQ_LOG(runtime_.log(), kInfo, "broker", "serves as {}, with brokerId {}",
-              parts.role.master() ? "the master" : "a slave", parts.role.broker_id);
+    monitor_.Watch(*session_, core_);
+    const LocalBroker& self = session_->self();
+    if (std::exchange(has_served_, true) || core_.config.is_replica()) {
+      RMQ_LOG(core_.runtime.log(), kInfo, "broker", "serves as {}, with brokerId {}",
+              self.role.master() ? "the master" : "a slave", self.role.broker_id);
     }
     if (options_.started)
-      std::exchange(options_.started, nullptr)(config_.broker_name, parts.address());
+      std::exchange(options_.started, nullptr)(core_.config.broker_name, self.address());
   }
 
-  Result<void> EndShift(Context& ctx) {
-    monitor_.EndOfShift();
+  Result<void> EndSession(Context& ctx) {
+    monitor_.EndOfSession();
     hears_arrivals_ = false;
-    if (shift_->parts().role.master()) {
-      RMQ_TRY(replication_->StopWriting(ctx));
-      metadata_.log().BecomeReplica();
-      RMQ_TRY(store_->Sync(ctx));
-      // With older progress the next shift looks at more of the log.
-      static_cast<void>(shift_->service().PersistDuties(ctx));
+    if (session_->self().role.master()) {
+      RMQ_TRY(core_.replication->StopWriting(ctx));
+      core_.metadata.log().BecomeReplica();
+      RMQ_TRY(core_.store->Sync(ctx));
+      // With older progress the next session looks at more of the log.
+      static_cast<void>(session_->service().background().SaveProgress(ctx));
     }
-    shift_.reset();
+    session_.reset();
     return {};
   }
 
-  runtime::Runtime& runtime_;
+  BrokerCore& core_;
   BrokerOptions& options_;
-  BrokerConfig& config_;
-  config::Settings& settings_;
-  RecoveredEnds& recovered_ends_;
   Monitor& monitor_;
-  const std::unique_ptr<store::MessageStore> store_;
   const IpAddress address_;
   const std::string host_name_;  // brokerIP1 if it is a name
-  remoting::NetworkExecutors network_;
-  ClientTable clients_;
-  Metadata metadata_;
-  DroppedMessages dropped_;
   UnreadAlarm unread_alarm_;
-  BrokerStats stats_;
-  TrafficStats traffic_stats_;
-  Announcements announcements_;
-  std::optional<Replication> replication_;
   runtime::Cancellation store_failed_;
   runtime::Gate watchers_;
-  std::optional<runtime::Gate> requests_;  // of the shift
-  std::optional<Shift> shift_;             // The store answers into it until it is closed.
+  std::optional<RoleSession> session_;  // The store answers into it until it is closed.
   bool hears_arrivals_ = false;
   bool has_served_ = false;
 };
@@ -343,8 +275,8 @@ Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOpti
     RMQ_SOMETIMES("broker: it is told to stop while it recovers", told);
     return told ? Result<void>() : Fail(std::move(opened).error());
   }
-  Broker broker(ctx, runtime, options, config, settings, recovered_ends, monitor,
-                *std::move(opened), address);
+  BrokerCore core(runtime, config, settings, recovered_ends, *std::move(opened));
+  Broker broker(core, options, monitor, address);
   return broker.Run(ctx, takeover);
 }
 

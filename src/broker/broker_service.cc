@@ -4,12 +4,6 @@
 #include <array>
 
 #include "base/marks.h"
-#include "broker/admin/config_admin.h"
-#include "broker/admin/group_admin.h"
-#include "broker/admin/store_admin.h"
-#include "broker/admin/topic_admin.h"
-#include "broker/cluster/replication.h"
-#include "broker/consume/assignments.h"
 #include "metrics/requests.h"
 #include "wire/inspection.h"
 #include "wire/mq_version.h"
@@ -22,72 +16,61 @@ using remoting::On;
 using wire::RequestCode;
 using wire::ResponseCode;
 
-constexpr minutes kPatienceWithBadSectors{2};
 constexpr milliseconds kQuietAfterLastPull{100};
 
-BrokerService::BrokerService(BrokerParts& parts)
-    : parts_(parts),
-      intake_(parts.config, parts.runtime.clock(), parts.store, parts.traffic_stats),
-      delays_(parts, intake_),
-      timed_(parts, intake_),
-      transactions_(parts, intake_),
-      send_(parts, intake_),
-      retries_(parts, intake_),
-      replies_(parts, intake_),
-      pull_(parts, dispatcher_),
-      offsets_(parts, dispatcher_),
-      filter_servers_(parts),
-      clients_(parts, filter_servers_, dispatcher_),
-      query_(parts),
-      dispatcher_(parts.runtime, parts.gate, RequestsOfRole(),
+BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& peers)
+    : core_(core),
+      self_(self),
+      changes_(self, *core.store, core.metadata, core.recovered_ends, *core.replication,
+               core.announcements),
+      filter_servers_(self, core.metadata.topics(), core.clients, core.recovered_ends),
+      intake_(self, *core.store, core.stats.traffic),
+      delays_(self, *core.store, intake_, core.stats.dropped),
+      timed_(self, *core.store, intake_, core.metadata.topics(), core.stats),
+      transactions_(self, *core.store, intake_, core.metadata.offsets(), core.clients, core.stats),
+      background_(self.runtime, *core.store, {&delays_, &timed_, &transactions_}),
+      send_(self, intake_, core.metadata, changes_, core.stats),
+      retries_(self, *core.store, intake_, core.metadata, core.recovered_ends, core.stats),
+      replies_(self, intake_, core.metadata.topics(), core.clients, peers),
+      positions_(self.runtime.clock(), *core.store, core.metadata.offsets(), core.recovered_ends),
+      pull_(self, *core.store, core.metadata, positions_, *core.replication, core.stats.traffic,
+            dispatcher_),
+      offsets_(*core.store, core.metadata, positions_, dispatcher_),
+      clients_(self, core.metadata, changes_, filter_servers_, dispatcher_),
+      assignments_(self, core.metadata.topics(), core.clients, peers),
+      query_(self, *core.store),
+      topic_admin_(self, *core.store, core.metadata.topics(), changes_, core.stats.traffic),
+      group_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
+      store_admin_(self, *core.store, core.metadata, changes_, *core.replication),
+      config_admin_(self, core.settings, *core.store, core.metadata.topics(), core.stats,
+                    *core.replication),
+      surveyor_(self, *core.store, core.metadata),
+      measures_(self, *core.store, core.metadata, core.stats.traffic),
+      lag_(self, *core.store, core.metadata, core.stats.traffic),
+      dispatcher_(self.runtime, self.requests, RequestsOfRole(),
                   {.who = "broker",
                    .refuse = [this](const Request& request) { return RefusalOfStop(request); }}) {}
 
 void BrokerService::Arrived(const store::MessageArrival& arrival) {
   pull_.Arrived(arrival);
-  if (!parts_.role.master()) return;
-  if (arrival.topic == wire::kScheduleTopic) delays_.Arrived(arrival);
-  if (arrival.topic == wire::kTimerTopic) timed_.Arrived();
-  if (arrival.topic == wire::kTransHalfTopic) transactions_.Arrived(arrival);
-}
-
-Result<void> BrokerService::Load(Context& ctx) {
-  RMQ_TRY(delays_.Load(ctx));
-  // BROKER-78. A stop ends the wait, and the start with it.
-  Context stoppable = ctx.WithCancellation(parts_.runtime.stop());
-  const Tick give_up = ctx.Now() + kPatienceWithBadSectors;
-  const auto load = [&](auto& duty) -> Result<void> {
-    for (;;) {
-      Result<void> loaded = duty.Load(ctx);
-      if (loaded.has_value() || loaded.error().code() != ErrorCode::kIoError ||
-          parts_.store.failure().has_value() || ctx.Now() >= give_up) {
-        return loaded;
-      }
-      RMQ_TRY(stoppable.SleepFor(seconds(1)));
-    }
-  };
-  RMQ_TRY(load(timed_));
-  return load(transactions_);
+  if (self_.role.master()) background_.Arrived(arrival);
 }
 
 Deliveries BrokerService::Progress() const {
-  const CommitLogOffset end = parts_.store.MaxCommitLogOffset();
-  const bool delivers = parts_.config.timer_wheel_enable;
+  const CommitLogOffset end = core_.store->MaxCommitLogOffset();
+  const bool delivers = self_.config.timer_wheel_enable;
   return {.delays = delays_.Progress(),
           .oldest_timer = delivers ? std::min(timed_.OldestNeeded(), end).value : 0,
           .log_end = end.value};
 }
 
-CommitLogOffset BrokerService::OldestNeeded() const {
-  return std::min({delays_.OldestNeeded(), timed_.OldestNeeded(), transactions_.OldestNeeded()});
-}
-
-void BrokerService::StartDuties(runtime::Gate& gate) {
-  delays_.Start(gate);
-  timed_.Start(gate);
-  transactions_.Start(gate);
-  parts_.runtime.executor().Spawn(
-      gate, "filter servers", [this](Context& ctx) { filter_servers_.UpdatePeriodically(ctx); });
+void BrokerService::StartMasterWork(runtime::Gate& gate) {
+  background_.Start(gate);
+  runtime::Executor& executor = self_.runtime.executor();
+  executor.Spawn(gate, "purge deleted topics",
+                 [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
+  executor.Spawn(gate, "filter servers",
+                 [this](Context& ctx) { filter_servers_.UpdatePeriodically(ctx); });
 }
 
 // What the broker answers, and what each request does to the topic and the group that its header
@@ -142,84 +125,120 @@ std::vector<remoting::RequestEntry> BrokerService::Requests() {
       {Code::kCheckClientConfig, On(clients_, &ClientProcessor::CheckConfig)},
       {Code::kLockBatchMq, On(clients_, &ClientProcessor::LockQueues)},
       {Code::kUnlockBatchMq, On(clients_, &ClientProcessor::UnlockQueues)},
-      {Code::kQueryAssignment, On(parts_, QueryAssignment)},
-      {Code::kSetMessageRequestMode, On(parts_, SetRequestMode), {Access::kChange}},
-      {Code::kGetAllMessageRequestMode, On(parts_, ListRequestModes)},
+      {Code::kQueryAssignment, On(assignments_, &Assignments::QueryAssignment)},
+      {Code::kSetMessageRequestMode,
+       On(assignments_, &Assignments::SetRequestMode),
+       {Access::kChange}},
+      {Code::kGetAllMessageRequestMode, On(assignments_, &Assignments::ListRequestModes)},
       {Code::kRegisterFilterServer, On(filter_servers_, &FilterServers::Register)},
       {Code::kRegisterMessageFilterClass, On(clients_, &ClientProcessor::CheckCondition)},
 
       // Topics
-      {Code::kUpdateAndCreateTopic, On(parts_, UpdateTopic), {Access::kChange, "topic"}},
-      {Code::kUpdateAndCreateTopicList, On(parts_, UpdateTopicList), {Access::kChange}},
+      {Code::kUpdateAndCreateTopic,
+       On(topic_admin_, &TopicAdmin::UpdateTopic),
+       {Access::kChange, "topic"}},
+      {Code::kUpdateAndCreateTopicList,
+       On(topic_admin_, &TopicAdmin::UpdateTopicList),
+       {Access::kChange}},
       {Code::kDeleteTopicInBroker,
        On(*this, &BrokerService::DeleteTopicAndWakeReaders),
        {Access::kDelete, "topic"}},
-      {Code::kGetAllTopicConfig, On(parts_, ListTopicConfigs)},
-      {Code::kGetTopicConfig, On(parts_, ReadTopicConfig), {Access::kRead, "topic"}},
-      {Code::kGetTopicStatsInfo, On(parts_, CountTopic), {Access::kRead, "topic"}},
-      {Code::kGetSystemTopicListFromBroker, On(parts_, ListSystemTopics)},
+      {Code::kGetAllTopicConfig, On(topic_admin_, &TopicAdmin::ListTopicConfigs)},
+      {Code::kGetTopicConfig,
+       On(topic_admin_, &TopicAdmin::ReadTopicConfig),
+       {Access::kRead, "topic"}},
+      {Code::kGetTopicStatsInfo,
+       On(topic_admin_, &TopicAdmin::CountTopic),
+       {Access::kRead, "topic"}},
+      {Code::kGetSystemTopicListFromBroker, On(topic_admin_, &TopicAdmin::ListSystemTopics)},
 
       // Groups
-      {Code::kUpdateAndCreateSubscriptionGroup, On(parts_, UpdateGroup), {Access::kChange}},
-      {Code::kUpdateAndCreateSubscriptionGroupList, On(parts_, UpdateGroupList), {Access::kChange}},
-      {Code::kDeleteSubscriptionGroup, On(parts_, DeleteGroup), {Access::kDelete, {}, "groupName"}},
-      {Code::kGetAllSubscriptionGroupConfig, On(parts_, ListGroups)},
-      {Code::kGetSubscriptionGroupConfig, On(parts_, ReadGroup), {Access::kRead, {}, "group"}},
+      {Code::kUpdateAndCreateSubscriptionGroup,
+       On(group_admin_, &GroupAdmin::UpdateGroup),
+       {Access::kChange}},
+      {Code::kUpdateAndCreateSubscriptionGroupList,
+       On(group_admin_, &GroupAdmin::UpdateGroupList),
+       {Access::kChange}},
+      {Code::kDeleteSubscriptionGroup,
+       On(group_admin_, &GroupAdmin::DeleteGroup),
+       {Access::kDelete, {}, "groupName"}},
+      {Code::kGetAllSubscriptionGroupConfig, On(group_admin_, &GroupAdmin::ListGroups)},
+      {Code::kGetSubscriptionGroupConfig,
+       On(group_admin_, &GroupAdmin::ReadGroup),
+       {Access::kRead, {}, "group"}},
       {Code::kGetConsumerConnectionList,
-       On(parts_, ListConsumerConnections),
+       On(group_admin_, &GroupAdmin::ListConsumerConnections),
        {Access::kRead, {}, "consumerGroup"}},
       {Code::kGetProducerConnectionList,
-       On(parts_, ListProducerConnections),
+       On(group_admin_, &GroupAdmin::ListProducerConnections),
        {Access::kRead, {}, "producerGroup"}},
-      {Code::kGetAllProducerInfo, On(parts_, ListAllProducers)},
+      {Code::kGetAllProducerInfo, On(group_admin_, &GroupAdmin::ListAllProducers)},
       {Code::kGetConsumeStats,
-       On(parts_, CountConsumption),
+       On(group_admin_, &GroupAdmin::CountConsumption),
        {Access::kRead, "topic", "consumerGroup"}},
-      {Code::kGetBrokerConsumeStats, On(parts_, CountAllConsumption)},
-      {Code::kQueryConsumeTimeSpan, On(parts_, ConsumeTimeSpan), {Access::kRead, "topic", "group"}},
-      {Code::kQueryTopicConsumeByWho, On(parts_, GroupsOfTopic), {Access::kRead, "topic"}},
-      {Code::kQueryTopicsByConsumer, On(parts_, TopicsOfGroup), {Access::kRead, {}, "group"}},
-      {Code::kQuerySubscriptionByConsumer,
-       On(parts_, SubscriptionOfGroup),
+      {Code::kGetBrokerConsumeStats, On(group_admin_, &GroupAdmin::CountAllConsumption)},
+      {Code::kQueryConsumeTimeSpan,
+       On(group_admin_, &GroupAdmin::ConsumeTimeSpan),
        {Access::kRead, "topic", "group"}},
-      {Code::kGetAllConsumerOffset, On(parts_, AllConsumerOffsets)},
+      {Code::kQueryTopicConsumeByWho,
+       On(group_admin_, &GroupAdmin::GroupsOfTopic),
+       {Access::kRead, "topic"}},
+      {Code::kQueryTopicsByConsumer,
+       On(group_admin_, &GroupAdmin::TopicsOfGroup),
+       {Access::kRead, {}, "group"}},
+      {Code::kQuerySubscriptionByConsumer,
+       On(group_admin_, &GroupAdmin::SubscriptionOfGroup),
+       {Access::kRead, "topic", "group"}},
+      {Code::kGetAllConsumerOffset, On(group_admin_, &GroupAdmin::AllConsumerOffsets)},
       {Code::kGetAllDelayOffset, On(*this, &BrokerService::ListDelayOffsets)},
       {Code::kGetTimerCheckPoint, On(timed_, &TimedDelivery::ReadCheckpoint)},
       {Code::kGetTimerMetrics, On(timed_, &TimedDelivery::ReadCounts)},
-      {Code::kCloneGroupOffset, On(parts_, CloneOffsets), {Access::kChange, "topic", "destGroup"}},
+      {Code::kCloneGroupOffset,
+       On(group_admin_, &GroupAdmin::CloneOffsets),
+       {Access::kChange, "topic", "destGroup"}},
       {Code::kInvokeBrokerToResetOffset,
-       On(parts_, ResetOffsets),
+       On(group_admin_, &GroupAdmin::ResetOffsets),
        {Access::kChange, "topic", "group"}},
-      {Code::kGetConsumerRunningInfo, On(parts_, AskClient), {Access::kRead, {}, "consumerGroup"}},
+      {Code::kGetConsumerRunningInfo,
+       On(group_admin_, &GroupAdmin::AskClient),
+       {Access::kRead, {}, "consumerGroup"}},
       {Code::kConsumeMessageDirectly,
-       On(parts_, HandMessageToClient),
+       On(group_admin_, &GroupAdmin::HandMessageToClient),
        {Access::kChange, {}, "consumerGroup"}},
 
       // The broker itself
-      {Code::kCleanExpiredConsumeQueue, On(parts_, CleanExpiredQueues), {Access::kDelete}},
-      {Code::kCleanUnusedTopic, On(parts_, CleanUnusedTopics), {Access::kDelete}},
-      {Code::kDeleteExpiredCommitLog, On(parts_, DeleteExpiredCommitLog), {Access::kDelete}},
-      {Code::kQueryConsumeQueue, On(parts_, ReadConsumeQueue), {Access::kRead, "topic"}},
-      {Code::kGetBrokerHaStatus, On(parts_.replication, &Replication::Status)},
-      {Code::kExchangeBrokerHaInfo, On(parts_, ReplicationAddress)},
-      {Code::kGetColdDataFlowCtrInfo, On(parts_, ColdReaders)},
-      {Code::kGetBrokerConfig, On(parts_, ReadConfigText)},
-      {Code::kUpdateBrokerConfig, On(parts_, UpdateConfig), {Access::kChange}},
+      {Code::kCleanExpiredConsumeQueue,
+       On(store_admin_, &StoreAdmin::CleanExpiredQueues),
+       {Access::kDelete}},
+      {Code::kCleanUnusedTopic,
+       On(store_admin_, &StoreAdmin::CleanUnusedTopics),
+       {Access::kDelete}},
+      {Code::kDeleteExpiredCommitLog,
+       On(store_admin_, &StoreAdmin::DeleteExpiredCommitLog),
+       {Access::kDelete}},
+      {Code::kQueryConsumeQueue,
+       On(store_admin_, &StoreAdmin::ReadConsumeQueue),
+       {Access::kRead, "topic"}},
+      {Code::kGetBrokerHaStatus, On(*core_.replication, &Replication::Status)},
+      {Code::kExchangeBrokerHaInfo, On(store_admin_, &StoreAdmin::ReplicationAddress)},
+      {Code::kGetColdDataFlowCtrInfo, On(store_admin_, &StoreAdmin::ColdReaders)},
+      {Code::kGetBrokerConfig, On(config_admin_, &ConfigAdmin::ReadConfigText)},
+      {Code::kUpdateBrokerConfig, On(config_admin_, &ConfigAdmin::UpdateConfig), {Access::kChange}},
       {Code::kGetBrokerRuntimeInfo, On(*this, &BrokerService::DescribeBroker)},
-      {Code::kViewBrokerStatsData, On(parts_, ViewTraffic)},
+      {Code::kViewBrokerStatsData, On(group_admin_, &GroupAdmin::ViewTraffic)},
   };
 }
 
 // HA-52: a replica changes neither log nor tables.
 std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
   std::vector<remoting::RequestEntry> entries = Requests();
-  if (parts_.role.master()) return entries;
+  if (self_.role.master()) return entries;
   constexpr std::array kOfEveryRole = {RequestCode::kUpdateBrokerConfig,
                                        RequestCode::kDeleteExpiredCommitLog,
                                        RequestCode::kConsumeMessageDirectly};
   for (remoting::RequestEntry& entry : entries) {
     const Access access = entry.subject.access;
-    const bool consumes = access == Access::kConsume && parts_.role.serves_consumers &&
+    const bool consumes = access == Access::kConsume && self_.role.serves_consumers &&
                           entry.code != RequestCode::kConsumerSendMsgBack;
     const bool locks =
         entry.code == RequestCode::kLockBatchMq || entry.code == RequestCode::kUnlockBatchMq;
@@ -229,8 +248,8 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
     }
     entry.handler = remoting::QuickHandler([this](Request& request) -> Answer {
       return request.Refuse(ResponseCode::kServiceNotAvailable,
-                            fmt::format("{} is a slave of {}: ask its master", parts_.address(),
-                                        parts_.config.broker_name));
+                            fmt::format("{} is a slave of {}: ask its master", self_.address(),
+                                        self_.config.broker_name));
     });
   }
   return entries;
@@ -262,13 +281,13 @@ std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request&
 
 void BrokerService::ConnectionClosed(remoting::Connection& connection) {
   pull_.ConnectionClosed(connection);
-  parts_.clients.ConnectionClosed(connection);
+  core_.clients.ConnectionClosed(connection);
   filter_servers_.ConnectionClosed(connection);
 }
 
 void BrokerService::SendClientsAway() {
   leaving_ = true;
-  if (pull_.held_count() > 0) last_pull_ = parts_.runtime.clock().Now();
+  if (pull_.held_count() > 0) last_pull_ = self_.runtime.clock().Now();
   pull_.ReleaseAll();
 }
 
@@ -287,54 +306,58 @@ void BrokerService::FinishSends(Context& ctx) {
 // Readers that wait in a queue of the topic learn now that it is gone: a topic of the same name
 // begins anew, and may be further than they are by then.
 Answer BrokerService::DeleteTopicAndWakeReaders(Context& ctx, Request& request) {
-  Answer answer = DeleteTopic(ctx, parts_, request);
+  Answer answer = topic_admin_.DeleteTopic(ctx, request);
   pull_.ReleaseAll();
   return answer;
 }
 
 Answer BrokerService::ListDelayOffsets(Request& request) {
-  return request.OkWithJson(parts_.role.master() ? delays_.Progress()
-                                                 : parts_.metadata.deliveries().delays());
+  return request.OkWithJson(self_.role.master() ? delays_.Progress()
+                                                : core_.metadata.deliveries().delays());
 }
 
-Result<void> BrokerService::Measure(Context& ctx, Context& reading, metrics::Page& page) {
-  const BrokerConfig::Measured& wanted = parts_.config.measured;
+Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
+  const BrokerConfig::Measured& wanted = self_.config.measured;
+  // METRICS-9. Prometheus waits 10 s.
+  Context reading = ctx.WithTimeout(seconds(4));
+  if (wanted.stats) measures_.MeasureTables(page);
+  if (wanted.store) measures_.MeasureStore(reading, page);
+  if (wanted.connections) RMQ_TRY(measures_.MeasureClients(ctx, page));
+  if (wanted.messages) RMQ_TRY(measures_.MeasureMessages(ctx, page));
   if (wanted.stats) {
     auto& waiting = page.Gauge("rocketmq_processor_watermark", "Requests that wait for the store.");
     waiting.Add(static_cast<int64_t>(send_.unanswered_count()), R"(processor="send")");
     waiting.Add(static_cast<int64_t>(pull_.cold_read_count()), R"(processor="pull")");
   }
   if (wanted.requests) metrics::MeasureRequests(dispatcher_.stats(), page);
-  parts_.dropped.Measure(page);
-  if (!parts_.role.master()) return {};
-  if (wanted.store) RMQ_TRY(timed_.Measure(ctx, page));
-  if (wanted.transactions) RMQ_TRY(transactions_.Measure(ctx, reading, page));
-  return {};
+  core_.stats.dropped.Measure(page);
+  if (self_.role.master()) RMQ_TRY(background_.Measure(ctx, reading, page));
+  if (wanted.lag) RMQ_TRY(measures_.MeasureDeadLetters(ctx, page));
+  if (wanted.lag && self_.role.master()) RMQ_TRY(lag_.Measure(ctx, reading, page));
+  return ctx.Check();
 }
 
 Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   const auto inspected = request.command().ext_fields.Find(wire::kInspectField);
-  if (inspected == wire::kInspectStore) return InspectStore(ctx, parts_, request);
+  if (inspected == wire::kInspectStore) return store_admin_.InspectStore(ctx, request);
   if (inspected == wire::kInspectTransactions) return transactions_.Inspect(request);
-  RMQ_TRY(wire::KVTable state, RuntimeInfo(ctx, parts_));
-  delays_.Describe(state.table);
-  timed_.Describe(state.table);
-  state.table["transactionsOpen"] = fmt::to_string(transactions_.open_count());
-  parts_.dropped.Describe(state.table);
+  RMQ_TRY(wire::KVTable state, config_admin_.RuntimeInfo(ctx));
+  background_.Describe(state.table);
+  core_.stats.dropped.Describe(state.table);
   // BROKER-103.
-  const store::StoreStats store = parts_.store.Stats();
+  const store::StoreStats store = core_.store->Stats();
   const std::pair<std::string_view, size_t> in_use[] = {
-      {"clientConnections", parts_.clients.connection_count()},
-      {"consumerGroups", parts_.clients.consumers().size()},
-      {"producerGroups", parts_.clients.producers().size()},
-      {"groupsWithLocks", parts_.queue_locks.group_count()},
+      {"clientConnections", core_.clients.connection_count()},
+      {"consumerGroups", core_.clients.consumers().size()},
+      {"producerGroups", core_.clients.producers().size()},
+      {"groupsWithLocks", core_.metadata.queue_locks().group_count()},
       {"heldPulls", pull_.held_count()},
       {"awaitedQueues", pull_.awaited_queue_count()},
       {"coldReads", pull_.cold_read_count()},
       {"sends", send_.unanswered_count()},
       {"puts", store.pending_put_count},
       {"putBytes", store.pending_put_bytes},
-      {"otherSlowRequests", parts_.gate.fiber_count() - 1}};
+      {"otherSlowRequests", self_.requests.fiber_count() - 1}};
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
   dispatcher_.stats().Describe(state.table);
@@ -342,8 +365,8 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   if (!since.has_value()) return request.OkWithJson(state);
   wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
   survey.status = std::move(state.table);
-  survey.status["fileReservedTime"] = fmt::to_string(parts_.config.file_reserved_time_hours);
-  parts_.replication.DescribeHistory(survey.status);
+  survey.status["fileReservedTime"] = fmt::to_string(self_.config.file_reserved_time_hours);
+  core_.replication->DescribeHistory(survey.status);
   wire::RemotingCommand response = request.OkWithJson(survey);
   response.ext_fields.Set(wire::kSurveyField, survey.version);
   return response;
@@ -351,9 +374,9 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
 
 wire::BrokerSurvey BrokerService::Glance(std::string_view since) {
   wire::BrokerSurvey survey = surveyor_.Glance(since);
-  survey.status = StoreStatus(parts_);
-  survey.status["transactionsOpen"] = fmt::to_string(transactions_.open_count());
-  parts_.dropped.Describe(survey.status);
+  survey.status = config_admin_.StoreStatus();
+  transactions_.Describe(survey.status);
+  core_.stats.dropped.Describe(survey.status);
   return survey;
 }
 

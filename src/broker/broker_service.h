@@ -2,9 +2,16 @@
 // processors behind them. Destroy it after closing the store, whose callbacks use it.
 #pragma once
 
+#include "broker/admin/config_admin.h"
+#include "broker/admin/group_admin.h"
+#include "broker/admin/lag_meter.h"
+#include "broker/admin/measures.h"
 #include "broker/admin/query_processor.h"
+#include "broker/admin/store_admin.h"
 #include "broker/admin/surveyor.h"
-#include "broker/broker_parts.h"
+#include "broker/admin/topic_admin.h"
+#include "broker/broker_core.h"
+#include "broker/consume/assignments.h"
 #include "broker/consume/client_processor.h"
 #include "broker/consume/offset_processor.h"
 #include "broker/consume/pull_processor.h"
@@ -22,7 +29,8 @@ namespace rmq::broker {
 
 class BrokerService : public remoting::RequestHandler {
  public:
-  explicit BrokerService(BrokerParts& parts);
+  // All outlive it.
+  BrokerService(BrokerCore& core, const LocalBroker& self, Peers& peers);
 
   void HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) override {
     dispatcher_.Dispatch(connection, std::move(request));
@@ -30,7 +38,7 @@ class BrokerService : public remoting::RequestHandler {
   void ConnectionClosed(remoting::Connection& connection) override;
   // A message that may be sent fits a frame, and so does one that was taken before.
   uint32_t MaxFrameSize() const override {
-    return wire::FrameSizeFor(parts_.config.max_message_size);
+    return wire::FrameSizeFor(self_.config.max_message_size);
   }
 
   // From MessageStore::OnArrival.
@@ -39,24 +47,15 @@ class BrokerService : public remoting::RequestHandler {
   // Surveyor::Glance, with the part of the status that needs no disk.
   wire::BrokerSurvey Glance(std::string_view since);
 
-  // Reads what the duties of a master have stored. Before the first request. kCancelled: the broker
-  // was told to stop meanwhile.
-  Result<void> Load(Context& ctx);
-  // Begins the duties of a master.
-  void StartDuties(runtime::Gate& gate);
+  BackgroundServices& background() { return background_; }
+  const BackgroundServices& background() const { return background_; }
+  // Spawns the background services and the other fibers of a master. REQUIRES: they are loaded.
+  void StartMasterWork(runtime::Gate& gate);
   Deliveries Progress() const;
-  CommitLogOffset OldestNeeded() const;
-  // Writes what the duties still have to store. REQUIRES: their gate is closed, and sends are
-  // finished.
-  void FinishDuties(Context& ctx) {
-    transactions_.Finish(ctx);
-    timed_.Finish(ctx);
-  }
-  // Writes how far the duties have come. REQUIRES: their gate is closed, and the log is durable.
-  Result<void> PersistDuties(Context& ctx) { return delays_.PersistAtEnd(ctx); }
+  FilterServers& filter_servers() { return filter_servers_; }
 
-  // Requests, timers and transactions. Reads the store until `reading` ends at the latest.
-  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
+  // All metrics but those of replication.
+  Result<void> Measure(Context& ctx, metrics::Page& page);
 
   // Answers the pulls that are held. From now on pulls are refused, and other requests are answered
   // with GO_AWAY if their client knows that code.
@@ -77,20 +76,36 @@ class BrokerService : public remoting::RequestHandler {
   Answer ListDelayOffsets(Request& request);
   Answer DescribeBroker(Context& ctx, Request& request);
 
-  BrokerParts& parts_;
+  BrokerCore& core_;
+  const LocalBroker& self_;
+  TableChanges changes_;
+  FilterServers filter_servers_;
   MessageIntake intake_;
+
   DelayedDelivery delays_;
   TimedDelivery timed_;
   Transactions transactions_;
+  BackgroundServices background_;
+
   SendProcessor send_;
   RetryProcessor retries_;
   ReplyProcessor replies_;
+
+  ConsumerPositions positions_;
   PullProcessor pull_;
   OffsetProcessor offsets_;
-  FilterServers filter_servers_;
   ClientProcessor clients_;
+  Assignments assignments_;
+
   QueryProcessor query_;
-  Surveyor surveyor_{parts_};
+  TopicAdmin topic_admin_;
+  GroupAdmin group_admin_;
+  StoreAdmin store_admin_;
+  ConfigAdmin config_admin_;
+  Surveyor surveyor_;
+  Measures measures_;
+  LagMeter lag_;
+
   remoting::Dispatcher dispatcher_;
   bool leaving_ = false;
   std::optional<Tick> last_pull_;  // that was answered while leaving

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include "broker/admin/measures.h"
-#include "broker/cluster/replication.h"
 #include "wire/stats_bodies.h"
 
 namespace rmq::broker {
@@ -13,36 +11,36 @@ using metrics::Family;
 using metrics::Labels;
 
 // Empty: it copies from no master.
-std::optional<int64_t> BytesBehindMaster(BrokerParts& parts) {
-  const auto client = parts.replication.status().ha_client_runtime_info;
+std::optional<int64_t> BytesBehindMaster(const BrokerCore& core) {
+  const auto client = core.replication->status().ha_client_runtime_info;
   if (!client.has_value() || client->master_addr.empty()) return std::nullopt;
   return std::max<int64_t>(client->master_flush_offset - client->max_offset, 0);
 }
 
-std::string_view RoleName(const BrokerParts& parts) {
-  if (parts.config.ha.dledger) return parts.role.master() ? "leader" : "follower";
-  return parts.role.master() ? "master" : "slave";
+std::string_view RoleName(const LocalBroker& self) {
+  if (self.config.ha.dledger) return self.role.master() ? "leader" : "follower";
+  return self.role.master() ? "master" : "slave";
 }
 
-void MeasureReplication(BrokerParts& parts, metrics::Page& page) {
+void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics::Page& page) {
   page.Gauge("rocketmq_broker_role", "1, with the role in which the broker serves.")
-      .Add(1, Labels({{"broker_id", fmt::to_string(parts.role.broker_id)},
-                      {"role", RoleName(parts)}}));
+      .Add(1,
+           Labels({{"broker_id", fmt::to_string(self.role.broker_id)}, {"role", RoleName(self)}}));
   page.Gauge("rocketmq_name_servers_registered", "NameServers that know the broker.")
-      .Add(parts.announcements.name_server_count());
-  if (!parts.role.master()) {
-    const std::optional<int64_t> behind = BytesBehindMaster(parts);
+      .Add(core.announcements.name_server_count());
+  if (!self.role.master()) {
+    const std::optional<int64_t> behind = BytesBehindMaster(core);
     page.Gauge("rocketmq_master_connected", "1 if this replica copies from a master.")
         .Add(behind.has_value() ? 1 : 0);
     Family& lag = page.Gauge("rocketmq_master_lag_bytes", "Log that this replica has yet to copy.");
     if (behind.has_value()) lag.Add(*behind);
     return;
   }
-  const wire::HaRuntimeInfo status = parts.replication.status();
+  const wire::HaRuntimeInfo status = core.replication->status();
   page.Gauge("rocketmq_replicas_in_sync", "Replicas of this master that keep up, without itself.")
       .Add(status.in_sync_slave_nums);
   page.Gauge("rocketmq_replicas_expected", "Replicas that this master should have, without itself.")
-      .Add(parts.replication.ExpectedReplicaCount());
+      .Add(core.replication->ExpectedReplicaCount());
   Family& lag = page.Gauge("rocketmq_replica_lag_bytes", "Log that a replica has not confirmed.");
   for (const auto& replica : status.ha_connection_info) {
     lag.Add(replica.diff, Labels({{"replica", replica.addr}}));
@@ -59,24 +57,24 @@ void Monitor::Start(Context& ctx) {
   RMQ_LOG(log_, kError, "metrics", "no metrics and no probes: {}", started.error().ToString());
 }
 
-void Monitor::Watch(Shift& shift) {
-  shift_ = &shift;
-  lag_ = std::make_unique<LagMeter>(shift.parts());
+void Monitor::Watch(RoleSession& session, const BrokerCore& core) {
+  session_ = &session;
+  core_ = &core;
 }
 
-void Monitor::EndOfShift() {
-  shift_ = nullptr;
-  lag_.reset();
+void Monitor::EndOfSession() {
+  session_ = nullptr;
+  core_ = nullptr;
 }
 
 // METRICS-11, METRICS-12.
 metrics::Readiness Monitor::CheckReadiness() {
   if (!recovered_) return {.state = "recovers its store"};
   if (!serves()) return {.state = "has no role to serve in"};
-  BrokerParts& parts = shift_->parts();
-  const std::string_view role = RoleName(parts);
-  if (parts.role.master()) return {.ready = true, .state = std::string(role)};
-  const std::optional<int64_t> behind = BytesBehindMaster(parts);
+  const LocalBroker& self = session_->self();
+  const std::string_view role = RoleName(self);
+  if (self.role.master()) return {.ready = true, .state = std::string(role)};
+  const std::optional<int64_t> behind = BytesBehindMaster(*core_);
   if (!behind.has_value()) {
     if (config_.ha.dledger) return {.state = "follower without a leader"};
     return {.ready = true, .state = "slave without a master"};
@@ -85,33 +83,18 @@ metrics::Readiness Monitor::CheckReadiness() {
           .state = fmt::format("{}, {} bytes behind", role, *behind)};
 }
 
-// The work is done by a fiber of the shift, which can't end under it.
+// The work is done by a fiber of the session, which can't end under it.
 Result<void> Monitor::Measure(Context& ctx, metrics::Page& page) {
   if (!serves()) return {};
   Result<void> measured;
   runtime::Waiter done(ctx);
-  ctx.executor().Spawn(shift_->parts().gate, "measure", [&](Context& own) {
-    measured = MeasureShift(own, page);
+  ctx.executor().Spawn(session_->self().requests, "measure", [&](Context& own) {
+    MeasureReplication(session_->self(), *core_, page);
+    measured = session_->service().Measure(own, page);
     done.Wake();
   });
   done.WaitForWake();
   return measured;
-}
-
-Result<void> Monitor::MeasureShift(Context& ctx, metrics::Page& page) {
-  BrokerParts& parts = shift_->parts();
-  const BrokerConfig::Measured& wanted = config_.measured;
-  // METRICS-9. Prometheus waits 10 s.
-  Context reading = ctx.WithTimeout(seconds(4));
-  MeasureReplication(parts, page);
-  if (wanted.stats) MeasureTables(parts, page);
-  if (wanted.store) MeasureStore(reading, parts, page);
-  if (wanted.connections) RMQ_TRY(MeasureClients(ctx, parts, page));
-  if (wanted.messages) RMQ_TRY(MeasureMessages(ctx, parts, page));
-  RMQ_TRY(shift_->service().Measure(ctx, reading, page));
-  if (wanted.lag) RMQ_TRY(MeasureDeadLetters(ctx, parts, page));
-  if (wanted.lag && parts.role.master()) RMQ_TRY(lag_->Measure(ctx, reading, page));
-  return ctx.Check();
 }
 
 }  // namespace rmq::broker

@@ -1,12 +1,9 @@
 // Monitor is the broker as Prometheus and health probes see it. It lives longer than the store and
-// all shifts, so that it answers while the broker recovers or waits for a role. One executor.
-// Rules: spec/metrics.md.
+// all role sessions, so that it answers while the broker recovers or waits for a role. One
+// executor. Rules: spec/metrics.md.
 #pragma once
 
-#include <memory>
-
-#include "broker/admin/lag_meter.h"
-#include "broker/shift.h"
+#include "broker/role_session.h"
 #include "metrics/exporter.h"
 
 namespace rmq::broker {
@@ -22,22 +19,21 @@ class Monitor final : private metrics::Source {
   void Close(Context& ctx) { exporter_.Close(ctx); }
 
   void StoreIsRecovered() { recovered_ = true; }
-  // `shift` serves requests, and lives until EndOfShift. Its gate is closed before that.
-  void Watch(Shift& shift);
-  void EndOfShift();
+  // `session` serves requests, and lives until EndOfSession. Its gate is closed before that.
+  void Watch(RoleSession& session, const BrokerCore& core);
+  void EndOfSession();
 
  private:
   metrics::Readiness CheckReadiness() override;
   Result<void> Measure(Context& ctx, metrics::Page& page) override;
-  Result<void> MeasureShift(Context& ctx, metrics::Page& page);
-  bool serves() const { return shift_ != nullptr && !shift_->parts().gate.closed(); }
+  bool serves() const { return session_ != nullptr && !session_->self().requests.closed(); }
 
   runtime::Log& log_;
   const BrokerConfig& config_;
   metrics::Exporter exporter_;
   bool recovered_ = false;
-  Shift* shift_ = nullptr;
-  std::unique_ptr<LagMeter> lag_;  // of the shift
+  RoleSession* session_ = nullptr;
+  const BrokerCore* core_ = nullptr;
 };
 
 }  // namespace rmq::broker

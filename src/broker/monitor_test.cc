@@ -5,7 +5,9 @@
 #include "http/client_for_test.h"
 #include "metrics/scrape_for_test.h"
 #include "wire/client_headers.h"
+#include "wire/message.h"
 #include "wire/message_id.h"
+#include "wire/route_data.h"
 
 namespace rmq::broker {
 namespace {

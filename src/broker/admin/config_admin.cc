@@ -6,7 +6,6 @@
 #include <string>
 
 #include "base/version.h"
-#include "broker/cluster/replication.h"
 #include "wire/admin_headers.h"
 #include "wire/data_version.h"
 #include "wire/mq_version.h"
@@ -14,18 +13,18 @@
 
 namespace rmq::broker {
 
-Answer ReadConfigText(BrokerParts& parts, Request& request) {
+Answer ConfigAdmin::ReadConfigText(Request& request) {
   wire::RemotingCommand response = request.Ok();
-  parts.settings.Show(request.command(), response);
+  settings_.Show(request.command(), response);
   wire::EncodeHeader(
-      wire::GetBrokerConfigResponseHeader{.version = wire::ToJson(parts.topics.data_version())},
+      wire::GetBrokerConfigResponseHeader{.version = wire::ToJson(topics_.data_version())},
       response.ext_fields);
   return response;
 }
 
 // BROKER-40.
-Answer UpdateConfig(Context& ctx, BrokerParts& parts, Request& request) {
-  auto [code, remark] = parts.settings.Update(ctx, request.command().body.text());
+Answer ConfigAdmin::UpdateConfig(Context& ctx, Request& request) {
+  auto [code, remark] = settings_.Update(ctx, request.command().body.text());
   return request.Refuse(code, std::move(remark));
 }
 
@@ -40,32 +39,33 @@ std::string Gigabytes(uint64_t bytes) {
   return fmt::format("{:.1f} GiB", static_cast<double>(bytes) / (1 << 30));
 }
 
-void DescribeDisk(BrokerParts& parts, const runtime::DiskSpace& space,
+void DescribeDisk(const BrokerConfig& config, const runtime::DiskSpace& space,
                   std::map<std::string, std::string>& t) {
   const std::string ratio = Percent(space.total_bytes - space.available_bytes, space.total_bytes);
   t["commitLogDiskRatio"] = ratio;
   t["consumeQueueDiskRatio"] = ratio;
-  t[fmt::format("commitLogDiskRatio_{}/commitlog", parts.config.store_root)] = ratio;
+  t[fmt::format("commitLogDiskRatio_{}/commitlog", config.store_root)] = ratio;
   t["commitLogDirCapacity"] = fmt::format("Total : {}, Free : {}.", Gigabytes(space.total_bytes),
                                           Gigabytes(space.available_bytes));
 }
 
 // Requests wait in no queue here but for the store: these are its size and the bounds as
 // configured.
-void DescribeQueues(BrokerParts& parts, std::map<std::string, std::string>& t) {
+void DescribeQueues(const BrokerConfig& config, const config::ConfigSchema& schema,
+                    std::map<std::string, std::string>& t) {
   for (const std::string_view pool : {"pull", "litePull", "query", "ack"}) {
     t[fmt::format("{}ThreadPoolQueueSize", pool)] = "0";
     t[fmt::format("{}ThreadPoolQueueHeadWaitTimeMills", pool)] = "0";
   }
   t["EndTransactionQueueSize"] = "0";
-  t["sendThreadPoolQueueCapacity"] = fmt::to_string(parts.config.send_queue_capacity);
+  t["sendThreadPoolQueueCapacity"] = fmt::to_string(config.send_queue_capacity);
   for (const auto& [shown, key] :
        {std::pair{"pullThreadPoolQueueCapacity", "pullThreadPoolQueueCapacity"},
         std::pair{"litePullThreadPoolQueueCapacity", "litePullThreadPoolQueueCapacity"},
         std::pair{"queryThreadPoolQueueCapacity", "queryThreadPoolQueueCapacity"},
         std::pair{"ackThreadPoolQueueCapacity", "ackThreadPoolQueueCapacity"},
         std::pair{"EndTransactionThreadPoolQueueCapacity", "endTransactionPoolQueueCapacity"}}) {
-    const config::ConfigKey* found = parts.settings.schema().Find(key);
+    const config::ConfigKey* found = schema.Find(key);
     t[shown] = found == nullptr ? "0" : found->text;
   }
 }
@@ -94,20 +94,19 @@ void DescribeStore(const store::StoreStats& stats, std::map<std::string, std::st
 }
 
 // Not Apache's: what an operator wants to know when a disk fills up (RETAIN-7).
-void DescribeRetention(BrokerParts& parts, const store::StoreStats& stats,
+void DescribeRetention(const DroppedMessages& dropped, const store::StoreStats& stats,
                        std::map<std::string, std::string>& t) {
   t["diskFull"] = stats.disk_full ? "true" : "false";
   t["expiredCommitLogFiles"] = fmt::to_string(stats.expired_file_count);
   t["forciblyDeletedCommitLogFiles"] = fmt::to_string(stats.forced_file_count);
-  t["unreadMessagesExpired"] = fmt::to_string(parts.dropped.count(DropReason::kExpiredUnread));
-  t["unreadMessagesForciblyDeleted"] =
-      fmt::to_string(parts.dropped.count(DropReason::kDeletedUnread));
+  t["unreadMessagesExpired"] = fmt::to_string(dropped.count(DropReason::kExpiredUnread));
+  t["unreadMessagesForciblyDeleted"] = fmt::to_string(dropped.count(DropReason::kDeletedUnread));
 }
 
 }  // namespace
 
-Result<wire::KVTable> RuntimeInfo(Context& ctx, BrokerParts& parts) {
-  const store::StoreStats stats = parts.store.Stats();
+Result<wire::KVTable> ConfigAdmin::RuntimeInfo(Context& ctx) {
+  const store::StoreStats stats = store_.Stats();
   wire::KVTable body;
   auto& t = body.table;
   t["brokerVersion"] = fmt::to_string(wire::kOurVersion);
@@ -115,27 +114,27 @@ Result<wire::KVTable> RuntimeInfo(Context& ctx, BrokerParts& parts) {
   t["serverVersion"] = kVersion;  // Not Apache's: the release of this program.
   t["brokerActive"] = "true";
   t["startAcceptSendRequestTimeStamp"] =
-      fmt::to_string(parts.config.start_accept_send_request_time);
-  RMQ_TRY(const runtime::DiskSpace space, parts.store.Space(ctx));
-  DescribeDisk(parts, space, t);
-  const auto earliest = parts.store.EarliestStoreTime(ctx);
+      fmt::to_string(self_.config.start_accept_send_request_time);
+  RMQ_TRY(const runtime::DiskSpace space, store_.Space(ctx));
+  DescribeDisk(self_.config, space, t);
+  const auto earliest = store_.EarliestStoreTime(ctx);
   t["earliestMessageTimeStamp"] = fmt::to_string(earliest.has_value() ? earliest->ms : -1);
   DescribeStore(stats, t);
-  DescribeRetention(parts, stats, t);
-  DescribeQueues(parts, t);
-  parts.stats.Describe(stats, ctx.Now(), t);
-  parts.replication.Describe(t);
+  DescribeRetention(stats_.dropped, stats, t);
+  DescribeQueues(self_.config, settings_.schema(), t);
+  stats_.broker.Describe(stats, ctx.Now(), t);
+  replication_.Describe(t);
   return body;
 }
 
-std::map<std::string, std::string> StoreStatus(BrokerParts& parts) {
-  const store::StoreStats stats = parts.store.Stats();
+std::map<std::string, std::string> ConfigAdmin::StoreStatus() {
+  const store::StoreStats stats = store_.Stats();
   std::map<std::string, std::string> t{
       {"msgPutTotalTodayNow", fmt::to_string(stats.put_count)},
       {"msgGetTotalTodayNow", fmt::to_string(stats.get_message_count)},
       {"brokerVersionDesc", wire::MqVersionName(wire::kOurVersion)}};
   DescribeStore(stats, t);
-  DescribeRetention(parts, stats, t);
+  DescribeRetention(stats_.dropped, stats, t);
   return t;
 }
 

@@ -2,16 +2,42 @@
 // spec/wire/broker-admin.md.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/cluster/replication.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/stats/stats.h"
+#include "broker/tables/topics.h"
+#include "config/settings.h"
+#include "store/message_store.h"
 #include "wire/route_data.h"
 
 namespace rmq::broker {
 
-Answer ReadConfigText(BrokerParts& parts, Request& request);              // 26
-Answer UpdateConfig(Context& ctx, BrokerParts& parts, Request& request);  // 25
-// What GET_BROKER_RUNTIME_INFO (28) tells: brokerStatus and clusterList show it.
-Result<wire::KVTable> RuntimeInfo(Context& ctx, BrokerParts& parts);
-// The part of it that tells of the log and its traffic, without asking the disk.
-std::map<std::string, std::string> StoreStatus(BrokerParts& parts);
+class ConfigAdmin {
+ public:
+  ConfigAdmin(const LocalBroker& self, config::Settings& settings, store::MessageStore& store,
+              Topics& topics, Stats& stats, const Replication& replication)
+      : self_(self),
+        settings_(settings),
+        store_(store),
+        topics_(topics),
+        stats_(stats),
+        replication_(replication) {}
+
+  Answer ReadConfigText(Request& request);              // 26
+  Answer UpdateConfig(Context& ctx, Request& request);  // 25
+  // What GET_BROKER_RUNTIME_INFO (28) tells: brokerStatus and clusterList show it.
+  Result<wire::KVTable> RuntimeInfo(Context& ctx);
+  // The part of it that tells of the log and its traffic, without asking the disk.
+  std::map<std::string, std::string> StoreStatus();
+
+ private:
+  const LocalBroker& self_;
+  config::Settings& settings_;
+  store::MessageStore& store_;
+  Topics& topics_;
+  Stats& stats_;
+  const Replication& replication_;
+};
 
 }  // namespace rmq::broker

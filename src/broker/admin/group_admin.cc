@@ -7,9 +7,8 @@
 
 #include "base/marks.h"
 #include "base/text.h"
+#include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
-#include "broker/admin/topic_admin.h"
-#include "broker/cluster/table_changes.h"
 #include "broker/config/attributes.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
@@ -56,55 +55,55 @@ const KnownAttribute kGroupAttributes[] = {
     {"lite.sub.client.quota", AttributeKind::kNumber, {}},
     {"lite.sub.client.max.event.cnt", AttributeKind::kNumber, {}}};
 
+}  // namespace
+
 // All or none.
-Answer PutGroups(Context& ctx, BrokerParts& parts, Request& request,
-                 std::vector<wire::SubscriptionGroupConfig> groups) {
-  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+Answer GroupAdmin::PutGroups(Context& ctx, Request& request,
+                             std::vector<wire::SubscriptionGroupConfig> groups) {
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   for (wire::SubscriptionGroupConfig& group : groups) {
     const Result<void> possible = CheckGroup(group);
     if (!possible.has_value()) {
       return request.Refuse(ResponseCode::kInvalidParameter, possible.error().message());
     }
-    RMQ_TRY(
-        group.attributes,
-        ChangedAttributes(kGroupAttributes, parts.groups.Find(group.group_name), group.attributes));
+    RMQ_TRY(group.attributes,
+            ChangedAttributes(kGroupAttributes, metadata_.groups().Find(group.group_name),
+                              group.attributes));
   }
-  RMQ_TRY(change.Commit(ctx, {parts.groups.Encode({.put = std::move(groups)})}));
+  RMQ_TRY(change.Commit(ctx, {metadata_.groups().Encode({.put = std::move(groups)})}));
   return request.Ok();
 }
 
-}  // namespace
-
-Answer UpdateGroup(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::UpdateGroup(Context& ctx, Request& request) {
   if (request.command().body.empty())
     return request.Ok();  // NewLife.RocketMQ puts it into its header.
   RMQ_TRY(auto group, request.DecodeJson<wire::SubscriptionGroupConfig>());
-  return PutGroups(ctx, parts, request, {std::move(group)});
+  return PutGroups(ctx, request, {std::move(group)});
 }
 
-Answer UpdateGroupList(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::UpdateGroupList(Context& ctx, Request& request) {
   RMQ_TRY(auto list, request.DecodeJson<wire::SubscriptionGroupList>());
-  return PutGroups(ctx, parts, request, std::move(list.group_config_list));
+  return PutGroups(ctx, request, std::move(list.group_config_list));
 }
 
-Answer DeleteGroup(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::DeleteGroup(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::DeleteSubscriptionGroupRequestHeader>());
-  std::vector<TableChange> record = {parts.groups.Encode({.remove = {header.group_name}})};
+  std::vector<TableChange> record = {metadata_.groups().Encode({.remove = {header.group_name}})};
   if (header.clean_offset || header.remove_offset) {
-    record.push_back(parts.offsets.Encode({.remove_group = header.group_name}));
+    record.push_back(metadata_.offsets().Encode({.remove_group = header.group_name}));
   }
-  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   RMQ_TRY(change.Commit(ctx, std::move(record)));
   return request.Ok();
 }
 
-Answer ListGroups(BrokerParts& parts, Request& request) {
-  wire::SubscriptionGroupWrapper groups = parts.groups.ToWire();
+Answer GroupAdmin::ListGroups(Request& request) {
+  wire::SubscriptionGroupWrapper groups = metadata_.groups().ToWire();
   const auto total = static_cast<int32_t>(groups.subscription_group_table.size());
-  if (parts.config.enable_split_metadata && request.command().ext_fields.Find("groupSeq")) {
+  if (self_.config.enable_split_metadata && request.command().ext_fields.Find("groupSeq")) {
     RMQ_TRY(const auto header, request.Decode<wire::GetAllSubscriptionGroupRequestHeader>());
     KeepPart(groups.subscription_group_table, groups.data_version,
-             {header.group_seq, header.max_group_num, header.data_version}, parts.config);
+             {header.group_seq, header.max_group_num, header.data_version}, self_.config);
     std::erase_if(groups.forbidden_table, [&](const auto& group) {
       return !groups.subscription_group_table.contains(group.first);
     });
@@ -115,9 +114,9 @@ Answer ListGroups(BrokerParts& parts, Request& request) {
   return response;
 }
 
-Answer ReadGroup(BrokerParts& parts, Request& request) {
+Answer GroupAdmin::ReadGroup(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetSubscriptionGroupConfigRequestHeader>());
-  const auto* group = parts.groups.Find(header.group);
+  const auto* group = metadata_.groups().Find(header.group);
   if (group == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("No group in this broker. group: {}", header.group));
@@ -125,9 +124,9 @@ Answer ReadGroup(BrokerParts& parts, Request& request) {
   return request.OkWithJson(*group);
 }
 
-Answer ListConsumerConnections(BrokerParts& parts, Request& request) {
+Answer GroupAdmin::ListConsumerConnections(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetConsumerConnectionListRequestHeader>());
-  const ConsumerGroup* group = parts.clients.FindConsumers(header.consumer_group);
+  const ConsumerGroup* group = metadata_.clients().FindConsumers(header.consumer_group);
   if (group == nullptr) {
     return request.Refuse(ResponseCode::kConsumerNotOnline,
                           fmt::format("the consumer group[{}] not online", header.consumer_group));
@@ -143,9 +142,9 @@ Answer ListConsumerConnections(BrokerParts& parts, Request& request) {
   return request.OkWithJson(body);
 }
 
-Answer ListProducerConnections(BrokerParts& parts, Request& request) {
+Answer GroupAdmin::ListProducerConnections(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetProducerConnectionListRequestHeader>());
-  const auto& producers = parts.clients.producers();
+  const auto& producers = metadata_.clients().producers();
   const auto group = producers.find(header.producer_group);
   if (group == producers.end()) {
     return request.Refuse(ResponseCode::kSystemError,
@@ -158,11 +157,11 @@ Answer ListProducerConnections(BrokerParts& parts, Request& request) {
   return request.OkWithJson(body);
 }
 
-Answer ListAllProducers(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::ListAllProducers(Context& ctx, Request& request) {
   wire::ProducerTableInfo body;
-  const WallTime wall = parts.now();
+  const WallTime wall = self_.now();
   const Tick now = ctx.Now();
-  for (const auto& [group, members] : parts.clients.producers()) {
+  for (const auto& [group, members] : metadata_.clients().producers()) {
     for (const auto& [client_id, channel] : members) {
       const auto silent = std::chrono::duration_cast<milliseconds>(now - channel.last_heartbeat);
       body.data[group].push_back({.client_id = client_id,
@@ -177,34 +176,11 @@ Answer ListAllProducers(Context& ctx, BrokerParts& parts, Request& request) {
 
 namespace {
 
-// Adds one topic's queues to the statistics of a group.
-void AddConsumption(Context& ctx, BrokerParts& parts, const std::string& group,
-                    const std::string& topic, wire::ConsumeStats& stats) {
-  const wire::TopicConfig* config = parts.topics.Find(topic);
-  if (config == nullptr) return;
-  stats.consume_tps += parts.traffic_stats.ReadPerSecond(group, topic);
-  const int32_t queues = config->read_queue_nums;  // The topic may be deleted meanwhile.
-  for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
-    const QueueOffset max = parts.store.MaxOffset(topic, queue_id).value_or(QueueOffset{});
-    const QueueOffset consumed = parts.offsets.Find(group, topic, queue_id).value_or(QueueOffset{});
-    wire::OffsetWrapper& offsets = stats.offset_table[{topic, parts.config.broker_name, queue_id}];
-    offsets.broker_offset = max.value;
-    offsets.consumer_offset = consumed.value;
-    // Its members may have been sent on since.
-    offsets.pull_offset =
-        std::max(consumed, parts.traffic_stats.Next(group, topic, queue_id).value_or(consumed))
-            .value;
-    if (consumed.value > 0) {
-      offsets.last_timestamp = StoreTimeAt(ctx, parts, topic, queue_id, consumed + -1);
-    }
-  }
-}
-
 // Without topics that the members no longer subscribe to: those would show a lag that nobody works
 // off.
-std::set<std::string> StillConsumed(BrokerParts& parts, const std::string& group,
+std::set<std::string> StillConsumed(const ClientTable& clients, const std::string& group,
                                     std::set<std::string> topics) {
-  const ConsumerGroup* online = parts.clients.FindConsumers(group);
+  const ConsumerGroup* online = clients.FindConsumers(group);
   if (online == nullptr || online->subscriptions.empty()) return topics;
   std::erase_if(topics, [&](const auto& topic) { return !online->subscriptions.contains(topic); });
   return topics;
@@ -212,7 +188,30 @@ std::set<std::string> StillConsumed(BrokerParts& parts, const std::string& group
 
 }  // namespace
 
-Answer CountConsumption(Context& ctx, BrokerParts& parts, Request& request) {
+// Adds one topic's queues to the statistics of a group.
+void GroupAdmin::AddConsumption(Context& ctx, const std::string& group, const std::string& topic,
+                                wire::ConsumeStats& stats) {
+  const wire::TopicConfig* config = metadata_.topics().Find(topic);
+  if (config == nullptr) return;
+  stats.consume_tps += traffic_.ReadPerSecond(group, topic);
+  const int32_t queues = config->read_queue_nums;  // The topic may be deleted meanwhile.
+  for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
+    const QueueOffset max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
+    const QueueOffset consumed =
+        metadata_.offsets().Find(group, topic, queue_id).value_or(QueueOffset{});
+    wire::OffsetWrapper& offsets = stats.offset_table[{topic, self_.config.broker_name, queue_id}];
+    offsets.broker_offset = max.value;
+    offsets.consumer_offset = consumed.value;
+    // Its members may have been sent on since.
+    offsets.pull_offset =
+        std::max(consumed, traffic_.Next(group, topic, queue_id).value_or(consumed)).value;
+    if (consumed.value > 0) {
+      offsets.last_timestamp = StoreTimeAt(ctx, store_, topic, queue_id, consumed + -1);
+    }
+  }
+}
+
+Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetConsumeStatsRequestHeader>());
   wire::ConsumeStats stats;
   std::set<std::string> topics;
@@ -221,26 +220,26 @@ Answer CountConsumption(Context& ctx, BrokerParts& parts, Request& request) {
       topics.emplace(TakePart(list, ';'));
     }
   } else {
-    topics = header.topic.empty() ? parts.offsets.TopicsOf(header.consumer_group)
+    topics = header.topic.empty() ? metadata_.offsets().TopicsOf(header.consumer_group)
                                   : std::set{header.topic};
-    topics = StillConsumed(parts, header.consumer_group, std::move(topics));
+    topics = StillConsumed(metadata_.clients(), header.consumer_group, std::move(topics));
   }
   for (const std::string& topic : topics) {
-    AddConsumption(ctx, parts, header.consumer_group, topic, stats);
+    AddConsumption(ctx, header.consumer_group, topic, stats);
   }
   return request.OkWithJson(stats);
 }
 
-Answer CountAllConsumption(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::CountAllConsumption(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetConsumeStatsInBrokerHeader>());
-  wire::ConsumeStatsList body{.broker_addr = parts.address()};
-  for (const auto& [group, topics] : parts.offsets.TopicsOfGroups()) {
+  wire::ConsumeStatsList body{.broker_addr = self_.address()};
+  for (const auto& [group, topics] : metadata_.offsets().TopicsOfGroups()) {
     std::vector<wire::ConsumeStats> stats_of_topics;
-    for (const std::string& topic : StillConsumed(parts, group, topics)) {
-      const wire::TopicConfig* config = parts.topics.Find(topic);
+    for (const std::string& topic : StillConsumed(metadata_.clients(), group, topics)) {
+      const wire::TopicConfig* config = metadata_.topics().Find(topic);
       if (config == nullptr || (header.is_order && !config->order)) continue;
       wire::ConsumeStats stats;
-      AddConsumption(ctx, parts, group, topic, stats);
+      AddConsumption(ctx, group, topic, stats);
       for (const auto& [queue, offsets] : stats.offset_table) {
         body.total_diff += offsets.broker_offset - offsets.consumer_offset;
         body.total_inflight_diff += offsets.pull_offset - offsets.consumer_offset;
@@ -253,12 +252,12 @@ Answer CountAllConsumption(Context& ctx, BrokerParts& parts, Request& request) {
 }
 
 // Exporters say nothing of a refusal in these words, and log any other for each topic and group.
-Answer ViewTraffic(BrokerParts& parts, Request& request) {
+Answer GroupAdmin::ViewTraffic(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ViewBrokerStatsDataRequestHeader>());
   const bool known =
-      !header.stats_name.starts_with("BROKER_") || header.stats_key == parts.config.cluster_name;
+      !header.stats_name.starts_with("BROKER_") || header.stats_key == self_.config.cluster_name;
   const std::optional<TrafficStats::Sums> sums =
-      known ? parts.traffic_stats.SumsOf(header.stats_name, header.stats_key) : std::nullopt;
+      known ? traffic_.SumsOf(header.stats_name, header.stats_key) : std::nullopt;
   if (!sums.has_value()) {
     return request.Refuse(
         ResponseCode::kSystemError,
@@ -273,9 +272,9 @@ Answer ViewTraffic(BrokerParts& parts, Request& request) {
                                                   .stats_minute = item(sums->minute, minutes(1))});
 }
 
-Answer ConsumeTimeSpan(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::ConsumeTimeSpan(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryConsumeTimeSpanRequestHeader>());
-  const wire::TopicConfig* topic = parts.topics.Find(header.topic);
+  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist", header.topic));
@@ -284,81 +283,82 @@ Answer ConsumeTimeSpan(Context& ctx, BrokerParts& parts, Request& request) {
   wire::QueryConsumeTimeSpanBody body;
   for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
     wire::QueueTimeSpan span;
-    span.message_queue = {header.topic, parts.config.broker_name, queue_id};
-    const auto earliest = parts.store.EarliestStoreTime(ctx, header.topic, queue_id);
+    span.message_queue = {header.topic, self_.config.broker_name, queue_id};
+    const auto earliest = store_.EarliestStoreTime(ctx, header.topic, queue_id);
     span.min_time_stamp = earliest.has_value() ? earliest->ms : -1;
-    const QueueOffset max = parts.store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+    const QueueOffset max = store_.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
     if (max.value > 0) {
-      span.max_time_stamp = StoreTimeAt(ctx, parts, header.topic, queue_id, max + -1);
+      span.max_time_stamp = StoreTimeAt(ctx, store_, header.topic, queue_id, max + -1);
     }
     const QueueOffset consumed =
-        parts.offsets.Find(header.group, header.topic, queue_id).value_or(QueueOffset{});
+        metadata_.offsets().Find(header.group, header.topic, queue_id).value_or(QueueOffset{});
     span.consume_time_stamp = consumed.value > 0
-                                  ? StoreTimeAt(ctx, parts, header.topic, queue_id, consumed + -1)
+                                  ? StoreTimeAt(ctx, store_, header.topic, queue_id, consumed + -1)
                                   : span.min_time_stamp;
     if (consumed < max) {
-      span.delay_time = parts.now().ms - StoreTimeAt(ctx, parts, header.topic, queue_id, consumed);
+      span.delay_time = self_.now().ms - StoreTimeAt(ctx, store_, header.topic, queue_id, consumed);
     }
     body.consume_time_span_set.push_back(span);
   }
   return request.OkWithJson(body);
 }
 
-Answer GroupsOfTopic(BrokerParts& parts, Request& request) {
+Answer GroupAdmin::GroupsOfTopic(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryTopicConsumeByWhoRequestHeader>());
   wire::GroupList body;
-  body.group_list = parts.offsets.GroupsOf(header.topic);
-  for (const auto& [name, group] : parts.clients.consumers()) {
+  body.group_list = metadata_.offsets().GroupsOf(header.topic);
+  for (const auto& [name, group] : metadata_.clients().consumers()) {
     if (group.subscriptions.contains(header.topic)) body.group_list.insert(name);
   }
   return request.OkWithJson(body);
 }
 
-Answer TopicsOfGroup(BrokerParts& parts, Request& request) {
+Answer GroupAdmin::TopicsOfGroup(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryTopicsByConsumerRequestHeader>());
   wire::TopicList body;
-  body.broker_addr = parts.address();
-  body.topic_list = parts.offsets.TopicsOf(header.group);
+  body.broker_addr = self_.address();
+  body.topic_list = metadata_.offsets().TopicsOf(header.group);
   return request.OkWithJson(body);
 }
 
-Answer SubscriptionOfGroup(BrokerParts& parts, Request& request) {
+Answer GroupAdmin::SubscriptionOfGroup(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QuerySubscriptionByConsumerRequestHeader>());
   wire::QuerySubscriptionResponseBody body;
   body.group = header.group;
   body.topic = header.topic;
-  if (const ConsumerGroup* group = parts.clients.FindConsumers(header.group)) {
+  if (const ConsumerGroup* group = metadata_.clients().FindConsumers(header.group)) {
     const auto found = group->subscriptions.find(header.topic);
     if (found != group->subscriptions.end()) body.subscription_data = found->second;
   }
   return request.OkWithJson(body);
 }
 
-Answer AllConsumerOffsets(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::AllConsumerOffsets(Context& ctx, Request& request) {
   wire::RemotingCommand response = request.Ok();
-  response.body = Bytes::Copy(parts.offsets.ToJson(ctx));
+  response.body = Bytes::Copy(metadata_.offsets().ToJson(ctx));
   return response;
 }
 
-Answer CloneOffsets(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::CloneOffsets(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::CloneGroupOffsetRequestHeader>());
-  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
-  const OffsetsChange copy = parts.offsets.Clone(header.src_group, header.dest_group, header.topic);
-  RMQ_TRY(change.Commit(ctx, {parts.offsets.Encode(copy)}));
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+  const OffsetsChange copy =
+      metadata_.offsets().Clone(header.src_group, header.dest_group, header.topic);
+  RMQ_TRY(change.Commit(ctx, {metadata_.offsets().Encode(copy)}));
   return request.Ok();
 }
 
 namespace {
 
-Result<QueueOffset> OffsetToResetTo(Context& ctx, BrokerParts& parts,
+Result<QueueOffset> OffsetToResetTo(Context& ctx, store::MessageStore& store,
                                     const wire::ResetOffsetRequestHeader& header,
                                     int32_t queue_id) {
-  const QueueOffset min = parts.store.MinOffset(header.topic, queue_id).value_or(QueueOffset{});
-  const QueueOffset max = parts.store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+  const QueueOffset min = store.MinOffset(header.topic, queue_id).value_or(QueueOffset{});
+  const QueueOffset max = store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
   if (header.queue_id < 0 || header.offset.value_or(-1) == -1) {
     if (header.timestamp < 0) return max;
-    return parts.store.OffsetByTime(ctx, header.topic, queue_id, WallTime{header.timestamp},
-                                    store::TimeBoundary::kLower);
+    return store.OffsetByTime(ctx, header.topic, queue_id, WallTime{header.timestamp},
+                              store::TimeBoundary::kLower);
   }
   const QueueOffset offset{*header.offset};
   if (offset >= min && offset <= max) return offset;
@@ -370,15 +370,15 @@ Result<QueueOffset> OffsetToResetTo(Context& ctx, BrokerParts& parts,
 }  // namespace
 
 // BROKER-ADMIN-15.
-Answer ResetOffsets(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::ResetOffsets(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ResetOffsetRequestHeader>());
-  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
-  const wire::TopicConfig* topic = parts.topics.Find(header.topic);
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("Topic {} does not exist", header.topic));
   }
-  if (parts.groups.Find(header.group) == nullptr) {
+  if (metadata_.groups().Find(header.group) == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("Group {} does not exist", header.group));
   }
@@ -391,26 +391,26 @@ Answer ResetOffsets(Context& ctx, BrokerParts& parts, Request& request) {
   wire::ResetOffsetBody body;
   for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
     if (header.queue_id >= 0 && header.queue_id != queue_id) continue;
-    RMQ_TRY(const QueueOffset offset, OffsetToResetTo(ctx, parts, header, queue_id));
-    body.offset_table[{header.topic, parts.config.broker_name, queue_id}] = offset.value;
+    RMQ_TRY(const QueueOffset offset, OffsetToResetTo(ctx, store_, header, queue_id));
+    body.offset_table[{header.topic, self_.config.broker_name, queue_id}] = offset.value;
   }
   OffsetTable reset;
   for (const auto& [queue, offset] : body.offset_table) {
     reset[OffsetKey(header.topic, header.group)][queue.queue_id] = offset;
   }
-  RMQ_TRY(change.Commit(ctx, {parts.offsets.Encode({.reset = std::move(reset)})}));
+  RMQ_TRY(change.Commit(ctx, {metadata_.offsets().Encode({.reset = std::move(reset)})}));
   return request.OkWithJson(body);
 }
 
 namespace {
 
 // Passes `question` on to the member that `request` names.
-Answer PassOn(Context& ctx, BrokerParts& parts, const Request& request,
+Answer PassOn(Context& ctx, const ClientTable& clients, const Request& request,
               wire::RemotingCommand question) {
   // Both headers name the group and the client alike.
   const auto group_name = request.command().ext_fields.Find("consumerGroup").value_or("");
   const auto client_id = request.command().ext_fields.Find("clientId").value_or("");
-  const ConsumerGroup* group = parts.clients.FindConsumers(group_name);
+  const ConsumerGroup* group = clients.FindConsumers(group_name);
   const ClientChannel* member = group == nullptr ? nullptr : group->FindMember(client_id);
   if (member == nullptr) {
     return request.Refuse(ResponseCode::kSystemError,
@@ -432,17 +432,17 @@ Answer PassOn(Context& ctx, BrokerParts& parts, const Request& request,
 
 }  // namespace
 
-Answer AskClient(Context& ctx, BrokerParts& parts, Request& request) {
-  return PassOn(ctx, parts, request, request.command());
+Answer GroupAdmin::AskClient(Context& ctx, Request& request) {
+  return PassOn(ctx, metadata_.clients(), request, request.command());
 }
 
-Answer HandMessageToClient(Context& ctx, BrokerParts& parts, Request& request) {
+Answer GroupAdmin::HandMessageToClient(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ConsumeMessageDirectlyResultRequestHeader>());
   RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
   wire::RemotingCommand question = request.command();
-  RMQ_TRY(question.body, parts.store.MessageAt(ctx, id.physical_offset));
-  question.ext_fields.Set("brokerName", parts.config.broker_name);
-  return PassOn(ctx, parts, request, std::move(question));
+  RMQ_TRY(question.body, store_.MessageAt(ctx, id.physical_offset));
+  question.ext_fields.Set("brokerName", self_.config.broker_name);
+  return PassOn(ctx, metadata_.clients(), request, std::move(question));
 }
 
 }  // namespace rmq::broker

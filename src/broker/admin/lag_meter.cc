@@ -17,41 +17,42 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
   auto& ready_age = page.Gauge("rocketmq_consumer_queueing_latency_milliseconds",
                                "The age of the oldest message that a group has not pulled.");
   places_before_ = std::exchange(places_, {});
-  const wire::DataVersion& version = parts_.topics.data_version();
+  const wire::DataVersion& version = metadata_.topics().data_version();
   if (std::exchange(topics_version_, version) != version) places_before_.clear();
 
-  return metrics::ForEachInTurns(ctx, parts_.offsets.all(), [&](std::string_view key, auto& done) {
-    const std::string topic(TakePart(key, '@'));
-    const std::string group(key);
-    if (!IsConsumed(group, topic)) return;
-    const auto [uncommitted, unpulled] = BacklogsOf(group, topic, done);
-    const std::string labels =
-        metrics::Labels({{"consumer_group", group},
-                         {"is_retry", metrics::TrueOrFalse(wire::IsRetryTopic(topic))},
-                         {"is_system", metrics::TrueOrFalse(IsOfSystem(parts_, topic, group))},
-                         {"topic", topic}});
-    lag.Add(uncommitted.count, labels);
-    in_flight.Add(uncommitted.count - unpulled.count, labels);
-    ready.Add(unpulled.count, labels);
-    if (const auto age = AgeMs(reading, topic, uncommitted)) lag_age.Add(*age, labels);
-    if (const auto age = AgeMs(reading, topic, unpulled)) ready_age.Add(*age, labels);
-  });
+  return metrics::ForEachInTurns(
+      ctx, metadata_.offsets().all(), [&](std::string_view key, auto& done) {
+        const std::string topic(TakePart(key, '@'));
+        const std::string group(key);
+        if (!IsConsumed(group, topic)) return;
+        const auto [uncommitted, unpulled] = BacklogsOf(group, topic, done);
+        const std::string labels = metrics::Labels(
+            {{"consumer_group", group},
+             {"is_retry", metrics::TrueOrFalse(wire::IsRetryTopic(topic))},
+             {"is_system", metrics::TrueOrFalse(IsOfSystem(metadata_.topics(), topic, group))},
+             {"topic", topic}});
+        lag.Add(uncommitted.count, labels);
+        in_flight.Add(uncommitted.count - unpulled.count, labels);
+        ready.Add(unpulled.count, labels);
+        if (const auto age = AgeMs(reading, topic, uncommitted)) lag_age.Add(*age, labels);
+        if (const auto age = AgeMs(reading, topic, unpulled)) ready_age.Add(*age, labels);
+      });
 }
 
 // Members that have subscribed to other topics since will never work that lag off.
 bool LagMeter::IsConsumed(const std::string& group, const std::string& topic) const {
-  if (group == wire::kTransGroup || parts_.topics.Find(topic) == nullptr) return false;
-  const ConsumerGroup* online = parts_.clients.FindConsumers(group);
+  if (group == wire::kTransGroup || metadata_.topics().Find(topic) == nullptr) return false;
+  const ConsumerGroup* online = metadata_.clients().FindConsumers(group);
   return online == nullptr || online->subscriptions.empty() ||
          online->subscriptions.contains(topic);
 }
 
 std::pair<LagMeter::Backlog, LagMeter::Backlog> LagMeter::BacklogsOf(
     const std::string& group, const std::string& topic, const QueueOffsets& offsets) const {
-  const int32_t readable_queues = parts_.topics.Find(topic)->read_queue_nums;
-  const bool online = parts_.clients.FindConsumers(group) != nullptr;
+  const int32_t readable_queues = metadata_.topics().Find(topic)->read_queue_nums;
+  const bool online = metadata_.clients().FindConsumers(group) != nullptr;
   std::pair<Backlog, Backlog> backlogs;
-  for (const store::QueueInfo& queue : parts_.store.Queues(topic)) {
+  for (const store::QueueInfo& queue : store_.Queues(topic)) {
     if (queue.queue_id >= readable_queues) continue;
     const auto add = [&](Backlog& backlog, QueueOffset first) {
       if (first >= queue.max) return;
@@ -61,7 +62,7 @@ std::pair<LagMeter::Backlog, LagMeter::Backlog> LagMeter::BacklogsOf(
     const auto found = offsets.find(queue.queue_id);
     const QueueOffset committed =
         std::max(queue.min, QueueOffset{found == offsets.end() ? 0 : found->second});
-    const auto pulled = parts_.traffic_stats.Next(group, topic, queue.queue_id);
+    const auto pulled = traffic_.Next(group, topic, queue.queue_id);
     add(backlogs.first, committed);
     add(backlogs.second, online ? std::max(committed, pulled.value_or(committed)) : committed);
   }
@@ -85,12 +86,12 @@ std::optional<int64_t> LagMeter::AgeMs(Context& reading, const std::string& topi
   if (oldest == nullptr) return 0;
   if (!oldest->stored.has_value()) {
     if (!reading.Check().has_value()) return std::nullopt;
-    const Bytes record = parts_.store.MessageAt(reading, oldest->at).value_or(Bytes());
+    const Bytes record = store_.MessageAt(reading, oldest->at).value_or(Bytes());
     const auto message = wire::DecodeStoredMessage(record.view());
     if (!message.has_value()) return std::nullopt;
     oldest->stored = message->store_time;
   }
-  return std::max<int64_t>(parts_.now().ms - oldest->stored->ms, 0);
+  return std::max<int64_t>(self_.now().ms - oldest->stored->ms, 0);
 }
 
 LagMeter::Place* LagMeter::Locate(Context& reading, const std::string& topic, int32_t queue_id,
@@ -101,7 +102,7 @@ LagMeter::Place* LagMeter::Locate(Context& reading, const std::string& topic, in
     return &places_.insert(std::move(before)).position->second;
   }
   if (!reading.Check().has_value()) return nullptr;
-  const auto unit = parts_.store.UnitAt(reading, topic, queue_id, offset);
+  const auto unit = store_.UnitAt(reading, topic, queue_id, offset);
   if (!unit.has_value()) return nullptr;
   return &(places_[std::move(key)] = {.at = unit->offset});
 }

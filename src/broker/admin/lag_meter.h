@@ -3,8 +3,8 @@
 //   committed ── in flight ──► pulled ── ready ──► end of the queue        lag = in flight + ready
 //
 // A time is the age of the oldest such message, and has to be read from the store. The meter
-// remembers it until the next scrape: a group that stands still costs no read. The Monitor has one
-// for each shift of a master. One executor. Rules: METRICS-7, METRICS-9.
+// remembers it until the next scrape: a group that stands still costs no read. Only a master uses
+// it. One executor. Rules: METRICS-7, METRICS-9.
 #pragma once
 
 #include <map>
@@ -13,14 +13,19 @@
 #include <tuple>
 #include <vector>
 
-#include "broker/broker_parts.h"
+#include "broker/common/local_broker.h"
+#include "broker/stats/traffic_stats.h"
+#include "broker/tables/metadata.h"
 #include "metrics/page.h"
+#include "store/message_store.h"
 
 namespace rmq::broker {
 
 class LagMeter {
  public:
-  explicit LagMeter(BrokerParts& parts) : parts_(parts) {}
+  LagMeter(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
+           TrafficStats& traffic)
+      : self_(self), store_(store), metadata_(metadata), traffic_(traffic) {}
 
   // Times that can't be read before `reading` ends are left out. Fails with `ctx` alone.
   Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
@@ -44,7 +49,10 @@ class LagMeter {
   std::optional<int64_t> AgeMs(Context& reading, const std::string& topic, const Backlog& backlog);
   Place* Locate(Context& reading, const std::string& topic, int32_t queue_id, QueueOffset offset);
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  store::MessageStore& store_;
+  Metadata& metadata_;
+  TrafficStats& traffic_;
   Places places_;  // that this scrape has needed
   Places places_before_;
   wire::DataVersion topics_version_;  // A topic that is made anew has other messages.

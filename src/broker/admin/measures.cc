@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "broker/stats/storage_labels.h"
 #include "wire/mq_version.h"
 
 namespace rmq::broker {
@@ -26,49 +27,43 @@ void CountMembers(const Members& members, const std::string& more,
 }
 
 // METRICS-6: a message that comes again, or is given up, has been counted before.
-bool HasTraffic(const BrokerParts& parts, std::string_view topic) {
-  return !wire::IsRetryTopic(topic) && !wire::IsDlqTopic(topic) &&
-         parts.topics.Find(topic) != nullptr;
+bool HasTraffic(const Topics& topics, std::string_view topic) {
+  return !wire::IsRetryTopic(topic) && !wire::IsDlqTopic(topic) && topics.Find(topic) != nullptr;
 }
+
+}  // namespace
 
 // Calls `visit(topic, read, labels)` for each topic that a group has read.
 template <typename Visit>
-Result<void> ForEachReader(Context& ctx, const BrokerParts& parts, const Visit& visit) {
-  return ForEachInTurns(ctx, parts.traffic_stats.groups(), [&](const auto& group, auto& topics) {
-    if (parts.groups.Find(group) == nullptr) return;
+Result<void> Measures::ForEachReader(Context& ctx, const Visit& visit) {
+  return ForEachInTurns(ctx, traffic_.groups(), [&](const auto& group, auto& topics) {
+    if (metadata_.groups().Find(group) == nullptr) return;
     for (const auto& [topic, read] : topics) {
       visit(topic, read,
             Labels({{"consumer_group", group},
-                    {"is_system", TrueOrFalse(IsOfSystem(parts, topic, group))},
+                    {"is_system", TrueOrFalse(IsOfSystem(metadata_.topics(), topic, group))},
                     {"topic", topic}}));
     }
   });
 }
 
-}  // namespace
-
-std::string StorageLabels(std::string_view more) {
-  std::string labels = R"(storage_medium="disk",storage_type="local")";
-  return more.empty() ? labels : labels.append(",").append(more);
+bool IsOfSystem(const Topics& topics, std::string_view topic, std::string_view group) {
+  return topics.IsSystem(topic) || wire::IsSystemGroup(group);
 }
 
-bool IsOfSystem(const BrokerParts& parts, std::string_view topic, std::string_view group) {
-  return parts.topics.IsSystem(topic) || wire::IsSystemGroup(group);
-}
-
-void MeasureTables(const BrokerParts& parts, metrics::Page& page) {
+void Measures::MeasureTables(metrics::Page& page) {
   page.Gauge("rocketmq_broker_permission", "brokerPermission: 4 is reading, 2 writing, 6 both.")
-      .Add(parts.config.broker_permission);
-  page.Gauge("rocketmq_topic_number", "Topics.").Add(std::ssize(parts.topics.all()));
+      .Add(self_.config.broker_permission);
+  page.Gauge("rocketmq_topic_number", "Topics.").Add(std::ssize(metadata_.topics().all()));
   page.Gauge("rocketmq_consumer_group_number", "Consumer groups.")
-      .Add(std::ssize(parts.groups.all()));
+      .Add(std::ssize(metadata_.groups().all()));
 }
 
-void MeasureStore(Context& ctx, BrokerParts& parts, metrics::Page& page) {
+void Measures::MeasureStore(Context& ctx, metrics::Page& page) {
   const auto add = [&](std::string_view name, std::string_view help, auto value) {
     page.Gauge(name, help).Add(static_cast<int64_t>(value), StorageLabels());
   };
-  const store::StoreStats stats = parts.store.Stats();
+  const store::StoreStats stats = store_.Stats();
   add("rocketmq_storage_flush_behind_bytes", "Log that is written and not synced.",
       stats.written_offset - stats.flushed_offset);
   add("rocketmq_storage_dispatch_behind_bytes", "Log that is written and not readable.",
@@ -78,50 +73,52 @@ void MeasureStore(Context& ctx, BrokerParts& parts, metrics::Page& page) {
   add("rocketmq_storage_damaged_bytes", "Log that had been promised and can't be read.",
       stats.damaged_bytes);
   add("rocketmq_storage_full", "1 while messages are refused for a full disk.", stats.disk_full);
-  if (const auto space = parts.store.Space(ctx); space.has_value()) {
+  if (const auto space = store_.Space(ctx); space.has_value()) {
     add("rocketmq_storage_size_bytes", "Space of the log's file system that is not available.",
         space->total_bytes - space->available_bytes);
     add("rocketmq_storage_capacity_bytes", "The size of the log's file system.",
         space->total_bytes);
   }
-  if (const auto oldest = parts.store.EarliestStoreTime(ctx); oldest.has_value()) {
+  if (const auto oldest = store_.EarliestStoreTime(ctx); oldest.has_value()) {
     add("rocketmq_storage_message_reserve_time_milliseconds", "The age of the oldest message.",
-        std::max<int64_t>(parts.now().ms - oldest->ms, 0));
+        std::max<int64_t>(self_.now().ms - oldest->ms, 0));
   }
 }
 
-Result<void> MeasureClients(Context& ctx, const BrokerParts& parts, metrics::Page& page) {
+Result<void> Measures::MeasureClients(Context& ctx, metrics::Page& page) {
   std::map<std::string, int64_t> counts;
   const auto add_counts = [&](Family& family) {
     for (const auto& [labels, count] : std::exchange(counts, {})) family.Add(count, labels);
   };
-  RMQ_TRY(ForEachInTurns(ctx, parts.clients.producers(), [&](const auto&, const Members& members) {
-    CountMembers(members, "", counts);
-  }));
+  RMQ_TRY(ForEachInTurns(
+      ctx, metadata_.clients().producers(),
+      [&](const auto&, const Members& members) { CountMembers(members, "", counts); }));
   add_counts(page.Gauge("rocketmq_producer_connections", "Members of producer groups."));
 
   Family& consumers = page.Gauge("rocketmq_consumer_connections", "Members of a consumer group.");
-  return ForEachInTurns(ctx, parts.clients.consumers(), [&](const auto& name, const auto& group) {
-    constexpr std::string_view kModes[] = {"pull", "push", "pop"};
-    const std::string labels =
-        Labels({{"consume_mode", kModes[static_cast<size_t>(group.consume_type)]},
-                {"consumer_group", name},
-                {"is_system", TrueOrFalse(wire::IsSystemGroup(name))}});
-    CountMembers(group.members, labels + ",", counts);
-    add_counts(consumers);
-  });
+  return ForEachInTurns(
+      ctx, metadata_.clients().consumers(), [&](const auto& name, const auto& group) {
+        constexpr std::string_view kModes[] = {"pull", "push", "pop"};
+        const std::string labels =
+            Labels({{"consume_mode", kModes[static_cast<size_t>(group.consume_type)]},
+                    {"consumer_group", name},
+                    {"is_system", TrueOrFalse(wire::IsSystemGroup(name))}});
+        CountMembers(group.members, labels + ",", counts);
+        add_counts(consumers);
+      });
 }
 
-Result<void> MeasureMessages(Context& ctx, const BrokerParts& parts, metrics::Page& page) {
+Result<void> Measures::MeasureMessages(Context& ctx, metrics::Page& page) {
   Family& in = page.Counter("rocketmq_messages_in_total", "Messages stored for producers.");
   Family& bytes_in = page.Counter("rocketmq_throughput_in_total", "Their bytes, as stored.");
   Family& sizes = page.Distribution("rocketmq_message_size", "Bytes of a message, as stored.");
-  RMQ_TRY(ForEachInTurns(ctx, parts.traffic_stats.topics(), [&](const auto& topic, auto& stored) {
-    if (!HasTraffic(parts, topic)) return;
+  RMQ_TRY(ForEachInTurns(ctx, traffic_.topics(), [&](const auto& topic, auto& stored) {
+    if (!HasTraffic(metadata_.topics(), topic)) return;
     for (const auto& [type, histogram] : stored.sizes) {
-      const std::string labels = Labels({{"is_system", TrueOrFalse(parts.topics.IsSystem(topic))},
-                                         {"message_type", LowerCase(NameOf(type))},
-                                         {"topic", topic}});
+      const std::string labels =
+          Labels({{"is_system", TrueOrFalse(metadata_.topics().IsSystem(topic))},
+                  {"message_type", LowerCase(NameOf(type))},
+                  {"topic", topic}});
       in.Add(histogram.count(), labels);
       bytes_in.Add(histogram.sum, labels);
       sizes.Add(histogram, labels);
@@ -130,18 +127,19 @@ Result<void> MeasureMessages(Context& ctx, const BrokerParts& parts, metrics::Pa
 
   Family& out = page.Counter("rocketmq_messages_out_total", "Messages handed to a group.");
   Family& bytes_out = page.Counter("rocketmq_throughput_out_total", "Their bytes, as stored.");
-  return ForEachReader(ctx, parts, [&](const auto& topic, auto& read, const std::string& labels) {
-    if (!HasTraffic(parts, topic)) return;
+  return ForEachReader(ctx, [&](const auto& topic, auto& read, const std::string& labels) {
+    if (!HasTraffic(metadata_.topics(), topic)) return;
     out.Add(read.traffic.messages.total(), labels);
     bytes_out.Add(read.traffic.bytes.total(), labels);
   });
 }
 
 // A series begins at 0: else Prometheus would not see the first dead letter as an increase.
-Result<void> MeasureDeadLetters(Context& ctx, const BrokerParts& parts, metrics::Page& page) {
+Result<void> Measures::MeasureDeadLetters(Context& ctx, metrics::Page& page) {
   Family& dead = page.Counter("rocketmq_send_to_dlq_messages_total", "Messages a group gave up.");
-  return ForEachReader(ctx, parts, [&](const auto& topic, auto& read, const std::string& labels) {
-    if (read.dead_letters > 0 || HasTraffic(parts, topic)) dead.Add(read.dead_letters, labels);
+  return ForEachReader(ctx, [&](const auto& topic, auto& read, const std::string& labels) {
+    if (read.dead_letters > 0 || HasTraffic(metadata_.topics(), topic))
+      dead.Add(read.dead_letters, labels);
   });
 }
 

@@ -34,10 +34,10 @@ Answer QueryProcessor::QueryMessage(Context& ctx, Request& request) {
   RMQ_TRY(auto header, request.Decode<wire::QueryMessageRequestHeader>());
   // A unique key names one message and its retries: the client's limit is for other keys.
   if (request.command().ext_fields.Find("_UNIQUE_KEY_QUERY") == "true") {
-    header.max_num = parts_.config.default_query_max_num;
+    header.max_num = self_.config.default_query_max_num;
   }
-  auto found = parts_.store.Query(ctx, header.topic, header.key, header.max_num,
-                                  WallTime{header.begin_timestamp}, WallTime{header.end_timestamp});
+  auto found = store_.Query(ctx, header.topic, header.key, header.max_num,
+                            WallTime{header.begin_timestamp}, WallTime{header.end_timestamp});
   if (!found.has_value()) {
     RMQ_REACHED("broker: a query fails");
     return RefuseFor(request, found.error());
@@ -58,7 +58,7 @@ Answer QueryProcessor::QueryMessage(Context& ctx, Request& request) {
 
 Answer QueryProcessor::ViewMessage(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ViewMessageRequestHeader>());
-  const auto message = parts_.store.MessageAt(ctx, CommitLogOffset{header.offset});
+  const auto message = store_.MessageAt(ctx, CommitLogOffset{header.offset});
   if (!message.has_value()) {
     RMQ_REACHED("broker: no message has the id asked for");
     return request.Refuse(ResponseCode::kSystemError,

@@ -2,18 +2,22 @@
 // (VIEW_MESSAGE_BY_ID 33). Both may read the disk. Rules: spec/wire/broker.md.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "store/message_store.h"
 
 namespace rmq::broker {
 
 class QueryProcessor {
  public:
-  explicit QueryProcessor(BrokerParts& parts) : parts_(parts) {}
+  QueryProcessor(const LocalBroker& self, store::MessageStore& store)
+      : self_(self), store_(store) {}
   Answer QueryMessage(Context& ctx, Request& request);
   Answer ViewMessage(Context& ctx, Request& request);
 
  private:
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  store::MessageStore& store_;
 };
 
 }  // namespace rmq::broker

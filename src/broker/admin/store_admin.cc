@@ -5,9 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/cluster/replication.h"
-#include "broker/cluster/table_changes.h"
-#include "broker/tables/metadata.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
 #include "wire/inspection.h"
@@ -24,10 +21,10 @@ constexpr int64_t kMostUnitsShown = 10'000;
 constexpr size_t kMostFilesShown = 100;
 
 // One that does not exist yet is empty. A file that expires meanwhile is left out.
-Result<wire::InspectedDirectory> InspectDirectory(Context& ctx, BrokerParts& parts,
+Result<wire::InspectedDirectory> InspectDirectory(Context& ctx, runtime::FileSystem& files,
                                                   std::string kind, std::string path) {
   wire::InspectedDirectory seen{.kind = std::move(kind), .path = std::move(path)};
-  const auto directory = parts.runtime.files().OpenDirectory(ctx, seen.path, false);
+  const auto directory = files.OpenDirectory(ctx, seen.path, false);
   if (!directory.has_value() && directory.error().code() == ErrorCode::kNotFound) return seen;
   if (!directory.has_value()) return Fail(directory.error());
   RMQ_TRY(auto entries, (*directory)->List(ctx));
@@ -46,8 +43,8 @@ Result<wire::InspectedDirectory> InspectDirectory(Context& ctx, BrokerParts& par
 
 }  // namespace
 
-Answer CleanExpiredQueues(Context& ctx, BrokerParts& parts, Request& request) {
-  const Topics& topics = parts.topics;
+Answer StoreAdmin::CleanExpiredQueues(Context& ctx, Request& request) {
+  const Topics& topics = metadata_.topics();
   // A queue that is written to keeps its offsets (BROKER-ADMIN-14).
   const auto in_use = [&](std::string_view topic, int32_t queue_id) {
     const wire::TopicConfig* config = topics.Find(topic);
@@ -55,45 +52,45 @@ Answer CleanExpiredQueues(Context& ctx, BrokerParts& parts, Request& request) {
     return queue_id < std::max(config->write_queue_nums, config->read_queue_nums) ||
            topics.IsSystem(topic);
   };
-  const Result<int> removed = parts.store.CleanExpiredQueues(
-      ctx, in_use,
-      [&](std::string_view topic, int32_t queue_id) { parts.offsets.BeginAnew(topic, queue_id); });
-  RMQ_TRY(parts.metadata.FlushOffsets(ctx));
-  RMQ_TRY(parts.metadata.Save(ctx));
+  const Result<int> removed =
+      store_.CleanExpiredQueues(ctx, in_use, [&](std::string_view topic, int32_t queue_id) {
+        metadata_.offsets().BeginAnew(topic, queue_id);
+      });
+  RMQ_TRY(metadata_.FlushOffsets(ctx));
+  RMQ_TRY(metadata_.Save(ctx));
   RMQ_TRY(removed);
   return request.Ok();
 }
 
-Answer CleanUnusedTopics(Context& ctx, BrokerParts& parts, Request& request) {
-  for (const std::string& topic : parts.store.Topics()) {
-    if (parts.topics.Find(topic) != nullptr || parts.topics.IsSystem(topic)) continue;
-    RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
-    if (parts.topics.IsKnown(topic)) continue;  // A send has made it meanwhile.
+Answer StoreAdmin::CleanUnusedTopics(Context& ctx, Request& request) {
+  for (const std::string& topic : store_.Topics()) {
+    if (metadata_.topics().Find(topic) != nullptr || metadata_.topics().IsSystem(topic)) continue;
+    RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+    if (metadata_.topics().IsKnown(topic)) continue;  // A send has made it meanwhile.
     RMQ_TRY(change.DeleteTopic(ctx, topic));
   }
   return request.Ok();
 }
 
-Answer DeleteExpiredCommitLog(BrokerParts& parts, Request& request) {
-  parts.store.DeleteExpired();
+Answer StoreAdmin::DeleteExpiredCommitLog(Request& request) {
+  store_.DeleteExpired();
   return request.Ok();
 }
 
 // BROKER-ADMIN-17.
-Answer ReadConsumeQueue(Context& ctx, BrokerParts& parts, Request& request) {
+Answer StoreAdmin::ReadConsumeQueue(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryConsumeQueueRequestHeader>());
-  const auto max = parts.store.MaxOffset(header.topic, header.queue_id);
+  const auto max = store_.MaxOffset(header.topic, header.queue_id);
   if (!max.has_value()) {
     return request.Refuse(ResponseCode::kSystemError,
                           fmt::format("{}@{} is not exist!", header.queue_id, header.topic));
   }
-  const QueueOffset min =
-      parts.store.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{});
+  const QueueOffset min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{});
   wire::QueryConsumeQueueResponseBody body;
   body.min_queue_index = min.value;
   body.max_queue_index = max->value;
   if (!header.consumer_group.empty()) {
-    const ConsumerGroup* group = parts.clients.FindConsumers(header.consumer_group);
+    const ConsumerGroup* group = metadata_.clients().FindConsumers(header.consumer_group);
     if (group != nullptr && group->subscriptions.contains(header.topic)) {
       body.subscription_data = group->subscriptions.find(header.topic)->second;
     } else {
@@ -104,7 +101,7 @@ Answer ReadConsumeQueue(Context& ctx, BrokerParts& parts, Request& request) {
   const QueueOffset end =
       std::min(*max, begin + std::clamp<int64_t>(header.count, 0, kMostUnitsShown));
   for (QueueOffset at = begin; at < end; at = at + 1) {
-    auto unit = parts.store.UnitAt(ctx, header.topic, header.queue_id, at);
+    auto unit = store_.UnitAt(ctx, header.topic, header.queue_id, at);
     if (!unit.has_value()) {
       if (unit.error().code() != ErrorCode::kNotFound) return Fail(std::move(unit).error());
       unit = store::ConsumeQueueUnit::Hole();
@@ -116,26 +113,27 @@ Answer ReadConsumeQueue(Context& ctx, BrokerParts& parts, Request& request) {
   return request.OkWithJson(body);
 }
 
-Answer InspectStore(Context& ctx, BrokerParts& parts, Request& request) {
-  const store::StoreStats stats = parts.store.Stats();
+Answer StoreAdmin::InspectStore(Context& ctx, Request& request) {
+  const store::StoreStats stats = store_.Stats();
   wire::InspectedStore seen{.min = stats.min_offset.value,
                             .written = stats.written_offset.value,
                             .flushed = stats.flushed_offset.value,
                             .readable = stats.readable_offset.value,
                             .indexed = stats.indexed_offset.value};
-  const std::string& root = parts.config.store_root;
-  const std::string& log = parts.config.store_commit_log_path;
+  const std::string& root = self_.config.store_root;
+  const std::string& log = self_.config.store_commit_log_path;
   std::vector<std::pair<std::string, std::string>> paths = {
       {"commitlog", log.empty() ? root + "/commitlog" : log}, {"index", root + "/index"}};
   // The path is made of a queue that the store has, never of the request's text.
   const wire::ExtFields& fields = request.command().ext_fields;
-  for (const store::QueueInfo& queue : parts.store.Queues(fields.Find("topic").value_or(""))) {
+  for (const store::QueueInfo& queue : store_.Queues(fields.Find("topic").value_or(""))) {
     if (fields.Find("queueId") != fmt::to_string(queue.queue_id)) continue;
     paths.emplace_back("consumequeue",
                        fmt::format("{}/consumequeue/{}/{}", root, queue.topic, queue.queue_id));
   }
   for (const auto& [kind, path] : paths) {
-    RMQ_TRY(seen.directories.emplace_back(), InspectDirectory(ctx, parts, kind, path));
+    RMQ_TRY(seen.directories.emplace_back(),
+            InspectDirectory(ctx, self_.runtime.files(), kind, path));
   }
   wire::RemotingCommand response = request.OkWithJson(seen);
   response.ext_fields.Set(wire::kInspectField, wire::kInspectStore);
@@ -143,15 +141,15 @@ Answer InspectStore(Context& ctx, BrokerParts& parts, Request& request) {
 }
 
 // HA-33.
-Answer ReplicationAddress(BrokerParts& parts, Request& request) {
+Answer StoreAdmin::ReplicationAddress(Request& request) {
   return request.OkWith(
-      wire::ExchangeHaInfoResponseHeader{.master_ha_address = parts.replication.ha_address(),
-                                         .master_address = parts.address(),
-                                         .own_broker_id = parts.role.broker_id});
+      wire::ExchangeHaInfoResponseHeader{.master_ha_address = replication_.ha_address(),
+                                         .master_address = self_.address(),
+                                         .own_broker_id = self_.role.broker_id});
 }
 
 // Nobody is slowed down: tools show that there is no table.
-Answer ColdReaders(BrokerParts&, Request& request) {
+Answer StoreAdmin::ColdReaders(Request& request) {
   return request.Ok();
 }
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "broker/admin/topic_admin.h"
+#include "broker/admin/store_times.h"
 #include "wire/from_chars.h"
 
 namespace rmq::broker {
@@ -61,7 +61,7 @@ void KeepOldestTimes(const wire::SurveyedGroup& before, wire::SurveyedGroup& now
 }  // namespace
 
 wire::BrokerSurvey Surveyor::Survey(Context& ctx, std::string_view since) {
-  if (life_.empty()) life_ = fmt::format("{:x}-{:x}:", parts_.now().ms, ctx.Now().ns);
+  if (life_.empty()) life_ = fmt::format("{:x}-{:x}:", self_.now().ms, ctx.Now().ns);
   if (!reading_) {
     Look();
     reading_ = true;
@@ -71,35 +71,35 @@ wire::BrokerSurvey Surveyor::Survey(Context& ctx, std::string_view since) {
     reading_ = false;
   }
   wire::BrokerSurvey survey = Changes(since);
-  survey.now = parts_.now().ms;
+  survey.now = self_.now().ms;
   return survey;
 }
 
 // It must not read the wall clock: in the simulator that is an event of the run.
 wire::BrokerSurvey Surveyor::Glance(std::string_view since) {
-  if (life_.empty()) life_ = fmt::format("{:x}:", parts_.runtime.clock().Now().ns);
+  if (life_.empty()) life_ = fmt::format("{:x}:", self_.runtime.clock().Now().ns);
   if (!reading_) Look();
   return Changes(since);
 }
 
 void Surveyor::Look() {
-  now_ = parts_.runtime.clock().Now();
+  now_ = self_.runtime.clock().Now();
   ++number_;
   work_ = 0;
   wanted_first_.clear();
   wanted_later_.clear();
 
   auto hint = topics_.begin();
-  for (const auto& [name, config] : parts_.topics.all()) {
+  for (const auto& [name, config] : metadata_.topics().all()) {
     hint = topics_.try_emplace(hint, name);
     LookAtTopic(hint->first, config, hint->second);
     ++hint;
   }
   MarkGoneRows(topics_, number_, forgotten_in_);
 
-  const auto with_offsets = parts_.offsets.TopicsOfGroups();
+  const auto with_offsets = metadata_.offsets().TopicsOfGroups();
   const std::set<std::string> none;
-  for (const auto& [name, config] : parts_.groups.all()) {
+  for (const auto& [name, config] : metadata_.groups().all()) {
     const auto topics = with_offsets.find(name);
     auto& [key, known] = *groups_.try_emplace(name).first;
     LookAtGroup(key, topics == with_offsets.end() ? none : topics->second, known);
@@ -126,7 +126,7 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
   const auto type = config.attributes.find("message.type");
   assign(row.type, type == config.attributes.end() ? std::string_view() : type->second);
 
-  const std::vector<store::QueueInfo> queues = parts_.store.Queues(name);
+  const std::vector<store::QueueInfo> queues = store_.Queues(name);
   if (row.queues.size() != queues.size()) {
     row.queues.resize(queues.size());
     known.changed_in = number_;
@@ -146,10 +146,10 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
 void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>& with_offsets,
                            Known<wire::SurveyedGroup>& known) {
   wire::SurveyedGroup row{.name = name,
-                          .settings = wire::GroupSettings::Of(*parts_.groups.Find(name))};
-  const ConsumerGroup* online = parts_.clients.FindConsumers(name);
+                          .settings = wire::GroupSettings::Of(*metadata_.groups().Find(name))};
+  const ConsumerGroup* online = metadata_.clients().FindConsumers(name);
   const auto add = [&](const std::string& topic) {
-    const wire::TopicConfig* config = parts_.topics.Find(topic);
+    const wire::TopicConfig* config = metadata_.topics().Find(topic);
     if (config == nullptr || row.progress.contains(topic)) return;
     row.progress.emplace(topic, ProgressOf(name, topic, config->read_queue_nums, online));
     work_ += kWorkOfRow + config->read_queue_nums;
@@ -177,7 +177,7 @@ std::vector<wire::SurveyedProgress> Surveyor::ProgressOf(const std::string& grou
                                                          const ConsumerGroup* online) {
   std::vector<wire::SurveyedProgress> queues(static_cast<size_t>(queue_count));
   for (int32_t id = 0; id < queue_count; ++id) queues[id].queue = id;
-  if (const QueueOffsets* offsets = parts_.offsets.FindAll(group, topic)) {
+  if (const QueueOffsets* offsets = metadata_.offsets().FindAll(group, topic)) {
     for (const auto& [id, offset] : *offsets) {
       if (id >= 0 && id < queue_count) queues[id].committed = offset;
     }
@@ -223,7 +223,7 @@ void Surveyor::ReadTimes(Context& ctx, const std::vector<Wanted>& wanted, Tick u
   for (size_t i = 0; i < std::min(wanted.size(), kMostTimeReads); ++i) {
     if (i >= kFewestTimeReads && ctx.Now() >= until) return;
     const Wanted& next = wanted[read_count_++ % wanted.size()];
-    const int64_t time = StoreTimeAt(ctx, parts_, *next.topic, next.queue, {next.offset});
+    const int64_t time = StoreTimeAt(ctx, store_, *next.topic, next.queue, {next.offset});
     if (!ctx.Check().has_value()) return;
     NoteTime(next, time > 0 ? time : -1);  // What can't be read is not tried again.
     work_ += kWorkOfRow;
@@ -249,16 +249,16 @@ wire::BrokerSurvey Surveyor::Changes(std::string_view since) const {
   if (since.starts_with(life_)) {
     wire::FromChars(since.data() + life_.size(), since.data() + since.size(), after);
   }
-  const BrokerConfig& config = parts_.config;
+  const BrokerConfig& config = self_.config;
   wire::BrokerSurvey survey{.version = fmt::format("{}{}", life_, number_),
                             .whole = after < forgotten_in_ || after > number_,
                             .work = work_,
                             .name = config.broker_name,
                             .cluster = config.cluster_name,
-                            .address = parts_.address(),
-                            .id = parts_.role.broker_id,
+                            .address = self_.address(),
+                            .id = self_.role.broker_id,
                             .mode = config.ha.dledger ? "DLEDGER" : config.ha.role,
-                            .term = parts_.role.term,
+                            .term = self_.role.term,
                             .permission = config.broker_permission};
   const auto collect = [&](const auto& table, auto& rows, std::vector<std::string>& gone) {
     for (const auto& [name, known] : table) {

@@ -2,7 +2,7 @@
 // with the number of the survey in which it changed, so that any number of Consoles get only what
 // is new to them. It holds nothing until it is asked, and costs sends nothing.
 //
-// Belongs to a shift's BrokerService. One executor. Rules: CONSOLE-1, CONSOLE-2.
+// Belongs to BrokerService. One executor. Rules: CONSOLE-1, CONSOLE-2.
 #pragma once
 
 #include <map>
@@ -10,16 +10,19 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/broker_parts.h"
+#include "broker/common/local_broker.h"
+#include "broker/tables/metadata.h"
+#include "store/message_store.h"
 #include "wire/survey.h"
 
 namespace rmq::broker {
 
 class Surveyor {
  public:
-  explicit Surveyor(BrokerParts& parts) : parts_(parts) {}
+  Surveyor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata)
+      : self_(self), store_(store), metadata_(metadata) {}
 
-  // What has changed since the survey of version `since`; all if that is none of this shift's.
+  // What has changed since the survey of version `since`; all if that is none of this session's.
   // `status` is left to the caller. Store times are read for some milliseconds; later surveys bring
   // the others.
   wire::BrokerSurvey Survey(Context& ctx, std::string_view since);
@@ -58,8 +61,10 @@ class Surveyor {
   void NoteTime(const Wanted& wanted, int64_t time);
   wire::BrokerSurvey Changes(std::string_view since) const;
 
-  BrokerParts& parts_;
-  std::string life_;  // tells this shift's versions from those of others
+  const LocalBroker& self_;
+  store::MessageStore& store_;
+  Metadata& metadata_;
+  std::string life_;  // tells this session's versions from those of others
   int64_t number_ = 0;
   int64_t forgotten_in_ = 0;  // rows that had gone were dropped then
   int64_t work_ = 0;

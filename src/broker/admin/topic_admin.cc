@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
-#include "broker/cluster/table_changes.h"
 #include "broker/config/attributes.h"
 #include "wire/admin_headers.h"
 #include "wire/message.h"
@@ -34,17 +34,17 @@ const KnownAttribute kTopicAttributes[] = {
     {"reserve.time", AttributeKind::kNumber, {}},
     {"lite.topic.expiration", AttributeKind::kNumber, {}}};
 
-Result<void> CheckCreatable(BrokerParts& parts, const wire::TopicConfig& topic) {
+Result<void> CheckCreatable(const Topics& topics, const wire::TopicConfig& topic) {
   RMQ_TRY(wire::ValidateTopic(topic.topic_name));
   // Nobody could send to it any more.
-  const wire::TopicConfig* existing = parts.topics.Find(topic.topic_name);
+  const wire::TopicConfig* existing = topics.Find(topic.topic_name);
   if (existing != nullptr && (wire::HasBatchQueues(*existing) != wire::HasBatchQueues(topic) ||
                               wire::IsCompacted(*existing) != wire::IsCompacted(topic))) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("topic {}: {} and {} can't be changed", topic.topic_name,
                             wire::kAttributeQueueType, wire::kAttributeCleanupPolicy));
   }
-  if (parts.topics.IsSystem(topic.topic_name)) {
+  if (topics.IsSystem(topic.topic_name)) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("The topic[{}] is conflict with system topic.", topic.topic_name));
   }
@@ -60,10 +60,10 @@ Result<void> CheckCreatable(BrokerParts& parts, const wire::TopicConfig& topic) 
 }
 
 // What an operator sets now; a topic that has such a type from elsewhere keeps it.
-Result<void> CheckMessageType(const BrokerParts& parts, const Attributes& changes) {
+Result<void> CheckMessageType(const BrokerConfig& config, const Attributes& changes) {
   const auto type = changes.find("+message.type");
   if (type == changes.end()) return {};
-  if (type->second == "MIXED" && !parts.config.enable_mixed_message_type) {
+  if (type->second == "MIXED" && !config.enable_mixed_message_type) {
     return Fail(ErrorCode::kInvalidArgument, "MIXED message type is not supported.");
   }
   if (type->second == "LITE") {
@@ -73,9 +73,9 @@ Result<void> CheckMessageType(const BrokerParts& parts, const Attributes& change
 }
 
 // A topic that was deleted begins with empty queues.
-Result<OperatorChange> BeginTopicChange(Context& ctx, BrokerParts& parts) {
-  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
-  RMQ_TRY(PurgeDeletedTopics(ctx, parts));
+Result<OperatorChange> BeginTopicChange(Context& ctx, TableChanges& changes) {
+  RMQ_TRY(OperatorChange change, changes.Begin(ctx));
+  RMQ_TRY(change.PurgeDeletedTopics(ctx));
   return change;
 }
 
@@ -86,7 +86,7 @@ Answer InvalidParameter(Request& request, const Error& error) {
 
 }  // namespace
 
-Answer UpdateTopic(Context& ctx, BrokerParts& parts, Request& request) {
+Answer TopicAdmin::UpdateTopic(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::CreateTopicRequestHeader>());
   wire::TopicConfig topic;
   topic.topic_name = header.topic;
@@ -99,59 +99,58 @@ Answer UpdateTopic(Context& ctx, BrokerParts& parts, Request& request) {
     topic.topic_filter_type = wire::TopicFilterType::kMultiTag;
   }
   RMQ_TRY(const auto changes, ParseAttributeChanges(header.attributes));
-  const Result<void> has_type = CheckMessageType(parts, changes);
+  const Result<void> has_type = CheckMessageType(self_.config, changes);
   if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
-  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, parts));
+  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, changes_));
   RMQ_TRY(topic.attributes,
-          ChangedAttributes(kTopicAttributes, parts.topics.Find(header.topic), changes));
-  const Result<void> creatable = CheckCreatable(parts, topic);
+          ChangedAttributes(kTopicAttributes, topics_.Find(header.topic), changes));
+  const Result<void> creatable = CheckCreatable(topics_, topic);
   if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
-  RMQ_TRY(change.Commit(ctx, {parts.topics.Encode({.put = {std::move(topic)}})}));
+  RMQ_TRY(change.Commit(ctx, {topics_.Encode({.put = {std::move(topic)}})}));
   return request.Ok();
 }
 
-Answer UpdateTopicList(Context& ctx, BrokerParts& parts, Request& request) {
+Answer TopicAdmin::UpdateTopicList(Context& ctx, Request& request) {
   RMQ_TRY(auto body, request.DecodeJson<wire::CreateTopicListRequestBody>());
-  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, parts));
+  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, changes_));
   for (wire::TopicConfig& topic : body.topic_config_list) {
-    const Result<void> has_type = CheckMessageType(parts, topic.attributes);
+    const Result<void> has_type = CheckMessageType(self_.config, topic.attributes);
     if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
-    RMQ_TRY(
-        topic.attributes,
-        ChangedAttributes(kTopicAttributes, parts.topics.Find(topic.topic_name), topic.attributes));
-    const Result<void> creatable = CheckCreatable(parts, topic);
+    RMQ_TRY(topic.attributes,
+            ChangedAttributes(kTopicAttributes, topics_.Find(topic.topic_name), topic.attributes));
+    const Result<void> creatable = CheckCreatable(topics_, topic);
     if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
   }
-  RMQ_TRY(change.Commit(ctx, {parts.topics.Encode({.put = std::move(body.topic_config_list)})}));
+  RMQ_TRY(change.Commit(ctx, {topics_.Encode({.put = std::move(body.topic_config_list)})}));
   return request.Ok();
 }
 
-Answer DeleteTopic(Context& ctx, BrokerParts& parts, Request& request) {
+Answer TopicAdmin::DeleteTopic(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::DeleteTopicRequestHeader>());
   if (header.topic.empty()) {
     return request.Refuse(ResponseCode::kInvalidParameter, "The specified topic is blank.");
   }
-  if (parts.topics.IsSystem(header.topic)) {
+  if (topics_.IsSystem(header.topic)) {
     RMQ_REACHED("broker: a system topic is to be deleted");
     return request.Refuse(
         ResponseCode::kInvalidParameter,
         fmt::format("The topic[{}] is conflict with system topic.", header.topic));
   }
-  RMQ_TRY(OperatorChange change, OperatorChange::Begin(ctx, parts));
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   RMQ_TRY(change.DeleteTopic(ctx, header.topic));
   return request.Ok();
 }
 
-Answer ListTopicConfigs(BrokerParts& parts, Request& request) {
-  wire::TopicConfigSerializeWrapper topics = parts.topics.ToWire();
+Answer TopicAdmin::ListTopicConfigs(Request& request) {
+  wire::TopicConfigSerializeWrapper topics = topics_.ToWire();
   wire::TopicConfigAndMappingSerializeWrapper body;
   body.data_version = topics.data_version;
   body.topic_config_table = std::move(topics.topic_config_table);
   const auto total = static_cast<int32_t>(body.topic_config_table.size());
-  if (parts.config.enable_split_metadata && request.command().ext_fields.Find("topicSeq")) {
+  if (self_.config.enable_split_metadata && request.command().ext_fields.Find("topicSeq")) {
     RMQ_TRY(const auto header, request.Decode<wire::GetAllTopicConfigRequestHeader>());
     KeepPart(body.topic_config_table, body.data_version,
-             {header.topic_seq, header.max_topic_num, header.data_version}, parts.config);
+             {header.topic_seq, header.max_topic_num, header.data_version}, self_.config);
   }
   wire::RemotingCommand response = request.OkWithJson(body);
   wire::EncodeHeader(wire::GetAllTopicConfigResponseHeader{.total_topic_num = total},
@@ -159,9 +158,9 @@ Answer ListTopicConfigs(BrokerParts& parts, Request& request) {
   return response;
 }
 
-Answer ReadTopicConfig(BrokerParts& parts, Request& request) {
+Answer TopicAdmin::ReadTopicConfig(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetTopicConfigRequestHeader>());
-  const wire::TopicConfig* topic = parts.topics.Find(header.topic);
+  const wire::TopicConfig* topic = topics_.Find(header.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("No topic in this broker. topic: {}", header.topic));
@@ -171,44 +170,34 @@ Answer ReadTopicConfig(BrokerParts& parts, Request& request) {
   return request.OkWithJson(body);
 }
 
-int64_t StoreTimeAt(Context& ctx, BrokerParts& parts, std::string_view topic, int32_t queue_id,
-                    QueueOffset offset) {
-  const auto unit = parts.store.UnitAt(ctx, topic, queue_id, offset);
-  if (!unit.has_value()) return 0;
-  const auto record = parts.store.MessageAt(ctx, unit->offset);
-  if (!record.has_value()) return 0;
-  const auto message = wire::DecodeStoredMessage(record->view());
-  return message.has_value() ? message->store_time.ms : 0;
-}
-
-Answer CountTopic(Context& ctx, BrokerParts& parts, Request& request) {
+Answer TopicAdmin::CountTopic(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetTopicStatsInfoRequestHeader>());
-  const wire::TopicConfig* topic = parts.topics.Find(header.topic);
+  const wire::TopicConfig* topic = topics_.Find(header.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist", header.topic));
   }
   const int32_t queues = std::max(topic->write_queue_nums, topic->read_queue_nums);
   wire::TopicStatsTable table;
-  table.topic_put_tps = parts.traffic_stats.StoredPerSecond(header.topic);
+  table.topic_put_tps = traffic_.StoredPerSecond(header.topic);
   for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
-    const QueueOffset min = parts.store.MinOffset(header.topic, queue_id).value_or(QueueOffset{});
-    const QueueOffset max = parts.store.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+    const QueueOffset min = store_.MinOffset(header.topic, queue_id).value_or(QueueOffset{});
+    const QueueOffset max = store_.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
     wire::TopicOffset& offsets =
-        table.offset_table[{header.topic, parts.config.broker_name, queue_id}];
+        table.offset_table[{header.topic, self_.config.broker_name, queue_id}];
     offsets.min_offset = min.value;
     offsets.max_offset = max.value;
     if (max > min) {
-      offsets.last_update_timestamp = StoreTimeAt(ctx, parts, header.topic, queue_id, max + -1);
+      offsets.last_update_timestamp = StoreTimeAt(ctx, store_, header.topic, queue_id, max + -1);
     }
   }
   return request.OkWithJson(table);
 }
 
-Answer ListSystemTopics(BrokerParts& parts, Request& request) {
+Answer TopicAdmin::ListSystemTopics(Request& request) {
   wire::TopicList list;
-  for (const auto& [name, topic] : parts.topics.all()) {
-    if (parts.topics.IsSystem(name)) list.topic_list.insert(name);
+  for (const auto& [name, topic] : topics_.all()) {
+    if (topics_.IsSystem(name)) list.topic_list.insert(name);
   }
   return request.OkWithJson(list);
 }

@@ -2,20 +2,35 @@
 // spec/wire/broker-admin.md.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/cluster/table_changes.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/stats/traffic_stats.h"
+#include "broker/tables/topics.h"
+#include "store/message_store.h"
 
 namespace rmq::broker {
 
-Answer UpdateTopic(Context& ctx, BrokerParts& parts, Request& request);      // 17
-Answer UpdateTopicList(Context& ctx, BrokerParts& parts, Request& request);  // 18
-Answer DeleteTopic(Context& ctx, BrokerParts& parts, Request& request);      // 215
-Answer ListTopicConfigs(BrokerParts& parts, Request& request);               // 21
-Answer ReadTopicConfig(BrokerParts& parts, Request& request);                // 351
-Answer CountTopic(Context& ctx, BrokerParts& parts, Request& request);       // 202, topicStatus
-Answer ListSystemTopics(BrokerParts& parts, Request& request);               // 305
+class TopicAdmin {
+ public:
+  TopicAdmin(const LocalBroker& self, store::MessageStore& store, Topics& topics,
+             TableChanges& changes, TrafficStats& traffic)
+      : self_(self), store_(store), topics_(topics), changes_(changes), traffic_(traffic) {}
 
-// When the message at `offset` of a queue was stored; 0 if there is none.
-int64_t StoreTimeAt(Context& ctx, BrokerParts& parts, std::string_view topic, int32_t queue_id,
-                    QueueOffset offset);
+  Answer UpdateTopic(Context& ctx, Request& request);      // 17
+  Answer UpdateTopicList(Context& ctx, Request& request);  // 18
+  Answer DeleteTopic(Context& ctx, Request& request);      // 215
+  Answer ListTopicConfigs(Request& request);               // 21
+  Answer ReadTopicConfig(Request& request);                // 351
+  Answer CountTopic(Context& ctx, Request& request);       // 202, topicStatus
+  Answer ListSystemTopics(Request& request);               // 305
+
+ private:
+  const LocalBroker& self_;
+  store::MessageStore& store_;
+  Topics& topics_;
+  TableChanges& changes_;
+  TrafficStats& traffic_;
+};
 
 }  // namespace rmq::broker

@@ -29,7 +29,7 @@ Answer FilterServers::Register(Request& request) {
   servers_[address] = {.connection = request.connection()->id(), .heard = request.arrived()};
   Update();
   return request.OkWith(wire::RegisterFilterServerResponseHeader{
-      .broker_name = parts_.config.broker_name, .broker_id = parts_.role.broker_id});
+      .broker_name = self_.config.broker_name, .broker_id = self_.role.broker_id});
 }
 
 void FilterServers::ConnectionClosed(const remoting::Connection& connection) {
@@ -40,26 +40,26 @@ void FilterServers::ConnectionClosed(const remoting::Connection& connection) {
 }
 
 bool FilterServers::BrokerHasToServe(Tick now) const {
-  for (const auto& [name, group] : parts_.clients.consumers()) {
+  for (const auto& [name, group] : clients_.consumers()) {
     for (const auto& [topic, subscription] : group.subscriptions) {
       if (!subscription.class_filter_mode) continue;
-      if (servers_.empty() || parts_.recovered_ends.Watches(topic, now)) return true;
+      if (servers_.empty() || recovered_ends_.Watches(topic, now)) return true;
     }
   }
   return false;
 }
 
 void FilterServers::Update() {
-  const Tick now = parts_.runtime.clock().Now();
+  const Tick now = self_.runtime.clock().Now();
   std::erase_if(servers_,
                 [&](const auto& server) { return now - server.second.heard > kFilterServerLease; });
   std::vector<std::string> listed;
   for (const auto& [address, server] : servers_) listed.push_back(address);
-  if (BrokerHasToServe(now)) listed = {parts_.address()};
-  if (listed == parts_.filter_servers) return;
-  RMQ_LOG(parts_.runtime.log(), kInfo, "broker", "Filter Servers: [{}]", fmt::join(listed, ", "));
-  parts_.filter_servers = std::move(listed);
-  parts_.topics.RegistrationChanged();
+  if (BrokerHasToServe(now)) listed = {self_.address()};
+  if (listed == listed_) return;
+  RMQ_LOG(self_.runtime.log(), kInfo, "broker", "Filter Servers: [{}]", fmt::join(listed, ", "));
+  listed_ = std::move(listed);
+  topics_.RegistrationChanged();
 }
 
 void FilterServers::UpdatePeriodically(Context& ctx) {

@@ -1,24 +1,33 @@
-// FilterServers keeps the list of the broker's Filter Servers, which routes show to consumers
-// (BrokerParts::filter_servers). Java's consumers never pull elsewhere, so the broker names itself
+// FilterServers keeps the list of the broker's Filter Servers, which routes show to consumers.
+// Java's consumers never pull elsewhere, so the broker names itself
 // when it has to serve them. One executor. Rules: FILTERSRV-1 to FILTERSRV-3.
 #pragma once
 
 #include <map>
 #include <string>
+#include <vector>
 
-#include "broker/broker_parts.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/tables/client_table.h"
+#include "broker/tables/recovered_ends.h"
+#include "broker/tables/topics.h"
 
 namespace rmq::broker {
 
 class FilterServers {
  public:
-  explicit FilterServers(BrokerParts& parts) : parts_(parts) {}
+  FilterServers(const LocalBroker& self, Topics& topics, ClientTable& clients,
+                RecoveredEnds& recovered_ends)
+      : self_(self), topics_(topics), clients_(clients), recovered_ends_(recovered_ends) {}
 
   Answer Register(Request& request);  // REGISTER_FILTER_SERVER, 301
   void ConnectionClosed(const remoting::Connection& connection);
   // Forgets silent servers, and tells NameServers of a list that has changed.
   void Update();
   void UpdatePeriodically(Context& ctx);
+  // What NameServers are told.
+  const std::vector<std::string>& listed() const { return listed_; }
 
  private:
   struct Server {
@@ -27,8 +36,12 @@ class FilterServers {
   };
   bool BrokerHasToServe(Tick now) const;
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  Topics& topics_;
+  ClientTable& clients_;
+  RecoveredEnds& recovered_ends_;
   std::map<std::string, Server> servers_;  // by address
+  std::vector<std::string> listed_;
 };
 
 }  // namespace rmq::broker

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "broker/cluster/replication.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/namesrv_headers.h"
@@ -28,19 +27,27 @@ constexpr size_t kMaxPlainBody = wire::kMaxFrameSize / 2;
 
 }  // namespace
 
-Registration::Registration(BrokerParts& parts, remoting::Client& client, NameServerLink& link)
-    : parts_(parts), client_(client), link_(link) {}
+Registration::Registration(const LocalBroker& self, Topics& topics, Announcements& announcements,
+                           const Replication& replication, FilterServers& filter_servers,
+                           remoting::Client& client, NameServerLink& link)
+    : self_(self),
+      topics_(topics),
+      announcements_(announcements),
+      replication_(replication),
+      filter_servers_(filter_servers),
+      client_(client),
+      link_(link) {}
 
 void Registration::Start(runtime::Gate& gate) {
-  if (SplitAddresses(parts_.config.namesrv_addr).empty()) {
+  if (SplitAddresses(self_.config.namesrv_addr).empty()) {
     RMQ_LOG(
-        parts_.runtime.log(), kWarn, "broker",
+        self_.runtime.log(), kWarn, "broker",
         "no NameServer is named (namesrvAddr, -n, NAMESRV_ADDR): clients do not find this broker");
   }
-  parts_.runtime.executor().Spawn(gate, "registration",
-                                  [this, &gate](Context& ctx) { FollowConfiguration(ctx, gate); });
-  parts_.runtime.executor().Spawn(gate, "name server link",
-                                  [this](Context& ctx) { NotifyWhenLost(ctx); });
+  self_.runtime.executor().Spawn(gate, "registration",
+                                 [this, &gate](Context& ctx) { FollowConfiguration(ctx, gate); });
+  self_.runtime.executor().Spawn(gate, "name server link",
+                                 [this](Context& ctx) { NotifyWhenLost(ctx); });
 }
 
 // namesrvAddr may change while the broker runs, and so may what a name stands for.
@@ -50,40 +57,40 @@ void Registration::FollowConfiguration(Context& ctx, runtime::Gate& gate) {
     const std::set<std::string> before = wanted_;
     const Result<void> looked_up = LookUpWanted(ctx);
     if (!looked_up.has_value() && !told) {
-      RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "namesrvAddr: {}",
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker", "namesrvAddr: {}",
               looked_up.error().ToString());
     }
     told = !looked_up.has_value();
     for (const std::string& address : wanted_) {
       if (!name_servers_.insert(address).second) continue;
-      parts_.runtime.executor().Spawn(gate, "registration", [this, address](Context& own) {
+      self_.runtime.executor().Spawn(gate, "registration", [this, address](Context& own) {
         KeepRegistered(own, address);
         if (!own.Check().has_value()) return;
         RMQ_REACHED("broker: a NameServer is no longer wanted");
         Unregister(own, address);
-        parts_.announcements.Silent(address);
+        announcements_.Silent(address);
         name_servers_.erase(address);
-        parts_.topics.changed().NotifyAll();  // It may be wanted again.
+        topics_.changed().NotifyAll();  // It may be wanted again.
       });
     }
-    if (wanted_ != before) parts_.topics.changed().NotifyAll();  // Some may have to leave.
+    if (wanted_ != before) topics_.changed().NotifyAll();  // Some may have to leave.
     const nanoseconds pause = looked_up.has_value() ? kLookUpPeriod : kRetryAfterFailure;
     Context until =
-        ctx.WithDeadline(parts_.config.look_name_servers_up ? ctx.Now() + pause : kNever);
-    static_cast<void>(parts_.topics.changed().Wait(until));
+        ctx.WithDeadline(self_.config.look_name_servers_up ? ctx.Now() + pause : kNever);
+    static_cast<void>(topics_.changed().Wait(until));
   }
 }
 
 // Of a name that can't be looked up those stay that are known.
 Result<void> Registration::LookUpWanted(Context& ctx) {
-  const std::vector<std::string> named = SplitAddresses(parts_.config.namesrv_addr);
+  const std::vector<std::string> named = SplitAddresses(self_.config.namesrv_addr);
   std::set<std::string> wanted(named.begin(), named.end());
-  if (parts_.config.look_name_servers_up) {
+  if (self_.config.look_name_servers_up) {
     wanted.clear();
     for (const std::string& address : named) {
       RMQ_TRY(const HostPort at, HostPort::Parse(address));
       Context timed = ctx.WithTimeout(kLookUpTimeout);
-      RMQ_TRY(const auto found, parts_.runtime.network().Resolve(timed, at.host));
+      RMQ_TRY(const auto found, self_.runtime.network().Resolve(timed, at.host));
       for (const IpAddress& ip : found) wanted.insert(Endpoint{ip, at.port}.ToString());
     }
   }
@@ -93,11 +100,11 @@ Result<void> Registration::LookUpWanted(Context& ctx) {
 
 // A lost connection is as good a reason to register anew as a changed topic.
 void Registration::NotifyWhenLost(Context& ctx) {
-  while (link_.lost().Wait(ctx).has_value()) parts_.topics.changed().NotifyAll();
+  while (link_.lost().Wait(ctx).has_value()) topics_.changed().NotifyAll();
 }
 
 void Registration::Tell(const std::string& name_server, const Result<void>& registered) const {
-  runtime::Log& log = parts_.runtime.log();
+  runtime::Log& log = self_.runtime.log();
   if (registered.has_value()) {
     RMQ_LOG(log, kInfo, "broker", "NameServer {}: registered", name_server);
   } else {
@@ -110,58 +117,58 @@ void Registration::Tell(const std::string& name_server, const Result<void>& regi
 void Registration::KeepRegistered(Context& ctx, const std::string& name_server) {
   std::optional<bool> was_registered;  // nobody has been told yet
   while (ctx.Check().has_value() && wanted_.contains(name_server)) {
-    const wire::DataVersion sent = parts_.topics.data_version();
+    const wire::DataVersion sent = topics_.data_version();
     const Result<void> registered = RegisterOnce(ctx, name_server);
     if (registered.has_value() != was_registered) Tell(name_server, registered);
     was_registered = registered.has_value();
     RMQ_SOMETIMES("broker: topics change during a registration",
-                  registered.has_value() && parts_.topics.data_version() != sent);
+                  registered.has_value() && topics_.data_version() != sent);
     if (!registered.has_value()) {
-      parts_.announcements.Silent(name_server);
+      announcements_.Silent(name_server);
       if (!ctx.SleepFor(kRetryAfterFailure).has_value()) return;
       continue;
     }
-    parts_.announcements.Heard(name_server, sent);
+    announcements_.Heard(name_server, sent);
     // Apache bounds the period to 10 s … 60 s.
     const milliseconds period(
-        std::clamp(parts_.config.register_name_server_period_ms, 10'000, 60'000));
+        std::clamp(self_.config.register_name_server_period_ms, 10'000, 60'000));
     Context until = ctx.WithTimeout(period);
     Tick next_question = ctx.Now() + kQuestionPeriod;
     // What changed during the call, nobody heard of. What others have lost is not our business.
-    while (parts_.topics.data_version() == sent && client_.Connected(name_server) &&
+    while (topics_.data_version() == sent && client_.Connected(name_server) &&
            wanted_.contains(name_server) && until.Check().has_value()) {
       if (ctx.Now() >= next_question) {
         TryConnection(name_server);
         next_question = ctx.Now() + kQuestionPeriod;
       }
       Context pause = until.WithDeadline(next_question);
-      static_cast<void>(parts_.topics.changed().Wait(pause));
+      static_cast<void>(topics_.changed().Wait(pause));
     }
   }
 }
 
 // BROKER-102. Any answer will do; without one the connection is closed (CONN-13).
 void Registration::TryConnection(const std::string& name_server) {
-  const wire::QueryDataVersionRequestHeader header{.broker_name = parts_.config.broker_name,
-                                                   .broker_addr = parts_.address(),
-                                                   .cluster_name = parts_.config.cluster_name,
-                                                   .broker_id = parts_.role.broker_id};
+  const wire::QueryDataVersionRequestHeader header{.broker_name = self_.config.broker_name,
+                                                   .broker_addr = self_.address(),
+                                                   .cluster_name = self_.config.cluster_name,
+                                                   .broker_id = self_.role.broker_id};
   wire::RemotingCommand question = wire::MakeRequest(wire::RequestCode::kQueryDataVersion, header);
-  question.body = Bytes::Copy(wire::ToJson(parts_.topics.data_version()));
+  question.body = Bytes::Copy(wire::ToJson(topics_.data_version()));
   client_.CallAsync(name_server, std::move(question), kQuestionTimeout,
                     [](const Result<wire::RemotingCommand>&) {});
 }
 
 // With very many topics this takes a while: it is done once for all, beside everything else.
 Result<Registration::Encoded> Registration::EncodedTopics(Context& ctx) {
-  if (encoded_.has_value() && encoded_->version == parts_.topics.data_version()) return *encoded_;
-  const wire::TopicConfigSerializeWrapper topics = parts_.topics.ForRegistration();
+  if (encoded_.has_value() && encoded_->version == topics_.data_version()) return *encoded_;
+  const wire::TopicConfigSerializeWrapper topics = topics_.ForRegistration();
   wire::RegisterBrokerBody body;
-  body.filter_server_list = parts_.filter_servers;
+  body.filter_server_list = filter_servers_.listed();
   body.topic_config_serialize_wrapper.data_version = topics.data_version;
   body.topic_config_serialize_wrapper.topic_config_table = topics.topic_config_table;
   Encoded encoded{
-      .version = topics.data_version, .body = {}, .compressed = parts_.config.compressed_register};
+      .version = topics.data_version, .body = {}, .compressed = self_.config.compressed_register};
   Result<std::string> text;
   ctx.executor().Offload(ctx, [&] {
     text = wire::EncodeRegisterBrokerBody(body, encoded.compressed);
@@ -178,23 +185,23 @@ Result<Registration::Encoded> Registration::EncodedTopics(Context& ctx) {
 
 wire::RemotingCommand Registration::RegisterRequest(const Encoded& topics) const {
   wire::RegisterBrokerRequestHeader header;
-  header.broker_name = parts_.config.broker_name;
-  header.broker_addr = parts_.address();
-  header.cluster_name = parts_.config.cluster_name;
-  header.broker_id = parts_.role.broker_id;
+  header.broker_name = self_.config.broker_name;
+  header.broker_addr = self_.address();
+  header.cluster_name = self_.config.cluster_name;
+  header.broker_id = self_.role.broker_id;
   // NS-7. A DLedger follower serves no client, and its topics may be out of date.
-  if (parts_.role.serves_consumers) header.enable_acting_master = false;
+  if (self_.role.serves_consumers) header.enable_acting_master = false;
   header.compressed = topics.compressed;
   header.body_crc32 = topics.body_crc32;
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kRegisterBroker, header);
   // BROKER-91. Java's NameServers log an error for a header without it.
-  request.ext_fields.Set("haServerAddr", parts_.replication.ha_address());
+  request.ext_fields.Set("haServerAddr", replication_.ha_address());
   request.body = topics.body;
   return request;
 }
 
 Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_server) {
-  Context timed = ctx.WithTimeout(milliseconds(parts_.config.register_broker_timeout_ms));
+  Context timed = ctx.WithTimeout(milliseconds(self_.config.register_broker_timeout_ms));
   RMQ_TRY(const Encoded topics, EncodedTopics(timed));
   RMQ_TRY(const auto response, client_.Call(timed, name_server, RegisterRequest(topics)));
   if (response.response_code() != wire::ResponseCode::kSuccess) {
@@ -203,17 +210,17 @@ Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_se
   // BROKER-92.
   const auto in_order = wire::FromJson<wire::KVTable>(response.body);
   if (!response.body.empty() && in_order.has_value()) {
-    parts_.topics.MarkInOrder(in_order->table);
+    topics_.MarkInOrder(in_order->table);
   }
   return {};
 }
 
 void Registration::Unregister(Context& ctx, const std::string& name_server) const {
   wire::UnRegisterBrokerRequestHeader header;
-  header.broker_name = parts_.config.broker_name;
-  header.broker_addr = parts_.address();
-  header.cluster_name = parts_.config.cluster_name;
-  header.broker_id = parts_.role.broker_id;
+  header.broker_name = self_.config.broker_name;
+  header.broker_addr = self_.address();
+  header.cluster_name = self_.config.cluster_name;
+  header.broker_id = self_.role.broker_id;
   Context timed = ctx.WithTimeout(kFarewellTimeout);
   (void)client_.Call(timed, name_server,
                      wire::MakeRequest(wire::RequestCode::kUnregisterBroker, header));

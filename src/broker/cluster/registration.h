@@ -9,7 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "broker/broker_parts.h"
+#include "broker/cluster/announcements.h"
+#include "broker/cluster/filter_servers.h"
+#include "broker/cluster/replication.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/tables/topics.h"
 #include "remoting/client.h"
 
 namespace rmq::broker {
@@ -30,8 +35,10 @@ class NameServerLink : public remoting::RequestHandler {
 
 class Registration {
  public:
-  // `parts`, `client` and its handler `link` outlive it.
-  Registration(BrokerParts& parts, remoting::Client& client, NameServerLink& link);
+  // All outlive it. `link` is the handler of `client`.
+  Registration(const LocalBroker& self, Topics& topics, Announcements& announcements,
+               const Replication& replication, FilterServers& filter_servers,
+               remoting::Client& client, NameServerLink& link);
 
   // Spawns the fibers into `gate`.
   void Start(runtime::Gate& gate);
@@ -60,7 +67,11 @@ class Registration {
   Result<Encoded> EncodedTopics(Context& ctx);
   wire::RemotingCommand RegisterRequest(const Encoded& topics) const;
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  Topics& topics_;
+  Announcements& announcements_;
+  const Replication& replication_;
+  FilterServers& filter_servers_;
   remoting::Client& client_;
   NameServerLink& link_;
   std::set<std::string> wanted_;        // by the configuration

@@ -2,92 +2,105 @@
 
 #include <utility>
 
+#include "base/assert.h"
 #include "base/marks.h"
-#include "broker/cluster/replication.h"
-#include "broker/tables/metadata.h"
 
 namespace rmq::broker {
 namespace {
 
 // Producers wait 3 s for an answer.
-constexpr seconds kPatienceWithOthers{1};
+constexpr seconds kPublishTimeout{1};
 constexpr seconds kPauseAfterFailedPurge{1};
-
-void AwaitSlavesAndNameServers(Context& ctx, BrokerParts& parts) {
-  const wire::DataVersion version = parts.topics.data_version();
-  Context timed = ctx.WithTimeout(kPatienceWithOthers);
-  parts.replication.AwaitSlaves(timed, parts.metadata.log().applied_offset());
-  parts.announcements.Wait(ctx, version);
-}
 
 }  // namespace
 
-Result<OperatorChange> OperatorChange::Begin(Context& ctx, BrokerParts& parts) {
-  Result<runtime::Mutex::Guard> guard = parts.metadata.LockChanges(ctx);
-  if (guard.has_value()) return OperatorChange(parts, *std::move(guard));
-  return Fail(ErrorCode::kUnavailable, "an earlier change is not committed yet; try again");
-}
-
 Result<void> OperatorChange::Commit(Context& ctx, std::vector<TableChange> changes) {
-  RMQ_TRY(MetadataLog::Await(ctx, parts_.metadata.log().Begin(std::move(changes), Flush::kSync)));
+  RMQ_ASSERT(guard_.has_value());
+  RMQ_TRY(MetadataLog::Await(ctx, owner_.metadata_.log().Begin(std::move(changes), Flush::kSync)));
   Publish(ctx);
   return {};
 }
 
 Result<void> OperatorChange::DeleteTopic(Context& ctx, const std::string& topic) {
-  Topics& topics = parts_.topics;
+  RMQ_ASSERT(guard_.has_value());
+  Metadata& metadata = owner_.metadata_;
+  Topics& topics = metadata.topics();
   const auto outcome = std::make_shared<runtime::Future<Result<void>>>();
   topics.BeginDeletion(topic);
-  parts_.metadata.log().Propose(
-      {topics.Encode({.remove = {topic}}), parts_.offsets.Encode({.remove_topic = topic})},
+  metadata.log().Propose(
+      {topics.Encode({.remove = {topic}}), metadata.offsets().Encode({.remove_topic = topic})},
       Flush::kSync, [&topics, topic, outcome](const Result<void>& done) {
         topics.EndDeletion(topic);
         outcome->Set(done);
       });
   RMQ_TRY(MetadataLog::Await(ctx, outcome));
-  RMQ_TRY(PurgeDeletedTopics(ctx, parts_));
+  RMQ_TRY(PurgeDeletedTopics(ctx));
   // A registration that is on its way would bring it back to a NameServer that forgets it next.
   Publish(ctx);
   return {};
 }
 
-void OperatorChange::Publish(Context& ctx) {
-  guard_.reset();
-  parts_.metadata.TrySave(ctx);
-  AwaitSlavesAndNameServers(ctx, parts_);
-}
-
-Result<void> PurgeDeletedTopics(Context& ctx, BrokerParts& parts) {
-  while (!parts.topics.unpurged().empty()) {
-    const std::string topic = *parts.topics.unpurged().begin();
-    parts.recovered_ends.TopicDeleted(topic, ctx.Now(), parts.now());
-    RMQ_TRY(parts.recovered_ends.Save(ctx));
-    RMQ_TRY(parts.store.DeleteTopic(ctx, topic));
-    parts.topics.MarkPurged(topic);
+Result<void> OperatorChange::PurgeDeletedTopics(Context& ctx) {
+  RMQ_ASSERT(guard_.has_value());
+  Topics& topics = owner_.metadata_.topics();
+  while (!topics.unpurged().empty()) {
+    const std::string topic = *topics.unpurged().begin();
+    owner_.recovered_ends_.TopicDeleted(topic, ctx.Now(), owner_.self_.now());
+    RMQ_TRY(owner_.recovered_ends_.Save(ctx));
+    RMQ_TRY(owner_.store_.DeleteTopic(ctx, topic));
+    topics.MarkPurged(topic);
   }
   return {};
 }
 
-void PurgeLeftovers(Context& ctx, BrokerParts& parts) {
+void OperatorChange::Publish(Context& ctx) {
+  guard_.reset();
+  owner_.metadata_.TrySave(ctx);
+  owner_.AwaitSlavesAndNameServers(ctx);
+}
+
+Result<OperatorChange> TableChanges::Begin(Context& ctx) {
+  Result<runtime::Mutex::Guard> guard = metadata_.LockChanges(ctx);
+  if (guard.has_value()) return OperatorChange(*this, *std::move(guard));
+  return Fail(ErrorCode::kUnavailable, "an earlier change is not committed yet; try again");
+}
+
+void TableChanges::PurgeLeftovers(Context& ctx) {
+  Topics& topics = metadata_.topics();
   for (;;) {
-    while (parts.topics.unpurged().empty()) {
-      if (!parts.topics.changed().Wait(ctx).has_value()) return;
+    while (topics.unpurged().empty()) {
+      if (!topics.changed().Wait(ctx).has_value()) return;
     }
     const auto purge = [&]() -> Result<void> {
-      RMQ_TRY(const OperatorChange change, OperatorChange::Begin(ctx, parts));
-      RMQ_SOMETIMES("broker: a deletion is finished later", !parts.topics.unpurged().empty());
-      return PurgeDeletedTopics(ctx, parts);
+      RMQ_TRY(OperatorChange change, Begin(ctx));
+      RMQ_SOMETIMES("broker: a deletion is finished later", !topics.unpurged().empty());
+      return change.PurgeDeletedTopics(ctx);
     };
     if (!purge().has_value() && !ctx.SleepFor(kPauseAfterFailedPurge).has_value()) return;
   }
 }
 
-void AwaitNewTopics(Context& ctx, BrokerParts& parts) {
-  {
-    Context timed = ctx.WithTimeout(kPatienceWithOthers);
-    if (!parts.metadata.log().AwaitProposed(timed).has_value()) return;
+void TableChanges::AfterNewTopics(UniqueFunction<void()> answer) {
+  if (self_.requests.closed()) {
+    answer();
+    return;
   }
-  AwaitSlavesAndNameServers(ctx, parts);
+  self_.runtime.executor().Spawn(self_.requests, "announce topic",
+                                 [this, answer = std::move(answer)](Context& ctx) mutable {
+                                   const auto committed = [&] {
+                                     Context timed = ctx.WithTimeout(kPublishTimeout);
+                                     return metadata_.log().AwaitProposed(timed).has_value();
+                                   };
+                                   if (committed()) AwaitSlavesAndNameServers(ctx);
+                                   answer();
+                                 });
+}
+
+void TableChanges::AwaitSlavesAndNameServers(Context& ctx) {
+  const wire::DataVersion version = metadata_.topics().data_version();
+  Context timed = ctx.WithTimeout(kPublishTimeout);
+  replication_.AwaitSlaves(timed, metadata_.log().applied_offset());
+  announcements_.Wait(ctx, version);
 }
 
 }  // namespace rmq::broker

@@ -1,43 +1,77 @@
 // How a request changes the tables at a master: the record, and the waits before it is answered.
 #pragma once
 
+#include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
-#include "broker/broker_parts.h"
-#include "broker/tables/state_machine.h"
+#include "broker/cluster/announcements.h"
+#include "broker/cluster/replication.h"
+#include "broker/common/local_broker.h"
+#include "broker/tables/metadata.h"
+#include "broker/tables/recovered_ends.h"
 
 namespace rmq::broker {
+
+class TableChanges;
 
 // An operator's change, from the check against the tables to its answer (META-3). One at a time
 // gets as far as its commit.
 class OperatorChange {
  public:
-  // Waits for the changes before it.
-  static Result<OperatorChange> Begin(Context& ctx, BrokerParts& parts);
-
   // Each of the two ends the change. When it returns, the record is committed and applied, and
   // files, slaves and NameServers have had their time. kUnavailable: it may take effect or not.
   Result<void> Commit(Context& ctx, std::vector<TableChange> changes);
   // Also removes the topic's offsets and queues (META-9).
   Result<void> DeleteTopic(Context& ctx, const std::string& topic);
 
+  // Removes the queues of deleted topics from the store.
+  Result<void> PurgeDeletedTopics(Context& ctx);
+
  private:
-  OperatorChange(BrokerParts& parts, runtime::Mutex::Guard guard)
-      : parts_(parts), guard_(std::move(guard)) {}
+  friend class TableChanges;
+  OperatorChange(TableChanges& owner, runtime::Mutex::Guard guard)
+      : owner_(owner), guard_(std::move(guard)) {}
   void Publish(Context& ctx);
 
-  BrokerParts& parts_;
+  TableChanges& owner_;
   std::optional<runtime::Mutex::Guard> guard_;
 };
 
-// Removes the queues of deleted topics from the store. REQUIRES: an OperatorChange has begun.
-Result<void> PurgeDeletedTopics(Context& ctx, BrokerParts& parts);
-// Does so for deletions that a crash, a failover or an error has interrupted, until `ctx` ends.
-void PurgeLeftovers(Context& ctx, BrokerParts& parts);
+class TableChanges {
+ public:
+  // All outlive it.
+  TableChanges(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
+               RecoveredEnds& recovered_ends, Replication& replication,
+               Announcements& announcements)
+      : self_(self),
+        store_(store),
+        metadata_(metadata),
+        recovered_ends_(recovered_ends),
+        replication_(replication),
+        announcements_(announcements) {}
 
-// BROKER-68: returns when the topics that requests have made so far are committed, and slaves and
-// NameServers have them; after about a second at the latest.
-void AwaitNewTopics(Context& ctx, BrokerParts& parts);
+  // Waits for the changes before it.
+  Result<OperatorChange> Begin(Context& ctx);
+  // Finishes deletions that a crash, a failover or an error has interrupted, until `ctx` ends.
+  void PurgeLeftovers(Context& ctx);
+
+  // BROKER-68: calls `answer` when the topics that requests have made so far are committed, and
+  // slaves and NameServers have them; after about a second at the latest. At once if the session is
+  // ending.
+  void AfterNewTopics(UniqueFunction<void()> answer);
+
+ private:
+  friend class OperatorChange;
+  void AwaitSlavesAndNameServers(Context& ctx);
+
+  const LocalBroker& self_;
+  store::MessageStore& store_;
+  Metadata& metadata_;
+  RecoveredEnds& recovered_ends_;
+  Replication& replication_;
+  Announcements& announcements_;
+};
 
 }  // namespace rmq::broker

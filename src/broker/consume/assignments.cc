@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "broker/cluster/peers.h"
 #include "wire/assignment.h"
 #include "wire/name_rules.h"
 
@@ -12,10 +11,10 @@ namespace rmq::broker {
 
 using wire::ResponseCode;
 
-Answer QueryAssignment(Context& ctx, BrokerParts& parts, Request& request) {
+Answer Assignments::QueryAssignment(Context& ctx, Request& request) {
   RMQ_TRY(const auto query, request.DecodeJson<wire::QueryAssignmentRequestBody>());
   const bool shares = query.message_model != wire::MessageModel::kBroadcasting &&
-                      parts.config.server_load_balancer_enable;
+                      self_.config.server_load_balancer_enable;
   if (shares && query.strategy_name != "AVG" && query.strategy_name != "AVG_BY_CIRCLE") {
     return request.Refuse(
         ResponseCode::kSystemError,
@@ -24,8 +23,8 @@ Answer QueryAssignment(Context& ctx, BrokerParts& parts, Request& request) {
                     query.strategy_name));
   }
   wire::QueryAssignmentResponseBody answer;
-  const auto route = parts.peers->FetchRoute(ctx, query.topic);
-  const ConsumerGroup* group = parts.clients.FindConsumers(query.consumer_group);
+  const auto route = peers_.FetchRoute(ctx, query.topic);
+  const ConsumerGroup* group = clients_.FindConsumers(query.consumer_group);
   if (!route.has_value() || (shares && group == nullptr)) return request.OkWithJson(answer);
   answer.assignments.emplace();
   std::vector<MessageQueue> queues = wire::ReadableQueues(*route, query.topic);
@@ -39,12 +38,12 @@ Answer QueryAssignment(Context& ctx, BrokerParts& parts, Request& request) {
 }
 
 // PULL is the mode of every group: there is nothing to store.
-Answer SetRequestMode(BrokerParts& parts, Request& request) {
+Answer Assignments::SetRequestMode(Request& request) {
   RMQ_TRY(const auto wanted, request.DecodeJson<wire::SetMessageRequestModeRequestBody>());
   if (wire::IsRetryTopic(wanted.topic)) {
     return request.Refuse(ResponseCode::kNoPermission, "a retry topic has no mode of its own");
   }
-  if (parts.topics.Find(wanted.topic) == nullptr) {
+  if (topics_.Find(wanted.topic) == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist", wanted.topic));
   }
@@ -53,7 +52,7 @@ Answer SetRequestMode(BrokerParts& parts, Request& request) {
                         fmt::format("mode {}: this broker has PULL alone", wanted.mode));
 }
 
-Answer ListRequestModes(BrokerParts& /*parts*/, Request& request) {
+Answer Assignments::ListRequestModes(Request& request) {
   wire::RemotingCommand response = request.Ok();
   response.body = Bytes::Copy(R"({"messageRequestModeMap":{}})");
   return response;

@@ -5,8 +5,6 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "broker/cluster/table_changes.h"
-#include "broker/tables/metadata.h"
 #include "wire/client_bodies.h"
 #include "wire/client_headers.h"
 #include "wire/filter_server_headers.h"
@@ -51,7 +49,7 @@ Answer ClientProcessor::Heartbeat(Request& request) {
                               .client_id = heartbeat->client_id,
                               .language = request.command().language,
                               .version = request.command().version,
-                              .last_heartbeat = parts_.runtime.clock().Now()};
+                              .last_heartbeat = self_.runtime.clock().Now()};
   bool subscriptions_changed = false;
   std::vector<std::string> new_groups;
   for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
@@ -61,24 +59,19 @@ Answer ClientProcessor::Heartbeat(Request& request) {
   }
   if (subscriptions_changed && WantsFilterServers(*heartbeat)) filter_servers_.Update();
   for (const wire::ProducerData& producer : heartbeat->producer_data_set) {
-    parts_.clients.RegisterProducer(channel, producer.group_name);
+    metadata_.clients().RegisterProducer(channel, producer.group_name);
   }
   wire::RemotingCommand response = request.Ok();
   response.ext_fields.Set("IS_SUPPORT_HEART_BEAT_V2", true);
   response.ext_fields.Set("IS_SUB_CHANGE", subscriptions_changed);
-  if (new_groups.empty() || parts_.gate.closed()) {
-    return response;
-  }
+  if (new_groups.empty()) return response;
   // BROKER-68. Java's consumers look for the route of the retry topic when they are told, or have
   // the answer, and next after 20 s.
-  parts_.runtime.executor().Spawn(
-      parts_.gate, "announce retry topic",
-      [this, new_groups = std::move(new_groups), request = std::move(request),
-       response = std::move(response)](Context& ctx) mutable {
-        AwaitNewTopics(ctx, parts_);
-        for (const std::string& group : new_groups) parts_.clients.Tell(group);
-        request.Reply(std::move(response));
-      });
+  changes_.AfterNewTopics([this, new_groups = std::move(new_groups), request = std::move(request),
+                           response = std::move(response)]() mutable {
+    for (const std::string& group : new_groups) metadata_.clients().Tell(group);
+    request.Reply(std::move(response));
+  });
   return remoting::kAnswersItself;
 }
 
@@ -88,25 +81,27 @@ bool ClientProcessor::RegisterConsumer(const ClientChannel& channel,
                                        const wire::ConsumerData& consumer,
                                        const wire::HeartbeatData& heartbeat,
                                        bool& subscriptions_changed) {
-  if (parts_.config.reject_pull_consumer_enable &&
+  if (self_.config.reject_pull_consumer_enable &&
       consumer.consume_type == wire::ConsumeType::kActively) {
     return false;
   }
-  const auto* group = parts_.groups.FindOrCreate(consumer.group_name);
+  const auto* group = metadata_.groups().FindOrCreate(consumer.group_name);
   if (group == nullptr) return false;
   // Also where nothing is ever sent back: mqadmin and the dashboard look for the members of a group
   // at the brokers that the route of its retry topic names.
   const std::string retry_topic = wire::RetryTopic(consumer.group_name);
-  const bool is_new = parts_.role.master() && parts_.topics.Find(retry_topic) == nullptr;
-  parts_.topics.CreateForGroup(retry_topic, std::max(group->retry_queue_nums, 1),
-                               consumer.unit_mode);
+  const bool is_new = self_.role.master() && metadata_.topics().Find(retry_topic) == nullptr;
+  metadata_.topics().CreateForGroup(retry_topic, std::max(group->retry_queue_nums, 1),
+                                    consumer.unit_mode);
   const bool has_new_version =
-      !heartbeat.without_sub && NamesNewVersion(parts_.clients.FindConsumers(consumer.group_name),
-                                                channel.client_id, consumer);
-  subscriptions_changed |= parts_.clients.RegisterConsumer(channel, consumer, heartbeat.without_sub,
-                                                           /*tell=*/!is_new);
+      !heartbeat.without_sub &&
+      NamesNewVersion(metadata_.clients().FindConsumers(consumer.group_name), channel.client_id,
+                      consumer);
+  subscriptions_changed |=
+      metadata_.clients().RegisterConsumer(channel, consumer, heartbeat.without_sub,
+                                           /*tell=*/!is_new);
   if (!heartbeat.without_sub) {
-    parts_.metadata.subscriptions().Record(consumer.group_name, has_new_version);
+    metadata_.subscriptions().Record(consumer.group_name, has_new_version);
   }
   return is_new;
 }
@@ -117,12 +112,12 @@ Answer ClientProcessor::Unregister(Request& request) {
   // close its connection, and stay a member.
   if (!header.has_value()) return request.Ok();
   if (!header->producer_group.empty()) {
-    parts_.clients.UnregisterProducer(header->producer_group, header->client_id,
-                                      *request.connection());
+    metadata_.clients().UnregisterProducer(header->producer_group, header->client_id,
+                                           *request.connection());
   }
   if (!header->consumer_group.empty()) {
-    parts_.clients.UnregisterConsumer(header->consumer_group, header->client_id,
-                                      *request.connection());
+    metadata_.clients().UnregisterConsumer(header->consumer_group, header->client_id,
+                                           *request.connection());
   }
   return request.Ok();
 }
@@ -132,7 +127,7 @@ Answer ClientProcessor::ListConsumers(Request& request) {
   if (!header.has_value()) {
     return request.Refuse(ResponseCode::kSystemError, header.error().message());
   }
-  const ConsumerGroup* group = parts_.clients.FindConsumers(header->consumer_group);
+  const ConsumerGroup* group = metadata_.clients().FindConsumers(header->consumer_group);
   if (group == nullptr) {
     RMQ_REACHED("broker: the members of an unknown group are asked for");
     return request.Refuse(ResponseCode::kSystemError,
@@ -160,16 +155,16 @@ Answer ClientProcessor::LockQueues(Request& request) {
   }
   const auto answer = [this, asked = *body](const Request& own) -> Answer {
     return own.OkWithJson(
-        wire::LockBatchResponseBody{.lock_ok_mq_set = parts_.queue_locks.Renew(
+        wire::LockBatchResponseBody{.lock_ok_mq_set = metadata_.queue_locks().Renew(
                                         asked.consumer_group, asked.client_id, asked.mq_set)});
   };
   // Also renews what it holds: that must not lapse while the grant is on its way.
   Answer renewed = answer(request);
   std::optional<TableChange> grant =
-      parts_.queue_locks.Grant(body->consumer_group, body->client_id, body->mq_set);
+      metadata_.queue_locks().Grant(body->consumer_group, body->client_id, body->mq_set);
   if (!grant.has_value()) return renewed;
-  const MetadataLog::Outcome outcome =
-      parts_.metadata.log().Begin({*std::move(grant)}, Flush::kSync);
+  RMQ_TRY(metadata_.log().CheckRoom());
+  const MetadataLog::Outcome outcome = metadata_.log().Begin({*std::move(grant)}, Flush::kSync);
   return dispatcher_.InFiber(std::move(request), kLockTimeout,
                              [answer, outcome](Context& ctx, Request& own) -> Answer {
                                // After a failure it gets the queues that it holds.
@@ -184,10 +179,10 @@ Answer ClientProcessor::UnlockQueues(Request& request) {
     return request.Refuse(ResponseCode::kSystemError, body.error().ToString());
   }
   std::optional<TableChange> release =
-      parts_.queue_locks.Release(body->consumer_group, body->client_id, body->mq_set);
+      metadata_.queue_locks().Release(body->consumer_group, body->client_id, body->mq_set);
   if (!release.has_value()) return request.Ok();
-  const MetadataLog::Outcome outcome =
-      parts_.metadata.log().Begin({*std::move(release)}, Flush::kSync);
+  RMQ_TRY(metadata_.log().CheckRoom());
+  const MetadataLog::Outcome outcome = metadata_.log().Begin({*std::move(release)}, Flush::kSync);
   return dispatcher_.InFiber(
       std::move(request), kLockTimeout, [outcome](Context& ctx, Request& own) -> Answer {
         const Result<void> released = MetadataLog::Await(ctx, outcome);
@@ -202,7 +197,7 @@ Answer ClientProcessor::CheckCondition(Request& request) {
 
 Answer ClientProcessor::CheckSelector(const Request& request, std::string_view type,
                                       std::string_view expression) {
-  auto selector = selectors_.Select(parts_.config, type, expression);
+  auto selector = selectors_.Select(self_.config, type, expression);
   if (selector.has_value()) return request.Ok();
   return request.Refuse(selector.error().code, std::move(selector.error().remark));
 }

@@ -4,17 +4,25 @@
 
 #include <string_view>
 
-#include "broker/broker_parts.h"
 #include "broker/cluster/filter_servers.h"
+#include "broker/cluster/table_changes.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
 #include "broker/consume/selectors.h"
+#include "broker/tables/metadata.h"
+#include "remoting/dispatcher.h"
 
 namespace rmq::broker {
 
 class ClientProcessor {
  public:
-  ClientProcessor(BrokerParts& parts, FilterServers& filter_servers,
-                  remoting::Dispatcher& dispatcher)
-      : parts_(parts), filter_servers_(filter_servers), dispatcher_(dispatcher) {}
+  ClientProcessor(const LocalBroker& self, Metadata& metadata, TableChanges& changes,
+                  FilterServers& filter_servers, remoting::Dispatcher& dispatcher)
+      : self_(self),
+        metadata_(metadata),
+        changes_(changes),
+        filter_servers_(filter_servers),
+        dispatcher_(dispatcher) {}
 
   Answer Heartbeat(Request& request);
   Answer Unregister(Request& request);
@@ -29,7 +37,9 @@ class ClientProcessor {
   bool RegisterConsumer(const ClientChannel& channel, const wire::ConsumerData& consumer,
                         const wire::HeartbeatData& heartbeat, bool& subscriptions_changed);
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  Metadata& metadata_;
+  TableChanges& changes_;
   FilterServers& filter_servers_;
   remoting::Dispatcher& dispatcher_;
   Selectors selectors_;

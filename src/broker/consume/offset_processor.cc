@@ -5,6 +5,8 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "store/first_behind.h"
+#include "store/replicated_log.h"
 #include "wire/offset_headers.h"
 
 namespace rmq::broker {
@@ -13,7 +15,7 @@ using wire::ResponseCode;
 
 namespace {
 
-constexpr seconds kFirstOffsetTimeout{3};  // clients wait 5 s
+constexpr seconds kQueueReadTimeout{3};  // clients wait 5 s
 
 Answer AnswerNewGroup(const Request& request, bool at_zero) {
   if (at_zero) {
@@ -25,60 +27,40 @@ Answer AnswerNewGroup(const Request& request, bool at_zero) {
 
 }  // namespace
 
-// A commit beyond the end of the queue would skip messages to come (museum M03).
-Result<void> CommitOffset(BrokerParts& parts, uint64_t connection, std::string_view group,
-                          std::string_view topic, int32_t queue_id, int64_t offset,
-                          bool by_operator) {
-  const Tick now = parts.runtime.clock().Now();
-  if (parts.offsets.IgnoresCommits(group, topic, queue_id, by_operator, now)) return {};
-  const int64_t max = parts.store.MaxOffset(topic, queue_id).value_or(QueueOffset{}).value;
-  if (offset < 0 || offset > max) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("offset {} of {} queue {} is outside of 0 to {}", offset, topic,
-                            queue_id, max));
-  }
-  const QueueOffset trusted =
-      parts.recovered_ends.Trusted(group, connection, topic, queue_id, QueueOffset{offset},
-                                   parts.offsets.Find(group, topic, queue_id), now);
-  parts.offsets.Commit(group, topic, queue_id, trusted);
-  return {};
-}
-
 // BROKER-20: a group without an offset starts at 0 only where that is not far behind; else the
 // client decides by its consumeFromWhere.
 Answer OffsetProcessor::QueryConsumerOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryConsumerOffsetRequestHeader>());
-  const auto committed = parts_.offsets.Find(header.consumer_group, header.topic, header.queue_id);
+  const auto committed =
+      metadata_.offsets().Find(header.consumer_group, header.topic, header.queue_id);
   if (committed.has_value()) {
     return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = committed->value});
   }
-  const int64_t min =
-      parts_.store.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value;
+  const int64_t min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value;
   if (!header.set_zero_if_not_found.value_or(true) || min > 0) {
     RMQ_REACHED("broker: a group has no offset to begin with");
     return AnswerNewGroup(request, /*at_zero=*/false);
   }
-  if (parts_.store.InMemory(parts_.store.MinCommitLogOffset())) {
+  if (store_.InMemory(store_.MinCommitLogOffset())) {
     return AnswerNewGroup(request, /*at_zero=*/true);
   }
   return dispatcher_.InFiber(
-      std::move(request), kFirstOffsetTimeout,
-      [this, header](Context& ctx, Request& own) -> Answer {
-        const auto first = parts_.store.UnitAt(ctx, header.topic, header.queue_id, QueueOffset{0});
+      std::move(request), kQueueReadTimeout, [this, header](Context& ctx, Request& own) -> Answer {
+        const auto first = store_.UnitAt(ctx, header.topic, header.queue_id, QueueOffset{0});
         if (!first.has_value() && first.error().code() != ErrorCode::kNotFound) {
           return RefuseFor(own, first.error());
         }
-        return AnswerNewGroup(own, !first.has_value() || parts_.store.InMemory(first->offset));
+        return AnswerNewGroup(own, !first.has_value() || store_.InMemory(first->offset));
       });
 }
 
 Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::UpdateConsumerOffsetRequestHeader>());
-  if (parts_.groups.FindAdmitted(header.consumer_group) == nullptr) {
+  if (metadata_.groups().FindAdmitted(header.consumer_group) == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("Group {} not exist!", header.consumer_group));
   }
-  const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
+  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
   if (topic == nullptr) {
     RMQ_REACHED("broker: a commit for an unknown topic");
     return request.Refuse(ResponseCode::kTopicNotExist,
@@ -88,19 +70,21 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
   // still holds messages to consume.
   const int32_t queues = std::max(topic->read_queue_nums, topic->write_queue_nums);
   const bool exists = header.queue_id >= 0 && header.queue_id < queues;
-  if (!exists && !parts_.store.MaxOffset(header.topic, header.queue_id).has_value()) {
+  if (!exists && !store_.MaxOffset(header.topic, header.queue_id).has_value()) {
     RMQ_REACHED("broker: a commit for a queue that its topic lacks");
     return request.Refuse(ResponseCode::kSystemError,
                           fmt::format("queueId[{}] is illegal, topic[{}] has {} queues",
                                       header.queue_id, header.topic, queues));
   }
   // Java's consumers don't wait for an answer, as mqadmin does (BROKER-ADMIN-15).
-  const ConsumerGroup* group = parts_.clients.FindConsumers(header.consumer_group);
+  const ConsumerGroup* group = metadata_.clients().FindConsumers(header.consumer_group);
   const bool by_operator = !request.command().IsOneway() &&
                            (group == nullptr || !group->subscriptions.contains(header.topic));
-  const auto committed =
-      CommitOffset(parts_, request.connection()->id(), header.consumer_group, header.topic,
-                   header.queue_id, header.commit_offset, by_operator);
+  const QueueReader reader{.connection = request.connection()->id(),
+                           .group = header.consumer_group,
+                           .topic = header.topic,
+                           .queue_id = header.queue_id};
+  const auto committed = positions_.Commit(reader, header.commit_offset, by_operator);
   if (!committed.has_value()) {
     RMQ_REACHED("broker: a commit outside of its queue");
     return request.Refuse(ResponseCode::kSystemError, committed.error().message());
@@ -110,14 +94,33 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
 
 Answer OffsetProcessor::GetMaxOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetMaxOffsetRequestHeader>());
-  const auto max = parts_.store.MaxOffset(header.topic, header.queue_id);
-  return request.OkWith(
-      wire::GetMaxOffsetResponseHeader{.offset = max.value_or(QueueOffset{}).value});
+  const QueueOffset max = store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{});
+  if (IsAllCommitted())
+    return request.OkWith(wire::GetMaxOffsetResponseHeader{.offset = max.value});
+  return dispatcher_.InFiber(
+      std::move(request), kQueueReadTimeout,
+      [this, header, max](Context& ctx, Request& own) -> Answer {
+        const auto end = CommittedEnd(ctx, header.topic, header.queue_id, max);
+        if (!end.has_value()) return RefuseFor(own, end.error());
+        return own.OkWith(wire::GetMaxOffsetResponseHeader{.offset = end->value});
+      });
+}
+
+// False only at a DLedger follower.
+bool OffsetProcessor::IsAllCommitted() const {
+  return store_.log().committed() >= store_.MaxCommitLogOffset();
+}
+
+// HA-9: `end`, or the first message in front of it that is not committed.
+Result<QueueOffset> OffsetProcessor::CommittedEnd(Context& ctx, std::string_view topic,
+                                                  int32_t queue_id, QueueOffset end) {
+  if (IsAllCommitted()) return end;
+  return store::FirstBehind(ctx, store_, topic, queue_id, store_.log().committed(), end);
 }
 
 Answer OffsetProcessor::GetMinOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetMinOffsetRequestHeader>());
-  const auto min = parts_.store.MinOffset(header.topic, header.queue_id);
+  const auto min = store_.MinOffset(header.topic, header.queue_id);
   return request.OkWith(
       wire::GetMinOffsetResponseHeader{.offset = min.value_or(QueueOffset{}).value});
 }
@@ -127,8 +130,9 @@ Answer OffsetProcessor::SearchOffset(Context& ctx, Request& request) {
   const auto boundary = header.boundary_type == wire::BoundaryType::kUpper
                             ? store::TimeBoundary::kUpper
                             : store::TimeBoundary::kLower;
-  const auto offset = parts_.store.OffsetByTime(ctx, header.topic, header.queue_id,
-                                                WallTime{header.timestamp}, boundary);
+  Result<QueueOffset> offset =
+      store_.OffsetByTime(ctx, header.topic, header.queue_id, WallTime{header.timestamp}, boundary);
+  if (offset.has_value()) offset = CommittedEnd(ctx, header.topic, header.queue_id, *offset);
   if (!offset.has_value()) {
     RMQ_REACHED("broker: no offset can be found for a time");
     return RefuseFor(request, offset.error());
@@ -138,7 +142,7 @@ Answer OffsetProcessor::SearchOffset(Context& ctx, Request& request) {
 
 Answer OffsetProcessor::GetEarliestStoreTime(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetEarliestMsgStoretimeRequestHeader>());
-  const auto time = parts_.store.EarliestStoreTime(ctx, header.topic, header.queue_id);
+  const auto time = store_.EarliestStoreTime(ctx, header.topic, header.queue_id);
   // Java answers -1 for a queue without messages.
   const bool none = !time.has_value() && time.error().code() == ErrorCode::kNotFound;
   if (!time.has_value() && !none) {

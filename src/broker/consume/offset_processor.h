@@ -2,20 +2,19 @@
 // time (29), earliest store time (32). Rules: spec/wire/broker.md.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/common/answers.h"
+#include "broker/consume/consumer_positions.h"
+#include "broker/tables/metadata.h"
+#include "remoting/dispatcher.h"
+#include "store/message_store.h"
 
 namespace rmq::broker {
 
-// Commits what may count of `offset` (BROKER-21, BROKER-54). kInvalidArgument if it lies outside of
-// the queue. `by_operator`: as ConsumerOffsets::IgnoresCommits.
-Result<void> CommitOffset(BrokerParts& parts, uint64_t connection, std::string_view group,
-                          std::string_view topic, int32_t queue_id, int64_t offset,
-                          bool by_operator);
-
 class OffsetProcessor {
  public:
-  OffsetProcessor(BrokerParts& parts, remoting::Dispatcher& dispatcher)
-      : parts_(parts), dispatcher_(dispatcher) {}
+  OffsetProcessor(store::MessageStore& store, Metadata& metadata, ConsumerPositions& positions,
+                  remoting::Dispatcher& dispatcher)
+      : store_(store), metadata_(metadata), positions_(positions), dispatcher_(dispatcher) {}
 
   Answer QueryConsumerOffset(Request& request);
   Answer UpdateConsumerOffset(Request& request);
@@ -26,7 +25,13 @@ class OffsetProcessor {
   Answer GetEarliestStoreTime(Context& ctx, Request& request);
 
  private:
-  BrokerParts& parts_;
+  bool IsAllCommitted() const;
+  Result<QueueOffset> CommittedEnd(Context& ctx, std::string_view topic, int32_t queue_id,
+                                   QueueOffset end);
+
+  store::MessageStore& store_;
+  Metadata& metadata_;
+  ConsumerPositions& positions_;
   remoting::Dispatcher& dispatcher_;
 };
 

@@ -5,8 +5,6 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "broker/cluster/replication.h"
-#include "broker/consume/offset_processor.h"
 
 namespace rmq::broker {
 
@@ -37,9 +35,16 @@ class SelectorFilter : public store::MessageFilter {
   const filter::MessageSelector& selector_;
 };
 
+QueueReader ReaderOf(const PullRequest& pull) {
+  return {.connection = pull.request.connection()->id(),
+          .group = pull.header.consumer_group,
+          .topic = pull.header.topic,
+          .queue_id = pull.header.queue_id};
+}
+
 // CONSOLE-2. `from`: where the reader goes on.
-void NoteReader(BrokerParts& parts, const PullRequest& pull, QueueOffset from) {
-  parts.clients.NotePull(
+void NoteReader(ClientTable& clients, const PullRequest& pull, QueueOffset from) {
+  clients.NotePull(
       pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
       {.connection = pull.request.connection()->id(), .from = from, .at = pull.request.arrived()});
 }
@@ -91,23 +96,31 @@ std::string_view StatusName(GetStatus status) {
 
 }  // namespace
 
-PullProcessor::PullProcessor(BrokerParts& parts, remoting::Dispatcher& dispatcher)
-    : parts_(parts),
+PullProcessor::PullProcessor(const LocalBroker& self, store::MessageStore& store,
+                             Metadata& metadata, ConsumerPositions& positions,
+                             const Replication& replication, TrafficStats& traffic,
+                             remoting::Dispatcher& dispatcher)
+    : self_(self),
+      store_(store),
+      metadata_(metadata),
+      positions_(positions),
+      replication_(replication),
+      traffic_(traffic),
       dispatcher_(dispatcher),
       hold_(
-          parts.runtime.executor(),
+          self_.runtime.executor(),
           [this](const PullRequest& pull, const store::MessageArrival& arrival) {
             return Wants(pull, arrival);
           },
           [this](PullRequest pull) {
             if (!pull.request.connection()->closed()) Resume(std::move(pull));
           }) {
-  parts_.offsets.OnReset(
+  positions_.OnReset(
       [this](std::string_view topic, int32_t queue_id) { hold_.ReleaseQueue(topic, queue_id); });
 }
 
 PullProcessor::~PullProcessor() {
-  parts_.offsets.OnReset(nullptr);
+  positions_.OnReset(nullptr);
 }
 
 void PullProcessor::Refuse(PullRequest& pull, ResponseCode code, std::string remark) {
@@ -123,12 +136,10 @@ Answer PullProcessor::HandlePull(Request& request) {
   if (!Check(pull) || !CheckSubscription(pull) || FollowsReset(pull) || TakeBack(pull)) {
     return remoting::kAnswersItself;
   }
-  NoteReader(parts_, pull, QueueOffset{pull.header.queue_offset});
+  NoteReader(metadata_.clients(), pull, QueueOffset{pull.header.queue_offset});
   if ((pull.header.sys_flag & wire::kPullCommitsFlag) != 0) {
     // What may not count is left out: the pull is answered all the same.
-    (void)CommitOffset(parts_, pull.request.connection()->id(), pull.header.consumer_group,
-                       pull.header.topic, pull.header.queue_id, pull.header.commit_offset,
-                       /*by_operator=*/false);
+    (void)positions_.Commit(ReaderOf(pull), pull.header.commit_offset, /*by_operator=*/false);
   }
   Pull(std::move(pull));
   return remoting::kAnswersItself;
@@ -137,10 +148,11 @@ Answer PullProcessor::HandlePull(Request& request) {
 // Meanwhile the group may have subscribed to something else, or may have been deleted, and its
 // offset may have been reset.
 void PullProcessor::Resume(PullRequest pull) {
-  pull.request.Resumed(parts_.runtime.clock().Now());
+  pull.request.Resumed(self_.runtime.clock().Now());
   // Sends its reader to the begin of the topic's next life (BROKER-15).
-  if (parts_.topics.Find(pull.header.topic) == nullptr) return Pull(std::move(pull));
-  if (parts_.role.master() && parts_.groups.FindAdmitted(pull.header.consumer_group) == nullptr) {
+  if (metadata_.topics().Find(pull.header.topic) == nullptr) return Pull(std::move(pull));
+  if (self_.role.master() &&
+      metadata_.groups().FindAdmitted(pull.header.consumer_group) == nullptr) {
     return Refuse(pull, ResponseCode::kSubscriptionGroupNotExist, "the group has been deleted");
   }
   if (Check(pull) && CheckSubscription(pull) && !FollowsReset(pull)) Pull(std::move(pull));
@@ -153,18 +165,19 @@ bool PullProcessor::Check(PullRequest& pull) {
     return false;
   };
   const wire::PullMessageRequestHeader& header = pull.header;
-  if (!parts_.config.readable()) {
-    return refuse(ResponseCode::kNoPermission,
-                  fmt::format("the broker[{}] pulling message is forbidden",
-                              parts_.store_host.ip.ToString()));
+  if (!self_.config.readable()) {
+    return refuse(
+        ResponseCode::kNoPermission,
+        fmt::format("the broker[{}] pulling message is forbidden", self_.store_host.ip.ToString()));
   }
   if (pull.request.code() == wire::RequestCode::kLitePullMessage &&
-      !parts_.config.lite_pull_message_enable) {
+      !self_.config.lite_pull_message_enable) {
     return refuse(ResponseCode::kNoPermission,
                   fmt::format("the broker[{}] for lite pull consumer is forbidden",
-                              parts_.store_host.ip.ToString()));
+                              self_.store_host.ip.ToString()));
   }
-  const wire::SubscriptionGroupConfig* group = parts_.groups.FindOrCreate(header.consumer_group);
+  const wire::SubscriptionGroupConfig* group =
+      metadata_.groups().FindOrCreate(header.consumer_group);
   if (group == nullptr) {
     return refuse(ResponseCode::kSubscriptionGroupNotExist,
                   fmt::format("subscription group [{}] does not exist", header.consumer_group));
@@ -173,7 +186,7 @@ bool PullProcessor::Check(PullRequest& pull) {
     return refuse(ResponseCode::kNoPermission,
                   fmt::format("subscription group no permission, {}", header.consumer_group));
   }
-  const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
+  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
   if (topic == nullptr) {
     RMQ_REACHED("broker: a pull from an unknown topic");
     return refuse(ResponseCode::kTopicNotExist,
@@ -194,8 +207,7 @@ bool PullProcessor::Check(PullRequest& pull) {
   }
   const bool by_filter_server = (header.sys_flag & wire::kPullAtFilterServerFlag) != 0 &&
                                 !header.proxy_froward_client_id.empty();
-  if (by_filter_server &&
-      parts_.recovered_ends.Watches(header.topic, parts_.runtime.clock().Now())) {  // FILTERSRV-3
+  if (by_filter_server && positions_.MayTakeBack(header.topic)) {  // FILTERSRV-3
     return refuse(
         ResponseCode::kServiceNotAvailable,
         fmt::format(
@@ -207,10 +219,7 @@ bool PullProcessor::Check(PullRequest& pull) {
 
 // BROKER-ADMIN-15: true if the reader was sent to where an operator wants the group.
 bool PullProcessor::FollowsReset(PullRequest& pull) {
-  const wire::PullMessageRequestHeader& header = pull.header;
-  const auto to =
-      parts_.offsets.FollowReset(header.consumer_group, header.topic, header.queue_id,
-                                 QueueOffset{header.queue_offset}, parts_.runtime.clock().Now());
+  const auto to = positions_.FollowReset(ReaderOf(pull), QueueOffset{pull.header.queue_offset});
   if (to.has_value()) ReplyMoved(pull, *to, "OFFSET_RESET");
   return to.has_value();
 }
@@ -220,16 +229,12 @@ bool PullProcessor::TakeBack(PullRequest& pull) {
   const wire::PullMessageRequestHeader& header = pull.header;
   if (header.consumer_group == kToolsConsumerGroup)
     return false;  // Whoever looks has read nothing.
-  const ConsumerGroup* group = parts_.clients.FindConsumers(header.consumer_group);
+  const ConsumerGroup* group = metadata_.clients().FindConsumers(header.consumer_group);
   std::string reader = header.consumer_group;
   if (group != nullptr && group->message_model == wire::MessageModel::kBroadcasting) {
     reader = fmt::format("{}@{}", reader, pull.request.connection()->peer().ToString());
   }
-  const auto end = parts_.recovered_ends.TakeBack(
-      reader, pull.request.connection()->id(), header.topic, header.queue_id,
-      QueueOffset{header.queue_offset},
-      parts_.offsets.Find(header.consumer_group, header.topic, header.queue_id),
-      parts_.runtime.clock().Now());
+  const auto end = positions_.TakeBack(reader, ReaderOf(pull), QueueOffset{header.queue_offset});
   if (!end.has_value()) return false;
   RMQ_REACHED("broker: a reader is sent back to what survived");
   ReplyMoved(pull, *end,
@@ -247,9 +252,9 @@ void PullProcessor::ReplyMoved(PullRequest& pull, QueueOffset to, std::string re
           .suggest_which_broker_id = 0,
           .next_begin_offset = to.value,
           .min_offset =
-              parts_.store.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value,
+              store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value,
           .max_offset =
-              parts_.store.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value},
+              store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value},
       response.ext_fields);
   pull.request.Reply(std::move(response));
 }
@@ -257,9 +262,9 @@ void PullProcessor::ReplyMoved(PullRequest& pull, QueueOffset to, std::string re
 // BROKER-11: a pull brings its subscription, or the group's heartbeats have brought it.
 bool PullProcessor::CheckSubscription(PullRequest& pull) {
   const wire::PullMessageRequestHeader& header = pull.header;
-  if (parts_.config.reject_pull_consumer_enable &&
+  if (self_.config.reject_pull_consumer_enable &&
       !SubscriptionGroups::IsSystem(header.consumer_group) &&
-      parts_.clients.FindConsumers(header.consumer_group) == nullptr) {
+      metadata_.clients().FindConsumers(header.consumer_group) == nullptr) {
     Refuse(pull, ResponseCode::kSubscriptionNotExist,
            "the consumer's group info not exist, or the pull consumer is rejected by server.");
     return false;
@@ -267,20 +272,20 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
   std::string_view type = header.expression_type;
   std::string_view text = header.subscription;
   if ((header.sys_flag & wire::kPullHasSubscriptionFlag) == 0) {
-    const ConsumerGroup* group = parts_.clients.FindSubscribers(header.consumer_group);
+    const ConsumerGroup* group = metadata_.clients().FindSubscribers(header.consumer_group);
     if (group == nullptr) {
       RMQ_REACHED("broker: a pull of an unknown group");
       Refuse(pull, ResponseCode::kSubscriptionNotExist, "the consumer's group info not exist");
       return false;
     }
     if (group->message_model == wire::MessageModel::kBroadcasting &&
-        !parts_.groups.FindAdmitted(header.consumer_group)->consume_broadcast_enable) {
+        !metadata_.groups().FindAdmitted(header.consumer_group)->consume_broadcast_enable) {
       Refuse(pull, ResponseCode::kNoPermission,
              fmt::format("the consumer group[{}] can not consume by broadcast way",
                          header.consumer_group));
       return false;
     }
-    if (!parts_.groups.MayRead(header.consumer_group, header.topic)) {
+    if (!metadata_.groups().MayRead(header.consumer_group, header.topic)) {
       Refuse(pull, ResponseCode::kNoPermission,
              fmt::format("the consumer group[{}] is forbidden for topic[{}]", header.consumer_group,
                          header.topic));
@@ -303,7 +308,7 @@ bool PullProcessor::CheckSubscription(PullRequest& pull) {
     if (subscription->second.class_filter_mode) type = filter::kSqlType;
     text = subscription->second.sub_string;
   }
-  auto selector = selectors_.Select(parts_.config, type, text);
+  auto selector = selectors_.Select(self_.config, type, text);
   if (!selector.has_value()) {
     RMQ_REACHED("broker: a pull with a subscription that makes no sense");
     Refuse(pull, selector.error().code, std::move(selector.error().remark));
@@ -318,11 +323,11 @@ bool PullProcessor::Wants(const PullRequest& pull, const store::MessageArrival& 
   if (!pull.selector.MatchesCode(arrival.tags_code)) return false;
   if (!pull.selector.looks_at_properties()) return true;
   const SelectorFilter filter(pull.selector);
-  const auto got = parts_.store.TryGet({.topic = arrival.topic,
-                                        .queue_id = arrival.queue_id,
-                                        .from = arrival.new_max + -1,
-                                        .max_count = 1,
-                                        .filter = &filter});
+  const auto got = store_.TryGet({.topic = arrival.topic,
+                                  .queue_id = arrival.queue_id,
+                                  .from = arrival.new_max + -1,
+                                  .max_count = 1,
+                                  .filter = &filter});
   return !got.has_value() || got->status == GetStatus::kFound;
 }
 
@@ -334,7 +339,7 @@ void PullProcessor::Pull(PullRequest pull) {
                         .max_count = pull.header.max_msg_nums,
                         .filter = &filter,
                         .joined = true};
-  Result<store::GetResult> got = parts_.store.TryGet(get);
+  Result<store::GetResult> got = store_.TryGet(get);
   if (got.has_value() || got.error().code() != ErrorCode::kWouldBlock) {
     return Reply(pull, std::move(got));
   }
@@ -350,7 +355,7 @@ void PullProcessor::Pull(PullRequest pull) {
         Result<store::GetResult> read = ReadCold(ctx, *pull.request.connection(), get);
         // Messages may have come while it read: only a look that did not suspend may be held.
         if (read.has_value() && read->status != GetStatus::kFound) {
-          Result<store::GetResult> again = parts_.store.TryGet(get);
+          Result<store::GetResult> again = store_.TryGet(get);
           RMQ_SOMETIMES("broker: messages came while a pull read the disk",
                         again.has_value() && again->status == GetStatus::kFound);
           if (again.has_value()) {
@@ -372,7 +377,7 @@ Result<store::GetResult> PullProcessor::ReadCold(Context& ctx, remoting::Connect
     if (reader.paused()) RMQ_TRY(reader.WaitForRoom(ctx));
     RMQ_TRY(cold_reads_.Acquire(ctx));
     const runtime::Mutex::Guard reading(cold_reads_);
-    if (!reader.paused()) return parts_.store.Get(ctx, get);
+    if (!reader.paused()) return store_.Get(ctx, get);
   }
 }
 
@@ -383,9 +388,9 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
   }
   ResponseCode code = CodeOf(got->status, pull.header.queue_offset);
   int64_t next = got->next_begin.value;
-  if (code == ResponseCode::kPullOffsetMoved && !parts_.role.master()) {  // HA-51
+  if (code == ResponseCode::kPullOffsetMoved && !self_.role.master()) {  // HA-51
     const bool ahead = pull.header.queue_offset > got->max.value;
-    const bool has_master = parts_.replication.follows_master();
+    const bool has_master = replication_.follows_master();
     if (ahead || has_master) {
       code = ahead ? ResponseCode::kPullNotFound : ResponseCode::kPullRetryImmediately;
       next = pull.header.queue_offset;
@@ -400,50 +405,51 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
                                       .max_offset = got->max.value},
       response.ext_fields);
   if (code == ResponseCode::kPullNotFound) return ReplyNotFound(pull, std::move(response));
-  parts_.traffic_stats.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
-                            {.messages = static_cast<uint64_t>(got->message_count),
-                             .bytes = static_cast<uint64_t>(got->total_bytes)},
-                            got->next_begin);
-  if (!got->messages.empty()) NoteReader(parts_, pull, got->next_begin);
-  if (parts_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
+  traffic_.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
+                {.messages = static_cast<uint64_t>(got->message_count),
+                 .bytes = static_cast<uint64_t>(got->total_bytes)},
+                got->next_begin);
+  if (!got->messages.empty()) NoteReader(metadata_.clients(), pull, got->next_begin);
+  if (self_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
   pull.request.Reply(std::move(response), std::move(got->messages));
 }
 
 // HA-50: a reader of messages that are in no memory is sent to a slave.
 int64_t PullProcessor::NextBroker(const wire::PullMessageRequestHeader& header,
                                   const store::GetResult& got) const {
-  if (!parts_.config.slave_read_enable || parts_.config.ha.dledger || got.messages.empty())
-    return 0;
-  if (parts_.role.master() && !parts_.replication.has_replicas()) return 0;
-  const wire::SubscriptionGroupConfig* group = parts_.groups.FindAdmitted(header.consumer_group);
+  if (!self_.config.slave_read_enable || self_.config.ha.dledger || got.messages.empty()) return 0;
+  if (self_.role.master() && !replication_.has_replicas()) return 0;
+  const wire::SubscriptionGroupConfig* group =
+      metadata_.groups().FindAdmitted(header.consumer_group);
   if (group == nullptr) return 0;
-  return parts_.store.InMemory(got.last_offset) ? group->broker_id
-                                                : group->which_broker_when_consume_slowly;
+  return store_.InMemory(got.last_offset) ? group->broker_id
+                                          : group->which_broker_when_consume_slowly;
 }
 
 // BROKER-97: old messages come from the disk, and push the newest out of the system's memory.
 void PullProcessor::DisableIfSlow(const wire::PullMessageRequestHeader& header,
                                   const store::GetResult& got) {
   if (got.messages.empty()) return;
-  const int64_t behind = parts_.store.Stats().readable_offset - got.last_offset;
-  const wire::SubscriptionGroupConfig* group = parts_.groups.FindAdmitted(header.consumer_group);
-  if (behind <= parts_.config.consumer_fallbehind_threshold || group == nullptr ||
-      !parts_.role.master())
+  const int64_t behind = store_.Stats().readable_offset - got.last_offset;
+  const wire::SubscriptionGroupConfig* group =
+      metadata_.groups().FindAdmitted(header.consumer_group);
+  if (behind <= self_.config.consumer_fallbehind_threshold || group == nullptr ||
+      !self_.role.master())
     return;
-  RMQ_LOG(parts_.runtime.log(), kWarn, "broker",
+  RMQ_LOG(self_.runtime.log(), kWarn, "broker",
           "group {} reads topic {} {} bytes behind the newest message: it may not consume any more "
           "(consumerFallbehindThreshold)",
           header.consumer_group, header.topic, behind);
-  parts_.groups.Disable(header.consumer_group);
+  metadata_.groups().Disable(header.consumer_group);
 }
 
 void PullProcessor::ReplyNotFound(PullRequest& pull, wire::RemotingCommand response) {
-  if (pull.may_suspend && !parts_.gate.closed()) {
-    const int64_t wait_ms = parts_.config.long_polling_enable ? pull.header.suspend_timeout_millis
-                                                              : parts_.config.short_polling_time_ms;
-    const Tick deadline = parts_.runtime.clock().Now() +
-                          milliseconds(std::clamp<int64_t>(wait_ms, 0, kLongestHoldMs));
-    if (hold_.Hold(pull, deadline, static_cast<size_t>(parts_.config.max_held_pulls))) return;
+  if (pull.may_suspend && !self_.requests.closed()) {
+    const int64_t wait_ms = self_.config.long_polling_enable ? pull.header.suspend_timeout_millis
+                                                             : self_.config.short_polling_time_ms;
+    const Tick deadline =
+        self_.runtime.clock().Now() + milliseconds(std::clamp<int64_t>(wait_ms, 0, kLongestHoldMs));
+    if (hold_.Hold(pull, deadline, static_cast<size_t>(self_.config.max_held_pulls))) return;
     // Java's clients ask again at once after PULL_NOT_FOUND, and 3 s after this.
     return Refuse(
         pull, ResponseCode::kSystemBusy,

@@ -3,15 +3,24 @@
 // Rules: spec/wire/broker.md.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/cluster/replication.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/consume/consumer_positions.h"
 #include "broker/consume/pull_hold.h"
 #include "broker/consume/selectors.h"
+#include "broker/stats/traffic_stats.h"
+#include "broker/tables/metadata.h"
+#include "remoting/dispatcher.h"
+#include "store/message_store.h"
 
 namespace rmq::broker {
 
 class PullProcessor {
  public:
-  PullProcessor(BrokerParts& parts, remoting::Dispatcher& dispatcher);
+  PullProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
+                ConsumerPositions& positions, const Replication& replication, TrafficStats& traffic,
+                remoting::Dispatcher& dispatcher);
   ~PullProcessor();
 
   Answer HandlePull(Request& request);
@@ -45,11 +54,16 @@ class PullProcessor {
   void ReplyNotFound(PullRequest& pull, wire::RemotingCommand response);
   static void Refuse(PullRequest& pull, wire::ResponseCode code, std::string remark);
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  store::MessageStore& store_;
+  Metadata& metadata_;
+  ConsumerPositions& positions_;
+  const Replication& replication_;
+  TrafficStats& traffic_;
   remoting::Dispatcher& dispatcher_;
   Selectors selectors_;
   PullHold hold_;
-  const size_t most_cold_reads_ = static_cast<size_t>(parts_.config.max_cold_reads);
+  const size_t most_cold_reads_ = static_cast<size_t>(self_.config.max_cold_reads);
   runtime::Semaphore cold_reads_{most_cold_reads_};
 };
 

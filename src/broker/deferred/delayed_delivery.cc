@@ -48,24 +48,27 @@ struct DelayedDelivery::Round {
   runtime::Condition answered;
 };
 
-DelayedDelivery::DelayedDelivery(BrokerParts& parts, MessageIntake& intake)
-    : parts_(parts),
+DelayedDelivery::DelayedDelivery(const LocalBroker& self, store::MessageStore& store,
+                                 MessageIntake& intake, DroppedMessages& dropped)
+    : self_(self),
+      store_(store),
       intake_(intake),
-      started_(parts.runtime.clock().Now()),
-      started_wall_(parts.now()) {}
+      dropped_(dropped),
+      started_(self_.runtime.clock().Now()),
+      started_wall_(self_.now()) {}
 
 Result<void> DelayedDelivery::Load(Context& ctx) {
-  RMQ_TRY(config_, parts_.runtime.files().OpenDirectory(
-                       ctx, fmt::format("{}/config", parts_.config.store_root), /*create=*/true));
-  RMQ_TRY(written_, ReadDelayProgress(ctx, parts_.runtime.log(), *config_));
+  RMQ_TRY(config_, self_.runtime.files().OpenDirectory(
+                       ctx, fmt::format("{}/config", self_.config.store_root), /*create=*/true));
+  RMQ_TRY(written_, ReadDelayProgress(ctx, self_.runtime.log(), *config_));
   delivered_behind_at_start_ = written_.delivered_behind;
   std::optional<CommitLogOffset> behind;
   if (written_.delivered_behind.has_value()) behind.emplace(*written_.delivered_behind);
-  earlier_.emplace(parts_.store, behind);
+  earlier_.emplace(store_, behind);
   RMQ_TRY(const std::vector<milliseconds> delays,
-          wire::ParseDelayLevels(parts_.config.message_delay_level));
+          wire::ParseDelayLevels(self_.config.message_delay_level));
   // A level that the configuration names no longer still has its messages.
-  const std::vector<store::QueueInfo> queues = parts_.store.Queues(wire::kScheduleTopic);
+  const std::vector<store::QueueInfo> queues = store_.Queues(wire::kScheduleTopic);
   const size_t kept = queues.empty() ? 0 : static_cast<size_t>(queues.back().queue_id) + 1;
   for (size_t i = 0; i < std::max(delays.size(), kept); ++i) {
     auto level = std::make_unique<Level>();
@@ -83,7 +86,7 @@ Result<void> DelayedDelivery::Load(Context& ctx) {
 }
 
 void DelayedDelivery::Start(runtime::Gate& gate) {
-  runtime::Executor& executor = parts_.runtime.executor();
+  runtime::Executor& executor = self_.runtime.executor();
   for (const auto& level : levels_) {
     executor.Spawn(gate, "deliver delayed",
                    [this, &level = *level](Context& ctx) { Deliver(ctx, level); });
@@ -95,7 +98,7 @@ void DelayedDelivery::Arrived(const store::MessageArrival& arrival) {
   const auto index = static_cast<size_t>(arrival.queue_id);
   if (index >= levels_.size()) return;
   Level& level = *levels_[index];
-  const Tick now = parts_.runtime.clock().Now();
+  const Tick now = self_.runtime.clock().Now();
   if (!level.arrivals.empty() &&
       now - level.arrivals.back().first < level.delay / kArrivalsOfADelay) {
     level.arrivals.back().end = arrival.new_max;
@@ -111,7 +114,7 @@ void DelayedDelivery::Deliver(Context& ctx, Level& level) {
         level.next < level.first_of_run ? DeliverOld(ctx, level) : DeliverNew(ctx, level);
     if (delivered.has_value() || !ctx.Check().has_value()) continue;
     RMQ_REACHED("broker: delayed messages can't be delivered and are tried again");
-    RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "delay level {}, message {}: {}; trying again",
+    RMQ_LOG(self_.runtime.log(), kWarn, "broker", "delay level {}, message {}: {}; trying again",
             level.number, level.next.value, delivered.error().ToString());
     static_cast<void>(ctx.SleepFor(kPauseAfterFailedDelivery));
   }
@@ -122,13 +125,13 @@ void DelayedDelivery::Deliver(Context& ctx, Level& level) {
 Result<void> DelayedDelivery::DeliverOld(Context& ctx, Level& level) {
   const int32_t queue_id = level.number - 1;
   const QueueOffset min =
-      std::min(parts_.store.MinOffset(wire::kScheduleTopic, queue_id).value_or(level.first_of_run),
+      std::min(store_.MinOffset(wire::kScheduleTopic, queue_id).value_or(level.first_of_run),
                level.first_of_run);
   // Without a noted offset it is not known whether the expired messages were still waiting.
   if (written_.offset_table.contains(level.number)) ReportUnreadable(level, level.next, min);
   level.next = std::max(level.next, min);
   if (level.next >= level.first_of_run) return {};
-  const auto unit = parts_.store.UnitAt(ctx, wire::kScheduleTopic, queue_id, level.next);
+  const auto unit = store_.UnitAt(ctx, wire::kScheduleTopic, queue_id, level.next);
   if (!unit.has_value()) {
     if (unit.error().code() != ErrorCode::kNotFound) return Fail(unit.error());
     ReportUnreadable(level, level.next, level.next + 1);  // A hole.
@@ -154,12 +157,12 @@ Result<void> DelayedDelivery::DeliverNew(Context& ctx, Level& level) {
 Result<void> DelayedDelivery::DeliverUpTo(Context& ctx, Level& level, QueueOffset end,
                                           const store::MessageFilter* filter) {
   RMQ_TRY(store::GetResult got,
-          parts_.store.Get(ctx, {.topic = wire::kScheduleTopic,
-                                 .queue_id = level.number - 1,
-                                 .from = level.next,
-                                 .max_count = static_cast<int32_t>(std::min<int64_t>(
-                                     end - level.next, parts_.config.max_due_at_once)),
-                                 .filter = filter}));
+          store_.Get(ctx, {.topic = wire::kScheduleTopic,
+                           .queue_id = level.number - 1,
+                           .from = level.next,
+                           .max_count = static_cast<int32_t>(
+                               std::min<int64_t>(end - level.next, self_.config.max_due_at_once)),
+                           .filter = filter}));
   // A read goes on behind lost messages, to some whose time has not come.
   std::erase_if(got.messages, [end](const Bytes& record) {
     const auto message = wire::DecodeStoredMessage(record.view());
@@ -177,7 +180,7 @@ void DelayedDelivery::ReportUnreadable(const Level& level, QueueOffset from, Que
   if (from >= until) return;
   const std::string detail = fmt::format("the messages {} to {} of delay level {} can't be read",
                                          from.value, until.value - 1, level.number);
-  parts_.dropped.Report(DropReason::kUnreadable, {.detail = detail, .count = until - from});
+  dropped_.Report(DropReason::kUnreadable, {.detail = detail, .count = until - from});
 }
 
 void DelayedDelivery::CameTo(Level& level, QueueOffset next) {
@@ -202,9 +205,9 @@ Result<void> DelayedDelivery::Hand(Context& ctx, Level& level, const std::vector
 // What is to be stored for a message whose level says that it is due. Empty: nothing is.
 Result<std::optional<store::MessageToStore>> DelayedDelivery::OwedCopy(
     Context& ctx, const Level& level, const wire::StoredMessage& waiting) {
-  Result<store::MessageToStore> copy = Revealed(waiting, parts_.store_host);
+  Result<store::MessageToStore> copy = Revealed(waiting, self_.store_host);
   if (!copy.has_value()) {
-    ReportDropped(parts_, DropReason::kUndeliverable, waiting, copy.error().message());
+    ReportDropped(dropped_, DropReason::kUndeliverable, waiting, copy.error().message());
     return std::nullopt;
   }
   wire::Properties properties = wire::Properties::Parse(copy->properties);
@@ -218,11 +221,11 @@ Result<std::optional<store::MessageToStore>> DelayedDelivery::OwedCopy(
     // The level has been shortened. As a timer the message does not hold up the newer ones.
     RMQ_REACHED("broker: a message waits longer than its delay level says now");
     store::MessageToStore timer = *copy;
-    HideUntil(timer, due, parts_.config);
+    HideUntil(timer, due, self_.config);
     RMQ_TRY(const bool moved, earlier_->Has(ctx, timer, waiting.store_time));
     if (moved) return std::nullopt;
     const milliseconds left = std::min(milliseconds(due.ms - started_wall_.ms), delay) + kRounding;
-    if (ctx.Now() < started_ + left && parts_.config.timer_wheel_enable) return timer;
+    if (ctx.Now() < started_ + left && self_.config.timer_wheel_enable) return timer;
     RMQ_TRY(ctx.SleepUntil(started_ + std::max(left, kRounding)));
   }
   return *std::move(copy);
@@ -237,7 +240,7 @@ Result<milliseconds> DelayedDelivery::PromisedDelay(Context& ctx, const Level& l
     wire::FromChars(text->data(), text->data() + text->size(), ms);
   } else {
     RMQ_TRY(const store::ConsumeQueueUnit unit,
-            parts_.store.UnitAt(ctx, wire::kScheduleTopic, level.number - 1, waiting.queue_offset));
+            store_.UnitAt(ctx, wire::kScheduleTopic, level.number - 1, waiting.queue_offset));
     if (__builtin_sub_overflow(unit.tags_code, waiting.store_time.ms, &ms)) ms = -1;
   }
   // Levels are whole seconds. Neither number has a checksum, and a flipped bit shows here.
@@ -249,7 +252,7 @@ Result<milliseconds> DelayedDelivery::PromisedDelay(Context& ctx, const Level& l
 Result<void> DelayedDelivery::PutAll(Context& ctx, Level& level, QueueOffset next,
                                      std::shared_ptr<Round> round) {
   if (round->copies.empty()) CameTo(level, next);
-  level.on_their_way = parts_.store.MaxCommitLogOffset();
+  level.on_their_way = store_.MaxCommitLogOffset();
   while (!round->copies.empty()) {
     round->stored.assign(round->copies.size(), false);
     round->unanswered = round->copies.size();
@@ -276,9 +279,9 @@ Result<void> DelayedDelivery::PutAll(Context& ctx, Level& level, QueueOffset nex
 // ever.
 bool DelayedDelivery::IsStored(const store::PutResult& put, const store::MessageToStore& copy) {
   if (!store::IsWritten(put.status)) {
-    parts_.dropped.Report(DropReason::kUndeliverable, {.topic = copy.topic,
-                                                       .properties = copy.properties,
-                                                       .detail = WhyCopyIsRefused(put.status)});
+    dropped_.Report(DropReason::kUndeliverable, {.topic = copy.topic,
+                                                 .properties = copy.properties,
+                                                 .detail = WhyCopyIsRefused(put.status)});
   }
   return true;
 }
@@ -288,20 +291,20 @@ bool DelayedDelivery::IsStored(const store::PutResult& put, const store::Message
 // BROKER-73: progress is written once the copies that it speaks of are durable.
 void DelayedDelivery::PersistPeriodically(Context& ctx) {
   wire::DelayOffsetSerializeWrapper taken = Progress();
-  CommitLogOffset log_end = parts_.store.Stats().written_offset;
-  while (ctx.SleepFor(milliseconds(parts_.config.flush_delay_offset_interval_ms)).has_value()) {
-    if (parts_.store.Stats().flushed_offset < log_end) continue;
+  CommitLogOffset log_end = store_.Stats().written_offset;
+  while (ctx.SleepFor(milliseconds(self_.config.flush_delay_offset_interval_ms)).has_value()) {
+    if (store_.Stats().flushed_offset < log_end) continue;
     const Result<void> written = Write(ctx, taken);
     if (!written.has_value() && ctx.Check().has_value()) {
-      RMQ_LOG(parts_.runtime.log(), kError, "broker", "persisting delays: {}",
+      RMQ_LOG(self_.runtime.log(), kError, "broker", "persisting delays: {}",
               written.error().ToString());
     }
     taken = Progress();
-    log_end = parts_.store.Stats().written_offset;
+    log_end = store_.Stats().written_offset;
   }
 }
 
-Result<void> DelayedDelivery::PersistAtEnd(Context& ctx) {
+Result<void> DelayedDelivery::SaveProgress(Context& ctx) {
   return Write(ctx, Progress());
 }
 
@@ -309,7 +312,7 @@ Result<void> DelayedDelivery::Write(Context& ctx,
                                     const wire::DelayOffsetSerializeWrapper& progress) {
   if (progress.offset_table == written_.offset_table) return {};
   wire::DelayOffsetSerializeWrapper next = progress;
-  next.data_version = written_.data_version.value_or(wire::DataVersion{}).Next(parts_.now());
+  next.data_version = written_.data_version.value_or(wire::DataVersion{}).Next(self_.now());
   RMQ_TRY(WriteDelayProgress(ctx, *config_, next));
   written_ = std::move(next);
   return {};
@@ -329,7 +332,7 @@ CommitLogOffset DelayedDelivery::OldestNeeded() const {
 
 wire::DelayOffsetSerializeWrapper DelayedDelivery::Progress() const {
   wire::DelayOffsetSerializeWrapper progress;
-  CommitLogOffset behind = parts_.store.MaxCommitLogOffset();
+  CommitLogOffset behind = store_.MaxCommitLogOffset();
   bool old_left = false;
   for (const auto& level : levels_) {
     if (level->next > QueueOffset{}) progress.offset_table[level->number] = level->next.value;
@@ -344,7 +347,7 @@ wire::DelayOffsetSerializeWrapper DelayedDelivery::Progress() const {
 
 void DelayedDelivery::Describe(std::map<std::string, std::string>& table) const {
   for (const auto& [number, next] : Progress().offset_table) {
-    const auto max = parts_.store.MaxOffset(wire::kScheduleTopic, number - 1);
+    const auto max = store_.MaxOffset(wire::kScheduleTopic, number - 1);
     table[fmt::format("scheduleMessageOffset_{}", number)] =
         fmt::format("{},{}", next, max.value_or(QueueOffset{}).value);
   }

@@ -6,7 +6,7 @@
 // come, for the next start and for a Java broker; it never says more than what is durable.
 // Rules: BROKER-70 to BROKER-74.
 //
-// A duty of the broker: Start spawns its fibers. One executor.
+// One executor.
 #pragma once
 
 #include <deque>
@@ -16,30 +16,32 @@
 #include <string>
 #include <vector>
 
-#include "broker/broker_parts.h"
+#include "broker/common/local_broker.h"
+#include "broker/deferred/background_service.h"
 #include "broker/deferred/earlier_copies.h"
 #include "broker/intake/message_intake.h"
+#include "broker/stats/dropped_messages.h"
 #include "runtime/mutex.h"
+#include "store/message_store.h"
+#include "wire/name_rules.h"
 #include "wire/offset_bodies.h"
 
 namespace rmq::broker {
 
-class DelayedDelivery {
+class DelayedDelivery final : public BackgroundService {
  public:
-  DelayedDelivery(BrokerParts& parts, MessageIntake& intake);
+  DelayedDelivery(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
+                  DroppedMessages& dropped);
 
-  // Reads delayOffset.json. Before Start, and before anything is stored.
-  Result<void> Load(Context& ctx);
-  void Start(runtime::Gate& gate);
-  // From MessageStore::OnArrival, for messages of SCHEDULE_TOPIC_XXXX.
-  void Arrived(const store::MessageArrival& arrival);
-  // Writes how far it has come. REQUIRES: the fibers have ended and the log is durable.
-  Result<void> PersistAtEnd(Context& ctx);
+  std::string_view topic() const override { return wire::kScheduleTopic; }
+  Result<void> Load(Context& ctx) override;
+  void Start(runtime::Gate& gate) override;
+  void Arrived(const store::MessageArrival& arrival) override;
+  Result<void> SaveProgress(Context& ctx) override;
+  CommitLogOffset OldestNeeded() const override;
+  void Describe(std::map<std::string, std::string>& table) const override;
 
-  // The oldest message that waits; beyond the log if there is none.
-  CommitLogOffset OldestNeeded() const;
-  wire::DelayOffsetSerializeWrapper Progress() const;              // GET_ALL_DELAY_OFFSET, 45
-  void Describe(std::map<std::string, std::string>& table) const;  // for brokerStatus
+  wire::DelayOffsetSerializeWrapper Progress() const;  // GET_ALL_DELAY_OFFSET, 45
 
  private:
   // Messages that came one soon after the other.
@@ -78,8 +80,10 @@ class DelayedDelivery {
   void PersistPeriodically(Context& ctx);
   Result<void> Write(Context& ctx, const wire::DelayOffsetSerializeWrapper& progress);
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  store::MessageStore& store_;
   MessageIntake& intake_;
+  DroppedMessages& dropped_;
   const Tick started_;
   const WallTime started_wall_;
   std::optional<EarlierCopies> earlier_;  // from Load on

@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/marks.h"
-#include "broker/admin/measures.h"
 #include "broker/intake/waiting_message.h"
+#include "broker/stats/storage_labels.h"
 #include "wire/from_chars.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
@@ -42,20 +42,19 @@ struct TimedDelivery::Round {
 };
 
 Result<void> TimedDelivery::Load(Context& ctx) {
-  const BrokerConfig& config = parts_.config;
+  const BrokerConfig& config = self_.config;
   if (!config.timer_wheel_enable) {
-    if (parts_.store.MaxOffset(wire::kTimerTopic, 0).has_value()) {
-      RMQ_LOG(parts_.runtime.log(), kWarn, "broker",
+    if (store_.MaxOffset(wire::kTimerTopic, 0).has_value()) {
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker",
               "timerWheelEnable=false: messages that wait in {} are not delivered",
               wire::kTimerTopic);
     }
     return {};
   }
-  RMQ_TRY(timers_,
-          store::TimerStore::Open(ctx, parts_.runtime, parts_.store, config.ToTimerOptions()));
+  RMQ_TRY(timers_, store::TimerStore::Open(ctx, self_.runtime, store_, config.ToTimerOptions()));
   timers_->OnLost([this](const store::LostTimers& lost) {
     const wire::PropertiesView properties(lost.properties);
-    parts_.dropped.Report(
+    stats_.dropped.Report(
         lost.properties.empty() ? DropReason::kUnreadable : DropReason::kUndeliverable,
         {.topic = properties.Find(wire::kPropertyRealTopic).value_or(""),
          .properties = lost.properties,
@@ -67,7 +66,7 @@ Result<void> TimedDelivery::Load(Context& ctx) {
 
 void TimedDelivery::Start(runtime::Gate& gate) {
   if (timers_ == nullptr) return;
-  runtime::Executor& executor = parts_.runtime.executor();
+  runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "deliver timed", [this](Context& ctx) { Deliver(ctx); });
   executor.Spawn(gate, "flush timers", [this](Context& ctx) { FlushPeriodically(ctx); });
 }
@@ -83,7 +82,7 @@ void TimedDelivery::Deliver(Context& ctx) {
       continue;
     }
     RMQ_REACHED("broker: timed messages can't be delivered and are tried again");
-    RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "timed messages: {}; trying again",
+    RMQ_LOG(self_.runtime.log(), kWarn, "broker", "timed messages: {}; trying again",
             delivered.error().ToString());
     static_cast<void>(ctx.SleepFor(kPauseAfterFailure));
   }
@@ -93,7 +92,7 @@ void TimedDelivery::Deliver(Context& ctx) {
 Result<void> TimedDelivery::WaitForWork(Context& ctx) {
   const std::optional<WallTime> due = timers_->NextDue();
   if (!due.has_value()) return arrived_.Wait(ctx);
-  const milliseconds left(due->ms - parts_.now().ms);
+  const milliseconds left(due->ms - self_.now().ms);
   Context until_due = ctx.WithTimeout(std::clamp(left, milliseconds(1), kLongestSleep));
   return arrived_.Wait(until_due);
 }
@@ -101,7 +100,7 @@ Result<void> TimedDelivery::WaitForWork(Context& ctx) {
 // False: none is due. What can't be stored now is given again, and nothing else is.
 Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
   RMQ_TRY(const std::vector<store::DueTimer> due,
-          timers_->Due(ctx, static_cast<size_t>(parts_.config.max_due_at_once)));
+          timers_->Due(ctx, static_cast<size_t>(self_.config.max_due_at_once)));
   if (due.empty()) return false;
   auto round = std::make_shared<Round>();
   round->stored.assign(due.size(), false);
@@ -130,27 +129,27 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
   while (round->unanswered > 0) RMQ_TRY(round->answered.Wait(ctx));
   for (size_t i = 0; i < due.size(); ++i) {
     if (round->stored[i]) timers_->Delivered(due[i]);
-    if (round->stored[i] && !topics[i].empty()) parts_.traffic_stats.TimerDelivered(topics[i]);
+    if (round->stored[i] && !topics[i].empty()) stats_.traffic.TimerDelivered(topics[i]);
   }
   if (round->trouble.has_value()) return Fail(*round->trouble);
   return true;
 }
 
 void TimedDelivery::ReportUndeliverable(const Bytes& record, std::string_view detail) {
-  ReportDropped(parts_, DropReason::kUndeliverable,
+  ReportDropped(stats_.dropped, DropReason::kUndeliverable,
                 wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{}), detail);
 }
 
 Result<store::MessageToStore> TimedDelivery::CopyOf(const store::DueTimer& timer) const {
   RMQ_TRY(const wire::StoredMessage waiting, wire::DecodeStoredMessage(timer.record.view()));
-  RMQ_TRY(store::MessageToStore copy, Revealed(waiting, parts_.store_host));
+  RMQ_TRY(store::MessageToStore copy, Revealed(waiting, self_.store_host));
   wire::Properties properties = wire::Properties::Parse(copy.properties);
   if (timer.rolls) {
     const auto times = properties.Find(wire::kPropertyTimerRollTimes).value_or("0");
     properties.Set(wire::kPropertyTimerRollTimes, fmt::to_string(TimesIn(times) + 1));
   }
   properties.Set(wire::kPropertyTimerEnqueueMs, fmt::to_string(waiting.store_time.ms));
-  properties.Set(wire::kPropertyTimerDequeueMs, fmt::to_string(parts_.now().ms));
+  properties.Set(wire::kPropertyTimerDequeueMs, fmt::to_string(self_.now().ms));
   copy.properties = properties.ToString();
   if (timer.rolls) HideIn(copy, wire::kTimerTopic, 0);
   return copy;
@@ -164,11 +163,11 @@ void TimedDelivery::FlushPeriodically(Context& ctx) {
   uint64_t delivered = timers_->delivered_count();
   for (;;) {
     const Tick begin = ctx.Now();
-    if (!ctx.SleepFor(milliseconds(parts_.config.timer_flush_interval_ms)).has_value()) return;
+    if (!ctx.SleepFor(milliseconds(self_.config.timer_flush_interval_ms)).has_value()) return;
     const Result<void> flushed = timers_->Flush(ctx);
     if (!ctx.Check().has_value()) return;
     if (!flushed.has_value() && !failing) {
-      RMQ_LOG(parts_.runtime.log(), kError, "broker", "timers can't be written, trying again: {}",
+      RMQ_LOG(self_.runtime.log(), kError, "broker", "timers can't be written, trying again: {}",
               flushed.error().ToString());
     }
     failing = !flushed.has_value();
@@ -186,7 +185,7 @@ void TimedDelivery::Finish(Context& ctx) {
   if (finished.has_value()) finished = timers_->Flush(ctx);
   if (finished.has_value()) return;
   // The next start finds in the log what is not in the files.
-  RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "timers can't be written at the end: {}",
+  RMQ_LOG(self_.runtime.log(), kWarn, "broker", "timers can't be written at the end: {}",
           finished.error().ToString());
 }
 
@@ -218,8 +217,8 @@ Answer TimedDelivery::ReadCheckpoint(Request& request) {
   return response;
 }
 
-Result<void> TimedDelivery::Measure(Context& ctx, metrics::Page& page) const {
-  if (timers_ == nullptr) return {};
+Result<void> TimedDelivery::Measure(Context& ctx, Context& /*reading*/, metrics::Page& page) {
+  if (timers_ == nullptr || !self_.config.measured.store) return {};
   page.Gauge("rocketmq_timer_enqueue_lag", "Timed messages that are stored and not in the wheel.")
       .Add(timers_->untaken_count(), StorageLabels());
   page.Gauge("rocketmq_timer_dequeue_latency_milliseconds", "How late the oldest due message is.")
@@ -243,7 +242,7 @@ Result<void> TimedDelivery::Measure(Context& ctx, metrics::Page& page) const {
   auto& delivered = page.Counter("rocketmq_timer_dequeue_total", "Timed messages delivered.");
   auto& delays = page.Distribution("rocketmq_delay_message_latency_seconds",
                                    "How long timed messages were to wait.");
-  return metrics::ForEachInTurns(ctx, parts_.traffic_stats.timed(), [&](auto& topic, auto& timed) {
+  return metrics::ForEachInTurns(ctx, stats_.traffic.timed(), [&](auto& topic, auto& timed) {
     set.Add(timed.delay_seconds.count(), labels(topic));
     delivered.Add(timed.delivered, labels(topic));
     delays.Add(timed.delay_seconds, labels(topic));
@@ -265,11 +264,11 @@ Answer TimedDelivery::Recall(Context& ctx, Request& request) {
     RMQ_REACHED("broker: a recall is refused");
     return request.Refuse(code, std::move(remark));
   };
-  if (!parts_.config.recall_message_enable) {
+  if (!self_.config.recall_message_enable) {
     return refuse(ResponseCode::kNoPermission, "recall failed, operation is forbidden");
   }
   RMQ_TRY(const auto header, request.Decode<wire::RecallMessageRequestHeader>());
-  if (parts_.topics.Find(header.topic) == nullptr) {
+  if (topics_.Find(header.topic) == nullptr) {
     return refuse(ResponseCode::kTopicNotExist,
                   fmt::format("recall failed, the topic[{}] not exist", header.topic));
   }
@@ -280,11 +279,11 @@ Answer TimedDelivery::Recall(Context& ctx, Request& request) {
   if (handle->topic != header.topic) {
     return refuse(ResponseCode::kIllegalOperation, "recall failed, topic not match");
   }
-  if (handle->broker_name != parts_.config.broker_name) {
+  if (handle->broker_name != self_.config.broker_name) {
     return refuse(ResponseCode::kIllegalOperation, "recall failed, broker service not available");
   }
-  const int64_t most = int64_t{parts_.config.timer_max_delay_sec} * 1000;
-  const int64_t left = handle->deliver_time.ms - parts_.now().ms;
+  const int64_t most = int64_t{self_.config.timer_max_delay_sec} * 1000;
+  const int64_t left = handle->deliver_time.ms - self_.now().ms;
   if (timers_ == nullptr || left <= 0 || left >= most) {
     return refuse(ResponseCode::kIllegalOperation, "recall failed, timestamp invalid");
   }
@@ -298,7 +297,7 @@ Answer TimedDelivery::Recall(Context& ctx, Request& request) {
     return refuse(ResponseCode::kSystemError, "recall failed, execute error");
   }
   // The message may have been delivered before the mark could be read.
-  if (parts_.now().ms >= handle->deliver_time.ms - 1 + parts_.config.timer_precision_ms) {
+  if (self_.now().ms >= handle->deliver_time.ms - 1 + self_.config.timer_precision_ms) {
     return refuse(ResponseCode::kSystemError, "recall failed, it came too late");
   }
   return request.OkWith(wire::RecallMessageResponseHeader{.msg_id = handle->uniq_id});
@@ -310,9 +309,9 @@ store::MessageToStore TimedDelivery::MarkFor(const Request& request,
   store::MessageToStore mark;
   mark.topic = handle.topic;
   mark.body = Bytes::Copy("0");
-  mark.born_time = parts_.now();
+  mark.born_time = self_.now();
   mark.born_host = request.connection()->peer();
-  mark.store_host = parts_.store_host;
+  mark.store_host = self_.store_host;
   wire::Properties properties;
   properties.Set(wire::kPropertyTags, "_RECALL_TAG_");
   properties.Set(wire::kPropertyTimerDelUniqKey, handle.uniq_id);

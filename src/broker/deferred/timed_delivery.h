@@ -4,7 +4,7 @@
 // They wait in rmq_sys_wheel_timer; store::TimerStore says which are due, and knows after any crash
 // which were delivered. Rules: BROKER-5, BROKER-75 to BROKER-77.
 //
-// A duty of the broker: Start spawns its fibers. One executor.
+// One executor.
 #pragma once
 
 #include <map>
@@ -13,32 +13,36 @@
 #include <string>
 #include <string_view>
 
-#include "broker/broker_parts.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/deferred/background_service.h"
 #include "broker/intake/message_intake.h"
+#include "broker/stats/stats.h"
+#include "broker/tables/topics.h"
 #include "metrics/page.h"
 #include "runtime/mutex.h"
+#include "store/message_store.h"
 #include "store/timer/timer_store.h"
+#include "wire/name_rules.h"
 #include "wire/recall_handle.h"
 #include "wire/send_headers.h"
 
 namespace rmq::broker {
 
-class TimedDelivery {
+class TimedDelivery final : public BackgroundService {
  public:
-  TimedDelivery(BrokerParts& parts, MessageIntake& intake) : parts_(parts), intake_(intake) {}
+  TimedDelivery(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
+                Topics& topics, Stats& stats)
+      : self_(self), store_(store), intake_(intake), topics_(topics), stats_(stats) {}
 
-  // Opens the timers' files. Before Start, and before anything is stored.
-  Result<void> Load(Context& ctx);
-  void Start(runtime::Gate& gate);
-  // From MessageStore::OnArrival, for messages of the timer topic.
-  void Arrived() { arrived_.NotifyAll(); }
-  // Writes how far it has come. REQUIRES: the fibers have ended, and the store is open.
-  void Finish(Context& ctx);
-
-  // No message before this waits.
-  CommitLogOffset OldestNeeded() const;
-  void Describe(std::map<std::string, std::string>& table) const;  // for brokerStatus
-  Result<void> Measure(Context& ctx, metrics::Page& page) const;
+  std::string_view topic() const override { return wire::kTimerTopic; }
+  Result<void> Load(Context& ctx) override;
+  void Start(runtime::Gate& gate) override;
+  void Arrived(const store::MessageArrival& /*arrival*/) override { arrived_.NotifyAll(); }
+  void Finish(Context& ctx) override;
+  CommitLogOffset OldestNeeded() const override;
+  void Describe(std::map<std::string, std::string>& table) const override;
+  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page) override;
 
   Answer Recall(Context& ctx, Request& request);  // RECALL_MESSAGE, 370
   Answer ReadCheckpoint(Request& request);        // GET_TIMER_CHECK_POINT, 60
@@ -57,8 +61,11 @@ class TimedDelivery {
                                 const wire::RecallMessageRequestHeader& header,
                                 const wire::RecallHandle& handle) const;
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  store::MessageStore& store_;
   MessageIntake& intake_;
+  Topics& topics_;
+  Stats& stats_;
   std::unique_ptr<store::TimerStore> timers_;  // null: timerWheelEnable=false
   runtime::Condition arrived_;
   // Of the last second.

@@ -71,15 +71,15 @@ milliseconds ImmunityOf(const wire::StoredMessage& half, const BrokerConfig& con
 }
 
 // END_TRANSACTION is one-way: its producer does not learn of a refusal.
-void ReportCommitWithoutMessage(BrokerParts& parts,
+void ReportCommitWithoutMessage(DroppedMessages& dropped,
                                 const wire::EndTransactionRequestHeader& header) {
   if (static_cast<TransactionType>(header.commit_or_rollback) != TransactionType::kCommit) return;
   std::string id;
   wire::AppendProperty(id, wire::kPropertyUniqKey, header.msg_id);
   const std::string detail = fmt::format("a commit came, and its half message is not at offset {}",
                                          header.commit_log_offset);
-  parts.dropped.Report(DropReason::kUnreadable,
-                       {.topic = header.topic, .properties = id, .detail = detail});
+  dropped.Report(DropReason::kUnreadable,
+                 {.topic = header.topic, .properties = id, .detail = detail});
 }
 
 }  // namespace
@@ -102,22 +102,22 @@ void Transactions::Prepare(store::MessageToStore& message, std::string_view prod
 
 Result<void> Transactions::Load(Context& ctx) {
   marks_.clear();  // of a call that has failed
-  earlier_.emplace(parts_.store, CommitLogOffset{});
+  earlier_.emplace(store_, CommitLogOffset{});
   RMQ_TRY(LoadHalves(ctx));
   RMQ_TRY(LoadMarks(ctx));
-  RMQ_LOG(parts_.runtime.log(), kInfo, "broker", "{} open transactions", open_.size());
+  RMQ_LOG(self_.runtime.log(), kInfo, "broker", "{} open transactions", open_.size());
   return {};
 }
 
 // Those in front of the group's offset are done with.
 Result<void> Transactions::LoadHalves(Context& ctx) {
-  const auto min = parts_.store.MinOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
-  const auto max = parts_.store.MaxOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
+  const auto min = store_.MinOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
+  const auto max = store_.MaxOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
   next_half_ = max.value;
   QueueOffset at =
-      std::max(min, parts_.offsets.Find(wire::kTransGroup, wire::kTransHalfTopic, 0).value_or(min));
+      std::max(min, offsets_.Find(wire::kTransGroup, wire::kTransHalfTopic, 0).value_or(min));
   for (; at < max; at = at + 1) {
-    const auto unit = parts_.store.UnitAt(ctx, wire::kTransHalfTopic, 0, at);
+    const auto unit = store_.UnitAt(ctx, wire::kTransHalfTopic, 0, at);
     if (unit.has_value()) {
       open_[at.value] = {.at = unit->offset, .since = started_, .is_old = true};
     } else if (unit.error().code() != ErrorCode::kNotFound) {
@@ -128,13 +128,13 @@ Result<void> Transactions::LoadHalves(Context& ctx) {
 }
 
 Result<void> Transactions::LoadMarks(Context& ctx) {
-  const auto min = parts_.store.MinOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
-  const auto max = parts_.store.MaxOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
-  QueueOffset at = std::max(
-      min, parts_.offsets.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(min));
+  const auto min = store_.MinOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
+  const auto max = store_.MaxOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
+  QueueOffset at =
+      std::max(min, offsets_.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(min));
   while (at < max) {
     RMQ_TRY(const store::GetResult got,
-            parts_.store.Get(ctx, {.topic = wire::kTransOpHalfTopic, .from = at}));
+            store_.Get(ctx, {.topic = wire::kTransOpHalfTopic, .from = at}));
     for (const Bytes& record : got.messages) {
       RMQ_TRY(const wire::StoredMessage mark, wire::DecodeStoredMessage(record.view()));
       const std::vector<int64_t> halves = NumbersOf(AsText(mark.body));
@@ -149,7 +149,7 @@ Result<void> Transactions::LoadMarks(Context& ctx) {
 }
 
 void Transactions::Start(runtime::Gate& gate) {
-  runtime::Executor& executor = parts_.runtime.executor();
+  runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "check transactions", [this](Context& ctx) { CheckPeriodically(ctx); });
   executor.Spawn(gate, "mark transactions", [this](Context& ctx) { WriteMarksPeriodically(ctx); });
 }
@@ -157,7 +157,7 @@ void Transactions::Start(runtime::Gate& gate) {
 void Transactions::Arrived(const store::MessageArrival& arrival) {
   if (arrival.queue_id != 0) return;
   next_half_ = arrival.new_max.value;
-  open_[next_half_ - 1] = {.at = arrival.offset, .since = parts_.runtime.clock().Now()};
+  open_[next_half_ - 1] = {.at = arrival.offset, .since = self_.runtime.clock().Now()};
 }
 
 // --- the end of a transaction ---
@@ -170,18 +170,19 @@ Answer Transactions::End(Context& ctx, Request& request) {
   if (outcome != TransactionType::kCommit && outcome != TransactionType::kRollback) {
     return request.Ok();
   }
-  const auto record = parts_.store.MessageAt(ctx, CommitLogOffset{header.commit_log_offset});
+  const auto record = store_.MessageAt(ctx, CommitLogOffset{header.commit_log_offset});
   if (!record.has_value()) {
     RMQ_REACHED("broker: a transaction ends whose message is gone");
     // After an error of the disk the transaction is still open, and will be checked.
-    if (!open_.contains(header.tran_state_table_offset)) ReportCommitWithoutMessage(parts_, header);
+    if (!open_.contains(header.tran_state_table_offset))
+      ReportCommitWithoutMessage(stats_.dropped, header);
     return request.Refuse(ResponseCode::kSystemError, "Find prepared transaction message failed");
   }
   RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record->view()));
   if (const std::string_view why = WhyAnother(half, header); !why.empty()) {
     RMQ_REACHED("broker: a transaction ends that is another one's");
     if (wire::PropertiesView(half.properties).Find(wire::kPropertyUniqKey) != header.msg_id) {
-      ReportCommitWithoutMessage(parts_, header);
+      ReportCommitWithoutMessage(stats_.dropped, header);
     }
     return request.Refuse(ResponseCode::kSystemError, std::string(why));
   }
@@ -209,7 +210,7 @@ Answer Transactions::EndAs(Context& ctx, const Request& request, Bytes record,
     RMQ_TRY(Sequel sequel, Continue(ctx, record));
     if (!sequel.half.has_value()) {
       if (commits && !sequel.committed) {
-        ReportDropped(parts_, DropReason::kCommitAfterRollback, half,
+        ReportDropped(stats_.dropped, DropReason::kCommitAfterRollback, half,
                       "a commit came after the transaction had been rolled back");
       }
       return request.Ok();
@@ -220,7 +221,7 @@ Answer Transactions::EndAs(Context& ctx, const Request& request, Bytes record,
 
 // The message as consumers see it. It names its half message in prepared_transaction_offset.
 Result<store::MessageToStore> Transactions::FinalMessage(const wire::StoredMessage& half) const {
-  RMQ_TRY(store::MessageToStore message, Revealed(half, parts_.store_host));
+  RMQ_TRY(store::MessageToStore message, Revealed(half, self_.store_host));
   wire::Properties properties = wire::Properties::Parse(message.properties);
   // Without PGROUP it is told from a half message when a consumer sends it on (BROKER-108).
   for (const auto name : {wire::kPropertyRealTopic, wire::kPropertyRealQueueId,
@@ -265,7 +266,7 @@ Answer Transactions::Commit(Context& ctx, const Request& request, const wire::St
   if (store::IsWritten(put.status)) return request.Ok();
   const std::string_view why = WhyCopyIsRefused(put.status);
   if (put.status == store::PutStatus::kTopicDeleted) {
-    ReportDropped(parts_, DropReason::kUndeliverable, half, why);
+    ReportDropped(stats_.dropped, DropReason::kUndeliverable, half, why);
   }
   return request.Refuse(ResponseCodeOf(put.status), std::string(why));
 }
@@ -300,16 +301,21 @@ nanoseconds Transactions::AgeOf(const Half& half, WallTime stored) const {
   constexpr int64_t kOldestMs = int64_t{10} * 365 * 24 * 3600 * 1000;
   const int64_t from = std::clamp(stored.ms, started_wall_.ms - kOldestMs, started_wall_.ms);
   const milliseconds before_start(half.is_old ? started_wall_.ms - from : 0);
-  return parts_.runtime.clock().Now() - half.since + before_start;
+  return self_.runtime.clock().Now() - half.since + before_start;
+}
+
+void Transactions::Describe(std::map<std::string, std::string>& table) const {
+  table["transactionsOpen"] = fmt::to_string(open_.size());
 }
 
 Result<void> Transactions::Measure(Context& ctx, Context& reading, metrics::Page& page) {
+  if (!self_.config.measured.transactions) return {};
   auto& commits = page.Counter("rocketmq_commit_messages_total", "Transactions committed.");
   auto& rollbacks = page.Counter("rocketmq_rollback_messages_total", "Transactions rolled back.");
   auto& times = page.Distribution("rocketmq_finish_message_latency_milliseconds",
                                   "How long transactions were open: in seconds, as in Apache's.");
   std::map<std::string, int64_t> counts;
-  const auto& transacted = parts_.traffic_stats.transacted();
+  const auto& transacted = stats_.traffic.transacted();
   RMQ_TRY(metrics::ForEachInTurns(ctx, transacted, [&](const auto& topic, const auto& ended) {
     const std::string labels = metrics::Labels({{"topic", topic}});
     commits.Add(ended.committed, labels);
@@ -327,7 +333,7 @@ Result<void> Transactions::Measure(Context& ctx, Context& reading, metrics::Page
 
 std::string Transactions::ReadTopic(Context& reading, int64_t half) {
   if (!reading.Check().has_value()) return {};
-  const Bytes record = parts_.store.MessageAt(reading, open_.at(half).at).value_or(Bytes());
+  const Bytes record = store_.MessageAt(reading, open_.at(half).at).value_or(Bytes());
   const auto message = wire::DecodeStoredMessage(record.view());
   if (!message.has_value()) return {};
   std::string topic(RealTopicOf(*message));
@@ -337,7 +343,7 @@ std::string Transactions::ReadTopic(Context& reading, int64_t half) {
 
 void Transactions::Ended(int64_t half, std::string_view topic, WallTime stored, bool committed) {
   const nanoseconds took = AgeOf(open_.at(half), stored);
-  parts_.traffic_stats.TransactionEnded(topic, committed, std::chrono::round<seconds>(took));
+  stats_.traffic.TransactionEnded(topic, committed, std::chrono::round<seconds>(took));
   Done(half);
 }
 
@@ -345,7 +351,7 @@ void Transactions::Done(int64_t half) {
   open_.erase(half);
   unmarked_.insert(half);
   const size_t digits = fmt::formatted_size("{},", half);
-  if (unmarked_.size() * digits >= static_cast<size_t>(parts_.config.transaction_op_msg_max_size)) {
+  if (unmarked_.size() * digits >= static_cast<size_t>(self_.config.transaction_op_msg_max_size)) {
     many_unmarked_.NotifyAll();
   }
 }
@@ -354,7 +360,7 @@ void Transactions::Done(int64_t half) {
 
 // BROKER-83.
 void Transactions::CheckPeriodically(Context& ctx) {
-  while (ctx.SleepFor(milliseconds(parts_.config.transaction_check_interval_ms)).has_value()) {
+  while (ctx.SleepFor(milliseconds(self_.config.transaction_check_interval_ms)).has_value()) {
     for (int64_t last = -1;;) {
       const auto next = open_.upper_bound(last);
       if (next == open_.end()) break;
@@ -362,7 +368,7 @@ void Transactions::CheckPeriodically(Context& ctx) {
       const Result<void> checked = Check(ctx, last);
       if (!ctx.Check().has_value()) return;
       if (checked.has_value()) continue;
-      RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "half message {} can't be checked: {}", last,
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker", "half message {} can't be checked: {}", last,
               checked.error().ToString());
     }
   }
@@ -370,9 +376,8 @@ void Transactions::CheckPeriodically(Context& ctx) {
 
 Result<void> Transactions::Check(Context& ctx, int64_t offset) {
   // By its queue offset: such a read mends a damaged unit.
-  RMQ_TRY(
-      const store::GetResult got,
-      parts_.store.Get(ctx, {.topic = wire::kTransHalfTopic, .from = {offset}, .max_count = 1}));
+  RMQ_TRY(const store::GetResult got,
+          store_.Get(ctx, {.topic = wire::kTransHalfTopic, .from = {offset}, .max_count = 1}));
   const auto open = open_.find(offset);
   if (open == open_.end() || open->second.ending) return {};
   const auto read =
@@ -381,14 +386,14 @@ Result<void> Transactions::Check(Context& ctx, int64_t offset) {
     RMQ_REACHED("broker: the message of an open transaction is lost");
     Done(offset);
     const std::string detail = fmt::format("the half message {} can't be read", offset);
-    parts_.dropped.Report(DropReason::kUnreadable, {.detail = detail});
+    stats_.dropped.Report(DropReason::kUnreadable, {.detail = detail});
     return {};
   }
   const wire::StoredMessage& half = *read;
   RMQ_TRY(const bool ended, EndedEarlier(ctx, half));
   if (ended) return {};
   Half& waiting = open_.at(offset);
-  const BrokerConfig& config = parts_.config;
+  const BrokerConfig& config = self_.config;
   const milliseconds immunity = ImmunityOf(half, config);
   const nanoseconds age = AgeOf(waiting, half.store_time);
   if (age < immunity) return {};
@@ -430,9 +435,9 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
   wire::Properties properties = wire::Properties::Parse(half.properties);
   properties.Set(wire::kPropertyTransactionCheckTimes, fmt::to_string(number));
   const auto group = properties.Find(wire::kPropertyProducerGroup).value_or("");
-  const auto producers = parts_.clients.producers().find(group);
-  if (producers == parts_.clients.producers().end() || producers->second.empty()) return false;
-  const Result<store::MessageToStore> message = Revealed(half, parts_.store_host);
+  const auto producers = clients_.producers().find(group);
+  if (producers == clients_.producers().end() || producers->second.empty()) return false;
+  const Result<store::MessageToStore> message = Revealed(half, self_.store_host);
   if (!message.has_value()) return false;
   const std::string id(properties.Find(wire::kPropertyUniqKey).value_or(""));
   wire::RemotingCommand question = wire::MakeRequest(
@@ -444,7 +449,7 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
           .msg_id = id,
           .transaction_id = id,
           .offset_msg_id =
-              wire::OffsetMessageId{parts_.store_host, half.physical_offset}.ToString()});
+              wire::OffsetMessageId{self_.store_host, half.physical_offset}.ToString()});
   std::string text = properties.ToString();
   ShrinkToFit(text);
   const wire::MessageToStore as_sent{.topic = message->topic,
@@ -474,12 +479,12 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
 // BROKER-86.
 void Transactions::WriteMarksPeriodically(Context& ctx) {
   while (ctx.Check().has_value()) {
-    Context due = ctx.WithTimeout(milliseconds(parts_.config.transaction_op_batch_interval_ms));
+    Context due = ctx.WithTimeout(milliseconds(self_.config.transaction_op_batch_interval_ms));
     static_cast<void>(many_unmarked_.Wait(due));
     while (!unmarked_.empty() && ctx.Check().has_value()) {
       const Result<void> written = WriteMark(ctx);
       if (written.has_value() || !ctx.Check().has_value()) continue;
-      RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "ended transactions can't be marked: {}",
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker", "ended transactions can't be marked: {}",
               written.error().ToString());
       static_cast<void>(ctx.SleepFor(kPauseAfterFailedMark));
     }
@@ -490,13 +495,13 @@ void Transactions::WriteMarksPeriodically(Context& ctx) {
 Result<void> Transactions::WriteMark(Context& ctx) {
   store::MessageToStore mark;
   mark.topic = wire::kTransOpHalfTopic;
-  mark.born_time = parts_.now();
-  mark.born_host = parts_.store_host;
-  mark.store_host = parts_.store_host;
+  mark.born_time = self_.now();
+  mark.born_host = self_.store_host;
+  mark.store_host = self_.store_host;
   wire::AppendProperty(mark.properties, wire::kPropertyTags, kDoneTag);
   std::string body;
   std::vector<int64_t> named;
-  const auto most = static_cast<size_t>(parts_.config.transaction_op_msg_max_size);
+  const auto most = static_cast<size_t>(self_.config.transaction_op_msg_max_size);
   for (const int64_t half : unmarked_) {
     if (!named.empty() && body.size() >= most) break;
     body += fmt::format("{},", half);
@@ -512,20 +517,20 @@ Result<void> Transactions::WriteMark(Context& ctx) {
 // The group's offsets are written to consumerOffset.json, which is durable at once: they must not
 // speak of marks that a power cut may take.
 void Transactions::NoteProgress() {
-  const store::StoreStats stats = parts_.store.Stats();
+  const store::StoreStats stats = store_.Stats();
   if (progress_.has_value() && stats.flushed_offset >= progress_->log_end) {
-    parts_.offsets.Commit(wire::kTransGroup, wire::kTransHalfTopic, 0, progress_->half);
-    parts_.offsets.Commit(wire::kTransGroup, wire::kTransOpHalfTopic, 0, progress_->op);
+    offsets_.Commit(wire::kTransGroup, wire::kTransHalfTopic, 0, progress_->half);
+    offsets_.Commit(wire::kTransGroup, wire::kTransOpHalfTopic, 0, progress_->op);
     progress_.reset();
   }
   if (progress_.has_value()) return;
   int64_t done = next_half_;
   if (!open_.empty()) done = std::min(done, open_.begin()->first);
   if (!unmarked_.empty()) done = std::min(done, *unmarked_.begin());
-  const auto half = parts_.offsets.Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
+  const auto half = offsets_.Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
   if (half == QueueOffset{done} || (done == 0 && !half.has_value())) return;
   QueueOffset op =
-      parts_.offsets.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
+      offsets_.Find(wire::kTransGroup, wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
   while (!marks_.empty() && marks_.front().last_half < done) {
     op = marks_.front().offset + 1;
     marks_.pop_front();
@@ -538,7 +543,7 @@ void Transactions::Finish(Context& ctx) {
     if (!WriteMark(ctx).has_value()) return;
   }
   NoteProgress();
-  while (progress_.has_value() && parts_.store.Sync(ctx).has_value() &&
+  while (progress_.has_value() && store_.Sync(ctx).has_value() &&
          ctx.SleepFor(kLookAtFlush).has_value()) {
     NoteProgress();
   }

@@ -10,7 +10,7 @@
 //   send ─► half topic ─► END_TRANSACTION or a check's answer ─► its own queue, if committed
 //                                                           └─► mark in the op topic
 //
-// A duty of the broker: Start spawns its fibers. One executor.
+// One executor.
 #pragma once
 
 #include <deque>
@@ -20,45 +20,53 @@
 #include <set>
 #include <string>
 
-#include "broker/broker_parts.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/deferred/background_service.h"
 #include "broker/deferred/earlier_copies.h"
 #include "broker/intake/message_intake.h"
+#include "broker/stats/stats.h"
+#include "broker/tables/client_table.h"
+#include "broker/tables/consumer_offsets.h"
 #include "metrics/page.h"
 #include "runtime/mutex.h"
+#include "store/message_store.h"
 #include "wire/client_headers.h"
 #include "wire/message.h"
 #include "wire/message_sys_flag.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 
-class Transactions {
+class Transactions final : public BackgroundService {
  public:
-  Transactions(BrokerParts& parts, MessageIntake& intake)
-      : parts_(parts),
+  Transactions(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
+               ConsumerOffsets& offsets, ClientTable& clients, Stats& stats)
+      : self_(self),
+        store_(store),
         intake_(intake),
-        started_(parts.runtime.clock().Now()),
-        started_wall_(parts.now()) {}
+        offsets_(offsets),
+        clients_(clients),
+        stats_(stats),
+        started_(self.runtime.clock().Now()),
+        started_wall_(self.now()) {}
 
   // Makes a half message of what a producer has sent in a transaction.
   static void Prepare(store::MessageToStore& message, std::string_view producer_group);
 
-  // Finds out which transactions are open. Before Start and the first request.
-  Result<void> Load(Context& ctx);
-  void Start(runtime::Gate& gate);
-  // From MessageStore::OnArrival, for half messages.
-  void Arrived(const store::MessageArrival& arrival);
-  // Writes the marks that wait. REQUIRES: no more requests come.
-  void Finish(Context& ctx);
+  std::string_view topic() const override { return wire::kTransHalfTopic; }
+  Result<void> Load(Context& ctx) override;
+  void Start(runtime::Gate& gate) override;
+  void Arrived(const store::MessageArrival& arrival) override;
+  void Finish(Context& ctx) override;
+  CommitLogOffset OldestNeeded() const override;
+  void Describe(std::map<std::string, std::string>& table) const override;
+  // Open ones whose topic can't be read before `reading` ends count for the topic "".
+  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page) override;
 
   Answer End(Context& ctx, Request& request);     // END_TRANSACTION, 37
   Answer Resume(Context& ctx, Request& request);  // RESUME_CHECK_HALF_MESSAGE, 323
   Answer Inspect(Request& request) const;         // CONSOLE-31
-
-  // The oldest half message of an open transaction; beyond the log if there is none.
-  CommitLogOffset OldestNeeded() const;
-  size_t open_count() const { return open_.size(); }
-  // Open ones whose topic can't be read before `reading` ends count for the topic "".
-  Result<void> Measure(Context& ctx, Context& reading, metrics::Page& page);
 
  private:
   struct Half {
@@ -121,8 +129,12 @@ class Transactions {
   Result<void> WriteMark(Context& ctx);
   void NoteProgress();
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  store::MessageStore& store_;
   MessageIntake& intake_;
+  ConsumerOffsets& offsets_;
+  ClientTable& clients_;
+  Stats& stats_;
   const Tick started_;
   const WallTime started_wall_;
   std::optional<EarlierCopies> earlier_;  // from Load on

@@ -33,7 +33,7 @@ Result<void> WaitUntilReadable(Context& ctx, store::MessageStore& store) {
 
 // The message as operators find it when its transaction has been given up.
 Result<store::MessageToStore> Transactions::GivenUpMessage(const wire::StoredMessage& half) const {
-  RMQ_TRY(store::MessageToStore message, Revealed(half, parts_.store_host));
+  RMQ_TRY(store::MessageToStore message, Revealed(half, self_.store_host));
   message.topic = wire::kTransCheckMaxTimeTopic;
   message.queue_id = 0;
   return message;
@@ -50,41 +50,41 @@ Result<void> Transactions::GiveUp(Context& ctx, const wire::StoredMessage& half)
   RMQ_TRY(put);
   Done(offset);
   if (!store::IsWritten(put->status)) {
-    ReportDropped(parts_, DropReason::kUndeliverable, half, WhyCopyIsRefused(put->status));
+    ReportDropped(stats_.dropped, DropReason::kUndeliverable, half, WhyCopyIsRefused(put->status));
     return {};
   }
-  ReportDropped(parts_, DropReason::kTransactionGivenUp, half,
+  ReportDropped(stats_.dropped, DropReason::kTransactionGivenUp, half,
                 fmt::format("no producer ended the transaction; the message is in {} with id {}",
                             wire::kTransCheckMaxTimeTopic,
-                            wire::OffsetMessageId{parts_.store_host, put->offset}.ToString()));
+                            wire::OffsetMessageId{self_.store_host, put->offset}.ToString()));
   return {};
 }
 
 Result<bool> Transactions::HasCommittedCopy(Context& ctx, const wire::StoredMessage& record) {
   RMQ_TRY(store::MessageToStore copy, FinalMessage(record));
-  RMQ_TRY(auto found, FindLaterCopy(ctx, parts_.store, record, copy.topic, copy.queue_id));
+  RMQ_TRY(auto found, FindLaterCopy(ctx, store_, record, copy.topic, copy.queue_id));
   if (found.has_value()) return true;
   intake_.Redirect(copy);
   if (copy.topic == RealTopicOf(record)) return false;
-  RMQ_TRY(found, FindLaterCopy(ctx, parts_.store, record, copy.topic, copy.queue_id));
+  RMQ_TRY(found, FindLaterCopy(ctx, store_, record, copy.topic, copy.queue_id));
   return found.has_value();
 }
 
 Result<Transactions::Sequel> Transactions::Continue(Context& ctx, const Bytes& record) {
   RMQ_TRY(const auto alone, continuing_.Lock(ctx));
   while (reopening_) RMQ_TRY(settled_.Wait(ctx));
-  RMQ_TRY(WaitUntilReadable(ctx, parts_.store));
+  RMQ_TRY(WaitUntilReadable(ctx, store_));
   RMQ_TRY(wire::StoredMessage newest, wire::DecodeStoredMessage(record.view()));
   RMQ_TRY(const bool committed, HasCommittedCopy(ctx, newest));
   if (committed) return Sequel{.committed = true};
 
   RMQ_TRY(const auto given_up,
-          FindLaterCopy(ctx, parts_.store, newest, wire::kTransCheckMaxTimeTopic, 0));
+          FindLaterCopy(ctx, store_, newest, wire::kTransCheckMaxTimeTopic, 0));
   if (given_up.has_value()) {
     RMQ_TRY(newest, wire::DecodeStoredMessage(given_up->view()));
   }
   // Apache's broker also stores a half message anew, for each check.
-  RMQ_TRY(auto half, FindLaterCopy(ctx, parts_.store, newest, wire::kTransHalfTopic, 0));
+  RMQ_TRY(auto half, FindLaterCopy(ctx, store_, newest, wire::kTransHalfTopic, 0));
   if (!half.has_value() && newest.topic == wire::kTransCheckMaxTimeTopic) {
     RMQ_TRY(half, Reopen(ctx, newest));
   }
@@ -94,7 +94,7 @@ Result<Transactions::Sequel> Transactions::Continue(Context& ctx, const Bytes& r
 // Returns the new half message, which is open.
 Result<Bytes> Transactions::Reopen(Context& ctx, const wire::StoredMessage& given_up) {
   RMQ_REACHED("broker: a transaction that was given up is opened again");
-  RMQ_TRY(store::MessageToStore half, Revealed(given_up, parts_.store_host));
+  RMQ_TRY(store::MessageToStore half, Revealed(given_up, self_.store_host));
   half.topic = wire::kTransHalfTopic;
   half.queue_id = 0;
   half.prepared_transaction_offset = {};
@@ -106,15 +106,15 @@ Result<Bytes> Transactions::Reopen(Context& ctx, const wire::StoredMessage& give
   if (!store::IsWritten(put.status)) {
     return Fail(ErrorCode::kInvalidArgument, std::string(WhyCopyIsRefused(put.status)));
   }
-  RMQ_TRY(WaitUntilReadable(ctx, parts_.store));
-  return parts_.store.MessageAt(ctx, put.offset);
+  RMQ_TRY(WaitUntilReadable(ctx, store_));
+  return store_.MessageAt(ctx, put.offset);
 }
 
 // BROKER-85.
 Answer Transactions::Resume(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ResumeCheckHalfMessageRequestHeader>());
   RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
-  RMQ_TRY(const Bytes record, parts_.store.MessageAt(ctx, id.physical_offset));
+  RMQ_TRY(const Bytes record, store_.MessageAt(ctx, id.physical_offset));
   RMQ_TRY(const wire::StoredMessage given_up, wire::DecodeStoredMessage(record.view()));
   if (given_up.topic == wire::kTransHalfTopic) return CheckNow(request, given_up);
   if (given_up.topic != wire::kTransCheckMaxTimeTopic) {

@@ -29,12 +29,11 @@ int32_t DelayLevelOf(std::string_view properties) {
 
 }  // namespace
 
-MessageIntake::MessageIntake(const BrokerConfig& config, const runtime::Clock& clock,
-                             store::MessageStore& store, TrafficStats& traffic)
-    : store_(store),
-      delay_levels_(wire::ParseDelayLevels(config.message_delay_level).value()),
-      config_(config),
-      clock_(clock),
+MessageIntake::MessageIntake(const LocalBroker& self, store::MessageStore& store,
+                             TrafficStats& traffic)
+    : self_(self),
+      store_(store),
+      delay_levels_(wire::ParseDelayLevels(self.config.message_delay_level).value()),
       traffic_(traffic) {}
 
 void MessageIntake::PutAsync(store::MessageToStore message, Done done) {
@@ -73,7 +72,7 @@ void MessageIntake::Redirect(store::MessageToStore& message) const {
 void MessageIntake::RedirectToTimer(store::MessageToStore& message) const {
   if (!MentionsTimer(message.properties)) return;
   const std::string topic = message.topic;
-  const std::optional<milliseconds> wait = HideUntilItsTime(message, config_, clock_.WallNow());
+  const std::optional<milliseconds> wait = HideUntilItsTime(message, self_.config, self_.now());
   if (wait.has_value()) traffic_.TimerSet(topic, std::chrono::round<seconds>(*wait));
 }
 

@@ -1,5 +1,6 @@
 // MessageIntake is the one way of a message into the log: for those of clients, for those that come
-// again, and for those that the broker has kept until their time.
+// again, and for those that the broker has kept until their time. It has all checks that a client's
+// message must pass, whichever request has brought it (spec/wire/broker.md).
 //
 // A message that names a delay level goes to the queue of that level first (BROKER-70), where
 // DelayedDelivery takes it from, and one that names a moment to the timer topic (BROKER-75), for
@@ -7,21 +8,59 @@
 // executor.
 #pragma once
 
+#include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
-#include "broker/config/broker_config.h"
+#include "broker/common/local_broker.h"
+#include "broker/intake/sent_sizes.h"
 #include "broker/stats/traffic_stats.h"
 #include "store/message_store.h"
 #include "wire/response_code.h"
+#include "wire/send_headers.h"
+#include "wire/topic_config.h"
 
 namespace rmq::broker {
+
+struct SendRefusal {
+  wire::ResponseCode code = wire::ResponseCode::kSystemError;
+  std::string remark;
+};
+
+struct SendKind {
+  bool batch = false;
+  bool in_transaction = false;
+  // No property may ask for a delay, a timer or a lite topic, so they need not be read again.
+  bool ordinary = false;
+};
 
 class MessageIntake {
  public:
   using Done = store::MessageStore::PutCallback;
 
-  MessageIntake(const BrokerConfig& config, const runtime::Clock& clock, store::MessageStore& store,
-                TrafficStats& traffic);
+  // Empty: the message passes.
+  using Verdict = std::optional<SendRefusal>;
+
+  // All outlive it.
+  MessageIntake(const LocalBroker& self, store::MessageStore& store, TrafficStats& traffic);
+
+  // A send passes the checks in this order, which is that of Apache's broker. They are in
+  // send_checks.cc.
+  Verdict CheckRequest(const wire::SendMessageRequestHeader& header) const;
+  Verdict CheckLoad() const;
+  // `topic` is null if it does not exist yet.
+  Verdict CheckTopicName(const wire::SendMessageRequestHeader& header,
+                         const wire::TopicConfig* topic) const;
+  Verdict CheckMessage(const wire::SendMessageRequestHeader& header, const wire::TopicConfig& topic,
+                       SendKind kind, Slice body) const;
+  // For each message of a batch.
+  Verdict CheckBatchRecord(std::string_view topic, std::string_view properties) const;
+  // For a message that Redirect has sent to wait.
+  Verdict CheckRoomForCopies(const SentSizes& sizes) const;
+  // BROKER-100: the checks of a single message. A reply belongs to no transaction.
+  Verdict CheckReply(const wire::SendMessageRequestHeader& header,
+                     const wire::TopicConfig& topic) const;
 
   // As MessageStore::PutAsync and Put.
   void PutAsync(store::MessageToStore message, Done done);
@@ -32,14 +71,15 @@ class MessageIntake {
 
   // Sends a message that is to wait to the topic where it does. PutAsync and Put do it, too.
   void Redirect(store::MessageToStore& message) const;
+  size_t pending_count() const { return store_.Stats().pending_put_count; }
 
  private:
+  Verdict CheckProperties(std::string_view topic, std::string_view properties, bool in_batch) const;
   void RedirectToTimer(store::MessageToStore& message) const;
 
+  const LocalBroker& self_;
   store::MessageStore& store_;
   const std::vector<milliseconds> delay_levels_;
-  const BrokerConfig& config_;
-  const runtime::Clock& clock_;
   TrafficStats& traffic_;
 };
 

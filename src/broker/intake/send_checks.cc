@@ -1,5 +1,4 @@
-#include "broker/intake/send_checks.h"
-
+// The checks of MessageIntake.
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -7,6 +6,7 @@
 
 #include "base/marks.h"
 #include "broker/config/message_type.h"
+#include "broker/intake/message_intake.h"
 #include "broker/intake/sent_sizes.h"
 #include "broker/intake/timed_message.h"
 #include "wire/message.h"
@@ -24,46 +24,14 @@ SendRefusal Refusal(ResponseCode code, std::string remark) {
   return {.code = code, .remark = std::move(remark)};
 }
 
-}  // namespace
-
-std::optional<SendRefusal> CheckRequest(const BrokerParts& parts,
-                                        const wire::SendMessageRequestHeader& header) {
-  // BROKER-94.
-  const int64_t opens_at = parts.config.start_accept_send_request_time;
-  if (opens_at > 0 && parts.now().ms < opens_at) {
-    return Refusal(
-        ResponseCode::kSystemError,
-        fmt::format("broker unable to service, until {} (startAcceptSendRequestTimeStamp)",
-                    opens_at));
-  }
-  // BROKER-8. Before anybody reads them: it takes the square of their number.
-  if (header.properties.size() > wire::kMaxPropertiesSize) {
-    RMQ_REACHED("broker: a send has too many properties");
-    return Refusal(ResponseCode::kMessageIllegal,
-                   WhyPropertiesAreRefused({.properties_bytes = header.properties.size()}));
-  }
-  return std::nullopt;
+SendRefusal Illegal(std::string remark) {
+  return Refusal(ResponseCode::kMessageIllegal, std::move(remark));
 }
 
-// BROKER-1, BROKER-2.
-std::optional<SendRefusal> CheckTopicName(const BrokerParts& parts,
-                                          const wire::SendMessageRequestHeader& header,
-                                          const wire::TopicConfig* topic) {
-  if (!parts.config.writable() && topic != nullptr && topic->order) {
-    return Refusal(
-        ResponseCode::kNoPermission,
-        fmt::format("the broker[{}] sending message is forbidden", parts.store_host.ip.ToString()));
-  }
-  if (const auto valid = wire::ValidateTopic(header.topic); !valid.has_value()) {
-    RMQ_REACHED("broker: a send to an impossible topic");
-    return Refusal(ResponseCode::kInvalidParameter, valid.error().message());
-  }
-  if (wire::IsSendForbidden(header.topic) || header.topic == store::kMetadataTopic) {
-    RMQ_REACHED("broker: a send to a forbidden topic");
-    return Refusal(ResponseCode::kNoPermission,
-                   fmt::format("Sending message to topic[{}] is forbidden.", header.topic));
-  }
-  return std::nullopt;
+// What a slow disk may take seconds for, and producers send again when they have waited that long.
+size_t MostWaitingBytes(const BrokerConfig& config) {
+  constexpr size_t kAtLeast = size_t{32} << 20U;
+  return std::max(kAtLeast, 64 * static_cast<size_t>(config.max_message_size));
 }
 
 // BROKER-62, BROKER-4.
@@ -92,38 +60,138 @@ std::optional<SendRefusal> CheckQueue(const wire::SendMessageRequestHeader& head
   return std::nullopt;
 }
 
-// Each property is read once, for a batch may have thousands of messages.
-std::string WhyPropertiesAreRefused(const BrokerParts& parts, std::string_view topic,
-                                    std::string_view properties, bool in_batch) {
-  if (wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic)) return {};
+}  // namespace
+
+MessageIntake::Verdict MessageIntake::CheckRequest(
+    const wire::SendMessageRequestHeader& header) const {
+  // BROKER-94.
+  const int64_t opens_at = self_.config.start_accept_send_request_time;
+  if (opens_at > 0 && self_.now().ms < opens_at) {
+    return Refusal(
+        ResponseCode::kSystemError,
+        fmt::format("broker unable to service, until {} (startAcceptSendRequestTimeStamp)",
+                    opens_at));
+  }
+  // BROKER-8. Before anybody reads them: it takes the square of their number.
+  if (header.properties.size() > wire::kMaxPropertiesSize) {
+    RMQ_REACHED("broker: a send has too many properties");
+    return Refusal(ResponseCode::kMessageIllegal,
+                   WhyPropertiesAreRefused({.properties_bytes = header.properties.size()}));
+  }
+  return std::nullopt;
+}
+
+// BROKER-1, BROKER-2.
+MessageIntake::Verdict MessageIntake::CheckTopicName(const wire::SendMessageRequestHeader& header,
+                                                     const wire::TopicConfig* topic) const {
+  if (!self_.config.writable() && topic != nullptr && topic->order) {
+    return Refusal(
+        ResponseCode::kNoPermission,
+        fmt::format("the broker[{}] sending message is forbidden", self_.store_host.ip.ToString()));
+  }
+  if (const auto valid = wire::ValidateTopic(header.topic); !valid.has_value()) {
+    RMQ_REACHED("broker: a send to an impossible topic");
+    return Refusal(ResponseCode::kInvalidParameter, valid.error().message());
+  }
+  if (wire::IsSendForbidden(header.topic) || header.topic == store::kMetadataTopic) {
+    RMQ_REACHED("broker: a send to a forbidden topic");
+    return Refusal(ResponseCode::kNoPermission,
+                   fmt::format("Sending message to topic[{}] is forbidden.", header.topic));
+  }
+  return std::nullopt;
+}
+
+// BROKER-63, BROKER-9.
+MessageIntake::Verdict MessageIntake::CheckLoad() const {
+  const nanoseconds busy_for = store_.BusyFor();
+  if (busy_for > milliseconds(self_.config.os_page_cache_busy_timeout_ms)) {
+    RMQ_REACHED("broker: a send is refused since the disk hangs");
+    return Refusal(ResponseCode::kSystemBusy,
+                   fmt::format("[PC_SYNCHRONIZED]broker busy, start flow control for a while: "
+                               "the disk has not ended a write for {} ms",
+                               busy_for / milliseconds(1)));
+  }
+  const store::StoreStats stats = store_.Stats();
+  if (std::cmp_greater_equal(stats.pending_put_count, self_.config.send_queue_capacity) ||
+      stats.pending_put_bytes >= MostWaitingBytes(self_.config)) {
+    RMQ_REACHED("broker: a send is refused since too many wait");
+    return Refusal(ResponseCode::kSystemBusy,
+                   fmt::format("[OVERLOAD]system busy, start flow control for a while: {} sends "
+                               "with {} bytes wait for the store",
+                               stats.pending_put_count, stats.pending_put_bytes));
+  }
+  return std::nullopt;
+}
+
+MessageIntake::Verdict MessageIntake::CheckMessage(const wire::SendMessageRequestHeader& header,
+                                                   const wire::TopicConfig& topic, SendKind kind,
+                                                   Slice body) const {
+  const BrokerConfig& config = self_.config;
+  if (auto refusal = CheckQueue(header, topic)) return refusal;
+  if (kind.in_transaction && config.reject_transaction_message) {
+    RMQ_REACHED("broker: a transaction is refused");
+    return Refusal(ResponseCode::kNoPermission,
+                   fmt::format("the broker[{}] sending transaction message is forbidden",
+                               self_.store_host.ip.ToString()));
+  }
+  if (config.enable_topic_message_type_check) {
+    std::string why = kind.batch ? WhyBatchIsRefused(topic, body)
+                                 : WhyTypeIsRefused(topic, header.properties, kind.in_transaction);
+    if (!why.empty()) return Illegal(std::move(why));
+  }
+  if (!kind.batch) {
+    if (kind.ordinary) return std::nullopt;
+    return CheckProperties(header.topic, header.properties, /*in_batch=*/false);
+  }
+  if (wire::IsRetryTopic(header.topic)) {
+    RMQ_REACHED("broker: a batch for a retry topic is refused");
+    return Illegal("batch request does not support retry group");
+  }
+  if (auto refusal = CheckBatchRecord(header.topic, header.properties)) return refusal;
+  if (kind.in_transaction) return Illegal("a batch can't be sent in a transaction");
+  if (std::cmp_greater(body.size(), config.max_message_size)) {
+    return Illegal(WhyRecordIsRefused({.body_bytes = body.size()}, config));
+  }
+  return std::nullopt;
+}
+
+MessageIntake::Verdict MessageIntake::CheckBatchRecord(std::string_view topic,
+                                                       std::string_view properties) const {
+  return CheckProperties(topic, properties, /*in_batch=*/true);
+}
+
+// BROKER-5, BROKER-7. Each property is read once, for a batch may have thousands of messages.
+MessageIntake::Verdict MessageIntake::CheckProperties(std::string_view topic,
+                                                      std::string_view properties,
+                                                      bool in_batch) const {
+  if (wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic)) return std::nullopt;
   for (const auto [name, value] : wire::PropertiesView(properties)) {
-    if (name == wire::kPropertyLiteTopic) return "this broker has no lite topics";
+    if (name == wire::kPropertyLiteTopic) return Illegal("this broker has no lite topics");
     if (!in_batch) continue;
     const bool delayed =
         name == wire::kPropertyDelayTimeLevel && value != "0" && !value.starts_with('-');
     if (!delayed && std::ranges::find(kTimesOfDelivery, name) == kTimesOfDelivery.end()) continue;
     RMQ_REACHED("broker: a batch with a delayed message is refused");
-    return "messages of a batch can't be delayed";
+    return Illegal("messages of a batch can't be delayed");
   }
-  if (!in_batch && MentionsTimer(properties)) {
-    return WhyTimeIsRefused(properties, parts.config, parts.now());
-  }
-  return {};
+  if (in_batch || !MentionsTimer(properties)) return std::nullopt;
+  std::string why = WhyTimeIsRefused(properties, self_.config, self_.now());
+  if (why.empty()) return std::nullopt;
+  return Illegal(std::move(why));
 }
 
-std::optional<SendRefusal> CheckReply(const BrokerParts& parts,
-                                      const wire::SendMessageRequestHeader& header,
-                                      const wire::TopicConfig& topic) {
-  if (auto refusal = CheckRequest(parts, header)) return refusal;
-  if (auto refusal = CheckTopicName(parts, header, &topic)) return refusal;
-  if (auto refusal = CheckQueue(header, topic)) return refusal;
-  std::string why = WhyPropertiesAreRefused(parts, header.topic, header.properties, false);
-  if (!wire::EntersConsumeQueue(header.sys_flag)) why = "a reply can't be sent in a transaction";
-  if (why.empty() && parts.config.enable_topic_message_type_check) {
-    why = WhyTypeIsRefused(topic, header.properties, /*in_transaction=*/false);
-  }
-  if (why.empty()) return std::nullopt;
-  return Refusal(ResponseCode::kMessageIllegal, std::move(why));
+MessageIntake::Verdict MessageIntake::CheckRoomForCopies(const SentSizes& sizes) const {
+  if (LeavesRoomForCopies(sizes, self_.config)) return std::nullopt;
+  return Illegal(WhyRecordIsRefused(sizes, self_.config));
+}
+
+MessageIntake::Verdict MessageIntake::CheckReply(const wire::SendMessageRequestHeader& header,
+                                                 const wire::TopicConfig& topic) const {
+  if (auto refusal = CheckRequest(header)) return refusal;
+  if (auto refusal = CheckTopicName(header, &topic)) return refusal;
+  if (!wire::EntersConsumeQueue(header.sys_flag))
+    return Illegal("a reply can't be sent in a transaction");
+  return CheckMessage(header, topic, SendKind{}, /*body=*/{});
 }
 
 }  // namespace rmq::broker

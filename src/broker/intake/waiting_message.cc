@@ -65,9 +65,9 @@ void ShrinkToFit(std::string& properties) {
   }
 }
 
-void ReportDropped(BrokerParts& parts, DropReason reason, const wire::StoredMessage& waiting,
+void ReportDropped(DroppedMessages& dropped, DropReason reason, const wire::StoredMessage& waiting,
                    std::string_view detail) {
-  parts.dropped.Report(
+  dropped.Report(
       reason, {.topic = RealTopicOf(waiting), .properties = waiting.properties, .detail = detail});
 }
 

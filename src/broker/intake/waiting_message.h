@@ -7,7 +7,7 @@
 
 #include "base/endpoint.h"
 #include "base/result.h"
-#include "broker/broker_parts.h"
+#include "broker/stats/dropped_messages.h"
 #include "store/message_store.h"
 #include "wire/message.h"
 
@@ -34,7 +34,7 @@ std::string_view RealTopicOf(const wire::StoredMessage& waiting);
 // fit into a record. The producer's properties stay.
 void ShrinkToFit(std::string& properties);
 
-void ReportDropped(BrokerParts& parts, DropReason reason, const wire::StoredMessage& waiting,
+void ReportDropped(DroppedMessages& dropped, DropReason reason, const wire::StoredMessage& waiting,
                    std::string_view detail);
 
 }  // namespace rmq::broker

@@ -5,8 +5,6 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "broker/cluster/peers.h"
-#include "broker/intake/send_checks.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
 
@@ -26,12 +24,12 @@ constexpr std::string_view kPassedOnField = "passedOn";
 // BROKER-99.
 Answer ReplyProcessor::Reply(Context& ctx, Request& request) {
   RMQ_TRY(const auto reply, wire::DecodeSendMessageHeader(request.command()));
-  const wire::TopicConfig* topic = parts_.topics.Find(reply.topic);
+  const wire::TopicConfig* topic = topics_.Find(reply.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist, apply first please!", reply.topic));
   }
-  if (auto refusal = CheckReply(parts_, reply, *topic)) {
+  if (auto refusal = intake_.CheckReply(reply, *topic)) {
     return request.Refuse(refusal->code, std::move(refusal->remark));
   }
   const bool passed_on = request.command().ext_fields.Find(kPassedOnField).has_value();
@@ -39,23 +37,23 @@ Answer ReplyProcessor::Reply(Context& ctx, Request& request) {
   if (!why_not.empty() && !passed_on && PassOn(ctx, request, reply.topic)) why_not.clear();
   RMQ_SOMETIMES("broker: a reply finds its requester", why_not.empty());
   wire::SendMessageResponseHeader header{.msg_id = "0", .queue_id = std::max(reply.queue_id, 0)};
-  if (parts_.config.store_reply_message_enable && !passed_on) {
+  if (self_.config.store_reply_message_enable && !passed_on) {
     const auto put = Store(ctx, request, reply);
     if (put.has_value() && ResponseCodeOf(put->status) == ResponseCode::kSuccess) {
-      header.msg_id = wire::OffsetMessageId{parts_.store_host, put->offset}.ToString();
+      header.msg_id = wire::OffsetMessageId{self_.store_host, put->offset}.ToString();
       header.queue_offset = put->queue_offset.value;
     }
   }
   wire::RemotingCommand response = request.OkWith(header);
   if (!why_not.empty()) response = request.Refuse(ResponseCode::kSystemError, why_not);
-  response.ext_fields.Set(wire::kPropertyMsgRegion, parts_.config.region_id);
-  response.ext_fields.Set(wire::kPropertyTraceSwitch, parts_.config.trace_on);
+  response.ext_fields.Set(wire::kPropertyMsgRegion, self_.config.region_id);
+  response.ext_fields.Set(wire::kPropertyTraceSwitch, self_.config.trace_on);
   return response;
 }
 
 // The requester may be connected to other brokers alone. True: one of them has reached it.
 bool ReplyProcessor::PassOn(Context& ctx, const Request& request, const std::string& topic) const {
-  const auto route = parts_.peers->FetchRoute(ctx, topic);
+  const auto route = peers_.FetchRoute(ctx, topic);
   if (!route.has_value()) return false;
   wire::RemotingCommand reply = wire::MakeRequest(request.code());
   reply.ext_fields = request.command().ext_fields;
@@ -67,10 +65,10 @@ bool ReplyProcessor::PassOn(Context& ctx, const Request& request, const std::str
   runtime::TaskGroup others(until_taken);
   for (const wire::BrokerData& broker : route->broker_datas) {
     const auto master = broker.broker_addrs.find(wire::kMasterId);
-    if (master == broker.broker_addrs.end() || broker.broker_name == parts_.config.broker_name)
+    if (master == broker.broker_addrs.end() || broker.broker_name == self_.config.broker_name)
       continue;
     others.Spawn("pass a reply on", [&, master](Context& own) {
-      const auto answer = parts_.peers->client().Call(own, master->second, reply);
+      const auto answer = peers_.client().Call(own, master->second, reply);
       if (answer.has_value() && answer->response_code() == ResponseCode::kSuccess) taken.Cancel();
     });
   }
@@ -85,11 +83,11 @@ std::string ReplyProcessor::Push(Context& ctx, const Request& request,
   const auto named = properties.Find(wire::kPropertyReplyToClient);
   if (!named.has_value()) return "reply message properties[REPLY_TO_CLIENT] is null";
   const std::string requester(*named);
-  const ClientChannel* client = parts_.clients.FindProducer(requester);
+  const ClientChannel* client = clients_.FindProducer(requester);
   if (client == nullptr) {
     return fmt::format("push reply message fail, channel of <{}> not found.", requester);
   }
-  const int64_t now = parts_.now().ms;
+  const int64_t now = self_.now().ms;
   properties.Set(wire::kPropertyPushReplyTime, fmt::to_string(now));
   wire::RemotingCommand push = wire::MakeRequest(
       wire::RequestCode::kPushReplyMessageToClient,
@@ -106,14 +104,14 @@ std::string ReplyProcessor::Push(Context& ctx, const Request& request,
           .reconsume_times = reply.reconsume_times,
           .unit_mode = reply.unit_mode,
           .born_host = fmt::format("/{}", request.connection()->peer().ToString()),
-          .store_host = fmt::format("/{}", parts_.store_host.ToString()),
+          .store_host = fmt::format("/{}", self_.store_host.ToString()),
           .store_timestamp = now});
   push.body = request.command().body;
   const std::shared_ptr<remoting::Connection> channel = client->connection;
   Context timed = ctx.WithTimeout(kPushTimeout);
   const auto taken = channel->Call(timed, std::move(push));
   if (taken.has_value() && taken->response_code() == ResponseCode::kSuccess) return {};
-  RMQ_LOG(parts_.runtime.log(), kWarn, "broker", "a reply for {} is not taken: {}", requester,
+  RMQ_LOG(self_.runtime.log(), kWarn, "broker", "a reply for {} is not taken: {}", requester,
           taken.has_value() ? taken->remark : taken.error().ToString());
   return fmt::format("push reply message to {}fail.", requester);
 }
@@ -130,7 +128,7 @@ Result<store::PutResult> ReplyProcessor::Store(Context& ctx, const Request& requ
   message.reconsume_times = reply.reconsume_times;
   message.born_time = WallTime{reply.born_timestamp};
   message.born_host = request.connection()->peer();
-  message.store_host = parts_.store_host;
+  message.store_host = self_.store_host;
   return intake_.Put(ctx, std::move(message));
 }
 

@@ -4,15 +4,21 @@
 // (PUSH_REPLY_MESSAGE_TO_CLIENT, 326). Rules: BROKER-99, BROKER-100.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/cluster/peers.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
 #include "broker/intake/message_intake.h"
+#include "broker/tables/client_table.h"
+#include "broker/tables/topics.h"
 #include "wire/send_headers.h"
 
 namespace rmq::broker {
 
 class ReplyProcessor {
  public:
-  ReplyProcessor(BrokerParts& parts, MessageIntake& intake) : parts_(parts), intake_(intake) {}
+  ReplyProcessor(const LocalBroker& self, MessageIntake& intake, Topics& topics,
+                 ClientTable& clients, Peers& peers)
+      : self_(self), intake_(intake), topics_(topics), clients_(clients), peers_(peers) {}
 
   Answer Reply(Context& ctx, Request& request);
 
@@ -24,8 +30,11 @@ class ReplyProcessor {
   Result<store::PutResult> Store(Context& ctx, const Request& request,
                                  const wire::SendMessageRequestHeader& reply) const;
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
   MessageIntake& intake_;
+  Topics& topics_;
+  ClientTable& clients_;
+  Peers& peers_;
 };
 
 }  // namespace rmq::broker

@@ -62,11 +62,11 @@ bool MayBeNamed(const wire::StoredMessage& message, std::string_view id) {
 
 }  // namespace
 
-void ReportDeadLetter(BrokerParts& parts, std::string_view group, std::string_view topic,
+void ReportDeadLetter(Stats& stats, std::string_view group, std::string_view topic,
                       std::string_view properties) {
-  parts.traffic_stats.GaveUp(group, topic);
+  stats.traffic.GaveUp(group, topic);
   const std::string detail = fmt::format("the message is in {}", wire::DlqTopic(group));
-  parts.dropped.Report(DropReason::kDeadLettered,
+  stats.dropped.Report(DropReason::kDeadLettered,
                        {.topic = topic, .properties = properties, .detail = detail});
 }
 
@@ -107,7 +107,7 @@ store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& or
   message.reconsume_times = original.reconsume_times + (original.reconsume_times < INT32_MAX);
   message.born_time = original.born_time;
   message.born_host = original.born_host;
-  message.store_host = parts_.store_host;
+  message.store_host = self_.store_host;
   message.body = Bytes::Copy(original.body);
   message.properties = properties.ToString();
   message.is_copy = true;
@@ -116,35 +116,34 @@ store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& or
 
 Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ConsumerSendMsgBackRequestHeader>());
-  const wire::SubscriptionGroupConfig* found = parts_.groups.FindOrCreate(header.group);
+  const wire::SubscriptionGroupConfig* found = metadata_.groups().FindOrCreate(header.group);
   if (found == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("subscription group not exist, {}", header.group));
   }
-  if (!parts_.config.writable()) {
-    return request.Refuse(ResponseCode::kNoPermission,
-                          fmt::format("the broker[{}] sending message is forbidden",
-                                      parts_.store_host.ip.ToString()));
+  if (!self_.config.writable()) {
+    return request.Refuse(
+        ResponseCode::kNoPermission,
+        fmt::format("the broker[{}] sending message is forbidden", self_.store_host.ip.ToString()));
   }
   const wire::SubscriptionGroupConfig group = *found;  // It may be deleted during the read.
   if (group.retry_queue_nums <= 0) {
-    const Bytes record =
-        parts_.store.MessageAt(ctx, CommitLogOffset{header.offset}).value_or(Bytes());
+    const Bytes record = store_.MessageAt(ctx, CommitLogOffset{header.offset}).value_or(Bytes());
     const auto failed = wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{});
     const std::string detail = fmt::format("group {} has retryQueueNums=0", header.group);
-    parts_.dropped.Report(
+    stats_.dropped.Report(
         DropReason::kNoRetryQueue,
         {.topic = failed.topic, .properties = failed.properties, .detail = detail});
     return request.Ok();
   }
-  const wire::TopicConfig* retries = parts_.topics.Find(wire::RetryTopic(header.group));
+  const wire::TopicConfig* retries = metadata_.topics().Find(wire::RetryTopic(header.group));
   if (retries != nullptr && (retries->perm & wire::kPermWrite) == 0) {
     return request.Refuse(
         ResponseCode::kNoPermission,
         fmt::format("the topic[{}] sending message is forbidden", retries->topic_name));
   }
   const int32_t limit = header.max_reconsume_times.value_or(group.retry_max_times);
-  const auto record = parts_.store.MessageAt(ctx, CommitLogOffset{header.offset});
+  const auto record = store_.MessageAt(ctx, CommitLogOffset{header.offset});
   if (!record.has_value()) {
     RMQ_REACHED("broker: a message is sent back that is gone");
     return request.Refuse(ResponseCode::kSystemError,
@@ -155,7 +154,7 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
     return request.Refuse(ResponseCode::kSystemError, original.error().message());
   }
   // BROKER-104.
-  if (parts_.recovered_ends.Watches(original->topic, ctx.Now()) &&
+  if (recovered_ends_.Watches(original->topic, ctx.Now()) &&
       !MayBeNamed(*original, header.origin_msg_id)) {
     return request.Refuse(
         ResponseCode::kSystemError,
@@ -164,16 +163,16 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
 
   const bool give_up = original->reconsume_times >= limit || header.delay_level < 0;
   RMQ_SOMETIMES("broker: a message is sent back once too often", give_up);
-  const wire::TopicConfig& topic = parts_.topics.CreateForGroup(
+  const wire::TopicConfig& topic = metadata_.topics().CreateForGroup(
       give_up ? wire::DlqTopic(header.group) : wire::RetryTopic(header.group),
       give_up ? 1 : group.retry_queue_nums, !give_up && header.unit_mode);
   const int32_t times = std::clamp(original->reconsume_times, 0, INT32_MAX - kFirstRetryLevel);
   const int32_t asked = header.delay_level == 0 ? kFirstRetryLevel + times : header.delay_level;
   store::MessageToStore copy = CopyForRetry(*original, topic, give_up ? 0 : asked);
   const std::optional<int64_t> wait = WaitByPolicy(group.group_retry_policy, times);
-  if (wait.has_value() && !give_up && header.delay_level == 0 && parts_.config.timer_wheel_enable) {
-    const int64_t longest = int64_t{parts_.config.timer_max_delay_sec} * 1000;
-    WaitForTimer(copy, WallTime{parts_.now().ms + std::clamp<int64_t>(*wait, 0, longest)});
+  if (wait.has_value() && !give_up && header.delay_level == 0 && self_.config.timer_wheel_enable) {
+    const int64_t longest = int64_t{self_.config.timer_max_delay_sec} * 1000;
+    WaitForTimer(copy, WallTime{self_.now().ms + std::clamp<int64_t>(*wait, 0, longest)});
   }
   const auto put = intake_.Put(ctx, std::move(copy));
   RMQ_SOMETIMES("broker: what is sent back can't be stored", !put.has_value());
@@ -185,8 +184,8 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
         IsRetryOrDeadLetter(original->topic)
             ? properties.Find(wire::kPropertyRetryTopic).value_or(original->topic)
             : original->topic;
-    parts_.traffic_stats.SentBack(header.group, first_topic);
-    if (give_up) ReportDeadLetter(parts_, header.group, first_topic, original->properties);
+    stats_.traffic.SentBack(header.group, first_topic);
+    if (give_up) ReportDeadLetter(stats_, header.group, first_topic, original->properties);
     return request.Ok();
   }
   return request.Refuse(ResponseCodeOf(put->status), "the message could not be stored again");

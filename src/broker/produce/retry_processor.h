@@ -3,19 +3,31 @@
 // letters once it has been tried often enough. Rules: BROKER-14 in spec/wire/broker.md.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
 #include "broker/intake/message_intake.h"
+#include "broker/stats/stats.h"
+#include "broker/tables/metadata.h"
+#include "broker/tables/recovered_ends.h"
+#include "store/message_store.h"
 #include "wire/message.h"
 
 namespace rmq::broker {
 
 // Counts and logs a message of `topic` that goes to the dead letters of `group`.
-void ReportDeadLetter(BrokerParts& parts, std::string_view group, std::string_view topic,
+void ReportDeadLetter(Stats& stats, std::string_view group, std::string_view topic,
                       std::string_view properties);
 
 class RetryProcessor {
  public:
-  RetryProcessor(BrokerParts& parts, MessageIntake& intake) : parts_(parts), intake_(intake) {}
+  RetryProcessor(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
+                 Metadata& metadata, RecoveredEnds& recovered_ends, Stats& stats)
+      : self_(self),
+        store_(store),
+        intake_(intake),
+        metadata_(metadata),
+        recovered_ends_(recovered_ends),
+        stats_(stats) {}
 
   Answer SendBack(Context& ctx, Request& request);
 
@@ -23,8 +35,12 @@ class RetryProcessor {
   store::MessageToStore CopyForRetry(const wire::StoredMessage& original,
                                      const wire::TopicConfig& topic, int32_t delay_level);
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
+  store::MessageStore& store_;
   MessageIntake& intake_;
+  Metadata& metadata_;
+  RecoveredEnds& recovered_ends_;
+  Stats& stats_;
   int64_t next_queue_ = 0;
 };
 

@@ -8,10 +8,8 @@
 
 #include "base/marks.h"
 #include "base/text.h"
-#include "broker/cluster/table_changes.h"
 #include "broker/config/message_type.h"
 #include "broker/deferred/transactions.h"
-#include "broker/intake/send_checks.h"
 #include "broker/intake/sent_again.h"
 #include "broker/intake/sent_sizes.h"
 #include "broker/intake/timed_message.h"
@@ -30,8 +28,8 @@ using wire::ResponseCode;
 
 // A send between its arrival and its answer.
 struct SendProcessor::Work {
-  Work(Request& from, const BrokerParts& parts)
-      : request(std::move(from)), config(parts.config), dropped(parts.dropped) {}
+  Work(Request& from, const BrokerConfig& own_config, DroppedMessages& drops)
+      : request(std::move(from)), config(own_config), dropped(drops) {}
 
   Request request;  // without its header fields and body
   const BrokerConfig& config;
@@ -116,12 +114,6 @@ size_t StoredSizeOf(std::string_view sent, const BrokerConfig& config) {
   return sent.size() + config.cluster_name.size() + config.region_id.size() + 48;
 }
 
-// What a slow disk may take seconds for, and producers send again when they have waited that long.
-size_t MostWaitingBytes(const BrokerConfig& config) {
-  constexpr size_t kAtLeast = 32 << 20;
-  return std::max(kAtLeast, 64 * static_cast<size_t>(config.max_message_size));
-}
-
 std::optional<int64_t> NumberOf(std::string_view text) {
   int64_t number = 0;
   const char* const end = text.data() + text.size();
@@ -166,7 +158,7 @@ Answer SendProcessor::HandleSend(Request& request) {
 void SendProcessor::Take(Request& request) {
   auto header = wire::DecodeSendMessageHeader(request.command());
   Bytes body = request.TakeBody();
-  auto work = std::make_unique<Work>(request, parts_);
+  auto work = std::make_unique<Work>(request, self_.config, stats_.dropped);
   if (!header.has_value()) {
     RMQ_REACHED("broker: a send can't be read");
     return work->Fail(ResponseCode::kSystemError, header.error().message());
@@ -176,8 +168,8 @@ void SendProcessor::Take(Request& request) {
     work->topic = header->topic;
     work->oneway_properties = header->properties;
   }
-  if (auto refusal = CheckRequest(parts_, *header)) return work->Fail(*std::move(refusal));
-  if (RefusedForLoad(*work)) return;
+  if (auto refusal = intake_.CheckRequest(*header)) return work->Fail(*std::move(refusal));
+  if (auto refusal = intake_.CheckLoad()) return work->Fail(*std::move(refusal));
   const wire::TopicConfig* topic = CheckedTopic(*header, *work);
   if (topic == nullptr) return;
   if (wire::IsRetryTopic(header->topic) || wire::IsDlqTopic(header->topic)) {
@@ -190,21 +182,15 @@ void SendProcessor::Take(Request& request) {
   // Some clients set the bits of the sysFlag alone. Stored with them, a message is in no
   // ConsumeQueue.
   work->in_transaction = sent.prepared || !wire::EntersConsumeQueue(header->sys_flag);
-  if (work->in_transaction && parts_.config.reject_transaction_message) {
-    RMQ_REACHED("broker: a transaction is refused");
-    return work->Fail(ResponseCode::kNoPermission,
-                      fmt::format("the broker[{}] sending transaction message is forbidden",
-                                  parts_.store_host.ip.ToString()));
-  }
   work->type =
       TypeOfMessage(sent.ordinary ? std::string_view() : header->properties, work->in_transaction);
   const bool batch = header->batch || work->request.code() == wire::RequestCode::kSendBatchMessage;
-  if (header->queue_id < 0) header->queue_id = AnyQueue(topic->write_queue_nums);
-  if (parts_.config.enable_topic_message_type_check) {
-    std::string why = batch ? WhyBatchIsRefused(*topic, body.view())
-                            : WhyTypeIsRefused(*topic, header->properties, work->in_transaction);
-    if (!why.empty()) return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
+  const SendKind kind{
+      .batch = batch, .in_transaction = work->in_transaction, .ordinary = sent.ordinary};
+  if (auto refusal = intake_.CheckMessage(*header, *topic, kind, body.view())) {
+    return work->Fail(*std::move(refusal));
   }
+  if (header->queue_id < 0) header->queue_id = AnyQueue(topic->write_queue_nums);
   if (!batch && !work->in_transaction && !sent.ordinary) {
     header->queue_id = QueueByPriority(header->properties, *topic).value_or(header->queue_id);
   }
@@ -216,65 +202,39 @@ void SendProcessor::Take(Request& request) {
   }
 }
 
-bool SendProcessor::RefusedForLoad(Work& work) {
-  // BROKER-63.
-  const nanoseconds busy_for = parts_.store.BusyFor();
-  if (busy_for > milliseconds(parts_.config.os_page_cache_busy_timeout_ms)) {
-    RMQ_REACHED("broker: a send is refused since the disk hangs");
-    work.Fail(ResponseCode::kSystemBusy,
-              fmt::format("[PC_SYNCHRONIZED]broker busy, start flow control for a while: "
-                          "the disk has not ended a write for {} ms",
-                          busy_for / milliseconds(1)));
-    return true;
-  }
-  // BROKER-9.
-  const store::StoreStats stats = parts_.store.Stats();
-  if (stats.pending_put_count >= static_cast<size_t>(parts_.config.send_queue_capacity) ||
-      stats.pending_put_bytes >= MostWaitingBytes(parts_.config)) {
-    RMQ_REACHED("broker: a send is refused since too many wait");
-    work.Fail(ResponseCode::kSystemBusy,
-              fmt::format("[OVERLOAD]system busy, start flow control for a while: {} sends "
-                          "with {} bytes wait for the store",
-                          stats.pending_put_count, stats.pending_put_bytes));
-    return true;
-  }
-  return false;
-}
-
 int32_t SendProcessor::AnyQueue(int32_t queue_count) {
   return static_cast<int32_t>(next_queue_++ % std::max(queue_count, 1));
 }
 
-// BROKER-1 to BROKER-4: permission, name, existence, queue id, in Java's order and with its codes.
+// BROKER-1 to BROKER-3: permission, name and existence, in Java's order and with its codes.
 const wire::TopicConfig* SendProcessor::CheckedTopic(wire::SendMessageRequestHeader& header,
                                                      Work& work) {
   const auto refuse = [&](SendRefusal refusal) {
     work.Fail(std::move(refusal));
     return nullptr;
   };
-  const wire::TopicConfig* topic = parts_.topics.Find(header.topic);
-  if (auto refusal = CheckTopicName(parts_, header, topic)) return refuse(*std::move(refusal));
+  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
+  if (auto refusal = intake_.CheckTopicName(header, topic)) return refuse(*std::move(refusal));
   const bool of_group = wire::IsRetryTopic(header.topic);
   if (of_group) {
     if (!RedirectToDlq(header, work)) return nullptr;
-    topic = parts_.topics.Find(header.topic);
+    topic = metadata_.topics().Find(header.topic);
   }
   work.makes_topic = topic == nullptr;
   if (topic == nullptr && of_group) {
     RMQ_REACHED("broker: a send makes the retry topic of its group");
     const bool unit_mode = header.unit_mode && wire::IsRetryTopic(header.topic);
-    topic = &parts_.topics.CreateForGroup(header.topic, 1, unit_mode);
+    topic = &metadata_.topics().CreateForGroup(header.topic, 1, unit_mode);
   } else if (topic == nullptr) {
     RMQ_REACHED("broker: a send needs a new topic");
-    topic = parts_.topics.CreateForSend(header.topic, header.default_topic,
-                                        header.default_topic_queue_nums, header.unit_mode);
+    topic = metadata_.topics().CreateForSend(header.topic, header.default_topic,
+                                             header.default_topic_queue_nums, header.unit_mode);
   }
   if (topic == nullptr) {
     RMQ_REACHED("broker: a send to a topic that can't be made");
     return refuse({ResponseCode::kTopicNotExist,
                    fmt::format("topic[{}] not exist, apply first please!", header.topic)});
   }
-  if (auto refusal = CheckQueue(header, *topic)) return refuse(*std::move(refusal));
   return topic;
 }
 
@@ -283,19 +243,19 @@ const wire::TopicConfig* SendProcessor::CheckedTopic(wire::SendMessageRequestHea
 // refused, and answered.
 bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work) {
   const std::string group = header.topic.substr(wire::kRetryTopicPrefix.size());
-  const wire::SubscriptionGroupConfig* config = parts_.groups.FindOrCreate(group);
+  const wire::SubscriptionGroupConfig* config = metadata_.groups().FindOrCreate(group);
   if (config == nullptr) {
     work.Fail(ResponseCode::kSubscriptionGroupNotExist,
               fmt::format("subscription group not exist, {}", group));
     return false;
   }
   const int32_t limit = header.max_reconsume_times.value_or(config->retry_max_times);
-  const bool in_order = parts_.queue_locks.AnyHeld(group);
+  const bool in_order = metadata_.queue_locks().AnyHeld(group);
   if (header.reconsume_times <= limit && !in_order) return true;
   RMQ_REACHED("broker: a consumer sends a message to the dead letters");
   const auto first = wire::PropertiesView(header.properties).Find(wire::kPropertyRetryTopic);
-  const bool known = first.has_value() && parts_.topics.Find(*first) != nullptr;
-  ReportDeadLetter(parts_, group, known ? *first : header.topic, header.properties);
+  const bool known = first.has_value() && metadata_.topics().Find(*first) != nullptr;
+  ReportDeadLetter(stats_, group, known ? *first : header.topic, header.properties);
   header.topic = wire::DlqTopic(group);
   header.queue_id = 0;
   return true;
@@ -311,18 +271,13 @@ store::MessageToStore SendProcessor::MessageOf(const wire::SendMessageRequestHea
   message.reconsume_times = header.reconsume_times;
   message.born_time = WallTime{header.born_timestamp};
   message.born_host = peer;
-  message.store_host = parts_.store_host;
+  message.store_host = self_.store_host;
   message.body = std::move(body);
   return message;
 }
 
 void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
                              const SentProperties& sent, Bytes body) {
-  if (!sent.ordinary) {
-    std::string why =
-        WhyPropertiesAreRefused(parts_, header.topic, header.properties, /*in_batch=*/false);
-    if (!why.empty()) return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
-  }
   work->transaction_id = sent.uniq_id;
   if (work->transaction_id.empty()) {
     work->transaction_id = uniq_ids_.Next();
@@ -331,18 +286,18 @@ void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageReques
   store::MessageToStore message =
       MessageOf(header, work->request.connection()->peer(), std::move(body));
   message.wait_store_ok = sent.waits_for_store;
-  message.properties.reserve(StoredSizeOf(header.properties, parts_.config));
+  message.properties.reserve(StoredSizeOf(header.properties, self_.config));
   AppendKeptProperties(message.properties, header.properties);
-  AppendBrokerProperties(message.properties, parts_.config);
+  AppendBrokerProperties(message.properties, self_.config);
   if (work->in_transaction) Transactions::Prepare(message, header.producer_group);
   if (!sent.ordinary) {
     intake_.Redirect(message);
-    work->recall_handle = RecallHandleOf(message, parts_.config);
+    work->recall_handle = RecallHandleOf(message, self_.config);
   }
   work->sizes.properties_bytes = message.properties.size();
-  if (message.topic != header.topic && !LeavesRoomForCopies(work->sizes, parts_.config)) {
-    return work->Fail(ResponseCode::kMessageIllegal,
-                      WhyRecordIsRefused(work->sizes, parts_.config));
+  if (message.topic != header.topic) {
+    if (auto refusal = intake_.CheckRoomForCopies(work->sizes))
+      return work->Fail(*std::move(refusal));
   }
   Began(*work, std::move(header.topic));
   intake_.PutDueAsync(std::move(message),
@@ -353,31 +308,15 @@ void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageReques
 
 void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
                                const SentProperties& sent, Bytes body) {
-  if (wire::IsRetryTopic(header.topic)) {
-    RMQ_REACHED("broker: a batch for a retry topic is refused");
-    return work->Fail(ResponseCode::kMessageIllegal, "batch request does not support retry group");
-  }
-  if (auto why =
-          WhyPropertiesAreRefused(parts_, header.topic, header.properties, /*in_batch=*/true);
-      !why.empty()) {
-    return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
-  }
-  if (work->in_transaction) {
-    return work->Fail(ResponseCode::kMessageIllegal, "a batch can't be sent in a transaction");
-  }
-  if (body.size() > static_cast<size_t>(parts_.config.max_message_size)) {
-    return work->Fail(ResponseCode::kMessageIllegal,
-                      WhyRecordIsRefused(work->sizes, parts_.config));
-  }
   store::MessageToStore batch = MessageOf(header, work->request.connection()->peer(), body);
   batch.wait_store_ok = sent.waits_for_store;
   const size_t count = wire::CountBatchRecords(body.view()).value_or(0);
   batch.parts.reserve(count);
   // Most messages have what the header has: an id, and WAIT.
   batch.properties.reserve(
-      std::min(count * StoredSizeOf(header.properties, parts_.config), body.size()));
+      std::min(count * StoredSizeOf(header.properties, self_.config), body.size()));
   std::string brokers_properties;
-  AppendBrokerProperties(brokers_properties, parts_.config);
+  AppendBrokerProperties(brokers_properties, self_.config);
   wire::BatchReader reader(body.view());
   for (;;) {
     const auto record = reader.Next();
@@ -386,10 +325,8 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
       return work->Fail(ResponseCode::kMessageIllegal, record.error().message());
     }
     if (!record->has_value()) break;
-    if (auto why =
-            WhyPropertiesAreRefused(parts_, header.topic, (*record)->properties, /*in_batch=*/true);
-        !why.empty()) {
-      return work->Fail(ResponseCode::kMessageIllegal, std::move(why));
+    if (auto refusal = intake_.CheckBatchRecord(header.topic, (*record)->properties)) {
+      return work->Fail(*std::move(refusal));
     }
     const size_t properties_at = batch.properties.size();
     AppendKeptProperties(batch.properties, (*record)->properties);
@@ -414,7 +351,7 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
 
 void SendProcessor::Began(Work& work, std::string topic) {
   work.topic = std::move(topic);
-  parts_.stats.SendBegan(work.request.arrived());
+  stats_.broker.SendBegan(work.request.arrived());
   ++unanswered_;
 }
 
@@ -423,7 +360,7 @@ void SendProcessor::WaitForAnswers(Context& ctx) {
 }
 
 void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
-  parts_.stats.SendEnded(work.request.arrived(), parts_.runtime.clock().Now());
+  stats_.broker.SendEnded(work.request.arrived(), self_.runtime.clock().Now());
   --unanswered_;
   answered_.NotifyAll();
   if (!result.has_value()) {
@@ -435,8 +372,8 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
           ResponseCode::kSystemBusy,
           fmt::format("[TIMEOUT_CLEAN_QUEUE]broker busy, start flow control for a "
                       "while, period in queue: {}ms, size of queue: {}",
-                      (parts_.runtime.clock().Now() - work.request.arrived()) / milliseconds(1),
-                      parts_.store.Stats().pending_put_count));
+                      (self_.runtime.clock().Now() - work.request.arrived()) / milliseconds(1),
+                      intake_.pending_count()));
     }
     return work.Fail(ResponseCodeOf(result.error()),
                      fmt::format("service not available now: {}", result.error().ToString()));
@@ -449,14 +386,14 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
     return work.Fail(code, fmt::format("topic[{}] not exist, apply first please!", work.topic));
   }
   if (code == ResponseCode::kMessageIllegal) {
-    return work.Fail(code, WhyRecordIsRefused(work.sizes, parts_.config));
+    return work.Fail(code, WhyRecordIsRefused(work.sizes, self_.config));
   }
   wire::SendMessageResponseHeader header;
   std::span<const CommitLogOffset> offsets = result->batch_offsets;
   if (offsets.empty()) offsets = {&result->offset, 1};
   for (const CommitLogOffset offset : offsets) {
     if (!header.msg_id.empty()) header.msg_id += ',';
-    wire::OffsetMessageId{parts_.store_host, offset}.AppendTo(header.msg_id);
+    wire::OffsetMessageId{self_.store_host, offset}.AppendTo(header.msg_id);
   }
   header.queue_id = work.queue_id;
   header.queue_offset = result->queue_offset.value;
@@ -464,23 +401,14 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
   header.recall_handle = std::move(work.recall_handle);
   wire::RemotingCommand response = work.Response(code);
   wire::EncodeHeader(header, response.ext_fields);
-  parts_.traffic_stats.Stored(
+  stats_.traffic.Stored(
       work.topic, work.type,
       {.messages = offsets.size(), .bytes = static_cast<uint64_t>(result->size_bytes)});
-  if (work.makes_topic && !parts_.gate.closed()) {
-    return ReplyWhenAnnounced(work, std::move(response));
-  }
-  work.request.Reply(std::move(response));
-}
-
-// BROKER-68.
-void SendProcessor::ReplyWhenAnnounced(Work& work, wire::RemotingCommand response) {
-  parts_.runtime.executor().Spawn(parts_.gate, "announce topic",
-                                  [this, request = std::move(work.request),
-                                   response = std::move(response)](Context& ctx) mutable {
-                                    AwaitNewTopics(ctx, parts_);
-                                    request.Reply(std::move(response));
-                                  });
+  if (!work.makes_topic) return work.request.Reply(std::move(response));
+  changes_.AfterNewTopics(
+      [request = std::move(work.request), response = std::move(response)]() mutable {
+        request.Reply(std::move(response));
+      });
 }
 
 }  // namespace rmq::broker

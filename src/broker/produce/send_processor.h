@@ -3,8 +3,12 @@
 // spec/wire/broker.md.
 #pragma once
 
-#include "broker/broker_parts.h"
+#include "broker/cluster/table_changes.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
 #include "broker/intake/message_intake.h"
+#include "broker/stats/stats.h"
+#include "broker/tables/metadata.h"
 #include "remoting/uniq_id_source.h"
 #include "runtime/mutex.h"
 #include "wire/message.h"
@@ -14,8 +18,14 @@ namespace rmq::broker {
 
 class SendProcessor {
  public:
-  SendProcessor(BrokerParts& parts, MessageIntake& intake)
-      : parts_(parts), intake_(intake), uniq_ids_(parts.runtime) {}
+  SendProcessor(const LocalBroker& self, MessageIntake& intake, Metadata& metadata,
+                TableChanges& changes, Stats& stats)
+      : self_(self),
+        intake_(intake),
+        metadata_(metadata),
+        changes_(changes),
+        stats_(stats),
+        uniq_ids_(self.runtime) {}
 
   Answer HandleSend(Request& request);
   // Waits until every send is answered, at most until the deadline of `ctx`.
@@ -28,8 +38,6 @@ class SendProcessor {
   void Take(Request& request);
   // Null: refused, and answered.
   const wire::TopicConfig* CheckedTopic(wire::SendMessageRequestHeader& header, Work& work);
-  // BROKER-63, BROKER-9. True: it is answered.
-  bool RefusedForLoad(Work& work);
   bool RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work);
   store::MessageToStore MessageOf(const wire::SendMessageRequestHeader& header, Endpoint peer,
                                   Bytes body) const;
@@ -39,11 +47,13 @@ class SendProcessor {
                   const SentProperties& sent, Bytes body);
   void Began(Work& work, std::string topic);
   void Finish(Work& work, const Result<store::PutResult>& result);
-  void ReplyWhenAnnounced(Work& work, wire::RemotingCommand response);
   int32_t AnyQueue(int32_t queue_count);
 
-  BrokerParts& parts_;
+  const LocalBroker& self_;
   MessageIntake& intake_;
+  Metadata& metadata_;
+  TableChanges& changes_;
+  Stats& stats_;
   remoting::UniqIdSource uniq_ids_;  // for messages that come without an id
   int64_t next_queue_ = 0;
   size_t unanswered_ = 0;  // sends that are with the store

@@ -1,7 +1,7 @@
 // DeliveryProgress tells replicas how far the master has come with delayed and timed messages, so
 // that a new master looks at little of the log (HA-44). It has no file of its own: a replica writes
-// it into delayOffset.json and the timers' checkpoint, which at a master belong to the duties.
-// One executor.
+// it into delayOffset.json and the timers' checkpoint, which at a master belong to the background
+// services. One executor.
 #pragma once
 
 #include <optional>

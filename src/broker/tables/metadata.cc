@@ -41,6 +41,7 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
     : runtime_(runtime),
       config_(config),
       store_(store),
+      clients_(clients),
       log_(runtime, store),
       topics_(log_, config, runtime.clock()),
       groups_(log_, config, runtime.clock()),
@@ -138,7 +139,7 @@ void Metadata::Stop(Context& ctx) {
 
 Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
   RMQ_TRY(CatchUp(ctx));
-  // With older progress the duties look at more of the log.
+  // With older progress the background services look at more of the log.
   static_cast<void>(deliveries_.Save(ctx, *directory_));
   const CommitLogOffset end = store_.MaxCommitLogOffset();
   for (StateMachine* table : log_.tables()) {

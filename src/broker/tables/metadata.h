@@ -65,6 +65,7 @@ class Metadata {
   Topics& topics() { return topics_; }
   SubscriptionGroups& groups() { return groups_; }
   ConsumerOffsets& offsets() { return offsets_; }
+  ClientTable& clients() { return clients_; }
   QueueLocks& queue_locks() { return queue_locks_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   DeliveryProgress& deliveries() { return deliveries_; }
@@ -80,6 +81,7 @@ class Metadata {
   runtime::Runtime& runtime_;
   const BrokerConfig& config_;
   store::MessageStore& store_;
+  ClientTable& clients_;
   MetadataLog log_;
   Topics topics_;
   SubscriptionGroups groups_;

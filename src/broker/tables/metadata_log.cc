@@ -17,6 +17,7 @@ namespace {
 
 constexpr milliseconds kPauseAfterFailedRead{200};
 constexpr int64_t kLargestChange = 256 << 10;
+constexpr size_t kMostProposals = 10'000;
 
 Error UnknownOutcome(std::string_view why) {
   return {
@@ -38,6 +39,13 @@ MetadataLog::MetadataLog(runtime::Runtime& runtime, store::MessageStore& store)
 }
 
 // --- proposing ---
+
+Result<void> MetadataLog::CheckRoom() const {
+  if (proposals_.size() < kMostProposals) return {};
+  return Fail(
+      ErrorCode::kResourceExhausted,
+      fmt::format("{} metadata records wait for the disk or the replicas", proposals_.size()));
+}
 
 void MetadataLog::Propose(std::vector<TableChange> changes, Flush flush, Done done) {
   RMQ_ASSERT(is_master() && !changes.empty());

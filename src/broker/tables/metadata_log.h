@@ -33,6 +33,7 @@ class MetadataLog final : public Proposer {
 
   // --- at the master ---
   [[nodiscard]] bool is_master() const override { return master_since_.has_value(); }
+  [[nodiscard]] Result<void> CheckRoom() const override;
   void Propose(std::vector<TableChange> changes, Flush flush, Done done) override;
   // The same for a caller that waits.
   using Outcome = std::shared_ptr<runtime::Future<Result<void>>>;

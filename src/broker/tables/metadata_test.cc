@@ -30,13 +30,16 @@ ResponseCode RemoveTopic(TestClient& client, const TestBroker& broker, const std
   return client.CodeOf(broker, RawRequest(RequestCode::kDeleteTopicInBroker, {{"topic", topic}}));
 }
 
-bool GetsLock(TestClient& client, const TestBroker& broker, const std::string& client_id) {
+wire::RemotingCommand LockRequest(const std::string& client_id) {
   const wire::LockBatchRequestBody body{
       .client_id = client_id,
       .consumer_group = "G",
       .mq_set = {{.topic = "T", .broker_name = "broker-a", .queue_id = 0}}};
-  const auto answer =
-      client.Ask(broker, RawRequest(RequestCode::kLockBatchMq, {}, wire::ToJson(body)));
+  return RawRequest(RequestCode::kLockBatchMq, {}, wire::ToJson(body));
+}
+
+bool GetsLock(TestClient& client, const TestBroker& broker, const std::string& client_id) {
+  const auto answer = client.Ask(broker, LockRequest(client_id));
   return !wire::FromJson<wire::LockBatchResponseBody>(answer.body).value().lock_ok_mq_set.empty();
 }
 
@@ -228,6 +231,25 @@ SIM_TEST(Metadata, AChangeWaitsForAWriteThatHangs) {
   client.AskAsync(broker, SendRequest({}), sent);
   ctx.SleepFor(milliseconds(10)).value();
   EXPECT_EQ(client.CodeOf(broker, CreateTopicRequest("U")), ResponseCode::kSuccess);
+}
+
+// META-12.
+SIM_TEST(Metadata, LockRequestsDoNotPileUpBehindAWriteThatHangs) {
+  constexpr int kMostProposals = 10'000;
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  broker.disk().StallFor(minutes(1));
+  std::vector<std::optional<wire::RemotingCommand>> answers(kMostProposals);
+  for (auto& answer : answers) {
+    client.AskAsync(broker, LockRequest("one"), answer);
+    ctx.SleepFor(milliseconds(1)).value();
+  }
+  const wire::RemotingCommand refusal = client.Ask(broker, LockRequest("one"));
+  EXPECT_EQ(refusal.response_code(), ResponseCode::kSystemBusy);
+  EXPECT_THAT(refusal.remark, testing::HasSubstr("10000 metadata records wait"));
+  ctx.SleepFor(minutes(1)).value();
+  EXPECT_TRUE(GetsLock(client, broker, "one"));
 }
 
 // META-3.

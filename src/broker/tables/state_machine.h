@@ -45,6 +45,9 @@ class Proposer {
 
   virtual ~Proposer() = default;
   [[nodiscard]] virtual bool is_master() const = 0;
+  // META-12: fails with kResourceExhausted while too many proposals wait. Ask before each change
+  // that clients repeat.
+  [[nodiscard]] virtual Result<void> CheckRoom() const = 0;
   // `done` may be empty. REQUIRES: is_master().
   virtual void Propose(std::vector<TableChange> changes, Flush flush, Done done) = 0;
 };

@@ -16,7 +16,7 @@ wire::ConsumerData WithoutVersions(wire::ConsumerData group) {
 }  // namespace
 
 void Subscriptions::Record(const std::string& group, bool has_new_version) {
-  if (!proposer_.is_master()) return;
+  if (!proposer_.is_master() || !proposer_.CheckRoom().has_value()) return;
   wire::ConsumerData present;
   present.group_name = group;
   if (const ConsumerGroup* subscribers = clients_.FindSubscribers(group)) {

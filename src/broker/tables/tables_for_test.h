@@ -38,6 +38,7 @@ class TestTables final : public Proposer {
   }
 
   [[nodiscard]] bool is_master() const override { return true; }
+  [[nodiscard]] Result<void> CheckRoom() const override { return {}; }
   void Propose(std::vector<TableChange> changes, Flush /*flush*/, Done done) override {
     for (const TableChange& change : changes) Apply(change, /*own=*/true);
     if (done) done({});

@@ -1,4 +1,4 @@
-#include "broker/broker_parts.h"
+#include "broker/common/answers.h"
 
 namespace rmq::broker {
 

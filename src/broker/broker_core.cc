@@ -1,0 +1,54 @@
+#include "broker/broker_core.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/marks.h"
+#include "wire/client_headers.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr int32_t kMostNetworkThreads = 64;
+
+// Tells the members of a group that it has changed.
+void NotifyMembers(runtime::Runtime& runtime, const BrokerConfig& config,
+                   const SubscriptionGroups& groups, std::string_view name,
+                   const ConsumerGroup& group) {
+  const wire::SubscriptionGroupConfig* settings = groups.Find(name);
+  const bool wanted = config.notify_consumer_ids_changed_enable &&
+                      (settings == nullptr || settings->notify_consumer_ids_changed_enable);
+  if (!wanted) return;
+  wire::NotifyConsumerIdsChangedRequestHeader header;
+  header.consumer_group = name;
+  for (const auto& [client_id, channel] : group.members) {
+    const auto sent = channel.connection->SendOneway(
+        wire::MakeRequest(wire::RequestCode::kNotifyConsumerIdsChanged, header));
+    if (!sent.has_value()) {
+      RMQ_REACHED("broker: a member can't be told that its group has changed");
+      RMQ_LOG(runtime.log(), kDebug, "broker", "notify {}: {}", client_id, sent.error().ToString());
+    }
+  }
+}
+
+}  // namespace
+
+BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
+                       config::Settings& own_settings, RecoveredEnds& ends,
+                       std::unique_ptr<store::MessageStore> open_store)
+    : runtime(own_runtime),
+      config(own_config),
+      settings(own_settings),
+      recovered_ends(ends),
+      store(std::move(open_store)),
+      network(runtime, "network",
+              {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
+               .move_after = config.network_thread_after}),
+      clients(runtime.executor(),
+              [this](std::string_view name, const ConsumerGroup& group) {
+                NotifyMembers(runtime, config, metadata.groups(), name, group);
+              }),
+      metadata(runtime, config, *store, clients),
+      stats(runtime) {}
+
+}  // namespace rmq::broker

@@ -1,0 +1,40 @@
+// BrokerCore owns what lasts from the opening of the store to its closing, through all roles. Only
+// the files beside this one see it: they hand each processor the few things that it uses. One
+// executor.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "broker/cluster/announcements.h"
+#include "broker/cluster/replication.h"
+#include "broker/stats/stats.h"
+#include "broker/tables/client_table.h"
+#include "broker/tables/metadata.h"
+#include "broker/tables/recovered_ends.h"
+#include "config/settings.h"
+#include "remoting/network_executors.h"
+#include "store/message_store.h"
+
+namespace rmq::broker {
+
+struct BrokerCore {
+  // `own_config` belongs to `own_settings`. The references outlive it.
+  BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
+             config::Settings& own_settings, RecoveredEnds& ends,
+             std::unique_ptr<store::MessageStore> open_store);
+
+  runtime::Runtime& runtime;
+  BrokerConfig& config;
+  config::Settings& settings;
+  RecoveredEnds& recovered_ends;
+  const std::unique_ptr<store::MessageStore> store;
+  remoting::NetworkExecutors network;
+  ClientTable clients;
+  Metadata metadata;
+  Stats stats;
+  Announcements announcements;
+  std::optional<Replication> replication;  // once the tables are loaded
+};
+
+}  // namespace rmq::broker

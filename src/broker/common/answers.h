@@ -1,0 +1,20 @@
+// The names that all processors share for requests, and the answer for an error of ours.
+#pragma once
+
+#include <memory>
+
+#include "base/result.h"
+#include "remoting/request.h"
+
+namespace rmq::broker {
+
+using remoting::Answer;
+using remoting::Request;
+using ConnectionPtr = std::shared_ptr<remoting::Connection>;
+
+// The code a client expects for an error of ours: kInvalidArgument is SYSTEM_ERROR, as in Java.
+wire::ResponseCode ResponseCodeOf(const Error& error);
+// The answer for an error of ours, with that code and the whole error.
+wire::RemotingCommand RefuseFor(const Request& request, const Error& error);
+
+}  // namespace rmq::broker

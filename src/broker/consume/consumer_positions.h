@@ -1,0 +1,58 @@
+// ConsumerPositions decides where a consumer stands in a queue: which of its commits take effect,
+// and when it must continue at another offset, after a reset or a loss of messages. One executor.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/recovered_ends.h"
+#include "store/message_store.h"
+
+namespace rmq::broker {
+
+// A consumer in one queue, as a request names it.
+struct QueueReader {
+  uint64_t connection = 0;
+  std::string_view group;
+  std::string_view topic;
+  int32_t queue_id = 0;
+};
+
+class ConsumerPositions {
+ public:
+  // All outlive it.
+  ConsumerPositions(const runtime::Clock& clock, const store::MessageStore& store,
+                    ConsumerOffsets& offsets, RecoveredEnds& recovered_ends)
+      : clock_(clock), store_(store), offsets_(offsets), recovered_ends_(recovered_ends) {}
+
+  // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54). kInvalidArgument if it
+  // lies outside of the queue. `by_operator`: as ConsumerOffsets::IgnoresCommits.
+  Result<void> Commit(const QueueReader& reader, int64_t offset, bool by_operator);
+
+  // BROKER-ADMIN-15: the offset to pull from instead of `from`, during a reset.
+  std::optional<QueueOffset> FollowReset(const QueueReader& reader, QueueOffset from);
+  // As ConsumerOffsets::OnReset.
+  void OnReset(UniqueFunction<void(std::string_view topic, int32_t queue_id)> reset) {
+    offsets_.OnReset(std::move(reset));
+  }
+
+  // BROKER-52: the offset to pull from instead of `from`, if the reader has read messages that were
+  // lost. `name` is the group, or one member of a broadcasting group.
+  std::optional<QueueOffset> TakeBack(std::string_view name, const QueueReader& reader,
+                                      QueueOffset from);
+  // True while readers of `topic` may have to be taken back.
+  [[nodiscard]] bool MayTakeBack(std::string_view topic) const {
+    return recovered_ends_.Watches(topic, clock_.Now());
+  }
+
+ private:
+  const runtime::Clock& clock_;
+  const store::MessageStore& store_;
+  ConsumerOffsets& offsets_;
+  RecoveredEnds& recovered_ends_;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,44 @@
+// RoleSession is the broker at work in one role, from opening its ports to closing them: the
+// service, its registration and the fibers beside them. A master's session also runs the background
+// services. BrokerCore outlasts it. One executor.
+#pragma once
+
+#include <functional>
+#include <string>
+
+#include "broker/broker_core.h"
+#include "broker/broker_service.h"
+#include "broker/cluster/peers.h"
+#include "broker/cluster/registration.h"
+#include "broker/common/local_broker.h"
+#include "remoting/client.h"
+
+namespace rmq::broker {
+
+class RoleSession {
+ public:
+  // `core` outlives it. `address` and `host_name`: as in LocalBroker.
+  RoleSession(BrokerCore& core, const ha::Role& role, IpAddress address, std::string host_name);
+
+  // Serves until `serving` ends, and leaves in order. `ready` is called when requests are served.
+  // Call it once, and destroy the session only when no callback of a put can come any more.
+  Result<void> Serve(Context& ctx, Context& serving, const std::function<void()>& ready);
+
+  const LocalBroker& self() const { return self_; }
+  BrokerService& service() { return service_; }
+  CommitLogOffset OldestNeeded() const;
+
+ private:
+  void StartBackground(runtime::Gate& background);
+  void HandOverOffsets(Context& ctx);
+
+  BrokerCore& core_;
+  runtime::Gate requests_;
+  LocalBroker self_;
+  NameServerLink link_;
+  remoting::Client client_;
+  Peers peers_;
+  BrokerService service_;
+};
+
+}  // namespace rmq::broker
