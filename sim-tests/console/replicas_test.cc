@@ -128,7 +128,7 @@ SIM_TEST(ReplicaView, ALearnerIsAddedAtTheLeaderAndRefusalsHaveTheirReason) {
   s.group().Kill(2);
   const Answer alone = ChangePeers(desk, s, 0, s.group().Peers({0, 1}));
   EXPECT_EQ(alone["ok"], "false");
-  EXPECT_THAT(alone["results.0.note"], HasSubstr("no majority has confirmed"));
+  EXPECT_THAT(alone["results.0.note"], HasSubstr("no majority has committed"));
 }
 
 // CONSOLE-24.

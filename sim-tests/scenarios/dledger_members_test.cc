@@ -115,7 +115,7 @@ SIM_TEST(DLedgerMembers, AMemberWithoutAVoteDoesNotHoldItsLastBytesAgainstACandi
   three.Begin();
   EXPECT_EQ(Want(three, 0, {0, 1}, {2}).response_code(), ResponseCode::kSuccess);
   const auto has_a_vote = [&] {
-    return ha::LastMembers(three.group().NoteOf(2).epochs)->Votes("n2");
+    return ha::LastConfiguration(three.group().NoteOf(2).epochs)->IsVoter("n2");
   };
   for (int i = 0; i < 5000 && has_a_vote(); ++i) three.SleepFor(milliseconds(1));
   three.group().Kill(1);
@@ -162,7 +162,7 @@ SIM_TEST(DLedgerMembers, AListThatCannotWorkIsRefusedWithTheReason) {
   EXPECT_EQ(AwaitMembers(ctx, three, 0, "n0 votes, n1 votes, n2 votes"), "");
 
   three.Isolate(0);
-  EXPECT_THAT(Want(three, 0, {0, 1}).remark, HasSubstr("no majority has confirmed"));
+  EXPECT_THAT(Want(three, 0, {0, 1}).remark, HasSubstr("no majority has committed"));
 }
 
 // DLEDGER-9: n0 and n2 would each lead a group with n1 in it.

@@ -263,7 +263,7 @@ SIM_TEST(ReplicatedMetadata, AMemberOfTheLastReleaseIsRefusedWithTheReason) {
   AppendBigEndian(sizes, static_cast<uint32_t>(question.size()));
   AppendBigEndian(sizes, uint32_t{0});
   ASSERT_TRUE(old.Write(ctx, AsBytes(sizes), AsBytes(question)).has_value());
-  const Result<ha::Reply> reply = old.Await(ctx);
+  const Result<ha::Reply> reply = old.ReceiveReply(ctx);
   ASSERT_FALSE(reply.has_value());
   EXPECT_THAT(reply.error().message(), testing::HasSubstr("replication protocol versions 1 and 2"));
 }

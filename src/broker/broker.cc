@@ -196,18 +196,18 @@ class Broker {
   Result<void> ServeSessions(Context& ctx) {
     Context stoppable = ctx.WithCancellation(core_.runtime.stop());
     Context running = stoppable.WithCancellation(store_failed_);
-    ha::Shifts& shifts = core_.replication->shifts();
+    ha::RoleSessions& role_sessions = core_.replication->role_sessions();
     for (;;) {
-      const Result<ha::Role> role = shifts.Begin(running);
+      const Result<ha::Role> role = role_sessions.Begin(running);
       if (!role.has_value()) return {};
       RMQ_TRY(BeginSession(ctx, *role));
       {
-        Context serving = running.WithCancellation(shifts.over());
+        Context serving = running.WithCancellation(role_sessions.over());
         RMQ_TRY(session_->Serve(ctx, serving, [this] { Ready(); }));
       }
       if (!running.Check().has_value() || core_.store->failure().has_value()) return {};
       RMQ_TRY(EndSession(ctx));
-      shifts.End();
+      role_sessions.End();
     }
   }
 

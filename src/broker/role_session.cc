@@ -177,7 +177,7 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
   // Leaving: nobody is sent here any more, then those who are here are sent away, then what was
   // accepted is finished and answered. For another role the next session registers in a moment.
   background.Close(ctx);
-  if (!core_.replication->shifts().over().cancelled()) {
+  if (!core_.replication->role_sessions().over().cancelled()) {
     Context timed = ctx.WithTimeout(kUnregisterTimeout);
     registration.UnregisterEverywhere(timed);
   }

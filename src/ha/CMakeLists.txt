@@ -6,12 +6,12 @@ rmq_library(NAME ha
     leadership.cc
     link.cc
     log_copier.cc
+    log_repair.cc
     log_server.cc
     master_slave.cc
-    mender.cc
+    membership.cc
     node.cc
     options.cc
     replicas.cc
-    roster.cc
   DEPS rmq::raft rmq::store)
 rmq_test(NAME ha_test SRCS epochs_test.cc DEPS rmq::ha)

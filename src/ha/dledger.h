@@ -1,12 +1,12 @@
-// DLedger gives a node the role that Raft elects it to. Raft's log is the CommitLog itself: an
-// epoch stands for the terms of its entries, and an empty one for the entry with which a leader
-// begins, or changes the members. Followers fetch; a fetch is their acknowledgement and the
-// leader's heartbeat.
+// DLedger runs a node in the role that Raft elects it to. The Raft log is the CommitLog itself.
+// Epochs record the terms of its entries. An empty epoch takes the place of a new leader's no-op
+// entry or of a configuration entry. Followers pull the log: a fetch is both the follower's
+// acknowledgement and the leader's heartbeat.
 //
-//   wait for a leader ──► Follow ──► it is silent or gone ──► Campaign ──► Lead ──► no quorum
+//   wait for a leader ──► Follow ──► timeout or disconnect ──► Campaign ──► Lead ──► no quorum
 //
-// One fiber plays one role at a time, so that the log does not change during a campaign. A role
-// that fails is logged, and the next one begins. Rules: spec/ha/dledger.md.
+// One fiber runs one role at a time, so the log does not change during a campaign. When a role
+// fails, the error is logged and the next role begins. Rules: spec/ha/dledger.md.
 #pragma once
 
 #include <optional>
@@ -14,57 +14,61 @@
 #include <vector>
 
 #include "ha/leadership.h"
+#include "ha/membership.h"
 #include "ha/node.h"
-#include "ha/roster.h"
 #include "raft/election.h"
 
 namespace rmq::ha {
 
 class DLedger final : public Protocol {
  public:
-  // `listed`: dLegerPeers, which has this node. `may_have_lost`: the end of the log.
-  DLedger(Node& node, std::vector<raft::Seat> listed, bool may_have_lost);
+  // `static_peers` is the parsed dLegerPeers, which includes this node. `may_have_lost`: the end of
+  // the log may have been lost since the last run.
+  DLedger(Node& node, std::vector<raft::Peer> static_peers, bool may_have_lost);
 
   void Run(Context& ctx) override;
   void Stop() override;
-  Result<void> OnQuestion(Context& ctx, const Question& question, Reply& reply) override;
+  Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) override;
   std::vector<std::string> Others() const override;
   void RoleChanged() override {}
 
-  // Returns when a majority knows `wanted` as the group's goal (DLEDGER-10). kInvalidArgument: this
-  // member does not lead, and the goal is another. kUnavailable: it may or may not become the goal.
-  Result<void> Want(Context& ctx, const std::vector<raft::Seat>& wanted);
+  // Sets the target configuration, and returns when a majority has it (DLEDGER-10).
+  // kInvalidArgument: this member is not the leader, and `target` differs from the current target.
+  // kUnavailable: the outcome is unknown; the change may still take effect.
+  Result<void> ChangeConfiguration(Context& ctx, const std::vector<raft::Peer>& target);
 
-  Roster& roster() { return roster_; }
-  // Empty: none is known.
+  Membership& membership() { return membership_; }
+  // Empty if no leader is known.
   const std::string& leader() const { return election_.leader(); }
 
  private:
   Role FollowerRole() const;
-  raft::LogEnd OwnEnd() const;
+  raft::LogEnd OwnLogEnd() const;
   void OnTerm(int64_t term);
-  void Stepped();
+  void ApplyElectionState();
 
   void AwaitLeader(Context& ctx);
   Result<void> Campaign(Context& ctx);
   std::string WhyNoLeader() const;
-  void Canvass(Context& ctx, const raft::Ballot& ballot);
-  Result<void> OnBallot(Context& ctx, const Question& question, Reply& reply);
-  Result<void> OnFollower(Context& ctx, const Question& question);
-  Result<void> LearnTerm(Context& ctx, const raft::Members& members);
+  void RequestVotes(Context& ctx, const raft::VoteRequest& vote_request);
+  Result<void> OnVoteRequest(Context& ctx, const Request& request, Reply& reply);
+  Result<void> OnFollowerRequest(Context& ctx, const Request& request);
+  Result<void> LearnTerm(Context& ctx, const raft::Configuration& configuration);
   Result<void> Follow(Context& ctx);
   Result<void> Copy(Context& ctx, const std::string& address);
   Result<void> Lead(Context& ctx);
 
   Node& node_;
-  Roster roster_;
+  Membership membership_;
   raft::Election election_;
   std::optional<Leadership> leadership_;
-  std::optional<runtime::Cancellation> episode_;  // ends with its term or its leader
-  std::pair<int64_t, std::string> playing_;       // term and leader of the episode
-  std::string leader_address_;                    // as the leader has told it
+  // Cancelled when the term or the leader changes.
+  std::optional<runtime::Cancellation> role_scope_;
+  std::pair<int64_t, std::string> scope_term_and_leader_;  // when `role_scope_` began
+  std::string leader_address_;                             // as announced by the leader
   Tick leader_heard_;
-  bool leader_has_left_ = false;  // it has said so, or closed its connection
+  // Following the leader has just ended: the next campaign starts sooner.
+  bool leader_has_left_ = false;
   runtime::Cancellation stop_;
 };
 

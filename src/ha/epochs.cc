@@ -12,15 +12,18 @@ int64_t EndOfEpoch(const History& history, size_t index) {
 
 }  // namespace
 
-const raft::Members* LastMembers(const std::vector<Epoch>& epochs) {
-  const auto found = std::find_if(epochs.rbegin(), epochs.rend(),
-                                  [](const Epoch& epoch) { return epoch.members.has_value(); });
-  return found == epochs.rend() ? nullptr : &*found->members;
+const raft::Configuration* LastConfiguration(const std::vector<Epoch>& epochs) {
+  const auto found = std::find_if(epochs.rbegin(), epochs.rend(), [](const Epoch& epoch) {
+    return epoch.configuration.has_value();
+  });
+  return found == epochs.rend() ? nullptr : &*found->configuration;
 }
 
 void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin) {
   while (epochs.size() > 1 && epochs[1].begin < begin) {
-    if (!epochs[1].members.has_value()) epochs[1].members = std::move(epochs[0].members);
+    if (!epochs[1].configuration.has_value()) {
+      epochs[1].configuration = std::move(epochs[0].configuration);
+    }
     epochs.erase(epochs.begin());
   }
 }
@@ -31,7 +34,7 @@ bool History::IsAheadOf(const History& other) const {
          std::tuple(other.last().term, other.last().number, other.end);
 }
 
-std::optional<Common> FindCommon(const History& own, const History& other) {
+std::optional<CommonPrefix> FindCommonPrefix(const History& own, const History& other) {
   for (size_t count = own.epochs.size(); count > 0; --count) {
     const Epoch& epoch = own.epochs[count - 1];
     const auto same = std::ranges::find_if(other.epochs, [&](const Epoch& theirs) {
@@ -40,8 +43,8 @@ std::optional<Common> FindCommon(const History& own, const History& other) {
     });
     if (same == other.epochs.end()) continue;
     const auto index = static_cast<size_t>(same - other.epochs.begin());
-    return Common{.epoch_count = count,
-                  .end = std::min(EndOfEpoch(own, count - 1), EndOfEpoch(other, index))};
+    return CommonPrefix{.epoch_count = count,
+                        .end = std::min(EndOfEpoch(own, count - 1), EndOfEpoch(other, index))};
   }
   return std::nullopt;
 }

@@ -1,5 +1,5 @@
-// The history of a log: which master wrote it from where on. Two logs that have an epoch in common
-// have the same bytes up to where the shorter of the two ends it (HA-10). No I/O.
+// The epoch history of a log says which master wrote which range. If two logs share an epoch, their
+// bytes are equal up to the earlier of that epoch's two ends (HA-10). No I/O.
 //
 //   | no epoch | epoch 1          | epoch 2 |  epoch 3   |
 //   0          begin              begin     begin        the end of the log
@@ -10,43 +10,46 @@
 #include <optional>
 #include <vector>
 
-#include "raft/members.h"
+#include "raft/configuration.h"
 
 namespace rmq::ha {
 
-// One reign of one master, or a part of it with the same members. It may be empty.
+// A range of the log that one master wrote under one configuration. It may be empty.
 struct Epoch {
-  int64_t term = 0;    // raised by an election or a promotion
-  int64_t number = 0;  // raised by each epoch
-  int64_t id = 0;      // drawn: a master with an empty disk counts anew
+  int64_t term = 0;    // incremented by an election or a promotion
+  int64_t number = 0;  // incremented by each epoch
+  int64_t id = 0;      // random, because a master with an empty disk restarts the numbering
   int64_t begin = 0;
-  // With DLedger: in the first epoch that a log keeps, and in each that changes them.
-  std::optional<raft::Members> members;
+  // DLedger only. Set in the oldest retained epoch and in each epoch that changes the
+  // configuration.
+  std::optional<raft::Configuration> configuration;
   bool operator==(const Epoch&) const = default;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("begin", begin);
     v.Field("id", id);
-    v.Field("members", members);
+    v.Field("members", configuration);
     v.Field("number", number);
     v.Field("term", term);
   }
 };
 
-// Null: no epoch has any.
-const raft::Members* LastMembers(const std::vector<Epoch>& epochs);
-// Removes the epochs that end before `begin`. Their members pass on to the first that stays.
+// Returns null if no epoch has a configuration.
+const raft::Configuration* LastConfiguration(const std::vector<Epoch>& epochs);
+// Removes the epochs that end before `begin`. The first remaining epoch inherits their
+// configuration unless it has its own.
 void DropEpochsBefore(std::vector<Epoch>& epochs, int64_t begin);
 
 struct History {
   std::vector<Epoch> epochs;  // oldest first
-  int64_t begin = 0;          // what has not expired
+  int64_t begin = 0;          // the first offset that has not expired
   int64_t end = 0;
 
   bool empty() const { return begin == end; }
   Epoch last() const { return epochs.empty() ? Epoch{} : epochs.back(); }
-  // Whether a later master has written it than `other`, or the same one more of it.
+  // Whether this log ends in a later epoch than `other`, or is longer in the same epoch. An empty
+  // log is never ahead; any other log is ahead of an empty one.
   bool IsAheadOf(const History& other) const;
 
   template <typename V>
@@ -57,14 +60,14 @@ struct History {
   }
 };
 
-// How much of a log another one has, too.
-struct Common {
-  size_t epoch_count = 0;  // of the own ones
+// The prefix that two logs share.
+struct CommonPrefix {
+  size_t epoch_count = 0;  // counted in `own`
   int64_t end = 0;
-  bool operator==(const Common&) const = default;
+  bool operator==(const CommonPrefix&) const = default;
 };
 
-// Empty: they have no epoch in common.
-std::optional<Common> FindCommon(const History& own, const History& other);
+// Empty if the logs share no epoch.
+std::optional<CommonPrefix> FindCommonPrefix(const History& own, const History& other);
 
 }  // namespace rmq::ha

@@ -14,16 +14,18 @@ const Epoch kRival{.term = 3, .number = 2, .id = 33, .begin = 100};
 // HA-10.
 TEST(Epochs, LogsAreEqualToTheShorterEndOfTheirLastCommonEpoch) {
   const History master{.epochs = {kFirst, kSecond}, .end = 200};
-  EXPECT_EQ(FindCommon({.epochs = {kFirst}, .end = 50}, master), (Common{1, 50}));
-  EXPECT_EQ(FindCommon({.epochs = {kFirst}, .end = 120}, master), (Common{1, 80}));
-  EXPECT_EQ(FindCommon({.epochs = {kFirst, kRival}, .end = 150}, master), (Common{1, 80}));
-  EXPECT_EQ(FindCommon({.epochs = {kFirst, kSecond}, .end = 150}, master), (Common{2, 150}));
+  EXPECT_EQ(FindCommonPrefix({.epochs = {kFirst}, .end = 50}, master), (CommonPrefix{1, 50}));
+  EXPECT_EQ(FindCommonPrefix({.epochs = {kFirst}, .end = 120}, master), (CommonPrefix{1, 80}));
+  EXPECT_EQ(FindCommonPrefix({.epochs = {kFirst, kRival}, .end = 150}, master),
+            (CommonPrefix{1, 80}));
+  EXPECT_EQ(FindCommonPrefix({.epochs = {kFirst, kSecond}, .end = 150}, master),
+            (CommonPrefix{2, 150}));
 }
 
-TEST(Epochs, AMasterThatCountsAnewHasNothingInCommon) {
+TEST(Epochs, AMasterWithANewDiskHasNothingInCommon) {
   Epoch anew = kFirst;
   anew.id = 12;
-  EXPECT_EQ(FindCommon({.epochs = {kFirst}, .end = 50}, {.epochs = {anew}, .end = 50}),
+  EXPECT_EQ(FindCommonPrefix({.epochs = {kFirst}, .end = 50}, {.epochs = {anew}, .end = 50}),
             std::nullopt);
 }
 
@@ -35,19 +37,19 @@ TEST(Epochs, ALaterMasterIsAheadOfALongerLogAndNoEmptyLogIsAhead) {
 }
 
 // DLEDGER-10.
-TEST(Epochs, MembersOutliveTheEpochThatNamedThem) {
+TEST(Epochs, AConfigurationOutlivesTheEpochThatSetIt) {
   std::vector<Epoch> epochs = {kFirst, kSecond};
-  epochs[0].members = raft::Members::Found({{.id = "n0"}});
+  epochs[0].configuration = raft::Configuration::Initial({{.id = "n0"}});
   const History before{.epochs = epochs, .end = 200};
   DropEpochsBefore(epochs, 100);
   ASSERT_EQ(epochs.size(), 1U);
-  EXPECT_EQ(*LastMembers(epochs), before.epochs[0].members);
-  EXPECT_EQ(FindCommon(before, {.epochs = epochs, .end = 200}), (Common{2, 200}));
+  EXPECT_EQ(*LastConfiguration(epochs), before.epochs[0].configuration);
+  EXPECT_EQ(FindCommonPrefix(before, {.epochs = epochs, .end = 200}), (CommonPrefix{2, 200}));
 }
 
 TEST(DLedgerPeers, AreWrittenAsTheyAreRead) {
   const std::string text = "n0-a:1;n1-[::1]:2/learner";
-  EXPECT_EQ(PeersText(raft::Members::Found(ParsePeers(text).value())), text);
+  EXPECT_EQ(PeersText(raft::Configuration::Initial(ParsePeers(text).value())), text);
 }
 
 TEST(DLedgerPeers, HaveHostsWithDashesAndNoMemberTwice) {

@@ -15,13 +15,18 @@ namespace {
 
 constexpr size_t kFrameHeadSize = 12;
 // Java's slaves read into a buffer of 4 MiB.
-constexpr int64_t kLargestFrame = (4 << 20) - kFrameHeadSize;
+constexpr int64_t kMaxFrameBytes = (4 << 20) - kFrameHeadSize;
 
-// One connection of a slave: a fiber sends, another takes the reports.
+// The connection of one Java slave. One fiber sends the log, and another receives the slave's
+// reports.
 class JavaSlave {
  public:
   JavaSlave(Node& node, Link& link, uint64_t number, int64_t next)
-      : node_(node), link_(link), number_(number), next_(next), cut_count_(node.cut_count) {}
+      : node_(node),
+        link_(link),
+        number_(number),
+        next_(next),
+        truncation_count_(node.truncation_count) {}
 
   Result<void> Send(Context& ctx) {
     Throttle throttle(node_.options);
@@ -31,11 +36,11 @@ class JavaSlave {
         static_cast<void>(node_.log.WaitBeyond(idle, CommitLogOffset{next_}));
       }
       const int64_t batch =
-          std::clamp<int64_t>(node_.options.transfer_batch_size, 1, kLargestFrame);
-      RMQ_TRY(const int64_t most, throttle.Admit(ctx, batch));
+          std::clamp<int64_t>(node_.options.transfer_batch_size, 1, kMaxFrameBytes);
+      RMQ_TRY(const int64_t max_bytes, throttle.Admit(ctx, batch));
       Bytes bytes;
       if (node_.log.held().value > next_) {
-        RMQ_TRY(bytes, node_.log.Read(ctx, CommitLogOffset{next_}, most));
+        RMQ_TRY(bytes, node_.log.Read(ctx, CommitLogOffset{next_}, max_bytes));
       }
       RMQ_TRY(CheckMaster());
       std::string head;
@@ -47,14 +52,15 @@ class JavaSlave {
     }
   }
 
-  Result<void> TakeReports(Context& ctx, int64_t report) {
+  Result<void> ReceiveReports(Context& ctx, int64_t report) {
     for (;;) {
       RMQ_TRY(CheckMaster());
       if (report < 0 || report > next_) {
-        return Fail(ErrorCode::kInvalidArgument,
-                    fmt::format("it reports {}, and was sent the log up to {}", report, next_));
+        return Fail(
+            ErrorCode::kInvalidArgument,
+            fmt::format("it reports offset {}, but was only sent the log up to {}", report, next_));
       }
-      // It has no name. Two slaves at one address count as one.
+      // A Java slave sends no name, so two slaves at one IP address count as one.
       node_.replicas.Report(link_.peer().ip.ToString(), {.link = number_,
                                                          .peer = link_.peer(),
                                                          .end = CommitLogOffset{report},
@@ -65,29 +71,31 @@ class JavaSlave {
 
  private:
   Result<void> CheckMaster() const {
-    if (node_.leads && node_.cut_count == cut_count_) return {};
-    return Fail(ErrorCode::kUnavailable, "this broker is no master");
+    if (node_.leads && node_.truncation_count == truncation_count_) return {};
+    return Fail(ErrorCode::kUnavailable, "this broker is not the master");
   }
 
   Node& node_;
   Link& link_;
   const uint64_t number_;
   int64_t next_;
-  const uint64_t cut_count_;
+  const uint64_t truncation_count_;
 };
 
 }  // namespace
 
 Result<void> ServeJavaSlave(Context& ctx, Node& node, Link& link, uint64_t number, int64_t first) {
-  if (node.options.dledger) return Fail(ErrorCode::kInvalidArgument, "no member of the group");
+  if (node.options.dledger) {
+    return Fail(ErrorCode::kInvalidArgument, "a Java slave can't join a DLedger group");
+  }
   const History own = node.history();
   if (first != 0 && (first < own.begin || first > own.end)) {
-    RMQ_REACHED("ha: a Java slave names a place outside of the log");
-    node.Complain(fmt::format(
-        "the log of the slave at {} ends at {}, outside of this one, {} to {}: it is not served; "
+    RMQ_REACHED("ha: a Java slave reports an offset outside of the log");
+    node.WarnOnce(fmt::format(
+        "the log of the slave at {} ends at {}, outside of this log ({} to {}), so it is rejected; "
         "start it with an empty store",
         link.peer().ip.ToString(), first, own.begin, own.end));
-    return Fail(ErrorCode::kInvalidArgument, "its log is another one");
+    return Fail(ErrorCode::kInvalidArgument, "its log is unrelated to this one");
   }
   JavaSlave slave(node, link, number, std::max(first, own.begin));
   runtime::Cancellation ended;
@@ -97,7 +105,7 @@ Result<void> ServeJavaSlave(Context& ctx, Node& node, Link& link, uint64_t numbe
     static_cast<void>(slave.Send(sending));
     ended.Cancel();
   });
-  const Result<void> taken = slave.TakeReports(both, first);
+  const Result<void> taken = slave.ReceiveReports(both, first);
   ended.Cancel();
   group.Wait();
   return taken;
@@ -112,18 +120,19 @@ Result<void> FollowJavaMaster(Context& ctx, Node& node, runtime::Cancellation& s
                             "start it with an empty store",
                             master.java_log.end));
   }
-  node.note.epochs.clear();  // Java's master keeps none.
+  node.state.epochs.clear();  // A Java master has no epochs.
   RMQ_TRY(node.Save(ctx));
-  RMQ_TRY(ReachBegin(ctx, node, master.java_log.begin));
-  Inflow inflow(node.log);
-  // HA-31: to 0 Java answers with its last file. The first byte of a log is the top byte of a size.
-  if (inflow.next() == 0 && master.java_log.end > 0) {
-    RMQ_TRY(inflow.Add(ctx, std::array{std::byte{0}}));
+  RMQ_TRY(SkipToSourceBegin(ctx, node, master.java_log.begin));
+  RecordAssembler assembler(node.log);
+  // HA-31: a Java master answers offset 0 with its last file only, so this slave asks for offset 1.
+  // The skipped byte is the top byte of a record's size, which is 0.
+  if (assembler.next() == 0 && master.java_log.end > 0) {
+    RMQ_TRY(assembler.Add(ctx, std::array{std::byte{0}}));
   }
   Context net = ctx.WithCancellation(stop);
   RMQ_TRY(Link link,
           Link::Connect(net, node.runtime.network(), master.ha_address,
-                        milliseconds(node.options.housekeeping_interval_ms), inflow.next()));
+                        milliseconds(node.options.housekeeping_interval_ms), assembler.next()));
   node.source_begin = CommitLogOffset{INT64_MAX};
   std::vector<std::byte> body;
   for (;;) {
@@ -131,16 +140,16 @@ Result<void> FollowJavaMaster(Context& ctx, Node& node, runtime::Cancellation& s
     RMQ_TRY(link.Read(net, head));
     const auto offset = LoadBigEndian<int64_t>(head.data());
     const auto size = LoadBigEndian<int32_t>(head.data() + sizeof offset);
-    if (offset != inflow.next() || size < 0 || size > kLargestFrame) {
+    if (offset != assembler.next() || size < 0 || size > kMaxFrameBytes) {
       return Fail(ErrorCode::kCorruption,
-                  fmt::format("it sends {} bytes at {}, and this log goes on at {}", size, offset,
-                              inflow.next()));
+                  fmt::format("it sent {} bytes at offset {}, but offset {} was expected", size,
+                              offset, assembler.next()));
     }
     body.resize(static_cast<size_t>(size));
     RMQ_TRY(link.Read(net, body));
-    RMQ_TRY(inflow.Add(ctx, body));
+    RMQ_TRY(assembler.Add(ctx, body));
     node.source = {.address = master.ha_address, .end = node.log.written(), .heard = ctx.Now()};
-    node.copying.Note(ctx.Now(), node.log.written());
+    node.copy_rate.Record(ctx.Now(), node.log.written());
     RMQ_TRY(link.WriteOffset(net, node.log.held().value));
   }
 }

@@ -11,143 +11,147 @@ namespace rmq::ha {
 namespace {
 
 // DLEDGER-7, DLEDGER-8.
-constexpr seconds kQuorumSilence{3};
-constexpr seconds kLongestUnconfirmed{5};
-constexpr seconds kHandOverAfter{10};
-constexpr int64_t kNearTheEnd = 1 << 20;
+constexpr seconds kQuorumTimeout{3};
+constexpr seconds kCommitTimeout{5};
+constexpr seconds kMinTimeBeforeTransfer{10};
+constexpr int64_t kMaxReadyLagBytes = 1 << 20;
 
 }  // namespace
 
 Result<void> Leadership::Run(Context& ctx, runtime::Cancellation& stop) {
   since_ = ctx.Now();
-  node_.replicas.BeginEpoch(roster_.members().Voters());
+  node_.replicas.BeginEpoch(membership_.configuration().Voters());
   node_.leads = true;
   AnnounceToNewMembers(ctx);
   ctx.executor().Spawn(helpers_, "dledger govern", [this](Context& own) {
-    governed_ = Govern(own);
-    node_.Resign();
+    configuration_result_ = ConfigurationLoop(own);
+    node_.StepDown();
   });
   Context stoppable = ctx.WithCancellation(stop);
-  const Result<void> ended = Reign(stoppable);
-  node_.Resign();
+  const Result<void> ended = LeaderLoop(stoppable);
+  node_.StepDown();
   helpers_.Close(ctx);
   return ended;
 }
 
-// Ends with an error.
-Result<void> Leadership::Reign(Context& ctx) {
+// Always returns an error.
+Result<void> Leadership::LeaderLoop(Context& ctx) {
   std::string reason;
   while (reason.empty()) {
-    RMQ_TRY(ctx.SleepFor(kFetchHold));
-    RMQ_TRY(governed_);
+    RMQ_TRY(ctx.SleepFor(kMaxFetchWait));
+    RMQ_TRY(configuration_result_);
     RMQ_TRY(CheckQuorum(ctx.Now()));
-    const nanoseconds changing = ctx.Now() - node_.changing_since.value_or(ctx.Now());
-    if (std::max(node_.log.UnconfirmedFor(), changing) > kLongestUnconfirmed) {
-      return Fail(ErrorCode::kUnavailable, "its disk or its followers' disks hang");
+    const nanoseconds reconfiguring = ctx.Now() - node_.reconfiguring_since.value_or(ctx.Now());
+    if (std::max(node_.log.UnconfirmedFor(), reconfiguring) > kCommitTimeout) {
+      return Fail(ErrorCode::kUnavailable,
+                  "commits have stalled: its disk or its followers' disks hang");
     }
     AnnounceToNewMembers(ctx);
-    reason = ReasonToMakeWay(ctx.Now());
+    reason = ReasonToTransferLeadership(ctx.Now());
   }
-  // Sends under way are finished, and the next leader has them.
+  // Lets the sends in flight finish and reach the next leader.
   Context timed = ctx.WithTimeout(kLeaderLease);
-  RMQ_TRY(node_.shifts.Withdraw(timed));
-  RMQ_TRY(ctx.SleepFor(kLookInterval));
+  RMQ_TRY(node_.role_sessions.Revoke(timed));
+  RMQ_TRY(ctx.SleepFor(kPollInterval));
   return Fail(ErrorCode::kUnavailable, std::move(reason));
 }
 
-// Empty: there is none.
-std::string Leadership::ReasonToMakeWay(Tick now) const {
-  const raft::Members& members = roster_.members();
+// Empty if this member should stay the leader.
+std::string Leadership::ReasonToTransferLeadership(Tick now) const {
+  const raft::Configuration& configuration = membership_.configuration();
   const raft::Progress progress = Progress(now);
-  if (established() && members.WaitsForNewLeader(progress)) {
-    RMQ_REACHED("ha: a leader makes way in order to lose its vote");
-    return "it is to lose its vote";
+  if (established() && configuration.NeedsLeadershipTransfer(progress)) {
+    RMQ_REACHED("ha: a leader transfers leadership in order to lose its vote");
+    return "it is being removed from the voters";
   }
-  const raft::Seat* preferred = members.Find(node_.options.preferred_leader_id);
-  const bool due = now - since_ >= kHandOverAfter && preferred != nullptr &&
-                   preferred->id != progress.leader && preferred->votes &&
-                   preferred->goal == raft::Goal::kVoter && progress.ready.contains(preferred->id);
-  return due ? "it makes way for preferredLeaderId" : "";
+  const raft::Peer* preferred = configuration.Find(node_.options.preferred_leader_id);
+  const bool due = now - since_ >= kMinTimeBeforeTransfer && preferred != nullptr &&
+                   preferred->id != progress.leader && preferred->is_voter &&
+                   preferred->target_role == raft::TargetRole::kVoter &&
+                   progress.ready.contains(preferred->id);
+  return due ? "it transfers leadership to preferredLeaderId" : "";
 }
 
 void Leadership::AnnounceToNewMembers(Context& ctx) {
-  for (const raft::Seat& seat : roster_.Others()) {
-    if (!announced_.insert(seat.id).second) continue;
-    heard_[seat.id] = ctx.Now();
+  for (const raft::Peer& peer : membership_.Others()) {
+    if (!announced_.insert(peer.id).second) continue;
+    last_heard_[peer.id] = ctx.Now();
     ctx.executor().Spawn(helpers_, "dledger announce",
-                         [this, id = seat.id](Context& own) { Announce(own, id); });
+                         [this, id = peer.id](Context& own) { Announce(own, id); });
   }
 }
 
-// Until `id` is no member.
+// Announces this leader to `id` whenever `id` is not fetching. Ends when `id` leaves the group.
 void Leadership::Announce(Context& ctx, const std::string& id) {
   do {
-    const std::string address = roster_.AddressOf(id);
+    const std::string address = membership_.AddressOf(id);
     if (address.empty() || !node_.leads) break;
     const auto replica = node_.replicas.all().find(id);
     if (replica != node_.replicas.all().end() && ctx.Now() - replica->second.heard < kLeaderLease) {
       continue;
     }
-    Question question = node_.Asking(Ask::kLead);
-    question.asked = id;
-    question.address = roster_.AddressOf(node_.identity.member);
-    const Result<Reply> reply = node_.AskOnce(ctx, address, question, kLeaderLease);
+    Request request = node_.MakeRequest(RequestType::kLead);
+    request.recipient = id;
+    request.address = membership_.AddressOf(node_.identity.member);
+    const Result<Reply> reply = node_.CallOnce(ctx, address, request, kLeaderLease);
     if (reply.has_value()) {
       on_term_(reply->term);
     } else if (reply.error().code() == ErrorCode::kRejected) {
-      node_.Complain(fmt::format("{} at {}: {}", id, address, reply.error().message()));
+      node_.WarnOnce(fmt::format("{} at {}: {}", id, address, reply.error().message()));
     }
-  } while (ctx.SleepFor(kFetchHold).has_value());
+  } while (ctx.SleepFor(kMaxFetchWait).has_value());
   announced_.erase(id);
 }
 
-// DLEDGER-5, DLEDGER-11. Ends with an error.
-Result<void> Leadership::Govern(Context& ctx) {
+// Starts serving once a majority has the leader's epoch (DLEDGER-5). Then moves the configuration
+// towards its target (DLEDGER-11). Always returns an error.
+Result<void> Leadership::ConfigurationLoop(Context& ctx) {
   RMQ_TRY(AwaitMajority(ctx));
-  if (!node_.leads) return Fail(ErrorCode::kUnavailable, "it has resigned");
+  if (!node_.leads) return Fail(ErrorCode::kUnavailable, "it has stepped down");
   node_.replicas.Open();
-  node_.shifts.Offer({.term = node_.note.term});
+  node_.role_sessions.Assign({.term = node_.state.term});
   for (;;) {
-    RMQ_TRY(ctx.SleepFor(kFetchHold));
+    RMQ_TRY(ctx.SleepFor(kMaxFetchWait));
     if (!established()) continue;
-    const raft::Members& members = roster_.members();
-    std::optional<raft::Members> next =
-        wish_.has_value() ? members.Wish(*wish_) : members.Step(Progress(ctx.Now()));
-    if (next.has_value() && *next != members) {
-      RMQ_TRY(Change(ctx, *std::move(next)));
+    const raft::Configuration& configuration = membership_.configuration();
+    std::optional<raft::Configuration> next = pending_target_.has_value()
+                                                  ? configuration.WithTarget(*pending_target_)
+                                                  : configuration.NextStep(Progress(ctx.Now()));
+    if (next.has_value() && *next != configuration) {
+      RMQ_TRY(AppendConfiguration(ctx, *std::move(next)));
     } else {
-      wish_.reset();
+      pending_target_.reset();
     }
   }
 }
 
 Result<void> Leadership::AwaitMajority(Context& ctx) const {
-  while (!established()) RMQ_TRY(ctx.SleepFor(kLookInterval));
+  while (!established()) RMQ_TRY(ctx.SleepFor(kPollInterval));
   return {};
 }
 
-// DLEDGER-13. After a failure the node must resign before anything suspends.
-Result<void> Leadership::Change(Context& ctx, raft::Members members) {
+// DLEDGER-13. After a failure the node must step down before anything suspends.
+Result<void> Leadership::AppendConfiguration(Context& ctx, raft::Configuration configuration) {
   RMQ_REACHED("ha: the members of a group change");
-  // Replicas wait for the second sync, which this one makes short.
+  // Replication pauses during the sync in BeginEpoch. Syncing first keeps that pause short.
   RMQ_TRY(node_.store.Sync(ctx));
-  if (!node_.leads) return Fail(ErrorCode::kUnavailable, "it has resigned");
-  node_.changing_since = ctx.Now();
-  const Result<void> begun = node_.BeginEpoch(ctx, std::move(members));
-  node_.changing_since.reset();
+  if (!node_.leads) return Fail(ErrorCode::kUnavailable, "it has stepped down");
+  node_.reconfiguring_since = ctx.Now();
+  const Result<void> begun = node_.BeginEpoch(ctx, std::move(configuration));
+  node_.reconfiguring_since.reset();
   RMQ_TRY(begun);
-  node_.replicas.BeginEpoch(roster_.members().Voters());
+  node_.replicas.BeginEpoch(membership_.configuration().Voters());
   node_.host.MembersChanged();
   return {};
 }
 
 Result<void> Leadership::CheckQuorum(Tick now) const {
   raft::Ids heard = {node_.identity.member};
-  for (const auto& [id, at] : heard_) {
-    if (now - at < kQuorumSilence) heard.insert(id);
+  for (const auto& [id, at] : last_heard_) {
+    if (now - at < kQuorumTimeout) heard.insert(id);
   }
-  if (roster_.members().IsMajority(heard)) return {};
-  return Fail(ErrorCode::kUnavailable, "no majority follows it");
+  if (membership_.configuration().IsMajority(heard)) return {};
+  return Fail(ErrorCode::kUnavailable, "no majority has fetched from it recently");
 }
 
 bool Leadership::established() const {
@@ -155,7 +159,8 @@ bool Leadership::established() const {
   for (const auto& [id, replica] : node_.replicas.all()) {
     if (replica.in_epoch) in_epoch.insert(id);
   }
-  return node_.leads && !node_.changing_since.has_value() && roster_.members().IsMajority(in_epoch);
+  return node_.leads && !node_.reconfiguring_since.has_value() &&
+         membership_.configuration().IsMajority(in_epoch);
 }
 
 raft::Progress Leadership::Progress(Tick now) const {
@@ -164,7 +169,7 @@ raft::Progress Leadership::Progress(Tick now) const {
     if (now - replica.heard >= kLeaderLease) continue;
     if (!replica.in_epoch) {
       progress.behind.insert(id);
-    } else if (replica.whole && node_.log.held() - replica.end < kNearTheEnd) {
+    } else if (replica.log_intact && node_.log.held() - replica.end < kMaxReadyLagBytes) {
       progress.ready.insert(id);
     }
   }

@@ -1,7 +1,9 @@
-// Leadership is one term of a DLedger leader: it tells the members of itself, serves once a
-// majority has its epoch, takes the members to their goals, and watches whether it may go on.
+// Leadership is one term of a DLedger leader. It announces the leader to the members, starts
+// serving once a majority has the leader's epoch, moves the configuration towards its target, and
+// checks whether the leader must step down.
 //
-// DLedger makes one for each election that it wins. One executor. Rules: spec/ha/dledger.md.
+// DLedger creates one for each election that it wins. Used on one executor. Rules:
+// spec/ha/dledger.md.
 #pragma once
 
 #include <functional>
@@ -9,53 +11,55 @@
 #include <optional>
 #include <string>
 
-#include "ha/roster.h"
+#include "ha/membership.h"
 #include "runtime/gate.h"
 
 namespace rmq::ha {
 
-// A member that has heard its leader this recently takes it to be alive.
+// A member considers its leader alive for this long after hearing from it.
 inline constexpr milliseconds kLeaderLease{1000};
-inline constexpr milliseconds kLookInterval{20};
+inline constexpr milliseconds kPollInterval{20};
 
 class Leadership {
  public:
-  // `on_term` is called with the term that a member answers with.
-  Leadership(Node& node, const Roster& roster, std::function<void(int64_t term)> on_term)
-      : node_(node), roster_(roster), on_term_(std::move(on_term)) {}
+  // `on_term` is called with the term in each reply to an announcement.
+  Leadership(Node& node, const Membership& membership, std::function<void(int64_t term)> on_term)
+      : node_(node), membership_(membership), on_term_(std::move(on_term)) {}
 
-  // Leads until `stop`, or until another member should. Ends with the reason as an error; the node
-  // has resigned then. REQUIRES: the node has begun an epoch in this term.
+  // Leads until `stop` is cancelled or another member should lead. Always steps down and returns
+  // the reason as an error. REQUIRES: the node has begun an epoch in this term.
   Result<void> Run(Context& ctx, runtime::Cancellation& stop);
 
-  void Heard(const std::string& member, Tick now) { heard_[member] = now; }
-  // kUnavailable: no majority has fetched lately (DLEDGER-7).
+  void OnFetch(const std::string& member, Tick now) { last_heard_[member] = now; }
+  // kUnavailable: no majority has fetched recently (DLEDGER-7).
   Result<void> CheckQuorum(Tick now) const;
-  // A majority has the last epoch, and with it the last change of members.
+  // Whether a majority has the last epoch, and so the last configuration.
   bool established() const;
 
-  // The goals of the next change of members. They replace a wish that waits; empty: none.
-  void Wish(std::optional<std::vector<raft::Seat>> wanted) { wish_ = std::move(wanted); }
-  bool has_wish() const { return wish_.has_value(); }
+  // Sets the target configuration, replacing a pending one. An empty value cancels the pending one.
+  void SetTarget(std::optional<std::vector<raft::Peer>> target) {
+    pending_target_ = std::move(target);
+  }
+  bool has_pending_target() const { return pending_target_.has_value(); }
 
  private:
-  Result<void> Reign(Context& ctx);
-  std::string ReasonToMakeWay(Tick now) const;
+  Result<void> LeaderLoop(Context& ctx);
+  std::string ReasonToTransferLeadership(Tick now) const;
   void AnnounceToNewMembers(Context& ctx);
   void Announce(Context& ctx, const std::string& id);
-  Result<void> Govern(Context& ctx);
+  Result<void> ConfigurationLoop(Context& ctx);
   Result<void> AwaitMajority(Context& ctx) const;
-  Result<void> Change(Context& ctx, raft::Members members);
+  Result<void> AppendConfiguration(Context& ctx, raft::Configuration configuration);
   raft::Progress Progress(Tick now) const;
 
   Node& node_;
-  const Roster& roster_;
+  const Membership& membership_;
   const std::function<void(int64_t)> on_term_;
   Tick since_;
-  std::map<std::string, Tick> heard_;
-  raft::Ids announced_;  // each has a fiber of `helpers_`
-  std::optional<std::vector<raft::Seat>> wish_;
-  Result<void> governed_;  // why the node has resigned in the middle of a change
+  std::map<std::string, Tick> last_heard_;
+  raft::Ids announced_;  // Each has an announcing fiber in `helpers_`.
+  std::optional<std::vector<raft::Peer>> pending_target_;
+  Result<void> configuration_result_;  // the error that ended ConfigurationLoop
   runtime::Gate helpers_;
 };
 

@@ -7,8 +7,8 @@
 namespace rmq::ha {
 namespace {
 
-constexpr uint32_t kLargestQuestion = 64 << 10;
-constexpr uint32_t kLargestReply = 256 << 20;  // a snapshot
+constexpr uint32_t kMaxRequestBytes = 64 << 10;
+constexpr uint32_t kMaxReplyBytes = 256 << 20;  // large enough for a snapshot
 
 }  // namespace
 
@@ -21,30 +21,30 @@ Result<void> CheckLinkVersion(int32_t theirs) {
 }
 
 Result<Link> Link::Connect(Context& ctx, runtime::Network& network, std::string_view address,
-                           nanoseconds silence, int64_t first) {
+                           nanoseconds idle_timeout, int64_t first) {
   RMQ_TRY(const HostPort host, HostPort::Parse(address));
-  Context resolving = ctx.WithTimeout(silence);
+  Context resolving = ctx.WithTimeout(idle_timeout);
   RMQ_TRY(const std::vector<IpAddress> ips, network.Resolve(resolving, host.host));
   Result<std::unique_ptr<runtime::Stream>> stream = Fail(ErrorCode::kNotFound, host.host);
   for (size_t i = 0; i < ips.size() && !stream.has_value(); ++i) {
-    Context timed = ctx.WithTimeout(silence);
+    Context timed = ctx.WithTimeout(idle_timeout);
     stream = network.Connect(timed, {.ip = ips[i], .port = host.port});
   }
   if (!stream.has_value()) return Fail(std::move(stream).error());
-  Link link(*std::move(stream), silence);
+  Link link(*std::move(stream), idle_timeout);
   const Tick greeted = ctx.Now();
   RMQ_TRY(link.WriteOffset(ctx, first));
   if (first != kLinkGreeting) return link;
-  // HA-32.
+  // HA-32: waits for the echo, because a Java master would take a request for an acknowledgement.
   RMQ_TRY(const int64_t returned, link.ReadOffset(ctx));
   link.round_trip_ = ctx.Now() - greeted;
   if (returned == kLinkGreeting) return link;
-  return Fail(ErrorCode::kUnavailable, fmt::format("{} is no port for replication", address));
+  return Fail(ErrorCode::kUnavailable, fmt::format("{} is not a replication port", address));
 }
 
 Result<void> Link::Read(Context& ctx, std::span<std::byte> into) {
   while (!into.empty()) {
-    Context timed = ctx.WithTimeout(silence_);
+    Context timed = ctx.WithTimeout(idle_timeout_);
     RMQ_TRY(const size_t read, runtime::ReadSome(timed, *stream_, into));
     if (read == 0) return Fail(ErrorCode::kClosed, "the peer has closed the connection");
     into = into.subspan(read);
@@ -56,7 +56,7 @@ Result<void> Link::Write(Context& ctx, Slice head, Slice body) {
   while (!head.empty() || !body.empty()) {
     if (head.empty()) std::swap(head, body);
     const std::array slices{head, body};
-    Context timed = ctx.WithTimeout(silence_);
+    Context timed = ctx.WithTimeout(idle_timeout_);
     RMQ_TRY(const size_t written,
             runtime::WriteSome(timed, *stream_, std::span(slices).first(body.empty() ? 1 : 2)));
     const size_t of_head = std::min(written, head.size());
@@ -86,14 +86,15 @@ Result<void> Link::WriteFrame(Context& ctx, const std::string& header, Slice bod
   return Write(ctx, AsBytes(head), body);
 }
 
-Result<std::pair<Bytes, Bytes>> Link::ReadFrame(Context& ctx, uint32_t most) {
+Result<std::pair<Bytes, Bytes>> Link::ReadFrame(Context& ctx, uint32_t max_bytes) {
   std::array<std::byte, 2 * sizeof(uint32_t)> sizes{};
   RMQ_TRY(Read(ctx, sizes));
   const size_t header = LoadBigEndian<uint32_t>(sizes.data());
   const size_t body = LoadBigEndian<uint32_t>(sizes.data() + sizeof(uint32_t));
-  if (header == 0 || header + body > most) {
-    return Fail(ErrorCode::kCorruption,
-                fmt::format("a frame of {} and {} bytes is none of replication", header, body));
+  if (header == 0 || header + body > max_bytes) {
+    return Fail(
+        ErrorCode::kCorruption,
+        fmt::format("invalid replication frame: header of {} bytes, body of {}", header, body));
   }
   std::span<std::byte> memory;
   const Bytes frame = Bytes::Make(header + body, [&](std::span<std::byte> into) { memory = into; });
@@ -101,18 +102,18 @@ Result<std::pair<Bytes, Bytes>> Link::ReadFrame(Context& ctx, uint32_t most) {
   return std::pair(frame.Sub(0, header), body == 0 ? Bytes() : frame.Sub(header, body));
 }
 
-Result<Reply> Link::Call(Context& ctx, const Question& question) {
-  RMQ_TRY(Pose(ctx, question));
-  return Await(ctx);
+Result<Reply> Link::Call(Context& ctx, const Request& request) {
+  RMQ_TRY(SendRequest(ctx, request));
+  return ReceiveReply(ctx);
 }
 
-Result<void> Link::Pose(Context& ctx, Question question) {
-  question.version = kLinkVersion;
-  return WriteFrame(ctx, wire::ToJson(question), {});
+Result<void> Link::SendRequest(Context& ctx, Request request) {
+  request.version = kLinkVersion;
+  return WriteFrame(ctx, wire::ToJson(request), {});
 }
 
-Result<Reply> Link::Await(Context& ctx) {
-  RMQ_TRY(auto frame, ReadFrame(ctx, kLargestReply));
+Result<Reply> Link::ReceiveReply(Context& ctx) {
+  RMQ_TRY(auto frame, ReadFrame(ctx, kMaxReplyBytes));
   RMQ_TRY(Reply reply, wire::FromJson<Reply>(frame.first));
   if (!reply.refusal.empty()) return Fail(ErrorCode::kRejected, std::move(reply.refusal));
   RMQ_TRY(CheckLinkVersion(reply.version));
@@ -120,12 +121,12 @@ Result<Reply> Link::Await(Context& ctx) {
   return reply;
 }
 
-Result<Question> Link::Receive(Context& ctx) {
-  RMQ_TRY(const auto frame, ReadFrame(ctx, kLargestQuestion));
-  return wire::FromJson<Question>(frame.first);
+Result<Request> Link::ReceiveRequest(Context& ctx) {
+  RMQ_TRY(const auto frame, ReadFrame(ctx, kMaxRequestBytes));
+  return wire::FromJson<Request>(frame.first);
 }
 
-Result<void> Link::Send(Context& ctx, Reply reply) {
+Result<void> Link::SendReply(Context& ctx, Reply reply) {
   reply.version = kLinkVersion;
   return WriteFrame(ctx, wire::ToJson(reply), reply.body.view());
 }

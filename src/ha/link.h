@@ -1,10 +1,10 @@
-// Link is a connection between two of our brokers of one name, at the port for replication. One
-// side asks and the other replies, in order (spec/ha/wire.md).
+// Link is a connection between two of our brokers with the same broker name, on the HA port. One
+// side sends requests and the other replies in order (spec/ha/wire.md).
 //
-//   at the begin   8 bytes 0xff, where a Java slave says its offset; the other returns them
+//   greeting       8 bytes 0xff, in place of a Java slave's offset; the server echoes them
 //   each frame     4 size of the header | 4 size of the body | header as JSON | body
 //
-// One fiber may read while another writes. After an error it is of no use.
+// One fiber may read while another writes. A Link can't be used after an error.
 #pragma once
 
 #include <array>
@@ -22,12 +22,12 @@
 namespace rmq::ha {
 
 inline constexpr int64_t kLinkGreeting = -1;
-// HA-35. Version 1, of release 0.1, does not name itself.
+// HA-35. Release 0.1 speaks version 1 and sends no version field.
 inline constexpr int32_t kLinkVersion = 2;
-// kRejected, with what an operator is to do, unless `theirs` is kLinkVersion.
+// Fails with kRejected and advice for the operator unless `theirs` is kLinkVersion.
 Result<void> CheckLinkVersion(int32_t theirs);
 
-enum class Ask : uint8_t {
+enum class RequestType : uint8_t {
   kDescribe,
   kChecksum,
   kFetch,
@@ -37,61 +37,61 @@ enum class Ask : uint8_t {
   kVote,
   kLead
 };
-constexpr auto JsonNames(Ask) {
+constexpr auto JsonNames(RequestType) {
   return std::to_array<std::string_view>(
       {"DESCRIBE", "CHECKSUM", "FETCH", "CHECK", "SNAPSHOT", "OFFSETS", "VOTE", "LEAD"});
 }
 
-struct Question {
+struct Request {
   int32_t version = 1;
-  Ask ask = Ask::kDescribe;
-  std::string group;   // both sides must be of the same
-  std::string member;  // who asks
-  std::string asked;   // with DLedger: the member that the asker expects at this address
+  RequestType type = RequestType::kDescribe;
+  std::string group;      // must be the same on both sides
+  std::string member;     // the sender
+  std::string recipient;  // DLedger: the member that the sender expects at this address
   int64_t term = 0;
-  bool follows = false;  // it is a replica, and asks its master
+  bool from_replica = false;  // The sender is a replica, and the recipient is its master.
   // kChecksum, kFetch
-  int64_t epoch_id = 0;  // the last epoch that kDescribe has shown
+  int64_t epoch_id = 0;  // the last epoch in the reply to kDescribe
   int64_t from = 0;
   int64_t until = 0;
-  // kFetch, kCheck, kVote: the end of the own log, and the term and number of its last epoch
+  // kFetch, kCheck, kVote: the end of the sender's log, and the term and number of its last epoch
   int64_t end = 0;
   int64_t last_term = 0;
   int64_t last_number = 0;
-  bool in_epoch = false;  // kFetch: the own log has the last epoch
-  bool whole = false;     // kFetch
-  bool ahead = false;     // kFetch: for the bytes behind those of the replies under way (HA-34)
-  bool pre = false;       // kVote
-  raft::Ids founders;     // kVote: the voters of a group that has had no leader
-  std::string address;    // kLead: the leader's
+  bool in_epoch = false;     // kFetch: the sender's log has the last epoch.
+  bool log_intact = false;   // kFetch: the sender has lost nothing that it once acknowledged.
+  bool pipelined = false;    // kFetch: continue after the bytes of the replies in flight (HA-34).
+  bool pre_vote = false;     // kVote
+  raft::Ids initial_voters;  // kVote: set if the group has never had a leader
+  std::string address;       // kLead: the leader's
 
   template <typename V>
   void Fields(V& v) {
     v.Field("address", address);
-    v.Field("ahead", ahead);
-    v.Field("ask", ask);
-    v.Field("asked", asked);
+    v.Field("ahead", pipelined);
+    v.Field("ask", type);
+    v.Field("asked", recipient);
     v.Field("end", end);
     v.Field("epochId", epoch_id);
-    v.Field("follows", follows);
-    v.Field("founders", founders);
+    v.Field("follows", from_replica);
+    v.Field("founders", initial_voters);
     v.Field("from", from);
     v.Field("group", group);
     v.Field("inEpoch", in_epoch);
     v.Field("lastNumber", last_number);
     v.Field("lastTerm", last_term);
     v.Field("member", member);
-    v.Field("pre", pre);
+    v.Field("pre", pre_vote);
     v.Field("term", term);
     v.Field("until", until);
     v.Field("version", version);
-    v.Field("whole", whole);
+    v.Field("whole", log_intact);
   }
 };
 
 struct Reply {
   int32_t version = 1;
-  std::string refusal;  // empty: none
+  std::string refusal;  // why the request was rejected; empty on success
   int64_t term = 0;
   bool master = false;
   History log;                               // kFetch: without epochs
@@ -101,11 +101,11 @@ struct Reply {
   int64_t committed = 0;                     // kFetch
   int64_t state_id = 0;                      // kFetch: Host::StateId
   int64_t checksum = 0;                      // kChecksum
-  bool sync = false;                         // kFetch: the bytes are to be synced
-  std::vector<std::string> deleted;          // kFetch: topics, in front of the bytes
-  bool new_epoch = false;  // kFetch: nothing else; the leader has begun another epoch
-  bool granted = false;    // kVote
-  bool whole = false;      // kVote
+  bool sync = false;                         // kFetch: the replica must sync the bytes.
+  std::vector<std::string> deleted;          // kFetch: topics to delete before appending
+  bool new_epoch = false;   // kFetch: the leader has begun a new epoch; no data is sent.
+  bool granted = false;     // kVote
+  bool log_intact = false;  // kVote
   Bytes body;
 
   template <typename V>
@@ -125,44 +125,44 @@ struct Reply {
     v.Field("sync", sync);
     v.Field("term", term);
     v.Field("version", version);
-    v.Field("whole", whole);
+    v.Field("whole", log_intact);
   }
 };
 
 class Link {
  public:
-  // Reads and writes fail once the peer has been silent for `silence`.
-  Link(std::unique_ptr<runtime::Stream> stream, nanoseconds silence)
-      : stream_(std::move(stream)), silence_(silence) {}
-  // Connects to "host:port" and greets with `first`.
+  // A read or write fails if it makes no progress for `idle_timeout`.
+  Link(std::unique_ptr<runtime::Stream> stream, nanoseconds idle_timeout)
+      : stream_(std::move(stream)), idle_timeout_(idle_timeout) {}
+  // Connects to "host:port" and sends `first` as the greeting.
   static Result<Link> Connect(Context& ctx, runtime::Network& network, std::string_view address,
-                              nanoseconds silence, int64_t first = kLinkGreeting);
+                              nanoseconds idle_timeout, int64_t first = kLinkGreeting);
 
-  // kRejected: the peer has refused; its reason is the message.
-  Result<Reply> Call(Context& ctx, const Question& question);
+  // kRejected: the peer rejected the request; the message is its reason.
+  Result<Reply> Call(Context& ctx, const Request& request);
   // The two halves of Call.
-  Result<void> Pose(Context& ctx, Question question);
-  Result<Reply> Await(Context& ctx);
-  Result<Question> Receive(Context& ctx);
-  Result<void> Send(Context& ctx, Reply reply);
+  Result<void> SendRequest(Context& ctx, Request request);
+  Result<Reply> ReceiveReply(Context& ctx);
+  Result<Request> ReceiveRequest(Context& ctx);
+  Result<void> SendReply(Context& ctx, Reply reply);
 
-  // For Java's wire.
+  // For the protocol of Apache's Java brokers.
   Result<void> Read(Context& ctx, std::span<std::byte> into);
   Result<void> Write(Context& ctx, Slice head, Slice body = {});
   Result<int64_t> ReadOffset(Context& ctx);
   Result<void> WriteOffset(Context& ctx, int64_t offset);
 
   Endpoint peer() const { return stream_->peer(); }
-  // Of the greeting, for the side that has connected.
+  // The round-trip time of the greeting. Only set on the side that connected.
   nanoseconds round_trip() const { return round_trip_; }
 
  private:
   Result<void> WriteFrame(Context& ctx, const std::string& header, Slice body);
-  // Header and body.
-  Result<std::pair<Bytes, Bytes>> ReadFrame(Context& ctx, uint32_t most);
+  // Returns header and body.
+  Result<std::pair<Bytes, Bytes>> ReadFrame(Context& ctx, uint32_t max_bytes);
 
   std::unique_ptr<runtime::Stream> stream_;
-  nanoseconds silence_;
+  nanoseconds idle_timeout_;
   nanoseconds round_trip_{};
 };
 

@@ -1,10 +1,10 @@
-// LogCopier makes a node's log equal to that of another member of ours: a slave's or a follower's
-// to its master's, and that of a master that has lost messages to its slave's.
+// LogCopier makes a node's log equal to the log of another of our brokers, the source. A slave or
+// follower copies from its master. A master that has lost messages copies from its slave.
 //
-//   Connect ─► Match (find the common end, cut what lies behind) ─► Step, Step, …
+//   Connect ─► Match (find the common prefix, truncate the rest) ─► Step, Step, …
 //
-// One attempt; after an error a new one begins. Only the waits for the network end with `stop`.
-// REQUIRES: the node takes no puts.
+// A LogCopier is one attempt: after an error, create a new one. `stop` cancels only network waits.
+// REQUIRES: the node accepts no puts.
 #pragma once
 
 #include <optional>
@@ -14,67 +14,75 @@
 
 namespace rmq::ha {
 
-// Bytes of a log that come in any pieces, on their way into the own one.
-class Inflow {
+// Takes log bytes in pieces of any size, and appends the complete records to the local log.
+class RecordAssembler {
  public:
-  explicit Inflow(store::ReplicatedLog& log) : log_(log) {}
-  // Where the next piece begins.
-  int64_t next() const { return log_.written().value + static_cast<int64_t>(rest_.size()); }
+  explicit RecordAssembler(store::ReplicatedLog& log) : log_(log) {}
+  // The offset at which the next piece must begin.
+  int64_t next() const {
+    return log_.written().value + static_cast<int64_t>(partial_record_.size());
+  }
   Result<void> Add(Context& ctx, Slice bytes);
-  // kCorruption: the bytes up to `end`, where a record ends at the source, have come, and the last
-  // record claims more of them.
+  // `end` is a record boundary at the source. Fails with kCorruption if all bytes up to `end` have
+  // arrived and the last record is still incomplete.
   Result<void> CheckEnd(int64_t end) const;
 
  private:
   store::ReplicatedLog& log_;
-  std::string rest_;  // the begin of a record
+  std::string partial_record_;  // received, but not appended yet
 };
 
-// Lets a log that ends before `begin`, where its source's begins, go on there if it has no files.
-Result<void> ReachBegin(Context& ctx, Node& node, int64_t begin);
+// If the local log has never been written, makes it start at `begin`, where the source's log
+// starts. kInvalidArgument: the local log has data and ends before `begin`.
+Result<void> SkipToSourceBegin(Context& ctx, Node& node, int64_t begin);
 
 class LogCopier {
  public:
   enum class Purpose : uint8_t { kFollow, kRecover };
-  LogCopier(Node& node, runtime::Cancellation& stop, Purpose purpose, nanoseconds silence)
-      : node_(node), stop_(stop), purpose_(purpose), silence_(silence), inflow_(node.log) {}
+  LogCopier(Node& node, runtime::Cancellation& stop, Purpose purpose, nanoseconds idle_timeout)
+      : node_(node),
+        stop_(stop),
+        purpose_(purpose),
+        idle_timeout_(idle_timeout),
+        assembler_(node.log) {}
   ~LogCopier() { node_.source.reset(); }
 
   Result<void> Connect(Context& ctx, const std::string& address);
-  // What the source has said of itself then, or at its last new epoch.
+  // The source's reply to kDescribe, from Connect or from its last new epoch.
   const Reply& described() const { return described_; }
-  // A cut ends the shift under way. kInvalidArgument: the logs have nothing to do with each other.
+  // Truncates the log to the prefix shared with the source. Truncating ends the current role
+  // session. kInvalidArgument: the logs are unrelated.
   Result<void> Match(Context& ctx);
-  // Acknowledges what the log has, and appends what comes next, if anything.
+  // Sends one fetch, which acknowledges the local log, and appends the bytes of the reply.
   Result<void> Step(Context& ctx);
-  // The log has all epochs and bytes that were described, and the tables follow the source's.
+  // Whether the log has all epochs and bytes of described(), and the state ids match.
   bool caught_up() const;
 
  private:
-  Result<void> Pose(Context& ctx, Question question);
-  Result<Reply> Await(Context& ctx);
-  // Passes over the replies under way.
-  Result<Reply> Call(Context& ctx, const Question& question);
-  Result<Reply> Fetch(Context& ctx, Question question);
-  Result<Common> CompareWithoutEpochs(Context& ctx, const History& own);
-  Result<void> Cut(Context& ctx, const Common& common);
+  Result<void> SendRequest(Context& ctx, Request request);
+  Result<Reply> ReceiveReply(Context& ctx);
+  // Discards the replies in flight first.
+  Result<Reply> Call(Context& ctx, const Request& request);
+  Result<Reply> Fetch(Context& ctx, Request request);
+  Result<CommonPrefix> CompareWithoutEpochs(Context& ctx, const History& own);
+  Result<void> Truncate(Context& ctx, const CommonPrefix& common);
   Result<void> AdoptEpochs(Context& ctx);
   Result<void> InstallSnapshot(Context& ctx);
-  void TellProgress(Tick now);
+  void LogProgress(Tick now);
 
   Node& node_;
   runtime::Cancellation& stop_;
   const Purpose purpose_;
-  const nanoseconds silence_;
+  const nanoseconds idle_timeout_;
   std::string address_;
   std::optional<Link> link_;
-  bool far_ = false;        // the source is: fetches are sent ahead
-  bool has_state_ = false;  // the state id of the source
-  size_t under_way_ = 0;
+  bool pipelining_ = false;  // The source is far away, so fetches are pipelined.
+  bool has_state_ = false;   // The local state id equals the source's.
+  size_t in_flight_ = 0;
   Reply described_;
-  std::optional<size_t> adopted_;  // how many of the described epochs are in the saved note
-  Inflow inflow_;
-  Tick told_;
+  std::optional<size_t> adopted_;  // how many of the described epochs are saved
+  RecordAssembler assembler_;
+  Tick progress_logged_;
 };
 
 }  // namespace rmq::ha

@@ -1,6 +1,6 @@
-// LogServer listens at a node's port for replication. It gives the log and snapshots to other
-// members, ours over a Link and Java's slaves on their own wire, and passes elections on to the
-// Protocol. It runs in all roles and between shifts. A fiber for each connection.
+// LogServer listens on a node's HA port. It serves the log and snapshots to our brokers over a
+// Link, and the log to Java slaves in their protocol. It passes election requests to the Protocol.
+// It runs in all roles and between role sessions, with one fiber for each connection.
 #pragma once
 
 #include <deque>
@@ -11,16 +11,17 @@
 
 namespace rmq::ha {
 
-// The longest that a fetch waits for new bytes: the heartbeat of a master and its replicas.
-inline constexpr milliseconds kFetchHold{250};
+// How long a fetch waits for new bytes. This is also the heartbeat interval of a master and its
+// replicas.
+inline constexpr milliseconds kMaxFetchWait{250};
 // How many fetches of one connection may wait for their replies.
-inline constexpr size_t kMostFetchesAhead = 8;
+inline constexpr size_t kMaxPipelinedFetches = 8;
 
-// Keeps the bytes of one connection within maxHaTransferByteInSecond.
+// Limits one connection to maxHaTransferByteInSecond.
 class Throttle {
  public:
   explicit Throttle(const Options& options) : options_(options) {}
-  // Waits until more may be sent, and returns how much at most.
+  // Waits until more may be sent, and returns the maximum number of bytes.
   Result<int64_t> Admit(Context& ctx, int64_t wanted);
   void Sent(Tick now, size_t size);
 
@@ -38,9 +39,9 @@ class LogServer {
   void Close(Context& ctx);
 
  private:
-  // A question that has come, and what there is of its reply.
-  struct Heard {
-    Question question;
+  // A received request with its partly filled reply.
+  struct PendingRequest {
+    Request request;
     Result<void> admitted;
     Reply reply;
   };
@@ -48,20 +49,20 @@ class LogServer {
     Link link;
     uint64_t number = 0;
     Throttle throttle;
-    std::deque<Heard> ahead;  // a second fiber replies to them
-    int64_t sent_until = 0;   // by fetches ahead
+    std::deque<PendingRequest> pipelined;  // A second fiber replies to these.
+    int64_t sent_until = 0;                // the end of the bytes sent for pipelined fetches
   };
 
   void AcceptAll(Context& ctx);
-  Result<void> Converse(Context& ctx, Connection& connection);
-  Result<void> HearAll(Context& ctx, Connection& connection, runtime::Gate& replier);
-  Result<void> Hear(Context& ctx, Connection& connection, const Question& question, Reply& reply);
+  Result<void> Serve(Context& ctx, Connection& connection);
+  Result<void> ReceiveRequests(Context& ctx, Connection& connection, runtime::Gate& replier);
+  Result<void> Admit(Context& ctx, Connection& connection, const Request& request, Reply& reply);
   Result<void> Describe(Reply& reply) const;
-  Result<void> ReplyTo(Context& ctx, Connection& connection, Heard& heard);
-  Result<void> Answer(Context& ctx, Connection& connection, const Question& question, Reply& reply);
-  Result<void> CheckSameLog(const Question& question) const;
-  bool HasNewEpoch(const Question& question) const;
-  Result<void> Fetch(Context& ctx, Connection& connection, const Question& question, Reply& reply);
+  Result<void> ReplyTo(Context& ctx, Connection& connection, PendingRequest& pending);
+  Result<void> Answer(Context& ctx, Connection& connection, const Request& request, Reply& reply);
+  Result<void> CheckSameLog(const Request& request) const;
+  bool HasNewEpoch(const Request& request) const;
+  Result<void> Fetch(Context& ctx, Connection& connection, const Request& request, Reply& reply);
 
   Node& node_;
   Protocol& protocol_;

@@ -14,115 +14,115 @@
 namespace rmq::ha {
 namespace {
 
-constexpr seconds kMemberSilence{3};
-constexpr milliseconds kPauseAfterFailure{500};
+constexpr seconds kMemberTimeout{3};
+constexpr milliseconds kRetryDelay{500};
 constexpr milliseconds kCountInterval{500};
-constexpr seconds kSurveyInterval{3};
+constexpr seconds kQueryInterval{3};
 
 }  // namespace
 
-MasterSlave::MasterSlave(Node& node, const Start& start) : node_(node), episode_(std::in_place) {
-  Note& note = node_.note;
-  if (is_slave()) note.fenced = false;
-  if (note.fenced) node_.host.Fenced();
+MasterSlave::MasterSlave(Node& node, const Start& start) : node_(node), role_scope_(std::in_place) {
+  ReplicaState& state = node_.state;
+  if (is_slave()) state.fenced = false;
+  if (state.fenced) node_.host.Fenced();
   // HA-21.
   const bool waits = node_.options.role == kSyncMaster && start.may_have_lost &&
-                     !note.epochs.empty() && !note.was_slave;
-  const bool told = !node_.options.recover_from.empty() && !node_.log.has_messages();
-  if (waits || told) note.owed_until = note.owed_until.value_or(0);
-  if (start.accepts_loss && !told) note.owed_until.reset();
+                     !state.epochs.empty() && !state.was_slave;
+  const bool has_source = !node_.options.recover_from.empty() && !node_.log.has_messages();
+  if (waits || has_source) state.recover_until = state.recover_until.value_or(0);
+  if (start.accepts_loss && !has_source) state.recover_until.reset();
 }
 
 void MasterSlave::Stop() {
   stopping_ = true;
-  episode_->Cancel();
+  role_scope_->Cancel();
 }
 
 void MasterSlave::RoleChanged() {
-  node_.note.fenced = false;
-  if (is_slave() || !node_.leads) return episode_->Cancel();
+  node_.state.fenced = false;
+  if (is_slave() || !node_.leads) return role_scope_->Cancel();
   node_.replicas.Update();
 }
 
 void MasterSlave::Run(Context& ctx) {
   while (!stopping_) {
-    episode_.emplace();
+    role_scope_.emplace();
     const Result<void> ended = is_slave() ? Follow(ctx) : Lead(ctx);
-    if (episode_->cancelled()) continue;
-    node_.Complain(ended.error().message());
-    Context pause = ctx.WithCancellation(*episode_);
-    static_cast<void>(pause.SleepFor(kPauseAfterFailure));
+    if (role_scope_->cancelled()) continue;
+    node_.WarnOnce(ended.error().message());
+    Context pause = ctx.WithCancellation(*role_scope_);
+    static_cast<void>(pause.SleepFor(kRetryDelay));
   }
 }
 
 // --- a slave ---
 
-// Ends with an error.
+// Always returns an error.
 Result<void> MasterSlave::Follow(Context& ctx) {
-  Context stoppable = ctx.WithCancellation(*episode_);
-  if (!node_.note.was_slave) {
+  Context stoppable = ctx.WithCancellation(*role_scope_);
+  if (!node_.state.was_slave) {
     RMQ_TRY(node_.Save(ctx));
-    RMQ_TRY(node_.shifts.Withdraw(stoppable));
-    node_.Resign();
+    RMQ_TRY(node_.role_sessions.Revoke(stoppable));
+    node_.StepDown();
   }
-  node_.note.was_slave = true;
-  node_.note.promoted = false;
-  node_.note.owed_until.reset();
+  node_.state.was_slave = true;
+  node_.state.promoted = false;
+  node_.state.recover_until.reset();
   RMQ_TRY(node_.Save(ctx));
   int64_t& own_id = node_.identity.broker_id;
-  if (own_id != 0) node_.shifts.Offer({.broker_id = own_id});
+  if (own_id != 0) node_.role_sessions.Assign({.broker_id = own_id});
   const std::vector<Member> members = node_.host.FindMembers(stoppable);
   for (int64_t id = 1; own_id == 0; ++id) {
     if (std::ranges::find(members, id, &Member::broker_id) == members.end()) own_id = id;
   }
   const Role role{.broker_id = own_id};
-  node_.shifts.Offer(role);
+  node_.role_sessions.Assign(role);
 
   const auto listed = std::ranges::find(members, 0, &Member::broker_id);
   Member master = listed != members.end() ? *listed : Member{};
   if (!node_.options.master_address.empty()) master.ha_address = node_.options.master_address;
   if (master.ha_address.empty()) {
     return Fail(ErrorCode::kNotFound,
-                fmt::format("no master of {} is found; this slave waits", node_.identity.group));
+                fmt::format("no master of {} was found; this slave waits", node_.identity.group));
   }
   const Result<void> copied = Copy(ctx, master, role);
   return Fail(WithContext(copied.error(),
-                          fmt::format("the master at {} is not followed: {}", master.ha_address,
+                          fmt::format("can't follow the master at {}: {}", master.ha_address,
                                       ErrorCodeName(copied.error().code()))));
 }
 
-// Ends with an error.
+// Always returns an error.
 Result<void> MasterSlave::Copy(Context& ctx, const Member& master, const Role& role) {
   if (master.java) {
     runtime::Gate tables;
     ctx.executor().Spawn(tables, "ha tables",
                          [&](Context& own) { node_.host.FollowJavaTables(own, master); });
-    const Result<void> copied = FollowJavaMaster(ctx, node_, *episode_, master);
+    const Result<void> copied = FollowJavaMaster(ctx, node_, *role_scope_, master);
     tables.Close(ctx);
     return copied;
   }
-  LogCopier copier(node_, *episode_, LogCopier::Purpose::kFollow, kMemberSilence);
+  LogCopier copier(node_, *role_scope_, LogCopier::Purpose::kFollow, kMemberTimeout);
   RMQ_TRY(copier.Connect(ctx, master.ha_address));
-  if (copier.described().term < node_.note.term) {
+  if (copier.described().term < node_.state.term) {
     return Fail(ErrorCode::kUnavailable, "another broker was promoted after it");
   }
-  node_.note.members = {master.ha_address};
+  node_.state.members = {master.ha_address};
   RMQ_TRY(copier.Match(ctx));
-  node_.note.term = std::max(node_.note.term, copier.described().term);
-  node_.shifts.Offer(role);
+  node_.state.term = std::max(node_.state.term, copier.described().term);
+  node_.role_sessions.Assign(role);
   for (;;) RMQ_TRY(copier.Step(ctx));
 }
 
 // --- a master ---
 
-// Ends with an error.
+// Always returns an error.
 Result<void> MasterSlave::Lead(Context& ctx) {
-  if (!node_.leads) RMQ_TRY(TakeOffice(ctx));
-  Context stoppable = ctx.WithCancellation(*episode_);
-  // A broker without slaves has nothing to look for.
-  while (node_.note.epochs.empty()) RMQ_TRY(first_slave_.Wait(stoppable));
+  if (!node_.leads) RMQ_TRY(BecomeMaster(ctx));
+  Context stoppable = ctx.WithCancellation(*role_scope_);
+  // A broker that never had a slave has no members to watch.
+  while (node_.state.epochs.empty()) RMQ_TRY(first_slave_.Wait(stoppable));
   runtime::Gate counting;
-  // A silent slave falls out of sync as the log grows, without a report.
+  // A silent slave falls out of sync as the log grows. No report triggers that update.
   ctx.executor().Spawn(counting, "ha count slaves", [this](Context& own) {
     while (own.SleepFor(kCountInterval).has_value()) node_.replicas.Update();
   });
@@ -131,120 +131,125 @@ Result<void> MasterSlave::Lead(Context& ctx) {
   return ended;
 }
 
-// Ends with an error.
+// Always returns an error.
 Result<void> MasterSlave::WatchOthers(Context& ctx) {
-  Context stoppable = ctx.WithCancellation(*episode_);
+  Context stoppable = ctx.WithCancellation(*role_scope_);
   for (;;) {
-    const std::vector<Found> found = Survey(stoppable);
-    // HA-20: the slave was away when this master began with an empty disk.
-    if (std::ranges::any_of(found, [&](const Found& other) {
+    const std::vector<MemberStatus> found = QueryMembers(stoppable);
+    // HA-20: the slave was down when this master started with an empty disk.
+    if (std::ranges::any_of(found, [&](const MemberStatus& other) {
           return !other.described.master && HasOnlyCopy(other.described);
         })) {
-      node_.Resign();
-      RMQ_TRY(TakeOffice(ctx));
+      node_.StepDown();
+      RMQ_TRY(BecomeMaster(ctx));
     }
-    static_cast<void>(node_.Save(ctx));  // The members; without them NameServers say who there is.
-    RMQ_TRY(stoppable.SleepFor(kSurveyInterval));
+    // Saves the members' addresses. A failure is harmless: the NameServers list them too.
+    static_cast<void>(node_.Save(ctx));
+    RMQ_TRY(stoppable.SleepFor(kQueryInterval));
   }
 }
 
-Result<void> MasterSlave::TakeOffice(Context& ctx) {
-  Context stoppable = ctx.WithCancellation(*episode_);
-  Note& note = node_.note;
-  if (note.was_slave) {  // HA-23
+Result<void> MasterSlave::BecomeMaster(Context& ctx) {
+  Context stoppable = ctx.WithCancellation(*role_scope_);
+  ReplicaState& state = node_.state;
+  if (state.was_slave) {  // HA-23
     RMQ_REACHED("ha: a slave is promoted");
-    note.was_slave = note.fenced = false;
-    note.promoted = true;
-    ++note.term;
+    state.was_slave = state.fenced = false;
+    state.promoted = true;
+    ++state.term;
     RMQ_LOG(node_.runtime.log(), kWarn, "ha", "this slave becomes the master, in term {}",
-            note.term);
+            state.term);
   }
   RMQ_TRY(node_.Save(ctx));
-  RMQ_TRY(node_.shifts.Withdraw(stoppable));
-  const bool has_group = !note.epochs.empty() || note.term > 0 || !node_.log.has_messages() ||
+  RMQ_TRY(node_.role_sessions.Revoke(stoppable));
+  const bool has_group = !state.epochs.empty() || state.term > 0 || !node_.log.has_messages() ||
                          !node_.options.recover_from.empty();
-  std::vector<Found> found = has_group ? Survey(stoppable) : std::vector<Found>();
+  std::vector<MemberStatus> found =
+      has_group ? QueryMembers(stoppable) : std::vector<MemberStatus>();
   RMQ_TRY(stoppable.Check());
-  std::ranges::stable_sort(found, [](const Found& a, const Found& b) {
+  std::ranges::stable_sort(found, [](const MemberStatus& a, const MemberStatus& b) {
     return a.described.log.IsAheadOf(b.described.log);
   });
-  for (const Found& other : found) {
-    if (other.described.master) continue;  // Two are configured alike.
+  for (const MemberStatus& other : found) {
+    if (other.described.master) continue;  // Two brokers are configured as master.
     RMQ_TRY(Recover(ctx, other));
   }
-  for (const Found& other : found) {
+  for (const MemberStatus& other : found) {
     if (!other.described.master) TakeOffsets(stoppable, other.member.ha_address);
   }
-  if (note.owed_until.has_value() && (found.empty() || node_.log.held().value < *note.owed_until)) {
+  if (state.recover_until.has_value() &&
+      (found.empty() || node_.log.held().value < *state.recover_until)) {
     RMQ_REACHED("ha: a master waits for its slave");
     return Fail(ErrorCode::kUnavailable,
                 fmt::format("this master may lack messages that a slave has, and waits for it; {}",
                             store::kAcceptDataLossHint));
   }
-  may_lack_messages_ = may_lack_messages_ || note.promoted || note.owed_until.has_value();
-  note.owed_until.reset();
-  note.promoted = false;
-  RMQ_TRY(note.epochs.empty() && note.term == 0 ? node_.Save(ctx) : node_.BeginEpoch(ctx));
+  may_lack_messages_ = may_lack_messages_ || state.promoted || state.recover_until.has_value();
+  state.recover_until.reset();
+  state.promoted = false;
+  RMQ_TRY(state.epochs.empty() && state.term == 0 ? node_.Save(ctx) : node_.BeginEpoch(ctx));
   RMQ_TRY(stoppable.Check());
   node_.leads = true;
   node_.replicas.Open();
-  node_.shifts.Offer(
-      {.term = note.term, .may_lack_messages = std::exchange(may_lack_messages_, false)});
+  node_.role_sessions.Assign(
+      {.term = state.term, .may_lack_messages = std::exchange(may_lack_messages_, false)});
   return {};
 }
 
-// HA-43. Without them consumers get some messages again.
+// HA-43. If this fails, consumers receive some messages again.
 void MasterSlave::TakeOffsets(Context& ctx, const std::string& address) {
   const Result<Reply> reply =
-      node_.AskOnce(ctx, address, node_.Asking(Ask::kOffsets), kMemberSilence);
+      node_.CallOnce(ctx, address, node_.MakeRequest(RequestType::kOffsets), kMemberTimeout);
   const Result<void> taken =
       reply.has_value() ? node_.host.TakeUnloggedOffsets(reply->body.text()) : Fail(reply.error());
   if (taken.has_value() || !ctx.Check().has_value()) return;
-  RMQ_LOG(node_.runtime.log(), kWarn, "ha", "the offsets of the slave at {} are not taken: {}",
+  RMQ_LOG(node_.runtime.log(), kWarn, "ha", "can't take the offsets of the slave at {}: {}",
           address, taken.error().ToString());
 }
 
-// Whether the other member has messages, and this one none.
+// Whether the other member has messages and this one has none.
 bool MasterSlave::HasOnlyCopy(const Reply& described) const {
   return described.has_messages && !node_.log.has_messages();
 }
 
-// HA-20: takes log and tables of `found` if it has more.
-Result<void> MasterSlave::Recover(Context& ctx, const Found& found) {
-  Note& note = node_.note;
+// HA-20: copies the log and the tables of `found` if it is ahead of this node.
+Result<void> MasterSlave::Recover(Context& ctx, const MemberStatus& found) {
+  ReplicaState& state = node_.state;
   const auto is_ahead = [&](const Reply& described) {
     if (node_.log.has_messages() && !described.has_messages) return false;
     return HasOnlyCopy(described) || described.log.IsAheadOf(node_.history());
   };
   if (!is_ahead(found.described)) return {};
-  LogCopier copier(node_, *episode_, LogCopier::Purpose::kRecover, kMemberSilence);
+  LogCopier copier(node_, *role_scope_, LogCopier::Purpose::kRecover, kMemberTimeout);
   Result<void> matched = copier.Connect(ctx, found.member.ha_address);
   if (matched.has_value() && !is_ahead(copier.described())) return {};
   if (matched.has_value()) matched = copier.Match(ctx);
   if (!matched.has_value()) {
     Error error = WithContext(
         matched.error(),
-        fmt::format("the log of the slave at {} is not taken", found.member.ha_address));
+        fmt::format("can't recover the log from the slave at {}", found.member.ha_address));
     if (error.code() != ErrorCode::kInvalidArgument || !node_.log.has_messages()) {
       return Fail(error);
     }
-    node_.Complain(error.message());
+    node_.WarnOnce(error.message());
     return {};
   }
-  RMQ_REACHED("ha: a master takes its log back from a slave");
-  note.owed_until = copier.described().log.end;
-  note.term = std::max(note.term, copier.described().term);
+  RMQ_REACHED("ha: a master recovers its log from a slave");
+  state.recover_until = copier.described().log.end;
+  state.term = std::max(state.term, copier.described().term);
   RMQ_TRY(node_.Save(ctx));
   while (!copier.caught_up()) RMQ_TRY(copier.Step(ctx));
-  RMQ_LOG(node_.runtime.log(), kWarn, "ha", "the log up to {} was taken back from the slave at {}",
+  RMQ_LOG(node_.runtime.log(), kWarn, "ha", "the log up to {} was recovered from the slave at {}",
           node_.log.held().value, found.member.ha_address);
   return {};
 }
 
-// Asks the other members of ours, who learn this node's term by it. May fence this node.
-std::vector<MasterSlave::Found> MasterSlave::Survey(Context& ctx) {
-  // A master that waits for its slave is known to no NameServer.
-  std::set<std::string> addresses = node_.note.members;
+// Sends kDescribe to the other members, except Java brokers. The request tells them this node's
+// term. A reply with a later term fences this node.
+std::vector<MasterSlave::MemberStatus> MasterSlave::QueryMembers(Context& ctx) {
+  // Includes the saved addresses: a master that waits for its slave is not registered at a
+  // NameServer.
+  std::set<std::string> addresses = node_.state.members;
   for (const Member& member : node_.host.FindMembers(ctx)) {
     if (!member.java) addresses.insert(member.ha_address);
   }
@@ -256,7 +261,7 @@ std::vector<MasterSlave::Found> MasterSlave::Survey(Context& ctx) {
   for (const std::string& address : addresses) {
     group.Spawn("ha survey", [&](Context& own) {
       Result<Reply> reply =
-          node_.AskOnce(own, address, node_.Asking(Ask::kDescribe), kMemberSilence);
+          node_.CallOnce(own, address, node_.MakeRequest(RequestType::kDescribe), kMemberTimeout);
       if (!reply.has_value()) return;
       if (reply->master || !IsBlank()) Fence(reply->term);
       replies[address] = *std::move(reply);
@@ -264,41 +269,41 @@ std::vector<MasterSlave::Found> MasterSlave::Survey(Context& ctx) {
   }
   group.Wait();
   const bool blank = IsBlank();
-  if (!replies.empty()) node_.note.members.clear();
-  std::vector<Found> found;
+  if (!replies.empty()) node_.state.members.clear();
+  std::vector<MemberStatus> found;
   for (auto& [address, reply] : replies) {
-    if (blank) node_.note.term = std::max(node_.note.term, reply.term);
-    node_.note.members.insert(address);
+    if (blank) node_.state.term = std::max(node_.state.term, reply.term);
+    node_.state.members.insert(address);
     found.push_back({.member = {.ha_address = address}, .described = std::move(reply)});
   }
   return found;
 }
 
-// An empty disk says nothing of the term in which this broker was the master.
+// Whether this broker has an empty disk, and so does not know in which term it was the master.
 bool MasterSlave::IsBlank() const {
-  return !node_.log.has_messages() && node_.note.term == 0;
+  return !node_.log.has_messages() && node_.state.term == 0;
 }
 
 // HA-24.
 void MasterSlave::Fence(int64_t term) {
-  if (term <= node_.note.term) return;
-  node_.note.term = term;
-  episode_->Cancel();
+  if (term <= node_.state.term) return;
+  node_.state.term = term;
+  role_scope_->Cancel();
   if (is_slave()) return;
   RMQ_REACHED("ha: a former master is fenced");
-  node_.note.fenced = true;
-  node_.Resign();
+  node_.state.fenced = true;
+  node_.StepDown();
   node_.host.Fenced();
 }
 
-Result<void> MasterSlave::OnQuestion(Context& ctx, const Question& question, Reply&) {
-  if (question.ask == Ask::kVote || question.ask == Ask::kLead) {
+Result<void> MasterSlave::OnRequest(Context& ctx, const Request& request, Reply&) {
+  if (request.type == RequestType::kVote || request.type == RequestType::kLead) {
     return Fail(ErrorCode::kInvalidArgument, "it has no enableDLegerCommitLog=true");
   }
-  if (!question.follows || !IsBlank()) Fence(question.term);
-  if (question.ask != Ask::kDescribe || !question.follows || !node_.leads) return {};
+  if (!request.from_replica || !IsBlank()) Fence(request.term);
+  if (request.type != RequestType::kDescribe || !request.from_replica || !node_.leads) return {};
   RMQ_TRY(const auto locked, first_epoch_.Lock(ctx));
-  if (!node_.note.epochs.empty()) return node_.Save(ctx);
+  if (!node_.state.epochs.empty()) return node_.Save(ctx);
   const Result<void> begun = node_.BeginEpoch(ctx);
   first_slave_.NotifyAll();
   return begun;

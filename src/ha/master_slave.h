@@ -1,6 +1,6 @@
-// MasterSlave gives a node the role that its configuration names: a slave copies its master's log;
-// a master first takes back from its slaves what it lacks, and becomes a slave when it learns that
-// another one was promoted. A role that fails is logged and tried again.
+// MasterSlave runs a node in the role that brokerRole names. A slave copies its master's log. A
+// master first recovers missing data from its slaves, and becomes a slave when it learns that
+// another broker was promoted. When a role fails, the error is logged and the role is retried.
 // Rules: spec/ha/master-slave.md.
 #pragma once
 
@@ -13,24 +13,24 @@ namespace rmq::ha {
 
 class MasterSlave final : public Protocol {
  public:
-  // How this run begins.
+  // The conditions at start-up.
   struct Start {
-    bool may_have_lost = false;  // the end of the log
+    bool may_have_lost = false;  // The end of the log may have been lost.
     bool accepts_loss = false;   // acceptDataLoss
   };
   MasterSlave(Node& node, const Start& start);
 
   void Run(Context& ctx) override;
   void Stop() override;
-  Result<void> OnQuestion(Context& ctx, const Question& question, Reply& reply) override;
+  Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) override;
   std::vector<std::string> Others() const override {
-    return {node_.note.members.begin(), node_.note.members.end()};
+    return {node_.state.members.begin(), node_.state.members.end()};
   }
   void RoleChanged() override;
 
  private:
-  // A member, and what it says of itself.
-  struct Found {
+  // A member and its reply to kDescribe.
+  struct MemberStatus {
     Member member;
     Reply described;
   };
@@ -40,16 +40,16 @@ class MasterSlave final : public Protocol {
   Result<void> Copy(Context& ctx, const Member& master, const Role& role);
   Result<void> Lead(Context& ctx);
   Result<void> WatchOthers(Context& ctx);
-  Result<void> TakeOffice(Context& ctx);
-  Result<void> Recover(Context& ctx, const Found& found);
+  Result<void> BecomeMaster(Context& ctx);
+  Result<void> Recover(Context& ctx, const MemberStatus& found);
   void TakeOffsets(Context& ctx, const std::string& address);
   bool HasOnlyCopy(const Reply& described) const;
-  std::vector<Found> Survey(Context& ctx);
+  std::vector<MemberStatus> QueryMembers(Context& ctx);
   bool IsBlank() const;
   void Fence(int64_t term);
 
   Node& node_;
-  std::optional<runtime::Cancellation> episode_;  // of the role that is being played
+  std::optional<runtime::Cancellation> role_scope_;  // Cancelled when the current role must end.
   bool stopping_ = false;
   bool may_lack_messages_ = false;
   runtime::Mutex first_epoch_;

@@ -1,11 +1,12 @@
-// Node is one broker as a member of its group: what the parts of replication share.
+// Node is one broker as a member of its group. It holds the state that all parts of replication
+// share.
 //
-//   MasterSlave or DLedger ── decides the role ──► Shifts ──► the broker serves
+//   MasterSlave or DLedger ── decides the role ──► RoleSessions ──► the broker serves
 //        │ as a replica                 │ as the master
-//   LogCopier ──── Link ────► another node's LogServer ──► Replicas ──► confirms the log
+//   LogCopier ──── Link ────► another node's LogServer ──► Replicas ──► commits the log
 //
-// The broker owns it and is its Host. Belongs to the store's executor. Calls with a Context fail
-// with it, and with the errors of the disk or the Link. Rules: spec/ha/.
+// The broker owns the Node and is its Host. It is used on the store's executor. A function with a
+// Context fails when the Context ends, or with an error of the disk or the Link. Rules: spec/ha/.
 #pragma once
 
 #include <memory>
@@ -18,63 +19,65 @@
 #include "ha/link.h"
 #include "ha/options.h"
 #include "ha/replicas.h"
-#include "ha/shifts.h"
+#include "ha/role_sessions.h"
 #include "runtime/runtime.h"
 #include "store/message_store.h"
 
 namespace rmq::ha {
 
-// Another broker of the same name.
+// Another broker with the same broker name.
 struct Member {
   int64_t broker_id = 0;
   std::string address;     // for clients; empty: not known
   std::string ha_address;  // for replication
-  bool java = false;       // Apache's broker, which speaks its own wire alone
-  History java_log;        // of such a master; it has no epochs
+  bool java = false;       // Apache's Java broker, which speaks only its own protocol
+  History java_log;        // the log range of a Java master; no epochs
 };
 
-// What replication needs of its broker.
+// What replication needs from its broker.
 class Host {
  public:
   virtual ~Host() = default;
-  // Those that NameServers know and that answer.
+  // The other members that are registered at a NameServer and respond.
   virtual std::vector<Member> FindMembers(Context& ctx) = 0;
-  // Two members with one state id derive the same tables from the same log (META-8).
+  // Two members with the same state id derive the same tables from the same log (META-8).
   virtual int64_t StateId() const = 0;
-  // The tables with their state id, for InstallSnapshot at another member. That is durable when it
-  // returns.
+  // Serializes the tables and their state id, for InstallSnapshot on another member. The snapshot
+  // is durable when InstallSnapshot returns.
   virtual Bytes TakeSnapshot(Context& ctx) = 0;
   virtual Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) = 0;
-  // More of the log may be committed.
+  // Called when the commit position may have advanced.
   virtual void Committed() = 0;
-  // What consumers have committed at a slave, for TakeUnloggedOffsets at its master (HA-43).
+  // The offsets that consumers committed on a slave, for its master's TakeUnloggedOffsets (HA-43).
   virtual Bytes UnloggedOffsets() const = 0;
   virtual Result<void> TakeUnloggedOffsets(std::string_view offsets) = 0;
-  // Keeps the tables as a master of Apache's has them, until `ctx` ends.
+  // Keeps copying the tables of a Java master until `ctx` ends.
   virtual void FollowJavaTables(Context& ctx, const Member& master) = 0;
-  // Forgets, durably, what rests on the end of the log. Between shifts.
+  // Called between role sessions, before the log is truncated. Durably discards the state that
+  // depends on the end of the log.
   virtual Result<void> LogWillBeCut(Context& ctx) = 0;
-  // The configuration says master, and another broker has been promoted.
+  // Called if brokerRole says master but another broker has been promoted.
   virtual void Fenced() = 0;
-  // With DLedger: the members in the log may be others than before.
+  // DLedger: called when the configuration in the log may have changed.
   virtual void MembersChanged() = 0;
 };
 
-// config/replica.json (HA-11). A broker that never had a replica has none.
-struct Note {
+// The contents of config/replica.json (HA-11). A broker that never had a replica has no such file.
+struct ReplicaState {
   std::vector<Epoch> epochs;
   int64_t term = 0;
-  std::string voted_for;          // DLedger
-  bool whole = false;             // likewise
-  raft::Ids shown_voters;         // likewise
-  bool knows_term = false;        // likewise: `term` is no less than any that it has voted in
-  std::set<std::string> members;  // without DLedger: where others were found last
+  // DLedger only: these three and `term` are raft::HardState.
+  std::string voted_for;
+  bool log_intact = false;
+  raft::Ids leader_voters;
+  bool knows_term = false;  // DLedger: `term` is at least every term that this member voted in.
+  std::set<std::string> members;  // master/slave: the last known HA addresses of the others
   bool was_slave = false;
-  bool promoted = false;  // and has not served yet
+  bool promoted = false;  // promoted to master, and has not served yet
   bool fenced = false;
-  // A master does not serve before a replica has answered, and its log is at least so long.
-  std::optional<int64_t> owed_until;
-  bool operator==(const Note&) const = default;
+  // If set, a master serves only after a replica has replied and its own log reaches this offset.
+  std::optional<int64_t> recover_until;
+  bool operator==(const ReplicaState&) const = default;
 
   template <typename V>
   void Fields(V& v) {
@@ -82,55 +85,55 @@ struct Note {
     v.Field("fenced", fenced);
     v.Field("knowsTerm", knows_term);
     v.Field("members", members);
-    v.Field("owedUntil", owed_until);
+    v.Field("owedUntil", recover_until);
     v.Field("promoted", promoted);
-    v.Field("shownVoters", shown_voters);
+    v.Field("shownVoters", leader_voters);
     v.Field("term", term);
     v.Field("votedFor", voted_for);
     v.Field("wasSlave", was_slave);
-    v.Field("whole", whole);
+    v.Field("whole", log_intact);
   }
 };
 
 struct Identity {
   std::string group;      // the same for all members
   std::string member;     // dLegerSelfId, or the address for clients
-  int64_t broker_id = 0;  // as a replica; 0: it takes one that is free
+  int64_t broker_id = 0;  // used as a replica; 0: pick a free one
 };
 
 class Node {
  public:
-  // All but `who` outlive it.
-  Node(runtime::Runtime& world, store::MessageStore& own_store, const Options& chosen, Host& broker,
-       Identity who)
-      : runtime(world),
+  // All arguments except `own_identity` must outlive the Node.
+  Node(runtime::Runtime& own_runtime, store::MessageStore& own_store, const Options& own_options,
+       Host& broker, Identity own_identity)
+      : runtime(own_runtime),
         store(own_store),
         log(own_store.log()),
-        options(chosen),
+        options(own_options),
         host(broker),
-        identity(std::move(who)),
-        replicas(log, chosen) {}
+        identity(std::move(own_identity)),
+        replicas(log, own_options) {}
 
-  // Reads the note below `store_root`.
+  // Loads `state` from its file under `store_root`.
   Result<void> Load(Context& ctx, const std::string& store_root);
-  // Makes the note durable as it is now.
+  // Makes the current `state` durable.
   Result<void> Save(Context& ctx);
 
   History history() const;
-  // Begins an epoch in note.term at the end of the log, durably; `members` if they change with it.
-  // After a failure the note may have the epoch, and the disk not.
-  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Members> members = {});
-  // A question with this node's name and term.
-  Question Asking(Ask ask) const;
-  // One question over a connection of its own.
-  Result<Reply> AskOnce(Context& ctx, std::string_view address, const Question& question,
-                        nanoseconds silence);
-  // Stops being the master, at once: puts fail, replicas are refused.
-  void Resign();
-  // Logs `text` as a warning unless it was the last one.
-  void Complain(std::string text);
+  // Durably begins an epoch in state.term at the end of the log. Pass `configuration` if the epoch
+  // changes it. After a failure the epoch may be in `state` but not on disk.
+  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration = {});
+  // Returns a request with this node's group, name and term.
+  Request MakeRequest(RequestType type) const;
+  // Sends one request over a new connection, and returns the reply.
+  Result<Reply> CallOnce(Context& ctx, std::string_view address, const Request& request,
+                         nanoseconds idle_timeout);
+  // Stops being the master immediately: puts fail and replicas are rejected.
+  void StepDown();
+  // Logs `text` as a warning unless it repeats the previous one. An empty text only resets that.
+  void WarnOnce(std::string text);
 
-  // No replica has a use for the log in front of this.
+  // No replica needs the log before this offset.
   CommitLogOffset OldestNeeded() const;
 
   runtime::Runtime& runtime;
@@ -139,13 +142,14 @@ class Node {
   const Options& options;
   Host& host;
   Identity identity;
-  Note note;
-  Shifts shifts;
+  ReplicaState state;
+  RoleSessions role_sessions;
   Replicas replicas;
-  bool leads = false;  // replicas may follow it
-  // A leader begins an epoch within its term. No replica gets a byte meanwhile (DLEDGER-13).
-  std::optional<Tick> changing_since;
-  uint64_t cut_count = 0;  // odd while the log is being cut
+  bool leads = false;  // This node is the master or leader: replicas may follow it.
+  // Set while a leader begins an epoch within its term. No data is sent to replicas meanwhile
+  // (DLEDGER-13).
+  std::optional<Tick> reconfiguring_since;
+  uint64_t truncation_count = 0;  // odd while the log is being truncated
 
   // The master that is being copied.
   struct Source {
@@ -154,28 +158,29 @@ class Node {
     Tick heard;
   };
   std::optional<Source> source;
-  Pace copying;
-  CommitLogOffset source_begin;  // of the last one's log
+  TransferRate copy_rate;
+  CommitLogOffset source_begin;  // where the log of the last source begins
 
  private:
   std::unique_ptr<runtime::Directory> directory_;
-  Note saved_;
+  ReplicaState saved_;
   runtime::Mutex saving_;
-  std::string complaint_;
+  std::string last_warning_;
 };
 
 // What decides a node's role: MasterSlave or DLedger.
 class Protocol {
  public:
   virtual ~Protocol() = default;
-  // Runs until Stop. `ctx` is not cancelled before: a cut of the log must not end half-way.
+  // Runs until Stop. `ctx` must not be cancelled earlier, because that could interrupt a
+  // truncation.
   virtual void Run(Context& ctx) = 0;
   virtual void Stop() = 0;
-  // Sees each question before the LogServer replies, and fills in its own part.
-  virtual Result<void> OnQuestion(Context& ctx, const Question& question, Reply& reply) = 0;
-  // The addresses of the other members, as far as they are known.
+  // Called for each request before the LogServer replies. Fills in the protocol's part of `reply`.
+  virtual Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) = 0;
+  // The known HA addresses of the other members.
   virtual std::vector<std::string> Others() const = 0;
-  // brokerRole has changed.
+  // Called when brokerRole has changed.
   virtual void RoleChanged() = 0;
 };
 

@@ -13,8 +13,8 @@ constexpr std::string_view kLearnerMark = "/learner";
 
 }  // namespace
 
-Result<std::vector<raft::Seat>> ParsePeers(std::string_view text) {
-  std::vector<raft::Seat> peers;
+Result<std::vector<raft::Peer>> ParsePeers(std::string_view text) {
+  std::vector<raft::Peer> peers;
   for (const std::string& part : SplitAddresses(text)) {
     const bool learns = part.ends_with(kLearnerMark);
     const std::string named = part.substr(0, part.size() - (learns ? kLearnerMark.size() : 0));
@@ -26,10 +26,10 @@ Result<std::vector<raft::Seat>> ParsePeers(std::string_view text) {
               "'{}' is not id-host:port or id-host:port/learner (several are separated by ;)",
               part));
     }
-    raft::Seat peer{.id = named.substr(0, dash),
+    raft::Peer peer{.id = named.substr(0, dash),
                     .address = named.substr(dash + 1),
-                    .goal = learns ? raft::Goal::kLearner : raft::Goal::kVoter};
-    if (std::ranges::any_of(peers, [&](const raft::Seat& other) {
+                    .target_role = learns ? raft::TargetRole::kLearner : raft::TargetRole::kVoter};
+    if (std::ranges::any_of(peers, [&](const raft::Peer& other) {
           return other.id == peer.id || other.address == peer.address;
         })) {
       return Fail(ErrorCode::kInvalidArgument,
@@ -40,12 +40,13 @@ Result<std::vector<raft::Seat>> ParsePeers(std::string_view text) {
   return peers;
 }
 
-std::string PeersText(const raft::Members& members) {
+std::string PeersText(const raft::Configuration& configuration) {
   std::vector<std::string> parts;
-  for (const raft::Seat& seat : members.seats) {
-    if (seat.goal == raft::Goal::kGone) continue;
-    parts.push_back(fmt::format("{}-{}{}", seat.id, seat.address,
-                                seat.goal == raft::Goal::kLearner ? kLearnerMark : ""));
+  for (const raft::Peer& peer : configuration.peers) {
+    if (peer.target_role == raft::TargetRole::kRemoved) continue;
+    parts.push_back(
+        fmt::format("{}-{}{}", peer.id, peer.address,
+                    peer.target_role == raft::TargetRole::kLearner ? kLearnerMark : ""));
   }
   return fmt::to_string(fmt::join(parts, ";"));
 }

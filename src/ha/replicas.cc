@@ -10,10 +10,10 @@ namespace rmq::ha {
 
 using store::Writing;
 
-// A replica that is silent for longer does not keep up.
-constexpr seconds kLongestSilence{2};
+// AwaitCopies does not wait for a replica that has been silent for this long.
+constexpr seconds kReplicaTimeout{2};
 
-void Pace::Note(Tick now, CommitLogOffset end) {
+void TransferRate::Record(Tick now, CommitLogOffset end) {
   if (since_.has_value()) {
     const int64_t passed_ms = (now - *since_) / milliseconds(1);
     if (passed_ms < 1000) return;
@@ -34,7 +34,7 @@ void Replicas::Open() {
   Update();
 }
 
-void Replicas::Shut() {
+void Replicas::Close() {
   open_ = false;
   log_.SetWriting(Writing::kRefused);
 }
@@ -42,11 +42,11 @@ void Replicas::Shut() {
 void Replicas::Report(const std::string& name, const Replica& replica) {
   Replica& known = replicas_[name];
   if (known.link > replica.link) return;
-  const Pace pace = known.pace;
+  const TransferRate rate = known.rate;
   RMQ_ASSERT(replica.end <= log_.held());
   known = replica;
-  known.pace = pace;
-  known.pace.Note(replica.heard, replica.end);
+  known.rate = rate;
+  known.rate.Record(replica.heard, replica.end);
   Update();
 }
 
@@ -56,7 +56,7 @@ void Replicas::LinkClosed(uint64_t link) {
 }
 
 bool Replicas::IsInSync(const Replica& replica) const {
-  if (options_.dledger && !replica.whole) return false;
+  if (options_.dledger && !replica.log_intact) return false;
   return replica.in_epoch && log_.held() - replica.end < options_.max_gap_not_in_sync;
 }
 
@@ -65,7 +65,7 @@ size_t Replicas::CountInSync() const {
       std::ranges::count_if(replicas_, [&](const auto& named) { return IsInSync(named.second); }));
 }
 
-// How many replicas must have a message.
+// How many replicas must acknowledge a message before it is committed.
 size_t Replicas::Needed() const {
   if (options_.dledger) return voters_.size() / 2;
   if (options_.role != kSyncMaster) return 0;
@@ -78,7 +78,7 @@ size_t Replicas::Needed() const {
 Result<void> Replicas::AwaitCopies(Context& ctx, CommitLogOffset end) {
   const auto lags = [&](const auto& named) {
     const Replica& replica = named.second;
-    return replica.end < end && IsInSync(replica) && ctx.Now() - replica.heard < kLongestSilence;
+    return replica.end < end && IsInSync(replica) && ctx.Now() - replica.heard < kReplicaTimeout;
   };
   while (std::ranges::any_of(replicas_, lags)) RMQ_TRY(updated_.Wait(ctx));
   return {};

@@ -1,5 +1,6 @@
-// Replicas is a master's table of those that copy its log. It counts their acknowledgements, and
-// tells the log how far it is confirmed and what puts have to wait for (HA-1, HA-2). One executor.
+// Replicas is a master's table of the replicas that copy its log. From their acknowledgements it
+// tells the log how far it is committed and what puts must wait for (HA-1, HA-2). Used on one
+// executor.
 #pragma once
 
 #include <cstdint>
@@ -14,10 +15,10 @@
 
 namespace rmq::ha {
 
-// How fast the end of a log moves, over the last second or so.
-class Pace {
+// Measures how fast the end of a log advances, over about one second.
+class TransferRate {
  public:
-  void Note(Tick now, CommitLogOffset end);
+  void Record(Tick now, CommitLogOffset end);
   int64_t bytes_per_second() const { return bytes_per_second_; }
 
  private:
@@ -31,28 +32,30 @@ class Replicas {
   struct Replica {
     uint64_t link = 0;  // later connections have greater numbers
     Endpoint peer;
-    CommitLogOffset end;   // it has the log up to here
-    bool in_epoch = true;  // false: it has not come to this master's epoch, and confirms nothing
-    bool whole = false;    // DLEDGER-3
+    CommitLogOffset end;  // It has acknowledged the log up to here.
+    // It has this master's last epoch. Otherwise `end` does not count towards a commit.
+    bool in_epoch = true;
+    bool log_intact = false;  // DLEDGER-3
     Tick heard;
-    Pace pace = {};  // kept by Report
+    TransferRate rate = {};  // maintained by Report
   };
 
   Replicas(store::ReplicatedLog& log, const Options& options) : log_(log), options_(options) {}
 
-  // With DLedger: an epoch has begun, which no replica has yet. `voters` has the leader, too.
+  // DLedger: called when an epoch has begun, which no replica has yet. `voters` includes the
+  // leader.
   void BeginEpoch(raft::Ids voters);
 
-  // Puts are taken from Open until Shut.
+  // Puts are accepted from Open until Close.
   void Open();
-  void Shut();
+  void Close();
   void Report(const std::string& name, const Replica& replica);
   void LinkClosed(uint64_t link);
   void Clear() { replicas_.clear(); }
-  // To be called when the options have changed.
+  // Recomputes the commit position and what puts wait for. Call it when the options have changed.
   void Update();
 
-  // Returns when all replicas that keep up have the log up to `end`. Fails with the Context.
+  // Waits until every live, in-sync replica has the log up to `end`. Fails when `ctx` ends.
   Result<void> AwaitCopies(Context& ctx, CommitLogOffset end);
 
   const std::map<std::string, Replica>& all() const { return replicas_; }
@@ -65,7 +68,7 @@ class Replicas {
   store::ReplicatedLog& log_;
   const Options& options_;
   raft::Ids voters_;
-  std::map<std::string, Replica> replicas_;  // each has one entry, whatever its connections
+  std::map<std::string, Replica> replicas_;  // by name, however many connections it has
   bool open_ = false;
   runtime::Condition updated_;
 };

@@ -8,117 +8,122 @@
 namespace rmq::raft {
 namespace {
 
-// The only change of the term.
-void BeginTerm(Promises& promises, int64_t term) {
-  RMQ_ASSERT(term > promises.term);  // A term only grows.
-  promises.term = term;
-  promises.voted_for.clear();
+// Every change of the term goes through here.
+void BeginTerm(HardState& hard_state, int64_t term) {
+  RMQ_ASSERT(term > hard_state.term);  // A term only grows.
+  hard_state.term = term;
+  hard_state.voted_for.clear();
 }
 
-// The only way to vote.
-void VoteFor(Promises& promises, const std::string& candidate) {
-  RMQ_ASSERT(promises.voted_for.empty() || promises.voted_for == candidate);  // One vote a term.
-  promises.voted_for = candidate;
+// Every vote goes through here. A member votes for one candidate in a term.
+void VoteFor(HardState& hard_state, const std::string& candidate) {
+  RMQ_ASSERT(hard_state.voted_for.empty() || hard_state.voted_for == candidate);
+  hard_state.voted_for = candidate;
 }
 
 }  // namespace
 
-// DLEDGER-12: a log that is half copied may end with members of long ago.
-void Election::Campaign(LogEnd own, Members members) {
+// DLEDGER-12: a partly copied log may end with an outdated configuration.
+void Election::Campaign(LogEnd own, Configuration configuration) {
   leader_.clear();
-  ballot_.reset();
-  if (!members.Votes(self_)) return;
-  if (!promises_.shown_voters.empty() && promises_.shown_voters != members.Voters()) return;
-  // Terms come from the disk and from other members, so the last one is checked, not asserted.
-  if (promises_.term == std::numeric_limits<int64_t>::max()) return;
-  members_ = std::move(members);
-  Open({.candidate = self_, .term = promises_.term + 1, .log = own, .pre = true});
+  vote_request_.reset();
+  if (!configuration.IsVoter(self_)) return;
+  if (!hard_state_.leader_voters.empty() && hard_state_.leader_voters != configuration.Voters()) {
+    return;
+  }
+  // Terms come from the disk and from other members, so overflow is checked, not asserted.
+  if (hard_state_.term == std::numeric_limits<int64_t>::max()) return;
+  configuration_ = std::move(configuration);
+  StartRound({.candidate = self_, .term = hard_state_.term + 1, .log = own, .pre_vote = true});
 }
 
-void Election::Open(Ballot ballot) {
-  RMQ_ASSERT(!ballot_.has_value());
-  RMQ_ASSERT(members_.Votes(self_));
-  ballot_ = std::move(ballot);
+void Election::StartRound(VoteRequest vote_request) {
+  RMQ_ASSERT(!vote_request_.has_value());
+  RMQ_ASSERT(configuration_.IsVoter(self_));
+  vote_request_ = std::move(vote_request);
   granted_ = {self_};
-  granted_whole_ = promises_.whole ? granted_ : Ids();
-  Count();
+  granted_intact_ = hard_state_.log_intact ? granted_ : Ids();
+  CountVotes();
 }
 
 // DLEDGER-2, DLEDGER-3.
-void Election::Count() {
-  RMQ_ASSERT(ballot_.has_value());
-  // A leader or a later term ends the campaign.
+void Election::CountVotes() {
+  RMQ_ASSERT(vote_request_.has_value());
+  // A known leader or a later term would have ended the campaign.
   RMQ_ASSERT(leader_.empty());
-  RMQ_ASSERT(ballot_->term == promises_.term + (ballot_->pre ? 1 : 0));
-  RMQ_ASSERT(std::ranges::includes(granted_, granted_whole_));
-  if (!members_.IsMajority(granted_whole_) &&
-      !std::ranges::includes(granted_, members_.Unanimous())) {
+  RMQ_ASSERT(vote_request_->term == hard_state_.term + (vote_request_->pre_vote ? 1 : 0));
+  RMQ_ASSERT(std::ranges::includes(granted_, granted_intact_));
+  if (!configuration_.IsMajority(granted_intact_) &&
+      !std::ranges::includes(granted_, configuration_.RequiredForUnanimity())) {
     return;
   }
-  Ballot won = *std::move(ballot_);
-  ballot_.reset();
-  if (!won.pre) {
-    RMQ_ASSERT(promises_.voted_for == self_);  // Its own vote was counted.
+  VoteRequest won = *std::move(vote_request_);
+  vote_request_.reset();
+  if (!won.pre_vote) {
+    RMQ_ASSERT(hard_state_.voted_for == self_);  // Its own vote was counted.
     leader_ = self_;
-    CaughtUp();
+    OnCaughtUp();
     return;
   }
-  BeginTerm(promises_, won.term);
-  VoteFor(promises_, self_);
-  won.pre = false;
-  Open(std::move(won));
+  BeginTerm(hard_state_, won.term);
+  VoteFor(hard_state_, self_);
+  won.pre_vote = false;
+  StartRound(std::move(won));
 }
 
 // DLEDGER-1.
-Vote Election::OnBallot(const Ballot& ballot, LogEnd own, bool hears_leader) {
-  RMQ_ASSERT(ballot.candidate != self_);
-  bool granted = ballot.log >= own;
-  if (ballot.pre) {
-    granted = granted && ballot.term > promises_.term && !hears_leader;
+VoteResponse Election::OnVoteRequest(const VoteRequest& vote_request, LogEnd own,
+                                     bool hears_leader) {
+  RMQ_ASSERT(vote_request.candidate != self_);
+  bool granted = vote_request.log >= own;
+  if (vote_request.pre_vote) {
+    granted = granted && vote_request.term > hard_state_.term && !hears_leader;
   } else {
-    OnTerm(ballot.term);
-    const bool free = promises_.voted_for.empty() || promises_.voted_for == ballot.candidate;
-    granted = granted && ballot.term == promises_.term && free;
-    if (granted) VoteFor(promises_, ballot.candidate);
+    OnTerm(vote_request.term);
+    const bool may_vote =
+        hard_state_.voted_for.empty() || hard_state_.voted_for == vote_request.candidate;
+    granted = granted && vote_request.term == hard_state_.term && may_vote;
+    if (granted) VoteFor(hard_state_, vote_request.candidate);
   }
-  return {.term = promises_.term, .granted = granted, .whole = promises_.whole};
+  return {.term = hard_state_.term, .granted = granted, .log_intact = hard_state_.log_intact};
 }
 
-void Election::OnVote(const std::string& voter, const Ballot& ballot, const Vote& vote) {
+void Election::OnVoteResponse(const std::string& voter, const VoteRequest& vote_request,
+                              const VoteResponse& vote) {
   RMQ_ASSERT(voter != self_);
-  RMQ_ASSERT(ballot.candidate == self_);
+  RMQ_ASSERT(vote_request.candidate == self_);
   OnTerm(vote.term);
-  if (!vote.granted || ballot_ != ballot) return;
+  if (!vote.granted || vote_request_ != vote_request) return;
   granted_.insert(voter);
-  if (vote.whole) granted_whole_.insert(voter);
-  Count();
+  if (vote.log_intact) granted_intact_.insert(voter);
+  CountVotes();
 }
 
 void Election::OnTerm(int64_t term) {
-  if (term <= promises_.term) return;
-  BeginTerm(promises_, term);
+  if (term <= hard_state_.term) return;
+  BeginTerm(hard_state_, term);
   leader_.clear();
-  ballot_.reset();
+  vote_request_.reset();
 }
 
 void Election::OnLeader(int64_t term, const std::string& leader) {
   RMQ_ASSERT(leader != self_);  // Only a won election makes this member the leader.
   OnTerm(term);
-  if (term < promises_.term) return;
+  if (term < hard_state_.term) return;
   leader_ = leader;
-  ballot_.reset();
-  // A member that has lost its disk may have voted in this term.
-  if (promises_.voted_for.empty()) VoteFor(promises_, leader);
+  vote_request_.reset();
+  // A member that lost its disk may have voted in this term already, so it must not vote again.
+  if (hard_state_.voted_for.empty()) VoteFor(hard_state_, leader);
 }
 
-void Election::Copies(const Members& members) {
+void Election::OnCopyStarted(const Configuration& configuration) {
   RMQ_ASSERT(!leads());  // A leader only appends to its log.
-  if (!promises_.whole) promises_.shown_voters = members.Voters();
+  if (!hard_state_.log_intact) hard_state_.leader_voters = configuration.Voters();
 }
 
-void Election::CaughtUp() {
-  promises_.whole = true;
-  promises_.shown_voters.clear();
+void Election::OnCaughtUp() {
+  hard_state_.log_intact = true;
+  hard_state_.leader_voters.clear();
 }
 
 }  // namespace rmq::raft

@@ -1,93 +1,98 @@
-// Election is Raft's choice of a leader, as a step function: no clock, no I/O.
+// Election is Raft's leader election as a step function: no clock, no I/O.
 //
-// Its driver decides when to campaign, carries ballots and votes, and makes promises() durable
-// before a ballot or a vote leaves the machine. A campaign begins with a pre-vote, which changes no
-// term. A member that may have forgotten what it had acknowledged is not `whole`: its vote counts
-// only if all members agree. Rules: spec/ha/dledger.md.
+// The caller decides when to campaign and delivers the messages. It must make hard_state() durable
+// before it sends a vote request or a response. A campaign begins with a pre-vote, which changes no
+// term. A member that may have lost acknowledged data is not `log_intact`: its vote counts only if
+// all members grant theirs. Rules: spec/ha/dledger.md.
 #pragma once
 
 #include <cstdint>
 #include <optional>
 #include <string>
 
-#include "raft/members.h"
+#include "raft/configuration.h"
 
 namespace rmq::raft {
 
-// Declared in the order of comparison (Raft 5.4.1).
+// Says how up to date a log is. The fields are compared in this order (Raft 5.4.1).
 struct LogEnd {
   int64_t term = 0;
-  int64_t epoch = 0;  // its number: a change of members begins one, and takes no bytes
+  // The last epoch's number. A configuration change begins an epoch but adds no bytes to the log.
+  int64_t epoch = 0;
   int64_t offset = 0;
   auto operator<=>(const LogEnd&) const = default;
 };
 
-// What a member must still know after a power cut.
-struct Promises {
+// The state that must survive a power cut.
+struct HardState {
   int64_t term = 0;
-  std::string voted_for;  // in `term`; empty: it has not voted
-  bool whole = false;
-  Ids shown_voters;  // while it is not whole: those of the leader that it has copied from
-  auto operator<=>(const Promises&) const = default;
+  std::string voted_for;    // in `term`; empty if the member has not voted
+  bool log_intact = false;  // This member has lost nothing that it once acknowledged.
+  // The voters of the leader that this member last copied from. Only set while !log_intact.
+  Ids leader_voters;
+  auto operator<=>(const HardState&) const = default;
 };
 
-struct Ballot {
+struct VoteRequest {
   std::string candidate;
-  int64_t term = 0;  // of a pre-vote: the one that the candidate would begin
+  int64_t term = 0;  // In a pre-vote, the term that the candidate would begin.
   LogEnd log;
-  bool pre = false;
-  auto operator<=>(const Ballot&) const = default;
+  bool pre_vote = false;
+  auto operator<=>(const VoteRequest&) const = default;
 };
 
-struct Vote {
+struct VoteResponse {
   int64_t term = 0;  // the voter's
   bool granted = false;
-  bool whole = false;
-  auto operator<=>(const Vote&) const = default;
+  bool log_intact = false;
+  auto operator<=>(const VoteResponse&) const = default;
 };
 
 class Election {
  public:
-  Election(std::string self, Promises promises)
-      : self_(std::move(self)), promises_(std::move(promises)) {}
+  Election(std::string self, HardState hard_state)
+      : self_(std::move(self)), hard_state_(std::move(hard_state)) {}
 
-  const Promises& promises() const { return promises_; }
-  int64_t term() const { return promises_.term; }
-  // Of this term; empty: not known, or it has resigned.
+  const HardState& hard_state() const { return hard_state_; }
+  int64_t term() const { return hard_state_.term; }
+  // The leader of the current term. Empty if it is unknown or has stepped down.
   const std::string& leader() const { return leader_; }
   bool leads() const { return leader_ == self_; }
-  // What the other members are to vote on. A pre-vote that is won is replaced by the vote.
-  const std::optional<Ballot>& ballot() const { return ballot_; }
+  // The request to send to the other members, if a campaign is running. After a successful pre-vote
+  // it is the request for the real vote.
+  const std::optional<VoteRequest>& vote_request() const { return vote_request_; }
 
-  // `members` are the last ones of the own log. There is no ballot if this member can't lead them.
-  void Campaign(LogEnd own, Members members);
-  // `hears_leader`: the leader was alive a moment ago; pre-votes are refused then.
-  Vote OnBallot(const Ballot& ballot, LogEnd own, bool hears_leader);
-  void OnVote(const std::string& voter, const Ballot& ballot, const Vote& vote);
-  // Another member is in `term`.
+  // Starts a pre-vote. `configuration` is the last one in this member's log. No request results if
+  // this member may not become the leader.
+  void Campaign(LogEnd own, Configuration configuration);
+  // `hears_leader`: the leader was heard from recently. Pre-votes are then rejected.
+  VoteResponse OnVoteRequest(const VoteRequest& vote_request, LogEnd own, bool hears_leader);
+  void OnVoteResponse(const std::string& voter, const VoteRequest& vote_request,
+                      const VoteResponse& vote);
+  // Called with the term of another member. A later term is adopted.
   void OnTerm(int64_t term);
-  // `leader` says that it leads `term`.
+  // Called when `leader` announces that it leads `term`.
   void OnLeader(int64_t term, const std::string& leader);
-  // The leader is gone; for the leader itself, it resigns.
+  // Called when the leader is lost. On the leader itself, this steps down.
   void ForgetLeader() { leader_.clear(); }
-  // The log is about to be copied from a leader whose last members are these.
-  void Copies(const Members& members);
-  // The log has all that the leader had when it was first asked.
-  void CaughtUp();
+  // Called before the log is copied from a leader whose last configuration is `configuration`.
+  void OnCopyStarted(const Configuration& configuration);
+  // Called when the log has everything that the leader had when the copy started.
+  void OnCaughtUp();
 
   auto operator<=>(const Election&) const = default;
 
  private:
-  void Open(Ballot ballot);
-  void Count();
+  void StartRound(VoteRequest vote_request);
+  void CountVotes();
 
   std::string self_;
-  Promises promises_;
+  HardState hard_state_;
   std::string leader_;
-  std::optional<Ballot> ballot_;
-  Members members_;  // of `ballot_`
+  std::optional<VoteRequest> vote_request_;
+  Configuration configuration_;  // of the running campaign
   Ids granted_;
-  Ids granted_whole_;
+  Ids granted_intact_;
 };
 
 }  // namespace rmq::raft

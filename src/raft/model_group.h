@@ -1,5 +1,6 @@
-// ModelGroup is a Raft group for tests: each member is an Election and a list of epochs, driven as
-// src/ha drives them, and each exchange is one step. A step says what came of it in a line.
+// ModelGroup is a Raft group for tests. Each member is an Election and a list of epochs, driven as
+// src/ha drives them. Each exchange of messages is one step, which returns its result as a line of
+// text.
 #pragma once
 
 #include <map>
@@ -13,25 +14,29 @@ namespace rmq::raft {
 
 class ModelGroup {
  public:
-  // Those of `machines` that are no founders start empty. Each lists the founders and itself.
-  ModelGroup(const Ids& founders, const Ids& machines);
+  // Machines that are not initial voters start empty. The static configuration of each machine is
+  // the initial voters and itself.
+  ModelGroup(const Ids& initial_voters, const Ids& machines);
 
-  // `id` campaigns, and its ballots reach `reached`. A winner begins an epoch.
+  // `id` campaigns, and its vote requests reach `reached`. If it wins, it begins an epoch.
   std::string Elect(const std::string& id, const Ids& reached);
-  // `follower` takes at most `count` epochs. With a new disk it can ask `reached` for their terms.
+  // `follower` copies at most `count` epochs. If its disk is new, it asks `reached` for their
+  // terms.
   std::string Copy(const std::string& leader, const std::string& follower, size_t count,
                    const Ids& reached);
-  std::string Wish(const std::string& leader, const std::vector<Seat>& wanted);
+  std::string SetTarget(const std::string& leader, const std::vector<Peer>& target);
   std::string Step(const std::string& leader);
   std::string Restart(const std::string& id);
   std::string LoseDisk(const std::string& id);
 
   bool Leads(const std::string& id) const { return nodes_.at(id).election.leads(); }
-  bool IsWhole(const std::string& id) const { return nodes_.at(id).election.promises().whole; }
+  bool HasIntactLog(const std::string& id) const {
+    return nodes_.at(id).election.hard_state().log_intact;
+  }
   bool KnowsTerm(const std::string& id) const { return nodes_.at(id).knows_term; }
-  // The last ones that a majority has had.
-  Members ConfirmedMembers() const;
-  // Empty: no term has had two leaders, and no leader has confirmed a log without what was before.
+  // The last configuration that a majority has had.
+  Configuration CommittedConfiguration() const;
+  // Empty unless a term has had two leaders or a committed epoch was lost.
   const std::string& violation() const { return violation_; }
 
   auto operator<=>(const ModelGroup&) const = default;
@@ -39,29 +44,31 @@ class ModelGroup {
  private:
   struct Entry {
     int64_t term = 0;
-    Members members;
+    Configuration configuration;
     auto operator<=>(const Entry&) const = default;
   };
   struct Node {
     Election election;
-    Members listed;
+    Configuration static_configuration;
     std::vector<Entry> log;
     bool knows_term = false;
-    Ids in_epoch;  // as a leader has been told
+    Ids in_epoch;  // On a leader: the members that have acknowledged its last epoch.
 
-    const Members& members() const { return log.empty() ? listed : log.back().members; }
+    const Configuration& configuration() const {
+      return log.empty() ? static_configuration : log.back().configuration;
+    }
     LogEnd end() const;
-    bool established() const { return election.leads() && members().IsMajority(in_epoch); }
+    bool established() const { return election.leads() && configuration().IsMajority(in_epoch); }
     auto operator<=>(const Node&) const = default;
   };
 
-  bool LearnTerm(const std::string& id, const Members& members, const Ids& reached);
-  std::string BeginEpoch(const std::string& leader, Members members);
-  void Confirm(const Node& leader);
+  bool LearnTerm(const std::string& id, const Configuration& configuration, const Ids& reached);
+  std::string BeginEpoch(const std::string& leader, Configuration configuration);
+  void Commit(const Node& leader);
 
   std::map<std::string, Node> nodes_;
   std::set<int64_t> led_terms_;
-  std::vector<Entry> confirmed_;
+  std::vector<Entry> committed_;
   std::string violation_;
 };
 

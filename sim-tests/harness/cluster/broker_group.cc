@@ -71,9 +71,9 @@ void BrokerGroup::Poll(Context& ctx, int member) {
 }
 
 void BrokerGroup::PolledDLedger(Context& ctx, int member) {
-  const ha::Note note = ReadReplicaFile(machine(member));
+  const ha::ReplicaState note = ReadReplicaFile(machine(member));
   CheckOneLeaderPerTerm(note);
-  if (note.whole) MarkIntact(member);
+  if (note.log_intact) MarkIntact(member);
   const int64_t term = TermLedBy(note, member);
   if (!members_[member].status.master || term == 0 || term < master_term_) return;
   if (term > master_term_ && (!ServesAsMaster(ctx, member) || term < master_term_)) return;
@@ -123,7 +123,7 @@ void BrokerGroup::MarkIntact(int member) {
 }
 
 // ORACLE-46. Later epochs of a term are changes of members.
-void BrokerGroup::CheckOneLeaderPerTerm(const ha::Note& note) {
+void BrokerGroup::CheckOneLeaderPerTerm(const ha::ReplicaState& note) {
   // Retention may have dropped the first epochs of the oldest term.
   int64_t term = note.epochs.empty() || note.epochs[0].begin == 0 ? 0 : note.epochs[0].term;
   for (const ha::Epoch& epoch : note.epochs) {
@@ -219,13 +219,14 @@ void BrokerGroup::SetPeers(Context& ctx, const std::string& peers) {
       UpdateBrokerConfig(timed, *client_, cluster_.node_at(node(master_)), "dLegerPeers=" + peers));
 }
 
-bool BrokerGroup::HasFirstMembers(const ha::Note& note) const {
-  const raft::Members* members = ha::LastMembers(note.epochs);
+bool BrokerGroup::HasFirstMembers(const ha::ReplicaState& note) const {
+  const raft::Configuration* members = ha::LastConfiguration(note.epochs);
   for (int member = 0; member < size(); ++member) {
     const auto* peer = members == nullptr ? nullptr : members->Find(MemberId(member));
     const bool votes = member < shape_.voters();
-    if (peer == nullptr || peer->goal != (votes ? raft::Goal::kVoter : raft::Goal::kLearner) ||
-        peer->votes != votes || peer->voted != votes) {
+    if (peer == nullptr ||
+        peer->target_role != (votes ? raft::TargetRole::kVoter : raft::TargetRole::kLearner) ||
+        peer->is_voter != votes || peer->was_voter != votes) {
       return false;
     }
   }

@@ -73,11 +73,11 @@ class BrokerGroup {
   void PolledMasterOrSlave(Context& ctx, int member);
   bool ServesAsMaster(Context& ctx, int member);
   void MarkIntact(int member);
-  void CheckOneLeaderPerTerm(const ha::Note& note);
+  void CheckOneLeaderPerTerm(const ha::ReplicaState& note);
   bool MarkLacking(int member);
   void MarkSlavesLacking();
   void BeginFailover(int source);
-  bool HasFirstMembers(const ha::Note& note) const;
+  bool HasFirstMembers(const ha::ReplicaState& note) const;
   void SetPeers(Context& ctx, const std::string& peers);
   std::string Peers(const std::set<int>& voters, const std::set<int>& learners) const;
   std::string FirstPeers() const;

@@ -19,12 +19,12 @@ std::string HaAddress(const sim::Machine& machine) {
   return fmt::format("{}:10912", machine.ip().ToString());
 }
 
-ha::Note ReadReplicaFile(sim::Machine& machine) {
+ha::ReplicaState ReadReplicaFile(sim::Machine& machine) {
   const auto text = machine.disk().ReadFile("store/config/replica.json");
-  return wire::FromJson<ha::Note>(text.value_or("{}")).value_or(ha::Note{});
+  return wire::FromJson<ha::ReplicaState>(text.value_or("{}")).value_or(ha::ReplicaState{});
 }
 
-int64_t TermLedBy(const ha::Note& note, int member) {
+int64_t TermLedBy(const ha::ReplicaState& note, int member) {
   const bool leads = note.voted_for == MemberId(member) && !note.epochs.empty() &&
                      note.epochs.back().term == note.term;
   return leads ? note.term : 0;

@@ -28,8 +28,8 @@ std::string MemberId(int member);
 // Where replicas connect to the broker on `machine`.
 std::string HaAddress(const sim::Machine& machine);
 // config/replica.json of the store on `machine`. Empty if there is no such file.
-ha::Note ReadReplicaFile(sim::Machine& machine);
+ha::ReplicaState ReadReplicaFile(sim::Machine& machine);
 // The term that `member` has begun to lead last, if it has not voted since. Else 0.
-int64_t TermLedBy(const ha::Note& note, int member);
+int64_t TermLedBy(const ha::ReplicaState& note, int member);
 
 }  // namespace rmq::simtest

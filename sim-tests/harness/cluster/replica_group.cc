@@ -124,7 +124,7 @@ std::optional<int> ReplicaGroup::FindMaster(Context& ctx, client::ClientInstance
   return std::nullopt;
 }
 
-ha::Note ReplicaGroup::NoteOf(int member) {
+ha::ReplicaState ReplicaGroup::NoteOf(int member) {
   return ReadReplicaFile(machine(member));
 }
 

@@ -58,7 +58,7 @@ class ReplicaGroup {
   // One that takes messages; empty: none answers so.
   std::optional<int> FindMaster(Context& ctx, client::ClientInstance& client);
   // As it is on the member's disk.
-  ha::Note NoteOf(int member);
+  ha::ReplicaState NoteOf(int member);
   // A member whose note says that it has begun to lead a later term than `term`; -1: none.
   int LeaderAfter(int64_t term);
   // From the first file to the last byte that is not 0.

@@ -118,7 +118,7 @@ void ReplicaStorm::Look(Context& ctx, int member) {
   const auto& follows = status->ha_client_runtime_info;
   bool whole = member == group_.designated();
   if (dledger()) {
-    whole = group_.NoteOf(member).whole;
+    whole = group_.NoteOf(member).log_intact;
   } else if (!whole) {
     whole = follows.has_value() && follows->master_addr == group_.ha_address(group_.designated()) &&
             follows->max_offset >= follows->master_flush_offset;
@@ -308,12 +308,13 @@ bool ReplicaStorm::WishMembers(Context& ctx, const Fault& fault) {
 }
 
 void ReplicaStorm::RestoreMembers(Context& ctx, int leader) {
-  const ha::Note note = group_.NoteOf(leader);
-  const raft::Members* members = ha::LastMembers(note.epochs);
-  all_vote_ = members != nullptr && std::ssize(members->seats) == group_.size() &&
-              std::ranges::all_of(members->seats, [](const raft::Seat& seat) {
-                return seat.goal == raft::Goal::kVoter && seat.votes && seat.voted;
-              });
+  const ha::ReplicaState note = group_.NoteOf(leader);
+  const raft::Configuration* members = ha::LastConfiguration(note.epochs);
+  all_vote_ =
+      members != nullptr && std::ssize(members->peers) == group_.size() &&
+      std::ranges::all_of(members->peers, [](const raft::Peer& peer) {
+        return peer.target_role == raft::TargetRole::kVoter && peer.is_voter && peer.was_voter;
+      });
   if (all_vote_) return;
   std::set<int> all;
   for (int member = 0; member < group_.size(); ++member) all.insert(member);

@@ -7,8 +7,8 @@
 
 #include "broker/cluster/java_tables.h"
 #include "broker/cluster/peers.h"
+#include "ha/log_repair.h"
 #include "ha/master_slave.h"
-#include "ha/mender.h"
 #include "wire/admin_headers.h"
 #include "wire/from_chars.h"
 #include "wire/namesrv_headers.h"
@@ -22,7 +22,7 @@ using wire::RequestCode;
 constexpr seconds kMemberPatience{1};
 
 // Empty without DLedger. REQUIRES: the keys are checked.
-std::vector<raft::Seat> PeersOf(const BrokerConfig& config) {
+std::vector<raft::Peer> PeersOf(const BrokerConfig& config) {
   if (!config.ha.dledger) return {};
   return ha::ParsePeers(config.ha.dledger_peers).value();
 }
@@ -55,10 +55,10 @@ ha::Identity IdentityOf(const BrokerConfig& config, std::string_view host) {
 }
 
 // Empty: nothing is wrong.
-std::string FaultOfMember(const raft::Members& members, const std::string& id, bool leads) {
-  const raft::Seat* seat = members.Find(id);
-  if (seat == nullptr) return "dLegerPeers has no such member";
-  return leads && seat->goal != raft::Goal::kVoter ? "that member is not to vote" : "";
+std::string FaultOfMember(const raft::Configuration& members, const std::string& id, bool leads) {
+  const raft::Peer* peer = members.Find(id);
+  if (peer == nullptr) return "dLegerPeers has no such member";
+  return leads && peer->target_role != raft::TargetRole::kVoter ? "that member is not to vote" : "";
 }
 
 }  // namespace
@@ -79,7 +79,7 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
   const std::string_view on = "enableDLegerCommitLog";
   if (!peers.has_value()) return refuse("dLegerPeers", on, peers.error().message());
   if (peers->empty()) return refuse("dLegerPeers", on, "DLedger needs its members: id-host:port;…");
-  const raft::Members members = raft::Members::Found(*peers);
+  const raft::Configuration members = raft::Configuration::Initial(*peers);
   if (members.Voters().empty()) return refuse("dLegerPeers", on, "all members are learners");
   std::string fault = FaultOfMember(members, config.ha.dledger_self_id, /*leads=*/false);
   if (!fault.empty()) return refuse("dLegerSelfId", on, fault);
@@ -103,7 +103,7 @@ void Replication::FollowJavaTables(Context& ctx, const ha::Member& master) {
 }
 
 Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
-  node_.replicas.Shut();
+  node_.replicas.Close();
   RMQ_TRY(node_.Load(ctx, config_.store_root));
   if (config_.ha.dledger) {
     RMQ_TRY(RefuseJavasDLedgerStore(ctx));
@@ -130,27 +130,27 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
     ended_.NotifyAll();
   });
   ctx.executor().Spawn(mending_, "mend log",
-                       [this](Context& own) { ha::MendFromReplicas(own, node_, *protocol_); });
+                       [this](Context& own) { ha::RepairFromReplicas(own, node_, *protocol_); });
   return {};
 }
 
 void Replication::StartDLedger(bool may_have_lost) {
   // NameServers know the term as this version, which outlasts a note that was deleted.
-  if (node_.note.term == 0) node_.note.term = metadata_.topics().data_version().state_version;
+  if (node_.state.term == 0) node_.state.term = metadata_.topics().data_version().state_version;
   auto dledger = std::make_unique<ha::DLedger>(node_, PeersOf(config_), may_have_lost);
   dledger_ = dledger.get();
   protocol_ = std::move(dledger);
-  const ha::Roster& roster = dledger_->roster();
-  if (!ha::HaveSameGoals(roster.members(), roster.listed())) {
+  const ha::Membership& membership = dledger_->membership();
+  if (!ha::HaveSameTarget(membership.configuration(), membership.static_configuration())) {
     RMQ_LOG(node_.runtime.log(), kWarn, "ha",
             "{}: dLegerPeers={}: the members in this broker's store count instead ({}); they are "
             "changed by mqadmin updateBrokerConfig at the leader",
             schema_.Find("dLegerPeers")->place, config_.ha.dledger_peers,
-            roster.members().Describe());
+            membership.configuration().Describe());
   }
   MembersChanged();
   config_.followers.members.Connect(
-      [this] { dledger_->roster().List(PeersOf(config_)); },
+      [this] { dledger_->membership().SetStaticPeers(PeersOf(config_)); },
       [this](Context& ctx, std::string_view peers) { return PrepareMembers(ctx, peers); });
   config_.followers.preferred_leader.Connect(
       nullptr, [this](Context&, std::string_view id) { return PreparePreferredLeader(id); });
@@ -158,10 +158,10 @@ void Replication::StartDLedger(bool may_have_lost) {
 
 // The key shows the group's goal: an update to the text that a key has is passed over.
 void Replication::MembersChanged() {
-  const ha::Roster& roster = dledger_->roster();
-  static_cast<void>(
-      schema_.Update("dLegerPeers", ha::PeersText(roster.Addressed(roster.members()))));
-  std::string members = roster.members().Describe();
+  const ha::Membership& membership = dledger_->membership();
+  static_cast<void>(schema_.Update(
+      "dLegerPeers", ha::PeersText(membership.WithStaticAddresses(membership.configuration()))));
+  std::string members = membership.configuration().Describe();
   if (members == told_members_) return;
   RMQ_LOG(node_.runtime.log(), kInfo, "ha", "the members: {}", members);
   told_members_ = std::move(members);
@@ -174,7 +174,7 @@ Result<void> Replication::PrepareMembers(Context& ctx, std::string_view peers) {
   };
   const auto wanted = ha::ParsePeers(peers);
   if (!wanted.has_value()) return refuse(wanted.error().message());
-  const raft::Members members = raft::Members::Found(*wanted);
+  const raft::Configuration members = raft::Configuration::Initial(*wanted);
   if (members.Voters().empty()) return refuse("no member would vote");
   if (members.Find(node_.identity.member) == nullptr) {
     return refuse(
@@ -183,17 +183,18 @@ Result<void> Replication::PrepareMembers(Context& ctx, std::string_view peers) {
                     node_.identity.member));
   }
   const std::string& preferred = config_.ha.preferred_leader_id;
-  if (!preferred.empty() && !members.Votes(preferred)) {
+  if (!preferred.empty() && !members.IsVoter(preferred)) {
     return refuse(fmt::format("{} would not vote: change preferredLeaderId first", preferred));
   }
-  const Result<void> agreed = dledger_->Want(ctx, *wanted);
+  const Result<void> agreed = dledger_->ChangeConfiguration(ctx, *wanted);
   return agreed.has_value() ? agreed : Fail(WithContext(agreed.error(), "dLegerPeers"));
 }
 
 Result<void> Replication::PreparePreferredLeader(std::string_view id) const {
   if (id.empty()) return {};
-  const ha::Roster& roster = dledger_->roster();
-  for (const raft::Members* members : {&roster.members(), &roster.listed()}) {
+  const ha::Membership& membership = dledger_->membership();
+  for (const raft::Configuration* members :
+       {&membership.configuration(), &membership.static_configuration()}) {
     const std::string fault = FaultOfMember(*members, std::string(id), /*leads=*/true);
     if (fault.empty()) continue;
     return Fail(ErrorCode::kInvalidArgument, fmt::format("preferredLeaderId={}: {}", id, fault));
@@ -228,7 +229,9 @@ Result<void> Replication::Listen(Context& ctx) {
   int port = config_.ha.listen_port;
   if (port == 0 && config_.listen_port > 0) port = config_.listen_port + 1;
   if (dledger_ != nullptr) {
-    port = HostPort::Parse(dledger_->roster().listed().Find(node_.identity.member)->address)->port;
+    port = HostPort::Parse(
+               dledger_->membership().static_configuration().Find(node_.identity.member)->address)
+               ->port;
   }
   RMQ_TRY(const IpAddress ip, IpAddress::Parse(config_.bind_address));
   server_ = std::make_unique<ha::LogServer>(node_, *protocol_);
@@ -251,7 +254,7 @@ void Replication::Close(Context& ctx) {
   if (protocol_ != nullptr) protocol_->Stop();
   if (gate_.fiber_count() > 0) static_cast<void>(ended_.Wait(ctx));
   gate_.Close(ctx);
-  if (node_.log.writing() != store::Writing::kAlone) node_.Resign();
+  if (node_.log.writing() != store::Writing::kAlone) node_.StepDown();
   if (server_ != nullptr) server_->Close(ctx);
   client_.Close(ctx);
   if (node_.log.writing() == store::Writing::kRefused) static_cast<void>(node_.log.Settle(ctx));
@@ -260,7 +263,7 @@ void Replication::Close(Context& ctx) {
 }
 
 Result<void> Replication::StopWriting(Context& ctx) {
-  node_.replicas.Shut();
+  node_.replicas.Close();
   return node_.log.Settle(ctx);
 }
 
@@ -336,25 +339,27 @@ Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
 void Replication::Describe(std::map<std::string, std::string>& facts) const {
   if (dledger_ == nullptr) return;
   facts["dLegerLeaderId"] = dledger_->leader();
-  facts["dLegerMembers"] = dledger_->roster().members().Describe();
+  facts["dLegerMembers"] = dledger_->membership().configuration().Describe();
   facts["dLegerSelfId"] = node_.identity.member;
-  facts["dLegerTerm"] = fmt::to_string(node_.note.term);
+  facts["dLegerTerm"] = fmt::to_string(node_.state.term);
 }
 
 void Replication::DescribeHistory(std::map<std::string, std::string>& facts) const {
   constexpr size_t kMostShown = 20;
-  const std::vector<ha::Epoch>& epochs = node_.note.epochs;
+  const std::vector<ha::Epoch>& epochs = node_.state.epochs;
   for (size_t i = epochs.size() - std::min(epochs.size(), kMostShown); i < epochs.size(); ++i) {
     std::string& text = facts["haEpochs"];
     text += fmt::format("{}{}:{}", text.empty() ? "" : " ", epochs[i].term, epochs[i].begin);
   }
-  if (dledger_ != nullptr) facts["dLegerVotedFor"] = node_.note.voted_for;
+  if (dledger_ != nullptr) facts["dLegerVotedFor"] = node_.state.voted_for;
 }
 
 int64_t Replication::ExpectedReplicaCount() const {
   if (dledger_ != nullptr) {
-    const auto stays = [](const raft::Seat& seat) { return seat.goal != raft::Goal::kGone; };
-    return std::ranges::count_if(dledger_->roster().Others(), stays);
+    const auto stays = [](const raft::Peer& peer) {
+      return peer.target_role != raft::TargetRole::kRemoved;
+    };
+    return std::ranges::count_if(dledger_->membership().Others(), stays);
   }
   return config_.ha.role == ha::kSyncMaster ? std::max(config_.ha.in_sync_replicas, 1) - 1 : 0;
 }
@@ -376,14 +381,14 @@ wire::HaRuntimeInfo Replication::status() const {
          .in_sync = in_sync,
          .slave_ack_offset = replica.end.value,
          .transfer_from_where = replica.end.value,
-         .transferred_byte_in_second = replica.pace.bytes_per_second()});
+         .transferred_byte_in_second = replica.rate.bytes_per_second()});
   }
   if (!node_.leads) {
     wire::HaClientRuntimeInfo& client = info.ha_client_runtime_info.emplace();
     client.max_offset = end.value;
     if (const auto& source = node_.source) {
       const runtime::Clock& clock = node_.runtime.clock();
-      client.transferred_byte_in_second = node_.copying.bytes_per_second();
+      client.transferred_byte_in_second = node_.copy_rate.bytes_per_second();
       client.master_addr = source->address;
       client.master_flush_offset = source->end.value;
       client.last_read_timestamp = client.last_write_timestamp =

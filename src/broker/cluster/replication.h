@@ -34,7 +34,7 @@ class Replication final : private ha::Host {
   // Puts that wait for replicas fail. Also after a Start that has failed.
   void Close(Context& ctx);
 
-  ha::Shifts& shifts() { return node_.shifts; }
+  ha::RoleSessions& role_sessions() { return node_.role_sessions; }
   // HA-41: returns when the slaves that keep up have the log up to `end`, or `ctx` ends. What a
   // DLedger leader has committed is safe already.
   void AwaitSlaves(Context& ctx, CommitLogOffset end) {
@@ -45,7 +45,7 @@ class Replication final : private ha::Host {
 
   // For replicas and NameServers; empty: nobody listens.
   const std::string& ha_address() const { return ha_address_; }
-  bool has_had_replicas() const { return !node_.note.epochs.empty(); }
+  bool has_had_replicas() const { return !node_.state.epochs.empty(); }
   bool has_replicas() const { return !node_.replicas.all().empty(); }
   bool follows_master() const { return node_.source.has_value(); }
   CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }

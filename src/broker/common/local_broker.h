@@ -8,7 +8,7 @@
 
 #include "base/endpoint.h"
 #include "broker/config/broker_config.h"
-#include "ha/shifts.h"
+#include "ha/role_sessions.h"
 #include "runtime/gate.h"
 #include "runtime/runtime.h"
 

@@ -1,5 +1,5 @@
-// Scripts in testdata/, and every order of a few steps, with ModelGroup.
-#include "raft/members.h"
+// Runs the scripts in testdata/ on a ModelGroup, and tries every order of a few steps.
+#include "raft/configuration.h"
 
 #include <gtest/gtest.h>
 
@@ -13,18 +13,18 @@
 namespace rmq::raft {
 namespace {
 
-std::vector<Seat> SeatsOf(const Ids& words) {
-  std::vector<Seat> seats;
+std::vector<Peer> PeersOf(const Ids& words) {
+  std::vector<Peer> peers;
   for (const std::string& word : words) {
     const size_t mark = word.find("/learner");
-    seats.push_back(
-        {.id = word.substr(0, mark), .goal = mark == word.npos ? Goal::kVoter : Goal::kLearner});
+    peers.push_back({.id = word.substr(0, mark),
+                     .target_role = mark == word.npos ? TargetRole::kVoter : TargetRole::kLearner});
   }
-  return seats;
+  return peers;
 }
 
 // One command of testdata/README.md.
-std::string CarryOut(std::optional<ModelGroup>& group, Ids& machines, const std::string& line) {
+std::string RunCommand(std::optional<ModelGroup>& group, Ids& machines, const std::string& line) {
   std::istringstream words(line);
   std::string verb;
   std::string id;
@@ -38,18 +38,18 @@ std::string CarryOut(std::optional<ModelGroup>& group, Ids& machines, const std:
       after[clause].insert(word);
     }
   }
-  if (verb == "found") {
-    Ids founders = after["with:"];
-    founders.insert(id);
-    machines = founders;
+  if (verb == "bootstrap") {
+    Ids initial_voters = after["with:"];
+    initial_voters.insert(id);
+    machines = initial_voters;
     machines.merge(after["spare:"]);
-    group.emplace(founders, machines);
-    std::string said = group->Elect(id, founders);
+    group.emplace(initial_voters, machines);
+    std::string said = group->Elect(id, initial_voters);
     for (const std::string& other : after["with:"]) group->Copy(id, other, SIZE_MAX, machines);
     return said;
   }
   if (verb == "elect") return group->Elect(id, after["by:"]);
-  if (verb == "wish") return group->Wish(id, SeatsOf(after["for:"]));
+  if (verb == "target") return group->SetTarget(id, PeersOf(after["for:"]));
   if (verb == "step") return group->Step(id);
   if (verb == "restart") return group->Restart(id);
   if (verb == "empty") return group->LoseDisk(id);
@@ -64,7 +64,7 @@ std::string CarryOut(std::optional<ModelGroup>& group, Ids& machines, const std:
 }
 
 // DLEDGER-3, DLEDGER-6, DLEDGER-11, DLEDGER-12, DLEDGER-13, M22.
-TEST(Members, EachScriptGoesAsItIsWritten) {
+TEST(Configuration, EachScriptGoesAsItIsWritten) {
   int commands = 0;
   for (const auto& script : std::filesystem::directory_iterator(RMQ_TEST_DATA)) {
     if (script.path().extension() != ".txt") continue;
@@ -77,7 +77,7 @@ TEST(Members, EachScriptGoesAsItIsWritten) {
       if (line.empty() || line.starts_with('#')) continue;
       const size_t arrow = line.find("-> ");
       ASSERT_NE(arrow, line.npos);
-      EXPECT_EQ(CarryOut(group, machines, line.substr(0, arrow)), line.substr(arrow + 3));
+      EXPECT_EQ(RunCommand(group, machines, line.substr(0, arrow)), line.substr(arrow + 3));
       EXPECT_EQ(group.value().violation(), "");
       ++commands;
     }
@@ -87,12 +87,13 @@ TEST(Members, EachScriptGoesAsItIsWritten) {
 
 const Ids kFour = {"a", "b", "c", "d"};
 
-// At most one of the founders lacks data at a time.
+// At most one of the initial voters has lost data at a time.
 std::vector<ModelGroup> NextGroups(const ModelGroup& group) {
   std::vector<ModelGroup> next;
-  const bool all_whole = group.IsWhole("a") && group.IsWhole("b") && group.IsWhole("c");
+  const bool all_intact =
+      group.HasIntactLog("a") && group.HasIntactLog("b") && group.HasIntactLog("c");
   for (const std::string& id : kFour) {
-    if (all_whole && id != "d") next.emplace_back(group).LoseDisk(id);
+    if (all_intact && id != "d") next.emplace_back(group).LoseDisk(id);
     if (group.Leads(id)) next.emplace_back(group).Step(id);
     for (const std::string& other : kFour) {
       if (other == id) continue;
@@ -114,11 +115,11 @@ std::vector<ModelGroup> NextGroups(const ModelGroup& group) {
 }
 
 // DLEDGER-11.
-TEST(Members, NoOrderOfSixStepsLosesAnEpochWhileOneMemberReplacesAnother) {
+TEST(Configuration, NoOrderOfSixStepsLosesAnEpochWhileOneMemberReplacesAnother) {
   ModelGroup first({"a", "b", "c"}, kFour);
   first.Elect("a", kFour);
   for (const char* id : {"b", "c"}) first.Copy("a", id, SIZE_MAX, kFour);
-  first.Wish("a", SeatsOf({"a", "b", "d"}));
+  first.SetTarget("a", PeersOf({"a", "b", "d"}));
   for (const char* id : {"b", "c", "d"}) first.Copy("a", id, SIZE_MAX, kFour);
 
   std::set<ModelGroup> seen = {first};
@@ -128,7 +129,7 @@ TEST(Members, NoOrderOfSixStepsLosesAnEpochWhileOneMemberReplacesAnother) {
     for (const ModelGroup* group : std::exchange(front, {})) {
       for (ModelGroup& after : NextGroups(*group)) {
         ASSERT_EQ(after.violation(), "");
-        voters.insert(after.ConfirmedMembers().Voters());
+        voters.insert(after.CommittedConfiguration().Voters());
         const auto [at, is_new] = seen.insert(std::move(after));
         if (is_new) front.push_back(&*at);
       }
