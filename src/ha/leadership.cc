@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/marks.h"
 #include "ha/log_server.h"
 
@@ -19,6 +20,10 @@ constexpr int64_t kMaxReadyLagBytes = 1 << 20;
 }  // namespace
 
 Result<void> Leadership::Run(Context& ctx, runtime::Cancellation& stop) {
+  RMQ_ASSERT(!node_.leads);
+  RMQ_ASSERT(node_.history().last().term == node_.state.term);
+  RMQ_ASSERT(node_.state.voted_for == node_.identity.member);
+  RMQ_ASSERT(membership_.configuration().IsVoter(node_.identity.member));
   since_ = ctx.Now();
   node_.replicas.BeginEpoch(membership_.configuration().Voters());
   node_.leads = true;
@@ -36,9 +41,13 @@ Result<void> Leadership::Run(Context& ctx, runtime::Cancellation& stop) {
 
 // Always returns an error.
 Result<void> Leadership::LeaderLoop(Context& ctx) {
+  const int64_t term = node_.state.term;
   std::string reason;
   while (reason.empty()) {
+    const CommitLogOffset committed = node_.log.committed();
     RMQ_TRY(ctx.SleepFor(kMaxFetchWait));
+    RMQ_ASSERT(!node_.leads || node_.state.term == term);  // A later term ends the leadership.
+    RMQ_ASSERT(node_.log.committed() >= committed);
     RMQ_TRY(configuration_result_);
     RMQ_TRY(CheckQuorum(ctx.Now()));
     const nanoseconds reconfiguring = ctx.Now() - node_.reconfiguring_since.value_or(ctx.Now());
@@ -136,6 +145,8 @@ Result<void> Leadership::AppendConfiguration(Context& ctx, raft::Configuration c
   // Replication pauses during the sync in BeginEpoch. Syncing first keeps that pause short.
   RMQ_TRY(node_.store.Sync(ctx));
   if (!node_.leads) return Fail(ErrorCode::kUnavailable, "it has stepped down");
+  RMQ_ASSERT(!node_.reconfiguring_since.has_value());        // One change at a time.
+  RMQ_ASSERT(configuration.IsVoter(node_.identity.member));  // A leader keeps its own vote.
   node_.reconfiguring_since = ctx.Now();
   const Result<void> begun = node_.BeginEpoch(ctx, std::move(configuration));
   node_.reconfiguring_since.reset();

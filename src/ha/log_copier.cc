@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/marks.h"
 #include "ha/log_server.h"
 
@@ -60,6 +61,7 @@ Result<void> LogCopier::SendRequest(Context& ctx, Request request) {
 Result<Reply> LogCopier::ReceiveReply(Context& ctx) {
   Context stoppable = ctx.WithCancellation(stop_);
   RMQ_TRY(stoppable.Check());
+  RMQ_ASSERT(in_flight_ > 0);
   --in_flight_;
   return link_->ReceiveReply(stoppable);
 }
@@ -156,6 +158,8 @@ Result<void> LogCopier::Truncate(Context& ctx, const CommonPrefix& common) {
     RMQ_TRY(node_.role_sessions.Revoke(stoppable));
   }
   RMQ_TRY(node_.host.LogWillBeCut(ctx));
+  RMQ_ASSERT(!node_.leads);  // A master only appends to its log.
+  RMQ_ASSERT(node_.truncation_count % 2 == 0);
   ++node_.truncation_count;
   const Result<void> truncated = node_.store.TruncateTo(ctx, CommitLogOffset{common.end});
   ++node_.truncation_count;
@@ -181,6 +185,8 @@ bool LogCopier::caught_up() const {
 }
 
 Result<void> LogCopier::Step(Context& ctx) {
+  RMQ_ASSERT(!node_.leads);
+  RMQ_ASSERT(node_.source.has_value());  // Match has succeeded.
   RMQ_TRY(AdoptEpochs(ctx));
   const std::vector<Epoch>& epochs = described_.log.epochs;
   Request request = node_.MakeRequest(RequestType::kFetch);
