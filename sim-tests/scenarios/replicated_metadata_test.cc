@@ -158,6 +158,12 @@ SIM_TEST(ReplicatedMetadata, AFollowerShowsNoMessageThatIsNotCommitted) {
        {RequestCode::kGetMaxOffset, RequestCode::kSearchOffsetByTimestamp}) {
     EXPECT_EQ(five.Ask(follower, RequestWith(code, queue)).ext_fields.Find("offset"), "1");
   }
+  five.group().Kill(leader);
+  five.group().Kill(follower);
+  five.group().Start(follower);
+  five.SleepFor(seconds(5));
+  EXPECT_EQ(five.Ask(follower, RequestWith(RequestCode::kGetMaxOffset, queue)).response_code(),
+            ResponseCode::kServiceNotAvailable);
 }
 
 // HA-43.

@@ -1,6 +1,6 @@
 // Replication is the broker's place in its group of one name: it owns the parts of src/ha, and
 // gives them NameServers and tables. It lives from the opening of the store to its closing, through
-// all shifts. A broker without replicas is a master with one shift. One executor.
+// all role sessions. A broker without replicas is a master with one session. One executor.
 #pragma once
 
 #include <map>
@@ -40,7 +40,7 @@ class Replication final : private ha::Host {
   void AwaitSlaves(Context& ctx, CommitLogOffset end) {
     if (dledger_ == nullptr) static_cast<void>(node_.replicas.AwaitCopies(ctx, end));
   }
-  // Ends a master's shift: puts fail, and the last of their callbacks has come when it returns.
+  // Ends a master's session: puts fail, and the last of their callbacks has come when it returns.
   Result<void> StopWriting(Context& ctx);
 
   // For replicas and NameServers; empty: nobody listens.

@@ -163,7 +163,9 @@ Answer ClientProcessor::LockQueues(Request& request) {
   std::optional<TableChange> grant =
       metadata_.queue_locks().Grant(body->consumer_group, body->client_id, body->mq_set);
   if (!grant.has_value()) return renewed;
-  RMQ_TRY(metadata_.log().CheckRoom());
+  if (const Result<void> room = metadata_.log().CheckRoom(); !room.has_value()) {
+    return RefuseFor(request, room.error());
+  }
   const MetadataLog::Outcome outcome = metadata_.log().Begin({*std::move(grant)}, Flush::kSync);
   return dispatcher_.InFiber(std::move(request), kLockTimeout,
                              [answer, outcome](Context& ctx, Request& own) -> Answer {
@@ -181,7 +183,9 @@ Answer ClientProcessor::UnlockQueues(Request& request) {
   std::optional<TableChange> release =
       metadata_.queue_locks().Release(body->consumer_group, body->client_id, body->mq_set);
   if (!release.has_value()) return request.Ok();
-  RMQ_TRY(metadata_.log().CheckRoom());
+  if (const Result<void> room = metadata_.log().CheckRoom(); !room.has_value()) {
+    return RefuseFor(request, room.error());
+  }
   const MetadataLog::Outcome outcome = metadata_.log().Begin({*std::move(release)}, Flush::kSync);
   return dispatcher_.InFiber(
       std::move(request), kLockTimeout, [outcome](Context& ctx, Request& own) -> Answer {

@@ -115,6 +115,9 @@ bool OffsetProcessor::IsAllCommitted() const {
 Result<QueueOffset> OffsetProcessor::CommittedEnd(Context& ctx, std::string_view topic,
                                                   int32_t queue_id, QueueOffset end) {
   if (IsAllCommitted()) return end;
+  if (store_.log().committed() <= store_.MinCommitLogOffset()) {
+    return Fail(ErrorCode::kUnavailable, "this member has not heard from a leader since its start");
+  }
   return store::FirstBehind(ctx, store_, topic, queue_id, store_.log().committed(), end);
 }
 
