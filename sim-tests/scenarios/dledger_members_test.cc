@@ -127,7 +127,7 @@ SIM_TEST(DLedgerMembers, AMemberWithoutAVoteDoesNotHoldItsLastBytesAgainstACandi
 }
 
 // DLEDGER-8, DLEDGER-10. Each starts again with the list of the founders.
-SIM_TEST_SEEDS(DLedgerMembers, OneBrokerGrowsToThreeAndLeavesThem, 5) {
+SIM_TEST_SEEDS(DLedgerMembers, OneBrokerGrowsToThreeAndLeavesThem, 12) {
   ReplicaScenario three(ctx, sim, {.founders = 1});
   const auto acked = three.SendMany(three.Begin(), "m", 20);
   three.group().StartAll();

@@ -50,9 +50,9 @@ SIM_TEST(DLedger, ALeaderThatIsCutOffAcknowledgesAndShowsNothing) {
   });
   EXPECT_EQ(static_cast<int>(three.Send(old, "cut off")), -1);
   reader.Wait();
+  three.SleepFor(seconds(2));
   const int leader = three.AwaitMaster(1);
   ASSERT_NE(leader, old);
-  three.SleepFor(seconds(2));
   EXPECT_EQ(three.Pull(old, 0).response_code(), ResponseCode::kServiceNotAvailable);
   three.Send(leader, "after");
 

@@ -74,17 +74,19 @@ void DLedger::ApplyElectionState() {
 }
 
 void DLedger::Run(Context& ctx) {
+  bool led = false;
   while (!stop_.cancelled()) {
     role_scope_.emplace();
     scope_term_and_leader_ = {election_.term(), election_.leader()};
     if (!election_.leads()) node_.role_sessions.Assign(FollowerRole());
+    const bool has_just_led = std::exchange(led, election_.leads());
     Result<void> ended;
     if (election_.leads()) {
       ended = Lead(ctx);
     } else if (!election_.leader().empty()) {
       ended = Follow(ctx);
     } else {
-      AwaitLeader(ctx);
+      AwaitLeader(ctx, has_just_led);
       if (!role_scope_->cancelled()) ended = Campaign(ctx);
     }
     if (ended.has_value() || role_scope_->cancelled()) continue;
@@ -119,14 +121,14 @@ Result<void> DLedger::ChangeConfiguration(Context& ctx, const std::vector<raft::
 
 // --- elections ---
 
-void DLedger::AwaitLeader(Context& ctx) {
+void DLedger::AwaitLeader(Context& ctx, bool has_just_led) {
   const auto drawn = node_.runtime.random().Draw(
       "dledger: pause", StableHash(node_.identity.member), 2 * kElectionTimeout.count());
   // Members that draw the same random number still get different timeouts.
   const auto stagger = static_cast<uint64_t>(node_.identity.broker_id * kPollInterval.count());
   milliseconds timeout = kElectionTimeout + milliseconds(drawn + stagger) % (2 * kElectionTimeout);
   const raft::Peer* own = membership_.configuration().Find(node_.identity.member);
-  if (own == nullptr || own->target_role != raft::TargetRole::kVoter) {
+  if (has_just_led || own == nullptr || own->target_role != raft::TargetRole::kVoter) {
     timeout *= 3;  // It should lead only if no other member can.
   } else if (node_.options.preferred_leader_id == node_.identity.member) {
     timeout /= 5;
@@ -162,8 +164,7 @@ std::string DLedger::WhyNoLeader() const {
     return "there is no leader, and no majority voted for this member";
   }
   return "no leader is known. At the first start, or after data was lost, all members must be up. "
-         "A "
-         "new member waits until the leader's dLegerPeers lists it";
+         "A new member waits until the leader's dLegerPeers lists it";
 }
 
 // Returns when the round is decided, or when every peer has replied or timed out.

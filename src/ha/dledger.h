@@ -47,7 +47,7 @@ class DLedger final : public Protocol {
   void OnTerm(int64_t term);
   void ApplyElectionState();
 
-  void AwaitLeader(Context& ctx);
+  void AwaitLeader(Context& ctx, bool has_just_led);
   Result<void> Campaign(Context& ctx);
   std::string WhyNoLeader() const;
   void RequestVotes(Context& ctx, const raft::VoteRequest& vote_request);
