@@ -74,7 +74,7 @@ SIM_TEST(DLedgerMembers, ANewVoterIsWaitedForAsSoonAsItsEpochBegins) {
   two.Begin();
   two.group().Start(1);
   EXPECT_EQ(Want(two, 0, {0, 1}).response_code(), ResponseCode::kSuccess);
-  EXPECT_EQ(AwaitMembers(ctx, two, 1, "n0 votes, n1 votes"), "");
+  EXPECT_EQ(AwaitMembers(ctx, two, 0, "n0 votes, n1 votes"), "");
   two.Isolate(1);
   EXPECT_NE(two.Send(0, "n0 alone has it"), ResponseCode::kSuccess);
 }
