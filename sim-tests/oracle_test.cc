@@ -5,7 +5,6 @@
 #include <gtest/gtest.h>
 
 #include "harness/checkers/change_ledger.h"
-#include "harness/checkers/config_ledger.h"
 #include "harness/checkers/order_book.h"
 #include "harness/checkers/promptness.h"
 
@@ -550,42 +549,6 @@ TEST(QueueOrder, AcceptsAnyOrderAmongQueuesAndOfConcurrentGroups) {
 
 // --- I14, metadata: ORACLE-16 ---
 
-TEST(Metadata, RejectsThatAnAckedTopicIsGone) {
-  History history;
-  ConfigLedger ledger(history.oracle);
-  ledger.ChangeAcked("topic", ledger.ChangeBegan("topic"));
-  ledger.Seen("topic", std::nullopt);
-  EXPECT_EQ(history.Verdict(), "I14");
-}
-
-TEST(Metadata, RejectsAnOlderVersionThanTheAckedOneAndOneThatWasNeverAskedFor) {
-  History history;
-  ConfigLedger ledger(history.oracle);
-  ledger.ChangeAcked("topic", ledger.ChangeBegan("topic"));
-  ledger.ChangeAcked("topic", ledger.ChangeBegan("topic"));
-  ledger.Seen("topic", 1);
-  ledger.Seen("topic", 3);
-  EXPECT_EQ(history.oracle.violations().size(), 2U);
-}
-
-TEST(Metadata, AcceptsEitherVersionWhileAChangeHasNoAnswer) {
-  History history;
-  ConfigLedger ledger(history.oracle);
-  ledger.ChangeAcked("topic", ledger.ChangeBegan("topic"));
-  ledger.ChangeBegan("topic");
-  ledger.Seen("topic", 2);
-  ledger.Seen("topic", 1);
-  EXPECT_EQ(history.Verdict(), "");
-}
-
-TEST(Metadata, AcceptsThatATopicIsNotThereWhoseCreationHadNoAnswer) {
-  History history;
-  ConfigLedger ledger(history.oracle);
-  ledger.ChangeBegan("topic");
-  ledger.Seen("topic", std::nullopt);
-  EXPECT_EQ(history.Verdict(), "");
-}
-
 // Requests take no time, and come at full seconds.
 struct AnsweredChanges : testing::Test {
   static Tick At(int second) { return Tick{} + seconds(second); }
@@ -610,6 +573,18 @@ TEST_F(AnsweredChanges, RejectsThatAShrunkTopicGrowsAgain) {
   Acked(4, 2);
   Seen(8, 3);
   EXPECT_EQ(history.Verdict(), "I14");
+}
+
+TEST_F(AnsweredChanges, RejectsThatAnAckedTopicIsGone) {
+  Acked(8, 1);
+  Seen(std::nullopt, 2);
+  EXPECT_EQ(history.Verdict(), "I14");
+}
+
+TEST_F(AnsweredChanges, AcceptsThatATopicIsNotThereWhoseCreationHadNoAnswer) {
+  ledger.ChangeBegan(topic, 8);
+  Seen(std::nullopt, 1);
+  EXPECT_EQ(history.Verdict(), "");
 }
 
 TEST_F(AnsweredChanges, RejectsThatADeletedTopicIsBack) {

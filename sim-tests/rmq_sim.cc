@@ -62,7 +62,6 @@ constexpr std::string_view kUsage =
     "info|debug]\n"
     "       (all but explain, recording, fork and bisect: [--json FILE], which gets the results, "
     "too)\n"
-    "       (all: [--one-world], groups of replicas under the full workload)\n"
     "\n"
     "run   one seed, with its summary, its violations and what the processes logged\n"
     "hunt  many; a line for each violation, then the sums; a record of each red seed into DIR;\n"
@@ -235,7 +234,7 @@ nanoseconds TakeSeconds(Arguments& arguments, const std::string& name, std::stri
   return {};
 }
 
-// `broker` is "broker-b", or with replicas "broker-b-1" or "n1".
+// `broker` is "broker-b", or with replicas "broker-b-1".
 AddedFault TakeFault(Arguments& arguments, const std::string& broker) {
   const std::string kind = arguments.Take("fault").value_or("is needed");
   const auto* const named = std::ranges::find(AddedFault::kNames, kind);
@@ -246,7 +245,7 @@ AddedFault TakeFault(Arguments& arguments, const std::string& broker) {
                    .lasts = TakeSeconds(arguments, "for", "3")};
   for (int i = 0; i < AddedFault::kMostTargets; ++i) {
     if (broker == fmt::format("{}-{}", Cluster::BrokerName(i % 2), i / 2)) fault.broker = i;
-    if (broker == Cluster::BrokerName(i) || broker == fmt::format("n{}", i)) fault.broker = i;
+    if (i < 2 && broker == Cluster::BrokerName(i)) fault.broker = i;
   }
   if (fault.broker < 0) arguments.Refuse("on", broker.empty() ? "needs a broker" : broker);
   return fault;
@@ -470,7 +469,6 @@ int Main(int argc, char** argv) {
   }
   auto arguments = Arguments::Parse(argc, argv);
   if (!arguments.has_value()) return Refuse("options begin with --");
-  if (arguments->Take("one-world").has_value()) TurnOnOneWorld();
   for (const auto& [name, run] : kCommandsWithResults) {
     if (command == name) return RunWithResults(run, *arguments);
   }

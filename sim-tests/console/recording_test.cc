@@ -10,10 +10,11 @@ namespace {
 
 using testing::HasSubstr;
 
-// The first whose storm ends a broker.
+// The first without replicas whose storm ends a broker.
 const RecordedRun& RunWithACrash() {
   static const RecordedRun run = [] {
-    for (uint64_t seed = 1;; seed += 2) {
+    for (uint64_t seed = 1;; ++seed) {
+      if (!TraitsOfSeed(seed).contains("alone")) continue;
       RecordedRun one = RunAndRecord({.seed = seed});
       const auto is_crash = [](const console::RecordedEvent& event) {
         return event.kind == "crash" && event.node.starts_with("broker");
@@ -73,7 +74,8 @@ TEST(Recording, ShowsEachMomentOnTheUsualPages) {
 // The first with replicas in which a second member comes to lead.
 const RecordedRun& RunWithTwoLeaders() {
   static const RecordedRun run = [] {
-    for (uint64_t seed = 4; seed <= 80; seed += 4) {
+    for (uint64_t seed = 1; seed <= 80; ++seed) {
+      if (!TraitsOfSeed(seed).contains("dledger")) continue;
       RecordedRun one = RunAndRecord({.seed = seed});
       std::set<std::string> leaders;
       for (const console::RecordedFrame& frame : one.recording.frames) {
@@ -138,7 +140,7 @@ TEST(Fork, IsTheSameRunUntilItsFault) {
     EXPECT_GT(EventsOf(parent, at).size(), 500);
     EXPECT_TRUE(EventsOf(fork, at) == EventsOf(parent, at)) << seed;
     EXPECT_THAT(EventsOf(fork, at + milliseconds(1)),
-                testing::Contains(testing::ContainsRegex("^9000.* isolate .*, (broker-b|n1)")));
+                testing::Contains(testing::ContainsRegex("^9000.* isolate .*, broker-b")));
     EXPECT_TRUE(fork.report.ok()) << seed;
   }
 }

@@ -30,15 +30,11 @@ TEST(MessagesIn, FindsNamesOfMessagesOnce) {
   EXPECT_THAT(MessagesIn("xp0/1#17 p/1 p2/13#4,p0/1#17 p3/1#"), ElementsAre("p0/1#17", "p2/13#4"));
 }
 
-TEST(MessagesIn, FindsThoseOfReplicasInBodiesAndLogLines) {
-  EXPECT_THAT(MessagesIn("\x07m12 xxx m3\x01 m xx m4 5 m7 handled"), ElementsAre("m12", "m7"));
-}
-
-TEST(Timeline, AFaultOfReplicasLastsItsMilliseconds) {
+TEST(Timeline, AFaultLastsAsLongAsItsLineSays) {
   Timeline timeline;
   timeline.Write(Tick{}, "test/test", runtime::LogLevel::kInfo, "swarm",
-                 "fault: kill member, n2 (n1), 310 ms");
-  EXPECT_EQ(timeline.events().at(0).until, Tick{} + milliseconds(310));
+                 "fault: kill broker, broker-b-2, 0.250 s");
+  EXPECT_EQ(timeline.events().at(0).until, Tick{} + milliseconds(250));
 }
 
 TEST(FrameTracker, FindsFramesHoweverTheirBytesCome) {

@@ -88,15 +88,8 @@ size_t DigitsAt(std::string_view text, size_t at) {
   return end - at;
 }
 
-// The length of "p0/1#17" or "m17" at the beginning of `text`, or 0. The second is short enough to
-// be in any bytes, and counts only before a blank and a letter, as in a body or a log line.
+// The length of "p0/1#17" at the beginning of `text`, or 0.
 size_t NameLength(std::string_view text) {
-  if (text.starts_with('m')) {
-    const size_t end = 1 + DigitsAt(text, 1);
-    const bool ends = end + 1 < text.size() && text[end] == ' ' &&
-                      std::islower(static_cast<unsigned char>(text[end + 1])) != 0;
-    return end > 1 && ends ? end : 0;
-  }
   size_t at = 0;
   for (const char mark : {'p', '/', '#'}) {
     if (at >= text.size() || text[at] != mark) return 0;
@@ -111,8 +104,7 @@ size_t NameLength(std::string_view text) {
 
 std::vector<std::string> MessagesIn(std::string_view text) {
   std::vector<std::string> found;
-  for (size_t at = text.find_first_of("pm"); at != std::string_view::npos;
-       at = text.find_first_of("pm", at + 1)) {
+  for (size_t at = text.find('p'); at != std::string_view::npos; at = text.find('p', at + 1)) {
     const size_t length = NameLength(text.substr(at));
     if (length == 0) continue;
     std::string name(text.substr(at, length));

@@ -48,7 +48,7 @@ class FrameTracker {
   uint64_t frame_count_ = 0;
 };
 
-// The names of messages (harness/checkers/oracle.h) in a text: "p0/1#17", with replicas "m17". Each
+// The names of messages (harness/checkers/oracle.h) in a text: "p0/1#17". Each
 // once, in their order.
 std::vector<std::string> MessagesIn(std::string_view text);
 

@@ -13,15 +13,15 @@ constexpr size_t kMostEvents = 300'000;
 // One lost disk breaks an invariant for each of its messages.
 constexpr int kMostFindingsOfChecker = 5;
 
-// "fault: kill broker, broker-a, 0.250 s", "fault: kill member, n2 (n1), 250 ms"
+// "fault: kill broker, broker-a, 0.250 s"
 std::optional<nanoseconds> DurationIn(std::string_view fault) {
   const size_t comma = fault.rfind(", ");
   if (comma == std::string_view::npos) return std::nullopt;
   double number = 0;
   const char* end = fault.data() + fault.size();
   const std::string_view unit(wire::FromChars(fault.data() + comma + 2, end, number).ptr, end);
-  if (unit != " s" && unit != " ms") return std::nullopt;
-  return nanoseconds(static_cast<int64_t>(number * (unit == " s" ? 1e9 : 1e6)));
+  if (unit != " s") return std::nullopt;
+  return nanoseconds(static_cast<int64_t>(number * 1e9));
 }
 
 bool EndsALife(std::string_view what) {

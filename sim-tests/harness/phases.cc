@@ -53,7 +53,6 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     tenant_.Start();
   }
   if (probes_.has_value()) {
-    operator_.ChangeNothing();
     probes_->administrator.Start();
     probes_->offsets.Start();
     probes_->locks.Start();

@@ -5,16 +5,12 @@
 #include "harness/cluster/cluster.h"
 #include "harness/cluster/old_store.h"
 #include "harness/faults/fault_plan.h"
-#include "harness/occasions.h"
 #include "harness/phases.h"
-#include "harness/replica_swarm.h"
 #include "harness/workloads/workload.h"
 #include "runtime/gate.h"
 
 namespace rmq::simtest {
 namespace {
-
-bool g_one_world = false;
 
 template <typename T, size_t N>
 T Pick(sim::Draws& draws, runtime::Site site, const T (&choices)[N]) {
@@ -183,7 +179,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
       "transactionCheckMax", fmt::to_string(expires ? 1000 : Pick(draws, "knob: checks", {15, 2})));
   // SWARM-20.
   const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
-  if (g_one_world && twin == Twin::kNone) servers.shapes = DrawShapes(draws);
+  if (twin == Twin::kNone) servers.shapes = DrawShapes(draws);
   const auto is_single = [&](size_t broker) {
     return broker >= servers.shapes.size() || servers.shapes[broker].size == 1;
   };
@@ -217,7 +213,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
     phases.SearchNothing();
   } else {
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
-    if (g_one_world) phases.AddMetadataProbes();
+    phases.AddMetadataProbes();
     phases.OpenShop(seconds(Pick(draws, "workload: the shop waits", {0, 3, 30})));
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {
@@ -243,20 +239,10 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
   if (calm) phases.Calm(ctx);
   phases.End(ctx, outage);
   workload.KillClients();
-  if (cluster.has_replicas()) watching.Close(ctx);
-}
-
-// SWARM-30. A record that does not name the draw has no replicas.
-bool DrawReplicas(sim::Draws& draws, const SwarmOptions& options) {
-  return !g_one_world && options.seed % 4 == 0 && options.twin == Twin::kNone &&
-         DrawHappens(draws, "replicas: happen");
+  watching.Close(ctx);
 }
 
 }  // namespace
-
-void TurnOnOneWorld() {
-  g_one_world = true;
-}
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   SwarmReport report;
@@ -270,16 +256,12 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
     RMQ_LOG(sim.runtime().log(), kError, "oracle", "{}: {}", violation.checker, violation.text);
     if (options.ends_with && options.ends_with(violation)) sim.EndRun();
   });
-  const bool has_replicas = DrawReplicas(sim.draws(), options);
   report.run = sim.Run([&](Context& ctx, sim::Simulation& world) {
-    if (has_replicas)
-      return RunReplicaPhases(ctx, world, oracle, DrawCluster(world.draws()), report);
     RunPhases(ctx, world, oracle, report, options.twin);
   });
   if (report.run.outcome != sim::RunOutcome::kFinished) oracle.Report("I15", report.run.text);
   report.clocks_were_good = sim.clocks_are_good();
   report.violations = oracle.violations();
-  if (has_replicas) return report;
   report.sent = oracle.sent();
   report.acked = oracle.acked();
   report.delivered = oracle.delivered();
@@ -291,15 +273,10 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   sim::TraceHash hash;
   sim::Draws draws(seed, hash);
   std::set<std::string_view> traits;
-  const bool has_replicas = DrawReplicas(draws, {.seed = seed});
-  if (g_one_world) {
-    for (const GroupShape& shape : DrawShapes(draws)) {
-      if (shape.size > 1) traits.insert(shape.is_dledger() ? "dledger" : "pair");
-    }
-    if (traits.empty()) traits.insert("alone");
-  } else {
-    traits.insert(!has_replicas ? "alone" : DrawsDLedger(draws) ? "dledger" : "pair");
+  for (const GroupShape& shape : DrawShapes(draws)) {
+    if (shape.size > 1) traits.insert(shape.is_dledger() ? "dledger" : "pair");
   }
+  if (traits.empty()) traits.insert("alone");
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");
   if (std::ranges::find(keys, no_threads) == keys.end()) traits.insert("threads");

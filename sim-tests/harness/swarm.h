@@ -61,13 +61,9 @@ struct SwarmReport {
 
 void PutViolations(const std::vector<Violation>& violations, Results& results);
 
-// From now on, in this process and its children, seeds have groups of replicas under the full
-// workload, and the checks of metadata.
-void TurnOnOneWorld();
-
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
-// What a seed's world is: brokers without replicas, a master with its slave, or a DLedger group;
+// What a seed's world has: no replicas, a master with slaves, a DLedger group;
 // and whether its brokers have network executors.
 inline constexpr std::array<std::string_view, 4> kSeedTraits = {"alone", "pair", "dledger",
                                                                 "threads"};

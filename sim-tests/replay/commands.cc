@@ -207,8 +207,7 @@ Shown RunToShow(const std::optional<RunRecord>& record, uint64_t seed) {
   shown.facts = {
       .title = shown.run.recording.title,
       .summary = report.Summary(),
-      .has_replicas = shown.record.draws.site_names.contains(StableHash("replicas: happen")) ||
-                      shown.record.draws.site_names.contains(StableHash("cluster: replicas"))};
+      .has_replicas = shown.record.draws.site_names.contains(StableHash("cluster: replicas"))};
   return shown;
 }
 

@@ -10,14 +10,15 @@ const cluster = new Cluster(7);
 after(() => cluster.stop());
 
 // What a seed does changes with the code, so the first one is taken in which a broker is seen down.
-// Some even seeds have replicas, of which there are no recordings.
+// Seeds with replicas are passed over: their members have names such as "broker-b-0".
 async function recordOutage() {
-  for (let seed = 17; seed < 60; seed += 2) {
+  for (let seed = 17; seed < 60; seed += 1) {
     const file = join(cluster.directory, `${seed}.recording`);
     const simulator = cluster.run("rmq-sim", "recording", "--seed", seed, "--out", file);
     assert.deepEqual(await simulator.ended, [0, null], simulator.output());
     const server = await cluster.startConsole("--recording", file);
     const { times, events } = await server.api("recording");
+    if (events.some(({ node }) => node === "broker-b-0")) continue;
     const states = [];
     for (const at of times) states.push(await server.api(`overview?at=${at}`));
     const outage = states.findIndex(({ brokers }) => brokers.some(({ up }) => !up));

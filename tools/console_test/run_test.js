@@ -163,7 +163,7 @@ journey("row 61: with replicas, a message's life has their writes", async (open)
   await simulate("recording --seed 4 --out replicas.recording");
   const server = await show("replicas.recording");
   const { events } = await server.api("recording/timeline");
-  const name = events.find(({ text }) => / handled from /.test(text)).about[0];
+  const name = events.find(({ text }) => / handled from broker-b/.test(text)).about[0];
   const page = await open(server, `run/messages?q=${name}`);
   await row(page, "To a replica").first().waitFor();
   const writers = await row(page, "Append").locator("td:nth-child(5)").allInnerTexts();

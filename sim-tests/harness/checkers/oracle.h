@@ -10,7 +10,7 @@
 // Checkers here: I1 acked durability, I2 one message per offset, I5 offset sanity, I6 at least
 // once, I8 queue order, I9 delays, I17 retention, and Jepsen's aborted read. Those that need other
 // facts live beside it and report to it: StoreImage (I3), Inspector (I12), Cluster (I13, I15),
-// OrderBook (I9, I10), ConfigLedger (I14), Auditor (I14, I16), Promptness (I7, I15), Stranger
+// OrderBook (I9, I10), ChangeLedger (I14), Auditor (I14, I16), Promptness (I7, I15), Stranger
 // (I20).
 #pragma once
 

@@ -77,7 +77,7 @@ Result<int64_t> SendToQueue(Context& ctx, client::ClientInstance& client, const 
 // Of all groups and queues.
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,
                                                 const BrokerAt& broker);
-// What ConfigLedger calls versions: the number of read queues of each topic, and how often each
+// A version is the number of read queues of each topic, and how often each
 // group tries again.
 Result<std::map<std::string, int>> FetchTopicVersions(Context& ctx, client::ClientInstance& client,
                                                       const BrokerAt& broker);

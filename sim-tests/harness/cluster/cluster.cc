@@ -33,6 +33,30 @@ std::vector<milliseconds> DelaysOf(const KeyValues& broker_keys) {
   return wire::ParseDelayLevels(levels->second).value();
 }
 
+// I3 of the store of a broker that has stopped in order. Without maxHashSlotNum among its keys the
+// index is too large, and nothing is checked.
+void CheckDerivedState(sim::Machine& machine, const KeyValues& broker_keys, Oracle& oracle) {
+  const auto slots =
+      std::ranges::find(broker_keys, "maxHashSlotNum", &KeyValues::value_type::first);
+  if (slots == broker_keys.end()) return;
+  const sim::Disk& disk = machine.disk();
+  const std::string root = fmt::format("{}/", kStoreRoot + 1);  // Disk's paths begin with a name.
+  StoreFiles files;
+  for (const std::string& path : disk.ListFiles()) {
+    if (path.ends_with("/timerwheel")) continue;  // 38 MB, which StoreImage does not read
+    if (path.starts_with(root)) files[path.substr(root.size())] = *disk.ReadFile(path);
+  }
+  // STORE-94: the next start makes the queues again.
+  if (files.contains("unwrittenqueues")) return;
+  if (!files.contains("checkpoint")) {
+    oracle.Report("I3", fmt::format("{} has left no checkpoint", machine.name()));
+  }
+  const StoreImage image(files, static_cast<uint32_t>(std::stoul(slots->second)));
+  for (const std::string& finding : image.Findings()) {
+    oracle.Report("I3", fmt::format("{}: {}", machine.name(), finding));
+  }
+}
+
 }  // namespace
 
 Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
@@ -220,36 +244,6 @@ void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int
     // Else its recovery was cut short (BROKER-67), or the index may be behind: it goes on after the
     // next start.
     if (!options_.large_files) CheckDerivedState(*own.machine, options_.broker_keys, oracle_);
-  }
-}
-
-void CheckDerivedState(sim::Machine& machine, const KeyValues& broker_keys, Oracle& oracle,
-                       std::string_view half_deleted) {
-  const auto slots =
-      std::ranges::find(broker_keys, "maxHashSlotNum", &KeyValues::value_type::first);
-  if (slots == broker_keys.end()) return;
-  const sim::Disk& disk = machine.disk();
-  const std::string root = fmt::format("{}/", kStoreRoot + 1);  // Disk's paths begin with a name.
-  StoreFiles files;
-  for (const std::string& path : disk.ListFiles()) {
-    if (path.ends_with("/timerwheel")) continue;  // 38 MB, which StoreImage does not read
-    if (path.starts_with(root)) files[path.substr(root.size())] = *disk.ReadFile(path);
-  }
-  // STORE-94: the next start makes the queues again.
-  if (files.contains("unwrittenqueues")) return;
-  if (!files.contains("checkpoint")) {
-    oracle.Report("I3", fmt::format("{} has left no checkpoint", machine.name()));
-  }
-  const StoreImage image(files, static_cast<uint32_t>(std::stoul(slots->second)));
-  const std::vector<std::string> findings = image.Findings();
-  const std::string queues = fmt::format("{}/", half_deleted);
-  const bool starts_over =
-      !half_deleted.empty() && std::ranges::any_of(findings, [&](const auto& f) {
-        return f.contains("two messages for " + queues);
-      });
-  for (const std::string& finding : findings) {
-    if (starts_over && finding.contains(queues)) continue;
-    oracle.Report("I3", fmt::format("{}: {}", machine.name(), finding));
   }
 }
 

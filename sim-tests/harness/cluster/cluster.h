@@ -41,12 +41,6 @@ struct ClusterOptions {
   std::vector<GroupShape> shapes;  // by broker; those behind its end are single
 };
 
-// I3 of the store of a broker that has stopped in order. Without maxHashSlotNum among its keys the
-// index is too large, and nothing is checked. The queues of the topic `half_deleted` may start over
-// without a note (STORE-27).
-void CheckDerivedState(sim::Machine& machine, const KeyValues& broker_keys, Oracle& oracle,
-                       std::string_view half_deleted = {});
-
 class Cluster {
  public:
   Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options);

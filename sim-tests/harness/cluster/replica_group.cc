@@ -54,14 +54,13 @@ KeyValues ReplicaGroup::KeysOf(int member) {
 
 void ReplicaGroup::Start(int member, const KeyValues& keys) {
   if (Runs(member)) return;
-  At(member).told_to_stop = false;
   KeyValues all = KeysOf(member);
   all.insert(all.end(), keys.begin(), keys.end());
   At(member).process = &sim_.Start(
       machine(member), "broker", [this, member, all](Context& ctx, runtime::Runtime& runtime) {
         const Result<void> ran = broker::RunBroker(
             ctx, runtime, {.overrides = all, .offer_glance = OfferToTrace(sim_, machine(member))});
-        if (ran.has_value() || At(member).disk_broken) return;
+        if (ran.has_value()) return;
         oracle_.Report("I13", fmt::format("n{} ended: {}", member, ran.error().ToString()));
       });
 }
@@ -72,7 +71,6 @@ void ReplicaGroup::StartAll() {
 
 void ReplicaGroup::Stop(int member) {
   if (Runs(member)) sim_.Stop(process(member));
-  At(member).told_to_stop = true;
 }
 
 void ReplicaGroup::Kill(int member) {
@@ -115,15 +113,6 @@ Result<wire::HaRuntimeInfo> ReplicaGroup::Status(Context& ctx, client::ClientIns
   return FetchHaStatus(ctx, client, broker_at(member));
 }
 
-std::optional<int> ReplicaGroup::FindMaster(Context& ctx, client::ClientInstance& client) {
-  for (int i = 0; i < size(); ++i) {
-    Context timed = ctx.WithTimeout(seconds(1));
-    const auto status = Status(timed, client, i);
-    if (status.has_value() && status->master) return i;
-  }
-  return std::nullopt;
-}
-
 ha::ReplicaState ReplicaGroup::NoteOf(int member) {
   return ReadReplicaFile(machine(member));
 }
@@ -143,10 +132,6 @@ std::string ReplicaGroup::LogOf(int member) {
   }
   log.erase(log.find_last_not_of('\0') + 1);
   return log;
-}
-
-void ReplicaGroup::CheckDerivedState(int member, std::string_view half_deleted) {
-  simtest::CheckDerivedState(machine(member), options_.keys, oracle_, half_deleted);
 }
 
 }  // namespace rmq::simtest

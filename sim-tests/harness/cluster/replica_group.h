@@ -1,11 +1,10 @@
 // ReplicaGroup is the brokers of one name in the simulator, each on a machine of its own: a master
-// with slaves, or a DLedger group. Scenarios and the swarm start, kill and promote them by number.
+// with slaves, or a DLedger group. Scenarios start, kill and promote them by number.
 // NameServers are those of a Cluster without brokers.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
 
-#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -41,11 +40,8 @@ class ReplicaGroup {
   void PowerCut(int member);
   // A power cut after which the disk is empty.
   void LoseDisk(int member);
-  // While it is set, the member may end with an error; else that is a finding.
-  void SetDiskBroken(int member, bool broken) { At(member).disk_broken = broken; }
   // Without DLedger: which member has the keys of the master from its next start on.
   void Designate(int member) { designated_ = member; }
-  int designated() const { return designated_; }
   // As `mqadmin updateBrokerConfig -k brokerRole` does.
   Result<void> Promote(Context& ctx, client::ClientInstance& client, int member);
 
@@ -55,20 +51,14 @@ class ReplicaGroup {
                         const std::string& peers);
 
   Result<wire::HaRuntimeInfo> Status(Context& ctx, client::ClientInstance& client, int member);
-  // One that takes messages; empty: none answers so.
-  std::optional<int> FindMaster(Context& ctx, client::ClientInstance& client);
   // As it is on the member's disk.
   ha::ReplicaState NoteOf(int member);
   // A member whose note says that it has begun to lead a later term than `term`; -1: none.
   int LeaderAfter(int64_t term);
   // From the first file to the last byte that is not 0.
   std::string LogOf(int member);
-  // I3 of a member that has stopped in order. REQUIRES: the keys have maxHashSlotNum.
-  void CheckDerivedState(int member, std::string_view half_deleted = {});
 
   bool Runs(int member) { return At(member).process != nullptr && At(member).process->alive(); }
-  // Since its last start. It may still run, and answer.
-  bool WasToldToStop(int member) { return At(member).told_to_stop; }
   sim::Process& process(int member) { return *At(member).process; }
   sim::Machine& machine(int member) { return *At(member).machine; }
   BrokerAt broker_at(int member);
@@ -81,8 +71,6 @@ class ReplicaGroup {
   struct Member {
     sim::Machine* machine = nullptr;
     sim::Process* process = nullptr;
-    bool disk_broken = false;
-    bool told_to_stop = false;
   };
   Member& At(int member) { return members_[static_cast<size_t>(member)]; }
   KeyValues KeysOf(int member);

@@ -1,24 +1,13 @@
 #include "harness/workloads/operator.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 
 #include "harness/occasions.h"
-#include "harness/retry.h"
 
 namespace rmq::simtest {
 namespace {
 
 constexpr milliseconds kOperatorsPause{1500};  // mean, between two things it does
-
-std::string NameOf(bool topic, int number) {
-  return fmt::format("op-{}-{}", topic ? "topic" : "group", number);
-}
-
-std::string ItemOf(const BrokerAt& broker, const std::string& name) {
-  return fmt::format("{} of {}", name, broker.name);
-}
 
 }  // namespace
 
@@ -26,14 +15,8 @@ Operator::Operator(Cluster& cluster, Oracle& oracle, std::vector<std::string> gr
     : cluster_(cluster),
       sim_(cluster.sim()),
       oracle_(oracle),
-      ledger_(oracle),
       groups_(std::move(groups)),
-      person_(sim_, "operator") {
-  for (int broker = 0; broker < cluster.broker_count(); ++broker) {
-    series_.push_back({.broker = broker, .topics = true});
-    series_.push_back({.broker = broker, .topics = false});
-  }
-}
+      person_(sim_, "operator") {}
 
 void Operator::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) { Work(ctx, runtime); });
@@ -50,30 +33,19 @@ void Operator::Work(Context& ctx, runtime::Runtime& runtime) {
   for (;;) {
     const nanoseconds pause = DrawPause(draws, "operator: pause", sim::kNoObject, kOperatorsPause);
     if (!ctx.SleepFor(pause).has_value()) break;
-    Series& series = series_[draws.Draw("operator: what", sim::kNoObject, series_.size())];
-    const bool changes = draws.Draw("operator: changes", sim::kNoObject, 2) == 1;
+    const auto broker =
+        static_cast<int>(draws.Draw("operator: broker", sim::kNoObject, cluster_.broker_count()));
     const bool expires = draws.Draw("operator: expires", sim::kNoObject, 3) == 2;
-    if (changes && changes_) Change(ctx, **client, series);
     if (expires && oracle_.messages_expire()) {
-      for (const int node : cluster_.NodesOf(series.broker)) {
+      for (const int node : cluster_.NodesOf(broker)) {
         (void)ExpireMessages(ctx, **client, cluster_.node_at(node));
       }
     }
     const bool resets = draws.Draw("operator: resets", sim::kNoObject, 25) == 24;
-    if (resets) (void)ResetOne(ctx, **client, series.broker);
-    (void)Look(ctx, **client, series.broker);
+    if (resets) (void)ResetOne(ctx, **client, broker);
+    (void)Look(ctx, **client, broker);
   }
   (*client)->Close(ctx);
-}
-
-void Operator::Change(Context& ctx, client::ClientInstance& client, Series& series) {
-  const BrokerAt broker = cluster_.broker_at(series.broker);
-  const std::string name = NameOf(series.topics, series.count);
-  const int version = ledger_.ChangeBegan(ItemOf(broker, name));
-  const Result<void> done = series.topics ? SetTopicVersion(ctx, client, broker, name, version)
-                                          : SetGroupVersion(ctx, client, broker, name, version);
-  if (done.has_value()) return ledger_.ChangeAcked(ItemOf(broker, name), version);
-  ++series.count;
 }
 
 Result<void> Operator::ResetOne(Context& ctx, client::ClientInstance& client, int number) {
@@ -92,17 +64,6 @@ Result<void> Operator::Look(Context& ctx, client::ClientInstance& client, int nu
   RMQ_TRY(const auto committed, FetchCommitted(ctx, client, broker));
   for (const auto& [place, offset] : committed) {
     if (IsWatched(place.first)) oracle_.Committed(place.first, place.second, offset);
-  }
-  for (const Series& series : series_) {
-    if (series.broker != number) continue;
-    RMQ_TRY(const auto versions, series.topics ? FetchTopicVersions(ctx, client, broker)
-                                               : FetchGroupVersions(ctx, client, broker));
-    for (int i = 1; i <= series.count; ++i) {
-      const std::string name = NameOf(series.topics, i);
-      const auto found = versions.find(name);
-      ledger_.Seen(ItemOf(broker, name),
-                   found == versions.end() ? std::nullopt : std::optional<int>(found->second));
-    }
   }
   return {};
 }

@@ -9,8 +9,8 @@
 namespace rmq::simtest {
 namespace {
 
-constexpr seconds kPause{1};     // mean, in the storm
-constexpr seconds kPatience{5};  // for a server to cut us off, or to answer
+constexpr seconds kPause{1};            // mean, in the storm
+constexpr seconds kStrangerTimeout{5};  // for a server to cut us off, or to answer
 
 std::string Word(uint32_t value) {
   std::string bytes;
@@ -115,7 +115,7 @@ void Stranger::Work(Context& ctx, runtime::Runtime& runtime) {
     if (!comes) continue;
     const std::string& address =
         addresses[draws.Draw("stranger: whom", sim::kNoObject, addresses.size())];
-    Context timed = ctx.WithTimeout(kPatience);
+    Context timed = ctx.WithTimeout(kStrangerTimeout);
     auto stream = runtime.network().Connect(timed, *Endpoint::Parse(address));
     if (!stream.has_value()) continue;
     const size_t kind = draws.Draw("stranger: kind", sim::kNoObject, kNoFrames.size() + 4);
@@ -143,7 +143,7 @@ void Stranger::CheckAll(Context& ctx) {
 
 // Also if it can't be spoken to: that it serves is checked elsewhere.
 bool Stranger::IsCutOff(Context& ctx, const std::string& address, const std::string& bytes) {
-  Context timed = ctx.WithTimeout(kPatience);
+  Context timed = ctx.WithTimeout(kStrangerTimeout);
   const auto stream = sim_.runtime().network().Connect(timed, *Endpoint::Parse(address));
   if (!stream.has_value()) return true;
   if (!runtime::WriteFully(timed, **stream, AsBytes(bytes)).has_value()) return true;

@@ -50,14 +50,14 @@ function newViewer(run, recording) {
   return viewer;
 }
 
-// spec/sim/oracle.md. The last says which runs check it: true those with replicas, false the others.
+// spec/sim/oracle.md. A last element of true: only runs with replicas check it.
 const INVARIANTS = [
   ["I1", t`What was answered SEND_OK is there`],
   ["I2", t`A queue offset means one message, for good`],
   ["I3", t`Queues and index say what the log says`],
-  ["I5", t`Committed offsets lie behind what was handled, and are kept`, false],
+  ["I5", t`Committed offsets lie behind what was handled, and are kept`],
   ["I6", t`Every message reaches every group that wants it`],
-  ["I8", t`An orderly group handles a queue in its order`, false],
+  ["I8", t`An orderly group handles a queue in its order`],
   ["I9", t`What waits for its time comes then, and once`],
   ["I10", t`What was committed is visible once, and nothing else`],
   ["I11", t`A term has one leader, and replicas have equal logs`, true],
@@ -66,7 +66,7 @@ const INVARIANTS = [
 ];
 
 async function invariants(run) {
-  const checked = INVARIANTS.filter(([, , only]) => only !== !run.hasReplicas);
+  const checked = INVARIANTS.filter(([, , ofReplicas]) => !ofReplicas || run.hasReplicas);
   const demands = new Map(checked);
   const names = new Set([...demands.keys(), ...run.violations.map(({ checker }) => checker)]);
   const rows = [...names].map((name) => ({
