@@ -18,6 +18,10 @@ using wire::TopicRouteData;
 
 namespace {
 
+// NS-29.
+constexpr minutes kDeletionIsRemembered{10};
+constexpr size_t kMostRememberedDeletions = 10'000;
+
 // REQUIRES: the group has members.
 int64_t MinId(const BrokerData& group) {
   return group.broker_addrs.begin()->first;
@@ -99,6 +103,7 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   const bool stands_in =
       registration.enable_acting_master.has_value() && id != kMasterId && id == MinId(group);
   if (id == kMasterId || stands_in) TakeTopics(registration, group, first, stands_in);
+  if (id == kMasterId) ForgetDeletedTopics(registration, now);
 
   live_.insert_or_assign(broker, Live{.broker_name = registration.broker_name,
                                       .ha_address = registration.ha_address,
@@ -189,6 +194,25 @@ void RouteTable::ForgetTopicsOfStandIns(const Registration& master) {
   if (brought.empty()) return;
   for (const std::string& topic : brought.mapped()) {
     if (!master.topics.topic_config_table.contains(topic)) EraseQueue(topic, master.broker_name);
+  }
+}
+
+// NS-29: a registration that was sent before a deletion may arrive after it.
+void RouteTable::ForgetDeletedTopics(const Registration& master, Tick now) {
+  const auto& present = master.topics.topic_config_table;
+  if (!present.contains(std::string(wire::kSelfTestTopic))) return;
+  std::erase_if(deleted_topics_, [&](const auto& deleted) {
+    return now - deleted.second.value_or(now) > kDeletionIsRemembered;
+  });
+  for (auto& [topic, since] : deleted_topics_) {
+    since = since.value_or(now);
+    if (!present.contains(topic)) EraseQueue(topic, master.broker_name);
+  }
+}
+
+void RouteTable::NoteDeletion(std::string_view topic) {
+  if (deleted_topics_.size() < kMostRememberedDeletions) {
+    deleted_topics_.insert_or_assign(std::string(topic), std::nullopt);
   }
 }
 
@@ -352,12 +376,14 @@ bool RouteTable::RegisterTopic(std::string_view topic, const std::vector<QueueDa
       queues, [&](const QueueData& queue) { return groups_.contains(queue.broker_name); });
   RMQ_SOMETIMES("namesrv: a topic is registered for an unknown broker", !all_known);
   if (!all_known) return false;
+  deleted_topics_.erase(std::string(topic));
   for (const QueueData& queue : queues) PutQueue(topic, queue);
   return true;
 }
 
 // NS-24.
 void RouteTable::DeleteTopic(std::string_view topic) {
+  NoteDeletion(topic);
   if (const auto found = topics_.find(topic); found != topics_.end()) topics_.erase(found);
   if (const auto found = mappings_.find(topic); found != mappings_.end()) mappings_.erase(found);
 }
@@ -365,6 +391,7 @@ void RouteTable::DeleteTopic(std::string_view topic) {
 void RouteTable::DeleteTopic(std::string_view topic, std::string_view cluster) {
   const auto names = clusters_.find(cluster);
   if (names == clusters_.end()) return;
+  NoteDeletion(topic);
   for (const std::string& broker_name : names->second) EraseQueue(topic, broker_name);
 }
 

@@ -148,6 +148,8 @@ class RouteTable {
   void TakeTopics(const Registration& registration, const wire::BrokerData& group, bool first,
                   bool stands_in);
   void ForgetTopicsOfStandIns(const Registration& master);
+  void ForgetDeletedTopics(const Registration& master, Tick now);
+  void NoteDeletion(std::string_view topic);
   void PutQueue(std::string_view topic, wire::QueueData queue);
   void DeleteMissingTopics(std::string_view broker_name,
                            const std::map<std::string, wire::TopicConfig>& present);
@@ -172,6 +174,8 @@ class RouteTable {
   std::set<std::string, std::less<>> wiped_;  // broker names whose topics are read-only (NS-22)
   // By broker name: the topics that a slave has brought, and no master since (NS-28).
   std::map<std::string, std::set<std::string>> stand_in_topics_;
+  // Topics that an operator has deleted, and the time of the first registration since (NS-29).
+  std::map<std::string, std::optional<Tick>> deleted_topics_;
   std::map<std::string, std::map<std::string, wire::TopicQueueMappingInfo>, std::less<>> mappings_;
 };
 

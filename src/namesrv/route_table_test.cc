@@ -171,6 +171,40 @@ TEST_F(RouteTableTest, ForgetsADeletedTopicThatASlaveHasBroughtBeforeItsMaster) 
   EXPECT_TRUE(table_.FindRoute("T").has_value());
 }
 
+// All topics of a broker, among them "deleted" or not.
+Registration WholeTable(int64_t version, bool with_deleted) {
+  Registration master = WithVersion(Master(), version);
+  master.topics.topic_config_table["SELF_TEST_TOPIC"] = Topic("SELF_TEST_TOPIC");
+  if (with_deleted) master.topics.topic_config_table["deleted"] = Topic("deleted");
+  return master;
+}
+
+// NS-29.
+TEST_F(RouteTableTest, ADeletedTopicThatALateRegistrationBringsBackGoesWithTheNextOne) {
+  Register(WholeTable(1, true));
+  table_.DeleteTopic("deleted");
+  Register(WholeTable(2, true));
+  Register(WholeTable(3, false));
+  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
+}
+
+// NS-29. Apache's broker registers the topics that have changed, without the others.
+TEST_F(RouteTableTest, ATopicThatIsCreatedAgainKeepsItsRouteWhenOthersAreRegistered) {
+  Register(WholeTable(1, true));
+  table_.DeleteTopic("deleted");
+  Register(WholeTable(2, true));
+  Register(WithVersion(Master(), 3));
+  EXPECT_TRUE(table_.FindRoute("deleted").has_value());
+}
+
+// NS-29.
+TEST_F(RouteTableTest, ADeletionIsForgottenAfterTenMinutes) {
+  table_.DeleteTopic("deleted");
+  Register(WholeTable(1, true), At(0));
+  Register(WholeTable(2, false), At(601));
+  EXPECT_TRUE(table_.FindRoute("deleted").has_value());
+}
+
 // NS-4.
 TEST_F(RouteTableTest, ASlaveThatBecomesTheMasterLeavesItsOldId) {
   Register(Master());
