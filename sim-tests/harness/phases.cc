@@ -94,6 +94,7 @@ void Phases::Heal(Context& ctx) {
   if (!oracle_.messages_expire()) return;
   operator_.SetReservedHours(ctx, 72);
   (void)ctx.SleepFor(kRetentionEnds);
+  cluster_.ReportLogBegins();
 }
 
 void Phases::Verify(Context& ctx) {

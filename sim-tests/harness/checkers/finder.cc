@@ -86,10 +86,13 @@ void Finder::FindAllWays(Context& ctx, client::ClientInstance& client, client::P
       Report(message, fmt::format("its id {}", message.msg_id));
     }
   }
-  const auto viewed = WithRetries(
-      ctx, [&] { return client::ViewMessage(ctx, client, queue.topic, message.offset_msg_id); });
-  if (!viewed.has_value() || IdOf((*viewed)->body) != IdOf(message.body)) {
-    Report(message, fmt::format("its place {}", message.offset_msg_id));
+  // The offset id names the member that has stored the message.
+  if (!oracle_.HasExpiredAtMember(queue.broker_name, message.commit_log_offset.value)) {
+    const auto viewed = WithRetries(
+        ctx, [&] { return client::ViewMessage(ctx, client, queue.topic, message.offset_msg_id); });
+    if (!viewed.has_value() || IdOf((*viewed)->body) != IdOf(message.body)) {
+      Report(message, fmt::format("its place {}", message.offset_msg_id));
+    }
   }
   FindByTime(ctx, client, reader, message, min);
 }

@@ -303,6 +303,16 @@ void Oracle::Cut(const std::string& broker_name, int64_t kept_end) {
   }
 }
 
+void Oracle::LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin) {
+  int64_t& latest = latest_log_begin_[broker_name];
+  latest = std::max(latest, begin);
+}
+
+bool Oracle::HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const {
+  const auto latest = latest_log_begin_.find(broker_name);
+  return latest != latest_log_begin_.end() && commit_log_offset < latest->second;
+}
+
 void Oracle::MayHaveExpired(const MessageQueue& queue, int64_t min) {
   for (Send& send : sends_) {
     if (send.outcome != Outcome::kOk || send.queue->first != queue) continue;

@@ -112,6 +112,9 @@ class Oracle {
   void WaitingMayComeEarly();
   // Retention may have removed what lies before `min`, and nobody is owed it any more (ORACLE-22).
   void MayHaveExpired(const MessageQueue& queue, int64_t min);
+  // ORACLE-52: retention has taken the log in front of `begin` from one member of a group.
+  void LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin);
+  bool HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const;
 
   // --- quiet points ---
   using WaitingMessage = std::pair<MessageId, MessageQueue>;  // and the queue where it belongs
@@ -235,6 +238,7 @@ class Oracle {
   std::map<std::string, Group> groups_;
   bool messages_expire_ = false;
   bool messages_have_expired_ = false;
+  std::map<std::string, int64_t> latest_log_begin_;  // by broker, among its members
   std::set<std::string> keeps_acked_;
   struct Failover {
     int64_t copied_end = 0;

@@ -18,8 +18,10 @@ void Oracle::CheckDurable(const std::map<MessageQueue, QueueContents>& contents)
     if (known && found != queue->second.messages.end() && found->second == names_[i]) {
       continue;
     }
-    if (send.damaged) send.first_cut = 0;  // No power cut has taken it.
-    if (send.promised && !send.damaged) {
+    const bool excused =
+        send.damaged || HasExpiredAtMember(send.queue->first.broker_name, send.commit_log_offset);
+    if (excused) send.first_cut = 0;  // No power cut has taken it.
+    if (send.promised && !excused) {
       Report("I1", fmt::format("'{}' was acked at {} offset {}, CommitLog offset {}, and is not "
                                "there (the queue holds {} to {}; there is {})",
                                names_[i], ToString(send.queue->first), send.queue_offset,

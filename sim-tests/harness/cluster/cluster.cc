@@ -254,6 +254,25 @@ void Cluster::StopNode(Node& node) {
   sim_.Stop(*node.process);
 }
 
+void Cluster::StopBroker(int number) {
+  Node& node = brokers_[At(number)];
+  if (Runs(node) && ReadReplicaFile(*node.machine).epochs.empty()) ++node.stops_alone;
+  StopNode(node);
+}
+
+void Cluster::ReportLogBegins() {
+  constexpr std::string_view kLogFolder = "store/commitlog/";
+  for (const Node& node : brokers_) {
+    if (group(node.broker) == nullptr) continue;
+    const std::vector<std::string> paths = node.machine->disk().ListFiles();
+    const auto oldest = std::ranges::find_if(
+        paths, [&](const std::string& path) { return path.starts_with(kLogFolder); });
+    if (oldest == paths.end()) continue;
+    oracle_.LogOfMemberBeginsAt(BrokerName(node.broker),
+                                std::stoll(oldest->substr(kLogFolder.size())));
+  }
+}
+
 void Cluster::Forget(Node& node) {
   ++node.life;
   node.serving = false;

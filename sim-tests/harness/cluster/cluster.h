@@ -56,7 +56,7 @@ class Cluster {
   void StartNameServer(int number);
   void StartBroker(int number);
   void StopNameServer(int number) { StopNode(name_servers_[At(number)]); }
-  void StopBroker(int number) { StopNode(brokers_[At(number)]); }
+  void StopBroker(int number);
   void KillNameServer(int number);
   void KillBroker(int number);
   // Of the broker's machine. Tells the oracle what may be lost. A member of a group that would not
@@ -127,6 +127,11 @@ class Cluster {
   MessageQueue WaitingQueue(MessageQueue queue, int32_t level) const;
   sim::Simulation& sim() { return sim_; }
 
+  // Tells the oracle where the logs of the members of groups begin now (ORACLE-52).
+  void ReportLogBegins();
+  // How often the node was stopped in order before it had a replica.
+  int StopsAlone(int number) const { return brokers_[At(number)].stops_alone; }
+
   // Starts what is down and waits until everything serves and each group has settled: I13 and I15
   // if that does not happen in time.
   void HealAndWait(Context& ctx, nanoseconds at_most);
@@ -150,6 +155,7 @@ class Cluster {
     bool files_damaged = false;  // those made from the log: what nobody has read may be wrong
     bool index_damaged = false;
     bool accepts_loss = false;  // the next start does
+    int stops_alone = 0;
     int life = 0;               // which process the flags above speak of
   };
   struct CorruptedByte {

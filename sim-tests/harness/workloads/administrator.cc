@@ -59,7 +59,6 @@ void Administrator::Start() {
 void Administrator::Kill() {
   person_.Kill();
   for (Owned& owned : owned_) {
-    for (Topic& topic : owned.topics) topic.may_be_registered_late = true;
     owned.topics.emplace_back();
     ++owned.group_count;
   }
@@ -193,16 +192,10 @@ Result<void> Administrator::CheckRoutes(Context& ctx, client::ClientInstance& cl
           oracle_.MayBeUndone(Cluster::BrokerName(broker), *deleted)) {
         continue;
       }
-      if (topics[i].may_be_registered_late) {
-        RMQ_TRY(client::DeleteTopicInNameServer(ctx, client, name_server.address,
-                                                TopicName(broker, i), /*cluster=*/""));
-        continue;
-      }
       oracle_.Report("I14", fmt::format("{} has a route of topic {} after its deletion",
                                         name_server.name, TopicName(broker, i)));
     }
   }
-  for (Topic& topic : topics) topic.may_be_registered_late = false;
   return {};
 }
 

@@ -32,8 +32,6 @@ class Administrator {
   struct Topic {
     int queues = 0;                   // 0: it does not exist
     std::optional<Interval> deleted;  // at the broker and at all NameServers
-    // In the storm, a registration from before the deletion may reach a NameServer after it.
-    bool may_be_registered_late = false;
   };
   // Only the newest topic and the newest group of a broker are changed.
   struct Owned {

@@ -64,6 +64,7 @@ void LockProber::Acquire(Context& ctx, client::ClientInstance& client, int node)
   Lock& lock = locks_[broker];
   const std::string client_id = fmt::format("locker-{}", client_count_++);
   const Tick began = sim_.Now();
+  const int stops_alone = cluster_.StopsAlone(node);
   const auto answer = Call(ctx, client, cluster_.node_at(node),
                            MakeLockRequest(wire::RequestCode::kLockBatchMq, broker, client_id));
   const auto body = answer.has_value() ? wire::FromJson<wire::LockBatchResponseBody>(answer->body)
@@ -74,11 +75,13 @@ void LockProber::Acquire(Context& ctx, client::ClientInstance& client, int node)
   }
   const std::string& member = cluster_.broker_machine(node).name();
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} grants a lock to {}", member, client_id);
-  const auto earlier = std::exchange(lock.grant, Grant{client_id, node, {began, sim_.Now()}});
+  const auto earlier = std::exchange(lock.grant, Grant{client_id, node, {began, sim_.Now()}, stops_alone});
   if (!earlier.has_value() || sim_.Now() >= earlier->request.from + kLockLasts ||
       oracle_.MayBeUndone(Cluster::BrokerName(broker), earlier->request)) {
     return;
   }
+  // META-11: the wall clock says how long such a broker was stopped.
+  if (!sim_.clocks_are_good() && cluster_.StopsAlone(earlier->node) > earlier->stops_alone) return;
   oracle_.Report("I8",
                  fmt::format("{} grants {} a lock that {} has granted to {}", member, client_id,
                              cluster_.broker_machine(earlier->node).name(), earlier->client_id));

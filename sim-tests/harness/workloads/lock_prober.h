@@ -26,6 +26,7 @@ class LockProber {
     std::string client_id;
     int node = 0;
     Interval request;
+    int stops_alone = 0;  // of the node, before the request
   };
   struct Lock {
     int group_number = 0;  // Raised when an unknown client may hold the lock.
