@@ -344,6 +344,7 @@ Result<void> CommitLog::CutTail(Context& ctx, CommitLogOffset end) {
     RMQ_TRY(directory_->Remove(ctx, OffsetFileName(last.value)));
     RMQ_TRY(Synced(directory_->Sync(ctx)));
   }
+  if (end < begin_) begin_ = found_begin_ = CommitLogOffset{};
   if (!HasFile(end)) return CompleteLast(ctx);
   RMQ_TRY(const auto file, FileOf(ctx, end));
   // Shrinking and growing makes zeros of any number of bytes at once.

@@ -89,7 +89,7 @@ class CommitLog {
   // not get done is left to the next call.
   Result<void> RemoveExpired(Context& ctx);
   // Removes what lies behind `end`: later files go away, and the rest of the file of `end` becomes
-  // zeros. Durable when it returns.
+  // zeros. Durable when it returns. With an `end` in front of the log no file is left.
   Result<void> CutTail(Context& ctx, CommitLogOffset end);
   // Gives the last file its full size, if it is short: whoever was making it has been interrupted
   // (STORE-5). Durable when it returns.

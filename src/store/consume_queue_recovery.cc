@@ -308,6 +308,7 @@ QueueSnapshot ConsumeQueueStore::Snapshot(CommitLogOffset position) const {
 
 Result<void> ConsumeQueueStore::TruncateTo(Context& ctx, CommitLogOffset end) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  if (topics_.empty()) log_begin_ = std::min(log_begin_, end);
   std::vector<QueueRef> affected;
   for (const auto& [name, topic] : topics_) {
     for (const QueueRef& queue : topic->queues) {

@@ -156,7 +156,8 @@ Result<void> LocalMessageStore::TruncateTo(Context& ctx, CommitLogOffset end) {
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   RMQ_TRY(appender_.Hold(ctx));
   Result<void> truncated;
-  if (end < state_.log->min_offset() || end > state_.positions.written()) {
+  const bool empties = end == CommitLogOffset{};
+  if ((end < state_.log->min_offset() && !empties) || end > state_.positions.written()) {
     RMQ_REACHED("store: truncation to a place outside the log");
     truncated = Fail(ErrorCode::kInvalidArgument,
                      fmt::format("{} is not within the log, {} to {}", end.value,
@@ -183,9 +184,10 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
   if (const auto unwritten = state_.queues->UnwrittenQueues(); !unwritten.empty()) {
     return Fail(unwritten[0].why);
   }
+  Truncation truncation(state_);
+  if (end < state_.log->min_offset()) RMQ_TRY(truncation.DropExpired(ctx));
   state_.positions.HideFrom(end);
   RMQ_TRY(state_.queues->TruncateTo(ctx, end));
-  Truncation truncation(state_);
   RMQ_TRY(const WallTime last_time, truncation.NewestTime(ctx));
   RMQ_TRY(truncation.To(ctx, {.end = end,
                               .last_time = last_time,

@@ -345,8 +345,8 @@ class MessageStore {
   virtual ReplicatedLog& log() = 0;
   // Takes back everything at and behind `end`, where a record begins, as if it had never been put
   // (STORE-73). Puts wait meanwhile and go on from there; what was answered about messages behind
-  // `end` does not hold any more. kInvalidArgument outside of the log. Any other failure is one of
-  // the store.
+  // `end` does not hold any more. 0 empties any store. kInvalidArgument outside of the log. Any
+  // other failure is one of the store.
   virtual Result<void> TruncateTo(Context& ctx, CommitLogOffset end) = 0;
 
   // The last run did not end in order.

@@ -237,10 +237,12 @@ Result<size_t> ReplicatedLog::Mend(Context& ctx, CommitLogOffset at, Slice bytes
 
 Result<void> ReplicatedLog::BeginAt(Context& ctx, CommitLogOffset at) {
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
-  if (!state_.log->empty() || at.value < 0 || state_.log->FileBegin(at) != at) {
+  if (written() > CommitLogOffset{} || at.value < 0 || state_.log->FileBegin(at) != at) {
     return Fail(ErrorCode::kInvalidArgument, fmt::format("the log can't begin at {}", at.value));
   }
   RMQ_REACHED("store: a copy of a log begins behind offset 0");
+  // A log that was cut to 0 has kept its first file.
+  RMQ_TRY(appender_.FailIfDataMayBeLost(state_.log->CutTail(ctx, CommitLogOffset{-1})));
   // The file comes first: a checkpoint must not promise a place that has none.
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.log->PrepareFile(ctx, at)));
   state_.positions.ResetTo(at);

@@ -102,7 +102,7 @@ class ReplicatedLog {
   // Makes readable what is written, confirmed or not; no callback of a put comes afterwards. Fails
   // if the store has.
   Result<void> Settle(Context& ctx);
-  // Lets a log without files begin at `at`, the begin of a file. kInvalidArgument: it has files.
+  // Lets a log that ends at 0 begin at `at`, the begin of a file. kInvalidArgument: it ends later.
   Result<void> BeginAt(Context& ctx, CommitLogOffset at);
   // Appends the whole records at the front of `bytes`, which another log has at written(), and
   // returns their size. They are held and readable then. kCorruption: the bytes are no such

@@ -98,6 +98,24 @@ SIM_TEST(ReplicatedLog, ACopyThatBeginsLaterHasTheOffsetsOfItsMasterAlsoAfterASt
   EXPECT_EQ(BodiesOf(ctx, *two.replica, "t", 0, min), BodiesOf(ctx, *two.master, "t", 0, min));
 }
 
+// STORE-73, HA-16.
+SIM_TEST(ReplicatedLog, ACopyThatIsCutToZeroBeginsAnewAnywhere) {
+  TwoStores two(ctx, sim);
+  two.Put("t", 100);
+  for (const int64_t begin : {0, 8192, 4096}) {
+    ASSERT_TRUE(two.replica->TruncateTo(ctx, {}).has_value());
+    EXPECT_THAT(two.replica->Topics(), IsEmpty());
+    ASSERT_TRUE(two.replica->log().BeginAt(ctx, CommitLogOffset{begin}).has_value());
+    ASSERT_TRUE(two.Copy().has_value());
+  }
+  two.replica->Close(ctx).value();
+  two.OpenReplica();
+
+  EXPECT_EQ(two.replica->log().begin(), CommitLogOffset{4096});
+  const QueueOffset min = two.replica->MinOffset("t", 0).value();
+  EXPECT_EQ(BodiesOf(ctx, *two.replica, "t", 0, min), BodiesOf(ctx, *two.master, "t", 0, min));
+}
+
 SIM_TEST(ReplicatedLog, TakesNoRecordWhoseBodyHasChanged) {
   TwoStores two(ctx, sim);
   two.Put("t", 1);

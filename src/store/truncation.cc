@@ -41,6 +41,16 @@ Result<void> Truncation::PromiseNoQueues(Context& ctx) {
   return OpenAndWrite(ctx, *present);
 }
 
+Result<void> Truncation::DropExpired(Context& ctx) {
+  RMQ_REACHED("store: a log that begins behind 0 is dropped");
+  RMQ_TRY(PromiseNoQueues(ctx));
+  for (const std::string& topic : state_.queues->Topics()) {
+    RMQ_TRY(state_.queues->RemoveTopic(
+        ctx, topic, [] { return true; }, [](Context&) { return Result<void>(); }));
+  }
+  return state_.log->RemoveExpired(ctx);
+}
+
 Result<void> Truncation::OpenAndWrite(Context& ctx, const Checkpoint& checkpoint) {
   if (state_.checkpoint == nullptr) {
     RMQ_TRY(state_.checkpoint, CheckpointFile::Open(ctx, directory_));

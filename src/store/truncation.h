@@ -41,6 +41,10 @@ class Truncation {
   // have the sums of the checkpoint. REQUIRES: there are none in memory.
   Result<void> PromiseNoQueues(Context& ctx);
 
+  // Before a log that begins behind 0 is cut to 0: removes all queues, which would keep the offsets
+  // of expired messages, and the expired files.
+  Result<void> DropExpired(Context& ctx);
+
   // The store time of the newest message that has a unit; 0: there is none.
   Result<WallTime> NewestTime(Context& ctx);
   // Its unit; empty: there is none, or it has expired.
