@@ -330,7 +330,10 @@ Result<void> DLedger::Copy(Context& ctx, const std::string& address) {
   if (!node_.state.knows_term) RMQ_TRY(LearnTerm(ctx, *leader_configuration));
   election_.OnCopyStarted(*leader_configuration);
   ApplyElectionState();
-  RMQ_TRY(copier.Match(ctx));
+  RMQ_TRY(copier.Match(ctx, [&] {
+    election_.OnLogDropped(*leader_configuration);
+    ApplyElectionState();
+  }));
   node_.role_sessions.Assign(FollowerRole());
   for (int64_t reported_epoch = 0;;) {
     RMQ_TRY(copier.Step(ctx));

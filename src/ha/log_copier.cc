@@ -96,12 +96,24 @@ Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
 }
 
 // HA-12.
-Result<void> LogCopier::Match(Context& ctx) {
+Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_drop) {
   RMQ_TRY(node_.log.Settle(ctx));
   const History own = node_.history();
   std::optional<CommonPrefix> common = FindCommonPrefix(own, described_.log);
   if (!common.has_value()) {
     RMQ_TRY(common, CompareWithoutEpochs(ctx, own));
+  }
+  // HA-16. A log without epochs may be unrelated to the source's.
+  const bool has_expired = common->end < std::max(own.begin, described_.log.begin);
+  if (has_expired && own.end > 0 && (!own.epochs.empty() || !node_.log.has_messages())) {
+    RMQ_REACHED("ha: a replica copies the log anew");
+    RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+            "retention has removed the end of what this log shares with that of {}: all of that "
+            "log is copied anew",
+            address_);
+    if (before_drop) before_drop();
+    RMQ_TRY(node_.Save(ctx));
+    common = CommonPrefix{.epoch_count = 0, .end = 0};
   }
   if (common->end < own.end) RMQ_TRY(Truncate(ctx, *common));
   node_.state.epochs.resize(common->epoch_count);
@@ -144,11 +156,6 @@ Result<CommonPrefix> LogCopier::CompareWithoutEpochs(Context& ctx, const History
 }
 
 Result<void> LogCopier::Truncate(Context& ctx, const CommonPrefix& common) {
-  if (common.end < node_.log.begin().value) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("the logs differ from {} on, which has expired here; {}", common.end,
-                            kEmptyStoreHint));
-  }
   RMQ_REACHED("ha: a log that differs from its master's is truncated");
   RMQ_LOG(node_.runtime.log(), kWarn, "ha",
           "this log differs from that of {} from {} on: its last {} bytes are removed", address_,

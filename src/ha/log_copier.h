@@ -7,6 +7,7 @@
 // REQUIRES: the node accepts no puts.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 
@@ -52,7 +53,8 @@ class LogCopier {
   const Reply& described() const { return described_; }
   // Truncates the log to the prefix shared with the source. Truncating ends the current role
   // session. kInvalidArgument: the logs are unrelated.
-  Result<void> Match(Context& ctx);
+  // `before_drop` is called before the whole log is dropped because of retention (HA-16).
+  Result<void> Match(Context& ctx, const std::function<void()>& before_drop = {});
   // Sends one fetch, which acknowledges the local log, and appends the bytes of the reply.
   Result<void> Step(Context& ctx);
   // Whether the log has all epochs and bytes of described(), and the state ids match.

@@ -121,6 +121,11 @@ void Election::OnCopyStarted(const Configuration& configuration) {
   if (!hard_state_.log_intact) hard_state_.leader_voters = configuration.Voters();
 }
 
+void Election::OnLogDropped(const Configuration& configuration) {
+  hard_state_.log_intact = false;
+  OnCopyStarted(configuration);
+}
+
 void Election::OnCaughtUp() {
   hard_state_.log_intact = true;
   hard_state_.leader_voters.clear();

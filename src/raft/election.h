@@ -77,6 +77,8 @@ class Election {
   void ForgetLeader() { leader_.clear(); }
   // Called before the log is copied from a leader whose last configuration is `configuration`.
   void OnCopyStarted(const Configuration& configuration);
+  // Called before the whole log is dropped, to be copied anew from such a leader.
+  void OnLogDropped(const Configuration& configuration);
   // Called when the log has everything that the leader had when the copy started.
   void OnCaughtUp();
 
