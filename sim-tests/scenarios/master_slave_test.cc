@@ -424,6 +424,49 @@ SIM_TEST(MasterSlave, ALogDoesNotExpireUnderASlaveThatCopiesIt) {
   EXPECT_EQ(pair.Read(1), sent);
 }
 
+// HA-16.
+SIM_TEST(MasterSlave, ASlaveWhoseEndHasExpiredAtTheMasterCopiesTheLogAnew) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  pair.SendMany(0, "old", 3);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(1);
+  pair.SendMany(0, "missed", 600);
+  pair.SleepFor(seconds(70));
+  ExpireMessages(ctx, pair.client(), pair.group().broker_at(0)).value();
+  pair.SleepFor(seconds(20));
+  ASSERT_FALSE(pair.group().machine(0).disk().HasFile(ReplicaScenario::kFirstLogFile));
+
+  pair.group().Start(1);
+  EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
+}
+
+// HA-43.
+SIM_TEST(MasterSlave, AMasterTakesNoOffsetsFromASlaveWhoseLogDiffers) {
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
+  trio.Begin();
+  trio.Send(0, "all");
+  ASSERT_TRUE(trio.AwaitEqualLogs(0, 1));
+  trio.group().Kill(1);
+  trio.SendMany(0, "lost", 5);
+  ASSERT_TRUE(trio.AwaitEqualLogs(0, 2));
+  trio.group().Kill(0);
+  ASSERT_EQ(trio.Commit(2, 6), ResponseCode::kSuccess);
+  trio.group().Stop(2);
+  trio.SleepFor(seconds(5));
+  trio.group().Designate(1);
+  trio.group().Start(1);
+  ASSERT_EQ(trio.AwaitMaster(), 1);
+  trio.SendMany(1, "unread", 3);
+  trio.group().Kill(1);
+
+  trio.group().Start(2);
+  trio.SleepFor(seconds(1));
+  trio.group().Start(1);
+  ASSERT_EQ(trio.AwaitMaster(1), 1);
+  EXPECT_EQ(trio.Committed(1), -1);
+}
+
 // HA-32.
 SIM_TEST(MasterSlave, AMasterThatDoesNotReturnTheGreetingIsAskedNothing) {
   sim::Machine& apache = sim.AddMachine("apache");

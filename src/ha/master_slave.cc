@@ -175,6 +175,9 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
     RMQ_TRY(Recover(ctx, other));
   }
   for (const MemberStatus& other : found) {
+    // An offset in a log that differs counts other messages than this log has.
+    const auto common = FindCommonPrefix(node_.history(), other.described.log);
+    if (!common.has_value() || common->end < other.described.log.end) continue;
     if (!other.described.master) TakeOffsets(stoppable, other.member.ha_address);
   }
   if (state.recover_until.has_value() &&

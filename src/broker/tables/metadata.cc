@@ -302,6 +302,7 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
 Result<void> Metadata::LogWillBeCut(Context& ctx) {
   log_.ChangedOutsideLog();
   offsets_.RemoveGroup(wire::kTransGroup);
+  offsets_.ForgetUnlogged();  // HA-43
   // A leader's timers rest on committed messages alone, which are never cut.
   RMQ_TRY(deliveries_.Forget(ctx, *directory_, /*timers_too=*/!config_.ha.dledger));
   return Save(ctx);
