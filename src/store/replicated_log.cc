@@ -109,6 +109,10 @@ Result<void> ReplicatedLog::WaitBeyond(Context& ctx, CommitLogOffset end) {
   while (state_.positions.held() <= end) {
     if (writing() != was) return Fail(ErrorCode::kUnavailable, "the log is written in another way");
     RMQ_TRY(state_.held_moved.Wait(ctx));
+    // A leader that hands over refuses puts first, and once more when it resigns (DLEDGER-8).
+    if (was == Writing::kRefused && state_.positions.held() <= end) {
+      return Fail(ErrorCode::kUnavailable, "the log is not written any more");
+    }
   }
   return {};
 }

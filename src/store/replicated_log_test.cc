@@ -116,6 +116,21 @@ SIM_TEST(ReplicatedLog, ACopyThatIsCutToZeroBeginsAnewAnywhere) {
   EXPECT_EQ(BodiesOf(ctx, *two.replica, "t", 0, min), BodiesOf(ctx, *two.master, "t", 0, min));
 }
 
+// DLEDGER-8: a leader that hands over refuses puts first, and again when it resigns. Its followers
+// have to learn of that together.
+SIM_TEST(ReplicatedLog, AWaitForBytesEndsWhenPutsAreRefusedOnceMore) {
+  TwoStores two(ctx, sim);
+  two.master->log().SetWriting(Writing::kRefused);
+  runtime::TaskGroup resigning(ctx);
+  resigning.Spawn("resign", [&](Context& own) {
+    own.SleepFor(milliseconds(10)).value();
+    two.master->log().SetWriting(Writing::kRefused);
+  });
+  Context timed = ctx.WithTimeout(seconds(1));
+  EXPECT_EQ(two.master->log().WaitBeyond(timed, {}).error().code(), ErrorCode::kUnavailable);
+  resigning.Wait();
+}
+
 SIM_TEST(ReplicatedLog, TakesNoRecordWhoseBodyHasChanged) {
   TwoStores two(ctx, sim);
   two.Put("t", 1);
