@@ -259,8 +259,13 @@ Result<void> TimerStore::ReadRecallMarks(Context& ctx, Opened& opened) {
     if (!record.has_value()) continue;
     RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
     const TimerRecord mark = ParseTimerRecord(message.properties).value_or(TimerRecord{});
-    opened.recalled.insert(KeyOf(mark.topic, mark.recalls));
-    opened.recalled.emplace(mark.recalls);
+    for (const std::string& key : {KeyOf(mark.topic, mark.recalls), std::string(mark.recalls)}) {
+      opened.recalled[key] = std::max(opened.recalled[key], entry.message);
+    }
+    // The start has counted a mark that was stored again.
+    if (state_.replay.has_value() && state_.replay->delivered.contains(entry.message.value)) {
+      continue;
+    }
     topics.emplace_back(mark.topic);
   }
   // What a mark took off when it came; the message that it recalls takes it off now.
@@ -312,16 +317,32 @@ Result<std::optional<DueTimer>> TimerStore::ReadMessage(Context& ctx, size_t ind
   RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
   const TimerRecord timer = ParseTimerRecord(message.properties).value_or(TimerRecord{});
   const bool rolls = (entry.flags & kRollFlag) != 0;
-  const bool recalled = !rolls && !timer.unique_key.empty() &&
-                        opened_->recalled.contains(KeyOf(timer.topic, timer.unique_key));
-  if (recalled) {
-    RMQ_REACHED("timers: a message was recalled");
-    if (message.queue_offset >= checkpoint_.queue_offset) RMQ_TRY(Flush(ctx));  // TIMER-46
-    Count(opened_->counted, timer.topic, -1);
-    return std::nullopt;
+  const auto mark = opened_->recalled.find(KeyOf(timer.topic, timer.unique_key));
+  if (rolls || timer.unique_key.empty() || mark == opened_->recalled.end()) {
+    return DueTimer{
+        .record = *std::move(record), .topic = timer.topic, .rolls = rolls, .index = index};
   }
+  RMQ_REACHED("timers: a message was recalled");
+  const CommitLogOffset mark_offset = mark->second;
+  if (message.queue_offset >= checkpoint_.queue_offset) RMQ_TRY(Flush(ctx));  // TIMER-46
+  if (mark_offset < message.physical_offset) {
+    RMQ_TRY(std::optional<DueTimer> again, MarkToStoreAgain(ctx, mark_offset, index));
+    if (again.has_value()) return again;
+  }
+  Count(opened_->counted, timer.topic, -1);
+  return std::nullopt;
+}
+
+// TIMER-47. Its delivery settles the recalled message, which is the entry `index`.
+Result<std::optional<DueTimer>> TimerStore::MarkToStoreAgain(Context& ctx, CommitLogOffset mark,
+                                                             size_t index) {
+  RMQ_REACHED("timers: a mark is stored again behind its message");
+  RMQ_TRY(std::optional<Bytes> record, RecordAt(ctx, mark));
+  if (!record.has_value()) return std::nullopt;
+  RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
+  const TimerRecord timer = ParseTimerRecord(message.properties).value_or(TimerRecord{});
   return DueTimer{
-      .record = *std::move(record), .topic = timer.topic, .rolls = rolls, .index = index};
+      .record = *std::move(record), .topic = timer.topic, .rolls = true, .index = index};
 }
 
 void TimerStore::Delivered(const DueTimer& timer) {

@@ -20,9 +20,9 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,7 +47,8 @@ namespace rmq::store {
 struct DueTimer {
   Bytes record;            // as it lies in the timer topic
   std::string_view topic;  // the real one, a view of `record`
-  // It has a longer way to go, and is put into the timer topic again in the same way.
+  // It has a longer way to go, and is put into the timer topic again in the same way. So is a mark
+  // that lies in front of its message (TIMER-47).
   bool rolls = false;
   size_t index = 0;  // TimerStore's
 };
@@ -117,7 +118,7 @@ class TimerStore {
     size_t next = 0;  // all entries in front are settled
     size_t unsettled = 0;
     CommitLogOffset since;  // what is delivered of them lies at or behind this
-    std::set<std::string, std::less<>> recalled;
+    std::map<std::string, CommitLogOffset> recalled;  // by key: the last mark
     TimerCounts counted;  // what marks have changed: a start would open these slots again
   };
 
@@ -142,6 +143,8 @@ class TimerStore {
   Result<std::optional<Bytes>> RecordAt(Context& ctx, CommitLogOffset at);
   Result<void> ReadMessages(Context& ctx, size_t max, std::vector<DueTimer>& due);
   Result<std::optional<DueTimer>> ReadMessage(Context& ctx, size_t index);
+  Result<std::optional<DueTimer>> MarkToStoreAgain(Context& ctx, CommitLogOffset mark,
+                                                   size_t index);
   void Count(TimerCounts& noted, std::string_view topic, int64_t count);
   void Settle(size_t index);
   void CloseSlots();

@@ -8,6 +8,7 @@
 
 #include "sim/sim_test.h"
 #include "store/store_for_test.h"
+#include "store/timer/timer_standby.h"
 #include "wire/name_rules.h"
 
 namespace rmq::store {
@@ -237,6 +238,26 @@ SIM_TEST(TimerStore, AMessageStaysRecalledWhenItsSlotWasClearedAheadOfTheCheckpo
   next.Deliver(ctx).value();
   EXPECT_THAT(next.Delivered(ctx), IsEmpty());
   next.Close(ctx);
+}
+
+// TIMER-47. The mark comes first, as after rolls, and a timer between the two still waits.
+SIM_TEST(TimerStore, AMessageStaysRecalledAtAMasterThatBeginsBehindItsMark) {
+  Broker broker(ctx, sim.runtime());
+  const MessageToStore timer = Timer(broker.Now(), "orders", "recalled", seconds(5));
+  broker.store->Put(ctx, Recall(timer, "recalled")).value();
+  broker.Put(ctx, "waits", seconds(30));
+  broker.store->Put(ctx, timer).value();
+  broker.DeliverUntil(ctx, {broker.Now().ms + 8000});
+  broker.timers->Flush(ctx).value();
+  EXPECT_EQ(broker.timers->counts().Of("orders"), 1);
+  const CommitLogOffset oldest = broker.timers->OldestNeeded();
+  broker.timers.reset();
+  TimerStandby(sim.runtime().files(), *broker.store, SmallTimers()).WaitFrom(ctx, oldest).value();
+
+  broker.timers = OpenTimers(ctx, sim.runtime(), *broker.store);
+  broker.DeliverUntil(ctx, {broker.Now().ms + 30'000});
+  EXPECT_THAT(broker.Delivered(ctx), ElementsAre("waits"));
+  broker.Close(ctx);
 }
 
 // TIMER-41: a stop in order leaves everything as it is.
