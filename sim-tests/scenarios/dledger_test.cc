@@ -230,6 +230,20 @@ SIM_TEST_SEEDS(DLedger, ThePreferredLeaderTakesOverWhenItIsBack, 10) {
   EXPECT_EQ(three.Read(2), acked);
 }
 
+// META-8, HA-44. The followers may take the state id that a leader draws while it hands over.
+SIM_TEST_SEEDS(DLedger, ALeaderThatHasHandedOverDropsItsTimerWheel, 10) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n2"}}});
+  three.Begin();
+  three.SleepFor(seconds(1));
+  three.group().Kill(2);
+  const int old = three.AwaitMaster(1);
+  three.Send(old, "timer", OneProperty(wire::kPropertyTimerDelaySec, "600"));
+  three.group().Start(2);
+  three.SleepFor(seconds(30));
+  ASSERT_EQ(three.AwaitMaster(2), 2);
+  EXPECT_FALSE(three.group().machine(old).disk().HasFile("store/timerwheel"));
+}
+
 // Files written for Apache's DLedger often say so.
 SIM_TEST(DLedger, ABrokerIdOfMinusOneIsTaken) {
   ReplicaScenario three(ctx, sim, {.keys = {{"brokerId", "-1"}}});

@@ -441,6 +441,33 @@ SIM_TEST(MasterSlave, ASlaveWhoseEndHasExpiredAtTheMasterCopiesTheLogAnew) {
   EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
 }
 
+// HA-17.
+SIM_TEST(MasterSlave, AQueueThatHadExpiredBeforeTheCopyGoesOnAtItsOffset) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  pair.SendMany(0, "expires", 3);
+  pair.group().LoseDisk(1);
+  SetTopicVersion(ctx, pair.client(), pair.group().broker_at(0), "other", 1).value();
+  for (int i = 0; i < 600; ++i) pair.Send(0, "filler", {}, "other");
+  pair.SleepFor(seconds(70));
+  ExpireMessages(ctx, pair.client(), pair.group().broker_at(0)).value();
+  pair.SleepFor(seconds(20));
+  ASSERT_FALSE(pair.group().machine(0).disk().HasFile(ReplicaScenario::kFirstLogFile));
+  pair.group().Start(1);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(0);
+  pair.group().Stop(1);
+  pair.SleepFor(seconds(5));
+
+  pair.group().Designate(1);
+  pair.group().Start(1);
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  EXPECT_EQ(SendToQueue(ctx, pair.client(), pair.group().broker_at(1), ReplicaScenario::kTopic, 0,
+                        "next")
+                .value(),
+            3);
+}
+
 // HA-43.
 SIM_TEST(MasterSlave, AMasterTakesNoOffsetsFromASlaveWhoseLogDiffers) {
   ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});

@@ -213,7 +213,7 @@ Result<void> LogCopier::Step(Context& ctx) {
   node_.copy_rate.Record(ctx.Now(), node_.log.written());
   node_.source_begin = CommitLogOffset{reply.log.begin};
   // Records must not be appended on top of another state. The dropped bytes are fetched again.
-  if (reply.state_id != node_.host.StateId()) return InstallSnapshot(ctx);
+  if (node_.needs_snapshot || reply.state_id != node_.host.StateId()) return InstallSnapshot(ctx);
   has_state_ = true;
   for (const std::string& topic : reply.deleted) RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
   Result<void> added = assembler_.Add(ctx, reply.body.view());
@@ -237,7 +237,9 @@ Result<void> LogCopier::InstallSnapshot(Context& ctx) {
   RMQ_REACHED("ha: a replica takes a snapshot of the tables");
   has_state_ = false;
   RMQ_TRY(const Reply reply, Call(ctx, node_.MakeRequest(RequestType::kSnapshot)));
-  return node_.host.InstallSnapshot(ctx, reply.body.text());
+  RMQ_TRY(node_.host.InstallSnapshot(ctx, reply.body.text()));
+  node_.needs_snapshot = false;
+  return {};
 }
 
 void LogCopier::LogProgress(Tick now) {

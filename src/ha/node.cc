@@ -72,6 +72,7 @@ Result<Reply> Node::CallOnce(Context& ctx, std::string_view address, const Reque
 }
 
 void Node::StepDown() {
+  needs_snapshot = needs_snapshot || leads;
   leads = false;
   replicas.Close();
   replicas.Clear();

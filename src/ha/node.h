@@ -149,6 +149,8 @@ class Node {
   // Set while a leader begins an epoch within its term. No data is sent to replicas meanwhile
   // (DLEDGER-13).
   std::optional<Tick> reconfiguring_since;
+  // It has stepped down. The next master may have taken over its state id (META-8).
+  bool needs_snapshot = false;
   uint64_t truncation_count = 0;  // odd while the log is being truncated
 
   // The master that is being copied.
