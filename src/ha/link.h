@@ -34,12 +34,13 @@ enum class RequestType : uint8_t {
   kCheck,
   kSnapshot,
   kOffsets,
+  kQueueEnds,
   kVote,
   kLead
 };
 constexpr auto JsonNames(RequestType) {
-  return std::to_array<std::string_view>(
-      {"DESCRIBE", "CHECKSUM", "FETCH", "CHECK", "SNAPSHOT", "OFFSETS", "VOTE", "LEAD"});
+  return std::to_array<std::string_view>({"DESCRIBE", "CHECKSUM", "FETCH", "CHECK", "SNAPSHOT",
+                                          "OFFSETS", "QUEUE_ENDS", "VOTE", "LEAD"});
 }
 
 struct Request {
@@ -86,6 +87,16 @@ struct Request {
     v.Field("until", until);
     v.Field("version", version);
     v.Field("whole", log_intact);
+  }
+};
+
+// The body of the reply to kQueueEnds: ReplicatedLog::ExpiredQueues.
+struct ExpiredQueues {
+  std::map<std::string, std::map<int32_t, int64_t>> ends;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("ends", ends);
   }
 };
 

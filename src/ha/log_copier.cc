@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/marks.h"
 #include "ha/log_server.h"
+#include "wire/json_bean.h"
 
 namespace rmq::ha {
 namespace {
@@ -120,6 +121,7 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
   RMQ_TRY(node_.Save(ctx));
   RMQ_TRY(node_.log.MatchDeletions(ctx, described_.deletions, described_.log.begin));
   RMQ_TRY(SkipToSourceBegin(ctx, node_, described_.log.begin));
+  if (node_.log.begin().value > 0) RMQ_TRY(CopyExpiredQueues(ctx));
   node_.source = {
       .address = address_, .end = CommitLogOffset{described_.log.end}, .heard = ctx.Now()};
   node_.source_begin = CommitLogOffset{described_.log.begin};
@@ -128,6 +130,16 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
   RMQ_LOG(node_.runtime.log(), kInfo, "ha", "copying the log of {} from {} on; it ends at {}",
           address_, node_.log.written().value, described_.log.end);
   return {};
+}
+
+// HA-17.
+Result<void> LogCopier::CopyExpiredQueues(Context& ctx) {
+  RMQ_TRY(const Reply reply, Call(ctx, node_.MakeRequest(RequestType::kQueueEnds)));
+  if (reply.log.begin > node_.log.written().value) {
+    return Fail(ErrorCode::kUnavailable, "more of its log has expired meanwhile");
+  }
+  RMQ_TRY(const auto expired, wire::FromJson<ExpiredQueues>(reply.body));
+  return node_.log.AddExpiredQueues(ctx, expired.ends);
 }
 
 // HA-13. Without a common epoch, the logs are compared by a checksum of this log's last bytes.

@@ -68,6 +68,7 @@ class LogCopier {
   Result<Reply> Fetch(Context& ctx, Request request);
   Result<CommonPrefix> CompareWithoutEpochs(Context& ctx, const History& own);
   Result<void> Truncate(Context& ctx, const CommonPrefix& common);
+  Result<void> CopyExpiredQueues(Context& ctx);
   Result<void> AdoptEpochs(Context& ctx);
   Result<void> InstallSnapshot(Context& ctx);
   void LogProgress(Tick now);

@@ -7,6 +7,7 @@
 #include "base/marks.h"
 #include "ha/java_wire.h"
 #include "wire/checksum.h"
+#include "wire/json_bean.h"
 
 namespace rmq::ha {
 namespace {
@@ -183,6 +184,10 @@ Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Reque
     reply.body = node_.host.TakeSnapshot(ctx);
   } else if (request.type == RequestType::kOffsets) {
     reply.body = node_.host.UnloggedOffsets();
+  } else if (request.type == RequestType::kQueueEnds) {
+    RMQ_TRY(CheckSameLog(request));
+    reply.log.begin = node_.log.begin().value;
+    reply.body = Bytes::Copy(wire::ToJson(ExpiredQueues{node_.log.ExpiredQueues()}));
   }
   return {};
 }

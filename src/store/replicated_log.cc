@@ -149,6 +149,35 @@ ReplicatedLog::LastDeletions ReplicatedLog::last_deletions() const {
   return last;
 }
 
+ReplicatedLog::QueueEnds ReplicatedLog::ExpiredQueues() const {
+  QueueEnds ends;
+  for (const std::string& topic : state_.queues->Topics()) {
+    for (const auto& queue : state_.queues->QueuesOf(topic)) {
+      if (queue->min() < queue->max() || queue->max() == QueueOffset{0}) continue;
+      ends[topic][queue->queue_id()] = queue->max().value;
+    }
+  }
+  return ends;
+}
+
+// HA-17.
+Result<void> ReplicatedLog::AddExpiredQueues(Context& ctx, const QueueEnds& ends) {
+  RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
+  bool added = false;
+  for (const auto& [topic, queues] : ends) {
+    for (const auto& [queue_id, end] : queues) {
+      if (!IsStorableQueue(topic, queue_id) || end <= 0 || QueueOffset{end} >= kNoQueueOffset ||
+          state_.queues->Find(topic, queue_id) != nullptr) {
+        continue;
+      }
+      RMQ_REACHED("store: a copy gets a queue whose messages have all expired");
+      state_.queues->MakeExpired(state_.queues->FindOrMake(topic, queue_id), QueueOffset{end});
+      added = true;
+    }
+  }
+  return added ? checkpointer_.WriteLocked(ctx, /*clean_exit=*/false) : Result<void>();
+}
+
 // HA-6.
 Result<void> ReplicatedLog::MatchDeletions(Context& ctx, const LastDeletions& theirs,
                                            int64_t their_begin) {

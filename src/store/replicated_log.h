@@ -73,6 +73,10 @@ class ReplicatedLog {
   using LastDeletions = std::map<std::string, int64_t>;
   LastDeletions last_deletions() const;
 
+  // By topic and queue id: where the queues end whose messages have all expired.
+  using QueueEnds = std::map<std::string, std::map<int32_t, int64_t>>;
+  QueueEnds ExpiredQueues() const;
+
   // --- damage, in every role ---
   std::vector<LogDamage::Range> damage() const;
   // Returns when there is some. Fails with the Context.
@@ -111,6 +115,9 @@ class ReplicatedLog {
   // Derives anew the queues of topics that were deleted otherwise here than in `theirs`, those of a
   // log with the same bytes that begins at `their_begin`. A failure is one of the store.
   Result<void> MatchDeletions(Context& ctx, const LastDeletions& theirs, int64_t their_begin);
+  // Makes those of another log's ExpiredQueues that this one lacks. Durable when it returns.
+  // REQUIRES: this log has the other one's bytes up to where that begins, or begins there, too.
+  Result<void> AddExpiredQueues(Context& ctx, const QueueEnds& ends);
 
  private:
   Result<void> RestoreTopic(Context& ctx, const std::string& topic, CommitLogOffset deleted_before);
