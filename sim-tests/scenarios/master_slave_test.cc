@@ -462,10 +462,10 @@ SIM_TEST(MasterSlave, AQueueThatHadExpiredBeforeTheCopyGoesOnAtItsOffset) {
   pair.group().Designate(1);
   pair.group().Start(1);
   ASSERT_EQ(pair.AwaitMaster(), 1);
-  EXPECT_EQ(SendToQueue(ctx, pair.client(), pair.group().broker_at(1), ReplicaScenario::kTopic, 0,
-                        "next")
-                .value(),
-            3);
+  EXPECT_EQ(
+      SendToQueue(ctx, pair.client(), pair.group().broker_at(1), ReplicaScenario::kTopic, 0, "next")
+          .value(),
+      3);
 }
 
 // HA-43.

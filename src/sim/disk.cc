@@ -380,8 +380,8 @@ Result<size_t> Disk::Read(const DiskHandle& file, uint64_t at, std::span<std::by
   DiskInode& inode = *file.inode;
   RMQ_TRY(LoadPages(inode, at, into.size()));
   const size_t read = inode.content->Read(at, into);
-  Record(Operation::kRead, inode, at,
-         inode.content->IsHole(at, read) ? read : HashBytes(into.first(read)));
+  // The trace has the bytes from their write.
+  Record(Operation::kRead, inode, at, read);
   return read;
 }
 

@@ -62,19 +62,31 @@ int32_t Int32(std::string_view bytes, size_t at) {
   return static_cast<int32_t>(BigEndian(bytes, at, 4));
 }
 
-// Bit by bit would cost more than the rest of a simulated run.
+// Eight bytes at a time ("slicing by 8"), because each simulated run checks whole logs.
 uint32_t Crc32(std::string_view bytes) {
-  static constexpr auto kTable = [] {
-    std::array<uint32_t, 256> table{};
+  static constexpr auto kTables = [] {
+    std::array<std::array<uint32_t, 256>, 8> tables{};
     for (uint32_t i = 0; i < 256; ++i) {
       uint32_t rest = i;
       for (int bit = 0; bit < 8; ++bit) rest = rest >> 1 ^ ((rest & 1) != 0 ? 0xedb88320 : 0);
-      table[i] = rest;
+      tables[0][i] = rest;
     }
-    return table;
+    for (size_t k = 1; k < tables.size(); ++k) {
+      for (size_t i = 0; i < 256; ++i) {
+        tables[k][i] = tables[k - 1][i] >> 8 ^ tables[0][tables[k - 1][i] & 0xff];
+      }
+    }
+    return tables;
   }();
   uint32_t crc = ~uint32_t{0};
-  for (const char c : bytes) crc = crc >> 8 ^ kTable[(crc ^ static_cast<uint8_t>(c)) & 0xff];
+  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
+    const auto term = [&](size_t at, uint32_t carry) {
+      return kTables[7 - at][(carry ^ static_cast<uint8_t>(bytes[at])) & 0xff];
+    };
+    crc = term(0, crc) ^ term(1, crc >> 8) ^ term(2, crc >> 16) ^ term(3, crc >> 24) ^ term(4, 0) ^
+          term(5, 0) ^ term(6, 0) ^ term(7, 0);
+  }
+  for (const char c : bytes) crc = crc >> 8 ^ kTables[0][(crc ^ static_cast<uint8_t>(c)) & 0xff];
   return ~crc;
 }
 

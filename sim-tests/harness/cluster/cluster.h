@@ -156,7 +156,7 @@ class Cluster {
     bool index_damaged = false;
     bool accepts_loss = false;  // the next start does
     int stops_alone = 0;
-    int life = 0;               // which process the flags above speak of
+    int life = 0;  // which process the flags above speak of
   };
   struct CorruptedByte {
     int node = 0;

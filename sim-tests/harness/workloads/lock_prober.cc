@@ -75,7 +75,8 @@ void LockProber::Acquire(Context& ctx, client::ClientInstance& client, int node)
   }
   const std::string& member = cluster_.broker_machine(node).name();
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} grants a lock to {}", member, client_id);
-  const auto earlier = std::exchange(lock.grant, Grant{client_id, node, {began, sim_.Now()}, stops_alone});
+  const auto earlier =
+      std::exchange(lock.grant, Grant{client_id, node, {began, sim_.Now()}, stops_alone});
   if (!earlier.has_value() || sim_.Now() >= earlier->request.from + kLockLasts ||
       oracle_.MayBeUndone(Cluster::BrokerName(broker), earlier->request)) {
     return;

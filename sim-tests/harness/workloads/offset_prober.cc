@@ -7,6 +7,7 @@
 #include "client/admin.h"
 #include "harness/occasions.h"
 #include "runtime/gate.h"
+#include "wire/offset_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -97,8 +98,14 @@ Result<void> OffsetProber::Reset(Context& ctx, client::ClientInstance& client, i
   ledger_.ChangeBegan(OffsetItem(broker, number), offset);
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "resets {} of {} to {}", ResetGroup(number),
           master.name, offset);
-  const Result<void> done = client::ResetQueueOffset(
-      ctx, client, master.address, ResetGroup(number), ProbedQueue(broker), {offset});
+  // The one request of client::ResetQueueOffset that matters, which first reads all settings.
+  const Result<void> done =
+      Tell(ctx, client, master,
+           wire::MakeRequest(wire::RequestCode::kInvokeBrokerToResetOffset,
+                             wire::ResetOffsetRequestHeader{.group = ResetGroup(number),
+                                                            .topic = kProbedTopic,
+                                                            .queue_id = 0,
+                                                            .offset = offset}));
   if (done.has_value()) {
     ledger_.ChangeAcked(OffsetItem(broker, number), {began, sim_.Now()});
   } else {
