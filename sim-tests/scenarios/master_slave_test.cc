@@ -494,6 +494,33 @@ SIM_TEST(MasterSlave, AMasterTakesNoOffsetsFromASlaveWhoseLogDiffers) {
   EXPECT_EQ(trio.Committed(1), -1);
 }
 
+// Member 0 has had six messages, and is dead. Member 1 has the first of them, and is the master
+// from its next start on.
+void LoseFiveMessages(ReplicaScenario& pair) {
+  pair.Begin();
+  pair.Send(0, "both");
+  pair.group().Kill(1);
+  for (int i = 0; i < 5; ++i) pair.Send(0, "lost");
+  pair.group().Kill(0);
+  pair.group().Designate(1);
+}
+
+// HA-25.
+SIM_TEST(MasterSlave, AReaderGoesBackToTheEndAtThePromotionAlsoAfterAPowerCut) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  LoseFiveMessages(pair);
+  pair.group().Start(1);
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  for (int i = 0; i < 3; ++i) pair.Send(1, "new");
+  pair.SleepFor(seconds(20));
+  pair.group().PowerCut(1);
+
+  pair.group().Start(0);
+  pair.group().Start(1);
+  ASSERT_EQ(pair.AwaitMaster(1), 1);
+  EXPECT_EQ(pair.Pull(1, 6).ext_fields.Find("nextBeginOffset"), "1");
+}
+
 // HA-32.
 SIM_TEST(MasterSlave, AMasterThatDoesNotReturnTheGreetingIsAskedNothing) {
   sim::Machine& apache = sim.AddMachine("apache");

@@ -65,7 +65,8 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
            .ends = {},
            .deleted = {}};
   async_flush_is_noted_ = note_.async_flush;
-  if (note_.lost) TakeEnds(ctx.Now(), has_lost ? &*last : nullptr);
+  if (has_lost) earlier_loss_ = last;
+  if (note_.lost) TakeEnds(ctx.Now());
   if (last.has_value()) {
     const WallTime now = runtime.clock().WallNow();
     for (const auto& [topic, deleted] : last->deleted) {
@@ -89,13 +90,13 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
   return directory_->Sync(ctx);
 }
 
-void RecoveredEnds::TakeEnds(Tick now, Note* earlier) {
+void RecoveredEnds::TakeEnds(Tick now) {
   until_ = now + kWindow;
   for (const std::string& topic : store_->Topics()) {
     Topic& known = topics_[topic] = {.until = until_, .queues = {}};
     for (const store::QueueInfo& queue : store_->Queues(topic)) {
       int64_t end = queue.max.value;
-      if (earlier != nullptr) end = std::min(end, earlier->ends[topic][queue.queue_id]);
+      if (earlier_loss_) end = std::min(end, earlier_loss_->ends[topic][queue.queue_id]);
       note_.ends[topic][queue.queue_id] = end;
       known.queues[queue.queue_id].end = QueueOffset{end};
     }
@@ -105,7 +106,8 @@ void RecoveredEnds::TakeEnds(Tick now, Note* earlier) {
 Result<void> RecoveredEnds::NoteLoss(Context& ctx) {
   note_.lost = true;
   note_.ends.clear();
-  TakeEnds(ctx.Now(), nullptr);
+  TakeEnds(ctx.Now());
+  earlier_loss_ = note_;
   return Save(ctx);
 }
 
@@ -115,6 +117,7 @@ Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool is_replica) {
   if (forgets) {
     note_.lost = false;
     note_.ends.clear();
+    earlier_loss_.reset();
     std::erase_if(topics_, [&](const auto& topic) { return topic.second.until == until_; });
     until_ = Tick{};
   }
@@ -164,6 +167,7 @@ void RecoveredEnds::ForgetInTime(Context& ctx) {
   // If it fails, the next run sends readers back who need not go.
   note_.lost = false;
   note_.ends.clear();
+  earlier_loss_.reset();
   static_cast<void>(Save(ctx));
 }
 

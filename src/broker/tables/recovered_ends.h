@@ -117,8 +117,8 @@ class RecoveredEnds {
     }
   };
 
-  // Where the queues end now, or ended before, as `earlier` says.
-  void TakeEnds(Tick now, Note* earlier);
+  // Where the queues end now, or ended at the earlier loss if that is less.
+  void TakeEnds(Tick now);
   // Empty: there is none that can be read.
   static Result<std::optional<Note>> ReadNote(Context& ctx, runtime::Log& log,
                                               runtime::Directory& directory);
@@ -126,6 +126,8 @@ class RecoveredEnds {
   const store::MessageStore* store_ = nullptr;
   std::unique_ptr<runtime::Directory> directory_;
   Note note_;
+  // A loss after which this broker may have served. Its readers may still come back.
+  std::optional<Note> earlier_loss_;
   bool async_flush_is_noted_ = false;  // durably
   bool is_marked_ = false;             // an empty file says that the note lacks the ends
   runtime::Mutex saving_;
