@@ -521,6 +521,20 @@ SIM_TEST(MasterSlave, AReaderGoesBackToTheEndAtThePromotionAlsoAfterAPowerCut) {
   EXPECT_EQ(pair.Pull(1, 6).ext_fields.Find("nextBeginOffset"), "1");
 }
 
+// HA-25.
+SIM_TEST(MasterSlave, AReaderGoesBackAtAMasterThatWasKilledDuringItsPromotion) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  LoseFiveMessages(pair);
+  pair.group().Start(1);
+  while (pair.group().NoteOf(1).epochs.back().term == 0) pair.SleepFor(microseconds(50));
+  pair.group().Kill(1);
+
+  pair.group().Start(1);
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  for (int i = 0; i < 10; ++i) pair.Send(1, "new");
+  EXPECT_EQ(pair.Pull(1, 6).ext_fields.Find("nextBeginOffset"), "1");
+}
+
 // HA-32.
 SIM_TEST(MasterSlave, AMasterThatDoesNotReturnTheGreetingIsAskedNothing) {
   sim::Machine& apache = sim.AddMachine("apache");

@@ -175,7 +175,7 @@ class Broker {
     RMQ_TRY(core_.metadata.SaveBeforeServing(ctx));
     core_.metadata.Start();
     core_.replication.emplace(core_.runtime, core_.config, core_.settings.schema(), *core_.store,
-                              core_.metadata,
+                              core_.metadata, core_.recovered_ends,
                               host_name_.empty() ? address_.ToString() : host_name_);
     core_.store->KeepWhatIsNeeded([this] {
       if (!session_.has_value()) return CommitLogOffset{};
@@ -213,7 +213,6 @@ class Broker {
 
   Result<void> BeginSession(Context& ctx, const ha::Role& role) {
     if (role.master()) {
-      if (role.may_lack_messages) RMQ_TRY(core_.recovered_ends.NoteLoss(ctx));
       RMQ_TRY(core_.metadata.BecomeMaster(ctx, role.term, /*diverged=*/role.may_lack_messages));
     }
     session_.emplace(core_, role, address_, host_name_);

@@ -187,7 +187,10 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
                 fmt::format("this master may lack messages that a slave has, and waits for it; {}",
                             store::kAcceptDataLossHint));
   }
-  may_lack_messages_ = may_lack_messages_ || state.promoted || state.recover_until.has_value();
+  if (state.promoted || state.recover_until.has_value()) {
+    RMQ_TRY(node_.host.LogMayLackMessages(ctx));  // before the state forgets it
+    may_lack_messages_ = true;
+  }
   state.recover_until.reset();
   state.promoted = false;
   RMQ_TRY(state.epochs.empty() && state.term == 0 ? node_.Save(ctx) : node_.BeginEpoch(ctx));

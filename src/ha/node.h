@@ -56,6 +56,9 @@ class Host {
   // Called between role sessions, before the log is truncated. Durably discards the state that
   // depends on the end of the log.
   virtual Result<void> LogWillBeCut(Context& ctx) = 0;
+  // Called before a master serves whose log may lack messages that consumers have read. Durably
+  // records where the queues end (HA-25).
+  virtual Result<void> LogMayLackMessages(Context& ctx) = 0;
   // Called if brokerRole says master but another broker has been promoted.
   virtual void Fenced() = 0;
   // DLedger: called when the configuration in the log may have changed.

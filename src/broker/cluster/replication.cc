@@ -90,10 +90,11 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
 
 Replication::Replication(runtime::Runtime& runtime, BrokerConfig& config,
                          config::ConfigSchema& schema, store::MessageStore& store,
-                         Metadata& metadata, std::string host)
+                         Metadata& metadata, RecoveredEnds& recovered_ends, std::string host)
     : config_(config),
       schema_(schema),
       metadata_(metadata),
+      recovered_ends_(recovered_ends),
       host_(std::move(host)),
       client_(runtime, nullptr),
       node_(runtime, store, config.ha, *this, IdentityOf(config, host_)) {}

@@ -9,6 +9,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/tables/metadata.h"
+#include "broker/tables/recovered_ends.h"
 #include "config/schema.h"
 #include "ha/dledger.h"
 #include "ha/log_server.h"
@@ -27,7 +28,8 @@ class Replication final : private ha::Host {
  public:
   // All but `host`, the address of this machine as clients are told it, outlive it.
   Replication(runtime::Runtime& runtime, BrokerConfig& config, config::ConfigSchema& schema,
-              store::MessageStore& store, Metadata& metadata, std::string host);
+              store::MessageStore& store, Metadata& metadata, RecoveredEnds& recovered_ends,
+              std::string host);
 
   // `may_have_lost`: the log may have lost its end since the last run; that is noted durably.
   Result<void> Start(Context& ctx, bool may_have_lost);
@@ -75,6 +77,7 @@ class Replication final : private ha::Host {
   }
   void FollowJavaTables(Context& ctx, const ha::Member& master) override;
   Result<void> LogWillBeCut(Context& ctx) override { return metadata_.LogWillBeCut(ctx); }
+  Result<void> LogMayLackMessages(Context& ctx) override { return recovered_ends_.NoteLoss(ctx); }
   void Fenced() override;
   void MembersChanged() override;
 
@@ -89,6 +92,7 @@ class Replication final : private ha::Host {
   BrokerConfig& config_;
   config::ConfigSchema& schema_;
   Metadata& metadata_;
+  RecoveredEnds& recovered_ends_;
   const std::string host_;
   remoting::Client client_;
   ha::Node node_;
