@@ -505,6 +505,19 @@ void LoseFiveMessages(ReplicaScenario& pair) {
   pair.group().Designate(1);
 }
 
+// Where member 1 tells a consumer to go on that pulls at `offset`.
+std::string NextOffsetOfReader(ReplicaScenario& pair, int64_t offset) {
+  wire::PullMessageRequestHeader header;
+  header.consumer_group = "billing";
+  header.topic = ReplicaScenario::kTopic;
+  header.queue_offset = offset;
+  header.max_msg_nums = 32;
+  header.sys_flag = wire::kPullHasSubscriptionFlag;
+  header.subscription = "*";
+  const auto answer = pair.Ask(1, wire::MakeRequest(wire::RequestCode::kPullMessage, header));
+  return std::string(answer.ext_fields.Find("nextBeginOffset").value_or(answer.remark));
+}
+
 // HA-25.
 SIM_TEST(MasterSlave, AReaderGoesBackToTheEndAtThePromotionAlsoAfterAPowerCut) {
   ReplicaScenario pair(ctx, sim, SyncPair());
@@ -518,7 +531,7 @@ SIM_TEST(MasterSlave, AReaderGoesBackToTheEndAtThePromotionAlsoAfterAPowerCut) {
   pair.group().Start(0);
   pair.group().Start(1);
   ASSERT_EQ(pair.AwaitMaster(1), 1);
-  EXPECT_EQ(pair.Pull(1, 6).ext_fields.Find("nextBeginOffset"), "1");
+  EXPECT_EQ(NextOffsetOfReader(pair, 6), "1");
 }
 
 // HA-25.
@@ -532,7 +545,7 @@ SIM_TEST(MasterSlave, AReaderGoesBackAtAMasterThatWasKilledDuringItsPromotion) {
   pair.group().Start(1);
   ASSERT_EQ(pair.AwaitMaster(), 1);
   for (int i = 0; i < 10; ++i) pair.Send(1, "new");
-  EXPECT_EQ(pair.Pull(1, 6).ext_fields.Find("nextBeginOffset"), "1");
+  EXPECT_EQ(NextOffsetOfReader(pair, 6), "1");
 }
 
 // HA-32.
