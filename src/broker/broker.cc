@@ -136,8 +136,9 @@ class Broker {
     }
     Result<void> closed = core_.store->Close(ctx);
     watchers_.Close(ctx);
-    if (!closed.has_value())
+    if (!closed.has_value()) {
       core_.recovered_ends.DiskHasFailed(ctx, core_.runtime, core_.config.store_root);
+    }
     if (served.has_value() && closed.has_value() && session_.has_value() &&
         session_->self().role.master()) {
       closed = session_->service().background().SaveProgress(ctx);

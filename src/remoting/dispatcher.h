@@ -23,7 +23,7 @@ using QuickHandler = std::function<Answer(Request&)>;
 using SlowHandler = std::function<Answer(Context&, Request&)>;
 using Handler = std::variant<QuickHandler, SlowHandler>;
 
-// A handler out of an object and its method, or out of what a free function works on.
+// A handler out of an object and its method.
 template <typename T>
 Handler On(T& object, Answer (T::*method)(Request&)) {
   return QuickHandler([&object, method](Request& request) { return (object.*method)(request); });
@@ -32,16 +32,6 @@ template <typename T>
 Handler On(T& object, Answer (T::*method)(Context&, Request&)) {
   return SlowHandler(
       [&object, method](Context& ctx, Request& request) { return (object.*method)(ctx, request); });
-}
-template <typename T>
-Handler On(T& object, Answer (*function)(T&, Request&)) {
-  return QuickHandler([&object, function](Request& request) { return function(object, request); });
-}
-template <typename T>
-Handler On(T& object, Answer (*function)(Context&, T&, Request&)) {
-  return SlowHandler([&object, function](Context& ctx, Request& request) {
-    return function(ctx, object, request);
-  });
 }
 
 enum class Access : uint8_t { kNone, kRead, kSend, kConsume, kChange, kDelete };

@@ -19,7 +19,7 @@ namespace {
 
 using wire::RequestCode;
 
-constexpr seconds kMemberPatience{1};
+constexpr seconds kMemberTimeout{1};
 
 // Empty without DLedger. REQUIRES: the keys are checked.
 std::vector<raft::Peer> PeersOf(const BrokerConfig& config) {
@@ -281,7 +281,7 @@ std::vector<ha::Member> Replication::FindMembers(Context& ctx) {
   std::map<std::string, int64_t> ids;  // by address
   const std::vector<std::string> name_servers = SplitAddresses(config_.namesrv_addr);
   {
-    Context timed = ctx.WithTimeout(kMemberPatience);
+    Context timed = ctx.WithTimeout(kMemberTimeout);
     runtime::TaskGroup group(timed);
     for (const std::string& name_server : name_servers) {
       group.Spawn("find members", [&](Context& own) {
@@ -313,7 +313,7 @@ std::vector<ha::Member> Replication::FindMembers(Context& ctx) {
 Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
                                          const std::string& address) {
   const auto call = [&](RequestCode code) {
-    Context timed = ctx.WithTimeout(kMemberPatience);
+    Context timed = ctx.WithTimeout(kMemberTimeout);
     return client_.Call(timed, address, wire::MakeRequest(code));
   };
   RMQ_TRY(const auto answer, call(RequestCode::kExchangeBrokerHaInfo));

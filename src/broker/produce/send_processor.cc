@@ -296,8 +296,9 @@ void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageReques
   }
   work->sizes.properties_bytes = message.properties.size();
   if (message.topic != header.topic) {
-    if (auto refusal = intake_.CheckRoomForCopies(work->sizes))
+    if (auto refusal = intake_.CheckRoomForCopies(work->sizes)) {
       return work->Fail(*std::move(refusal));
+    }
   }
   Began(*work, std::move(header.topic));
   intake_.PutDueAsync(std::move(message),

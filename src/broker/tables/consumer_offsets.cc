@@ -105,7 +105,7 @@ void ConsumerOffsets::ReplaceState(OffsetsState state) {
   ForEachOffset(ToTable(state.pending_resets), [&](const QueueKey& queue, int64_t to) {
     // An operator may have edited the offset since.
     if (Find(GroupOf(queue.first), TopicOf(queue.first), queue.second) != QueueOffset{to}) return;
-    resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetPatience};
+    resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetTimeout};
   });
   unlogged_.clear();
   MarkUnlogged(ToTable(state.unlogged));
@@ -130,7 +130,7 @@ void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record
   }
   ForEachOffset(change.reset.value_or(OffsetTable()), [&](const QueueKey& queue, int64_t to) {
     Set(queue, to);
-    resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetPatience};
+    resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetTimeout};
     if (on_reset_) on_reset_(TopicOf(queue.first), queue.second);
   });
 }
@@ -215,7 +215,7 @@ std::optional<QueueOffset> ConsumerOffsets::FollowReset(std::string_view group,
   PendingReset& reset = found->second;
   // Who asks for it without having been told may have all in front of it in work.
   const bool told = std::exchange(reset.told, true);
-  if (!told) reset.until = now + kResetPatience;
+  if (!told) reset.until = now + kResetTimeout;
   if (!told || (from != reset.to && now < reset.until)) return reset.to;
   RMQ_SOMETIMES("broker: a member has followed a reset", from == reset.to);
   AddUnlogged(found->first);  // The record ends the reset at the replicas.

@@ -107,16 +107,16 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
     on_reset_ = std::move(reset);
   }
   // True while commits are ignored, for they are of before a reset: until a member has followed it,
-  // but no longer than kResetPatience after one has been told. Those of an operator are ignored for
-  // kResetPatience after the reset: they may be a member's that is about to reconnect.
+  // but no longer than kResetTimeout after one has been told. Those of an operator are ignored for
+  // kResetTimeout after the reset: they may be a member's that is about to reconnect.
   bool IgnoresCommits(std::string_view group, std::string_view topic, int32_t queue_id,
                       bool by_operator, Tick now) const;
   // A member asks for messages from `from` on. During a reset, returns the offset that it must ask
   // for instead. The reset is over when a member has been told and asks for that offset, or after
-  // kResetPatience: some members keep offsets of their own. A Commit ends it, too.
+  // kResetTimeout: some members keep offsets of their own. A Commit ends it, too.
   std::optional<QueueOffset> FollowReset(std::string_view group, std::string_view topic,
                                          int32_t queue_id, QueueOffset from, Tick now);
-  static constexpr minutes kResetPatience{1};
+  static constexpr minutes kResetTimeout{1};
 
   const QueueOffsets* FindAll(std::string_view group, std::string_view topic) const;
   // By "topic@group".
@@ -155,7 +155,7 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
  private:
   struct PendingReset {
     QueueOffset to;
-    Tick until;         // kResetPatience after it was made, or after the first member was told
+    Tick until;         // kResetTimeout after it was made, or after the first member was told
     bool told = false;  // a member
   };
   using QueueKey = std::pair<std::string, int32_t>;  // "topic@group" and queue id

@@ -20,8 +20,8 @@ namespace {
 constexpr std::string_view kCheckpointFile = "metadataCheckpoint.json";
 constexpr milliseconds kOffsetsInterval{100};
 constexpr seconds kMetadataRetryPause{1};
-constexpr minutes kPatienceWithLog{2};
-constexpr minutes kPatienceWithFullDisk{1};
+constexpr minutes kUnreadableLogTimeout{2};
+constexpr minutes kFullDiskTimeout{1};
 
 struct MetadataCheckpoint {
   int64_t applied_offset = 0;
@@ -83,7 +83,7 @@ Result<void> Metadata::Load(Context& ctx) {
 
 Result<void> Metadata::CatchUp(Context& ctx) {
   Context stoppable = ctx.WithCancellation(runtime_.stop());
-  const Tick give_up = ctx.Now() + kPatienceWithLog;
+  const Tick give_up = ctx.Now() + kUnreadableLogTimeout;
   for (;;) {
     Result<void> applied = log_.ApplyCommitted(ctx);
     if (applied.has_value() || store_.failure().has_value() || ctx.Now() >= give_up) return applied;
@@ -111,14 +111,14 @@ void Metadata::AdoptStoredTopics(const std::function<bool(const std::string&)>& 
 // On a full disk retention makes space (RETAIN-6).
 Result<void> Metadata::SaveBeforeServing(Context& ctx) {
   Context stoppable = ctx.WithCancellation(runtime_.stop());
-  Context patient = stoppable.WithTimeout(kPatienceWithFullDisk);
+  Context timed = stoppable.WithTimeout(kFullDiskTimeout);
   for (;;) {
     Result<void> saved = Save(ctx);
     if (saved.has_value()) must_save_ = false;
     if (saved.has_value() || saved.error().code() != ErrorCode::kNoSpace) return saved;
     if (!must_save_) return {};
     RMQ_REACHED("broker: a start waits for space on the disk");
-    if (!patient.SleepFor(kMetadataRetryPause).has_value()) return saved;
+    if (!timed.SleepFor(kMetadataRetryPause).has_value()) return saved;
   }
 }
 

@@ -68,7 +68,7 @@ void MetadataLog::Propose(std::vector<TableChange> changes, Flush flush, Done do
                   [this, number](const Result<store::PutResult>& put) { Written(number, put); });
 }
 
-// META-3: a record that a slave has not confirmed in time is committed all the same.
+// META-3: a record that a slave has not acknowledged in time is committed all the same.
 void MetadataLog::Written(uint64_t number, const Result<store::PutResult>& put) {
   if (!put.has_value()) {
     RMQ_REACHED("broker: a metadata record is not stored");
