@@ -46,7 +46,7 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
   RMQ_TRY(const auto entries, directory_->List(ctx));
   is_marked_ = std::ranges::count(entries, kUnnotedFile, &runtime::DirectoryEntry::name) > 0;
   if (is_marked_) {
-    if (!last.has_value()) last.emplace();
+    if (!last.has_value()) last = Note{};
     last->lost = last->untold = true;
     last->ends.clear();
   }
