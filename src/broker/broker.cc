@@ -131,7 +131,9 @@ class Broker {
     if (core_.replication.has_value()) core_.replication->Close(ctx);
     core_.metadata.Stop(ctx);
     if (served.has_value()) {
-      if (!core_.replication->has_had_replicas()) core_.metadata.queue_locks().NoteStop();
+      if (!core_.replication->has_had_replicas() && !core_.store->failure().has_value()) {
+        core_.metadata.queue_locks().NoteStop();
+      }
       served = core_.metadata.Save(ctx);
     }
     Result<void> closed = core_.store->Close(ctx);

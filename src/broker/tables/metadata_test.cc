@@ -160,6 +160,21 @@ SIM_TEST(Metadata, ALockLapsesWhileItsBrokerIsStopped) {
   EXPECT_TRUE(GetsLock(client, broker, "two"));
 }
 
+// META-11: the wall clock may have jumped, and is trusted only after a stop in order.
+SIM_TEST(Metadata, ALockOutlivesAFailureOfTheStore) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ASSERT_TRUE(GetsLock(client, broker, "one"));
+  broker.disk().FailNextSync(sim::SyncFailure::kKeepCache);
+  client.Ask(broker, CreateTopicRequest("T"));
+  ctx.SleepFor(seconds(90)).value();
+  ASSERT_FALSE(broker.process().alive());
+  client.Disconnect(broker);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_FALSE(GetsLock(client, broker, "two"));
+}
+
 // META-5: the backup lacks the last change, and the log has it.
 SIM_TEST(Metadata, ADamagedSnapshotIsBroughtUpToDateFromTheLog) {
   TestBroker broker(sim);
