@@ -20,5 +20,8 @@ rmq_fuzz(NAME open_index_fuzz SRCS open_index_fuzz.cc DEPS rmq::fuzzed_store)
 rmq_fuzz(NAME open_checkpoint_fuzz SRCS open_checkpoint_fuzz.cc DEPS rmq::fuzzed_store)
 rmq_fuzz(NAME open_config_json_fuzz SRCS open_config_json_fuzz.cc DEPS rmq::fuzzed_store rmq::broker)
 
+# A running broker.
+rmq_fuzz(NAME replication_port_fuzz SRCS replication_port_fuzz.cc DEPS rmq::fuzzed_store rmq::broker)
+
 # Runs of the swarm.
 rmq_fuzz(NAME swarm_fuzz SRCS swarm_fuzz.cc DEPS rmq::fuzzed_store rmq::replay)

@@ -47,7 +47,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.node_id }} has no master and takes no messages"}
-      # An ASYNC_MASTER is not told how many slaves it should have. So the second comparison expects
+      # An ASYNC_MASTER knows only the slaves that have followed it. So the second comparison expects
       # each target of the same name to be a master or a replica in sync.
       - alert: RocketMQReplicaMissing
         expr: >
@@ -60,6 +60,11 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.node_id }} lacks a replica; replicas in sync: {{ $value }}"}
+      # A replica that is restarted is back sooner.
+      - alert: RocketMQReplicaDown
+        expr: rocketmq_replica_missing_seconds >= 5
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.node_id }} lacks its replica {{ $labels.replica }}"}
       - alert: RocketMQUnknownToNameServers
         expr: rocketmq_name_servers_registered == 0
         for: 2m

@@ -179,6 +179,19 @@ tests:
             exp_annotations: {summary: "broker-a lacks a replica; replicas in sync: 0"}
       - {eval_time: 2h2m, alertname: RocketMQReplicaMissing, exp_alerts: []}
 
+  - name: a replica that is down is named, but not one that is restarted
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_replica_missing_seconds{cluster="c",node_id="broker-a",replica="n2"}'
+        values: 0 2 0 8 68
+    alert_rule_test:
+      - {eval_time: 1m, alertname: RocketMQReplicaDown, exp_alerts: []}
+      - eval_time: 3m
+        alertname: RocketMQReplicaDown
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, replica: n2}
+            exp_annotations: {summary: "broker-a lacks its replica n2"}
+
   - name: a slave that answers but does not keep up is missing
     interval: 1m
     input_series:

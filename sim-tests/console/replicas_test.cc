@@ -51,6 +51,23 @@ SIM_TEST(ReplicaView, ASlaveThatIsCutOffFromItsMasterFallsBehind) {
 }
 
 // CONSOLE-4.
+SIM_TEST(ReplicaView, AReplicaThatDiedBeforeTheConsoleStartedIsShownAndStays) {
+  ReplicaScenario s(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
+  s.Begin();
+  s.SleepFor(seconds(1));
+  s.group().Kill(1);
+  s.SleepFor(seconds(1));
+  Desk desk(ctx, s.name_servers());
+  for (const minutes pause : {minutes(0), minutes(20)}) {
+    s.SleepFor(pause);
+    desk.Watch(seconds(5));
+    EXPECT_THAT(desk.Get("brokers").Each("items", "up"), ElementsAre("true", "false"));
+    EXPECT_THAT(ViewOfMember(desk, s, 0).Each("findings", "code"),
+                ElementsAre("replica_missing", "replication_waits"));
+  }
+}
+
+// CONSOLE-4.
 SIM_TEST(ReplicaView, ASlaveStandsInForItsMasterButTakesNoChange) {
   ReplicaScenario s(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
   s.SendMany(s.Begin(), "m", 3);

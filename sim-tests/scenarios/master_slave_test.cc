@@ -349,7 +349,8 @@ SIM_TEST(MasterSlave, AMasterThatReturnsAfterAPromotionIsFencedAndCutBack) {
   pair.SleepFor(seconds(2));
   EXPECT_THAT(pair.Read(0), ElementsAre("both", "new"));
   EXPECT_EQ(pair.Committed(0), -1);
-  EXPECT_EQ(pair.Send(0, "m"), ResponseCode::kServiceNotAvailable);
+  EXPECT_EQ(pair.Send(0, "forwarded"), ResponseCode::kSuccess);
+  EXPECT_THAT(pair.Read(1), ElementsAre("both", "new", "forwarded"));
 }
 
 // HA-14, HA-25, M19. The second master sends a byte now and then, so that its progress never comes.

@@ -115,6 +115,24 @@ SIM_TEST(MqadminBrokers, KnowsSlaves) {
   EXPECT_EQ(without.err, "mqadmin updateTopic: broker-a has no master and is left out\n");
 }
 
+// HA-72.
+SIM_TEST(MqadminBrokers, HaStatusFailsAndNamesAMemberThatIsMissing) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  three.SleepFor(seconds(5));
+  const auto status = [&] {
+    return RunMqadmin(ctx, sim, three.name_servers().name_server_list(), "haStatus -c sim");
+  };
+  EXPECT_EQ(status().code, 0);
+  three.group().Kill((leader + 1) % 3);
+  three.SleepFor(seconds(2));
+  EXPECT_EQ(status().code, 1);
+  EXPECT_THAT(status().err, HasSubstr(fmt::format("the replica n{} at", (leader + 1) % 3)));
+  three.group().Kill(leader);
+  three.SleepFor(seconds(10));
+  EXPECT_THAT(status().err, HasSubstr("there is no leader"));
+}
+
 SIM_TEST(MqadminNameServers, TakesABrokerOutOfRoutesAndBack) {
   Desk desk(ctx, sim);
   EXPECT_THAT(desk.Ok("wipeWritePerm -b broker-b"),

@@ -14,8 +14,10 @@ rmq_library(NAME broker
     broker_service.cc
     cluster/announcements.cc
     cluster/filter_servers.cc
+    cluster/forwarder.cc
     cluster/java_tables.cc
     cluster/peers.cc
+    cluster/pull_detours.cc
     cluster/registration.cc
     cluster/replication.cc
     cluster/table_changes.cc
@@ -42,6 +44,7 @@ rmq_library(NAME broker
     deferred/timed_delivery.cc
     deferred/transactions.cc
     deferred/transactions_given_up.cc
+    frontend.cc
     intake/message_intake.cc
     intake/send_checks.cc
     intake/sent_again.cc

@@ -11,6 +11,7 @@
 #include "broker/config/old_sizes.h"
 #include "broker/config/store_keys.h"
 #include "broker/consume/unread_alarm.h"
+#include "broker/frontend.h"
 #include "broker/monitor.h"
 #include "broker/role_session.h"
 #include "broker/takeover.h"
@@ -25,6 +26,7 @@ namespace {
 using config::ConfigOrigin;
 
 constexpr seconds kResolveTimeout{5};
+constexpr seconds kWaitForRoleWithoutPorts{1};
 
 void SetDefaults(const BrokerOptions& options, BrokerConfig& config) {
   std::string_view home = options.home;
@@ -100,8 +102,11 @@ IpAddress StoreAddress(Context& ctx, runtime::Runtime& runtime, const std::strin
 Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Runtime& runtime,
                                                        const BrokerConfig& config) {
   Context stoppable = ctx.WithCancellation(runtime.stop());
-  return store::MessageStore::Open(stoppable, runtime,
-                                   config.ToStoreOptions(runtime.machine_memory()));
+  store::StoreOptions options = config.ToStoreOptions(runtime.machine_memory());
+  options.may_cut_corrupt_end = [&runtime, &config](Context& own) {
+    return ha::NoteThatLogLosesItsEnd(own, runtime, config.store_root);
+  };
+  return store::MessageStore::Open(stoppable, runtime, std::move(options));
 }
 
 // A broker with an open store: its tables, its place among its replicas, and one role session after
@@ -116,7 +121,8 @@ class Broker {
         address_(address),
         host_name_(IpAddress::Parse(core.config.broker_ip).has_value() ? ""
                                                                        : core.config.broker_ip),
-        unread_alarm_(core.stats.dropped, core.metadata.offsets(), core.clients) {}
+        unread_alarm_(core.stats.dropped, core.metadata.offsets(), core.clients),
+        frontend_(core) {}
 
   // Closes the store, too.
   Result<void> Run(Context& ctx, const Takeover& takeover) {
@@ -126,6 +132,7 @@ class Broker {
     });
     monitor_.StoreIsRecovered();
     if (served.has_value()) served = ServeSessions(ctx);
+    frontend_.Close(ctx);
     OfferGlance(nullptr);
     monitor_.EndOfSession();
     if (core_.replication.has_value()) core_.replication->Close(ctx);
@@ -192,7 +199,9 @@ class Broker {
       if (core_.store->WaitForFailure(own).has_value()) store_failed_.Cancel();
     });
     RMQ_TRY(core_.replication->Start(ctx, core_.recovered_ends.loss_is_new()));
-    return core_.recovered_ends.LossIsKnown(ctx, core_.config.is_replica());
+    // HA-26: the readers of an earlier loss may come back at any member.
+    const bool keeps_ends = core_.recovered_ends.has_known_loss();
+    return core_.recovered_ends.LossIsKnown(ctx, core_.config.is_replica() && !keeps_ends);
   }
 
   // Until told to stop, or until the store has failed. The last session is left for Run.
@@ -201,7 +210,12 @@ class Broker {
     Context running = stoppable.WithCancellation(store_failed_);
     ha::RoleSessions& role_sessions = core_.replication->role_sessions();
     for (;;) {
-      const Result<ha::Role> role = role_sessions.Begin(running);
+      Context briefly = running.WithTimeout(kWaitForRoleWithoutPorts);
+      Result<ha::Role> role = role_sessions.Begin(briefly);
+      if (!role.has_value() && running.Check().has_value()) {
+        RMQ_TRY(frontend_.Listen(ctx));  // HA-72: it says what it waits for.
+        role = role_sessions.Begin(running);
+      }
       if (!role.has_value()) return {};
       RMQ_TRY(BeginSession(ctx, *role));
       {
@@ -218,7 +232,7 @@ class Broker {
     if (role.master()) {
       RMQ_TRY(core_.metadata.BecomeMaster(ctx, role.term, /*diverged=*/role.may_lack_messages));
     }
-    session_.emplace(core_, role, address_, host_name_);
+    session_.emplace(core_, frontend_, role, address_, host_name_);
     hears_arrivals_ = true;
     return {};
   }
@@ -254,6 +268,7 @@ class Broker {
   const IpAddress address_;
   const std::string host_name_;  // brokerIP1 if it is a name
   UnreadAlarm unread_alarm_;
+  Frontend frontend_;
   runtime::Cancellation store_failed_;
   runtime::Gate watchers_;
   std::optional<RoleSession> session_;  // The store answers into it until it is closed.

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "broker/cluster/announcements.h"
+#include "broker/cluster/pull_detours.h"
 #include "broker/cluster/replication.h"
 #include "broker/stats/stats.h"
 #include "broker/tables/client_table.h"
@@ -34,6 +35,7 @@ struct BrokerCore {
   Metadata metadata;
   Stats stats;
   Announcements announcements;
+  PullDetours detours;
   std::optional<Replication> replication;  // once the tables are loaded
 };
 

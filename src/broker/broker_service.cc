@@ -33,8 +33,8 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       retries_(self, *core.store, intake_, core.metadata, core.recovered_ends, core.stats),
       replies_(self, intake_, core.metadata.topics(), core.clients, peers),
       positions_(self.runtime.clock(), *core.store, core.metadata.offsets(), core.recovered_ends),
-      pull_(self, *core.store, core.metadata, positions_, *core.replication, core.stats.traffic,
-            dispatcher_),
+      pull_(self, *core.store, core.metadata, positions_, *core.replication, core.detours,
+            core.stats.traffic, dispatcher_),
       offsets_(*core.store, core.metadata, positions_, dispatcher_),
       clients_(self, core.metadata, changes_, filter_servers_, dispatcher_),
       assignments_(self, core.metadata.topics(), core.clients, peers),
@@ -233,6 +233,7 @@ std::vector<remoting::RequestEntry> BrokerService::Requests() {
 std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
   std::vector<remoting::RequestEntry> entries = Requests();
   if (self_.role.master()) return entries;
+  if (!self_.role.serves_consumers) for_master_.insert(RequestCode::kQueryAssignment);
   constexpr std::array kOfEveryRole = {RequestCode::kUpdateBrokerConfig,
                                        RequestCode::kDeleteExpiredCommitLog,
                                        RequestCode::kConsumeMessageDirectly};
@@ -246,6 +247,7 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
         std::ranges::find(kOfEveryRole, entry.code) != kOfEveryRole.end()) {
       continue;
     }
+    if (access != Access::kChange && access != Access::kDelete) for_master_.insert(entry.code);
     entry.handler = remoting::QuickHandler([this](Request& request) -> Answer {
       return request.Refuse(ResponseCode::kServiceNotAvailable,
                             fmt::format("{} is a slave of {}: ask its master", self_.address(),
@@ -260,10 +262,19 @@ std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request&
   // One-way senders hear nothing: what can still be done for them is done.
   if (!leaving_ || command.IsOneway()) return std::nullopt;
   const RequestCode code = request.code();
-  // After this answer every client pauses before it pulls again.
-  if (code == RequestCode::kPullMessage || code == RequestCode::kLitePullMessage) {
+  // The replica that has forwarded it waits for the next master.
+  if (request.connection()->forwarded()) {
+    return request.Refuse(ResponseCode::kGoAway, "this broker is stopping");
+  }
+  if (IsPull(command)) {
     RMQ_REACHED("broker: a pull comes too late");
     last_pull_ = request.arrived();
+    if (self_.config.ha.dledger) {
+      auto detour = core_.detours.SendAway(request.connection()->id(), command,
+                                           core_.replication->OtherBrokerIds());
+      if (detour.has_value()) return detour;
+    }
+    // After this answer every client pauses before it pulls again.
     return request.Refuse(ResponseCode::kServiceNotAvailable, "this broker is stopping");
   }
   // Older clients don't know the code and would take it for a failure.
@@ -281,7 +292,6 @@ std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request&
 
 void BrokerService::ConnectionClosed(remoting::Connection& connection) {
   pull_.ConnectionClosed(connection);
-  core_.clients.ConnectionClosed(connection);
   filter_servers_.ConnectionClosed(connection);
 }
 
@@ -291,7 +301,15 @@ void BrokerService::SendClientsAway() {
   pull_.ReleaseAll();
 }
 
-void BrokerService::WaitForLastPulls(Context& ctx) const {
+void BrokerService::AnswerHeldPulls(Context& ctx) {
+  pull_.ReleaseAll();
+  Context finishing = ctx.WithoutEnd();
+  while (pull_.released_count() > 0) static_cast<void>(finishing.Yield());
+}
+
+void BrokerService::WaitForLastPulls(Context& ctx) {
+  // Forwarded pulls have just been answered.
+  if (self_.config.ha.dledger && !self_.role.master()) last_pull_ = ctx.Now();
   if (!last_pull_.has_value()) return;
   while (ctx.Now() < *last_pull_ + kQuietAfterLastPull) {
     if (!ctx.SleepUntil(*last_pull_ + kQuietAfterLastPull).has_value()) return;

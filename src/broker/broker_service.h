@@ -2,6 +2,8 @@
 // processors behind them. Destroy it after closing the store, whose callbacks use it.
 #pragma once
 
+#include <set>
+
 #include "broker/admin/config_admin.h"
 #include "broker/admin/group_admin.h"
 #include "broker/admin/lag_meter.h"
@@ -27,19 +29,18 @@
 
 namespace rmq::broker {
 
-class BrokerService : public remoting::RequestHandler {
+class BrokerService {
  public:
   // All outlive it.
   BrokerService(BrokerCore& core, const LocalBroker& self, Peers& peers);
 
-  void HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) override {
+  void HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) {
     dispatcher_.Dispatch(connection, std::move(request));
   }
-  void ConnectionClosed(remoting::Connection& connection) override;
-  // A message that may be sent fits a frame, and so does one that was taken before.
-  uint32_t MaxFrameSize() const override {
-    return wire::FrameSizeFor(self_.config.max_message_size);
-  }
+  void ConnectionClosed(remoting::Connection& connection);
+  bool is_master() const { return self_.role.master(); }
+  // Whether this is a replica, and such a request of a client is for its master (HA-80).
+  bool IsForMaster(wire::RequestCode code) const { return for_master_.contains(code); }
 
   // From MessageStore::OnArrival.
   void Arrived(const store::MessageArrival& arrival);
@@ -63,7 +64,9 @@ class BrokerService : public remoting::RequestHandler {
   // Consumers pull again as soon as they are answered. This waits for those pulls, at most until
   // the deadline of `ctx`: Java's client waits 30 s for a pull that crosses the end of its
   // connection.
-  void WaitForLastPulls(Context& ctx) const;
+  void WaitForLastPulls(Context& ctx);
+  // Answers the pulls that are held, for a session whose connections go on.
+  void AnswerHeldPulls(Context& ctx);
   // Refuses new sends, and waits until all others are answered, at most until the deadline of
   // `ctx`.
   void FinishSends(Context& ctx);
@@ -106,6 +109,7 @@ class BrokerService : public remoting::RequestHandler {
   Measures measures_;
   LagMeter lag_;
 
+  std::set<wire::RequestCode> for_master_;  // filled while `dispatcher_` is made
   remoting::Dispatcher dispatcher_;
   bool leaving_ = false;
   std::optional<Tick> last_pull_;  // that was answered while leaving

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <map>
+
 #include "wire/stats_bodies.h"
 
 namespace rmq::broker {
@@ -42,9 +44,18 @@ void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics
   page.Gauge("rocketmq_replicas_expected", "Replicas that this master should have, without itself.")
       .Add(core.replication->ExpectedReplicaCount());
   Family& lag = page.Gauge("rocketmq_replica_lag_bytes", "Log that a replica has not confirmed.");
+  std::map<std::string, int64_t> away_seconds;  // by id, which two slaves may share by mistake
   for (const auto& replica : status.ha_connection_info) {
-    lag.Add(replica.diff, Labels({{"replica", replica.addr}}));
+    const std::string id = replica.replica_id.value_or(replica.addr);
+    if (away_seconds.emplace(id, 0).second) lag.Add(replica.diff, Labels({{"replica", id}}));
   }
+  for (const auto& missing :
+       status.missing_replicas.value_or(std::vector<wire::MissingReplica>())) {
+    away_seconds[missing.replica_id] = std::max<int64_t>(missing.away_millis / 1000, 1);
+  }
+  Family& away = page.Gauge("rocketmq_replica_missing_seconds",
+                            "How long a replica has been missing; 0 while it follows.");
+  for (const auto& [id, count] : away_seconds) away.Add(count, Labels({{"replica", id}}));
 }
 
 }  // namespace

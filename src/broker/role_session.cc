@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "remoting/network_executors.h"
-#include "remoting/server.h"
 
 namespace rmq::broker {
 namespace {
@@ -15,43 +14,6 @@ constexpr seconds kClientScanInterval{10};
 constexpr seconds kProgressInterval{1};
 // Less than a DLedger leader waits for the end of its session.
 constexpr milliseconds kHandOverTimeout{400};
-
-// What has to be closed in order, whether serving ended well or not.
-struct Listeners {
-  std::unique_ptr<remoting::Server> main;
-  std::unique_ptr<remoting::Server> fast;  // listenPort - 2, Apache's "VIP channel"
-
-  void StopAccepting(Context& ctx) {
-    if (fast) fast->StopAccepting(ctx);
-    if (main) main->StopAccepting(ctx);
-  }
-  void Close(Context& ctx) {
-    Context timed = ctx.WithTimeout(kDrainTimeout);
-    if (fast) fast->Close(timed);
-    if (main) main->Close(timed);
-  }
-};
-
-Result<Listeners> Listen(Context& ctx, BrokerCore& core, BrokerService& service) {
-  RMQ_TRY(const IpAddress ip, IpAddress::Parse(core.config.bind_address));
-  const auto port = static_cast<uint16_t>(core.config.listen_port);
-  const remoting::ServerOptions options{
-      .connection = {.idle_timeout = seconds(core.config.idle_seconds), .executors = &core.network},
-      .max_connections = static_cast<size_t>(core.config.max_connections)};
-  Listeners listeners;
-  RMQ_TRY(listeners.main,
-          remoting::Server::Listen(ctx, core.runtime, {ip, port}, service, options));
-  if (port > 2) {
-    auto fast = remoting::Server::Listen(ctx, core.runtime, {ip, static_cast<uint16_t>(port - 2)},
-                                         service, options);
-    if (!fast.has_value()) {
-      listeners.Close(ctx);
-      return Fail(WithContext(fast.error(), "the port two below listenPort"));
-    }
-    listeners.fast = std::move(*fast);
-  }
-  return listeners;
-}
 
 void SampleStats(Context& ctx, BrokerCore& core) {
   do {
@@ -110,9 +72,10 @@ void ConnectFollowers(BrokerCore& core) {
 
 }  // namespace
 
-RoleSession::RoleSession(BrokerCore& core, const ha::Role& role, IpAddress address,
-                         std::string host_name)
+RoleSession::RoleSession(BrokerCore& core, Frontend& frontend, const ha::Role& role,
+                         IpAddress address, std::string host_name)
     : core_(core),
+      frontend_(frontend),
       self_{.runtime = core.runtime,
             .config = core.config,
             .requests = requests_,
@@ -150,40 +113,8 @@ void RoleSession::HandOverOffsets(Context& ctx) {
   core_.replication->AwaitSlaves(timed, core_.metadata.log().applied_offset());
 }
 
-Result<void> RoleSession::Serve(Context& ctx, Context& serving,
-                                const std::function<void()>& ready) {
-  Result<Listeners> listeners = [&]() -> Result<Listeners> {
-    if (self_.role.master()) RMQ_TRY(service_.background().Load(ctx));
-    return Listen(ctx, core_, service_);
-  }();
-  if (!listeners.has_value()) {
-    requests_.Close(ctx);
-    client_.Close(ctx);
-    return Fail(listeners.error());
-  }
-  self_.store_host.port = listeners->main->local().port;
-  Registration registration(self_, core_.metadata.topics(), core_.announcements, *core_.replication,
-                            service_.filter_servers(), client_, link_);
-  runtime::Gate background;
-  registration.Start(background);
-  StartBackground(background);
-  ready();
-
-  static_cast<void>(core_.store->WaitForFailure(serving));
-  if (core_.store->failure().has_value()) {
-    core_.recovered_ends.DiskHasFailed(ctx, core_.runtime, core_.config.store_root);
-  }
-
-  // Leaving: nobody is sent here any more, then those who are here are sent away, then what was
-  // accepted is finished and answered. For another role the next session registers in a moment.
-  background.Close(ctx);
-  if (!core_.replication->role_sessions().over().cancelled()) {
-    Context timed = ctx.WithTimeout(kUnregisterTimeout);
-    registration.UnregisterEverywhere(timed);
-  }
-  // A client that gets GO_AWAY connects anew. It must not be sent away a second time.
-  listeners->StopAccepting(ctx);
-  service_.SendClientsAway();
+// REQUIRES: the service is given no more work.
+void RoleSession::FinishRequests(Context& ctx) {
   {
     // Who has changed a table learns whether that has taken effect.
     Context timed = ctx.WithTimeout(kDrainTimeout);
@@ -196,9 +127,61 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
     service_.background().Finish(timed);
   }
   HandOverOffsets(ctx);
+}
+
+Result<void> RoleSession::Serve(Context& ctx, Context& serving,
+                                const std::function<void()>& ready) {
+  const Result<uint16_t> port = [&]() -> Result<uint16_t> {
+    if (self_.role.master()) RMQ_TRY(service_.background().Load(ctx));
+    return frontend_.Listen(ctx);
+  }();
+  if (!port.has_value()) {
+    requests_.Close(ctx);
+    client_.Close(ctx);
+    return Fail(port.error());
+  }
+  self_.store_host.port = *port;
+  Registration registration(self_, core_.metadata.topics(), core_.announcements, *core_.replication,
+                            service_.filter_servers(), client_, link_);
+  runtime::Gate background;
+  registration.Start(background);
+  StartBackground(background);
+  frontend_.Attach(service_);
+  ready();
+
+  static_cast<void>(core_.store->WaitForFailure(serving));
+  if (core_.store->failure().has_value()) {
+    core_.recovered_ends.DiskHasFailed(ctx, core_.runtime, core_.config.store_root);
+  }
+
+  const bool role_changes = core_.replication->role_sessions().over().cancelled();
+  // HA-81: the connections go on, and their requests wait for the next session.
+  if (role_changes && core_.config.ha.dledger && !core_.store->failure().has_value()) {
+    frontend_.Suspend();
+    background.Close(ctx);
+    FinishRequests(ctx);
+    service_.AnswerHeldPulls(ctx);
+    frontend_.Detach();
+    client_.Close(ctx);
+    return {};
+  }
+
+  // Leaving: nobody is sent here any more, then those who are here are sent away, then what was
+  // accepted is finished and answered. For another role the next session registers in a moment.
+  background.Close(ctx);
+  if (!role_changes) {
+    Context timed = ctx.WithTimeout(kUnregisterTimeout);
+    registration.UnregisterEverywhere(timed);
+  }
+  // A client that gets GO_AWAY connects anew. It must not be sent away a second time.
+  frontend_.StopAccepting(ctx);
+  service_.SendClientsAway();
+  frontend_.StopForwarding(ctx);
+  FinishRequests(ctx);
   Context briefly = ctx.WithTimeout(kLastPullsTimeout);
   service_.WaitForLastPulls(briefly);
-  listeners->Close(ctx);
+  frontend_.Close(ctx);
+  frontend_.Detach();
   client_.Close(ctx);
   HandOverOffsets(ctx);  // Older clients commit until their connections close.
   return {};

@@ -1,4 +1,4 @@
-// RoleSession is the broker at work in one role, from opening its ports to closing them: the
+// RoleSession is the broker at work in one role: the
 // service, its registration and the fibers beside them. A master's session also runs the background
 // services. BrokerCore outlasts it. One executor.
 #pragma once
@@ -11,14 +11,16 @@
 #include "broker/cluster/peers.h"
 #include "broker/cluster/registration.h"
 #include "broker/common/local_broker.h"
+#include "broker/frontend.h"
 #include "remoting/client.h"
 
 namespace rmq::broker {
 
 class RoleSession {
  public:
-  // `core` outlives it. `address` and `host_name`: as in LocalBroker.
-  RoleSession(BrokerCore& core, const ha::Role& role, IpAddress address, std::string host_name);
+  // `core` and `frontend` outlive it. `address` and `host_name`: as in LocalBroker.
+  RoleSession(BrokerCore& core, Frontend& frontend, const ha::Role& role, IpAddress address,
+              std::string host_name);
 
   // Serves until `serving` ends, and leaves in order. `ready` is called when requests are served.
   // Call it once, and destroy the session only when no callback of a put can come any more.
@@ -31,8 +33,10 @@ class RoleSession {
  private:
   void StartBackground(runtime::Gate& background);
   void HandOverOffsets(Context& ctx);
+  void FinishRequests(Context& ctx);
 
   BrokerCore& core_;
+  Frontend& frontend_;
   runtime::Gate requests_;
   LocalBroker self_;
   NameServerLink link_;

@@ -328,6 +328,24 @@ void FindStoreTrouble(const BrokerState& broker, Findings& findings) {
   }
 }
 
+void FindLostRedundancy(const BrokerState& broker, const std::string& who, Findings& findings) {
+  std::vector<std::string> missing;
+  for (const wire::MissingReplica& replica : broker.MissingReplicas()) {
+    missing.push_back(replica.replica_id);
+  }
+  if (!missing.empty()) {
+    findings.push_back(
+        {"replica_missing", Level::kWarning,
+         fmt::format("{} lacks these replicas: {}.", who, fmt::join(missing, ", ")),
+         "Start them. Remove one that is gone for good with dLegerPeers or retiredReplicaIds."});
+  }
+  if (broker.ha.has_value() && broker.ha->waiting.has_value()) {
+    findings.push_back({"replication_waits", Level::kWarning,
+                        fmt::format("Replication waits at {}: {}.", who, *broker.ha->waiting),
+                        "It goes on by itself when the cause is gone."});
+  }
+}
+
 // CONSOLE-46. It is an error if a message is lost that was to be delivered.
 void FindDrops(const BrokerState& broker, Findings& findings) {
   if (broker.recent_drops.empty()) return;
@@ -407,6 +425,7 @@ std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state) {
          fmt::format("{} is {} MiB behind its master.", who, *broker.behind_bytes >> 20),
          "Look at the network between them, and at its disk."});
   }
+  FindLostRedundancy(broker, who, findings);
   FindStoreTrouble(broker, findings);
   FindDrops(broker, findings);
   return WorstFirst(std::move(findings));

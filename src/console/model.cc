@@ -162,6 +162,22 @@ void Model::Apply(Observation observation) {
   broker.state.address = observation.address;
   broker.state.ha = std::move(observation.ha);
   TakeSurvey(observation.at, *std::move(observation.survey), broker);
+  for (const wire::MissingReplica& replica : broker.state.MissingReplicas()) {
+    if (replica.addr.empty() || brokers_.contains(replica.addr)) continue;
+    BrokerState& state = brokers_[replica.addr].state;
+    state.address = replica.addr;
+    state.cluster = broker.state.cluster;
+    state.name = broker.state.name;
+    state.id = std::max<int64_t>(replica.broker_id, 1);
+    state.mode = broker.state.mode == "DLEDGER" ? broker.state.mode : std::string();
+  }
+}
+
+bool Model::IsExpected(const std::string& address) const {
+  return std::ranges::any_of(brokers_, [&](const auto& entry) {
+    const std::vector<wire::MissingReplica> missing = entry.second.state.MissingReplicas();
+    return std::ranges::count(missing, address, &wire::MissingReplica::addr) > 0;
+  });
 }
 
 void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const {

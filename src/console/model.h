@@ -62,6 +62,8 @@ class Model {
 
   // Whether a NameServer lists the broker, or may list it: none answers.
   bool IsRegistered(const std::string& address) const;
+  // Whether a master names the broker as a replica that is missing.
+  bool IsExpected(const std::string& address) const;
   void Forget(const std::string& address) { brokers_.erase(address); }
 
  private:

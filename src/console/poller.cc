@@ -82,7 +82,8 @@ void Poller::Round(Context& ctx) {
   std::erase_if(brokers_, [&](const auto& entry) {
     const auto& [address, server] = entry;
     const bool gone = !server.busy && !server.answers && !model_.IsRegistered(address) &&
-                      ctx.Now() - server.answered_at > kVanishedBrokerIsShown;
+                      ctx.Now() - server.answered_at > kVanishedBrokerIsShown &&
+                      !model_.IsExpected(address);
     if (gone) model_.Forget(address);
     return gone;
   });
@@ -169,6 +170,15 @@ Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, 
     Context brief = ctx.WithTimeout(milliseconds(500));
     auto ha = client::FetchHaStatus(brief, client_, address);
     if (ha.has_value()) seen.ha = *std::move(ha);
+  }
+  if (!seen.ha.has_value() || !seen.ha->missing_replicas.has_value()) return seen;
+  for (const wire::MissingReplica& replica : *seen.ha->missing_replicas) {
+    if (replica.addr.empty()) continue;
+    const auto [entry, is_new] = brokers_.try_emplace(replica.addr);
+    if (!is_new) continue;
+    entry->second.node = {server.node.cluster, server.node.name,
+                          std::max<int64_t>(replica.broker_id, 1), replica.addr};
+    entry->second.answered_at = ctx.Now();
   }
   return seen;
 }

@@ -68,6 +68,11 @@ struct BrokerState {
 
   bool up() const { return why.empty(); }
   bool master() const { return id == 0; }
+  // Empty unless it answers.
+  std::vector<wire::MissingReplica> MissingReplicas() const {
+    if (!up() || !ha.has_value()) return {};
+    return ha->missing_replicas.value_or(std::vector<wire::MissingReplica>());
+  }
   // The number that the status has under `key`.
   std::optional<double> Number(const std::string& key) const;
 };

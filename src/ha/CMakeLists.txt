@@ -12,6 +12,8 @@ rmq_library(NAME ha
     membership.cc
     node.cc
     options.cc
+    replica_watch.cc
     replicas.cc
+    roster.cc
   DEPS rmq::raft rmq::store)
 rmq_test(NAME ha_test SRCS epochs_test.cc DEPS rmq::ha)

@@ -1,6 +1,9 @@
 #include "ha/dledger.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 
 #include "base/assert.h"
 #include "base/marks.h"
@@ -38,6 +41,17 @@ std::vector<std::string> DLedger::Others() const {
   std::vector<std::string> addresses;
   for (const raft::Peer& peer : membership_.Others()) addresses.push_back(peer.address);
   return addresses;
+}
+
+Roster DLedger::ExpectedReplicas() const {
+  Roster expected;
+  for (const raft::Peer& peer : membership_.configuration().peers) {
+    if (peer.id == node_.identity.member || peer.target_role == raft::TargetRole::kRemoved)
+      continue;
+    const auto known = std::ranges::find(node_.state.roster, peer.id, &RosterEntry::id);
+    expected.push_back(known != node_.state.roster.end() ? *known : RosterEntry{.id = peer.id});
+  }
+  return expected;
 }
 
 Role DLedger::FollowerRole() const {
@@ -140,6 +154,8 @@ void DLedger::AwaitLeader(Context& ctx, bool has_just_led) {
 }
 
 Result<void> DLedger::Campaign(Context& ctx) {
+  const bool was_intact = election_.hard_state().log_intact;
+  voter_replies_.clear();
   election_.Campaign(OwnLogEnd(), membership_.configuration());
   std::optional<raft::VoteRequest> sent;
   while (election_.vote_request().has_value() && election_.vote_request() != sent &&
@@ -150,8 +166,23 @@ Result<void> DLedger::Campaign(Context& ctx) {
     RequestVotes(ctx, *sent);
   }
   ApplyElectionState();
+  if (election_.leads() && membership_.bootstrapped() && !VotersHaveAllCommitted(was_intact)) {
+    won_after_loss_ = true;
+  }
   if (!election_.leader().empty()) return {};
   return Fail(ErrorCode::kUnavailable, WhyNoLeader());
+}
+
+// DLEDGER-15: whether every committed message is in the intact log of a member that voted for this
+// one.
+bool DLedger::VotersHaveAllCommitted(bool own_log_intact) const {
+  raft::Ids intact;
+  if (own_log_intact) intact.insert(node_.identity.member);
+  for (const auto& [id, reply] : voter_replies_) {
+    if (reply.granted && reply.log_intact) intact.insert(id);
+  }
+  const raft::Configuration& configuration = membership_.configuration();
+  return configuration.IsMajority(intact) || configuration.IntersectsEveryMajority(intact);
 }
 
 std::string DLedger::WhyNoLeader() const {
@@ -160,11 +191,34 @@ std::string DLedger::WhyNoLeader() const {
     return "this broker was removed from dLegerPeers: stop it, and delete its store";
   }
   if (own == nullptr || !own->is_voter) return "this member is not a voter; waiting for a leader";
-  if (election_.hard_state().log_intact) {
-    return "there is no leader, and no majority voted for this member";
+  std::vector<std::string> silent;
+  std::vector<std::string> not_intact;
+  if (!election_.hard_state().log_intact) not_intact.push_back(node_.identity.member);
+  for (const raft::Peer& peer : membership_.Others()) {
+    if (!peer.is_voter) continue;
+    const auto reply = voter_replies_.find(peer.id);
+    if (reply == voter_replies_.end()) {
+      silent.push_back(fmt::format("{} at {}", peer.id, peer.address));
+    } else if (!reply->second.log_intact) {
+      not_intact.push_back(peer.id);
+    }
   }
-  return "no leader is known. At the first start, or after data was lost, all members must be up. "
-         "A new member waits until the leader's dLegerPeers lists it";
+  if (silent.empty()) {
+    return membership_.bootstrapped()
+               ? "there is no leader, and no majority voted for this member"
+               : "no leader is known. A new member waits until the leader's dLegerPeers lists it";
+  }
+  std::string why = "a majority must be up";
+  if (!membership_.bootstrapped()) {
+    why = "at the first start, or with a new disk, all members must be up";
+  } else if (!not_intact.empty()) {
+    why = fmt::format("{} may have lost data, and counts only if all members are up",
+                      fmt::join(not_intact, ", "));
+  }
+  return fmt::format(
+      "there is no leader: {}. Start {}. For a member that is lost for good, see \"A majority is "
+      "lost for good\" in docs/replication.md",
+      why, fmt::join(silent, " and "));
 }
 
 // Returns when the round is decided, or when every peer has replied or timed out.
@@ -177,6 +231,7 @@ void DLedger::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request) 
   request.pre_vote = vote_request.pre_vote;
   if (!membership_.bootstrapped()) request.initial_voters = membership_.configuration().Voters();
   const raft::Ids voters = membership_.configuration().RequiredForUnanimity();
+  voter_replies_.clear();
   runtime::Cancellation decided;
   Context open = ctx.WithCancellation(decided);
   runtime::TaskGroup group(open);
@@ -190,6 +245,7 @@ void DLedger::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request) 
         RMQ_LOG(node_.runtime.log(), kWarn, "ha", "{}: {}", peer.id, reply.error().message());
         return;
       }
+      voter_replies_[peer.id] = {.granted = reply->granted, .log_intact = reply->log_intact};
       election_.OnVoteResponse(
           peer.id, vote_request,
           {.term = reply->term, .granted = reply->granted, .log_intact = reply->log_intact});
@@ -334,6 +390,7 @@ Result<void> DLedger::Copy(Context& ctx, const std::string& address) {
     election_.OnLogDropped(*leader_configuration);
     ApplyElectionState();
   }));
+  won_after_loss_ = false;
   node_.role_sessions.Assign(FollowerRole());
   for (int64_t reported_epoch = 0;;) {
     RMQ_TRY(copier.Step(ctx));
@@ -358,7 +415,16 @@ Result<void> DLedger::Lead(Context& ctx) {
   node_.state.knows_term = true;
   std::optional<raft::Configuration> initial;
   if (!membership_.bootstrapped()) initial = membership_.configuration();
-  RMQ_TRY(node_.BeginEpoch(ctx, std::move(initial)));
+  if (won_after_loss_) {
+    RMQ_REACHED("ha: a leader is elected after a majority has lost data");
+    RMQ_LOG(
+        node_.runtime.log(), kWarn, "ha",
+        "a majority may have lost the end of its log: consumers that have read further go back");
+    RMQ_TRY(node_.NoteLoss(ctx));
+    if (role_scope_->cancelled()) return {};
+  }
+  RMQ_TRY(node_.BeginEpoch(ctx, std::move(initial), won_after_loss_));
+  won_after_loss_ = false;
   if (role_scope_->cancelled()) return {};
   node_.WarnOnce({});
   node_.host.MembersChanged();

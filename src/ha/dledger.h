@@ -9,6 +9,7 @@
 // fails, the error is logged and the next role begins. Rules: spec/ha/dledger.md.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,6 +31,7 @@ class DLedger final : public Protocol {
   void Stop() override;
   Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) override;
   std::vector<std::string> Others() const override;
+  Roster ExpectedReplicas() const override;
   void RoleChanged() override {}
 
   // Sets the target configuration, and returns when a majority has it (DLEDGER-10).
@@ -42,6 +44,11 @@ class DLedger final : public Protocol {
   const std::string& leader() const { return election_.leader(); }
 
  private:
+  struct VoterReply {
+    bool granted = false;
+    bool log_intact = false;
+  };
+
   Role FollowerRole() const;
   raft::LogEnd OwnLogEnd() const;
   void OnTerm(int64_t term);
@@ -49,6 +56,7 @@ class DLedger final : public Protocol {
 
   void AwaitLeader(Context& ctx, bool has_just_led);
   Result<void> Campaign(Context& ctx);
+  bool VotersHaveAllCommitted(bool own_log_intact) const;
   std::string WhyNoLeader() const;
   void RequestVotes(Context& ctx, const raft::VoteRequest& vote_request);
   Result<void> OnVoteRequest(Context& ctx, const Request& request, Reply& reply);
@@ -69,6 +77,10 @@ class DLedger final : public Protocol {
   Tick leader_heard_;
   // Following the leader has just ended: the next campaign starts sooner.
   bool leader_has_left_ = false;
+  // Of the last round of votes, by member.
+  std::map<std::string, VoterReply> voter_replies_;
+  // It has won an election without enough intact logs, and has not begun an epoch since.
+  bool won_after_loss_ = false;
   runtime::Cancellation stop_;
 };
 

@@ -12,6 +12,11 @@ int64_t EndOfEpoch(const History& history, size_t index) {
 
 }  // namespace
 
+int64_t GroupIdOf(const std::vector<Epoch>& epochs) {
+  if (epochs.empty()) return 0;
+  return epochs.back().group_id != 0 ? epochs.back().group_id : epochs.front().id;
+}
+
 const raft::Configuration* LastConfiguration(const std::vector<Epoch>& epochs) {
   const auto found = std::find_if(epochs.rbegin(), epochs.rend(), [](const Epoch& epoch) {
     return epoch.configuration.has_value();

@@ -20,6 +20,9 @@ struct Epoch {
   int64_t number = 0;  // incremented by each epoch
   int64_t id = 0;      // random, because a master with an empty disk restarts the numbering
   int64_t begin = 0;
+  int64_t group_id = 0;  // GroupIdOf; 0 in the epochs of release 0.1
+  // Consumers may have read other messages than the log has from `begin` on (HA-26).
+  bool after_loss = false;
   // DLedger only. Set in the oldest retained epoch and in each epoch that changes the
   // configuration.
   std::optional<raft::Configuration> configuration;
@@ -27,7 +30,9 @@ struct Epoch {
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("afterLoss", after_loss);
     v.Field("begin", begin);
+    v.Field("groupId", group_id);
     v.Field("id", id);
     v.Field("members", configuration);
     v.Field("number", number);
@@ -35,6 +40,8 @@ struct Epoch {
   }
 };
 
+// The id of the group's first epoch, which each later epoch passes on (HA-60). 0 without epochs.
+int64_t GroupIdOf(const std::vector<Epoch>& epochs);
 // Returns null if no epoch has a configuration.
 const raft::Configuration* LastConfiguration(const std::vector<Epoch>& epochs);
 // Removes the epochs that end before `begin`. The first remaining epoch inherits their

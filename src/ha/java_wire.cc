@@ -26,7 +26,9 @@ class JavaSlave {
         link_(link),
         number_(number),
         next_(next),
-        truncation_count_(node.truncation_count) {}
+        truncation_count_(node.truncation_count),
+        // A Java slave sends no name, so two slaves at one IP address count as one.
+        member_{.id = link.peer().ip.ToString()} {}
 
   Result<void> Send(Context& ctx) {
     Throttle throttle(node_.options);
@@ -53,18 +55,21 @@ class JavaSlave {
   }
 
   Result<void> ReceiveReports(Context& ctx, int64_t report) {
-    for (;;) {
+    for (bool is_first = true;; is_first = false) {
       RMQ_TRY(CheckMaster());
       if (report < 0 || report > next_) {
         return Fail(
             ErrorCode::kInvalidArgument,
             fmt::format("it reports offset {}, but was only sent the log up to {}", report, next_));
       }
-      // A Java slave sends no name, so two slaves at one IP address count as one.
-      node_.replicas.Report(link_.peer().ip.ToString(), {.link = number_,
-                                                         .peer = link_.peer(),
-                                                         .end = CommitLogOffset{report},
-                                                         .heard = ctx.Now()});
+      // A port scanner sends 8 bytes, too, but never a second report.
+      if (!is_first) AddToRoster(node_.state.roster, member_);
+      node_.replicas.Report(member_.id, {.link = number_,
+                                         .peer = link_.peer(),
+                                         .member = member_,
+                                         .java = true,
+                                         .end = CommitLogOffset{report},
+                                         .heard = ctx.Now()});
       RMQ_TRY(report, link_.ReadOffset(ctx));
     }
   }
@@ -80,6 +85,7 @@ class JavaSlave {
   const uint64_t number_;
   int64_t next_;
   const uint64_t truncation_count_;
+  const RosterEntry member_;
 };
 
 }  // namespace
@@ -92,9 +98,9 @@ Result<void> ServeJavaSlave(Context& ctx, Node& node, Link& link, uint64_t numbe
   if (first != 0 && (first < own.begin || first > own.end)) {
     RMQ_REACHED("ha: a Java slave reports an offset outside of the log");
     node.WarnOnce(fmt::format(
-        "the log of the slave at {} ends at {}, outside of this log ({} to {}), so it is rejected; "
-        "start it with an empty store",
-        link.peer().ip.ToString(), first, own.begin, own.end));
+        "{} is refused: it is no broker, or an Apache slave whose log ends at {}, outside of this "
+        "log ({} to {}); {}",
+        link.peer().ip.ToString(), first, own.begin, own.end, kKeepBothStoresAdvice));
     return Fail(ErrorCode::kInvalidArgument, "its log is unrelated to this one");
   }
   JavaSlave slave(node, link, number, std::max(first, own.begin));
@@ -116,9 +122,8 @@ Result<void> FollowJavaMaster(Context& ctx, Node& node, runtime::Cancellation& s
   RMQ_TRY(node.log.Settle(ctx));
   if (node.log.written().value > master.java_log.end) {
     return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("its log ends at {}, before this one; make this broker the master, or "
-                            "start it with an empty store",
-                            master.java_log.end));
+                fmt::format("its log ends at {}, before this one; {}", master.java_log.end,
+                            kKeepBothStoresAdvice));
   }
   node.state.epochs.clear();  // A Java master has no epochs.
   RMQ_TRY(node.Save(ctx));

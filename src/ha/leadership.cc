@@ -25,8 +25,8 @@ Result<void> Leadership::Run(Context& ctx, runtime::Cancellation& stop) {
   RMQ_ASSERT(node_.state.voted_for == node_.identity.member);
   RMQ_ASSERT(membership_.configuration().IsVoter(node_.identity.member));
   since_ = ctx.Now();
-  node_.replicas.BeginEpoch(membership_.configuration().Voters());
   node_.leads = true;
+  node_.replicas.BeginEpoch(membership_.configuration().Voters());
   AnnounceToNewMembers(ctx);
   ctx.executor().Spawn(helpers_, "dledger govern", [this](Context& own) {
     configuration_result_ = ConfigurationLoop(own);

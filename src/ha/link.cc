@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "runtime/dial.h"
+
 namespace rmq::ha {
 namespace {
 
@@ -22,16 +24,9 @@ Result<void> CheckLinkVersion(int32_t theirs) {
 
 Result<Link> Link::Connect(Context& ctx, runtime::Network& network, std::string_view address,
                            nanoseconds idle_timeout, int64_t first) {
-  RMQ_TRY(const HostPort host, HostPort::Parse(address));
-  Context resolving = ctx.WithTimeout(idle_timeout);
-  RMQ_TRY(const std::vector<IpAddress> ips, network.Resolve(resolving, host.host));
-  Result<std::unique_ptr<runtime::Stream>> stream = Fail(ErrorCode::kNotFound, host.host);
-  for (size_t i = 0; i < ips.size() && !stream.has_value(); ++i) {
-    Context timed = ctx.WithTimeout(idle_timeout);
-    stream = network.Connect(timed, {.ip = ips[i], .port = host.port});
-  }
-  if (!stream.has_value()) return Fail(std::move(stream).error());
-  Link link(*std::move(stream), idle_timeout);
+  Context dialing = ctx.WithTimeout(idle_timeout);
+  RMQ_TRY(auto stream, runtime::Dial(dialing, network, address));
+  Link link(std::move(stream), idle_timeout);
   const Tick greeted = ctx.Now();
   RMQ_TRY(link.WriteOffset(ctx, first));
   if (first != kLinkGreeting) return link;

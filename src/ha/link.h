@@ -10,12 +10,14 @@
 #include <array>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/bytes.h"
 #include "ha/epochs.h"
+#include "ha/roster.h"
 #include "runtime/runtime.h"
 #include "wire/json_bean.h"
 
@@ -43,12 +45,27 @@ constexpr auto JsonNames(RequestType) {
                                           "OFFSETS", "QUEUE_ENDS", "VOTE", "LEAD"});
 }
 
+// Who sends a request or a reply.
+struct Sender {
+  std::string cluster;   // brokerClusterName; must be the same on both sides
+  int64_t group_id = 0;  // GroupIdOf its log
+  RosterEntry member;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("cluster", cluster);
+    v.Field("groupId", group_id);
+    v.Field("member", member);
+  }
+};
+
 struct Request {
   int32_t version = 1;
   RequestType type = RequestType::kDescribe;
-  std::string group;      // must be the same on both sides
-  std::string member;     // the sender
-  std::string recipient;  // DLedger: the member that the sender expects at this address
+  std::string group;             // must be the same on both sides
+  std::string member;            // the sender
+  std::string recipient;         // DLedger: the member that the sender expects at this address
+  std::optional<Sender> sender;  // in all requests but kFetch, which follows a kDescribe
   int64_t term = 0;
   bool from_replica = false;  // The sender is a replica, and the recipient is its master.
   // kChecksum, kFetch
@@ -83,6 +100,7 @@ struct Request {
     v.Field("lastTerm", last_term);
     v.Field("member", member);
     v.Field("pre", pre_vote);
+    v.Field("sender", sender);
     v.Field("term", term);
     v.Field("until", until);
     v.Field("version", version);
@@ -109,6 +127,9 @@ struct Reply {
   int64_t file_size = 0;                     // kDescribe
   std::map<std::string, int64_t> deletions;  // kDescribe: ReplicatedLog::LastDeletions
   bool has_messages = false;                 // kDescribe: ReplicatedLog::has_messages
+  std::optional<Sender> sender;              // kDescribe
+  bool loss_is_recent = false;               // kDescribe: Host::LossIsRecent
+  std::optional<Roster> roster;              // kFetch: the first one, and whenever it has changed
   int64_t committed = 0;                     // kFetch
   int64_t state_id = 0;                      // kFetch: Host::StateId
   int64_t checksum = 0;                      // kChecksum
@@ -129,9 +150,12 @@ struct Reply {
     v.Field("granted", granted);
     v.Field("hasMessages", has_messages);
     v.Field("log", log);
+    v.Field("lossIsRecent", loss_is_recent);
     v.Field("master", master);
     v.Field("newEpoch", new_epoch);
     v.Field("refusal", refusal);
+    v.Field("roster", roster);
+    v.Field("sender", sender);
     v.Field("stateId", state_id);
     v.Field("sync", sync);
     v.Field("term", term);

@@ -16,8 +16,6 @@ constexpr int64_t kComparedBytes = 1 << 20;
 // Below this round-trip time, one fetch at a time gives larger batches and fewer syncs.
 constexpr milliseconds kPipeliningRoundTrip{4};
 constexpr seconds kProgressInterval{5};
-constexpr std::string_view kEmptyStoreHint =
-    "nothing was changed; to copy its whole log, start this broker with an empty store";
 
 }  // namespace
 
@@ -47,7 +45,12 @@ Result<void> SkipToSourceBegin(Context& ctx, Node& node, int64_t begin) {
   if (end == 0) return node.log.BeginAt(ctx, CommitLogOffset{begin});
   return Fail(ErrorCode::kInvalidArgument,
               fmt::format("its log begins at {}, and this one ends at {}; {}", begin, end,
-                          kEmptyStoreHint));
+                          kKeepBothStoresAdvice));
+}
+
+LogCopier::~LogCopier() {
+  node_.source.reset();
+  if (std::exchange(node_.master, std::nullopt)) node_.master_lost_at = node_.runtime.clock().Now();
 }
 
 Result<void> LogCopier::SendRequest(Context& ctx, Request request) {
@@ -64,7 +67,9 @@ Result<Reply> LogCopier::ReceiveReply(Context& ctx) {
   RMQ_TRY(stoppable.Check());
   RMQ_ASSERT(in_flight_ > 0);
   --in_flight_;
-  return link_->ReceiveReply(stoppable);
+  RMQ_TRY(Reply reply, link_->ReceiveReply(stoppable));
+  if (reply.roster.has_value()) node_.state.roster = *std::move(reply.roster);
+  return reply;
 }
 
 Result<Reply> LogCopier::Call(Context& ctx, const Request& request) {
@@ -90,10 +95,12 @@ Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
   }
   pipelining_ = link_->round_trip() >= kPipeliningRoundTrip;
   RMQ_TRY(described_, Call(ctx, node_.MakeRequest(RequestType::kDescribe)));
-  if (described_.file_size == node_.log.file_size()) return {};
-  return Fail(ErrorCode::kInvalidArgument,
-              fmt::format("mappedFileSizeCommitLog is {} there and {} here", described_.file_size,
-                          node_.log.file_size()));
+  if (described_.file_size != node_.log.file_size()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("mappedFileSizeCommitLog is {} there and {} here", described_.file_size,
+                            node_.log.file_size()));
+  }
+  return {};
 }
 
 // HA-12.
@@ -104,9 +111,8 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
   if (!common.has_value()) {
     RMQ_TRY(common, CompareWithoutEpochs(ctx, own));
   }
-  // HA-16. A log without epochs may be unrelated to the source's.
   const bool has_expired = common->end < std::max(own.begin, described_.log.begin);
-  if (has_expired && own.end > 0 && (!own.epochs.empty() || !node_.log.has_messages())) {
+  if (has_expired && own.end > 0 && MayDropLog(own)) {
     RMQ_REACHED("ha: a replica copies the log anew");
     RMQ_LOG(node_.runtime.log(), kWarn, "ha",
             "retention has removed the end of what this log shares with that of {}: all of that "
@@ -115,6 +121,10 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
     if (before_drop) before_drop();
     RMQ_TRY(node_.Save(ctx));
     common = CommonPrefix{.epoch_count = 0, .end = 0};
+  }
+  if (purpose_ == Purpose::kFollow && described_.sender.has_value() &&
+      (common->end == 0 || common->end >= described_.log.begin)) {
+    node_.master = described_.sender->member;
   }
   if (common->end < own.end) RMQ_TRY(Truncate(ctx, *common));
   node_.state.epochs.resize(common->epoch_count);
@@ -130,6 +140,12 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
   RMQ_LOG(node_.runtime.log(), kInfo, "ha", "copying the log of {} from {} on; it ends at {}",
           address_, node_.log.written().value, described_.log.end);
   return {};
+}
+
+// HA-16: only a log of the source's own group has nothing that the source did not have once.
+bool LogCopier::MayDropLog(const History& own) const {
+  if (!node_.log.has_messages() || FindCommonPrefix(own, described_.log).has_value()) return true;
+  return !own.epochs.empty() && GroupIdOf(own.epochs) == GroupIdOf(described_.log.epochs);
 }
 
 // HA-17.
@@ -152,7 +168,7 @@ Result<CommonPrefix> LogCopier::CompareWithoutEpochs(Context& ctx, const History
     RMQ_REACHED("ha: two logs have no history in common");
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("its log ({} to {}) is unrelated to this one ({} to {}); {}",
-                            other.begin, other.end, own.begin, own.end, kEmptyStoreHint));
+                            other.begin, other.end, own.begin, own.end, kKeepBothStoresAdvice));
   };
   if (end > other.end) return unrelated();
   const int64_t from = std::max({own.begin, other.begin, end - kComparedBytes});
@@ -192,6 +208,13 @@ Result<void> LogCopier::AdoptEpochs(Context& ctx) {
   while (count < epochs.size() && epochs[count].begin <= node_.log.written().value) ++count;
   if (adopted_ == count) return {};
   RMQ_TRY(node_.store.Sync(ctx));
+  // HA-26: the readers may come back at this member.
+  const auto adopted = std::span(epochs).first(count);
+  const bool is_at_loss = std::ranges::any_of(adopted, [&](const Epoch& epoch) {
+    return epoch.after_loss && epoch.begin == node_.log.written().value &&
+           std::ranges::count(node_.state.epochs, epoch.id, &Epoch::id) == 0;
+  });
+  if (is_at_loss && described_.loss_is_recent) RMQ_TRY(node_.host.LogMayLackMessages(ctx));
   node_.state.epochs.assign(epochs.begin(), epochs.begin() + static_cast<std::ptrdiff_t>(count));
   RMQ_TRY(node_.Save(ctx));
   adopted_ = count;
@@ -224,6 +247,7 @@ Result<void> LogCopier::Step(Context& ctx) {
   node_.source->heard = ctx.Now();
   node_.copy_rate.Record(ctx.Now(), node_.log.written());
   node_.source_begin = CommitLogOffset{reply.log.begin};
+  RMQ_TRY(node_.SaveRoster(ctx));
   // Records must not be appended on top of another state. The dropped bytes are fetched again.
   if (node_.needs_snapshot || reply.state_id != node_.host.StateId()) return InstallSnapshot(ctx);
   has_state_ = true;

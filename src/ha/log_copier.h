@@ -15,6 +15,11 @@
 
 namespace rmq::ha {
 
+// HA-13: the advice for two logs that don't match. Either one may be the only copy.
+inline constexpr std::string_view kKeepBothStoresAdvice =
+    "nothing was changed. Delete neither store: each may hold the only copy of its messages. Move "
+    "aside the store with the log that you do not want, and start its broker again";
+
 // Takes log bytes in pieces of any size, and appends the complete records to the local log.
 class RecordAssembler {
  public:
@@ -46,7 +51,7 @@ class LogCopier {
         purpose_(purpose),
         idle_timeout_(idle_timeout),
         assembler_(node.log) {}
-  ~LogCopier() { node_.source.reset(); }
+  ~LogCopier();
 
   Result<void> Connect(Context& ctx, const std::string& address);
   // The source's reply to kDescribe, from Connect or from its last new epoch.
@@ -67,6 +72,7 @@ class LogCopier {
   Result<Reply> Call(Context& ctx, const Request& request);
   Result<Reply> Fetch(Context& ctx, Request request);
   Result<CommonPrefix> CompareWithoutEpochs(Context& ctx, const History& own);
+  bool MayDropLog(const History& own) const;
   Result<void> Truncate(Context& ctx, const CommonPrefix& common);
   Result<void> CopyExpiredQueues(Context& ctx);
   Result<void> AdoptEpochs(Context& ctx);

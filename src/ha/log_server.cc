@@ -17,6 +17,20 @@ constexpr int64_t kMaxTerm = int64_t{1} << 53;  // Far below overflow, however m
 constexpr size_t kMaxConnections = 256;
 constexpr milliseconds kAcceptRetryDelay{100};
 
+// HA-8. Empty if the first 8 bytes of a connection are the greeting, or may be a Java slave's
+// offset.
+std::string_view NameOfOtherProtocol(int64_t first) {
+  constexpr int64_t kLongestLog = int64_t{1} << 56;
+  if (first == kLinkGreeting || (first >= 0 && first < kLongestLog)) return {};
+  std::string text;
+  AppendBigEndian(text, first);
+  for (const std::string_view method :
+       {"GET ", "HEAD ", "POST ", "PUT ", "DELETE ", "OPTIONS ", "PATCH ", "CONNECT ", "PRI "}) {
+    if (text.starts_with(method)) return "an HTTP request";
+  }
+  return text.starts_with("\x16\x03") ? "a TLS handshake" : "bytes of an unknown protocol";
+}
+
 }  // namespace
 
 Result<uint32_t> ChecksumOf(Context& ctx, store::ReplicatedLog& log, int64_t from, int64_t until) {
@@ -78,6 +92,12 @@ void LogServer::AcceptAll(Context& ctx) {
 // Always returns an error.
 Result<void> LogServer::Serve(Context& ctx, Connection& connection) {
   RMQ_TRY(const int64_t first, connection.link.ReadOffset(ctx));
+  if (const std::string_view stranger = NameOfOtherProtocol(first); !stranger.empty()) {
+    RMQ_REACHED("ha: another protocol arrives at the replication port");
+    node_.WarnOnce(fmt::format("{} has sent {} to the port for replication; clients use listenPort",
+                               connection.link.peer().ip.ToString(), stranger));
+    return Fail(ErrorCode::kInvalidArgument, "it is no replica");
+  }
   if (first != kLinkGreeting) {
     return ServeJavaSlave(ctx, node_, connection.link, connection.number, first);
   }
@@ -122,11 +142,12 @@ Result<void> LogServer::Admit(Context& ctx, Connection& connection, const Reques
     node_.WarnOnce(fmt::format("{}: {}", request.member, known.error().message()));
     return known;
   }
-  if (request.group != node_.identity.group) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("this is {}, not {}", node_.identity.group, request.group));
-  }
+  RMQ_TRY(CheckSameGroup(request));
   if (request.term > kMaxTerm) return Fail(ErrorCode::kInvalidArgument, "there is no such term");
+  if (request.sender.has_value()) connection.member = request.sender->member;
+  if (!connection.member.has_value()) {
+    return Fail(ErrorCode::kInvalidArgument, "the first request must name its sender");
+  }
   RMQ_TRY(protocol_.OnRequest(ctx, request, reply));
   if (request.from_replica && !node_.leads) return Fail(ErrorCode::kUnavailable, "it is no master");
   if (request.type == RequestType::kDescribe) return Describe(reply);
@@ -138,14 +159,43 @@ Result<void> LogServer::Admit(Context& ctx, Connection& connection, const Reques
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("its log ends at {}, before {}", held, request.from));
   }
-  if (!request.from_replica) return {};
+  if (request.from_replica) ReportReplica(connection, request, ctx.Now());
+  return {};
+}
+
+// HA-62.
+Result<void> LogServer::CheckSameGroup(const Request& request) {
+  const Identity& own = node_.identity;
+  if (request.group != own.group) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("this is {}, not {}", own.group, request.group));
+  }
+  if (!request.sender.has_value() || request.sender->cluster == own.place.cluster) return {};
+  RMQ_REACHED("ha: a broker of another cluster is refused");
+  const std::string why =
+      fmt::format("brokerClusterName is {} at {}, and {} at {}", request.sender->cluster,
+                  request.sender->member.address, own.place.cluster, own.place.address);
+  node_.WarnOnce("a broker of another cluster is refused: " + why);
+  return Fail(ErrorCode::kInvalidArgument, why);
+}
+
+void LogServer::ReportReplica(Connection& connection, const Request& request, Tick now) {
+  if (!std::exchange(connection.in_roster, true)) {
+    // One of our brokers may have taken the place of a Java slave.
+    const std::string ip = connection.link.peer().ip.ToString();
+    if (!node_.replicas.all().contains(ip)) {
+      std::erase_if(node_.state.roster, [&](const RosterEntry& entry) { return entry.id == ip; });
+    }
+    AddToRoster(node_.state.roster, *connection.member);
+    AddToRoster(node_.state.roster, node_.Introduce().member);
+  }
   node_.replicas.Report(request.member, {.link = connection.number,
                                          .peer = connection.link.peer(),
+                                         .member = *connection.member,
                                          .end = CommitLogOffset{request.end},
                                          .in_epoch = request.in_epoch,
                                          .log_intact = request.log_intact,
-                                         .heard = ctx.Now()});
-  return {};
+                                         .heard = now});
 }
 
 Result<void> LogServer::Describe(Reply& reply) const {
@@ -154,6 +204,8 @@ Result<void> LogServer::Describe(Reply& reply) const {
   reply.deletions = node_.log.last_deletions();
   reply.has_messages = node_.log.has_messages();
   reply.file_size = node_.log.file_size();
+  reply.sender = node_.Introduce();
+  reply.loss_is_recent = node_.host.LossIsRecent();
   return {};
 }
 
@@ -248,6 +300,9 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
   reply.sync = log.NeedsSync(from);
   reply.committed = log.committed().value;
   reply.state_id = node_.host.StateId();
+  if (connection.roster_sent != node_.state.roster) {
+    reply.roster = connection.roster_sent = node_.state.roster;
+  }
   return {};
 }
 

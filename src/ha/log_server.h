@@ -51,12 +51,17 @@ class LogServer {
     Throttle throttle;
     std::deque<PendingRequest> pipelined;  // A second fiber replies to these.
     int64_t sent_until = 0;                // the end of the bytes sent for pipelined fetches
+    std::optional<RosterEntry> member;     // as it has introduced itself
+    bool in_roster = false;
+    Roster roster_sent;
   };
 
   void AcceptAll(Context& ctx);
   Result<void> Serve(Context& ctx, Connection& connection);
   Result<void> ReceiveRequests(Context& ctx, Connection& connection, runtime::Gate& replier);
   Result<void> Admit(Context& ctx, Connection& connection, const Request& request, Reply& reply);
+  Result<void> CheckSameGroup(const Request& request);
+  void ReportReplica(Connection& connection, const Request& request, Tick now);
   Result<void> Describe(Reply& reply) const;
   Result<void> ReplyTo(Context& ctx, Connection& connection, PendingRequest& pending);
   Result<void> Answer(Context& ctx, Connection& connection, const Request& request, Reply& reply);

@@ -16,8 +16,13 @@ namespace {
 
 constexpr seconds kMemberTimeout{3};
 constexpr milliseconds kRetryDelay{500};
-constexpr milliseconds kCountInterval{500};
 constexpr seconds kQueryInterval{3};
+
+std::string DescribeAny(const Roster& slaves) {
+  std::string text;
+  for (const RosterEntry& slave : slaves) text += (text.empty() ? "" : " or ") + slave.Describe();
+  return text.empty() ? "it" : "the slave " + text;
+}
 
 }  // namespace
 
@@ -42,6 +47,22 @@ void MasterSlave::RoleChanged() {
   node_.state.fenced = false;
   if (is_slave() || !node_.leads) return role_scope_->Cancel();
   node_.replicas.Update();
+}
+
+// HA-70.
+Roster MasterSlave::ExpectedReplicas() const {
+  std::set<std::string_view> retired;
+  for (std::string_view rest = node_.options.retired_ids; !rest.empty();) {
+    const size_t end = std::min(rest.find_first_of(",; "), rest.size());
+    retired.insert(rest.substr(0, end));
+    rest.remove_prefix(std::min(end + 1, rest.size()));
+  }
+  Roster expected = node_.state.roster;
+  std::erase_if(expected, [&](const RosterEntry& entry) {
+    return entry.id == kMasterMemberId || entry.address == node_.identity.place.address ||
+           retired.contains(entry.id);
+  });
+  return expected;
 }
 
 void MasterSlave::Run(Context& ctx) {
@@ -121,19 +142,6 @@ Result<void> MasterSlave::Lead(Context& ctx) {
   Context stoppable = ctx.WithCancellation(*role_scope_);
   // A broker that never had a slave has no members to watch.
   while (node_.state.epochs.empty()) RMQ_TRY(first_slave_.Wait(stoppable));
-  runtime::Gate counting;
-  // A silent slave falls out of sync as the log grows. No report triggers that update.
-  ctx.executor().Spawn(counting, "ha count slaves", [this](Context& own) {
-    while (own.SleepFor(kCountInterval).has_value()) node_.replicas.Update();
-  });
-  const Result<void> ended = WatchOthers(ctx);
-  counting.Close(ctx);
-  return ended;
-}
-
-// Always returns an error.
-Result<void> MasterSlave::WatchOthers(Context& ctx) {
-  Context stoppable = ctx.WithCancellation(*role_scope_);
   for (;;) {
     const std::vector<MemberStatus> found = QueryMembers(stoppable);
     // HA-20: the slave was down when this master started with an empty disk.
@@ -157,6 +165,11 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
     state.was_slave = state.fenced = false;
     state.promoted = true;
     ++state.term;
+    const auto former = std::ranges::find(state.roster, kMasterMemberId, &RosterEntry::id);
+    if (former != state.roster.end()) {
+      AddToRoster(state.roster, {.id = std::string(kFormerMasterId), .address = former->address});
+      AddToRoster(state.roster, node_.Introduce().member);
+    }
     RMQ_LOG(node_.runtime.log(), kWarn, "ha", "this slave becomes the master, in term {}",
             state.term);
   }
@@ -184,17 +197,20 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
       (found.empty() || node_.log.held().value < *state.recover_until)) {
     RMQ_REACHED("ha: a master waits for its slave");
     return Fail(ErrorCode::kUnavailable,
-                fmt::format("this master may lack messages that a slave has, and waits for it; {}",
-                            store::kAcceptDataLossHint));
+                fmt::format("this master may lack messages that a slave has, and waits for {}. "
+                            "Start that slave, or {}",
+                            DescribeAny(ExpectedReplicas()), store::kAcceptDataLossHint));
   }
   if (state.promoted || state.recover_until.has_value()) {
-    RMQ_TRY(node_.host.LogMayLackMessages(ctx));  // before the state forgets it
+    RMQ_TRY(node_.NoteLoss(ctx));  // before the state forgets it
     may_lack_messages_ = true;
   }
   state.recover_until.reset();
   state.promoted = false;
-  RMQ_TRY(state.epochs.empty() && state.term == 0 ? node_.Save(ctx) : node_.BeginEpoch(ctx));
+  RMQ_TRY(state.epochs.empty() && state.term == 0 ? node_.Save(ctx)
+                                                  : node_.BeginEpoch(ctx, {}, may_lack_messages_));
   RMQ_TRY(stoppable.Check());
+  node_.WarnOnce({});
   node_.leads = true;
   node_.replicas.Open();
   node_.role_sessions.Assign(
@@ -269,7 +285,8 @@ std::vector<MasterSlave::MemberStatus> MasterSlave::QueryMembers(Context& ctx) {
       Result<Reply> reply =
           node_.CallOnce(own, address, node_.MakeRequest(RequestType::kDescribe), kMemberTimeout);
       if (!reply.has_value()) return;
-      if (reply->master || !IsBlank()) Fence(reply->term);
+      const bool is_foreign = node_.IsForeign(GroupIdOf(reply->log.epochs));
+      if (reply->master || (!IsBlank() && !is_foreign)) Fence(reply->term);
       replies[address] = *std::move(reply);
     });
   }
@@ -306,7 +323,12 @@ Result<void> MasterSlave::OnRequest(Context& ctx, const Request& request, Reply&
   if (request.type == RequestType::kVote || request.type == RequestType::kLead) {
     return Fail(ErrorCode::kInvalidArgument, "it has no enableDLegerCommitLog=true");
   }
-  if (!request.from_replica || !IsBlank()) Fence(request.term);
+  // HA-63. A replica may have brought its term from elsewhere; QueryMembers finds those of this
+  // group.
+  if (!request.from_replica && request.sender.has_value() &&
+      !node_.IsForeign(request.sender->group_id)) {
+    Fence(request.term);
+  }
   if (request.type != RequestType::kDescribe || !request.from_replica || !node_.leads) return {};
   RMQ_TRY(const auto locked, first_epoch_.Lock(ctx));
   if (!node_.state.epochs.empty()) return node_.Save(ctx);

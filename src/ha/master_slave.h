@@ -26,6 +26,7 @@ class MasterSlave final : public Protocol {
   std::vector<std::string> Others() const override {
     return {node_.state.members.begin(), node_.state.members.end()};
   }
+  Roster ExpectedReplicas() const override;
   void RoleChanged() override;
 
  private:
@@ -39,7 +40,6 @@ class MasterSlave final : public Protocol {
   Result<void> Follow(Context& ctx);
   Result<void> Copy(Context& ctx, const Member& master, const Role& role);
   Result<void> Lead(Context& ctx);
-  Result<void> WatchOthers(Context& ctx);
   Result<void> BecomeMaster(Context& ctx);
   Result<void> Recover(Context& ctx, const MemberStatus& found);
   void TakeOffsets(Context& ctx, const std::string& address);

@@ -14,15 +14,53 @@ namespace {
 constexpr std::string_view kStateFile = "replica.json";
 constexpr seconds kRepairWait{15};
 
-}  // namespace
-
-Result<void> Node::Load(Context& ctx, const std::string& store_root) {
-  RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, store_root + "/config", /*create=*/true));
-  const auto parse = [this](std::string_view text) -> Result<void> {
+Result<ReplicaState> ReadState(Context& ctx, runtime::Log& log, runtime::Directory& directory) {
+  ReplicaState state;
+  const auto parse = [&](std::string_view text) -> Result<void> {
     RMQ_TRY(state, wire::FromJsonFile<ReplicaState>(text));
     return {};
   };
-  RMQ_TRY(runtime::LoadReplacedFile(ctx, runtime.log(), *directory_, kStateFile, parse));
+  RMQ_TRY(runtime::LoadReplacedFile(ctx, log, directory, kStateFile, parse));
+  return state;
+}
+
+// Keeps no backup: falling back to an older state could undo a vote.
+Result<void> WriteState(Context& ctx, runtime::Directory& directory, const ReplicaState& state) {
+  return runtime::ReplaceFile(ctx, directory, kStateFile, wire::ToJson(state, wire::kPrettyJson),
+                              runtime::OldFile::kGoes);
+}
+
+// HA-61: a copy of a store must not call the brokers of the cluster that it was taken from.
+void MoveTo(const Place& place, ReplicaState& state) {
+  state.members.clear();
+  for (RosterEntry& entry : state.roster) {
+    entry.address = entry.address == state.place.address ? place.address : std::string();
+  }
+  state.place = place;
+}
+
+}  // namespace
+
+Result<bool> NoteThatLogLosesItsEnd(Context& ctx, runtime::Runtime& runtime,
+                                    const std::string& store_root) {
+  RMQ_TRY(const auto directory,
+          runtime.files().OpenDirectory(ctx, store_root + "/config", /*create=*/true));
+  RMQ_TRY(ReplicaState state, ReadState(ctx, runtime.log(), *directory));
+  const raft::Configuration* configuration = LastConfiguration(state.epochs);
+  if (state.epochs.empty() || (configuration != nullptr && configuration->peers.size() < 2)) {
+    return false;
+  }
+  state.log_intact = false;
+  state.recover_until = state.recover_until.value_or(0);
+  RMQ_TRY(WriteState(ctx, *directory, state));
+  return true;
+}
+
+Result<void> Node::Load(Context& ctx, const std::string& store_root) {
+  RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, store_root + "/config", /*create=*/true));
+  RMQ_TRY(state, ReadState(ctx, runtime.log(), *directory_));
+  if (state.place != identity.place) MoveTo(identity.place, state);
+  // The place alone is no reason to write the file: each start finds out again that it is new.
   saved_ = state;
   // Epochs begin after the end of the log if a truncation was interrupted or the end was lost.
   std::erase_if(state.epochs,
@@ -36,23 +74,29 @@ Result<void> Node::Save(Context& ctx) {
   if (state == saved_) return {};
   ReplicaState now = state;
   saved_ = {.term = -1};  // Forces the next Save to write: a failed one may have replaced the file.
-  // Keeps no backup: falling back to an older state could undo a vote.
-  RMQ_TRY(runtime::ReplaceFile(ctx, *directory_, kStateFile, wire::ToJson(now, wire::kPrettyJson),
-                               runtime::OldFile::kGoes));
+  RMQ_TRY(WriteState(ctx, *directory_, now));
   saved_ = std::move(now);
   return {};
+}
+
+Result<void> Node::SaveRoster(Context& ctx) {
+  return state.roster == saved_.roster ? Result<void>() : Save(ctx);
 }
 
 History Node::history() const {
   return {.epochs = state.epochs, .begin = log.begin().value, .end = log.held().value};
 }
 
-Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration) {
+Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration,
+                              bool after_loss) {
   const auto drawn = runtime.random().Draw("ha: epoch", StableHash(identity.member), 1ULL << 52);
+  const int64_t id = static_cast<int64_t>(drawn) + 1;
   const Epoch epoch{.term = state.term,
                     .number = history().last().number + 1,
-                    .id = static_cast<int64_t>(drawn) + 1,
+                    .id = id,
                     .begin = log.held().value,
+                    .group_id = state.epochs.empty() ? id : GroupIdOf(state.epochs),
+                    .after_loss = after_loss,
                     .configuration = std::move(configuration)};
   RMQ_ASSERT(epoch.begin >= history().last().begin);
   RMQ_TRY(store.Sync(ctx));
@@ -61,8 +105,35 @@ Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> c
   return Save(ctx);
 }
 
+// HA-26: replicas must not go back to a loss whose readers have long returned.
+Result<void> Node::NoteLoss(Context& ctx) {
+  if (!host.LossIsRecent()) {
+    for (Epoch& epoch : state.epochs) epoch.after_loss = false;
+  }
+  return host.LogMayLackMessages(ctx);
+}
+
+Sender Node::Introduce() const {
+  RosterEntry member{
+      .id = identity.member, .broker_id = identity.broker_id, .address = identity.place.address};
+  if (!options.dledger) {
+    if (options.role != kSlave) member.broker_id = 0;
+    member.id = fmt::to_string(member.broker_id);
+  }
+  return {.cluster = identity.place.cluster,
+          .group_id = GroupIdOf(state.epochs),
+          .member = std::move(member)};
+}
+
+bool Node::IsForeign(int64_t group_id) const {
+  return group_id != 0 && !state.epochs.empty() && group_id != GroupIdOf(state.epochs);
+}
+
 Request Node::MakeRequest(RequestType type) const {
-  return {.type = type, .group = identity.group, .member = identity.member, .term = state.term};
+  Request request{
+      .type = type, .group = identity.group, .member = identity.member, .term = state.term};
+  if (type != RequestType::kFetch) request.sender = Introduce();
+  return request;
 }
 
 Result<Reply> Node::CallOnce(Context& ctx, std::string_view address, const Request& request,
@@ -73,6 +144,7 @@ Result<Reply> Node::CallOnce(Context& ctx, std::string_view address, const Reque
 
 void Node::StepDown() {
   needs_snapshot = needs_snapshot || leads;
+  if (leads) master_lost_at = runtime.clock().Now();
   leads = false;
   replicas.Close();
   replicas.Clear();

@@ -20,6 +20,7 @@
 #include "ha/options.h"
 #include "ha/replicas.h"
 #include "ha/role_sessions.h"
+#include "ha/roster.h"
 #include "runtime/runtime.h"
 #include "store/message_store.h"
 
@@ -59,10 +60,27 @@ class Host {
   // Called before a master serves whose log may lack messages that consumers have read. Durably
   // records where the queues end (HA-25).
   virtual Result<void> LogMayLackMessages(Context& ctx) = 0;
+  // Whether readers are still taken back to those ends.
+  virtual bool LossIsRecent() const = 0;
   // Called if brokerRole says master but another broker has been promoted.
   virtual void Fenced() = 0;
   // DLedger: called when the configuration in the log may have changed.
   virtual void MembersChanged() = 0;
+};
+
+// Where a broker runs. A store that is started at another place may be a copy (HA-61).
+struct Place {
+  std::string cluster;       // brokerClusterName
+  std::string name_servers;  // namesrvAddr
+  std::string address;       // for clients
+  bool operator==(const Place&) const = default;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("address", address);
+    v.Field("cluster", cluster);
+    v.Field("nameServers", name_servers);
+  }
 };
 
 // The contents of config/replica.json (HA-11). A broker that never had a replica has no such file.
@@ -75,6 +93,8 @@ struct ReplicaState {
   raft::Ids leader_voters;
   bool knows_term = false;  // DLedger: `term` is at least every term that this member voted in.
   std::set<std::string> members;  // master/slave: the last known HA addresses of the others
+  Roster roster;
+  Place place;  // where `members` and `roster` were learnt
   bool was_slave = false;
   bool promoted = false;  // promoted to master, and has not served yet
   bool fenced = false;
@@ -89,7 +109,9 @@ struct ReplicaState {
     v.Field("knowsTerm", knows_term);
     v.Field("members", members);
     v.Field("owedUntil", recover_until);
+    v.Field("place", place);
     v.Field("promoted", promoted);
+    v.Field("roster", roster);
     v.Field("shownVoters", leader_voters);
     v.Field("term", term);
     v.Field("votedFor", voted_for);
@@ -98,7 +120,12 @@ struct ReplicaState {
   }
 };
 
+// HA-18: the `may_cut_corrupt_end` of a store at `store_root`. False: it has never had a replica.
+Result<bool> NoteThatLogLosesItsEnd(Context& ctx, runtime::Runtime& runtime,
+                                    const std::string& store_root);
+
 struct Identity {
+  Place place;
   std::string group;      // the same for all members
   std::string member;     // dLegerSelfId, or the address for clients
   int64_t broker_id = 0;  // used as a replica; 0: pick a free one
@@ -121,11 +148,20 @@ class Node {
   Result<void> Load(Context& ctx, const std::string& store_root);
   // Makes the current `state` durable.
   Result<void> Save(Context& ctx);
+  // The same, but only if the roster has changed.
+  Result<void> SaveRoster(Context& ctx);
 
   History history() const;
   // Durably begins an epoch in state.term at the end of the log. Pass `configuration` if the epoch
   // changes it. After a failure the epoch may be in `state` but not on disk.
-  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration = {});
+  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration = {},
+                          bool after_loss = false);
+  // Host::LogMayLackMessages, for a master that then begins an epoch `after_loss`.
+  Result<void> NoteLoss(Context& ctx);
+  // This node, in its present role.
+  Sender Introduce() const;
+  // Whether both logs have epochs, and are of different groups (HA-60).
+  bool IsForeign(int64_t group_id) const;
   // Returns a request with this node's group, name and term.
   Request MakeRequest(RequestType type) const;
   // Sends one request over a new connection, and returns the reply.
@@ -135,6 +171,7 @@ class Node {
   void StepDown();
   // Logs `text` as a warning unless it repeats the previous one. An empty text only resets that.
   void WarnOnce(std::string text);
+  const std::string& last_warning() const { return last_warning_; }
 
   // No replica needs the log before this offset.
   CommitLogOffset OldestNeeded() const;
@@ -155,6 +192,11 @@ class Node {
   // It has stepped down. The next master may have taken over its state id (META-8).
   bool needs_snapshot = false;
   uint64_t truncation_count = 0;  // odd while the log is being truncated
+
+  // The master that this replica is connected to, if that is one of our brokers.
+  std::optional<RosterEntry> master;
+  // When this node last lost its master, or stepped down. Empty: neither has happened yet.
+  std::optional<Tick> master_lost_at;
 
   // The master that is being copied.
   struct Source {
@@ -185,6 +227,8 @@ class Protocol {
   virtual Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) = 0;
   // The known HA addresses of the other members.
   virtual std::vector<std::string> Others() const = 0;
+  // The replicas that this node should have as the master.
+  virtual Roster ExpectedReplicas() const = 0;
   // Called when brokerRole has changed.
   virtual void RoleChanged() = 0;
 };

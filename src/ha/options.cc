@@ -51,4 +51,9 @@ std::string PeersText(const raft::Configuration& configuration) {
   return fmt::to_string(fmt::join(parts, ";"));
 }
 
+std::string_view AdviceForMissingReplica(bool dledger) {
+  return dledger ? "Start it, or remove it from dLegerPeers at the leader"
+                 : "Start it, or add its id to retiredReplicaIds at the master";
+}
+
 }  // namespace rmq::ha

@@ -22,6 +22,7 @@ struct Options {
   std::string announced_ip;        // brokerIP2; empty: brokerIP1
   std::string master_address;      // haMasterAddress; empty: ask the NameServers
   std::string recover_from;        // recoverFromSlave, which Apache's broker does not have
+  std::string retired_ids;         // retiredReplicaIds, likewise: slaves that are gone for good
 
   // How many copies of a message a SYNC_MASTER waits for, including its own.
   int32_t in_sync_replicas = 2;
@@ -47,5 +48,7 @@ struct Options {
 Result<std::vector<raft::Peer>> ParsePeers(std::string_view text);
 // Formats the target configuration in the syntax of ParsePeers.
 std::string PeersText(const raft::Configuration& configuration);
+// What an operator can do about a replica that is missing, as a sentence.
+std::string_view AdviceForMissingReplica(bool dledger);
 
 }  // namespace rmq::ha

@@ -12,6 +12,7 @@ using store::Writing;
 
 // AwaitCopies does not wait for a replica that has been silent for this long.
 constexpr seconds kReplicaTimeout{2};
+constexpr seconds kSilentReplicaAfter{4};
 
 void TransferRate::Record(Tick now, CommitLogOffset end) {
   if (since_.has_value()) {
@@ -21,6 +22,12 @@ void TransferRate::Record(Tick now, CommitLogOffset end) {
   }
   since_ = now;
   from_ = end;
+}
+
+// Our replicas report four times a second. An idle Java slave reports every 5 s, and its connection
+// ends after haHousekeepingInterval.
+bool Replicas::Replica::IsSilent(Tick now) const {
+  return !java && now - heard > kSilentReplicaAfter;
 }
 
 void Replicas::BeginEpoch(raft::Ids voters) {
@@ -65,7 +72,6 @@ size_t Replicas::CountInSync() const {
       std::ranges::count_if(replicas_, [&](const auto& named) { return IsInSync(named.second); }));
 }
 
-// How many replicas must acknowledge a message before it is committed.
 size_t Replicas::Needed() const {
   if (options_.dledger) return voters_.size() / 2;
   if (options_.role != kSyncMaster) return 0;

@@ -10,6 +10,7 @@
 
 #include "base/endpoint.h"
 #include "ha/options.h"
+#include "ha/roster.h"
 #include "runtime/mutex.h"
 #include "store/replicated_log.h"
 
@@ -32,12 +33,17 @@ class Replicas {
   struct Replica {
     uint64_t link = 0;  // later connections have greater numbers
     Endpoint peer;
+    RosterEntry member;
+    bool java = false;
     CommitLogOffset end;  // It has acknowledged the log up to here.
     // It has this master's last epoch. Otherwise `end` does not count towards a commit.
     bool in_epoch = true;
     bool log_intact = false;  // DLEDGER-3
     Tick heard;
     TransferRate rate = {};  // maintained by Report
+
+    // Its connection is open, but it is frozen or cut off.
+    bool IsSilent(Tick now) const;
   };
 
   Replicas(store::ReplicatedLog& log, const Options& options) : log_(log), options_(options) {}
@@ -55,14 +61,17 @@ class Replicas {
   // Recomputes the commit position and what puts wait for. Call it when the options have changed.
   void Update();
 
+  // Waits for the next Update. Fails when `ctx` ends.
+  Result<void> AwaitUpdate(Context& ctx) { return updated_.Wait(ctx); }
   // Waits until every live, in-sync replica has the log up to `end`. Fails when `ctx` ends.
   Result<void> AwaitCopies(Context& ctx, CommitLogOffset end);
 
   const std::map<std::string, Replica>& all() const { return replicas_; }
   bool IsInSync(const Replica& replica) const;
+  // How many replicas must acknowledge a message before it is committed.
+  size_t Needed() const;
 
  private:
-  size_t Needed() const;
   size_t CountInSync() const;
 
   store::ReplicatedLog& log_;

@@ -1,6 +1,5 @@
-// RoleSessions is how replication tells the broker in which role to serve. A role session lasts
-// from opening the broker's ports to closing them. There is one at a time, and each new role starts
-// a new one. Used on one executor.
+// RoleSessions is how replication tells the broker in which role to serve. There is one role
+// session at a time, and each new role starts a new one. Used on one executor.
 #pragma once
 
 #include <cstdint>

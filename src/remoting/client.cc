@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "runtime/dial.h"
 #include "runtime/mutex.h"
 
 namespace rmq::remoting {
@@ -145,20 +146,11 @@ void Client::Impl::Connect(Context& ctx, const std::string& address, Attempt& at
   StartQueued(attempt);
 }
 
-// CONN-14.
 Result<std::shared_ptr<Connection>> Client::Impl::ConnectOnce(Context& ctx,
                                                               const std::string& address) {
-  RMQ_TRY(const HostPort host, HostPort::Parse(address));
-  RMQ_TRY(const std::vector<IpAddress> ips, runtime_.network().Resolve(ctx, host.host));
-  Result<std::unique_ptr<runtime::Stream>> stream = Fail(ErrorCode::kNotFound, host.host);
-  for (size_t i = 0; i < ips.size() && !stream.has_value(); ++i) {
-    const auto untried = static_cast<int64_t>(ips.size() - i);
-    Context share = ctx.WithTimeout((ctx.deadline() - ctx.Now()) / untried);
-    stream = runtime_.network().Connect(share, {.ip = ips[i], .port = host.port});
-  }
-  if (!stream.has_value()) return Fail(std::move(stream).error());
+  RMQ_TRY(auto stream, runtime::Dial(ctx, runtime_.network(), address));
   auto connection =
-      Connection::Start(runtime_, executor_, *std::move(stream), *this, options_.connection);
+      Connection::Start(runtime_, executor_, std::move(stream), *this, options_.connection);
   open_.emplace(connection->id(), connection);
   return connection;
 }

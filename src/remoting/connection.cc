@@ -127,7 +127,8 @@ class Connection::Impl final : private Line::Owner {
   const ConnectionOptions options_;
   const uint64_t id_;
   const Endpoint local_;
-  const Endpoint peer_;
+  Endpoint peer_;
+  bool forwarded_ = false;
   Connection* self_ = nullptr;
 
   std::shared_ptr<Line> line_;  // null some time after closed_
@@ -521,6 +522,13 @@ Endpoint Connection::local() const {
 }
 Endpoint Connection::peer() const {
   return impl_->peer_;
+}
+void Connection::MarkForwarded(Endpoint client) {
+  impl_->peer_ = client;
+  impl_->forwarded_ = true;
+}
+bool Connection::forwarded() const {
+  return impl_->forwarded_;
 }
 uint64_t Connection::id() const {
   return impl_->id_;

@@ -104,6 +104,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool over() const;
   Endpoint local() const;
   Endpoint peer() const;
+  // The other end forwards the requests of `client`. From now on peer() is `client`.
+  void MarkForwarded(Endpoint client);
+  bool forwarded() const;
   // Unique within the process; in order of creation on one executor. For tables and for logs.
   uint64_t id() const;
   size_t outbound_bytes() const;

@@ -33,6 +33,7 @@ rmq_library(NAME store
     recovery.cc
     replicated_log.cc
     retention.cc
+    scrubber.cc
     store_options.cc
     timer/timer_checkpoint.cc
     timer/timer_counts.cc
@@ -68,4 +69,4 @@ set_tests_properties(store_model_test PROPERTIES
   ENVIRONMENT "RC_PARAMS=max_success=500 seed=1")
 rmq_test(NAME timer_store_test SRCS timer/timer_files_test.cc timer/timer_store_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME retention_test SRCS retention_test.cc DEPS rmq::store rmq::sim)
-rmq_test(NAME store_replica_test SRCS replicated_log_test.cc DEPS rmq::store rmq::sim)
+rmq_test(NAME store_replica_test SRCS replicated_log_test.cc scrubber_test.cc DEPS rmq::store rmq::sim)

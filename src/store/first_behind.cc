@@ -1,5 +1,7 @@
 #include "store/first_behind.h"
 
+#include "store/replicated_log.h"
+
 namespace rmq::store {
 
 Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_view topic,
@@ -16,6 +18,20 @@ Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_v
     }
   }
   return low;
+}
+
+bool IsAllCommitted(MessageStore& store) {
+  return store.log().committed() >= store.MaxCommitLogOffset();
+}
+
+Result<QueueOffset> CommittedEnd(Context& ctx, MessageStore& store, std::string_view topic,
+                                 int32_t queue_id) {
+  const QueueOffset end = store.MaxOffset(topic, queue_id).value_or(QueueOffset{});
+  if (IsAllCommitted(store)) return end;
+  if (store.log().committed() <= store.MinCommitLogOffset()) {
+    return Fail(ErrorCode::kUnavailable, "this member has not heard from a leader since its start");
+  }
+  return FirstBehind(ctx, store, topic, queue_id, store.log().committed(), end);
 }
 
 }  // namespace rmq::store

@@ -79,8 +79,10 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
     state_.executor.Spawn(gate_, "store index", [this](Context& own) { indexer_.Run(own); });
   }
   state_.executor.Spawn(gate_, "store mending", [this](Context& own) { mender_.Run(own); });
-  state_.executor.Spawn(retention_gate_, "store retention",
+  state_.executor.Spawn(upkeep_gate_, "store retention",
                         [this](Context& own) { retention_.Run(own); });
+  state_.executor.Spawn(upkeep_gate_, "store scrubber",
+                        [this](Context& own) { scrubber_.Run(own); });
   return {};
 }
 
@@ -125,7 +127,7 @@ Result<void> LocalMessageStore::MarkRunning(Context& ctx) {
 Result<void> LocalMessageStore::Close(Context& ctx) {
   if (closed_) return {};
   closed_ = true;
-  retention_gate_.Close(ctx);
+  upkeep_gate_.Close(ctx);
   const Result<void> result = CloseCleanly(ctx);
   gate_.Close(ctx);
   lock_.reset();

@@ -2,7 +2,7 @@
 // fibers and the store's directory.
 //
 // Fibers: append, sync and timeout (Appender, CommitQueue); queues (Checkpointer); index (Indexer);
-// mending (of ConsumeQueues on bad sectors); retention, which ends first.
+// mending (of ConsumeQueues on bad sectors); retention and the scrubber, which end first.
 #pragma once
 
 #include <memory>
@@ -18,6 +18,7 @@
 #include "store/message_store.h"
 #include "store/replicated_log.h"
 #include "store/retention.h"
+#include "store/scrubber.h"
 #include "store/store_state.h"
 
 namespace rmq::store {
@@ -106,6 +107,7 @@ class LocalMessageStore final : public MessageStore {
   MessageReader reader_;
   Indexer indexer_;
   Retention retention_;
+  Scrubber scrubber_{state_, checkpointer_, reader_};
   ReplicatedLog replicated_{state_, appender_, checkpointer_, mender_};
   std::vector<ArrivalCallback> arrived_;
   std::vector<ExpiryCallback> expiring_;
@@ -113,7 +115,7 @@ class LocalMessageStore final : public MessageStore {
   std::unique_ptr<runtime::FileLock> lock_;
   bool closed_ = false;
   runtime::Gate gate_;
-  runtime::Gate retention_gate_;  // closed first
+  runtime::Gate upkeep_gate_;  // closed first
 };
 
 }  // namespace rmq::store

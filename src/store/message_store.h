@@ -221,6 +221,7 @@ struct StoreStats {
   // Parts of the log that had been promised and can't be read any more (STORE-75).
   size_t damaged_range_count = 0;
   int64_t damaged_bytes = 0;
+  uint64_t scrubbed_bytes = 0;       // of the log
   size_t unwritten_queue_count = 0;  // whose files can't be written (STORE-94)
   uint64_t expired_file_count = 0;   // of the CommitLog
   uint64_t forced_file_count = 0;    // removed although not expired

@@ -273,7 +273,7 @@ Result<void> Recovery::CheckPromises(Context& ctx) {
   const std::string lost =
       fmt::format("{}: the log ends here ({}), but the checkpoint promises it up to {}",
                   state_.log->Place(end_), end_reason_, promised.value);
-  return GoOnWithout(ctx, lost);
+  return GoOnWithoutEnd(ctx, lost);
 }
 
 // Promised bytes are not there. The start of the scan may lie behind what is left: everything is
@@ -287,6 +287,20 @@ Result<void> Recovery::GoOnWithout(Context& ctx, const std::string& lost) {
   RMQ_LOG(state_.runtime.log(), kError, "store", "{}; going on without", lost);
   damaged_ = true;
   if (state_.log->empty()) return {};
+  return FindEnd(ctx, state_.log->min_offset());
+}
+
+// HA-18. A store without any log file may only have the wrong storePathCommitLog.
+Result<void> Recovery::GoOnWithoutEnd(Context& ctx, const std::string& lost) {
+  const StoreOptions& options = state_.options;
+  if (options.accept_data_loss || !options.may_cut_corrupt_end || state_.log->empty()) {
+    return GoOnWithout(ctx, lost);
+  }
+  RMQ_TRY(const bool may_cut, options.may_cut_corrupt_end(ctx));
+  if (!may_cut) return GoOnWithout(ctx, lost);
+  RMQ_REACHED("store: a corrupt end of the log is left to a replica");
+  RMQ_LOG(state_.runtime.log(), kWarn, "store", "{}; the end is copied again from a replica", lost);
+  damaged_ = true;
   return FindEnd(ctx, state_.log->min_offset());
 }
 
@@ -486,8 +500,9 @@ Result<bool> Recovery::CheckNewest(Context& ctx) {
   RMQ_SOMETIMES("store: the newest unit points beside its message", elsewhere);
   if (elsewhere) return true;
   RMQ_REACHED("store: the newest message is damaged");
-  RMQ_TRY(GoOnWithout(ctx, fmt::format("{}: the newest message is damaged ({})",
-                                       state_.log->Place(newest->offset), scanner.end_reason())));
+  RMQ_TRY(
+      GoOnWithoutEnd(ctx, fmt::format("{}: the newest message is damaged ({})",
+                                      state_.log->Place(newest->offset), scanner.end_reason())));
   return false;
 }
 
@@ -523,9 +538,9 @@ Result<void> Recovery::CheckRebuild(Context& ctx) {
       if (lost.has_value()) continue;
       if (known && !found) break;
       RMQ_REACHED("store: damage reaches to the end of the log");
-      return GoOnWithout(ctx, fmt::format("{}: {}, although the log goes on to {}",
-                                          state_.log->Place(scanner.position()),
-                                          scanner.end_reason(), end_.value));
+      return GoOnWithoutEnd(ctx, fmt::format("{}: {}, although the log goes on to {}",
+                                             state_.log->Place(scanner.position()),
+                                             scanner.end_reason(), end_.value));
     }
     if (found || from == begin) return {};
   }

@@ -62,6 +62,7 @@ class Recovery {
 
   Result<void> CheckPromises(Context& ctx);
   Result<void> GoOnWithout(Context& ctx, const std::string& lost);
+  Result<void> GoOnWithoutEnd(Context& ctx, const std::string& lost);
 
   Result<bool> LoadJavasQueues(Context& ctx);
   CommitLogOffset DispatchedEnd() const;

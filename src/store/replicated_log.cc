@@ -231,21 +231,8 @@ void ReplicatedLog::SetMendingTime(nanoseconds time) {
 }
 
 Result<void> ReplicatedLog::Check(Context& ctx, CommitLogOffset at) {
-  constexpr int64_t kChecked = 4 << 20;
-  if (at < begin()) return {};
-  RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));  // The log is not cut meanwhile.
-  const CommitLogOffset end = held();
-  LogScanner scanner(*state_.log, at, end,
-                     {.detect_lost_sectors = false, .damage = &state_.damage});
-  while (scanner.position() - at < kChecked) {
-    const auto message = scanner.Next(ctx);
-    if (!message.has_value()) return GoOnBehindUnreadable(ctx, state_, scanner, message.error());
-    if (message->has_value()) continue;
-    if (scanner.position() >= end) break;
-    RMQ_TRY(const bool goes_on, NoteEndOfScan(ctx, state_, scanner, end));
-    if (!goes_on) break;
-  }
-  return {};
+  RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
+  return NoteDamageFrom(ctx, state_, at);
 }
 
 Result<size_t> ReplicatedLog::Mend(Context& ctx, CommitLogOffset at, Slice bytes) {

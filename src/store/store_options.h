@@ -6,11 +6,14 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/result.h"
 #include "base/time.h"
+#include "runtime/context.h"
 
 namespace rmq::store {
 
@@ -89,12 +92,19 @@ struct StoreOptions {
   // --- what goes when; MessageStore::SetRetention changes it ---
   RetentionOptions retention;
 
+  // --- scrubbing ---
+  int64_t scrub_bytes_per_second = 0;   // scrubBytesPerSecond; 0: off
+  milliseconds scrub_interval{60'000};  // scrubInterval: the shortest pause between two passes
+
   // --- recovery ---
   // Checkpoints of a store with at least so many queues come with a snapshot of their state.
   size_t queue_snapshot_from = 1000;
   // Opens a store that has lost bytes it had promised, without them, instead of refusing
   // (STORE-61).
   bool accept_data_loss = false;  // acceptDataLoss, which Java's broker doesn't have
+  // Called before a start refuses a log whose end is corrupt. True: a replica has that end, and the
+  // caller has durably noted that this log lacks it, so it is cut off (HA-18). May be empty.
+  std::function<Result<bool>(Context&)> may_cut_corrupt_end;
 
   // messageDelayLevel: SCHEDULE_TOPIC_XXXX units carry the time of delivery.
   std::vector<milliseconds> delay_levels = DefaultDelayLevels();
@@ -111,6 +121,8 @@ struct StoreOptions {
     max_transfer_bytes_in_disk = now.max_transfer_bytes_in_disk;
     max_transfer_count_in_disk = now.max_transfer_count_in_disk;
     memory_window = now.memory_window;
+    scrub_bytes_per_second = now.scrub_bytes_per_second;
+    scrub_interval = now.scrub_interval;
   }
 
   // More holes in a queue at once are a damaged offset: four files of them, but not too few.

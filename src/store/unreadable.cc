@@ -44,4 +44,20 @@ Result<void> GoOnBehindUnreadable(Context& ctx, StoreState& state, const LogScan
   return lost ? Result<void>() : Fail(why);
 }
 
+Result<void> NoteDamageFrom(Context& ctx, StoreState& state, CommitLogOffset at) {
+  constexpr int64_t kChecked = 4 << 20;
+  if (at < state.log->min_offset()) return {};
+  const CommitLogOffset end = state.positions.held();
+  LogScanner scanner(*state.log, at, end, {.detect_lost_sectors = false, .damage = &state.damage});
+  while (scanner.position() - at < kChecked) {
+    const auto message = scanner.Next(ctx);
+    if (!message.has_value()) return GoOnBehindUnreadable(ctx, state, scanner, message.error());
+    if (message->has_value()) continue;
+    if (scanner.position() >= end) break;
+    RMQ_TRY(const bool goes_on, NoteEndOfScan(ctx, state, scanner, end));
+    if (!goes_on) break;
+  }
+  return {};
+}
+
 }  // namespace rmq::store

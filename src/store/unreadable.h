@@ -22,5 +22,8 @@ Result<void> GoOnBehindUnreadable(Context& ctx, StoreState& state, const LogScan
 // the next good record, at which the scanner is then. False: there is none. Fails if the disk does.
 Result<bool> NoteEndOfScan(Context& ctx, StoreState& state, LogScanner& scanner,
                            CommitLogOffset end);
+// Notes the damage in some megabytes from `at` on, where a record begins. Fails as
+// GoOnBehindUnreadable. REQUIRES: the Checkpointer's lock, so that the log is not cut meanwhile.
+Result<void> NoteDamageFrom(Context& ctx, StoreState& state, CommitLogOffset at);
 
 }  // namespace rmq::store

@@ -145,6 +145,7 @@ struct HaConnectionRuntimeInfo {
   std::string addr;
   int64_t diff = 0;
   bool in_sync = false;
+  std::optional<std::string> replica_id;  // not Apache's: its brokerId or dLegerSelfId
   int64_t slave_ack_offset = 0;
   int64_t transfer_from_where = 0;
   int64_t transferred_byte_in_second = 0;
@@ -155,6 +156,7 @@ struct HaConnectionRuntimeInfo {
     v.Field("addr", addr);
     v.Field("diff", diff);
     v.Field("inSync", in_sync);
+    v.Field("replicaId", replica_id);
     v.Field("slaveAckOffset", slave_ack_offset);
     v.Field("transferFromWhere", transfer_from_where);
     v.Field("transferredByteInSecond", transferred_byte_in_second);
@@ -181,12 +183,32 @@ struct HaClientRuntimeInfo {
   }
 };
 
+// Not Apache's: a replica that should follow a master, and does not.
+struct MissingReplica {
+  std::string addr;  // for clients; empty: not known
+  int64_t away_millis = 0;
+  int64_t broker_id = 0;
+  std::string replica_id;
+  bool operator==(const MissingReplica&) const = default;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("addr", addr);
+    v.Field("awayMillis", away_millis);
+    v.Field("brokerId", broker_id);
+    v.Field("replicaId", replica_id);
+  }
+};
+
 struct HaRuntimeInfo {
   std::optional<HaClientRuntimeInfo> ha_client_runtime_info;
   std::vector<HaConnectionRuntimeInfo> ha_connection_info;
   int32_t in_sync_slave_nums = 0;
   bool master = false;
   int64_t master_commit_log_max_offset = 0;
+  std::optional<std::vector<MissingReplica>> missing_replicas;
+  // Not Apache's: what the broker waits for before it serves or copies, and what to do about it.
+  std::optional<std::string> waiting;
   bool operator==(const HaRuntimeInfo&) const = default;
 
   template <typename V>
@@ -196,6 +218,8 @@ struct HaRuntimeInfo {
     v.Field("inSyncSlaveNums", in_sync_slave_nums);
     v.Field("master", master);
     v.Field("masterCommitLogMaxOffset", master_commit_log_max_offset);
+    v.Field("missingReplicas", missing_replicas);
+    v.Field("waiting", waiting);
   }
 };
 

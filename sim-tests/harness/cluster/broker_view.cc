@@ -68,13 +68,12 @@ Result<void> ConfirmTenure(Context& ctx, client::ClientInstance& client, Cluster
   return Fail(ErrorCode::kUnavailable, fmt::format("{} is not the master", machine.name()));
 }
 
-// Only a master takes this request, and it changes nothing.
 Result<void> CheckServesAsMaster(Context& ctx, client::ClientInstance& client,
                                  const BrokerAt& broker) {
-  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUnlockBatchMq);
-  request.body = Bytes::Copy(wire::ToJson(
-      wire::UnlockBatchRequestBody{.client_id = "watcher", .consumer_group = "watchers"}));
-  return Tell(ctx, client, broker, std::move(request));
+  RMQ_TRY(const auto answer,
+          Call(ctx, client, broker, wire::MakeRequest(wire::RequestCode::kExchangeBrokerHaInfo)));
+  if (answer.ext_fields.Find("ownBrokerId") == "0") return {};
+  return Fail(ErrorCode::kUnavailable, fmt::format("{} is not the master", broker.address));
 }
 
 Result<wire::HaRuntimeInfo> FetchHaStatus(Context& ctx, client::ClientInstance& client,

@@ -153,6 +153,26 @@ Result<void> SetBrokerConfig(Context& ctx, Session& s) {
   return {};
 }
 
+// HA-72: each of these makes the exit code 1.
+void ReportLostRedundancy(Session& s, const BrokerNode& broker, const wire::HaRuntimeInfo& info) {
+  const auto report = [&](const std::string& what) {
+    s.out.Report(Error(ErrorCode::kUnavailable, fmt::format("{}: {}", broker.address, what)));
+  };
+  if (info.waiting.has_value()) report(*info.waiting);
+  for (const auto& replica : info.missing_replicas.value_or(std::vector<wire::MissingReplica>())) {
+    report(fmt::format(
+        "the replica {}{}{} has been missing for {} s. Start it, or remove it (dLegerPeers or "
+        "retiredReplicaIds)",
+        replica.replica_id, replica.addr.empty() ? "" : " at ", replica.addr,
+        replica.away_millis / 1000));
+  }
+  for (const wire::HaConnectionRuntimeInfo& replica : info.ha_connection_info) {
+    if (replica.in_sync) continue;
+    report(fmt::format("the replica {} is not in sync yet: {} bytes behind",
+                       replica.replica_id.value_or(replica.addr), replica.diff));
+  }
+}
+
 void ShowReplication(Session& s, const BrokerNode& broker, const wire::HaRuntimeInfo& info) {
   s.out.Row({{"address", broker.address}, {"status", info}});
   if (!info.master) {
@@ -172,21 +192,26 @@ void ShowReplication(Session& s, const BrokerNode& broker, const wire::HaRuntime
   s.out.Print("{:<32}  {:<16} {:>16} {:>16} {:>16} {:>16}\n", "#SlaveAddr", "#SlaveAckOffset",
               "#Diff", "#TransferSpeed(KB/s)", "#Status", "#TransferFromWhere");
   for (const wire::HaConnectionRuntimeInfo& slave : info.ha_connection_info) {
-    s.out.Print("{:<32}  {:<16} {:>16} {:>16.2f} {:>16} {:>16}\n", slave.addr,
+    s.out.Print("{:<32}  {:<16} {:>16} {:>16.2f} {:>16} {:>16}{}\n", slave.addr,
                 slave.slave_ack_offset, slave.diff,
                 static_cast<double>(slave.transferred_byte_in_second) / 1024,
-                slave.in_sync ? "OK" : "Fall Behind", slave.transfer_from_where);
+                slave.in_sync ? "OK" : "Fall Behind", slave.transfer_from_where,
+                slave.replica_id.has_value() ? "  " + *slave.replica_id : std::string());
   }
 }
 
 Result<void> HaStatus(Context& ctx, Session& s) {
   return s.Repeat(ctx, IntervalOf(s), [&]() -> Result<void> {
-    RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kMasters));
+    RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kOneOfEachName));
     for (const auto& [broker, info] :
          s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
            return client::FetchHaStatus(own, s.client(), asked.address);
          })) {
       ShowReplication(s, broker, info);
+      ReportLostRedundancy(s, broker, info);
+      if (!s.args.Has("b") && !info.master) {
+        s.out.Report(Error(ErrorCode::kUnavailable, broker.name + " has no master"));
+      }
     }
     return {};
   });

@@ -10,6 +10,7 @@
 #include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
 #include "broker/config/attributes.h"
+#include "store/first_behind.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
 #include "wire/client_headers.h"
@@ -189,14 +190,14 @@ std::set<std::string> StillConsumed(const ClientTable& clients, const std::strin
 }  // namespace
 
 // Adds one topic's queues to the statistics of a group.
-void GroupAdmin::AddConsumption(Context& ctx, const std::string& group, const std::string& topic,
-                                wire::ConsumeStats& stats) {
+Result<void> GroupAdmin::AddConsumption(Context& ctx, const std::string& group,
+                                        const std::string& topic, wire::ConsumeStats& stats) {
   const wire::TopicConfig* config = metadata_.topics().Find(topic);
-  if (config == nullptr) return;
+  if (config == nullptr) return {};
   stats.consume_tps += traffic_.ReadPerSecond(group, topic);
   const int32_t queues = config->read_queue_nums;  // The topic may be deleted meanwhile.
   for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
-    const QueueOffset max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
+    RMQ_TRY(const QueueOffset max, store::CommittedEnd(ctx, store_, topic, queue_id));
     const QueueOffset consumed =
         metadata_.offsets().Find(group, topic, queue_id).value_or(QueueOffset{});
     wire::OffsetWrapper& offsets = stats.offset_table[{topic, self_.config.broker_name, queue_id}];
@@ -209,6 +210,7 @@ void GroupAdmin::AddConsumption(Context& ctx, const std::string& group, const st
       offsets.last_timestamp = StoreTimeAt(ctx, store_, topic, queue_id, consumed + -1);
     }
   }
+  return {};
 }
 
 Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
@@ -225,7 +227,7 @@ Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
     topics = StillConsumed(metadata_.clients(), header.consumer_group, std::move(topics));
   }
   for (const std::string& topic : topics) {
-    AddConsumption(ctx, header.consumer_group, topic, stats);
+    RMQ_TRY(AddConsumption(ctx, header.consumer_group, topic, stats));
   }
   return request.OkWithJson(stats);
 }
@@ -239,7 +241,7 @@ Answer GroupAdmin::CountAllConsumption(Context& ctx, Request& request) {
       const wire::TopicConfig* config = metadata_.topics().Find(topic);
       if (config == nullptr || (header.is_order && !config->order)) continue;
       wire::ConsumeStats stats;
-      AddConsumption(ctx, group, topic, stats);
+      RMQ_TRY(AddConsumption(ctx, group, topic, stats));
       for (const auto& [queue, offsets] : stats.offset_table) {
         body.total_diff += offsets.broker_offset - offsets.consumer_offset;
         body.total_inflight_diff += offsets.pull_offset - offsets.consumer_offset;
@@ -286,7 +288,7 @@ Answer GroupAdmin::ConsumeTimeSpan(Context& ctx, Request& request) {
     span.message_queue = {header.topic, self_.config.broker_name, queue_id};
     const auto earliest = store_.EarliestStoreTime(ctx, header.topic, queue_id);
     span.min_time_stamp = earliest.has_value() ? earliest->ms : -1;
-    const QueueOffset max = store_.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+    RMQ_TRY(const QueueOffset max, store::CommittedEnd(ctx, store_, header.topic, queue_id));
     if (max.value > 0) {
       span.max_time_stamp = StoreTimeAt(ctx, store_, header.topic, queue_id, max + -1);
     }

@@ -43,8 +43,8 @@ class GroupAdmin {
  private:
   Answer PutGroups(Context& ctx, Request& request,
                    std::vector<wire::SubscriptionGroupConfig> groups);
-  void AddConsumption(Context& ctx, const std::string& group, const std::string& topic,
-                      wire::ConsumeStats& stats);
+  Result<void> AddConsumption(Context& ctx, const std::string& group, const std::string& topic,
+                              wire::ConsumeStats& stats);
 
   const LocalBroker& self_;
   store::MessageStore& store_;

@@ -72,6 +72,8 @@ void Measures::MeasureStore(Context& ctx, metrics::Page& page) {
       stats.written_offset - stats.min_offset);
   add("rocketmq_storage_damaged_bytes", "Log that had been promised and can't be read.",
       stats.damaged_bytes);
+  page.Counter("rocketmq_storage_scrubbed_bytes_total", "Log that the scrubber has checked.")
+      .Add(static_cast<int64_t>(stats.scrubbed_bytes));
   add("rocketmq_storage_full", "1 while messages are refused for a full disk.", stats.disk_full);
   if (const auto space = store_.Space(ctx); space.has_value()) {
     add("rocketmq_storage_size_bytes", "Space of the log's file system that is not available.",

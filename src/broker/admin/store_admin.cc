@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "store/first_behind.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
 #include "wire/inspection.h"
@@ -80,15 +81,15 @@ Answer StoreAdmin::DeleteExpiredCommitLog(Request& request) {
 // BROKER-ADMIN-17.
 Answer StoreAdmin::ReadConsumeQueue(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryConsumeQueueRequestHeader>());
-  const auto max = store_.MaxOffset(header.topic, header.queue_id);
-  if (!max.has_value()) {
+  if (!store_.MaxOffset(header.topic, header.queue_id).has_value()) {
     return request.Refuse(ResponseCode::kSystemError,
                           fmt::format("{}@{} is not exist!", header.queue_id, header.topic));
   }
+  RMQ_TRY(const QueueOffset max, store::CommittedEnd(ctx, store_, header.topic, header.queue_id));
   const QueueOffset min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{});
   wire::QueryConsumeQueueResponseBody body;
   body.min_queue_index = min.value;
-  body.max_queue_index = max->value;
+  body.max_queue_index = max.value;
   if (!header.consumer_group.empty()) {
     const ConsumerGroup* group = metadata_.clients().FindConsumers(header.consumer_group);
     if (group != nullptr && group->subscriptions.contains(header.topic)) {
@@ -99,7 +100,7 @@ Answer StoreAdmin::ReadConsumeQueue(Context& ctx, Request& request) {
   }
   const QueueOffset begin = std::max(min, QueueOffset{header.index});
   const QueueOffset end =
-      std::min(*max, begin + std::clamp<int64_t>(header.count, 0, kMostUnitsShown));
+      std::min(max, begin + std::clamp<int64_t>(header.count, 0, kMostUnitsShown));
   for (QueueOffset at = begin; at < end; at = at + 1) {
     auto unit = store_.UnitAt(ctx, header.topic, header.queue_id, at);
     if (!unit.has_value()) {

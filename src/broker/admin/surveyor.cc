@@ -36,6 +36,12 @@ void MarkGoneRows(Table& table, int64_t number, int64_t& forgotten_in) {
 std::vector<wire::SurveyedMember> SurveyMembers(const ConsumerGroup& group) {
   std::vector<wire::SurveyedMember> members;
   for (const auto& [client_id, channel] : group.members) {
+    // After a change of leader a client has a forwarded connection beside its own for a while.
+    const auto [first, last] = group.members.equal_range(client_id);
+    const auto is_direct = [](const auto& member) {
+      return !member.second.connection->forwarded();
+    };
+    if (channel.connection->forwarded() && std::any_of(first, last, is_direct)) continue;
     members.push_back({.client_id = client_id,
                        .address = channel.connection->peer().ToString(),
                        .language = std::string(wire::LanguageCodeName(channel.language)),

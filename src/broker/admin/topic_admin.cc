@@ -9,6 +9,7 @@
 #include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
 #include "broker/config/attributes.h"
+#include "store/first_behind.h"
 #include "wire/admin_headers.h"
 #include "wire/message.h"
 #include "wire/name_rules.h"
@@ -182,7 +183,7 @@ Answer TopicAdmin::CountTopic(Context& ctx, Request& request) {
   table.topic_put_tps = traffic_.StoredPerSecond(header.topic);
   for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
     const QueueOffset min = store_.MinOffset(header.topic, queue_id).value_or(QueueOffset{});
-    const QueueOffset max = store_.MaxOffset(header.topic, queue_id).value_or(QueueOffset{});
+    RMQ_TRY(const QueueOffset max, store::CommittedEnd(ctx, store_, header.topic, queue_id));
     wire::TopicOffset& offsets =
         table.offset_table[{header.topic, self_.config.broker_name, queue_id}];
     offsets.min_offset = min.value;

@@ -19,6 +19,8 @@ constexpr seconds kRetryAfterFailure{1};
 constexpr seconds kFarewellTimeout{3};
 constexpr seconds kQuestionPeriod{5};
 constexpr seconds kQuestionTimeout{3};
+// BROKER-90: three questions in a row have failed by then.
+constexpr milliseconds kSilenceOfReplicatedBroker{15'000};
 // Apache's broker looks names up every 2 min.
 constexpr seconds kLookUpPeriod{120};
 constexpr seconds kLookUpTimeout{5};
@@ -191,6 +193,9 @@ wire::RemotingCommand Registration::RegisterRequest(const Encoded& topics) const
   header.broker_id = self_.role.broker_id;
   // NS-7. A DLedger follower serves no client, and its topics may be out of date.
   if (self_.role.serves_consumers) header.enable_acting_master = false;
+  if (self_.config.is_replica() || replication_.has_had_replicas()) {
+    header.heartbeat_timeout_millis = kSilenceOfReplicatedBroker.count();
+  }
   header.compressed = topics.compressed;
   header.body_crc32 = topics.body_crc32;
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kRegisterBroker, header);

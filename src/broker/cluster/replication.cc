@@ -42,14 +42,18 @@ int64_t BrokerIdOf(const std::string& member) {
 }
 
 ha::Identity IdentityOf(const BrokerConfig& config, std::string_view host) {
+  const ha::Place place{.cluster = config.cluster_name,
+                        .name_servers = config.namesrv_addr,
+                        .address = JoinHostAndPort(host, config.listen_port)};
   if (!config.ha.dledger) {
-    return {
-        .group = config.broker_name,
-        .member = fmt::format("{} {}", JoinHostAndPort(host, config.listen_port), config.broker_id),
-        .broker_id = config.broker_id};
+    return {.place = place,
+            .group = config.broker_name,
+            .member = fmt::format("{} {}", place.address, config.broker_id),
+            .broker_id = config.broker_id};
   }
   const ha::Options& options = config.ha;
-  return {.group = options.dledger_group.empty() ? config.broker_name : options.dledger_group,
+  return {.place = place,
+          .group = options.dledger_group.empty() ? config.broker_name : options.dledger_group,
           .member = options.dledger_self_id,
           .broker_id = BrokerIdOf(options.dledger_self_id)};
 }
@@ -114,6 +118,7 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
         node_, ha::MasterSlave::Start{.may_have_lost = may_have_lost,
                                       .accepts_loss = config_.accept_data_loss});
   }
+  watch_.emplace(node_, *protocol_);
   RMQ_TRY(node_.Save(ctx));
   RMQ_TRY(Listen(ctx));
   if (config_.ha.role == ha::kSyncMaster && config_.ha.in_sync_replicas < 2 &&
@@ -130,8 +135,9 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
     protocol_->Run(own);
     ended_.NotifyAll();
   });
-  ctx.executor().Spawn(mending_, "mend log",
+  ctx.executor().Spawn(upkeep_, "mend log",
                        [this](Context& own) { ha::RepairFromReplicas(own, node_, *protocol_); });
+  ctx.executor().Spawn(upkeep_, "watch replicas", [this](Context& own) { watch_->Run(own); });
   return {};
 }
 
@@ -251,7 +257,7 @@ Result<void> Replication::Listen(Context& ctx) {
 }
 
 void Replication::Close(Context& ctx) {
-  mending_.Close(ctx);
+  upkeep_.Close(ctx);
   if (protocol_ != nullptr) protocol_->Stop();
   if (gate_.fiber_count() > 0) static_cast<void>(ended_.Wait(ctx));
   gate_.Close(ctx);
@@ -317,6 +323,10 @@ Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
     return client_.Call(timed, address, wire::MakeRequest(code));
   };
   RMQ_TRY(const auto answer, call(RequestCode::kExchangeBrokerHaInfo));
+  // One of our brokers that has no role yet.
+  if (answer.response_code() == wire::ResponseCode::kServiceNotAvailable) {
+    return Fail(ErrorCode::kUnavailable, answer.remark);
+  }
   RMQ_TRY(const auto header, wire::DecodeHeader<wire::ExchangeHaInfoResponseHeader>(answer));
   if (header.own_broker_id.has_value()) {
     return ha::Member{.broker_id = *header.own_broker_id,
@@ -356,13 +366,31 @@ void Replication::DescribeHistory(std::map<std::string, std::string>& facts) con
 }
 
 int64_t Replication::ExpectedReplicaCount() const {
-  if (dledger_ != nullptr) {
-    const auto stays = [](const raft::Peer& peer) {
-      return peer.target_role != raft::TargetRole::kRemoved;
-    };
-    return std::ranges::count_if(dledger_->membership().Others(), stays);
+  const int64_t known = std::ssize(protocol_->ExpectedReplicas());
+  if (config_.ha.dledger || config_.ha.role != ha::kSyncMaster) return known;
+  return std::max<int64_t>(known, config_.ha.in_sync_replicas - 1);
+}
+
+std::vector<int64_t> Replication::OtherBrokerIds() const {
+  if (node_.master.has_value()) return {node_.master->broker_id, wire::kMasterId};
+  std::vector<int64_t> ids;
+  for (const auto& [name, replica] : node_.replicas.all()) {
+    if (!replica.IsSilent(node_.runtime.clock().Now())) ids.push_back(replica.member.broker_id);
   }
-  return config_.ha.role == ha::kSyncMaster ? std::max(config_.ha.in_sync_replicas, 1) - 1 : 0;
+  return ids;
+}
+
+// HA-72.
+std::string Replication::WhyWaiting() const {
+  if (node_.source.has_value()) return {};
+  if (!node_.leads) {
+    return node_.last_warning().empty() ? "it looks for the other members" : node_.last_warning();
+  }
+  if (node_.log.writing() != store::Writing::kWithoutReplicas) return {};
+  return fmt::format(
+      "sends are answered SLAVE_NOT_AVAILABLE while fewer than {} slaves are in sync. Start a "
+      "slave, or lower inSyncReplicas",
+      node_.replicas.Needed());
 }
 
 remoting::Answer Replication::Status(remoting::Request& request) {
@@ -373,13 +401,24 @@ wire::HaRuntimeInfo Replication::status() const {
   wire::HaRuntimeInfo info{.master = node_.leads};
   const CommitLogOffset end = node_.log.written();
   if (node_.leads) info.master_commit_log_max_offset = end.value;
+  const Tick now = node_.runtime.clock().Now();
+  if (std::string why = WhyWaiting(); !why.empty()) info.waiting = std::move(why);
+  for (const auto& [member, away_for] : watch_->FindMissing(now)) {
+    if (!info.missing_replicas.has_value()) info.missing_replicas.emplace();
+    info.missing_replicas->push_back({.addr = member.address,
+                                      .away_millis = away_for / milliseconds(1),
+                                      .broker_id = member.broker_id,
+                                      .replica_id = member.id});
+  }
   for (const auto& [name, replica] : node_.replicas.all()) {
+    if (replica.IsSilent(now)) continue;
     const bool in_sync = node_.replicas.IsInSync(replica);
     info.in_sync_slave_nums += in_sync ? 1 : 0;
     info.ha_connection_info.push_back(
-        {.addr = replica.peer.ToString(),
+        {.addr = replica.java ? replica.peer.ToString() : replica.member.address,
          .diff = end - replica.end,
          .in_sync = in_sync,
+         .replica_id = replica.member.id,
          .slave_ack_offset = replica.end.value,
          .transfer_from_where = replica.end.value,
          .transferred_byte_in_second = replica.rate.bytes_per_second()});

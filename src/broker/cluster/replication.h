@@ -14,6 +14,7 @@
 #include "ha/dledger.h"
 #include "ha/log_server.h"
 #include "ha/node.h"
+#include "ha/replica_watch.h"
 #include "remoting/client.h"
 #include "remoting/request.h"
 #include "runtime/gate.h"
@@ -52,8 +53,20 @@ class Replication final : private ha::Host {
   bool follows_master() const { return node_.source.has_value(); }
   CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }
 
+  // The clients' address of the master that this replica follows. Empty: none, or Apache's.
+  std::string master_address() const { return node_.master ? node_.master->address : ""; }
+  // When this broker last lost its master, or stepped down. Empty: neither has happened yet.
+  std::optional<Tick> master_lost_at() const { return node_.master_lost_at; }
+  bool leads() const { return node_.leads; }
+  // The id that routes have for this broker while it is a replica.
+  int64_t replica_broker_id() const { return node_.identity.broker_id; }
+  // The ids under which clients may know the other members that are up.
+  std::vector<int64_t> OtherBrokerIds() const;
+
   wire::HaRuntimeInfo status() const;
-  // How many replicas this broker should have as a master. An ASYNC_MASTER is not told: 0.
+  // What the broker waits for before it serves, copies or acknowledges. Empty: nothing.
+  std::string WhyWaiting() const;
+  // How many replicas this broker should have as a master.
   int64_t ExpectedReplicaCount() const;
   // With DLedger, for GET_BROKER_RUNTIME_INFO: members, leader and term.
   void Describe(std::map<std::string, std::string>& facts) const;
@@ -78,6 +91,9 @@ class Replication final : private ha::Host {
   void FollowJavaTables(Context& ctx, const ha::Member& master) override;
   Result<void> LogWillBeCut(Context& ctx) override { return metadata_.LogWillBeCut(ctx); }
   Result<void> LogMayLackMessages(Context& ctx) override { return recovered_ends_.NoteLoss(ctx); }
+  bool LossIsRecent() const override {
+    return recovered_ends_.loss_is_recent(node_.runtime.clock().Now());
+  }
   void Fenced() override;
   void MembersChanged() override;
 
@@ -101,7 +117,8 @@ class Replication final : private ha::Host {
   std::string told_members_;        // as the log has last said them
   std::unique_ptr<ha::LogServer> server_;
   std::string ha_address_;
-  runtime::Gate mending_;
+  std::optional<ha::ReplicaWatch> watch_;
+  runtime::Gate upkeep_;
   runtime::Gate gate_;  // of the protocol
   runtime::Condition ended_;
 };

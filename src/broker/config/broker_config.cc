@@ -41,6 +41,8 @@ store::StoreOptions BrokerConfig::ToStoreOptions(int64_t machine_memory) const {
   options.hot_tail_size = hot_tail_size_bytes;
   options.queue_snapshot_from = static_cast<size_t>(queue_snapshot_from);
   options.accept_data_loss = accept_data_loss;
+  options.scrub_bytes_per_second = scrub_bytes_per_second;
+  options.scrub_interval = milliseconds(scrub_interval_ms);
   options.delay_levels = wire::ParseDelayLevels(message_delay_level).value();  // as checked
   return options;
 }
@@ -287,6 +289,8 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("hotTailSize", c.hot_tail_size_bytes, ConfigEffect::kAtStart, {.min = 0});
   schema.Add("queueSnapshotFrom", c.queue_snapshot_from, ConfigEffect::kAtStart, {.min = 0});
   schema.Add("acceptDataLoss", c.accept_data_loss, ConfigEffect::kAtStart);
+  schema.Add("scrubBytesPerSecond", c.scrub_bytes_per_second, c.followers.store_limits, {.min = 0});
+  schema.Add("scrubInterval", c.scrub_interval_ms, c.followers.store_limits, {.min = 1000});
 }
 
 void AddRetentionKeys(ConfigSchema& schema, BrokerConfig& c) {
@@ -317,6 +321,7 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("brokerIP2", o.announced_ip, ConfigEffect::kAtStart);
   schema.Add("haMasterAddress", o.master_address, ConfigEffect::kAtStart);
   schema.Add("recoverFromSlave", o.recover_from, ConfigEffect::kAtStart, {.fault = FaultOfSlave});
+  schema.Add("retiredReplicaIds", o.retired_ids, ConfigEffect::kLive);
   schema.Add("inSyncReplicas", o.in_sync_replicas, c.followers.replicas);
   schema.Add("minInSyncReplicas", o.min_in_sync_replicas, c.followers.replicas);
   schema.Add("enableAutoInSyncReplicas", o.auto_in_sync_replicas, c.followers.replicas);

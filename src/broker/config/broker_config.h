@@ -155,12 +155,14 @@ struct BrokerConfig {
   std::string config_black_list = "configBlackList;brokerConfigPath";
 
   // Our own keys, not Apache's.
-  int32_t max_held_pulls = 1'000'000;      // maxHeldPulls
-  int32_t max_cold_reads = 64;             // maxColdReads
-  int32_t max_due_at_once = 2000;          // maxDueAtOnce
-  int32_t hot_tail_size_bytes = 64 << 20;  // hotTailSize
-  int32_t queue_snapshot_from = 1'000;     // queueSnapshotFrom
-  bool accept_data_loss = false;           // acceptDataLoss
+  int32_t max_held_pulls = 1'000'000;         // maxHeldPulls
+  int32_t max_cold_reads = 64;                // maxColdReads
+  int32_t max_due_at_once = 2000;             // maxDueAtOnce
+  int32_t hot_tail_size_bytes = 64 << 20;     // hotTailSize
+  int32_t queue_snapshot_from = 1'000;        // queueSnapshotFrom
+  bool accept_data_loss = false;              // acceptDataLoss
+  int64_t scrub_bytes_per_second = 16 << 20;  // scrubBytesPerSecond
+  int32_t scrub_interval_ms = 60'000;         // scrubInterval
 
   metrics::Options metrics;
   struct Measured {

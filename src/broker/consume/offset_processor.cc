@@ -6,7 +6,6 @@
 
 #include "base/marks.h"
 #include "store/first_behind.h"
-#include "store/replicated_log.h"
 #include "wire/offset_headers.h"
 
 namespace rmq::broker {
@@ -94,31 +93,16 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
 
 Answer OffsetProcessor::GetMaxOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetMaxOffsetRequestHeader>());
-  const QueueOffset max = store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{});
-  if (IsAllCommitted())
+  if (store::IsAllCommitted(store_)) {
+    const QueueOffset max = store_.MaxOffset(header.topic, header.queue_id).value_or(QueueOffset{});
     return request.OkWith(wire::GetMaxOffsetResponseHeader{.offset = max.value});
+  }
   return dispatcher_.InFiber(
-      std::move(request), kQueueReadTimeout,
-      [this, header, max](Context& ctx, Request& own) -> Answer {
-        const auto end = CommittedEnd(ctx, header.topic, header.queue_id, max);
+      std::move(request), kQueueReadTimeout, [this, header](Context& ctx, Request& own) -> Answer {
+        const auto end = store::CommittedEnd(ctx, store_, header.topic, header.queue_id);
         if (!end.has_value()) return RefuseFor(own, end.error());
         return own.OkWith(wire::GetMaxOffsetResponseHeader{.offset = end->value});
       });
-}
-
-// False only at a DLedger follower.
-bool OffsetProcessor::IsAllCommitted() const {
-  return store_.log().committed() >= store_.MaxCommitLogOffset();
-}
-
-// HA-9: `end`, or the first message in front of it that is not committed.
-Result<QueueOffset> OffsetProcessor::CommittedEnd(Context& ctx, std::string_view topic,
-                                                  int32_t queue_id, QueueOffset end) {
-  if (IsAllCommitted()) return end;
-  if (store_.log().committed() <= store_.MinCommitLogOffset()) {
-    return Fail(ErrorCode::kUnavailable, "this member has not heard from a leader since its start");
-  }
-  return store::FirstBehind(ctx, store_, topic, queue_id, store_.log().committed(), end);
 }
 
 Answer OffsetProcessor::GetMinOffset(Request& request) {
@@ -133,9 +117,12 @@ Answer OffsetProcessor::SearchOffset(Context& ctx, Request& request) {
   const auto boundary = header.boundary_type == wire::BoundaryType::kUpper
                             ? store::TimeBoundary::kUpper
                             : store::TimeBoundary::kLower;
-  Result<QueueOffset> offset =
-      store_.OffsetByTime(ctx, header.topic, header.queue_id, WallTime{header.timestamp}, boundary);
-  if (offset.has_value()) offset = CommittedEnd(ctx, header.topic, header.queue_id, *offset);
+  const Result<QueueOffset> offset = [&]() -> Result<QueueOffset> {
+    RMQ_TRY(const QueueOffset found, store_.OffsetByTime(ctx, header.topic, header.queue_id,
+                                                         WallTime{header.timestamp}, boundary));
+    RMQ_TRY(const QueueOffset end, store::CommittedEnd(ctx, store_, header.topic, header.queue_id));
+    return std::min(found, end);
+  }();
   if (!offset.has_value()) {
     RMQ_REACHED("broker: no offset can be found for a time");
     return RefuseFor(request, offset.error());

@@ -25,10 +25,6 @@ class OffsetProcessor {
   Answer GetEarliestStoreTime(Context& ctx, Request& request);
 
  private:
-  bool IsAllCommitted() const;
-  Result<QueueOffset> CommittedEnd(Context& ctx, std::string_view topic, int32_t queue_id,
-                                   QueueOffset end);
-
   store::MessageStore& store_;
   Metadata& metadata_;
   ConsumerPositions& positions_;

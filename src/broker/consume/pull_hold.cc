@@ -78,8 +78,10 @@ void PullHold::Release(Held& held) {
   const auto queue = by_queue_.find(Queue(held.pull.header.topic, held.pull.header.queue_id));
   held.Unlink();
   if (queue != by_queue_.end() && queue->second.empty()) by_queue_.erase(queue);
+  ++released_;
   executor_.Defer([this, alive = alive_, owned = std::move(node.mapped())] {
     if (!*alive) return;
+    --released_;
     owned->timer.Disarm();
     owned->pull.may_suspend = false;
     resume_(std::move(owned->pull));

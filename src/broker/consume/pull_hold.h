@@ -55,6 +55,8 @@ class PullHold {
   void ReleaseAll();
 
   size_t held_count() const { return held_.size(); }
+  // Released, and on their way through the run queue.
+  size_t released_count() const { return released_; }
   size_t queue_count() const { return by_queue_.size(); }
 
  private:
@@ -73,6 +75,7 @@ class PullHold {
   std::map<Queue, IntrusiveList<Held>, std::less<>> by_queue_;
   std::map<uint64_t, std::unique_ptr<Held>> held_;  // by order of arrival
   uint64_t next_id_ = 0;
+  size_t released_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };
 

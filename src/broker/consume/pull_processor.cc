@@ -98,13 +98,14 @@ std::string_view StatusName(GetStatus status) {
 
 PullProcessor::PullProcessor(const LocalBroker& self, store::MessageStore& store,
                              Metadata& metadata, ConsumerPositions& positions,
-                             const Replication& replication, TrafficStats& traffic,
-                             remoting::Dispatcher& dispatcher)
+                             const Replication& replication, const PullDetours& detours,
+                             TrafficStats& traffic, remoting::Dispatcher& dispatcher)
     : self_(self),
       store_(store),
       metadata_(metadata),
       positions_(positions),
       replication_(replication),
+      detours_(detours),
       traffic_(traffic),
       dispatcher_(dispatcher),
       hold_(
@@ -145,8 +146,8 @@ Answer PullProcessor::HandlePull(Request& request) {
   return remoting::kAnswersItself;
 }
 
-// Meanwhile the group may have subscribed to something else, or may have been deleted, and its
-// offset may have been reset.
+// Meanwhile the group may have subscribed to something else, or may have been deleted, its
+// offset may have been reset, and a slave may have learnt of a loss.
 void PullProcessor::Resume(PullRequest pull) {
   pull.request.Resumed(self_.runtime.clock().Now());
   // Sends its reader to the begin of the topic's next life (BROKER-15).
@@ -155,7 +156,9 @@ void PullProcessor::Resume(PullRequest pull) {
       metadata_.groups().FindAdmitted(pull.header.consumer_group) == nullptr) {
     return Refuse(pull, ResponseCode::kSubscriptionGroupNotExist, "the group has been deleted");
   }
-  if (Check(pull) && CheckSubscription(pull) && !FollowsReset(pull)) Pull(std::move(pull));
+  if (Check(pull) && CheckSubscription(pull) && !FollowsReset(pull) && !TakeBack(pull)) {
+    Pull(std::move(pull));
+  }
 }
 
 // BROKER-10: permission, group, topic, queue, in Java's order and with its codes.
@@ -399,7 +402,7 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
   wire::RemotingCommand response = pull.request.Refuse(
       code, code == ResponseCode::kSuccess ? "FOUND" : std::string(StatusName(got->status)));
   wire::EncodeHeader(
-      wire::PullMessageResponseHeader{.suggest_which_broker_id = NextBroker(pull.header, *got),
+      wire::PullMessageResponseHeader{.suggest_which_broker_id = NextBroker(pull, *got),
                                       .next_begin_offset = next,
                                       .min_offset = got->min.value,
                                       .max_offset = got->max.value},
@@ -415,12 +418,14 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
 }
 
 // HA-50: a reader of messages that are in no memory is sent to a slave.
-int64_t PullProcessor::NextBroker(const wire::PullMessageRequestHeader& header,
-                                  const store::GetResult& got) const {
-  if (!self_.config.slave_read_enable || self_.config.ha.dledger || got.messages.empty()) return 0;
+int64_t PullProcessor::NextBroker(const PullRequest& pull, const store::GetResult& got) const {
+  if (self_.config.ha.dledger) {
+    return detours_.BrokerIdFor(pull.request.connection()->id(), self_.runtime.clock().Now());
+  }
+  if (!self_.config.slave_read_enable || got.messages.empty()) return 0;
   if (self_.role.master() && !replication_.has_replicas()) return 0;
   const wire::SubscriptionGroupConfig* group =
-      metadata_.groups().FindAdmitted(header.consumer_group);
+      metadata_.groups().FindAdmitted(pull.header.consumer_group);
   if (group == nullptr) return 0;
   return store_.InMemory(got.last_offset) ? group->broker_id
                                           : group->which_broker_when_consume_slowly;

@@ -3,6 +3,7 @@
 // Rules: spec/wire/broker.md.
 #pragma once
 
+#include "broker/cluster/pull_detours.h"
 #include "broker/cluster/replication.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
@@ -19,7 +20,8 @@ namespace rmq::broker {
 class PullProcessor {
  public:
   PullProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-                ConsumerPositions& positions, const Replication& replication, TrafficStats& traffic,
+                ConsumerPositions& positions, const Replication& replication,
+                const PullDetours& detours, TrafficStats& traffic,
                 remoting::Dispatcher& dispatcher);
   ~PullProcessor();
 
@@ -33,6 +35,7 @@ class PullProcessor {
   // Answers all held pulls now, for a graceful stop.
   void ReleaseAll() { hold_.ReleaseAll(); }
   size_t held_count() const { return hold_.held_count(); }
+  size_t released_count() const { return hold_.released_count(); }
   size_t awaited_queue_count() const { return hold_.queue_count(); }
   size_t cold_read_count() const { return most_cold_reads_ - cold_reads_.available(); }
 
@@ -42,8 +45,7 @@ class PullProcessor {
   bool Wants(const PullRequest& pull, const store::MessageArrival& arrival) const;
   bool FollowsReset(PullRequest& pull);
   bool TakeBack(PullRequest& pull);
-  int64_t NextBroker(const wire::PullMessageRequestHeader& header,
-                     const store::GetResult& got) const;
+  int64_t NextBroker(const PullRequest& pull, const store::GetResult& got) const;
   void DisableIfSlow(const wire::PullMessageRequestHeader& header, const store::GetResult& got);
   void ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark);
   void Resume(PullRequest pull);
@@ -59,6 +61,7 @@ class PullProcessor {
   Metadata& metadata_;
   ConsumerPositions& positions_;
   const Replication& replication_;
+  const PullDetours& detours_;
   TrafficStats& traffic_;
   remoting::Dispatcher& dispatcher_;
   Selectors selectors_;

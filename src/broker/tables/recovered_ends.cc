@@ -92,6 +92,7 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
 
 void RecoveredEnds::TakeEnds(Tick now) {
   until_ = now + kWindow;
+  ends_taken_.NotifyAll();
   for (const std::string& topic : store_->Topics()) {
     Topic& known = topics_[topic] = {.until = until_, .queues = {}};
     for (const store::QueueInfo& queue : store_->Queues(topic)) {
@@ -111,8 +112,8 @@ Result<void> RecoveredEnds::NoteLoss(Context& ctx) {
   return Save(ctx);
 }
 
-Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool is_replica) {
-  const bool forgets = is_replica && note_.lost;
+Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool forget) {
+  const bool forgets = forget && note_.lost;
   if (!std::exchange(note_.untold, false) && !forgets) return {};
   if (forgets) {
     note_.lost = false;
@@ -162,13 +163,19 @@ Result<void> RecoveredEnds::BeginAsyncFlush(Context& ctx) {
 }
 
 void RecoveredEnds::ForgetInTime(Context& ctx) {
-  if (until_ == Tick{} || !ctx.SleepUntil(until_).has_value()) return;
-  std::erase_if(topics_, [&](const auto& topic) { return topic.second.until <= ctx.Now(); });
-  // If it fails, the next run sends readers back who need not go.
-  note_.lost = false;
-  note_.ends.clear();
-  earlier_loss_.reset();
-  static_cast<void>(Save(ctx));
+  for (;;) {
+    while (!note_.lost) {
+      if (!ends_taken_.Wait(ctx).has_value()) return;
+    }
+    if (!ctx.SleepUntil(until_).has_value()) return;
+    if (ctx.Now() < until_) continue;
+    std::erase_if(topics_, [&](const auto& topic) { return topic.second.until <= ctx.Now(); });
+    // If it fails, the next run sends readers back who need not go.
+    note_.lost = false;
+    note_.ends.clear();
+    earlier_loss_.reset();
+    static_cast<void>(Save(ctx));
+  }
 }
 
 void RecoveredEnds::TopicDeleted(std::string_view topic, Tick now, WallTime wall_now) {

@@ -50,14 +50,18 @@ class RecoveredEnds {
                      const store::MessageStore& store, const Start& start);
   // Whether the log may have lost its end since the last LossIsKnown.
   bool loss_is_new() const { return note_.untold; }
-  // Replication has noted it. With `is_replica` nobody is sent back: a replica gets back what it
-  // has lost. Durable when it returns.
-  Result<void> LossIsKnown(Context& ctx, bool is_replica);
+  // Whether an earlier run has left the ends of a loss that replication knows of.
+  bool has_known_loss() const { return earlier_loss_.has_value() && !earlier_loss_->untold; }
+  // Whether readers are still sent back because of a loss.
+  bool loss_is_recent(Tick now) const { return note_.lost && now < until_; }
+  // Replication has noted it. With `forget` nobody is sent back: a replica gets back what it has
+  // lost. Durable when it returns.
+  Result<void> LossIsKnown(Context& ctx, bool forget);
   // The log is another master's, and may lack what was read there. Durable when it returns.
   Result<void> NoteLoss(Context& ctx);
   // Messages are to be written with ASYNC_FLUSH from now on: the next run learns of it, durably.
   Result<void> BeginAsyncFlush(Context& ctx);
-  // Waits until nobody is sent back any more, and forgets the ends.
+  // Forgets the ends of each loss when nobody is sent back any more. Runs until `ctx` ends.
   void ForgetInTime(Context& ctx);
   // Its queues begin anew, at 0. The next run knows it after Save.
   void TopicDeleted(std::string_view topic, Tick now, WallTime wall_now);
@@ -131,6 +135,7 @@ class RecoveredEnds {
   bool async_flush_is_noted_ = false;  // durably
   bool is_marked_ = false;             // an empty file says that the note lacks the ends
   runtime::Mutex saving_;
+  runtime::Condition ends_taken_;
   Tick until_;  // for topics that are not in topics_
   std::map<std::string, Topic, std::less<>> topics_;
 };

@@ -1,0 +1,291 @@
+// A group keeps strangers out, repairs its members, and says whom it lacks.
+#include "client/admin.h"
+#include "ha/link.h"
+#include "harness/cluster/broker_view.h"
+#include "runtime/dial.h"
+#include "scenarios/replica_scenario.h"
+#include "sim/disk.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::Contains;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using wire::ResponseCode;
+
+GroupOptions PairAndSpare(GroupMode mode) {
+  return {.mode = mode, .size = 3, .founders = 2};
+}
+
+wire::HaRuntimeInfo StatusOfMember(Context& ctx, ReplicaScenario& s, int member) {
+  Context timed = ctx.WithTimeout(seconds(3));
+  // The first request after a power cut finds the old connection dead.
+  const auto status = s.group().Status(timed, s.client(), member);
+  return status.has_value() ? *status : s.group().Status(timed, s.client(), member).value();
+}
+
+std::vector<std::string> MissingIds(Context& ctx, ReplicaScenario& s, int member) {
+  std::vector<std::string> ids;
+  const auto missing = StatusOfMember(ctx, s, member).missing_replicas;
+  for (const auto& replica : missing.value_or(std::vector<wire::MissingReplica>())) {
+    ids.push_back(replica.replica_id);
+  }
+  return ids;
+}
+
+// "none" if the group "billing" may read at `offset`.
+std::string OffsetThatAReaderIsSentTo(ReplicaScenario& s, int member, int64_t offset) {
+  wire::PullMessageRequestHeader header;
+  header.consumer_group = "billing";
+  header.topic = ReplicaScenario::kTopic;
+  header.queue_offset = offset;
+  header.max_msg_nums = 32;
+  header.sys_flag = wire::kPullHasSubscriptionFlag;
+  header.subscription = "*";
+  const auto answer = s.Ask(member, wire::MakeRequest(wire::RequestCode::kPullMessage, header));
+  if (answer.response_code() != ResponseCode::kPullOffsetMoved) return "none";
+  return std::string(answer.ext_fields.Find("nextBeginOffset").value_or(""));
+}
+
+// HA-61, HA-63.
+SIM_TEST(GroupIdentity, ACopyOfASlavesStoreThatIsStartedAsAMasterElsewhereDeposesNoBroker) {
+  ReplicaScenario s(ctx, sim, PairAndSpare(GroupMode::kAsyncMaster));
+  s.SendMany(s.Begin(), "m", 3);
+  ASSERT_TRUE(s.AwaitEqualLogs(0, 1));
+  s.SleepFor(seconds(5));
+  s.group().machine(2).disk().Restore(s.group().machine(1).disk().Image());
+  s.group().Start(2, {{"brokerRole", "ASYNC_MASTER"}, {"brokerId", "0"}, {"namesrvAddr", ""}});
+  s.SleepFor(seconds(10));
+  EXPECT_TRUE(StatusOfMember(ctx, s, 2).master);
+  EXPECT_TRUE(StatusOfMember(ctx, s, 0).master);
+
+  // The copy has a later term now.
+  s.group().Kill(2);
+  s.group().Start(2, {{"namesrvAddr", ""}, {"haMasterAddress", s.group().ha_address(0)}});
+  s.SleepFor(seconds(10));
+  EXPECT_TRUE(StatusOfMember(ctx, s, 0).master);
+}
+
+// HA-62.
+SIM_TEST(GroupIdentity, ASlaveOfAnotherClusterDoesNotCountForAnAcknowledgement) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
+  pair.group().Start(0);
+  pair.group().Start(1, {{"brokerClusterName", "rehearsal"}});
+  pair.SleepFor(seconds(10));
+  EXPECT_EQ(pair.Send(0, "m"), ResponseCode::kSlaveNotAvailable);
+  EXPECT_THAT(StatusOfMember(ctx, pair, 1).waiting.value_or(""),
+              HasSubstr("brokerClusterName is rehearsal"));
+}
+
+// HA-13, HA-16, HA-60.
+SIM_TEST(GroupIdentity, ASlaveKeepsTheOnlyCopyWhenItsMasterHasBegunAnewAndHasExpiredFiles) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  const auto only_copy = pair.SendMany(pair.Begin(), "old", 3);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(1);
+  pair.group().LoseDisk(0);
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(), 0);
+  pair.SendMany(0, "new", 600);
+  pair.SleepFor(seconds(70));
+  ExpireMessages(ctx, pair.client(), pair.group().broker_at(0)).value();
+  pair.SleepFor(seconds(20));
+  ASSERT_FALSE(pair.group().machine(0).disk().HasFile(ReplicaScenario::kFirstLogFile));
+
+  pair.group().Start(1);
+  pair.SleepFor(seconds(10));
+  EXPECT_EQ(pair.Read(1), only_copy);
+  EXPECT_THAT(StatusOfMember(ctx, pair, 1).waiting.value_or(""), HasSubstr("Delete neither store"));
+}
+
+// HA-18.
+SIM_TEST(SelfRepair, AMemberWithACorruptNewestMessageCopiesItAgainInEachRole) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  std::vector<std::string> sent;
+  for (const int member : {1, 0}) {
+    ASSERT_EQ(pair.Send(0, sent.emplace_back(fmt::format("newest-{}", member))),
+              ResponseCode::kSuccess);
+    ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+    pair.Rot(member, sent.back());
+    ASSERT_EQ(pair.AwaitMaster(1), 0);
+    EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
+    EXPECT_EQ(pair.Read(member), sent);
+  }
+}
+
+SIM_TEST(SelfRepair, AFollowerWithACorruptNewestMessageCopiesItAgain) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const int follower = (leader + 1) % 3;
+  three.SleepFor(seconds(5));
+  three.Send(leader, "newest");
+  ASSERT_TRUE(three.AwaitEqualLogs(leader, follower));
+  three.Rot(follower, "newest");
+  EXPECT_EQ(three.AwaitMaster(2), leader);
+  EXPECT_TRUE(three.AwaitEqualLogs(leader, follower));
+}
+
+// STORE-102, HA-15.
+SIM_TEST(SelfRepair, ACorruptMessageThatNoClientReadsIsRepaired) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const int follower = (leader + 1) % 3;
+  three.Send(leader, "unread");
+  three.SendMany(leader, "later", 20);
+  three.SleepFor(seconds(5));
+  three.group()
+      .machine(follower)
+      .disk()
+      .Corrupt(ReplicaScenario::kFirstLogFile, three.group().LogOf(follower).find("unread"),
+               AsBytes("?"))
+      .value();
+  ASSERT_NE(three.group().LogOf(follower), three.group().LogOf(leader));
+  three.SleepFor(seconds(30));
+  EXPECT_TRUE(three.AwaitEqualLogs(leader, follower));
+}
+
+// DLEDGER-15, BROKER-52.
+SIM_TEST(GroupLoss, AReaderOfMessagesThatAllMembersHaveLostGoesBackAlsoAtALaterLeader) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"flushIntervalCommitLog", "600000"}}});
+  const int first = three.Begin();
+  three.SleepFor(seconds(5));
+  std::vector<sim::DiskImage> images;
+  for (int member = 0; member < 3; ++member) {
+    images.push_back(three.group().machine(member).disk().Image());
+  }
+  three.SendMany(first, "lost", 20);
+  for (int member = 0; member < 3; ++member) {
+    three.group().PowerCut(member);
+    three.group().machine(member).disk().Restore(images[member]);
+  }
+  three.group().StartAll();
+  const int second = three.AwaitMaster(2);
+  three.SendMany(second, "new", 50);
+  three.group().Kill(second);
+  const int third = three.AwaitMaster(1);
+
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(three, third, 20), "0");
+}
+
+// HA-26.
+SIM_TEST(GroupLoss, AReaderOfMessagesThatAPromotionHasLostGoesBackAtTheFormerMaster) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.SendMany(pair.Begin(), "both", 2);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.Isolate(1);
+  pair.SendMany(0, "lost", 5);
+  pair.group().LoseDisk(0);
+  pair.SleepFor(seconds(5));
+  sim.Heal();
+  pair.group().Promote(ctx, pair.client(), 1).value();
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  pair.SendMany(1, "new", 10);
+  pair.group().Designate(1);
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 1);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  ASSERT_FALSE(StatusOfMember(ctx, pair, 0).master);
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 0, 7), "2");
+}
+
+// HA-70, HA-71.
+SIM_TEST_OPTIONS(MissingReplicas, ASlaveIsMissedThroughARestartOfItsMasterUntilItIsRetired, 1,
+                 sim::WithWarnings()) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  pair.SleepFor(seconds(1));
+  EXPECT_THAT(MissingIds(ctx, pair, 0), IsEmpty());
+  pair.group().Kill(1);
+  pair.SleepFor(seconds(2));
+  EXPECT_THAT(sim::TheWarnings().lines,
+              Contains(HasSubstr("the replica 2 at " + pair.group().broker_at(1).address)));
+  pair.group().Kill(0);
+  pair.group().Start(0);
+  pair.SleepFor(minutes(20));
+  EXPECT_THAT(MissingIds(ctx, pair, 0), ElementsAre("2"));
+
+  UpdateBrokerConfig(ctx, pair.client(), pair.group().broker_at(0), "retiredReplicaIds=7, 2")
+      .value();
+  EXPECT_THAT(MissingIds(ctx, pair, 0), IsEmpty());
+}
+
+SIM_TEST(MissingReplicas, APromotedSlaveMissesTheFormerMasterUntilThatFollowsIt) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.SendMany(pair.Begin(), "m", 3);
+  pair.SleepFor(seconds(5));
+  pair.group().Kill(0);
+  pair.group().Promote(ctx, pair.client(), 1).value();
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  EXPECT_THAT(MissingIds(ctx, pair, 1), ElementsAre("former-master"));
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 1);
+  EXPECT_THAT(MissingIds(ctx, pair, 1), IsEmpty());
+}
+
+SIM_TEST(MissingReplicas, ANewLeaderNamesTheFormerOneWithItsAddress) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  three.SleepFor(seconds(1));
+  three.group().Kill(old);
+  const auto missing = StatusOfMember(ctx, three, three.AwaitMaster(1)).missing_replicas.value();
+  ASSERT_EQ(missing.size(), 1U);
+  EXPECT_EQ(missing[0].replica_id, fmt::format("n{}", old));
+  EXPECT_EQ(missing[0].addr, three.group().broker_at(old).address);
+}
+
+// HA-72.
+SIM_TEST(MissingReplicas, AGroupWithoutALeaderSaysForWhichMemberItWaits) {
+  ReplicaScenario three(ctx, sim, {});
+  const int off = three.Begin();
+  const int rebooted = (off + 1) % 3;
+  three.SleepFor(seconds(1));
+  three.group().Kill(off);
+  three.group().PowerCut(rebooted);
+  three.group().Start(rebooted);
+  three.SleepFor(seconds(15));
+  EXPECT_THAT(StatusOfMember(ctx, three, (off + 2) % 3).waiting.value_or(""),
+              testing::AllOf(HasSubstr(fmt::format("n{} may have lost data", rebooted)),
+                             HasSubstr(fmt::format("Start n{} at", off))));
+}
+
+SIM_TEST(MissingReplicas, ASyncMasterThatWaitsForItsSlaveSaysSoAtItsPort) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});
+  pair.SendMany(pair.Begin(), "m", 3);
+  pair.SleepFor(seconds(1));
+  pair.group().Kill(1);
+  pair.group().PowerCut(0);
+  pair.group().Start(0);
+  pair.SleepFor(seconds(10));
+  EXPECT_THAT(StatusOfMember(ctx, pair, 0).waiting.value_or(""),
+              HasSubstr("waits for the slave 2"));
+  EXPECT_EQ(pair.Send(0, "m"), ResponseCode::kServiceNotAvailable);
+}
+
+// BROKER-90.
+SIM_TEST(MissingReplicas, AMasterThatIsCutOffLeavesTheRoutesWithinTwentySeconds) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  pair.SleepFor(seconds(40));
+  pair.Isolate(0);
+  pair.SleepFor(seconds(21));
+  const auto route = client::LookUpTopicRoute(ctx, pair.client(), ReplicaScenario::kTopic).value();
+  EXPECT_THAT(route.broker_datas.at(0).broker_addrs, ElementsAre(testing::Key(2)));
+}
+
+// HA-8.
+SIM_TEST_OPTIONS(ReplicationPort, AnHttpRequestIsLoggedAsThat, 1, sim::WithWarnings()) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  Context timed = ctx.WithTimeout(seconds(3));
+  ha::Link link(runtime::Dial(timed, sim.runtime().network(), pair.group().ha_address(0)).value(),
+                seconds(1));
+  link.Write(ctx, AsBytes("GET /metrics HTTP/1.1\r\n\r\n")).value();
+  pair.SleepFor(seconds(1));
+  EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("has sent an HTTP request")));
+}
+
+}  // namespace
+}  // namespace rmq::simtest

@@ -1,0 +1,206 @@
+#include "broker/frontend.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/marks.h"
+
+namespace rmq::broker {
+namespace {
+
+// HA-82. Producers wait 3 s for an answer, and need some of that time to try another broker.
+constexpr seconds kLongestHold{2};
+// An election that has not ended by then may take any time.
+constexpr seconds kHoldAfterLossOfMaster{3};
+constexpr size_t kMostHeldRequests = 10'000;
+constexpr size_t kMostHeldBytes = size_t{64} << 20;
+constexpr milliseconds kHeldRetryInterval{10};
+constexpr milliseconds kTunnelSweepInterval{250};
+constexpr seconds kForwardedAnswersTimeout{1};
+constexpr seconds kLastWritesTimeout{10};
+
+}  // namespace
+
+Frontend::Frontend(BrokerCore& core)
+    : core_(core),
+      forwarder_(core.runtime, *this, core.detours,
+                 [this](PendingRequest request) { Hold(std::move(request)); }),
+      started_(core.runtime.clock().Now()) {}
+
+// --- the ports ---
+
+Result<uint16_t> Frontend::Listen(Context& ctx) {
+  if (main_ != nullptr) return main_->local().port;
+  RMQ_TRY(const IpAddress ip, IpAddress::Parse(core_.config.bind_address));
+  const auto port = static_cast<uint16_t>(core_.config.listen_port);
+  const remoting::ServerOptions options{
+      .connection = {.idle_timeout = seconds(core_.config.idle_seconds),
+                     .executors = &core_.network},
+      .max_connections = static_cast<size_t>(core_.config.max_connections)};
+  RMQ_TRY(main_, remoting::Server::Listen(ctx, core_.runtime, {ip, port}, *this, options));
+  forwarding_ = true;
+  ctx.executor().Spawn(gate_.emplace(), "route requests", [this](Context& own) { Run(own); });
+  if (port > 2) {
+    auto fast = remoting::Server::Listen(ctx, core_.runtime, {ip, static_cast<uint16_t>(port - 2)},
+                                         *this, options);
+    if (!fast.has_value()) {
+      Close(ctx);
+      return Fail(WithContext(fast.error(), "the port two below listenPort"));
+    }
+    fast_ = *std::move(fast);
+  }
+  return main_->local().port;
+}
+
+void Frontend::Attach(BrokerService& service) {
+  service_ = &service;
+  serving_ = true;
+  RouteHeld();
+}
+
+void Frontend::StopAccepting(Context& ctx) {
+  if (fast_ != nullptr) fast_->StopAccepting(ctx);
+  if (main_ != nullptr) main_->StopAccepting(ctx);
+}
+
+void Frontend::StopForwarding(Context& ctx) {
+  if (!std::exchange(forwarding_, false)) return;
+  gate_->Close(ctx);
+  RouteHeld();
+  Context timed = ctx.WithTimeout(kForwardedAnswersTimeout);
+  forwarder_.CloseTunnels(timed);
+  RouteHeld();
+}
+
+void Frontend::Close(Context& ctx) {
+  StopAccepting(ctx);
+  StopForwarding(ctx);
+  Context timed = ctx.WithTimeout(kLastWritesTimeout);
+  if (fast_ != nullptr) fast_->Close(timed);
+  if (main_ != nullptr) main_->Close(timed);
+  fast_.reset();
+  main_.reset();
+  serving_ = false;
+}
+
+void Frontend::ConnectionClosed(remoting::Connection& connection) {
+  core_.clients.ConnectionClosed(connection);
+  if (service_ != nullptr) service_->ConnectionClosed(connection);
+  core_.detours.ConnectionClosed(connection.id());
+  forwarder_.ClientClosed(connection);
+}
+
+// --- requests ---
+
+void Frontend::HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) {
+  if (const std::optional<Endpoint> client = ClientOfTunnel(request)) {
+    connection->MarkForwarded(*client);
+    return;
+  }
+  const bool is_heartbeat = request.request_code() == wire::RequestCode::kHeartBeat ||
+                            request.request_code() == wire::RequestCode::kUnregisterClient;
+  if (serving_ && service_->is_master() && !is_heartbeat) {
+    service_->HandleRequest(connection, std::move(request));
+    return;
+  }
+  PendingRequest pending{.connection = connection,
+                         .command = std::move(request),
+                         .arrived = core_.runtime.clock().Now(),
+                         .number = ++last_number_};
+  // Also at a leader: it may have to forward for this client later.
+  if (is_heartbeat && core_.config.is_replica()) forwarder_.Copy(pending);
+  const bool would_overtake =
+      held_by_connection_.contains(connection->id()) && serving_ && IsForMaster(pending);
+  if (would_overtake || !Route(pending)) Hold(std::move(pending));
+}
+
+// REQUIRES: serving_.
+bool Frontend::IsForMaster(const PendingRequest& request) const {
+  return forwarding_ && service_->IsForMaster(request.command.request_code());
+}
+
+// False: `request` has to wait.
+bool Frontend::Route(PendingRequest& request) {
+  const Replication& replication = *core_.replication;
+  if (serving_ && !IsForMaster(request)) {
+    service_->HandleRequest(request.connection, std::move(request.command));
+    return true;
+  }
+  if (!serving_ && request.command.request_code() == wire::RequestCode::kGetBrokerHaStatus) {
+    remoting::Request asked(request.connection, std::move(request.command), request.arrived,
+                            /*observer=*/nullptr);
+    asked.Reply(asked.OkWithJson(replication.status()));
+    return true;
+  }
+  if (serving_ && request.connection->forwarded() && !replication.leads()) {  // One hop at most.
+    request.Refuse(wire::ResponseCode::kGoAway, "this broker is not the master");
+    return true;
+  }
+  const std::string master = replication.master_address();
+  if (serving_ && !master.empty() && forwarder_.Forward(request, master)) return true;
+  if (MayWait(request)) {
+    if (IsPull(request.command) && core_.config.ha.dledger && master.empty() &&
+        replication.master_lost_at().has_value() && !request.connection->forwarded()) {
+      core_.detours.KeepHere(request.connection->id(), replication.replica_broker_id(),
+                             core_.runtime.clock().Now());
+    }
+    return false;
+  }
+  RMQ_REACHED("broker: a request finds no master in time");
+  const std::string why = replication.WhyWaiting();
+  request.Refuse(wire::ResponseCode::kServiceNotAvailable,
+                 fmt::format("{} has no master that this broker can reach{}{}",
+                             core_.config.broker_name, why.empty() ? "" : ": ", why));
+  return true;
+}
+
+// HA-82.
+bool Frontend::MayWait(const PendingRequest& request) const {
+  const Replication& replication = *core_.replication;
+  const Tick now = core_.runtime.clock().Now();
+  if (!forwarding_ || now - request.arrived >= kLongestHold) return false;
+  if (replication.leads() || !replication.master_address().empty()) return true;
+  // Outside of DLedger only an operator makes a new master.
+  return core_.config.ha.dledger &&
+         now - replication.master_lost_at().value_or(started_) < kHoldAfterLossOfMaster;
+}
+
+void Frontend::Hold(PendingRequest request) {
+  if (held_.size() >= kMostHeldRequests || held_bytes_ >= kMostHeldBytes) {
+    request.Refuse(wire::ResponseCode::kSystemBusy,
+                   "[OVERLOAD]system busy, too many requests wait for the master");
+    return;
+  }
+  ++held_by_connection_[request.connection->id()];
+  held_bytes_ += request.command.body.size();
+  const uint64_t number = request.number;
+  held_.emplace(number, std::move(request));
+  held_added_.NotifyAll();
+}
+
+void Frontend::RouteHeld() {
+  held_by_connection_.clear();
+  held_bytes_ = 0;
+  for (auto& [number, request] : std::exchange(held_, {})) {
+    // A client that has gone waits for no answer, and is no member of any group.
+    const bool is_void = request.connection->closed() &&
+                         (!request.command.IsOneway() ||
+                          request.command.request_code() == wire::RequestCode::kHeartBeat);
+    if (!is_void && !Route(request)) Hold(std::move(request));
+  }
+}
+
+void Frontend::Run(Context& ctx) {
+  while (ctx.Check().has_value()) {
+    if (held_.empty()) {
+      Context idle =
+          ctx.WithDeadline(forwarder_.has_tunnels() ? ctx.Now() + kTunnelSweepInterval : kNever);
+      static_cast<void>(held_added_.Wait(idle));
+    }
+    if (!held_.empty() && ctx.SleepFor(kHeldRetryInterval).has_value()) RouteHeld();
+    forwarder_.Sweep(core_.replication->master_address());
+  }
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,84 @@
+#include "ha/replica_watch.h"
+
+#include <algorithm>
+
+#include "base/marks.h"
+
+namespace rmq::ha {
+namespace {
+
+constexpr milliseconds kReviewInterval{500};
+// How long replicas have to find a new master before it warns of them.
+constexpr seconds kTimeToJoin{3};
+constexpr minutes kAbsenceWarningInterval{1};
+
+}  // namespace
+
+void ReplicaWatch::Run(Context& ctx) {
+  for (;;) {
+    while (!node_.leads || (node_.replicas.all().empty() && protocol_.ExpectedReplicas().empty())) {
+      seen_.clear();
+      if (!node_.replicas.AwaitUpdate(ctx).has_value()) return;
+    }
+    // A silent slave falls out of sync as the log grows. No report triggers that update.
+    node_.replicas.Update();
+    Review(ctx.Now());
+    // After a failure the next turn saves the roster.
+    static_cast<void>(node_.SaveRoster(ctx));
+    if (!ctx.SleepFor(kReviewInterval).has_value()) return;
+  }
+}
+
+bool ReplicaWatch::IsPresent(const std::string& id, Tick now) const {
+  return std::ranges::any_of(node_.replicas.all(), [&](const auto& named) {
+    return named.second.member.id == id && !named.second.IsSilent(now);
+  });
+}
+
+std::vector<ReplicaWatch::Missing> ReplicaWatch::FindMissing(Tick now) const {
+  std::vector<Missing> missing;
+  if (!node_.leads) return missing;
+  for (RosterEntry& member : protocol_.ExpectedReplicas()) {
+    if (IsPresent(member.id, now)) continue;
+    const auto seen = seen_.find(member.id);
+    const nanoseconds away_for =
+        seen == seen_.end() ? nanoseconds(0) : now - seen->second.last_present;
+    missing.push_back({.member = std::move(member), .away_for = away_for});
+  }
+  return missing;
+}
+
+void ReplicaWatch::Review(Tick now) {
+  const Roster expected = protocol_.ExpectedReplicas();
+  PruneRoster(expected, now);
+  std::erase_if(seen_, [&](const auto& seen) {
+    return std::ranges::count(expected, seen.first, &RosterEntry::id) == 0;
+  });
+  for (const RosterEntry& member : expected) {
+    const Seen at_first{.last_present = now, .next_warning = now + kTimeToJoin};
+    Seen& seen = seen_.try_emplace(member.id, at_first).first->second;
+    const bool was_present = std::exchange(seen.present, IsPresent(member.id, now));
+    if (seen.present) {
+      seen.last_present = seen.next_warning = now;
+      if (was_present) continue;
+      RMQ_LOG(node_.runtime.log(), kInfo, "ha", "the replica {} follows this broker",
+              member.Describe());
+    } else if (now >= seen.next_warning) {
+      RMQ_REACHED("ha: a master warns of a missing replica");
+      seen.next_warning = now + kAbsenceWarningInterval;
+      RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+              "the replica {} is missing, so new messages have one copy less. {}",
+              member.Describe(), AdviceForMissingReplica(node_.options.dledger));
+    }
+  }
+}
+
+// Drops the members that an operator has removed.
+void ReplicaWatch::PruneRoster(const Roster& expected, Tick now) {
+  std::erase_if(node_.state.roster, [&](const RosterEntry& entry) {
+    return entry.address != node_.identity.place.address && !IsPresent(entry.id, now) &&
+           std::ranges::count(expected, entry.id, &RosterEntry::id) == 0;
+  });
+}
+
+}  // namespace rmq::ha

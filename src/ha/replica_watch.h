@@ -1,0 +1,44 @@
+// ReplicaWatch compares the replicas that follow a master with those that it should have, and logs
+// each one that comes or goes (HA-71). One fiber runs it; any fiber of that executor may ask it.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "ha/node.h"
+
+namespace rmq::ha {
+
+class ReplicaWatch {
+ public:
+  struct Missing {
+    RosterEntry member;
+    nanoseconds away_for{};  // as far as this master knows
+  };
+
+  // Both outlive it.
+  ReplicaWatch(Node& node, const Protocol& protocol) : node_(node), protocol_(protocol) {}
+
+  // Runs until `ctx` ends.
+  void Run(Context& ctx);
+  // Empty unless the node is the master.
+  [[nodiscard]] std::vector<Missing> FindMissing(Tick now) const;
+
+ private:
+  struct Seen {
+    Tick last_present;  // or when this master began to expect it
+    bool present = false;
+    Tick next_warning;
+  };
+
+  [[nodiscard]] bool IsPresent(const std::string& id, Tick now) const;
+  void Review(Tick now);
+  void PruneRoster(const Roster& expected, Tick now);
+
+  Node& node_;
+  const Protocol& protocol_;
+  std::map<std::string, Seen> seen_;  // by id
+};
+
+}  // namespace rmq::ha

@@ -1,0 +1,38 @@
+// A Roster lists the members that a group should have, whether they run or not (HA-70). The master
+// keeps it and its replicas copy it, so it outlasts restarts and changes of master. No I/O.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace rmq::ha {
+
+// The ids of a master outside of DLedger, and of the one that a promotion has replaced.
+inline constexpr std::string_view kMasterMemberId = "0";
+inline constexpr std::string_view kFormerMasterId = "former-master";
+
+struct RosterEntry {
+  std::string id;         // dLegerSelfId or brokerId; of a Java slave, its IP address
+  int64_t broker_id = 0;  // in routes, while it is a replica
+  std::string address;    // for clients; empty: not known
+  bool operator==(const RosterEntry&) const = default;
+
+  // "n2 at 10.0.0.3:10911"
+  [[nodiscard]] std::string Describe() const;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("address", address);
+    v.Field("brokerId", broker_id);
+    v.Field("id", id);
+  }
+};
+
+using Roster = std::vector<RosterEntry>;  // sorted by id
+
+// Adds `member` in place of the entries with its id or its address.
+void AddToRoster(Roster& roster, RosterEntry member);
+
+}  // namespace rmq::ha
