@@ -56,6 +56,8 @@ void AddTexts(const ConfigKey& key, HotKey& hot) {
   } else if (key.name == "dLegerPeers" || key.name == "preferredLeaderId") {
     hot.legal = {""};  // They need DLedger: dledger_members_test.cc.
     hot.illegal = {"n0"};
+  } else if (key.name == "retiredReplicaIds") {
+    hot.legal = {"", "2", "1, former-master;10.0.0.7"};
   } else if (key.name == "regionId") {
     hot.legal = {"", "r", "a region = with anything\\"};
   } else {

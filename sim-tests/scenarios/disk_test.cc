@@ -119,7 +119,10 @@ SIM_TEST_SEEDS(DiskScenario, APowerCutAtAnyStepFromTheLogToTheCheckpointLeavesNo
                 {.name_servers = 1,
                  .brokers = 1,
                  .sync_flush = sim.seed() % 2 == 0,
-                 .broker_keys = {{"mappedFileSizeCommitLog", "4096"}, {"maxIndexNum", "32"}}});
+                 // The scrubber's reads would grow with the log, faster than `nth`.
+                 .broker_keys = {{"mappedFileSizeCommitLog", "4096"},
+                                 {"maxIndexNum", "32"},
+                                 {"scrubBytesPerSecond", "0"}}});
   town.Begin(1);
   int cuts = 0;
   for (uint64_t nth = 1;; ++nth) {

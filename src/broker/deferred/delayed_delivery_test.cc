@@ -33,7 +33,7 @@ SIM_TEST(DelayedDelivery, BringsAMessageWhenItsTimeHasCome) {
   EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
   ctx.SleepFor(milliseconds(20)).value();
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("1 s"));
-  ctx.SleepFor(seconds(4)).value();
+  ctx.SleepFor(milliseconds(4020)).value();  // The tables are saved at about this time.
   const RemotingCommand pulled = client.Ask(broker, PullRequestOf({.offset = 1}));
   ASSERT_THAT(BodiesOf(pulled), ElementsAre("5 s"));
   const wire::PropertiesView properties(FirstOf(pulled).properties);
