@@ -489,6 +489,21 @@ TEST(Retention, AcceptsThatAListenerIsLateWithWhatHasExpired) {
   EXPECT_EQ(history.Verdict(), "");
 }
 
+// ORACLE-52. The group began at a leader that had "a" no more.
+TEST(Retention, OwesNoGroupWhatHasExpiredAtOneMemberAndStillOwesTheRest) {
+  History history;
+  history.oracle.LetMessagesExpire();
+  history.Acked("a", 0);
+  history.Acked("b", 1);
+  history.Acked("c", 2);
+  history.Handled("c", 2);
+  history.oracle.LogOfMemberBeginsAt("broker-a", 100);
+  history.Holds({"a", "b", "c"});
+  history.oracle.CheckCommitted("group", kQueue, 1, 3);
+  EXPECT_EQ(history.Verdict(), "");
+  EXPECT_EQ(history.oracle.MissingOf("group"), 1U);
+}
+
 TEST(Retention, AcceptsThatWhatAPowerCutTookLayBehindWhatIsLeft) {
   History history;
   history.Acked("a", 5);

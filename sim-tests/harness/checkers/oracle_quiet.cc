@@ -54,6 +54,24 @@ void Oracle::CheckExpired(const std::map<MessageQueue, QueueContents>& contents)
     last = std::max(last, send.commit_log_offset);
   }
   for (const auto& [queue, held] : contents) QueueOf(queue).second.begin = held.min;
+  // ORACLE-52: a group may have passed these at a master that had them no more.
+  for (Number i = 0; i < sends_.size(); ++i) {
+    const Send& send = sends_[i];
+    if (send.outcome != Outcome::kOk ||
+        !HasExpiredAtMember(send.queue->first.broker_name, send.commit_log_offset)) {
+      continue;
+    }
+    for (const auto& [name, group] : groups_) MayMiss(name, names_[i]);
+    // Where the messages without an ack lie in the log is not known.
+    Queue& queue = QueueOf(send.queue->first).second;
+    queue.begin = std::max(queue.begin, send.queue_offset + 1);
+    for (const Slot* slot = queue.Find(queue.begin);
+         slot != nullptr && slot->message != kNobody &&
+         !IsAckedAt(slot->message, send.queue->first, static_cast<size_t>(queue.begin));
+         slot = queue.Find(queue.begin)) {
+      ++queue.begin;
+    }
+  }
   for (Number i = 0; i < sends_.size(); ++i) {
     const Send& send = sends_[i];
     if (send.outcome != Outcome::kOk || send.lost || !send.promised) continue;
