@@ -118,6 +118,8 @@ SIM_TEST(Access, OnlyAnAdminChangesSettingsAndDeletes) {
   EXPECT_EQ(desk.Call("PATCH", "config/brokers", setting, ann)["error.remedy"],
             "That needs the role admin.");
   EXPECT_EQ(desk.Call("DELETE", "topics/orders", "", ann).status(), 403);
+  EXPECT_EQ(desk.Call("DELETE", "brokers/" + s.cluster().broker_at(0).address, "", ann).status(),
+            403);
   EXPECT_EQ(desk.Call("PATCH", "config/brokers", setting, ada)["ok"], "true");
   EXPECT_EQ(desk.Call("DELETE", "topics/orders", "", ada)["ok"], "true");
 }

@@ -77,6 +77,23 @@ SIM_TEST(Alerts, ARuleFiresOnceAfterItsTimeAndIsResolved) {
   EXPECT_THAT(hook.News(), ElementsAre("firing billing", "resolved billing"));
 }
 
+// CONSOLE-33, CONSOLE-51.
+SIM_TEST(Alerts, ABrokersDeathIsResolvedOnlyWhenItIsForgotten) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Hook hook(ctx, sim);
+  Desk desk(s, {.webhook = kHookUrl});
+  const std::string address = s.cluster().broker_at(1).address;
+
+  s.cluster().KillBroker(1);
+  s.SleepFor(hours(1));
+  EXPECT_THAT(hook.News(), ElementsAre("firing " + address));
+
+  desk.Call("DELETE", "brokers/" + address);
+  s.SleepFor(seconds(20));
+  EXPECT_THAT(hook.News(), ElementsAre("firing " + address, "resolved " + address));
+}
+
 // CONSOLE-33, CONSOLE-34.
 SIM_TEST(Alerts, ABrokersDeathIsToldInOrderOnceTheWebhookIsBack) {
   Scenario s(ctx, sim, {.brokers = 1});

@@ -204,7 +204,7 @@ SIM_TEST(Console, AHungBrokerIsMarkedAndDelaysNothing) {
 }
 
 // CONSOLE-4.
-SIM_TEST(Console, AKilledBrokerStaysInViewForAQuarterOfAnHour) {
+SIM_TEST(Console, AKilledBrokerStaysInView) {
   Scenario s(ctx, sim, {});
   s.Begin();
   Desk desk(s);
@@ -215,8 +215,8 @@ SIM_TEST(Console, AKilledBrokerStaysInViewForAQuarterOfAnHour) {
   EXPECT_THAT(desk.Get("brokers").Each("items", "up"), ElementsAre("true", "false"));
   EXPECT_THAT(desk.Get("overview").Each("alarms", "code"),
               ElementsAre("nameserver_down", "broker_down"));
-  s.SleepFor(minutes(16));
-  EXPECT_THAT(desk.Get("brokers").Each("items", "name"), ElementsAre("broker-a"));
+  s.SleepFor(hours(1));
+  EXPECT_THAT(desk.Get("brokers").Each("items", "up"), ElementsAre("true", "false"));
 }
 
 std::vector<std::string> Reasons(Desk& desk) {

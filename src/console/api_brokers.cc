@@ -5,6 +5,7 @@
 #include "client/admin_call.h"
 #include "console/drop_counter.h"
 #include "console/handlers.h"
+#include "console/poller.h"
 #include "console/status_keys.h"
 #include "wire/mq_version.h"
 #include "wire/name_rules.h"
@@ -211,6 +212,20 @@ struct TimerCounts {
   }
 };
 
+Reply RefuseToForget(const std::string& address, KeepReason reason) {
+  if (reason == KeepReason::kAnswers) {
+    return Refuse(409, fmt::format("the broker at {} answers", address), "Stop it first.");
+  }
+  if (reason == KeepReason::kExpected) {
+    return Refuse(409, fmt::format("the master still expects the replica at {}", address),
+                  "First add its id to retiredReplicaIds at the master, or remove it from "
+                  "dLegerPeers at the leader.");
+  }
+  return Refuse(
+      409, fmt::format("a NameServer lists the broker at {}, or no NameServer answers", address),
+      "Stop the broker, and try again when the NameServers have dropped it.");
+}
+
 }  // namespace
 
 Listing BrokerListing(const State& state) {
@@ -350,6 +365,20 @@ Reply PutWritable(Call& call) {
     outcomes.push_back({brokers[i]->name, brokers[i]->address, notes[i]});
   }
   return call.Results(outcomes);
+}
+
+// CONSOLE-51.
+Reply DeleteBroker(Call& call) {
+  RMQ_TRY(call.input.Check());
+  call.Renew();  // Its master may have been told of the removal a moment ago.
+  RMQ_TRY(const BrokerState* broker, call.Broker(call.names[0]));
+  call.change = {
+      .subject = broker->address,
+      .before = Json::Object(
+          {{"name", broker->name}, {"id", broker->id}, {"seen", Json::TimeOrNull(broker->seen)}})};
+  RMQ_TRY(const auto reason, call.poller->Forget(call.ctx, broker->address));
+  if (reason.has_value()) return RefuseToForget(broker->address, *reason);
+  return Json::Object({{"ok", true}});
 }
 
 }  // namespace rmq::console

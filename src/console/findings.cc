@@ -400,7 +400,8 @@ std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state) {
   const std::string who = fmt::format("{} at {}", broker.name, broker.address);
   if (!broker.up()) {
     return {{"broker_down", Level::kError, fmt::format("{} is down: {}.", who, broker.why),
-             "Look at its process, its log and the network."}};
+             "Look at its process, its log and the network. If it is gone for good, forget it on "
+             "its page."}};
   }
   Findings findings;
   if (!broker.registered) {

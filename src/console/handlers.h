@@ -28,6 +28,7 @@ Reply GetBroker(Call& call);
 Reply GetProducers(Call& call);
 Reply GetWaiting(Call& call);
 Reply PutWritable(Call& call);
+Reply DeleteBroker(Call& call);
 
 // api_config.cc
 Reply GetConfig(Call& call);

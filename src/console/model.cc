@@ -15,6 +15,8 @@ constexpr int64_t kLatestTimeMs = 100'000'000'000'000;
 constexpr int64_t kLargestOffset = int64_t{1} << 56;
 constexpr int32_t kMostQueuesUnknownToBroker = 4096;  // of one topic
 constexpr int64_t kPauseIsRememberedMs = 30 * 60 * 1000;
+constexpr int64_t kRemovedReplicaIsShownMs = int64_t{15} * 60 * 1000;
+constexpr size_t kMostVanishedBrokers = 256;
 constexpr std::string_view kNotCounted = "the broker has not been asked for it yet";
 
 void AddRate(std::optional<double>& sum, const BrokerState& broker, std::optional<double> rate) {
@@ -133,6 +135,25 @@ void SumUpGroup(size_t index, State& state) {
   }
 }
 
+// Whether `master` has `replica` among its connected or missing replicas. A master knows a Java
+// slave by its IP address alone (HA-70).
+bool Expects(const BrokerState& master, const BrokerState& replica) {
+  if (!master.up() || !master.ha.has_value()) return false;
+  const auto names_it = [&](const std::string& address, std::string_view id) {
+    if (address == replica.address) return true;
+    return !replica.native && master.name == replica.name &&
+           id == std::string_view(replica.address).substr(0, replica.address.rfind(':'));
+  };
+  const auto is_connected = [&](const wire::HaConnectionRuntimeInfo& link) {
+    return names_it(link.addr, link.replica_id.value_or(""));
+  };
+  const auto is_missing = [&](const wire::MissingReplica& missing) {
+    return names_it(missing.addr, missing.replica_id);
+  };
+  return std::ranges::any_of(master.ha->ha_connection_info, is_connected) ||
+         std::ranges::any_of(master.MissingReplicas(), is_missing);
+}
+
 }  // namespace
 
 void Model::Apply(Observation observation) {
@@ -156,9 +177,11 @@ void Model::Apply(Observation observation) {
     const auto known = brokers_.find(observation.address);
     if (known == brokers_.end()) return;
     known->second.state.why = observation.why.empty() ? "does not answer" : observation.why;
+    if (!known->second.down_since.has_value()) known->second.down_since = observation.at;
     return;
   }
   Broker& broker = brokers_[observation.address];
+  broker.down_since.reset();
   broker.state.address = observation.address;
   broker.state.ha = std::move(observation.ha);
   TakeSurvey(observation.at, *std::move(observation.survey), broker);
@@ -173,11 +196,47 @@ void Model::Apply(Observation observation) {
   }
 }
 
-bool Model::IsExpected(const std::string& address) const {
+std::optional<KeepReason> Model::ReasonToKeep(const std::string& address) const {
+  const auto known = brokers_.find(address);
+  if (known == brokers_.end()) return std::nullopt;
+  const BrokerState& broker = known->second.state;
+  if (broker.up()) return KeepReason::kAnswers;
+  const auto expects_it = [&](const auto& entry) { return Expects(entry.second.state, broker); };
+  if (std::ranges::any_of(brokers_, expects_it)) return KeepReason::kExpected;
+  if (IsRegistered(address)) return KeepReason::kRegistered;
+  return std::nullopt;
+}
+
+bool Model::IsRemovedReplica(const BrokerState& broker) const {
+  // A DLedger member that died as the leader is a replica of its successor.
+  if (broker.master() && broker.mode != "DLEDGER") return false;
   return std::ranges::any_of(brokers_, [&](const auto& entry) {
-    const std::vector<wire::MissingReplica> missing = entry.second.state.MissingReplicas();
-    return std::ranges::count(missing, address, &wire::MissingReplica::addr) > 0;
+    const BrokerState& master = entry.second.state;
+    if (master.name != broker.name || master.cluster != broker.cluster) return false;
+    if (!master.up() || !master.native || !master.ha.has_value() || !master.ha->master)
+      return false;
+    // A missing replica without an address may be this broker.
+    return std::ranges::none_of(master.MissingReplicas(),
+                                [](const auto& missing) { return missing.addr.empty(); });
   });
+}
+
+std::vector<std::string> Model::BrokersToForget(int64_t at) const {
+  std::vector<std::string> forgotten;
+  std::vector<std::pair<int64_t, std::string>> shown;  // with the time since which each is down
+  for (const auto& [address, broker] : brokers_) {
+    if (!broker.down_since.has_value() || ReasonToKeep(address).has_value()) continue;
+    if (at - *broker.down_since > kRemovedReplicaIsShownMs && IsRemovedReplica(broker.state)) {
+      forgotten.push_back(address);
+    } else {
+      shown.emplace_back(*broker.down_since, address);
+    }
+  }
+  std::ranges::sort(shown);
+  for (size_t i = 0; i + kMostVanishedBrokers < shown.size(); ++i) {
+    forgotten.push_back(shown[i].second);
+  }
+  return forgotten;
 }
 
 void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const {

@@ -52,6 +52,9 @@ struct Observation {
   }
 };
 
+// Why a broker can't be forgotten (CONSOLE-51).
+enum class KeepReason : uint8_t { kAnswers, kExpected, kRegistered };
+
 class Model {
  public:
   // Rates are those of the last `rate_window_ms`.
@@ -60,10 +63,10 @@ class Model {
   void Apply(Observation observation);
   std::shared_ptr<const State> StateAt(int64_t at) const;
 
-  // Whether a NameServer lists the broker, or may list it: none answers.
-  bool IsRegistered(const std::string& address) const;
-  // Whether a master names the broker as a replica that is missing.
-  bool IsExpected(const std::string& address) const;
+  // Empty if the broker has vanished, or is not known.
+  std::optional<KeepReason> ReasonToKeep(const std::string& address) const;
+  // The vanished brokers that go without an operator (CONSOLE-52).
+  std::vector<std::string> BrokersToForget(int64_t at) const;
   void Forget(const std::string& address) { brokers_.erase(address); }
 
  private:
@@ -88,6 +91,7 @@ class Model {
   };
   struct Broker {
     BrokerState state;
+    std::optional<int64_t> down_since;
     Meter put;
     Meter got;
     DropCounter drops;
@@ -100,6 +104,10 @@ class Model {
   };
   using Sources = std::vector<std::pair<const BrokerState*, const Broker*>>;
 
+  // Whether a NameServer lists the broker, or may list it: none answers.
+  bool IsRegistered(const std::string& address) const;
+  // Whether it is a replica, and a master of ours that answers has no use for it any more.
+  bool IsRemovedReplica(const BrokerState& broker) const;
   void TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const;
   void TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const;
   void TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const;

@@ -12,7 +12,6 @@ constexpr seconds kWatchedAfterRequest{10};
 constexpr seconds kPatienceOfRound{1};
 constexpr milliseconds kPatienceOfRequest{50};
 constexpr seconds kPatienceOfChange{2};
-constexpr minutes kVanishedBrokerIsShown{15};
 constexpr int64_t kRateWindowMs = 10'000;
 // A unit of a survey's work takes a broker about a 200th of this (CONSOLE-3).
 constexpr microseconds kRestForWork{30};
@@ -49,6 +48,24 @@ void Poller::Refresh(Context& ctx) {
   }
 }
 
+Result<std::optional<KeepReason>> Poller::Forget(Context& ctx, const std::string& address) {
+  while (!model_.ReasonToKeep(address).has_value() && IsBusy(address)) RMQ_TRY(answered_.Wait(ctx));
+  const std::optional<KeepReason> reason = model_.ReasonToKeep(address);
+  if (!reason.has_value()) Erase(address);
+  return reason;
+}
+
+bool Poller::IsBusy(const std::string& address) const {
+  const auto found = brokers_.find(address);
+  return found != brokers_.end() && found->second.busy;
+}
+
+void Poller::Erase(const std::string& address) {
+  RMQ_ASSERT(!IsBusy(address));
+  brokers_.erase(address);
+  model_.Forget(address);
+}
+
 std::shared_ptr<const State> Poller::At(Context& ctx, std::optional<int64_t>) {
   const bool was_idle = ctx.Now() >= watched_until_;
   watched_until_ = ctx.Now() + kWatchedAfterRequest;
@@ -79,14 +96,13 @@ void Poller::Run(Context& ctx) {
 
 void Poller::Round(Context& ctx) {
   ++rounds_begun_;
-  std::erase_if(brokers_, [&](const auto& entry) {
-    const auto& [address, server] = entry;
-    const bool gone = !server.busy && !server.answers && !model_.IsRegistered(address) &&
-                      ctx.Now() - server.answered_at > kVanishedBrokerIsShown &&
-                      !model_.IsExpected(address);
-    if (gone) model_.Forget(address);
-    return gone;
-  });
+  for (const std::string& address :
+       model_.BrokersToForget(client_.runtime().clock().WallNow().ms)) {
+    if (IsBusy(address)) continue;
+    RMQ_LOG(client_.runtime().log(), kInfo, "console", "the broker at {} is no longer shown",
+            address);
+    Erase(address);
+  }
   const bool hurry = std::exchange(hurry_, false);
   for (auto& [address, server] : name_servers_) Ask(address, server, true);
   for (auto& [address, server] : brokers_) {
@@ -112,7 +128,6 @@ void Poller::Ask(const std::string& address, Server& server, bool name_server) {
         name_server ? AskNameServer(ctx, address) : AskBroker(ctx, address, server);
     server.busy = false;
     server.answers = seen.has_value();
-    if (server.answers) server.answered_at = ctx.Now();
     Observation observation =
         server.answers ? *std::move(seen) : Observation{.why = WhyNoAnswer(seen.error())};
     observation.at = client_.runtime().clock().WallNow().ms;
@@ -133,9 +148,7 @@ Result<Observation> Poller::AskNameServer(Context& ctx, const std::string& addre
     nodes.push_back({broker.cluster, broker.name, broker.id, broker.address});
     const auto [entry, is_new] = brokers_.try_emplace(broker.address);
     entry->second.node = nodes.back();
-    if (!is_new) continue;
-    entry->second.answered_at = ctx.Now();
-    Ask(entry->first, entry->second, false);
+    if (is_new) Ask(entry->first, entry->second, false);
   }
   return Observation{.registered = std::move(nodes)};
 }
@@ -178,7 +191,6 @@ Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, 
     if (!is_new) continue;
     entry->second.node = {server.node.cluster, server.node.name,
                           std::max<int64_t>(replica.broker_id, 1), replica.addr};
-    entry->second.answered_at = ctx.Now();
   }
   return seen;
 }

@@ -1,6 +1,6 @@
 // Poller keeps the State of a live cluster. In each round every server is asked by a fiber of its
 // own, so one that hangs delays no other, and no request to the API. Rounds come every 2 s while
-// somebody looks, else every 15 s. Rules: CONSOLE-3, CONSOLE-4.
+// somebody looks, else every 15 s. Rules: CONSOLE-3, CONSOLE-4, CONSOLE-52.
 //
 // No call fails for a server's sake: one that does not answer is marked in the State, with the
 // reason.
@@ -29,6 +29,9 @@ class Poller final : public StateSource {
   // After a change: returns when the State shows it, after two seconds, or when `ctx` ends; the
   // caller is not told which.
   void Refresh(Context& ctx);
+  // Leaves a broker out of the next States, or returns the reason to keep it. It first waits for a
+  // request to that broker that is under way, and fails only if `ctx` ends meanwhile.
+  Result<std::optional<KeepReason>> Forget(Context& ctx, const std::string& address);
 
   std::shared_ptr<const State> At(Context& ctx, std::optional<int64_t> time) override;
   Result<void> WaitForNews(Context& ctx) override;
@@ -40,7 +43,6 @@ class Poller final : public StateSource {
   struct Server {
     bool busy = false;
     bool answers = true;
-    Tick answered_at;
     // Of a broker.
     Registration node;
     Tick rests_until;
@@ -51,6 +53,8 @@ class Poller final : public StateSource {
 
   void Run(Context& ctx);
   void Round(Context& ctx);
+  bool IsBusy(const std::string& address) const;
+  void Erase(const std::string& address);
   bool AnswersAreAwaited() const;
   void Ask(const std::string& address, Server& server, bool name_server);
   Result<Observation> AskNameServer(Context& ctx, const std::string& address);

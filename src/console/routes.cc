@@ -59,6 +59,8 @@ const std::vector<Route>& Routes() {
 
       {"GET", "brokers", GetBrokers, "List brokers", "Paging", "{...Page, items: [BrokerRow]}"},
       {"GET", "brokers/{address}", GetBroker, "One broker", "", "Broker"},
+      {"DELETE", "brokers/{address}", DeleteBroker, "Forget a broker that is gone for good", "", "{ok: bool}",
+       kAdmin, "broker.forget"},
       {"GET", "brokers/{address}/producers", GetProducers, "A broker's producers", "",
        "{items: [{group: text, ...Client}]}", kCluster},
       {"GET", "brokers/{address}/store", GetStore, "Positions and files of its store", "{topic?: text, queue?: int}",

@@ -185,6 +185,18 @@ journey(
   },
 );
 
+journey("a broker that is down is forgotten on its page", async (open) => {
+  const page = await open(server, "brokers/broker-a");
+  await page.getByRole("button", { name: "Stop writes" }).waitFor();
+  assert.equal(await page.getByRole("button", { name: "Forget" }).count(), 0);
+  await visit(page, `brokers/${other.address}`);
+  await press(page, "Forget");
+  await submit(page, "Forget");
+  await page.getByRole("heading", { name: "Brokers" }).waitFor();
+  await row(page, "broker-a").waitFor();
+  await misses(page, "broker-b");
+});
+
 journey(
   "row 52: without the Console the page keeps its data, says so, and comes back",
   async (open) => {

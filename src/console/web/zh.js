@@ -117,6 +117,8 @@ export default {
   Follows: "同步自",
   For: "持续",
   "For so many seconds": "持续秒数",
+  Forget: "移除",
+  "Forget {0}": "移除 {0}",
   Format: "格式",
   From: "起始时间",
   "From the listener to the broker": "从监听器到 Broker",
@@ -311,6 +313,8 @@ export default {
   Term: "任期",
   Text: "文本",
   "That is more than 256 MiB.": "超过了 256 MiB。",
+  "The Console no longer shows this broker, and its alerts are resolved. It is shown again if it returns.":
+    "控制台将不再显示该 Broker，其告警随之解除。它恢复后会重新显示。",
   "The Console does not answer.": "控制台没有响应。",
   "The Console printed it when it started.": "控制台启动时已将它输出。",
   "The broker's delay levels": "Broker 的延迟级别",

@@ -81,6 +81,15 @@ export default {
   "Take an address from the list of brokers.": "请使用 Broker 列表中的地址。",
   "the cluster has no broker {0}": "集群中没有 Broker {0}",
   "Take a name from the list of brokers.": "请使用 Broker 列表中的名称。",
+  "the broker at {0} answers": "{0} 的 Broker 仍有响应",
+  "Stop it first.": "请先停止它。",
+  "the master still expects the replica at {0}": "主节点仍在等待 {0} 的副本",
+  "First add its id to retiredReplicaIds at the master, or remove it from dLegerPeers at the leader.":
+    "请先在主节点的 retiredReplicaIds 中加入它的 ID，或在主节点的 dLegerPeers 中删除它。",
+  "a NameServer lists the broker at {0}, or no NameServer answers":
+    "{0} 的 Broker 仍在 NameServer 中注册，或者没有 NameServer 响应",
+  "Stop the broker, and try again when the NameServers have dropped it.":
+    "请停止该 Broker，等 NameServer 将它注销后重试。",
   "it has no master that answers": "它没有可用的主节点",
   "there is no configuration of {0}": "没有 {0} 的配置",
   "Take config/brokers or config/nameservers.": "请使用 config/brokers 或 config/nameservers。",

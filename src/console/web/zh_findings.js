@@ -62,7 +62,8 @@ export default {
   "Look at its process and the network, and at the Console's -n.":
     "请检查其进程、网络以及控制台的 -n 参数。",
   "{0} is down: {1}.": "{0} 不可用：{1}。",
-  "Look at its process, its log and the network.": "请检查其进程、日志和网络。",
+  "Look at its process, its log and the network. If it is gone for good, forget it on its page.":
+    "请检查其进程、日志和网络。如果它已永久下线，请在其页面上将它移除。",
   "No NameServer lists {0}: clients don't find it.":
     "{0} 未在任何 NameServer 注册：客户端找不到它。",
   "Check its namesrvAddr, and that it reaches them.": "请检查其 namesrvAddr 以及网络是否可达。",

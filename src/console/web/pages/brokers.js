@@ -2,7 +2,7 @@
 import { ask, get, session } from "../api.js";
 import { history, trafficCard } from "../components/chart.js";
 import { BROKER_COLUMNS, brokerBadge, CLIENT_COLUMNS } from "../components/columns.js";
-import { action, form } from "../components/form.js";
+import { action, adminAction, form } from "../components/form.js";
 import { finding, known, missing } from "../components/notices.js";
 import {
   badge,
@@ -98,6 +98,20 @@ const switchWrites = (shown) =>
     request: () => ["PUT", ["brokers", shown.address, "writable"], { writable: !shown.writable }],
   });
 
+const forget = ({ address }) =>
+  form({
+    title: t`Forget ${address}`,
+    submit: t`Forget`,
+    danger: true,
+    view: () =>
+      h(
+        "p",
+        t`The Console no longer shows this broker, and its alerts are resolved. It is shown again if it returns.`,
+      ),
+    request: () => ["DELETE", ["brokers", address]],
+    done: () => void (location.hash = "#/brokers"),
+  });
+
 // The path has a broker's address, or its name, which stands for the master.
 export async function broker({ path: [, given] }) {
   const named = given.includes(":") ? [] : (await get(["brokers"], { q: given, sort: "id" })).items;
@@ -110,6 +124,7 @@ export async function broker({ path: [, given] }) {
       spaced([brokerBadge(shown), badge(shown.role), badge(address)]),
       live && h("a.button", { href: href(["settings"], { server: address }) }, t`Settings`),
       shown.up && action(writesTitle(shown), () => switchWrites(shown)),
+      !shown.up && adminAction(t`Forget`, () => forget(shown)),
     ),
     shown.findings.map(finding),
     tiles(
