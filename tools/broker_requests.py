@@ -14,7 +14,7 @@ import servers
 
 SEND_MESSAGE, PULL_MESSAGE, UPDATE_CONSUMER_OFFSET = 10, 11, 15
 UPDATE_AND_CREATE_TOPIC, GET_ALL_TOPIC_CONFIG, GET_MAX_OFFSET = 17, 21, 30
-LOCK_BATCH_MQ, GET_ALL_CONSUMER_OFFSET = 41, 43
+GET_MIN_OFFSET, LOCK_BATCH_MQ, GET_ALL_CONSUMER_OFFSET = 31, 41, 43
 UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, GET_ALL_SUBSCRIPTIONGROUP_CONFIG = 200, 201
 DELETE_SUBSCRIPTIONGROUP, DELETE_TOPIC_IN_BROKER, INVOKE_BROKER_TO_RESET_OFFSET = 207, 215, 222
 PULL_WITH_SUBSCRIPTION = 4
@@ -108,8 +108,10 @@ def send_fields(topic: str, queue: int, properties: Mapping[str, object]) -> dic
             "properties": "".join(f"{key}\1{value}\2" for key, value in properties.items())}
 
 
-def send(address: str, topic: str, queue: int, body: str, **properties: object) -> None:
-    call(address, SEND_MESSAGE, body.encode(), **send_fields(topic, queue, properties))
+def send(address: str, topic: str, queue: int, body: str, **properties: object) -> int:
+    """Returns the message's queue offset."""
+    fields, _ = call(address, SEND_MESSAGE, body.encode(), **send_fields(topic, queue, properties))
+    return int(fields["queueOffset"])
 
 
 def send_many(address: str, queues: Iterable[tuple[str, int]]) -> None:
@@ -129,13 +131,17 @@ def bodies_in(records: bytes) -> Iterator[str]:
         records = records[struct.unpack_from(">i", records)[0]:]
 
 
-def messages(address: str, topic: str, queue: int) -> list[str]:
-    """Returns the bodies of a queue that begins at offset 0."""
+def min_offset(address: str, topic: str, queue: int) -> int:
+    return int(call(address, GET_MIN_OFFSET, topic=topic, queueId=queue)[0]["offset"])
+
+
+def messages(address: str, topic: str, queue: int, first: int = 0) -> list[str]:
+    """Returns the bodies of a queue from the offset `first` on, which must not have expired."""
     end = int(call(address, GET_MAX_OFFSET, topic=topic, queueId=queue)[0]["offset"])
     found: list[str] = []
-    while len(found) < end:
+    while (offset := first + len(found)) < end:
         _, records = call(address, PULL_MESSAGE, consumerGroup="TOOLS_CONSUMER", topic=topic,
-                          queueId=queue, queueOffset=len(found), maxMsgNums=32, subscription="*",
+                          queueId=queue, queueOffset=offset, maxMsgNums=32, subscription="*",
                           sysFlag=PULL_WITH_SUBSCRIPTION, commitOffset=0, suspendTimeoutMillis=0,
                           subVersion=0)
         found += bodies_in(records)

@@ -1,6 +1,7 @@
 """A NameServer and the brokers of one name as processes: a DLedger group, or master and slaves."""
 
 import argparse
+import contextlib
 import json
 import pathlib
 import shutil
@@ -10,7 +11,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any, TypeVar
 
 import servers
@@ -41,8 +42,11 @@ def log_of(store: pathlib.Path) -> bytes:
 
 def expect_equal_logs(*stores: pathlib.Path) -> None:
     def equal() -> int:
-        first = log_of(stores[0])
-        return len(first) if all(log_of(store) == first for store in stores[1:]) else 0
+        try:
+            first = log_of(stores[0])
+            return len(first) if all(log_of(store) == first for store in stores[1:]) else 0
+        except FileNotFoundError:  # A broker has removed a file meanwhile.
+            return 0
     print(f"{len(stores)} logs of {wait_for('equal logs', equal)} bytes are equal")
 
 
@@ -54,9 +58,11 @@ class Member:
         self.program, self.port = program, port
         self.address, self.store = f"127.0.0.1:{port}", directory / "store"
         self.process: subprocess.Popen[bytes] | None = None
+        self.keys: Keys = {}
         directory.mkdir(parents=True, exist_ok=True)
 
     def configure(self, keys: Keys) -> None:
+        self.keys = keys
         servers.write_properties(self.directory / "broker.conf", {
             "brokerName": "broker-a", "brokerIP1": "127.0.0.1", "listenPort": self.port,
             "storePathRootDir": self.store, **keys})
@@ -76,6 +82,14 @@ class Member:
             if self.process.wait(60) != 0:
                 raise servers.Trouble(f"{self.name} has ended with {self.process.returncode}")
 
+    def expect_running(self) -> None:
+        if self.process and self.process.poll() is not None:
+            raise servers.Trouble(f"{self.name} has ended with {self.process.returncode}")
+
+    def output(self) -> str:
+        """What it has logged, in all of its starts."""
+        return (self.directory / "broker.log").read_text(errors="replace")
+
     def status(self) -> dict[str, Any]:
         """What `mqadmin haStatus` shows; empty if it does not answer."""
         try:
@@ -83,10 +97,13 @@ class Member:
         except (OSError, struct.error, ValueError):
             return {}
 
-    def dledger_members(self) -> str:
-        """As `mqadmin brokerStatus` shows them."""
+    def facts(self) -> dict[str, str]:
+        """What `mqadmin brokerStatus` shows."""
         _, facts = servers.exchange(self.address, GET_BROKER_RUNTIME_INFO, b"")
-        return str(json.loads(facts)["table"]["dLegerMembers"])
+        return dict(json.loads(facts)["table"])
+
+    def dledger_members(self) -> str:
+        return self.facts()["dLegerMembers"]
 
     def leads(self, replicas: int) -> bool:
         status = self.status()
@@ -96,6 +113,10 @@ class Member:
         answer, _ = servers.exchange(self.address, UPDATE_BROKER_CONFIG, f"{key}={value}".encode())
         if answer["code"] != 0:
             raise servers.Trouble(f"{self.name}: {key}={value}: {answer.get('remark')}")
+
+
+def others(members: list[Member], one: Member) -> list[Member]:
+    return [member for member in members if member is not one]
 
 
 def peers_text(members: list[Member]) -> str:
@@ -167,6 +188,28 @@ class Group:
         return f"0:{master.address}".encode() in route.replace(b'"', b"")
 
 
+def new_group(directory: pathlib.Path, binaries: pathlib.Path) -> Group:
+    """With four members, on free ports."""
+    ports = [servers.free_ports() for _ in range(4)]
+    return Group(directory, binaries, ports[0][0], [pair[1] for pair in ports])
+
+
+@contextlib.contextmanager
+def running_console(binaries: pathlib.Path, namesrv: str,
+                    directory: pathlib.Path) -> Iterator[tuple[int, int]]:
+    """Runs a Console on loopback; yields its port and its process id."""
+    port = servers.free_ports()[0]
+    with subprocess.Popen([binaries / "mqconsole", "-n", namesrv, "-l", str(port),
+                           "--data", directory], stdout=subprocess.PIPE,
+                          stderr=subprocess.DEVNULL) as console:
+        try:
+            if console.stdout is None or not console.stdout.readline():
+                raise servers.Trouble("mqconsole does not start")
+            yield port, console.pid
+        finally:
+            console.terminate()
+
+
 Trial = Callable[[Group, argparse.Namespace], None]
 
 
@@ -175,9 +218,8 @@ def passes(trial: Trial, options: argparse.Namespace) -> bool:
     name = trial.__name__
     print(f"--- {name}", flush=True)
     directory = pathlib.Path(tempfile.mkdtemp(prefix=f"trial-{name}-"))
-    ports = [servers.free_ports() for _ in range(4)]
     try:
-        with Group(directory, options.bin.resolve(), ports[0][0], [p[1] for p in ports]) as group:
+        with new_group(directory, options.bin.resolve()) as group:
             trial(group, options)
     except (servers.Trouble, subprocess.SubprocessError) as trouble:
         print(f"FAIL {name}: {trouble}; see {directory}")
