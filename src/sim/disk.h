@@ -161,7 +161,12 @@ class Disk {
 
   Result<std::string> ReadFile(std::string_view path) const;         // as a process sees it
   Result<std::string> ReadDurableFile(std::string_view path) const;  // if nothing pending survived
-  std::vector<std::string> ListFiles() const;                        // paths, sorted
+  enum class Layer : uint8_t { kCache, kDurable };
+  // Up to `size` bytes from `at` on. Empty if there is no such file in that layer.
+  std::string ReadRange(std::string_view path, uint64_t at, size_t size, Layer layer) const;
+  // The names in a directory, sorted.
+  std::vector<std::string> ListNames(std::string_view directory) const;
+  std::vector<std::string> ListFiles() const;  // paths, sorted
   std::vector<std::string> ListDurableFiles() const;
   bool HasFile(std::string_view path) const;
   // Makes or replaces a durable file, and its directories.

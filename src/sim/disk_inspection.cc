@@ -63,6 +63,36 @@ Result<std::string> Disk::ReadDurableFile(std::string_view path) const {
   return file->content->DurableBytes();
 }
 
+std::string Disk::ReadRange(std::string_view path, uint64_t at, size_t size, Layer layer) const {
+  const bool durable = layer == Layer::kDurable;
+  const InodeRef file = Walk(path, durable);
+  if (file == nullptr || file->directory) return {};
+  const FileContent& content = *file->content;
+  const uint64_t end = durable ? content.durable_size() : content.size();
+  std::string bytes(at < end ? std::min<uint64_t>(size, end - at) : 0, '\0');
+  const std::span<std::byte> into = std::as_writable_bytes(std::span(bytes));
+  if (!durable) {
+    content.Read(at, into);
+    return bytes;
+  }
+  for (size_t done = 0; done < into.size();) {
+    const SectorBytes sector = content.DurableSector((at + done) / kSectorSize);
+    const auto rest = std::span(sector).subspan((at + done) % kSectorSize);
+    const size_t count = std::min(rest.size(), into.size() - done);
+    std::ranges::copy(rest.first(count), into.subspan(done).begin());
+    done += count;
+  }
+  return bytes;
+}
+
+std::vector<std::string> Disk::ListNames(std::string_view directory) const {
+  std::vector<std::string> names;
+  if (const InodeRef found = Walk(directory, /*durable=*/false)) {
+    for (const auto& [name, inode] : found->entries) names.push_back(name);
+  }
+  return names;
+}
+
 bool Disk::HasFile(std::string_view path) const {
   return FindFile(path).has_value();
 }

@@ -22,6 +22,16 @@ TEST(Disk, ReadsWhatWasWritten) {
   EXPECT_EQ(t.disk->Size(file).value(), 11);
 }
 
+TEST(Disk, ShowsARangeAsItIsInTheCacheAndOnTheMedium) {
+  TestDisk t;
+  const DiskHandle file = t.DurableFile("log", Sector('a') + Sector('b'));
+  t.Write(file, kSectorSize - 1, "xy");
+
+  EXPECT_EQ(t.disk->ReadRange("log", kSectorSize - 2, 4, Disk::Layer::kCache), "axyb");
+  EXPECT_EQ(t.disk->ReadRange("log", kSectorSize - 2, 4, Disk::Layer::kDurable), "aabb");
+  EXPECT_EQ(t.disk->ReadRange("log", 2 * kSectorSize - 1, 4, Disk::Layer::kDurable), "b");
+}
+
 TEST(Disk, FillsGapsWithZeros) {
   TestDisk t;
   const DiskHandle file = t.Open("log");

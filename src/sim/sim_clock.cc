@@ -29,16 +29,24 @@ void ScheduleStep(Scheduler& scheduler, uint64_t object, MachineClock& clock) {
       scheduler.draws().Exponential(kNextStep, object, nanoseconds(kMeanTimeToStep).count()));
   scheduler.AfterInBackground(seconds(1) + delay, [&scheduler, object, &clock] {
     RMQ_REACHED("clock: it is set while processes run");
-    clock.Step(DrawOffset(scheduler.draws(), object));
+    clock.Step(scheduler.now(), DrawOffset(scheduler.draws(), object));
     ScheduleStep(scheduler, object, clock);
   });
 }
 
 }  // namespace
 
+nanoseconds MachineClock::SteppedSince(Tick since) const {
+  nanoseconds sum{0};
+  for (const auto& [at, by] : steps_) {
+    if (at > since) sum += std::chrono::abs(by);
+  }
+  return sum;
+}
+
 void DrawClockFaults(Scheduler& scheduler, uint64_t object, MachineClock& clock) {
   Draws& draws = scheduler.draws();
-  clock.Step(DrawOffset(draws, object));
+  clock.Step(scheduler.now(), DrawOffset(draws, object));
   const int64_t rate = draws.Between(kRate, object, 0, kMostRate);
   clock.SetRate(scheduler.now(), draws.Chance(kFast, object, 1, 2) ? rate : -rate);
   ScheduleStep(scheduler, object, clock);

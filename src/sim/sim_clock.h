@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
+#include <vector>
 
 #include "base/time.h"
 
@@ -28,9 +30,13 @@ class MachineClock {
   // From now on nothing sets it off: it shows the true time.
   void KeepRight() { kept_right_ = true; }
 
-  void Step(nanoseconds by) {
-    if (!kept_right_) offset_ += by;
+  void Step(Tick now, nanoseconds by) {
+    if (kept_right_) return;
+    offset_ += by;
+    steps_.emplace_back(now, by);
   }
+  // The sum of the sizes of its steps after `since`.
+  nanoseconds SteppedSince(Tick since) const;
   // 1 ppm is 1,000. Changing it does not step the clock.
   void SetRate(Tick now, int64_t rate_ppb) {
     if (kept_right_) return;
@@ -44,6 +50,7 @@ class MachineClock {
   nanoseconds offset_{0};
   int64_t rate_ppb_ = 0;
   bool kept_right_ = false;
+  std::vector<std::pair<Tick, nanoseconds>> steps_;
 };
 
 // Sets the clock off by a drawn offset and rate, and steps it at drawn instants from now on. The

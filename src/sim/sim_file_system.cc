@@ -122,7 +122,9 @@ auto SimFileSystem::Run(Context& ctx, Load load, const What& what, Call&& call)
     -> decltype(call(false)) {
   RMQ_TRY(ctx.Check());
   CallOperation<std::remove_reference_t<Call>> operation(*this, ctx, call);
-  TraceSink* const trace = options_.trace;
+  TraceSink* const trace = options_.trace != nullptr && options_.trace->wants_file_operations()
+                               ? options_.trace
+                               : nullptr;
   const uint64_t number =
       trace == nullptr ? 0 : trace->FileOperationBegan(disk_.Now(), name_, what(), load.bytes);
   operation.Await(ctx, load);

@@ -178,7 +178,7 @@ void Simulation::SetCpuFactor(Process& process, int64_t factor) {
 
 void Simulation::StepWallClock(Machine& machine, nanoseconds by) {
   hash().Add(TraceKind::kCondition, machine.object(), static_cast<uint64_t>(by.count()));
-  machine.clock().Step(by);
+  machine.clock().Step(Now(), by);
   clock_stepped_ = true;
 }
 

@@ -20,6 +20,8 @@ class TraceSink {
   // "started", "returned", "killed", "lost power", "asked to stop", "paused"
   virtual void ProcessChanged(Tick at, std::string_view process, std::string_view what) = 0;
 
+  // False: no file operation is described or told for now.
+  virtual bool wants_file_operations() const { return true; }
   // `what` is "/store/abort: open". Returns a number for the end, which does not come if the
   // process dies meanwhile.
   virtual uint64_t FileOperationBegan(Tick at, std::string_view process, std::string_view what,
