@@ -231,7 +231,8 @@ Result<bool> HasRocksDbData(Context& ctx, runtime::Directory& root, std::string_
 
 Result<store::TimerCheckpoint> LastTimerCheckpoint(Context& ctx, runtime::Directory& root) {
   RMQ_TRY(const auto config, root.OpenDirectory(ctx, "config", /*create=*/true));
-  RMQ_TRY(const auto checkpoint, store::ReadTimerCheckpoint(ctx, *config));
+  // TIMER-43: one that can't be read is as good as none.
+  const auto checkpoint = store::ReadTimerCheckpoint(ctx, *config).value_or(std::nullopt);
   return checkpoint.value_or(store::TimerCheckpoint{});
 }
 

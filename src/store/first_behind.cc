@@ -1,6 +1,7 @@
 #include "store/first_behind.h"
 
 #include "store/replicated_log.h"
+#include "wire/message.h"
 
 namespace rmq::store {
 
@@ -18,6 +19,21 @@ Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_v
     }
   }
   return low;
+}
+
+Result<QueueOffset> FirstThatMayBeBehind(Context& ctx, MessageStore& store, std::string_view topic,
+                                         int32_t queue_id, CommitLogOffset at, QueueOffset end) {
+  for (;;) {
+    RMQ_TRY(const QueueOffset first, FirstBehind(ctx, store, topic, queue_id, at, end));
+    if (first <= store.MinOffset(topic, queue_id).value_or(first)) return first;
+    // The search was right if the unit in front of its result is.
+    end = first + -1;
+    RMQ_TRY(const ConsumeQueueUnit unit, store.UnitAt(ctx, topic, queue_id, end));
+    const Bytes record = store.MessageAt(ctx, unit.offset).value_or(Bytes());
+    const auto message = wire::DecodeStoredMessage(record.view());
+    if (message.has_value() && message->queue_offset == end && message->topic == topic)
+      return first;
+  }
 }
 
 bool IsAllCommitted(MessageStore& store) {

@@ -9,6 +9,9 @@ namespace rmq::store {
 // hole may count as such a message.
 Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_view topic,
                                 int32_t queue_id, CommitLogOffset at, QueueOffset end);
+// The same, but no corrupt unit makes it skip a message: it may name an earlier one instead.
+Result<QueueOffset> FirstThatMayBeBehind(Context& ctx, MessageStore& store, std::string_view topic,
+                                         int32_t queue_id, CommitLogOffset at, QueueOffset end);
 
 // Whether every readable message is committed. False only at a DLedger follower.
 bool IsAllCommitted(MessageStore& store);

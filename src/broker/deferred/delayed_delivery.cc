@@ -127,8 +127,13 @@ Result<void> DelayedDelivery::DeliverOld(Context& ctx, Level& level) {
   const QueueOffset min =
       std::min(store_.MinOffset(wire::kScheduleTopic, queue_id).value_or(level.first_of_run),
                level.first_of_run);
-  // Without a noted offset it is not known whether the expired messages were still waiting.
-  if (written_.offset_table.contains(level.number)) ReportUnreadable(level, level.next, min);
+  // The noted offset may be older than their delivery. Without one, nothing is known of them.
+  if (written_.offset_table.contains(level.number) && level.next < min) {
+    const std::string detail = fmt::format(
+        "the messages {} to {} of delay level {} were removed before their delivery was noted",
+        level.next.value, min.value - 1, level.number);
+    dropped_.Report(DropReason::kUnreadable, {.detail = detail, .count = min - level.next});
+  }
   level.next = std::max(level.next, min);
   if (level.next >= level.first_of_run) return {};
   const auto unit = store_.UnitAt(ctx, wire::kScheduleTopic, queue_id, level.next);

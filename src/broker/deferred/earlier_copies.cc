@@ -13,6 +13,8 @@
 namespace rmq::broker {
 namespace {
 
+constexpr int64_t kMessagesPerLook = 32;
+
 // A message that is tried again has the same key, and one try more.
 std::string Identity(std::string_view properties, int32_t reconsume_times, WallTime born) {
   const auto key = wire::PropertiesView(properties).Find(wire::kPropertyUniqKey);
@@ -55,41 +57,31 @@ Result<QueueOffset> EarlierCopies::FirstCandidate(Context& ctx, const store::Mes
   }
   // A copy lies behind its original.
   const CommitLogOffset behind = std::max(*behind_, copy.prepared_transaction_offset);
-  return store::FirstBehind(ctx, store_, copy.topic, copy.queue_id, behind, max);
+  return store::FirstThatMayBeBehind(ctx, store_, copy.topic, copy.queue_id, behind, max);
 }
 
-// kUnavailable: the record is damaged, and is being fetched from a replica (HA-15).
-Result<Bytes> EarlierCopies::Read(Context& ctx, const store::MessageToStore& copy, QueueOffset at,
-                                  CommitLogOffset place) {
-  Result<Bytes> record = store_.MessageAt(ctx, place);
-  if (record.has_value()) return record;
-  // The reader of a queue is what notes damage.
-  const auto got =
-      store_.Get(ctx, {.topic = copy.topic, .queue_id = copy.queue_id, .from = at, .max_count = 1});
-  if (!got.has_value() && got.error().code() == ErrorCode::kUnavailable) return Fail(got.error());
-  return store_.MessageAt(ctx, place);
-}
-
+// Reads as a consumer does, so that a corrupt unit is corrected and hides no copy.
 Result<void> EarlierCopies::Look(Context& ctx, const store::MessageToStore& copy, QueueOffset from,
                                  QueueOffset until, Queue& queue) {
-  for (QueueOffset at = from; at < until; at = at + 1) {
-    const auto unit = store_.UnitAt(ctx, copy.topic, copy.queue_id, at);
-    if (unit.has_value() && unit->offset >= end_) break;
-    const auto record =
-        unit.has_value() ? Read(ctx, copy, at, unit->offset) : Result<Bytes>(Fail(unit.error()));
-    if (!record.has_value()) {
-      const ErrorCode code = record.error().code();  // Holes and lost records hide no copy.
-      if (code == ErrorCode::kNotFound || code == ErrorCode::kCorruption) continue;
-      return Fail(record.error());
+  for (QueueOffset at = from; at < until;) {
+    const auto count = static_cast<int32_t>(std::min(until - at, kMessagesPerLook));
+    RMQ_TRY(
+        const store::GetResult got,
+        store_.Get(
+            ctx, {.topic = copy.topic, .queue_id = copy.queue_id, .from = at, .max_count = count}));
+    for (const Bytes& record : got.messages) {
+      RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record.view()));
+      if (message.queue_offset >= until || message.physical_offset >= end_) return {};
+      // The first message of a log lies at 0: copies of that name nothing.
+      if (message.prepared_transaction_offset != CommitLogOffset{}) {
+        queue.origins.insert(message.prepared_transaction_offset);
+      } else if (WasHidden(message)) {
+        queue.identities.insert(
+            Identity(message.properties, message.reconsume_times, message.born_time));
+      }
     }
-    RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
-    // The first message of a log lies at 0: copies of that name nothing.
-    if (message.prepared_transaction_offset != CommitLogOffset{}) {
-      queue.origins.insert(message.prepared_transaction_offset);
-    } else if (WasHidden(message)) {
-      queue.identities.insert(
-          Identity(message.properties, message.reconsume_times, message.born_time));
-    }
+    if (got.next_begin <= at) break;
+    at = got.next_begin;
   }
   return {};
 }

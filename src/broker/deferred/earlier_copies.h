@@ -37,8 +37,6 @@ class EarlierCopies {
   };
   Result<QueueOffset> FirstCandidate(Context& ctx, const store::MessageToStore& copy,
                                      QueueOffset max, WallTime due);
-  Result<Bytes> Read(Context& ctx, const store::MessageToStore& copy, QueueOffset at,
-                     CommitLogOffset place);
   Result<void> Look(Context& ctx, const store::MessageToStore& copy, QueueOffset from,
                     QueueOffset until, Queue& queue);
 

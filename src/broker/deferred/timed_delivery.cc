@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/marks.h"
+#include "broker/deferred/wait_until_readable.h"
 #include "broker/intake/waiting_message.h"
 #include "broker/stats/storage_labels.h"
 #include "wire/from_chars.h"
@@ -99,6 +100,9 @@ Result<void> TimedDelivery::WaitForWork(Context& ctx) {
 
 // False: none is due. What can't be stored now is given again, and nothing else is.
 Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
+  // TIMER-34: a mark that has rolled must be in the wheel before the slot of its message is opened.
+  if (has_rolled_) RMQ_TRY(WaitUntilReadable(ctx, store_));
+  has_rolled_ = false;
   RMQ_TRY(const std::vector<store::DueTimer> due,
           timers_->Due(ctx, static_cast<size_t>(self_.config.max_due_at_once)));
   if (due.empty()) return false;
@@ -115,6 +119,7 @@ Result<bool> TimedDelivery::DeliverSome(Context& ctx) {
       continue;
     }
     if (!due[i].rolls) topics[i] = copy->topic;
+    has_rolled_ = has_rolled_ || due[i].rolls;
     intake_.PutDueAsync(*std::move(copy), [this, round, i, record = due[i].record](
                                               const Result<store::PutResult>& put) {
       if (put.has_value() && !store::IsWritten(put->status)) {
@@ -297,6 +302,7 @@ Answer TimedDelivery::Recall(Context& ctx, Request& request) {
     return refuse(ResponseCode::kSystemError, "recall failed, execute error");
   }
   // The message may have been delivered before the mark could be read.
+  if (put.offset >= store_.MaxCommitLogOffset()) RMQ_TRY(WaitUntilReadable(ctx, store_));
   if (self_.now().ms >= handle->deliver_time.ms - 1 + self_.config.timer_precision_ms) {
     return refuse(ResponseCode::kSystemError, "recall failed, it came too late");
   }

@@ -68,6 +68,7 @@ class TimedDelivery final : public BackgroundService {
   Stats& stats_;
   std::unique_ptr<store::TimerStore> timers_;  // null: timerWheelEnable=false
   runtime::Condition arrived_;
+  bool has_rolled_ = false;  // in the last round
   // Of the last second.
   double taken_per_second_ = 0;
   double delivered_per_second_ = 0;

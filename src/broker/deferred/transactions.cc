@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "base/text.h"
+#include "broker/deferred/wait_until_readable.h"
 #include "broker/intake/waiting_message.h"
 #include "wire/from_chars.h"
 #include "wire/inspection.h"
@@ -170,12 +171,18 @@ Answer Transactions::End(Context& ctx, Request& request) {
   if (outcome != TransactionType::kCommit && outcome != TransactionType::kRollback) {
     return request.Ok();
   }
-  const auto record = store_.MessageAt(ctx, CommitLogOffset{header.commit_log_offset});
+  const CommitLogOffset place{header.commit_log_offset};
+  if (place >= store_.MaxCommitLogOffset()) RMQ_TRY(WaitUntilReadable(ctx, store_));
+  const auto record = store_.MessageAt(ctx, place);
   if (!record.has_value()) {
     RMQ_REACHED("broker: a transaction ends whose message is gone");
-    // After an error of the disk the transaction is still open, and will be checked.
-    if (!open_.contains(header.tran_state_table_offset))
+    // A transaction that is still open will be checked. A read that fails says nothing of the
+    // others.
+    const ErrorCode code = record.error().code();
+    if ((code == ErrorCode::kNotFound || code == ErrorCode::kCorruption) &&
+        !open_.contains(header.tran_state_table_offset)) {
       ReportCommitWithoutMessage(stats_.dropped, header);
+    }
     return request.Refuse(ResponseCode::kSystemError, "Find prepared transaction message failed");
   }
   RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record->view()));

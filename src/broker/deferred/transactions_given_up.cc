@@ -11,6 +11,7 @@
 #include "base/marks.h"
 #include "broker/deferred/later_copy.h"
 #include "broker/deferred/transactions.h"
+#include "broker/deferred/wait_until_readable.h"
 #include "broker/intake/waiting_message.h"
 #include "wire/message_id.h"
 #include "wire/name_rules.h"
@@ -19,17 +20,7 @@ namespace rmq::broker {
 
 using wire::ResponseCode;
 
-namespace {
-
-// Waits until all that is written can be read. A put may be answered before that, when the disk or
-// a replica is late.
-Result<void> WaitUntilReadable(Context& ctx, store::MessageStore& store) {
-  const CommitLogOffset written = store.Stats().written_offset;
-  while (store.MaxCommitLogOffset() < written) RMQ_TRY(ctx.SleepFor(milliseconds(5)));
-  return {};
-}
-
-}  // namespace
+namespace {}  // namespace
 
 // The message as operators find it when its transaction has been given up.
 Result<store::MessageToStore> Transactions::GivenUpMessage(const wire::StoredMessage& half) const {

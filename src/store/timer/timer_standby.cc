@@ -9,7 +9,9 @@ namespace rmq::store {
 Result<void> TimerStandby::Begin(Context& ctx) {
   saved_.reset();
   RMQ_TRY(const auto config, files_.OpenDirectory(ctx, options_.root + "/config", /*create=*/true));
-  RMQ_TRY(const std::optional<TimerCheckpoint> last, ReadTimerCheckpoint(ctx, *config));
+  const auto read = ReadTimerCheckpoint(ctx, *config);
+  if (!read.has_value()) return Forget(ctx);
+  const std::optional<TimerCheckpoint>& last = *read;
   return last.has_value() && last->own.has_value() && last->log_end > 0 ? Forget(ctx)
                                                                         : Result<void>();
 }

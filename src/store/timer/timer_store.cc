@@ -100,8 +100,10 @@ void TimerStore::SkipTo(QueueOffset next) {
   const QueueOffset first = std::max(state_.next, state_.done.next);
   state_.next = std::max(state_.next, next);
   if (next <= first) return;
-  Lose({.detail = fmt::format("the records {} to {} of {} can't be read", first.value,
-                              next.value - 1, wire::kTimerTopic),
+  const bool removed = next <= store_.MinOffset(wire::kTimerTopic, 0).value_or(QueueOffset{});
+  Lose({.detail = fmt::format(
+            "the records {} to {} of {} {}", first.value, next.value - 1, wire::kTimerTopic,
+            removed ? "were removed before their delivery was noted" : "can't be read"),
         .count = next - first});
 }
 
@@ -141,7 +143,6 @@ bool TimerStore::Take(const wire::StoredMessage& message) {
                     record->out.ms / options_.precision.count() < state_.done.slot;
   if (done || WasTaken(message.physical_offset, *record)) return true;
   if (!state_.wheel.Fits(place.slot)) {
-    RMQ_REACHED("timers: a timer waits for its place in the wheel");
     return false;
   }
   const bool recalls = !record->recalls.empty();

@@ -121,7 +121,6 @@ std::optional<int64_t> TimerWheel::Next(int64_t from) const {
   for (const TimerSlot& slot : Slots()) {
     if (slot.number >= from) next = std::min(next.value_or(slot.number), slot.number);
   }
-  RMQ_SOMETIMES("timers: the next timer is more than a turn of the wheel away", next.has_value());
   return next;
 }
 
