@@ -101,7 +101,6 @@ Result<void> Recovery::ForgetOverwrittenDamage(Context& ctx) {
                        {.most_unreadable = std::numeric_limits<int64_t>::max()});
     RMQ_TRY(const auto message, scanner.Next(ctx));
     if (!message.has_value() || message->physical_offset != range.from) continue;
-    RMQ_REACHED("store: Java has written where the log was damaged");
     state_.damage.Remove(range.from);
   }
   return {};
@@ -211,6 +210,9 @@ bool Recovery::IsDamage(CommitLogOffset at, CommitLogOffset records_end) const {
 // but those it has read in again itself; `last_time` is that of the one in front of `at`.
 bool Recovery::IsPromised(CommitLogOffset at, WallTime last_time) const {
   if (promises() != nullptr) return at < promises()->log_durable;
+  // STORE-88: no crash leaves a file short in front of another one.
+  if (!state_.log->filled().empty())
+    return at < state_.log->end_of_files() + -state_.log->file_size();
   return !was_aborted_ && checkpoint_.has_value() && last_time < checkpoint_->physic_time;
 }
 

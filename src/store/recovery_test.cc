@@ -224,6 +224,18 @@ SIM_TEST(Recovery, RefusesALogWithAFileMissingInTheMiddle) {
 }
 
 // STORE-88.
+SIM_TEST(Recovery, KeepsTheFilesBehindAShortOneWithoutACheckpoint) {
+  FillStore(ctx, sim);
+  const std::string victim = "store/commitlog/00000000000000004096";
+  sim.disk().WriteFile(victim, sim.disk().ReadFile(victim).value().substr(0, 1000));
+  ASSERT_TRUE(sim.disk().RemoveFile("store/checkpoint").has_value());
+  StoreOptions options = SmallStore();
+  options.accept_data_loss = true;
+  auto store = OpenStore(ctx, sim.runtime(), options);
+  EXPECT_EQ(BodiesOf(ctx, *store, "T", 0).back(), "98");
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 SIM_TEST(Recovery, FillsAMissingOrShortFileOfTheLogIfLossIsAccepted) {
   FillStore(ctx, sim);
   const sim::DiskImage image = sim.disk().Image();
