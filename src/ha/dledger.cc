@@ -191,6 +191,10 @@ std::string DLedger::WhyNoLeader() const {
     return "this broker was removed from dLegerPeers: stop it, and delete its store";
   }
   if (own == nullptr || !own->is_voter) return "this member is not a voter; waiting for a leader";
+  if (!refusals_.empty()) {
+    const auto& [id, why] = *refusals_.begin();
+    return fmt::format("there is no leader, and {} refuses this member: {}", id, why);
+  }
   std::vector<std::string> silent;
   std::vector<std::string> not_intact;
   if (!election_.hard_state().log_intact) not_intact.push_back(node_.identity.member);
@@ -232,6 +236,7 @@ void DLedger::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request) 
   if (!membership_.bootstrapped()) request.initial_voters = membership_.configuration().Voters();
   const raft::Ids voters = membership_.configuration().RequiredForUnanimity();
   voter_replies_.clear();
+  refusals_.clear();
   runtime::Cancellation decided;
   Context open = ctx.WithCancellation(decided);
   runtime::TaskGroup group(open);
@@ -241,8 +246,8 @@ void DLedger::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request) 
     group.Spawn("dledger canvass", [&, peer, request](Context& own) {
       const Result<Reply> reply = node_.CallOnce(own, peer.address, request, kLeaderLease);
       if (!reply.has_value()) {
-        if (reply.error().code() != ErrorCode::kRejected) return;
-        RMQ_LOG(node_.runtime.log(), kWarn, "ha", "{}: {}", peer.id, reply.error().message());
+        if (reply.error().code() == ErrorCode::kRejected)
+          refusals_[peer.id] = reply.error().message();
         return;
       }
       voter_replies_[peer.id] = {.granted = reply->granted, .log_intact = reply->log_intact};

@@ -79,6 +79,7 @@ class DLedger final : public Protocol {
   bool leader_has_left_ = false;
   // Of the last round of votes, by member.
   std::map<std::string, VoterReply> voter_replies_;
+  std::map<std::string, std::string> refusals_;  // of the last round, by voter
   // It has won an election without enough intact logs, and has not begun an epoch since.
   bool won_after_loss_ = false;
   runtime::Cancellation stop_;

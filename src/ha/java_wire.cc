@@ -97,7 +97,7 @@ Result<void> ServeJavaSlave(Context& ctx, Node& node, Link& link, uint64_t numbe
   const History own = node.history();
   if (first != 0 && (first < own.begin || first > own.end)) {
     RMQ_REACHED("ha: a Java slave reports an offset outside of the log");
-    node.WarnOnce(fmt::format(
+    node.WarnOfPeer(fmt::format(
         "{} is refused: it is no broker, or an Apache slave whose log ends at {}, outside of this "
         "log ({} to {}); {}",
         link.peer().ip.ToString(), first, own.begin, own.end, kKeepBothStoresAdvice));

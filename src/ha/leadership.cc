@@ -106,7 +106,7 @@ void Leadership::Announce(Context& ctx, const std::string& id) {
     if (reply.has_value()) {
       on_term_(reply->term);
     } else if (reply.error().code() == ErrorCode::kRejected) {
-      node_.WarnOnce(fmt::format("{} at {}: {}", id, address, reply.error().message()));
+      node_.WarnOfPeer(fmt::format("{} at {}: {}", id, address, reply.error().message()));
     }
   } while (ctx.SleepFor(kMaxFetchWait).has_value());
   announced_.erase(id);

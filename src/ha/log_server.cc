@@ -94,8 +94,9 @@ Result<void> LogServer::Serve(Context& ctx, Connection& connection) {
   RMQ_TRY(const int64_t first, connection.link.ReadOffset(ctx));
   if (const std::string_view stranger = NameOfOtherProtocol(first); !stranger.empty()) {
     RMQ_REACHED("ha: another protocol arrives at the replication port");
-    node_.WarnOnce(fmt::format("{} has sent {} to the port for replication; clients use listenPort",
-                               connection.link.peer().ip.ToString(), stranger));
+    node_.WarnOfPeer(
+        fmt::format("{} has sent {} to the port for replication; clients use listenPort",
+                    connection.link.peer().ip.ToString(), stranger));
     return Fail(ErrorCode::kInvalidArgument, "it is no replica");
   }
   if (first != kLinkGreeting) {
@@ -139,7 +140,7 @@ Result<void> LogServer::ReceiveRequests(Context& ctx, Connection& connection,
 Result<void> LogServer::Admit(Context& ctx, Connection& connection, const Request& request,
                               Reply& reply) {
   if (const Result<void> known = CheckLinkVersion(request.version); !known.has_value()) {
-    node_.WarnOnce(fmt::format("{}: {}", request.member, known.error().message()));
+    node_.WarnOfPeer(fmt::format("{}: {}", request.member, known.error().message()));
     return known;
   }
   RMQ_TRY(CheckSameGroup(request));
@@ -175,7 +176,7 @@ Result<void> LogServer::CheckSameGroup(const Request& request) {
   const std::string why =
       fmt::format("brokerClusterName is {} at {}, and {} at {}", request.sender->cluster,
                   request.sender->member.address, own.place.cluster, own.place.address);
-  node_.WarnOnce("a broker of another cluster is refused: " + why);
+  node_.WarnOfPeer("a broker of another cluster is refused: " + why);
   return Fail(ErrorCode::kInvalidArgument, why);
 }
 

@@ -151,6 +151,14 @@ Result<void> MasterSlave::Lead(Context& ctx) {
       node_.StepDown();
       RMQ_TRY(BecomeMaster(ctx));
     }
+    for (const MemberStatus& other : found) {
+      if (!other.described.master || other.described.term != node_.state.term) continue;
+      node_.WarnOfPeer(
+          fmt::format("the broker at {} is a master of {}, too: their logs diverge. Set "
+                      "brokerRole=SLAVE at one of them",
+                      other.member.ha_address, node_.identity.group));
+      break;
+    }
     // Saves the members' addresses. A failure is harmless: the NameServers list them too.
     static_cast<void>(node_.Save(ctx));
     RMQ_TRY(stoppable.SleepFor(kQueryInterval));

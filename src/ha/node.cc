@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::string_view kStateFile = "replica.json";
 constexpr seconds kRepairWait{15};
+constexpr size_t kMostPeerWarnings = 64;  // in a minute
 
 Result<ReplicaState> ReadState(Context& ctx, runtime::Log& log, runtime::Directory& directory) {
   ReplicaState state;
@@ -153,6 +154,15 @@ void Node::StepDown() {
 void Node::WarnOnce(std::string text) {
   if (!text.empty() && text != last_warning_) RMQ_LOG(runtime.log(), kWarn, "ha", "{}", text);
   last_warning_ = std::move(text);
+}
+
+void Node::WarnOfPeer(std::string text) {
+  const Tick now = runtime.clock().Now();
+  std::erase_if(peer_warnings_,
+                [&](const auto& logged) { return now - logged.second >= minutes(1); });
+  if (peer_warnings_.size() >= kMostPeerWarnings || peer_warnings_.contains(text)) return;
+  RMQ_LOG(runtime.log(), kWarn, "ha", "{}", text);
+  peer_warnings_.emplace(std::move(text), now);
 }
 
 // HA-7.

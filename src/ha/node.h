@@ -9,6 +9,7 @@
 // Context fails when the Context ends, or with an error of the disk or the Link. Rules: spec/ha/.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -171,6 +172,8 @@ class Node {
   void StepDown();
   // Logs `text` as a warning unless it repeats the previous one. An empty text only resets that.
   void WarnOnce(std::string text);
+  // For what is wrong with another broker. Logs each text once a minute at most.
+  void WarnOfPeer(std::string text);
   const std::string& last_warning() const { return last_warning_; }
 
   // No replica needs the log before this offset.
@@ -213,6 +216,7 @@ class Node {
   ReplicaState saved_;
   runtime::Mutex saving_;
   std::string last_warning_;
+  std::map<std::string, Tick> peer_warnings_;  // when each was logged
 };
 
 // What decides a node's role: MasterSlave or DLedger.
