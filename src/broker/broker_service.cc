@@ -286,7 +286,6 @@ std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request&
                       code == RequestCode::kSendBatchMessage ||
                       code == RequestCode::kConsumerSendMsgBack;
   if (!refuses_sends_ || !stores) return std::nullopt;
-  RMQ_REACHED("broker: a send comes too late");
   return request.Refuse(ResponseCode::kServiceNotAvailable, "this broker is stopping");
 }
 

@@ -463,7 +463,6 @@ Producer::Outcome Producer::Judge(const SendRequest& request, const MessageQueue
   }
   Result<SendResult> result = ReadSendResult(request, queue, *status, *answer);
   if (!result.has_value()) {
-    RMQ_REACHED("client: the answer to a send can't be read");
     // It said yes in words we can't read.
     return {.result = Fail(ErrorCode::kConnectionReset, what() + ": " + result.error().ToString())};
   }

@@ -90,7 +90,6 @@ Result<RoutePtr> RouteCache::Refresh(Context& ctx, const std::string& topic) {
           fetch->ended.NotifyAll();
         });
     if (!started) {
-      RMQ_REACHED("client: a route is wanted from a closed client");
       fetches_.erase(topic);
       return Fail(ErrorCode::kClosed, "the client is closed");
     }

@@ -75,7 +75,6 @@ void ServerRequests::ConnectionClosed(remoting::Connection& connection) {
 Answer ServerRequests::CheckTransaction(Request& request) {
   auto question = TransactionQuestion::Read(request.connection(), request.command());
   if (!question.has_value()) {
-    RMQ_REACHED("client: a check of a transaction can't be read");
     RMQ_LOG(runtime_.log(), kWarn, "client", "a check of a transaction can't be read: {}",
             question.error().ToString());
     return Fail(question.error());
@@ -102,7 +101,6 @@ Answer ServerRequests::ResetOffsets(Request& request) {
   const auto header = request.Decode<wire::ResetOffsetRequestHeader>();
   const auto offsets = OffsetsOf(request.command().body);
   if (!header.has_value() || !offsets.has_value()) {
-    RMQ_REACHED("client: a reset of offsets can't be read");
     RMQ_LOG(runtime_.log(), kWarn, "client", "a request to reset offsets can't be read");
     return Fail(header.has_value() ? offsets.error() : header.error());
   }

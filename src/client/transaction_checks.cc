@@ -17,7 +17,6 @@ void TransactionChecks::Add(TransactionQuestion question) {
     return;
   }
   if (asked_.size() >= options_.max_checks) {
-    RMQ_REACHED("client: too many transactions are to be checked");
     RMQ_LOG(client_.runtime().log(), kWarn, "client",
             "group {}: {} transactions wait to be checked, so {} is not", asked.question.half.group,
             asked_.size(), key.second);

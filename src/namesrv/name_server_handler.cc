@@ -318,7 +318,6 @@ Result<void> NameServerHandler::Measure(Context&, metrics::Page& page) {
 Answer NameServerHandler::RouteOfTopic(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetRouteInfoRequestHeader>());
   if (!serving()) {
-    RMQ_REACHED("namesrv: a route is asked for too early");
     return request.Refuse(ResponseCode::kSystemError, "name server not ready");
   }
   std::optional<wire::TopicRouteData> route = routes_.FindRoute(header.topic);

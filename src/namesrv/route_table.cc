@@ -140,7 +140,6 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
 void RouteTable::ForgetOtherName(const BrokerAddress& broker, std::string_view broker_name) {
   const auto live = live_.find(broker);
   if (live == live_.end() || live->second.broker_name == broker_name) return;
-  RMQ_REACHED("namesrv: a broker has changed its name");
   Remove({RemovalOf(*live)});
 }
 
@@ -227,7 +226,6 @@ void RouteTable::DeleteMissingTopics(std::string_view broker_name,
 
 bool RouteTable::Heartbeat(const BrokerAddress& broker, uint64_t connection_id, Tick now) {
   const auto live = live_.find(broker);
-  RMQ_SOMETIMES("namesrv: a heartbeat comes from an unknown broker", live == live_.end());
   if (live == live_.end()) return false;
   live->second.last_heard = now;
   // The broker has connected anew: the end of its old connection means nothing any more (NS-8).
@@ -374,7 +372,6 @@ void RouteTable::EraseQueue(std::string_view topic, std::string_view broker_name
 bool RouteTable::RegisterTopic(std::string_view topic, const std::vector<QueueData>& queues) {
   const bool all_known = std::ranges::all_of(
       queues, [&](const QueueData& queue) { return groups_.contains(queue.broker_name); });
-  RMQ_SOMETIMES("namesrv: a topic is registered for an unknown broker", !all_known);
   if (!all_known) return false;
   deleted_topics_.erase(std::string(topic));
   for (const QueueData& queue : queues) PutQueue(topic, queue);

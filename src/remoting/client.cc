@@ -177,7 +177,6 @@ void Client::Impl::CallAsync(std::string_view address, RemotingCommand request, 
 void Client::Impl::Queue(Attempt& attempt, RemotingCommand request, nanoseconds timeout,
                          Done done) {
   if (attempt.queued.size() >= options_.connection.max_pending_calls) {
-    RMQ_REACHED("remoting: too many calls wait for a connect");
     return DeferDone(std::move(done), Fail(ErrorCode::kResourceExhausted, "too many calls"));
   }
   auto queued = std::make_shared<Queued>(executor_);

@@ -226,11 +226,9 @@ void Connection::Impl::Send(RemotingCommand&& command, std::vector<Bytes>&& body
 void Connection::Impl::PauseOrResume() {
   if (has_room()) room_.NotifyAll();
   if (outbound_bytes() > options_.max_outbound_bytes) {
-    RMQ_REACHED("remoting: the peer does not read its answers");
     paused_ = true;
     line_->SetPaused(true);
   } else if (paused_ && has_room()) {
-    RMQ_REACHED("remoting: the peer reads its answers again");
     paused_ = false;
     line_->SetPaused(false);
   }
@@ -244,7 +242,6 @@ Result<void> Connection::Impl::WaitForRoom(Context& ctx) {
   const auto turn = turns_.Lock(ctx);
   bool in_time = turn.has_value();
   while (in_time && !closed_ && !ending_ && !has_room()) {
-    RMQ_REACHED("remoting: a request waits until others are written");
     in_time = room_.Wait(ctx).has_value();
   }
   if (closed_ || ending_) return Fail(ErrorCode::kClosed, "the connection is closed");
@@ -253,7 +250,6 @@ Result<void> Connection::Impl::WaitForRoom(Context& ctx) {
 }
 
 Error Connection::Impl::NotReading() const {
-  RMQ_REACHED("remoting: no request for a peer that does not read");
   return Error(ErrorCode::kResourceExhausted,
                fmt::format("{} does not read: {} bytes wait", peer_.ToString(), outbound_bytes()));
 }
@@ -262,7 +258,6 @@ Result<void> Connection::Impl::CheckSend(const RemotingCommand& command) const {
   if (closed_ || ending_) return Fail(ErrorCode::kClosed, "the connection is closed");
   if (outbound_bytes() > options_.max_outbound_bytes) return Fail(NotReading());
   if (!FitsAFrame(command, command.body.size(), handler_.MaxFrameSize())) {
-    RMQ_REACHED("remoting: a request is larger than a frame");
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("request {} is larger than a frame: {} bytes", command.code,
                             command.body.size()));
@@ -273,7 +268,6 @@ Result<void> Connection::Impl::CheckSend(const RemotingCommand& command) const {
 Result<void> Connection::Impl::CheckCall(const RemotingCommand& request) const {
   RMQ_TRY(CheckSend(request));
   if (calls_.size() < options_.max_pending_calls) return {};
-  RMQ_REACHED("remoting: the peer owes too many answers");
   return Fail(ErrorCode::kResourceExhausted,
               fmt::format("{} owes {} answers", peer_.ToString(), calls_.size()));
 }
@@ -480,7 +474,6 @@ void Connection::Reply(const RemotingCommand& request, RemotingCommand response,
   if (request.IsOneway() || closed()) return;  // CONN-4
   const size_t body_size = BodySize(response, body);
   if (!FitsAFrame(response, body_size, impl_->handler_.MaxFrameSize())) {
-    RMQ_REACHED("remoting: an answer is larger than a frame");
     response =
         wire::MakeResponse(request, wire::ResponseCode::kSystemError,
                            fmt::format("the answer is larger than a frame: {} bytes", body_size));

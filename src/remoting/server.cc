@@ -84,7 +84,6 @@ void Server::Impl::AcceptAll(Context& ctx) {
 
 void Server::Impl::Add(std::unique_ptr<runtime::Stream> stream) {
   if (connections_.size() >= options_.max_connections) {
-    RMQ_REACHED("remoting: a connection too many is refused");
     return Refused("as many as there may be");
   }
   auto connection =

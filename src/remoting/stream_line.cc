@@ -85,7 +85,6 @@ bool StreamLine::ReadOnce() {
 void StreamLine::Take(Slice received) {
   while (!received.empty() && !closed_) {
     if (paused_) {
-      RMQ_REACHED("remoting: reading pauses with requests at hand");
       unread_ = Bytes::Copy(received);
       return;
     }

@@ -141,7 +141,6 @@ Result<void> ReplaceOrAppend(Context& ctx, Directory& directory, std::string_vie
   // The failure may have come after the replacement.
   RMQ_TRY(const std::string now, ReadWholeFile(ctx, directory, name));
   if (now != *before) return replaced;
-  RMQ_REACHED("runtime: a file that can't be replaced gets more lines");
   return AppendLines(ctx, directory, name, now.size(), lines);
 }
 

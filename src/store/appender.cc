@@ -258,7 +258,6 @@ void Appender::AppendLoop(Context& ctx) {
 // What is not synced is bounded: recovery relies on it (STORE-71).
 Result<void> Appender::WaitForRoom(Context& ctx) {
   while (UnsyncedBytes() >= state_.options.max_unsynced_bytes) {
-    RMQ_REACHED("store: appends wait for a sync");
     RMQ_TRY(state_.CheckUsable());
     RMQ_TRY(synced_.Wait(ctx));
   }

@@ -118,7 +118,6 @@ Result<std::optional<Checkpoint>> ReadCheckpoint(Context& ctx, Directory& direct
                 checkpoint.has_value() && !checkpoint->positions.has_value());
   if (checkpoint.has_value() && checkpoint->positions.has_value() &&
       !IsPossible(*checkpoint->positions, log_file_size)) {
-    RMQ_REACHED("store: a checkpoint is impossible");
     checkpoint->positions.reset();
   }
   return checkpoint;

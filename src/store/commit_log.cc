@@ -62,7 +62,6 @@ Result<void> CommitLog::FindFiles(Context& ctx, bool fill) {
     const std::optional<int64_t> offset = ParseOffsetFileName(entry.name);
     if (!offset.has_value() || entry.is_directory) continue;
     if (*offset % file_size_ != 0) {
-      RMQ_REACHED("store: a log file begins where none can");
       return Fail(ErrorCode::kCorruption, fmt::format("{}/{}: no file of {} bytes begins there",
                                                       path(), entry.name, file_size_));
     }
@@ -184,7 +183,6 @@ Result<bool> CommitLog::WasRemoved(Context& ctx, CommitLogOffset file) {
   if (!opened.has_value() && opened.error().code() != ErrorCode::kNotFound) {
     return Fail(opened.error());
   }
-  RMQ_SOMETIMES("store: somebody has removed the next log file", !opened.has_value());
   return !opened.has_value();
 }
 

@@ -154,7 +154,6 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
     RMQ_TRY(auto file, directory->Open(ctx, FileName(number), OpenMode::kReadWrite));
     RMQ_TRY(const uint64_t size, file->Size(ctx));
     if (size > static_cast<uint64_t>(file_bytes())) {
-      RMQ_REACHED("store: a file of a queue is too large");
       return Fail(ErrorCode::kCorruption, fmt::format("{}/{}: {} bytes, expected {}", path,
                                                       FileName(number), size, file_bytes()));
     }

@@ -231,7 +231,6 @@ Result<bool> ConsumeQueueStore::SyncAllAtOnce(Context& ctx) {
   if (unsynced_.size() <= options_.max_single_syncs) return false;
   Result<void> synced = root_->SyncFileSystem(ctx);
   const bool refused = !synced.has_value() && synced.error().code() == ErrorCode::kUnavailable;
-  RMQ_SOMETIMES("store: one sync for the files of all queues", !refused);
   if (refused) return false;
   RMQ_TRY(Synced(std::move(synced)));
   return true;

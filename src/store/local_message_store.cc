@@ -160,7 +160,6 @@ Result<void> LocalMessageStore::TruncateTo(Context& ctx, CommitLogOffset end) {
   Result<void> truncated;
   const bool empties = end == CommitLogOffset{};
   if ((end < state_.log->min_offset() && !empties) || end > state_.positions.written()) {
-    RMQ_REACHED("store: truncation to a place outside the log");
     truncated = Fail(ErrorCode::kInvalidArgument,
                      fmt::format("{} is not within the log, {} to {}", end.value,
                                  state_.log->min_offset().value, state_.positions.written().value));

@@ -158,7 +158,6 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
   if (state_.damage.Find(unit.offset) != nullptr) return skip();
   if (request.topic.starts_with(wire::kLmqPrefix)) {
     // Whether it is the message or the unit, the readers of the message's own queue find out.
-    RMQ_REACHED("store: a light queue goes on without a message");
     RMQ_LOG(state_.runtime.log(), kError, "store", "unit {} of {} is skipped: {}", at.value,
             request.topic, record.error().message());
     return Slice();

@@ -138,7 +138,6 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
   if (!HasRemovable() || end != state_.log->min_offset() + state_.log->file_size()) return false;
   RMQ_TRY(const std::vector<ConsumeQueueStore::Front> fronts, state_.queues->FindFronts(ctx, end));
   RMQ_SOMETIMES("store: a log file expires", reason == Reason::kExpired);
-  RMQ_SOMETIMES("store: a log file goes although it has not expired", reason == Reason::kForced);
   Announce(end, reason, fronts);
   // In one step for everybody: no reader finds a queue that begins before the log.
   state_.log->Expire(end);

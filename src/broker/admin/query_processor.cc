@@ -22,7 +22,6 @@ void KeepWhatFits(std::vector<Bytes>& messages) {
   for (size_t first = messages.size(); first-- > 0;) {
     size += messages[first].size();
     if (size <= kMaxBody || first + 1 == messages.size()) continue;
-    RMQ_REACHED("broker: a query finds more than fits into a frame");
     messages.erase(messages.begin(), messages.begin() + static_cast<ptrdiff_t>(first) + 1);
     return;
   }

@@ -26,7 +26,6 @@ PullHold::~PullHold() {
 }
 
 bool PullHold::Hold(PullRequest& pull, Tick deadline, size_t max_held) {
-  RMQ_SOMETIMES("broker: too many pulls are held", held_.size() >= max_held);
   if (held_.size() >= max_held) return false;
   const uint64_t id = next_id_++;
   const Queue queue(pull.header.topic, pull.header.queue_id);

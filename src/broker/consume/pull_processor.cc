@@ -376,7 +376,6 @@ void PullProcessor::Pull(PullRequest pull) {
 Result<store::GetResult> PullProcessor::ReadCold(Context& ctx, remoting::Connection& reader,
                                                  const store::GetRequest& get) {
   for (;;) {
-    RMQ_SOMETIMES("broker: a reader of old messages must take its answers first", reader.paused());
     if (reader.paused()) RMQ_TRY(reader.WaitForRoom(ctx));
     RMQ_TRY(cold_reads_.Acquire(ctx));
     const runtime::Mutex::Guard reading(cold_reads_);

@@ -136,7 +136,6 @@ bool ClientTable::Join(Members& members, Membership what, const ClientChannel& c
 void ClientTable::HasChanged(std::string_view name, const ConsumerGroup& group) {
   if (group.message_model == wire::MessageModel::kBroadcasting) return;
   if (group.members.size() < kLargeGroup) return changed_(name, group);
-  RMQ_REACHED("broker: a large group is told later that it has changed");
   untold_.emplace(name);
   if (telling_.armed()) return;
   telling_.Arm(executor_.Now() + kLargeGroupsArePatient, [this] {

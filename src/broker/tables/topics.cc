@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/marks.h"
 #include "broker/config/broker_config.h"
 #include "wire/name_rules.h"
 
@@ -200,7 +199,6 @@ void Topics::MarkInOrder(const std::map<std::string, std::string>& topics) {
 
 bool Topics::Adopt(const std::string& topic, int32_t queue_nums) {
   if (topics_.contains(topic) || deleted_.contains(topic)) return false;
-  RMQ_REACHED("broker: a topic is known by its messages alone");
   topics_[topic] = {
       .read_queue_nums = queue_nums, .topic_name = topic, .write_queue_nums = queue_nums};
   Changed();
