@@ -3,23 +3,25 @@ add_library(rmq_harness STATIC
   harness/phases.cc harness/swarm.cc
   harness/cluster/broker_group.cc harness/cluster/broker_view.cc harness/cluster/cluster.cc
   harness/cluster/filter_fleet.cc harness/cluster/group_shape.cc harness/cluster/old_store.cc
-  harness/cluster/replica_group.cc
+  harness/cluster/cluster_disks.cc harness/cluster/log_on_disk.cc harness/cluster/replica_group.cc
   harness/faults/added_faults.cc harness/faults/deployment.cc harness/faults/disk_damage.cc
   harness/faults/failover_drill.cc harness/faults/fault_plan.cc harness/faults/group_faults.cc
   harness/faults/log_watch.cc
   harness/workloads/administrator.cc harness/workloads/caller.cc harness/workloads/lock_prober.cc
   harness/workloads/offset_prober.cc harness/workloads/operator.cc harness/workloads/shop.cc
   harness/workloads/stranger.cc harness/workloads/tenant.cc harness/workloads/workload.cc
-  harness/workloads/workload_probes.cc
+  harness/workloads/workload_probes.cc harness/workloads/wrong_requests.cc
   harness/checkers/auditor.cc harness/checkers/change_ledger.cc harness/checkers/finder.cc harness/checkers/inspector.cc
   harness/checkers/log_comparison.cc harness/checkers/message_names.cc harness/checkers/oracle.cc
   harness/checkers/oracle_quiet.cc harness/checkers/oracle_waiting.cc harness/checkers/order_book.cc
-  harness/checkers/promptness.cc harness/checkers/queue_reader.cc)
+  harness/checkers/promptness.cc harness/checkers/queue_reader.cc
+  harness/checkers/disk_witness.cc harness/checkers/link_witness.cc harness/checkers/log_auditor.cc
+  harness/checkers/oracle_excuses.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
 
-rmq_test(NAME cluster_test SRCS first_message_test.cc swarm_test.cc DEPS rmq::harness TIMEOUT 300)
+rmq_test(NAME cluster_test SRCS first_message_test.cc swarm_test.cc witness_test.cc DEPS rmq::harness TIMEOUT 300)
 
 # A store, crashed before and after each of its disk operations.
 add_library(rmq_crashpoints STATIC crashpoints/enumerate.cc crashpoints/ledger.cc

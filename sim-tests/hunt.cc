@@ -33,6 +33,7 @@ struct Line {
   uint64_t events = 0;
   uint64_t faults = 0;
   int64_t cpu_us = 0;
+  PromiseCounts promises;
   char cause[200] = {};  // of a red one; ends with 0. A pipe takes up to 4096 bytes as a whole.
 };
 
@@ -58,7 +59,8 @@ void RunSeed(int pipe, const World& world, const SwarmOptions& options) {
             .acked = report.acked,
             .events = report.run.steps,
             .faults = static_cast<uint64_t>(report.fault_count),
-            .cpu_us = CpuMicroseconds() - began};
+            .cpu_us = CpuMicroseconds() - began,
+            .promises = report.promises};
   if (line.red) CauseOf(report.violations.front()).copy(line.cause, sizeof line.cause - 1);
   Tell(pipe, line);
 }
@@ -175,6 +177,7 @@ class Hunter {
     events_ += line.events;
     faults_ += line.faults;
     cpu_us_ += line.cpu_us;
+    promises_.Add(line.promises);
     if (line.idle) {
       fmt::print("seed {} had {} messages acknowledged and {} faults\n", line.seed, line.acked,
                  line.faults);
@@ -240,6 +243,13 @@ class Hunter {
         acked_, faults_, events_, static_cast<double>(events_) / cpu,
         static_cast<double>(acked_) / cpu, static_cast<double>(finished_) * 3600 / cpu,
         usage.ru_maxrss / 1024);
+    fmt::print("{} promises, {:.2f} % excused", promises_.total().given,
+               promises_.total().excused_percent());
+    for (size_t i = 0; i < kPromiseNames.size(); ++i) {
+      fmt::print("{} {} {:.1f} %", i == 0 ? ":" : ",", kPromiseNames[i],
+                 promises_.by_kind[i].excused_percent());
+    }
+    fmt::print("\n");
     for (const auto& [cause, seeds] : seeds_by_cause_) {
       fmt::print("{} seeds, the first is {}: {}\n", seeds.size(), std::ranges::min(seeds), cause);
     }
@@ -256,6 +266,8 @@ class Hunter {
     results.Put("acked", acked_);
     results.Put("faults", faults_);
     results.Put("events", events_);
+    results.Put("promises", promises_.total().given);
+    results.Put("excused", promises_.total().excused);
     results.Put("cpuMicroseconds", cpu_us_);
     results.PutEach("causes", seeds_by_cause_, [&](const auto& found) {
       results.Put("cause", found.first);
@@ -280,6 +292,7 @@ class Hunter {
   uint64_t events_ = 0;
   uint64_t faults_ = 0;
   int64_t cpu_us_ = 0;
+  PromiseCounts promises_;
 };
 
 }  // namespace

@@ -348,13 +348,50 @@ TEST(HandedBack, MayBeLostInAPowerCutUntilItCameAgain) {
   EXPECT_EQ(history.oracle.MissingOf("group"), 1U);
 }
 
+TEST(HandedBack, StaysOwedIfAPowerCutKeepsItsLastCopy) {
+  History history;
+  history.Acked("a", 0, kOther);
+  history.Acked("b", 1, kOther);
+  history.oracle.HandedBack("group", "a");
+  history.oracle.HandedBack("group", "b", /*times=*/1);
+  history.oracle.MayLoseSuffix("broker-a",
+                               {.names = {RetryName("a", "group", 1), RetryName("b", "group", 1)}});
+  history.AllGotEverything();
+  ASSERT_EQ(history.oracle.violations().size(), 1U);
+  EXPECT_TRUE(history.oracle.violations()[0].text.starts_with("'a'"));
+}
+
+// ORACLE-59.
+TEST(DeadLetters, AreOwedAfterTheLastTryAndNotBefore) {
+  History history;
+  history.Acked("a", 0);
+  const RecordNames dead = {DeadLetterName("a", "group")};
+  history.oracle.HandedBack("group", "a");
+  EXPECT_EQ(history.oracle.DeadLetterFault({}), "");
+  EXPECT_NE(history.oracle.DeadLetterFault(dead), "");
+  history.oracle.GivenUp("group", "a");
+  EXPECT_NE(history.oracle.DeadLetterFault({}), "");
+  EXPECT_EQ(history.oracle.DeadLetterFault(dead), "");
+}
+
+// ORACLE-58.
+TEST(Promises, APowerCutExcusesOnlyWhatLiesBehindTheKeptLog) {
+  History history;
+  history.Acked("a", 0);
+  history.Acked("b", 1);
+  history.oracle.MayLoseSuffix("broker-a", {.end = 100});
+  EXPECT_EQ(history.oracle.promises().total().excused_percent(), 50);
+  history.Holds({});
+  EXPECT_EQ(history.oracle.violations().size(), 1U);
+}
+
 // --- Damage by the disk: ORACLE-27 ---
 
 TEST(DamagedLog, OwesNobodyWhatTouchesThePlace) {
   History history;
   history.Acked("a", 0);
   history.Acked("b", 900);
-  history.oracle.LogDamaged("broker-a", 90'050, 90'051);
+  history.oracle.LogDamaged("broker-a", 90'050, 90'051, {"b"});
   history.oracle.CheckDurable({{kQueue, {.min = 0, .max = 901, .messages = {{0, "a"}}}}});
   history.Handled("a", 0);
   history.AllGotEverything();
@@ -364,17 +401,17 @@ TEST(DamagedLog, OwesNobodyWhatTouchesThePlace) {
 TEST(DamagedLog, OwesWhatLiesElsewhere) {
   History history;
   history.Acked("a", 0);
-  history.oracle.LogDamaged("broker-a", 90'050, 90'051);
+  history.oracle.LogDamaged("broker-a", 90'050, 90'051, {"c"});
   history.Acked("b", 900);
   history.oracle.CheckDurable({{kQueue, {.min = 0, .max = 901, .messages = {{900, "b"}}}}});
   EXPECT_EQ(history.Verdict(), "I1");
 }
 
-TEST(DamagedLog, OwesNoDelayedMessageWhoseCopyMayTouchThePlace) {
+TEST(DamagedLog, OwesADelayedMessageUnlessItsCopyTouchesThePlace) {
   History history;
   history.Acked("a", 0, kWaiting);
-  history.oracle.LogDamaged("broker-a", 90'050, 90'051);
-  history.Acked("b", 901, kWaiting);
+  history.Acked("b", 1, kWaiting);
+  history.oracle.LogDamaged("broker-a", 90'050, 90'051, {"a"});
   EXPECT_EQ(history.oracle.MissingOf("group"), 1U);
 }
 
@@ -382,7 +419,7 @@ TEST(DamagedLog, MayGiveTheOffsetOfACopyAgain) {
   History history;
   history.Acked("a", 0, kWaiting);
   history.Handled("a", 0);
-  history.oracle.LogDamaged("broker-a", 90'050, 90'051);
+  history.oracle.LogDamaged("broker-a", 90'050, 90'051, {"a"});
   history.Acked("b", 0);
   EXPECT_EQ(history.Verdict(), "");
 }
@@ -398,12 +435,13 @@ TEST(Delays, RejectAMessageThatComesBeforeItsTime) {
   EXPECT_EQ(history.Verdict(), "I9");
 }
 
-TEST(Delays, AcceptThatOneComesEarlyWhoseBrokerStartsWithAWrongClock) {
+TEST(Delays, AcceptThatOneComesAsEarlyAsClocksWereWrong) {
   History history;
   history.oracle.SendBegan("a", Tick{1000});
-  history.oracle.WaitingMayComeEarly();
-  history.oracle.HandlingBegan("a", Tick{999});
+  history.oracle.HandlingBegan("a", Tick{900}, /*doubt=*/nanoseconds(100));
   EXPECT_EQ(history.Verdict(), "");
+  history.oracle.HandlingBegan("a", Tick{899}, /*doubt=*/nanoseconds(100));
+  EXPECT_EQ(history.Verdict(), "I9");
 }
 
 TEST(Delays, OweTheMessageToItsGroups) {
@@ -432,11 +470,12 @@ TEST(Delays, BringEachMessageAsOftenAsItWasStored) {
 
 TEST(Delays, AcceptThatTheOriginalHasExpired) {
   EXPECT_EQ(VerdictOnCopies(0, 1, /*expired=*/1), "");
+  EXPECT_EQ(VerdictOnCopies(1, 0, /*expired=*/1), "I9");
 }
 
 TEST(Delays, AcceptThatDamageHasTakenOneOfTheTwo) {
   History history;
-  history.oracle.LogDamaged("broker-a", 0, 1);
+  history.oracle.LogDamaged("broker-a", 0, 1, {"a"});
   history.oracle.CheckCameOnce({{kWaiting, {.waited = {{"a", kQueue}}}}, {kQueue, {}}});
   EXPECT_EQ(history.Verdict(), "");
 }
@@ -575,8 +614,8 @@ struct AnsweredChanges : testing::Test {
     ledger.Seen(topic, value, {At(second), At(second)});
   }
   void Failover(int copied_until, int over) {
-    history.oracle.BeginFailover("broker-a", /*copied_end=*/0, At(copied_until));
-    history.oracle.EndFailover("broker-a", At(over));
+    history.oracle.BeginFailover("broker-a", {}, At(copied_until));
+    history.oracle.EndFailover("broker-a", {}, At(over));
   }
   History history;
   ChangeLedger ledger{history.oracle};
@@ -644,9 +683,9 @@ TEST_F(AnsweredChanges, AFailoverUndoesNoLaterChange) {
 void AckThreeAroundAFailover(History& history) {
   history.Acked("a", 0);
   history.Acked("b", 1);
-  history.oracle.BeginFailover("broker-a", /*copied_end=*/100, Tick{});
+  history.oracle.BeginFailover("broker-a", {.end = 100}, Tick{});
   history.Acked("c", 2);
-  history.oracle.EndFailover("broker-a", Tick{});
+  history.oracle.EndFailover("broker-a", {.end = 100}, Tick{});
 }
 
 TEST(Failover, MayLoseWhatAnAsyncSlaveHadNotCopied) {
@@ -746,6 +785,21 @@ TEST(OrderBook, ExcusesALossByAPowerCutButNoMessageWithoutACommit) {
   EXPECT_EQ(Verdict(false, kOwed, {}, /*power_cut=*/true), "");
   EXPECT_EQ(Verdict(false, kRolledBack, {{100}}, /*power_cut=*/true),
             "I10: 'o' of b is visible and was not committed");
+}
+
+TEST(OrderBook, ExcusesNoOrderAndNoRecallWhoseRecordAPowerCutHasKept) {
+  Oracle oracle;
+  OrderBook book(oracle);
+  book.Add("kept", {.broker = "b", .fate = OrderBook::Fate::kOwed});
+  book.Add("cut", {.broker = "b", .fate = OrderBook::Fate::kOwed});
+  book.Add(
+      "recalled",
+      {.broker = "b", .timed = true, .fate = OrderBook::Fate::kRecalled, .recall_name = "mark"});
+  oracle.MayLoseSuffix("b", {.names = {"kept", "mark"}});
+  book.Check({{"recalled", {WallTime{1}}}});
+  ASSERT_EQ(oracle.violations().size(), 2U);
+  EXPECT_EQ(oracle.violations()[0].text, "'kept' of b is owed and did not come");
+  EXPECT_EQ(oracle.violations()[1].text, "'recalled' of b came although it was recalled");
 }
 
 }  // namespace

@@ -2,7 +2,10 @@
 
 #include "harness/checkers/log_comparison.h"
 #include "harness/faults/deployment.h"
+#include "harness/faults/disk_damage.h"
 #include "harness/faults/failover_drill.h"
+#include "harness/retry.h"
+#include "harness/workloads/wrong_requests.h"
 
 namespace rmq::simtest {
 namespace {
@@ -28,6 +31,8 @@ constexpr seconds kBrokerExpired{120};
 constexpr seconds kNextScan{20};
 constexpr seconds kOffsetsReplicated{1};
 constexpr seconds kLogsAreEqual{30};
+// The pause between two passes of the scrubber, and a pass.
+constexpr seconds kScrubbed{70};
 
 }  // namespace
 
@@ -112,6 +117,13 @@ void Phases::Verify(Context& ctx) {
   inspector_.CheckContents(ctx);
   oracle_.CheckCameOnce(inspector_.contents());
   inspector_.WaitForCommits(ctx, kConverge);
+  if (workload_.options().max_reconsume >= 0) {
+    const std::string fault = WaitUntilFine(
+        ctx, kConverge, [&] { return oracle_.DeadLetterFault(cluster_.NamesInLogs()); },
+        seconds(10));
+    if (!fault.empty()) oracle_.Report("I6", fault);
+  }
+  if (sends_wrong_requests_) CheckWrongRequestsAreRefused(ctx, cluster_, oracle_);
   if (searches_) finder_.Check(ctx, inspector_.contents());
   CheckMetadata(ctx);
   tenant_.CheckAll(ctx);
@@ -154,8 +166,8 @@ void Phases::End(Context& ctx, Outage outage) {
     (void)ctx.SleepFor(kOffsetsReplicated);
     RunFailoverDrills(ctx, cluster_, oracle_, probes_->administrator);
     CheckMetadata(ctx);  // The NameServers may be restarted below.
-    cluster_.RestoreCorruptByte();
-    CheckLogsAreEqual(ctx, cluster_, oracle_, kLogsAreEqual);
+    CheckLogsAreEqual(ctx, cluster_, oracle_,
+                      cluster_.has_corrupt_byte() ? kScrubbed : kLogsAreEqual);
   }
   auditor_.CheckBrokersAreUnused(ctx, kQuiet);
   if (outage == Outage::kNone) {
@@ -178,6 +190,31 @@ void Phases::End(Context& ctx, Outage outage) {
   CheckLogsAreEqual(ctx, cluster_, oracle_, kLogsAreEqual);
   cluster_.StopBrokers();
   auditor_.CheckNameServersAreEmpty(ctx, kQuiet);
+  cluster_.StopAll(ctx, kStopTime);
+}
+
+void Phases::Accident(Context& ctx) {
+  sim::Simulation& sim = cluster_.sim();
+  sim::Draws& draws = sim.draws();
+  if (draws.Draw("phase: accident after a kill", sim::kNoObject, 2) == 1) {
+    cluster_.HealAndWait(ctx, kConverge);
+    cluster_.KillBroker(0);
+  }
+  DamagedFiles damaged;
+  for (uint64_t left = 1 + draws.Draw("phase: accidents", sim::kNoObject, 3); left > 0; --left) {
+    const std::string damage = cluster_.DamageStoppedStore(
+        0, draws.Draw("phase: accident at", sim::kNoObject, UINT64_MAX), damaged);
+    if (damage.empty()) continue;
+    RMQ_LOG(sim.runtime().log(), kInfo, "swarm", "fault: {}, {}", damage,
+            cluster_.broker_machine(0).name());
+  }
+  cluster_.broker_machine(0).disk().DropCache();
+  cluster_.HealAndWait(ctx, kConverge);
+  inspector_.WaitForRoutes(ctx, kConverge);
+  if (draws.Draw("phase: scrubbed first", sim::kNoObject, 2) == 1) (void)ctx.SleepFor(kScrubbed);
+  inspector_.CheckContents(ctx);
+  finder_.Check(ctx, inspector_.contents());
+  workload_.CheckSending(ctx, kConverge);
   cluster_.StopAll(ctx, kStopTime);
 }
 

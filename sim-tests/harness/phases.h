@@ -44,6 +44,8 @@ class Phases {
   void OpenShop(milliseconds longest_wait) { shop_wait_ = longest_wait; }
   // Storm has an Administrator, and probes of offsets and locks.
   void AddMetadataProbes() { probes_.emplace(cluster_, oracle_); }
+  // Verify sends wrong requests.
+  void AddWrongRequests() { sends_wrong_requests_ = true; }
   void AddFarTimers() { shop_.AddFarTimers(); }
 
   // Everybody works, while faults come.
@@ -57,6 +59,8 @@ class Phases {
   void Calm(Context& ctx);
   // Consumers stop, brokers end, start, are looked at once more, and stop.
   void End(Context& ctx, Outage outage);
+  // After End: files of the first broker are damaged. It starts, and serves all that is left.
+  void Accident(Context& ctx);
 
  private:
   struct MetadataProbes {
@@ -84,6 +88,7 @@ class Phases {
   Shop shop_;
   milliseconds shop_wait_{0};
   bool searches_ = true;
+  bool sends_wrong_requests_ = false;
   bool only_clients_ = false;
 };
 

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "harness/checkers/link_witness.h"
+#include "harness/checkers/log_auditor.h"
 #include "harness/cluster/cluster.h"
 #include "harness/cluster/old_store.h"
 #include "harness/faults/fault_plan.h"
@@ -122,6 +124,7 @@ WorkloadOptions DrawWorkload(sim::Draws& draws) {
   options.max_body_bytes = Pick(draws, "workload: body", {200, 2000, 5000});
   options.handling = milliseconds(Pick(draws, "workload: handling", {0, 2, 20, 300}));
   options.failing_one_in = Pick(draws, "workload: failing listeners", {0, 50, 5});
+  options.max_reconsume = Pick(draws, "workload: tries", {-1, -1, 1, 2});
   options.persist_interval = seconds(Pick(draws, "workload: persist interval", {5, 1}));
   if (const int limit = Pick(draws, "workload: limits", {0, 0, 1, 2}); limit > 0) {
     options.max_async_count = options.max_cached_count = static_cast<size_t>(limit);
@@ -148,7 +151,7 @@ void CountNoBytes(sim::NetworkOptions& network) {
   network.least_window = calm.least_window;
 }
 
-sim::SimulationOptions WorldOptions(const SwarmOptions& options) {
+sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& auditor) {
   sim::SimulationOptions world;
   world.seed = options.seed;
   // A hundred times what a run needs: whoever needs more never ends.
@@ -156,8 +159,10 @@ sim::SimulationOptions WorldOptions(const SwarmOptions& options) {
   world.limits.time = hours(6);
   world.kill_mode = options.kill_mode;
   world.policy = options.policy;
-  world.log_sink = options.log_sink;
-  world.log_level = options.log_level;
+  world.log_sink = &auditor;
+  world.log_level =
+      std::min(options.log_sink != nullptr ? options.log_level : runtime::LogLevel::kWarn,
+               runtime::LogLevel::kWarn);
   world.trace_sink = options.trace_sink;
   world.record = options.record;
   world.replay = options.replay;
@@ -170,13 +175,15 @@ sim::SimulationOptions WorldOptions(const SwarmOptions& options) {
   return world;
 }
 
-void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& report, Twin twin) {
+void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
+               SwarmReport& report, Twin twin) {
   sim::Draws& draws = sim.draws();
   const bool expires = draws.Draw("phase: messages expire", sim::kNoObject, 4) == 1;
   ClusterOptions servers = DrawCluster(draws);
   // A transaction that is given up expires like any message.
   servers.broker_keys.emplace_back(
-      "transactionCheckMax", fmt::to_string(expires ? 1000 : Pick(draws, "knob: checks", {15, 2})));
+      "transactionCheckMax",
+      fmt::to_string(expires ? 1000 : Pick(draws, "knob: checks", {15, 2, 3})));
   // SWARM-20.
   const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
   if (twin == Twin::kNone) servers.shapes = DrawShapes(draws);
@@ -195,6 +202,9 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
   // A recovery writes a multiple of it again, holes too (STORE-71).
   if (servers.large_files) servers.broker_keys.emplace_back("maxMessageSize", "65536");
   Cluster cluster(sim, oracle, std::move(servers));
+  auditor.Watch(&cluster);
+  std::optional<LinkWitness> links;
+  if (cluster.has_replicas()) links.emplace(cluster, oracle);
   WorkloadOptions work = DrawWorkload(draws);
   if (twin != Twin::kNone) {  // TWIN-3
     work.failing_one_in = 0;
@@ -214,6 +224,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
   } else {
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
     phases.AddMetadataProbes();
+    if (draws.Chance("workload: wrong requests", sim::kNoObject, 1, 16)) phases.AddWrongRequests();
     phases.OpenShop(seconds(Pick(draws, "workload: the shop waits", {0, 3, 30})));
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {
@@ -238,8 +249,13 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, SwarmReport& 
   phases.Verify(ctx);
   if (calm) phases.Calm(ctx);
   phases.End(ctx, outage);
+  const bool may_have_accident = twin == Twin::kNone && !cluster.has_replicas() &&
+                                 !cluster.options().large_files && cluster.disks_are_whole();
+  if (may_have_accident && draws.Chance("phase: accident", sim::kNoObject, 7, 8))
+    phases.Accident(ctx);
   workload.KillClients();
   watching.Close(ctx);
+  auditor.Watch(nullptr);
 }
 
 }  // namespace
@@ -248,7 +264,8 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   SwarmReport report;
   report.seed = options.seed;
   Oracle oracle;
-  sim::Simulation sim(WorldOptions(options));
+  LogAuditor auditor(oracle, options.log_sink);
+  sim::Simulation sim(WorldOptions(options, auditor));
   if (options.watch) {
     sim.hash().Watch([&](const sim::TraceEvent& event) { options.watch(sim.Now(), event); });
   }
@@ -257,7 +274,7 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
     if (options.ends_with && options.ends_with(violation)) sim.EndRun();
   });
   report.run = sim.Run([&](Context& ctx, sim::Simulation& world) {
-    RunPhases(ctx, world, oracle, report, options.twin);
+    RunPhases(ctx, world, oracle, auditor, report, options.twin);
   });
   if (report.run.outcome != sim::RunOutcome::kFinished) oracle.Report("I15", report.run.text);
   report.clocks_were_good = sim.clocks_are_good();
@@ -266,6 +283,7 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   report.acked = oracle.acked();
   report.delivered = oracle.delivered();
   report.lost_within_promise = oracle.lost_within_promise();
+  report.promises = oracle.promises();
   return report;
 }
 

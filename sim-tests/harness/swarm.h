@@ -50,6 +50,7 @@ struct SwarmReport {
   size_t acked = 0;
   size_t delivered = 0;
   size_t lost_within_promise = 0;
+  PromiseCounts promises;
   sim::RunReport run;
 
   bool ok() const { return violations.empty(); }

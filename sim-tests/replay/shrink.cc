@@ -70,10 +70,11 @@ Grouping OccasionsOf(std::string_view wanted) {
 
 // What decides when a fault comes (harness/faults/fault_plan.cc): moments of a log, then the clock.
 constexpr size_t kMoments = 3;
-constexpr std::array<runtime::Site, 6> kWhen = {"fault: when its log is synced",
+constexpr std::array<runtime::Site, 7> kWhen = {"fault: when its log is synced",
                                                 "fault: when its log is written",
                                                 "fault: when it writes its log",
                                                 "fault: time",
+                                                "fault: inside a step",
                                                 "fault: aims",
                                                 "fault: delay"};
 

@@ -59,6 +59,26 @@ SIM_TEST(DelayScenario, AStartRepeatsNoMessage) {
   EXPECT_THAT(town.CheckContents(), IsEmpty());
 }
 
+// A unit that pointed beyond the log hid the copies behind it.
+SIM_TEST(DelayScenario, AStartRepeatsNoMessageThoughAUnitOfItsQueueIsCorrupt) {
+  KeyValues keys = WritesProgressRarely();
+  keys.emplace_back("flushConsumeQueueThoroughInterval", "300");
+  keys.emplace_back("mappedFileSizeConsumeQueue", "80");  // A start reads only the last file.
+  Scenario town(ctx, sim, OneBroker(std::move(keys)));
+  town.Begin();
+  const std::vector<MessageId> all = Numbered("m", 8);
+  for (const MessageId& id : all) ASSERT_TRUE(town.SendDelayed(id, 1));
+  town.SleepFor(seconds(10));
+  town.cluster().KillBroker(0);
+  const uint64_t second_unit = 20;
+  town.disk()
+      .Corrupt("store/consumequeue/orders/0/00000000000000000000", second_unit + 3, AsBytes("\x01"))
+      .value();
+  ASSERT_TRUE(town.StartBroker());
+  town.SleepFor(seconds(10));
+  EXPECT_EQ(town.Read(), all);
+}
+
 // The same when the second crash comes before the broker has looked at all that the first has
 // left: a clock that was set back makes it wait for that.
 SIM_TEST(DelayScenario, ASecondCrashSoonAfterTheFirstRepeatsNothing) {
@@ -76,6 +96,19 @@ SIM_TEST(DelayScenario, ASecondCrashSoonAfterTheFirstRepeatsNothing) {
   town.SleepFor(seconds(22));
   EXPECT_EQ(town.Read(), (std::vector<MessageId>{"slow", "quick"}));
   EXPECT_THAT(town.CheckContents(), IsEmpty());
+}
+
+// TIMER-43.
+SIM_TEST(DelayScenario, ABrokerStartsThoughTheCheckpointOfItsTimersCantBeRead) {
+  Scenario town(ctx, sim, OneBroker({}));
+  town.Begin();
+  ASSERT_TRUE(town.StopBroker());
+  town.disk().Corrupt("store/checkpoint", 100, AsBytes("?")).value();  // as if Java had written it
+  town.disk().BreakSector("store/config/timercheck", 0).value();
+  town.disk().DropCache();
+  EXPECT_TRUE(town.StartBroker());
+  town.SleepFor(seconds(1));
+  EXPECT_THAT(town.Findings(), IsEmpty());
 }
 
 // delayOffset.json was gone after a power cut.

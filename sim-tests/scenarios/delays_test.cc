@@ -3,6 +3,8 @@
 
 #include <map>
 
+#include "harness/checkers/queue_reader.h"
+#include "runtime/gate.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
 #include "wire/name_rules.h"
@@ -89,6 +91,31 @@ SIM_TEST(DelayScenario, WhatIsTakenBackDoesNotCome) {
   // Its time is over.
   EXPECT_EQ(town.producer().Recall(ctx, sent->recall_handle).error().code(), ErrorCode::kRejected);
   EXPECT_THAT(town.Findings(), IsEmpty());
+}
+
+// TIMER-34. The mark's copy was answered, and not readable behind an operator's change.
+SIM_TEST_SEEDS(DelayScenario, AMarkThatRollsLateStillRecallsItsMessage, 5) {
+  Scenario town(ctx, sim,
+                {.name_servers = 1,
+                 .brokers = 1,
+                 .broker_keys = {{"recallMessageEnable", "true"}, {"timerRollWindowSlot", "9"}},
+                 .disk = {.device = sim::DiskClass::kNetwork}});
+  town.Begin();
+  client::Message message = Later("recalled");
+  message.delay = seconds(16);
+  const auto sent = town.producer().Send(ctx, message);
+  ASSERT_TRUE(sent.has_value()) << sent.error().ToString();
+  town.SleepFor(seconds(3));
+  ASSERT_TRUE(town.producer().Recall(ctx, sent->recall_handle).has_value());
+  town.SleepFor(milliseconds(7500));  // The message has rolled, the mark has not.
+  runtime::Gate changes;
+  ctx.executor().Spawn(changes, "operator", [&](Context& own) { town.KeepChangingATopic(own); });
+  town.SleepFor(milliseconds(100));
+  sim.Pause(town.cluster().broker(0), seconds(8));
+  town.SleepFor(seconds(10));
+  changes.Close(ctx);
+  EXPECT_THAT(ReadMessages(ctx, town.reader(), Scenario::Queue(0)).value(), IsEmpty());
+  EXPECT_THAT(ReadMessages(ctx, town.reader(), Scenario::Queue(1)).value(), IsEmpty());
 }
 
 // What fails comes again, later each time, and is a dead letter in the end.

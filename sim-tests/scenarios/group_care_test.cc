@@ -79,6 +79,32 @@ SIM_TEST(GroupIdentity, ASlaveOfAnotherClusterDoesNotCountForAnAcknowledgement) 
               HasSubstr("brokerClusterName is rehearsal"));
 }
 
+// HA-24.
+SIM_TEST_OPTIONS(GroupIdentity, TwoMastersOfOneTermSaySo, 1, sim::WithWarnings()) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.SendMany(pair.Begin(), "m", 3);
+  pair.SleepFor(seconds(5));
+  pair.group().PowerCut(1);
+  pair.group().machine(1).disk().Restore(pair.group().machine(0).disk().Image());
+  pair.group().Start(1, {{"brokerRole", "ASYNC_MASTER"}, {"brokerId", "0"}});
+  pair.SleepFor(seconds(10));
+  EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("is a master of broker-a, too")));
+}
+
+// HA-62, HA-72.
+SIM_TEST_OPTIONS(GroupIdentity, AMemberThatTheOthersRefuseSaysWhyOnce, 1, sim::WithWarnings()) {
+  ReplicaScenario three(ctx, sim, {});
+  const int follower = (three.Begin() + 1) % 3;
+  three.group().Kill(follower);
+  three.group().Start(follower, {{"brokerClusterName", "rehearsal"}});
+  three.SleepFor(seconds(10));
+  EXPECT_THAT(StatusOfMember(ctx, three, follower).waiting.value_or(""),
+              HasSubstr("refuses this member"));
+  const size_t warnings = sim::TheWarnings().lines.size();
+  three.SleepFor(seconds(20));
+  EXPECT_EQ(sim::TheWarnings().lines.size(), warnings);
+}
+
 // HA-13, HA-16, HA-60.
 SIM_TEST(GroupIdentity, ASlaveKeepsTheOnlyCopyWhenItsMasterHasBegunAnewAndHasExpiredFiles) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});

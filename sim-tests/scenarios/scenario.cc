@@ -4,7 +4,9 @@
 
 #include "client/admin.h"
 #include "harness/checkers/queue_reader.h"
+#include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
+#include "runtime/gate.h"
 #include "sim/disk.h"
 #include "wire/message_id.h"
 #include "wire/topic_config.h"
@@ -137,6 +139,18 @@ bool Scenario::Conclude(const MessageId& id, const Result<client::SendResult>& s
   // Everything else may have been stored, or not: the producer's contract.
   if (!sent.has_value() && !client::MayBeStored(sent.error())) oracle_.SendFailed(id);
   return false;
+}
+
+void Scenario::KeepChangingATopic(Context& ctx) {
+  runtime::TaskGroup operators(ctx);
+  for (int number = 0; number < 4; ++number) {
+    operators.Spawn("operator", [this, topic = fmt::format("changed-{}", number)](Context& own) {
+      for (int turn = 0; own.SleepFor(microseconds(100)).has_value(); ++turn) {
+        (void)SetTopicVersion(own, *client_, cluster_.broker_at(0), topic, 1 + turn % 2);
+      }
+    });
+  }
+  operators.Wait();
 }
 
 std::vector<MessageId> Scenario::Read(const MessageQueue& queue) {

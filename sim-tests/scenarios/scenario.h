@@ -65,6 +65,8 @@ class Scenario {
   void SetPadding(size_t padding) { padding_ = padding; }
   // To any queue, as often as `producer` tries.
   bool SendAnywhere(client::Producer& producer, const MessageId& id);
+  // Until `ctx` ends, the first broker always has a record that waits for a sync.
+  void KeepChangingATopic(Context& ctx);
   // Of the whole queue.
   std::vector<MessageId> Read(const MessageQueue& queue = Queue());
 

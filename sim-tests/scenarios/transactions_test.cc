@@ -6,6 +6,7 @@
 
 #include "base/hash.h"
 #include "client/transaction_producer.h"
+#include "runtime/gate.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
 
@@ -115,6 +116,36 @@ SIM_TEST_SEEDS(TransactionScenario, WhatIsInTheBooksIsDeliveredAndNothingElse, 5
   EXPECT_GT(books.questions(), 0);  // Else all shops were killed between two orders.
   sim.Kill(heir);
   EXPECT_THAT(town.Findings(), IsEmpty());
+}
+
+// The half message was answered, and not readable behind an operator's change.
+SIM_TEST(TransactionScenario, ACommitThatOvertakesASyncNeedsNoCheck) {
+  Scenario town(ctx, sim,
+                {.name_servers = 1, .brokers = 1, .disk = {.device = sim::DiskClass::kNetwork}});
+  town.Begin(1);
+  const auto unknown = [](Context&, const client::MessageExt&) {
+    return TransactionState::kUnknown;
+  };
+  const auto commit = [](Context&, const client::Message&, std::string_view) {
+    return TransactionState::kCommit;
+  };
+  const auto producer =
+      client::TransactionProducer::Create(town.client(), {.group = "shops"}, {}, unknown).value();
+  runtime::Gate changes;
+  ctx.executor().Spawn(changes, "operator", [&](Context& own) { town.KeepChangingATopic(own); });
+  const std::vector<MessageId> all = Numbered("order", 50);
+  for (const MessageId& order : all) {
+    town.oracle().SendBegan(order);
+    town.SleepFor(milliseconds(3));
+    EXPECT_TRUE(
+        producer
+            ->Send(ctx, {.topic = Scenario::kTopic, .body = Bytes::Copy(BodyOf(order, 1))}, commit)
+            .has_value());
+  }
+  changes.Close(ctx);
+  town.SleepFor(seconds(1));
+  EXPECT_THAT(town.Read(), testing::UnorderedElementsAreArray(all));
+  producer->Close(ctx);
 }
 
 }  // namespace

@@ -12,16 +12,6 @@ namespace {
 constexpr size_t kMaxViolations = 20;  // The first ones tell the story.
 // No history is so long: what lies beyond is a lie, and would cost memory.
 constexpr int64_t kLargestOffset = int64_t{1} << 28;
-// How far a message reaches in the log, at most.
-constexpr int64_t kLargestRecord = 8192;
-
-// True if it is the first time.
-bool Set(std::vector<bool>& bits, size_t at) {
-  if (bits.size() <= at) bits.resize(at + 1);
-  const bool before = bits[at];
-  bits[at] = true;
-  return !before;
-}
 
 }  // namespace
 
@@ -68,49 +58,9 @@ void Oracle::SendOk(const MessageId& id, const MessageQueue& queue, int64_t queu
   send.commit_log_offset = commit_log_offset;
   ++acked_;
   Observe(number, queue, queue_offset, "acked");
-  send.promised = !MayHaveLostAckedSince(queue.broker_name, send.began_after_cut);
-  NoteDamage(send);
-}
-
-// What was damaged is lost or not: its slot may be empty, and may be filled anew. A delayed message
-// goes to its queue as a copy, which lies anywhere behind it.
-void Oracle::NoteDamage(Send& send) {
-  const bool is_copied = send.queue->first.topic == wire::kScheduleTopic;
-  const auto [first, last] = damage_.equal_range(send.queue->first.broker_name);
-  for (auto range = first; range != last; ++range) {
-    const auto [from, to] = range->second;
-    if (send.commit_log_offset >= to) continue;
-    if (send.commit_log_offset + kLargestRecord <= from && !is_copied) continue;
-    send.damaged = true;
-    if (Slot* slot = QueueOf(send.queue->first).second.Find(send.queue_offset))
-      slot->promised = false;
-  }
-}
-
-bool Oracle::IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const {
-  const auto [first, last] = damage_.equal_range(broker_name);
-  return std::any_of(first, last, [&](const auto& damage) {
-    return damage.second.first < to && from < damage.second.second;
-  });
-}
-
-void Oracle::LogDamaged(const std::string& broker_name, int64_t from, int64_t to) {
-  damage_.emplace(broker_name, std::pair(from, to));
-  HandedBackMayBeGone();
-  for (Send& send : sends_) {
-    if (send.outcome != Outcome::kOk || send.queue->first.broker_name != broker_name) continue;
-    NoteDamage(send);
-  }
-  // Where copies lie in the log that were acked elsewhere, or not at all, is not known.
-  for (auto& [queue, seen] : queues_) {
-    if (queue.broker_name != broker_name) continue;
-    for (size_t at = 0; at < seen.slots.size(); ++at) {
-      Slot& slot = seen.slots[at];
-      if (slot.message != kNobody &&
-          !IsAckedAt(slot.message, queue, static_cast<size_t>(seen.first) + at))
-        slot.promised = false;
-    }
-  }
+  send.promised = keeps_acked_.contains(queue.broker_name) ||
+                  !WasCutSince(queue.broker_name, send.began_after_cut);
+  send.was_in_doubt = !send.promised;
 }
 
 bool Oracle::IsAckedAt(Number message, const MessageQueue& queue, size_t queue_offset) const {
@@ -123,14 +73,6 @@ bool Oracle::IsAckedAt(Number message, const MessageQueue& queue, size_t queue_o
 // way, a copy that a consumer had cached.
 bool Oracle::IsOfThisLife(const Send& send, const std::string& broker_name) const {
   return !WasCutSince(broker_name, send.began_after_cut);
-}
-
-bool Oracle::WasCutSince(const std::string& broker_name, int cuts) const {
-  const auto failovers = failovers_.find(broker_name);
-  if (failovers != failovers_.end() && failovers->second.back().doubtful.until == kNever)
-    return true;
-  const auto cut = last_cut_.find(broker_name);
-  return cut != last_cut_.end() && cut->second > cuts;
 }
 
 void Oracle::SendFailed(const MessageId& id) {
@@ -161,7 +103,7 @@ bool Oracle::Observe(Number message, const MessageQueue& queue, int64_t queue_of
            fmt::format("{} at {} offset {}: '{}', whose send was answered as not stored", how,
                        ToString(queue), queue_offset, names_[message]));
   }
-  const bool promised = IsOfThisLife(send, queue.broker_name);
+  const bool promised = IsOfThisLife(send, queue.broker_name) && !send.damaged;
   std::vector<Slot>& slots = seen.slots;
   const auto at = static_cast<size_t>(queue_offset - seen.first);
   if (slots.size() <= at) slots.resize(at + 1);
@@ -184,9 +126,10 @@ void Oracle::Delivered(const std::string& group, bool orderly, const MessageId& 
   const bool certain =
       !wire::IsRetryTopic(queue.topic) && Observe(*number, queue, queue_offset, "delivered");
   Group& got = groups_[group];
-  const bool first_time = Set(got.got, *number);
+  const bool first_time = Set(got.got, *number) && !IsSet(got.given_up, *number);
+  got.open_retries.erase(*number);
   // Properties have no checksum: a rotten bit may make a condition true.
-  if (IsSet(got.not_for, *number) && damage_.empty()) {
+  if (IsSet(got.not_for, *number) && !sends_[*number].damaged) {
     Report("I6", fmt::format("group {} got '{}', which it has not subscribed to", group, id));
   }
   // A consumer may hand on what it had cached when its broker lost it.
@@ -200,19 +143,20 @@ void Oracle::Delivered(const std::string& group, bool orderly, const MessageId& 
   last->second = std::max(last->second, queue_offset);
 }
 
-void Oracle::HandedBack(const std::string& group, const MessageId& id) {
+void Oracle::HandedBack(const std::string& group, const MessageId& id, int32_t times) {
   const Number number = NumberOf(id);
-  Set(groups_[group].handed_back, number);
-  if (messages_expire_) Set(groups_[group].may_be_gone, number);
+  Group& own = groups_[group];
+  Set(own.handed_back, number);
+  if (IsSet(own.got, number)) return;
+  Group::Retry& retry = own.open_retries[number];
+  if (retry.times <= times) retry = {RetryName(id, group, times + 1), times + 1};
 }
 
-// The copies that wait for their groups may lie anywhere.
-void Oracle::HandedBackMayBeGone() {
-  for (auto& [name, group] : groups_) {
-    for (Number i = 0; i < group.handed_back.size(); ++i) {
-      if (group.handed_back[i]) Set(group.may_be_gone, i);
-    }
-  }
+void Oracle::GivenUp(const std::string& group, const MessageId& id) {
+  const Number number = NumberOf(id);
+  Group& own = groups_[group];
+  Set(own.given_up, number);
+  if (!IsSet(own.got, number)) own.open_retries[number] = {DeadLetterName(id, group), kGivenUp};
 }
 
 void Oracle::Read(const MessageId& id, const MessageQueue& queue, int64_t queue_offset) {
@@ -231,7 +175,7 @@ void Oracle::Committed(const std::string& group, const MessageQueue& queue, int6
 void Oracle::CheckHandled(const std::string& group, const MessageQueue& queue, int64_t from,
                           int64_t to) {
   const auto found = queues_.find(queue);
-  if (found == queues_.end() || IsLogDamaged(queue.broker_name)) return;
+  if (found == queues_.end()) return;
   const std::vector<Slot>& slots = found->second.slots;
   const Group& handled = groups_[group];
   const int64_t first = found->second.first;
@@ -239,84 +183,12 @@ void Oracle::CheckHandled(const std::string& group, const MessageQueue& queue, i
   for (int64_t at = std::max({from, first, found->second.begin}); at < end; ++at) {
     const Slot& slot = slots[static_cast<size_t>(at - first)];
     if (slot.message == kNobody || !slot.promised || handled.IsDoneWith(slot.message) ||
-        IsSet(handled.handed_back, slot.message)) {
+        IsSet(handled.handed_back, slot.message) || sends_[slot.message].damaged) {
       continue;
     }
     Report("I5", fmt::format("group {} has committed offset {} of {} without having handled '{}' "
                              "at {}",
                              group, to, ToString(queue), names_[slot.message], at));
-  }
-}
-
-void Oracle::MayLoseSuffix(const std::string& broker_name) {
-  Cut(broker_name, /*kept_end=*/INT64_MIN);
-}
-
-// A failover that begins while another one lasts is a part of that one.
-void Oracle::BeginFailover(const std::string& broker_name, int64_t copied_end, Tick copied_until) {
-  Cut(broker_name, copied_end);
-  std::vector<Failover>& failovers = failovers_[broker_name];
-  if (!failovers.empty() && failovers.back().doubtful.until == kNever) return;
-  failovers.push_back({copied_end, {copied_until, kNever}});
-}
-
-void Oracle::EndFailover(const std::string& broker_name, Tick now) {
-  Failover& failover = failovers_.at(broker_name).back();
-  failover.doubtful.until = now;
-  Cut(broker_name, failover.copied_end);
-}
-
-bool Oracle::MayBeUndone(const std::string& broker_name, Interval request) const {
-  const auto failovers = failovers_.find(broker_name);
-  return failovers != failovers_.end() &&
-         std::ranges::any_of(failovers->second, [&](const Failover& failover) {
-           return failover.doubtful.from <= request.until &&
-                  request.from <= failover.doubtful.until;
-         });
-}
-
-void Oracle::Cut(const std::string& broker_name, int64_t kept_end) {
-  if (keeps_acked_.contains(broker_name)) kept_end = INT64_MAX;
-  HandedBackMayBeGone();
-  for (auto& [queue, seen] : queues_) {
-    if (queue.broker_name != broker_name) continue;
-    for (Slot& slot : seen.slots) slot.promised = false;
-    for (auto& [name, group] : groups_) {
-      // Offsets may come again.
-      if (const auto last = group.last_first_time.find(queue); last != group.last_first_time.end())
-        last->second = -1;
-      group.handled_to.erase(queue);
-    }
-  }
-  const int cut = ++cuts_;
-  last_cut_[broker_name] = cut;
-  for (Send& send : sends_) {
-    if (send.outcome != Outcome::kOk || send.queue->first.broker_name != broker_name) continue;
-    if (send.promised && send.commit_log_offset < kept_end) {
-      Slot* slot = QueueOf(send.queue->first).second.Find(send.queue_offset);
-      if (slot != nullptr) *slot = {static_cast<Number>(&send - sends_.data()), true};
-      continue;
-    }
-    // Of an answer that may be from before an earlier cut nobody knows whose neighbour it is.
-    if (send.promised && send.first_cut == 0) send.first_cut = cut;
-    send.promised = false;
-  }
-}
-
-void Oracle::LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin) {
-  int64_t& latest = latest_log_begin_[broker_name];
-  latest = std::max(latest, begin);
-}
-
-bool Oracle::HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const {
-  const auto latest = latest_log_begin_.find(broker_name);
-  return latest != latest_log_begin_.end() && commit_log_offset < latest->second;
-}
-
-void Oracle::MayHaveExpired(const MessageQueue& queue, int64_t min) {
-  for (Send& send : sends_) {
-    if (send.outcome != Outcome::kOk || send.queue->first != queue) continue;
-    send.lost = send.lost || send.queue_offset < min;
   }
 }
 

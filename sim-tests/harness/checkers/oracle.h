@@ -11,7 +11,7 @@
 // once, I8 queue order, I9 delays, I17 retention, and Jepsen's aborted read. Those that need other
 // facts live beside it and report to it: StoreImage (I3), Inspector (I12), Cluster (I13, I15),
 // OrderBook (I9, I10), ChangeLedger (I14), Auditor (I14, I16), Promptness (I7, I15), Stranger
-// (I20).
+// (I20), DiskWitness (I1, I4), LinkWitness (I11), LogAuditor (I21).
 #pragma once
 
 #include <cstdint>
@@ -26,6 +26,8 @@
 #include "base/ids.h"
 #include "base/time.h"
 #include "harness/checkers/message_names.h"
+#include "harness/checkers/promises.h"
+#include "harness/checkers/record_names.h"
 
 namespace rmq::simtest {
 
@@ -56,8 +58,8 @@ class Oracle {
   // the client) stays unknown: the message may be there, once or more often.
   void SendFailed(const MessageId& id);
 
-  // A listener has got it and goes to work.
-  void HandlingBegan(const MessageId& id, Tick now);
+  // A listener has got it and goes to work. Wrong clocks may have shortened its delay by `doubt`.
+  void HandlingBegan(const MessageId& id, Tick now, nanoseconds doubt = {});
   // `group` has subscribed to something else, and must not get it.
   void NotFor(const std::string& group, const MessageId& id);
   // Not all subscriptions that `group` has in the course of the run want it.
@@ -67,7 +69,10 @@ class Oracle {
                  const MessageQueue& queue, int64_t queue_offset);
   // A listener of `group` has failed with it: until the group gets it again, from a topic of its
   // own, it counts as handled for I5, though not for I6.
-  void HandedBack(const std::string& group, const MessageId& id);
+  // It had failed `times` times before.
+  void HandedBack(const std::string& group, const MessageId& id, int32_t times = 0);
+  // As HandedBack, but for the last time: it is owed to the group's dead letters.
+  void GivenUp(const std::string& group, const MessageId& id);
   // Somebody read a message at its place, outside of any group.
   void Read(const MessageId& id, const MessageQueue& queue, int64_t queue_offset);
   // A broker said at any time that `group` has committed `offset`: what is known to lie before it
@@ -86,30 +91,35 @@ class Oracle {
   bool messages_expire() const { return messages_expire_; }
   bool messages_have_expired() const { return messages_have_expired_; }  // at any time of the run
   // A power cut of a broker whose mode does not promise to survive it.
-  void MayLoseSuffix(const std::string& broker_name);
+  // `kept` may also name the retries that lie at other brokers.
+  void MayLoseSuffix(const std::string& broker_name, const KeptLog& kept = {});
   // The broker is a SYNC_MASTER: a power cut or a failover takes only messages without an ack.
   void KeepsAcknowledged(const std::string& broker_name) { keeps_acked_.insert(broker_name); }
-  // ORACLE-45: a master and its slaves go on with the log of one slave. That slave is known to have
-  // the log up to `copied_end`, and all changes that were answered before `copied_until`. The
-  // former master may go on answering until EndFailover.
-  void BeginFailover(const std::string& broker_name, int64_t copied_end, Tick copied_until);
-  void EndFailover(const std::string& broker_name, Tick now);
+  // ORACLE-45: a master and its slaves go on with the log of one slave. That slave has `kept`, and
+  // all changes that were answered before `copied_until`. The former master may go on answering
+  // until EndFailover, whose `kept` is the log of the new one.
+  void BeginFailover(const std::string& broker_name, const KeptLog& kept, Tick copied_until);
+  void EndFailover(const std::string& broker_name, const KeptLog& kept, Tick now);
   // Whether a failover may have undone the change of a topic, a group, an offset or a lock.
   bool MayBeUndone(const std::string& broker_name, Interval request) const;
   // How many of those there have been, and whether a later one has met this broker.
   int cuts() const { return cuts_; }
   bool WasCutSince(const std::string& broker_name, int cuts) const;
-  bool MayHaveLostAckedSince(const std::string& broker_name, int cuts) const {
-    return !keeps_acked_.contains(broker_name) && WasCutSince(broker_name, cuts);
-  }
-  // The bytes [from, to) of a broker's log went bad. Messages there may vanish at any time, and
-  // nobody can tell whether a group has skipped one (I5).
-  void LogDamaged(const std::string& broker_name, int64_t from, int64_t to);
+  // Whether a later one, or damage, may have taken the acknowledged record `name`.
+  bool MayHaveLostSince(const std::string& broker_name, int cuts, const std::string& name) const;
+  // The same for a message of SendOk, since its ack.
+  bool MayBeLost(const MessageId& id) const;
+  // The bytes [from, to) of a broker's log went bad. The records that touch them have these
+  // `names`. Their messages may vanish at any time, or come twice.
+  void LogDamaged(const std::string& broker_name, int64_t from, int64_t to,
+                  const RecordNames& names);
+  bool IsDamaged(const std::string& name) const { return damaged_.contains(name); }
   bool IsLogDamaged(const std::string& broker_name) const { return damage_.contains(broker_name); }
   bool IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const;
-  // A broker starts whose wall clock may be wrong: by that it judges how long messages of earlier
-  // runs have waited.
-  void WaitingMayComeEarly();
+  // Whether a group waits for a message that it has handed back.
+  bool HasOpenRetries() const;
+  // Of what groups have handed back, only the copies with these names are sure to be there.
+  void OnlyTheseRetriesAreKept(const RecordNames& names);
   // Retention may have removed what lies before `min`, and nobody is owed it any more (ORACLE-22).
   void MayHaveExpired(const MessageQueue& queue, int64_t min);
   // ORACLE-52: retention has taken the log in front of `begin` from one member of a group.
@@ -133,6 +143,8 @@ class Oracle {
   void CheckCameOnce(const std::map<MessageQueue, QueueContents>& contents);
   // Every acked message that is still there reached `group`.
   void CheckDeliveredToAll(const std::string& group);
+  // What is wrong with the dead letters among `names`, the records of all logs. Empty: nothing.
+  std::string DeadLetterFault(const RecordNames& names) const;
   // The queue holds up to `max`; all of it has been looked at since the last commit.
   void CheckCommitted(const std::string& group, const MessageQueue& queue, int64_t committed,
                       int64_t max);
@@ -154,6 +166,9 @@ class Oracle {
   size_t acked() const { return acked_; }
   size_t delivered() const { return delivered_; }
   size_t lost_within_promise() const { return lost_; }
+  void CountPromise(Promise kind, bool excused) { promises_.Add(kind, excused); }
+  // Those of CountPromise, and those about the messages of SendOk.
+  PromiseCounts promises() const;
   // How many acked messages `group` has not got yet.
   size_t MissingOf(const std::string& group) const;
 
@@ -161,9 +176,18 @@ class Oracle {
   // The number of a message among all, in the order in which their sends began.
   using Number = MessageNames::Number;
   static constexpr Number kNobody = ~Number{0};
+  static constexpr int32_t kGivenUp = INT32_MAX;
 
   static bool IsSet(const std::vector<bool>& bits, Number at) {
     return at < bits.size() && bits[at];
+  }
+
+  // True if it is the first time.
+  static bool Set(std::vector<bool>& bits, size_t at) {
+    if (bits.size() <= at) bits.resize(at + 1);
+    const bool before = bits[at];
+    bits[at] = true;
+    return !before;
   }
 
   struct Slot {
@@ -196,6 +220,7 @@ class Oracle {
     bool damaged = false;  // its place in the log went bad
     Tick not_before;       // of a delayed one
     bool lost = false;
+    bool was_in_doubt = false;  // `promised` has been false
   };
 
   struct Group {
@@ -203,13 +228,22 @@ class Oracle {
     std::vector<bool> not_for;      // by message
     std::vector<bool> handed_back;  // by message
     std::vector<bool> may_be_gone;  // by message: the group may get it or not
+    std::vector<bool> excused;      // by message: it may be gone because of a fault
+    // What it has handed back and not got since: the name of the last copy, and its number.
+    struct Retry {
+      std::string name;
+      int32_t times = 0;  // kGivenUp: the copy is a dead letter
+    };
+    std::map<Number, Retry> open_retries;
+    std::vector<bool> given_up;  // by message
     // Of orderly groups: the largest offset that was delivered for the first time.
     std::map<MessageQueue, int64_t> last_first_time;
     std::map<MessageQueue, int64_t> handled_to;  // checked by Committed up to here
 
     // False: it must get it yet.
     bool IsDoneWith(Number message) const {
-      return IsSet(not_for, message) || IsSet(got, message) || IsSet(may_be_gone, message);
+      return IsSet(not_for, message) || IsSet(got, message) || IsSet(may_be_gone, message) ||
+             IsSet(excused, message) || IsSet(given_up, message);
     }
   };
 
@@ -220,15 +254,13 @@ class Oracle {
                              const char* how);
   // False: the place is doubtful, a power cut may have emptied it.
   bool Observe(Number message, const MessageQueue& queue, int64_t queue_offset, const char* how);
-  // Acked messages in front of `kept_end` in the log stay promised.
-  void Cut(const std::string& broker_name, int64_t kept_end);
+  void Cut(const std::string& broker_name, const KeptLog& kept);
+  bool IsInFailover(const std::string& broker_name) const;
   void CheckLossIsASuffix();
   void PromiseAgain(const std::map<MessageQueue, QueueContents>& contents);
-  void HandedBackMayBeGone();
   void CheckHandled(const std::string& group, const MessageQueue& queue, int64_t from, int64_t to);
   bool IsAckedAt(Number message, const MessageQueue& queue, size_t queue_offset) const;
   bool IsOwed(const Send& send) const;
-  void NoteDamage(Send& send);
   bool IsOfThisLife(const Send& send, const std::string& broker_name) const;
 
   MessageNames names_;
@@ -240,13 +272,13 @@ class Oracle {
   bool messages_have_expired_ = false;
   std::map<std::string, int64_t> latest_log_begin_;  // by broker, among its members
   std::set<std::string> keeps_acked_;
-  struct Failover {
-    int64_t copied_end = 0;
-    Interval doubtful;  // ends with kNever while it lasts
-  };
-  std::map<std::string, std::vector<Failover>> failovers_;  // by broker
+  // By broker. The last one ends with kNever while it lasts.
+  std::map<std::string, std::vector<Interval>> failovers_;
   int cuts_ = 0;
-  std::map<std::string, int> last_cut_;  // by broker: the number of its last cut among all
+  // By broker, and by the number of the cut among all: the records that it has left.
+  std::map<std::string, std::map<int, RecordNames>> kept_by_cuts_;
+  RecordNames damaged_;
+  PromiseCounts promises_;
   std::multimap<std::string, std::pair<int64_t, int64_t>> damage_;  // of logs, by broker
   std::vector<Violation> violations_;
   std::function<void(const Violation&)> watcher_;

@@ -61,7 +61,7 @@ void Oracle::CheckExpired(const std::map<MessageQueue, QueueContents>& contents)
         !HasExpiredAtMember(send.queue->first.broker_name, send.commit_log_offset)) {
       continue;
     }
-    for (const auto& [name, group] : groups_) MayMiss(name, names_[i]);
+    for (auto& [name, group] : groups_) Set(group.excused, i);
     // Where the messages without an ack lie in the log is not known.
     Queue& queue = QueueOf(send.queue->first).second;
     queue.begin = std::max(queue.begin, send.queue_offset + 1);
@@ -95,7 +95,7 @@ void Oracle::PromiseAgain(const std::map<MessageQueue, QueueContents>& contents)
     for (const auto& [offset, id] : held.messages) {
       Slot* slot = seen.Find(offset);
       if (slot != nullptr && slot->message != kNobody && names_[slot->message] == id)
-        slot->promised = true;
+        slot->promised = !sends_[slot->message].damaged;
     }
   }
 }
@@ -161,6 +161,24 @@ void Oracle::CheckDeliveredToAll(const std::string& group) {
     Report("I6", fmt::format("'{}', acked at {} offset {}, never reached group {}", names_[i],
                              ToString(send.queue->first), send.queue_offset, group));
   }
+}
+
+// ORACLE-59.
+std::string Oracle::DeadLetterFault(const RecordNames& names) const {
+  for (const auto& [group, own] : groups_) {
+    for (const auto& [number, retry] : own.open_retries) {
+      if (retry.times != kGivenUp || !IsOwed(sends_[number]) || names.contains(retry.name))
+        continue;
+      return fmt::format("group {} has given '{}' up, and it is no dead letter", group,
+                         names_[number]);
+    }
+    for (Number i = 0; i < own.handed_back.size(); ++i) {
+      if (!own.handed_back[i] || IsSet(own.given_up, i) || sends_[i].damaged) continue;
+      if (!names.contains(DeadLetterName(names_[i], group))) continue;
+      return fmt::format("'{}' is a dead letter of group {} before its last try", names_[i], group);
+    }
+  }
+  return {};
 }
 
 void Oracle::CheckCommitted(const std::string& group, const MessageQueue& queue, int64_t committed,

@@ -9,15 +9,14 @@
 
 namespace rmq::simtest {
 
-void Oracle::HandlingBegan(const MessageId& id, Tick now) {
+void Oracle::HandlingBegan(const MessageId& id, Tick now, nanoseconds doubt) {
   const std::optional<Number> number = names_.Find(id);
-  if (!number.has_value() || now >= sends_[*number].not_before) return;
+  if (!number.has_value() || sends_[*number].not_before == Tick{}) return;
+  const Send& send = sends_[*number];
+  CountPromise(Promise::kNotEarly, doubt >= kExcusingDoubt);
+  if (now + doubt >= send.not_before || send.damaged) return;
   Report("I9", fmt::format("'{}' came {} ms before its delay was over", id,
-                           (sends_[*number].not_before - now).count() / 1'000'000));
-}
-
-void Oracle::WaitingMayComeEarly() {
-  for (Send& send : sends_) send.not_before = Tick{};
+                           (send.not_before - now).count() / 1'000'000));
 }
 
 void Oracle::CheckCameOnce(const std::map<MessageQueue, QueueContents>& contents) {
@@ -28,8 +27,8 @@ void Oracle::CheckCameOnce(const std::map<MessageQueue, QueueContents>& contents
   std::vector<WaitingMessage> waited;
   std::vector<WaitingMessage> came;
   for (const auto& [queue, held] : contents) {
-    if (IsLogDamaged(queue.broker_name) || expired.contains(queue.broker_name)) continue;
     for (const WaitingMessage& message : held.waited) {
+      if (IsDamaged(message.first)) continue;
       if (queue.topic != wire::kScheduleTopic) {
         came.push_back(message);
       } else if (contents.contains(message.second)) {
@@ -47,6 +46,7 @@ void Oracle::CheckCameOnce(const std::map<MessageQueue, QueueContents>& contents
   differ.clear();
   std::ranges::set_difference(came, waited, std::back_inserter(differ));
   for (const auto& [id, queue] : differ) {
+    if (expired.contains(queue.broker_name)) continue;
     Report("I9", fmt::format("'{}' came to {} more often than it was stored", id, ToString(queue)));
   }
 }

@@ -4,7 +4,9 @@
 // Each order is sent to one broker and stored there once at most.
 #pragma once
 
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +33,12 @@ class OrderBook {
     WallTime not_after{INT64_MAX};  // by the broker's clock
     Tick immune_until;              // its producers are not asked before
     Tick first_check = kNever;
+    Tick sent;
+    WallTime sent_by_clock;
+    nanoseconds doubt{0};     // how much wrong clocks may have shifted its times
+    std::string recall_name;  // of the mark, once it is being recalled
+    int cuts_before_recall = 0;
+    bool may_be_due_at_recall = false;  // by a wrong clock
   };
   // The store times of each order's copies in the queues that consumers read.
   using Shown = std::map<MessageId, std::vector<WallTime>>;
@@ -44,21 +52,25 @@ class OrderBook {
 
   // Retention may have taken what was visible before `now`.
   void MayHaveExpired(Tick now) { expired_until_ = now; }
-  // Wall clocks have been wrong: timers may have come at any time.
-  void ClocksWereWrong() { clocks_are_good_ = false; }
+  // Sets the doubt of each order that was added since the last call.
+  void SetDoubts(const std::function<nanoseconds(const Order&)>& doubt_of);
 
   // The orders that are owed and not shown.
   std::vector<MessageId> Missing(const Shown& shown) const;
   void Check(const Shown& shown);
 
  private:
-  bool RecordsMayBeLost(const Order& order) const;
+  bool IsExcused(const MessageId& id, const Order& order) const;
+  bool RecallIsExcused(const Order& order) const;
+  void CheckTimes(const MessageId& id, const Order& order, WallTime stored);
+  void CountPromises(const Shown& shown);
   void Report(const MessageId& id, const std::string& what);
 
   Oracle& oracle_;
   std::map<MessageId, Order> orders_;
   Tick expired_until_;
-  bool clocks_are_good_ = true;
+  std::set<MessageId> without_doubt_;  // SetDoubts has not seen them
+  std::set<MessageId> uncounted_;
 };
 
 }  // namespace rmq::simtest

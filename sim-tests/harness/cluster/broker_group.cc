@@ -23,6 +23,7 @@ BrokerGroup::BrokerGroup(Cluster& cluster, Oracle& oracle, GroupShape shape, std
       nodes_(std::move(nodes)),
       members_(nodes_.size()) {
   if (shape_.mode == GroupMode::kSyncMaster) oracle_.KeepsAcknowledged(name());
+  UpdateConfigFile(designated_);
 }
 
 KeyValues BrokerGroup::KeysForStart(int member) {
@@ -33,11 +34,12 @@ KeyValues BrokerGroup::KeysForStart(int member) {
             {"dLegerPeers", FirstPeers()},
             {"dLegerSelfId", MemberId(member)}};
   }
-  const bool is_master = member == designated_;
+  if (!keeps_old_files_) UpdateConfigFile(member);
+  const bool is_master = own.file_says_master;
   KeyValues keys = {{"brokerRole", is_master ? MasterRole(shape_.mode) : "SLAVE"},
                     {"brokerId", fmt::to_string(is_master ? 0 : member + 1)},
                     {"inSyncReplicas", fmt::to_string(size())}};
-  if (is_master && own.disk_is_new) {
+  if (member == designated_ && own.disk_is_new) {
     keys.emplace_back("recoverFromSlave", HaAddress(machine((member + 1) % size())));
   }
   return keys;
@@ -67,6 +69,9 @@ void BrokerGroup::Poll(Context& ctx, int member) {
   if (!status.has_value()) return;
   members_[member].polled_at = began;
   members_[member].status = *std::move(status);
+  if (member == backup_.member && began >= backup_.at && all_logs_intact()) {
+    backup_ = {.member = member, .image = machine(member).disk().Image()};
+  }
   shape_.is_dledger() ? PolledDLedger(timed, member) : PolledMasterOrSlave(timed, member);
 }
 
@@ -102,8 +107,7 @@ void BrokerGroup::PolledMasterOrSlave(Context& ctx, int member) {
   const bool master_is_intact = !members_[designated_].lacks_data_since.has_value();
   if (master_is_intact && link->max_offset >= link->master_flush_offset) MarkIntact(member);
   if (own.lacks_data_since.has_value()) return;
-  own.copied_end = link->max_offset;
-  const auto behind = master_ends_.upper_bound(own.copied_end);
+  const auto behind = master_ends_.upper_bound(link->max_offset);
   if (behind != master_ends_.begin()) own.copied_until = std::prev(behind)->second;
 }
 
@@ -116,9 +120,11 @@ void BrokerGroup::MarkIntact(int member) {
   if (!own.lacks_data_since.has_value() || *own.lacks_data_since >= own.polled_at) return;
   own.lacks_data_since.reset();
   own.disk_is_new = false;
+  was_ever_intact_ = was_ever_intact_ || all_logs_intact();
   if (!in_failover_ || !all_logs_intact()) return;
   in_failover_ = false;
-  oracle_.EndFailover(name(), cluster_.sim().Now());
+  oracle_.EndFailover(name(), cluster_.KeptBy(node(designated_), cluster_.promised_layer()),
+                      cluster_.sim().Now());
   RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the failover of {} is over", name());
 }
 
@@ -177,14 +183,17 @@ void BrokerGroup::MarkSlavesLacking() {
 // The group goes on with the log of the slave `source`.
 void BrokerGroup::BeginFailover(int source) {
   in_failover_ = true;
-  oracle_.BeginFailover(name(), members_[source].copied_end, members_[source].copied_until);
+  oracle_.BeginFailover(name(), cluster_.KeptBy(node(source), cluster_.promised_layer()),
+                        members_[source].copied_until);
   MarkSlavesLacking();
 }
 
 bool BrokerGroup::AllowLossOfCache(int member) {
   if (!MarkLacking(member)) return false;
   if (shape_.is_dledger() || member != designated_) return true;
-  oracle_.MayLoseSuffix(name());
+  // A SYNC_MASTER waits for its slaves only if it starts as the master (HA-21).
+  UpdateConfigFile(member);
+  oracle_.MayLoseSuffix(name(), cluster_.KeptBy(node(member), LogOnDisk::Layer::kDurable));
   MarkSlavesLacking();
   return true;
 }
@@ -192,6 +201,7 @@ bool BrokerGroup::AllowLossOfCache(int member) {
 bool BrokerGroup::AllowLossOfDisk(int member) {
   if (!MarkLacking(member)) return false;
   members_[member].disk_is_new = true;
+  UpdateConfigFile(member);
   if (!shape_.is_dledger() && member == designated_) BeginFailover((member + 1) % size());
   return true;
 }

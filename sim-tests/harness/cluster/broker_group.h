@@ -30,6 +30,19 @@ class BrokerGroup {
   void PollRarely(bool rarely) { polls_rarely_ = rarely; }
   // The replication keys of a member that starts now.
   KeyValues KeysForStart(int member);
+  // From now on a promotion changes no configuration file: members start with their former roles.
+  void KeepOldConfigFiles() { keeps_old_files_ = true; }
+  // The member starts with its present role from now on.
+  void UpdateConfigFile(int member) { members_[member].file_says_master = member == designated_; }
+  // Takes a backup of the member's disk at its first poll from `at` on at which no member lacks
+  // data.
+  void PlanBackup(int member, Tick at) { backup_ = {.member = member, .at = at}; }
+  struct Backup {
+    int member = 0;
+    Tick at = kNever;
+    std::optional<sim::DiskImage> image;
+  };
+  const Backup& backup() const { return backup_; }
 
   // A member is about to lose its page cache, or its whole disk. False: the group would not survive
   // that, because too many others lack data.
@@ -47,9 +60,13 @@ class BrokerGroup {
   // first.
   bool IsSettled(Tick since) const;
   bool all_logs_intact() const;
+  // False until all members have caught up for the first time.
+  bool was_ever_intact() const { return was_ever_intact_; }
   bool members_change() const { return members_change_; }
   // The master of the highest term that a poll has shown.
   int master() const { return master_; }
+  // The dLegerPeers of the configuration files.
+  std::string FirstPeers() const;
   const GroupShape& shape() const { return shape_; }
   int size() const { return shape_.size; }
   int node(int member) const { return nodes_[member]; }
@@ -62,10 +79,8 @@ class BrokerGroup {
     bool disk_is_new = false;
     Tick polled_at;  // the begin of the last poll that it has answered
     wire::HaRuntimeInfo status;
-    // Of a slave: it has the master's log up to this offset, and all that was done before this
-    // time.
-    int64_t copied_end = 0;
-    Tick copied_until;
+    Tick copied_until;  // of a slave: it has all that was done before this time
+    bool file_says_master = false;
   };
 
   void Poll(Context& ctx, int member);
@@ -80,7 +95,6 @@ class BrokerGroup {
   bool HasFirstMembers(const ha::ReplicaState& note) const;
   void SetPeers(Context& ctx, const std::string& peers);
   std::string Peers(const std::set<int>& voters, const std::set<int>& learners) const;
-  std::string FirstPeers() const;
   std::string name() const { return Cluster::BrokerName(cluster_.BrokerOf(node(0))); }
 
   Cluster& cluster_;
@@ -91,6 +105,8 @@ class BrokerGroup {
   std::vector<Member> members_;
   int master_ = 0;
   bool polls_rarely_ = false;
+  bool was_ever_intact_ = false;
+  Backup backup_;
 
   // DLedger.
   int64_t master_term_ = 0;
@@ -102,6 +118,7 @@ class BrokerGroup {
   int designated_ = 0;                   // the member that the operator wants as the master
   std::map<int64_t, Tick> master_ends_;  // the last poll that showed each end of the master's log
   bool in_failover_ = false;
+  bool keeps_old_files_ = false;
 };
 
 }  // namespace rmq::simtest

@@ -4,12 +4,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "broker/broker.h"
 #include "harness/checkers/store_reader.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
-#include "harness/faults/disk_damage.h"
 #include "namesrv/name_server.h"
 #include "runtime/gate.h"
 #include "sim/disk.h"
@@ -63,7 +63,9 @@ Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
     : sim_(sim),
       oracle_(oracle),
       options_(std::move(options)),
-      delays_(DelaysOf(options_.broker_keys)) {
+      delays_(DelaysOf(options_.broker_keys)),
+      log_file_size_(NumberOfKey("mappedFileSizeCommitLog", 1 << 30)),
+      witness_(*this, oracle) {
   for (int i = 0; i < options_.name_servers; ++i) {
     name_servers_.push_back({.machine = &sim.AddMachine(fmt::format("ns-{}", i), options_.disk)});
   }
@@ -102,6 +104,32 @@ std::vector<int> Cluster::NodesOf(int broker) const {
     if (BrokerOf(node) == broker) nodes.push_back(node);
   }
   return nodes;
+}
+
+int Cluster::NodeOn(std::string_view machine) const {
+  const auto node = std::ranges::find_if(
+      brokers_, [&](const Node& one) { return one.machine->name() == machine; });
+  return node == brokers_.end() ? -1 : static_cast<int>(node - brokers_.begin());
+}
+
+int64_t Cluster::NumberOfKey(std::string_view key, int64_t otherwise) const {
+  for (const auto& [name, value] : std::views::reverse(options_.broker_keys)) {
+    if (name == key) return std::stoll(value);
+  }
+  return otherwise;
+}
+
+nanoseconds Cluster::ClockDoubt(int broker, Tick since) const {
+  if (sim_.clocks_are_good()) return {};
+  constexpr int64_t kPartsOfDrift = 2500;  // Two clocks drift apart by 400 ppm at most.
+  nanoseconds doubt = (sim_.Now() - since) / kPartsOfDrift + milliseconds(1);
+  std::vector<int64_t> readings;
+  for (const Node& node : brokers_) {
+    if (node.broker != broker) continue;
+    doubt += node.machine->clock().SteppedSince(since);
+    readings.push_back(node.machine->clock().Read(sim_.Now()).ms);
+  }
+  return doubt + milliseconds(std::ranges::max(readings) - std::ranges::min(readings));
 }
 
 int Cluster::MasterOf(int broker) const {
@@ -205,6 +233,7 @@ void Cluster::StartBroker(int number) {
   if (Runs(node)) return;
   const int life = ++node.life;
   node.serving = node.stopping = false;
+  node.disk_has_failed = node.disk_broken;
   KeyValues keys = BrokerKeys(number);
   if (BrokerGroup* own = group(node.broker)) {
     std::ranges::move(own->KeysForStart(node.member), std::back_inserter(keys));
@@ -227,19 +256,19 @@ void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int
     Node& own = brokers_[At(number)];
     if (own.life == life) own.serving = !own.stopping;
     has_served = true;
-    if (!sim_.clocks_are_good()) oracle_.WaitingMayComeEarly();
   };
   const Result<void> ran = broker::RunBroker(ctx, runtime, std::move(options));
   Node& own = brokers_[At(number)];
   const bool refuses_log = !ran.has_value() && !has_served && !accepts_loss &&
-                           oracle_.IsLogDamaged(BrokerName(own.broker)) &&
-                           ran.error().message().contains("/commitlog/");
-  if (!ran.has_value() && (own.disk_broken || refuses_log)) {
+                           own.disk_is_damaged && group(own.broker) == nullptr &&
+                           (ran.error().message().contains("acceptDataLoss") ||
+                            ran.error().message().contains("/commitlog/"));
+  if (!ran.has_value() && (own.disk_has_failed || refuses_log)) {
     own.serving = false;
     own.accepts_loss = refuses_log;
   } else if (!ran.has_value()) {
     oracle_.Report("I13", fmt::format("{} ended: {}", own.machine->name(), ran.error().ToString()));
-  } else if (has_served && (group(own.broker) == nullptr || stops_all_) && !own.disk_broken &&
+  } else if (has_served && (group(own.broker) == nullptr || stops_all_) && !own.disk_has_failed &&
              !own.files_damaged && !oracle_.IsLogDamaged(BrokerName(own.broker))) {
     // Else its recovery was cut short (BROKER-67), or the index may be behind: it goes on after the
     // next start.
@@ -260,19 +289,6 @@ void Cluster::StopBroker(int number) {
   StopNode(node);
 }
 
-void Cluster::ReportLogBegins() {
-  constexpr std::string_view kLogFolder = "store/commitlog/";
-  for (const Node& node : brokers_) {
-    if (group(node.broker) == nullptr) continue;
-    const std::vector<std::string> paths = node.machine->disk().ListFiles();
-    const auto oldest = std::ranges::find_if(
-        paths, [&](const std::string& path) { return path.starts_with(kLogFolder); });
-    if (oldest == paths.end()) continue;
-    oracle_.LogOfMemberBeginsAt(BrokerName(node.broker),
-                                std::stoll(oldest->substr(kLogFolder.size())));
-  }
-}
-
 void Cluster::Forget(Node& node) {
   ++node.life;
   node.serving = false;
@@ -290,73 +306,6 @@ void Cluster::KillBroker(int number) {
   if (!Runs(node)) return;
   Forget(node);
   sim_.Kill(*node.process);
-}
-
-void Cluster::PowerCutBroker(int number) {
-  const Node& node = brokers_[At(number)];
-  BrokerGroup* own = group(node.broker);
-  if (!options_.sync_flush) {
-    if (own == nullptr) oracle_.MayLoseSuffix(BrokerName(number));
-    if (own != nullptr && !own->AllowLossOfCache(node.member)) return KillBroker(number);
-  }
-  PowerCutIdleBroker(number);
-}
-
-void Cluster::LoseDisk(int number) {
-  PowerCutIdleBroker(number);
-  broker_machine(number).disk().Wipe();
-  if (corrupt_byte_.has_value() && corrupt_byte_->node == number) corrupt_byte_->path.clear();
-}
-
-void Cluster::CorruptByte(int number, const std::string& path, size_t at) {
-  sim::Disk& disk = broker_machine(number).disk();
-  const char original = disk.ReadFile(path).value()[at];
-  corrupt_byte_ = {.node = number, .path = path, .at = at, .original = original};
-  disk.Corrupt(path, at, AsBytes(std::string(1, static_cast<char>(~original)))).value();
-}
-
-void Cluster::RestoreCorruptByte() {
-  if (!corrupt_byte_.has_value() || corrupt_byte_->path.empty()) return;
-  const auto& [node, path, at, original] = *corrupt_byte_;
-  sim::Disk& disk = broker_machine(node).disk();
-  if (disk.HasFile(path)) disk.Corrupt(path, at, AsBytes(std::string(1, original))).value();
-}
-
-void Cluster::PowerCutIdleBroker(int number) {
-  may_have_lost_ = true;
-  Forget(brokers_[At(number)]);
-  sim_.PowerCut(*brokers_[At(number)].machine);
-}
-
-std::string Cluster::DamageDisk(int number, uint64_t place) {
-  if (options_.large_files || group(BrokerOf(number)) != nullptr) return {};
-  Node& node = brokers_[At(number)];
-  const std::optional<DiskDamage> damage = simtest::DamageDisk(node.machine->disk(), place);
-  if (!damage.has_value()) return {};
-  disks_are_whole_ = false;
-  if (damage->log_to > damage->log_from) {
-    oracle_.LogDamaged(BrokerName(number), damage->log_from, damage->log_to);
-    if (!damage->is_rot) ++bad_log_sectors_;
-  }
-  node.files_damaged = node.files_damaged || damage->is_rot || damage->is_index;
-  node.index_damaged = node.index_damaged || damage->is_index;
-  return damage->text;
-}
-
-bool Cluster::IndexIsDamaged(const std::string& broker_name) const {
-  for (int i = 0; i < broker_count(); ++i) {
-    if (BrokerName(i) == broker_name) return brokers_[At(i)].index_damaged;
-  }
-  return false;
-}
-
-void Cluster::RepairDisk(int number) {
-  Node& node = brokers_[At(number)];
-  if (!std::exchange(node.disk_broken, false)) return;
-  sim::Disk& disk = node.machine->disk();
-  disk.CancelPlannedFailures();
-  disk.SetCapacity(options_.disk.capacity_bytes);
-  KillBroker(number);
 }
 
 void Cluster::PowerCutNameServer(int number) {

@@ -16,13 +16,17 @@
 #include <utility>
 #include <vector>
 
+#include "harness/checkers/disk_witness.h"
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/group_shape.h"
+#include "harness/cluster/log_on_disk.h"
 #include "sim/simulation.h"
 
 namespace rmq::simtest {
 
 class BrokerGroup;
+struct DamagedFiles;
+struct DiskDamage;
 
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
@@ -67,24 +71,53 @@ class Cluster {
   void PowerCutNameServer(int number);
   // A power cut after which the disk is empty. The oracle is not told.
   void LoseDisk(int number);
-  // Inverts a byte of a file, once in a run. Nothing scrubs a log, so RestoreCorruptByte undoes it
-  // if no reader has met it.
-  void CorruptByte(int number, const std::string& path, size_t at);
-  void RestoreCorruptByte();
-  bool has_corrupt_byte() const { return corrupt_byte_.has_value(); }
+  // A power cut after which the disk holds `image`. The oracle is not told.
+  void ReplaceDisk(int number, const sim::DiskImage& image);
+  // Inverts a byte of the log of a member of a group.
+  void CorruptByte(int number, int64_t offset);
+  bool has_corrupt_byte() const { return has_corrupt_byte_; }
   // From now on a broker may end because of its disk, and any that ends is restarted.
-  void BreakDisk(int number) { brokers_[At(number)].disk_broken = may_have_lost_ = true; }
+  void BreakDisk(int number);
+  // Its store has failed, so it serves no longer (BROKER-48).
+  void ExpectEndOfBroker(int number) {
+    brokers_[At(number)].serving = false;
+    brokers_[At(number)].stopping = true;
+  }
   // A broker has lost power or had a broken disk: it may send readers back (BROKER-52).
   bool may_have_lost() const { return may_have_lost_; }
   // SWARM-16. Empty: there is nothing to damage yet. A broker that refuses its log is told at the
   // next start to go on without what is lost.
   std::string DamageDisk(int number, uint64_t place);
+  // The same for a broker that has stopped, and for any of its files (SWARM-43).
+  std::string DamageStoppedStore(int number, uint64_t place, DamagedFiles& damaged_so_far);
   bool disks_are_whole() const { return disks_are_whole_; }
   int bad_log_sectors() const { return bad_log_sectors_; }
   // Whether its index may have bad sectors.
   bool IndexIsDamaged(const std::string& broker_name) const;
-  // Ends what FaultPlan does to a broken disk, and kills the broker that runs on it.
-  void RepairDisk(int number);
+  // Ends what FaultPlan does to a broken disk. The broker that runs on it is killed, or goes on.
+  void RepairDisk(int number, bool kills = true);
+
+  // --- what the disks hold, and what has happened to them ---
+  LogOnDisk LogOf(int number) const;
+  // Where an acknowledged message has to be.
+  LogOnDisk::Layer promised_layer() const {
+    return options_.sync_flush ? LogOnDisk::Layer::kDurable : LogOnDisk::Layer::kCache;
+  }
+  // What the node's log has in `layer`, and the retries that other brokers have at all members.
+  KeptLog KeptBy(int number, LogOnDisk::Layer layer) const;
+  // The names of the records in the masters' logs that no member has removed.
+  RecordNames NamesInLogs() const;
+  bool LostDataSince(int number, Tick since) const {
+    return brokers_[At(number)].lost_data_at >= since;
+  }
+  bool StoreReplacedSince(int number, Tick since) const {
+    return brokers_[At(number)].store_replaced_at >= since;
+  }
+  bool DiskHasFailed(int number) const { return brokers_[At(number)].disk_has_failed; }
+  bool DiskIsDamaged(int number) const { return brokers_[At(number)].disk_is_damaged; }
+  DiskWitness& witness() { return witness_; }
+  // By how much the wall clocks of a broker's members may have misjudged the time since `since`.
+  nanoseconds ClockDoubt(int broker, Tick since) const;
 
   bool BrokerServes(int number) const { return brokers_[At(number)].serving; }
   bool NameServerServes(int number) const { return name_servers_[At(number)].serving; }
@@ -103,8 +136,13 @@ class Cluster {
   }
   int node_count() const { return static_cast<int>(brokers_.size()); }
   int BrokerOf(int number) const { return brokers_[At(number)].broker; }
+  // -1: no node runs on a machine of that name.
+  int NodeOn(std::string_view machine) const;
+  // Without the keys of its group.
+  KeyValues BrokerKeys(int number) const;
 
   static std::string BrokerName(int broker);
+  static int BrokerNamed(std::string_view name) { return name.back() - 'a'; }
   int broker_count() const { return options_.brokers; }
   bool has_replicas() const { return node_count() > broker_count(); }
   bool HasReplicas(const std::string& broker_name) const;
@@ -115,11 +153,15 @@ class Cluster {
   // The node that was last seen as the master, and its address.
   int MasterOf(int broker) const;
   BrokerAt broker_at(int broker) const { return node_at(MasterOf(broker)); }
+  // A new number for each copy of a store that is started beside the cluster.
+  int CountCopy() { return ++copies_; }
   // Changes with each start of the node.
   int LifeOf(int number) const { return brokers_[At(number)].life; }
 
   int name_server_count() const { return static_cast<int>(name_servers_.size()); }
   const ClusterOptions& options() const { return options_; }
+  // The value of a broker's key that is a number, or `otherwise`.
+  int64_t NumberOfKey(std::string_view key, int64_t otherwise) const;
   // How long a message with this delay level waits; 0: not at all.
   nanoseconds DelayOf(int32_t level) const;
   nanoseconds LongestDelay() const;
@@ -127,7 +169,7 @@ class Cluster {
   MessageQueue WaitingQueue(MessageQueue queue, int32_t level) const;
   sim::Simulation& sim() { return sim_; }
 
-  // Tells the oracle where the logs of the members of groups begin now (ORACLE-52).
+  // Tells the oracle what retention has left of the logs (ORACLE-30, ORACLE-52).
   void ReportLogBegins();
   // How often the node was stopped in order before it had a replica.
   int StopsAlone(int number) const { return brokers_[At(number)].stops_alone; }
@@ -152,24 +194,23 @@ class Cluster {
     bool serving = false;
     bool stopping = false;
     bool disk_broken = false;
+    bool disk_has_failed = false;  // in this life of the broker
+    bool disk_is_damaged = false;
+    Tick lost_data_at{-1};
+    Tick store_replaced_at{-1};
     bool files_damaged = false;  // those made from the log: what nobody has read may be wrong
     bool index_damaged = false;
     bool accepts_loss = false;  // the next start does
     int stops_alone = 0;
     int life = 0;  // which process the flags above speak of
   };
-  struct CorruptedByte {
-    int node = 0;
-    std::string path;  // empty: the disk was lost
-    size_t at = 0;
-    char original = 0;
-  };
   int32_t Known(int32_t level) const;
   static size_t At(int number) { return static_cast<size_t>(number); }
   static bool Runs(const Node& node) { return node.process != nullptr && node.process->alive(); }
   void StopNode(Node& node);
   void Forget(Node& node);
-  KeyValues BrokerKeys(int number) const;
+  std::string NoteDamage(int number, const std::vector<LogOnDisk::Record>& records,
+                         const std::optional<DiskDamage>& damage);
   void RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life, KeyValues keys);
 
   sim::Simulation& sim_;
@@ -179,10 +220,13 @@ class Cluster {
   std::vector<Node> name_servers_;
   std::vector<Node> brokers_;                         // by node
   std::vector<std::unique_ptr<BrokerGroup>> groups_;  // by broker
-  std::optional<CorruptedByte> corrupt_byte_;
+  const int64_t log_file_size_;
+  DiskWitness witness_;
+  bool has_corrupt_byte_ = false;
   bool stops_all_ = false;
   bool disks_are_whole_ = true;
   int bad_log_sectors_ = 0;
+  int copies_ = 0;
   bool may_have_lost_ = false;
 };
 

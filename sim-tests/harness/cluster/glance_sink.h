@@ -5,7 +5,7 @@
 #include <string>
 
 #include "broker/broker.h"
-#include "harness/faults/log_watch.h"
+#include "harness/trace_relay.h"
 #include "sim/simulation.h"
 
 namespace rmq::simtest {
@@ -21,7 +21,7 @@ class GlanceSink : public sim::TraceSink {
 inline std::function<void(broker::Glance)> OfferToTrace(sim::Simulation& sim,
                                                         const sim::Machine& machine) {
   sim::TraceSink* trace = sim.scheduler().trace();
-  while (const auto* watch = dynamic_cast<LogWatch*>(trace)) trace = watch->next();
+  while (const auto* relay = dynamic_cast<TraceRelay*>(trace)) trace = relay->next();
   auto* sink = dynamic_cast<GlanceSink*>(trace);
   if (sink == nullptr) return nullptr;
   return [sink, name = machine.name()](broker::Glance glance) {

@@ -19,9 +19,10 @@ std::string HaAddress(const sim::Machine& machine) {
   return fmt::format("{}:10912", machine.ip().ToString());
 }
 
-ha::ReplicaState ReadReplicaFile(sim::Machine& machine) {
-  const auto text = machine.disk().ReadFile("store/config/replica.json");
-  return wire::FromJson<ha::ReplicaState>(text.value_or("{}")).value_or(ha::ReplicaState{});
+ha::ReplicaState ReadReplicaFile(sim::Machine& machine, sim::Disk::Layer layer) {
+  const std::string text =
+      machine.disk().ReadRange("store/config/replica.json", 0, SIZE_MAX, layer);
+  return wire::FromJson<ha::ReplicaState>(text.empty() ? "{}" : text).value_or(ha::ReplicaState{});
 }
 
 int64_t TermLedBy(const ha::ReplicaState& note, int member) {

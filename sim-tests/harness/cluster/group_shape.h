@@ -6,6 +6,7 @@
 #include <string>
 
 #include "ha/node.h"
+#include "sim/disk.h"
 #include "sim/machine.h"
 
 namespace rmq::simtest {
@@ -28,7 +29,8 @@ std::string MemberId(int member);
 // Where replicas connect to the broker on `machine`.
 std::string HaAddress(const sim::Machine& machine);
 // config/replica.json of the store on `machine`. Empty if there is no such file.
-ha::ReplicaState ReadReplicaFile(sim::Machine& machine);
+ha::ReplicaState ReadReplicaFile(sim::Machine& machine,
+                                 sim::Disk::Layer layer = sim::Disk::Layer::kCache);
 // The term that `member` has begun to lead last, if it has not voted since. Else 0.
 int64_t TermLedBy(const ha::ReplicaState& note, int member);
 

@@ -4,6 +4,7 @@
 
 #include "harness/occasions.h"
 #include "harness/retry.h"
+#include "runtime/gate.h"
 #include "sim/machine.h"
 
 namespace rmq::simtest {
@@ -35,12 +36,14 @@ class Deployment {
       // Silence comes last: a broker keeps the member of the dead connection for 120 s.
       if (step == kStepsOfADay && kind % 2 == 1) {
         Silence(client, detail);
+      } else if (kind == 4) {
+        ReplaceAllConsumers(detail);
       } else if (kind == 6) {
         for (int i = 0; i < cluster_.broker_count(); ++i) RestartBroker(i, detail);
       } else if (kind == 7) {
         RestartNameServer(detail % cluster_.name_server_count());
       } else {
-        Replace(client, milliseconds(detail % 2 == 0 ? detail / 2 : -detail / 2));
+        Replace(ctx_, client, milliseconds(detail % 2 == 0 ? detail / 2 : -detail / 2));
       }
     }
   }
@@ -60,10 +63,20 @@ class Deployment {
         sim_.Now() + -(workload_.options().persist_interval + seconds(1)), until);
   }
 
-  void Replace(int client, milliseconds shift) {
+  void Replace(Context& ctx, int client, milliseconds shift) {
     const Tick end = Begin("replace client", workload_.client_machine(client), kClientIsReplaced);
-    workload_.ReplaceClient(ctx_, client, shift);
-    (void)ctx_.SleepUntil(end);
+    workload_.ReplaceClient(ctx, client, shift);
+    (void)ctx.SleepUntil(end);
+  }
+
+  void ReplaceAllConsumers(int detail) {
+    runtime::TaskGroup steps(ctx_);
+    for (int client = 0; client < workload_.client_count(); ++client) {
+      if (!workload_.IsConsumer(client)) continue;
+      const milliseconds shift(static_cast<int64_t>(MixBits(detail + client) % 2000) - 1000);
+      steps.Spawn("replace", [this, client, shift](Context& own) { Replace(own, client, shift); });
+    }
+    steps.Wait();
   }
 
   void Silence(int client, int which) {

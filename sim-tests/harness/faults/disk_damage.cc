@@ -13,10 +13,12 @@ namespace {
 
 constexpr std::string_view kLog = "store/commitlog/";
 constexpr std::string_view kQueues = "store/consumequeue/";
+constexpr std::string_view kCheckpoint = "store/checkpoint";
 constexpr std::string_view kIndex = "store/index/";
 // STORE-52: up to where the log is durable.
 constexpr size_t kLogDurableAt = 56;
 constexpr int64_t kPage = 4096;
+constexpr size_t kLargestDamagedFile = 40 << 20;
 constexpr int64_t kLargestMessage = 6000;
 
 uint64_t Take(uint64_t& number, uint64_t n) {
@@ -45,7 +47,7 @@ struct Place {
 // Without good messages behind it, it may be a disk that doesn't work at all.
 std::optional<Place> PlaceInLog(const sim::Disk& disk, uint64_t place) {
   const std::vector<std::string> files = FilesBelow(disk, kLog);
-  const auto checkpoint = disk.ReadDurableFile("store/checkpoint");
+  const auto checkpoint = disk.ReadDurableFile(kCheckpoint);
   if (files.empty() || !checkpoint.has_value() || checkpoint->size() < kLogDurableAt + 8) {
     return std::nullopt;
   }
@@ -64,7 +66,10 @@ std::optional<Place> PlaceBelow(const sim::Disk& disk, std::string_view director
   const std::vector<std::string> files = FilesBelow(disk, directory);
   if (files.empty()) return std::nullopt;
   const std::string& file = files[Take(place, files.size())];
-  const uint64_t size = disk.ReadDurableFile(file)->size();
+  // Mostly the part that is in use.
+  const std::string bytes =
+      disk.ReadRange(file, 0, kLargestDamagedFile, sim::Disk::Layer::kDurable);
+  const uint64_t size = Take(place, 8) == 0 ? bytes.size() : bytes.find_last_not_of('\0') + 1;
   if (size == 0) return std::nullopt;
   return Place{.path = file, .at = static_cast<int64_t>(place % size)};
 }
@@ -83,7 +88,89 @@ std::optional<DiskDamage> LoseQueueFile(sim::Disk& disk, uint64_t place) {
   return DiskDamage{.text = fmt::format("lost file {}", file), .is_rot = true};
 }
 
+// A bit in the head or at the end of a record, the newest one in half of the cases; or a file.
+std::optional<DiskDamage> DamageLogAtRest(sim::Disk& disk, const LogOnDisk& log,
+                                          const std::vector<LogOnDisk::Record>& records,
+                                          uint64_t place) {
+  if (records.empty()) return std::nullopt;
+  const uint64_t kind = Take(place, 6);
+  const LogOnDisk::Record& record =
+      Take(place, 2) == 0 ? records.back() : records[Take(place, records.size())];
+  const std::string path = log.PathOf(record.offset);
+  const int64_t file_begin = NumberIn(path);
+  DiskDamage damage{
+      .is_rot = true, .log_from = record.offset, .log_to = file_begin + log.file_size()};
+  if (kind == 0 && file_begin != log.Files().front()) {
+    disk.RemoveFile(path).value();
+    damage.text = fmt::format("lost file {}", path);
+    damage.log_from = file_begin;
+  } else if (kind == 1) {
+    const auto size = static_cast<size_t>(record.offset - file_begin);
+    disk.WriteFile(path, disk.ReadRange(path, 0, size, sim::Disk::Layer::kCache));
+    damage.text = fmt::format("{} ends after {} bytes", path, size);
+  } else {
+    // Size, magic and checksum; queue offset and place; or what follows, which may be a blank.
+    const auto byte = static_cast<int64_t>(Take(place, kind == 2 ? 12 : kind == 3 ? 4 : 16));
+    const int64_t at = (kind == 2   ? record.offset
+                        : kind == 3 ? record.end
+                                    : record.offset + 20) +
+                       byte;
+    const auto in_file = static_cast<uint64_t>(at - file_begin);
+    if (!disk.RotBit(path, in_file, static_cast<unsigned>(Take(place, 8))).has_value())
+      return std::nullopt;
+    damage = {.text = fmt::format("rotten bit in {} at {}", path, in_file),
+              .is_rot = true,
+              .log_from = at,
+              .log_to = at + 1};
+  }
+  return damage;
+}
+
 }  // namespace
+
+std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
+                                        const std::vector<LogOnDisk::Record>& records,
+                                        uint64_t place, DamagedFiles& damaged_so_far) {
+  constexpr std::string_view kDerived[] = {kQueues,
+                                           kQueues,
+                                           kQueues,
+                                           kIndex,
+                                           kIndex,
+                                           kCheckpoint,
+                                           "store/queuesnapshot",
+                                           "store/timerlog/",
+                                           "store/timerwheel",
+                                           "store/config/timer"};
+  const std::string_view files =
+      Take(place, 5) < 2 ? kLog : kDerived[Take(place, std::size(kDerived))];
+  // Without a checkpoint a start takes damage for what a crash or Apache's broker has left.
+  DamagedFiles with_this = damaged_so_far;
+  with_this.checkpoint = with_this.checkpoint || files == kCheckpoint;
+  with_this.log_or_queue = with_this.log_or_queue || files == kLog || files == kQueues;
+  if (with_this.checkpoint && with_this.log_or_queue) return std::nullopt;
+  damaged_so_far = with_this;
+  if (files == kLog) return DamageLogAtRest(disk, log, records, place);
+  const uint64_t kind = Take(place, 8);
+  const auto bit = static_cast<unsigned>(Take(place, 8));
+  std::optional<Place> found = PlaceBelow(disk, files, place);
+  if (!found.has_value()) return std::nullopt;
+  if (kind == 3) found->at %= 40;  // the header, if the file has one
+  const auto& [path, at, file_begin] = *found;
+  DiskDamage damage{.is_rot = true, .is_index = files == kIndex};
+  Result<void> damaged;
+  if (kind == 0) {
+    if (files == kQueues) return LoseQueueFile(disk, place);
+    damage.text = fmt::format("lost file {}", path);
+    damaged = disk.RemoveFile(path);
+  } else if (kind == 1) {
+    damage.text = fmt::format("bad sector in {} at {}", path, at);
+    damaged = disk.BreakSector(path, static_cast<uint64_t>(at));
+  } else {
+    damage.text = fmt::format("rotten bit in {} at {}", path, at);
+    damaged = disk.RotBit(path, static_cast<uint64_t>(at), bit);
+  }
+  return damaged.has_value() ? std::optional(damage) : std::nullopt;
+}
 
 std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place) {
   const uint64_t kind = Take(place, 5);

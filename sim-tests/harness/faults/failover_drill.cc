@@ -5,6 +5,7 @@
 #include "client/admin.h"
 #include "harness/faults/group_faults.h"
 #include "harness/retry.h"
+#include "wire/message.h"
 
 namespace rmq::simtest {
 namespace {
@@ -42,6 +43,9 @@ class FailoverDrill {
     if (kind == 2) RMQ_TRY(StartStaleMemberFirst());
     if (kind == 3) RMQ_TRY(is_dledger ? KillLeaderWhileMemberIsAway() : CommitAtSlave());
     if (kind == 4) RMQ_TRY(group_.shape().voters() >= 3 && is_dledger ? HandOver() : StopMaster());
+    if (kind == 5) RMQ_TRY(group_.backup().image.has_value() ? RestoreBackup() : CopyStore());
+    if (kind == 6) RMQ_TRY(CopyStore());
+    if (kind == 7) RMQ_TRY(CorruptNewestRecord());
     RMQ_TRY(ctx_.SleepFor(kDrillStep));
     cluster_.HealAndWait(ctx_, kDrillTimeout);
     RMQ_TRY(const int64_t offset, Committed(group_.master()));
@@ -118,6 +122,37 @@ class FailoverDrill {
     return {};
   }
 
+  // The other members have all that the backup lacks.
+  Result<void> RestoreBackup() {
+    Begin("a restore of an old backup");
+    const BrokerGroup::Backup& backup = group_.backup();
+    RMQ_TRY(Stop(backup.member));
+    group_.UpdateConfigFile(backup.member);
+    cluster_.ReplaceDisk(group_.node(backup.member), backup.image.value_or(sim::DiskImage()));
+    cluster_.StartBroker(group_.node(backup.member));
+    return {};
+  }
+
+  Result<void> CopyStore() {
+    Begin("a start of a replica with a copy of the master's store");
+    RMQ_TRY(Stop(replica_));
+    group_.UpdateConfigFile(replica_);
+    cluster_.ReplaceDisk(group_.node(replica_), group_.machine(master_).disk().Image());
+    return {};
+  }
+
+  // HA-18.
+  Result<void> CorruptNewestRecord() {
+    Begin("a corrupt newest record");
+    const int member = static_cast<int>(
+        cluster_.sim().draws().Draw("phase: corrupt member", broker_, group_.size()));
+    RMQ_TRY(Stop(member));
+    const std::vector<LogOnDisk::Record> records = cluster_.LogOf(group_.node(member)).Records();
+    if (records.empty()) return {};
+    cluster_.CorruptByte(group_.node(member), records.back().offset + int64_t{wire::kBodyCrcAt});
+    return {};
+  }
+
   // The Administrator checks later that the topic has no route.
   Result<void> StartStaleMemberFirst() {
     Begin("a restart that began with a member that was away");
@@ -150,7 +185,7 @@ void RunFailoverDrills(Context& ctx, Cluster& cluster, Oracle& oracle,
                        Administrator& administrator) {
   for (int broker = 0; broker < cluster.broker_count(); ++broker) {
     if (cluster.group(broker) == nullptr) continue;
-    const uint64_t kind = cluster.sim().draws().Draw("phase: drill", broker, 5);
+    const uint64_t kind = cluster.sim().draws().Draw("phase: drill", broker, 8);
     if (kind == 0) continue;
     WithClient(ctx, cluster.sim(), cluster.name_server_list(), kDrillName,
                [&](client::ClientInstance& client) {

@@ -26,6 +26,15 @@ constexpr AtLog kAtLog[] = {
     {"fault: when its log is written", LogMoment::kWritten, "has written its log, not synced it"},
     {"fault: when its log is synced", LogMoment::kSynced, "has synced its log"}};
 constexpr uint64_t kFarthestWrite = 7;
+constexpr uint64_t kLongestStep = 12;  // in operations
+// What a broker writes at a checkpoint, when it saves its tables, and when files expire.
+constexpr std::string_view kFilesOfSteps[] = {"/checkpoint", "/config/", "/timer", "/consumequeue/",
+                                              ": remove"};
+// An election, a change of members and a promotion go through this file at each member.
+constexpr std::string_view kFileOfRoles = "replica.json";
+constexpr seconds kStepBegins{4};
+constexpr uint64_t kPausesClient = 1;
+constexpr uint64_t kReplacesConsumers = 2;
 
 }  // namespace
 
@@ -48,11 +57,7 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
       (has_replicas ? 4 : 1) +
       std::min<int64_t>(draws.Exponential("storm: faults", sim::kNoObject, has_replicas ? 10 : 5),
                         30);
-  for (int broker = 0; broker < cluster.broker_count(); ++broker) {
-    if (cluster.shape(broker).is_dledger() && draws.Draw("storm: members change", broker, 2) == 1) {
-      cluster.group(broker)->ExpectChangesOfMembers();
-    }
-  }
+  DrawHabitsOfOperator();
   for (int64_t i = 0; i < wanted; ++i) {
     const bool happens = DrawHappens(draws, "fault: happens");
     Event event;
@@ -79,9 +84,34 @@ FaultPlan::FaultPlan(Cluster& cluster, Workload& workload, nanoseconds storm)
       event.of_group = static_cast<GroupFault::Kind>(
           draws.Draw("fault: kind in a group", sim::kNoObject, GroupFault::kKindCount));
     }
+    // Half of the faults of a group, and one in five of the others.
+    const uint64_t nth = draws.Draw("fault: inside a step", sim::kNoObject, 10 * kLongestStep);
+    if (nth > 0 && nth <= (event.kind == Kind::kOfGroup ? 5 : 2) * kLongestStep) {
+      event.nth_of_step = 1 + (nth - 1) % kLongestStep;
+    }
+    event.repeats = draws.Chance("fault: repeats", sim::kNoObject, 1, 6);
+    event.variant = draws.Draw("fault: variant", sim::kNoObject, 4);
     if (!happens) continue;
     events_.push_back(event);
-    if (event.at_log.has_value() && !logs_.has_value()) logs_.emplace(sim_.scheduler());
+    const bool watches = event.at_log.has_value() || event.nth_of_step > 0;
+    if (watches && !logs_.has_value()) logs_.emplace(sim_.scheduler());
+  }
+}
+
+// SWARM-39.
+void FaultPlan::DrawHabitsOfOperator() {
+  sim::Draws& draws = sim_.draws();
+  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    BrokerGroup* group = cluster_.group(broker);
+    if (group == nullptr) continue;
+    if (group->shape().is_dledger()) {
+      if (draws.Draw("storm: members change", broker, 2) == 1) group->ExpectChangesOfMembers();
+    } else if (draws.Draw("storm: old config files", broker, 2) == 1) {
+      group->KeepOldConfigFiles();
+    }
+    const auto member = static_cast<int>(draws.Draw("storm: backup of", broker, group->size()));
+    const nanoseconds at(draws.Draw("storm: backup at", broker, storm_.count()));
+    group->PlanBackup(member, sim_.Now() + at);
   }
 }
 
@@ -98,6 +128,7 @@ void FaultPlan::Run(Context& ctx) {
   faults.Wait();
   (void)ctx.SleepUntil(end);
   added.Close(ctx);
+  if (logs_.has_value()) logs_->Close();
   EndAll();
 }
 
@@ -129,15 +160,49 @@ void FaultPlan::CarryOut(Context& ctx, Event event) {
   if (event.node < 0) event.node = ChooseNode(event);
   if (event.at_log.has_value()) {
     AwaitLog(ctx, event);
+  } else if (event.nth_of_step > 0 && event.kind != Kind::kOfGroup) {
+    Context patient = ctx.WithDeadline(ctx.deadline() + -kPatience);
+    const std::string_view files =
+        kFilesOfSteps[MixBits(event.place + 1) % std::size(kFilesOfSteps)];
+    (void)logs_->AwaitOperation(patient, cluster_.broker_machine(event.node).name(), files,
+                                event.nth_of_step);
   } else if (event.after_send.has_value()) {
     AwaitSend(ctx, *event.after_send);
   }
+  runtime::TaskGroup follower(ctx);
+  if (event.nth_of_step > 0 && event.kind == Kind::kOfGroup) {
+    follower.Spawn("fault", [this, event](Context& own) { StrikeInsideStep(own, event); });
+  }
+  Strike(ctx, event);
+  // SWARM-40: the same trouble once more, while those who met it are still recovering.
+  if (event.repeats && ctx.SleepFor(event.lasts / 2).has_value()) Strike(ctx, event);
+  follower.Wait();
+}
+
+void FaultPlan::Strike(Context& ctx, Event event) {
   if (!ctx.Check().has_value()) return;
   // What nobody can undo ends with the storm by itself.
   event.lasts = std::min(event.lasts, ctx.deadline() - ctx.Now());
   if (event.kind == Kind::kOfGroup) return CarryOutAtGroup(ctx, event);
   Begin(event);
   if (ctx.SleepFor(event.lasts).has_value()) End(event);
+}
+
+// Meets the member that saves its role because of `event`. Half of these faults end at once.
+void FaultPlan::StrikeInsideStep(Context& ctx, Event event) {
+  constexpr std::array kCrashes = {Kind::kKillBroker,  Kind::kPowerCutBroker, Kind::kPowerCutBroker,
+                                   Kind::kPauseBroker, Kind::kStallDisk,      Kind::kIsolateBroker,
+                                   Kind::kFailDisk};
+  Context patient = ctx.WithTimeout(event.lasts + kStepBegins);
+  const Result<std::string> machine = logs_->AwaitOperation(
+      patient, Cluster::BrokerName(cluster_.BrokerOf(event.node)), kFileOfRoles, event.nth_of_step);
+  if (!machine.has_value()) return;
+  if (event.after_send.has_value()) (void)ctx.SleepFor(*event.after_send);
+  RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} saves its role", *machine);
+  event.node = cluster_.NodeOn(*machine);
+  event.kind = kCrashes[MixBits(event.place + 1) % kCrashes.size()];
+  if (event.variant >= 2) event.lasts /= 100;
+  Strike(ctx, event);
 }
 
 // A group gets half of the faults that were drawn for a single broker beside it. Half of a group's
@@ -187,6 +252,7 @@ void FaultPlan::AwaitSend(Context& ctx, nanoseconds delay) {
 
 // What would have lasted longer than the storm, and neither a restart nor Simulation::Heal undoes.
 void FaultPlan::EndAll() {
+  workload_.StopFormerConsumers();
   for (int broker = 0; broker < cluster_.node_count(); ++broker) {
     EndHang(broker, /*by_power_cut=*/false);
     cluster_.RepairDisk(broker);
@@ -250,6 +316,9 @@ void FaultPlan::Begin(const Event& event) {
   const int client = event.target % workload_.client_count();
   sim::Machine& broker_machine = cluster_.broker_machine(broker);
   const bool broker_runs = cluster_.BrokerRuns(broker);
+  // A fault that has waited for an operation meets the very next one.
+  const bool is_aimed = event.at_log.has_value() || event.nth_of_step > 0;
+  const uint64_t nth_operation = is_aimed ? 1 : 1 + static_cast<uint64_t>(event.target) / 2;
   switch (event.kind) {
     case Kind::kKillBroker:
       if (!broker_runs) return;
@@ -297,8 +366,7 @@ void FaultPlan::Begin(const Event& event) {
       sim_.ResetConnections(broker_machine, workload_.client_machine(client));
       return Count("reset connections", broker_machine, event.lasts);
     case Kind::kKillClient:
-      workload_.KillClient(client);
-      return Count("kill client", workload_.client_machine(client), event.lasts);
+      return BeginAtClient(event);
     case Kind::kStepClock: {
       const bool back = event.target % 2 == 0;
       sim_.StepWallClock(broker_machine, back ? -hours(1) : hours(1));
@@ -306,13 +374,11 @@ void FaultPlan::Begin(const Event& event) {
     }
     case Kind::kHangDisk:
       if (!broker_runs) return;
-      // At a moment of the log it is the very next operation.
-      broker_machine.disk().CrashBefore(
-          event.at_log.has_value() ? 1 : 1 + static_cast<uint64_t>(event.target) / 2);
+      broker_machine.disk().CrashBefore(nth_operation);
       return Count("hang disk", broker_machine, event.lasts);
     case Kind::kFailDisk:
       cluster_.BreakDisk(broker);
-      broker_machine.disk().FailNthOperation(1 + static_cast<uint64_t>(event.target) / 2);
+      broker_machine.disk().FailNthOperation(nth_operation);
       return Count("fail disk", broker_machine, event.lasts);
     case Kind::kFailSync:
       cluster_.BreakDisk(broker);
@@ -327,6 +393,7 @@ void FaultPlan::Begin(const Event& event) {
       const sim::Machine& from =
           event.place % 4 == 3 ? broker_machine : workload_.client_machine(client);
       if (sim_.network().SilenceConnection(from, event.place / 4) == nullptr) return;
+      workload_.ConnectionsMayBeSilent();
       return Count("silence connection", from, event.lasts);
     }
     case Kind::kUnevenDisk:
@@ -341,6 +408,23 @@ void FaultPlan::Begin(const Event& event) {
       return Count("damage disk", broker_machine, event.lasts);
     }
   }
+}
+
+void FaultPlan::BeginAtClient(const Event& event) {
+  const int client = event.target % workload_.client_count();
+  const sim::Machine& machine = workload_.client_machine(client);
+  if (event.variant == kPausesClient) {
+    sim::Process& process = *workload_.client(client);
+    if (!process.alive() || process.paused()) return;
+    sim_.Pause(process, event.lasts);
+    return Count("pause client", machine, event.lasts);
+  }
+  if (event.variant == kReplacesConsumers) {
+    workload_.StartSuccessorsOfConsumers();
+    return Count("replace consumers", machine, event.lasts);
+  }
+  workload_.KillClient(client);
+  Count("kill client", machine, event.lasts);
 }
 
 void FaultPlan::End(const Event& event) {
@@ -358,7 +442,7 @@ void FaultPlan::End(const Event& event) {
     case Kind::kFailDisk:
     case Kind::kFailSync:
     case Kind::kFillDisk:
-      cluster_.RepairDisk(broker);
+      cluster_.RepairDisk(broker, /*kills=*/event.variant % 2 == 0);
       return cluster_.StartBroker(broker);
     case Kind::kSlowBroker:
       if (cluster_.BrokerRuns(broker)) sim_.SetCpuFactor(cluster_.broker(broker), 1);
@@ -373,6 +457,7 @@ void FaultPlan::End(const Event& event) {
       return sim_.EndPartition(partition.from, partition.to, partition.direction);
     }
     case Kind::kKillClient:
+      if (event.variant == kReplacesConsumers) workload_.StopFormerConsumers();
       return workload_.RestartClient(event.target % workload_.client_count());
     case Kind::kPauseBroker:
     case Kind::kStallDisk:

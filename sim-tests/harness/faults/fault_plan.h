@@ -44,7 +44,7 @@ class FaultPlan {
     kStepClock,
     // The broker goes on until it waits for its disk, then it is killed or loses power.
     kHangDisk,
-    // Until it is repaired, which takes a restart of the broker.
+    // Until it is repaired, with or without a restart of the broker.
     kFailDisk,
     kFailSync,
     kFillDisk,
@@ -65,9 +65,18 @@ class FaultPlan {
     std::optional<LogMoment> at_log;        // of the broker that is the target
     uint64_t nth_write = 0;
     uint64_t place = 0;  // on the disk
+    // SWARM-38. Not 0: it comes at the nth operation on the files of a step. Of a GroupFault: a
+    // crash then follows it.
+    uint64_t nth_of_step = 0;
+    bool repeats = false;
+    uint64_t variant = 0;  // 0: the plain fault of its kind
   };
 
   void CarryOut(Context& ctx, Event event);
+  void Strike(Context& ctx, Event event);
+  void StrikeInsideStep(Context& ctx, Event event);
+  void DrawHabitsOfOperator();
+  void BeginAtClient(const Event& event);
   void CarryOutAdded(Context& ctx, const AddedFault& fault);
   int ChooseNode(const Event& event) const;
   void CarryOutAtGroup(Context& ctx, const Event& event);

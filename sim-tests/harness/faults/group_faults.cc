@@ -1,8 +1,11 @@
 #include "harness/faults/group_faults.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "broker/broker.h"
 #include "harness/retry.h"
 #include "sim/disk.h"
 
@@ -68,6 +71,10 @@ class GroupFaultRun {
         return CorruptByte();
       case Kind::kChangeMembers:
         return group_.shape().is_dledger() ? ChangeMembers() : Promote();
+      case Kind::kLoseMasterOfLaggard:
+        return LoseMasterOfLaggard();
+      case Kind::kStartCopy:
+        return StartCopy();
     }
   }
 
@@ -97,6 +104,44 @@ class GroupFaultRun {
 
   void Promote() {
     if (group_.Promote(member_ == group_.master() ? other_ : member_)) count_("promote slave");
+  }
+
+  // The laggard returns at the moment when the master is killed.
+  void LoseMasterOfLaggard() {
+    const int master = group_.master();
+    const int laggard = member_ == master ? other_ : member_;
+    Isolation isolation(cluster_, group_, {laggard});
+    count_("let a member lag");
+    if (!Sleep(fault_.lasts / 2)) return;
+    isolation.End();
+    if (!group_.shape().is_dledger() && !group_.Promote(laggard)) return;
+    cluster_.KillBroker(group_.node(master));
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(master));
+  }
+
+  // As in the rehearsal of a restore. The copy has no NameServer, and knows the members' addresses.
+  void StartCopy() {
+    KeyValues keys = cluster_.BrokerKeys(group_.node(member_));
+    keys.insert(keys.end(), {{"brokerClusterName", "rehearsal"}, {"namesrvAddr", ""}});
+    if (group_.shape().is_dledger()) {
+      keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
+                               {"dLegerPeers", group_.FirstPeers()},
+                               {"dLegerSelfId", MemberId(member_)}});
+    } else if (fault_.choice / 8 % 2 == 0) {
+      keys.insert(keys.end(), {{"brokerRole", "SLAVE"},
+                               {"brokerId", "1"},
+                               {"haMasterAddress", HaAddress(group_.machine(group_.master()))}});
+    }
+    sim::Machine& machine = sim_.AddMachine(fmt::format("copy-{}", cluster_.CountCopy()));
+    machine.disk().Restore(group_.machine(member_).disk().Image());
+    sim::Process& copy =
+        sim_.Start(machine, "broker", [keys](Context& ctx, runtime::Runtime& runtime) {
+          // It may refuse its store: only the group is judged.
+          static_cast<void>(broker::RunBroker(ctx, runtime, {.overrides = keys}));
+        });
+    count_("start a copy of the store");
+    Sleep(fault_.lasts);
+    sim_.Kill(copy);
   }
 
   // Each leader is isolated soon after its epoch is durable, and the one before it comes back. Logs
@@ -154,7 +199,7 @@ class GroupFaultRun {
     const std::optional<std::string> log = CommonBeginOfLog();
     if (!cluster_.BrokerRuns(node) && !group_.machine(member_).disk().HasFile("store/abort") &&
         applies() && log.has_value()) {
-      cluster_.CorruptByte(node, kOldestLogFile, ChecksummedByte(*log, fault_.choice));
+      cluster_.CorruptByte(node, static_cast<int64_t>(ChecksummedByte(*log, fault_.choice)));
       count_("corrupt a byte on disk");
     }
     if (Sleep(fault_.lasts)) cluster_.StartBroker(node);

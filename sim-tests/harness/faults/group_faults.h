@@ -23,8 +23,10 @@ struct GroupFault {
     kCrashMajority,
     kCorruptByte,
     kChangeMembers,
+    kLoseMasterOfLaggard,  // a slave that lags is promoted, or a follower that lags may be elected
+    kStartCopy,            // of a member's store, in another cluster
   };
-  static constexpr int kKindCount = 9;
+  static constexpr int kKindCount = 11;
 
   Kind kind = Kind::kLoseDisk;
   int member = 0;

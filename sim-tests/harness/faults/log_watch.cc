@@ -11,20 +11,20 @@ size_t At(LogMoment moment) {
 
 }  // namespace
 
-LogWatch::LogWatch(sim::Scheduler& scheduler) : scheduler_(scheduler), next_(scheduler.trace()) {
-  scheduler_.TraceTo(this);
-}
-
-LogWatch::~LogWatch() {
-  scheduler_.TraceTo(next_);
-}
-
 Result<void> LogWatch::Await(Context& ctx, const sim::Machine& broker, LogMoment moment,
                              uint64_t nth) {
   const Progress& log = logs_[broker.name()];
   const uint64_t goal = log[At(LogMoment::kWriting)] + nth;
   while (log[At(moment)] < goal) RMQ_TRY(changed_.Wait(ctx));
   return {};
+}
+
+Result<std::string> LogWatch::AwaitOperation(Context& ctx, std::string prefix,
+                                             std::string_view part, uint64_t nth) {
+  const auto countdown = std::make_shared<Countdown>(std::move(prefix), part, nth);
+  countdowns_.push_back(countdown);
+  while (countdown->left > 0) RMQ_TRY(changed_.Wait(ctx));
+  return countdown->machine;
 }
 
 void LogWatch::Take(const Step& step) {
@@ -35,10 +35,17 @@ void LogWatch::Take(const Step& step) {
 
 uint64_t LogWatch::FileOperationBegan(Tick at, std::string_view process, std::string_view what,
                                       uint64_t bytes) {
-  const uint64_t number =
-      next_ == nullptr ? ++operations_ : next_->FileOperationBegan(at, process, what, bytes);
+  const uint64_t number = TraceRelay::FileOperationBegan(at, process, what, bytes);
+  for (const auto& countdown : countdowns_) {
+    if (countdown->left == 0 || !process.starts_with(countdown->prefix) ||
+        !what.contains(countdown->part)) {
+      continue;
+    }
+    countdown->machine = MachineOf(process);
+    if (--countdown->left == 0) changed_.NotifyAll();
+  }
   if (!what.contains("/commitlog/")) return number;
-  Progress& log = logs_[std::string(process.substr(0, process.find('/')))];
+  Progress& log = logs_[std::string(MachineOf(process))];
   if (what.contains(": write at ")) {
     const uint64_t writes = log[At(LogMoment::kWriting)] + 1;
     Take({&log, LogMoment::kWriting, writes});
@@ -50,22 +57,9 @@ uint64_t LogWatch::FileOperationBegan(Tick at, std::string_view process, std::st
 }
 
 void LogWatch::FileOperationEnded(Tick at, uint64_t number, bool failed) {
-  if (next_ != nullptr) next_->FileOperationEnded(at, number, failed);
+  TraceRelay::FileOperationEnded(at, number, failed);
   const auto step = under_way_.extract(number);
   if (!step.empty() && !failed) Take(step.mapped());
-}
-
-void LogWatch::ProcessChanged(Tick at, std::string_view process, std::string_view what) {
-  if (next_ != nullptr) next_->ProcessChanged(at, process, what);
-}
-
-void LogWatch::BytesWritten(Tick at, std::string_view process, std::string_view to_machine,
-                            uint64_t pipe, Slice bytes) {
-  if (next_ != nullptr) next_->BytesWritten(at, process, to_machine, pipe, bytes);
-}
-
-void LogWatch::BytesRead(Tick at, std::string_view process, uint64_t pipe, size_t count) {
-  if (next_ != nullptr) next_->BytesRead(at, process, pipe, count);
 }
 
 }  // namespace rmq::simtest

@@ -2,19 +2,19 @@
 // that the system makes: in front of a write, between a write and its sync. Such a moment is met
 // again when the program has changed and everything happens at another time (REPLAY-6).
 //
-// It listens where the trace of a run goes, and passes everything on. Make it before the brokers
-// start; no process may take a step after its end.
+// It also counts the operations on other files, for faults inside an election or a checkpoint.
 #pragma once
 
 #include <array>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "harness/trace_relay.h"
 #include "runtime/mutex.h"
 #include "sim/machine.h"
-#include "sim/scheduler.h"
-#include "sim/trace_sink.h"
 
 namespace rmq::simtest {
 
@@ -24,26 +24,25 @@ enum class LogMoment : uint8_t {
   kSynced,
 };
 
-class LogWatch final : public sim::TraceSink {
+class LogWatch final : public TraceRelay {
  public:
-  explicit LogWatch(sim::Scheduler& scheduler);
-  ~LogWatch() override;
-  LogWatch(const LogWatch&) = delete;
-  LogWatch& operator=(const LogWatch&) = delete;
+  using TraceRelay::TraceRelay;
 
   // Waits until the nth write from now on, 1 being the next, is that far.
   Result<void> Await(Context& ctx, const sim::Machine& broker, LogMoment moment, uint64_t nth);
+  // Waits for the begin of the nth file operation whose text contains `part`, on any machine whose
+  // name begins with `prefix`. Returns that machine's name.
+  Result<std::string> AwaitOperation(Context& ctx, std::string prefix, std::string_view part,
+                                     uint64_t nth);
+  // Nobody waits any more.
+  void Close() { closed_ = true; }
 
-  void ProcessChanged(Tick at, std::string_view process, std::string_view what) override;
+  bool wants_file_operations() const override {
+    return !closed_ || TraceRelay::wants_file_operations();
+  }
   uint64_t FileOperationBegan(Tick at, std::string_view process, std::string_view what,
                               uint64_t bytes) override;
   void FileOperationEnded(Tick at, uint64_t number, bool failed) override;
-  void BytesWritten(Tick at, std::string_view process, std::string_view to_machine, uint64_t pipe,
-                    Slice bytes) override;
-  void BytesRead(Tick at, std::string_view process, uint64_t pipe, size_t count) override;
-
-  // The sink that it passes everything on to; may be null.
-  sim::TraceSink* next() const { return next_; }
 
  private:
   // How many writes are how far: by LogMoment.
@@ -53,13 +52,18 @@ class LogWatch final : public sim::TraceSink {
     LogMoment moment = LogMoment::kWritten;
     uint64_t writes = 0;
   };
+  struct Countdown {
+    std::string prefix;
+    std::string_view part;
+    uint64_t left = 0;
+    std::string machine;  // of the last operation that was counted
+  };
   void Take(const Step& step);
 
-  sim::Scheduler& scheduler_;
-  sim::TraceSink* const next_;                         // or null
   std::map<std::string, Progress, std::less<>> logs_;  // by machine
   std::map<uint64_t, Step> under_way_;                 // what the end of an operation means
-  uint64_t operations_ = 0;
+  std::vector<std::shared_ptr<Countdown>> countdowns_;
+  bool closed_ = false;
   runtime::Condition changed_;
 };
 

@@ -41,6 +41,7 @@ void Operator::Work(Context& ctx, runtime::Runtime& runtime) {
         (void)ExpireMessages(ctx, **client, cluster_.node_at(node));
       }
     }
+    cluster_.witness().CheckWaitingMessages();
     const bool resets = draws.Draw("operator: resets", sim::kNoObject, 25) == 24;
     if (resets) (void)ResetOne(ctx, **client, broker);
     (void)Look(ctx, **client, broker);

@@ -2,10 +2,13 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "harness/checkers/queue_reader.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
 #include "sim/machine.h"
+#include "wire/message_id.h"
 #include "wire/name_rules.h"
 
 namespace rmq::simtest {
@@ -17,6 +20,9 @@ using Fate = OrderBook::Fate;
 constexpr const char* kShopTopic = "shop";
 constexpr milliseconds kMeanTimeToSale{150};
 constexpr seconds kMeanShopLife{12};
+constexpr int kSlowWork = 5;
+constexpr seconds kLongestAbsence{20};
+constexpr seconds kDeathIsNoticed{2};
 constexpr seconds kTimeBetweenLooks{10};
 constexpr seconds kCalmSales{2};
 constexpr seconds kImmunity{12};             // longer than a broker mostly stays away
@@ -51,10 +57,16 @@ Shop::Shop(Cluster& cluster, Oracle& oracle)
 
 void Shop::Run(Context& ctx, milliseconds longest_wait) {
   longest_wait_ = longest_wait;
-  do {
-    Restart();
-  } while (ctx.SleepFor(DrawPause(sim_.draws(), "shop: life", sim::kNoObject, kMeanShopLife))
-               .has_value());
+  sim::Draws& draws = sim_.draws();
+  for (Restart();
+       ctx.SleepFor(DrawPause(draws, "shop: life", sim::kNoObject, kMeanShopLife)).has_value();
+       Restart()) {
+    if (!draws.Chance("shop: stays away", sim::kNoObject, 1, 4)) continue;
+    program_.Kill();
+    const Tick left = sim_.Now();
+    (void)ctx.SleepFor(kLongestAbsence);
+    absences_.push_back({left, sim_.Now()});
+  }
 }
 
 void Shop::Restart() {
@@ -103,6 +115,8 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
               .variant = draw("sale: variant", 3) == 1,
               .wait = milliseconds(1 + draw("sale: wait", longest_wait_.count())),
               .work = milliseconds(draw("sale: work", 2000))};
+    // Its broker may give the transaction up before the outcome comes.
+    if (draw("sale: slow", 8) == 1 && !sale.timed && !calm_) sale.work *= kSlowWork;
     if (!DrawHappens(sim_.draws(), "sale: happens")) continue;
     if (!brokers_with_topic_.contains(sale.broker)) {
       if (!SetTopicVersion(ctx, *client, cluster_.broker_at(sale.broker), kShopTopic, 1)
@@ -125,13 +139,25 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
   client->Close(ctx);
 }
 
+OrderBook::Order& Shop::AddOrder(const Sale& sale, OrderBook::Order order) {
+  order.broker = Cluster::BrokerName(sale.broker);
+  order.sent = sim_.Now();
+  order.sent_by_clock = TimeAt(sale.broker, {});
+  return book_.Add(sale.id, std::move(order));
+}
+
+void Shop::Acknowledged(const Sale& sale, Tick began, const client::SendResult& sent) {
+  const int64_t offset =
+      wire::OffsetMessageId::Parse(sent.offset_msg_id).value().physical_offset.value;
+  cluster_.witness().Acknowledged({.broker = sale.broker, .offset = offset, .id = sale.id}, began);
+}
+
 void Shop::SendTimed(Context& ctx, client::Producer& producer, Sale& sale) {
   const bool is_far = has_far_timers_ && sale.work.count() % 16 == 1;
   if (is_far) sale.wait += milliseconds(int64_t{1} << (sale.undone ? 31 : 32));
-  OrderBook::Order& order = book_.Add(sale.id, {.broker = Cluster::BrokerName(sale.broker),
-                                                .timed = true,
-                                                .not_before = TimeAt(sale.broker, sale.wait),
-                                                .hidden_until = sim_.Now() + sale.wait});
+  OrderBook::Order& order = AddOrder(sale, {.timed = true,
+                                            .not_before = TimeAt(sale.broker, sale.wait),
+                                            .hidden_until = sim_.Now() + sale.wait});
   if (calm_) order.not_after = TimeAt(sale.broker, sale.wait + kSaleIsPrompt);
   if (sale.variant) {
     sale.message.deliver_time = order.not_before;
@@ -140,19 +166,24 @@ void Shop::SendTimed(Context& ctx, client::Producer& producer, Sale& sale) {
   }
   const auto sent = producer.Send(ctx, sale.message, sale.options());
   if (!sent.has_value() || sent->status != client::SendStatus::kSendOk || is_far) return;
+  Acknowledged(sale, order.sent, *sent);
   order.fate = Fate::kOwed;
   if (!sale.undone || !ctx.SleepFor(sale.work).has_value()) return;
   order.fate = Fate::kOpen;
-  if (producer.Recall(ctx, sent->recall_handle).has_value()) order.fate = Fate::kRecalled;
+  order.recall_name = RecallName(sent->msg_id);
+  order.cuts_before_recall = oracle_.cuts();
+  if (!producer.Recall(ctx, sent->recall_handle).has_value()) return;
+  order.fate = Fate::kRecalled;
+  const nanoseconds doubt = cluster_.ClockDoubt(sale.broker, order.sent);
+  order.may_be_due_at_recall = doubt > nanoseconds(0) && sim_.Now() + doubt >= order.hidden_until;
 }
 
 // The outcome is unknown while the half message is sent: a question may overtake its answer.
 void Shop::SendInTransaction(Context& ctx, client::TransactionProducer& producer,
                              const Sale& sale) {
   OrderBook::Order& order =
-      book_.Add(sale.id, {.broker = Cluster::BrokerName(sale.broker),
-                          .fate = Fate::kRolledBack,
-                          .hidden_until = sim_.Now() + 2 * client::ProducerOptions().send_timeout});
+      AddOrder(sale, {.fate = Fate::kRolledBack,
+                      .hidden_until = sim_.Now() + 2 * client::ProducerOptions().send_timeout});
   if (calm_ && !sale.variant) order.not_after = TimeAt(sale.broker, sale.work + kSaleIsPrompt);
   const auto work = [&](Context& own, const client::Message&, std::string_view) {
     (void)own.SleepFor(sale.work / 2);
@@ -176,12 +207,35 @@ TransactionState Shop::StateOf(const MessageId& id) {
   return order.fate == Fate::kOwed ? TransactionState::kCommit : TransactionState::kRollback;
 }
 
+// ORACLE-60. Retention gives a transaction up, too.
+void Shop::CheckRightToGiveUp(int broker, const client::MessageExt& given_up) {
+  const MessageId id = IdOf(given_up.body);
+  if (oracle_.messages_have_expired() || oracle_.IsDamaged(id)) return;
+  const OrderBook::Order& order = book_.at(id);
+  const milliseconds interval(cluster_.NumberOfKey("transactionCheckInterval", 30'000));
+  const Tick last_question_from =
+      order.sent + (cluster_.NumberOfKey("transactionCheckMax", 15) - 1) * interval;
+  const Tick given_up_until = order.sent +
+                              milliseconds(given_up.store_time.ms - order.sent_by_clock.ms + 1) +
+                              cluster_.ClockDoubt(broker, order.sent);
+  // A broker that has not noticed the program's death yet may count one more question.
+  const bool was_away = std::ranges::any_of(absences_, [&](const Interval& away) {
+    return away.from + kDeathIsNoticed + interval < last_question_from &&
+           given_up_until < away.until;
+  });
+  if (given_up_until >= last_question_from && !was_away) return;
+  oracle_.Report(
+      "I10", fmt::format("'{}' of {} was given up before its producers were asked often enough", id,
+                         order.broker));
+}
+
 Result<void> Shop::ResumeGivenUp(Context& ctx, client::ClientInstance& client,
                                  client::PullConsumer& reader, int broker) {
   RMQ_TRY(const auto given_up,
           ReadMessages(ctx, reader, FirstQueue(wire::kTransCheckMaxTimeTopic, broker)));
   for (const client::MessagePtr& message : given_up) {
     if (resumed_.contains(message->offset_msg_id)) continue;
+    CheckRightToGiveUp(broker, *message);
     RMQ_TRY(ResumeTransaction(ctx, client, cluster_.broker_at(broker), message->offset_msg_id));
     resumed_.insert(message->offset_msg_id);
   }
@@ -206,7 +260,9 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
 
 void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
   if (book_.empty()) return;
-  if (!sim_.clocks_are_good()) book_.ClocksWereWrong();
+  book_.SetDoubts([this](const OrderBook::Order& order) {
+    return cluster_.ClockDoubt(Cluster::BrokerNamed(order.broker), order.sent);
+  });
   const auto client =
       client::ClientInstance::Create(
           sim_.runtime(), {.name_servers = cluster_.name_server_list(), .instance_name = "shop"})

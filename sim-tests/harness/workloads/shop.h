@@ -1,5 +1,6 @@
 // Shop is a program that sends timed messages, recalls some, and sends others in transactions. It
-// is killed every few seconds; its OrderBook outlives it, as a database would. SWARM-17.
+// is killed every few seconds, and may stay away; its OrderBook outlives it, as a database would.
+// SWARM-17.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
@@ -45,6 +46,9 @@ class Shop {
   void Work(Context& ctx, runtime::Runtime& runtime);
   void SendTimed(Context& ctx, client::Producer& producer, Sale& sale);
   void SendInTransaction(Context& ctx, client::TransactionProducer& producer, const Sale& sale);
+  OrderBook::Order& AddOrder(const Sale& sale, OrderBook::Order order);
+  void Acknowledged(const Sale& sale, Tick began, const client::SendResult& sent);
+  void CheckRightToGiveUp(int broker, const client::MessageExt& given_up);
   client::TransactionState StateOf(const MessageId& id);
   WallTime TimeAt(int broker, milliseconds from_now);
   Result<OrderBook::Shown> Look(Context& ctx, client::ClientInstance& client,
@@ -62,6 +66,7 @@ class Shop {
   bool calm_ = false;
   bool has_far_timers_ = false;
   int sales_ = 0;
+  std::vector<Interval> absences_;  // of the program
   std::set<int> brokers_with_topic_;
   std::set<std::string> resumed_;  // offset ids in TRANS_CHECK_MAX_TIME_TOPIC
 };

@@ -116,7 +116,10 @@ void Stranger::Work(Context& ctx, runtime::Runtime& runtime) {
     const std::string& address =
         addresses[draws.Draw("stranger: whom", sim::kNoObject, addresses.size())];
     Context timed = ctx.WithTimeout(kStrangerTimeout);
-    auto stream = runtime.network().Connect(timed, *Endpoint::Parse(address));
+    Endpoint endpoint = *Endpoint::Parse(address);
+    // The port for replication is the next one.
+    if (draws.Chance("stranger: wrong port", sim::kNoObject, 1, 8)) ++endpoint.port;
+    auto stream = runtime.network().Connect(timed, endpoint);
     if (!stream.has_value()) continue;
     const size_t kind = draws.Draw("stranger: kind", sim::kNoObject, kNoFrames.size() + 4);
     const std::string bytes = kind < kNoFrames.size() ? kNoFrames[kind] : DrawRequest();

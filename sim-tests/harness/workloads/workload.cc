@@ -79,8 +79,9 @@ std::vector<std::string> Workload::groups() const {
 
 void Workload::Start(Client& client) {
   ++client.life;
+  const bool may_overlap = calm_ || !former_consumers_.empty();
   client.process =
-      &sim_.Start(*client.machine, calm_ ? fmt::format("client-{}", client.life) : "client",
+      &sim_.Start(*client.machine, may_overlap ? fmt::format("client-{}", client.life) : "client",
                   [this, self = client](Context& ctx, runtime::Runtime& runtime) {
                     if (self.kind == Client::Kind::kProducer) {
                       Produce(ctx, runtime, self);
@@ -104,7 +105,21 @@ void Workload::StartConsumers() {
 
 void Workload::KillClient(int number) {
   Client& client = clients_[static_cast<size_t>(number)];
+  client.was_killed = true;
   if (client.process != nullptr) sim_.Kill(*client.process);
+}
+
+// Two broadcasting members can't share their file of offsets.
+void Workload::StartSuccessorsOfConsumers() {
+  for (Client& client : clients_) {
+    if (client.kind == Client::Kind::kProducer || client.broadcasting()) continue;
+    former_consumers_.push_back(client.process);
+    Start(client);
+  }
+}
+
+void Workload::StopFormerConsumers() {
+  for (sim::Process* process : former_consumers_) sim_.Stop(*process);
 }
 
 void Workload::RestartClient(int number) {
@@ -121,6 +136,7 @@ std::optional<Tick> Workload::NextSend() const {
 }
 
 void Workload::KillClients() {
+  for (sim::Process* process : former_consumers_) sim_.Kill(*process);
   for (Client& client : clients_) {
     if (client.process != nullptr) sim_.Kill(*client.process);
   }
@@ -231,27 +247,30 @@ void Workload::Carry(Context& ctx, runtime::Log& log, client::Producer& producer
   const std::vector<MessageId>& ids = operation.ids;
   const client::Message& message = operation.messages.front();
   const int32_t level = operation.delay_level;
+  const Tick began = sim_.Now();
   for (size_t i = 0; i < ids.size(); ++i) {
     oracle_.SendBegan(ids[i], level == 0 ? Tick{} : sim_.Now() + cluster_.DelayOf(level));
     TellWhoWants(ids[i], operation.messages[i]);
     if (calm_) promptness_.Began(ids[i], sim_.Now());
   }
   if (operation.way == Operation::kBatch) {
-    return Sent(log, ids, level, producer.SendBatch(ctx, operation.messages));
+    return Sent(log, ids, level, began, producer.SendBatch(ctx, operation.messages));
   }
   if (operation.way == Operation::kOneway) return (void)producer.SendOneway(ctx, message);
-  if (operation.way != Operation::kAsync) return Sent(log, ids, level, producer.Send(ctx, message));
+  if (operation.way != Operation::kAsync)
+    return Sent(log, ids, level, began, producer.Send(ctx, message));
   for (size_t i = 0; i < ids.size(); ++i) {
     const auto begun = producer.SendAsync(
-        operation.messages[i], {},
-        [this, &log, level, id = ids[i]](const auto& result) { Sent(log, {id}, level, result); });
+        operation.messages[i], {}, [this, &log, level, began, id = ids[i]](const auto& result) {
+          Sent(log, {id}, level, began, result);
+        });
     if (!begun.has_value()) oracle_.SendFailed(ids[i]);
   }
 }
 
 // What is known of these messages, which went in one request.
 void Workload::Sent(runtime::Log& log, const std::vector<MessageId>& ids, int32_t delay_level,
-                    const Result<client::SendResult>& sent) {
+                    Tick began, const Result<client::SendResult>& sent) {
   if (!sent.has_value()) {
     RMQ_LOG(log, kDebug, "swarm", "{} not sent: {}", ids.front(), sent.error().ToString());
     promptness_.Failed(ids.front(), sent.error());
@@ -269,8 +288,14 @@ void Workload::Sent(runtime::Log& log, const std::vector<MessageId>& ids, int32_
     const std::string_view text = places.substr(0, places.find(','));
     places.remove_prefix(std::min(places.size(), text.size() + 1));
     const auto place = wire::OffsetMessageId::Parse(text);
+    const DiskWitness::Stored stored{.broker = Cluster::BrokerNamed(queue.broker_name),
+                                     .offset = place.value().physical_offset.value,
+                                     .id = ids[i]};
     oracle_.SendOk(ids[i], queue, sent->queue_offset.value + static_cast<int64_t>(i),
-                   place.has_value() ? place->physical_offset.value : -1);
+                   stored.offset);
+    cluster_.witness().Acknowledged(stored, began);
+    if (delay_level > 0)
+      cluster_.witness().Waits(stored, began, began + cluster_.DelayOf(delay_level));
     promptness_.Acked(ids[i], sim_.Now(), cluster_.DelayOf(delay_level));
     RMQ_LOG(log, kDebug, "swarm", "{} acked at {} offset {}", ids[i], ToString(queue),
             sent->queue_offset.value + static_cast<int64_t>(i));
@@ -293,6 +318,7 @@ void Workload::Consume(Context& ctx, runtime::Runtime& runtime, const Client& se
   options.offset_directory = "offsets";
   options.from = wire::ConsumeFromWhere::kFirstOffset;
   options.persist_interval = options_.persist_interval;
+  options.max_reconsume = options_.max_reconsume;
   options.concurrency = options_.concurrency;
   options.max_cached_count = options_.max_cached_count;
   auto consumer = client::PushConsumer::Create(**instance, options, listener);
@@ -344,6 +370,16 @@ client::ConsumeResult Workload::HandleInTurn(Context& ctx, runtime::Log& log, co
   return result;
 }
 
+// An orderly group gets the message again where it is.
+void Workload::TellOfFailure(const Client& self, const client::MessageExt& message) {
+  const MessageId id = IdOf(message.body);
+  if (options_.max_reconsume >= 0 && message.reconsume_times >= options_.max_reconsume) {
+    oracle_.GivenUp(self.group(), id);
+  } else if (!self.orderly()) {
+    oracle_.HandedBack(self.group(), id, message.reconsume_times);
+  }
+}
+
 // A message counts as delivered when it has been handled, not when handling begins: a client may be
 // killed in between.
 client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Client& self,
@@ -351,9 +387,16 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
                                        const MessageQueue& queue) {
   for (const client::MessagePtr& message : messages) {
     const MessageId id = IdOf(message->body);
-    // A new master judges by its own wall clock how long a message has waited (ORACLE-31).
-    if (sim_.clocks_are_good() || !cluster_.HasReplicas(queue.broker_name)) {
-      oracle_.HandlingBegan(id, sim_.Now());
+    // A broker judges by its wall clock how long a message has waited before its start (ORACLE-31).
+    const int broker = Cluster::BrokerNamed(queue.broker_name);
+    const bool may_use_clock = cluster_.group(broker) != nullptr || cluster_.LifeOf(broker) > 1;
+    oracle_.HandlingBegan(id, sim_.Now(),
+                          may_use_clock
+                              ? cluster_.ClockDoubt(broker, sim_.Now() + -cluster_.LongestDelay())
+                              : nanoseconds(0));
+    if (self.kind == Client::Kind::kConcurrent) {
+      cluster_.witness().Delivered(
+          {.broker = broker, .offset = message->commit_log_offset.value, .id = id});
     }
     const bool may_be_sent_back =
         self.broadcasting() && (cluster_.may_have_lost() || oracle_.cuts() > 0);
@@ -373,8 +416,7 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
       sim_.draws().Draw("workload: a listener fails", static_cast<uint64_t>(self.number),
                         static_cast<uint64_t>(options_.failing_one_in)) == 1) {
     for (const client::MessagePtr& message : messages) {
-      // An orderly group gets it again where it is.
-      if (!self.orderly()) oracle_.HandedBack(self.group(), IdOf(message->body));
+      TellOfFailure(self, *message);
       RMQ_LOG(log, kDebug, "swarm", "fails with {}", IdOf(message->body));
     }
     return client::ConsumeResult::kRetry;
@@ -428,6 +470,7 @@ void Workload::StopProducers(Context& ctx, nanoseconds at_most) {
   StopKind(ctx, true, at_most);
 }
 void Workload::StopConsumers(Context& ctx, nanoseconds at_most) {
+  for (sim::Process* process : former_consumers_) AwaitEnd(ctx, *process, ctx.Now() + at_most);
   StopKind(ctx, false, at_most);
 }
 

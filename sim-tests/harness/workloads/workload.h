@@ -47,6 +47,7 @@ struct WorkloadOptions {
   std::vector<Condition> conditions;
   nanoseconds handling{0};      // mean time a listener takes
   int failing_one_in = 0;       // of a listener's calls; 0: none
+  int32_t max_reconsume = -1;   // then a message is a dead letter; -1: as the library has it
   seconds persist_interval{5};  // between two commits of a consumer
   wire::HeaderType header_type = wire::HeaderType::kJson;
   // Limits of the client library.
@@ -83,6 +84,15 @@ class Workload {
   // Stops a client in order and starts its successor, `shift` after it has ended; with a negative
   // one, so long before it is told to.
   void ReplaceClient(Context& ctx, int number, nanoseconds shift);
+  // Each member of a clustering group gets a successor, all at once. Both work until
+  // StopFormerConsumers.
+  void StartSuccessorsOfConsumers();
+  void StopFormerConsumers();
+  // Brokers may not learn that a member has left.
+  void ConnectionsMayBeSilent() { connections_may_be_silent_ = true; }
+  bool IsConsumer(int number) const {
+    return clients_[static_cast<size_t>(number)].kind != Client::Kind::kProducer;
+  }
   sim::Process* client(int number) { return clients_[static_cast<size_t>(number)].process; }
   sim::Machine& client_machine(int number) {
     return *clients_[static_cast<size_t>(number)].machine;
@@ -115,6 +125,7 @@ class Workload {
     int life = 0;
     sim::Machine* machine = nullptr;
     sim::Process* process = nullptr;
+    bool was_killed = false;
 
     bool orderly() const { return kind == Kind::kOrderly; }
     bool broadcasting() const { return kind == Kind::kBroadcasting; }
@@ -154,7 +165,7 @@ class Workload {
   Operation DrawOperation(const Client& self, int& next);
   void Carry(Context& ctx, runtime::Log& log, client::Producer& producer,
              const Operation& operation);
-  void Sent(runtime::Log& log, const std::vector<MessageId>& ids, int32_t delay_level,
+  void Sent(runtime::Log& log, const std::vector<MessageId>& ids, int32_t delay_level, Tick began,
             const Result<client::SendResult>& sent);
   void Consume(Context& ctx, runtime::Runtime& runtime, const Client& self);
   void Subscribe(client::PushConsumer& consumer, const Client& self, size_t turn) const;
@@ -163,6 +174,7 @@ class Workload {
   client::ConsumeResult HandleInTurn(Context& ctx, runtime::Log& log, const Client& self,
                                      std::span<const client::MessagePtr> messages,
                                      const MessageQueue& queue);
+  void TellOfFailure(const Client& self, const client::MessageExt& message);
   client::ConsumeResult Handle(Context& ctx, runtime::Log& log, const Client& self,
                                std::span<const client::MessagePtr> messages,
                                const MessageQueue& queue);
@@ -187,6 +199,8 @@ class Workload {
   };
   std::map<MessageQueue, InHand> in_hand_;  // of the orderly group
   std::vector<Client> clients_;
+  std::vector<sim::Process*> former_consumers_;
+  bool connections_may_be_silent_ = false;
   std::map<int, Tick> next_sends_;  // by producer; may lie in the past
 };
 

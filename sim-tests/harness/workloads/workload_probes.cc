@@ -74,7 +74,9 @@ void Workload::CheckRevival(Context& ctx, nanoseconds at_most) {
   healed_ = true;
   std::set<std::string> bereaved;  // Brokers keep the share and the locks of a dead member.
   for (const Client& client : clients_) {
-    if (client.kind != Client::Kind::kProducer && (client.life > 1 || !client.process->alive())) {
+    // A member that has left in the storm may have failed to say so.
+    const bool may_stay = client.life > 1 && (client.orderly() || connections_may_be_silent_);
+    if (client.kind != Client::Kind::kProducer && (client.was_killed || may_stay)) {
       bereaved.insert(client.audience());
     }
   }

@@ -1,0 +1,204 @@
+#include "harness/checkers/link_witness.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "wire/json_bean.h"
+
+namespace rmq::simtest {
+namespace {
+
+using Layer = LogOnDisk::Layer;
+
+constexpr size_t kGreetingSize = 8;
+constexpr size_t kSizesOfAFrame = 8;
+
+// Fetches are too many to be parsed whole. `key` has its quotes and its colon.
+int64_t NumberIn(std::string_view header, std::string_view key) {
+  const size_t at = header.find(key);
+  int64_t number = 0;
+  if (at == std::string_view::npos) return number;
+  const std::string_view text = header.substr(at + key.size());
+  std::from_chars(text.data(), text.data() + text.size(), number);
+  return number;
+}
+
+}  // namespace
+
+void LinkWitness::BytesWritten(Tick at, std::string_view process, std::string_view to_machine,
+                               uint64_t pipe, Slice bytes) {
+  TraceRelay::BytesWritten(at, process, to_machine, pipe, bytes);
+  if (!process.starts_with("broker-") || !to_machine.starts_with("broker-")) return;
+  const auto [entry, is_new] = pipes_.try_emplace(pipe);
+  Pipe& own = entry->second;
+  if (is_new && AsText(bytes).starts_with('\xff')) {
+    own = {.from = cluster_.NodeOn(MachineOf(process)),
+           .to = cluster_.NodeOn(to_machine),
+           .opened = at};
+  }
+  if (own.from < 0 || own.to < 0) return;
+  const size_t skipped = std::min(own.body_left, bytes.size());
+  own.body_left -= skipped;
+  own.unread += AsText(bytes.subspan(skipped));
+  ReadFrames(pipe, own);
+}
+
+void LinkWitness::ReadFrames(uint64_t number, Pipe& pipe) {
+  if (!pipe.greeted) {
+    if (pipe.unread.size() < kGreetingSize) return;
+    pipe.unread.erase(0, kGreetingSize);
+    pipe.greeted = true;
+  }
+  while (pipe.unread.size() >= kSizesOfAFrame) {
+    const size_t header_size = LoadBigEndian<uint32_t>(AsBytes(pipe.unread).data());
+    const size_t body_size = LoadBigEndian<uint32_t>(AsBytes(pipe.unread).data() + 4);
+    if (pipe.unread.size() < kSizesOfAFrame + header_size) return;
+    const auto header = std::string_view(pipe.unread).substr(kSizesOfAFrame, header_size);
+    const Pipe& back = pipes_.at(number ^ 1);
+    if (header.contains(R"("ask":)")) {
+      OnRequest(pipe, header);
+    } else if (back.vote.has_value()) {
+      OnVote(back, wire::FromJson<ha::Reply>(header).value());
+    } else {
+      OnCommitPosition(pipe.from, NumberIn(header, R"("committed":)"));
+    }
+    const size_t size = kSizesOfAFrame + header_size + body_size;
+    pipe.body_left = size - std::min(size, pipe.unread.size());
+    pipe.unread.erase(0, size);
+  }
+}
+
+void LinkWitness::OnRequest(Pipe& pipe, std::string_view header) {
+  const bool follows = header.contains(R"("follows":true)");
+  if (header.contains(R"("ask":"FETCH")")) {
+    if (follows) OnFetch(pipe, header);
+    return;
+  }
+  if (!cluster_.shape(cluster_.BrokerOf(pipe.from)).is_dledger()) return;
+  const ha::Request request = wire::FromJson<ha::Request>(header).value();
+  if (request.type == ha::RequestType::kLead) OnLead(pipe.from, request.term);
+  if (request.type == ha::RequestType::kVote) pipe.vote = request;
+  const bool campaigns = request.type == ha::RequestType::kVote && !request.pre_vote;
+  if (campaigns) OnVoteRequest(pipe.from, request);
+  // A later leader may cut the log. After a loss, catching up or winning makes it intact again.
+  Member& member = members_[pipe.from];
+  if (!member.acknowledged.has_value()) return;
+  const bool has_later_leader = follows && request.term > std::get<0>(*member.acknowledged);
+  if (has_later_leader ||
+      ((follows || campaigns) && cluster_.LostDataSince(pipe.from, member.acknowledged_at))) {
+    member.acknowledged.reset();
+  }
+}
+
+// A fetch acknowledges the log up to its `end`.
+void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
+  const int64_t end = NumberIn(header, R"("end":)");
+  const int64_t epoch_id = NumberIn(header, R"("epochId":)");
+  if (header.contains(R"("inEpoch":true)")) {
+    if (!pipe.checked_epoch.has_value() || pipe.checked_epoch->id != epoch_id) {
+      const auto epochs =
+          ReadReplicaFile(cluster_.broker_machine(pipe.from), Layer::kDurable).epochs;
+      const auto epoch = std::ranges::find(epochs, epoch_id, &ha::Epoch::id);
+      if (epoch == epochs.end())
+        return Report(pipe.from, "acknowledges an epoch that is not durable");
+      pipe.checked_epoch = *epoch;
+    }
+    Member& member = members_[pipe.from];
+    member.acknowledged = {pipe.checked_epoch->term, pipe.checked_epoch->number, end};
+    member.acknowledged_at = cluster_.sim().Now();
+  }
+  if (std::exchange(pipe.checked_end, end) == end) return;
+  const LogOnDisk log = cluster_.LogOf(pipe.from);
+  if (end % log.file_size() == 0) return;  // The log may begin there.
+  const std::string masters = cluster_.LogOf(pipe.to).BytesBefore(end, Layer::kCache);
+  if (masters.empty() || log.BytesBefore(end, cluster_.promised_layer()) == masters) return;
+  const ha::ReplicaState master = ReadReplicaFile(cluster_.broker_machine(pipe.to));
+  if (cluster_.LostDataSince(pipe.to, pipe.opened) || master.was_slave ||
+      master.term > NumberIn(header, R"("term":)")) {
+    return;
+  }
+  Report(pipe.from, fmt::format("acknowledges bytes that its disk does not hold (up to {})", end));
+}
+
+void LinkWitness::OnCommitPosition(int leader, int64_t end) {
+  const int broker = cluster_.BrokerOf(leader);
+  Prefix& committed = committed_[broker];
+  if (end <= committed.end || !cluster_.shape(broker).is_dledger()) return;
+  committed = {.end = end, .last_bytes = cluster_.LogOf(leader).BytesBefore(end, Layer::kCache)};
+  cluster_.witness().Committed(broker, end, committed.last_bytes);
+}
+
+void LinkWitness::OnVoteRequest(int candidate, const ha::Request& request) {
+  CheckVoteIsDurable(candidate, request);
+  members_[candidate].campaigns.try_emplace(
+      request.term,
+      Campaign{.committed = committed_[cluster_.BrokerOf(candidate)], .voters = {request.member}});
+}
+
+void LinkWitness::CheckVoteIsDurable(int voter, const ha::Request& request) {
+  const ha::ReplicaState state = ReadReplicaFile(cluster_.broker_machine(voter), Layer::kDurable);
+  if (state.term < request.term ||
+      (state.term == request.term && state.voted_for != request.member)) {
+    Report(voter, fmt::format("has sent a vote that is not durable (term {})", request.term));
+  }
+  const Tick now = cluster_.sim().Now();
+  auto& [candidate, at] =
+      members_[voter].votes.try_emplace(request.term, request.member, now).first->second;
+  if (candidate != request.member && !cluster_.StoreReplacedSince(voter, at)) {
+    Report(voter, fmt::format("has voted twice (term {})", request.term));
+  }
+}
+
+void LinkWitness::OnVote(const Pipe& asking, const ha::Reply& reply) {
+  if (!asking.vote.has_value() || asking.vote->pre_vote || !reply.granted) return;
+  const ha::Request& request = *asking.vote;
+  const int voter = asking.to;
+  CheckVoteIsDurable(voter, request);
+  members_[asking.from].campaigns[request.term].voters.insert(request.recipient);
+
+  const Member& member = members_[voter];
+  if (!member.acknowledged.has_value() || std::get<0>(*member.acknowledged) >= request.term ||
+      cluster_.StoreReplacedSince(voter, member.acknowledged_at) ||
+      (!reply.log_intact && cluster_.LostDataSince(voter, member.acknowledged_at))) {
+    return;
+  }
+  LogEnd acknowledged = *member.acknowledged;
+  const ha::ReplicaState state = ReadReplicaFile(cluster_.broker_machine(voter));
+  const raft::Configuration* members = ha::LastConfiguration(state.epochs);
+  if (members == nullptr || !members->IsVoter(request.recipient)) std::get<2>(acknowledged) = 0;
+  const LogEnd candidates{request.last_term, request.last_number, request.end};
+  if (candidates >= acknowledged) return;
+  Report(voter, fmt::format("votes for a log that lacks what it has acknowledged ({} against {})",
+                            candidates, acknowledged));
+}
+
+void LinkWitness::OnLead(int leader, int64_t term) {
+  Campaign& campaign = members_[leader].campaigns[term];
+  if (std::exchange(campaign.announced, true)) return;
+  const ha::ReplicaState state = ReadReplicaFile(cluster_.broker_machine(leader), Layer::kDurable);
+  if (state.term > term) return;  // It may follow another leader by now.
+  const raft::Configuration* members = ha::LastConfiguration(state.epochs);
+  if (members == nullptr || state.epochs.back().term != term) {
+    return Report(leader, fmt::format("leads before its epoch is durable (term {})", term));
+  }
+  const raft::Ids voters = members->Voters();
+  const auto granted = std::ranges::count_if(
+      voters, [&](const std::string& id) { return campaign.voters.contains(id); });
+  if (2 * granted <= std::ssize(voters)) {
+    Report(leader, fmt::format("leads without the votes of a majority (term {})", term));
+  }
+  const auto& [end, last_bytes] = campaign.committed;
+  const LogOnDisk log = cluster_.LogOf(leader);
+  if (log.BytesBefore(end, Layer::kCache) == last_bytes) return;
+  if (oracle_.messages_have_expired() && log.Files().at(0) >= end) return;
+  Report(leader, fmt::format("leads without what was committed (term {}, up to {})", term, end));
+}
+
+void LinkWitness::Report(int node, const std::string& what) {
+  oracle_.Report("I11", fmt::format("{} {}", cluster_.broker_machine(node).name(), what));
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,112 @@
+#include "harness/checkers/log_auditor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+
+#include "harness/cluster/broker_group.h"
+#include "harness/trace_relay.h"
+
+namespace rmq::simtest {
+namespace {
+
+enum class Cause : uint8_t {
+  kNone,  // that a run of the swarm gives
+  kFailingDisk,
+  kDamage,
+  kLossAtAMember,
+  kLostMessages,
+  kFailover,
+  kRetention,
+  kDeletedTopic,
+  kCheckedElsewhere,  // for each message, by the Oracle or the Shop
+  kRefusal,           // which a one-way send shares with all other sends
+};
+
+struct Rule {
+  std::string_view text;
+  Cause cause;
+};
+// The first rule counts whose text the line contains.
+constexpr auto kRules = std::to_array<Rule>({
+    {"reason=transaction_given_up", Cause::kCheckedElsewhere},
+    {"reason=dead_lettered", Cause::kCheckedElsewhere},
+    {"reason=oneway_refused", Cause::kRefusal},
+    {"reason=expired_unread", Cause::kRetention},
+    {"before their delivery was noted", Cause::kRetention},
+    {"its half message is not at", Cause::kLostMessages},
+    {"reason=unreadable", Cause::kDamage},
+    {"its topic was deleted", Cause::kDeletedTopic},
+    {"reason=undeliverable", Cause::kDamage},
+    {"dropped: reason=", Cause::kNone},
+    {"was promoted: this one is a slave", Cause::kFailover},
+    {"a majority may have lost", Cause::kLossAtAMember},
+    {"log is copied anew", Cause::kRetention},
+    {"topics, groups or offsets may lack changes", Cause::kDamage},
+    {"the end is copied again", Cause::kDamage},
+    {"queueLocks.json", Cause::kFailingDisk},
+    {"going on without", Cause::kDamage},
+    {"is corrected", Cause::kDamage},
+    {"is given up", Cause::kDamage},
+    {"are damaged", Cause::kDamage},
+    {"timers are made again", Cause::kFailingDisk},
+    {"can't be stored", Cause::kFailingDisk},
+    {"messages not stored", Cause::kFailingDisk},
+    {"the store has failed", Cause::kFailingDisk},
+    {"can't be written", Cause::kFailingDisk},
+    {"persisting ", Cause::kFailingDisk},
+    {"refused until there is space", Cause::kFailingDisk},
+});
+
+}  // namespace
+
+void LogAuditor::Write(Tick at, std::string_view process, runtime::LogLevel level,
+                       std::string_view area, std::string_view line) {
+  if (next_ != nullptr) next_->Write(at, process, level, area, line);
+  if (cluster_ == nullptr || level < runtime::LogLevel::kWarn || area == "oracle") return;
+  const int node = cluster_->NodeOn(MachineOf(process));
+  if (node >= 0 && line.starts_with("the store has failed")) cluster_->ExpectEndOfBroker(node);
+  const bool is_name_server = process.starts_with("ns-");
+  if (node >= 0 ? HasCause(node, level, line)
+                : !is_name_server || level < runtime::LogLevel::kError) {
+    return;
+  }
+  oracle_.Report("I21", fmt::format("{} logs without a cause: {}", MachineOf(process), line));
+}
+
+bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view line) const {
+  const auto* const rule =
+      std::ranges::find_if(kRules, [&](const Rule& one) { return line.contains(one.text); });
+  if (rule == kRules.end()) {
+    return level < runtime::LogLevel::kError || cluster_->DiskIsDamaged(node);
+  }
+  const int broker = cluster_->BrokerOf(node);
+  switch (rule->cause) {
+    case Cause::kNone:
+      return false;
+    case Cause::kFailingDisk:
+      return level < runtime::LogLevel::kError || cluster_->DiskHasFailed(node) ||
+             cluster_->DiskIsDamaged(node);
+    case Cause::kDamage:
+      return cluster_->DiskIsDamaged(node);
+    case Cause::kLossAtAMember:
+      return cluster_->may_have_lost() || cluster_->has_corrupt_byte() ||
+             oracle_.messages_have_expired() || !cluster_->group(broker)->was_ever_intact();
+    case Cause::kLostMessages:
+      return oracle_.WasCutSince(Cluster::BrokerName(broker), 0) || cluster_->DiskIsDamaged(node) ||
+             oracle_.messages_have_expired();
+    case Cause::kFailover:
+      return oracle_.MayBeUndone(Cluster::BrokerName(broker), {Tick{}, kNever});
+    case Cause::kRetention:
+      return oracle_.messages_have_expired();
+    case Cause::kDeletedTopic:
+      return line.contains(R"(topic="admin-)");
+    case Cause::kCheckedElsewhere:
+    case Cause::kRefusal:
+      return true;
+  }
+  return false;
+}
+
+}  // namespace rmq::simtest

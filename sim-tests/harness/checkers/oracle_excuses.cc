@@ -1,0 +1,165 @@
+// What the Oracle excuses after a power cut, a failover, damage or retention, and how much that is.
+#include <algorithm>
+
+#include "harness/checkers/oracle.h"
+
+namespace rmq::simtest {
+
+// --- power cuts and failovers ---
+
+void Oracle::MayLoseSuffix(const std::string& broker_name, const KeptLog& kept) {
+  Cut(broker_name, kept);
+}
+
+// A failover that begins while another one lasts is a part of that one.
+void Oracle::BeginFailover(const std::string& broker_name, const KeptLog& kept, Tick copied_until) {
+  Cut(broker_name, kept);
+  if (!IsInFailover(broker_name)) failovers_[broker_name].push_back({copied_until, kNever});
+}
+
+// What the former master has acked meanwhile is not promised, wherever it lies.
+void Oracle::EndFailover(const std::string& broker_name, const KeptLog& kept, Tick now) {
+  failovers_.at(broker_name).back().until = now;
+  Cut(broker_name, kept);
+}
+
+bool Oracle::IsInFailover(const std::string& broker_name) const {
+  const auto failovers = failovers_.find(broker_name);
+  return failovers != failovers_.end() && failovers->second.back().until == kNever;
+}
+
+bool Oracle::MayBeUndone(const std::string& broker_name, Interval request) const {
+  const auto failovers = failovers_.find(broker_name);
+  return failovers != failovers_.end() &&
+         std::ranges::any_of(failovers->second, [&](const Interval& failover) {
+           return failover.from <= request.until && request.from <= failover.until;
+         });
+}
+
+bool Oracle::WasCutSince(const std::string& broker_name, int cuts) const {
+  if (IsInFailover(broker_name)) return true;
+  const auto kept = kept_by_cuts_.find(broker_name);
+  return kept != kept_by_cuts_.end() && kept->second.rbegin()->first > cuts;
+}
+
+bool Oracle::MayHaveLostSince(const std::string& broker_name, int cuts,
+                              const std::string& name) const {
+  if (IsDamaged(name)) return true;
+  if (keeps_acked_.contains(broker_name) || !WasCutSince(broker_name, cuts)) return false;
+  const std::map<int, RecordNames>& kept = kept_by_cuts_.at(broker_name);
+  return IsInFailover(broker_name) ||
+         std::any_of(kept.upper_bound(cuts), kept.end(),
+                     [&](const auto& cut) { return !cut.second.contains(name); });
+}
+
+bool Oracle::MayBeLost(const MessageId& id) const {
+  const std::optional<Number> number = names_.Find(id);
+  return !number.has_value() || !sends_[*number].promised || sends_[*number].damaged;
+}
+
+void Oracle::Cut(const std::string& broker_name, const KeptLog& kept) {
+  const int64_t kept_end = keeps_acked_.contains(broker_name) ? INT64_MAX : kept.end;
+  OnlyTheseRetriesAreKept(kept.names);
+  for (auto& [queue, seen] : queues_) {
+    if (queue.broker_name != broker_name) continue;
+    for (Slot& slot : seen.slots) slot.promised = false;
+    for (auto& [name, group] : groups_) {
+      // Offsets may come again.
+      const auto last = group.last_first_time.find(queue);
+      if (last != group.last_first_time.end()) last->second = -1;
+      group.handled_to.erase(queue);
+    }
+  }
+  const int cut = ++cuts_;
+  kept_by_cuts_[broker_name][cut] = kept.names;
+  for (Number i = 0; i < sends_.size(); ++i) {
+    Send& send = sends_[i];
+    if (send.outcome != Outcome::kOk || send.queue->first.broker_name != broker_name) continue;
+    if (send.promised && send.commit_log_offset < kept_end) {
+      Slot* slot = QueueOf(send.queue->first).second.Find(send.queue_offset);
+      if (slot != nullptr) *slot = {.message = i, .promised = !send.damaged};
+      continue;
+    }
+    // Of an answer that may be from before an earlier cut nobody knows whose neighbour it is.
+    if (send.promised && send.first_cut == 0) send.first_cut = cut;
+    send.promised = false;
+    send.was_in_doubt = true;
+  }
+}
+
+bool Oracle::HasOpenRetries() const {
+  return std::ranges::any_of(groups_,
+                             [](const auto& group) { return !group.second.open_retries.empty(); });
+}
+
+void Oracle::OnlyTheseRetriesAreKept(const RecordNames& names) {
+  for (auto& [name, group] : groups_) {
+    std::erase_if(group.open_retries, [&](const auto& retry) {
+      if (names.contains(retry.second.name)) return false;
+      Set(group.excused, retry.first);
+      return true;
+    });
+  }
+}
+
+// --- damage ---
+
+void Oracle::LogDamaged(const std::string& broker_name, int64_t from, int64_t to,
+                        const RecordNames& names) {
+  damage_.emplace(broker_name, std::pair(from, to));
+  damaged_.insert(names.begin(), names.end());
+  for (const std::string& name : names) {
+    if (const auto number = names_.Find(name)) sends_[*number].damaged = true;
+  }
+  // Their slots may be empty, and may be filled anew.
+  for (auto& [queue, seen] : queues_) {
+    for (Slot& slot : seen.slots) {
+      if (slot.message != kNobody && sends_[slot.message].damaged) slot.promised = false;
+    }
+  }
+}
+
+bool Oracle::IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const {
+  const auto [first, last] = damage_.equal_range(broker_name);
+  return std::any_of(first, last, [&](const auto& damage) {
+    return damage.second.first < to && from < damage.second.second;
+  });
+}
+
+// --- retention ---
+
+void Oracle::LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin) {
+  int64_t& latest = latest_log_begin_[broker_name];
+  latest = std::max(latest, begin);
+}
+
+bool Oracle::HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const {
+  const auto latest = latest_log_begin_.find(broker_name);
+  return latest != latest_log_begin_.end() && commit_log_offset < latest->second;
+}
+
+void Oracle::MayHaveExpired(const MessageQueue& queue, int64_t min) {
+  for (Send& send : sends_) {
+    if (send.outcome != Outcome::kOk || send.queue->first != queue) continue;
+    send.lost = send.lost || send.queue_offset < min;
+  }
+}
+
+// --- how much was excused ---
+
+PromiseCounts Oracle::promises() const {
+  PromiseCounts counts = promises_;
+  for (Number i = 0; i < sends_.size(); ++i) {
+    const Send& send = sends_[i];
+    if (send.outcome != Outcome::kOk) continue;
+    counts.Add(Promise::kKept, send.was_in_doubt || send.damaged);
+    for (const auto& [name, group] : groups_) {
+      if (IsSet(group.not_for, i) || IsSet(group.may_be_gone, i)) continue;
+      const bool is_open = !IsSet(group.got, i);
+      counts.Add(Promise::kDelivered, is_open && (!IsOwed(send) || IsSet(group.excused, i)));
+    }
+  }
+  return counts;
+}
+
+}  // namespace rmq::simtest

@@ -1,0 +1,154 @@
+// What a Cluster does to the disks of its brokers, and what it reads from them for the Oracle.
+#include <algorithm>
+#include <iterator>
+
+#include "harness/cluster/broker_group.h"
+#include "harness/cluster/cluster.h"
+#include "harness/faults/disk_damage.h"
+#include "sim/disk.h"
+#include "sim/machine.h"
+
+namespace rmq::simtest {
+
+using Layer = LogOnDisk::Layer;
+
+LogOnDisk Cluster::LogOf(int number) const {
+  return {brokers_[At(number)].machine->disk(), log_file_size_};
+}
+
+// A consumer sends a message back to another broker if its own one does not take it.
+KeptLog Cluster::KeptBy(int number, Layer layer) const {
+  KeptLog kept = LogOf(number).Kept(layer);
+  if (!oracle_.HasOpenRetries()) return kept;
+  for (int broker = 0; broker < broker_count(); ++broker) {
+    if (broker == BrokerOf(number)) continue;
+    const std::vector<int> nodes = NodesOf(broker);
+    for (const LogOnDisk::Record& record : LogOf(nodes.front()).Records()) {
+      const auto has_it = [&](int node) {
+        const auto own = LogOf(node).RecordAt(record.offset, Layer::kCache);
+        return own.has_value() && own->role == record.role;
+      };
+      if (!record.role.empty() && std::ranges::all_of(nodes, has_it))
+        kept.names.insert(record.role);
+    }
+  }
+  return kept;
+}
+
+RecordNames Cluster::NamesInLogs() const {
+  RecordNames names;
+  for (int broker = 0; broker < broker_count(); ++broker) {
+    int64_t begin = 0;
+    for (const int node : NodesOf(broker)) {
+      const std::vector<int64_t> files = LogOf(node).Files();
+      if (!files.empty()) begin = std::max(begin, files.front());
+    }
+    names.merge(LogOf(MasterOf(broker)).Kept(Layer::kCache, begin).names);
+  }
+  return names;
+}
+
+void Cluster::ReportLogBegins() {
+  if (oracle_.HasOpenRetries()) oracle_.OnlyTheseRetriesAreKept(NamesInLogs());
+  for (int node = 0; node < node_count(); ++node) {
+    const std::vector<int64_t> files = LogOf(node).Files();
+    if (group(BrokerOf(node)) == nullptr || files.empty()) continue;
+    oracle_.LogOfMemberBeginsAt(BrokerName(BrokerOf(node)), files.front());
+  }
+}
+
+void Cluster::PowerCutBroker(int number) {
+  Node& node = brokers_[At(number)];
+  BrokerGroup* own = group(node.broker);
+  if (!options_.sync_flush) {
+    if (own == nullptr) oracle_.MayLoseSuffix(BrokerName(number), KeptBy(number, Layer::kDurable));
+    if (own != nullptr && !own->AllowLossOfCache(node.member)) return KillBroker(number);
+    node.lost_data_at = sim_.Now();
+  }
+  PowerCutIdleBroker(number);
+}
+
+void Cluster::PowerCutIdleBroker(int number) {
+  may_have_lost_ = true;
+  Forget(brokers_[At(number)]);
+  sim_.PowerCut(*brokers_[At(number)].machine);
+}
+
+void Cluster::LoseDisk(int number) {
+  ReplaceDisk(number, {});
+}
+
+void Cluster::ReplaceDisk(int number, const sim::DiskImage& image) {
+  PowerCutIdleBroker(number);
+  Node& node = brokers_[At(number)];
+  node.machine->disk().Restore(image);
+  node.lost_data_at = node.store_replaced_at = sim_.Now();
+}
+
+// A member that copies from this one meets the byte, too.
+void Cluster::CorruptByte(int number, int64_t offset) {
+  sim::Disk& disk = broker_machine(number).disk();
+  const std::string path = LogOf(number).PathOf(offset);
+  const auto at = static_cast<uint64_t>(offset % log_file_size_);
+  std::string byte = disk.ReadRange(path, at, 1, Layer::kCache);
+  byte.at(0) = static_cast<char>(~byte.at(0));
+  disk.Corrupt(path, at, AsBytes(byte)).value();
+  has_corrupt_byte_ = true;
+  brokers_[At(number)].lost_data_at = sim_.Now();
+  for (const int node : NodesOf(BrokerOf(number))) brokers_[At(node)].disk_is_damaged = true;
+}
+
+void Cluster::BreakDisk(int number) {
+  Node& node = brokers_[At(number)];
+  node.disk_broken = node.disk_has_failed = may_have_lost_ = true;
+}
+
+void Cluster::RepairDisk(int number, bool kills) {
+  Node& node = brokers_[At(number)];
+  if (!std::exchange(node.disk_broken, false)) return;
+  sim::Disk& disk = node.machine->disk();
+  disk.CancelPlannedFailures();
+  disk.SetCapacity(options_.disk.capacity_bytes);
+  if (kills) KillBroker(number);
+}
+
+std::string Cluster::DamageDisk(int number, uint64_t place) {
+  if (options_.large_files || group(BrokerOf(number)) != nullptr) return {};
+  const std::vector<LogOnDisk::Record> records = LogOf(number).Records();
+  return NoteDamage(number, records, simtest::DamageDisk(broker_machine(number).disk(), place));
+}
+
+std::string Cluster::DamageStoppedStore(int number, uint64_t place, DamagedFiles& damaged_so_far) {
+  const LogOnDisk log = LogOf(number);
+  const std::vector<LogOnDisk::Record> records = log.Records();
+  return NoteDamage(
+      number, records,
+      DamageAnyFile(broker_machine(number).disk(), log, records, place, damaged_so_far));
+}
+
+// `records` are those from before the damage.
+std::string Cluster::NoteDamage(int number, const std::vector<LogOnDisk::Record>& records,
+                                const std::optional<DiskDamage>& damage) {
+  if (!damage.has_value()) return {};
+  Node& node = brokers_[At(number)];
+  disks_are_whole_ = false;
+  if (damage->log_to > damage->log_from) {
+    RecordNames names;
+    for (const LogOnDisk::Record& record : records) {
+      if (record.offset < damage->log_to && damage->log_from < record.end) AddNames(record, names);
+    }
+    oracle_.LogDamaged(BrokerName(number), damage->log_from, damage->log_to, names);
+    node.lost_data_at = sim_.Now();
+    if (!damage->is_rot) ++bad_log_sectors_;
+  }
+  node.disk_is_damaged = true;
+  node.files_damaged = node.files_damaged || damage->is_rot || damage->is_index;
+  node.index_damaged = node.index_damaged || damage->is_index;
+  return damage->text;
+}
+
+bool Cluster::IndexIsDamaged(const std::string& broker_name) const {
+  return brokers_[At(BrokerNamed(broker_name))].index_damaged;
+}
+
+}  // namespace rmq::simtest
