@@ -34,7 +34,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"reason=dead_lettered", Cause::kCheckedElsewhere},
     {"reason=oneway_refused", Cause::kRefusal},
     {"reason=expired_unread", Cause::kRetention},
-    {"before their delivery was noted", Cause::kRetention},
+    {"delivery was noted", Cause::kRetention},
     {"its half message is not at", Cause::kLostMessages},
     {"reason=unreadable", Cause::kDamage},
     {"its topic was deleted", Cause::kDeletedTopic},

@@ -283,7 +283,12 @@ Result<std::optional<Bytes>> TimerStore::RecordAt(Context& ctx, CommitLogOffset 
     return Fail(std::move(record).error());
   }
   RMQ_REACHED("timers: a message is lost");
-  Lose({.detail = fmt::format("a timed message: {}", record.error().message())});
+  // The checkpoint that has it in the wheel may be older than its delivery.
+  Lose({.detail =
+            at < store_.MinCommitLogOffset()
+                ? fmt::format("the timed message at {} was removed before its delivery was noted",
+                              at.value)
+                : fmt::format("a timed message: {}", record.error().message())});
   return std::nullopt;
 }
 
