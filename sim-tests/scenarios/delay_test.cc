@@ -1,6 +1,7 @@
 // Messages that wait at a broker whose writes fail, and which stops and starts meanwhile: M33.
 #include <algorithm>
 
+#include "harness/checkers/queue_reader.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
 #include "sim/disk.h"
@@ -109,6 +110,25 @@ SIM_TEST(DelayScenario, ABrokerStartsThoughTheCheckpointOfItsTimersCantBeRead) {
   EXPECT_TRUE(town.StartBroker());
   town.SleepFor(seconds(1));
   EXPECT_THAT(town.Findings(), IsEmpty());
+}
+
+// TIMER-43. Each attempt of the start waited anew for the sector to come back.
+SIM_TEST(DelayScenario, ABrokerStartsThoughItsOldestTimerLiesInABadSector) {
+  Scenario town(ctx, sim, OneBroker({}));
+  town.Begin(1);
+  const std::vector<MessageId> all = Numbered("m", 100);  // more than a page of the timer log
+  for (const MessageId& id : all) {
+    town.oracle().SendBegan(id);
+    const client::Message message{
+        .topic = Scenario::kTopic, .body = Bytes::Copy(BodyOf(id, 1)), .delay = seconds(20)};
+    ASSERT_TRUE(town.producer().Send(ctx, message).has_value());
+  }
+  ASSERT_TRUE(town.StopBroker());
+  town.disk().BreakSector("store/timerlog/00000000000000000000", 0).value();
+  town.disk().DropCache();
+  ASSERT_TRUE(town.StartBroker());
+  town.SleepFor(seconds(22));
+  EXPECT_THAT(town.Read(), UnorderedElementsAreArray(all));
 }
 
 // delayOffset.json was gone after a power cut.

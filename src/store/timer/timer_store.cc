@@ -52,6 +52,8 @@ Result<std::unique_ptr<TimerStore>> TimerStore::Open(Context& ctx, runtime::Runt
   // are.
   timers->changed_ = !last.has_value() || !last->own.has_value();
   if (!timers->state_.wheel.empty()) {
+    // A start does not wait for a sector to come back.
+    timers->failing_since_ = ctx.Now() + -kTimerLogPatience;
     RMQ_TRY(timers->RemakeIfDamaged(
         ctx, timers->ForgetBefore(ctx, timers->state_.wheel.FirstPosition())));
   }
