@@ -477,8 +477,9 @@ Result<bool> ConsumeQueueStore::EndWithLastFile(Context& ctx, const std::string&
 Result<void> ConsumeQueueStore::CutQueueTo(Context& ctx, const QueueRef& queue, QueueOffset end) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   const Uncut uncut = UncutOf(queue);
+  const bool is_unwritten = queue->written() <= queue->first();
   queue->TruncateTo(end, queue->last_offset());
-  return uncut.files.empty() ? Result<void>() : CutQueue(ctx, uncut);
+  return is_unwritten || uncut.files.empty() ? Result<void>() : CutQueue(ctx, uncut);
 }
 
 Result<void> ConsumeQueueStore::RestartQueue(Context& ctx, const QueueRef& queue, QueueOffset at) {

@@ -865,6 +865,15 @@ SIM_TEST(Recovery, LosesNoMessageToOneThatHasJumpedAhead) {
   }
 }
 
+// The queue begins inside a file that has not been made yet.
+SIM_TEST(Recovery, TakesBackAJumpInAQueueWhoseFirstMessagesHaveExpired) {
+  WriteLog(sim, {5, 6, 7 + 16, 8, 9}, /*begin=*/4096);
+  const auto store = MessageStore::Open(ctx, sim.runtime(), SmallStore());
+  ASSERT_TRUE(store.has_value()) << store.error().ToString();
+  EXPECT_THAT(BodiesOf(ctx, **store, "T", 0, QueueOffset{5}), ElementsAre("5", "6", "8", "9"));
+  EXPECT_TRUE((*store)->Close(ctx).has_value());
+}
+
 // STORE-5: a stop has interrupted whoever was making the next file.
 SIM_TEST(Recovery, CompletesALogFileThatAStopHasLeftShort) {
   auto store = OpenStore(ctx, sim.runtime());
