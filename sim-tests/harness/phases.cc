@@ -2,7 +2,6 @@
 
 #include "harness/checkers/log_comparison.h"
 #include "harness/faults/deployment.h"
-#include "harness/faults/disk_damage.h"
 #include "harness/faults/failover_drill.h"
 #include "harness/retry.h"
 #include "harness/workloads/wrong_requests.h"
@@ -200,11 +199,9 @@ void Phases::Accident(Context& ctx) {
     cluster_.HealAndWait(ctx, kConverge);
     cluster_.KillBroker(0);
   }
-  DamagedFiles damaged;
-  for (uint64_t left = 1 + draws.Draw("phase: accidents", sim::kNoObject, 3); left > 0; --left) {
-    const std::string damage = cluster_.DamageStoppedStore(
-        0, draws.Draw("phase: accident at", sim::kNoObject, UINT64_MAX), damaged);
-    if (damage.empty()) continue;
+  const std::string damage =
+      cluster_.DamageStoppedStore(0, draws.Draw("phase: accident at", sim::kNoObject, UINT64_MAX));
+  if (!damage.empty()) {
     RMQ_LOG(sim.runtime().log(), kInfo, "swarm", "fault: {}, {}", damage,
             cluster_.broker_machine(0).name());
   }

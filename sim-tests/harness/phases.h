@@ -59,7 +59,7 @@ class Phases {
   void Calm(Context& ctx);
   // Consumers stop, brokers end, start, are looked at once more, and stop.
   void End(Context& ctx, Outage outage);
-  // After End: files of the first broker are damaged. It starts, and serves all that is left.
+  // After End: a file of the first broker is damaged. It starts, and serves all that is left.
   void Accident(Context& ctx);
 
  private:

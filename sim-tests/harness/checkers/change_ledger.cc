@@ -19,6 +19,7 @@ bool ChangeLedger::IsPossible(const Item& item, const History& history, Value va
   for (auto change = history.acked.rbegin(); change != history.acked.rend(); ++change) {
     if (change->value == value) return true;
     if (!oracle_.MayBeUndone(item.broker, change->request)) return false;
+    if (item.is_offset && value.has_value() && value < change->value) return true;
   }
   return !value.has_value();
 }

@@ -20,7 +20,8 @@ class ChangeLedger {
  public:
   struct Item {
     std::string broker;
-    std::string name;  // "topic op-1"
+    std::string name;        // "topic op-1"
+    bool is_offset = false;  // A failover sets it back to the end of its queue (HA-25).
     auto operator<=>(const Item&) const = default;
   };
   using Value = std::optional<int64_t>;  // none: the item does not exist

@@ -25,7 +25,6 @@
 namespace rmq::simtest {
 
 class BrokerGroup;
-struct DamagedFiles;
 struct DiskDamage;
 
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
@@ -89,7 +88,7 @@ class Cluster {
   // next start to go on without what is lost.
   std::string DamageDisk(int number, uint64_t place);
   // The same for a broker that has stopped, and for any of its files (SWARM-43).
-  std::string DamageStoppedStore(int number, uint64_t place, DamagedFiles& damaged_so_far);
+  std::string DamageStoppedStore(int number, uint64_t place);
   bool disks_are_whole() const { return disks_are_whole_; }
   int bad_log_sectors() const { return bad_log_sectors_; }
   // Whether its index may have bad sectors.

@@ -118,12 +118,11 @@ std::string Cluster::DamageDisk(int number, uint64_t place) {
   return NoteDamage(number, records, simtest::DamageDisk(broker_machine(number).disk(), place));
 }
 
-std::string Cluster::DamageStoppedStore(int number, uint64_t place, DamagedFiles& damaged_so_far) {
+std::string Cluster::DamageStoppedStore(int number, uint64_t place) {
   const LogOnDisk log = LogOf(number);
   const std::vector<LogOnDisk::Record> records = log.Records();
-  return NoteDamage(
-      number, records,
-      DamageAnyFile(broker_machine(number).disk(), log, records, place, damaged_so_far));
+  return NoteDamage(number, records,
+                    DamageAnyFile(broker_machine(number).disk(), log, records, place));
 }
 
 // `records` are those from before the damage.

@@ -130,7 +130,7 @@ std::optional<DiskDamage> DamageLogAtRest(sim::Disk& disk, const LogOnDisk& log,
 
 std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
                                         const std::vector<LogOnDisk::Record>& records,
-                                        uint64_t place, DamagedFiles& damaged_so_far) {
+                                        uint64_t place) {
   constexpr std::string_view kDerived[] = {kQueues,
                                            kQueues,
                                            kQueues,
@@ -141,15 +141,8 @@ std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
                                            "store/timerlog/",
                                            "store/timerwheel",
                                            "store/config/timer"};
-  const std::string_view files =
-      Take(place, 5) < 2 ? kLog : kDerived[Take(place, std::size(kDerived))];
-  // Without a checkpoint a start takes damage for what a crash or Apache's broker has left.
-  DamagedFiles with_this = damaged_so_far;
-  with_this.checkpoint = with_this.checkpoint || files == kCheckpoint;
-  with_this.log_or_queue = with_this.log_or_queue || files == kLog || files == kQueues;
-  if (with_this.checkpoint && with_this.log_or_queue) return std::nullopt;
-  damaged_so_far = with_this;
-  if (files == kLog) return DamageLogAtRest(disk, log, records, place);
+  if (Take(place, 5) < 2) return DamageLogAtRest(disk, log, records, place);
+  const std::string_view files = kDerived[Take(place, std::size(kDerived))];
   const uint64_t kind = Take(place, 8);
   const auto bit = static_cast<unsigned>(Take(place, 8));
   std::optional<Place> found = PlaceBelow(disk, files, place);

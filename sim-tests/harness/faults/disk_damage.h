@@ -23,14 +23,10 @@ struct DiskDamage {
 // index. `place` says which and how: a drawn number. Empty: there is nothing there yet.
 std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place);
 
-struct DamagedFiles {
-  bool checkpoint = false;
-  bool log_or_queue = false;
-};
 // SWARM-43: damages, shortens or removes any file of a stopped broker but its tables. `records` are
 // those of its `log`.
 std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
                                         const std::vector<LogOnDisk::Record>& records,
-                                        uint64_t place, DamagedFiles& damaged_so_far);
+                                        uint64_t place);
 
 }  // namespace rmq::simtest

@@ -31,7 +31,9 @@ std::string ResetGroup(int number) {
 }
 
 ChangeLedger::Item OffsetItem(int broker, int number) {
-  return {Cluster::BrokerName(broker), "the offset of group " + ResetGroup(number)};
+  return {.broker = Cluster::BrokerName(broker),
+          .name = "the offset of group " + ResetGroup(number),
+          .is_offset = true};
 }
 
 }  // namespace

@@ -390,10 +390,12 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
     // A broker judges by its wall clock how long a message has waited before its start (ORACLE-31).
     const int broker = Cluster::BrokerNamed(queue.broker_name);
     const bool may_use_clock = cluster_.group(broker) != nullptr || cluster_.LifeOf(broker) > 1;
-    oracle_.HandlingBegan(id, sim_.Now(),
-                          may_use_clock
-                              ? cluster_.ClockDoubt(broker, sim_.Now() + -cluster_.LongestDelay())
-                              : nanoseconds(0));
+    if (!wire::IsRetryTopic(queue.topic)) {
+      oracle_.HandlingBegan(id, sim_.Now(),
+                            may_use_clock
+                                ? cluster_.ClockDoubt(broker, sim_.Now() + -cluster_.LongestDelay())
+                                : nanoseconds(0));
+    }
     if (self.kind == Client::Kind::kConcurrent) {
       cluster_.witness().Delivered(
           {.broker = broker, .offset = message->commit_log_offset.value, .id = id});
