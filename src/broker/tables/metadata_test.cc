@@ -160,6 +160,25 @@ SIM_TEST(Metadata, ALockLapsesWhileItsBrokerIsStopped) {
   EXPECT_TRUE(GetsLock(client, broker, "two"));
 }
 
+// META-11. On a full disk the file goes on naming a stop of long ago.
+SIM_TEST(Metadata, ALockThatIsYoungerThanItsFileDoesNotLapse) {
+  constexpr std::string_view kLocksFile = "store/config/queueLocks.json";
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ASSERT_TRUE(GetsLock(client, broker, "one"));
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  const std::string of_the_stop = broker.disk().ReadFile(kLocksFile).value();
+  ctx.SleepFor(seconds(61)).value();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ASSERT_TRUE(GetsLock(client, broker, "two"));
+  broker.Kill();
+  broker.disk().WriteFile(kLocksFile, of_the_stop);
+  client.Disconnect(broker);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_FALSE(GetsLock(client, broker, "three"));
+}
+
 // META-11: the wall clock may have jumped, and is trusted only after a stop in order.
 SIM_TEST(Metadata, ALockOutlivesAFailureOfTheStore) {
   TestBroker broker(sim);

@@ -75,6 +75,7 @@ void QueueLocks::ReleaseLapsed() {
 }
 
 void QueueLocks::ApplyChange(LocksChange change, const RecordInfo& record) {
+  stopped_at_ms_.reset();  // The broker has run since, and a full disk has kept the old file.
   Holders& holders = locks_[change.group];
   for (const MessageQueue& queue : change.release) {
     const auto holder = holders.find(queue);
