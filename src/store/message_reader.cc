@@ -147,6 +147,12 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
   RMQ_SOMETIMES("store: a message expired while it was read", at < queue->min());
   // It expired while this waited for the disk.
   if (at < queue->min()) return Slice();
+  // STORE-73: a cut hides messages before it takes their units.
+  const bool is_hidden =
+      unit.offset >= state_.positions.readable() && unit.offset < state_.positions.written();
+  if (is_hidden || at >= queue->max()) {
+    return Fail(ErrorCode::kUnavailable, "the log was cut during the read");
+  }
   if (record.error().code() != ErrorCode::kCorruption) return Fail(std::move(record).error());
   if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
   const auto skip = [&]() -> Result<Slice> {

@@ -865,6 +865,24 @@ SIM_TEST(Recovery, LosesNoMessageToOneThatHasJumpedAhead) {
   }
 }
 
+// STORE-73. A reader took the units of messages that were being cut off for corrupt ones.
+SIM_TEST_OPTIONS(Recovery, AReadDuringACutGivesUpNoUnit, 5, sim::WithWarnings()) {
+  FillStore(ctx, sim);
+  auto store = OpenStore(ctx, sim.runtime());
+  sim.disk().DropCache();
+  sim.disk().SetFaults({.straggler_one_in = 3});
+  runtime::Gate readers;
+  ctx.executor().Spawn(readers, "read", [&](Context& own) {
+    while (own.SleepFor(milliseconds(1)).has_value()) {
+      static_cast<void>(store->Get(own, {.topic = "T", .queue_id = 0, .from = QueueOffset{40}}));
+    }
+  });
+  EXPECT_TRUE(store->TruncateTo(ctx, CommitLogOffset{4096}).has_value());
+  readers.Close(ctx);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+  EXPECT_THAT(sim::TheWarnings().lines, Each(testing::Not(HasSubstr("is given up"))));
+}
+
 // The queue begins inside a file that has not been made yet.
 SIM_TEST(Recovery, TakesBackAJumpInAQueueWhoseFirstMessagesHaveExpired) {
   WriteLog(sim, {5, 6, 7 + 16, 8, 9}, /*begin=*/4096);
