@@ -36,6 +36,8 @@ KeyValues BrokerGroup::KeysForStart(int member) {
   }
   if (!keeps_old_files_) UpdateConfigFile(member);
   const bool is_master = own.file_says_master;
+  // It is promoted once more, and two promotions at a time would make two masters of one term.
+  if (member == designated_ && !is_master) own.lacks_data_since = cluster_.sim().Now();
   KeyValues keys = {{"brokerRole", is_master ? MasterRole(shape_.mode) : "SLAVE"},
                     {"brokerId", fmt::to_string(is_master ? 0 : member + 1)},
                     {"inSyncReplicas", fmt::to_string(size())}};
