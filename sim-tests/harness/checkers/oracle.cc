@@ -63,12 +63,6 @@ void Oracle::SendOk(const MessageId& id, const MessageQueue& queue, int64_t queu
   send.was_in_doubt = !send.promised;
 }
 
-bool Oracle::IsAckedAt(Number message, const MessageQueue& queue, size_t queue_offset) const {
-  const Send& send = sends_[message];
-  return send.outcome == Outcome::kOk && send.queue->first == queue &&
-         send.queue_offset == static_cast<int64_t>(queue_offset);
-}
-
 // What is seen of a message after a power cut of its broker may be from before: an answer on its
 // way, a copy that a consumer had cached.
 bool Oracle::IsOfThisLife(const Send& send, const std::string& broker_name) const {
@@ -183,7 +177,8 @@ void Oracle::CheckHandled(const std::string& group, const MessageQueue& queue, i
   for (int64_t at = std::max({from, first, found->second.begin}); at < end; ++at) {
     const Slot& slot = slots[static_cast<size_t>(at - first)];
     if (slot.message == kNobody || !slot.promised || handled.IsDoneWith(slot.message) ||
-        IsSet(handled.handed_back, slot.message) || sends_[slot.message].damaged) {
+        IsSet(handled.handed_back, slot.message) || sends_[slot.message].damaged ||
+        expired_at_member_.contains(MessageId(names_[slot.message]))) {
       continue;
     }
     Report("I5", fmt::format("group {} has committed offset {} of {} without having handled '{}' "

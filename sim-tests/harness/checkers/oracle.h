@@ -124,6 +124,8 @@ class Oracle {
   void MayHaveExpired(const MessageQueue& queue, int64_t min);
   // ORACLE-52: retention has taken the log in front of `begin` from one member of a group.
   void LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin);
+  // The message has a record there, which another member still has.
+  void ExpiredAtMember(const MessageId& id) { expired_at_member_.insert(id); }
   bool HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const;
 
   // --- quiet points ---
@@ -259,7 +261,6 @@ class Oracle {
   void CheckLossIsASuffix();
   void PromiseAgain(const std::map<MessageQueue, QueueContents>& contents);
   void CheckHandled(const std::string& group, const MessageQueue& queue, int64_t from, int64_t to);
-  bool IsAckedAt(Number message, const MessageQueue& queue, size_t queue_offset) const;
   bool IsOwed(const Send& send) const;
   bool IsOfThisLife(const Send& send, const std::string& broker_name) const;
 
@@ -278,6 +279,7 @@ class Oracle {
   // By broker, and by the number of the cut among all: the records that it has left.
   std::map<std::string, std::map<int, RecordNames>> kept_by_cuts_;
   RecordNames damaged_;
+  RecordNames expired_at_member_;
   PromiseCounts promises_;
   std::multimap<std::string, std::pair<int64_t, int64_t>> damage_;  // of logs, by broker
   std::vector<Violation> violations_;

@@ -62,15 +62,6 @@ void Oracle::CheckExpired(const std::map<MessageQueue, QueueContents>& contents)
       continue;
     }
     for (auto& [name, group] : groups_) Set(group.excused, i);
-    // Where the messages without an ack lie in the log is not known.
-    Queue& queue = QueueOf(send.queue->first).second;
-    queue.begin = std::max(queue.begin, send.queue_offset + 1);
-    for (const Slot* slot = queue.Find(queue.begin);
-         slot != nullptr && slot->message != kNobody &&
-         !IsAckedAt(slot->message, send.queue->first, static_cast<size_t>(queue.begin));
-         slot = queue.Find(queue.begin)) {
-      ++queue.begin;
-    }
   }
   for (Number i = 0; i < sends_.size(); ++i) {
     const Send& send = sends_[i];

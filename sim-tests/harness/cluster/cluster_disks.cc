@@ -55,6 +55,14 @@ void Cluster::ReportLogBegins() {
     if (group(BrokerOf(node)) == nullptr || files.empty()) continue;
     oracle_.LogOfMemberBeginsAt(BrokerName(BrokerOf(node)), files.front());
   }
+  for (int node = 0; node < node_count(); ++node) {
+    const std::string broker = BrokerName(BrokerOf(node));
+    const std::vector<int64_t> files = LogOf(node).Files();
+    if (files.empty() || !oracle_.HasExpiredAtMember(broker, files.front())) continue;
+    for (const LogOnDisk::Record& record : LogOf(node).Records()) {
+      if (oracle_.HasExpiredAtMember(broker, record.offset)) oracle_.ExpiredAtMember(record.id);
+    }
+  }
 }
 
 void Cluster::PowerCutBroker(int number) {
