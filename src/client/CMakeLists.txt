@@ -41,6 +41,7 @@ rmq_library(NAME client
     tracer.cc
     transaction_checks.cc
     transaction_producer.cc
+    pop_call.cc
   DEPS rmq::filter rmq::remoting)
 
 rmq_library(NAME client_fakes FOR_TESTS SRCS fake_cluster_for_test.cc DEPS rmq::client rmq::sim)

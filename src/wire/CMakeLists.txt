@@ -36,6 +36,7 @@ rmq_library(NAME wire
     send_headers.cc
     topic_config.cc
     unicode_escape.cc
+    receipt_handle.cc
   DEPS rmq::base
   PRIVATE ${RMQ_ISAL} ${RMQ_LZ4} ${RMQ_ZSTD} ZLIB::ZLIB)
 

@@ -51,12 +51,16 @@ struct QueryAssignmentResponseBody {
 };
 
 struct SetMessageRequestModeRequestBody {
+  std::string consumer_group;
   std::string mode = "PULL";
+  int32_t pop_share_queue_num = 0;
   std::string topic;
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("consumerGroup", consumer_group);
     v.Field("mode", mode);
+    v.Field("popShareQueueNum", pop_share_queue_num);
     v.Field("topic", topic);
   }
 };
