@@ -189,6 +189,25 @@ SIM_TEST(BrokerRestart, SendsReadersOfAQueueThatWasLostWholeBackToItsBegin) {
   EXPECT_EQ(Number(back, "nextBeginOffset"), 0);
 }
 
+// BROKER-54: the group has got its offset after the loss, and nobody has pulled in this life.
+SIM_TEST(BrokerRestart, ACommitDoesNotTakeItsGroupBackToTheBeginOfAQueueThatWasEmpty) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  LoseEverythingPending(broker);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  MakeGroup(client, broker, "G");
+  for (int i = 0; i < 3; ++i) ASSERT_EQ(Send(client, broker, {}), i);
+  client.Ask(
+      broker,
+      RawRequest(wire::RequestCode::kInvokeBrokerToResetOffset,
+                 {{"group", "G"}, {"topic", "T"}, {"timestamp", "-1"}, {"isForce", "true"}}));
+  ctx.SleepFor(seconds(70)).value();
+  ASSERT_EQ(Committed(client, broker, "G", "T", 0), 3);
+  EXPECT_EQ(client.CodeOf(broker, CommitRequest("G", "T", 0, 3)), ResponseCode::kSuccess);
+  EXPECT_EQ(Committed(client, broker, "G", "T", 0), 3);
+}
+
 // BROKER-52: everything up to the minimum has expired since.
 SIM_TEST(BrokerRestart, SendsNobodyBackInFrontOfTheMinimum) {
   TestBroker broker(sim);

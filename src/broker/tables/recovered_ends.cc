@@ -223,9 +223,11 @@ QueueOffset RecoveredEnds::Trusted(std::string_view reader, uint64_t connection,
                                    std::optional<QueueOffset> committed, Tick now) const {
   const auto found = topics_.find(topic);
   if (!Watches(topic, now)) return offset;
-  if (found == topics_.end()) return QueueOffset{};
+  // A queue without a recovered end was empty at the loss.
+  const QueueOffset of_empty_queue = std::min(offset, committed.value_or(QueueOffset{}));
+  if (found == topics_.end()) return of_empty_queue;
   const auto queue = found->second.queues.find(queue_id);
-  if (queue == found->second.queues.end()) return QueueOffset{};
+  if (queue == found->second.queues.end()) return of_empty_queue;
   const auto& [end, readers] = queue->second;
   const auto seen = readers.find(reader);
   const bool known = seen != readers.end() && seen->second.contains(connection);
