@@ -90,9 +90,12 @@ SIM_TEST(AssignmentScenario, ABrokerDividesTheQueuesOfAllBrokers) {
   EXPECT_EQ(share("x", "AVG_BY_CIRCLE"), "broker-a/orders/0 broker-b/orders/0 ");
   EXPECT_EQ(share("z", "AVG"), "");
   EXPECT_THAT(share("x", "CONFIG"), HasSubstr("setClientRebalance(true)"));
-  const wire::SetMessageRequestModeRequestBody pop{.mode = "POP", .topic = Scenario::kTopic};
-  EXPECT_THAT(AskWithBody(town, RequestCode::kSetMessageRequestMode, pop).remark,
-              HasSubstr("PULL alone"));
+
+  // POP-16.
+  const wire::SetMessageRequestModeRequestBody pop{
+      .consumer_group = "g", .mode = "POP", .topic = Scenario::kTopic};
+  EXPECT_EQ(AskWithBody(town, RequestCode::kSetMessageRequestMode, pop).remark, "");
+  EXPECT_EQ(share("y", "AVG"), "broker-a/orders/-1 broker-b/orders/-1 ");
 }
 
 constexpr const char* kTraceTopic = "RMQ_SYS_TRACE_TOPIC";

@@ -71,6 +71,15 @@ rmq_library(NAME broker
     tables/subscriptions.cc
     tables/topics.cc
     takeover.cc
+    pop/ack_processor.cc
+    pop/lease_answers.cc
+    pop/lease_holders.cc
+    pop/pop_batch.cc
+    pop/pop_hold.cc
+    pop/pop_picker.cc
+    pop/pop_processor.cc
+    tables/pop_leases.cc
+    tables/pop_queue.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
@@ -98,7 +107,8 @@ rmq_test(NAME broker_test
     tables/config_files_test.cc
     tables/metadata_test.cc
     tables/tables_test.cc
-    takeover_test.cc
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+rmq_test(NAME pop_test SRCS broker_for_test.cc pop/pop_test.cc takeover_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)

@@ -21,8 +21,6 @@ namespace {
 constexpr std::string_view kReviveGroup = "CID_RMQ_SYS_REVIVE_GROUP";
 constexpr std::string_view kRocksDbHalfTopic = "RMQ_SYS_ROCKSDB_TRANS_HALF_TOPIC";
 constexpr std::string_view kRocksDbOpTopic = "RMQ_SYS_ROCKSDB_TRANS_OP_HALF_TOPIC";
-constexpr std::string_view kDrainPop =
-    "Run Apache's broker with the group's POP consumers until they have acknowledged all";
 
 // The body of a checkpoint (tag "ck"), an ack ("ack") or a batch of acks ("bAck") of the revive
 // log.
@@ -72,36 +70,46 @@ class PoppedMessages {
                  const store::TimerCheckpoint& timers)
       : store_(store), offsets_(offsets), timers_(timers) {}
 
-  Result<void> FindUnacknowledged(Context& ctx, std::vector<Leftover>& leftovers) {
+  Result<std::vector<QueueChange>> FindUnacknowledged(Context& ctx) {
     RMQ_TRY(ForEachRecord(ctx, {"ck"}, [this](const ReviveRecord& record, bool is_pending) {
       if (is_pending) AddCheckpoint(record);
     }));
-    if (in_flight_.empty()) return {};
+    std::vector<QueueChange> states;
+    if (in_flight_.empty()) return states;
     RMQ_TRY(ForEachRecord(ctx, {"ack", "bAck"}, [this](const ReviveRecord& record, bool) {
       if (record.ack_offsets.empty()) in_flight_.erase(LeaseOf(record, record.ack_offset));
       for (const int64_t offset : record.ack_offsets) in_flight_.erase(LeaseOf(record, offset));
     }));
-    std::map<std::pair<std::string, std::string>, int64_t> counts;
-    for (const Lease& lease : in_flight_) ++counts[{std::get<0>(lease), std::get<1>(lease)}];
-    for (const auto& [names, count] : counts) {
-      const auto& [group, topic] = names;
-      leftovers.push_back(
-          {.what =
-               fmt::format("Group {} has popped {} messages of topic {} and not acknowledged them",
-                           group, count, topic),
-           .way_out = std::string(kDrainPop),
-           .topic = topic,
-           .lost_count = count});
+    std::map<std::tuple<std::string, std::string, int32_t>, std::map<int64_t, int64_t>> queues;
+    for (const auto& [group, topic, queue_id, pop_time, offset] : in_flight_) {
+      const auto at = static_cast<int64_t>(offset);
+      if (at < 0 || QueueOffset{at} >= store_.MaxOffset(topic, queue_id)) continue;
+      queues[{group, topic, queue_id}][at] = std::clamp<int64_t>(pop_time, 1, int64_t{1} << 50);
     }
-    return {};
+    for (const auto& [queue, pop_times] : queues) {
+      const auto& [group, topic, queue_id] = queue;
+      // Apache's offset follows the pops. What lies behind it is popped again anyway.
+      const int64_t next = offsets_.Find(group, topic, queue_id)
+                               .value_or(QueueOffset{pop_times.begin()->first})
+                               .value;
+      LeaseWriter writer;
+      for (const auto& [offset, time] : pop_times) {
+        writer.Add({.offset = offset, .first_pop_time = time, .pop_time = time, .deliveries = 1});
+      }
+      states.push_back({.key = OffsetKey(topic, group),
+                        .queue_id = queue_id,
+                        .next = next,
+                        .leases = writer.Finish()});
+    }
+    return states;
   }
 
  private:
   // Group, topic, queue, the time of the pop, and the message's offset.
-  using Lease = std::tuple<std::string, std::string, int32_t, int64_t, uint64_t>;
+  using InFlight = std::tuple<std::string, std::string, int32_t, int64_t, uint64_t>;
   using Visit = std::function<void(const ReviveRecord& record, bool is_pending)>;
 
-  static Lease LeaseOf(const ReviveRecord& record, uint64_t offset) {
+  static InFlight LeaseOf(const ReviveRecord& record, uint64_t offset) {
     return {record.group, record.topic, record.queue_id, record.pop_time, offset};
   }
 
@@ -157,32 +165,8 @@ class PoppedMessages {
   store::MessageStore& store_;
   const ConsumerOffsets& offsets_;
   const store::TimerCheckpoint& timers_;
-  std::set<Lease> in_flight_;
+  std::set<InFlight> in_flight_;
 };
-
-// Popped messages whose time has run out wait in a retry topic that only POP reads.
-void FindPopRetries(const store::MessageStore& store, const ConsumerOffsets& offsets,
-                    std::vector<Leftover>& leftovers) {
-  for (const std::string& retries : store.Topics()) {
-    if (!wire::IsRetryTopic(retries)) continue;
-    for (const auto& [group, committed] : offsets.OfTopic(retries)) {
-      const std::string_view topic = wire::NormalTopic(retries, group);
-      if (topic == retries) continue;
-      int64_t count = 0;
-      for (const store::QueueInfo& queue : store.Queues(retries)) {
-        const auto next = committed->find(queue.queue_id);
-        const QueueOffset from{next == committed->end() ? 0 : next->second};
-        count += queue.max - std::clamp(from, queue.min, queue.max);
-      }
-      if (count == 0) continue;
-      leftovers.push_back(
-          {.what = fmt::format("Group {} has yet to pop {} retries in {}", group, count, retries),
-           .way_out = std::string(kDrainPop),
-           .topic = std::string(topic),
-           .lost_count = count});
-    }
-  }
-}
 
 // A transaction has ended when a record of the op topic names its id.
 Result<void> FindRocksDbTransactions(Context& ctx, store::MessageStore& store,
@@ -238,19 +222,23 @@ Result<store::TimerCheckpoint> LastTimerCheckpoint(Context& ctx, runtime::Direct
 
 }  // namespace
 
+Result<std::vector<QueueChange>> FindPoppedMessages(Context& ctx, runtime::Directory& root,
+                                                    store::MessageStore& store,
+                                                    const ConsumerOffsets& offsets) {
+  RMQ_TRY(const store::TimerCheckpoint timers, LastTimerCheckpoint(ctx, root));
+  return PoppedMessages(store, offsets, timers).FindUnacknowledged(ctx);
+}
+
 Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& root,
-                                            store::MessageStore& store,
-                                            const ConsumerOffsets& offsets) {
+                                            store::MessageStore& store) {
   std::vector<Leftover> leftovers;
   RMQ_TRY(const store::TimerCheckpoint timers, LastTimerCheckpoint(ctx, root));
-  RMQ_TRY(PoppedMessages(store, offsets, timers).FindUnacknowledged(ctx, leftovers));
-  FindPopRetries(store, offsets, leftovers);
   RMQ_TRY(const bool has_pop_records, HasRocksDbData(ctx, root, "kvStore"));
   if (has_pop_records) {
-    leftovers.push_back(
-        {.what = "kvStore may hold popped messages that were not acknowledged "
-                 "(popConsumerKVServiceEnable)",
-         .way_out = fmt::format("{}, then remove the directory kvStore", kDrainPop)});
+    leftovers.push_back({.what = "kvStore may hold popped messages that were not acknowledged "
+                                 "(popConsumerKVServiceEnable)",
+                         .way_out = "Run Apache's broker and its mqadmin exportPopRecord, stop it, "
+                                    "and remove the directory kvStore"});
   }
   RMQ_TRY(FindRocksDbTransactions(ctx, store, leftovers));
 

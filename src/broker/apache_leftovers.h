@@ -1,5 +1,6 @@
-// Finds messages in a store of Apache's broker that wait in state which this broker does not read:
-// popped messages without an ack, and timers and transactions in RocksDB. Rule: BROKER-107.
+// Finds messages in a store of Apache's broker that wait in state of its own: popped messages
+// without an ack, which this broker takes over (POP-17), and what is in RocksDB, which it can't
+// (BROKER-107).
 #pragma once
 
 #include <cstdint>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "broker/tables/consumer_offsets.h"
+#include "broker/tables/pop_leases.h"
 #include "runtime/file_system.h"
 #include "store/message_store.h"
 
@@ -21,7 +23,10 @@ struct Leftover {
 
 // `root` is the directory of `store`. Changes nothing. Errors are those of the disk.
 Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& root,
-                                            store::MessageStore& store,
-                                            const ConsumerOffsets& offsets);
+                                            store::MessageStore& store);
+// The same for popped messages. Returns the states of their queues, for PopLeases::Adopt.
+Result<std::vector<QueueChange>> FindPoppedMessages(Context& ctx, runtime::Directory& root,
+                                                    store::MessageStore& store,
+                                                    const ConsumerOffsets& offsets);
 
 }  // namespace rmq::broker

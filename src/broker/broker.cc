@@ -174,7 +174,7 @@ class Broker {
     // Only a leader knows what is committed (HA-9).
     if (core_.config.ha.dledger) core_.store->log().RequireQuorum();
     RMQ_TRY(core_.metadata.CatchUp(ctx));
-    RMQ_TRY(takeover.Check(ctx, *core_.store, core_.metadata.offsets(), core_.stats.dropped));
+    RMQ_TRY(takeover.Check(ctx, *core_.store, core_.metadata, core_.stats.dropped));
     core_.metadata.AdoptStoredTopics(
         [this](const std::string& topic) { return core_.recovered_ends.WasDeleted(topic); });
     // Nothing goes before it is known who has read what.

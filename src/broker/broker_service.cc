@@ -17,6 +17,8 @@ using wire::RequestCode;
 using wire::ResponseCode;
 
 constexpr milliseconds kQuietAfterLastPull{100};
+// Less than a DLedger leader waits for the end of its session.
+constexpr milliseconds kLastAcksTimeout{300};
 
 BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& peers)
     : core_(core),
@@ -37,7 +39,9 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
             core.stats.traffic, dispatcher_),
       offsets_(*core.store, core.metadata, positions_, dispatcher_),
       clients_(self, core.metadata, changes_, filter_servers_, dispatcher_),
-      assignments_(self, core.metadata.topics(), core.clients, peers),
+      assignments_(self, core.metadata, changes_, peers),
+      pops_(self, *core.store, core.metadata, retries_, core.stats.traffic),
+      acks_(core.metadata.leases(), pops_),
       query_(self, *core.store),
       topic_admin_(self, *core.store, core.metadata.topics(), changes_, core.stats.traffic),
       group_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
@@ -53,6 +57,7 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
 
 void BrokerService::Arrived(const store::MessageArrival& arrival) {
   pull_.Arrived(arrival);
+  pops_.Arrived(arrival);
   if (self_.role.master()) background_.Arrived(arrival);
 }
 
@@ -69,6 +74,7 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "purge deleted topics",
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
+  executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
   executor.Spawn(gate, "filter servers",
                  [this](Context& ctx) { filter_servers_.UpdatePeriodically(ctx); });
 }
@@ -80,6 +86,7 @@ std::vector<remoting::RequestEntry> BrokerService::Requests() {
   const auto send = On(send_, &SendProcessor::HandleSend);
   const auto reply = On(replies_, &ReplyProcessor::Reply);
   const auto pull = On(pull_, &PullProcessor::HandlePull);
+  const remoting::Subject consumes{Access::kConsume, "topic", "consumerGroup"};
   return {
       // Messages
       {Code::kSendMessage, send, {Access::kSend, "topic"}},
@@ -99,6 +106,15 @@ std::vector<remoting::RequestEntry> BrokerService::Requests() {
       {Code::kLitePullMessage, pull, {Access::kConsume, "topic", "consumerGroup"}},
       {Code::kQueryMessage, On(query_, &QueryProcessor::QueryMessage), {Access::kRead, "topic"}},
       {Code::kViewMessageById, On(query_, &QueryProcessor::ViewMessage), {Access::kRead, "topic"}},
+
+      // POP
+      {Code::kPopMessage, On(pops_, &PopProcessor::Pop), consumes},
+      {Code::kNotification, On(pops_, &PopProcessor::Notify), consumes},
+      {Code::kPeekMessage, On(pops_, &PopProcessor::Peek), consumes},
+      {Code::kPollingInfo, On(pops_, &PopProcessor::CountPolls), consumes},
+      {Code::kAckMessage, On(acks_, &AckProcessor::Ack), consumes},
+      {Code::kBatchAckMessage, On(acks_, &AckProcessor::AckBatch), {Access::kConsume}},
+      {Code::kChangeMessageInvisibleTime, On(acks_, &AckProcessor::ChangeInvisibleTime), consumes},
 
       // Offsets
       {Code::kQueryConsumerOffset,
@@ -237,10 +253,15 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
   constexpr std::array kOfEveryRole = {RequestCode::kUpdateBrokerConfig,
                                        RequestCode::kDeleteExpiredCommitLog,
                                        RequestCode::kConsumeMessageDirectly};
+  constexpr std::array kConsumingAtMaster = {
+      RequestCode::kConsumerSendMsgBack, RequestCode::kPopMessage,
+      RequestCode::kNotification,        RequestCode::kPeekMessage,
+      RequestCode::kPollingInfo,         RequestCode::kAckMessage,
+      RequestCode::kBatchAckMessage,     RequestCode::kChangeMessageInvisibleTime};
   for (remoting::RequestEntry& entry : entries) {
     const Access access = entry.subject.access;
     const bool consumes = access == Access::kConsume && self_.role.serves_consumers &&
-                          entry.code != RequestCode::kConsumerSendMsgBack;
+                          std::ranges::count(kConsumingAtMaster, entry.code) == 0;
     const bool locks =
         entry.code == RequestCode::kLockBatchMq || entry.code == RequestCode::kUnlockBatchMq;
     if ((access == Access::kNone && !locks) || access == Access::kRead || consumes ||
@@ -298,6 +319,7 @@ void BrokerService::SendClientsAway() {
   leaving_ = true;
   if (pull_.held_count() > 0) last_pull_ = self_.runtime.clock().Now();
   pull_.ReleaseAll();
+  pops_.ReleaseAll();
 }
 
 void BrokerService::AnswerHeldPulls(Context& ctx) {
@@ -317,6 +339,11 @@ void BrokerService::WaitForLastPulls(Context& ctx) {
 
 void BrokerService::FinishSends(Context& ctx) {
   refuses_sends_ = true;
+  pops_.ReleaseAll();
+  {
+    Context timed = ctx.WithTimeout(kLastAcksTimeout);
+    pops_.answers().Finish(timed);
+  }
   send_.WaitForAnswers(ctx);
 }
 
@@ -369,6 +396,9 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
       {"producerGroups", core_.clients.producers().size()},
       {"groupsWithLocks", core_.metadata.queue_locks().group_count()},
       {"heldPulls", pull_.held_count()},
+      {"heldPops", pops_.held_count()},
+      {"popAnswers", pops_.answers().count()},
+      {"leaseHolders", pops_.holders().count()},
       {"awaitedQueues", pull_.awaited_queue_count()},
       {"coldReads", pull_.cold_read_count()},
       {"sends", send_.unanswered_count()},
@@ -377,6 +407,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
       {"otherSlowRequests", self_.requests.fiber_count() - 1}};
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
+  state.table["popPendingMessages"] = fmt::to_string(core_.metadata.leases().pending_count());
   dispatcher_.stats().Describe(state.table);
   const auto since = request.command().ext_fields.Find(wire::kSurveyField);
   if (!since.has_value()) return request.OkWithJson(state);

@@ -21,6 +21,8 @@
 #include "broker/deferred/timed_delivery.h"
 #include "broker/deferred/transactions.h"
 #include "broker/intake/message_intake.h"
+#include "broker/pop/ack_processor.h"
+#include "broker/pop/pop_processor.h"
 #include "broker/produce/reply_processor.h"
 #include "broker/produce/retry_processor.h"
 #include "broker/produce/send_processor.h"
@@ -67,8 +69,8 @@ class BrokerService {
   void WaitForLastPulls(Context& ctx);
   // Answers the pulls that are held, for a session whose connections go on.
   void AnswerHeldPulls(Context& ctx);
-  // Refuses new sends, and waits until all others are answered, at most until the deadline of
-  // `ctx`.
+  // Refuses new sends and acks, and waits until all others are answered, at most until the deadline
+  // of `ctx`.
   void FinishSends(Context& ctx);
 
  private:
@@ -99,6 +101,8 @@ class BrokerService {
   OffsetProcessor offsets_;
   ClientProcessor clients_;
   Assignments assignments_;
+  PopProcessor pops_;
+  AckProcessor acks_;
 
   QueryProcessor query_;
   TopicAdmin topic_admin_;

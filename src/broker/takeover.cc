@@ -25,12 +25,12 @@ Takeover Takeover::Begin(Context& ctx, runtime::Runtime& runtime, const BrokerCo
   return {runtime, config, is_apaches || is_marked};
 }
 
-Result<void> Takeover::Check(Context& ctx, store::MessageStore& store,
-                             const ConsumerOffsets& offsets, DroppedMessages& dropped) const {
+Result<void> Takeover::Check(Context& ctx, store::MessageStore& store, Metadata& metadata,
+                             DroppedMessages& dropped) const {
   if (!pending_) return {};
   RMQ_TRY(const auto root,
           runtime_.files().OpenDirectory(ctx, config_.store_root, /*create=*/false));
-  RMQ_TRY(const std::vector<Leftover> leftovers, FindLeftovers(ctx, *root, store, offsets));
+  RMQ_TRY(const std::vector<Leftover> leftovers, FindLeftovers(ctx, *root, store));
   std::string all;
   for (const Leftover& leftover : leftovers) {
     all += fmt::format(" {}. {}.", leftover.what, leftover.way_out);
@@ -54,6 +54,13 @@ Result<void> Takeover::Check(Context& ctx, store::MessageStore& store,
                             "can still open this store. To go on here nevertheless, start once "
                             "with acceptDataLoss=true",
                             config_.store_root, all));
+  }
+  RMQ_TRY(const std::vector<QueueChange> popped,
+          FindPoppedMessages(ctx, *root, store, metadata.offsets()));
+  // Leases from an earlier time with this broker are older than Apache's offsets.
+  if (!popped.empty() || !metadata.leases().all().empty()) {
+    metadata.leases().Adopt(popped);
+    RMQ_TRY(metadata.Save(ctx));
   }
   const Result<void> removed = root->Remove(ctx, kTakeoverFile);
   if (!removed.has_value() && removed.error().code() == ErrorCode::kNotFound) return {};

@@ -1,6 +1,6 @@
 // Takeover checks a store that Apache's broker wrote last for messages that only that broker would
-// deliver (see apache_leftovers.h). Such a store is refused until the operator has decided. Rule:
-// BROKER-107.
+// deliver (see apache_leftovers.h). Such a store is refused until the operator has decided
+// (BROKER-107). Its popped messages become pending ones (POP-17).
 //
 // Opening a store makes its checkpoint ours. So the empty file `takeover` in the store's root says
 // that the check has yet to pass.
@@ -8,7 +8,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/stats/dropped_messages.h"
-#include "broker/tables/consumer_offsets.h"
+#include "broker/tables/metadata.h"
 #include "runtime/runtime.h"
 #include "store/message_store.h"
 
@@ -22,7 +22,7 @@ class Takeover {
   // Before anything is stored. kInvalidArgument names what waits, and the way out. With
   // acceptDataLoss it is reported to `dropped` instead. A replica only warns: its master may still
   // be Apache's.
-  Result<void> Check(Context& ctx, store::MessageStore& store, const ConsumerOffsets& offsets,
+  Result<void> Check(Context& ctx, store::MessageStore& store, Metadata& metadata,
                      DroppedMessages& dropped) const;
 
  private:

@@ -1,15 +1,16 @@
-// A store in which Apache's broker has left what only it would deliver: BROKER-107.
+// A store in which Apache's broker has left messages in state of its own: BROKER-107, POP-17.
 // The records have the form that Apache's broker 5.5.0 writes.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/broker_for_test.h"
+#include "broker/pop/pop_for_test.h"
 
 namespace rmq::broker {
 namespace {
 
+using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
@@ -23,11 +24,19 @@ struct ApachesStore {
   void AddToReviveLog(const std::string& tag, const std::string& fields, int delay_seconds) {
     Send(client, broker,
          {.topic = "rmq_sys_REVIVE_LOG_c",
-          .body = fmt::format(R"({{"bn":"broker-a","c":"G","pt":17,"q":0,"so":40,"t":"T",{}}})",
-                              fields),
+          .body =
+              fmt::format(R"({{"bn":"broker-a","c":"G","pt":17,"q":0,"so":4,"t":"T",{}}})", fields),
           .properties =
               Property("TAGS", tag) + Property("TIMER_DELAY_SEC", std::to_string(delay_seconds))});
   }
+
+  // Messages 0 to 11, of which Apache's broker has handed out all but the last.
+  void AddPoppedTopic() {
+    for (int i = 0; i < 12; ++i) Send(client, broker, {.body = std::to_string(i)});
+    MakeGroup(client, broker, "G");
+    client.Ask(broker, CommitRequest("G", "T", 0, 11));
+  }
+  std::vector<std::string> PopBodies() { return BodiesOf(client.Ask(broker, PopRequestOf())); }
 
   // Apache's broker leaves a checkpoint without our positions.
   void HandOver() {
@@ -49,54 +58,64 @@ struct ApachesStore {
   TestClient client;
 };
 
-SIM_TEST(Takeover, RefusesPoppedMessagesWithoutAnAckUntilTheOperatorAcceptsTheirLoss) {
+SIM_TEST(Takeover, DeliversPoppedMessagesWithoutAnAckAgain) {
   ApachesStore store(ctx, sim);
-  store.AddToReviveLog("ck", R"("bm":1,"d":[0,1,2,3,5,7],"n":6)", 600);
-  store.AddToReviveLog("ack", R"("ao":41)", 600);
-  store.AddToReviveLog("bAck", R"("ao":0,"aol":[42,45])", 600);
+  store.AddPoppedTopic();
+  store.AddToReviveLog("ck", R"("bm":1,"d":[0,1,2,3,5,6],"n":6)", 600);
+  store.AddToReviveLog("ack", R"("ao":5)", 600);
+  store.AddToReviveLog("bAck", R"("ao":0,"aol":[6,9])", 600);
   store.HandOver();
-  const std::string refusal = store.Start();
-  EXPECT_THAT(refusal, HasSubstr("Group G has popped 2 messages of topic T"));
-  EXPECT_THAT(refusal, HasSubstr("acceptDataLoss=true"));
-  EXPECT_EQ(store.Start(), refusal);
-
-  ASSERT_THAT(store.Start({{"acceptDataLoss", "true"}}), IsEmpty());
-  EXPECT_EQ(Dropped(store.client, store.broker), (DropCounts{{"left_by_apache", 2}}));
-  ASSERT_TRUE(store.broker.StopAndWait(ctx));
-  EXPECT_THAT(store.Start(), IsEmpty());
+  ASSERT_THAT(store.Start(), IsEmpty());
+  store.broker.Kill();
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_EQ(Committed(store.client, store.broker, "G", "T", 0), 7);
+  EXPECT_THAT(store.PopBodies(), ElementsAre("7", "10", "11"));
 }
 
-SIM_TEST(Takeover, CountsOnlyTheCheckpointsThatWereNotRevived) {
+SIM_TEST(Takeover, TakesOnlyTheCheckpointsThatWereNotRevived) {
   ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
   store.AddToReviveLog("ck", R"("d":[0],"n":1)", 1);
-  store.AddToReviveLog("ck", R"("d":[1,2,3],"n":3)", 1);
+  store.AddToReviveLog("ck", R"("d":[1,2],"n":2)", 1);
   ctx.SleepFor(seconds(5)).value();
   MakeGroup(store.client, store.broker, "CID_RMQ_SYS_REVIVE_GROUP");
   store.client.Ask(store.broker,
                    CommitRequest("CID_RMQ_SYS_REVIVE_GROUP", "rmq_sys_REVIVE_LOG_c", 0, 0));
   store.HandOver();
-  EXPECT_THAT(store.Start(), HasSubstr("popped 3 messages"));
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_THAT(store.PopBodies(), ElementsAre("5", "6", "11"));
 }
 
-SIM_TEST(Takeover, TakesAStoreWhosePoppedMessagesAreAllAcknowledged) {
+SIM_TEST(Takeover, DeliversNothingAgainThatWasAcknowledged) {
   ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
   store.AddToReviveLog("ck", R"("n":2)", 600);
-  store.AddToReviveLog("bAck", R"("aol":[40,41])", 600);
+  store.AddToReviveLog("bAck", R"("aol":[4,5])", 600);
   store.broker.disk().WriteFile("/store/rocksdbstore/000004.log", "");
   store.HandOver();
-  EXPECT_THAT(store.Start(), IsEmpty());
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_THAT(store.PopBodies(), ElementsAre("11"));
 }
 
-SIM_TEST(Takeover, RefusesRetriesThatOnlyPopReads) {
+SIM_TEST(Takeover, PopsTheRetryTopicOfAGroupToItsEnd) {
   ApachesStore store(ctx, sim);
-  for (int i = 0; i < 3; ++i) Send(store.client, store.broker, {.topic = "%RETRY%G_T"});
+  store.client.Ask(store.broker, CreateTopicRequest("T"));
+  for (const char* body : {"a", "b"}) {
+    Send(store.client, store.broker, {.topic = "%RETRY%G_T", .body = body});
+  }
   MakeGroup(store.client, store.broker, "G");
   store.client.Ask(store.broker, CommitRequest("G", "%RETRY%G_T", 0, 1));
   store.HandOver();
-  EXPECT_THAT(store.Start(), HasSubstr("Group G has yet to pop 2 retries in %RETRY%G_T"));
+  ASSERT_THAT(store.Start(), IsEmpty());
+  const auto popped = DeliveriesOf(store.client.Ask(store.broker, PopRequestOf()));
+  ASSERT_EQ(popped.size(), 1);
+  EXPECT_EQ(popped[0].body, "b");
+  store.client.Ask(store.broker,
+                   wire::MakeRequest(wire::RequestCode::kAckMessage, AckHeaderOf(popped[0])));
+  EXPECT_EQ(Committed(store.client, store.broker, "G", "%RETRY%G_T", 0), 2);
 }
 
-SIM_TEST(Takeover, RefusesWhatWaitsInRocksDb) {
+SIM_TEST(Takeover, RefusesWhatWaitsInRocksDbUntilTheOperatorAcceptsItsLoss) {
   ApachesStore store(ctx, sim);
   for (const char* id : {"open", "ended"}) {
     Send(store.client, store.broker,
@@ -115,6 +134,13 @@ SIM_TEST(Takeover, RefusesWhatWaitsInRocksDb) {
   EXPECT_THAT(refusal, HasSubstr("1 transactions for topic T are open in RocksDB"));
   EXPECT_THAT(refusal, HasSubstr("1 timed messages are in RocksDB"));
   EXPECT_THAT(refusal, HasSubstr("kvStore may hold popped messages"));
+  EXPECT_THAT(refusal, HasSubstr("acceptDataLoss=true"));
+  EXPECT_EQ(store.Start(), refusal);
+
+  ASSERT_THAT(store.Start({{"acceptDataLoss", "true"}}), IsEmpty());
+  EXPECT_EQ(Dropped(store.client, store.broker).at("left_by_apache"), 1);
+  ASSERT_TRUE(store.broker.StopAndWait(ctx));
+  EXPECT_THAT(store.Start(), IsEmpty());
 }
 
 }  // namespace

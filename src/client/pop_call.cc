@@ -37,7 +37,7 @@ Result<std::vector<PoppedMessage>> ReadPopAnswer(const wire::PopMessageRequestHe
     // A message that comes again brings its handle, which says where it lies (POP-6).
     const auto brought = message->properties.Find(wire::kPropertyPopCk);
     Result<wire::ReceiptHandle> handle = wire::ReceiptHandle::Parse(brought.value_or(""));
-    if (!handle.has_value() || handle->pop_time != header.pop_time) {
+    if (!handle.has_value() || handle->pop_time < header.pop_time) {
       handle = wire::ReceiptHandle{.start_offset = message->queue_offset.value,
                                    .pop_time = header.pop_time,
                                    .invisible_time = header.invisible_time,

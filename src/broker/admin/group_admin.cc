@@ -92,6 +92,7 @@ Answer GroupAdmin::DeleteGroup(Context& ctx, Request& request) {
   std::vector<TableChange> record = {metadata_.groups().Encode({.remove = {header.group_name}})};
   if (header.clean_offset || header.remove_offset) {
     record.push_back(metadata_.offsets().Encode({.remove_group = header.group_name}));
+    record.push_back(metadata_.leases().Forgetting({{.group = header.group_name}}));
   }
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   RMQ_TRY(change.Commit(ctx, std::move(record)));
@@ -206,6 +207,10 @@ Result<void> GroupAdmin::AddConsumption(Context& ctx, const std::string& group,
     // Its members may have been sent on since.
     offsets.pull_offset =
         std::max(consumed, traffic_.Next(group, topic, queue_id).value_or(consumed)).value;
+    if (const PopQueue* popped = metadata_.leases().InUse(group, topic, queue_id)) {  // POP-14
+      offsets.pull_offset = std::min(popped->next(), max.value);
+      offsets.consumer_offset = offsets.pull_offset - popped->pending_count();
+    }
     if (consumed.value > 0) {
       offsets.last_timestamp = StoreTimeAt(ctx, store_, topic, queue_id, consumed + -1);
     }
@@ -346,7 +351,12 @@ Answer GroupAdmin::CloneOffsets(Context& ctx, Request& request) {
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   const OffsetsChange copy =
       metadata_.offsets().Clone(header.src_group, header.dest_group, header.topic);
-  RMQ_TRY(change.Commit(ctx, {metadata_.offsets().Encode(copy)}));
+  std::vector<LeasesToForget> replaced;
+  for (const auto& [key, offsets] : *copy.replace) {
+    replaced.push_back({.topic = std::string(TopicOfKey(key)), .group = header.dest_group});
+  }
+  RMQ_TRY(change.Commit(
+      ctx, {metadata_.offsets().Encode(copy), metadata_.leases().Forgetting(std::move(replaced))}));
   return request.Ok();
 }
 
@@ -400,7 +410,10 @@ Answer GroupAdmin::ResetOffsets(Context& ctx, Request& request) {
   for (const auto& [queue, offset] : body.offset_table) {
     reset[OffsetKey(header.topic, header.group)][queue.queue_id] = offset;
   }
-  RMQ_TRY(change.Commit(ctx, {metadata_.offsets().Encode({.reset = std::move(reset)})}));
+  LeasesToForget leases{.topic = header.topic, .group = header.group};
+  if (header.queue_id >= 0) leases.queue_id = header.queue_id;
+  RMQ_TRY(change.Commit(ctx, {metadata_.offsets().Encode({.reset = std::move(reset)}),
+                              metadata_.leases().Forgetting({leases})}));
   return request.OkWithJson(body);
 }
 

@@ -16,6 +16,8 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
                              "The age of the oldest message that a group has not committed.");
   auto& ready_age = page.Gauge("rocketmq_consumer_queueing_latency_milliseconds",
                                "The age of the oldest message that a group has not pulled.");
+  auto& limited = page.Gauge("rocketmq_pop_pending_limit_reached",
+                             "1 while a group gets no new messages, for too many are pending.");
   places_before_ = std::exchange(places_, {});
   const wire::DataVersion& version = metadata_.topics().data_version();
   if (std::exchange(topics_version_, version) != version) places_before_.clear();
@@ -34,6 +36,13 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
         lag.Add(uncommitted.count, labels);
         in_flight.Add(uncommitted.count - unpulled.count, labels);
         ready.Add(unpulled.count, labels);
+        const PopLeases& leases = metadata_.leases();
+        if (const std::string of_group = OffsetKey(topic, group); leases.all().contains(of_group)) {
+          const bool is_limited =
+              leases.pending_count() >= self_.config.pop_max_pending ||
+              leases.PendingCountOf(of_group) >= self_.config.pop_max_pending_per_group;
+          limited.Add(int64_t{is_limited ? 1 : 0}, labels);
+        }
         if (const auto age = AgeMs(reading, topic, uncommitted)) lag_age.Add(*age, labels);
         if (const auto age = AgeMs(reading, topic, unpulled)) ready_age.Add(*age, labels);
       });
@@ -62,6 +71,15 @@ std::pair<LagMeter::Backlog, LagMeter::Backlog> LagMeter::BacklogsOf(
     const auto found = offsets.find(queue.queue_id);
     const QueueOffset committed =
         std::max(queue.min, QueueOffset{found == offsets.end() ? 0 : found->second});
+    if (const PopQueue* popped =
+            metadata_.leases().InUse(group, topic, queue.queue_id)) {  // POP-14
+      const QueueOffset next = std::max(queue.min, QueueOffset{popped->next()});
+      const QueueOffset floor = std::max(queue.min, QueueOffset{popped->floor()});
+      add(backlogs.first, floor);
+      backlogs.first.count -= std::max<int64_t>(next - floor - popped->pending_count(), 0);
+      add(backlogs.second, next);
+      continue;
+    }
     const auto pulled = traffic_.Next(group, topic, queue.queue_id);
     add(backlogs.first, committed);
     add(backlogs.second, online ? std::max(committed, pulled.value_or(committed)) : committed);

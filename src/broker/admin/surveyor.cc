@@ -185,7 +185,9 @@ std::vector<wire::SurveyedProgress> Surveyor::ProgressOf(const std::string& grou
   for (int32_t id = 0; id < queue_count; ++id) queues[id].queue = id;
   if (const QueueOffsets* offsets = metadata_.offsets().FindAll(group, topic)) {
     for (const auto& [id, offset] : *offsets) {
-      if (id >= 0 && id < queue_count) queues[id].committed = offset;
+      if (id < 0 || id >= queue_count) continue;
+      const PopQueue* popped = metadata_.leases().InUse(group, topic, id);  // POP-14
+      queues[id].committed = popped == nullptr ? offset : popped->next() - popped->pending_count();
     }
   }
   if (online == nullptr || !online->pulls.contains(topic)) return queues;
@@ -212,6 +214,9 @@ void Surveyor::WantOldest(const std::string& name, const wire::SurveyedGroup& gr
       const int64_t first = std::max(progress[queue.id].committed, queue.min);
       if (first >= queue.max || progress[queue.id].oldest != 0) continue;
       Wanted wanted{.group = &name, .topic = &topic, .queue = queue.id, .offset = first};
+      if (const PopQueue* popped = metadata_.leases().InUse(name, topic, queue.id)) {
+        wanted.offset = std::max(popped->floor(), queue.min);
+      }
       if (queue.max - first > most) {
         most = queue.max - first;
         if (deepest.has_value()) wanted_later_.push_back(*deepest);

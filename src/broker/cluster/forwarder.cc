@@ -35,6 +35,11 @@ bool StoresMessage(RequestCode code) {
          code == RequestCode::kSendReplyMessage || code == RequestCode::kSendReplyMessageV2;
 }
 
+bool IsLongPoll(const RemotingCommand& request) {
+  return IsPull(request) || request.request_code() == RequestCode::kPopMessage ||
+         request.request_code() == RequestCode::kNotification;
+}
+
 bool NamesSubscriptions(const RemotingCommand& heartbeat) {
   const auto data = wire::FromJson<wire::HeartbeatData>(heartbeat.body);
   return data.has_value() && !data->without_sub;
@@ -80,13 +85,13 @@ bool Forwarder::Forward(PendingRequest& request, const std::string& master) {
   RMQ_REACHED("broker: a request is forwarded to the master");
   if (request.command.IsOneway()) return tunnel->upstream->SendOneway(request.command).has_value();
   ++calls_;
-  pulls_ += IsPull(request.command) ? 1 : 0;
+  pulls_ += IsLongPoll(request.command) ? 1 : 0;
   RemotingCommand command = request.command;
   tunnel->upstream->CallAsync(
       std::move(command), kForwardTimeout,
       [this, tunnel, request = std::move(request)](Result<RemotingCommand> answer) mutable {
         --calls_;
-        pulls_ -= IsPull(request.command) ? 1 : 0;
+        pulls_ -= IsLongPoll(request.command) ? 1 : 0;
         Finish(*tunnel, std::move(request), std::move(answer));
       });
   return true;

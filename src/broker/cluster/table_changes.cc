@@ -28,7 +28,8 @@ Result<void> OperatorChange::DeleteTopic(Context& ctx, const std::string& topic)
   const auto outcome = std::make_shared<runtime::Future<Result<void>>>();
   topics.BeginDeletion(topic);
   metadata.log().Propose(
-      {topics.Encode({.remove = {topic}}), metadata.offsets().Encode({.remove_topic = topic})},
+      {topics.Encode({.remove = {topic}}), metadata.offsets().Encode({.remove_topic = topic}),
+       metadata.leases().Forgetting({{.topic = topic}})},
       Flush::kSync, [&topics, topic, outcome](const Result<void>& done) {
         topics.EndDeletion(topic);
         outcome->Set(done);

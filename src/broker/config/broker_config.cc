@@ -195,6 +195,13 @@ void AddClientKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("waitTimeMillsInSendQueue", c.wait_time_in_send_queue_ms, c.followers.store_limits,
              {.min = 1, .max = kLongestMs});
   schema.Add("maxHeldPulls", c.max_held_pulls, ConfigEffect::kLive, {.min = 1});
+  schema.Add("defaultMessageRequestMode", c.default_message_request_mode, ConfigEffect::kLive,
+             {.one_of = {"PULL", "POP"}});
+  schema.Add("defaultPopShareQueueNum", c.default_pop_share_queue_num, ConfigEffect::kLive);
+  schema.Add("maxPopPollingSize", c.max_held_pops, ConfigEffect::kLive, {.min = 1});
+  schema.Add("priorityOrderAsc", c.priority_order_asc, ConfigEffect::kLive);
+  schema.Add("popMaxPending", c.pop_max_pending, ConfigEffect::kLive, {.min = 1});
+  schema.Add("popMaxPendingPerGroup", c.pop_max_pending_per_group, ConfigEffect::kLive, {.min = 1});
   schema.Add("maxColdReads", c.max_cold_reads, ConfigEffect::kAtStart, {.min = 1});
   schema.Add("maxDueAtOnce", c.max_due_at_once, ConfigEffect::kLive, {.min = 1});
   schema.Add("maxConnections", c.max_connections, ConfigEffect::kAtStart, {.min = 1});

@@ -71,6 +71,14 @@ struct BrokerConfig {
   int64_t network_thread_after = 10'000;
   int64_t idle_seconds = 120;  // serverChannelMaxIdleTimeSeconds
 
+  // POP
+  std::string default_message_request_mode = "PULL";
+  int32_t default_pop_share_queue_num = -1;
+  int64_t max_held_pops = 100'000;                // maxPopPollingSize
+  bool priority_order_asc = true;                 // the last queue has the highest priority
+  int64_t pop_max_pending = 5'000'000;            // popMaxPending, ours
+  int64_t pop_max_pending_per_group = 1'000'000;  // popMaxPendingPerGroup, ours
+
   // Cycles
   int32_t register_name_server_period_ms = 30'000;
   int32_t register_broker_timeout_ms = 24'000;

@@ -105,7 +105,6 @@ SIM_TEST(BrokerConfigFile, AnUnsupportedValueIsRefusedWithTheValueToWrite) {
   }
   expect_refused("messageStorePlugIn", "com.example.TieredStore", "");
   expect_refused("controllerAddr", "10.0.0.1:9878", "");
-  expect_refused("defaultMessageRequestMode", "POP", "PULL");
   expect_refused("storeType", "defaultRocksDB", "default");
 }
 

@@ -85,7 +85,6 @@ constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
     {"timerStopDequeue", kBool, "false", kNoTimerPause},
     {"timerStopEnqueue", kBool, "false", kNoTimerPause},
 
-    {"defaultMessageRequestMode", kString, "PULL", "this broker has no POP consumption"},
     {"enableLmq", kBool, "false", kNoLightQueues},
     {"enableMultiDispatch", kBool, "false", kNoLightQueues},
 });

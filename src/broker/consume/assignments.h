@@ -1,28 +1,30 @@
 // The requests of consumers that leave it to a broker which queues they have, as Java's do with
-// setClientRebalance(false). BROKER-98.
+// setClientRebalance(false). BROKER-98, POP-16.
 #pragma once
 
 #include "broker/cluster/peers.h"
+#include "broker/cluster/table_changes.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
-#include "broker/tables/client_table.h"
-#include "broker/tables/topics.h"
+#include "broker/tables/metadata.h"
 
 namespace rmq::broker {
 
 class Assignments {
  public:
-  Assignments(const LocalBroker& self, Topics& topics, ClientTable& clients, Peers& peers)
-      : self_(self), topics_(topics), clients_(clients), peers_(peers) {}
+  Assignments(const LocalBroker& self, Metadata& metadata, TableChanges& changes, Peers& peers)
+      : self_(self), metadata_(metadata), changes_(changes), peers_(peers) {}
 
   Answer QueryAssignment(Context& ctx, Request& request);  // 400
-  Answer SetRequestMode(Request& request);                 // 401
+  Answer SetRequestMode(Context& ctx, Request& request);   // 401
   Answer ListRequestModes(Request& request);               // 402
 
  private:
+  [[nodiscard]] RequestMode ModeOf(const std::string& topic, const std::string& group) const;
+
   const LocalBroker& self_;
-  Topics& topics_;
-  ClientTable& clients_;
+  Metadata& metadata_;
+  TableChanges& changes_;
   Peers& peers_;
 };
 

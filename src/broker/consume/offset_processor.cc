@@ -88,6 +88,9 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
     RMQ_REACHED("broker: a commit outside of its queue");
     return request.Refuse(ResponseCode::kSystemError, committed.error().message());
   }
+  if (by_operator) {
+    metadata_.leases().FollowCommit(header.consumer_group, header.topic, header.queue_id);
+  }
   return request.Ok();
 }
 

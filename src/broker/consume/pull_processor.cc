@@ -20,21 +20,6 @@ constexpr seconds kColdReadTimeout{30};
 // Connections don't live that long without a word; more would overflow.
 constexpr int64_t kLongestHoldMs = 24 * 60 * 60 * 1000;
 
-class SelectorFilter : public store::MessageFilter {
- public:
-  explicit SelectorFilter(const filter::MessageSelector& selector) : selector_(selector) {}
-  bool MatchesTagsCode(int64_t tags_code) const override {
-    return selector_.MatchesCode(tags_code);
-  }
-  bool looks_at_properties() const override { return selector_.looks_at_properties(); }
-  bool MatchesProperties(std::string_view properties) const override {
-    return selector_.MatchesProperties(properties);
-  }
-
- private:
-  const filter::MessageSelector& selector_;
-};
-
 QueueReader ReaderOf(const PullRequest& pull) {
   return {.connection = pull.request.connection()->id(),
           .group = pull.header.consumer_group,

@@ -10,9 +10,26 @@
 
 #include "broker/config/broker_config.h"
 #include "filter/message_selector.h"
+#include "store/message_store.h"
 #include "wire/response_code.h"
 
 namespace rmq::broker {
+
+// A selector as the store applies it.
+class SelectorFilter : public store::MessageFilter {
+ public:
+  explicit SelectorFilter(const filter::MessageSelector& selector) : selector_(selector) {}
+  bool MatchesTagsCode(int64_t tags_code) const override {
+    return selector_.MatchesCode(tags_code);
+  }
+  bool looks_at_properties() const override { return selector_.looks_at_properties(); }
+  bool MatchesProperties(std::string_view properties) const override {
+    return selector_.MatchesProperties(properties);
+  }
+
+ private:
+  const filter::MessageSelector& selector_;
+};
 
 class Selectors {
  public:

@@ -114,6 +114,20 @@ store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& or
   return message;
 }
 
+Result<void> RetryProcessor::DeadLetter(Context& ctx, const std::string& group,
+                                        wire::StoredMessage original, uint32_t attempts) {
+  original.reconsume_times = static_cast<int32_t>(attempts) - 1;
+  original.topic = wire::NormalTopic(original.topic, group);
+  const wire::TopicConfig& topic =
+      metadata_.topics().CreateForGroup(wire::DlqTopic(group), 1, /*unit_mode=*/false);
+  RMQ_TRY(const store::PutResult put, intake_.Put(ctx, CopyForRetry(original, topic, 0)));
+  if (!store::IsWritten(put.status) || put.status == store::PutStatus::kFlushDiskTimeout) {
+    return Fail(ErrorCode::kUnavailable, "the dead letter could not be stored");
+  }
+  ReportDeadLetter(stats_, group, original.topic, original.properties);
+  return {};
+}
+
 Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ConsumerSendMsgBackRequestHeader>());
   const wire::SubscriptionGroupConfig* found = metadata_.groups().FindOrCreate(header.group);

@@ -30,6 +30,9 @@ class RetryProcessor {
         stats_(stats) {}
 
   Answer SendBack(Context& ctx, Request& request);
+  // POP-8: stores a popped message among the dead letters of `group`.
+  Result<void> DeadLetter(Context& ctx, const std::string& group, wire::StoredMessage original,
+                          uint32_t attempts);
 
  private:
   store::MessageToStore CopyForRetry(const wire::StoredMessage& original,

@@ -52,13 +52,6 @@ OffsetTable ToTable(const std::optional<std::vector<OffsetEntry>>& entries) {
   return table;
 }
 
-std::string_view TopicOf(std::string_view key) {
-  return key.substr(0, key.find('@'));
-}
-std::string_view GroupOf(std::string_view key) {
-  return key.substr(key.find('@') + 1);
-}
-
 }  // namespace
 
 std::string OffsetKey(std::string_view topic, std::string_view group) {
@@ -104,7 +97,8 @@ void ConsumerOffsets::ReplaceState(OffsetsState state) {
   resets_.clear();
   ForEachOffset(ToTable(state.pending_resets), [&](const QueueKey& queue, int64_t to) {
     // An operator may have edited the offset since.
-    if (Find(GroupOf(queue.first), TopicOf(queue.first), queue.second) != QueueOffset{to}) return;
+    if (Find(GroupOfKey(queue.first), TopicOfKey(queue.first), queue.second) != QueueOffset{to})
+      return;
     resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetTimeout};
   });
   unlogged_.clear();
@@ -122,7 +116,7 @@ void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record
   MarkChanged();
   if (change.remove_group.has_value()) RemoveGroup(*change.remove_group);
   if (change.remove_topic.has_value()) {
-    RemoveIf([&](std::string_view key) { return TopicOf(key) == *change.remove_topic; });
+    RemoveIf([&](std::string_view key) { return TopicOfKey(key) == *change.remove_topic; });
   }
   if (change.replace.has_value()) {
     RemoveIf([&](std::string_view key) { return change.replace->contains(std::string(key)); });
@@ -131,7 +125,7 @@ void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record
   ForEachOffset(change.reset.value_or(OffsetTable()), [&](const QueueKey& queue, int64_t to) {
     Set(queue, to);
     resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetTimeout};
-    if (on_reset_) on_reset_(TopicOf(queue.first), queue.second);
+    if (on_reset_) on_reset_(TopicOfKey(queue.first), queue.second);
   });
 }
 
@@ -154,7 +148,7 @@ bool ConsumerOffsets::ClampTo(
   bool clamped = false;
   for (auto& [key, queues] : offsets_) {
     for (auto& [queue_id, offset] : queues) {
-      const QueueOffset end = max(TopicOf(key), queue_id);
+      const QueueOffset end = max(TopicOfKey(key), queue_id);
       if (offset <= end.value) continue;
       RMQ_REACHED("broker: a committed offset lies behind what survived");
       offset = end.value;
@@ -227,8 +221,8 @@ std::vector<std::pair<std::string_view, const QueueOffsets*>> ConsumerOffsets::O
     std::string_view topic) const {
   std::vector<std::pair<std::string_view, const QueueOffsets*>> groups;
   for (auto at = offsets_.lower_bound(OffsetKey(topic, ""));
-       at != offsets_.end() && TopicOf(at->first) == topic; ++at) {
-    groups.emplace_back(GroupOf(at->first), &at->second);
+       at != offsets_.end() && TopicOfKey(at->first) == topic; ++at) {
+    groups.emplace_back(GroupOfKey(at->first), &at->second);
   }
   return groups;
 }
@@ -236,7 +230,7 @@ std::vector<std::pair<std::string_view, const QueueOffsets*>> ConsumerOffsets::O
 std::set<std::string> ConsumerOffsets::TopicsOf(std::string_view group) const {
   std::set<std::string> topics;
   for (const auto& [key, queues] : offsets_) {
-    if (GroupOf(key) == group) topics.emplace(TopicOf(key));
+    if (GroupOfKey(key) == group) topics.emplace(TopicOfKey(key));
   }
   return topics;
 }
@@ -244,7 +238,7 @@ std::set<std::string> ConsumerOffsets::TopicsOf(std::string_view group) const {
 std::map<std::string, std::set<std::string>> ConsumerOffsets::TopicsOfGroups() const {
   std::map<std::string, std::set<std::string>> groups;
   for (const auto& [key, queues] : offsets_) {
-    groups[std::string(GroupOf(key))].emplace(TopicOf(key));
+    groups[std::string(GroupOfKey(key))].emplace(TopicOfKey(key));
   }
   return groups;
 }
@@ -252,7 +246,7 @@ std::map<std::string, std::set<std::string>> ConsumerOffsets::TopicsOfGroups() c
 std::set<std::string> ConsumerOffsets::GroupsOf(std::string_view topic) const {
   std::set<std::string> groups;
   for (const auto& [key, queues] : offsets_) {
-    if (TopicOf(key) == topic) groups.emplace(GroupOf(key));
+    if (TopicOfKey(key) == topic) groups.emplace(GroupOfKey(key));
   }
   return groups;
 }
@@ -268,7 +262,7 @@ OffsetsChange ConsumerOffsets::Clone(std::string_view from_group, std::string_vi
 }
 
 void ConsumerOffsets::RemoveGroup(std::string_view group) {
-  RemoveIf([&](std::string_view key) { return GroupOf(key) == group; });
+  RemoveIf([&](std::string_view key) { return GroupOfKey(key) == group; });
 }
 
 void ConsumerOffsets::RemoveIf(const std::function<bool(std::string_view key)>& matches) {
@@ -330,8 +324,8 @@ Result<void> ConsumerOffsets::RaiseToUnlogged(std::string_view json) {
   if (last_operator_change_ >= slave.applied_offset) return {};
   ForEachOffset(slave.offsets, [&](const QueueKey& queue, int64_t offset) {
     if (!queue.first.contains('@')) return;
-    const std::string_view group = GroupOf(queue.first);
-    const std::string_view topic = TopicOf(queue.first);
+    const std::string_view group = GroupOfKey(queue.first);
+    const std::string_view topic = TopicOfKey(queue.first);
     if (Find(group, topic, queue.second) < QueueOffset{offset}) {
       Commit(group, topic, queue.second, QueueOffset{offset});
     }

@@ -30,6 +30,12 @@ using QueueOffsets = std::map<int32_t, int64_t>;          // by queue id
 using OffsetTable = std::map<std::string, QueueOffsets>;  // by "topic@group"
 
 std::string OffsetKey(std::string_view topic, std::string_view group);
+inline std::string_view TopicOfKey(std::string_view key) {
+  return key.substr(0, key.find('@'));
+}
+inline std::string_view GroupOfKey(std::string_view key) {
+  return key.substr(key.find('@') + 1);
+}
 
 struct OffsetsChange {
   OffsetTable commit;

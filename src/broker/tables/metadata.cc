@@ -48,9 +48,11 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       offsets_(runtime.clock()),
       queue_locks_(log_, runtime.clock()),
       subscriptions_(log_, clients, runtime.clock()),
-      deliveries_(log_, runtime, store, config.ToTimerOptions()) {
+      deliveries_(log_, runtime, store, config.ToTimerOptions()),
+      leases_(log_, offsets_, runtime.clock()) {
   for (StateMachine* table : std::initializer_list<StateMachine*>{
-           &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_}) {
+           &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_, &leases_,
+           &request_modes_}) {
     log_.Add(*table);
   }
   store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });
@@ -128,6 +130,7 @@ void Metadata::Start() {
   executor.Spawn(gate_, "save metadata", [this](Context& ctx) { SavePeriodically(ctx); });
   executor.Spawn(gate_, "save topics", [this](Context& ctx) { SaveWhenTopicsChange(ctx); });
   executor.Spawn(gate_, "flush offsets", [this](Context& ctx) { FlushOffsetsPeriodically(ctx); });
+  executor.Spawn(gate_, "write leases", [this](Context& ctx) { leases_.Run(ctx); });
 }
 
 void Metadata::Stop(Context& ctx) {
@@ -162,12 +165,14 @@ Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
 
 // BROKER-51.
 bool Metadata::ClampOffsets() {
-  return offsets_.ClampTo([&](std::string_view topic, int32_t queue_id) {
+  const auto max = [&](std::string_view topic, int32_t queue_id) {
     // The store knows nothing of such queues.
     const wire::TopicConfig* config = topics_.Find(topic);
     if (config != nullptr && wire::HasBatchQueues(*config)) return QueueOffset{INT64_MAX};
     return store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
-  });
+  };
+  const bool had_leases_behind = leases_.ClampTo(max);
+  return offsets_.ClampTo(max) || had_leases_behind;
 }
 
 Result<runtime::Mutex::Guard> Metadata::LockChanges(Context& ctx) {

@@ -12,7 +12,9 @@
 #include "broker/tables/consumer_offsets.h"
 #include "broker/tables/delivery_progress.h"
 #include "broker/tables/metadata_log.h"
+#include "broker/tables/pop_leases.h"
 #include "broker/tables/queue_locks.h"
+#include "broker/tables/request_modes.h"
 #include "broker/tables/subscription_groups.h"
 #include "broker/tables/subscriptions.h"
 #include "broker/tables/topics.h"
@@ -69,6 +71,8 @@ class Metadata {
   QueueLocks& queue_locks() { return queue_locks_; }
   Subscriptions& subscriptions() { return subscriptions_; }
   DeliveryProgress& deliveries() { return deliveries_; }
+  PopLeases& leases() { return leases_; }
+  RequestModes& request_modes() { return request_modes_; }
   runtime::Directory& directory() { return *directory_; }
 
  private:
@@ -89,6 +93,8 @@ class Metadata {
   QueueLocks queue_locks_;
   Subscriptions subscriptions_;
   DeliveryProgress deliveries_;
+  PopLeases leases_;
+  RequestModes request_modes_;
 
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this

@@ -1,0 +1,81 @@
+#include "broker/pop/lease_answers.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/marks.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr size_t kMostLeaseAnswers = 100'000;
+constexpr size_t kMostLeaseAnswerBytes = size_t{256} << 20;
+constexpr seconds kLeaseCommitTimeout{10};
+
+Error LeaseNotCommitted(std::string_view why) {
+  return {ErrorCode::kUnavailable,
+          fmt::format("not committed: {}. It may take effect or not; try again", why)};
+}
+
+}  // namespace
+
+Result<void> LeaseAnswers::CheckRoom() const {
+  if (finished_) return Fail(ErrorCode::kUnavailable, "this broker is stopping");
+  if (entries_.size() >= kMostLeaseAnswers || size_bytes_ >= kMostLeaseAnswerBytes) {
+    return Fail(ErrorCode::kResourceExhausted,
+                fmt::format("{} pops and acks wait for the disk or the replicas", entries_.size()));
+  }
+  return leases_.CheckRoom();
+}
+
+void LeaseAnswers::Add(Waiting answer) {
+  size_t size = 0;
+  for (const Bytes& message : answer.messages) size += message.size();
+  size_bytes_ += size;
+  entries_.push_back({.number = leases_.last_number(),
+                      .deadline = executor_.Now() + kLeaseCommitTimeout,
+                      .size_bytes = size,
+                      .answer = std::move(answer)});
+  // A pop that has read the disk comes after some of its changes are committed.
+  if (!leases_.has_backlog()) return Logged(leases_.last_number(), {});
+  if (!timeout_.armed()) RefuseLate();
+}
+
+void LeaseAnswers::Logged(uint64_t number, const Result<void>& outcome) {
+  while (!entries_.empty() && entries_.front().number <= number) AnswerFirst(outcome);
+}
+
+void LeaseAnswers::AnswerFirst(const Result<void>& outcome) {
+  Waiting answer = std::move(entries_.front().answer);
+  size_bytes_ -= entries_.front().size_bytes;
+  entries_.pop_front();
+  if (entries_.empty()) emptied_.NotifyAll();
+  const bool arrives = outcome.has_value() && !answer.request.connection()->closed();
+  if (!arrives && answer.undelivered) answer.undelivered();
+  if (outcome.has_value()) {
+    answer.request.Reply(std::move(answer.response), std::move(answer.messages));
+    return;
+  }
+  RMQ_REACHED("broker: a pop or an ack is not committed");
+  // Java's client reads the fields of a refused change, too.
+  wire::RemotingCommand refusal = RefuseFor(answer.request, outcome.error());
+  refusal.ext_fields = std::move(answer.response.ext_fields);
+  answer.request.Reply(std::move(refusal));
+}
+
+void LeaseAnswers::RefuseLate() {
+  while (!entries_.empty() && entries_.front().deadline <= executor_.Now()) {
+    AnswerFirst(Fail(LeaseNotCommitted("the disk or the replicas take too long")));
+  }
+  if (!entries_.empty()) timeout_.Arm(entries_.front().deadline, [this] { RefuseLate(); });
+}
+
+void LeaseAnswers::Finish(Context& ctx) {
+  finished_ = true;
+  while (!entries_.empty() && emptied_.Wait(ctx).has_value()) {
+  }
+  Logged(UINT64_MAX, Fail(LeaseNotCommitted("this broker stops being the master")));
+}
+
+}  // namespace rmq::broker

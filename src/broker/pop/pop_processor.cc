@@ -1,0 +1,273 @@
+#include "broker/pop/pop_processor.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/marks.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+
+using wire::ResponseCode;
+
+namespace {
+
+// A replica that forwards a request waits no longer.
+constexpr int64_t kLongestPollMs = 55'000;
+constexpr int kMostPopRounds = 16;
+
+bool IsNotification(const Request& request) {
+  return request.code() == wire::RequestCode::kNotification;
+}
+
+// `code` is POLLING_TIMEOUT or POLLING_FULL.
+wire::RemotingCommand NothingToPop(const Request& request, ResponseCode code) {
+  if (IsNotification(request)) {
+    return request.OkWith(
+        wire::NotificationResponseHeader{.polling_full = code == ResponseCode::kPollingFull});
+  }
+  wire::RemotingCommand response = request.Refuse(code, "NO_MESSAGE_IN_QUEUE");
+  wire::EncodeHeader(wire::PopMessageResponseHeader{}, response.ext_fields);
+  return response;
+}
+
+}  // namespace
+
+PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
+                           RetryProcessor& retries, TrafficStats& traffic)
+    : self_(self),
+      store_(store),
+      metadata_(metadata),
+      leases_(metadata.leases()),
+      traffic_(traffic),
+      answers_(self.runtime.executor(), leases_),
+      holders_(leases_, [this](std::string_view key) { Wake(key); }),
+      picker_(self, store, metadata, answers_, retries),
+      hold_(
+          self.runtime.executor(), self.requests,
+          [this](Context& ctx, PopRequest& pop) { return Attempt(ctx, pop); },
+          [](PopRequest& pop) {
+            pop.request.Reply(NothingToPop(pop.request, ResponseCode::kPollingTimeout));
+          }) {
+  leases_.Listen(
+      {.logged = [this](uint64_t number,
+                        const Result<void>& outcome) { answers_.Logged(number, outcome); },
+       .forgotten = [this] { hold_.WakeAll(); }});
+}
+
+PopProcessor::~PopProcessor() {
+  leases_.Listen({});
+}
+
+void PopProcessor::Wake(std::string_view key) {
+  hold_.Wake(wire::NormalTopic(TopicOfKey(key), GroupOfKey(key)), GroupOfKey(key));
+}
+
+// POP-4.
+std::optional<wire::RemotingCommand> PopProcessor::RefusalOf(const Request& request,
+                                                             const Header& pop) {
+  const std::string& name = pop.consumer_group;
+  if (!self_.config.readable()) {
+    return request.Refuse(
+        ResponseCode::kNoPermission,
+        fmt::format("the broker[{}] pop message is forbidden", self_.store_host.ip.ToString()));
+  }
+  if (pop.max_msg_nums < 1 || pop.max_msg_nums > wire::kMaxPopCount) {
+    return request.Refuse(
+        ResponseCode::kInvalidParameter,
+        fmt::format("maxMsgNums {}: must be 1 to {}", pop.max_msg_nums, wire::kMaxPopCount));
+  }
+  const wire::TopicConfig* topic = metadata_.topics().Find(pop.topic);
+  if (topic == nullptr) {
+    return request.Refuse(ResponseCode::kTopicNotExist,
+                          fmt::format("topic[{}] not exist, apply first please!", pop.topic));
+  }
+  if ((topic->perm & wire::kPermRead) == 0) {
+    return request.Refuse(ResponseCode::kNoPermission,
+                          fmt::format("the topic[{}] pop message is forbidden", pop.topic));
+  }
+  if (pop.queue_id >= topic->read_queue_nums) {
+    return request.Refuse(ResponseCode::kInvalidParameter,
+                          fmt::format("queueId[{}] is illegal, topic:[{}] has {} queues to read",
+                                      pop.queue_id, pop.topic, topic->read_queue_nums));
+  }
+  const wire::SubscriptionGroupConfig* group = metadata_.groups().FindAdmitted(name);
+  if (group == nullptr) {
+    return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
+                          fmt::format("subscription group [{}] does not exist", name));
+  }
+  if (!group->consume_enable || !metadata_.groups().MayRead(name, pop.topic)) {
+    return request.Refuse(ResponseCode::kNoPermission,
+                          fmt::format("subscription group no permission, {}", name));
+  }
+  return std::nullopt;
+}
+
+Answer PopProcessor::Pop(Request& request) {
+  RMQ_TRY(Header header, request.Decode<Header>());
+  if (header.invisible_time < 1 || header.invisible_time > wire::kMaxInvisibleTimeMs) {
+    return request.Refuse(ResponseCode::kInvalidParameter,
+                          fmt::format("invisibleTime {}: must be 1 to {} ms", header.invisible_time,
+                                      wire::kMaxInvisibleTimeMs));
+  }
+  auto selector = selectors_.Select(self_.config, header.exp.empty() ? "" : header.exp_type,
+                                    header.exp.empty() ? filter::kSubscribeAll : header.exp);
+  if (!selector.has_value()) {
+    return request.Refuse(selector.error().code, std::move(selector.error().remark));
+  }
+  holders_.Renew(NameHash(header.holder), header.invisible_time);
+  return Hold({std::move(request), std::move(header), *std::move(selector)});
+}
+
+Answer PopProcessor::Notify(Request& request) {
+  RMQ_TRY(auto asked, request.Decode<wire::NotificationRequestHeader>());
+  return Hold({.request = std::move(request),
+               .header = {.consumer_group = std::move(asked.consumer_group),
+                          .topic = std::move(asked.topic),
+                          .queue_id = asked.queue_id,
+                          .poll_time = asked.poll_time,
+                          .order = asked.order,
+                          .attempt_id = std::move(asked.attempt_id)}});
+}
+
+Answer PopProcessor::Hold(PopRequest pop) {
+  Request& request = pop.request;
+  pop.header.queue_id = std::max(pop.header.queue_id, wire::kAllQueues);
+  metadata_.groups().FindOrCreate(pop.header.consumer_group);
+  std::optional<wire::RemotingCommand> refusal = RefusalOf(request, pop.header);
+  if (self_.requests.closed()) {
+    refusal = request.Refuse(ResponseCode::kServiceNotAvailable, "this broker is stopping");
+  } else if (!refusal.has_value() &&
+             std::cmp_greater_equal(hold_.count(), self_.config.max_held_pops)) {
+    refusal = NothingToPop(request, ResponseCode::kPollingFull);
+  }
+  if (refusal.has_value()) {
+    request.Reply(*std::move(refusal));
+    return remoting::kAnswersItself;
+  }
+  request.TakeBody();  // Thousands may wait.
+  const milliseconds poll(std::clamp<int64_t>(pop.header.poll_time, 0, kLongestPollMs));
+  hold_.Add(std::move(pop), self_.runtime.clock().Now() + poll);
+  return remoting::kAnswersItself;
+}
+
+Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
+  Request& request = pop.request;
+  const Header& header = pop.header;
+  const auto next_attempt = [&](const PopPicker::Outlook& outlook) {
+    if (outlook.retry_at == INT64_MAX) return kNever;
+    const int64_t wait = std::clamp<int64_t>(outlook.retry_at - leases_.now(), 1, kLongestPollMs);
+    return ctx.Now() + milliseconds(wait);
+  };
+  for (int round = 1;; ++round) {
+    // Topic and group may have changed while it waited.
+    if (auto refusal = RefusalOf(request, header)) {
+      request.Reply(*std::move(refusal));
+      return kNever;
+    }
+    const std::vector<PopTarget> targets = picker_.Targets(header);
+    if (IsNotification(request)) {
+      const PopPicker::Outlook outlook = picker_.Look(header, targets);
+      if (!outlook.has_messages) return next_attempt(outlook);
+      request.Reply(request.OkWith(wire::NotificationResponseHeader{.has_msg = true}));
+      return kNever;
+    }
+    Result<void> picked = picker_.Begin(ctx, header, targets);
+    PopBatch batch(header, self_.config.broker_name, leases_.PopTime());
+    if (picked.has_value()) picked = picker_.Pick(ctx, header, pop.selector, targets, batch);
+    const PopPicker::Outlook outlook = picker_.Look(header, targets);
+    if (!batch.items().empty()) {
+      Deliver(pop, batch, outlook.rest_count);
+    } else if (!picked.has_value()) {
+      request.Reply(RefuseFor(request, picked.error()));
+    } else if (outlook.has_messages && round < kMostPopRounds) {
+      // It has met only messages that are not for it, and there are more.
+      static_cast<void>(ctx.Yield());
+      continue;
+    }
+    return outlook.has_messages ? ctx.Now() + milliseconds(1) : next_attempt(outlook);
+  }
+}
+
+void PopProcessor::Deliver(PopRequest& pop, PopBatch& batch, int64_t rest_count) {
+  const Header& header = pop.header;
+  if (!header.holder.empty()) holders_.Add(NameHash(header.holder), header.invisible_time);
+  const PopBatch::Item& last = batch.items().back();
+  traffic_.Read(
+      header.consumer_group, header.topic, last.queue_id,
+      {.messages = batch.items().size(), .bytes = static_cast<uint64_t>(batch.size_bytes())},
+      /*next=*/QueueOffset{});
+  wire::RemotingCommand response = pop.request.OkWith(batch.Header(rest_count));
+  response.remark = "FOUND";
+  answers_.Add({.request = std::move(pop.request),
+                .response = std::move(response),
+                .messages = batch.TakeMessages(),
+                .undelivered = [this, topic = header.topic, group = header.consumer_group,
+                                items = batch.items()] { GiveBack(topic, group, items); }});
+}
+
+// The caller has not got these messages: they are due at once, and that was no attempt.
+void PopProcessor::GiveBack(const std::string& topic, const std::string& group,
+                            const std::vector<PopBatch::Item>& items) {
+  if (!metadata_.log().is_master()) return;
+  RMQ_REACHED("broker: the messages of a pop are given back");
+  for (const PopBatch::Item& item : items) {
+    const std::string key = OffsetKey(wire::TopicOfSource(item.source, topic, group), group);
+    const PopQueue* queue = leases_.Find(key, item.queue_id);
+    const Lease* found = queue == nullptr ? nullptr : queue->Find(item.offset);
+    if (found == nullptr || found->pop_time != item.pop_time) continue;
+    Lease lease = *found;
+    lease.due = leases_.now();
+    lease.holder = lease.attempt_id = 0;
+    lease.suspended = 1;
+    leases_.Replace(key, item.queue_id, {lease});
+  }
+  hold_.Wake(topic, group);
+}
+
+// POP-13.
+Answer PopProcessor::Peek(Context& ctx, Request& request) {
+  RMQ_TRY(const auto asked, request.Decode<wire::PeekMessageRequestHeader>());
+  const Header pop{.consumer_group = asked.consumer_group,
+                   .topic = asked.topic,
+                   .queue_id = asked.queue_id,
+                   .max_msg_nums = std::min(asked.max_msg_nums, wire::kMaxPopCount)};
+  metadata_.groups().FindOrCreate(pop.consumer_group);
+  if (auto refusal = RefusalOf(request, pop)) return refusal;
+  const std::vector<PopTarget> targets = picker_.Targets(pop);
+  std::vector<Bytes> messages;
+  int64_t room_bytes = 1 << 20;
+  for (const PopTarget& target : targets) {
+    const int32_t room = pop.max_msg_nums - static_cast<int32_t>(messages.size());
+    if (room <= 0 || room_bytes <= 0) break;
+    auto got = store_.Get(ctx, {.topic = target.topic,
+                                .queue_id = target.queue_id,
+                                .from = picker_.NextOf(pop, target),
+                                .max_count = room,
+                                .max_bytes = room_bytes});
+    if (!got.has_value()) return RefuseFor(request, got.error());
+    room_bytes -= got->total_bytes;
+    std::ranges::move(got->messages, std::back_inserter(messages));
+  }
+  wire::RemotingCommand response =
+      request.Refuse(messages.empty() ? ResponseCode::kPullNotFound : ResponseCode::kSuccess,
+                     messages.empty() ? "NO_MESSAGE_IN_QUEUE" : "FOUND");
+  const int64_t rest = picker_.Look(pop, targets).rest_count - std::ssize(messages);
+  wire::EncodeHeader(wire::PopMessageResponseHeader{.rest_num = std::max<int64_t>(rest, 0)},
+                     response.ext_fields);
+  request.Reply(std::move(response), std::move(messages));
+  return remoting::kAnswersItself;
+}
+
+Answer PopProcessor::CountPolls(Request& request) {
+  RMQ_TRY(const auto asked, request.Decode<wire::PollingInfoRequestHeader>());
+  const Header pop{
+      .consumer_group = asked.consumer_group, .topic = asked.topic, .queue_id = asked.queue_id};
+  if (auto refusal = RefusalOf(request, pop)) return refusal;
+  const size_t count = hold_.CountOf(pop.topic, pop.consumer_group, pop.queue_id);
+  return request.OkWith(wire::PollingInfoResponseHeader{static_cast<int32_t>(count)});
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,62 @@
+// PopProcessor answers the requests that look for messages to pop: POP_MESSAGE, NOTIFICATION,
+// PEEK_MESSAGE and POLLING_INFO. Only a master uses it. One executor. Rules: spec/wire/pop.md.
+#pragma once
+
+#include <optional>
+#include <string_view>
+
+#include "broker/consume/selectors.h"
+#include "broker/pop/lease_answers.h"
+#include "broker/pop/lease_holders.h"
+#include "broker/pop/pop_hold.h"
+#include "broker/pop/pop_picker.h"
+#include "broker/stats/traffic_stats.h"
+
+namespace rmq::broker {
+
+class PopProcessor {
+ public:
+  // All outlive it.
+  PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
+               RetryProcessor& retries, TrafficStats& traffic);
+  ~PopProcessor();
+
+  Answer Pop(Request& request);
+  Answer Notify(Request& request);
+  Answer Peek(Context& ctx, Request& request);
+  Answer CountPolls(Request& request);
+
+  // From MessageStore::OnArrival.
+  void Arrived(const store::MessageArrival& arrival) { hold_.WakeTopic(arrival.topic); }
+  // Messages of "topic@group" may have become due, or free of their message group.
+  void Wake(std::string_view key);
+  // Answers the requests that wait.
+  void ReleaseAll() { hold_.ReleaseAll(); }
+
+  LeaseAnswers& answers() { return answers_; }
+  LeaseHolders& holders() { return holders_; }
+  [[nodiscard]] size_t held_count() const { return hold_.count(); }
+
+ private:
+  using Header = wire::PopMessageRequestHeader;
+
+  std::optional<wire::RemotingCommand> RefusalOf(const Request& request, const Header& pop);
+  Answer Hold(PopRequest pop);
+  Tick Attempt(Context& ctx, PopRequest& pop);
+  void Deliver(PopRequest& pop, PopBatch& batch, int64_t rest_count);
+  void GiveBack(const std::string& topic, const std::string& group,
+                const std::vector<PopBatch::Item>& items);
+
+  const LocalBroker& self_;
+  store::MessageStore& store_;
+  Metadata& metadata_;
+  PopLeases& leases_;
+  TrafficStats& traffic_;
+  Selectors selectors_;
+  LeaseAnswers answers_;
+  LeaseHolders holders_;
+  PopPicker picker_;
+  PopHold hold_;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,400 @@
+// Popping, acknowledging and changing leases at a single broker: spec/wire/pop.md.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "broker/pop/pop_for_test.h"
+#include "broker/tables/pop_queue.h"
+#include "wire/base64.h"
+#include "wire/offset_bodies.h"
+#include "wire/offset_headers.h"
+#include "wire/stats_bodies.h"
+#include "wire/subscription_group_config.h"
+
+namespace rmq::broker {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::SizeIs;
+using wire::RemotingCommand;
+using wire::RequestCode;
+using wire::ResponseCode;
+
+constexpr ResponseCode kDone = ResponseCode::kSuccess;
+constexpr ResponseCode kBadHandle = ResponseCode::kNoMessage;
+
+std::string InGroup(std::string_view message_group) {
+  return Property("__SHARDINGKEY", message_group);
+}
+
+// POP-1, POP-6.
+SIM_TEST(Pop, HidesAMessageUntilItsLeaseEndsAndCountsItsDeliveries) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a");
+  desk.Put("b");
+  const auto first = desk.Pop();
+  ASSERT_THAT(first, SizeIs(2));
+  EXPECT_EQ(desk.Ack(first[1]), kDone);
+  desk.Wait(seconds(9));
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+  EXPECT_EQ(Committed(desk.client, desk.broker, "G", "T", 0), 0);
+
+  desk.Wait(seconds(2));
+  const auto again = desk.Pop();
+  ASSERT_THAT(again, SizeIs(1));
+  EXPECT_EQ(again[0].body, "a");
+  EXPECT_EQ(again[0].reconsume_times, 1);
+  EXPECT_EQ(desk.Ack(again[0]), kDone);
+  EXPECT_EQ(Committed(desk.client, desk.broker, "G", "T", 0), 2);
+}
+
+// POP-7: Java's client makes its handles from these fields.
+SIM_TEST(Pop, NamesTheOffsetsOfEachQueueAsApachesBrokerDoes) {
+  PopDesk desk(ctx, sim);
+  for (const int32_t queue_id : {0, 1, 1}) desk.Put("m", {}, queue_id);
+  const RemotingCommand answer = desk.Ask(PopRequestOf());
+  EXPECT_EQ(answer.ext_fields.Find("startOffsetInfo"), "0 0 0;0 1 0");
+  EXPECT_EQ(answer.ext_fields.Find("msgOffsetInfo"), "0 0 0;0 1 0,1");
+  const std::string handle = "3 17 60000 999 2 broker-a 1 5 4096";
+  EXPECT_EQ(wire::ReceiptHandle::Parse(handle).value().ToString(), handle);
+  EXPECT_THAT(wire::ReceiptHandle::Parse("3 17 60000 999 2 broker-a x 5").error().message(),
+              HasSubstr("queueId"));
+}
+
+// POP-6.
+SIM_TEST(Pop, ReplacesTheHandleThatAForwardedMessageHasKept) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a", Property("POP_CK", "9 9 9 0 0 elsewhere 9 9"));
+  const auto popped = desk.Pop();
+  ASSERT_THAT(popped, SizeIs(1));
+  EXPECT_EQ(desk.Ack(popped[0]), kDone);
+}
+
+// POP-2, POP-3.
+SIM_TEST(Pop, AcksAndLeasesOutlastAKill) {
+  PopDesk desk(ctx, sim);
+  for (const char* body : {"a", "b", "c"}) desk.Put(body);
+  const auto popped = desk.Pop({.invisible_time = 60'000});
+  ASSERT_EQ(desk.Ack(popped.at(1)), kDone);
+  desk.Wait(seconds(40));
+  ASSERT_EQ(desk.Ack(popped.at(2)), kDone);
+  desk.KillAndStart();
+  desk.Wait(seconds(18));
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+  desk.Wait(seconds(3));
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("a"));
+}
+
+// POP-3.
+SIM_TEST(Pop, AKillInAQuietTimeProlongsALeaseByTenSecondsAtMost) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a");
+  ASSERT_THAT(desk.Pop({.invisible_time = 100'000}), SizeIs(1));
+  desk.Wait(seconds(95));
+  desk.KillAndStart();
+  EXPECT_THAT(desk.PopBodies({.poll_time = 15'000}), ElementsAre("a"));
+}
+
+// POP-2.
+SIM_TEST(Pop, GoesOnAtTheConsumerOffsetWithoutItsFile) {
+  PopDesk desk(ctx, sim);
+  for (const char* body : {"a", "b", "c"}) desk.Put(body);
+  const auto popped = desk.Pop();
+  desk.Ack(popped.at(0));
+  ASSERT_TRUE(desk.broker.StopAndWait(ctx));
+  desk.broker.disk().WriteFile("/store/config/popLeases.json", "{");
+  desk.broker.disk().WriteFile("/store/config/popLeases.json.bak", "{");
+  desk.client.Disconnect(desk.broker);
+  ASSERT_TRUE(desk.broker.StartAndWait(ctx));
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("b", "c"));
+}
+
+// POP-4.
+SIM_TEST(Pop, RefusesWhatMakesNoSense) {
+  PopDesk desk(ctx, sim);
+  const auto code_of = [&](wire::PopMessageRequestHeader header) {
+    return desk.Ask(PopRequestOf(std::move(header))).response_code();
+  };
+  EXPECT_EQ(code_of({.topic = "none"}), ResponseCode::kTopicNotExist);
+  EXPECT_EQ(code_of({.queue_id = 2}), ResponseCode::kInvalidParameter);
+  EXPECT_EQ(code_of({.max_msg_nums = 33}), ResponseCode::kInvalidParameter);
+  EXPECT_EQ(code_of({.invisible_time = -1}), ResponseCode::kInvalidParameter);
+  EXPECT_EQ(code_of({.exp_type = "SQL92", .exp = "a >"}), ResponseCode::kSubscriptionParseFailed);
+  EXPECT_EQ(code_of({.born_time = 1}), ResponseCode::kPollingTimeout);
+}
+
+// POP-4.
+SIM_TEST(Pop, PassesOverWhatItsFilterRejectsAndStopsAtItsBytes) {
+  PopDesk desk(ctx, sim);
+  for (const char* price : {"5", "20", "7", "30", "8"}) desk.Put(price, Property("price", price));
+  const wire::PopMessageRequestHeader pop{.exp_type = "SQL92", .exp = "price > 10", .max_bytes = 1};
+  for (const char* price : {"20", "30"}) {
+    const auto popped = desk.Pop(pop);
+    ASSERT_THAT(popped, SizeIs(1));
+    EXPECT_EQ(popped[0].body, price);
+    desk.Ack(popped[0]);
+  }
+  EXPECT_THAT(desk.Pop(pop), IsEmpty());
+  desk.Wait(seconds(1));
+  EXPECT_EQ(Committed(desk.client, desk.broker, "G", "T", 0), 5);
+}
+
+// POP-5, POP-13.
+SIM_TEST(Pop, WaitingPopsGetOneArrivalEachAndThenWhatBecomesDue) {
+  PopDesk desk(ctx, sim, {{"maxPopPollingSize", "3"}});
+  std::array<std::optional<RemotingCommand>, 3> held;
+  for (auto& answer : held)
+    desk.client.AskAsync(desk.broker, PopRequestOf({.poll_time = 15'000}), answer);
+  desk.Wait(seconds(1));
+  const wire::PollingInfoRequestHeader info{.consumer_group = "G", .topic = "T"};
+  EXPECT_EQ(Number(desk.Ask(wire::MakeRequest(RequestCode::kPollingInfo, info)), "pollingNum"), 3);
+  EXPECT_EQ(desk.Ask(PopRequestOf()).response_code(), ResponseCode::kPollingFull);
+
+  desk.Put("a");
+  desk.Wait(seconds(1));
+  EXPECT_THAT(BodiesOf(held[0].value()), ElementsAre("a"));
+  EXPECT_FALSE(held[1].has_value());
+  desk.Wait(seconds(10));
+  EXPECT_THAT(BodiesOf(held[1].value()), ElementsAre("a"));
+  EXPECT_FALSE(held[2].has_value());
+  desk.Wait(seconds(4));
+  EXPECT_EQ(held[2].value().response_code(), ResponseCode::kPollingTimeout);
+}
+
+// POP-6.
+SIM_TEST(Pop, SharesAPopBetweenDueAndNewMessages) {
+  PopDesk desk(ctx, sim);
+  for (const char* body : {"a", "b", "c", "d"}) desk.Put(body);
+  ASSERT_THAT(desk.Pop(), SizeIs(4));
+  desk.Wait(seconds(11));
+  for (const char* body : {"e", "f", "g"}) desk.Put(body);
+  EXPECT_THAT(desk.PopBodies({.max_msg_nums = 4}), ElementsAre("a", "b", "e", "f"));
+  EXPECT_THAT(desk.PopBodies({.max_msg_nums = 4}), ElementsAre("c", "d", "g"));
+}
+
+// POP-6.
+SIM_TEST(Pop, ServesTheHighestPriorityFirst) {
+  PopDesk desk(ctx, sim);
+  desk.Ask(CreateTopicWith("P", "+message.type=PRIORITY"));
+  for (const char* priority : {"1", "0", "3", "2"}) {
+    Send(desk.client, desk.broker,
+         {.topic = "P", .body = priority, .properties = Property("_SYS_MSG_PRIORITY_", priority)});
+  }
+  for (const char* priority : {"3", "2", "1", "0"}) {
+    EXPECT_THAT(desk.PopBodies({.topic = "P", .max_msg_nums = 1}), ElementsAre(priority));
+  }
+}
+
+// POP-8, POP-11.
+SIM_TEST(Pop, MovesAMessageToTheDeadLettersAfterItsLastAttempt) {
+  PopDesk desk(ctx, sim);
+  RemotingCommand group = wire::MakeRequest(RequestCode::kUpdateAndCreateSubscriptionGroup);
+  group.body = Bytes::Copy(
+      wire::ToJson(wire::SubscriptionGroupConfig{.group_name = "G", .retry_max_times = 1}));
+  desk.Ask(group);
+  desk.Put("a");
+  EXPECT_EQ(desk.Change(desk.Pop().at(0), seconds(0), /*suspend=*/true), kDone);
+  for (const int32_t times : {0, 1}) {
+    const TestDelivery delivery = desk.Pop().at(0);
+    EXPECT_EQ(delivery.reconsume_times, times);
+    EXPECT_EQ(desk.Change(delivery, seconds(0)), kDone);
+  }
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+  desk.Wait(seconds(1));
+  EXPECT_THAT(VisibleBodies(desk.client, desk.broker, "%DLQ%G"), ElementsAre("a"));
+  EXPECT_EQ(Dropped(desk.client, desk.broker), (DropCounts{{"dead_lettered", 1}}));
+  EXPECT_EQ(RuntimeInfo(desk.client, desk.broker).at("popPendingMessages"), "0");
+}
+
+// POP-9.
+SIM_TEST(Pop, InOrderAMessageWaitsForItsOwnMessageGroupAlone) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a1", InGroup("a"));
+  desk.Put("a2", InGroup("a"));
+  desk.Put("b1", InGroup("b"));
+  desk.Put("a3", InGroup("a"));
+  const TestDelivery a1 = desk.Pop({.max_msg_nums = 1, .order = true}).at(0);
+  EXPECT_THAT(desk.PopBodies({.order = true}), ElementsAre("b1"));
+  std::optional<RemotingCommand> held;
+  desk.client.AskAsync(desk.broker, PopRequestOf({.poll_time = 8000, .order = true}), held);
+  desk.Wait(seconds(1));
+  EXPECT_FALSE(held.has_value());
+  desk.Ack(a1);
+  desk.Wait(seconds(1));
+  EXPECT_THAT(BodiesOf(held.value()), ElementsAre("a2", "a3"));
+  EXPECT_EQ(DeliveriesOf(*held)[0].reconsume_times, 0);
+}
+
+// POP-9, POP-11.
+SIM_TEST(Pop, InOrderTheSameAttemptGetsItsMessagesAgainAndALateAckIsRefused) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a");
+  const TestDelivery lost = desk.Pop({.order = true, .attempt_id = "x"}).at(0);
+  desk.Put("b");
+  EXPECT_THAT(desk.Pop({.order = true, .attempt_id = "y"}), IsEmpty());
+  const auto again = desk.Pop({.order = true, .attempt_id = "x"});
+  ASSERT_THAT(again, SizeIs(2));
+  EXPECT_EQ(again[0].reconsume_times, 0);
+  EXPECT_EQ(desk.Ack(lost), kBadHandle);
+  EXPECT_EQ(desk.Ack(again[0]), kDone);
+}
+
+// POP-10.
+SIM_TEST(Pop, HandsOutNothingNewWhileTooManyArePending) {
+  PopDesk desk(ctx, sim, {{"popMaxPendingPerGroup", "2"}, {"popMaxPending", "3"}});
+  for (const char* body : {"a", "b", "c"}) desk.Put(body);
+  const auto popped = desk.Pop();
+  ASSERT_THAT(popped, SizeIs(2));
+  EXPECT_THAT(desk.PopBodies({.consumer_group = "H"}), ElementsAre("a"));
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+  desk.Ack(popped[0]);
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("c"));
+}
+
+// POP-11.
+SIM_TEST(Pop, ALateAckAndASecondOneCountButALateChangeDoesNot) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a");
+  const TestDelivery first = desk.Pop().at(0);
+  EXPECT_EQ(desk.Change(first, seconds(20)), kDone);
+  desk.Wait(seconds(15));
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+  EXPECT_EQ(desk.Change(first, seconds(0)), kDone);
+  const TestDelivery second = desk.Pop().at(0);
+  EXPECT_EQ(desk.Change(first, seconds(0)), kBadHandle);
+  TestDelivery invented = second;
+  ++invented.handle.pop_time;
+  EXPECT_EQ(desk.Ack(invented), kBadHandle);
+  EXPECT_EQ(desk.Ack(first), kDone);
+  EXPECT_EQ(desk.Ack(second), kDone);
+  desk.Wait(seconds(11));
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+}
+
+// POP-11.
+SIM_TEST(Pop, ABatchAcknowledgesTheMessagesOfItsBits) {
+  PopDesk desk(ctx, sim);
+  for (int i = 0; i < 10; ++i) desk.Put(std::to_string(i));
+  const wire::BatchAck ack{.bits = wire::ToBase64("\xfd\x01"),
+                           .consumer_group = "G",
+                           .pop_time = desk.Pop().at(0).handle.pop_time,
+                           .topic = "T"};
+  RemotingCommand batch = wire::MakeRequest(RequestCode::kBatchAckMessage);
+  batch.body = Bytes::Copy(wire::ToJson(wire::BatchAckMessageRequestBody{.acks = {ack}}));
+  EXPECT_EQ(desk.Ask(batch).response_code(), kDone);
+  desk.Wait(seconds(11));
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("1", "9"));
+}
+
+// POP-12.
+SIM_TEST(Pop, AHoldersLeasesLastWhileItIsRenewed) {
+  PopDesk desk(ctx, sim);
+  const auto renew = [&](int64_t period) {
+    desk.Ask(wire::MakeRequest(RequestCode::kChangeMessageInvisibleTime,
+                               wire::RenewLeasesRequestHeader{"x h", period}));
+  };
+  desk.Put("a");
+  ASSERT_THAT(desk.Pop({.holder = "h"}), SizeIs(1));
+  for (int i = 0; i < 5; ++i) {
+    EXPECT_THAT(desk.Pop({.poll_time = 8000}), IsEmpty());
+    renew(10'000);
+  }
+  EXPECT_THAT(desk.Pop({.poll_time = 11'000, .holder = "other"}), SizeIs(1));
+
+  desk.KillAndStart();
+  EXPECT_THAT(desk.Pop({.poll_time = 30'000}), IsEmpty());
+  EXPECT_THAT(desk.Pop({.poll_time = 31'000, .holder = "h"}), SizeIs(1));
+  renew(0);
+  EXPECT_THAT(desk.Pop({.poll_time = 1000}), SizeIs(1));
+}
+
+// POP-13.
+SIM_TEST(Pop, PeekAndNotificationLeaseNothing) {
+  PopDesk desk(ctx, sim);
+  const auto notification = wire::MakeRequest(
+      RequestCode::kNotification,
+      wire::NotificationRequestHeader{.consumer_group = "G", .topic = "T", .poll_time = 5000});
+  EXPECT_EQ(desk.Ask(notification).ext_fields.Find("hasMsg"), "false");
+  std::optional<RemotingCommand> held;
+  desk.client.AskAsync(desk.broker, notification, held);
+  desk.Wait(seconds(1));
+  desk.Put("a");
+  desk.Put("b");
+  desk.Wait(seconds(1));
+  EXPECT_EQ(held.value().ext_fields.Find("hasMsg"), "true");
+  EXPECT_THAT(desk.PopBodies({.max_msg_nums = 1}), ElementsAre("a"));
+  const wire::PeekMessageRequestHeader peek{.consumer_group = "G", .topic = "T"};
+  EXPECT_THAT(BodiesOf(desk.Ask(wire::MakeRequest(RequestCode::kPeekMessage, peek))),
+              ElementsAre("b"));
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("b"));
+}
+
+// POP-14.
+SIM_TEST(Pop, TheLagCountsWhatIsPendingAndWhatWasNeverHandedOut) {
+  PopDesk desk(ctx, sim);
+  for (int i = 0; i < 10; ++i) desk.Put("m");
+  const auto popped = desk.Pop({.max_msg_nums = 6});
+  for (size_t i = 2; i < popped.size(); ++i) desk.Ack(popped[i]);
+  const auto stats = wire::FromJson<wire::ConsumeStats>(
+      desk.Ask(RawRequest(RequestCode::kGetConsumeStats, {{"consumerGroup", "G"}})).body);
+  const wire::OffsetWrapper& offsets = stats.value().offset_table.at({"T", "broker-a", 0});
+  EXPECT_EQ(offsets.pull_offset, 6);
+  EXPECT_EQ(offsets.consumer_offset, 4);
+}
+
+// POP-15.
+SIM_TEST(Pop, AResetAndADeletionEndAllLeasesAndHandles) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a");
+  desk.Put("b");
+  const auto before = desk.Pop();
+  desk.Ack(before.at(0));
+  desk.Ask(wire::MakeRequest(RequestCode::kInvokeBrokerToResetOffset,
+                             wire::ResetOffsetRequestHeader{.group = "G", .topic = "T"}));
+  const auto after = desk.Pop();
+  ASSERT_THAT(after, SizeIs(2));
+  EXPECT_EQ(after[1].reconsume_times, 0);
+  EXPECT_EQ(desk.Ack(before[1]), kBadHandle);
+
+  desk.Ask(RawRequest(RequestCode::kDeleteTopicInBroker, {{"topic", "T"}}));
+  desk.Ask(CreateTopicRequest("T", 2));
+  desk.Put("c");
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("c"));
+  EXPECT_EQ(desk.Ack(after[0]), kBadHandle);
+}
+
+// POP-15.
+SIM_TEST(Pop, FollowsAnOffsetThatIsCommittedByOthers) {
+  PopDesk desk(ctx, sim);
+  for (const char* body : {"a", "b", "c"}) desk.Put(body);
+  ASSERT_THAT(desk.Pop({.max_msg_nums = 1, .invisible_time = 1}), SizeIs(1));
+  desk.Ask(CommitRequest("G", "T", 0, 2));
+  const auto popped = desk.Pop();
+  ASSERT_THAT(popped, SizeIs(1));
+  desk.Ack(popped[0]);
+  desk.Ask(CommitRequest("G", "T", 0, 1));
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("b", "c"));
+}
+
+TEST(PopQueue, ItsLeasesAreTheSameAfterTheyWereText) {
+  std::vector<Lease> leases;
+  for (int64_t offset : {3, 4, 5, 9}) {
+    leases.push_back(
+        {.offset = offset, .first_pop_time = 7, .pop_time = 8, .due = 99, .deliveries = 2});
+  }
+  leases[2].suspended = 1;
+  leases[3].holder = UINT32_MAX;
+  LeaseWriter writer;
+  for (const Lease& lease : leases) writer.Add(lease);
+  const std::string text = writer.Finish();
+  EXPECT_EQ(std::ranges::count(text, ','), 3);
+  std::vector<Lease> read;
+  EXPECT_TRUE(ReadLeases(text, [&](const Lease& lease) { read.push_back(lease); }).has_value());
+  EXPECT_TRUE(read == leases);
+  EXPECT_FALSE(ReadLeases("1 999999999 0 0 0 0 0 0 0,", [](const Lease&) {}).has_value());
+}
+
+}  // namespace
+}  // namespace rmq::broker

@@ -1,0 +1,344 @@
+#include "broker/tables/pop_leases.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/marks.h"
+#include "wire/pop_headers.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr size_t kMostUnloggedLeaseChanges = 100'000;
+constexpr size_t kMostDoneOfOneChange = 32;
+constexpr milliseconds kPauseAfterFailedLeaseRecord{200};
+// POP-3: a start finds the clock of the leases at most this old.
+constexpr seconds kLeaseClockInterval{10};
+
+// The most JSON that `change` takes.
+size_t JsonSizeOf(const QueueChange& change) {
+  constexpr size_t kFixedSize = 200;
+  constexpr size_t kNumberSize = 20;
+  return kFixedSize + change.key.size() + (change.leases.has_value() ? change.leases->size() : 0) +
+         (change.done.has_value() ? change.done->size() * kNumberSize : 0);
+}
+
+// Whether `later` has become a part of `earlier`. Acks come in bursts.
+bool MergeAcks(QueueChange& earlier, const QueueChange& later) {
+  const auto only_acks = [](const QueueChange& change) {
+    return change.done.has_value() && !change.next.has_value() && !change.leases.has_value() &&
+           !change.skip_to.has_value() && !change.drop.has_value();
+  };
+  if (!only_acks(earlier) || !only_acks(later) || earlier.queue_id != later.queue_id ||
+      earlier.begun != later.begun || earlier.key != later.key ||
+      earlier.done->size() + later.done->size() > kMostDoneOfOneChange) {
+    return false;
+  }
+  earlier.done->insert(earlier.done->end(), later.done->begin(), later.done->end());
+  return true;
+}
+
+}  // namespace
+
+PopLeases::PopLeases(MetadataLog& log, ConsumerOffsets& offsets, const runtime::Clock& clock)
+    : Table("popLeases", OnDamage::kBeginEmpty),
+      log_(log),
+      offsets_(offsets),
+      clock_(clock),
+      clock_set_at_(clock.Now()) {}
+
+int64_t PopLeases::now() const {
+  return clock_set_to_ + (clock_.Now() - clock_set_at_) / milliseconds(1);
+}
+
+void PopLeases::SetClock(int64_t now) {
+  clock_set_at_ = clock_.Now();
+  clock_set_to_ = std::clamp<int64_t>(now, 0, int64_t{1} << 60);
+}
+
+int64_t PopLeases::PopTime() {
+  last_pop_time_ = std::max(last_pop_time_, clock_.WallNow().ms);
+  return last_pop_time_;
+}
+
+PopQueue* PopLeases::Find(std::string_view key, int32_t queue_id) {
+  const auto queues = all_.find(key);
+  if (queues == all_.end()) return nullptr;
+  const auto queue = queues->second.by_id.find(queue_id);
+  return queue == queues->second.by_id.end() ? nullptr : &queue->second;
+}
+
+int64_t PopLeases::PendingCountOf(std::string_view key) const {
+  const auto queues = all_.find(key);
+  return queues == all_.end() ? 0 : queues->second.pending_count;
+}
+
+const PopQueue* PopLeases::InUse(std::string_view group, std::string_view topic,
+                                 int32_t queue_id) const {
+  if (all_.empty()) return nullptr;
+  const auto queues = all_.find(OffsetKey(topic, group));
+  if (queues == all_.end()) return nullptr;
+  const auto queue = queues->second.by_id.find(queue_id);
+  if (queue == queues->second.by_id.end()) return nullptr;
+  const bool is_passed = offsets_.Find(group, topic, queue_id) > QueueOffset{queue->second.floor()};
+  return is_passed ? nullptr : &queue->second;
+}
+
+// --- applying ---
+
+void PopLeases::ApplyChange(LeasesChange change, const RecordInfo& record) {
+  if (change.forget.has_value()) {
+    for (const LeasesToForget& which : *change.forget) Forget(which);
+    if (listener_.forgotten) listener_.forgotten();
+  }
+  if (change.begin.has_value()) {
+    for (const QueueChange& state : *change.begin) {
+      Begin(state);
+      if (record.own) CommitFloor(state.key, state.queue_id);
+    }
+  }
+  if (!change.changes.has_value()) return;
+  MarkChanged();
+  if (record.own) return;
+  SetClock(change.clock.value_or(now()));
+  for (const QueueChange& one : *change.changes) Change(one);
+}
+
+void PopLeases::Begin(const QueueChange& state) {
+  if (!state.key.contains('@')) return;
+  Drop(state.key, state.queue_id);
+  all_[state.key].by_id.try_emplace(state.queue_id, state.begun, 0);
+  last_pop_time_ = std::max(last_pop_time_, state.begun);
+  Change(state);
+}
+
+void PopLeases::Change(const QueueChange& change) {
+  PopQueue* const queue = Find(change.key, change.queue_id);
+  if (queue == nullptr || queue->begun() != change.begun) return;
+  MarkChanged();
+  const int64_t pending_before = queue->pending_count();
+  // A record in front of this one could not be read (META-7).
+  bool is_lost = change.from.value_or(0) > queue->next();
+  if (change.next.has_value()) queue->Advance(*change.next);
+  if (change.leases.has_value()) {
+    is_lost |= !ReadLeases(*change.leases, [&](const Lease& lease) {
+                  queue->Put(lease);
+                  last_pop_time_ = std::max(last_pop_time_, lease.pop_time);
+                  latest_due_ = std::max(latest_due_, lease.due);
+                }).has_value();
+  }
+  if (change.skip_to.has_value()) queue->SkipTo(*change.skip_to);
+  if (change.done.has_value()) {
+    for (const int64_t offset : *change.done) queue->Remove(offset);
+  }
+  const int64_t growth = queue->pending_count() - pending_before;
+  pending_count_ += growth;
+  all_.find(change.key)->second.pending_count += growth;
+  if (is_lost || change.drop.value_or(false)) Drop(change.key, change.queue_id);
+}
+
+void PopLeases::Drop(std::string_view key, int32_t queue_id) {
+  const auto queues = all_.find(key);
+  if (queues == all_.end()) return;
+  const auto queue = queues->second.by_id.extract(queue_id);
+  if (queue.empty()) return;
+  pending_count_ -= queue.mapped().pending_count();
+  queues->second.pending_count -= queue.mapped().pending_count();
+  if (queues->second.by_id.empty()) all_.erase(queues);
+  MarkChanged();
+}
+
+void PopLeases::Forget(const LeasesToForget& which) {
+  std::vector<std::pair<std::string, int32_t>> matches;
+  for (const auto& [key, queues] : all_) {
+    if (which.topic.has_value() && *which.topic != TopicOfKey(key)) continue;
+    if (which.group.has_value() && *which.group != GroupOfKey(key)) continue;
+    for (const auto& [id, queue] : queues.by_id) {
+      if (which.queue_id.value_or(id) == id) matches.emplace_back(key, id);
+    }
+  }
+  for (const auto& [key, id] : matches) Drop(key, id);
+}
+
+LeasesState PopLeases::CopyState() const {
+  LeasesState state{.clock = now(), .last_pop_time = last_pop_time_};
+  for (const auto& [key, queues] : all_) {
+    for (const auto& [id, queue] : queues.by_id) {
+      LeaseWriter writer;
+      for (const Lease& lease : queue.pending()) writer.Add(lease);
+      state.queues.push_back({.key = key,
+                              .queue_id = id,
+                              .begun = queue.begun(),
+                              .next = queue.next(),
+                              .leases = writer.Finish()});
+    }
+  }
+  return state;
+}
+
+void PopLeases::ReplaceState(LeasesState state) {
+  RMQ_ASSERT(!in_record_.has_value());
+  all_.clear();
+  backlog_.clear();
+  pending_count_ = latest_due_ = 0;
+  last_pop_time_ = std::clamp<int64_t>(state.last_pop_time, 0, int64_t{1} << 60);
+  SetClock(state.clock);
+  for (const QueueChange& queue : state.queues) Begin(queue);
+}
+
+bool PopLeases::ClampTo(const std::function<QueueOffset(std::string_view, int32_t)>& max) {
+  // Records of this broker's last term may have been applied over its later changes.
+  for (const QueueChange& change : backlog_) Change(change);
+  bool clamped = false;
+  for (auto& [key, queues] : all_) {
+    for (auto& [id, queue] : queues.by_id) {
+      const int64_t pending_before = queue.pending_count();
+      clamped |= queue.ClampTo(max(TopicOfKey(key), id).value);
+      pending_count_ -= pending_before - queue.pending_count();
+      queues.pending_count -= pending_before - queue.pending_count();
+    }
+  }
+  if (!clamped) return false;
+  // The caller saves the table, and replicas take a snapshot of it.
+  backlog_.clear();
+  MarkChanged();
+  return true;
+}
+
+void PopLeases::Adopt(const std::vector<QueueChange>& queues) {
+  Forget({});
+  for (const QueueChange& state : queues) {
+    Begin(state);
+    if (const PopQueue* queue = Find(state.key, state.queue_id)) {
+      offsets_.Commit(GroupOfKey(state.key), TopicOfKey(state.key), state.queue_id,
+                      QueueOffset{queue->floor()});
+    }
+  }
+}
+
+// --- the master ---
+
+void PopLeases::BecomeMaster(int64_t /*term*/) {
+  failure_.reset();
+  for (const auto& [key, queues] : all_) {
+    for (const auto& [id, queue] : queues.by_id) CommitFloor(key, id);
+  }
+  work_.NotifyAll();
+}
+
+void PopLeases::CommitFloor(std::string_view key, int32_t queue_id) {
+  const PopQueue* queue = Find(key, queue_id);
+  if (queue == nullptr) return;
+  const QueueOffset floor{queue->floor()};
+  if (offsets_.Find(GroupOfKey(key), TopicOfKey(key), queue_id) < floor) {
+    offsets_.Commit(GroupOfKey(key), TopicOfKey(key), queue_id, floor);
+  }
+}
+
+Result<void> PopLeases::CheckRoom() const {
+  if (!log_.is_master()) return Fail(ErrorCode::kUnavailable, "this broker is no master any more");
+  if (failure_.has_value()) return Fail(*failure_);
+  if (backlog_.size() < kMostUnloggedLeaseChanges) return {};
+  return Fail(ErrorCode::kResourceExhausted,
+              fmt::format("{} pops and acks wait for the disk or the replicas", backlog_.size()));
+}
+
+size_t PopLeases::max_lease_count() const {
+  return std::clamp<size_t>(log_.max_change_size() / kLeaseTextSize, 1, wire::kMaxPopCount);
+}
+
+void PopLeases::Submit(QueueChange change) {
+  RMQ_ASSERT(log_.is_master());
+  Change(change);
+  if (backlog_.size() > in_record_.value_or(0) && MergeAcks(backlog_.back(), change)) return;
+  backlog_.push_back(std::move(change));
+  ++last_number_;
+  if (!in_record_.has_value()) work_.NotifyAll();
+}
+
+void PopLeases::Replace(const std::string& key, int32_t queue_id,
+                        const std::vector<Lease>& leases) {
+  const int64_t begun = Find(key, queue_id)->begun();
+  const size_t most = max_lease_count();
+  LeaseWriter writer;
+  for (size_t i = 0; i < leases.size(); ++i) {
+    writer.Add(leases[i]);
+    if ((i + 1) % most != 0 && i + 1 != leases.size()) continue;
+    Submit({.key = key, .queue_id = queue_id, .begun = begun, .leases = writer.Finish()});
+  }
+}
+
+void PopLeases::FollowCommit(std::string_view group, std::string_view topic, int32_t queue_id) {
+  if (all_.empty() || !log_.is_master()) return;
+  const std::string key = OffsetKey(topic, group);
+  const PopQueue* queue = Find(key, queue_id);
+  if (queue == nullptr || offsets_.Find(group, topic, queue_id) >= QueueOffset{queue->floor()}) {
+    return;
+  }
+  Submit({.key = key, .queue_id = queue_id, .begun = queue->begun(), .drop = true});
+  if (listener_.forgotten) listener_.forgotten();
+}
+
+void PopLeases::BeginAnew(std::string_view topic, int32_t queue_id) {
+  if (!log_.is_master()) return;
+  for (const std::string& group : offsets_.GroupsOf(topic)) {
+    const std::string key = OffsetKey(topic, group);
+    const PopQueue* queue = Find(key, queue_id);
+    if (queue == nullptr) continue;
+    Submit({.key = key, .queue_id = queue_id, .begun = queue->begun(), .drop = true});
+  }
+}
+
+void PopLeases::Run(Context& ctx) {
+  Tick last_record = ctx.Now();
+  while (ctx.Check().has_value()) {
+    const bool may_write = log_.is_master() && !in_record_.has_value();
+    const bool has_running_leases = pending_count_ > 0 && latest_due_ > now();
+    Tick next_record = has_running_leases ? last_record + kLeaseClockInterval : kNever;
+    if (!backlog_.empty()) next_record = last_record;
+    if (failure_.has_value()) next_record = last_record + kPauseAfterFailedLeaseRecord;
+    if (may_write && next_record <= ctx.Now()) {
+      last_record = ctx.Now();
+      WriteRecord();
+      continue;
+    }
+    Context until = ctx.WithDeadline(may_write ? next_record : kNever);
+    static_cast<void>(work_.Wait(until));
+  }
+}
+
+void PopLeases::WriteRecord() {
+  LeasesChange record{.clock = now(), .changes = std::vector<QueueChange>()};
+  size_t size = 0;
+  for (const QueueChange& change : backlog_) {
+    size += JsonSizeOf(change);
+    if (size > log_.max_change_size() && !record.changes->empty()) break;
+    record.changes->push_back(change);
+  }
+  in_record_ = record.changes->size();
+  log_.Propose({Encode(record)}, Flush::kAsMessages,
+               [this](const Result<void>& outcome) { RecordEnded(outcome); });
+}
+
+void PopLeases::RecordEnded(const Result<void>& outcome) {
+  const size_t count = *std::exchange(in_record_, std::nullopt);
+  if (outcome.has_value()) {
+    failure_.reset();
+    for (size_t i = 0; i < count; ++i) {
+      CommitFloor(backlog_.front().key, backlog_.front().queue_id);
+      backlog_.pop_front();
+    }
+  } else {
+    RMQ_REACHED("broker: a record of leases fails");
+    failure_ = outcome.error();
+  }
+  work_.NotifyAll();
+  if (listener_.logged) {
+    listener_.logged(outcome.has_value() ? last_number_ - backlog_.size() : last_number_, outcome);
+  }
+}
+
+}  // namespace rmq::broker

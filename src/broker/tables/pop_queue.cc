@@ -1,0 +1,176 @@
+#include "broker/tables/pop_queue.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+
+#include "base/hash.h"
+#include "base/text.h"
+#include "wire/from_chars.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr int64_t kLongestLeaseRun = 4096;
+// So many entries of done messages are not worth a compaction.
+constexpr int64_t kFewDoneLeases = 32;
+
+}  // namespace
+
+uint32_t NameHash(std::string_view name) {
+  return name.empty() ? 0 : std::max(static_cast<uint32_t>(StableHash(name)), uint32_t{1});
+}
+
+void LeaseWriter::Add(const Lease& lease) {
+  Lease following = first_;
+  following.offset += count_;
+  if (count_ == 0 || count_ == kLongestLeaseRun || lease != following) {
+    EndRun();
+    first_ = lease;
+  }
+  ++count_;
+}
+
+void LeaseWriter::EndRun() {
+  if (count_ == 0) return;
+  const int64_t deliveries = first_.deliveries;
+  fmt::format_to(std::back_inserter(text_), "{} {} {} {} {} {} {} {} {},", first_.offset, count_,
+                 first_.pop_time, first_.pop_time - first_.first_pop_time, first_.due,
+                 first_.suspended != 0 ? -deliveries : deliveries, first_.holder,
+                 first_.message_group, first_.attempt_id);
+  count_ = 0;
+}
+
+std::string LeaseWriter::Finish() {
+  EndRun();
+  return std::exchange(text_, {});
+}
+
+Result<void> ReadLeases(std::string_view text, const std::function<void(const Lease&)>& visit) {
+  constexpr int64_t kLargest = int64_t{1} << 60;
+  constexpr int64_t kDeliveriesMask = (int64_t{1} << 30) - 1;
+  while (!text.empty()) {
+    const std::string_view run = TakePart(text, ',');
+    std::string_view rest = run;
+    std::array<int64_t, 9> numbers{};
+    bool good = true;
+    for (int64_t& number : numbers) {
+      const std::string_view part = TakePart(rest, ' ');
+      const auto [stop, error] = wire::FromChars(part.data(), part.data() + part.size(), number);
+      good &= error == std::errc() && number > -kLargest && number < kLargest;
+    }
+    const auto [offset, count, pop_time, age, due, deliveries, holder, group, attempt] = numbers;
+    if (!good || offset < 0 || count < 1 || count > kLongestLeaseRun) {
+      return Fail(ErrorCode::kCorruption, fmt::format("no run of leases: {}", run.substr(0, 200)));
+    }
+    Lease lease{.offset = offset,
+                .first_pop_time = pop_time - age,
+                .pop_time = pop_time,
+                .due = due,
+                .holder = static_cast<uint32_t>(holder),
+                .message_group = static_cast<uint32_t>(group),
+                .attempt_id = static_cast<uint32_t>(attempt)};
+    lease.deliveries = std::abs(deliveries) & kDeliveriesMask;
+    lease.suspended = deliveries < 0 && lease.deliveries > 0;
+    for (; lease.offset < offset + count; ++lease.offset) visit(lease);
+  }
+  return {};
+}
+
+// Of the first entry at or behind `offset`.
+size_t PopQueue::IndexOf(int64_t offset) const {
+  if (leases_.empty() || leases_.back().offset < offset) return leases_.size();
+  return static_cast<size_t>(std::ranges::lower_bound(leases_, offset, {}, &Lease::offset) -
+                             leases_.begin());
+}
+
+const Lease* PopQueue::Find(int64_t offset) const {
+  const size_t index = IndexOf(offset);
+  if (index == leases_.size()) return nullptr;
+  const Lease& lease = leases_[index];
+  return lease.offset == offset && lease.done == 0 ? &lease : nullptr;
+}
+
+std::optional<int64_t> PopQueue::EarliestDue() {
+  while (!deadlines_.empty()) {
+    const auto [due, offset] = deadlines_.front();
+    const Lease* lease = Find(offset);
+    if (lease != nullptr && lease->due == due) return due;
+    std::ranges::pop_heap(deadlines_, std::greater());
+    deadlines_.pop_back();
+  }
+  return std::nullopt;
+}
+
+std::vector<Lease> PopQueue::Due(int64_t now, size_t count) {
+  std::vector<Lease> due;
+  while (due.size() < count && EarliestDue().value_or(INT64_MAX) <= now) {
+    const int64_t offset = deadlines_.front().second;
+    if (due.empty() || due.back().offset != offset) due.push_back(*Find(offset));
+    std::ranges::pop_heap(deadlines_, std::greater());
+    deadlines_.pop_back();
+  }
+  for (const Lease& lease : due) {
+    deadlines_.emplace_back(lease.due, lease.offset);
+    std::ranges::push_heap(deadlines_, std::greater());
+  }
+  return due;
+}
+
+void PopQueue::Advance(int64_t next) {
+  next_ = std::max(next_, next);
+}
+
+void PopQueue::Put(const Lease& lease) {
+  if (lease.offset >= next_) return;
+  const size_t index = IndexOf(lease.offset);
+  if (index == leases_.size() || leases_[index].offset != lease.offset) {
+    leases_.insert(leases_.begin() + static_cast<ptrdiff_t>(index), lease);
+    ++pending_count_;
+  } else {
+    pending_count_ += leases_[index].done;
+    leases_[index] = lease;
+  }
+  deadlines_.emplace_back(lease.due, lease.offset);
+  std::ranges::push_heap(deadlines_, std::greater());
+  Compact();
+}
+
+void PopQueue::Remove(int64_t offset) {
+  if (Find(offset) == nullptr) return;
+  leases_[IndexOf(offset)].done = 1;
+  --pending_count_;
+  Compact();
+}
+
+void PopQueue::SkipTo(int64_t offset) {
+  Advance(offset);
+  while (floor() < offset) Remove(floor());
+}
+
+bool PopQueue::ClampTo(int64_t end) {
+  if (next_ <= end) return false;
+  next_ = end;
+  for (; !leases_.empty() && leases_.back().offset >= end; leases_.pop_back()) {
+    pending_count_ -= 1 - leases_.back().done;
+  }
+  Compact();
+  return true;
+}
+
+void PopQueue::Compact() {
+  while (!leases_.empty() && leases_.front().done != 0) leases_.pop_front();
+  const int64_t most = pending_count_ + pending_count_ / 2 + kFewDoneLeases;
+  if (std::ssize(leases_) > most) {
+    std::erase_if(leases_, [](const Lease& lease) { return lease.done != 0; });
+  }
+  if (std::ssize(deadlines_) <= most) return;
+  deadlines_ = std::vector<Deadline>();
+  deadlines_.reserve(static_cast<size_t>(pending_count_));
+  for (const Lease& lease : pending()) deadlines_.emplace_back(lease.due, lease.offset);
+  std::ranges::make_heap(deadlines_, std::greater());
+}
+
+}  // namespace rmq::broker
