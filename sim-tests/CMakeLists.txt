@@ -16,7 +16,7 @@ add_library(rmq_harness STATIC
   harness/checkers/oracle_quiet.cc harness/checkers/oracle_waiting.cc harness/checkers/order_book.cc
   harness/checkers/promptness.cc harness/checkers/queue_reader.cc
   harness/checkers/disk_witness.cc harness/checkers/link_witness.cc harness/checkers/log_auditor.cc
-  harness/checkers/oracle_excuses.cc)
+  harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)

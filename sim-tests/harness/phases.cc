@@ -69,6 +69,7 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     ctx.executor().Spawn(storm, "filters", [this](Context& own) { filters_->Disturb(own); });
   }
   if (caller_.has_value()) caller_->Start();
+  if (poppers_.has_value()) poppers_->Start();
   faults.Run(ctx);
   storm.Close(ctx);
 }
@@ -95,6 +96,7 @@ void Phases::Heal(Context& ctx) {
   stranger_.Kill();
   tenant_.Kill();
   shop_.StopSelling();
+  if (poppers_.has_value()) poppers_->Finish();
   if (!oracle_.messages_expire()) return;
   operator_.SetReservedHours(ctx, 72);
   (void)ctx.SleepFor(kRetentionEnds);
@@ -110,6 +112,7 @@ void Phases::Verify(Context& ctx) {
   }
   inspector_.CheckContents(ctx);  // First: what was lost within the promise can't be delivered.
   workload_.CheckSending(ctx, kConverge);
+  if (poppers_.has_value()) poppers_->CheckAll(ctx);
   if (caller_.has_value()) caller_->CheckAndKill(ctx, kConverge);
   workload_.DrainAndCheck(ctx, kConverge);
   (void)ctx.SleepFor(cluster_.LongestDelay() + kDelivered);
@@ -183,6 +186,7 @@ void Phases::End(Context& ctx, Outage outage) {
   oracle_.CheckCameOnce(inspector_.contents());
   oracle_.CheckCommitsKept(before, inspector_.Committed(ctx));
   CheckMetadata(ctx);
+  if (poppers_.has_value()) poppers_->CheckStaysDone(ctx);
   tenant_.CheckAll(ctx);
   shop_.CheckAll(ctx, kConverge);
   shop_.Kill();

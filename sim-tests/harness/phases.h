@@ -15,6 +15,7 @@
 #include "harness/workloads/lock_prober.h"
 #include "harness/workloads/offset_prober.h"
 #include "harness/workloads/operator.h"
+#include "harness/workloads/poppers.h"
 #include "harness/workloads/shop.h"
 #include "harness/workloads/stranger.h"
 #include "harness/workloads/tenant.h"
@@ -44,6 +45,8 @@ class Phases {
   void OpenShop(milliseconds longest_wait) { shop_wait_ = longest_wait; }
   // Storm has an Administrator, and probes of offsets and locks.
   void AddMetadataProbes() { probes_.emplace(cluster_, oracle_); }
+  // Storm has groups that pop at this broker.
+  void AddPoppers(int broker) { poppers_.emplace(cluster_, oracle_, broker); }
   // Verify sends wrong requests.
   void AddWrongRequests() { sends_wrong_requests_ = true; }
   void AddFarTimers() { shop_.AddFarTimers(); }
@@ -85,6 +88,7 @@ class Phases {
   std::optional<FilterFleet> filters_;
   std::optional<Caller> caller_;
   std::optional<MetadataProbes> probes_;
+  std::optional<Poppers> poppers_;
   Shop shop_;
   milliseconds shop_wait_{0};
   bool searches_ = true;

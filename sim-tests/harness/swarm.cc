@@ -225,6 +225,8 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
     phases.AddMetadataProbes();
     if (draws.Chance("workload: wrong requests", sim::kNoObject, 1, 16)) phases.AddWrongRequests();
+    // The last broker is the one that has replicas most often.
+    if (draws.Draw("workload: pop", sim::kNoObject, 2) == 1) phases.AddPoppers(/*broker=*/1);
     phases.OpenShop(seconds(Pick(draws, "workload: the shop waits", {0, 3, 30})));
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {

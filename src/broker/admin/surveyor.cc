@@ -169,6 +169,17 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
       for (const auto& subscription : member.subscriptions) add(subscription.topic);
     }
   }
+  // Java's push consumer says CONSUME_PASSIVELY in POP mode, too.
+  const auto is_popped = [&](const std::string& topic) {
+    if (!metadata_.leases().all().contains(OffsetKey(topic, name))) return false;
+    if (online != nullptr && online->pulls.contains(topic)) return false;
+    return std::ranges::any_of(*metadata_.offsets().FindAll(name, topic), [&](const auto& queue) {
+      return metadata_.leases().InUse(name, topic, queue.first) != nullptr;
+    });
+  };
+  if (!metadata_.leases().all().empty() && std::ranges::any_of(with_offsets, is_popped)) {
+    row.consume_type = static_cast<int32_t>(wire::ConsumeType::kPop);
+  }
   work_ += kWorkOfRow * (1 + std::ssize(row.members));
   KeepOldestTimes(known.row, row);
   if (row != known.row) known = {.row = std::move(row), .changed_in = number_};

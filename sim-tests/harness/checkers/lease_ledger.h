@@ -1,0 +1,112 @@
+// LeaseLedger judges the groups that pop one topic of one broker, by answers alone: ORACLE-61 to
+// ORACLE-64. One sender sends one message after the other. Violations go to the Oracle.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "harness/cluster/cluster.h"
+
+namespace rmq::simtest {
+
+class LeaseLedger {
+ public:
+  // When a request began.
+  struct Moment {
+    Tick at;
+    int cuts = 0;
+  };
+  struct Group {
+    std::string name;
+    bool in_order = false;
+    int32_t attempt_limit = 0;
+  };
+  struct Delivery {
+    MessageId id;
+    int64_t offset = 0;  // A send that was repeated leaves two messages with one id.
+    int64_t pop_time = 0;
+    int32_t earlier_attempts = 0;
+  };
+
+  LeaseLedger(Cluster& cluster, Oracle& oracle, int broker)
+      : cluster_(cluster), oracle_(oracle), broker_(broker), name_(Cluster::BrokerName(broker)) {}
+
+  [[nodiscard]] Moment Now() const { return {cluster_.sim().Now(), oracle_.cuts()}; }
+
+  // `for_all`: false if the filter of the groups that are not in order rejects it.
+  void SendBegan(const MessageId& id, const std::string& message_group, bool for_all);
+  void SendAcked(const MessageId& id, Moment began);
+
+  // The calls that end a request come right after its answer.
+  void Popped(const Group& group, const std::vector<Delivery>& batch, Moment began,
+              nanoseconds invisible);
+  void AckBegan(const Group& group, const Delivery& delivery);
+  void Acked(const Group& group, const Delivery& delivery, Moment began);
+  void ChangeBegan(const Group& group, const Delivery& delivery, nanoseconds invisible,
+                   bool suspend);
+  void Changed(const Group& group, const Delivery& delivery, Moment began, nanoseconds invisible);
+  // Its holder has been renewed for `period`.
+  void Renewed(const Group& group, const Delivery& delivery, Moment began, nanoseconds period);
+  // The group is reset to the begin of the topic, once in a run at most.
+  void ResetBegan(const Group& group);
+  void ResetAcked(const Group& group, Moment began);
+
+  // What `group` still owes or is owed; empty: nothing. `names` are those of Cluster::NamesInLogs.
+  [[nodiscard]] std::string Unfinished(const Group& group, const RecordNames& names) const;
+
+ private:
+  // An answer that a record stands behind.
+  struct Fact {
+    Moment began;
+    Tick answered;
+  };
+  struct Sent {
+    MessageId id;
+    std::string message_group;
+    bool for_all = true;
+    std::optional<Fact> acked;
+  };
+  struct Leased {
+    Fact fact;
+    Tick not_before;
+    int32_t attempts = 0;  // at least, with this one
+  };
+  struct Copy {
+    std::map<int64_t, Leased> leases;  // by pop time
+    std::optional<Fact> acked;
+    Tick acked_pop_began;
+  };
+  struct Seen {
+    std::map<int64_t, Copy> copies;  // by offset
+    Tick last_delivered{-1};
+    bool ack_began = false;
+  };
+  struct OfGroup {
+    std::map<MessageId, Seen> messages;
+    std::optional<Interval> reset;  // It ends with kNever unless it was answered.
+    std::optional<Fact> reset_fact;
+  };
+
+  [[nodiscard]] Fact AnsweredNow(Moment began) const { return {began, cluster_.sim().Now()}; }
+  [[nodiscard]] bool IsDiskDamaged() const;
+  [[nodiscard]] bool MayBeUndone(const Fact& fact) const;
+  [[nodiscard]] bool MayBeLost(const Sent& sent) const;
+  Leased& LeaseOf(const Group& group, const Delivery& delivery);
+  void CheckAgain(const Group& group, const Delivery& delivery, Moment began);
+  void CheckOrder(const Group& group, size_t number);
+  void Report(const char* invariant, const Group& group, const MessageId& id,
+              const std::string& what);
+
+  Cluster& cluster_;
+  Oracle& oracle_;
+  const int broker_;
+  const std::string name_;
+  std::vector<Sent> sent_;
+  std::map<MessageId, size_t> numbers_;
+  std::map<std::string, OfGroup> groups_;
+};
+
+}  // namespace rmq::simtest
