@@ -49,6 +49,28 @@ std::string OffsetThatAReaderIsSentTo(ReplicaScenario& s, int member, int64_t of
   return std::string(answer.ext_fields.Find("nextBeginOffset").value_or(""));
 }
 
+// HA-11: a kill can leave the file renamed, and its directory not synced.
+SIM_TEST(GroupIdentity, AStartMakesTheEpochsDurableThatItFinds) {
+  ReplicaScenario s(ctx, sim, PairAndSpare(GroupMode::kAsyncMaster));
+  s.SendMany(s.Begin(), "m", 3);
+  ASSERT_TRUE(s.AwaitEqualLogs(0, 1));
+  s.SleepFor(seconds(20));
+  s.group().Kill(0);
+  s.group().Kill(1);
+  sim::Machine& slave = s.group().machine(1);
+  sim.Start(slave, "rename", [](Context& own, runtime::Runtime& runtime) {
+    const auto config = runtime.files().OpenDirectory(own, "/store/config", false).value();
+    config->Rename(own, "replica.json", *config, "new").value();
+    config->Sync(own).value();
+    config->Rename(own, "new", *config, "replica.json").value();
+  });
+  s.SleepFor(milliseconds(100));
+  ASSERT_THAT(ReadReplicaFile(slave, LogOnDisk::Layer::kDurable).epochs, IsEmpty());
+  s.group().Start(1);
+  s.SleepFor(milliseconds(500));
+  EXPECT_FALSE(ReadReplicaFile(slave, LogOnDisk::Layer::kDurable).epochs.empty());
+}
+
 // HA-61, HA-63.
 SIM_TEST(GroupIdentity, ACopyOfASlavesStoreThatIsStartedAsAMasterElsewhereDeposesNoBroker) {
   ReplicaScenario s(ctx, sim, PairAndSpare(GroupMode::kAsyncMaster));

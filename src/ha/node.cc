@@ -60,6 +60,8 @@ Result<bool> NoteThatLogLosesItsEnd(Context& ctx, runtime::Runtime& runtime,
 Result<void> Node::Load(Context& ctx, const std::string& store_root) {
   RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, store_root + "/config", /*create=*/true));
   RMQ_TRY(state, ReadState(ctx, runtime.log(), *directory_));
+  // HA-11: the last process may have died between the file's rename and this sync.
+  if (state != ReplicaState{}) RMQ_TRY(directory_->Sync(ctx));
   if (state.place != identity.place) MoveTo(identity.place, state);
   // The place alone is no reason to write the file: each start finds out again that it is new.
   saved_ = state;

@@ -176,7 +176,14 @@ std::string LeaseLedger::Unfinished(const Group& group, const RecordNames& names
   const Tick owed_since = was_reset ? of_group.reset->from : Tick{};
   for (const Sent& sent : sent_) {
     if ((!sent.for_all && !group.in_order) || MayBeLost(sent)) continue;
-    if (oracle_.messages_have_expired() && !names.contains(sent.id)) continue;
+    // The dead letter of any group has the message's name, too.
+    const auto has_dead_letter = [&](const auto& any) {
+      return names.contains(DeadLetterName(sent.id, any.first));
+    };
+    if (oracle_.messages_have_expired() &&
+        (!names.contains(sent.id) || std::ranges::any_of(groups_, has_dead_letter))) {
+      continue;
+    }
     if (names.contains(DeadLetterName(sent.id, group.name))) continue;
     const auto seen = of_group.messages.find(sent.id);
     if (seen == of_group.messages.end() || seen->second.last_delivered < owed_since) {
