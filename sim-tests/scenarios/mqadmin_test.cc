@@ -247,8 +247,8 @@ SIM_TEST(MqadminGroups, MakesShowsAndDeletesOne) {
       HasSubstr("\nretryMaxTimes = 3\ngroupRetryPolicy = GroupRetryPolicy{type=EXPONENTIAL,"));
   EXPECT_THAT(desk.Ok("setConsumeMode -c sim -g billing -t orders -m PULL"),
               HasSubstr("consume mode[PULL]"));
-  EXPECT_THAT(desk.Refused(1, "setConsumeMode -b $A -g billing -t orders -m POP"),
-              HasSubstr("PULL alone"));
+  EXPECT_THAT(desk.Ok("setConsumeMode -b $A -g billing -t orders -m POP"),
+              HasSubstr("consume mode[POP]"));
 
   desk.Put("one");
   desk.StartMember();

@@ -220,8 +220,9 @@ Subject GroupSubject() {
          kWholeClusterFlag,
          kGroup,
          {"t", "topicName", kName, "the topic", kRequired},
-         {"m", "mode", kName, "PULL, or on Apache brokers POP", kRequired},
-         {"q", "popShareQueueNum", kCount, "with POP, queues that members share (0)"}}}}};
+         {"m", "mode", kName, "PULL or POP", kRequired},
+         {"q", "popShareQueueNum", kCount,
+          "with POP, other members whose queues each reads too; 0: all (0)"}}}}};
 }
 
 }  // namespace rmq::mqadmin

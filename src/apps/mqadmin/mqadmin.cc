@@ -30,7 +30,7 @@ constexpr std::pair<std::string_view, std::string_view> kLacking[] = {
     {"exportMetadataInRocksDB rocksDBConfigToJson checkRocksdbCqWriteProgress switchTimerEngine "
      "dumpCompactionLog",
      "our store has no such files"},
-    {"exportPopRecord", "our brokers have no POP consumption"},
+    {"exportPopRecord", "our brokers keep no POP records in RocksDB"},
     {"getBrokerLiteInfo getParentTopicInfo getLiteTopicInfo getLiteClientInfo getLiteGroupInfo "
      "triggerLiteDispatch",
      "our brokers have no lite topics"},

@@ -112,9 +112,9 @@ void ShowGroupTotals(Session& s, const std::string& group, const GroupTotals& to
   if (!online.connection_set.empty()) {
     version = wire::MqVersionName(
         std::ranges::min(online.connection_set, {}, &wire::Connection::version).version);
-    type = online.consume_type == wire::ConsumeType::kActively ? "PULL" : "PUSH";
-    if (online.consume_type == wire::ConsumeType::kPassively)
-      model = EnumName(online.message_model);
+    const bool pulls = online.consume_type == wire::ConsumeType::kActively;
+    type = pulls ? "PULL" : online.consume_type == wire::ConsumeType::kPop ? "POP" : "PUSH";
+    if (!pulls) model = EnumName(online.message_model);
   }
   s.out.Print("{:<64}  {:<6}  {:<24} {:<5}  {:<14}  {:<7.0f}  {}\n", group,
               online.connection_set.size(), version, type, model, std::floor(totals.tps),

@@ -20,11 +20,18 @@ Result<std::string> TrackOf(Context& ctx, Session& s, const BrokerNode& broker,
           OrEmpty(client::FetchConsumerConnections(ctx, s.client(), broker.address, group)));
   if (members.connection_set.empty()) return "NOT_ONLINE";
   if (members.consume_type == wire::ConsumeType::kActively) return "PULL";
-  if (members.consume_type != wire::ConsumeType::kPassively) return "UNKNOWN";
   if (members.message_model == wire::MessageModel::kBroadcasting) return "CONSUME_BROADCASTING";
   RMQ_TRY(const auto offset,
           client::FetchConsumerOffset(ctx, s.client(), broker.address, group, message.queue));
-  if (offset.value_or(QueueOffset{}) <= message.queue_offset) return "NOT_CONSUME_YET";
+  const QueueOffset committed = offset.value_or(QueueOffset{});
+  if (members.consume_type == wire::ConsumeType::kPop && committed < message.queue_offset) {
+    // POP-14: a popped message behind the lowest pending one may be acknowledged or not.
+    RMQ_TRY(auto stats,
+            client::FetchConsumeStats(ctx, s.client(), broker.address, group, message.queue.topic));
+    if (message.queue_offset.value < stats.offset_table[message.queue].pull_offset)
+      return "UNKNOWN";
+  }
+  if (committed <= message.queue_offset) return "NOT_CONSUME_YET";
   const std::set<std::string>& tags = members.subscription_table[message.topic].tags_set;
   const bool wanted =
       tags.empty() || tags.contains("*") || tags.contains(std::string(message.tags()));
