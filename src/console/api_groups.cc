@@ -2,6 +2,7 @@
 
 #include "client/admin.h"
 #include "console/handlers.h"
+#include "console/pop_mode.h"
 #include "wire/json_bean.h"
 #include "wire/mq_version.h"
 #include "wire/name_rules.h"
@@ -17,7 +18,7 @@ constexpr std::string_view kNotKnownToBroker = "this broker has not heard of the
 std::string_view ModeOf(const GroupState& group) {
   if (group.members.empty()) return {};
   if (group.consume_type == static_cast<int32_t>(wire::ConsumeType::kActively)) return "pull";
-  return group.consume_type == static_cast<int32_t>(wire::ConsumeType::kPop) ? "pop" : "push";
+  return IsPop(group.consume_type) ? "pop" : "push";
 }
 
 // The brokers that have queues of the group's topics.
@@ -72,7 +73,9 @@ Json QueueRow(const GroupState& group, const QueueLag& queue) {
                                        : queue.known_to_broker ? kTimeNotRead
                                                                : kNotKnownToBroker;
   Unknown unknown;
-  unknown("owner", queue.owner, "neither the broker nor the members have told");
+  unknown("owner", queue.owner,
+          IsPop(group.consume_type) ? "members that pop own no queues"
+                                    : "neither the broker nor the members have told");
   const Json row = Json::Object(
       {{"topic", queue.topic},
        {"broker", queue.broker->name},

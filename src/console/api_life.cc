@@ -1,8 +1,10 @@
 #include <fmt/format.h>
 
+#include "client/admin_groups.h"
 #include "console/handlers.h"
 #include "console/messages.h"
 #include "console/outcome.h"
+#include "console/pop_mode.h"
 #include "wire/name_rules.h"
 
 namespace rmq::console {
@@ -115,7 +117,7 @@ LifeEvent EventOfCopy(const MessageExt& copy, const MessageExt* held) {
   return event;
 }
 
-void AddTraceEvents(const std::vector<client::TraceRecord>& records,
+void AddTraceEvents(const State& state, const std::vector<client::TraceRecord>& records,
                     std::vector<LifeEvent>& events) {
   using Type = client::TraceType;
   const auto partner = [&](const client::TraceRecord& record, Type type) {
@@ -155,6 +157,10 @@ void AddTraceEvents(const std::vector<client::TraceRecord>& records,
                        ? fmt::format("Handed to the listener, which has not returned, on {}", host)
                    : event.ok ? fmt::format("Consumed on {}", host)
                               : fmt::format("The listener failed on {}", host);
+      const GroupState* group = state.FindGroup(record.group);
+      if (end == nullptr && group != nullptr && IsPop(group->consume_type)) {
+        event.text = fmt::format("Handed out, with no trace of an ack, on {}", host);
+      }
     }
     events.push_back(std::move(event));
   }
@@ -173,6 +179,33 @@ std::optional<Standing> StandingBy(const MessageOutcome& outcome) {
   const bool waits = outcome.state == "open" || outcome.state == "scheduled";
   return Standing{waits ? "waiting" : outcome.state, std::string(outcome.text),
                   waits ? outcome.due : std::nullopt};
+}
+
+// CONSOLE-53. The state's offset of a group that pops only counts messages, so the broker is asked.
+Standing StandingOfPopped(Call& call, const GroupState& group, const BrokerState& broker,
+                          const MessageExt& message) {
+  const std::string name(group.name);
+  const auto lowest_pending =
+      client::FetchConsumerOffset(call.ctx, *call.client, broker.address, name, message.queue);
+  if (!lowest_pending.has_value()) {
+    return {"unknown", fmt::format("Not known: {}", lowest_pending.error().message())};
+  }
+  const int64_t offset = message.queue_offset.value;
+  const int64_t committed = lowest_pending->value_or(QueueOffset{}).value;
+  if (offset < committed) {
+    return {"consumed", fmt::format("The group's offset {} is past it.", committed)};
+  }
+  auto stats =
+      client::FetchConsumeStats(call.ctx, *call.client, broker.address, name, message.queue.topic);
+  if (!stats.has_value()) return {"unknown", fmt::format("Not known: {}", stats.error().message())};
+  const int64_t next = stats->offset_table[message.queue].pull_offset;
+  if (offset >= next) {
+    return {"waiting",
+            fmt::format("It is number {} of those that wait in its queue.", offset - next + 1)};
+  }
+  return {"handed_out", offset == committed
+                            ? "It was handed out, and is not acknowledged."
+                            : "It was handed out, and may be acknowledged. An earlier one is not."};
 }
 
 Standing StandingOf(Call& call, const GroupState& group, const std::string& origin,
@@ -204,6 +237,10 @@ Standing StandingOf(Call& call, const GroupState& group, const std::string& orig
   });
   if (!group.lag.has_value()) return {"unknown", fmt::format("Not known: {}", group.lag_unknown)};
   if (queue == group.queues.end()) return {"unknown", "The group has no offset in its queue."};
+  if (IsPop(group.consume_type) && queue->broker->native) {
+    if (!queue->broker->up()) return {"unknown", "Its broker does not answer."};
+    return StandingOfPopped(call, group, *queue->broker, *last);
+  }
   if (queue->committed > last->queue_offset.value) {
     return {"consumed",
             again ? fmt::format("The group's offset {} is past its last retry.", queue->committed)
@@ -369,7 +406,7 @@ Reply GetLife(Call& call) {
       }
     }
   }
-  AddTraceEvents(records, events);
+  AddTraceEvents(state, records, events);
   const auto is_send = [](const LifeEvent& event) { return event.kind == "sent" && event.ms; };
   if (std::ranges::none_of(events, is_send)) {
     const MessageExt& first = *copies.front();

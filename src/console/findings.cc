@@ -7,8 +7,10 @@
 #include <set>
 
 #include "console/drop_counter.h"
+#include "console/pop_mode.h"
 #include "filter/tag_expression.h"
 #include "wire/name_rules.h"
+#include "wire/pop_headers.h"
 #include "wire/topic_config.h"
 
 namespace rmq::console {
@@ -257,9 +259,27 @@ void FindPace(const GroupState& group, double patience, Findings& findings) {
       {"too_slow", Level::kWarning,
        fmt::format("Too slow: consumes {}, and is {} behind.", rates,
                    SpanInWords(*group.lag_seconds)),
-       std::ssize(group.members) < queues
+       IsPop(group.consume_type) ? "Add members, or make them faster."
+       : std::ssize(group.members) < queues
            ? fmt::format("Add members, up to {}, or make the listener faster.", queues)
            : "Make the listener faster, or add queues: each has a member of its own already."});
+}
+
+// CONSOLE-53. A message that waits for its retry is old, and holds up no other. So only the number
+// of messages shows whether a group that pops is behind.
+void FindPopBacklog(const GroupState& group, double patience, Findings& findings) {
+  if (group.lag_seconds.value_or(0) < patience) return;
+  const int64_t lag = group.lag.value_or(0);
+  const double rate = std::max(group.in_rate.value_or(0), group.out_rate.value_or(0));
+  if (lag > wire::kMaxPopCount && rate > 0 && static_cast<double>(lag) >= rate * patience) {
+    return FindPace(group, patience, findings);
+  }
+  findings.push_back(
+      {"not_acknowledged", Level::kInfo,
+       fmt::format("The group has not acknowledged {}, the oldest for {}.", Counted(lag, "message"),
+                   SpanInWords(*group.lag_seconds)),
+       "A message that was handed out comes again when its invisible time is over. If the number "
+       "stays, look at the members' logs."});
 }
 
 void FindFailures(const GroupState& group, const State& state, Findings& findings) {
@@ -381,7 +401,11 @@ std::vector<Finding> FindingsOf(const GroupState& group, const State& state) {
   FindDifferentSubscriptions(group, findings);
   if (!blocked && group.lag.value_or(0) > 0) {
     const double patience = PatienceWith(group);
-    if (!FindStillQueues(group, patience, findings)) FindPace(group, patience, findings);
+    if (IsPop(group.consume_type)) {
+      FindPopBacklog(group, patience, findings);
+    } else if (!FindStillQueues(group, patience, findings)) {
+      FindPace(group, patience, findings);
+    }
   }
   FindSharedClientId(group, findings);
   FindFailures(group, state, findings);

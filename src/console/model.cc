@@ -3,6 +3,7 @@
 #include <cstdlib>
 
 #include "console/findings.h"
+#include "console/pop_mode.h"
 #include "wire/name_rules.h"
 
 namespace rmq::console {
@@ -457,8 +458,9 @@ void Model::AddGroups(const Sources& sources, State& state) {
       AddRate(group.parts.back().out_rate, *at, known.consumed.PerSecond());
       AddRate(group.out_rate, *at, known.consumed.PerSecond());
       AddQueues(*at, *broker, known, group);
+      if (IsPop(known.row->consume_type)) group.consume_type = known.row->consume_type;
       if (!at->up() || known.row->members.empty()) continue;
-      group.consume_type = known.row->consume_type;
+      if (!IsPop(group.consume_type)) group.consume_type = known.row->consume_type;
       group.broadcasting = known.row->broadcasting;
       for (const wire::SurveyedMember& member : known.row->members)
         group.members.push_back(&member);
@@ -472,6 +474,9 @@ void Model::AddGroups(const Sources& sources, State& state) {
       std::ranges::stable_sort(group.queues, {}, [](const QueueLag& queue) {
         return std::tie(queue.topic, queue.broker->name);
       });
+    }
+    if (IsPop(group.consume_type)) {
+      for (QueueLag& queue : group.queues) queue.owner.reset();
     }
     state.groups.push_back(std::move(group));
   }

@@ -132,6 +132,7 @@ export default {
   "Groups furthest behind": "堆积最多的消费组",
   "Growing waits": "指数退避",
   "Hand to a member": "直接消费",
+  "Handed out": "已投递",
   "Held back": "暂存",
   In: "生产",
   "In no queue yet": "未分发",

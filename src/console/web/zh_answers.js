@@ -69,6 +69,7 @@ export default {
   "not read yet": "尚未读取",
   "the time of the oldest message has not been read yet": "尚未读取最早一条消息的时间",
   "this broker has not heard of the group": "该 Broker 还不知道这个消费组",
+  "members that pop own no queues": "POP 模式的成员不独占队列",
   "neither the broker nor the members have told": "Broker 和成员都没有提供该值",
   "members that broadcast keep their offsets themselves": "广播模式的成员自行保存位点",
 
@@ -255,6 +256,7 @@ export default {
   "The producer says {0}": "生产者告知 {0}",
   "Recalled by its producer": "已被生产者撤回",
   "Handed to the listener, which has not returned, on {0}": "已交给 {0} 上的监听器，尚未返回",
+  "Handed out, with no trace of an ack, on {0}": "已投递给 {0}，没有确认的轨迹",
   "Consumed on {0}": "在 {0} 上消费成功",
   "The listener failed on {0}": "{0} 上的监听器失败",
   "Given back, and waits for retry {0}": "已退回，等待第 {0} 次重试",
@@ -288,6 +290,10 @@ export default {
   "The group's offset {0} is past its last retry.": "该组的位点 {0} 已越过它的最后一次重试。",
   "The group's offset {0} is past it.": "该组的位点 {0} 已越过它。",
   "It is number {0} of those that wait in its queue.": "它在队列的等待消息中排第 {0} 位。",
+  "It was handed out, and is not acknowledged.": "它已被投递，尚未确认。",
+  "It was handed out, and may be acknowledged. An earlier one is not.":
+    "它已被投递，可能已确认；更早的一条消息尚未确认。",
+  "Its broker does not answer.": "它所在的 Broker 没有响应。",
   "No broker has the trace topic.": "没有 Broker 有轨迹主题。",
   "Set traceTopicEnable=true on a broker.": "请在某个 Broker 上设置 traceTopicEnable=true。",
   "The broker has traceOn=false.": "该 Broker 设置了 traceOn=false。",

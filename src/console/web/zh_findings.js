@@ -35,6 +35,10 @@ export default {
   "Add members, up to {0}, or make the listener faster.": "增加成员（最多 {0} 个），或加快监听器。",
   "Make the listener faster, or add queues: each has a member of its own already.":
     "加快监听器或增加队列：每个队列已有独立的成员。",
+  "Add members, or make them faster.": "增加成员，或加快成员的处理。",
+  "The group has not acknowledged {0}, the oldest for {1}.": "该组有 {0}未确认，最早的已有 {1}。",
+  "A message that was handed out comes again when its invisible time is over. If the number stays, look at the members' logs.":
+    "已投递的消息会在不可见时间结束后再次投递。若数量一直不变，请查看成员的日志。",
   "The listener fails: messages come again, the last one {0} ago.":
     "监听器失败：消息在重试，最近一次在 {0}前。",
   "Look at the consumers' logs and at the messages of {0}.": "请查看消费者的日志和 {0} 中的消息。",

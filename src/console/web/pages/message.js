@@ -65,6 +65,7 @@ const STATES = {
   recalled: [t`Recalled`],
   consumed: [t`Consumed`, "good"],
   waiting: [t`Waiting`, "info"],
+  handed_out: [t`Handed out`, "info"],
   filtered: [t`Filtered out`],
   retrying: [t`Retry`, "warn"],
   dead: [t`Dead letter`, "bad"],
