@@ -132,3 +132,8 @@ rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc c
 target_sources(console_test PRIVATE console/stored_files_test.cc)
 set_source_files_properties(console/stored_files_test.cc PROPERTIES
   COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/console/testdata")
+
+# The library's simple consumer with our brokers, and what mqadmin and the Console say of its group.
+rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc console/desk.cc
+  scenarios/replica_scenario.cc scenarios/scenario.cc
+  DEPS rmq::harness rmq::console rmq::http_for_test rmq::mqadmin_commands)

@@ -42,6 +42,8 @@ rmq_library(NAME client
     transaction_checks.cc
     transaction_producer.cc
     pop_call.cc
+    pop_watcher.cc
+    simple_consumer.cc
   DEPS rmq::filter rmq::remoting)
 
 rmq_library(NAME client_fakes FOR_TESTS SRCS fake_cluster_for_test.cc DEPS rmq::client rmq::sim)
@@ -71,6 +73,7 @@ rmq_library(NAME rocketmq
     library/pull_consumer.cc
     library/push_consumer.cc
     library/transaction_producer.cc
+    library/simple_consumer.cc
   DEPS rmq::client rmq::real)
 target_include_directories(rmq_rocketmq PUBLIC include)
 
@@ -99,8 +102,10 @@ rmq_program(NAME lite_pull_consumer SRCS examples/lite_pull_consumer.cc DEPS rmq
 rmq_program(NAME condition_consumer SRCS examples/condition_consumer.cc DEPS rmq::rocketmq)
 rmq_program(NAME request_reply SRCS examples/request_reply.cc DEPS rmq::rocketmq)
 rmq_program(NAME traced_producer SRCS examples/traced_producer.cc DEPS rmq::rocketmq)
+rmq_program(NAME simple_consumer SRCS examples/simple_consumer.cc DEPS rmq::rocketmq)
 # As the public headers promise.
 set_target_properties(
   sync_producer async_producer delayed_producer transaction_producer push_consumer orderly_consumer
   retrying_consumer pull_consumer lite_pull_consumer condition_consumer request_reply traced_producer
+  simple_consumer
   PROPERTIES CXX_STANDARD 20)

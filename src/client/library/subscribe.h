@@ -1,4 +1,4 @@
-// What push and lite pull consumers do alike with their options.
+// What push, lite pull and simple consumers do alike with their options.
 #pragma once
 
 #include "client/library/convert.h"

@@ -35,8 +35,8 @@ struct ClientOptions {
   // must not throw, call this library, or need more than some 40 KiB of stack. Without it the
   // library is silent: also on why a consumer gets nothing.
   std::function<void(std::string_view line)> log;
-  // Traces of what is sent, and of what push consumers handle, go to this topic; Apache's tools
-  // look in "RMQ_SYS_TRACE_TOPIC". Empty: there are none.
+  // Traces of what is sent, and of what push and simple consumers handle, go to this topic;
+  // Apache's tools look in "RMQ_SYS_TRACE_TOPIC". Empty: there are none.
   std::string trace_topic = {};
 };
 
@@ -58,6 +58,7 @@ class Client {
   friend class Producer;
   friend class PullConsumer;
   friend class PushConsumer;
+  friend class SimpleConsumer;
   friend class TransactionProducer;
   explicit Client(std::shared_ptr<internal::ClientImpl> impl) : impl_(std::move(impl)) {}
   std::shared_ptr<internal::ClientImpl> impl_;
