@@ -7,13 +7,15 @@ rmq_test(NAME standalone_test SRCS standalone_test.cc standalone.cc demo.cc
 
 add_subdirectory(mqadmin)
 rmq_program(NAME mqnamesrv SRCS mqnamesrv.cc DEPS rmq::apps rmq::namesrv)
-rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::apps rmq::broker)
+rmq_library(NAME broker_launch SRCS broker_launch.cc proxy_thread.cc DEPS rmq::apps rmq::broker rmq::proxy)
+rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::broker_launch)
+rmq_program(NAME mqproxy SRCS mqproxy.cc DEPS rmq::broker_launch)
 rmq_program(NAME mqfiltersrv SRCS mqfiltersrv.cc DEPS rmq::apps rmq::broker rmq::filtersrv)
 add_dependencies(apps_test mqbroker)  # It is run.
-rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc
-            DEPS rmq::apps rmq::namesrv rmq::broker rmq::filtersrv rmq::console)
+rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc example_topics.cc
+            DEPS rmq::broker_launch rmq::namesrv rmq::filtersrv rmq::console)
 rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
 rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc DEPS rmq::apps rmq::client)
 rmq_test(NAME daemons_test SRCS daemons_test.cc DEPS rmq::real rmq::remoting rmq::http_for_test)
-add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqstandalone)  # They are run.
+add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqproxy mqstandalone)  # They are run.
 rmq_test(NAME network_threads_test SRCS network_threads_test.cc DEPS rmq::remoting rmq::real)

@@ -1,13 +1,16 @@
-// mqstandalone: a NameServer, a broker and the Console in one process, for trying things out. It
-// shows itself by a round of messages, then serves until it is stopped.
+// mqstandalone: a NameServer, a broker, a proxy and the Console in one process, for trying things
+// out. It shows itself by a round of messages, then serves until it is stopped.
 
 #include <fmt/format.h>
 
 #include <cstdio>
 #include <filesystem>
 
+#include "apps/broker_launch.h"
 #include "apps/daemon.h"
 #include "apps/demo.h"
+#include "apps/example_topics.h"
+#include "apps/proxy_thread.h"
 #include "apps/standalone.h"
 #include "console/console.h"
 
@@ -21,6 +24,7 @@ using rmq::apps::DemoResult;
 using rmq::apps::Flag;
 using rmq::apps::FlagValues;
 using rmq::apps::NumberFlag;
+using rmq::apps::ProxyThread;
 using rmq::apps::ReachableAddress;
 using rmq::apps::Standalone;
 using rmq::apps::StandaloneOptions;
@@ -32,7 +36,7 @@ constexpr Flag kFlags[] = {
      .help = "Directory of the broker's store (default: store, in the directory of --data)"},
     {.long_name = "bind-address",
      .takes_value = true,
-     .help = "The IP address that NameServer and broker listen on (default: all)"},
+     .help = "The IP address that NameServer, broker and proxy listen on (default: all)"},
     {.long_name = "namesrv-port", .takes_value = true, .help = "Default: 9876"},
     {.long_name = "broker-port",
      .takes_value = true,
@@ -46,7 +50,13 @@ constexpr Flag kFlags[] = {
     {.long_name = "console-users",
      .takes_value = true,
      .help = "File of the Console's users; without one, a login is by token"},
-    {.long_name = "port-offset", .takes_value = true, .help = "Added to all three ports"},
+    {.long_name = "proxy-port",
+     .takes_value = true,
+     .help = "Of gRPC clients. Default: 8081, or a free one if that is taken"},
+    rmq::apps::kProxyConfigFlag,
+    {.long_name = "no-proxy", .help = "Run no proxy for gRPC clients"},
+    {.long_name = "example-topics", .help = "Make the topics that Apache's examples use"},
+    {.long_name = "port-offset", .takes_value = true, .help = "Added to all four ports"},
     {.long_name = "no-console", .help = "Run no Console"},
     {.long_name = "console-pages",
      .takes_value = true,
@@ -125,6 +135,33 @@ Result<StandaloneOptions> OptionsFrom(const FlagValues& flags, rmq::config::Laun
   return options;
 }
 
+// Empty with --no-proxy. The one port takes remoting clients too, so 8080 stays free.
+Result<std::optional<rmq::proxy::ProxyConfig>> ProxyConfigFrom(Context& ctx,
+                                                               rmq::runtime::Runtime& runtime,
+                                                               const FlagValues& flags,
+                                                               const StandaloneOptions& options) {
+  if (flags.Has("no-proxy")) return std::nullopt;
+  RMQ_TRY(auto config, rmq::apps::LoadProxyConfig(ctx, runtime, flags.Get("proxyConfigPath")));
+  const Result<uint16_t> port = PortFrom(flags, "proxy-port", config.grpc_port);
+  if (flags.Has("proxy-port")) RMQ_TRY(port);
+  config.grpc_port = port.value_or(0);
+  config.remoting_port = rmq::proxy::kNoPort;
+  if (options.bind_address.has_value()) config.bind_address = options.bind_address->ToString();
+  return config;
+}
+
+// A port that was not asked for by a flag may be replaced: several of these programs may run.
+Result<rmq::Endpoint> StartProxy(Context& ctx, ProxyThread& proxy, const FlagValues& flags,
+                                 rmq::proxy::ProxyConfig config) {
+  Result<rmq::Endpoint> grpc = proxy.Start(ctx, config);
+  if (grpc.has_value() || grpc.error().code() != ErrorCode::kAlreadyExists ||
+      flags.Has("proxy-port")) {
+    return grpc;
+  }
+  config.grpc_port = 0;
+  return proxy.Start(ctx, std::move(config));
+}
+
 double PerSecond(int64_t count, rmq::nanoseconds time) {
   return static_cast<double>(count) / std::chrono::duration<double>(time).count();
 }
@@ -146,12 +183,14 @@ std::string WhereItListens(const IpAddress& ip) {
   return ip.bytes == IpAddress::Any().bytes ? "all addresses of this machine" : ip.ToString();
 }
 
-void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options, bool shown) {
+void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options,
+                    const std::string& grpc, bool shown) {
   if (const auto& console = cluster.console()) {
     const rmq::Endpoint link{ReachableAddress(console->ip), console->port};
     rmq::apps::Print(fmt::format("Console    http://{}/{}\n", link.ToString(),
                                  shown ? "#/topics/demo/messages" : ""));
   }
+  if (!grpc.empty()) rmq::apps::Print(fmt::format("gRPC       {}\n", grpc));
   rmq::apps::Print(fmt::format("NameServer {}\nBroker     {}\nFiles      {}\n\n",
                                cluster.name_server(), cluster.broker(), options.data));
   const IpAddress bound = options.bind_address.value_or(IpAddress::Any());
@@ -165,8 +204,14 @@ void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options,
     rmq::apps::Print(fmt::format("The Console listens on {}, and asks for a login.\n\n",
                                  WhereItListens(options.console_address)));
   }
+  if (!grpc.empty()) {
+    rmq::apps::Print(
+        fmt::format("The gRPC clients of RocketMQ 5 need the gRPC address alone. Java:\n"
+                    "  ClientConfiguration.newBuilder().setEndpoints(\"{}\")\n",
+                    grpc));
+  }
   rmq::apps::Print(
-      fmt::format("Clients need the NameServer's address alone. Java:\n"
+      fmt::format("Remoting clients need the NameServer's address alone. Java:\n"
                   "  producer.setNamesrvAddr(\"{0}\");\n"
                   "or NAMESRV_ADDR={0} in the environment.\n\nCtrl-C stops it.\n",
                   cluster.name_server()));
@@ -174,10 +219,20 @@ void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options,
 
 // Until it is told to stop.
 Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
-                   Standalone& cluster, const StandaloneOptions& options) {
+                   Standalone& cluster, ProxyThread& proxy, const StandaloneOptions& options) {
   RMQ_TRY(const int64_t demo, NumberFlag(flags, "demo", 1000, 0, 10'000'000));
+  RMQ_TRY(auto proxy_config, ProxyConfigFrom(ctx, runtime, flags, options));
   const rmq::Tick begin = ctx.Now();
   RMQ_TRY(cluster.Start(ctx));
+  if (flags.Has("example-topics")) {
+    RMQ_TRY(rmq::apps::MakeExampleTopics(ctx, runtime, cluster.name_server(), cluster.broker()));
+  }
+  std::string grpc;
+  if (proxy_config.has_value()) {
+    proxy_config->name_servers = cluster.name_server();
+    RMQ_TRY(const rmq::Endpoint at, StartProxy(ctx, proxy, flags, *std::move(proxy_config)));
+    grpc = rmq::Endpoint{ReachableAddress(at.ip), at.port}.ToString();
+  }
   rmq::apps::PrintStartLine(fmt::format("Ready after {:.0f} ms.", Milliseconds(ctx.Now() - begin)));
   if (!cluster.console_token().empty()) {
     rmq::apps::Print(fmt::format("Token for the Console's login, shown only now: {}\n",
@@ -187,7 +242,7 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
     RMQ_TRY(const DemoResult shown, rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), demo));
     Print(shown);
   }
-  PrintAddresses(cluster, options, demo > 0);
+  PrintAddresses(cluster, options, grpc, demo > 0);
   return cluster.Wait(ctx);
 }
 
@@ -195,8 +250,10 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
                  rmq::config::Launch launch) {
   RMQ_TRY(const StandaloneOptions options, OptionsFrom(flags, std::move(launch)));
   Standalone cluster(runtime, options);
+  ProxyThread proxy(runtime);
   Context serving = ctx.WithCancellation(runtime.stop());
-  Result<void> served = Serve(serving, runtime, flags, cluster, options);
+  Result<void> served = Serve(serving, runtime, flags, cluster, proxy, options);
+  proxy.Stop(ctx);
   const Result<void> stopped = cluster.Stop(ctx);
   if (!served.has_value() && served.error().code() == ErrorCode::kCancelled) served = {};
   if (served.has_value()) {

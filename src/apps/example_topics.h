@@ -1,0 +1,15 @@
+// The topics that Apache's quick start and the examples of its gRPC clients expect.
+#pragma once
+
+#include <string>
+
+#include "base/result.h"
+#include "runtime/runtime.h"
+
+namespace rmq::apps {
+
+// Makes those that `broker` does not have. The others stay as they are.
+Result<void> MakeExampleTopics(Context& ctx, runtime::Runtime& runtime,
+                               const std::string& name_server, const std::string& broker);
+
+}  // namespace rmq::apps

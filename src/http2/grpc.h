@@ -1,0 +1,37 @@
+// What gRPC adds to HTTP/2: a prefix for each message, a timeout and a status. Pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/time.h"
+
+namespace rmq::http2 {
+
+// The first bytes that an HTTP/2 client sends.
+inline constexpr std::string_view kPrefaceStart = "PRI ";
+// A flag for compression, and the length in four bytes.
+inline constexpr size_t kMessagePrefixSize = 5;
+
+// The values of grpc-status that we send.
+enum class GrpcStatus : uint8_t {
+  kOk = 0,
+  kDeadlineExceeded = 4,
+  kResourceExhausted = 8,
+  kUnimplemented = 12,
+  kInternal = 13,
+  kUnavailable = 14,
+};
+
+// The message of `size` bytes has to follow.
+void AppendMessagePrefix(std::string& to, size_t size);
+
+// Reads grpc-timeout, such as "2900m"; a year at most. Empty: it is malformed.
+std::optional<nanoseconds> ParseGrpcTimeout(std::string_view text);
+
+// `text` as the value of grpc-message.
+std::string EscapeGrpcMessage(std::string_view text);
+
+}  // namespace rmq::http2

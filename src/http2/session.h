@@ -1,0 +1,206 @@
+// A Session carries gRPC calls over one Stream, as a server or as a client. It is a state machine
+// around nghttp2 on the executor's run queue: an idle one has no fiber.
+//
+// What a peer can make it keep is bounded (PROXY-20 to PROXY-22). A message is admitted while the
+// session's open calls have less than max_admitted_bytes; until then its stream's window stays
+// small. Beyond the bounds a call is refused, or the connection is closed.
+//
+// One executor. Shared ownership of both classes: a call in work may outlive its stream and its
+// session, and then writing to it has no effect.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/intrusive_list.h"
+#include "http2/grpc.h"
+#include "runtime/network.h"
+
+struct nghttp2_session;
+
+namespace rmq::http2 {
+
+class Session;
+
+// Counts the bytes of the requests and unread answers of all sessions that share it.
+struct Budget {
+  size_t limit = size_t{512} << 20;
+  size_t used = 0;
+  [[nodiscard]] bool spent() const { return used > limit; }
+};
+
+struct SessionOptions {
+  size_t max_message_bytes = 8 << 20;
+  size_t max_admitted_bytes = 32 << 20;  // As much again may wait for admission.
+  size_t max_unsent_bytes = 64 << 20;
+  uint32_t max_calls = 16'384;
+  seconds message_timeout{30};  // for a message that has begun, and for unread answers
+  seconds idle_timeout{120};    // A silent peer gets a ping after half of it.
+  std::span<const std::string_view> kept_headers;  // for Call::Header; static storage
+  std::shared_ptr<Budget> budget = std::make_shared<Budget>();
+};
+
+// One HTTP/2 stream.
+class Call : public ListNode {
+ public:
+  Call(Session& session, int32_t id);
+  ~Call();
+
+  [[nodiscard]] const std::string& path() const { return path_; }
+  // Empty if the peer has not sent it. REQUIRES: it is one of the kept headers.
+  [[nodiscard]] std::string_view Header(std::string_view name) const;
+  // By the client's grpc-timeout; kNever without one.
+  [[nodiscard]] Tick deadline() const { return deadline_; }
+  [[nodiscard]] uint64_t session_id() const { return session_id_; }
+  [[nodiscard]] Endpoint peer() const;
+  // Of the peer's messages so far.
+  [[nodiscard]] uint64_t message_count() const { return message_count_; }
+  // Finish was called, or the stream is gone.
+  [[nodiscard]] bool finished() const { return finishing_ || session_ == nullptr; }
+  // False: so much is unread that a large answer should not be written now.
+  [[nodiscard]] bool has_room() const;
+
+  // A server's headers leave at once, and the call may stay silent for any time.
+  void BeginStreaming();
+  // `messages` have their prefixes.
+  void Write(std::string messages);
+  // Ends our side after what was written. Only a server's has a status. Idempotent.
+  void Finish(GrpcStatus status = GrpcStatus::kOk, std::string_view message = {});
+  void Cancel();
+  // `over` is called once, when the stream is gone. `complete`: all that we wrote has left, and its
+  // end. It replaces an earlier one. REQUIRES: !finished().
+  void WhenOver(UniqueFunction<void(bool complete)> over) { over_ = std::move(over); }
+
+ private:
+  friend class Session;
+  void Respond();
+
+  Session* session_;  // null once the stream is gone
+  const uint64_t session_id_;
+  const std::shared_ptr<Budget> budget_;
+  int32_t id_;
+  std::string path_;
+  std::vector<std::pair<std::string_view, std::string>> headers_;
+  size_t header_bytes_ = 0;
+  Tick deadline_ = kNever;
+  Tick awaited_since_ = kNever;  // of the message that is not whole yet
+  bool is_grpc_ = false;
+
+  std::string inbox_;
+  bool admitted_ = false;      // the message at the start of inbox_
+  size_t admitted_bytes_ = 0;  // of that message, or else of the one before
+  size_t withheld_bytes_ = 0;  // received, and not yet given back to the stream's window
+  size_t charged_bytes_ = 0;   // in the budget
+  uint64_t message_count_ = 0;
+  bool peer_finished_ = false;
+
+  std::vector<std::string> outbox_;
+  size_t outbox_taken_ = 0;  // bytes of its first string
+  bool responded_ = false;
+  bool finishing_ = false;
+  bool end_sent_ = false;
+  GrpcStatus status_ = GrpcStatus::kOk;
+  std::string status_message_;
+  UniqueFunction<void(bool)> over_;
+};
+
+using CallPtr = std::shared_ptr<Call>;
+
+// Called from the run queue; must not suspend.
+class CallHandler {
+ public:
+  virtual ~CallHandler() = default;
+  // A client has opened `call`.
+  virtual void CallBegan(const CallPtr& call) = 0;
+  virtual void MessageArrived(const CallPtr& call, std::string_view message) = 0;
+  // The peer sends no more on `call`.
+  virtual void PeerFinished(const CallPtr& call) = 0;
+  // The peer has cancelled a call whose answer had left: that answer may be unread.
+  virtual void AnswerDropped(Session& session) = 0;
+  // Once, after all its calls are over.
+  virtual void SessionEnded(Session& session, const Error& why) = 0;
+};
+
+class Session : public std::enable_shared_from_this<Session> {
+ public:
+  enum class Role : uint8_t { kServer, kClient };
+  using Headers = std::span<const std::pair<std::string_view, std::string_view>>;
+
+  // `stream` belongs to `executor`. `handler` and `options` outlive the session's open time.
+  static std::shared_ptr<Session> Start(runtime::Executor& executor, Role role,
+                                        std::unique_ptr<runtime::Stream> stream,
+                                        CallHandler& handler, const SessionOptions& options);
+  ~Session();
+  Session(const Session&) = delete;
+  Session& operator=(const Session&) = delete;
+
+  // A client's new call. kClosed: the session takes no more.
+  Result<CallPtr> Open(std::string_view path, Headers headers);
+  // Sends GOAWAY. The session ends when its calls have, and the peer has closed its side.
+  void Drain();
+  // Drops the connection. Idempotent.
+  void Close(const Error& why);
+
+  [[nodiscard]] uint64_t id() const { return id_; }
+  // It has written its last byte, and waits for the end of the peer's side.
+  [[nodiscard]] bool drained() const { return ends_at_ != kNever; }
+  [[nodiscard]] Endpoint peer() const { return stream_->peer(); }
+
+ private:
+  friend class Call;
+  struct Callbacks;
+  Session(runtime::Executor& executor, Role role, std::unique_ptr<runtime::Stream> stream,
+          CallHandler& handler, const SessionOptions& options);
+
+  CallPtr Find(int32_t id) const;
+  void Read();
+  bool TakeHeader(Call& call, std::string_view name, std::string_view value);
+  void Begin(const CallPtr& call);
+  void TakeData(const CallPtr& call, std::string_view data);
+  void Deliver(const CallPtr& call);
+  bool Admit(Call& call, size_t size);
+  void AdmitWaiting();
+  void OpenWindow(Call& call);
+  void Refuse(Call& call, GrpcStatus status, std::string_view why);
+  void StopReceiving(Call& call);
+  void CountReset();
+  void End(const CallPtr& call);
+
+  void ScheduleFlush();
+  void Flush();
+  bool Encode();
+  size_t TakeOutput(Call& call, std::span<uint8_t> into);
+  void Watch();
+
+  runtime::Executor& executor_;
+  const Role role_;
+  const uint64_t id_;
+  const std::unique_ptr<runtime::Stream> stream_;
+  CallHandler& handler_;
+  const SessionOptions& options_;
+  nghttp2_session* codec_ = nullptr;
+  std::map<int32_t, CallPtr> calls_;
+  IntrusiveList<Call> unadmitted_;  // in the order in which their messages began
+  size_t admitted_bytes_ = 0;
+  size_t withheld_bytes_ = 0;
+  size_t unsent_bytes_ = 0;  // in the calls' outboxes
+  std::string encoded_;      // frames that the stream has not taken yet
+  int64_t resets_left_;
+  std::optional<Error> fault_;  // It closes the session once nghttp2 has returned.
+  runtime::Timer watch_;
+  Tick last_received_;
+  Tick last_progress_;  // of writing, or when there was nothing to write
+  Tick ends_at_ = kNever;
+  bool flush_scheduled_ = false;
+  bool write_blocked_ = false;
+  bool closed_ = false;
+};
+
+}  // namespace rmq::http2

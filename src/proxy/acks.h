@@ -1,0 +1,21 @@
+// The calls with which a consumer ends or changes a lease (PROXY-16, PROXY-17). The receipt handle
+// says all that they need, so any proxy takes them. Each is held through a change of its broker's
+// master, until the deadline of its Context.
+#pragma once
+
+#include "proxy/parts.h"
+
+namespace rmq::proxy {
+
+Outcome<void> AckMessage(Context& ctx, const Parts& parts, const Caller& caller,
+                         v2::AckMessageRequest& request, v2::AckMessageResponse& response);
+
+Outcome<void> ChangeInvisibleDuration(Context& ctx, const Parts& parts, const Caller& caller,
+                                      v2::ChangeInvisibleDurationRequest& request,
+                                      v2::ChangeInvisibleDurationResponse& response);
+
+Outcome<void> ForwardToDeadLetters(Context& ctx, const Parts& parts, const Caller& caller,
+                                   v2::ForwardMessageToDeadLetterQueueRequest& request,
+                                   v2::StatusResponse& response);
+
+}  // namespace rmq::proxy

@@ -1,0 +1,210 @@
+#include "proxy/catalog.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "client/answer_error.h"
+#include "wire/admin_headers.h"
+#include "wire/assignment.h"
+#include "wire/header_codec.h"
+#include "wire/json_bean.h"
+
+namespace rmq::proxy {
+namespace {
+
+constexpr seconds kCachedFor{5};
+constexpr milliseconds kCurrentFor{100};
+constexpr milliseconds kWaitForCurrent{500};
+constexpr seconds kLoadTimeout{3};
+constexpr size_t kMostCatalogEntries = 20'000;
+constexpr size_t kMostLoads = 1000;
+
+int32_t QueueCount(int32_t count, bool permitted) {
+  return permitted ? std::clamp(count, 0, wire::kMaxRouteQueues) : 0;
+}
+
+}  // namespace
+
+int32_t ReadableQueueCount(const wire::QueueData& broker) {
+  return QueueCount(broker.read_queue_nums, (broker.perm & wire::kPermRead) != 0);
+}
+
+int32_t WritableQueueCount(const wire::QueueData& broker) {
+  return QueueCount(broker.write_queue_nums, (broker.perm & wire::kPermWrite) != 0);
+}
+
+std::vector<v2::MessageType> TopicInfo::AcceptedTypes() const {
+  if (type == "MIXED") return {v2::NORMAL, v2::FIFO, v2::DELAY, v2::TRANSACTION};
+  v2::MessageType only = v2::NORMAL;
+  const bool is_known = v2::MessageType_Parse(type, &only) && only != v2::MESSAGE_TYPE_UNSPECIFIED;
+  return {is_known ? only : v2::NORMAL};
+}
+
+// --- the cache ---
+
+// Starts a fetch if the entry is too old.
+template <typename Value, typename Load>
+Catalog::Entry<Value> Catalog::Look(Table<Value>& table, const std::string& key,
+                                    Freshness freshness, Load load) {
+  auto found = table.find(key);
+  const nanoseconds good_for = freshness == Freshness::kCached ? kCachedFor : kCurrentFor;
+  if (found != table.end() && (found->second.fetch != nullptr ||
+                               runtime_.executor().Now() - found->second.fetched < good_for)) {
+    return found->second;
+  }
+  if (gate_.closed() || gate_.fiber_count() >= kMostLoads) {
+    return found == table.end() ? Entry<Value>() : found->second;
+  }
+  if (found == table.end()) {
+    if (table.size() >= kMostCatalogEntries) {
+      table.erase(std::ranges::find_if(table, [](const auto& e) { return !e.second.fetch; }));
+    }
+    found = table.try_emplace(key).first;
+  }
+  found->second.fetch = std::make_shared<Fetch<Value>>();
+  runtime_.executor().Spawn(gate_, "proxy catalog", [this, &table, key, load](Context& ctx) {
+    Context limited = ctx.WithTimeout(kLoadTimeout);
+    Result<Value> loaded = load(*this, limited, key);
+    Entry<Value>& entry = table.at(key);
+    const auto fetch = std::exchange(entry.fetch, nullptr);
+    entry.fetched = ctx.Now();
+    if (loaded.has_value()) {
+      entry.value = *loaded;
+    } else if (entry.value == nullptr || loaded.error().code() == ErrorCode::kNotFound) {
+      table.erase(key);
+    }
+    fetch->result = std::move(loaded);
+    fetch->ended.NotifyAll();
+  });
+  return found->second;
+}
+
+template <typename Value>
+Result<Value> Catalog::Await(Context& ctx, Entry<Value> entry, Freshness freshness) {
+  const bool is_known = entry.value != nullptr;
+  if (is_known && (entry.fetch == nullptr || freshness == Freshness::kCached)) return entry.value;
+  if (entry.fetch == nullptr) return Fail(ErrorCode::kResourceExhausted, "too many lookups");
+  Context limited = ctx.WithTimeout(is_known ? kWaitForCurrent : 2 * kLoadTimeout);
+  const Result<void> waited = entry.fetch->ended.Wait(limited);
+  Result<Value> loaded = waited.has_value() ? *entry.fetch->result : Fail(waited.error());
+  if (is_known && !loaded.has_value() && loaded.error().code() != ErrorCode::kNotFound) {
+    return entry.value;
+  }
+  return loaded;
+}
+
+Outcome<TopicPtr> Catalog::Topic(Context& ctx, const v2::Resource& topic, Freshness freshness) {
+  RMQ_TRY(CheckTopic(topic));
+  const std::string& name = topic.name();
+  const Result<TopicPtr> info =
+      Await(ctx, Look(topics_, name, freshness, std::mem_fn(&Catalog::LoadTopic)), freshness);
+  if (info.has_value()) return *info;
+  if (info.error().code() == ErrorCode::kNotFound) return std::unexpected(NoSuchTopic(name));
+  return std::unexpected(RefusalOf(WithContext(info.error(), "look up topic " + name)));
+}
+
+TopicPtr Catalog::KnownTopic(const std::string& topic) {
+  return Look(topics_, topic, Freshness::kCached, std::mem_fn(&Catalog::LoadTopic)).value;
+}
+
+Outcome<GroupPtr> Catalog::Group(Context& ctx, const v2::Resource& group, const std::string& topic,
+                                 Freshness freshness) {
+  RMQ_TRY(CheckGroup(group));
+  const auto load = [topic](Catalog& self, Context& own, const std::string& name) {
+    return self.LoadGroup(own, name, topic);
+  };
+  const Result<GroupPtr> info = Await(ctx, Look(groups_, group.name(), freshness, load), freshness);
+  if (info.has_value()) return *info;
+  return std::unexpected(RefusalOf(WithContext(info.error(), "look up group " + group.name())));
+}
+
+// --- fetching ---
+
+// The body of the first success. kNotFound: all have answered `not_found`.
+Result<Bytes> Catalog::AskAnyBroker(Context& ctx, const client::TopicRoute& route,
+                                    const wire::RemotingCommand& request,
+                                    wire::ResponseCode not_found) {
+  std::vector<std::string> names;
+  for (const auto& [name, addresses] : route.brokers()) names.push_back(name);
+  std::ranges::stable_sort(names, {}, [this](const auto& name) { return brokers_.IsFailing(name); });
+  std::optional<Error> failure;
+  bool is_denied = false;
+  for (size_t i = 0; i < names.size(); ++i) {
+    // One that is down need not confirm what another has denied.
+    if (is_denied && brokers_.IsFailing(names[i])) continue;
+    const Tick deadline = ctx.Now() + client::FairShare(ctx, names.size() - i);
+    const Result<wire::RemotingCommand> answer = brokers_.Call(
+        ctx, {.broker = names[i], .topic = route.topic(), .command = request, .deadline = deadline});
+    if (answer.has_value() && client::Succeeded(*answer)) return answer->body;
+    if (answer.has_value() && answer->response_code() == not_found) {
+      is_denied = true;
+    } else {
+      failure = answer.has_value() ? client::AnswerError(names[i], *answer) : answer.error();
+    }
+  }
+  return is_denied || !failure.has_value() ? Fail(ErrorCode::kNotFound) : Fail(*failure);
+}
+
+Result<TopicPtr> Catalog::LoadTopic(Context& ctx, const std::string& topic) {
+  const client::RoutePtr old = brokers_.routes().Find(topic);
+  Context asking = ctx.WithTimeout(old == nullptr ? kLoadTimeout : kWaitForCurrent);
+  Result<client::RoutePtr> route = brokers_.routes().Refresh(asking, topic);
+  // A NameServer forgets a topic whose broker restarts. The broker knows whether it was deleted.
+  if (!route.has_value() && old != nullptr) route = old;
+  if (!route.has_value()) return Fail(route.error());
+  const auto request = wire::MakeRequest(wire::RequestCode::kGetTopicConfig,
+                                         wire::GetTopicConfigRequestHeader{.topic = topic});
+  RMQ_TRY(const Bytes body, AskAnyBroker(ctx, **route, request, wire::ResponseCode::kTopicNotExist));
+  RMQ_TRY(auto config, wire::FromJson<wire::TopicConfig>(body));
+  auto info = std::make_shared<TopicInfo>();
+  info->cluster = (*route)->data().broker_datas.front().cluster;
+  info->type = config.attributes["message.type"];
+  info->turn = runtime_.random().Draw("proxy: first queue", StableHash(topic), UINT32_MAX);
+  info->brokers = (*route)->data().queue_datas;
+  std::ranges::stable_sort(info->brokers, {}, &wire::QueueData::broker_name);
+  for (const wire::QueueData& broker : info->brokers) {
+    info->write_queue_count += WritableQueueCount(broker);
+  }
+  return info;
+}
+
+Result<GroupPtr> Catalog::LoadGroup(Context& ctx, const std::string& group,
+                                    const std::string& topic) {
+  Result<client::RoutePtr> route =
+      topic.empty() ? Fail(ErrorCode::kNotFound) : brokers_.routes().Get(ctx, topic);
+  // Each broker has a topic with its cluster's name.
+  if (!route.has_value() && route.error().code() == ErrorCode::kNotFound) {
+    route = brokers_.routes().Get(ctx, cluster_);
+  }
+  const auto request = wire::MakeRequest(wire::RequestCode::kGetSubscriptionGroupConfig,
+                                         wire::GetSubscriptionGroupConfigRequestHeader{group});
+  const Result<Bytes> body =
+      route.has_value()
+          ? AskAnyBroker(ctx, **route, request, wire::ResponseCode::kSubscriptionGroupNotExist)
+          : Fail(route.error());
+  if (!body.has_value() && body.error().code() != ErrorCode::kNotFound) return Fail(body.error());
+  auto config = std::make_shared<wire::SubscriptionGroupConfig>();
+  if (body.has_value()) {
+    RMQ_TRY(*config, wire::FromJson<wire::SubscriptionGroupConfig>(*body));
+  }
+  return config;
+}
+
+// --- advice ---
+
+std::string Catalog::Command(std::string_view subcommand, std::string_view cluster,
+                             std::string_view arguments) const {
+  return fmt::format("mqadmin {} -n {} -c {} {}", subcommand, brokers_.name_server(),
+                     cluster.empty() ? cluster_ : cluster, arguments);
+}
+
+Refusal Catalog::NoSuchTopic(const std::string& topic) const {
+  return {v2::TOPIC_NOT_FOUND,
+          fmt::format("topic {} does not exist. Make it, with the type NORMAL, FIFO, DELAY or "
+                      "TRANSACTION: {}",
+                      topic,
+                      Command("updateTopic", {}, fmt::format("-t {} -a +message.type=NORMAL", topic)))};
+}
+
+}  // namespace rmq::proxy

@@ -1,0 +1,96 @@
+// The Catalog knows topics and consumer groups as NameServers and brokers describe them.
+//
+// What is known is served at once, and fetched again in the background when it is some seconds old.
+// It stays while it can't be fetched. What does not exist is not remembered, so a topic can be used
+// as soon as it is made. One executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "proxy/brokers.h"
+#include "proxy/protocol.h"
+#include "wire/subscription_group_config.h"
+
+namespace rmq::proxy {
+
+struct TopicInfo {
+  std::string cluster;
+  std::string type;                     // its attribute message.type
+  std::vector<wire::QueueData> brokers;  // by name; also those without a master
+  int64_t write_queue_count = 0;
+  mutable uint64_t turn = 0;  // of the next send among the write queues
+
+  // Those of MIXED; NORMAL for a topic without a type.
+  [[nodiscard]] std::vector<v2::MessageType> AcceptedTypes() const;
+};
+
+using TopicPtr = std::shared_ptr<const TopicInfo>;
+using GroupPtr = std::shared_ptr<const wire::SubscriptionGroupConfig>;
+
+int32_t ReadableQueueCount(const wire::QueueData& broker);
+int32_t WritableQueueCount(const wire::QueueData& broker);
+
+enum class Freshness : uint8_t {
+  kCached,
+  kCurrent,  // Waits briefly for a new fetch.
+};
+
+class Catalog {
+ public:
+  Catalog(runtime::Runtime& runtime, Brokers& brokers, std::string cluster)
+      : runtime_(runtime), brokers_(brokers), cluster_(std::move(cluster)) {}
+
+  // The text of TOPIC_NOT_FOUND has the command that makes the topic.
+  Outcome<TopicPtr> Topic(Context& ctx, const v2::Resource& topic, Freshness freshness);
+  // Null unless it is cached. It is fetched for the next time.
+  TopicPtr KnownTopic(const std::string& topic);
+  // As a broker of `topic` has it; of the cluster if `topic` is empty or does not exist. A group
+  // that does not exist yet has the defaults.
+  Outcome<GroupPtr> Group(Context& ctx, const v2::Resource& group, const std::string& topic,
+                          Freshness freshness);
+
+  // "mqadmin `subcommand` -n … -c … `arguments`", for the texts of statuses.
+  [[nodiscard]] std::string Command(std::string_view subcommand, std::string_view cluster,
+                                    std::string_view arguments) const;
+  [[nodiscard]] Refusal NoSuchTopic(const std::string& topic) const;
+
+  void Close(Context& ctx) { gate_.Close(ctx); }
+
+ private:
+  template <typename Value>
+  struct Fetch {
+    std::optional<Result<Value>> result;
+    runtime::Condition ended;
+  };
+  template <typename Value>
+  struct Entry {
+    Value value;
+    Tick fetched;
+    std::shared_ptr<Fetch<Value>> fetch;
+  };
+  template <typename Value>
+  using Table = std::map<std::string, Entry<Value>, std::less<>>;
+
+  template <typename Value, typename Load>
+  Entry<Value> Look(Table<Value>& table, const std::string& key, Freshness freshness, Load load);
+  template <typename Value>
+  static Result<Value> Await(Context& ctx, Entry<Value> entry, Freshness freshness);
+  Result<TopicPtr> LoadTopic(Context& ctx, const std::string& topic);
+  Result<GroupPtr> LoadGroup(Context& ctx, const std::string& group, const std::string& topic);
+  Result<Bytes> AskAnyBroker(Context& ctx, const client::TopicRoute& route,
+                             const wire::RemotingCommand& request, wire::ResponseCode not_found);
+
+  runtime::Runtime& runtime_;
+  Brokers& brokers_;
+  const std::string cluster_;
+  Table<TopicPtr> topics_;
+  Table<GroupPtr> groups_;
+  runtime::Gate gate_;
+};
+
+}  // namespace rmq::proxy

@@ -1,0 +1,87 @@
+// Clients is the table of the gRPC clients that are connected, by client id.
+//
+// Any call enters its client, and no call needs what the table knows (PROXY-5). A client leaves
+// with its last connection, by NotifyClientTermination, or after two minutes without a call and
+// without a Telemetry stream. One executor.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "http2/session.h"
+#include "proxy/protocol.h"
+#include "runtime/clock.h"
+
+namespace rmq::proxy {
+
+struct Client {
+  std::string id;
+  wire::LanguageCode language = wire::LanguageCode::kOther;
+  Tick last_call;
+  milliseconds request_timeout{3000};
+  http2::CallPtr telemetry;
+  std::set<uint64_t> sessions;
+  bool gone = false;  // It is in the table no more.
+
+  std::set<std::string> published_topics;
+  std::string group;
+  std::map<std::string, v2::FilterExpression> subscriptions;  // by topic
+  int64_t subscriptions_version = 0;
+  size_t charged_bytes = 0;  // for these
+
+  // LeaseKeeper's.
+  uint64_t number = 0;
+  uint64_t holder_generation = 0;
+  std::set<std::string> leasing_brokers;
+
+  // Registrar's.
+  Tick heartbeat_due;
+  std::set<std::string> registered_brokers;
+
+  [[nodiscard]] bool has_telemetry() const { return telemetry && !telemetry->finished(); }
+};
+
+using ClientPtr = std::shared_ptr<Client>;
+
+class Clients {
+ public:
+  // Is told before a client's group or topics are forgotten.
+  using Leaving = UniqueFunction<void(Client&)>;
+
+  explicit Clients(runtime::Clock& clock) : clock_(clock) {}
+  void WhenLeaving(Leaving leaving) { leaving_ = std::move(leaving); }
+
+  // The client of `call`, which counts as a sign of life. When the table is full it is `gone`.
+  ClientPtr Enter(const http2::Call& call);
+  void Remove(const ClientPtr& client);
+  // Those that have called over this connection.
+  [[nodiscard]] std::vector<ClientPtr> OfSession(uint64_t session) const;
+  void SessionEnded(uint64_t session);
+  void RemoveSilent();
+
+  // These keep nothing once the table holds too much text.
+  void NotePublishing(Client& client, const std::string& topic);
+  void NoteSubscription(Client& client, const std::string& group, const std::string& topic,
+                        const v2::FilterExpression& filter);
+  // Forgets the subscriptions that `settings` does not name.
+  void NoteSubscriptions(Client& client, const v2::Subscription& settings);
+
+  [[nodiscard]] const std::map<std::string, ClientPtr, std::less<>>& all() const { return by_id_; }
+
+ private:
+  bool Charge(Client& client, size_t bytes);
+  void Forget(Client& client, const std::string& topic);
+
+  runtime::Clock& clock_;
+  Leaving leaving_;
+  std::map<std::string, ClientPtr, std::less<>> by_id_;
+  std::set<std::pair<uint64_t, std::string>> by_session_;
+  uint64_t last_number_ = 0;
+  size_t charged_bytes_ = 0;
+};
+
+}  // namespace rmq::proxy

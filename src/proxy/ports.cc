@@ -1,0 +1,170 @@
+#include "proxy/ports.h"
+
+#include <algorithm>
+#include <array>
+#include <cstring>
+
+#include "base/marks.h"
+#include "runtime/acceptor.h"
+#include "tls/tls_stream.h"
+
+namespace rmq::proxy {
+namespace {
+
+constexpr seconds kNewcomerTimeout{10};
+constexpr size_t kMostNewcomers = 4096;  // A handshake has some 50 KB of buffers.
+constexpr size_t kRoomBesideBodies = 1 << 20;
+constexpr std::array kKeptHeaders = {kClientIdHeader, kLanguageHeader};
+
+// A stream whose first bytes have been read already.
+class Rewound final : public runtime::Stream {
+ public:
+  Rewound(runtime::Executor& executor, std::string first, std::unique_ptr<runtime::Stream> rest)
+      : executor_(executor), first_(std::move(first)), rest_(std::move(rest)), soon_(executor) {}
+
+  Result<size_t> TryRead(std::span<std::byte> into) override {
+    if (first_.empty()) return rest_->TryRead(into);
+    const size_t count = std::min(first_.size(), into.size());
+    std::memcpy(into.data(), first_.data(), count);
+    first_.erase(0, count);
+    return count;
+  }
+  void WhenReadable(UniqueFunction<void()> ready) override {
+    soon_.Disarm();
+    if (first_.empty() || !ready) return rest_->WhenReadable(std::move(ready));
+    soon_.Arm(executor_.Now(), std::move(ready));
+  }
+  void Abort() override {
+    first_.clear();
+    rest_->Abort();
+  }
+  // REQUIRES: the first bytes have been read.
+  void Leave() override {
+    RMQ_ASSERT(first_.empty());
+    rest_->Leave();
+  }
+
+  Result<size_t> TryWrite(std::span<const Slice> from) override { return rest_->TryWrite(from); }
+  void WhenWritable(UniqueFunction<void()> ready) override { rest_->WhenWritable(std::move(ready)); }
+  void CloseWrite() override { rest_->CloseWrite(); }
+  Result<void> Join(runtime::Executor& executor) override { return rest_->Join(executor); }
+  Endpoint local() const override { return rest_->local(); }
+  Endpoint peer() const override { return rest_->peer(); }
+
+ private:
+  runtime::Executor& executor_;
+  std::string first_;
+  const std::unique_ptr<runtime::Stream> rest_;
+  runtime::Timer soon_;
+};
+
+}  // namespace
+
+Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, const Certificate& certificate,
+             Service& service, Relay& relay, std::shared_ptr<http2::Budget> budget)
+    : runtime_(runtime),
+      config_(config),
+      certificate_(certificate),
+      service_(service),
+      relay_(relay),
+      options_{
+          .max_message_bytes = 2 * static_cast<size_t>(config.max_body_bytes) + kRoomBesideBodies,
+          .kept_headers = kKeptHeaders,
+          .budget = std::move(budget)} {}
+
+Result<Endpoint> Ports::Listen(Context& ctx, Endpoint at) {
+  RMQ_TRY(auto made, runtime_.network().Listen(ctx, at));
+  runtime::Listener& listener = *listeners_.emplace_back(std::move(made));
+  runtime_.executor().Spawn(gate_, "proxy accept", [this, &listener](Context& own) {
+    runtime::AcceptAll(own, listener, runtime_.log(),
+                       {.area = "proxy", .admit = [this](std::unique_ptr<runtime::Stream> stream) {
+                          return Admit(std::move(stream));
+                        }});
+  });
+  return listener.local();
+}
+
+bool Ports::Admit(std::unique_ptr<runtime::Stream> stream) {
+  const size_t open = newcomers_.size() + sessions_.size() + relay_.connection_count();
+  const bool is_full = open >= static_cast<size_t>(config_.max_connections);
+  if (is_full && newcomers_.empty()) return false;
+  // Connections that stay silent must not keep others out.
+  if (is_full || newcomers_.size() >= kMostNewcomers) newcomers_.erase(newcomers_.begin());
+  runtime::Executor& executor = runtime_.executor();
+  const uint64_t number = executor.NextNumber();
+  Newcomer& newcomer = newcomers_.try_emplace(number, executor).first->second;
+  newcomer.stream = std::move(stream);
+  newcomer.stream->WhenReadable([this, number] { ReadFirstBytes(number); });
+  newcomer.timeout.Arm(executor.Now() + kNewcomerTimeout, [this, number] {
+    RMQ_REACHED("proxy: a connection does not show its protocol");
+    newcomers_.erase(number);
+  });
+  return true;
+}
+
+void Ports::ReadFirstBytes(uint64_t number) {
+  Newcomer& newcomer = newcomers_.at(number);
+  if (Identify(newcomer)) {
+    newcomer.stream->WhenReadable([this, number] { ReadFirstBytes(number); });
+  } else {
+    newcomers_.erase(number);
+  }
+}
+
+bool Ports::Identify(Newcomer& newcomer) {
+  std::array<std::byte, http2::kPrefaceStart.size()> bytes{};
+  const Result<size_t> read =
+      newcomer.stream->TryRead(std::span(bytes).subspan(newcomer.first_bytes.size()));
+  if (!read.has_value() && read.error().code() == ErrorCode::kWouldBlock) return true;
+  if (!read.has_value()) {
+    RMQ_LOG(runtime_.log(), kDebug, "proxy", "{}: {}", newcomer.stream->peer().ToString(),
+            read.error().ToString());
+  }
+  if (read.value_or(0) == 0) return false;
+  newcomer.first_bytes += AsText(Slice(bytes).subspan(newcomer.first_bytes.size(), *read));
+  if (newcomer.first_bytes.size() < bytes.size()) return true;
+
+  runtime::Executor& executor = runtime_.executor();
+  const std::string first = std::exchange(newcomer.first_bytes, {});
+  auto stream = std::make_unique<Rewound>(executor, first, std::move(newcomer.stream));
+  if (first.front() == tls::kHandshakeRecord) {
+    if (std::exchange(newcomer.secured, true) || !certificate_.context().has_value()) return false;
+    auto secured = tls::Secure(executor, *certificate_.context(), std::move(stream));
+    if (secured.has_value()) newcomer.stream = *std::move(secured);
+    return secured.has_value();
+  }
+  if (!newcomer.secured && config_.tls_mode == kTlsEnforcing) return false;
+  if (first == http2::kPrefaceStart) {
+    auto session = http2::Session::Start(executor, http2::Session::Role::kServer, std::move(stream),
+                                         *this, options_);
+    const uint64_t id = session->id();
+    sessions_.emplace(id, std::move(session));
+  } else {
+    relay_.Add(std::move(stream));
+  }
+  return false;
+}
+
+void Ports::SessionEnded(http2::Session& session, const Error& why) {
+  RMQ_LOG(runtime_.log(), kDebug, "proxy", "{}: {}", session.peer().ToString(), why.ToString());
+  service_.SessionEnded(session.id());
+  sessions_.erase(session.id());
+}
+
+void Ports::Drain(Context& ctx) {
+  gate_.Close(ctx);
+  listeners_.clear();
+  newcomers_.clear();
+  for (const auto& [id, session] : sessions_) session->Drain();
+}
+
+bool Ports::is_idle() const {
+  return std::ranges::all_of(sessions_, [](const auto& entry) { return entry.second->drained(); });
+}
+
+void Ports::Close() {
+  const Error why(ErrorCode::kClosed, "the proxy stops");
+  while (!sessions_.empty()) sessions_.begin()->second->Close(why);
+}
+
+}  // namespace rmq::proxy

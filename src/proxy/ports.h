@@ -1,0 +1,68 @@
+// Ports has the proxy's listeners and its gRPC connections.
+//
+// Each port takes gRPC and remoting, plain or in TLS, and tells them apart by the first bytes
+// (PROXY-2). A connection that has not shown its protocol within ten seconds is closed.
+// One executor.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "http2/session.h"
+#include "proxy/certificate.h"
+#include "proxy/relay.h"
+#include "proxy/service.h"
+
+namespace rmq::proxy {
+
+class Ports final : private http2::CallHandler {
+ public:
+  Ports(runtime::Runtime& runtime, const ProxyConfig& config, const Certificate& certificate,
+        Service& service, Relay& relay, std::shared_ptr<http2::Budget> budget);
+
+  // Returns where it listens. kAlreadyExists: the port is taken.
+  Result<Endpoint> Listen(Context& ctx, Endpoint at);
+  // Stops listening, and tells gRPC clients to make no more calls.
+  void Drain(Context& ctx);
+  // Everything that was written for gRPC clients has left, and they have no calls.
+  [[nodiscard]] bool is_idle() const;
+  void Close();
+
+ private:
+  // A connection whose protocol is not known yet.
+  struct Newcomer {
+    explicit Newcomer(runtime::Executor& executor) : timeout(executor) {}
+    std::unique_ptr<runtime::Stream> stream;
+    std::string first_bytes;
+    bool secured = false;
+    runtime::Timer timeout;
+  };
+
+  bool Admit(std::unique_ptr<runtime::Stream> stream);
+  void ReadFirstBytes(uint64_t number);
+  // False: the connection is no newcomer any more.
+  bool Identify(Newcomer& newcomer);
+
+  void CallBegan(const http2::CallPtr& call) override { service_.CallBegan(call); }
+  void MessageArrived(const http2::CallPtr& call, std::string_view message) override {
+    service_.MessageArrived(call, message);
+  }
+  void PeerFinished(const http2::CallPtr& call) override { service_.PeerFinished(call); }
+  void AnswerDropped(http2::Session& session) override { service_.AnswerDropped(session.id()); }
+  void SessionEnded(http2::Session& session, const Error& why) override;
+
+  runtime::Runtime& runtime_;
+  const ProxyConfig& config_;
+  const Certificate& certificate_;
+  Service& service_;
+  Relay& relay_;
+  const http2::SessionOptions options_;
+  std::vector<std::unique_ptr<runtime::Listener>> listeners_;
+  std::map<uint64_t, Newcomer> newcomers_;  // in the order of arrival
+  std::map<uint64_t, std::shared_ptr<http2::Session>> sessions_;
+  runtime::Gate gate_;
+};
+
+}  // namespace rmq::proxy

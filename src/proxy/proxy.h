@@ -1,0 +1,24 @@
+// The proxy daemon: it serves the gRPC clients of RocketMQ 5 in front of all brokers of a cluster,
+// and speaks remoting to those. It keeps no state of messages, so any proxy takes any call.
+//
+// apps/ runs it on the real runtime, sim-tests/ on the simulated one. Rules: spec/proxy.md.
+#pragma once
+
+#include "base/endpoint.h"
+#include "base/unique_function.h"
+#include "proxy/proxy_config.h"
+#include "runtime/runtime.h"
+
+namespace rmq::proxy {
+
+struct ProxyOptions {
+  ProxyConfig config;
+  // Called once, when requests are served; must not suspend.
+  UniqueFunction<void(const Endpoint& grpc)> started;
+};
+
+// Serves on runtime.executor() until runtime.stop() or `ctx` is cancelled, then leaves in order
+// (PROXY-7). Fails only at its start: kInvalidArgument names the key, kAlreadyExists the port.
+Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions options);
+
+}  // namespace rmq::proxy

@@ -1,0 +1,64 @@
+// The proxy's settings, and how they are read from Apache's rmq-proxy.json (PROXY-1).
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/result.h"
+
+namespace rmq::proxy {
+
+inline constexpr int64_t kDefaultGrpcPort = 8081;
+inline constexpr int64_t kNoPort = -1;
+
+inline constexpr std::string_view kTlsDisabled = "disabled";
+inline constexpr std::string_view kTlsPermissive = "permissive";
+inline constexpr std::string_view kTlsEnforcing = "enforcing";
+
+// docs/grpc.md has the key and the meaning of each.
+struct ProxyConfig {
+  std::string name_servers;
+  std::string cluster = "DefaultCluster";
+  std::string mode = "cluster";
+  std::string broker_config_path;
+
+  std::string bind_address = "0.0.0.0";
+  int64_t grpc_port = kDefaultGrpcPort;  // 0: any free one
+  int64_t remoting_port = 8080;          // the same, or kNoPort
+  std::string remoting_access_address;
+  int64_t max_connections = 100'000;
+  int64_t max_buffered_bytes = 512 << 20;
+  int64_t shutdown_seconds = 5;
+
+  std::string tls_mode{kTlsPermissive};
+  bool tls_test_mode = false;  // a self-made certificate even if one is configured
+  std::string tls_certificate_path;
+  std::string tls_key_path;
+  std::string tls_key_password;
+  int64_t tls_watch_interval_ms = 5000;
+
+  int64_t max_body_bytes = 4 << 20;
+  int64_t max_property_bytes = 16 << 10;
+  int64_t max_property_count = 128;
+  int64_t max_message_group_bytes = 64;
+  int64_t max_delay_ms = 86'400'000;
+  int64_t max_transaction_recovery_seconds = 3600;
+  bool refuse_empty_bodies = true;
+  bool check_message_type = true;
+  int64_t producer_attempts = 3;
+
+  int64_t default_invisible_ms = 60'000;
+  int64_t min_invisible_ms = 10'000;
+  int64_t max_poll_ms = 20'000;
+  int64_t receive_batch_size = 32;
+
+  bool trace = false;
+};
+
+// Sets what `json` names, and returns its keys that have no effect. kInvalidArgument names the key:
+// its value is bad, or it asks for access control, which the proxy does not have.
+Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyConfig& config);
+
+}  // namespace rmq::proxy

@@ -1,0 +1,169 @@
+#include "proxy/registrar.h"
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "filter/tag_expression.h"
+#include "proxy/delivery.h"
+#include "proxy/transaction_id.h"
+#include "wire/client_headers.h"
+#include "wire/header_codec.h"
+#include "wire/heartbeat_data.h"
+#include "wire/json_bean.h"
+
+namespace rmq::proxy {
+namespace {
+
+constexpr milliseconds kRegistrarRound{250};
+constexpr seconds kHeartbeatInterval{30};
+constexpr seconds kHeartbeatRetry{3};
+constexpr seconds kHeartbeatTimeout{10};
+constexpr size_t kMostHeartbeatsInARound = 1000;
+
+wire::SubscriptionData SubscriptionOf(const std::string& topic, const v2::FilterExpression& filter,
+                                      int64_t version) {
+  wire::SubscriptionData data{
+      .sub_string = ValidUtf8(filter.expression()), .sub_version = version, .topic = topic};
+  if (filter.type() == v2::SQL) {
+    data.expression_type = "SQL92";
+  } else if (const auto tags = filter::TagExpression::Parse(data.sub_string); tags.has_value()) {
+    data.tags_set.insert(tags->tags().begin(), tags->tags().end());
+    for (const int64_t code : tags->codes()) data.code_set.insert(static_cast<int32_t>(code));
+  }
+  return data;
+}
+
+}  // namespace
+
+void Registrar::Link::SendToMembers(const wire::RemotingCommand& request) {
+  const auto members = owner_.brokers_.routes().brokers().find(broker_);
+  if (members == owner_.brokers_.routes().brokers().end()) return;
+  for (const auto& [id, address] : members->second) {
+    client_.CallAsync(address, request, kHeartbeatTimeout,
+                      [this](Result<wire::RemotingCommand> answer) {
+                        if (IsPassingFailure(answer)) owner_.RegisterAgain();
+                      });
+  }
+}
+
+void Registrar::Link::HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
+                                    wire::RemotingCommand request) {
+  if (request.request_code() == wire::RequestCode::kCheckTransactionState) {
+    owner_.AskProducer(broker_, request);
+  }
+  if (request.IsOneway()) return;
+  connection->Reply(request,
+                    wire::MakeResponse(request, wire::ResponseCode::kRequestCodeNotSupported,
+                                       "this client speaks gRPC"));
+}
+
+Registrar::Link& Registrar::LinkTo(const std::string& broker) {
+  std::unique_ptr<Link>& link = links_[broker];
+  if (link == nullptr) link = std::make_unique<Link>(*this, broker);
+  return *link;
+}
+
+// --- heartbeats ---
+
+void Registrar::Run(Context& ctx) {
+  Tick next_sweep = ctx.Now() + kHeartbeatInterval;
+  while (ctx.SleepFor(kRegistrarRound).has_value()) {
+    if (ctx.Now() >= next_sweep) {
+      clients_.RemoveSilent();
+      next_sweep = ctx.Now() + kHeartbeatInterval;
+    }
+    const bool all_are_due = ctx.Now() >= all_due_;
+    if (all_are_due) all_due_ = kNever;
+    std::vector<Client*> due;
+    for (const auto& [id, client] : clients_.all()) {
+      if (all_are_due) client->heartbeat_due = std::min(client->heartbeat_due, ctx.Now());
+      if (client->heartbeat_due <= ctx.Now()) due.push_back(client.get());
+    }
+    std::ranges::stable_sort(due, {}, &Client::heartbeat_due);
+    due.resize(std::min(due.size(), kMostHeartbeatsInARound));
+    for (Client* client : due) Register(*client);
+  }
+}
+
+// A broker may have lost its clients.
+void Registrar::RegisterAgain() {
+  all_due_ = std::min(all_due_, runtime_.executor().Now() + kHeartbeatRetry);
+}
+
+void Registrar::Register(Client& client) {
+  client.heartbeat_due = runtime_.executor().Now() + kHeartbeatInterval;
+  wire::HeartbeatData heartbeat{.client_id = ValidUtf8(client.id)};
+  const auto add_brokers = [&](const std::string& topic) {
+    if (const client::RoutePtr route = brokers_.routes().Find(topic)) {
+      for (const auto& [name, addresses] : route->brokers()) client.registered_brokers.insert(name);
+    } else {
+      // Its client is about to ask for it, or it does not exist.
+      client.heartbeat_due = runtime_.executor().Now() + kHeartbeatRetry;
+    }
+  };
+  for (const std::string& topic : client.published_topics) {
+    heartbeat.producer_data_set.push_back({.group_name = topic});
+    add_brokers(topic);
+  }
+  if (!client.group.empty()) {
+    wire::ConsumerData& consumer = heartbeat.consumer_data_set.emplace_back();
+    consumer.consume_type = wire::ConsumeType::kPop;
+    consumer.group_name = client.group;
+    for (const auto& [topic, filter] : client.subscriptions) {
+      consumer.subscription_data_set.push_back(
+          SubscriptionOf(topic, filter, client.subscriptions_version));
+      add_brokers(topic);
+    }
+  }
+  if (client.registered_brokers.empty()) return;
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
+  request.language = client.language;
+  request.body = Bytes::Copy(wire::ToJson(heartbeat));
+  for (const std::string& broker : client.registered_brokers) LinkTo(broker).SendToMembers(request);
+}
+
+void Registrar::Unregister(Client& client) {
+  const auto send = [&](wire::UnregisterClientRequestHeader header) {
+    header.client_id = ValidUtf8(client.id);
+    const auto request = wire::MakeRequest(wire::RequestCode::kUnregisterClient, header);
+    for (const std::string& broker : client.registered_brokers) {
+      LinkTo(broker).SendToMembers(request);
+    }
+  };
+  if (closed_) return;  // The brokers have dropped all clients with the connections.
+  if (!client.group.empty()) send({.consumer_group = client.group});
+  for (const std::string& topic : client.published_topics) send({.producer_group = topic});
+}
+
+// --- transactions ---
+
+// The broker asks again if no producer answers.
+void Registrar::AskProducer(const std::string& broker, const wire::RemotingCommand& check) {
+  const auto header = wire::DecodeHeader<wire::CheckTransactionStateRequestHeader>(check);
+  const auto half = wire::DecodeStoredMessage(check.body.view());
+  if (!header.has_value() || !half.has_value()) return;
+  const std::string topic(half->topic);
+  std::vector<const Client*> producers;
+  for (const auto& [id, client] : clients_.all()) {
+    if (client->has_telemetry() && client->telemetry->has_room() &&
+        client->published_topics.contains(topic)) {
+      producers.push_back(client.get());
+    }
+  }
+  if (producers.empty()) return;
+  RMQ_REACHED("proxy: a producer is asked about a transaction");
+  v2::TelemetryCommand command;
+  SetStatus(*command.mutable_status(), {});
+  auto& recover = *command.mutable_recover_orphaned_transaction_command();
+  FillMessage(*half, topic, *recover.mutable_message());
+  recover.set_transaction_id(
+      TransactionId{broker, header->tran_state_table_offset, header->commit_log_offset}.ToString());
+  producers[checks_++ % producers.size()]->telemetry->Write(Framed(command));
+}
+
+void Registrar::Close(Context& ctx) {
+  closed_ = true;
+  for (const auto& [broker, link] : links_) link->Close(ctx);
+}
+
+}  // namespace rmq::proxy

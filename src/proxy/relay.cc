@@ -1,0 +1,287 @@
+#include "proxy/relay.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "client/answer_error.h"
+#include "wire/client_bodies.h"
+#include "wire/json_bean.h"
+
+namespace rmq::proxy {
+namespace {
+
+using wire::RemotingCommand;
+using wire::RequestCode;
+using wire::ResponseCode;
+
+constexpr size_t kMostRelayedOfAPeer = 16'384;
+constexpr size_t kMostRelayLookups = 1000;
+constexpr size_t kLargestKeptHeartbeat = 256 << 10;
+constexpr size_t kBytesOfARequest = 1024;
+constexpr seconds kRelayTimeout{65};  // longer than a broker holds a pull or a pop
+constexpr seconds kRelayLookupTimeout{3};
+constexpr std::string_view kBrokerField = "bname";
+
+constexpr RequestCode kStoringCodes[] = {
+    RequestCode::kSendMessage,         RequestCode::kSendMessageV2,
+    RequestCode::kSendBatchMessage,    RequestCode::kSendReplyMessage,
+    RequestCode::kConsumerSendMsgBack, RequestCode::kSendReplyMessageV2};
+// Any broker of the client can answer these.
+constexpr RequestCode kGroupCodes[] = {RequestCode::kGetConsumerListByGroup,
+                                       RequestCode::kGetConsumerConnectionList,
+                                       RequestCode::kCheckClientConfig};
+// An operator's requests are in none of the lists.
+constexpr RequestCode kOtherClientCodes[] = {RequestCode::kPullMessage,
+                                             RequestCode::kLitePullMessage,
+                                             RequestCode::kPopMessage,
+                                             RequestCode::kAckMessage,
+                                             RequestCode::kBatchAckMessage,
+                                             RequestCode::kChangeMessageInvisibleTime,
+                                             RequestCode::kQueryConsumerOffset,
+                                             RequestCode::kUpdateConsumerOffset,
+                                             RequestCode::kGetMaxOffset,
+                                             RequestCode::kGetMinOffset,
+                                             RequestCode::kSearchOffsetByTimestamp,
+                                             RequestCode::kLockBatchMq,
+                                             RequestCode::kUnlockBatchMq,
+                                             RequestCode::kEndTransaction,
+                                             RequestCode::kRecallMessage,
+                                             RequestCode::kQueryAssignment,
+                                             RequestCode::kGetRouteInfoByTopic};
+
+bool IsAmong(std::span<const RequestCode> codes, const RemotingCommand& request) {
+  return std::ranges::count(codes, request.request_code()) > 0;
+}
+
+// Sends have their fields under single letters.
+std::string FieldOf(const RemotingCommand& request, std::string_view name, std::string_view letter) {
+  auto value = request.ext_fields.Find(name);
+  if (!value.has_value() && IsAmong(kStoringCodes, request)) value = request.ext_fields.Find(letter);
+  return std::string(value.value_or(""));
+}
+
+void ReplyWith(remoting::Connection& connection, const RemotingCommand& request, ResponseCode code,
+               std::string remark = {}) {
+  connection.Reply(request, wire::MakeResponse(request, code, std::move(remark)));
+}
+
+}  // namespace
+
+// One client's connections to the members of one broker.
+class Relay::Tunnel final : public remoting::RequestHandler {
+ public:
+  Tunnel(Relay& owner, std::shared_ptr<remoting::Connection> peer, std::string broker)
+      : owner_(owner), peer_(std::move(peer)), broker_(std::move(broker)), client(owner.runtime_, this) {}
+
+  // A check of a transaction, a change of the group, a reply or an operator's question.
+  void HandleRequest(const std::shared_ptr<remoting::Connection>& upstream,
+                     RemotingCommand request) override {
+    request.ext_fields.Set(kBrokerField, broker_);
+    if (request.IsOneway()) {
+      static_cast<void>(peer_->SendOneway(std::move(request)));
+      return;
+    }
+    peer_->CallAsync(request, kRelayTimeout, [upstream, request](Result<RemotingCommand> answer) {
+      if (answer.has_value()) return upstream->Reply(request, *std::move(answer));
+      ReplyWith(*upstream, request, ResponseCode::kSystemError, answer.error().ToString());
+    });
+  }
+  void ConnectionClosed(remoting::Connection&) override { introduced_to.clear(); }
+  [[nodiscard]] uint32_t MaxFrameSize() const override { return owner_.MaxFrameSize(); }
+
+ private:
+  Relay& owner_;
+  const std::shared_ptr<remoting::Connection> peer_;
+  const std::string broker_;
+
+ public:
+  remoting::Client client;
+  std::string introduced_to;  // the member that has got the client's heartbeat
+};
+
+uint32_t Relay::MaxFrameSize() const {
+  return wire::FrameSizeFor(static_cast<int32_t>(config_.max_body_bytes));
+}
+
+void Relay::Add(std::unique_ptr<runtime::Stream> stream) {
+  auto connection = remoting::Connection::Start(runtime_, std::move(stream), *this, {});
+  const uint64_t id = connection->id();
+  peers_.emplace(id, std::make_shared<Peer>(Peer{.connection = std::move(connection)}));
+}
+
+void Relay::ConnectionClosed(remoting::Connection& connection) {
+  const PeerPtr peer = peers_.extract(connection.id()).mapped();
+  if (peer->tunnels.empty()) return;
+  runtime_.executor().Spawn(gate_, "close tunnels", [peer](Context& ctx) {
+    for (const auto& [broker, tunnel] : peer->tunnels) tunnel->client.Close(ctx);
+  });
+}
+
+void Relay::Close(Context& ctx) {
+  while (!peers_.empty()) std::shared_ptr(peers_.begin()->second->connection)->Close();
+  gate_.Close(ctx);
+}
+
+void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
+                          RemotingCommand request) {
+  const PeerPtr peer = peers_.at(connection->id());
+  const RequestCode code = request.request_code();
+  if (peer->under_way >= kMostRelayedOfAPeer || lookups_ >= kMostRelayLookups || budget_->spent()) {
+    return ReplyWith(*connection, request, ResponseCode::kSystemBusy,
+                     "[OVERLOAD]system busy, too many requests are under way at this proxy");
+  }
+  if (code == RequestCode::kHeartBeat || code == RequestCode::kUnregisterClient) {
+    return TellAllBrokers(peer, request);
+  }
+  if (!IsAmong(kStoringCodes, request) && !IsAmong(kGroupCodes, request) &&
+      !IsAmong(kOtherClientCodes, request)) {
+    return ReplyWith(*connection, request, ResponseCode::kRequestCodeNotSupported,
+                     fmt::format("a proxy does not serve request type {}", request.code));
+  }
+  const bool wants_route = code == RequestCode::kGetRouteInfoByTopic;
+  const std::optional<std::string> broker = wants_route ? std::nullopt : BrokerOf(request);
+  if (broker.has_value() && brokers_.AddressOf(*broker).has_value()) return Forward(peer, request);
+  // The client may have its route from another proxy, or from an earlier run of this one.
+  const size_t bytes = request.body.size();
+  ++lookups_;
+  budget_->used += bytes;
+  runtime_.executor().Spawn(
+      gate_, "relay route", [=, this, request = std::move(request)](Context& ctx) {
+        Context limited = ctx.WithTimeout(kRelayLookupTimeout);
+        if (wants_route) {
+          AnswerRoute(limited, *peer, request);
+        } else {
+          const std::string topic = FieldOf(request, "topic", "b");
+          static_cast<void>(brokers_.routes().Get(limited, topic.empty() ? config_.cluster : topic));
+          Forward(peer, request);
+        }
+        --lookups_;
+        budget_->used -= bytes;
+      });
+}
+
+void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& request) {
+  const Result<client::RoutePtr> route = brokers_.routes().Refresh(ctx, FieldOf(request, "topic", ""));
+  if (!route.has_value()) {
+    const bool is_unknown = route.error().code() == ErrorCode::kNotFound;
+    return ReplyWith(*peer.connection, request,
+                     is_unknown ? ResponseCode::kTopicNotExist : ResponseCode::kSystemError,
+                     route.error().message());
+  }
+  // Apache's key names a host alone.
+  const Endpoint local = peer.connection->local();
+  const std::string& access = config_.remoting_access_address;
+  const std::string address = access.empty()                        ? local.ToString()
+                              : HostPort::Parse(access).has_value() ? access
+                                                                    : JoinHostAndPort(access, local.port);
+  wire::TopicRouteData data = (*route)->data();
+  data.filter_server_table.clear();
+  for (wire::BrokerData& broker : data.broker_datas) broker.broker_addrs = {{wire::kMasterId, address}};
+  RemotingCommand response = wire::MakeResponse(request, ResponseCode::kSuccess);
+  const bool is_standard = request.ext_fields.Find("acceptStandardJsonOnly") == "true";
+  response.body = Bytes::Copy(wire::TopicRouteDataToJson(data, request.version, is_standard));
+  peer.connection->Reply(request, std::move(response));
+}
+
+// These name no broker. The answer waits for all, and has nothing of heartbeat V2: the client then
+// names its subscriptions each time.
+void Relay::TellAllBrokers(const PeerPtr& peer, const RemotingCommand& request) {
+  peer->heartbeat.reset();
+  std::vector<std::string> names;
+  for (const auto& [name, addresses] : brokers_.routes().brokers()) names.push_back(name);
+  if (names.empty()) ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
+  const auto awaited = std::make_shared<size_t>(names.size());
+  for (const std::string& name : names) {
+    Send(peer, name, request, [peer, request, awaited](Result<RemotingCommand>) {
+      if (--*awaited == 0) ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
+    });
+  }
+  if (request.request_code() == RequestCode::kHeartBeat &&
+      request.body.size() <= kLargestKeptHeartbeat) {
+    peer->heartbeat = request;
+  }
+}
+
+std::optional<std::string> Relay::BrokerOf(const RemotingCommand& request) const {
+  if (std::string named = FieldOf(request, kBrokerField, "n"); !named.empty()) return named;
+  if (request.request_code() == RequestCode::kLockBatchMq ||
+      request.request_code() == RequestCode::kUnlockBatchMq) {
+    const auto body = wire::FromJson<wire::LockBatchRequestBody>(request.body);
+    if (body.has_value() && !body->mq_set.empty()) return body->mq_set.begin()->broker_name;
+  }
+  // Clients before 4.9.5 name none, which does for a topic on one broker.
+  const client::RoutePtr route = brokers_.routes().Find(FieldOf(request, "topic", "b"));
+  const auto& candidates = route == nullptr ? brokers_.routes().brokers() : route->brokers();
+  const bool any_will_do =
+      IsAmong(kGroupCodes, request) || request.request_code() == RequestCode::kQueryAssignment;
+  if (candidates.size() != 1 && !any_will_do) return std::nullopt;
+  for (const auto& [name, addresses] : candidates) {
+    if (!brokers_.IsFailing(name)) return name;
+  }
+  return candidates.empty() ? std::nullopt : std::optional(candidates.begin()->first);
+}
+
+void Relay::Forward(const PeerPtr& peer, const RemotingCommand& request) {
+  const std::optional<std::string> broker = BrokerOf(request);
+  if (!broker.has_value()) {
+    return ReplyWith(*peer->connection, request, ResponseCode::kVersionNotSupported,
+                     "the request does not name its broker in the field bname");
+  }
+  const size_t stores = IsAmong(kStoringCodes, request) ? 1 : 0;
+  sends_ += stores;
+  Send(peer, *broker, request, [this, peer, request, stores](Result<RemotingCommand> answer) {
+    sends_ -= stores;
+    remoting::Connection& connection = *peer->connection;
+    if (answer.has_value() && answer->response_code() != ResponseCode::kGoAway) {
+      return connection.Reply(request, *std::move(answer));
+    }
+    // Each error code would say that the message is not stored (HA-4).
+    if (!answer.has_value() && stores > 0 && IsUnknownOutcome(answer.error())) {
+      return connection.Close();
+    }
+    ReplyWith(connection, request, ResponseCode::kServiceNotAvailable,
+              answer.has_value() ? "the broker stops" : answer.error().ToString());
+  });
+}
+
+void Relay::Send(const PeerPtr& peer, const std::string& broker, RemotingCommand request,
+                 Brokers::Done done) {
+  const std::optional<std::string> address = brokers_.AddressOf(broker);
+  if (!address.has_value() || peer->connection->closed()) {
+    return done(Fail(ErrorCode::kUnavailable, "no route names the broker " + broker));
+  }
+  std::shared_ptr<Tunnel>& tunnel = peer->tunnels[broker];
+  if (tunnel == nullptr) tunnel = std::make_shared<Tunnel>(*this, peer->connection, broker);
+  if (tunnel->introduced_to != *address) {
+    // The member before would keep the client in its group.
+    tunnel->client.Disconnect(std::string(tunnel->introduced_to));
+    tunnel->introduced_to = *address;
+    if (peer->heartbeat.has_value()) {
+      tunnel->client.CallAsync(*address, *peer->heartbeat, kRelayLookupTimeout,
+                               [](Result<RemotingCommand>) {});
+    }
+  }
+  const size_t bytes = kBytesOfARequest + request.body.size();
+  budget_->used += bytes;
+  ++peer->under_way;
+  const std::string topic = FieldOf(request, "topic", "b");
+  request.flag &= ~RemotingCommand::kOnewayFlag;  // The answer ends its count; Reply drops it.
+  tunnel->client.CallAsync(
+      *address, std::move(request), kRelayTimeout,
+      [this, weak = std::weak_ptr(tunnel), peer, broker, address, topic, bytes,
+       done = std::move(done)](Result<RemotingCommand> answer) mutable {
+        budget_->used -= bytes;
+        --peer->under_way;
+        if (IsPassingFailure(answer) && !peer->connection->closed()) {
+          brokers_.NoteFailure(broker, *address, topic);
+          const auto own = weak.lock();
+          if (!own->client.Connected(*address) && own->introduced_to == *address) {
+            own->introduced_to.clear();
+          }
+        }
+        done(std::move(answer));
+      });
+}
+
+}  // namespace rmq::proxy

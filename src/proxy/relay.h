@@ -1,0 +1,63 @@
+// Relay serves clients of the remoting protocol that can reach the proxy alone (PROXY-19).
+//
+// Their routes name the proxy for every broker, and a request names its broker in `bname`. Each
+// client has connections of its own to the brokers, so a broker sees it come and go, and its
+// requests to the client find their way back. One executor.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "http2/session.h"
+#include "proxy/brokers.h"
+#include "proxy/proxy_config.h"
+
+namespace rmq::proxy {
+
+class Relay final : private remoting::RequestHandler {
+ public:
+  Relay(runtime::Runtime& runtime, const ProxyConfig& config, Brokers& brokers,
+        std::shared_ptr<http2::Budget> budget)
+      : runtime_(runtime), config_(config), brokers_(brokers), budget_(std::move(budget)) {}
+
+  void Add(std::unique_ptr<runtime::Stream> stream);
+  [[nodiscard]] size_t connection_count() const { return peers_.size(); }
+  // No request that stores a message is under way.
+  [[nodiscard]] bool is_idle() const { return sends_ == 0; }
+  void Close(Context& ctx);
+
+ private:
+  class Tunnel;
+  struct Peer {
+    std::shared_ptr<remoting::Connection> connection;
+    std::map<std::string, std::shared_ptr<Tunnel>> tunnels;  // by the broker's name
+    std::optional<wire::RemotingCommand> heartbeat;          // for a tunnel's new connection
+    size_t under_way = 0;
+  };
+  using PeerPtr = std::shared_ptr<Peer>;
+
+  void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
+                     wire::RemotingCommand request) override;
+  void ConnectionClosed(remoting::Connection& connection) override;
+  [[nodiscard]] uint32_t MaxFrameSize() const override;
+
+  void AnswerRoute(Context& ctx, const Peer& peer, const wire::RemotingCommand& request);
+  void TellAllBrokers(const PeerPtr& peer, const wire::RemotingCommand& request);
+  [[nodiscard]] std::optional<std::string> BrokerOf(const wire::RemotingCommand& request) const;
+  void Forward(const PeerPtr& peer, const wire::RemotingCommand& request);
+  void Send(const PeerPtr& peer, const std::string& broker, wire::RemotingCommand request,
+            Brokers::Done done);
+
+  runtime::Runtime& runtime_;
+  const ProxyConfig& config_;
+  Brokers& brokers_;
+  const std::shared_ptr<http2::Budget> budget_;
+  std::map<uint64_t, PeerPtr> peers_;  // by the connection's id
+  size_t lookups_ = 0;
+  size_t sends_ = 0;
+  runtime::Gate gate_;
+};
+
+}  // namespace rmq::proxy

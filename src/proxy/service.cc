@@ -1,0 +1,196 @@
+#include "proxy/service.h"
+
+#include <algorithm>
+#include <type_traits>
+
+#include "base/marks.h"
+#include "proxy/acks.h"
+#include "proxy/routes.h"
+#include "proxy/send_checks.h"
+#include "proxy/sends.h"
+#include "proxy/telemetry.h"
+
+namespace rmq::proxy {
+namespace {
+
+constexpr size_t kMostCallsInFibers = 10'000;
+// Of a request, bodies aside. Parsed, it may take fifty times as much.
+constexpr size_t kMostRequestBytes = 512 << 10;
+constexpr seconds kLongestCall{30};
+constexpr milliseconds kTimeToAnswer{100};
+constexpr std::string_view kTelemetryName = "Telemetry";
+
+template <typename Handler>
+struct Signature;
+template <typename In, typename Out>
+struct Signature<Outcome<void> (*)(Context&, const Parts&, const Caller&, In&, Out&)> {
+  using Request = In;
+  using Response = Out;
+};
+
+Refusal Overloaded() {
+  return {v2::TOO_MANY_REQUESTS, "too many calls are under way at this proxy"};
+}
+
+// A handler may have set the status itself.
+template <typename Response>
+void AnswerWith(http2::Call& call, Response& response, const Outcome<void>& outcome) {
+  if (!outcome.has_value() || !response.has_status()) SetStatus(*response.mutable_status(), outcome);
+  call.Write(Framed(response));
+  call.Finish();
+}
+
+void AnswerOk(http2::Call& call) {
+  v2::StatusResponse response;
+  AnswerWith(call, response, {});
+}
+
+}  // namespace
+
+const Service::Method* Service::FindMethod(std::string_view path) {
+  static constexpr Method kMethods[] = {
+      {"SendMessage", &Service::Unary<SendMessage>},
+      {"AckMessage", &Service::Unary<AckMessage>},
+      {"ReceiveMessage", &Service::Receive},
+      {"ChangeInvisibleDuration", &Service::Unary<ChangeInvisibleDuration>},
+      {"EndTransaction", &Service::Unary<EndTransaction>},
+      {"Heartbeat", &Service::Heartbeat},
+      {"QueryAssignment", &Service::Unary<QueryAssignment>},
+      {"QueryRoute", &Service::Unary<QueryRoute>},
+      {kTelemetryName, &Service::Telemetry},
+      {"ForwardMessageToDeadLetterQueue", &Service::Unary<ForwardToDeadLetters>},
+      {"RecallMessage", &Service::Unary<RecallMessage>},
+      {"NotifyClientTermination", &Service::Terminate},
+  };
+  if (!path.starts_with(kServicePath)) return nullptr;
+  const Method* method = std::ranges::find(kMethods, path.substr(kServicePath.size()), &Method::name);
+  return method == std::end(kMethods) ? nullptr : method;
+}
+
+// --- what sessions tell ---
+
+void Service::CallBegan(const http2::CallPtr& call) {
+  const Method* method = FindMethod(call->path());
+  if (method == nullptr) {
+    return call->Finish(http2::GrpcStatus::kUnimplemented, "the proxy does not have this call");
+  }
+  if (method->name != kTelemetryName) return;
+  if (stopped_) return call->Finish(http2::GrpcStatus::kUnavailable, "the proxy stops");
+  call->BeginStreaming();  // Rust's client waits for the headers.
+  streams_.emplace(++last_stream_, call);
+  call->WhenOver([this, number = last_stream_](bool) { streams_.erase(number); });
+}
+
+void Service::MessageArrived(const http2::CallPtr& call, std::string_view message) {
+  const Method& method = *FindMethod(call->path());
+  if (method.name != kTelemetryName && call->message_count() > 1) {
+    return call->Finish(http2::GrpcStatus::kInternal, "this call takes one request");
+  }
+  (this->*method.take)({call, parts_.clients.Enter(*call)}, message);
+}
+
+void Service::PeerFinished(const http2::CallPtr& call) {
+  if (call->path().ends_with(kTelemetryName)) return call->Finish();
+  if (call->message_count() == 0) call->Finish(http2::GrpcStatus::kInternal, "there is no request");
+}
+
+void Service::AnswerDropped(uint64_t session) {
+  for (const ClientPtr& client : parts_.clients.OfSession(session)) {
+    LeaseKeeper::ReplaceHolder(*client);
+  }
+}
+
+void Service::SessionEnded(uint64_t session) {
+  AnswerDropped(session);
+  parts_.clients.SessionEnded(session);
+}
+
+void Service::Stop() {
+  stopped_ = true;
+  polls_.Stop();
+  for (const auto& [number, stream] : streams_) {
+    stream->Finish(http2::GrpcStatus::kUnavailable, "the proxy stops");
+  }
+}
+
+// --- the steps of a call ---
+
+// Null: the call is answered.
+template <typename Request>
+std::unique_ptr<Request> Service::Parse(http2::Call& call, std::string_view message) {
+  constexpr bool kHasBodies = std::is_same_v<Request, v2::SendMessageRequest>;
+  if (message.size() > kMostRequestBytes &&
+      (!kHasBodies || BytesBesideBodies(message) > kMostRequestBytes)) {
+    call.Finish(http2::GrpcStatus::kResourceExhausted, "the request is too large");
+    return nullptr;
+  }
+  auto request = std::make_unique<Request>();
+  if (request->ParseFromArray(message.data(), static_cast<int>(message.size()))) return request;
+  RMQ_REACHED("proxy: a request can't be read");
+  call.Finish(http2::GrpcStatus::kInternal, "the request is malformed");
+  return nullptr;
+}
+
+bool Service::Spawn(const Caller& caller, UniqueFunction<void(Context&)> body) {
+  if (gate_.fiber_count() >= kMostCallsInFibers) return false;
+  runtime::Executor& executor = parts_.runtime.executor();
+  const nanoseconds left = caller.call->deadline() - executor.Now();
+  const nanoseconds margin = std::min<nanoseconds>(left / 10, kTimeToAnswer);
+  const Tick deadline = executor.Now() + std::min<nanoseconds>(left - margin, kLongestCall);
+  return executor.Spawn(gate_, "grpc call", [deadline, body = std::move(body)](Context& ctx) mutable {
+    Context limited = ctx.WithDeadline(deadline);
+    body(limited);
+  });
+}
+
+template <auto kHandler>
+void Service::Unary(const Caller& caller, std::string_view message) {
+  using Response = typename Signature<decltype(kHandler)>::Response;
+  auto request = Parse<typename Signature<decltype(kHandler)>::Request>(*caller.call, message);
+  if (request == nullptr) return;
+  Response refusal;
+  if constexpr (std::is_same_v<Response, v2::ChangeInvisibleDurationResponse>) {
+    refusal.set_receipt_handle(request->receipt_handle());
+  }
+  const bool began = Spawn(caller, [this, caller, request = std::move(request)](Context& ctx) {
+    Response response;
+    AnswerWith(*caller.call, response, kHandler(ctx, parts_, caller, *request, response));
+  });
+  if (!began) AnswerWith(*caller.call, refusal, std::unexpected(Overloaded()));
+}
+
+// --- the calls that are not Unary ---
+
+void Service::Receive(const Caller& caller, std::string_view message) {
+  auto request = Parse<v2::ReceiveMessageRequest>(*caller.call, message);
+  if (request == nullptr) return;
+  const bool began = Spawn(caller, [this, caller, request = std::move(request)](Context& ctx) {
+    polls_.Receive(ctx, caller, *request);
+  });
+  if (!began) RefuseReceive(*caller.call, Overloaded());
+}
+
+// A client's other commands answer questions that the proxy never asks.
+void Service::Telemetry(const Caller& caller, std::string_view message) {
+  auto command = Parse<v2::TelemetryCommand>(*caller.call, message);
+  if (command == nullptr || !command->has_settings()) return;
+  NoteSettings(parts_, caller, command->settings());
+  const bool began = Spawn(caller, [this, caller, command = std::move(command)](Context& ctx) {
+    EchoSettings(ctx, parts_, caller, *command->mutable_settings());
+  });
+  if (!began) caller.call->Finish(http2::GrpcStatus::kUnavailable, Overloaded().message);
+}
+
+// It needs no broker and no fiber: Java's client drops a connection with slow heartbeats.
+void Service::Heartbeat(const Caller& caller, std::string_view) {
+  AnswerOk(*caller.call);
+}
+
+void Service::Terminate(const Caller& caller, std::string_view) {
+  polls_.EndPollsOf(*caller.client);
+  parts_.leases.EndLeases(*caller.client);
+  parts_.clients.Remove(caller.client);
+  AnswerOk(*caller.call);
+}
+
+}  // namespace rmq::proxy

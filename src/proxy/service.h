@@ -1,0 +1,57 @@
+// Service is the gRPC service: it reads each request, finds its caller, and runs its handler in a
+// fiber that ends a little before the call's deadline. Failures travel in the Status of the answer
+// (PROXY-3). One executor.
+#pragma once
+
+#include <map>
+#include <string_view>
+
+#include "proxy/parts.h"
+#include "proxy/polls.h"
+
+namespace rmq::proxy {
+
+class Service {
+ public:
+  explicit Service(const Parts& parts) : parts_(parts), polls_(parts) {}
+
+  // As in http2::CallHandler.
+  void CallBegan(const http2::CallPtr& call);
+  void MessageArrived(const http2::CallPtr& call, std::string_view message);
+  void PeerFinished(const http2::CallPtr& call);
+  void AnswerDropped(uint64_t session);
+  void SessionEnded(uint64_t session);
+
+  // Answers the held polls, and ends the Telemetry streams. Other calls go on.
+  void Stop();
+  [[nodiscard]] bool is_idle() const { return gate_.fiber_count() == 0 && !polls_.is_returning(); }
+  // REQUIRES: the Brokers are closed, for the fibers wait for them.
+  void Close(Context& ctx) { gate_.Close(ctx); }
+
+ private:
+  struct Method {
+    std::string_view name;
+    void (Service::*take)(const Caller&, std::string_view);
+  };
+  static const Method* FindMethod(std::string_view path);
+
+  template <typename Request>
+  std::unique_ptr<Request> Parse(http2::Call& call, std::string_view message);
+  // False: too many calls are under way.
+  bool Spawn(const Caller& caller, UniqueFunction<void(Context&)> body);
+  template <auto kHandler>
+  void Unary(const Caller& caller, std::string_view message);
+  void Receive(const Caller& caller, std::string_view message);
+  void Telemetry(const Caller& caller, std::string_view message);
+  void Heartbeat(const Caller& caller, std::string_view message);
+  void Terminate(const Caller& caller, std::string_view message);
+
+  const Parts& parts_;
+  Polls polls_;
+  std::map<uint64_t, http2::CallPtr> streams_;  // of Telemetry
+  uint64_t last_stream_ = 0;
+  bool stopped_ = false;
+  runtime::Gate gate_;
+};
+
+}  // namespace rmq::proxy

@@ -1,0 +1,103 @@
+#include "proxy/telemetry.h"
+
+#include <algorithm>
+
+#include "wire/name_rules.h"
+
+namespace rmq::proxy {
+namespace {
+
+constexpr milliseconds kFirstSendBackoff{10};
+constexpr seconds kLongestSendBackoff{1};
+
+void SetExponential(v2::RetryPolicy& policy, milliseconds initial, milliseconds max,
+                    int64_t multiplier) {
+  v2::ExponentialBackoff& backoff = *policy.mutable_exponential_backoff();
+  SetDuration(*backoff.mutable_initial(), initial);
+  SetDuration(*backoff.mutable_max(), max);
+  backoff.set_multiplier(static_cast<float>(multiplier));
+}
+
+void CompletePublishing(const ProxyConfig& config, v2::Settings& settings) {
+  settings.mutable_publishing()->set_max_body_size(static_cast<int32_t>(config.max_body_bytes));
+  // The proxy checks the type itself. Its refusal names the command that changes the topic, and
+  // the client's own check would keep the message from getting here.
+  settings.mutable_publishing()->set_validate_message_type(false);
+  v2::RetryPolicy& policy = *settings.mutable_backoff_policy();
+  policy.set_max_attempts(static_cast<int32_t>(config.producer_attempts));
+  SetExponential(policy, kFirstSendBackoff, kLongestSendBackoff, 2);
+}
+
+void SetGroupBackoff(const wire::SubscriptionGroupConfig& group, v2::RetryPolicy& policy) {
+  policy.Clear();
+  policy.set_max_attempts(std::clamp(group.retry_max_times, 0, INT32_MAX - 1) + 1);
+  const wire::GroupRetryPolicy& own = group.group_retry_policy;
+  if (own.type == wire::GroupRetryPolicyType::kExponential) {
+    const auto growth = own.exponential_retry_policy.value_or(wire::ExponentialRetryPolicy());
+    return SetExponential(policy, milliseconds(growth.initial), milliseconds(growth.max),
+                          growth.multiplier);
+  }
+  v2::CustomizedBackoff& backoff = *policy.mutable_customized_backoff();
+  const auto custom = own.customized_retry_policy.value_or(wire::CustomizedRetryPolicy());
+  for (const int64_t ms : custom.next) {
+    SetDuration(*backoff.add_next(), milliseconds(ms));
+  }
+  if (!backoff.next().empty()) return;
+  for (const milliseconds level : wire::kDefaultDelayLevels) SetDuration(*backoff.add_next(), level);
+}
+
+Outcome<void> CompleteSubscription(Context& ctx, const Parts& parts, v2::Settings& settings) {
+  v2::Subscription& subscription = *settings.mutable_subscription();
+  const auto& entries = subscription.subscriptions();
+  const bool has_topic = !entries.empty() && CheckTopic(entries[0].topic()).has_value();
+  RMQ_TRY(const GroupPtr group,
+          parts.catalog.Group(ctx, subscription.group(), has_topic ? entries[0].topic().name() : "",
+                              Freshness::kCurrent));
+  subscription.set_fifo(group->consume_message_orderly);
+  subscription.set_receive_batch_size(static_cast<int32_t>(parts.config.receive_batch_size));
+  SetDuration(*subscription.mutable_long_polling_timeout(), milliseconds(parts.config.max_poll_ms));
+  SetGroupBackoff(*group, *settings.mutable_backoff_policy());
+  return {};
+}
+
+Outcome<void> CompleteSettings(Context& ctx, const Parts& parts, v2::Settings& settings) {
+  settings.clear_metric();
+  settings.mutable_metric()->set_on(false);
+  if (settings.has_subscription()) return CompleteSubscription(ctx, parts, settings);
+  if (!settings.has_publishing() && settings.client_type() != v2::PRODUCER) {
+    return Refuse(v2::UNRECOGNIZED_CLIENT_TYPE, "these settings neither publish nor subscribe");
+  }
+  CompletePublishing(parts.config, settings);
+  return {};
+}
+
+}  // namespace
+
+void NoteSettings(const Parts& parts, const Caller& caller, const v2::Settings& settings) {
+  Client& client = *caller.client;
+  if (client.gone) return;
+  client.telemetry = caller.call;
+  if (settings.has_request_timeout()) {
+    client.request_timeout =
+        std::clamp<milliseconds>(DurationOf(settings.request_timeout()), {}, minutes(1));
+  }
+  for (const v2::Resource& topic : settings.publishing().topics()) {
+    if (CheckTopic(topic).has_value()) parts.clients.NotePublishing(client, topic.name());
+  }
+  if (CheckGroup(settings.subscription().group()).has_value()) {
+    parts.clients.NoteSubscriptions(client, settings.subscription());
+  }
+}
+
+void EchoSettings(Context& ctx, const Parts& parts, const Caller& caller, v2::Settings& settings) {
+  const Outcome<void> completed = CompleteSettings(ctx, parts, settings);
+  if (!completed.has_value() && completed.error().code >= v2::TOO_MANY_REQUESTS) {
+    return caller.call->Finish(http2::GrpcStatus::kUnavailable, completed.error().message);
+  }
+  v2::TelemetryCommand echo;
+  SetStatus(*echo.mutable_status(), completed);
+  if (completed.has_value()) echo.mutable_settings()->Swap(&settings);
+  caller.call->Write(Framed(echo));
+}
+
+}  // namespace rmq::proxy

@@ -1,0 +1,251 @@
+#include "tls/tls_stream.h"
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace rmq::tls {
+namespace {
+
+using runtime::Stream;
+
+constexpr size_t kMostTakenAtOnce = 128 * 1024;
+// A peer that asks for new keys and reads nothing makes records pile up.
+constexpr size_t kMostUnwritten = 4 * kMostTakenAtOnce;
+
+class TlsStream final : public Stream {
+ public:
+  TlsStream(runtime::Executor& executor, SSL* ssl, std::unique_ptr<Stream> inner)
+      : inner_(std::move(inner)), ssl_(ssl), executor_(&executor) {
+    read_soon_.emplace(executor);
+  }
+  ~TlsStream() override { SSL_free(ssl_); }
+
+  bool Start(bool serves);
+
+  Result<size_t> TryRead(std::span<std::byte> into) override;
+  Result<size_t> TryWrite(std::span<const Slice> from) override;
+  void WhenReadable(UniqueFunction<void()> ready) override;
+  void WhenWritable(UniqueFunction<void()> ready) override {
+    writable_ = std::move(ready);
+    ArmWrite();
+  }
+  void CloseWrite() override;
+  void Abort() override {
+    failure_ = Error(ErrorCode::kClosed);
+    unwritten_.clear();
+    inner_->Abort();
+    ArmWrite();
+  }
+  void Leave() override {
+    read_soon_.reset();
+    writable_ = nullptr;
+    inner_->Leave();
+  }
+  Result<void> Join(runtime::Executor& executor) override {
+    RMQ_TRY(inner_->Join(executor));
+    executor_ = &executor;
+    read_soon_.emplace(executor);
+    ArmWrite();
+    return {};
+  }
+  Endpoint local() const override { return inner_->local(); }
+  Endpoint peer() const override { return inner_->peer(); }
+
+ private:
+  static const BIO_METHOD* Method();
+  static int ReadRecords(BIO* bio, char* into, size_t size, size_t* read);
+  static int WriteRecords(BIO* bio, const char* from, size_t size, size_t* written);
+  void NoteFailure(int result);
+  void Flush();
+  void ArmWrite();
+  bool established() const { return established_ || SSL_is_init_finished(ssl_) == 1; }
+
+  const std::unique_ptr<Stream> inner_;
+  SSL* const ssl_;
+  runtime::Executor* executor_;
+  std::optional<runtime::Timer> read_soon_;
+  UniqueFunction<void()> writable_;
+  std::string unwritten_;  // records that inner_ has not taken yet
+  std::optional<Error> failure_;
+  bool established_ = false;
+  bool drained_ = false;   // The last read of inner_ was short: another would find nothing.
+  bool has_more_ = false;  // OpenSSL may hold bytes of which inner_ will not tell.
+  bool ended_ = false;
+  bool closes_ = false;
+};
+
+const BIO_METHOD* TlsStream::Method() {
+  static const BIO_METHOD* const method = [] {
+    BIO_METHOD* made = BIO_meth_new(BIO_TYPE_SOURCE_SINK, "stream");
+    BIO_meth_set_read_ex(made, ReadRecords);
+    BIO_meth_set_write_ex(made, WriteRecords);
+    BIO_meth_set_ctrl(made, [](BIO* bio, int command, long, void*) -> long {
+      if (command != BIO_CTRL_EOF) return command == BIO_CTRL_FLUSH ? 1 : 0;
+      return static_cast<TlsStream*>(BIO_get_data(bio))->ended_ ? 1 : 0;
+    });
+    return made;
+  }();
+  return method;
+}
+
+bool TlsStream::Start(bool serves) {
+  BIO* bio = BIO_new(Method());
+  if (bio == nullptr) return false;
+  BIO_set_data(bio, this);
+  BIO_set_init(bio, 1);
+  SSL_set_bio(ssl_, bio, bio);
+  if (serves) {
+    SSL_set_accept_state(ssl_);
+    return true;
+  }
+  SSL_set_connect_state(ssl_);
+  drained_ = true;
+  NoteFailure(SSL_do_handshake(ssl_));
+  Flush();
+  return true;
+}
+
+int TlsStream::ReadRecords(BIO* bio, char* into, size_t size, size_t* read) {
+  TlsStream& self = *static_cast<TlsStream*>(BIO_get_data(bio));
+  BIO_clear_retry_flags(bio);
+  const Result<size_t> got = self.drained_
+                                 ? Fail(ErrorCode::kWouldBlock)
+                                 : self.inner_->TryRead({reinterpret_cast<std::byte*>(into), size});
+  if (got.has_value()) {
+    *read = *got;
+    self.ended_ = *got == 0;
+    self.drained_ = *got < size;
+    return self.ended_ ? 0 : 1;
+  }
+  if (got.error().code() == ErrorCode::kWouldBlock) {
+    BIO_set_retry_read(bio);
+  } else {
+    self.failure_ = got.error();
+  }
+  return 0;
+}
+
+int TlsStream::WriteRecords(BIO* bio, const char* from, size_t size, size_t* written) {
+  static_cast<TlsStream*>(BIO_get_data(bio))->unwritten_.append(from, size);
+  *written = size;
+  return 1;
+}
+
+void TlsStream::NoteFailure(int result) {
+  const int error = SSL_get_error(ssl_, result);
+  if (error == SSL_ERROR_NONE || error == SSL_ERROR_WANT_READ) return;
+  if (error == SSL_ERROR_ZERO_RETURN) ended_ = true;
+  const std::string reason = TakeOpenSslError();
+  if (ended_ || failure_.has_value()) return;
+  failure_ = Error(ErrorCode::kConnectionReset, "TLS: " + reason);
+}
+
+Result<size_t> TlsStream::TryRead(std::span<std::byte> into) {
+  size_t total = 0;
+  drained_ = false;
+  while (total < into.size() && !ended_ && !failure_.has_value()) {
+    size_t read = 0;
+    const int result = SSL_read_ex(ssl_, into.data() + total, into.size() - total, &read);
+    total += read;
+    if (result == 1) continue;
+    NoteFailure(result);
+    break;
+  }
+  has_more_ = total == into.size();
+  const bool was_established = std::exchange(established_, established());
+  if (!unwritten_.empty() || !was_established) Flush();
+  if (total > 0) return total;
+  if (failure_.has_value()) return Fail(*failure_);
+  if (ended_) return 0;
+  return Fail(ErrorCode::kWouldBlock);
+}
+
+Result<size_t> TlsStream::TryWrite(std::span<const Slice> from) {
+  if (failure_.has_value()) return Fail(*failure_);
+  if (closes_ || (ended_ && !established())) return Fail(ErrorCode::kClosed);
+  if (!unwritten_.empty() || !established()) return Fail(ErrorCode::kWouldBlock);
+  // Each call of OpenSSL makes a record, so small slices are joined first.
+  std::string joined;
+  Slice plain = from.front().first(std::min(from.front().size(), kMostTakenAtOnce));
+  if (from.size() > 1 && plain.size() < kMostTakenAtOnce) {
+    for (const Slice slice : from) joined += AsText(slice).substr(0, kMostTakenAtOnce - joined.size());
+    plain = AsBytes(joined);
+  }
+  size_t taken = 0;
+  if (SSL_write_ex(ssl_, plain.data(), plain.size(), &taken) != 1) {
+    failure_ = Error(ErrorCode::kConnectionReset, "TLS: " + TakeOpenSslError());
+    return Fail(*failure_);
+  }
+  Flush();
+  return taken;
+}
+
+void TlsStream::Flush() {
+  size_t done = 0;
+  while (done < unwritten_.size()) {
+    const Slice rest = AsBytes(unwritten_).subspan(done);
+    const Result<size_t> written = inner_->TryWrite({&rest, 1});
+    if (!written.has_value() && written.error().code() == ErrorCode::kWouldBlock) break;
+    if (!written.has_value() && !failure_.has_value()) failure_ = written.error();
+    done += written.value_or(rest.size());
+  }
+  unwritten_.erase(0, done);
+  if (unwritten_.size() > kMostUnwritten) {
+    failure_ = Error(ErrorCode::kConnectionReset, "TLS: the peer does not read");
+    unwritten_.clear();
+  }
+  if (unwritten_.empty()) {
+    unwritten_.shrink_to_fit();
+    if (closes_) inner_->CloseWrite();
+  }
+  ArmWrite();
+}
+
+void TlsStream::ArmWrite() {
+  const auto may_write = [this] {
+    return closes_ || failure_.has_value() || (unwritten_.empty() && (established() || ended_));
+  };
+  if (unwritten_.empty() && !(writable_ && may_write())) return inner_->WhenWritable(nullptr);
+  inner_->WhenWritable([this, may_write] {
+    Flush();
+    if (!writable_ || !may_write()) return;
+    UniqueFunction<void()> ready = std::exchange(writable_, nullptr);
+    ArmWrite();
+    ready();
+  });
+}
+
+void TlsStream::WhenReadable(UniqueFunction<void()> ready) {
+  read_soon_->Disarm();
+  if (ready && (has_more_ || ended_ || failure_.has_value())) {
+    inner_->WhenReadable(nullptr);
+    read_soon_->Arm(executor_->Now(), std::move(ready));
+  } else {
+    inner_->WhenReadable(std::move(ready));
+  }
+}
+
+void TlsStream::CloseWrite() {
+  if (std::exchange(closes_, true)) return;
+  if (established() && !failure_.has_value()) SSL_shutdown(ssl_);
+  ERR_clear_error();
+  Flush();
+}
+
+}  // namespace
+
+Result<std::unique_ptr<Stream>> Secure(runtime::Executor& executor, const EndpointContext& context,
+                                       std::unique_ptr<Stream> inner) {
+  if (SSL* ssl = SSL_new(context.native())) {
+    auto stream = std::make_unique<TlsStream>(executor, ssl, std::move(inner));
+    if (stream->Start(context.serves())) return stream;
+  }
+  return Fail(ErrorCode::kResourceExhausted, "TLS: " + TakeOpenSslError());
+}
+
+}  // namespace rmq::tls
