@@ -1,4 +1,4 @@
-"""The programs that judge a cluster: Apache's Java and Go clients, and its mqadmin."""
+"""The programs that judge a cluster: Apache's clients, and its mqadmin."""
 
 import hashlib
 import pathlib
@@ -57,6 +57,45 @@ class GoSuite:
         return f"{value}s"
 
 
+class PythonSuite:
+    name = "grpcpython"
+    project = HERE / "python"
+    out = BUILD / "python"
+
+    def build(self):
+        requirements = self.project / "requirements.txt"
+        build_once(self.out, [requirements], [
+            "sh", "-c", '"$0" -m venv "$1" && "$1/bin/pip" install --quiet --requirement "$2"',
+            "python3", self.out, requirements])
+
+    def command(self):
+        return [self.out / "bin" / "python", "-B", self.project / "cases.py"]
+
+    def seconds(self, value):
+        return str(value)
+
+
+class NodeSuite:
+    """Node looks for packages beside the program, so the sources are copied to them."""
+    name = "grpcnode"
+    project = HERE / "node"
+    out = BUILD / "node"
+
+    def build(self):
+        packages = sorted(self.project.glob("package*.json"))
+        build_once(self.out, packages, [
+            "sh", "-c", 'cp "$@" . && npm ci --no-audit --no-fund --ignore-scripts', "sh", *packages],
+            directory=self.out)
+        for source in self.project.glob("*.js"):
+            shutil.copy(source, self.out)
+
+    def command(self):
+        return ["node", self.out / "cases.js"]
+
+    def seconds(self, value):
+        return str(value)
+
+
 CLIENT, ADMIN = "interop.InteropClient", "interop.AdminCheck"
 DEFERRED = "interop.DeferredClient"
 MATCHING, FILTERED = "interop.MatchingClient", "interop.FilterServerClient"
@@ -65,6 +104,8 @@ MATCHING, FILTERED = "interop.MatchingClient", "interop.FilterServerClient"
 EAGER = ["-Drocketmq.client.rebalance.waitInterval=500",
          "-Drocketmq.client.rebalance.minInterval=500",
          "-Dcom.rocketmq.remoting.client.closeSocketIfTimeout=false"]
+# Several of these run at a time, and none for long enough to gain from the second compiler.
+QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 SUITES = {suite.name: suite for suite in (
     MavenSuite("java55", "java", CLIENT, ["rocketmq.version=5.5.0"]),
     MavenSuite("java49", "java", CLIENT, ["rocketmq.version=4.9.8"]),
@@ -81,10 +122,19 @@ SUITES = {suite.name: suite for suite in (
     MavenSuite("filtersrv55", "java", FILTERED, ["rocketmq.version=5.5.0"], jvm=EAGER),
     MavenSuite("filtersrv49", "java", FILTERED, ["rocketmq.version=4.9.8"], jvm=EAGER),
     MavenSuite("deferredadmin", "admin", "interop.DeferredAdmin", jvm=EAGER),
+    MavenSuite("pop55", "grpc", "interop.PopClient", jvm=[*EAGER, *QUICK]),
+    MavenSuite("grpcjava", "grpc", "interop.GrpcClient", jvm=[*EAGER, *QUICK]),
+    MavenSuite("apacheproxy", "grpc", "interop.GrpcClient", jvm=[*EAGER, *QUICK]),
+    PythonSuite(),
+    NodeSuite(),
 )}
+APACHE_PROXY = MavenSuite("proxy", "proxy", "org.apache.rocketmq.proxy.ProxyStartup", jvm=QUICK)
 DEFAULT_SUITES = "java55,java49,go,admin,mqadmin,deferred55,deferred49,matching55,matching49"
 # These get two Filter Servers, and kill them.
 FILTER_SUITES = ("filtersrv55", "filtersrv49")
+# These get a proxy. They and pop55 run side by side, in a network that has loopback alone.
+PROXY_SUITES = ("grpcjava", "grpcpython", "grpcnode", "apacheproxy")
+POP_SUITES = ("pop55", *PROXY_SUITES)
 
 
 # So that messages don't wait long, and that levels beside one another differ by more than a message
@@ -99,6 +149,11 @@ SHORT_WAITS = {
 def bugs_of_java():
     """Cases that Apache's own broker fails, each with a regular expression for its reason."""
     return dict(line.split(": ", 1) for line in listed(HERE / "java" / "bugs_of_java.txt"))
+
+
+def bugs_of_apache_proxy():
+    """The same for Apache's own proxy, with either broker."""
+    return dict(line.split(": ", 1) for line in listed(HERE / "proxy" / "bugs.txt"))
 
 
 def judge(line, bugs):
