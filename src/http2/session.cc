@@ -525,7 +525,8 @@ void Session::StopReceiving(Call& call) {
 }
 
 void Session::CountReset() {
-  if (--resets_left_ < 0) fault_ = Error(ErrorCode::kResourceExhausted, "too many streams are reset");
+  if (--resets_left_ < 0)
+    fault_ = Error(ErrorCode::kResourceExhausted, "too many streams are reset");
 }
 
 // --- sending ---
@@ -577,7 +578,8 @@ bool Session::Encode() {
     const uint8_t* frame = nullptr;
     const ssize_t size = nghttp2_session_mem_send(codec_, &frame);
     if (size < 0) {
-      Close(fault_.value_or(Error(ErrorCode::kCorruption, nghttp2_strerror(static_cast<int>(size)))));
+      Close(
+          fault_.value_or(Error(ErrorCode::kCorruption, nghttp2_strerror(static_cast<int>(size)))));
     }
     if (size <= 0) break;
     encoded_ += TextOf(frame, static_cast<size_t>(size));

@@ -25,7 +25,8 @@ Outcome<void> PrepareForHandles(Context& ctx, const Parts& parts, const v2::Reso
   RMQ_TRY(CheckTopic(topic));
   const Result<client::RoutePtr> route = parts.brokers.routes().Get(ctx, topic.name());
   if (route.has_value()) return {};
-  if (route.error().code() != ErrorCode::kNotFound) return std::unexpected(RefusalOf(route.error()));
+  if (route.error().code() != ErrorCode::kNotFound)
+    return std::unexpected(RefusalOf(route.error()));
   if (!parts.brokers.routes().brokers().empty()) return {};
   return std::unexpected(parts.catalog.NoSuchTopic(topic.name()));
 }
@@ -120,8 +121,8 @@ Outcome<void> ForwardToDeadLetters(Context& ctx, const Parts& parts, const Calle
   const std::string& group = request.group().name();
   const std::string& topic = request.topic().name();
   const auto ask = [&](wire::RemotingCommand command) {
-    return AcceptedHandle(
-        parts.brokers.Call(ctx, ForHandle(ctx, caller, request.topic(), handle, std::move(command))));
+    return AcceptedHandle(parts.brokers.Call(
+        ctx, ForHandle(ctx, caller, request.topic(), handle, std::move(command))));
   };
   // The change fails unless the message is still this consumer's. Else a repeated call would make a
   // second dead letter. Clients repeat this call until it succeeds.

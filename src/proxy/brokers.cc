@@ -140,7 +140,8 @@ void Brokers::Conclude(std::unique_ptr<Errand> errand, Result<wire::RemotingComm
     if (has_time && (!request.try_again || request.try_again())) {
       RMQ_REACHED("proxy: a request is held for its broker");
       paused_.push_back(std::move(errand));
-      if (!resume_.armed()) resume_.Arm(executor_.Now() + kPauseBetweenAttempts, [this] { Resume(); });
+      if (!resume_.armed())
+        resume_.Arm(executor_.Now() + kPauseBetweenAttempts, [this] { Resume(); });
       return;
     }
   } else if (const auto choice = choices_.find(request.broker); choice != choices_.end()) {

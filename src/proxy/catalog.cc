@@ -127,7 +127,8 @@ Result<Bytes> Catalog::AskAnyBroker(Context& ctx, const client::TopicRoute& rout
                                     wire::ResponseCode not_found) {
   std::vector<std::string> names;
   for (const auto& [name, addresses] : route.brokers()) names.push_back(name);
-  std::ranges::stable_sort(names, {}, [this](const auto& name) { return brokers_.IsFailing(name); });
+  std::ranges::stable_sort(names, {},
+                           [this](const auto& name) { return brokers_.IsFailing(name); });
   std::optional<Error> failure;
   bool is_denied = false;
   for (size_t i = 0; i < names.size(); ++i) {
@@ -135,7 +136,8 @@ Result<Bytes> Catalog::AskAnyBroker(Context& ctx, const client::TopicRoute& rout
     if (is_denied && brokers_.IsFailing(names[i])) continue;
     const Tick deadline = ctx.Now() + client::FairShare(ctx, names.size() - i);
     const Result<wire::RemotingCommand> answer = brokers_.Call(
-        ctx, {.broker = names[i], .topic = route.topic(), .command = request, .deadline = deadline});
+        ctx,
+        {.broker = names[i], .topic = route.topic(), .command = request, .deadline = deadline});
     if (answer.has_value() && client::Succeeded(*answer)) return answer->body;
     if (answer.has_value() && answer->response_code() == not_found) {
       is_denied = true;
@@ -155,7 +157,8 @@ Result<TopicPtr> Catalog::LoadTopic(Context& ctx, const std::string& topic) {
   if (!route.has_value()) return Fail(route.error());
   const auto request = wire::MakeRequest(wire::RequestCode::kGetTopicConfig,
                                          wire::GetTopicConfigRequestHeader{.topic = topic});
-  RMQ_TRY(const Bytes body, AskAnyBroker(ctx, **route, request, wire::ResponseCode::kTopicNotExist));
+  RMQ_TRY(const Bytes body,
+          AskAnyBroker(ctx, **route, request, wire::ResponseCode::kTopicNotExist));
   RMQ_TRY(auto config, wire::FromJson<wire::TopicConfig>(body));
   auto info = std::make_shared<TopicInfo>();
   info->cluster = (*route)->data().broker_datas.front().cluster;
@@ -200,11 +203,12 @@ std::string Catalog::Command(std::string_view subcommand, std::string_view clust
 }
 
 Refusal Catalog::NoSuchTopic(const std::string& topic) const {
-  return {v2::TOPIC_NOT_FOUND,
-          fmt::format("topic {} does not exist. Make it, with the type NORMAL, FIFO, DELAY or "
-                      "TRANSACTION: {}",
-                      topic,
-                      Command("updateTopic", {}, fmt::format("-t {} -a +message.type=NORMAL", topic)))};
+  return {
+      v2::TOPIC_NOT_FOUND,
+      fmt::format("topic {} does not exist. Make it, with the type NORMAL, FIFO, DELAY or "
+                  "TRANSACTION: {}",
+                  topic,
+                  Command("updateTopic", {}, fmt::format("-t {} -a +message.type=NORMAL", topic)))};
 }
 
 }  // namespace rmq::proxy

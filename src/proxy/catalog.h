@@ -20,7 +20,7 @@ namespace rmq::proxy {
 
 struct TopicInfo {
   std::string cluster;
-  std::string type;                     // its attribute message.type
+  std::string type;                      // its attribute message.type
   std::vector<wire::QueueData> brokers;  // by name; also those without a master
   int64_t write_queue_count = 0;
   mutable uint64_t turn = 0;  // of the next send among the write queues

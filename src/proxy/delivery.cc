@@ -32,7 +32,8 @@ void FillBody(const wire::StoredMessage& stored, v2::Message& to) {
   const bool is_packed = (stored.sys_flag & wire::kCompressedFlag) != 0;
   const auto type = wire::CompressionTypeOf(stored.sys_flag);
   Result<std::string> plain = Fail(ErrorCode::kCorruption);
-  if (is_packed && type.has_value()) plain = wire::Decompress(*type, stored.body, kMostUnpackedBytes);
+  if (is_packed && type.has_value())
+    plain = wire::Decompress(*type, stored.body, kMostUnpackedBytes);
   system.set_body_encoding(is_packed && !plain.has_value() ? v2::GZIP : v2::IDENTITY);
   if (plain.has_value()) {
     to.set_body(*std::move(plain));

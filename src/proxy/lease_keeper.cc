@@ -39,10 +39,11 @@ void LeaseKeeper::Renew(const std::string& broker, std::string holders, millisec
   holders.pop_back();  // The last blank.
   const wire::RenewLeasesRequestHeader header{std::move(holders), lease.count()};
   // After a failure the next round tries again, or the leases lapse.
-  brokers_.Send({.broker = broker,
-                 .command = wire::MakeRequest(wire::RequestCode::kChangeMessageInvisibleTime, header),
-                 .deadline = executor_.Now() + lease_ / kRenewalsInALease},
-                [](Result<wire::RemotingCommand>) {});
+  brokers_.Send(
+      {.broker = broker,
+       .command = wire::MakeRequest(wire::RequestCode::kChangeMessageInvisibleTime, header),
+       .deadline = executor_.Now() + lease_ / kRenewalsInALease},
+      [](Result<wire::RemotingCommand>) {});
 }
 
 void LeaseKeeper::EndLeases(const Client& client) {

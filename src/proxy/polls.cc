@@ -124,8 +124,8 @@ Outcome<Polls::PollPtr> Polls::Plan(Context& ctx, const Caller& caller,
   poll->number = ++last_number_;
   poll->name_space = queue.topic().resource_namespace().substr(0, kLongestAttemptId);
   poll->renews = request.auto_renew();
-  const bool goes_elsewhere = !poll->renews && (named == topic->brokers.end() ||
-                                                ReadableQueueCount(*named) == 0);
+  const bool goes_elsewhere =
+      !poll->renews && (named == topic->brokers.end() || ReadableQueueCount(*named) == 0);
   poll->broker = goes_elsewhere || queue.broker().name().empty() ? readable->broker_name
                                                                  : queue.broker().name();
   pop.consumer_group = request.group().name();
@@ -244,9 +244,9 @@ void Polls::Popped(const PollPtr& poll, uint64_t holder_generation,
   Refusal& refusal = poll->last_attempt.error();
   if (refusal.code == v2::TOPIC_NOT_FOUND) refusal = parts_.catalog.NoSuchTopic(poll->pop.topic);
   if (refusal.code == v2::CONSUMER_GROUP_NOT_FOUND) {
-    refusal.message = fmt::format(
-        "group {} does not exist. Make it: {}", poll->pop.consumer_group,
-        parts_.catalog.Command("updateSubGroup", {}, "-g " + poll->pop.consumer_group));
+    refusal.message =
+        fmt::format("group {} does not exist. Make it: {}", poll->pop.consumer_group,
+                    parts_.catalog.Command("updateSubGroup", {}, "-g " + poll->pop.consumer_group));
   }
   AnswerEmpty(*poll);
 }
@@ -261,7 +261,8 @@ void Polls::GoOn(const PollPtr& poll) {
   };
   if (poll->watched.empty() || !poll->caller.call->has_room()) {
     poll->pause = std::clamp(2 * poll->pause, kShortestPause, kLongestPause);
-    return poll->timer.Arm(std::min(now + poll->pause, poll->ends), [this, shared] { Pop(shared()); });
+    return poll->timer.Arm(std::min(now + poll->pause, poll->ends),
+                           [this, shared] { Pop(shared()); });
   }
   poll->timer.Arm(poll->ends, [this, own = poll.get()] { AnswerEmpty(*own); });
   for (const Watches::Key& key : poll->watched) {
@@ -367,10 +368,9 @@ void Polls::Stop() {
 bool Polls::IsRepeated(const Poll& poll) const {
   if (poll.pop.attempt_id.empty()) return false;
   const uint64_t client = poll.caller.client->number;
-  return std::any_of(open_.lower_bound({client, poll.number + 1}), open_.lower_bound({client + 1, 0}),
-                     [&](const auto& other) {
-                       return other.second->pop.attempt_id == poll.pop.attempt_id;
-                     });
+  return std::any_of(
+      open_.lower_bound({client, poll.number + 1}), open_.lower_bound({client + 1, 0}),
+      [&](const auto& other) { return other.second->pop.attempt_id == poll.pop.attempt_id; });
 }
 
 void Polls::GiveBack(const Poll& poll, const Handles& handles) {

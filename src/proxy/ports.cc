@@ -45,7 +45,9 @@ class Rewound final : public runtime::Stream {
   }
 
   Result<size_t> TryWrite(std::span<const Slice> from) override { return rest_->TryWrite(from); }
-  void WhenWritable(UniqueFunction<void()> ready) override { rest_->WhenWritable(std::move(ready)); }
+  void WhenWritable(UniqueFunction<void()> ready) override {
+    rest_->WhenWritable(std::move(ready));
+  }
   void CloseWrite() override { rest_->CloseWrite(); }
   Result<void> Join(runtime::Executor& executor) override { return rest_->Join(executor); }
   Endpoint local() const override { return rest_->local(); }

@@ -55,9 +55,11 @@ bool IsAmong(std::span<const RequestCode> codes, const RemotingCommand& request)
 }
 
 // Sends have their fields under single letters.
-std::string FieldOf(const RemotingCommand& request, std::string_view name, std::string_view letter) {
+std::string FieldOf(const RemotingCommand& request, std::string_view name,
+                    std::string_view letter) {
   auto value = request.ext_fields.Find(name);
-  if (!value.has_value() && IsAmong(kStoringCodes, request)) value = request.ext_fields.Find(letter);
+  if (!value.has_value() && IsAmong(kStoringCodes, request))
+    value = request.ext_fields.Find(letter);
   return std::string(value.value_or(""));
 }
 
@@ -72,7 +74,10 @@ void ReplyWith(remoting::Connection& connection, const RemotingCommand& request,
 class Relay::Tunnel final : public remoting::RequestHandler {
  public:
   Tunnel(Relay& owner, std::shared_ptr<remoting::Connection> peer, std::string broker)
-      : owner_(owner), peer_(std::move(peer)), broker_(std::move(broker)), client(owner.runtime_, this) {}
+      : owner_(owner),
+        peer_(std::move(peer)),
+        broker_(std::move(broker)),
+        client(owner.runtime_, this) {}
 
   // A check of a transaction, a change of the group, a reply or an operator's question.
   void HandleRequest(const std::shared_ptr<remoting::Connection>& upstream,
@@ -153,7 +158,8 @@ void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connectio
           AnswerRoute(limited, *peer, request);
         } else {
           const std::string topic = FieldOf(request, "topic", "b");
-          static_cast<void>(brokers_.routes().Get(limited, topic.empty() ? config_.cluster : topic));
+          static_cast<void>(
+              brokers_.routes().Get(limited, topic.empty() ? config_.cluster : topic));
           Forward(peer, request);
         }
         --lookups_;
@@ -162,7 +168,8 @@ void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connectio
 }
 
 void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& request) {
-  const Result<client::RoutePtr> route = brokers_.routes().Refresh(ctx, FieldOf(request, "topic", ""));
+  const Result<client::RoutePtr> route =
+      brokers_.routes().Refresh(ctx, FieldOf(request, "topic", ""));
   if (!route.has_value()) {
     const bool is_unknown = route.error().code() == ErrorCode::kNotFound;
     return ReplyWith(*peer.connection, request,
@@ -172,12 +179,14 @@ void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& r
   // Apache's key names a host alone.
   const Endpoint local = peer.connection->local();
   const std::string& access = config_.remoting_access_address;
-  const std::string address = access.empty()                        ? local.ToString()
-                              : HostPort::Parse(access).has_value() ? access
-                                                                    : JoinHostAndPort(access, local.port);
+  const std::string address = access.empty() ? local.ToString()
+                              : HostPort::Parse(access).has_value()
+                                  ? access
+                                  : JoinHostAndPort(access, local.port);
   wire::TopicRouteData data = (*route)->data();
   data.filter_server_table.clear();
-  for (wire::BrokerData& broker : data.broker_datas) broker.broker_addrs = {{wire::kMasterId, address}};
+  for (wire::BrokerData& broker : data.broker_datas)
+    broker.broker_addrs = {{wire::kMasterId, address}};
   RemotingCommand response = wire::MakeResponse(request, ResponseCode::kSuccess);
   const bool is_standard = request.ext_fields.Find("acceptStandardJsonOnly") == "true";
   response.body = Bytes::Copy(wire::TopicRouteDataToJson(data, request.version, is_standard));

@@ -97,7 +97,9 @@ Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
                       const std::string& name, const TopicInfo& topic, MessageRun run,
                       v2::SendMessageResponse& response) {
   const std::string& message_group = run.front().message_group;
-  const auto goes_elsewhere = [&] { return message_group.empty() && HasHealthyBroker(parts, topic); };
+  const auto goes_elsewhere = [&] {
+    return message_group.empty() && HasHealthyBroker(parts, topic);
+  };
   const auto stays = [&] { return !caller.call->finished() && !goes_elsewhere(); };
   const Tick began = ctx.Now();
   Target target;
@@ -153,9 +155,9 @@ Outcome<void> CheckTopicTakes(const Parts& parts, const std::string& name, const
     if (message.type == accepted) continue;
     const std::string& type = v2::MessageType_Name(message.type);
     // The command would reset the number of queues unless it names them.
-    const std::string arguments =
-        fmt::format("-t {} -r {} -w {} -a +message.type={}", name,
-                    topic.brokers.front().read_queue_nums, topic.brokers.front().write_queue_nums, type);
+    const std::string arguments = fmt::format("-t {} -r {} -w {} -a +message.type={}", name,
+                                              topic.brokers.front().read_queue_nums,
+                                              topic.brokers.front().write_queue_nums, type);
     return Refuse(v2::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
                   fmt::format("topic {} takes {} messages, and this one is {}. Use another topic, "
                               "or change its type: {}",
@@ -205,7 +207,8 @@ Outcome<wire::RemotingCommand> AskBrokerOf(Context& ctx, const Parts& parts,
 Outcome<void> SendMessage(Context& ctx, const Parts& parts, const Caller& caller,
                           v2::SendMessageRequest& request, v2::SendMessageResponse& response) {
   if (request.messages().empty() || request.messages_size() > kMostMessagesOfASend) {
-    return Refuse(v2::BAD_REQUEST, fmt::format("a send has 1 to {} messages", kMostMessagesOfASend));
+    return Refuse(v2::BAD_REQUEST,
+                  fmt::format("a send has 1 to {} messages", kMostMessagesOfASend));
   }
   const v2::Resource resource = request.messages(0).topic();
   const std::string& name = resource.name();
@@ -259,7 +262,8 @@ Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller&,
 }
 
 Outcome<void> RecallMessage(Context& ctx, const Parts& parts, const Caller&,
-                            v2::RecallMessageRequest& request, v2::RecallMessageResponse& response) {
+                            v2::RecallMessageRequest& request,
+                            v2::RecallMessageResponse& response) {
   const Result<wire::RecallHandle> handle = wire::RecallHandle::Parse(request.recall_handle());
   if (!handle.has_value()) return Refuse(v2::BAD_REQUEST, "the recall handle is malformed");
   const wire::RecallMessageRequestHeader header{.producer_group = request.topic().name(),

@@ -35,7 +35,8 @@ Refusal Overloaded() {
 // A handler may have set the status itself.
 template <typename Response>
 void AnswerWith(http2::Call& call, Response& response, const Outcome<void>& outcome) {
-  if (!outcome.has_value() || !response.has_status()) SetStatus(*response.mutable_status(), outcome);
+  if (!outcome.has_value() || !response.has_status())
+    SetStatus(*response.mutable_status(), outcome);
   call.Write(Framed(response));
   call.Finish();
 }
@@ -63,7 +64,8 @@ const Service::Method* Service::FindMethod(std::string_view path) {
       {"NotifyClientTermination", &Service::Terminate},
   };
   if (!path.starts_with(kServicePath)) return nullptr;
-  const Method* method = std::ranges::find(kMethods, path.substr(kServicePath.size()), &Method::name);
+  const Method* method =
+      std::ranges::find(kMethods, path.substr(kServicePath.size()), &Method::name);
   return method == std::end(kMethods) ? nullptr : method;
 }
 
@@ -137,10 +139,11 @@ bool Service::Spawn(const Caller& caller, UniqueFunction<void(Context&)> body) {
   const nanoseconds left = caller.call->deadline() - executor.Now();
   const nanoseconds margin = std::min<nanoseconds>(left / 10, kTimeToAnswer);
   const Tick deadline = executor.Now() + std::min<nanoseconds>(left - margin, kLongestCall);
-  return executor.Spawn(gate_, "grpc call", [deadline, body = std::move(body)](Context& ctx) mutable {
-    Context limited = ctx.WithDeadline(deadline);
-    body(limited);
-  });
+  return executor.Spawn(gate_, "grpc call",
+                        [deadline, body = std::move(body)](Context& ctx) mutable {
+                          Context limited = ctx.WithDeadline(deadline);
+                          body(limited);
+                        });
 }
 
 template <auto kHandler>

@@ -43,7 +43,8 @@ void SetGroupBackoff(const wire::SubscriptionGroupConfig& group, v2::RetryPolicy
     SetDuration(*backoff.add_next(), milliseconds(ms));
   }
   if (!backoff.next().empty()) return;
-  for (const milliseconds level : wire::kDefaultDelayLevels) SetDuration(*backoff.add_next(), level);
+  for (const milliseconds level : wire::kDefaultDelayLevels)
+    SetDuration(*backoff.add_next(), level);
 }
 
 Outcome<void> CompleteSubscription(Context& ctx, const Parts& parts, v2::Settings& settings) {

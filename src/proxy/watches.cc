@@ -36,11 +36,10 @@ void Watches::Ask(Table::iterator watch) {
   if (executor_.Now() < watch->second.paused_until) {
     return watch->second.pause.Arm(watch->second.paused_until, [this, watch] { Ask(watch); });
   }
-  const wire::NotificationRequestHeader header{
-      .consumer_group = key.group,
-      .topic = key.topic,
-      .poll_time = milliseconds(kNotificationHold).count(),
-      .order = key.orderly};
+  const wire::NotificationRequestHeader header{.consumer_group = key.group,
+                                               .topic = key.topic,
+                                               .poll_time = milliseconds(kNotificationHold).count(),
+                                               .order = key.orderly};
   brokers_.Send({.broker = key.broker,
                  .topic = key.topic,
                  .command = wire::MakeRequest(wire::RequestCode::kNotification, header),

@@ -173,7 +173,8 @@ Result<size_t> TlsStream::TryWrite(std::span<const Slice> from) {
   std::string joined;
   Slice plain = from.front().first(std::min(from.front().size(), kMostTakenAtOnce));
   if (from.size() > 1 && plain.size() < kMostTakenAtOnce) {
-    for (const Slice slice : from) joined += AsText(slice).substr(0, kMostTakenAtOnce - joined.size());
+    for (const Slice slice : from)
+      joined += AsText(slice).substr(0, kMostTakenAtOnce - joined.size());
     plain = AsBytes(joined);
   }
   size_t taken = 0;
