@@ -19,7 +19,7 @@ RUN useradd --uid 3000 --user-group --create-home rocketmq \
 USER 3000:3000
 ENV HOME=/home/rocketmq
 WORKDIR /home/rocketmq
-EXPOSE 9876 10909 10911 10912 5557 5558 8082
+EXPOSE 9876 10909 10911 10912 5557 5558 8080 8081 8082
 # The store is where mqbroker keeps it, and the other files lie beside it, in the same volume. The
 # Console prints the token for its login at the first start.
 CMD ["mqstandalone", "--data", "/home/rocketmq/store", "--store", "/home/rocketmq/store", \

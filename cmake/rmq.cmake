@@ -78,6 +78,10 @@ function(rmq_library)
   add_library(rmq_${ARG_NAME} STATIC ${ARG_SRCS})
   add_library(rmq::${ARG_NAME} ALIAS rmq_${ARG_NAME})
   target_link_libraries(rmq_${ARG_NAME} PUBLIC rmq_options ${RMQ_FMT} ${ARG_DEPS} PRIVATE ${ARG_PRIVATE})
+  # With sanitizers, optimizing more than doubles the time to compile. It pays where tests spend their time.
+  if(RMQ_SANITIZE AND ARG_NAME MATCHES "^(base|runtime|sim|store|wire)$")
+    target_compile_options(rmq_${ARG_NAME} PRIVATE -O1)
+  endif()
 endfunction()
 
 # rmq_test(NAME store_test SRCS a_test.cc DEPS rmq::store): a GoogleTest program, one ctest entry.

@@ -8,6 +8,7 @@ rmq_fuzz(NAME register_broker_body_fuzz SRCS register_broker_body_fuzz.cc DEPS r
 rmq_fuzz(NAME properties_text_fuzz SRCS properties_text_fuzz.cc DEPS rmq::wire)
 rmq_fuzz(NAME sql_expression_fuzz SRCS sql_expression_fuzz.cc DEPS rmq::filter)
 rmq_fuzz(NAME http_fuzz SRCS http_fuzz.cc DEPS rmq::http)
+rmq_fuzz(NAME receipt_fuzz SRCS receipt_fuzz.cc DEPS rmq::wire)
 
 # A store with hostile files.
 add_library(rmq_fuzzed_store STATIC store_for_fuzz.cc)
@@ -22,6 +23,11 @@ rmq_fuzz(NAME open_config_json_fuzz SRCS open_config_json_fuzz.cc DEPS rmq::fuzz
 
 # A running broker.
 rmq_fuzz(NAME replication_port_fuzz SRCS replication_port_fuzz.cc DEPS rmq::fuzzed_store rmq::broker)
+
+# A running proxy.
+rmq_library(NAME fuzzed_proxy SRCS proxy_for_fuzz.cc DEPS rmq::fuzzed_store rmq::harness)
+rmq_fuzz(NAME proxy_port_fuzz SRCS proxy_port_fuzz.cc DEPS rmq::fuzzed_proxy)
+rmq_fuzz(NAME grpc_request_fuzz SRCS grpc_request_fuzz.cc DEPS rmq::fuzzed_proxy)
 
 # Runs of the swarm.
 rmq_fuzz(NAME swarm_fuzz SRCS swarm_fuzz.cc DEPS rmq::fuzzed_store rmq::replay)

@@ -27,7 +27,7 @@ install(FILES rocketmqConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/rocketmqConfigVer
 rmq_program(NAME orders SRCS try/orders.cc DEPS rocketmq::rocketmq)
 
 if(NOT RMQ_CLIENT_ONLY)
-  set(programs mqnamesrv mqbroker mqfiltersrv mqstandalone mqadmin mqconsole storectl)
+  set(programs mqnamesrv mqbroker mqproxy mqfiltersrv mqstandalone mqadmin mqconsole storectl)
   add_dependencies(installed ${programs})
   install(TARGETS ${programs} DESTINATION bin COMPONENT servers OPTIONAL)
   install(DIRECTORY monitoring DESTINATION share/rocketmq COMPONENT servers

@@ -16,10 +16,15 @@ add_library(rmq_harness STATIC
   harness/checkers/oracle_quiet.cc harness/checkers/oracle_waiting.cc harness/checkers/order_book.cc
   harness/checkers/promptness.cc harness/checkers/queue_reader.cc
   harness/checkers/disk_witness.cc harness/checkers/link_witness.cc harness/checkers/log_auditor.cc
-  harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc)
+  harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc
+  harness/cluster/fleet.cc harness/workloads/remoting_channel.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
+if(NOT RMQ_LIBCXX)  # kBuildHasProxies
+  target_sources(rmq_harness PRIVATE harness/cluster/proxies.cc harness/workloads/grpc_channel.cc)
+  target_link_libraries(rmq_harness PUBLIC rmq::proxy_client)
+endif()
 
 rmq_test(NAME cluster_test SRCS first_message_test.cc swarm_test.cc witness_test.cc DEPS rmq::harness TIMEOUT 300)
 
@@ -137,3 +142,7 @@ set_source_files_properties(console/stored_files_test.cc PROPERTIES
 rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc console/desk.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq::harness rmq::console rmq::http_for_test rmq::mqadmin_commands)
+
+# gRPC clients, proxies and brokers.
+rmq_test(NAME proxy_test SRCS scenarios/proxy_calls_test.cc scenarios/proxy_ports_test.cc
+  scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness)

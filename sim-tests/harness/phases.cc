@@ -69,7 +69,10 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     ctx.executor().Spawn(storm, "filters", [this](Context& own) { filters_->Disturb(own); });
   }
   if (caller_.has_value()) caller_->Start();
-  if (poppers_.has_value()) poppers_->Start();
+  if (poppers_.has_value()) {
+    poppers_->Start();
+    ctx.executor().Spawn(storm, "proxies", [this](Context& own) { poppers_->Disturb(own); });
+  }
   faults.Run(ctx);
   storm.Close(ctx);
 }

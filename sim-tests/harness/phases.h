@@ -46,7 +46,9 @@ class Phases {
   // Storm has an Administrator, and probes of offsets and locks.
   void AddMetadataProbes() { probes_.emplace(cluster_, oracle_); }
   // Storm has groups that pop at this broker.
-  void AddPoppers(int broker) { poppers_.emplace(cluster_, oracle_, broker); }
+  void AddPoppers(int broker, bool with_proxies) {
+    poppers_.emplace(cluster_, oracle_, broker, with_proxies);
+  }
   // Verify sends wrong requests.
   void AddWrongRequests() { sends_wrong_requests_ = true; }
   void AddFarTimers() { shop_.AddFarTimers(); }

@@ -226,7 +226,10 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     phases.AddMetadataProbes();
     if (draws.Chance("workload: wrong requests", sim::kNoObject, 1, 16)) phases.AddWrongRequests();
     // The last broker is the one that has replicas most often.
-    if (draws.Draw("workload: pop", sim::kNoObject, 2) == 1) phases.AddPoppers(/*broker=*/1);
+    const bool with_proxies = draws.Draw("cluster: proxies", sim::kNoObject, 3) > 0;
+    if (draws.Draw("workload: pop", sim::kNoObject, 2) == 1) {
+      phases.AddPoppers(/*broker=*/1, with_proxies);
+    }
     phases.OpenShop(seconds(Pick(draws, "workload: the shop waits", {0, 3, 30})));
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {

@@ -110,9 +110,27 @@ std::string FreePortFlags(Context& ctx, runtime::Runtime& runtime) {
 // CONFIG-15.
 TEST_F(Daemons, PrintTheirNameAndVersion) {
   for (const std::string name :
-       {"mqbroker", "mqnamesrv", "mqfiltersrv", "mqconsole", "mqstandalone"}) {
+       {"mqbroker", "mqnamesrv", "mqfiltersrv", "mqconsole", "mqstandalone", "mqproxy"}) {
     EXPECT_EQ(OutputOf(name + " --version"), fmt::format("exit 0: {} {}\n", name, kVersion));
   }
+}
+
+// PROXY-1.
+TEST_F(Daemons, RunAProxyAloneOrBesideABroker) {
+  Write("p.json", R"({"bindAddress": "127.0.0.1", "grpcServerPort": 0, "remotingListenPort": 0})");
+  Write("b.conf",
+        "bindAddress=127.0.0.1\nbrokerIP1=127.0.0.1\nlistenPort=0\nhaListenPort=0\n"
+        "mappedFileSizeCommitLog=1048576\nmaxHashSlotNum=16\nmaxIndexNum=64\n");
+  for (const std::string daemon :
+       {"mqproxy", "mqproxy -pm local -bc b.conf", "mqbroker --enable-proxy -c b.conf"}) {
+    Command command(home_, daemon + " -n 127.0.0.1:1 -pc p.json");
+    const std::string start = command.ReadUntil("rocketmq-proxy startup successfully");
+    EXPECT_THAT(start, HasSubstr("gRPC at 127.0.0.1:"));
+    EXPECT_EQ(start.contains("boot success"), daemon != "mqproxy") << start;
+  }
+  Write("p.json", R"({"grpcServerPort": "many"})");
+  EXPECT_THAT(OutputOf("mqproxy -n 127.0.0.1:1 -pc p.json"),
+              AllOf(HasSubstr("exit 2: "), HasSubstr("p.json: grpcServerPort: ")));
 }
 
 // CONFIG-13. The flags make a daemon end at once that takes no notice of the variable.

@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "ha/java_wire.h"
+#include "runtime/acceptor.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 
@@ -15,7 +16,6 @@ namespace {
 constexpr int64_t kMaxFetchBytes = 1 << 20;
 constexpr int64_t kMaxTerm = int64_t{1} << 53;  // Far below overflow, however many terms follow.
 constexpr size_t kMaxConnections = 256;
-constexpr milliseconds kAcceptRetryDelay{100};
 
 // HA-8. Empty if the first 8 bytes of a connection are the greeting, or may be a Java slave's
 // offset.
@@ -58,7 +58,10 @@ void Throttle::Sent(Tick now, size_t size) {
 
 Result<Endpoint> LogServer::Listen(Context& ctx, Endpoint at) {
   RMQ_TRY(listener_, node_.runtime.network().Listen(ctx, at));
-  ctx.executor().Spawn(gate_, "ha accept", [this](Context& own) { AcceptAll(own); });
+  ctx.executor().Spawn(gate_, "ha accept", [this](Context& own) {
+    runtime::AcceptAll(own, *listener_, node_.runtime.log(),
+                       {.area = "ha", .admit = std::bind_front(&LogServer::TakeConnection, this)});
+  });
   return listener_->local();
 }
 
@@ -67,26 +70,19 @@ void LogServer::Close(Context& ctx) {
   listener_.reset();
 }
 
-void LogServer::AcceptAll(Context& ctx) {
-  while (ctx.Check().has_value()) {
-    Result<std::unique_ptr<runtime::Stream>> stream = listener_->Accept(ctx);
-    if (!stream.has_value()) {
-      static_cast<void>(ctx.SleepFor(kAcceptRetryDelay));
-      continue;
-    }
-    if (gate_.fiber_count() > kMaxConnections) continue;
-    Connection connection{
-        .link = Link(*std::move(stream), milliseconds(node_.options.housekeeping_interval_ms)),
-        .number = ++last_number_,
-        .throttle = Throttle(node_.options)};
-    ctx.executor().Spawn(gate_, "ha connection",
-                         [this, connection = std::move(connection)](Context& own) mutable {
-                           const Result<void> ended = Serve(own, connection);
-                           RMQ_LOG(node_.runtime.log(), kDebug, "ha", "{}: {}",
-                                   connection.link.peer().ToString(), ended.error().ToString());
-                           node_.replicas.LinkClosed(connection.number);
-                         });
-  }
+bool LogServer::TakeConnection(std::unique_ptr<runtime::Stream> stream) {
+  if (gate_.fiber_count() > kMaxConnections) return false;
+  Connection connection{
+      .link = Link(std::move(stream), milliseconds(node_.options.housekeeping_interval_ms)),
+      .number = ++last_number_,
+      .throttle = Throttle(node_.options)};
+  return node_.runtime.executor().Spawn(
+      gate_, "ha connection", [this, connection = std::move(connection)](Context& own) mutable {
+        const Result<void> ended = Serve(own, connection);
+        RMQ_LOG(node_.runtime.log(), kDebug, "ha", "{}: {}", connection.link.peer().ToString(),
+                ended.error().ToString());
+        node_.replicas.LinkClosed(connection.number);
+      });
 }
 
 // Always returns an error.

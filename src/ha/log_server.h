@@ -56,7 +56,7 @@ class LogServer {
     Roster roster_sent;
   };
 
-  void AcceptAll(Context& ctx);
+  bool TakeConnection(std::unique_ptr<runtime::Stream> stream);
   Result<void> Serve(Context& ctx, Connection& connection);
   Result<void> ReceiveRequests(Context& ctx, Connection& connection, runtime::Gate& replier);
   Result<void> Admit(Context& ctx, Connection& connection, const Request& request, Reply& reply);

@@ -5,6 +5,7 @@
 #include <array>
 
 #include "base/text.h"
+#include "runtime/acceptor.h"
 #include "runtime/mutex.h"
 
 namespace rmq::http {
@@ -12,7 +13,6 @@ namespace {
 
 using runtime::Stream;
 
-constexpr milliseconds kAcceptPause{100};
 constexpr milliseconds kLinger{1000};
 constexpr size_t kMaxRefusals = 64;
 
@@ -235,16 +235,11 @@ void Server::Close(Context& ctx) {
 }
 
 void Server::AcceptAll(Context& ctx) {
-  while (ctx.Yield().has_value()) {
-    Result<std::unique_ptr<Stream>> stream = listener_->Accept(ctx);
-    if (stream.has_value()) {
-      Admit(ctx, *std::move(stream));
-    } else if (ctx.Check().has_value() && stream.error().code() != ErrorCode::kUnavailable) {
-      RMQ_LOG(runtime_.log(), kWarn, "http", "port {}: accept: {}", local_.port,
-              stream.error().ToString());
-      (void)ctx.SleepFor(kAcceptPause);
-    }
-  }
+  const auto admit = [&](std::unique_ptr<Stream> stream) {
+    Admit(ctx, std::move(stream));
+    return true;  // It answers those that it refuses.
+  };
+  runtime::AcceptAll(ctx, *listener_, runtime_.log(), {.area = "http", .admit = admit});
 }
 
 // HTTP-6.

@@ -38,8 +38,7 @@ Result<std::optional<std::string>> TestClient::Stream::Next(Context& ctx) {
   }
   const std::string_view status = call_->Header(kStatusHeaders[0]);
   if (status == "0") return std::nullopt;
-  if (status.empty())
-    return Fail(ErrorCode::kConnectionReset, "the call has ended without a status");
+  if (status.empty()) return Fail(ErrorCode::kConnectionReset, "the call has no status");
   return Fail(ErrorCode::kRejected,
               fmt::format("{}: {}", status, call_->Header(kStatusHeaders[1])));
 }
@@ -167,13 +166,15 @@ Result<v2::Code> TestClient::Ack(Context& ctx, const std::string& group,
 }
 
 Result<v2::Code> TestClient::ChangeInvisible(Context& ctx, const std::string& group,
-                                             const v2::Message& message, milliseconds invisible) {
+                                             const v2::Message& message, milliseconds invisible,
+                                             bool suspend) {
   v2::ChangeInvisibleDurationRequest request;
   request.mutable_group()->set_name(group);
   *request.mutable_topic() = message.topic();
   request.set_message_id(message.system_properties().message_id());
   request.set_receipt_handle(message.system_properties().receipt_handle());
   SetDuration(*request.mutable_invisible_duration(), invisible);
+  request.set_suspend(suspend);
   return CodeIn(Call<v2::ChangeInvisibleDurationResponse>(ctx, "ChangeInvisibleDuration", request));
 }
 

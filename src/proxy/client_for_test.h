@@ -84,7 +84,8 @@ class TestClient final : private http2::CallHandler {
   Result<Received> Receive(Context& ctx, const ReceiveOptions& options);
   Result<v2::Code> Ack(Context& ctx, const std::string& group, const v2::Message& message);
   Result<v2::Code> ChangeInvisible(Context& ctx, const std::string& group,
-                                   const v2::Message& message, milliseconds invisible);
+                                   const v2::Message& message, milliseconds invisible,
+                                   bool suspend = false);
   Result<v2::Code> Heartbeat(Context& ctx);
   Result<v2::Code> Terminate(Context& ctx);
 

@@ -16,6 +16,22 @@ constexpr size_t kMostNewcomers = 4096;  // A handshake has some 50 KB of buffer
 constexpr size_t kRoomBesideBodies = 1 << 20;
 constexpr std::array kKeptHeaders = {kClientIdHeader, kLanguageHeader};
 
+constexpr size_t kLongestPreamble = 4096;
+
+// HAProxy's PROXY protocol: a line of text, or a header of 16 bytes that ends with a length.
+bool IsPreamble(std::string_view first) {
+  return first.starts_with("PROX") || first.starts_with("\r\n\r\n");
+}
+
+// How many bytes may be read without passing the end of what identifies a connection.
+size_t BytesMissing(std::string_view first) {
+  constexpr size_t kBinaryHeader = 16;
+  if (!IsPreamble(first)) return http2::kPrefaceStart.size() - first.size();
+  if (first.front() == 'P') return first.ends_with('\n') ? 0 : 1;
+  if (first.size() < kBinaryHeader) return kBinaryHeader - first.size();
+  return kBinaryHeader + LoadBigEndian<uint16_t>(AsBytes(first).data() + 14) - first.size();
+}
+
 // A stream whose first bytes have been read already.
 class Rewound final : public runtime::Stream {
  public:
@@ -114,17 +130,23 @@ void Ports::ReadFirstBytes(uint64_t number) {
 }
 
 bool Ports::Identify(Newcomer& newcomer) {
-  std::array<std::byte, http2::kPrefaceStart.size()> bytes{};
-  const Result<size_t> read =
-      newcomer.stream->TryRead(std::span(bytes).subspan(newcomer.first_bytes.size()));
-  if (!read.has_value() && read.error().code() == ErrorCode::kWouldBlock) return true;
-  if (!read.has_value()) {
-    RMQ_LOG(runtime_.log(), kDebug, "proxy", "{}: {}", newcomer.stream->peer().ToString(),
-            read.error().ToString());
+  while (const size_t missing = BytesMissing(newcomer.first_bytes)) {
+    if (newcomer.first_bytes.size() + missing > kLongestPreamble) return false;
+    std::array<std::byte, kLongestPreamble> bytes;  // on the scheduler's stack
+    const Result<size_t> read = newcomer.stream->TryRead(std::span(bytes).first(missing));
+    if (!read.has_value() && read.error().code() == ErrorCode::kWouldBlock) return true;
+    if (!read.has_value()) {
+      RMQ_LOG(runtime_.log(), kDebug, "proxy", "{}: {}", newcomer.stream->peer().ToString(),
+              read.error().ToString());
+    }
+    if (read.value_or(0) == 0) return false;
+    newcomer.first_bytes += AsText(Slice(bytes).first(*read));
   }
-  if (read.value_or(0) == 0) return false;
-  newcomer.first_bytes += AsText(Slice(bytes).subspan(newcomer.first_bytes.size(), *read));
-  if (newcomer.first_bytes.size() < bytes.size()) return true;
+  if (IsPreamble(newcomer.first_bytes)) {
+    // Anybody can write one, so its addresses are not used.
+    newcomer.first_bytes.clear();
+    return !newcomer.secured && !std::exchange(newcomer.had_preamble, true);
+  }
 
   runtime::Executor& executor = runtime_.executor();
   const std::string first = std::exchange(newcomer.first_bytes, {});

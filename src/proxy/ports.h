@@ -36,6 +36,7 @@ class Ports final : private http2::CallHandler {
     explicit Newcomer(runtime::Executor& executor) : timeout(executor) {}
     std::unique_ptr<runtime::Stream> stream;
     std::string first_bytes;
+    bool had_preamble = false;
     bool secured = false;
     runtime::Timer timeout;
   };

@@ -10,11 +10,10 @@ constexpr milliseconds kLookWhetherIdle{10};
 
 class Proxy {
  public:
-  Proxy(runtime::Runtime& runtime, const ProxyConfig& config, std::vector<std::string> name_servers)
+  Proxy(runtime::Runtime& runtime, const ProxyConfig& config, std::vector<std::string> name_servers,
+        std::shared_ptr<http2::Budget> budget)
       : runtime_(runtime),
         config_(config),
-        budget_(std::make_shared<http2::Budget>(
-            http2::Budget{.limit = static_cast<size_t>(config.max_buffered_bytes)})),
         max_frame_size_(wire::FrameSizeFor(static_cast<int32_t>(config.max_body_bytes))),
         brokers_(runtime, std::move(name_servers), max_frame_size_),
         catalog_(runtime, brokers_, config.cluster),
@@ -24,9 +23,9 @@ class Proxy {
         traces_(runtime.clock(), brokers_, config.trace),
         parts_{runtime, config, brokers_, catalog_, clients_, leases_, traces_},
         service_(parts_),
-        relay_(runtime, config, brokers_, budget_),
+        relay_(runtime, config, brokers_, budget),
         certificate_(runtime, config),
-        ports_(runtime, config, certificate_, service_, relay_, budget_) {
+        ports_(runtime, config, certificate_, service_, relay_, budget) {
     clients_.WhenLeaving([this](Client& client) { registrar_.Unregister(client); });
   }
 
@@ -79,7 +78,6 @@ class Proxy {
 
   runtime::Runtime& runtime_;
   const ProxyConfig& config_;
-  const std::shared_ptr<http2::Budget> budget_;
   const uint32_t max_frame_size_;
   Brokers brokers_;
   Catalog catalog_;
@@ -100,7 +98,9 @@ class Proxy {
 Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions options) {
   auto name_servers = client::NameServers::Parse(options.config.name_servers);
   if (!name_servers.has_value()) return Fail(WithContext(name_servers.error(), "namesrvAddr"));
-  const auto proxy = std::make_unique<Proxy>(runtime, options.config, *std::move(name_servers));
+  const auto budget = std::make_shared<http2::Budget>(
+      http2::Budget{.limit = static_cast<size_t>(options.config.max_buffered_bytes)});
+  auto proxy = std::make_unique<Proxy>(runtime, options.config, *std::move(name_servers), budget);
   const Result<Endpoint> grpc = proxy->Start(ctx);
   if (grpc.has_value()) {
     if (options.started) options.started(*grpc);
@@ -109,6 +109,8 @@ Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions opti
   }
   Context stopping = ctx.WithoutEnd();
   proxy->Stop(stopping);
+  proxy.reset();
+  RMQ_ASSERT(budget->used == 0);  // A proxy that miscounts would refuse everybody in the end.
   if (!grpc.has_value()) return Fail(grpc.error());
   RMQ_LOG(runtime.log(), kInfo, "proxy", "stopped");
   return {};

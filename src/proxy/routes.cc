@@ -40,10 +40,18 @@ void PlaceQueue(v2::MessageQueue& queue, const wire::QueueData& broker, int32_t 
 
 }  // namespace
 
-Outcome<void> QueryRoute(Context& ctx, const Parts& parts, const Caller&,
+Outcome<void> QueryRoute(Context& ctx, const Parts& parts, const Caller& caller,
                          v2::QueryRouteRequest& request, v2::QueryRouteResponse& response) {
   RMQ_TRY(const TopicPtr topic, parts.catalog.Topic(ctx, request.topic(), Freshness::kCurrent));
-  RMQ_TRY(const auto pattern, QueuePattern(request.topic(), request.endpoints(), *topic));
+  RMQ_TRY(auto pattern, QueuePattern(request.topic(), request.endpoints(), *topic));
+  // Python's client refuses other types itself, whatever its Settings say. Its user would not see
+  // the command that changes the topic.
+  if (caller.client->language == wire::LanguageCode::kPython) {
+    for (const v2::MessageType type : {v2::NORMAL, v2::FIFO, v2::DELAY, v2::TRANSACTION}) {
+      if (std::ranges::count(pattern.accept_message_types(), type) > 0) continue;
+      pattern.add_accept_message_types(type);
+    }
+  }
   for (const wire::QueueData& broker : topic->brokers) {
     const int32_t count = std::max({ReadableQueueCount(broker), WritableQueueCount(broker), 1});
     for (int32_t id = 0; id < count; ++id) {

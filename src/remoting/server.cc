@@ -3,7 +3,7 @@
 #include <map>
 
 #include "base/assert.h"
-#include "base/marks.h"
+#include "runtime/acceptor.h"
 #include "runtime/mutex.h"
 
 namespace rmq::remoting {
@@ -45,8 +45,7 @@ class Server::Impl : public RequestHandler {
  private:
   friend class Server;
   void AcceptAll(Context& ctx);
-  void Add(std::unique_ptr<runtime::Stream> stream);
-  void Refused(std::string_view why);
+  bool Admit(std::unique_ptr<runtime::Stream> stream);
 
   runtime::Runtime& runtime_;
   Executor& executor_;
@@ -55,49 +54,24 @@ class Server::Impl : public RequestHandler {
   RequestHandler& handler_;
   const ServerOptions options_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;  // by id
-  uint64_t refused_ = 0;
   runtime::Condition all_closed_;
   runtime::Gate gate_;
 };
 
-// CONN-10. Whatever Accept says passes: no descriptors, a peer that went away before we came. Only
-// being told to stop ends it.
 void Server::Impl::AcceptAll(Context& ctx) {
-  while (ctx.Check().has_value()) {
-    Result<std::unique_ptr<runtime::Stream>> stream = listener_->Accept(ctx);
-    if (stream.has_value()) {
-      Add(*std::move(stream));
-      continue;
-    }
-    if (stream.error().code() == ErrorCode::kCancelled) return;
-    if (stream.error().code() == ErrorCode::kUnavailable) {
-      Refused(stream.error().message());
-      if (!ctx.Yield().has_value()) return;
-      continue;
-    }
-    RMQ_REACHED("remoting: accept fails");
-    RMQ_LOG(runtime_.log(), kWarn, "remoting", "port {}: accept: {}", local_.port,
-            stream.error().ToString());
-    if (!ctx.SleepFor(options_.accept_pause).has_value()) return;
-  }
+  runtime::AcceptAll(ctx, *listener_, runtime_.log(),
+                     {.area = "remoting",
+                      .pause = options_.accept_pause,
+                      .admit = std::bind_front(&Impl::Admit, this)});
 }
 
-void Server::Impl::Add(std::unique_ptr<runtime::Stream> stream) {
-  if (connections_.size() >= options_.max_connections) {
-    return Refused("as many as there may be");
-  }
+bool Server::Impl::Admit(std::unique_ptr<runtime::Stream> stream) {
+  if (connections_.size() >= options_.max_connections) return false;
   auto connection =
       Connection::Start(runtime_, executor_, std::move(stream), *this, options_.connection);
   const uint64_t id = connection->id();
   connections_.emplace(id, std::move(connection));
-}
-
-// One line for the first and then for each 1,000: a flood must not flood the log.
-void Server::Impl::Refused(std::string_view why) {
-  if (refused_++ % 1000 != 0) return;
-  RMQ_LOG(runtime_.log(), kWarn, "remoting",
-          "port {}: {} connections are open, {} refused so far: {}", local_.port,
-          connections_.size(), refused_, why);
+  return true;
 }
 
 // CONN-11.

@@ -63,12 +63,15 @@ void LeaseLedger::Popped(const Group& group, const std::vector<Delivery>& batch,
       Report("I6", group, delivery.id, "though its filter rejects it");
     }
     // A group whose settings a failover has undone is made again with the defaults.
-    if (delivery.earlier_attempts >= group.attempt_limit && !oracle_.WasCutSince(name_, 0) &&
-        !IsDiskDamaged()) {
+    const bool may_have_defaults = oracle_.WasCutSince(name_, 0) || IsDiskDamaged();
+    if (delivery.earlier_attempts >= group.attempt_limit && !may_have_defaults) {
       Report("I6", group, delivery.id, "though it has used up its attempts");
     }
     CheckAgain(group, delivery, began);
-    if (group.in_order) CheckOrder(group, number->second);
+    // A proxy pops in order if the group's settings say so.
+    if (group.in_order && !(delivery.through_proxy && may_have_defaults)) {
+      CheckOrder(group, number->second);
+    }
     Seen& seen = groups_[group.name].messages[delivery.id];
     seen.last_delivered = cluster_.sim().Now();
     seen.copies[delivery.offset].leases[delivery.pop_time] = {

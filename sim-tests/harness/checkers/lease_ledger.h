@@ -29,6 +29,7 @@ class LeaseLedger {
     int64_t offset = 0;  // A send that was repeated leaves two messages with one id.
     int64_t pop_time = 0;
     int32_t earlier_attempts = 0;
+    bool through_proxy = false;
   };
 
   LeaseLedger(Cluster& cluster, Oracle& oracle, int broker)

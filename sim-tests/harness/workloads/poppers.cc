@@ -5,16 +5,15 @@
 #include <array>
 
 #include "client/admin.h"
+#include "client/pop_call.h"
+#include "harness/cluster/proxies.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
 #include "runtime/gate.h"
-#include "wire/message_properties.h"
 
 namespace rmq::simtest {
 namespace {
 
-constexpr const char* kPoppedTopic = "popped";
-constexpr int32_t kPoppedQueues = 2;
 const std::array<LeaseLedger::Group, 2> kPopGroups = {{
     {.name = "poppers", .in_order = false, .attempt_limit = 3},
     {.name = "poppers-in-order", .in_order = true, .attempt_limit = 1000},
@@ -22,19 +21,59 @@ const std::array<LeaseLedger::Group, 2> kPopGroups = {{
 constexpr milliseconds kMeanTimeToPopSend{250};
 constexpr milliseconds kPauseAfterFailedPop{500};
 constexpr milliseconds kPopPoll{2000};
-constexpr milliseconds kHolderPeriod{2000};
+// With the queues that a proxy gives them (PROXY-9). The first is no group.
+constexpr std::array<std::pair<const char*, int32_t>, 4> kMessageGroups = {
+    {{"", 0}, {"g1", 0}, {"g5", 1}, {"g4", 1}}};
+constexpr uint64_t kPopSender = 100;  // the object of its draws
+// A proxy waits 5 s for its calls.
+constexpr seconds kProxiesEnd{10};
+// A proxy drops a silent connection after 120 s, and so does a broker.
+constexpr seconds kGrpcClientsAreGone{270};
 // A new master gives each holder 60 s (POP-12), and a member may then need all its attempts.
 constexpr seconds kPoppersAreDone{150};
 
 }  // namespace
 
-Poppers::Poppers(Cluster& cluster, Oracle& oracle, int broker)
+Poppers::Poppers(Cluster& cluster, Oracle& oracle, int broker, bool with_proxies)
     : cluster_(cluster),
       sim_(cluster.sim()),
       oracle_(oracle),
       broker_(broker),
       ledger_(cluster, oracle, broker),
-      person_(sim_, "poppers") {}
+      person_(sim_, "poppers") {
+  RMQ_ASSERT(kBuildHasProxies || !with_proxies);
+  if constexpr (kBuildHasProxies) {
+    if (!with_proxies) return;
+    proxy::ProxyConfig config = SimulatedProxyConfig(cluster.name_server_list());
+    config.default_invisible_ms = kProxyLease.count();
+    config.check_message_type = false;
+    proxies_.emplace(sim_, oracle, Proxies(config));
+  }
+}
+
+void Poppers::Disturb(Context& ctx) {
+  if (proxies_.has_value()) proxies_->Disturb(ctx);
+}
+
+void Poppers::Finish() {
+  finishing_ = true;
+  for (size_t i = 0; proxies_.has_value() && i < proxies_->size(); ++i) {
+    if (!proxies_->Runs(i)) proxies_->Start(i);
+  }
+}
+
+Poppers::Channels Poppers::MakeChannels(runtime::Runtime& runtime, client::ClientInstance& client,
+                                        uint64_t number) {
+  Channels channels;
+  channels.push_back(MakeRemotingChannel(client, [this, number] { return AnyNode(number); }));
+  if constexpr (kBuildHasProxies) {
+    for (size_t i = 0; proxies_.has_value() && i < proxies_->size(); ++i) {
+      channels.push_back(
+          MakeGrpcChannel(runtime, proxies_->address(i), fmt::format("grpc-{}-{}", number, i)));
+    }
+  }
+  return channels;
+}
 
 void Poppers::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) {
@@ -44,11 +83,13 @@ void Poppers::Start() {
     while (!SetUp(ctx, *client).has_value() && ctx.SleepFor(kPauseAfterFailedPop).has_value()) {
     }
     runtime::TaskGroup all(ctx);
-    all.Spawn("send", [&](Context& own) { Send(own, *client); });
+    all.Spawn("send", [&](Context& own) {
+      Send(own, *client, MakeChannels(runtime, *client, kPopSender));
+    });
     all.Spawn("reset", [&](Context& own) { Reset(own, *client); });
     for (uint64_t number = 0; number < 2 * kPopGroups.size(); ++number) {
       all.Spawn("pop", [&, number](Context& own) {
-        Consume(own, {.client = *client, .group = kPopGroups[number % 2], .number = number});
+        Consume(own, {kPopGroups[number % 2], number, MakeChannels(runtime, *client, number)});
       });
     }
     all.Wait();
@@ -59,7 +100,11 @@ void Poppers::Start() {
 Result<void> Poppers::SetUp(Context& ctx, client::ClientInstance& client) {
   const BrokerAt master = cluster_.broker_at(broker_);
   for (const Group& group : kPopGroups) {
-    RMQ_TRY(SetGroupVersion(ctx, client, master, group.name, group.attempt_limit - 1));
+    wire::SubscriptionGroupConfig config;
+    config.group_name = group.name;
+    config.retry_max_times = group.attempt_limit - 1;
+    config.consume_message_orderly = group.in_order;
+    RMQ_TRY(client::CreateGroup(ctx, client, master.address, config));
   }
   wire::TopicConfig topic;
   topic.topic_name = kPoppedTopic;
@@ -69,26 +114,25 @@ Result<void> Poppers::SetUp(Context& ctx, client::ClientInstance& client) {
   return {};
 }
 
-void Poppers::Send(Context& ctx, client::ClientInstance& client) {
+void Poppers::Send(Context& ctx, client::ClientInstance& client, Channels channels) {
   sim::Draws& draws = sim_.draws();
   for (int number = 0; !finishing_; ++number) {
     const nanoseconds pause = DrawPause(draws, "pop: pause", sim::kNoObject, kMeanTimeToPopSend);
-    const auto key = static_cast<int32_t>(draws.Draw("pop: message group", sim::kNoObject, 4));
+    const auto [message_group, queue_id] =
+        kMessageGroups[draws.Draw("pop: message group", sim::kNoObject, kMessageGroups.size())];
+    const uint64_t drawn = draws.Draw("pop: channel", kPopSender, channels.size());
     const bool for_all = draws.Draw("pop: tag", sim::kNoObject, 5) != 4;
     const bool happens = DrawHappens(draws, "pop: sends");
     if (!ctx.SleepFor(pause).has_value()) return;
     // A failover may have undone topic and groups.
     if (!happens || finishing_ || (!is_set_up_ && !SetUp(ctx, client).has_value())) continue;
     const MessageId id = fmt::format("pop#{}", number);
-    const std::string message_group = key == 0 ? "" : fmt::format("g{}", key);
-    wire::Properties properties;
-    properties.Set(wire::kPropertyTags, for_all ? "A" : "B");
-    properties.Set(wire::kPropertyShardingKey, message_group);
+    const PopChannel::Outgoing message{id, for_all ? "A" : "B", message_group, queue_id};
+    // A proxy would spread the messages without a group over the queues.
+    PopChannel& channel = *channels[message.message_group.empty() ? 0 : drawn];
     const LeaseLedger::Moment began = ledger_.Now();
     ledger_.SendBegan(id, message_group, for_all);
-    is_set_up_ = SendToQueue(ctx, client, cluster_.broker_at(broker_), kPoppedTopic,
-                             key % kPoppedQueues, id, properties.ToString())
-                     .has_value();
+    is_set_up_ = channel.Send(ctx, message).has_value();
     if (is_set_up_) ledger_.SendAcked(id, began);
   }
 }
@@ -107,14 +151,23 @@ void Poppers::Reset(Context& ctx, client::ClientInstance& client) {
 }
 
 // Mostly the master; a replica forwards.
-BrokerAt Poppers::AnyNode(const Member& member) {
+BrokerAt Poppers::AnyNode(uint64_t number) {
   const std::vector<int> nodes = cluster_.NodesOf(broker_);
-  const uint64_t drawn = sim_.draws().Draw("pop: node", member.number, 4 * nodes.size());
-  if (finishing_ || drawn < 3 * nodes.size()) return cluster_.broker_at(broker_);
+  const uint64_t drawn = sim_.draws().Draw("pop: node", number, 4 * nodes.size());
+  if (finishing_ || number == kPopSender || drawn < 3 * nodes.size()) {
+    return cluster_.broker_at(broker_);
+  }
   return cluster_.node_at(nodes[drawn % nodes.size()]);
 }
 
-Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member, const BrokerAt& at,
+// Mostly that of its pop; any takes any handle.
+PopChannel& Poppers::AnyChannel(Member& member) {
+  const size_t count = member.channels.size();
+  const uint64_t drawn = sim_.draws().Draw("pop: other channel", member.number, 4 * count);
+  return *member.channels[drawn < 3 * count ? member.channel : drawn % count];
+}
+
+Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member,
                                                   wire::PopMessageRequestHeader header) {
   header.consumer_group = member.group.name;
   header.topic = kPoppedTopic;
@@ -126,23 +179,22 @@ Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member, 
     member.attempt_id = fmt::format("{}-{}", member.number, member.pop_count);
   }
   header.attempt_id = member.attempt_id;
+  PopChannel& channel = *member.channels[member.channel];
   const LeaseLedger::Moment began = ledger_.Now();
-  RMQ_TRY(
-      const auto answer,
-      member.client.Call(ctx, at.address, wire::MakeRequest(wire::RequestCode::kPopMessage, header),
-                         milliseconds(header.poll_time) + seconds(3)));
-  RMQ_TRY(const auto messages, client::ReadPopAnswer(header, at.name, answer));
+  RMQ_TRY(const auto messages, channel.Pop(ctx, header));
   member.attempt_id.clear();
   std::vector<Popped> batch;
   std::vector<LeaseLedger::Delivery> deliveries;
-  for (const auto& [message, handle] : messages) {
-    deliveries.push_back({.id = std::string(message->body.text()),
+  for (const auto& [body, earlier_attempts, handle] : messages) {
+    deliveries.push_back({.id = body,
                           .offset = handle.offset,
                           .pop_time = handle.pop_time,
-                          .earlier_attempts = message->reconsume_times});
+                          .earlier_attempts = earlier_attempts,
+                          .through_proxy = channel.is_grpc()});
     batch.push_back({deliveries.back(), handle});
-    RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {} pops {} as attempt {}: {}",
-            member.group.name, member.number, deliveries.back().id, message->reconsume_times + 1,
+    popped_groups_.insert(member.group.name);
+    RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {} pops {} on channel {} as attempt {}: {}",
+            member.group.name, member.number, body, member.channel, earlier_attempts + 1,
             handle.ToString());
   }
   ledger_.Popped(member.group, deliveries, began, milliseconds(header.invisible_time));
@@ -151,62 +203,80 @@ Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member, 
 
 void Poppers::Consume(Context& ctx, Member member) {
   sim::Draws& draws = sim_.draws();
-  while (ctx.Check().has_value()) {
+  for (bool has_failed = false; ctx.Check().has_value();) {
+    const bool changes = draws.Draw("pop: changes its channel", member.number, 8) == 7;
+    const uint64_t next = draws.Draw("pop: channel", member.number, member.channels.size());
+    // A proxy would let a new group begin at the last message if the first has expired (POP-4).
+    if (((changes && !finishing_) || has_failed) && popped_groups_.contains(member.group.name)) {
+      member.channel = next;
+    }
+    const PopChannel& channel = *member.channels[member.channel];
     constexpr std::array<int32_t, 3> kCounts = {32, 1, 3};
     wire::PopMessageRequestHeader header{.poll_time = kPopPoll.count()};
     header.max_msg_nums = kCounts[draws.Draw("pop: count", member.number, kCounts.size())];
     constexpr std::array<int64_t, 3> kLeasesMs = {5000, 2500, 1000};
     header.invisible_time = kLeasesMs[draws.Draw("pop: lease", member.number, kLeasesMs.size())];
-    if (draws.Draw("pop: holder", member.number, 5) == 4) {
+    if (draws.Draw("pop: holder", member.number, 5) >= (channel.is_grpc() ? 2 : 4)) {
       header.holder = fmt::format("{}-{}", member.number, member.pop_count);
-      header.invisible_time = kHolderPeriod.count();
+      header.invisible_time = channel.holder_period().count();
     }
-    const auto batch = Pop(ctx, member, AnyNode(member), header);
-    if (!batch.has_value()) {
+    const auto batch = Pop(ctx, member, header);
+    has_failed = !batch.has_value();
+    if (has_failed) {
       static_cast<void>(ctx.SleepFor(kPauseAfterFailedPop));
-      continue;
-    }
-    if (!header.holder.empty() && !batch->empty()) Renew(ctx, member, header.holder, *batch);
-    for (const Popped& popped : *batch) {
-      const bool is_acked = Handle(ctx, member, popped, milliseconds(header.invisible_time));
-      if (!is_acked && member.group.in_order) break;
+    } else if (!batch->empty()) {
+      HandleBatch(ctx, member, header, *batch);
     }
   }
 }
 
-// The member works for longer than one period.
+void Poppers::HandleBatch(Context& ctx, Member& member, const wire::PopMessageRequestHeader& header,
+                          const std::vector<Popped>& batch) {
+  const uint64_t drawn = sim_.draws().Draw("pop: holds", member.number, 6);
+  if (!header.holder.empty() && drawn >= 4) Renew(ctx, member, header.holder, batch);
+  std::vector<LeaseLedger::Delivery> open;
+  bool goes_on = true;
+  for (const Popped& popped : batch) {
+    const Outcome outcome =
+        goes_on ? Handle(ctx, member, popped, milliseconds(header.invisible_time)) : Outcome::kOpen;
+    if (outcome == Outcome::kOpen) open.push_back(popped.delivery);
+    goes_on = outcome == Outcome::kAcked || !member.group.in_order;
+  }
+  if (header.holder.empty() || open.empty()) return;
+  const bool in_order = drawn % 2 == 1;
+  for (const LeaseLedger::Delivery& delivery : open) {
+    if (in_order) ledger_.ChangeBegan(member.group, delivery, nanoseconds(0), /*suspend=*/false);
+  }
+  member.channels[member.channel]->Release(ctx, header.holder, in_order);
+}
+
+// The member works for three seconds.
 void Poppers::Renew(Context& ctx, Member& member, const std::string& holder,
                     const std::vector<Popped>& batch) {
-  for (int i = 0; i < 3 && !finishing_ && ctx.SleepFor(kHolderPeriod / 2).has_value(); ++i) {
+  PopChannel& channel = *member.channels[member.channel];
+  for (int i = 0; i < 3 && !finishing_ && ctx.SleepFor(seconds(1)).has_value(); ++i) {
     const LeaseLedger::Moment began = ledger_.Now();
-    const wire::RenewLeasesRequestHeader renewal{holder, kHolderPeriod.count()};
-    if (!Tell(ctx, member.client, AnyNode(member),
-              wire::MakeRequest(wire::RequestCode::kChangeMessageInvisibleTime, renewal))
-             .has_value()) {
-      continue;
-    }
+    if (!channel.Renew(ctx, holder)) continue;
     for (const Popped& popped : batch) {
-      ledger_.Renewed(member.group, popped.delivery, began, kHolderPeriod);
+      ledger_.Renewed(member.group, popped.delivery, began, channel.holder_period());
     }
   }
 }
 
-// True: it is acknowledged.
-bool Poppers::Handle(Context& ctx, Member& member, const Popped& popped, nanoseconds invisible) {
+Poppers::Outcome Poppers::Handle(Context& ctx, Member& member, const Popped& popped,
+                                 nanoseconds invisible) {
   const uint64_t drawn = sim_.draws().Draw("pop: handling", member.number, 40);
   // Some messages fail each time, and become dead letters.
   const bool is_poison = !member.group.in_order && popped.delivery.id.ends_with('7');
   if (is_poison || (!finishing_ && drawn >= 38)) {
-    if (drawn % 2 == 0) Change(ctx, member, popped, milliseconds(300), /*suspend=*/false);
-    return false;
+    if (drawn % 2 == 1) return Outcome::kOpen;
+    return Change(ctx, member, popped, milliseconds(300), /*suspend=*/false);
   }
   switch (finishing_ ? 0 : drawn) {
     case 37:
-      Change(ctx, member, popped, milliseconds(0), /*suspend=*/true);
-      return false;
+      return Change(ctx, member, popped, milliseconds(0), /*suspend=*/true);
     case 36:
-      Change(ctx, member, popped, seconds(9), /*suspend=*/false);
-      return false;
+      return Change(ctx, member, popped, seconds(9), /*suspend=*/false);
     case 35:
       static_cast<void>(ctx.SleepFor(invisible + milliseconds(500)));
       break;
@@ -220,31 +290,32 @@ bool Poppers::Handle(Context& ctx, Member& member, const Popped& popped, nanosec
       break;
   }
   // A second try follows the first at once, as that of a push consumer does.
-  return Ack(ctx, member, popped) || Ack(ctx, member, popped);
+  return Ack(ctx, member, popped) == Outcome::kAcked ? Outcome::kAcked : Ack(ctx, member, popped);
 }
 
-bool Poppers::Ack(Context& ctx, Member& member, const Popped& popped) {
+Poppers::Outcome Poppers::Ack(Context& ctx, Member& member, const Popped& popped) {
   const LeaseLedger::Moment began = ledger_.Now();
   ledger_.AckBegan(member.group, popped.delivery);
-  const Result<void> acked = Tell(ctx, member.client, AnyNode(member),
-                                  client::MakeAck(member.group.name, kPoppedTopic, popped.handle));
+  const Result<void> acked = AnyChannel(member).Ack(ctx, member.group.name, popped.handle);
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {} acknowledges {}: {}", member.group.name,
           member.number, popped.delivery.id, acked.has_value() ? "done" : acked.error().ToString());
-  if (acked.has_value()) ledger_.Acked(member.group, popped.delivery, began);
-  return acked.has_value();
+  if (!acked.has_value()) return Outcome::kOpen;
+  ledger_.Acked(member.group, popped.delivery, began);
+  return Outcome::kAcked;
 }
 
-void Poppers::Change(Context& ctx, Member& member, const Popped& popped, milliseconds to,
-                     bool suspend) {
+Poppers::Outcome Poppers::Change(Context& ctx, Member& member, const Popped& popped,
+                                 milliseconds to, bool suspend) {
   const LeaseLedger::Moment began = ledger_.Now();
   ledger_.ChangeBegan(member.group, popped.delivery, to, suspend);
-  const Result<void> changed = Tell(
-      ctx, member.client, AnyNode(member),
-      client::MakeChangeInvisibleTime(member.group.name, kPoppedTopic, popped.handle, to, suspend));
+  const Result<void> changed =
+      AnyChannel(member).Change(ctx, member.group.name, popped.handle, to, suspend);
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {} hides {} for {} ms: {}", member.group.name,
           member.number, popped.delivery.id, to.count(),
           changed.has_value() ? "done" : changed.error().ToString());
-  if (changed.has_value()) ledger_.Changed(member.group, popped.delivery, began, to);
+  if (!changed.has_value()) return Outcome::kOpen;
+  ledger_.Changed(member.group, popped.delivery, began, to);
+  return Outcome::kChanged;
 }
 
 // --- checks in a healed cluster ---
@@ -298,6 +369,29 @@ Result<void> Poppers::ProbePromptness(Context& ctx, client::ClientInstance& clie
   return handle.has_value() ? deleted : Fail(handle.error());
 }
 
+// ORACLE-66.
+void Poppers::EndProxies(Context& ctx, client::ClientInstance& client) {
+  const auto member_left = [&]() -> std::string {
+    for (const Group& group : kPopGroups) {
+      const auto members = client::FetchConsumerConnections(
+          ctx, client, cluster_.broker_at(broker_).address, group.name);
+      if (members.has_value() && !members->connection_set.empty()) {
+        return fmt::format("{} keeps a member that is gone", group.name);
+      }
+    }
+    return {};
+  };
+  std::string fault = WaitUntilFine(ctx, kGrpcClientsAreGone, member_left, seconds(3));
+  if (!fault.empty()) oracle_.Report("I16", fault);
+  for (size_t i = 0; i < proxies_->size(); ++i) {
+    if (proxies_->Runs(i)) proxies_->Stop(i);
+    fault = WaitUntilFine(ctx, kProxiesEnd, [&] {
+      return proxies_->Runs(i) ? fmt::format("proxy-{} does not stop", i) : "";
+    });
+    if (!fault.empty()) oracle_.Report("I15", fault);
+  }
+}
+
 void Poppers::CheckAll(Context& ctx) {
   WithClient(ctx, sim_, cluster_.name_server_list(), "pop-checker", [&](auto& client) {
     static_cast<void>(WithRetries(ctx, [&] { return SetUp(ctx, client); }));
@@ -311,6 +405,7 @@ void Poppers::CheckAll(Context& ctx) {
     const std::string fault = WaitUntilFine(ctx, kPoppersAreDone, unfinished, seconds(3));
     if (!fault.empty()) oracle_.Report("I6", fault);
     person_.Kill();
+    if (proxies_.has_value()) EndProxies(ctx, client);
     if (!cluster_.disks_are_whole()) return;
     int round = 0;
     const Result<void> prompt =
@@ -324,9 +419,11 @@ void Poppers::CheckStaysDone(Context& ctx) {
   if (!cluster_.disks_are_whole()) return;
   WithClient(ctx, sim_, cluster_.name_server_list(), "pop-checker", [&](auto& client) {
     for (const Group& group : kPopGroups) {
-      Member member{.client = client, .group = group, .number = 2 * kPopGroups.size()};
+      Member member{.group = group, .number = 2 * kPopGroups.size()};
+      member.channels.push_back(
+          MakeRemotingChannel(client, [this] { return cluster_.broker_at(broker_); }));
       // The ledger judges what comes.
-      static_cast<void>(Pop(ctx, member, cluster_.broker_at(broker_), {.invisible_time = 1}));
+      static_cast<void>(Pop(ctx, member, {.invisible_time = 1}));
     }
   });
 }

@@ -118,12 +118,16 @@ Answer GroupAdmin::ListGroups(Request& request) {
 
 Answer GroupAdmin::ReadGroup(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetSubscriptionGroupConfigRequestHeader>());
-  const auto* group = metadata_.groups().Find(header.group);
-  if (group == nullptr) {
-    return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
-                          fmt::format("No group in this broker. group: {}", header.group));
+  if (const auto* group = metadata_.groups().Find(header.group)) return request.OkWithJson(*group);
+  // Apache's proxy starts no consumer of an unknown group. It makes this topic at its own start.
+  const bool may_be_apache_proxy =
+      request.command().language == wire::LanguageCode::kJava &&
+      metadata_.topics().Find("DefaultHeartBeatSyncerTopic") != nullptr;
+  if (may_be_apache_proxy && self_.config.auto_create_subscription_group) {
+    return request.OkWithJson(wire::SubscriptionGroupConfig{.group_name = header.group});
   }
-  return request.OkWithJson(*group);
+  return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
+                        fmt::format("No group in this broker. group: {}", header.group));
 }
 
 Answer GroupAdmin::ListConsumerConnections(Request& request) {

@@ -1,0 +1,21 @@
+// The proxies of a simulated cluster.
+#pragma once
+
+#include "harness/cluster/fleet.h"
+#include "proxy/proxy_config.h"
+
+namespace rmq::simtest {
+
+// Debian's protobuf can't be linked with clang's standard library.
+#ifdef _LIBCPP_VERSION
+inline constexpr bool kBuildHasProxies = false;
+#else
+inline constexpr bool kBuildHasProxies = true;
+#endif
+
+// Without TLS, whose bytes do not follow from the seed.
+proxy::ProxyConfig SimulatedProxyConfig(std::string name_servers);
+// Two proxies; the Fleet's addresses are their gRPC ports.
+FleetOptions Proxies(proxy::ProxyConfig config);
+
+}  // namespace rmq::simtest

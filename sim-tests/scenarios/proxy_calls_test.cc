@@ -1,0 +1,385 @@
+// The calls of gRPC clients, with our proxies and brokers.
+#include "proxy/send_checks.h"
+#include "scenarios/proxy_scenario.h"
+#include "scenarios/replica_scenario.h"
+#include "wire/name_rules.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using testing::SizeIs;
+
+constexpr const char* kBilling = ProxyScenario::kGroup;
+constexpr std::optional<milliseconds> kRenewed;
+
+template <typename Request>
+Request AboutOrders() {
+  Request request;
+  request.mutable_topic()->set_name(Scenario::kTopic);
+  return request;
+}
+
+template <typename Request>
+Request ThroughAPortMapping() {
+  auto request = AboutOrders<Request>();
+  request.mutable_endpoints()->set_scheme(v2::DOMAIN_NAME);
+  v2::Address& address = *request.mutable_endpoints()->add_addresses();
+  address.set_host("mq.example");
+  address.set_port(31081);
+  return request;
+}
+
+v2::TelemetryCommand NextCommand(ProxyScenario& s, proxy::TestClient::Stream& stream) {
+  v2::TelemetryCommand command;
+  EXPECT_TRUE(command.ParseFromString(stream.Next(s.limited).value().value()));
+  return command;
+}
+
+// Returns the stream, and leaves the echo in `settings`.
+auto OpenTelemetry(ProxyScenario& s, proxy::TestClient& client, v2::Settings& settings) {
+  auto stream = client.Open(s.limited, "Telemetry").value();
+  v2::TelemetryCommand command;
+  *command.mutable_settings() = settings;
+  stream->call().Write(proxy::Framed(command));
+  command = NextCommand(s, *stream);
+  EXPECT_EQ(command.status().code(), v2::OK);
+  settings = command.settings();
+  return stream;
+}
+
+// PROXY-3.
+SIM_TEST(Proxy, EndsOnlyCallsThatItCannotReadWithAGrpcStatus) {
+  ProxyScenario s(ctx, sim);
+  EXPECT_THAT(s.first->CallRaw(s.limited, "PullMessage", "").error().message(), HasSubstr("12: "));
+  EXPECT_THAT(s.first->CallRaw(s.limited, "SendMessage", "\x0a\x7f").error().message(),
+              HasSubstr("13: the request is malformed"));
+  EXPECT_EQ(s.Put(s.Order("")).status().code(), v2::MESSAGE_BODY_EMPTY);
+}
+
+// PROXY-4.
+SIM_TEST(Proxy, NamesTheEndpointThatTheClientHasUsed) {
+  ProxyScenario s(ctx, sim, {}, {.brokers = 2});
+  const auto route = s.first->Call<v2::QueryRouteResponse>(
+      s.limited, "QueryRoute", ThroughAPortMapping<v2::QueryRouteRequest>());
+  ASSERT_THAT(route.value().message_queues(), SizeIs(4));
+  for (const v2::MessageQueue& queue : route->message_queues()) {
+    EXPECT_EQ(queue.broker().endpoints().addresses(0).host(), "mq.example");
+    EXPECT_EQ(queue.broker().endpoints().addresses(0).port(), 31081);
+    EXPECT_THAT(queue.accept_message_types(), SizeIs(4));
+  }
+  auto request = ThroughAPortMapping<v2::QueryAssignmentRequest>();
+  request.mutable_group()->set_name(kBilling);
+  const auto assigned_by = [&](proxy::TestClient& client) {
+    const auto response =
+        client.Call<v2::QueryAssignmentResponse>(s.limited, "QueryAssignment", request).value();
+    std::vector<int32_t> ids;
+    for (const auto& each : response.assignments()) ids.push_back(each.message_queue().id());
+    return ids;
+  };
+  EXPECT_THAT(assigned_by(*s.first), ElementsAre(-1, -1));
+  s.MakeOrderlyGroup();
+  EXPECT_THAT(assigned_by(*s.second), ElementsAre(0, 1, 0, 1));
+}
+
+// PROXY-4, PROXY-8.
+SIM_TEST(Proxy, NamesTheCommandForAMissingTopicAndForAWrongTypeAndFollowsItAtOnce) {
+  ProxyScenario s(ctx, sim);
+  v2::Message message = proxy::MakeTestMessage("refunds", "id", "body");
+  message.mutable_system_properties()->set_message_group("customer-7");
+  EXPECT_THAT(s.Put(message).status().message(),
+              AllOf(HasSubstr("mqadmin updateTopic -n "), HasSubstr("-c sim -t refunds")));
+  s.SetType("refunds", "NORMAL");
+  EXPECT_THAT(s.Put(message).status().message(),
+              HasSubstr("-t refunds -r 2 -w 2 -a +message.type=FIFO"));
+  s.SetType("refunds", "FIFO");
+  EXPECT_EQ(s.Put(message).status().code(), v2::OK);
+}
+
+// PROXY-5, PROXY-6.
+SIM_TEST(Proxy, CompletesSettingsAndShowsItsClientsToTheBroker) {
+  ProxyScenario s(ctx, sim);
+  s.MakeOrderlyGroup();
+  v2::Settings settings;
+  settings.mutable_subscription()->mutable_group()->set_name(kBilling);
+  settings.mutable_subscription()->add_subscriptions()->mutable_topic()->set_name(Scenario::kTopic);
+  const auto stream = OpenTelemetry(s, *s.first, settings);
+  EXPECT_TRUE(settings.subscription().fifo());
+  EXPECT_EQ(settings.backoff_policy().max_attempts(), 5);
+  EXPECT_FALSE(settings.metric().on());
+
+  const auto members = [&] {
+    s.SleepFor(seconds(4));
+    return client::FetchConsumerConnections(ctx, s.client(), s.cluster().broker_address(0),
+                                            kBilling)
+        .value_or(wire::ConsumerConnection())
+        .connection_set;
+  };
+  const auto before = members();
+  ASSERT_THAT(before, SizeIs(1));
+  EXPECT_EQ(before.begin()->client_id, "first");
+  s.first->Disconnect();
+  EXPECT_THAT(members(), IsEmpty());
+}
+
+// PROXY-8.
+SIM_TEST(Proxy, RefusesAMessageBeyondEachLimit) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) { config.max_body_bytes = 1000; });
+  const auto code_with = [&](auto change) {
+    v2::Message message = s.Order("body");
+    change(message, *message.mutable_system_properties());
+    return s.Put(message).status().code();
+  };
+  EXPECT_EQ(code_with([](auto& m, auto&) { m.set_body(std::string(1001, 'x')); }),
+            v2::MESSAGE_BODY_TOO_LARGE);
+  EXPECT_EQ(code_with([](auto&, auto& p) { p.set_tag("a|b"); }), v2::ILLEGAL_MESSAGE_TAG);
+  EXPECT_EQ(code_with([](auto&, auto& p) { p.add_keys("a\2b"); }), v2::ILLEGAL_MESSAGE_KEY);
+  EXPECT_EQ(code_with([](auto&, auto& p) { p.set_message_group(std::string(64, 'g')); }),
+            v2::ILLEGAL_MESSAGE_GROUP);
+  EXPECT_EQ(code_with([](auto& m, auto&) { m.add_user_properties()->set_key("UNIQ_KEY"); }),
+            v2::ILLEGAL_MESSAGE_PROPERTY_KEY);
+  EXPECT_EQ(
+      code_with([](auto&, auto& p) { p.mutable_delivery_timestamp()->set_seconds(1L << 60); }),
+      v2::ILLEGAL_DELIVERY_TIME);
+  EXPECT_EQ(code_with([](auto& m, auto&) { m.mutable_topic()->set_name("rmq_sys_metadata"); }),
+            v2::ILLEGAL_TOPIC);
+  EXPECT_THAT(s.Take(*s.first).messages, IsEmpty());
+}
+
+// PROXY-9. The numbers are Guava's.
+TEST(Proxy, GivesAMessageGroupTheQueueThatApachesProxyGivesIt) {
+  EXPECT_EQ(proxy::QueueOfMessageGroup("g1", 8), 6);
+  EXPECT_EQ(proxy::QueueOfMessageGroup("order-17", 1000), 380);
+  EXPECT_EQ(proxy::QueueOfMessageGroup("polygenelubricants", 1000), 185);  // INT32_MIN
+  EXPECT_EQ(proxy::QueueOfMessageGroup("订单", 1000), 50);
+}
+
+// PROXY-10.
+SIM_TEST_SEEDS(Proxy, HoldsASendThroughAnElection, 5) {
+  ReplicaScenario s(ctx, sim, {});
+  const int leader = s.Begin();
+  Oracle oracle;
+  Fleet proxies(sim, oracle, Proxies(SimulatedProxyConfig(s.name_servers().name_server_list())));
+  proxy::TestClient client(sim.runtime(), {proxies.address(0)});
+  s.SleepFor(seconds(2));
+  const auto send = [&](std::string_view body) {
+    Context limited = ctx.WithTimeout(seconds(10));
+    return client.Send(limited, ProxyScenario::Order(body)).value().status().code();
+  };
+  EXPECT_EQ(send("before"), v2::OK);
+  s.group().Kill(leader);
+  EXPECT_EQ(send("after"), v2::OK);
+  for (size_t i = 0; i < proxies.size(); ++i) proxies.Kill(i);
+}
+
+// PROXY-10.
+SIM_TEST(Proxy, SendsToAnotherBrokerWhileOneIsDown) {
+  ProxyScenario s(ctx, sim, {}, {.brokers = 2});
+  EXPECT_EQ(s.Put(s.Order("first")).status().code(), v2::OK);
+  s.cluster().KillBroker(0);
+  const Tick killed = ctx.Now();
+  for (const MessageId& id : Numbered("next", 8)) {
+    EXPECT_EQ(s.Put(s.Order(id)).status().code(), v2::OK);
+  }
+  EXPECT_LT(ctx.Now() - killed, seconds(1));
+}
+
+// PROXY-11.
+SIM_TEST(Proxy, RecallsWhatAnotherProxyHasSent) {
+  ProxyScenario s(ctx, sim);
+  const auto delayed = [&](std::string_view body) {
+    v2::Message message = s.Order(body);
+    proxy::SetTime(*message.mutable_system_properties()->mutable_delivery_timestamp(),
+                   {sim.runtime().clock().WallNow().ms + 10'000});
+    return s.Put(message);
+  };
+  delayed("kept");
+  auto request = AboutOrders<v2::RecallMessageRequest>();
+  request.set_recall_handle(delayed("recalled").recall_handle());
+  EXPECT_EQ(s.second->Call<v2::RecallMessageResponse>(s.limited, "RecallMessage", request)
+                .value()
+                .message_id(),
+            "id-recalled");
+  EXPECT_THAT(s.Take(*s.first).messages, IsEmpty());
+  s.SleepFor(seconds(15));
+  EXPECT_THAT(BodiesIn(s.Take(*s.first)), ElementsAre("kept"));
+}
+
+// PROXY-12.
+SIM_TEST(Proxy, AsksAProducerAtAnotherProxyAboutATransactionAndTakesItsCommit) {
+  ProxyScenario s(ctx, sim);
+  v2::Settings settings;
+  settings.mutable_publishing()->add_topics()->set_name(Scenario::kTopic);
+  const auto stream = OpenTelemetry(s, *s.second, settings);
+  EXPECT_EQ(settings.publishing().max_body_size(), 4 << 20);
+  v2::Message message = s.Order("half");
+  message.mutable_system_properties()->set_message_type(v2::TRANSACTION);
+  ASSERT_EQ(s.Put(message).status().code(), v2::OK);
+  s.proxies->Kill(0);
+  EXPECT_THAT(s.Take(*s.second).messages, IsEmpty());
+
+  const auto check = NextCommand(s, *stream).recover_orphaned_transaction_command();
+  EXPECT_EQ(check.message().body(), "half");
+  auto request = AboutOrders<v2::EndTransactionRequest>();
+  request.set_message_id(check.message().system_properties().message_id());
+  request.set_transaction_id(check.transaction_id());
+  request.set_resolution(v2::COMMIT);
+  request.set_source(v2::SOURCE_SERVER_CHECK);
+  s.second->Call<v2::StatusResponse>(s.limited, "EndTransaction", request).value();
+  EXPECT_THAT(BodiesIn(s.Take(*s.second)), ElementsAre("half"));
+}
+
+// PROXY-13.
+SIM_TEST(Proxy, DeliversARemotingProducersMessageUnpackedAndInUtf8) {
+  ProxyScenario s(ctx, sim);
+  const auto packer =
+      client::Producer::Create(s.client(), {.group = "p", .compress_above = 1}).value();
+  client::Message message{.topic = Scenario::kTopic, .body = Bytes::Copy(std::string(5000, 'a'))};
+  message.properties.Set("city", "K\xf6ln");
+  packer->Send(ctx, message).value();
+  packer->Close(ctx);
+
+  const proxy::Received received = s.Take(*s.first);
+  ASSERT_THAT(BodiesIn(received), ElementsAre(std::string(5000, 'a')));
+  const v2::Message& got = received.messages[0];
+  EXPECT_EQ(got.system_properties().body_encoding(), v2::IDENTITY);
+  EXPECT_EQ(got.system_properties().body_digest().checksum(), "7AAA7DEC709FA4FA82F3746ABFD80BDB");
+  EXPECT_EQ(got.user_properties(0).value(), "K\xEF\xBF\xBDln");
+}
+
+// PROXY-13.
+SIM_TEST(Proxy, GivesBackWhatItHasPoppedForACancelledPollAndEndsAPollBeforeItsDeadline) {
+  ProxyScenario s(ctx, sim);
+  const proxy::ReceiveOptions options{
+      .group = kBilling, .topic = Scenario::kTopic, .invisible = minutes(10), .poll = seconds(20)};
+  Context hurried = ctx.WithTimeout(seconds(2));
+  EXPECT_EQ(s.first->Receive(hurried, options).value().status.code(), v2::MESSAGE_NOT_FOUND);
+
+  runtime::TaskGroup quitter(ctx);
+  quitter.Spawn("quit", [&](Context& own) {
+    own.SleepFor(seconds(1)).value();
+    s.second->Disconnect();
+  });
+  EXPECT_FALSE(s.second->Receive(s.limited, options).has_value());
+  quitter.Wait();
+  s.Put(s.Order("it"));
+  const proxy::Received received = s.Take(*s.first, seconds(2));
+  ASSERT_THAT(BodiesIn(received), ElementsAre("it"));
+  EXPECT_EQ(received.messages[0].system_properties().delivery_attempt(), 1);
+}
+
+// PROXY-14.
+SIM_TEST(Proxy, LetsASimpleConsumerWaitAtAllBrokers) {
+  ProxyScenario s(ctx, sim, {}, {.brokers = 2});
+  runtime::TaskGroup sender(ctx);
+  sender.Spawn("send", [&](Context& own) {
+    own.SleepFor(seconds(3)).value();
+    EXPECT_TRUE(s.Send(own, "far", Scenario::Queue(0, 1)));
+  });
+  const Tick began = ctx.Now();
+  const auto received = s.first->Receive(s.limited, {.group = kBilling,
+                                                     .topic = Scenario::kTopic,
+                                                     .broker = "broker-a",
+                                                     .invisible = minutes(1),
+                                                     .poll = seconds(20)});
+  sender.Wait();
+  EXPECT_THAT(received.value().messages, SizeIs(1));
+  EXPECT_LT(ctx.Now() - began, seconds(4));
+}
+
+// PROXY-15.
+SIM_TEST(Proxy, RenewsLeasesWhileTheirConsumerLives) {
+  ProxyScenario s(ctx, sim);
+  s.Put(s.Order("slow"));
+  ASSERT_THAT(s.Take(*s.first, seconds(1), kRenewed).messages, SizeIs(1));
+  for (int i = 0; i < 30; ++i) {
+    s.first->Heartbeat(s.limited).value();
+    ASSERT_THAT(s.Take(*s.second, seconds(10), kRenewed).messages, IsEmpty());
+  }
+  s.SleepFor(seconds(75));
+  ASSERT_THAT(s.Take(*s.second, seconds(1), kRenewed).messages, SizeIs(1));
+  s.second->Terminate(s.limited).value();
+  EXPECT_THAT(s.Take(*s.first).messages, SizeIs(1));
+}
+
+// PROXY-15.
+SIM_TEST(Proxy, RenewsNoLeaseOfAPopWhoseAnswerWasLost) {
+  ProxyScenario s(ctx, sim);
+  s.Put(s.Order("got"));
+  const proxy::Received got = s.Take(*s.second, seconds(1), kRenewed);
+  ASSERT_EQ(s.second->Ack(s.limited, kBilling, got.messages.at(0)), v2::OK);
+  runtime::TaskGroup fault(ctx);
+  fault.Spawn("cut", [&](Context& own) {
+    own.SleepFor(seconds(1)).value();
+    sim.network().Cut(s.machine(), s.proxies->machine(1));
+    EXPECT_TRUE(s.Send(own, "lost", Scenario::Queue()));
+    own.SleepFor(milliseconds(500)).value();
+    sim.network().ResetConnections(s.machine(), s.proxies->machine(1));
+    sim.network().Heal();
+  });
+  EXPECT_THAT(s.Take(*s.second, seconds(3), kRenewed).messages, IsEmpty());
+  fault.Wait();
+  size_t count = 0;
+  for (int i = 0; i < 9; ++i) count += s.Take(*s.second, seconds(10), kRenewed).messages.size();
+  EXPECT_EQ(count, 1);
+}
+
+// PROXY-16.
+SIM_TEST(Proxy, TakesTheFirstHandleAfterAChangeAndFromAProxyThatIsGone) {
+  ProxyScenario s(ctx, sim);
+  s.Put(s.Order("it"));
+  v2::Message message = s.Take(*s.first, seconds(1), seconds(10)).messages.at(0);
+  EXPECT_EQ(s.first->ChangeInvisible(s.limited, kBilling, message, seconds(30)), v2::OK);
+  s.proxies->Kill(0);
+  EXPECT_THAT(s.Take(*s.second, seconds(20)).messages, IsEmpty());
+  EXPECT_EQ(s.second->Ack(s.limited, kBilling, message), v2::OK);
+  EXPECT_THAT(s.Take(*s.second, seconds(20)).messages, IsEmpty());
+  EXPECT_EQ(s.second->ChangeInvisible(s.limited, kBilling, message, seconds(30)),
+            v2::INVALID_RECEIPT_HANDLE);
+  message.mutable_system_properties()->set_receipt_handle("nonsense");
+  EXPECT_EQ(s.second->Ack(s.limited, kBilling, message), v2::INVALID_RECEIPT_HANDLE);
+}
+
+// PROXY-17.
+SIM_TEST(Proxy, MakesOneDeadLetterForARepeatedCall) {
+  ProxyScenario s(ctx, sim);
+  s.Put(s.Order("poison"));
+  const v2::Message message = s.Take(*s.first, seconds(1), seconds(10)).messages.at(0);
+  auto request = AboutOrders<v2::ForwardMessageToDeadLetterQueueRequest>();
+  request.mutable_group()->set_name(kBilling);
+  request.set_message_id(message.system_properties().message_id());
+  request.set_receipt_handle(message.system_properties().receipt_handle());
+  for (proxy::TestClient* client : {&*s.first, &*s.second}) {
+    EXPECT_EQ(
+        client->Call<v2::StatusResponse>(s.limited, "ForwardMessageToDeadLetterQueue", request)
+            .value()
+            .status()
+            .code(),
+        v2::OK);
+  }
+  s.SleepFor(minutes(2));
+  EXPECT_THAT(s.Take(*s.first).messages, IsEmpty());
+  EXPECT_THAT(BodiesIn(s.Take(*s.first, seconds(1), minutes(1), "%DLQ%billing")),
+              ElementsAre("poison"));
+}
+
+// PROXY-18.
+SIM_TEST(Proxy, TracesASendItsDeliveryAndItsAck) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) { config.trace = true; },
+                  {.brokers = 1, .broker_keys = {{"traceTopicEnable", "true"}}});
+  s.Put(s.Order("it"));
+  s.first->Ack(s.limited, kBilling, s.Take(*s.first).messages.at(0)).value();
+  s.SleepFor(seconds(5));
+  const MessageQueue traces{.topic = std::string(wire::kTraceTopic), .broker_name = "broker-a"};
+  const client::PullResult pulled = s.reader().Pull(ctx, traces, QueueOffset{0}).value();
+  std::string records;
+  for (const auto& message : pulled.messages) records += message->body.text();
+  EXPECT_THAT(records, AllOf(HasSubstr("Pub\1"), HasSubstr("SubBefore\1"), HasSubstr("SubAfter\1"),
+                             HasSubstr("\1id-it\1")));
+}
+
+}  // namespace
+}  // namespace rmq::simtest

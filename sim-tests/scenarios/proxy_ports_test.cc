@@ -1,0 +1,235 @@
+// The proxy's settings, ports, stop and bounds.
+#include <array>
+
+#include "proxy/proxy.h"
+#include "runtime/dial.h"
+#include "scenarios/proxy_scenario.h"
+#include "sim/disk.h"
+#include "tls/endpoint_context.h"
+
+namespace rmq::simtest {
+namespace {
+
+using namespace std::string_literals;
+using testing::Contains;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::SizeIs;
+
+enum FrameType : char { kData = 0, kHeaders = 1, kReset = 3, kSettings = 4, kPing = 6 };
+constexpr char kEndOfHeaders = 4;
+
+std::string Frame(FrameType type, char flags, uint32_t stream, std::string_view payload) {
+  std::string frame;
+  AppendBigEndian(frame, static_cast<uint32_t>(payload.size() << 8 | static_cast<size_t>(type)));
+  frame += flags;
+  AppendBigEndian(frame, stream);
+  return frame.append(payload);
+}
+
+std::string Preface() {
+  return "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + Frame(kSettings, 0, 0, "");
+}
+
+std::string BeginSend(uint32_t stream) {
+  const std::array<std::pair<std::string, std::string>, 5> fields = {
+      {{":method", "POST"},
+       {":scheme", "http"},
+       {":authority", "mq"},
+       {":path", std::string(proxy::kServicePath) + "SendMessage"},
+       {"content-type", "application/grpc"}}};
+  std::string block;
+  for (const auto& [name, value] : fields) {
+    block +=
+        "\0"s + static_cast<char>(name.size()) + name + static_cast<char>(value.size()) + value;
+  }
+  return Frame(kHeaders, kEndOfHeaders, stream, block);
+}
+
+// Whether the first proxy answers a ping that follows `bytes`.
+bool AnswersAfter(ProxyScenario& s, const std::string& bytes) {
+  Context limited = s.ctx().WithTimeout(seconds(5));
+  const auto stream =
+      runtime::Dial(limited, s.sim().runtime().network(), s.proxies->address(0)).value();
+  const std::string all = bytes + Frame(kPing, 0, 0, "pingpong");
+  if (!runtime::WriteFully(limited, *stream, AsBytes(all)).has_value()) return false;
+  std::string received;
+  while (!received.contains("pingpong")) {
+    std::array<std::byte, 4096> buffer{};
+    const Result<size_t> read = runtime::ReadSome(limited, *stream, buffer);
+    EXPECT_TRUE(limited.Check().has_value()) << "neither an answer nor a refusal";
+    if (read.value_or(0) == 0) return false;
+    received += AsText(Slice(buffer).first(*read));
+  }
+  return true;
+}
+
+bool ServesWithTls(ProxyScenario& s, bool tls) {
+  proxy::TestClient client(s.sim().runtime(), {.address = s.proxies->address(0), .tls = tls});
+  const auto sent = client.Send(s.limited, s.Order(std::string(300'000, 'x')));
+  return sent.has_value() && sent->status().code() == v2::OK;
+}
+
+// A send that has announced `size` bytes, and has written `written` of them.
+auto BeginMessage(ProxyScenario& s, size_t size, size_t written = 0) {
+  auto stream = s.first->Open(s.limited, "SendMessage").value();
+  std::string begin;
+  http2::AppendMessagePrefix(begin, size);
+  stream->call().Write(begin + std::string(written, 'x'));
+  return stream;
+}
+
+// PROXY-1.
+TEST(ProxyConfig, IsReadAsPeopleSaveItAndNamesWhatIsWrong) {
+  proxy::ProxyConfig config;
+  const auto ignored = proxy::ReadProxyConfig(
+      "\xEF\xBB\xBF{\r\n  // ours\r\n  \"grpcServerPort\": \"9081\",\r\n  \"tlsKeyPath\": null,\r\n"
+      "  \"grpcThreadPoolNums\": 16,\r\n}\r\n",
+      config);
+  EXPECT_THAT(ignored.value(), ElementsAre("grpcThreadPoolNums"));
+  EXPECT_EQ(config.grpc_port, 9081);
+  const auto fault = [&](std::string_view json) {
+    return std::string(proxy::ReadProxyConfig(json, config).error().message());
+  };
+  EXPECT_EQ(fault(R"({"grpcServerPort": 70000})"), "grpcServerPort: not a number from 0 to 65535");
+  EXPECT_THAT(fault(R"({"authenticationEnabled": true})"), HasSubstr("authenticationEnabled: "));
+}
+
+// PROXY-2.
+SIM_TEST(ProxyPorts, TakeTlsAndPlainTextAsTheModeSays) {
+  ProxyScenario s(ctx, sim);
+  EXPECT_TRUE(ServesWithTls(s, false));
+  EXPECT_FALSE(ServesWithTls(s, true));
+  for (const std::string_view mode : {proxy::kTlsPermissive, proxy::kTlsEnforcing}) {
+    proxy::ProxyConfig config = SimulatedProxyConfig(s.cluster().name_server_list());
+    config.tls_mode = mode;
+    FleetOptions options = Proxies(config);
+    options.machine = mode;
+    for (size_t i = 0; i < s.proxies->size(); ++i) s.proxies->Kill(i);
+    s.proxies.emplace(sim, s.oracle(), options);
+    s.SleepFor(seconds(1));
+    EXPECT_TRUE(ServesWithTls(s, true)) << mode;
+    EXPECT_EQ(ServesWithTls(s, false), mode == proxy::kTlsPermissive);
+  }
+}
+
+// PROXY-2.
+SIM_TEST_OPTIONS(ProxyPorts, KeepTheirCertificateWhenItsKeyIsReplacedByAnother, 1,
+                 sim::WithWarnings()) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) {
+    config.tls_mode = proxy::kTlsPermissive;
+    config.tls_certificate_path = "/cert.pem";
+    config.tls_key_path = "/key.pem";
+  });
+  EXPECT_THAT(s.Findings(), Contains(HasSubstr("tlsCertPath: ")));
+  const WallTime now = sim.runtime().clock().WallNow();
+  const tls::Identity identity = tls::MakeIdentity("mq", now).value();
+  sim::Disk& disk = s.proxies->machine(0).disk();
+  disk.WriteFile("/cert.pem", identity.certificates);
+  disk.WriteFile("/key.pem", identity.key);
+  s.proxies->Start(0);
+  s.SleepFor(seconds(1));
+  EXPECT_TRUE(ServesWithTls(s, true));
+
+  disk.WriteFile("/key.pem", tls::MakeIdentity("mq", now).value().key);
+  s.SleepFor(seconds(6));
+  EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("TLS keeps its old certificate")));
+  EXPECT_TRUE(ServesWithTls(s, true));
+}
+
+// PROXY-2.
+SIM_TEST(ProxyPorts, PassOverOnePreambleOfALoadBalancer) {
+  ProxyScenario s(ctx, sim);
+  const std::string line = "PROXY TCP4 192.0.2.1 192.0.2.2 40000 8081\r\n";
+  const std::string binary = "\r\n\r\n\0\r\nQUIT\n\x21\x11\0\x0c"s + std::string(12, '\1');
+  EXPECT_TRUE(AnswersAfter(s, line + Preface()));
+  EXPECT_TRUE(AnswersAfter(s, binary + Preface()));
+  EXPECT_FALSE(AnswersAfter(s, line + binary + Preface()));
+  EXPECT_FALSE(AnswersAfter(s, "PROXY " + std::string(5000, 'x') + "\r\n" + Preface()));
+}
+
+// PROXY-7.
+SIM_TEST(ProxyPorts, AnswerHeldPollsAtAStop) {
+  ProxyScenario s(ctx, sim);
+  const auto telemetry = s.first->Open(s.limited, "Telemetry").value();
+  runtime::TaskGroup stopper(ctx);
+  stopper.Spawn("stop", [&](Context& own) {
+    own.SleepFor(seconds(1)).value();
+    s.proxies->Stop(0);
+  });
+  const Tick began = ctx.Now();
+  EXPECT_EQ(s.Take(*s.first, seconds(20)).status.code(), v2::MESSAGE_NOT_FOUND);
+  stopper.Wait();
+  EXPECT_EQ(telemetry->Next(s.limited).error().message(), "14: the proxy stops");
+  EXPECT_TRUE(WaitUntil(ctx, seconds(10), [&] { return !s.proxies->Runs(0); }));
+  EXPECT_LT(ctx.Now() - began, seconds(2));
+}
+
+// PROXY-19.
+SIM_TEST(ProxyPorts, ServeARemotingClientThatKnowsTheProxyAlone) {
+  ProxyScenario s(ctx, sim);
+  const std::string address = s.proxies->machine(0).ip().ToString() + ":8080";
+  const auto client =
+      client::ClientInstance::Create(sim.runtime(), {.name_servers = address}).value();
+  const auto producer = client::Producer::Create(*client, {.group = "far"}).value();
+  EXPECT_TRUE(
+      producer->Send(ctx, {.topic = Scenario::kTopic, .body = Bytes::Copy("it")}).has_value());
+  EXPECT_THAT(client::CreateTopic(ctx, *client, address, {.topic_name = "other"}).error().message(),
+              HasSubstr("a proxy does not serve"));
+  EXPECT_THAT(BodiesIn(s.Take(*s.second)), ElementsAre("it"));
+  s.proxies->Kill(0);
+  EXPECT_FALSE(
+      producer->Send(ctx, {.topic = Scenario::kTopic, .body = Bytes::Copy("x")}).has_value());
+  producer->Close(ctx);
+  client->Close(ctx);
+}
+
+// PROXY-20.
+SIM_TEST(ProxyBounds, CloseAConnectionThatIsSilentOrBreaksTheProtocolOrFloodsResets) {
+  ProxyScenario s(ctx, sim);
+  const auto silent =
+      runtime::Dial(s.limited, sim.runtime().network(), s.proxies->address(0)).value();
+  std::array<std::byte, 1> byte{};
+  Context patient = ctx.WithTimeout(seconds(11));
+  EXPECT_EQ(runtime::ReadSome(patient, *silent, byte), 0);
+
+  EXPECT_FALSE(AnswersAfter(s, Preface() + Frame(kData, 0, 0, "no stream")));
+  const auto resets = [](uint32_t count) {
+    std::string bytes = Preface();
+    for (uint32_t stream = 1; stream < 2 * count; stream += 2) {
+      bytes += BeginSend(stream) + Frame(kReset, 0, stream, "\0\0\0\x08"s);
+    }
+    return bytes;
+  };
+  EXPECT_TRUE(AnswersAfter(s, resets(4900)));
+  EXPECT_FALSE(AnswersAfter(s, resets(5100)));
+  EXPECT_EQ(s.Put(s.Order("it")).status().code(), v2::OK);
+}
+
+// PROXY-21.
+SIM_TEST(ProxyBounds, RefuseARequestThatIsTooLargeOrTooSlow) {
+  ProxyScenario s(ctx, sim);
+  const Tick began = ctx.Now();
+  EXPECT_THAT(BeginMessage(s, 1 << 30)->Next(s.limited).error().message(),
+              HasSubstr("8: the message has 1073741824 bytes"));
+  EXPECT_LT(ctx.Now() - began, seconds(1));
+  EXPECT_THAT(BeginMessage(s, 100, 50)->Next(s.limited).error().message(),
+              HasSubstr("4: the message has not arrived in time"));
+  EXPECT_LT(ctx.Now() - began, seconds(40));
+}
+
+// PROXY-22.
+SIM_TEST(ProxyBounds, RefuseRequestsBeyondTheBudgetAndServeAgainWhenItIsFree) {
+  ProxyScenario s(ctx, sim,
+                  [](proxy::ProxyConfig& config) { config.max_buffered_bytes = 1 << 20; });
+  const auto kept = BeginMessage(s, 4 << 20, 700'000);
+  s.SleepFor(seconds(2));
+  EXPECT_EQ(BeginMessage(s, 4 << 20, 700'000)->Next(s.limited).error().message(),
+            "8: out of memory");
+  kept->call().Cancel();
+  EXPECT_EQ(s.Put(s.Order(std::string(700'000, 'x'))).status().code(), v2::OK);
+  EXPECT_THAT(s.Take(*s.first).messages, SizeIs(1));
+}
+
+}  // namespace
+}  // namespace rmq::simtest
