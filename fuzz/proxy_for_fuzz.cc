@@ -47,7 +47,8 @@ void WithProxy(const std::function<void(Context&, const FuzzedProxy&)>& use) {
     simtest::Cluster cluster(sim, oracle,
                              {.name_servers = 1,
                               .brokers = 1,
-                              .broker_keys = {{"mappedFileSizeCommitLog", "1048576"},
+                              .broker_keys = {{"enableMixedMessageType", "true"},
+                                              {"mappedFileSizeCommitLog", "1048576"},
                                               {"mappedFileSizeConsumeQueue", "320"},
                                               {"maxHashSlotNum", "16"},
                                               {"maxIndexNum", "64"}}});

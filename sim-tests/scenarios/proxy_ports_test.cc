@@ -83,7 +83,7 @@ auto BeginMessage(ProxyScenario& s, size_t size, size_t written = 0) {
 TEST(ProxyConfig, IsReadAsPeopleSaveItAndNamesWhatIsWrong) {
   proxy::ProxyConfig config;
   const auto ignored = proxy::ReadProxyConfig(
-      "\xEF\xBB\xBF{\r\n  // ours\r\n  \"grpcServerPort\": \"9081\",\r\n  \"tlsKeyPath\": null,\r\n"
+      "\xEF\xBB\xBF{\r\n  // ours\r\n  \"GrpcServerPort\": \"9081\",\r\n  \"tlsKeyPath\": null,\r\n"
       "  \"grpcThreadPoolNums\": 16,\r\n}\r\n",
       config);
   EXPECT_THAT(ignored.value(), ElementsAre("grpcThreadPoolNums"));

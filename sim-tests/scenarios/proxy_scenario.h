@@ -29,7 +29,7 @@ class ProxyScenario : public Scenario {
 
   ProxyScenario(Context& ctx, sim::Simulation& sim, const Configure& configure = {},
                 ClusterOptions options = {.brokers = 1})
-      : Scenario(ctx, sim, Sized(std::move(options))), limited(ctx.WithTimeout(hours(1))) {
+      : Scenario(ctx, sim, WithKeys(std::move(options))), limited(ctx.WithTimeout(hours(1))) {
     Begin();
     SetType(kTopic, "MIXED");
     proxy::ProxyConfig config = SimulatedProxyConfig(cluster().name_server_list());
@@ -81,8 +81,9 @@ class ProxyScenario : public Scenario {
   std::optional<proxy::TestClient> second;
 
  private:
-  static ClusterOptions Sized(ClusterOptions options) {
+  static ClusterOptions WithKeys(ClusterOptions options) {
     options.broker_keys.emplace_back("mappedFileSizeCommitLog", "1048576");
+    options.broker_keys.emplace_back("enableMixedMessageType", "true");
     return options;
   }
 };

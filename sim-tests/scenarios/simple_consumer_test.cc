@@ -323,6 +323,9 @@ SIM_TEST(SimpleConsumer, TheConsoleFindsNoFaultInPendingMessagesAndTracesThem) {
     EXPECT_THAT(life(1).Each("events", "text").back(), HasSubstr("no trace of an ack"));
   }
   traced->Close(ctx);
+  desk.Watch(seconds(5));
+  EXPECT_THAT(states(),
+              ElementsAre("consumed", "handed_out", "handed_out", "handed_out", "waiting"));
 }
 
 // CONSOLE-53.

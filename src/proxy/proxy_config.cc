@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <variant>
 
+#include "base/text.h"
 #include "wire/json.h"
 #include "wire/pop_headers.h"
+#include "wire/saved_text.h"
 
 namespace rmq::proxy {
 namespace {
@@ -80,18 +82,20 @@ Result<void> SetKey(const ProxyKey& key, const wire::JsonValue& value, ProxyConf
 }  // namespace
 
 Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyConfig& config) {
-  const Result<wire::JsonDocument> document = wire::ParseJson(json);
+  std::string converted;
+  const Result<wire::JsonDocument> document = wire::ParseJson(wire::SavedText(json, converted));
   if (!document.has_value()) return Fail(ErrorCode::kInvalidArgument, document.error().message());
   if (document->root().type() != wire::JsonValue::Type::kObject) {
     return Fail(ErrorCode::kInvalidArgument, "not a JSON object");
   }
   std::vector<std::string> ignored;
   for (const auto& [name, value] : document->root().members()) {
-    if (std::ranges::count(kAccessControlKeys, name.text()) > 0 && value.AsBool() != false) {
+    const auto is_named = [&](std::string_view key) { return SameIgnoringCase(key, name.text()); };
+    if (std::ranges::any_of(kAccessControlKeys, is_named) && value.AsBool() != false) {
       return Fail(ErrorCode::kInvalidArgument,
                   fmt::format("{}: the proxy has no access control", name.text()));
     }
-    const auto* key = std::ranges::find(kProxyKeys, name.text(), &ProxyKey::name);
+    const auto* key = std::ranges::find_if(kProxyKeys, is_named, &ProxyKey::name);
     if (key == std::end(kProxyKeys)) {
       ignored.emplace_back(name.text());
     } else if (!value.is_null()) {
