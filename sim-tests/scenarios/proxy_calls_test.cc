@@ -189,7 +189,7 @@ SIM_TEST(Proxy, SendsToAnotherBrokerWhileOneIsDown) {
 
 // PROXY-11.
 SIM_TEST(Proxy, RecallsWhatAnotherProxyHasSent) {
-  ProxyScenario s(ctx, sim);
+  ProxyScenario s(ctx, sim, {}, {.brokers = 1, .broker_keys = {{"recallMessageEnable", "true"}}});
   const auto delayed = [&](std::string_view body) {
     v2::Message message = s.Order(body);
     proxy::SetTime(*message.mutable_system_properties()->mutable_delivery_timestamp(),

@@ -191,7 +191,8 @@ SIM_TEST(ProxyBounds, CloseAConnectionThatIsSilentOrBreaksTheProtocolOrFloodsRes
       runtime::Dial(s.limited, sim.runtime().network(), s.proxies->address(0)).value();
   std::array<std::byte, 1> byte{};
   Context patient = ctx.WithTimeout(seconds(11));
-  EXPECT_EQ(runtime::ReadSome(patient, *silent, byte), 0);
+  EXPECT_EQ(runtime::ReadSome(patient, *silent, byte).value_or(0), 0);
+  EXPECT_TRUE(patient.Check().has_value());
 
   EXPECT_FALSE(AnswersAfter(s, Preface() + Frame(kData, 0, 0, "no stream")));
   const auto resets = [](uint32_t count) {

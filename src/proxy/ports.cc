@@ -154,8 +154,9 @@ bool Ports::Identify(Newcomer& newcomer) {
   if (first.front() == tls::kHandshakeRecord) {
     if (std::exchange(newcomer.secured, true) || !certificate_.context().has_value()) return false;
     auto secured = tls::Secure(executor, *certificate_.context(), std::move(stream));
-    if (secured.has_value()) newcomer.stream = *std::move(secured);
-    return secured.has_value();
+    if (!secured.has_value()) return false;
+    newcomer.stream = *std::move(secured);
+    return true;
   }
   if (!newcomer.secured && config_.tls_mode == kTlsEnforcing) return false;
   if (first == http2::kPrefaceStart) {
