@@ -565,8 +565,8 @@ TEST(RealRuntime, ComputesWhileTheDiskHangs) {
 TEST(WorkerPool, DoesWhateverElseThereIsBeforeItReads) {
   std::vector<int> done;
   {
-    WorkerPool pool(1);
     std::latch busy(1);
+    WorkerPool pool(1);
     pool.Submit([&] { busy.wait(); });
     for (const int read : {1, 2}) {
       pool.Submit([&done, read] { done.push_back(read); }, WorkerPool::Kind::kRead);
@@ -581,8 +581,8 @@ TEST(WorkerPool, DoesWhateverElseThereIsBeforeItReads) {
 TEST(WorkerPool, ReadsNowAndThenWhateverElseThereIs) {
   std::vector<int> done;
   {
-    WorkerPool pool(1);
     std::latch busy(1);
+    WorkerPool pool(1);
     pool.Submit([&] { busy.wait(); });
     pool.Submit([&done] { done.push_back(0); }, WorkerPool::Kind::kRead);
     for (int other = 1; other <= 5; ++other) pool.Submit([&done, other] { done.push_back(other); });
