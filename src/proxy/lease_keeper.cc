@@ -15,10 +15,10 @@ constexpr int kRenewalsInALease = 3;
 constexpr size_t kMostHolderBytes = 16 << 10;  // of one request
 constexpr uint64_t kMostFormerHolders = 16;    // Older ones lapse by themselves.
 
-uint64_t DrawNonce(runtime::Random& random) {
+uint64_t DrawNonce(runtime::Runtime& runtime) {
   uint64_t nonce = 0;
-  random.Fill("proxy: holder", std::as_writable_bytes(std::span(&nonce, 1)));
-  return nonce;
+  runtime.random().Fill("proxy: holder", std::as_writable_bytes(std::span(&nonce, 1)));
+  return nonce ^ static_cast<uint64_t>(runtime.clock().WallNow().ms);
 }
 
 }  // namespace
@@ -29,7 +29,7 @@ LeaseKeeper::LeaseKeeper(runtime::Runtime& runtime, Brokers& brokers, const Clie
       brokers_(brokers),
       clients_(clients),
       lease_(lease),
-      nonce_(DrawNonce(runtime.random()) ^ static_cast<uint64_t>(runtime.clock().WallNow().ms)) {}
+      nonce_(DrawNonce(runtime)) {}
 
 std::string LeaseKeeper::Holder(const Client& client, uint64_t generation) const {
   return fmt::format("{:x}-{}-{}", nonce_, client.number, generation);

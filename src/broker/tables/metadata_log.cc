@@ -284,10 +284,10 @@ void MetadataLog::ChangedOutsideLog() {
 // Members whose chance is alike still differ.
 void MetadataLog::DrawStateId() {
   constexpr uint64_t kBound = uint64_t{1} << 52;
-  const std::string seed =
-      fmt::format("{} {} {} {} {}", runtime_.random().Draw("broker: state id", 0, kBound),
-                  state_id_, runtime_.clock().WallNow().ms, runtime_.process_id(),
-                  runtime_.network().LocalAddress().ToString());
+  const WallTime now = runtime_.clock().WallNow();
+  const std::string seed = fmt::format(
+      "{} {} {} {} {}", runtime_.random().Draw("broker: state id", 0, kBound), state_id_, now.ms,
+      runtime_.process_id(), runtime_.network().LocalAddress().ToString());
   state_id_ = static_cast<int64_t>(StableHash(seed) % kBound) + 1;
 }
 
