@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 #include <cstring>
 
 #include "base/assert.h"
@@ -140,6 +141,18 @@ struct Session::Callbacks {
     return taken;
   }
 
+  static void* Reallocate(void* old, size_t size, void* session) {
+    const Session& self = Of(session);
+    RMQ_ASSERT(old != self.frame_buffer_->data());
+    const bool is_frame_buffer =
+        self.codec_ == nullptr && old == nullptr && size == self.frame_buffer_->size();
+    return is_frame_buffer ? self.frame_buffer_->data() : std::realloc(old, size);
+  }
+
+  static void Free(void* memory, void* session) {
+    if (memory != Of(session).frame_buffer_->data()) std::free(memory);
+  }
+
   static nghttp2_session* MakeCodec(Session& self) {
     nghttp2_session_callbacks* callbacks = nullptr;
     nghttp2_option* option = nullptr;
@@ -155,9 +168,16 @@ struct Session::Callbacks {
     nghttp2_option_set_no_closed_streams(option, 1);
     // Its limit on resets reads the system's clock. CountReset takes its place.
     nghttp2_option_set_stream_reset_rate_limit(option, UINT64_MAX, UINT64_MAX);
+    // A client's session leaves its preface in the buffer until the first write.
+    nghttp2_mem memory{
+        .mem_user_data = &self,
+        .malloc = [](size_t size, void*) { return std::malloc(size); },
+        .free = Free,
+        .calloc = [](size_t count, size_t size, void*) { return std::calloc(count, size); },
+        .realloc = Reallocate};
     nghttp2_session* codec = nullptr;
     const int made = self.role_ == Role::kServer
-                         ? nghttp2_session_server_new2(&codec, callbacks, &self, option)
+                         ? nghttp2_session_server_new3(&codec, callbacks, &self, option, &memory)
                          : nghttp2_session_client_new2(&codec, callbacks, &self, option);
     RMQ_ASSERT(made == 0);
     nghttp2_option_del(option);
@@ -254,6 +274,7 @@ Session::Session(runtime::Executor& executor, Role role, std::unique_ptr<runtime
       stream_(std::move(stream)),
       handler_(handler),
       options_(options),
+      frame_buffer_(options.frame_buffer),
       resets_left_(kResetBurst),
       watch_(executor),
       last_received_(executor.Now()),

@@ -9,6 +9,7 @@
 // session, and then writing to it has no effect.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -36,6 +37,11 @@ struct Budget {
   [[nodiscard]] bool spent() const { return used > limit; }
 };
 
+// nghttp2 gives each session a buffer for the frame that it encodes, and that is most of an idle
+// session's memory. A Session copies each frame out at once, so those of a server share one.
+using FrameBuffer = std::array<std::byte, (16 << 10) + 10>;
+
+// Sessions that share these belong to one executor.
 struct SessionOptions {
   size_t max_message_bytes = 8 << 20;
   size_t max_admitted_bytes = 32 << 20;  // As much again may wait for admission.
@@ -45,6 +51,7 @@ struct SessionOptions {
   seconds idle_timeout{120};    // A silent peer gets a ping after half of it.
   std::span<const std::string_view> kept_headers;  // for Call::Header; static storage
   std::shared_ptr<Budget> budget = std::make_shared<Budget>();
+  std::shared_ptr<FrameBuffer> frame_buffer = std::make_shared<FrameBuffer>();
 };
 
 // One HTTP/2 stream.
@@ -185,6 +192,7 @@ class Session : public std::enable_shared_from_this<Session> {
   const std::unique_ptr<runtime::Stream> stream_;
   CallHandler& handler_;
   const SessionOptions& options_;
+  const std::shared_ptr<FrameBuffer> frame_buffer_;
   nghttp2_session* codec_ = nullptr;
   std::map<int32_t, CallPtr> calls_;
   IntrusiveList<Call> unadmitted_;  // in the order in which their messages began
