@@ -195,6 +195,24 @@ SIM_TEST(MasterSlave, AMasterWithANewDiskTakesAllBackAlsoIfItIsKilledMeanwhile) 
   EXPECT_EQ(pair.group().LogOf(0), pair.group().LogOf(1));
 }
 
+// HA-21.
+SIM_TEST(MasterSlave, AnEmptyMasterWaitsForTheNamedSlaveThoughAnotherAnswers) {
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 3});
+  trio.Begin();
+  trio.SleepFor(seconds(2));
+  trio.group().Kill(2);
+  const auto acked = trio.SendMany(0, "m", 10);
+  trio.group().Kill(1);
+  trio.group().LoseDisk(0);
+  trio.group().Start(2);
+  trio.group().Start(0, {{"recoverFromSlave", trio.group().ha_address(1)}});
+  EXPECT_EQ(trio.AwaitMaster(), -1);
+
+  trio.group().Start(1);
+  ASSERT_EQ(trio.AwaitMaster(1), 0);
+  EXPECT_EQ(trio.Read(0), acked);
+}
+
 // HA-15.
 SIM_TEST(MasterSlave, AReaderWaitsWhileARottenMessageIsFetchedFromTheSlave) {
   ReplicaScenario pair(ctx, sim, SyncPair());

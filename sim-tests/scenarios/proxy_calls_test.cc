@@ -271,6 +271,34 @@ SIM_TEST(Proxy, GivesBackWhatItHasPoppedForACancelledPollAndEndsAPollBeforeItsDe
   EXPECT_EQ(received.messages[0].system_properties().delivery_attempt(), 1);
 }
 
+// POP-9.
+SIM_TEST(Proxy, PopsInOrderThoughItKnowsTheGroupFromBeforeItWasOrderly) {
+  ProxyScenario s(ctx, sim);
+  EXPECT_THAT(s.Take(*s.first).messages, IsEmpty());
+  s.MakeOrderlyGroup();
+  for (const char* body : {"first", "second"}) {
+    v2::Message message = s.Order(body);
+    message.mutable_system_properties()->set_message_group("customer-7");
+    s.Put(message);
+    s.Take(*s.first, seconds(0));
+  }
+  const auto stats = client::FetchConsumeStats(ctx, s.client(), s.cluster().broker_address(0), kBilling);
+  int64_t handed_out = 0;
+  for (const auto& [queue, offsets] : stats.value().offset_table) handed_out += offsets.pull_offset;
+  EXPECT_EQ(handed_out, 1);
+}
+
+// POP-7. The times of pops stand still then, and that of the second delivery is made up.
+SIM_TEST(Proxy, HandsOutAGoodHandleWhileTheBrokersClockIsSetBack) {
+  ProxyScenario s(ctx, sim);
+  s.MakeOrderlyGroup();
+  s.Put(s.Order("it"));
+  ASSERT_THAT(s.Take(*s.first, seconds(1), seconds(1)).messages, SizeIs(1));
+  sim.StepWallClock(s.machine(), -hours(1));
+  const v2::Message again = s.Take(*s.first, seconds(5)).messages.at(0);
+  EXPECT_EQ(s.first->Ack(s.limited, kBilling, again), v2::OK);
+}
+
 // PROXY-14.
 SIM_TEST(Proxy, LetsASimpleConsumerWaitAtAllBrokers) {
   ProxyScenario s(ctx, sim, {}, {.brokers = 2});

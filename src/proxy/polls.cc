@@ -39,7 +39,7 @@ wire::ReceiptHandle HandleOf(const wire::StoredMessage& stored,
                              .offset = stored.queue_offset.value};
   if (const auto text = wire::PropertiesView(stored.properties).Find(wire::kPropertyPopCk)) {
     Result<wire::ReceiptHandle> brought = wire::ReceiptHandle::Parse(*text);
-    if (brought.has_value() && brought->pop_time == header.pop_time) handle = *std::move(brought);
+    if (brought.has_value() && brought->pop_time >= header.pop_time) handle = *std::move(brought);
   }
   handle.commit_log_offset = stored.physical_offset.value;
   return handle;
@@ -131,9 +131,10 @@ Outcome<Polls::PollPtr> Polls::Plan(Context& ctx, const Caller& caller,
   pop.consumer_group = request.group().name();
   pop.topic = queue.topic().name();
   pop.max_msg_nums = std::min(request.batch_size(), wire::kMaxPopCount);
-  if (group->consume_message_orderly) {
-    pop.order = true;
-    pop.attempt_id = request.attempt_id().substr(0, kLongestAttemptId);
+  pop.attempt_id = request.attempt_id().substr(0, kLongestAttemptId);
+  // `pop` leaves the order to the master: what the proxy knows of the group may be old (POP-9).
+  poll->orderly = group->consume_message_orderly;
+  if (poll->orderly) {
     // A push consumer has a poll for each queue of its assignment.
     if (poll->renews) pop.queue_id = std::max(queue.id(), wire::kAllQueues);
   } else if (topic->type == "FIFO") {
@@ -166,7 +167,7 @@ void Polls::ChooseWatches(Poll& poll, const TopicInfo& topic) {
     for (const wire::QueueData& broker : info.brokers) {
       if (ReadableQueueCount(broker) == 0 || poll.watched.size() >= kMostWatchesOfAPoll) continue;
       poll.watched.push_back(
-          {poll.pop.consumer_group, name, broker.broker_name, poll.pop.order.has_value()});
+          {poll.pop.consumer_group, name, broker.broker_name, poll.orderly});
     }
   };
   add(poll.pop.topic, topic);
@@ -375,7 +376,9 @@ bool Polls::IsRepeated(const Poll& poll) const {
 
 void Polls::GiveBack(const Poll& poll, const Handles& handles) {
   if (handles.empty()) return;
-  if (IsRepeated(poll)) return LeaseKeeper::ReplaceHolder(*poll.caller.client);
+  if (handles.front().revive_qid == wire::kOrderlyReviveQid && IsRepeated(poll)) {
+ return LeaseKeeper::ReplaceHolder(*poll.caller.client);
+  }
   RMQ_REACHED("proxy: messages go back to their broker");
   for (const wire::ReceiptHandle& handle : handles) {
     SendBack(poll, handle,

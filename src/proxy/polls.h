@@ -45,6 +45,7 @@ class Polls {
     std::string name_space;
     std::string broker;  // of the next pop
     bool renews = false;
+    bool orderly = false;
     std::vector<Watches::Key> watched;  // Empty: the broker holds the pop.
     Tick ends;
     Tick gives_up;  // on a pop that is under way

@@ -15,6 +15,7 @@ enum class Cause : uint8_t {
   kNone,  // that a run of the swarm gives
   kFailingDisk,
   kDamage,
+  kUnreadableFile,
   kLossAtAMember,
   kLostMessages,
   kFailover,
@@ -46,7 +47,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"topics, groups or offsets may lack changes", Cause::kDamage},
     {"the end is copied again", Cause::kDamage},
     {"queueLocks.json", Cause::kFailingDisk},
-    {"going on without", Cause::kDamage},
+    {"going on without", Cause::kUnreadableFile},
     {"is corrected", Cause::kDamage},
     {"is given up", Cause::kDamage},
     {"are damaged", Cause::kDamage},
@@ -88,6 +89,8 @@ bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view li
     case Cause::kFailingDisk:
       return level < runtime::LogLevel::kError || cluster_->DiskHasFailed(node) ||
              cluster_->DiskIsDamaged(node);
+    case Cause::kUnreadableFile:
+      return cluster_->DiskIsDamaged(node) || (cluster_->DiskHasFailed(node) && line.contains("IoError"));
     case Cause::kDamage:
       return cluster_->DiskIsDamaged(node);
     case Cause::kLossAtAMember:

@@ -526,6 +526,14 @@ SIM_TEST(Locks, BelongToOneClientUntilTheyRunOut) {
   EXPECT_EQ(locked("two"), 2U);
   ctx.SleepFor(seconds(61)).value();
   EXPECT_EQ(locked("one"), 2U);
+
+  // A client that leaves at once returns locks whose grant follows a release that is not applied.
+  std::optional<RemotingCommand> answers[3];
+  client.AskAsync(broker, request(RequestCode::kUnlockBatchMq, "one"), answers[0]);
+  client.AskAsync(broker, request(RequestCode::kLockBatchMq, "two"), answers[1]);
+  client.AskAsync(broker, request(RequestCode::kUnlockBatchMq, "two"), answers[2]);
+  ctx.SleepFor(seconds(1)).value();
+  EXPECT_EQ(locked("three"), 2U);
 }
 
 // BROKER-36.

@@ -135,7 +135,8 @@ Answer PopProcessor::Notify(Request& request) {
 Answer PopProcessor::Hold(PopRequest pop) {
   Request& request = pop.request;
   pop.header.queue_id = std::max(pop.header.queue_id, wire::kAllQueues);
-  metadata_.groups().FindOrCreate(pop.header.consumer_group);
+  const auto* group = metadata_.groups().FindOrCreate(pop.header.consumer_group);
+  pop.header.order = pop.header.order.value_or(group != nullptr && group->consume_message_orderly);
   std::optional<wire::RemotingCommand> refusal = RefusalOf(request, pop.header);
   if (self_.requests.closed()) {
     refusal = request.Refuse(ResponseCode::kServiceNotAvailable, "this broker is stopping");

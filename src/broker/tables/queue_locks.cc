@@ -49,8 +49,8 @@ std::optional<TableChange> QueueLocks::Release(const std::string& group,
   LocksChange change{.group = group, .client_id = client_id};
   for (const MessageQueue& queue : queues) {
     Holder* holder = Find(group, queue);
-    // A free queue may be on its way to this client.
-    if (holder != nullptr && holder->client_id != client_id) continue;
+    // A queue that is free, or is being released, may be on its way to this client.
+    if (holder != nullptr && holder->client_id != client_id && IsHeld(*holder)) continue;
     if (holder != nullptr) holder->until = Tick{};
     change.release.insert(queue);
   }
