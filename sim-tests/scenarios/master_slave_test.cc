@@ -197,11 +197,13 @@ SIM_TEST(MasterSlave, AMasterWithANewDiskTakesAllBackAlsoIfItIsKilledMeanwhile) 
 
 // HA-21.
 SIM_TEST(MasterSlave, AnEmptyMasterWaitsForTheNamedSlaveThoughAnotherAnswers) {
-  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 3});
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
   trio.Begin();
   trio.SleepFor(seconds(2));
   trio.group().Kill(2);
   const auto acked = trio.SendMany(0, "m", 10);
+  ASSERT_TRUE(trio.AwaitEqualLogs(0, 1));
+  trio.SleepFor(seconds(2));
   trio.group().Kill(1);
   trio.group().LoseDisk(0);
   trio.group().Start(2);

@@ -276,16 +276,14 @@ SIM_TEST(Proxy, PopsInOrderThoughItKnowsTheGroupFromBeforeItWasOrderly) {
   ProxyScenario s(ctx, sim);
   EXPECT_THAT(s.Take(*s.first).messages, IsEmpty());
   s.MakeOrderlyGroup();
-  for (const char* body : {"first", "second"}) {
+  const auto put_and_take = [&](std::string_view body) {
     v2::Message message = s.Order(body);
     message.mutable_system_properties()->set_message_group("customer-7");
     s.Put(message);
-    s.Take(*s.first, seconds(0));
-  }
-  const auto stats = client::FetchConsumeStats(ctx, s.client(), s.cluster().broker_address(0), kBilling);
-  int64_t handed_out = 0;
-  for (const auto& [queue, offsets] : stats.value().offset_table) handed_out += offsets.pull_offset;
-  EXPECT_EQ(handed_out, 1);
+    return BodiesIn(s.Take(*s.first));
+  };
+  EXPECT_THAT(put_and_take("first"), ElementsAre("first"));
+  EXPECT_THAT(put_and_take("second"), IsEmpty());
 }
 
 // POP-7. The times of pops stand still then, and that of the second delivery is made up.

@@ -190,12 +190,16 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   RMQ_TRY(stoppable.Check());
   // Another slave may have less, and the named one would then cut its log.
   const std::string& source = node_.options.recover_from;
-  const auto is_source = [&](const MemberStatus& other) { return other.member.ha_address == source; };
+  const auto is_source = [&](const MemberStatus& other) {
+    return other.member.ha_address == source;
+  };
   if (state.recover_until.has_value() && !source.empty() && !node_.log.has_messages() &&
       std::ranges::none_of(found, is_source)) {
-    return Fail(ErrorCode::kUnavailable,
-                fmt::format("this master has no messages, and waits for the slave at {}. Start that "
-                            "slave, or remove recoverFromSlave", source));
+    return Fail(
+        ErrorCode::kUnavailable,
+        fmt::format("this master has no messages, and waits for the slave at {}. Start that "
+                    "slave, or remove recoverFromSlave",
+                    source));
   }
   std::ranges::stable_sort(found, [](const MemberStatus& a, const MemberStatus& b) {
     return a.described.log.IsAheadOf(b.described.log);

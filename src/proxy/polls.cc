@@ -166,8 +166,7 @@ void Polls::ChooseWatches(Poll& poll, const TopicInfo& topic) {
   const auto add = [&](const std::string& name, const TopicInfo& info) {
     for (const wire::QueueData& broker : info.brokers) {
       if (ReadableQueueCount(broker) == 0 || poll.watched.size() >= kMostWatchesOfAPoll) continue;
-      poll.watched.push_back(
-          {poll.pop.consumer_group, name, broker.broker_name, poll.orderly});
+      poll.watched.push_back({poll.pop.consumer_group, name, broker.broker_name, poll.orderly});
     }
   };
   add(poll.pop.topic, topic);
@@ -377,7 +376,7 @@ bool Polls::IsRepeated(const Poll& poll) const {
 void Polls::GiveBack(const Poll& poll, const Handles& handles) {
   if (handles.empty()) return;
   if (handles.front().revive_qid == wire::kOrderlyReviveQid && IsRepeated(poll)) {
- return LeaseKeeper::ReplaceHolder(*poll.caller.client);
+    return LeaseKeeper::ReplaceHolder(*poll.caller.client);
   }
   RMQ_REACHED("proxy: messages go back to their broker");
   for (const wire::ReceiptHandle& handle : handles) {

@@ -90,7 +90,8 @@ bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view li
       return level < runtime::LogLevel::kError || cluster_->DiskHasFailed(node) ||
              cluster_->DiskIsDamaged(node);
     case Cause::kUnreadableFile:
-      return cluster_->DiskIsDamaged(node) || (cluster_->DiskHasFailed(node) && line.contains("IoError"));
+      return cluster_->DiskIsDamaged(node) ||
+             (cluster_->DiskHasFailed(node) && line.contains("IoError"));
     case Cause::kDamage:
       return cluster_->DiskIsDamaged(node);
     case Cause::kLossAtAMember:
