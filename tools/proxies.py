@@ -32,12 +32,13 @@ class Proxy:
             "grpcServerPort": self.grpc_port, "remotingListenPort": self.remoting_port,
             **(keys or {})}))
 
-    def start(self) -> None:
-        """Returns once both ports accept connections."""
+    def start(self, own_session: bool = False) -> None:
+        """Returns once both ports accept connections. `own_session` is that of OurServers."""
         with self.log.open("a") as output:
             try:
                 self.process = subprocess.Popen(self.command, stdin=subprocess.DEVNULL,
-                                                stdout=output, stderr=output)
+                                                stdout=output, stderr=output,
+                                                start_new_session=own_session)
             except OSError as error:
                 raise servers.Trouble(f"{self.name}: {error}") from error
         wait_for(f"the ports of {self.name}; see {self.log}", self.listens)

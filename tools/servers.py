@@ -24,9 +24,13 @@ class Trouble(Exception):
 
 
 class OurServers:
+    """Linux may share the processors between sessions first. A server with `own_session` does not
+    compete with each thread of its clients, and gets no signal that is meant for the caller.
+    """
     name = "ours"
 
-    def __init__(self, directory, binaries, broker_keys=None):
+    def __init__(self, directory, binaries, broker_keys=None, own_session=False):
+        self.own_session = own_session
         self.directory, self.binaries = pathlib.Path(directory), pathlib.Path(binaries)
         self.directory.mkdir(parents=True, exist_ok=True)
         self.namesrv_port, self.broker_port = free_ports()
@@ -67,7 +71,8 @@ class OurServers:
         with output:
             try:
                 return subprocess.Popen([self.binaries / program, "-c", self.directory / config],
-                                        stdin=subprocess.DEVNULL, stdout=output, stderr=output)
+                                        stdin=subprocess.DEVNULL, stdout=output, stderr=output,
+                                        start_new_session=self.own_session)
             except OSError as error:
                 raise Trouble(f"{program}: {error}") from error
 

@@ -10,6 +10,7 @@ const { COMMIT, ROLLBACK, TRANSACTION_RESOLUTION_UNSPECIFIED: UNKNOWN } = protoc
 const TAGS = "Tag0 || Tag2";
 const SQL = new rocketmq.FilterExpression("number > 3 AND TAGS <> 'Tag1'", protocol.FilterType.SQL);
 const ZLIB = 0x300; // in a message's sysFlag
+const CASES_AT_A_TIME = 5; // More would keep Apache's proxy, which runs beside, from the processors.
 
 const cases = [];
 const add = (name, type, body) => cases.push({ name, type, body });
@@ -253,7 +254,12 @@ async function run({ name, type, body }) {
 }
 
 const wanted = cases.filter(({ name }) => new RegExp(process.env.INTEROP_CASES ?? "").test(name));
-const results = await Promise.all(wanted.map((one) => passes(one.name, () => run(one))));
+const results = [];
+const waiting = wanted.values(); // shared by all lanes
+const lane = async () => {
+  for (const one of waiting) results.push(await passes(one.name, () => run(one)));
+};
+await Promise.all(upTo(CASES_AT_A_TIME).map(lane));
 if (passed.length > 0) {
   results.push(await passes("nothing_comes_once_more", () => passed.forEach((trial) => trial.expectNoMore())));
 }

@@ -33,6 +33,7 @@ TAGS = FilterExpression("Tag0 || Tag2")
 SQL = FilterExpression("number > 3 AND TAGS <> 'Tag1'", FilterType.SQL)
 UNKNOWN = TransactionResolution.TRANSACTION_RESOLUTION_UNSPECIFIED
 ZLIB = 0x300  # in a message's sysFlag
+CASES_AT_A_TIME = 5  # More would keep Apache's proxy, which runs beside, from the processors.
 
 
 def normal(trial: Trial) -> None:
@@ -328,7 +329,7 @@ def main() -> None:
 
     cases = [(case, message_type) for message_type, some in CASES_BY_MESSAGE_TYPE.items()
              for case in some if re.search(os.environ.get("INTEROP_CASES", ""), case.__name__)]
-    pool = ThreadPoolExecutor(len(cases) + 1)
+    pool = ThreadPoolExecutor(CASES_AT_A_TIME)
     results = list(pool.map(lambda one: passes(one[0].__name__, lambda: run(*one)), cases))
     if passed:
         results.append(passes("nothing_comes_once_more", nothing_comes_once_more))

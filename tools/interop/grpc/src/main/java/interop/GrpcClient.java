@@ -9,8 +9,8 @@ public final class GrpcClient {
 
   public static void main(String[] args) {
     Trials.runAndHalt(args, trials -> {
+      ReceiveCases.addTo(trials); // Its first case takes longest.
       SendCases.addTo(trials);
-      ReceiveCases.addTo(trials);
       RemotingCases.addTo(trials);
     });
   }

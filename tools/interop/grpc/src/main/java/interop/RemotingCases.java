@@ -105,7 +105,11 @@ final class RemotingCases {
         return LocalTransactionState.COMMIT_MESSAGE;
       }
     });
-    throughProxy(trial, producer).sendMessageInTransaction(trial.remotingMessage(0), null);
+    // Apache's proxy may pass on no check to a group that has sent before its first heartbeat.
+    var client = throughProxy(trial, producer).getDefaultMQProducerImpl().getMqClientFactory();
+    Check.eventually(trial.deadlineMillis, () -> client.sendHeartbeatToBroker(0, "broker-a", PROXY),
+        () -> "no heartbeat is answered");
+    producer.sendMessageInTransaction(trial.remotingMessage(0), null);
     trial.receive().awaitExactly(0);
   }
 }

@@ -3,14 +3,21 @@ package interop;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Executors;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 
-/** Cases that run side by side, since most of their time is waiting. */
+/** Cases that run side by side, since most of their time is waiting. They begin in their order. */
 final class Trials {
   interface Body {
     void run(Trial trial) throws Exception;
   }
+
+  /**
+   * Apache's proxy gives a broker 2 s, which no key changes. With the threads of all cases runnable
+   * at once, its own wait longer than that for a processor, and a client repeats a stored send.
+   */
+  private static final int CASES_AT_A_TIME = 5;
 
   private final Pattern wanted =
       Pattern.compile(System.getenv().getOrDefault("INTEROP_CASES", ""));
@@ -62,9 +69,9 @@ final class Trials {
 
   /** Returns how many have failed. */
   private int run() throws InterruptedException {
-    List<Thread> threads = cases.stream().map(Thread::new).toList();
-    threads.forEach(Thread::start);
-    for (Thread thread : threads) thread.join(); // Each wait of a case has its own deadline.
+    // Each wait of a case has its own deadline.
+    Executors.newFixedThreadPool(CASES_AT_A_TIME)
+        .invokeAll(cases.stream().map(Executors::callable).toList());
     lastCases.forEach(Runnable::run);
     if (!passed.isEmpty()) {
       report.run("nothing_comes_once_more", () -> {
