@@ -27,9 +27,14 @@ Takeover Takeover::Begin(Context& ctx, runtime::Runtime& runtime, const BrokerCo
 
 Result<void> Takeover::Check(Context& ctx, store::MessageStore& store, Metadata& metadata,
                              DroppedMessages& dropped) const {
-  if (!pending_) return {};
+  // Killed within seconds of its first message, Apache's broker leaves the checkpoint as it was.
+  const bool has_apaches_offsets =
+      store.was_aborted() &&
+      metadata.offsets().origin() == StateMachine::Origin::kFileWithoutOffset;
+  if (!pending_ && !has_apaches_offsets) return {};
   RMQ_TRY(const auto root,
           runtime_.files().OpenDirectory(ctx, config_.store_root, /*create=*/false));
+  if (!pending_) RMQ_TRY(root->Open(ctx, kTakeoverFile, runtime::OpenMode::kCreate));
   RMQ_TRY(const std::vector<Leftover> leftovers, FindLeftovers(ctx, *root, store));
   std::string all;
   for (const Leftover& leftover : leftovers) {

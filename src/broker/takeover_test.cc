@@ -72,6 +72,19 @@ SIM_TEST(Takeover, DeliversPoppedMessagesWithoutAnAckAgain) {
   EXPECT_THAT(store.PopBodies(), ElementsAre("7", "10", "11"));
 }
 
+SIM_TEST(Takeover, FindsPoppedMessagesOfABrokerThatWasKilledBeforeItsFirstCheckpoint) {
+  ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
+  store.AddToReviveLog("ck", R"("n":2)", 600);
+  store.HandOver();
+  store.broker.disk().WriteFile("/store/checkpoint", std::string(4096, '\0'));
+  store.broker.disk().WriteFile("/store/abort", "");
+  store.broker.disk().WriteFile("/store/config/consumerOffset.json",
+                                R"({"offsetTable":{"T@G":{0:11}}})");
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_THAT(store.PopBodies(), ElementsAre("4", "5", "11"));
+}
+
 SIM_TEST(Takeover, TakesOnlyTheCheckpointsThatWereNotRevived) {
   ApachesStore store(ctx, sim);
   store.AddPoppedTopic();
