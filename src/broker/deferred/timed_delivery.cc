@@ -76,10 +76,13 @@ void TimedDelivery::Start(runtime::Gate& gate) {
 
 void TimedDelivery::Deliver(Context& ctx) {
   while (ctx.Check().has_value()) {
+    const std::optional<QueueOffset> end = store_.MaxOffset(wire::kTimerTopic, 0);
     const Result<bool> delivered = DeliverSome(ctx);
     if (!ctx.Check().has_value()) return;
     if (delivered.has_value()) {
-      if (!*delivered) static_cast<void>(WaitForWork(ctx));
+      // What has arrived meanwhile has woken nobody.
+      const bool has_news = store_.MaxOffset(wire::kTimerTopic, 0) != end;
+      if (!*delivered && !has_news) static_cast<void>(WaitForWork(ctx));
       continue;
     }
     RMQ_REACHED("broker: timed messages can't be delivered and are tried again");

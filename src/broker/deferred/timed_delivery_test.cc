@@ -111,6 +111,26 @@ SIM_TEST(TimedDelivery, RecallsAMessageByItsHandle) {
   EXPECT_EQ(client.CodeOf(broker, RecallRequest(handle)), ResponseCode::kIllegalOperation);
 }
 
+// TIMER-46: a checkpoint is written before the recalled message is dropped.
+SIM_TEST(TimedDelivery, BringsAMessageThatComesWhileTheLastOneIsDropped) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"recallMessageEnable", "true"}, {"timerFlushIntervalMs", "600000"}}));
+  const runtime::Clock& clock = sim.runtime().clock();
+  for (int round = 0; round < 10; ++round) {
+    const int64_t due = (clock.WallNow().ms / 1000 + 3) * 1000;
+    const RemotingCommand sent = client.Ask(
+        broker, SendRequest({.properties = Property("TIMER_DELIVER_MS", std::to_string(due - 500)) +
+                                           Property("UNIQ_KEY", std::to_string(round))}));
+    client.Ask(broker, RecallRequest(sent.ext_fields.Find("recallHandle").value_or("")));
+    ctx.SleepFor(milliseconds(due - clock.WallNow().ms - 1) + round * microseconds(300)).value();
+    Send(client, broker, {.properties = InSeconds(1)});
+    ctx.SleepFor(seconds(3)).value();
+    ASSERT_THAT(VisibleBodies(client, broker), testing::SizeIs(round + 1));
+  }
+}
+
 // BROKER-77: as with Java's broker, that is off unless it is wanted.
 SIM_TEST(TimedDelivery, RecallsNothingUnlessItIsAllowed) {
   TestBroker broker(sim);
