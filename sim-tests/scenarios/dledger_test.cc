@@ -217,6 +217,28 @@ SIM_TEST_SEEDS(DLedger, MessagesThatWaitComeOnceAtTheNextLeader, 5) {
               UnorderedElementsAre("short delay", "short timer", "long delay", "long timer"));
 }
 
+// HA-7, RETAIN-12. Without a majority the new leader does not get to serve.
+SIM_TEST(DLedger, ALeaderThatDoesNotServeYetKeepsTheLogOfAMessageThatWaits) {
+  ReplicaScenario three(
+      ctx, sim,
+      {.keys = {
+           {"fileReservedTime", "0"}, {"deleteWhen", "00"}, {"cleanResourceInterval", "100"}}});
+  const int old = three.Begin();
+  three.Send(old, "timer", OneProperty(wire::kPropertyTimerDelaySec, "600"));
+  three.SendMany(old, "m", 600);
+  three.SleepFor(seconds(70));
+  const int64_t term = three.group().NoteOf(old).term;
+  three.group().Kill(old);
+  for (int i = 0; i < 100'000 && three.group().LeaderAfter(term) < 0; ++i) {
+    three.SleepFor(microseconds(100));
+  }
+  const int leader = three.group().LeaderAfter(term);
+  ASSERT_GE(leader, 0);
+  three.group().Kill(3 - old - leader);
+  three.SleepFor(seconds(1));
+  EXPECT_TRUE(three.group().machine(leader).disk().HasFile(ReplicaScenario::kFirstLogFile));
+}
+
 // DLEDGER-8.
 SIM_TEST_SEEDS(DLedger, ThePreferredLeaderTakesOverWhenItIsBack, 10) {
   ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n2"}}});

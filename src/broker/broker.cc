@@ -188,7 +188,11 @@ class Broker {
                               core_.metadata, core_.recovered_ends,
                               host_name_.empty() ? address_.ToString() : host_name_);
     core_.store->KeepWhatIsNeeded([this] {
-      if (!session_.has_value()) return CommitLogOffset{};
+      // HA-7: a new leader has no master to go by, and only its own session knows what waits.
+      if (!session_.has_value() ||
+          (core_.replication->leads() && !session_->self().role.master())) {
+        return CommitLogOffset{};
+      }
       return std::min({session_->OldestNeeded(), core_.replication->OldestNeeded(),
                        core_.metadata.OldestNeeded()});
     });
