@@ -130,6 +130,19 @@ SIM_TEST(DiskWitness, RejectsTheExpiryOfAMessageThatStillWaits) {
   EXPECT_EQ(group.News(), "");
 }
 
+// ORACLE-52.
+SIM_TEST(Cluster, RemembersWhatHasExpiredOnADiskThatIsLost) {
+  ThreeMembers group(sim);
+  Cluster& cluster = group.cluster();
+  group.oracle().LetMessagesExpire();
+  group.WriteMessage(0, "a");
+  cluster.LoseDisk(2);
+  EXPECT_THAT(cluster.NamesInLogs(), testing::Contains("a"));
+  cluster.broker_machine(1).disk().WriteFile(cluster.LogOf(1).PathOf(1 << 30), "");
+  cluster.LoseDisk(1);
+  EXPECT_THAT(cluster.NamesInLogs(), testing::IsEmpty());
+}
+
 // ORACLE-54.
 SIM_TEST(LinkWitness, DemandsWhatAFetchAcknowledgesAndAReplyCommits) {
   ThreeMembers group(sim);

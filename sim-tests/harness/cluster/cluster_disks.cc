@@ -43,6 +43,10 @@ RecordNames Cluster::NamesInLogs() const {
       const std::vector<int64_t> files = LogOf(node).Files();
       if (!files.empty()) begin = std::max(begin, files.front());
     }
+    for (const int64_t file : LogOf(MasterOf(broker)).Files()) {
+      if (!oracle_.HasExpiredAtMember(BrokerName(broker), file)) break;
+      begin = std::max(begin, file + log_file_size_);
+    }
     names.merge(LogOf(MasterOf(broker)).Kept(Layer::kCache, begin).names);
   }
   return names;
@@ -89,6 +93,11 @@ void Cluster::LoseDisk(int number) {
 void Cluster::ReplaceDisk(int number, const sim::DiskImage& image) {
   PowerCutIdleBroker(number);
   Node& node = brokers_[At(number)];
+  // ORACLE-52: only this disk may show what retention has taken.
+  const std::vector<int64_t> files = LogOf(number).Files();
+  if (oracle_.messages_have_expired() && group(node.broker) != nullptr && !files.empty()) {
+    oracle_.LogOfMemberBeginsAt(BrokerName(node.broker), files.front());
+  }
   node.machine->disk().Restore(image);
   node.lost_data_at = node.store_replaced_at = sim_.Now();
 }
