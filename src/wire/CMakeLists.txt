@@ -37,6 +37,7 @@ rmq_library(NAME wire
     topic_config.cc
     unicode_escape.cc
     receipt_handle.cc
+    access_bodies.cc
   DEPS rmq::base
   PRIVATE ${RMQ_ISAL} ${RMQ_LZ4} ${RMQ_ZSTD} ZLIB::ZLIB)
 
@@ -63,4 +64,5 @@ rmq_test(NAME wire_command_test
     properties_text_test.cc
     remoting_command_test.cc
     saved_text_test.cc
+    access_bodies_test.cc
   DEPS rmq::wire rapidcheck rapidcheck_gtest)
