@@ -24,7 +24,7 @@ std::set<std::string> SubcommandsIn(std::string_view overview) {
 SIM_TEST(MqadminUsage, NamesWhatIsWrong) {
   const std::pair<const char*, const char*> kCases[] = {
       {"topicLst", "mqadmin: there is no subcommand topicLst; did you mean topicList?\n"},
-      {"createUser -u x", "Apache's createUser is not in this mqadmin: our servers have no users"},
+      {"addBroker -c x", "Apache's addBroker is not in this mqadmin: our brokers run in no"},
       {"-n a:1 topicList", "the subcommand comes before -n"},
       {"topicList", "give -n HOST:PORT, or set NAMESRV_ADDR"},
       {"topicList -n nowhere", "-n: 'nowhere' is not host:port"},
@@ -177,6 +177,10 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
     EXPECT_TRUE(wire::ParseJson(out).has_value()) << line << ": " << out;
     EXPECT_THAT(out, desk.Has(part)) << line;
     tried.insert(line.substr(0, line.find(' ')));
+  }
+  // These are tried in src/apps/mqadmin/access_test.cc.
+  for (const std::string verb : {"create", "update", "delete", "get", "list", "copy"}) {
+    tried.insert({verb + "User", verb + "Acl"});
   }
   EXPECT_EQ(tried, SubcommandsIn(desk.Ok("help")));
   EXPECT_EQ(desk.Run("topicStatus -t none --json").out, "");

@@ -21,5 +21,7 @@ rmq_library(NAME mqadmin_commands
     text.cc
     times.cc
     topics.cc
+    access.cc
   DEPS rmq::apps rmq::client)
 rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)
+rmq_test(NAME mqadmin_access_test SRCS access_test.cc DEPS rmq::mqadmin_commands rmq::sim)

@@ -15,9 +15,6 @@ constexpr int32_t kDefaultTimeoutMs = 5000;
 
 // Apache's subcommands that we lack, with the reason.
 constexpr std::pair<std::string_view, std::string_view> kLacking[] = {
-    {"createUser updateUser deleteUser getUser listUser copyUser createAcl updateAcl deleteAcl "
-     "getAcl listAcl copyAcl",
-     "our servers have no users and no ACLs"},
     {"getSyncStateSet getBrokerEpoch getControllerMetaData getControllerConfig "
      "updateControllerConfig electMaster cleanBrokerMetadata",
      "our servers have no controller; haStatus shows masters and replicas"},
@@ -39,7 +36,7 @@ constexpr std::pair<std::string_view, std::string_view> kLacking[] = {
 std::vector<Subject> AllSubjects() {
   return {BrokerSubject(),  NameServerSubject(), TopicSubject(),  GroupSubject(),
           ClientSubject(),  ProgressSubject(),   OffsetSubject(), QuerySubject(),
-          ReadingSubject(), SendingSubject(),    ExportSubject()};
+          ReadingSubject(), SendingSubject(),    ExportSubject(), AccessSubject()};
 }
 
 // Apache's takes a name in any case.

@@ -65,6 +65,7 @@ Subject QuerySubject();
 Subject ReadingSubject();
 Subject SendingSubject();
 Subject ExportSubject();
+Subject AccessSubject();
 
 // The scripts for `mqadmin completion SHELL`.
 std::string BashCompletion(const std::vector<Subject>& subjects);

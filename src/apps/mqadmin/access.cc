@@ -1,0 +1,375 @@
+// The subcommands for users and their policies (MQADMIN-10).
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "apps/mqadmin/session.h"
+#include "client/admin_call.h"
+#include "wire/access_bodies.h"
+
+namespace rmq::mqadmin {
+namespace {
+
+// What differs between the table of users and that of ACLs.
+struct UserKind {
+  using Info = wire::UserInfo;
+  using Header = wire::UserRequestHeader;
+  static constexpr std::string_view kNoun = "user";
+  static constexpr std::string_view kNameFlag = "u";
+  static constexpr auto kCreate = wire::RequestCode::kAuthCreateUser;
+  static constexpr auto kUpdate = wire::RequestCode::kAuthUpdateUser;
+  static constexpr auto kGet = wire::RequestCode::kAuthGetUser;
+  static constexpr auto kList = wire::RequestCode::kAuthListUser;
+  static constexpr auto kName = &Info::username;
+  static constexpr auto kEncode = wire::EncodeUserInfo;
+  static constexpr auto kDecode = wire::DecodeUserInfo;
+  static constexpr auto kDecodeList = wire::DecodeUserInfos;
+};
+
+struct AclKind {
+  using Info = wire::AclInfo;
+  using Header = wire::AclRequestHeader;
+  static constexpr std::string_view kNoun = "acl";
+  static constexpr std::string_view kNameFlag = "s";
+  static constexpr auto kCreate = wire::RequestCode::kAuthCreateAcl;
+  static constexpr auto kUpdate = wire::RequestCode::kAuthUpdateAcl;
+  static constexpr auto kGet = wire::RequestCode::kAuthGetAcl;
+  static constexpr auto kList = wire::RequestCode::kAuthListAcl;
+  static constexpr auto kName = &Info::subject;
+  static constexpr auto kEncode = wire::EncodeAclInfo;
+  static constexpr auto kDecode = wire::DecodeAclInfo;
+  static constexpr auto kDecodeList = wire::DecodeAclInfos;
+};
+
+template <typename Kind>
+wire::RemotingCommand MakeWriteRequest(wire::RequestCode code, const typename Kind::Info& info) {
+  wire::RemotingCommand request = wire::MakeRequest(code, typename Kind::Header{info.*Kind::kName});
+  request.body = Bytes::Copy(Kind::kEncode(info));
+  return request;
+}
+
+// Empty if the broker has no such entry.
+template <typename Kind>
+Result<std::optional<typename Kind::Info>> FetchEntry(Context& ctx, Session& s,
+                                                      const std::string& broker,
+                                                      const std::string& name) {
+  const std::string what = fmt::format("get {} {}", Kind::kNoun, name);
+  RMQ_TRY(const wire::RemotingCommand answer,
+          client::AskServer(ctx, s.client(), broker,
+                            wire::MakeRequest(Kind::kGet, typename Kind::Header{name}), what));
+  if (answer.body.empty()) return std::nullopt;
+  auto info = Kind::kDecode(answer.body.text());
+  if (info.has_value()) return *std::move(info);
+  return Fail(WithContext(info.error(), fmt::format("{} at {}", what, broker)));
+}
+
+// Sorted by name.
+template <typename Kind>
+Result<std::vector<typename Kind::Info>> FetchEntries(Context& ctx, Session& s,
+                                                      const std::string& broker,
+                                                      wire::RemotingCommand request) {
+  const std::string what = fmt::format("list {}s", Kind::kNoun);
+  RMQ_TRY(const wire::RemotingCommand answer,
+          client::AskServer(ctx, s.client(), broker, std::move(request), what));
+  auto infos = Kind::kDecodeList(answer.body.text());
+  if (!infos.has_value()) {
+    return Fail(WithContext(infos.error(), fmt::format("{} at {}", what, broker)));
+  }
+  std::ranges::sort(*infos, {}, Kind::kName);
+  return infos;
+}
+
+// Each of Apache's brokers has tables of its own, so slaves get the request too. They get it after
+// the masters, so that a slave which forwards it does not race with its master.
+Result<void> ChangeAccess(Context& ctx, Session& s, std::string_view action,
+                          const std::string& name, const wire::RemotingCommand& request) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  const auto tell = [&](Context& own, const BrokerNode& broker) {
+    return client::TellServer(own, s.client(), broker.address, request,
+                              fmt::format("{} {}", action, name));
+  };
+  for (const bool masters : {true, false}) {
+    Brokers some = brokers;
+    std::erase_if(
+        some, [&](const BrokerNode& broker) { return (broker.id == wire::kMasterId) != masters; });
+    for (const BrokerNode& broker : s.Each(ctx, some, tell)) {
+      s.out.Print("{} to {} success.\n", action, broker.address);
+      s.out.Row({{"address", broker.address}, {"name", name}});
+    }
+  }
+  return {};
+}
+
+// Each master that has the entry which the flag names. kNotFound: none has, and all have answered.
+template <typename Kind>
+Result<std::vector<std::pair<BrokerNode, typename Kind::Info>>> FindEntry(Context& ctx,
+                                                                          Session& s) {
+  const std::string name = s.args.Text(Kind::kNameFlag);
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const auto fetch = [&](Context& own, const BrokerNode& broker) {
+    return FetchEntry<Kind>(own, s, broker.address, name);
+  };
+  std::vector<std::pair<BrokerNode, typename Kind::Info>> found;
+  for (const auto& [broker, info] : s.Each(ctx, masters, fetch)) {
+    if (info.has_value()) found.emplace_back(broker, *info);
+  }
+  if (!found.empty() || s.out.failed()) return found;
+  return Fail(ErrorCode::kNotFound, fmt::format("there is no {} {}", Kind::kNoun, name));
+}
+
+template <typename Kind>
+Result<void> CopyEntry(Context& ctx, Session& s, const typename Kind::Info& info) {
+  const std::string& name = info.*Kind::kName;
+  const std::string from = s.args.Text("f");
+  const std::string to = s.args.Text("t");
+  RMQ_TRY(const auto existing, FetchEntry<Kind>(ctx, s, to, name));
+  const wire::RequestCode code = existing.has_value() ? Kind::kUpdate : Kind::kCreate;
+  RMQ_TRY(client::TellServer(ctx, s.client(), to, MakeWriteRequest<Kind>(code, info),
+                             fmt::format("copy {} {}", Kind::kNoun, name)));
+  s.out.Print("copy {} of {} from {} to {} success.\n", Kind::kNoun, name, from, to);
+  s.out.Row({{"name", name}, {"from", from}, {"to", to}, {"created", !existing.has_value()}});
+  return {};
+}
+
+// An entry that is missing or refused is reported, and the others are copied.
+template <typename Kind>
+Result<void> CopyEntries(Context& ctx, Session& s) {
+  const std::string from = s.args.Text("f");
+  const BrokerNode target{.address = s.args.Text("t")};
+  std::vector<typename Kind::Info> infos;
+  if (!s.args.Has(Kind::kNameFlag)) {
+    RMQ_TRY(infos, FetchEntries<Kind>(ctx, s, from, wire::MakeRequest(Kind::kList)));
+  }
+  for (const std::string& name : SplitList(s.args.Text(Kind::kNameFlag), ',')) {
+    RMQ_TRY(auto info, FetchEntry<Kind>(ctx, s, from, name));
+    if (info.has_value()) {
+      infos.push_back(*std::move(info));
+    } else {
+      s.out.Report(
+          Error(ErrorCode::kNotFound, fmt::format("{} has no {} {}", from, Kind::kNoun, name)));
+    }
+  }
+  for (const auto& info : infos) {
+    if (s.IsSilent(target)) break;
+    const Result<void> copied = CopyEntry<Kind>(ctx, s, info);
+    if (!copied.has_value()) s.Failed(target, copied.error());
+  }
+  return {};
+}
+
+// As Java prints a field that may be absent.
+std::string OrNull(const std::string& text) {
+  return text.empty() ? "null" : text;
+}
+std::string OrNull(const std::vector<std::string>& list) {
+  return list.empty() ? "null" : fmt::format("[{}]", fmt::join(list, ", "));
+}
+
+// --- users ---
+
+void ShowUsers(Session& s, const BrokerNode& broker, const std::vector<wire::UserInfo>& users) {
+  static constexpr std::string_view kLine = "{:<16}  {:<22}  {:<22}  {:<22}\n";
+  s.out.Print(kLine, "#UserName", "#Password", "#UserType", "#UserStatus");
+  for (const wire::UserInfo& user : users) {
+    s.out.Print(kLine, user.username, OrNull(user.password), OrNull(user.user_type),
+                OrNull(user.user_status));
+    s.out.Row({{"address", broker.address},
+               {"username", user.username},
+               {"password", user.password},
+               {"userType", user.user_type},
+               {"userStatus", user.user_status}});
+  }
+}
+
+wire::UserInfo UserOfFlags(const Session& s) {
+  return {.username = s.args.Text("u"),
+          .password = s.args.Text("p"),
+          .user_type = s.args.Text("t"),
+          .user_status = s.args.Text("s")};
+}
+
+Result<void> CreateUser(Context& ctx, Session& s) {
+  return ChangeAccess(ctx, s, "create user", s.args.Text("u"),
+                      MakeWriteRequest<UserKind>(UserKind::kCreate, UserOfFlags(s)));
+}
+
+Result<void> UpdateUser(Context& ctx, Session& s) {
+  if (!s.args.Has("p") && !s.args.Has("t") && !s.args.Has("s")) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "-p (--password), -t (--userType) or -s (--userStatus) is missing");
+  }
+  return ChangeAccess(ctx, s, "update user", s.args.Text("u"),
+                      MakeWriteRequest<UserKind>(UserKind::kUpdate, UserOfFlags(s)));
+}
+
+Result<void> DeleteUser(Context& ctx, Session& s) {
+  const wire::UserRequestHeader header{.username = s.args.Text("u")};
+  return ChangeAccess(ctx, s, "delete user", header.username,
+                      wire::MakeRequest(wire::RequestCode::kAuthDeleteUser, header));
+}
+
+Result<void> GetUser(Context& ctx, Session& s) {
+  RMQ_TRY(const auto found, FindEntry<UserKind>(ctx, s));
+  if (!found.empty()) ShowUsers(s, found.front().first, {found.front().second});
+  return {};
+}
+
+Result<void> ListUsers(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const wire::ListUsersRequestHeader header{.filter = s.args.Text("f")};
+  const auto fetch = [&](Context& own, const BrokerNode& broker) {
+    return FetchEntries<UserKind>(own, s, broker.address,
+                                  wire::MakeRequest(UserKind::kList, header));
+  };
+  for (const auto& [broker, users] : s.Each(ctx, masters, fetch)) {
+    if (users.empty()) continue;
+    ShowUsers(s, broker, users);
+    if (!s.args.Has("b")) s.out.Print("get user from {} success.\n", broker.address);
+    break;
+  }
+  return {};
+}
+
+// --- policies ---
+
+void ShowAcls(Session& s, const BrokerNode& broker, const std::vector<wire::AclInfo>& acls) {
+  static constexpr std::string_view kLine = "{:<16}  {:<10}  {:<22}  {:<20}  {:<24}  {:<10}\n";
+  s.out.Print(kLine, "#Subject", "#PolicyType", "#Resource", "#Actions", "#SourceIp", "#Decision");
+  for (const wire::AclInfo& acl : acls) {
+    if (acl.policies.empty()) s.out.Print(kLine, acl.subject, "", "", "", "", "");
+    for (const wire::PolicyInfo& policy : acl.policies) {
+      for (const wire::PolicyEntryInfo& entry : policy.entries) {
+        s.out.Print(kLine, acl.subject, OrNull(policy.policy_type), entry.resource,
+                    OrNull(entry.actions), OrNull(entry.source_ips), OrNull(entry.decision));
+        s.out.Row({{"address", broker.address},
+                   {"subject", acl.subject},
+                   {"policyType", policy.policy_type},
+                   {"resource", entry.resource},
+                   {"actions", entry.actions},
+                   {"sourceIps", entry.source_ips},
+                   {"decision", entry.decision}});
+      }
+    }
+  }
+}
+
+template <bool kCreates>
+Result<void> WriteAcl(Context& ctx, Session& s) {
+  // A list of commas alone must not pass for an absent one: no addresses means any address.
+  for (const std::string_view flag : {"r", "a", "i"}) {
+    if (!s.args.Has(flag) || !SplitList(s.args.Text(flag), ',').empty()) continue;
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("-{} takes a list, not '{}'", flag, s.args.Text(flag)));
+  }
+  wire::PolicyInfo policy;
+  for (const std::string& resource : SplitList(s.args.Text("r"), ',')) {
+    policy.entries.push_back({.resource = resource,
+                              .actions = SplitList(s.args.Text("a"), ','),
+                              .source_ips = SplitList(s.args.Text("i"), ','),
+                              .decision = s.args.Text("d")});
+  }
+  const wire::AclInfo acl{.subject = s.args.Text("s"), .policies = {policy}};
+  return ChangeAccess(
+      ctx, s, kCreates ? "create acl" : "update acl", acl.subject,
+      MakeWriteRequest<AclKind>(kCreates ? AclKind::kCreate : AclKind::kUpdate, acl));
+}
+
+Result<void> DeleteAcl(Context& ctx, Session& s) {
+  const wire::DeleteAclRequestHeader header{.subject = s.args.Text("s"),
+                                            .resource = s.args.Text("r")};
+  return ChangeAccess(ctx, s, "delete acl", header.subject,
+                      wire::MakeRequest(wire::RequestCode::kAuthDeleteAcl, header));
+}
+
+Result<void> GetAcl(Context& ctx, Session& s) {
+  RMQ_TRY(const auto found, FindEntry<AclKind>(ctx, s));
+  for (const auto& [broker, acl] : found) ShowAcls(s, broker, {acl});
+  return {};
+}
+
+Result<void> ListAcls(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const wire::ListAclsRequestHeader header{.subject_filter = s.args.Text("s"),
+                                           .resource_filter = s.args.Text("r")};
+  const auto fetch = [&](Context& own, const BrokerNode& broker) {
+    return FetchEntries<AclKind>(own, s, broker.address, wire::MakeRequest(AclKind::kList, header));
+  };
+  for (const auto& [broker, acls] : s.Each(ctx, masters, fetch)) {
+    if (!acls.empty()) ShowAcls(s, broker, acls);
+  }
+  return {};
+}
+
+}  // namespace
+
+Subject AccessSubject() {
+  constexpr Option kUser = {"u", "username", kName, "the user", kRequired};
+  constexpr Option kType = {"t", "userType", kName, "Super or Normal"};
+  constexpr Option kSubject = {"s", "subject", kName, "whose policy, as User:alice", kRequired};
+  constexpr Option kFrom = {"f", "fromBroker", kAddress, "from this broker", kRequired};
+  constexpr Option kTo = {"t", "toBroker", kAddress, "to this broker", kRequired};
+  const std::vector<Option> entry = {
+      kOneBrokerFlag,
+      kWholeClusterFlag,
+      kSubject,
+      {"r", "resources", kName, "as Topic:orders-*,Group:billing", kRequired},
+      {"a", "actions", kName, "of Pub,Sub,Create,Update,Delete,Get,List,All", kRequired},
+      {"d", "decision", kName, "Allow or Deny", kRequired},
+      {"i", "sourceIp", kName, "only from these addresses, as 10.0.0.1,10.1.0.0/16"}};
+  return {"Users and policies",
+          {{"createUser",
+            "Create a user",
+            CreateUser,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kUser,
+             {"p", "password", kName, "its password", kRequired},
+             kType}},
+           {"updateUser",
+            "Change the password, type or status of a user",
+            UpdateUser,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kUser,
+             {"p", "password", kName, "its new password"},
+             kType,
+             {"s", "userStatus", kName, "enable or disable"}}},
+           {"deleteUser", "Delete a user", DeleteUser, {kOneBrokerFlag, kWholeClusterFlag, kUser}},
+           {"getUser", "Show a user", GetUser, {kOneBrokerFlag, kWholeClusterFlag, kUser}},
+           {"listUser",
+            "List users",
+            ListUsers,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             {"f", "filter", kName, "those with this in their name"}}},
+           {"copyUser",
+            "Copy users from one broker to another",
+            CopyEntries<UserKind>,
+            {kFrom, kTo, {"u", "usernames", kName, "these alone, as alice,bob"}}},
+           {"createAcl", "Allow or deny a user actions on resources", WriteAcl<true>, entry},
+           {"updateAcl", "Change entries of a user's policy", WriteAcl<false>, entry},
+           {"deleteAcl",
+            "Delete a user's policies, or one entry",
+            DeleteAcl,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kSubject,
+             {"r", "resources", kName, "the entry of this one resource alone"}}},
+           {"getAcl",
+            "Show the policies of a user",
+            GetAcl,
+            {kOneBrokerFlag, kWholeClusterFlag, kSubject}},
+           {"listAcl",
+            "List policies",
+            ListAcls,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             {"s", "subject", kName, "those with this in their subject"},
+             {"r", "resource", kName, "entries with this in their resource"}}},
+           {"copyAcl",
+            "Copy policies from one broker to another",
+            CopyEntries<AclKind>,
+            {kFrom, kTo, {"s", "subjects", kName, "these alone, as User:alice,User:bob"}}}}};
+}
+
+}  // namespace rmq::mqadmin
