@@ -15,5 +15,6 @@ rmq_library(NAME ha
     replica_watch.cc
     replicas.cc
     roster.cc
-  DEPS rmq::raft rmq::store)
-rmq_test(NAME ha_test SRCS epochs_test.cc DEPS rmq::ha)
+    link_authenticator.cc
+  DEPS rmq::raft rmq::store rmq::tls)
+rmq_test(NAME ha_test SRCS epochs_test.cc link_authenticator_test.cc DEPS rmq::ha rmq::sim)

@@ -86,7 +86,7 @@ Result<std::pair<Bytes, Bytes>> Link::ReadFrame(Context& ctx, uint32_t max_bytes
   RMQ_TRY(Read(ctx, sizes));
   const size_t header = LoadBigEndian<uint32_t>(sizes.data());
   const size_t body = LoadBigEndian<uint32_t>(sizes.data() + sizeof(uint32_t));
-  if (header == 0 || header + body > max_bytes) {
+  if (header == 0 || header + body > max_frame_bytes_.value_or(max_bytes)) {
     return Fail(
         ErrorCode::kCorruption,
         fmt::format("invalid replication frame: header of {} bytes, body of {}", header, body));

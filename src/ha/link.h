@@ -38,11 +38,14 @@ enum class RequestType : uint8_t {
   kOffsets,
   kQueueEnds,
   kVote,
-  kLead
+  kLead,
+  kChallenge,
+  kProof
 };
 constexpr auto JsonNames(RequestType) {
   return std::to_array<std::string_view>({"DESCRIBE", "CHECKSUM", "FETCH", "CHECK", "SNAPSHOT",
-                                          "OFFSETS", "QUEUE_ENDS", "VOTE", "LEAD"});
+                                          "OFFSETS", "QUEUE_ENDS", "VOTE", "LEAD", "CHALLENGE",
+                                          "PROOF"});
 }
 
 // Who sends a request or a reply.
@@ -82,6 +85,8 @@ struct Request {
   bool pre_vote = false;     // kVote
   raft::Ids initial_voters;  // kVote: set if the group has never had a leader
   std::string address;       // kLead: the leader's
+  std::optional<std::string> nonce;  // kChallenge
+  std::optional<std::string> proof;  // kProof
 
   template <typename V>
   void Fields(V& v) {
@@ -99,7 +104,9 @@ struct Request {
     v.Field("lastNumber", last_number);
     v.Field("lastTerm", last_term);
     v.Field("member", member);
+    v.Field("nonce", nonce);
     v.Field("pre", pre_vote);
+    v.Field("proof", proof);
     v.Field("sender", sender);
     v.Field("term", term);
     v.Field("until", until);
@@ -135,9 +142,11 @@ struct Reply {
   int64_t checksum = 0;                      // kChecksum
   bool sync = false;                         // kFetch: the replica must sync the bytes.
   std::vector<std::string> deleted;          // kFetch: topics to delete before appending
-  bool new_epoch = false;   // kFetch: the leader has begun a new epoch; no data is sent.
-  bool granted = false;     // kVote
-  bool log_intact = false;  // kVote
+  bool new_epoch = false;            // kFetch: the leader has begun a new epoch; no data is sent.
+  bool granted = false;              // kVote
+  bool log_intact = false;           // kVote
+  std::optional<std::string> nonce;  // kChallenge
+  std::optional<std::string> proof;  // kProof: only if the client's proof was right
   Bytes body;
 
   template <typename V>
@@ -153,6 +162,8 @@ struct Reply {
     v.Field("lossIsRecent", loss_is_recent);
     v.Field("master", master);
     v.Field("newEpoch", new_epoch);
+    v.Field("nonce", nonce);
+    v.Field("proof", proof);
     v.Field("refusal", refusal);
     v.Field("roster", roster);
     v.Field("sender", sender);
@@ -169,7 +180,8 @@ class Link {
   // A read or write fails if it makes no progress for `idle_timeout`.
   Link(std::unique_ptr<runtime::Stream> stream, nanoseconds idle_timeout)
       : stream_(std::move(stream)), idle_timeout_(idle_timeout) {}
-  // Connects to "host:port" and sends `first` as the greeting.
+  // Connects to "host:port" and sends `first` as the greeting. Members call each other through
+  // LinkAuthenticator::Connect.
   static Result<Link> Connect(Context& ctx, runtime::Network& network, std::string_view address,
                               nanoseconds idle_timeout, int64_t first = kLinkGreeting);
 
@@ -180,6 +192,9 @@ class Link {
   Result<Reply> ReceiveReply(Context& ctx);
   Result<Request> ReceiveRequest(Context& ctx);
   Result<void> SendReply(Context& ctx, Reply reply);
+
+  // Sets a lower limit for the size of received frames, or removes it.
+  void LimitFrames(std::optional<uint32_t> max_bytes) { max_frame_bytes_ = max_bytes; }
 
   // For the protocol of Apache's Java brokers.
   Result<void> Read(Context& ctx, std::span<std::byte> into);
@@ -199,6 +214,7 @@ class Link {
   std::unique_ptr<runtime::Stream> stream_;
   nanoseconds idle_timeout_;
   nanoseconds round_trip_{};
+  std::optional<uint32_t> max_frame_bytes_;
 };
 
 }  // namespace rmq::ha

@@ -91,7 +91,7 @@ Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
   address_ = address;
   {
     Context stoppable = ctx.WithCancellation(stop_);
-    RMQ_TRY(link_, Link::Connect(stoppable, node_.runtime.network(), address, idle_timeout_));
+    RMQ_TRY(link_, node_.authenticator.Connect(stoppable, address, idle_timeout_));
   }
   pipelining_ = link_->round_trip() >= kPipeliningRoundTrip;
   RMQ_TRY(described_, Call(ctx, node_.MakeRequest(RequestType::kDescribe)));

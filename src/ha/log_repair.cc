@@ -12,7 +12,7 @@ constexpr seconds kRepairInterval{5};
 
 Result<void> RepairRange(Context& ctx, Node& node, const std::string& address,
                          const store::LogDamage::Range& range) {
-  RMQ_TRY(Link link, Link::Connect(ctx, node.runtime.network(), address, kRepairTimeout));
+  RMQ_TRY(Link link, node.authenticator.Connect(ctx, address, kRepairTimeout));
   RMQ_TRY(const Reply described, link.Call(ctx, node.MakeRequest(RequestType::kDescribe)));
   const std::optional<CommonPrefix> common = FindCommonPrefix(node.history(), described.log);
   if (!common.has_value() || common->end < range.to.value ||

@@ -17,20 +17,6 @@ constexpr int64_t kMaxFetchBytes = 1 << 20;
 constexpr int64_t kMaxTerm = int64_t{1} << 53;  // Far below overflow, however many terms follow.
 constexpr size_t kMaxConnections = 256;
 
-// HA-8. Empty if the first 8 bytes of a connection are the greeting, or may be a Java slave's
-// offset.
-std::string_view NameOfOtherProtocol(int64_t first) {
-  constexpr int64_t kLongestLog = int64_t{1} << 56;
-  if (first == kLinkGreeting || (first >= 0 && first < kLongestLog)) return {};
-  std::string text;
-  AppendBigEndian(text, first);
-  for (const std::string_view method :
-       {"GET ", "HEAD ", "POST ", "PUT ", "DELETE ", "OPTIONS ", "PATCH ", "CONNECT ", "PRI "}) {
-    if (text.starts_with(method)) return "an HTTP request";
-  }
-  return text.starts_with("\x16\x03") ? "a TLS handshake" : "bytes of an unknown protocol";
-}
-
 }  // namespace
 
 Result<uint32_t> ChecksumOf(Context& ctx, store::ReplicatedLog& log, int64_t from, int64_t until) {
@@ -87,20 +73,13 @@ bool LogServer::TakeConnection(std::unique_ptr<runtime::Stream> stream) {
 
 // Always returns an error.
 Result<void> LogServer::Serve(Context& ctx, Connection& connection) {
-  RMQ_TRY(const int64_t first, connection.link.ReadOffset(ctx));
-  if (const std::string_view stranger = NameOfOtherProtocol(first); !stranger.empty()) {
-    RMQ_REACHED("ha: another protocol arrives at the replication port");
-    node_.WarnOfPeer(
-        fmt::format("{} has sent {} to the port for replication; clients use listenPort",
-                    connection.link.peer().ip.ToString(), stranger));
-    return Fail(ErrorCode::kInvalidArgument, "it is no replica");
+  RMQ_TRY(LinkAuthenticator::Arrival arrival, node_.authenticator.Accept(ctx, connection.link));
+  if (arrival.java_offset.has_value()) {
+    return ServeJavaSlave(ctx, node_, connection.link, connection.number, *arrival.java_offset);
   }
-  if (first != kLinkGreeting) {
-    return ServeJavaSlave(ctx, node_, connection.link, connection.number, first);
-  }
-  RMQ_TRY(connection.link.WriteOffset(ctx, kLinkGreeting));
   runtime::Gate replier;
-  const Result<void> ended = ReceiveRequests(ctx, connection, replier);
+  const Result<void> ended =
+      ReceiveRequests(ctx, connection, std::move(arrival.first_request), replier);
   replier.Close(ctx);
   return ended;
 }
@@ -108,10 +87,14 @@ Result<void> LogServer::Serve(Context& ctx, Connection& connection) {
 // HA-34: a fetch counts as an acknowledgement as soon as it arrives, even while earlier fetches
 // still wait for bytes. Always returns an error.
 Result<void> LogServer::ReceiveRequests(Context& ctx, Connection& connection,
-                                        runtime::Gate& replier) {
+                                        std::optional<Request> received, runtime::Gate& replier) {
   for (;;) {
     PendingRequest pending;
-    RMQ_TRY(pending.request, connection.link.ReceiveRequest(ctx));
+    if (received.has_value()) {
+      pending.request = *std::exchange(received, std::nullopt);
+    } else {
+      RMQ_TRY(pending.request, connection.link.ReceiveRequest(ctx));
+    }
     const Request& request = pending.request;
     const bool pipelined = request.pipelined && request.type == RequestType::kFetch;
     if (connection.pipelined.size() > (pipelined ? kMaxPipelinedFetches : 1)) {

@@ -1,6 +1,7 @@
 // LogServer listens on a node's HA port. It serves the log and snapshots to our brokers over a
 // Link, and the log to Java slaves in their protocol. It passes election requests to the Protocol.
-// It runs in all roles and between role sessions, with one fiber for each connection.
+// It runs in all roles and between role sessions, with one fiber for each connection. Each
+// connection passes the node's LinkAuthenticator first.
 #pragma once
 
 #include <deque>
@@ -58,7 +59,8 @@ class LogServer {
 
   bool TakeConnection(std::unique_ptr<runtime::Stream> stream);
   Result<void> Serve(Context& ctx, Connection& connection);
-  Result<void> ReceiveRequests(Context& ctx, Connection& connection, runtime::Gate& replier);
+  Result<void> ReceiveRequests(Context& ctx, Connection& connection,
+                               std::optional<Request> received, runtime::Gate& replier);
   Result<void> Admit(Context& ctx, Connection& connection, const Request& request, Reply& reply);
   Result<void> CheckSameGroup(const Request& request);
   void ReportReplica(Connection& connection, const Request& request, Tick now);

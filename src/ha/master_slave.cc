@@ -115,6 +115,12 @@ Result<void> MasterSlave::Follow(Context& ctx) {
 // Always returns an error.
 Result<void> MasterSlave::Copy(Context& ctx, const Member& master, const Role& role) {
   if (master.java) {
+    // HA-95: a stranger must not evade the challenge by posing as a Java master.
+    if (!node_.state.epochs.empty()) {
+      Context stoppable = ctx.WithCancellation(*role_scope_);
+      RMQ_TRY(node_.authenticator.AdmitJavaMaster(stoppable, master.address));
+      RMQ_TRY(node_.authenticator.AdmitJavaMaster(stoppable, master.ha_address));
+    }
     runtime::Gate tables;
     ctx.executor().Spawn(tables, "ha tables",
                          [&](Context& own) { node_.host.FollowJavaTables(own, master); });

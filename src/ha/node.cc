@@ -141,7 +141,7 @@ Request Node::MakeRequest(RequestType type) const {
 
 Result<Reply> Node::CallOnce(Context& ctx, std::string_view address, const Request& request,
                              nanoseconds idle_timeout) {
-  RMQ_TRY(Link link, Link::Connect(ctx, runtime.network(), address, idle_timeout));
+  RMQ_TRY(Link link, authenticator.Connect(ctx, address, idle_timeout));
   return link.Call(ctx, request);
 }
 

@@ -18,6 +18,7 @@
 
 #include "ha/epochs.h"
 #include "ha/link.h"
+#include "ha/link_authenticator.h"
 #include "ha/options.h"
 #include "ha/replicas.h"
 #include "ha/role_sessions.h"
@@ -143,7 +144,9 @@ class Node {
         options(own_options),
         host(broker),
         identity(std::move(own_identity)),
-        replicas(log, own_options) {}
+        replicas(log, own_options),
+        authenticator(own_runtime, own_options, identity.group,
+                      [this](std::string text) { WarnOfPeer(std::move(text)); }) {}
 
   // Loads `state` from its file under `store_root`.
   Result<void> Load(Context& ctx, const std::string& store_root);
@@ -188,6 +191,7 @@ class Node {
   ReplicaState state;
   RoleSessions role_sessions;
   Replicas replicas;
+  LinkAuthenticator authenticator;
   bool leads = false;  // This node is the master or leader: replicas may follow it.
   // Set while a leader begins an epoch within its term. No data is sent to replicas meanwhile
   // (DLEDGER-13).

@@ -3,10 +3,12 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "base/endpoint.h"
 #include "base/result.h"
 #include "raft/configuration.h"
 
@@ -15,6 +17,13 @@ namespace rmq::ha {
 inline constexpr std::string_view kAsyncMaster = "ASYNC_MASTER";
 inline constexpr std::string_view kSyncMaster = "SYNC_MASTER";
 inline constexpr std::string_view kSlave = "SLAVE";
+
+// What happens to a peer on the HA port that does not prove the secret (HA-93).
+enum class Enforcement : uint8_t {
+  kOff,     // It is served.
+  kLog,     // It is served, and a warning says that it would be refused.
+  kRefuse,  // It is refused, with a warning.
+};
 
 struct Options {
   std::string role{kAsyncMaster};  // brokerRole
@@ -41,6 +50,12 @@ struct Options {
   std::string dledger_peers;  // At run time, the group's target configuration.
   std::string dledger_self_id;
   std::string preferred_leader_id;
+
+  // Authentication on the HA port. These three don't change while the broker runs.
+  std::string secret;  // Proved to each peer that can check it. Empty: there is no challenge.
+  Enforcement enforcement = Enforcement::kOff;
+  // haAdmittedAddresses: whether a Java broker at this address needs no proof. Empty: none does.
+  std::function<bool(const IpAddress&)> admits_java_broker;
 };
 
 // Parses id, address and target role of each peer from

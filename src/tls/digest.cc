@@ -2,10 +2,15 @@
 
 // The plain function needs no provider, so it also works where OpenSSL is configured for FIPS.
 #define OPENSSL_SUPPRESS_DEPRECATED
+#include <openssl/crypto.h>
+#include <openssl/hmac.h>
 #include <openssl/md5.h>
+#include <openssl/sha.h>
 
 #include <array>
 #include <string_view>
+
+#include "base/assert.h"
 
 namespace rmq::tls {
 
@@ -20,6 +25,20 @@ std::string Md5Hex(Slice bytes) {
     text += kDigits[byte & 15];
   }
   return text;
+}
+
+std::string HmacSha256(std::string_view key, std::string_view text) {
+  std::string digest(SHA256_DIGEST_LENGTH, '\0');
+  const unsigned char* done =
+      HMAC(EVP_sha256(), key.empty() ? "" : key.data(), static_cast<int>(key.size()),
+           reinterpret_cast<const unsigned char*>(text.data()), text.size(),
+           reinterpret_cast<unsigned char*>(digest.data()), nullptr);
+  RMQ_ASSERT(done != nullptr);
+  return digest;
+}
+
+bool SameInConstantTime(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
 }  // namespace rmq::tls
