@@ -80,6 +80,7 @@ rmq_library(NAME broker
     pop/pop_processor.cc
     tables/pop_leases.cc
     tables/pop_queue.cc
+    config/access_config.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test

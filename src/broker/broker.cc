@@ -63,6 +63,7 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
   config.metrics.read_process_usage = options.launch.read_process_usage;
   RMQ_TRY(CheckReplicationKeys(config, schema));
   RMQ_TRY(CheckAddressServer(config, schema));
+  RMQ_TRY(ResolveAccessKeys(schema, config.access));
   if (config.broker_id != 0 && !config.is_replica()) {
     RMQ_LOG(runtime.log(), kWarn, "broker",
             "{}: brokerId={}: it is 0, since this broker is a master",

@@ -394,7 +394,7 @@ std::vector<std::string_view> ConfigSchema::IgnoredButSet() const {
 
 std::string ConfigSchema::Text() const {
   std::map<std::string_view, std::string_view> lines(unknown_.begin(), unknown_.end());
-  for (const ConfigKey& key : keys_) lines.insert_or_assign(key.name, key.text);
+  for (const ConfigKey& key : keys_) lines.insert_or_assign(key.name, key.Shown(key.text));
   std::string out;
   for (const auto& [name, text] : lines) out += fmt::format("{}={}\n", name, text);
   return out;
@@ -406,7 +406,8 @@ std::string ConfigSchema::FileText(Keys keys) const {
     const bool set = key.text != key.default_text;
     if (keys == Keys::kImportant && !key.rule.important && !set) continue;
     if (set && !key.place.empty()) out += fmt::format("# from {}\n", key.place);
-    out += wire::PropertyLine(key.name, key.text);
+    if (set && key.rule.secret) out += "# ";  // The stars are not the value.
+    out += wire::PropertyLine(key.name, key.Shown(key.text));
   }
   return out;
 }

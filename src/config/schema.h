@@ -61,7 +61,8 @@ struct ConfigRule {
   // Says what else is wrong with a text: "clients can't connect to that"; nothing if it is fine.
   std::string (*fault)(std::string_view text) = nullptr;
   bool important = false;  // shown by mqbroker -m
-  bool secret = false;     // an error leaves the value out
+  bool secret = false;     // no error, answer or printout has the value
+  bool locked = false;     // never changed over the network (CONFIG-8)
   // The boolean key that has to be true if this one is not at its default. Static storage.
   std::string_view needs;
 };
@@ -78,6 +79,11 @@ struct ConfigKey {
   std::string place;             // where the value was found: "broker.conf:3"; empty for a default
   bool critical = false;         // see MarkCritical
   std::string_view unsupported;  // why only the default is accepted; empty: any value is
+
+  // `value`, which is one of its texts, or stars if that is a secret.
+  [[nodiscard]] std::string_view Shown(const std::string& value) const {
+    return rule.secret && value != default_text ? std::string_view("******") : value;
+  }
 };
 
 class ConfigSchema {

@@ -174,6 +174,7 @@ void Settings::Show(const wire::RemotingCommand& request, wire::RemotingCommand&
 
 bool Settings::IsBlackListed(std::string_view key) const {
   if (std::ranges::find(kFixedKeys, key) != std::end(kFixedKeys)) return true;
+  if (const ConfigKey* own = schema_.Find(key); own != nullptr && own->rule.locked) return true;
   const ConfigKey* list = schema_.Find("configBlackList");
   if (list == nullptr) return false;
   for (std::string_view names = list->used_text; !names.empty();) {

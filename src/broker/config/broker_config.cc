@@ -395,6 +395,7 @@ void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   AddRetentionKeys(schema, config);
   AddReplicationKeys(schema, config);
   AddMetricsKeys(schema, config);
+  AddAccessKeys(schema, config.access);
   schema.AddIgnored("readOnlyCommitLogStorePaths", config::ConfigType::kString, "",
                     {.fault = FaultOfFurtherLogDirectories});
   AddIgnoredBrokerKeys(schema);

@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "base/time.h"
+#include "broker/config/access_config.h"
 #include "config/follower.h"
 #include "config/schema.h"
 #include "ha/options.h"
@@ -182,6 +183,8 @@ struct BrokerConfig {
     bool requests = true;      // enableRemotingMetrics
     bool store = true;         // enableMessageStoreMetrics
   } measured;
+
+  AccessConfig access;
 
   bool readable() const { return (broker_permission & 4) != 0; }
   bool writable() const { return (broker_permission & 2) != 0; }

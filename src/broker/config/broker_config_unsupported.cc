@@ -14,10 +14,8 @@ struct UnsupportedKey {
   config::ConfigType type;
   std::string_view default_text;
   std::string_view reason;
-  bool secret = false;
 };
 
-constexpr std::string_view kNoLogin = "this broker has no access control: any client could use it";
 constexpr std::string_view kNoController =
     "this broker has no controller mode; enableDLegerCommitLog gives automatic failover";
 constexpr std::string_view kNoActingMaster =
@@ -32,17 +30,6 @@ constexpr std::string_view kOneIndexSwitch = "messageIndexEnable turns this brok
 // Apache's keys whose other values change what is stored or who gets it, in a way that this broker
 // does not implement (BROKER-46).
 constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
-    {"aclEnable", kBool, "false", kNoLogin},
-    {"authenticationEnabled", kBool, "false", kNoLogin},
-    {"authenticationMetadataProvider", kString, "", kNoLogin},
-    {"authenticationProvider", kString, "", kNoLogin},
-    {"authorizationEnabled", kBool, "false", kNoLogin},
-    {"authorizationMetadataProvider", kString, "", kNoLogin},
-    {"authorizationProvider", kString, "", kNoLogin},
-    {"initAuthenticationUser", kString, "", kNoLogin, /*secret=*/true},
-    {"innerClientAuthenticationCredentials", kString, "", kNoLogin, /*secret=*/true},
-    {"migrateAuthFromV1Enabled", kBool, "false", kNoLogin},
-
     {"allAckInSyncStateSet", kBool, "false",
      "this broker has no controller mode; with brokerRole=SYNC_MASTER a send waits for "
      "inSyncReplicas brokers"},
@@ -93,7 +80,7 @@ constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
 
 void AddUnsupportedBrokerKeys(config::ConfigSchema& schema) {
   for (const UnsupportedKey& key : kUnsupportedKeys) {
-    schema.AddUnsupported(key.name, key.type, key.default_text, key.reason, {.secret = key.secret});
+    schema.AddUnsupported(key.name, key.type, key.default_text, key.reason);
   }
   config::AddUnsupportedTransportKeys(schema);
 }

@@ -1,0 +1,67 @@
+#include "access/network.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+#include "base/text.h"
+
+namespace rmq::access {
+namespace {
+
+IpAddress Unmapped(const IpAddress& address) {
+  constexpr std::array<uint8_t, 12> kMapped = {0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
+  const auto& bytes = address.bytes;
+  if (!address.v6 || !std::equal(kMapped.begin(), kMapped.end(), bytes.begin())) return address;
+  return IpAddress::V4(bytes[12], bytes[13], bytes[14], bytes[15]);
+}
+
+}  // namespace
+
+Result<Network> Network::Parse(std::string_view text) {
+  const auto refuse = [&] {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("'{}' is neither an IP address nor a network like 10.0.0.0/8", text));
+  };
+  const size_t slash = text.find('/');
+  const Result<IpAddress> address = IpAddress::Parse(text.substr(0, slash));
+  if (!address.has_value()) return refuse();
+  Network network;
+  network.address_ = slash == std::string_view::npos ? Unmapped(*address) : *address;
+  const size_t all_bits = 8 * network.address_.size();
+  network.prefix_bits_ = all_bits;
+  if (slash == std::string_view::npos) return network;
+  const char* const end = text.data() + text.size();
+  const auto [rest, error] = std::from_chars(text.data() + slash + 1, end, network.prefix_bits_);
+  if (error != std::errc{} || rest != end || network.prefix_bits_ > all_bits) return refuse();
+  return network;
+}
+
+Result<std::vector<Network>> Network::ParseList(std::string_view list) {
+  std::vector<Network> networks;
+  while (!list.empty()) {
+    const std::string_view part = TakePart(list, ",; \t");
+    if (part.empty()) continue;
+    RMQ_TRY(const Network network, Parse(part));
+    networks.push_back(network);
+  }
+  return networks;
+}
+
+bool Network::Contains(const IpAddress& address) const {
+  const IpAddress other = Unmapped(address);
+  if (other.v6 != address_.v6) return false;
+  for (size_t bit = 0; bit < prefix_bits_; bit += 8) {
+    const unsigned mask = 0xff00U >> std::min<size_t>(prefix_bits_ - bit, 8);
+    if (((other.bytes[bit / 8] ^ address_.bytes[bit / 8]) & mask) != 0) return false;
+  }
+  return true;
+}
+
+bool AnyContains(std::span<const Network> networks, const IpAddress& address) {
+  return std::ranges::any_of(networks, [&](const Network& one) { return one.Contains(address); });
+}
+
+}  // namespace rmq::access

@@ -1,0 +1,32 @@
+// What a server's configuration says of access control (ACCESS-10).
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "access/credentials.h"
+#include "base/result.h"
+
+namespace rmq::access {
+
+struct Options {
+  bool authentication_enabled = false;
+  bool authorization_enabled = false;
+  bool log_only = false;  // It refuses nothing, and logs what it would refuse.
+  // Servers sign with this user. Without its key it is the first user.
+  Credentials inner_user;
+  Credentials first_user;
+  std::string former_inner_secret;  // while the inner user's secret is being changed
+  // The two users as the configuration has them.
+  std::string inner_user_json;
+  std::string first_user_json;
+
+  [[nodiscard]] bool enforces() const { return authentication_enabled && !log_only; }
+};
+
+// The JSON of innerClientAuthenticationCredentials and of initAuthenticationUser. An empty text is
+// nobody. kInvalidArgument quotes nothing of it.
+Result<Credentials> ParseInnerUser(std::string_view json);
+Result<Credentials> ParseFirstUser(std::string_view json);
+
+}  // namespace rmq::access

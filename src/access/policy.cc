@@ -1,0 +1,181 @@
+#include "access/policy.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <array>
+#include <tuple>
+
+#include "base/text.h"
+#include "base/trim.h"
+
+namespace rmq::access {
+namespace {
+
+// In the order of their bits, and of ResourceType.
+constexpr std::array<std::string_view, 7> kActionWords = {"Pub",    "Sub", "Create", "Update",
+                                                          "Delete", "Get", "List"};
+constexpr std::array<std::string_view, 5> kTypeWords = {"*", "Cluster", "Namespace", "Topic",
+                                                        "Group"};
+
+std::optional<size_t> IndexOf(std::span<const std::string_view> words, std::string_view word) {
+  for (size_t i = 0; i < words.size(); ++i) {
+    if (SameIgnoringCase(words[i], Trim(word))) return i;
+  }
+  return std::nullopt;
+}
+
+auto NoSuchWord(std::string_view what, std::string_view word, std::string_view choices) {
+  return Fail(ErrorCode::kInvalidArgument, fmt::format("{} '{}': must be {}", what, word, choices));
+}
+
+Result<PolicyEntry> EntryFrom(bool is_default, const wire::PolicyEntryInfo& info) {
+  PolicyEntry entry{.is_default = is_default};
+  RMQ_TRY(entry.resource, Resource::Parse(info.resource));
+  RMQ_TRY(entry.actions, ParseActions(info.actions));
+  for (const std::string& text : info.source_ips) {
+    if (Trim(text).empty()) continue;
+    RMQ_TRY(const Network network, Network::Parse(Trim(text)));
+    entry.source_texts.emplace_back(Trim(text));
+    entry.sources.push_back(network);
+  }
+  entry.allows = SameIgnoringCase(info.decision, "Allow");
+  if (!entry.allows && !SameIgnoringCase(info.decision, "Deny")) {
+    return NoSuchWord("decision", info.decision, "Allow or Deny");
+  }
+  return entry;
+}
+
+bool Covers(const Resource& resource, const Need& need) {
+  if (resource.type == ResourceType::kAny) return true;
+  if (resource.type != need.type) return false;
+  return resource.is_prefix ? need.name.starts_with(resource.name) : need.name == resource.name;
+}
+
+// ACCESS-5: the greatest decides.
+auto Rank(const PolicyEntry& entry) {
+  const Resource& resource = entry.resource;
+  return std::tuple(!entry.is_default, resource.type != ResourceType::kAny, !resource.is_prefix,
+                    resource.name.size(), !entry.allows);
+}
+
+}  // namespace
+
+Result<Actions> ParseActions(const std::vector<std::string>& words) {
+  constexpr std::string_view kChoices = "Pub, Sub, Create, Update, Delete, Get, List or All";
+  if (words.empty()) return NoSuchWord("action", "", kChoices);
+  unsigned actions = 0;
+  for (const std::string& word : words) {
+    const std::optional<size_t> bit = IndexOf(kActionWords, word);
+    if (!bit.has_value() && !SameIgnoringCase(Trim(word), "All")) {
+      return NoSuchWord("action", word, kChoices);
+    }
+    actions |= bit.has_value() ? 1U << *bit : kAllActions;
+  }
+  return static_cast<Actions>(actions);
+}
+
+std::vector<std::string> ActionWords(Actions actions) {
+  if (actions == kAllActions) return {"All"};
+  std::vector<std::string> words;
+  for (size_t bit = 0; bit < kActionWords.size(); ++bit) {
+    if ((actions & (1U << bit)) != 0) words.emplace_back(kActionWords[bit]);
+  }
+  return words;
+}
+
+Result<Resource> Resource::Parse(std::string_view text) {
+  std::string_view name = Trim(text);
+  if (name == "*") return Resource{};
+  const size_t type = IndexOf(kTypeWords, TakePart(name, ':')).value_or(0);
+  const bool is_prefix = name.ends_with('*');
+  if (is_prefix) name.remove_suffix(1);
+  if (type == 0 || (name.empty() && !is_prefix) || name.contains('*')) {
+    return NoSuchWord("resource", text,
+                      "*, or Cluster:, Namespace:, Topic: or Group: with a name that may end in *");
+  }
+  return Resource{static_cast<ResourceType>(type), std::string(name), is_prefix};
+}
+
+std::string Resource::ToString() const {
+  if (type == ResourceType::kAny) return "*";
+  return fmt::format("{}:{}{}", kTypeWords[static_cast<size_t>(type)], name, is_prefix ? "*" : "");
+}
+
+std::string Need::ToString() const {
+  return fmt::format("{} on {}:{}", fmt::join(ActionWords(actions), " or "),
+                     kTypeWords[static_cast<size_t>(type)], name);
+}
+
+std::string PolicyEntry::ToString() const {
+  return fmt::format("{} {} on {}{}{} ({})", allows ? "Allow" : "Deny",
+                     fmt::join(ActionWords(actions), ","), resource.ToString(),
+                     sources.empty() ? "" : " from ", fmt::join(source_texts, ","),
+                     is_default ? "Default" : "Custom");
+}
+
+Result<bool> IsDefaultPolicy(std::string_view type) {
+  if (SameIgnoringCase(type, "Default")) return true;
+  if (type.empty() || SameIgnoringCase(type, "Custom")) return false;
+  return NoSuchWord("policyType", type, "Custom or Default");
+}
+
+Result<Policies> Policies::From(const std::vector<wire::PolicyInfo>& policies) {
+  Policies made;
+  for (const wire::PolicyInfo& policy : policies) {
+    RMQ_TRY(const bool is_default, IsDefaultPolicy(policy.policy_type));
+    for (const wire::PolicyEntryInfo& info : policy.entries) {
+      RMQ_TRY(PolicyEntry entry, EntryFrom(is_default, info));
+      made.entries_.push_back(std::move(entry));
+    }
+  }
+  return made;
+}
+
+std::vector<wire::PolicyInfo> Policies::ToInfos() const {
+  std::vector<wire::PolicyInfo> policies;
+  for (const bool is_default : {false, true}) {
+    wire::PolicyInfo policy{.policy_type = is_default ? "Default" : "Custom"};
+    for (const PolicyEntry& entry : entries_) {
+      if (entry.is_default != is_default) continue;
+      policy.entries.push_back({.resource = entry.resource.ToString(),
+                                .actions = ActionWords(entry.actions),
+                                .source_ips = entry.source_texts,
+                                .decision = entry.allows ? "Allow" : "Deny"});
+    }
+    if (!policy.entries.empty()) policies.push_back(std::move(policy));
+  }
+  return policies;
+}
+
+void Policies::Update(const Policies& newer) {
+  for (const PolicyEntry& entry : newer.entries_) Remove(entry.is_default, entry.resource);
+  entries_.insert(entries_.end(), newer.entries_.begin(), newer.entries_.end());
+}
+
+bool Policies::Remove(bool is_default, const Resource& resource) {
+  return std::erase_if(entries_, [&](const PolicyEntry& entry) {
+           return entry.is_default == is_default && entry.resource == resource;
+         }) > 0;
+}
+
+Decision Policies::Decide(const Need& need, const IpAddress& source) const {
+  Decision denial;
+  for (unsigned action = 1; action <= need.actions; action <<= 1) {
+    if ((need.actions & action) == 0) continue;
+    const PolicyEntry* best = nullptr;
+    for (const PolicyEntry& entry : entries_) {
+      if ((entry.actions & action) != 0 && Covers(entry.resource, need) &&
+          (entry.sources.empty() || AnyContains(entry.sources, source)) &&
+          (best == nullptr || Rank(entry) > Rank(*best))) {
+        best = &entry;
+      }
+    }
+    if (best != nullptr && best->allows) return {.allowed = true, .entry = best};
+    if (best != nullptr) denial.entry = best;
+  }
+  return denial;
+}
+
+}  // namespace rmq::access

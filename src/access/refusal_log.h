@@ -1,0 +1,38 @@
+// RefusalLog says whom a server has refused, at a rate that strangers can't raise (ACCESS-3). One
+// executor.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "base/endpoint.h"
+#include "runtime/runtime.h"
+
+namespace rmq::access {
+
+// A peer's text for a log line or a remark: short, and without control characters.
+std::string Printable(std::string_view text);
+
+class RefusalLog {
+ public:
+  // `area` has static storage.
+  RefusalLog(runtime::Runtime& runtime, std::string_view area, bool log_only)
+      : runtime_(runtime), area_(area), log_only_(log_only) {}
+
+  void Note(std::string_view request, const IpAddress& source, std::string_view why);
+  [[nodiscard]] int64_t count() const { return count_; }
+
+ private:
+  runtime::Runtime& runtime_;
+  const std::string_view area_;
+  const bool log_only_;
+  Tick period_end_;
+  int lines_in_period_ = 0;
+  int64_t unlogged_ = 0;
+  int64_t count_ = 0;
+};
+
+// The warning at the start of a server without access control.
+void WarnIfOpen(runtime::Log& log, std::string_view area, std::string_view bind_address);
+
+}  // namespace rmq::access

@@ -1,0 +1,55 @@
+// The signatures of requests: HMAC-SHA1 under the user's password (ACCESS-1, ACCESS-2).
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "access/credentials.h"
+#include "wire/remoting_command.h"
+
+struct evp_mac_ctx_st;
+
+namespace rmq::access {
+
+inline constexpr std::string_view kUserField = "AccessKey";
+inline constexpr std::string_view kSignatureField = "Signature";
+
+// One executor.
+class SigningKey {
+ public:
+  explicit SigningKey(std::string_view secret);
+
+  // Base64, for the field kSignatureField.
+  std::string Sign(const wire::RemotingCommand& request);
+  // In a time that says nothing of the right signature.
+  bool HasSigned(const wire::RemotingCommand& request);
+
+  // The same for gRPC, whose clients sign the text of a time, in hex digits.
+  std::string SignText(std::string_view text);
+  bool HasSignedText(std::string_view text, std::string_view hex);
+
+ private:
+  struct Free {
+    void operator()(evp_mac_ctx_st* mac) const;
+  };
+  std::string Digest(std::string_view first, std::string_view second);
+
+  std::unique_ptr<evp_mac_ctx_st, Free> mac_;
+};
+
+// Adds name and signature to a request whose other fields are final. One executor.
+using Signer = std::function<void(wire::RemotingCommand&)>;
+// Empty for empty credentials.
+Signer SignerFor(const Credentials& credentials);
+
+// What the header `authorization` of a gRPC call says.
+struct GrpcAuthorization {
+  std::string user;
+  std::string signature;
+};
+std::optional<GrpcAuthorization> ParseGrpcAuthorization(std::string_view header);
+
+}  // namespace rmq::access

@@ -1,0 +1,55 @@
+#include "config/access_keys.h"
+
+#include <fmt/format.h>
+
+namespace rmq::config {
+namespace {
+
+constexpr std::string_view kAuthenticationKey = "authenticationEnabled";
+
+template <auto kParse>
+std::string FaultOfUser(std::string_view json) {
+  const Result<access::Credentials> user = kParse(json);
+  return user.has_value() ? "" : user.error().message();
+}
+
+}  // namespace
+
+void AddAccessKeys(ConfigSchema& schema, access::Options& options) {
+  constexpr ConfigEffect kAtStart = ConfigEffect::kAtStart;
+  schema.Add(kAuthenticationKey, options.authentication_enabled, kAtStart, {.locked = true});
+  schema.Add("authorizationEnabled", options.authorization_enabled, kAtStart,
+             {.locked = true, .needs = kAuthenticationKey});
+  schema.Add("accessLogOnly", options.log_only, kAtStart, {.locked = true});
+  schema.Add("initAuthenticationUser", options.first_user_json, kAtStart,
+             {.fault = FaultOfUser<access::ParseFirstUser>, .secret = true, .locked = true});
+  schema.Add("innerClientAuthenticationCredentials", options.inner_user_json, kAtStart,
+             {.fault = FaultOfUser<access::ParseInnerUser>, .secret = true, .locked = true});
+  schema.Add("formerInnerSecretKey", options.former_inner_secret, kAtStart,
+             {.secret = true, .locked = true});
+  schema.MarkCritical({kAuthenticationKey, "authorizationEnabled", "accessLogOnly",
+                       "initAuthenticationUser", "innerClientAuthenticationCredentials",
+                       "formerInnerSecretKey"});
+}
+
+Result<void> ResolveAccessKeys(const ConfigSchema& schema, access::Options& options) {
+  RMQ_TRY(options.first_user, access::ParseFirstUser(options.first_user_json));
+  RMQ_TRY(options.inner_user, access::ParseInnerUser(options.inner_user_json));
+  if (options.inner_user.empty()) options.inner_user = options.first_user;
+  if (options.authentication_enabled && options.inner_user.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}: {}=true needs a first user: set initAuthenticationUser, or "
+                            "innerClientAuthenticationCredentials",
+                            schema.Find(kAuthenticationKey)->place, kAuthenticationKey));
+  }
+  if (options.inner_user.name == options.first_user.name &&
+      options.inner_user.secret != options.first_user.secret && !options.first_user.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}: initAuthenticationUser and innerClientAuthenticationCredentials "
+                            "give one user two passwords",
+                            schema.Find("initAuthenticationUser")->place));
+  }
+  return {};
+}
+
+}  // namespace rmq::config
