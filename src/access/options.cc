@@ -10,7 +10,7 @@ namespace {
 
 Result<Credentials> ParseUser(std::string_view json, std::string_view name_key,
                               std::string_view secret_key) {
-  if (Trim(json).empty()) return Credentials{};
+  if (Trim(json, " \t").empty()) return Credentials{};
   const Result<wire::JsonDocument> document = wire::ParseJson(json);
   const auto text_of = [&](std::string_view key) {
     using enum wire::JsonValue::Type;

@@ -21,7 +21,7 @@ constexpr std::array<std::string_view, 5> kTypeWords = {"*", "Cluster", "Namespa
 
 std::optional<size_t> IndexOf(std::span<const std::string_view> words, std::string_view word) {
   for (size_t i = 0; i < words.size(); ++i) {
-    if (SameIgnoringCase(words[i], Trim(word))) return i;
+    if (SameIgnoringCase(words[i], Trim(word, " \t"))) return i;
   }
   return std::nullopt;
 }
@@ -35,9 +35,9 @@ Result<PolicyEntry> EntryFrom(bool is_default, const wire::PolicyEntryInfo& info
   RMQ_TRY(entry.resource, Resource::Parse(info.resource));
   RMQ_TRY(entry.actions, ParseActions(info.actions));
   for (const std::string& text : info.source_ips) {
-    if (Trim(text).empty()) continue;
-    RMQ_TRY(const Network network, Network::Parse(Trim(text)));
-    entry.source_texts.emplace_back(Trim(text));
+    if (Trim(text, " \t").empty()) continue;
+    RMQ_TRY(const Network network, Network::Parse(Trim(text, " \t")));
+    entry.source_texts.emplace_back(Trim(text, " \t"));
     entry.sources.push_back(network);
   }
   entry.allows = SameIgnoringCase(info.decision, "Allow");
@@ -68,7 +68,7 @@ Result<Actions> ParseActions(const std::vector<std::string>& words) {
   unsigned actions = 0;
   for (const std::string& word : words) {
     const std::optional<size_t> bit = IndexOf(kActionWords, word);
-    if (!bit.has_value() && !SameIgnoringCase(Trim(word), "All")) {
+    if (!bit.has_value() && !SameIgnoringCase(Trim(word, " \t"), "All")) {
       return NoSuchWord("action", word, kChoices);
     }
     actions |= bit.has_value() ? 1U << *bit : kAllActions;
@@ -86,7 +86,7 @@ std::vector<std::string> ActionWords(Actions actions) {
 }
 
 Result<Resource> Resource::Parse(std::string_view text) {
-  std::string_view name = Trim(text);
+  std::string_view name = Trim(text, " \t");
   if (name == "*") return Resource{};
   const size_t type = IndexOf(kTypeWords, TakePart(name, ':')).value_or(0);
   const bool is_prefix = name.ends_with('*');

@@ -106,7 +106,7 @@ std::optional<GrpcAuthorization> ParseGrpcAuthorization(std::string_view header)
   TakePart(header, ' ');
   GrpcAuthorization found;
   while (!header.empty()) {
-    std::string_view value = Trim(TakePart(header, ','));
+    std::string_view value = Trim(TakePart(header, ','), " \t");
     const std::string_view key = TakePart(value, '=');
     if (key == "Credential") found.user = TakePart(value, '/');
     if (key == "Signature") found.signature = value;
