@@ -14,6 +14,8 @@ namespace {
 constexpr uint8_t kGreets = 1;
 constexpr uint8_t kLinesAreHeaders = 2;
 constexpr uint8_t kDLedger = 4;
+constexpr uint8_t kHasSecret = 8;
+constexpr uint8_t kRefusesStrangers = 16;  // with kHasSecret
 
 std::string BytesToSend(uint8_t flags, std::string_view rest) {
   std::string bytes;
@@ -39,6 +41,12 @@ void SendToBroker(Context& ctx, sim::Simulation& sim, uint8_t flags, const std::
     options.overrides.emplace_back("enableDLegerCommitLog", "true");
     options.overrides.emplace_back("dLegerPeers", "n0-" + address);
     options.overrides.emplace_back("dLegerSelfId", "n0");
+  }
+  if ((flags & kHasSecret) != 0) {
+    options.overrides.emplace_back("innerClientAuthenticationCredentials",
+                                   R"({"accessKey":"inner","secretKey":"s3cret"})");
+    options.overrides.emplace_back("authenticationEnabled",
+                                   (flags & kRefusesStrangers) != 0 ? "true" : "false");
   }
   std::optional<Result<void>> ended;
   sim::Process& process =

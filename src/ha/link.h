@@ -85,8 +85,9 @@ struct Request {
   bool pre_vote = false;     // kVote
   raft::Ids initial_voters;  // kVote: set if the group has never had a leader
   std::string address;       // kLead: the leader's
-  std::optional<std::string> nonce;  // kChallenge
-  std::optional<std::string> proof;  // kProof
+  std::optional<std::string> nonce;         // kChallenge
+  std::optional<std::string> proof;         // kProof
+  std::optional<std::string> former_proof;  // kProof: made with Options::former_secret
 
   template <typename V>
   void Fields(V& v) {
@@ -97,6 +98,7 @@ struct Request {
     v.Field("end", end);
     v.Field("epochId", epoch_id);
     v.Field("follows", from_replica);
+    v.Field("formerProof", former_proof);
     v.Field("founders", initial_voters);
     v.Field("from", from);
     v.Field("group", group);

@@ -82,9 +82,13 @@ Result<void> LinkAuthenticator::Challenge(Context& ctx, Link& link, std::string_
   }
   if (!challenge.has_value() || !IsNonce(challenge->nonce)) return Judge(address, kHasNoSecret);
   const std::string nonces = nonce + *challenge->nonce;
-  RMQ_TRY(const Reply reply,
-          link.Call(ctx, {.type = RequestType::kProof, .proof = MakeProof("client", nonces)}));
-  if (tls::SameInConstantTime(reply.proof.value_or(""), MakeProof("server", nonces))) return {};
+  Request request{.type = RequestType::kProof,
+                  .proof = MakeProof(options_.secret, "client", nonces)};
+  if (!options_.former_secret.empty()) {
+    request.former_proof = MakeProof(options_.former_secret, "client", nonces);
+  }
+  RMQ_TRY(const Reply reply, link.Call(ctx, request));
+  if (!FindSecret(reply.proof, "server", nonces).empty()) return {};
   return Judge(address, kHasOtherSecret);
 }
 
@@ -154,9 +158,10 @@ Result<void> LinkAuthenticator::AnswerChallenge(Context& ctx, Link& link,
   const std::string nonces = client_nonce + nonce;
   RMQ_TRY(link.SendReply(ctx, {.nonce = nonce}));
   RMQ_TRY(const Request request, link.ReceiveRequest(ctx));
-  if (!is_reflected &&
-      tls::SameInConstantTime(request.proof.value_or(""), MakeProof("client", nonces))) {
-    return link.SendReply(ctx, {.proof = MakeProof("server", nonces)});
+  std::string_view secret = FindSecret(request.proof, "client", nonces);
+  if (secret.empty()) secret = FindSecret(request.former_proof, "client", nonces);
+  if (!is_reflected && !secret.empty()) {
+    return link.SendReply(ctx, {.proof = MakeProof(secret, "server", nonces)});
   }
   const Result<void> tolerated =
       Judge(link.peer().ip.ToString(),
@@ -198,9 +203,22 @@ std::string LinkAuthenticator::MakeNonce() {
   return wire::ToBase64(AsText(bytes));
 }
 
-std::string LinkAuthenticator::MakeProof(std::string_view side, std::string_view nonces) const {
+std::string LinkAuthenticator::MakeProof(std::string_view secret, std::string_view side,
+                                         std::string_view nonces) const {
   const std::string text = fmt::format("rocketmq replication {} {} {}", side, nonces, group_);
-  return wire::ToBase64(tls::HmacSha256(options_.secret, text));
+  return wire::ToBase64(tls::HmacSha256(secret, text));
+}
+
+// The secret of this node that `proof` was made with. Empty: there is none.
+std::string_view LinkAuthenticator::FindSecret(const std::optional<std::string>& proof,
+                                               std::string_view side,
+                                               std::string_view nonces) const {
+  if (!proof.has_value()) return {};
+  for (const std::string* secret : {&options_.secret, &options_.former_secret}) {
+    if (!secret->empty() && tls::SameInConstantTime(*proof, MakeProof(*secret, side, nonces)))
+      return *secret;
+  }
+  return {};
 }
 
 }  // namespace rmq::ha

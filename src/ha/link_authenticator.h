@@ -7,7 +7,7 @@
 //                             ◄──  server's proof
 //
 // Options::enforcement says what happens to a peer that proves nothing. The frames that follow are
-// neither encrypted nor signed. Used on one executor. Rules: HA-90 to HA-96.
+// neither encrypted nor signed. Used on one executor. Rules: HA-90 to HA-98.
 #pragma once
 
 #include <functional>
@@ -64,7 +64,10 @@ class LinkAuthenticator {
   bool IsListed(const IpAddress& ip) const;
   Result<void> Judge(std::string_view peer, std::string_view fault);
   std::string MakeNonce();
-  std::string MakeProof(std::string_view side, std::string_view nonces) const;
+  std::string MakeProof(std::string_view secret, std::string_view side,
+                        std::string_view nonces) const;
+  std::string_view FindSecret(const std::optional<std::string>& proof, std::string_view side,
+                              std::string_view nonces) const;
 
   runtime::Runtime& runtime_;
   const Options& options_;

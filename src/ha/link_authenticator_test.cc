@@ -131,9 +131,10 @@ bool IsClosedByPeer(Context& ctx, Link& link) {
   return !read.has_value() && read.error().code() != ErrorCode::kDeadlineExceeded;
 }
 
-std::string ProofBySpec(std::string_view side, const std::string& nonces) {
+std::string ProofBySpec(std::string_view side, const std::string& nonces,
+                        std::string_view secret = "s3cret") {
   return wire::ToBase64(
-      tls::HmacSha256("s3cret", fmt::format("rocketmq replication {} {} broker-a", side, nonces)));
+      tls::HmacSha256(secret, fmt::format("rocketmq replication {} {} broker-a", side, nonces)));
 }
 
 std::string RefusalOf(const Result<std::string>& fetched) {
@@ -230,12 +231,37 @@ SIM_TEST_OPTIONS(LinkAuthenticator, TheModeDecidesOnAMemberWithoutSecret, 1, sim
   EXPECT_THAT(RefusalOf(open.FetchFrom(a.address)), HasSubstr("does not prove the secret"));
 }
 
+// HA-97.
+SIM_TEST(LinkAuthenticator, AClosedGroupChangesItsSecret) {
+  const std::pair<std::string, std::string> steps[] = {{"new", "old"}, {"new", ""}};
+  TestMember a(ctx, sim, "a", "old", Enforcement::kRefuse);
+  TestMember b(ctx, sim, "b", "old", Enforcement::kRefuse);
+  for (const auto& step : steps) {
+    for (TestMember* member : {&a, &b}) {
+      std::tie(member->options.secret, member->options.former_secret) = step;
+      EXPECT_THAT(a.FetchFrom(b.address).value(), HasSubstr("confidential"));
+      EXPECT_THAT(b.FetchFrom(a.address).value(), HasSubstr("confidential"));
+    }
+  }
+  b.options.secret = "old";
+  EXPECT_THAT(RefusalOf(b.FetchFrom(a.address)), HasSubstr("its proof of the secret is wrong"));
+}
+
 // HA-93.
 SIM_TEST(LinkAuthenticator, AnEmptySecretProvesNothing) {
   TestMember a(ctx, sim, "a", "", Enforcement::kRefuse);
   Link link = BareLink(ctx, sim, a);
   EXPECT_FALSE(link.Call(ctx, {.type = RequestType::kChallenge, .nonce = kSomeNonce}).has_value());
   EXPECT_TRUE(IsClosedByPeer(ctx, link));
+
+  a.options.secret = "s3cret";  // Its former secret is empty.
+  Link other = BareLink(ctx, sim, a);
+  const std::string nonces =
+      kSomeNonce +
+      other.Call(ctx, {.type = RequestType::kChallenge, .nonce = kSomeNonce}).value().nonce.value();
+  EXPECT_FALSE(
+      other.Call(ctx, {.type = RequestType::kProof, .proof = ProofBySpec("client", nonces, "")})
+          .has_value());
 }
 
 // HA-90, HA-91.

@@ -51,8 +51,9 @@ struct Options {
   std::string dledger_self_id;
   std::string preferred_leader_id;
 
-  // Authentication on the HA port. These three don't change while the broker runs.
+  // Authentication on the HA port. These don't change while the broker runs.
   std::string secret;  // Proved to each peer that can check it. Empty: there is no challenge.
+  std::string former_secret;  // Proved and accepted too, while the group changes its secret.
   Enforcement enforcement = Enforcement::kOff;
   // haAdmittedAddresses: whether a Java broker at this address needs no proof. Empty: none does.
   std::function<bool(const IpAddress&)> admits_java_broker;

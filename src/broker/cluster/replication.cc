@@ -58,6 +58,18 @@ ha::Identity IdentityOf(const BrokerConfig& config, std::string_view host) {
           .broker_id = BrokerIdOf(options.dledger_self_id)};
 }
 
+// HA-98.
+void SetUpAuthentication(const AccessConfig& access, ha::Options& options) {
+  options.secret = access.inner_user.secret;
+  options.former_secret = access.former_inner_secret;
+  if (access.authentication_enabled) {
+    options.enforcement = access.log_only ? ha::Enforcement::kLog : ha::Enforcement::kRefuse;
+  }
+  options.admits_java_broker = [networks = access.ha_admitted_addresses](const IpAddress& ip) {
+    return access::AnyContains(networks, ip);
+  };
+}
+
 // Empty: nothing is wrong.
 std::string FaultOfMember(const raft::Configuration& members, const std::string& id, bool leads) {
   const raft::Peer* peer = members.Find(id);
@@ -108,6 +120,7 @@ void Replication::FollowJavaTables(Context& ctx, const ha::Member& master) {
 }
 
 Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
+  SetUpAuthentication(config_.access, config_.ha);
   node_.replicas.Close();
   RMQ_TRY(node_.Load(ctx, config_.store_root));
   if (config_.ha.dledger) {
