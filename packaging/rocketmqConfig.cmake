@@ -15,7 +15,7 @@ if(NOT EXISTS "${rocketmq_ARCHIVE}")
 endif()
 
 set(rocketmq_NEEDS Threads::Threads)
-foreach(rocketmq_NAME IN ITEMS fmt boost_context uring isal z lz4 zstd)
+foreach(rocketmq_NAME IN ITEMS fmt boost_context uring isal z lz4 zstd ssl crypto)
   find_library(rocketmq_${rocketmq_NAME}_LIBRARY ${rocketmq_NAME})
   if(NOT rocketmq_${rocketmq_NAME}_LIBRARY)
     set(rocketmq_NOT_FOUND_MESSAGE "it needs lib${rocketmq_NAME}, whose development package is not installed")

@@ -158,7 +158,7 @@ TEST(Webhook, ItsUrlIsPlainHttpAndCanAddNoHeader) {
   const http::Url url = http::Url::Parse("HTTP://hooks.example?a=1#part").value();
   EXPECT_EQ(std::tie(url.host, url.port, url.target), std::tuple("hooks.example", 80, "/?a=1"));
   EXPECT_EQ(http::Url::Parse("http://[::1]:81/a").value().port, 81);
-  for (const char* wrong : {"https://a/", "a", "http://", "http://a:b@c/", "http://a/x\r\nB: c"}) {
+  for (const char* wrong : {"ftp://a/", "a", "http://", "http://a:b@c/", "http://a/x\r\nB: c"}) {
     EXPECT_FALSE(http::Url::Parse(wrong).has_value()) << wrong;
   }
 }

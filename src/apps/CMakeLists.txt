@@ -1,6 +1,6 @@
 # What the programs share.
 rmq_library(NAME apps SRCS daemon.cc flags.cc java_options.cc process_stats.cc program.cc
-            DEPS rmq::config rmq::real)
+            DEPS rmq::config rmq::real rmq::tls)
 rmq_test(NAME apps_test SRCS flags_test.cc program_test.cc DEPS rmq::apps)
 rmq_test(NAME standalone_test SRCS standalone_test.cc standalone.cc demo.cc
          DEPS rmq::namesrv rmq::broker rmq::filtersrv rmq::console rmq::http_for_test rmq::sim)
@@ -16,6 +16,6 @@ rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc example
             DEPS rmq::broker_launch rmq::namesrv rmq::filtersrv rmq::console)
 rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
 rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc DEPS rmq::apps rmq::client)
-rmq_test(NAME daemons_test SRCS daemons_test.cc DEPS rmq::real rmq::remoting rmq::http_for_test)
-add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqproxy mqstandalone)  # They are run.
+rmq_test(NAME daemons_test SRCS daemons_test.cc DEPS rmq::real rmq::remoting rmq::http_for_test rmq::tls)
+add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqproxy mqstandalone mqadmin)  # They are run.
 rmq_test(NAME network_threads_test SRCS network_threads_test.cc DEPS rmq::remoting rmq::real)

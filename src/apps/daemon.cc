@@ -86,7 +86,9 @@ class DaemonRun {
     RMQ_TRY(launch.variables, ReadJavaOptions(traits_.runs_broker));
     launch.configure_log = [this](const runtime::LogSettings& wanted) { ConfigureLog(wanted); };
     launch.read_process_usage = ReadProcessUsage;
-    return body(ctx, world, flags_, std::move(launch));
+    return RunWithTlsOptions(ctx, world, /*has_ports=*/true, [&](runtime::Runtime& secured) {
+      return body(ctx, secured, flags_, std::move(launch));
+    });
   }
 
   void ConfigureLog(runtime::LogSettings settings) {

@@ -16,6 +16,7 @@
 #include "http/client_for_test.h"
 #include "real/real_runtime.h"
 #include "remoting/client.h"
+#include "tls/tls_network.h"
 #include "wire/json.h"
 #include "wire/unicode_escape.h"
 
@@ -133,30 +134,103 @@ TEST_F(Daemons, RunAProxyAloneOrBesideABroker) {
               AllOf(HasSubstr("exit 2: "), HasSubstr("p.json: grpcServerPort: ")));
 }
 
-// CONFIG-13. The flags make a daemon end at once that takes no notice of the variable.
-TEST_F(Daemons, DoNotStartIfAJavaOptionDemandsTls) {
-  for (const std::string daemon : {"mqbroker -p", "mqnamesrv -p", "mqfiltersrv -p",
-                                   "mqconsole --users=", "mqstandalone --namesrv-port 0"}) {
-    EXPECT_THAT(OutputOf("JAVA_OPT='-Xmx1g -Dtls.server.mode=enforcing' " + daemon),
-                AllOf(HasSubstr("exit 2: "), HasSubstr("JAVA_OPT: -Dtls.server.mode=enforcing: "),
-                      HasSubstr("no TLS")));
+// CONFIG-13, TLS-1. The flags make a program end at once that takes no notice of the variable.
+TEST_F(Daemons, DoNotStartWithAWrongOptionOfTls) {
+  for (const std::string program :
+       {"mqbroker -p", "mqnamesrv -p", "mqfiltersrv -p", "mqconsole --users=", "mqproxy",
+        "mqstandalone --namesrv-port 0", "mqadmin"}) {
+    EXPECT_THAT(OutputOf("JAVA_OPT='-Xmx1g -Dtls.server.mode=enforced' " + program),
+                AllOf(HasSubstr("exit 2: "), HasSubstr("JAVA_OPT: -Dtls.server.mode=enforced: ")));
   }
 }
 
-// CONFIG-12.
-TEST_F(Daemons, DoNotStartIfTheirFileDemandsTls) {
+// TLS-6.
+TEST_F(Daemons, TakeUseTlsFromTheirFileAndReadTheFilesForItAtTheStart) {
   Write("a.conf", "useTLS=true\n");
+  const std::string missing = "JAVA_OPT=-Dtls.client.trustCertPath=none.pem ";
   for (const std::string daemon : {"mqbroker", "mqnamesrv", "mqfiltersrv"}) {
-    EXPECT_THAT(OutputOf(daemon + " -p -c a.conf"),
-                AllOf(HasSubstr("exit 2: "), HasSubstr("a.conf:1: useTLS=true: ")));
+    EXPECT_THAT(OutputOf(daemon + " -p -c a.conf"), HasSubstr("exit 0: "));
+    EXPECT_THAT(OutputOf(missing + daemon + " -p"), HasSubstr("exit 0: "));
+    EXPECT_THAT(OutputOf(missing + daemon + " -p -c a.conf"),
+                AllOf(HasSubstr("exit 2: "), HasSubstr("tls.client.trustCertPath: none.pem: ")));
   }
+}
+
+// What the server at `address` sends for `request`, up to `end`; else the error.
+std::string AnswerOf(Context& ctx, runtime::Runtime& world, const tls::Settings& settings,
+                     const std::string& address, std::string_view request, std::string_view end) {
+  std::string answer;
+  const auto ask = [&](runtime::Runtime& secured) -> Result<void> {
+    RMQ_TRY(const auto stream,
+            runtime::DialFor(ctx, secured.network(), runtime::Protocol::kRemoting, address));
+    RMQ_TRY(runtime::WriteFully(ctx, *stream, AsBytes(request)));
+    while (!answer.contains(end)) {
+      std::byte next{};
+      RMQ_TRY(runtime::ReadFully(ctx, *stream, {&next, 1}));
+      answer += static_cast<char>(next);
+    }
+    return {};
+  };
+  const Result<void> asked = tls::RunWithTls(ctx, world, tls::Role::kClient, settings, ask);
+  return asked.has_value() ? answer : "failed: " + asked.error().ToString();
+}
+
+// TLS-4, TLS-6, TLS-7, TLS-10, TLS-12. The demo sends and consumes, so the servers reach each
+// other.
+TEST_F(Daemons, ServeOnlyClientsWithACertificateOnEachPortIfToldSo) {
+  const auto world = real::RealRuntime::Create({.log_level = runtime::LogLevel::kWarn}).value();
+  world->Run([&](Context& main, runtime::Runtime& runtime) {
+    Context ctx = main.WithTimeout(seconds(50));
+    const tls::Identity identity =
+        tls::MakeIdentity("127.0.0.1", runtime.clock().WallNow()).value();
+    Write("a.pem", identity.certificates);
+    Write("a.key", identity.key);
+    Write("tls.properties",
+          "tls.enable=true\ntls.server.mode=enforcing\ntls.server.need.client.auth=require\n"
+          "tls.server.certPath=a.pem\ntls.server.keyPath=a.key\ntls.server.trustCertPath=a.pem\n"
+          "tls.client.certPath=a.pem\ntls.client.keyPath=a.key\ntls.client.trustCertPath=a.pem\n");
+    const std::string with_tls = "JAVA_OPT=-Dtls.config.file=tls.properties ";
+    Command cluster(home_, with_tls + "mqstandalone --demo 10 --bind-address 127.0.0.1 " +
+                               "--console-address 0.0.0.0 " + FreePortFlags(ctx, runtime));
+    const std::string start = cluster.ReadUntil("Ctrl-C");
+    ASSERT_THAT(start, HasSubstr("Consumed 10 messages"));
+    const std::string list = "mqadmin topicList -n " + Captured(start, R"(NameServer (\S+))");
+    EXPECT_THAT(OutputOf(with_tls + list), AllOf(HasSubstr("exit 0: "), HasSubstr("demo")));
+    EXPECT_THAT(OutputOf(list), HasSubstr("exit 1: "));
+    EXPECT_THAT(OutputOf("JAVA_OPT=-Dtls.enable=true " + list), HasSubstr("is not accepted"));
+    EXPECT_THAT(OutputOf("JAVA_OPT='-Dtls.enable=true -Dtls.client.trustCertPath=a.pem' " + list),
+                HasSubstr("exit 1: "));
+
+    const tls::Settings nameless{.use_tls = true,
+                                 .client = {.authorities = {.path = home_ / "a.pem"}}};
+    tls::Settings known = nameless;
+    known.client.certificate.path = home_ / "a.pem";
+    known.client.key.path = home_ / "a.key";
+    const std::string frame = wire::EncodeFrame(wire::MakeRequest(wire::RequestCode{9999}));
+    const std::string logout =
+        "DELETE /api/v1/session HTTP/1.1\r\nHost: localhost\r\nX-Requested-With: "
+        "test\r\n\r\n";
+    for (const auto& [port, request, end] :
+         std::vector<std::array<std::string, 3>>{{R"(NameServer (\S+))", frame, "opaque"},
+                                                 {R"(Broker +(\S+))", frame, "opaque"},
+                                                 {R"(gRPC +(\S+))", frame, "opaque"},
+                                                 {"https://([^/]+)/", logout, "; Secure"}}) {
+      const std::string address = Captured(start, port);
+      EXPECT_THAT(AnswerOf(ctx, runtime, known, address, request, end), testing::EndsWith(end));
+      for (const tls::Settings& stranger : {nameless, tls::Settings()}) {
+        EXPECT_THAT(AnswerOf(ctx, runtime, stranger, address, request, end),
+                    testing::StartsWith("failed: Connection"))
+            << port;
+      }
+    }
+  });
 }
 
 // CONFIG-13.
 TEST_F(Daemons, RefuseJavaOptionsThatTheyCannotFollow) {
   for (const auto& [variables, named] : std::vector<std::pair<std::string, std::string>>{
-           {"JAVA_OPT_EXT=-Dtls.enable=TRUE", "JAVA_OPT_EXT: -Dtls.enable"},
-           {"JAVA_OPT=-Dtls.server.mode=disabled JAVA_OPT_EXT=-Dtls.server.mode=enforcing", "EXT"},
+           {"JAVA_OPT_EXT=-Dtls.enable=yes", "JAVA_OPT_EXT: -Dtls.enable"},
+           {"JAVA_OPT=-Dtls.server.mode=disabled JAVA_OPT_EXT=-Dtls.server.mode=enforced", "EXT"},
            {"JAVA_OPT='\"-Dtls.enable=true -Xmx1g\"'", "quote"},
            {"JAVA_OPT='-Duser.home=\"/my data\"'", "quote"},
            {"JAVA_TOOL_OPTIONS='\"-Dtls.config.file=/a b\"'", "-Dtls.config.file=/a b: "},
@@ -169,7 +243,7 @@ TEST_F(Daemons, RefuseJavaOptionsThatTheyCannotFollow) {
                 AllOf(HasSubstr("exit 2: "), HasSubstr(named)))
         << variables;
   }
-  EXPECT_THAT(OutputOf("JAVA_OPT=-Dtls.server.keyPassword=s3cret mqbroker -m"),
+  EXPECT_THAT(OutputOf("JAVA_OPT='-Dtls.server.keyPassword=\"s3cret\"' mqbroker -m"),
               AllOf(HasSubstr("exit 2: "), Not(HasSubstr("s3cret"))));
 }
 

@@ -10,7 +10,7 @@
 
 #include "apps/program.h"
 #include "base/text.h"
-#include "config/transport_keys.h"
+#include "tls/tls_network.h"
 #include "wire/from_chars.h"
 
 namespace rmq::apps {
@@ -82,7 +82,7 @@ Result<SystemProperties> ReadSystemProperties() {
 }
 
 std::unexpected<Error> RefuseOption(const SystemProperty& property, std::string_view why) {
-  const bool secret = property.place.ends_with("Password");
+  const bool secret = property.place.contains("assword");
   return Fail(ErrorCode::kInvalidArgument,
               fmt::format("{}={}: {}", property.place, secret ? "…" : property.value, why));
 }
@@ -93,30 +93,6 @@ Result<void> CheckQuotes(const SystemProperty& property) {
   return RefuseOption(property,
                       "Apache's scripts split this variable at blanks and keep each quote; remove "
                       "the quotes");
-}
-
-// Whether an option tls.* leaves TLS off, or optional without a certificate, as it is by default.
-bool AsksForNoTls(std::string_view name, std::string_view value) {
-  if (name == "tls.server.mode") {
-    return value.empty() || SameIgnoringCase(value, "disabled") ||
-           SameIgnoringCase(value, "permissive");
-  }
-  if (name == "tls.test.mode.enable") return IsTrue(value);
-  return value.empty() || SameIgnoringCase(value, "false") || SameIgnoringCase(value, "none");
-}
-
-Result<void> CheckTls(const SystemProperties& properties) {
-  const auto mode = properties.find("tls.server.mode");
-  const bool disabled = mode != properties.end() && mode->second.value == "disabled";
-  for (const auto& [name, property] : properties) {
-    if (!name.starts_with("tls.")) continue;
-    RMQ_TRY(CheckQuotes(property));
-    // tls.enable is about the connections that a server makes; the mode does not turn it off.
-    if (AsksForNoTls(name, property.value) || (disabled && name != "tls.enable")) continue;
-    return RefuseOption(property,
-                        fmt::format("{}; remove the option to run without TLS", config::kNoTls));
-  }
-  return {};
 }
 
 struct FixedProperty {
@@ -187,9 +163,22 @@ Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& proper
 
 Result<std::vector<config::Variable>> ReadJavaOptions(bool runs_broker) {
   RMQ_TRY(const SystemProperties properties, ReadSystemProperties());
-  RMQ_TRY(CheckTls(properties));
   if (runs_broker) RMQ_TRY(CheckFixedProperties(properties));
   return VariablesOf(properties);
+}
+
+Result<void> RunWithTlsOptions(Context& ctx, runtime::Runtime& world, bool has_ports,
+                               UniqueFunction<Result<void>(runtime::Runtime&)> body) {
+  RMQ_TRY(const SystemProperties properties, ReadSystemProperties());
+  std::vector<tls::Option> options;
+  for (const auto& [name, property] : properties) {
+    if (!name.starts_with("tls.")) continue;
+    RMQ_TRY(CheckQuotes(property));
+    options.push_back({.key = name, .value = property.value, .place = property.place});
+  }
+  const tls::Role role = has_ports ? tls::Role::kServer : tls::Role::kClient;
+  RMQ_TRY(tls::Settings settings, tls::ReadSettings(ctx, world.files(), role, options));
+  return tls::RunWithTls(ctx, world, role, std::move(settings), std::move(body));
 }
 
 }  // namespace rmq::apps

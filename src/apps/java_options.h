@@ -6,12 +6,19 @@
 #include <vector>
 
 #include "base/result.h"
+#include "base/unique_function.h"
 #include "config/launch.h"
+#include "runtime/runtime.h"
 
 namespace rmq::apps {
 
 // The values that the environment's -D options give to configuration keys. kInvalidArgument names
 // the variable and an option that can't be followed.
 Result<std::vector<config::Variable>> ReadJavaOptions(bool runs_broker);
+
+// Calls `body` with a Runtime whose network follows the options tls.* and their file (TLS-1).
+// kInvalidArgument names a setting that is wrong.
+Result<void> RunWithTlsOptions(Context& ctx, runtime::Runtime& world, bool has_ports,
+                               UniqueFunction<Result<void>(runtime::Runtime&)> body);
 
 }  // namespace rmq::apps

@@ -10,6 +10,7 @@
 
 #include "apps/bench.h"
 #include "apps/bench_features.h"
+#include "apps/java_options.h"
 #include "apps/program.h"
 #include "base/text.h"
 
@@ -177,8 +178,14 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   return measured;
 }
 
+Result<void> RunSecured(Context& ctx, rmq::runtime::Runtime& world, const FlagValues& flags) {
+  return rmq::apps::RunWithTlsOptions(ctx, world, /*has_ports=*/false,
+                                      [&](auto& secured) { return Run(ctx, secured, flags); });
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
-  return rmq::apps::RunProgram("mqbench", kFlags, argc, argv, Run, rmq::runtime::LogLevel::kWarn);
+  return rmq::apps::RunProgram("mqbench", kFlags, argc, argv, RunSecured,
+                               rmq::runtime::LogLevel::kWarn);
 }

@@ -7,6 +7,7 @@
 #include "apps/daemon.h"
 #include "console/console.h"
 #include "console/users.h"
+#include "runtime/secure_network.h"
 
 namespace {
 
@@ -39,7 +40,7 @@ constexpr Flag kFlags[] = {
      .help = "File that says which parts of messages are hidden"},
     {.long_name = "webhook",
      .takes_value = true,
-     .help = "http:// URL that is told of alerts (default: MQCONSOLE_WEBHOOK)"},
+     .help = "http:// or https:// URL that is told of alerts (default: MQCONSOLE_WEBHOOK)"},
     {.long_name = "login", .help = "Ask for a login on loopback, too: behind a proxy"},
     {.long_name = "read-only", .help = "Change nothing, whoever asks"},
     {.long_name = "recording",
@@ -128,10 +129,12 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
     RMQ_TRY(options.listen, ListenAddress(std::string(flags.Get("listen"))));
   }
   // Scripts wait for the last line.
-  options.started = [](const rmq::Endpoint& at, const std::string& token) {
+  options.started = [&runtime](const rmq::Endpoint& at, const std::string& token) {
     if (!token.empty())
       rmq::apps::Print(fmt::format("Token for the login, shown only now: {}\n", token));
-    rmq::apps::PrintStartLine(fmt::format("The Console boot success, http://{}/", at.ToString()));
+    rmq::apps::PrintStartLine(fmt::format("The Console boot success, {}://{}/",
+                                          rmq::runtime::HttpScheme(runtime.network()),
+                                          at.ToString()));
   };
   return rmq::console::RunConsole(ctx, runtime, std::move(options));
 }

@@ -13,6 +13,7 @@
 #include "apps/proxy_thread.h"
 #include "apps/standalone.h"
 #include "console/console.h"
+#include "runtime/secure_network.h"
 
 namespace {
 
@@ -184,10 +185,10 @@ std::string WhereItListens(const IpAddress& ip) {
 }
 
 void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options,
-                    const std::string& grpc, bool shown) {
+                    std::string_view scheme, const std::string& grpc, bool shown) {
   if (const auto& console = cluster.console()) {
     const rmq::Endpoint link{ReachableAddress(console->ip), console->port};
-    rmq::apps::Print(fmt::format("Console    http://{}/{}\n", link.ToString(),
+    rmq::apps::Print(fmt::format("Console    {}://{}/{}\n", scheme, link.ToString(),
                                  shown ? "#/topics/demo/messages" : ""));
   }
   if (!grpc.empty()) rmq::apps::Print(fmt::format("gRPC       {}\n", grpc));
@@ -242,7 +243,7 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
     RMQ_TRY(const DemoResult shown, rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), demo));
     Print(shown);
   }
-  PrintAddresses(cluster, options, grpc, demo > 0);
+  PrintAddresses(cluster, options, rmq::runtime::HttpScheme(runtime.network()), grpc, demo > 0);
   return cluster.Wait(ctx);
 }
 

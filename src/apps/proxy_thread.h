@@ -10,6 +10,7 @@
 #include "proxy/proxy_config.h"
 #include "runtime/forwarding_runtime.h"
 #include "runtime/mutex.h"
+#include "tls/settings.h"
 
 namespace rmq::apps {
 
@@ -37,7 +38,7 @@ class ProxyThread {
     runtime::Cancellation stop_;
   };
 
-  void Run(Context& ctx, proxy::ProxyConfig config);
+  void Run(Context& ctx, proxy::ProxyConfig config, const tls::Settings& settings);
 
   runtime::Executor& main_;
   std::optional<Endpoint> serves_at_;

@@ -74,7 +74,7 @@ rmq_library(NAME rocketmq
     library/push_consumer.cc
     library/transaction_producer.cc
     library/simple_consumer.cc
-  DEPS rmq::client rmq::real)
+  DEPS rmq::client rmq::real rmq::tls)
 target_include_directories(rmq_rocketmq PUBLIC include)
 
 # For projects that build it as a part of theirs. It passes on no flag and no private header.

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
+#include "runtime/secure_network.h"
 #include "wire/config_description.h"
 #include "wire/json_bean.h"
 #include "wire/properties_text.h"
@@ -24,7 +25,7 @@ constexpr uint64_t kMaxFileSize = 1 << 20;
 
 // Never changed over the network, whatever configBlackList says (CVE-2023-33246, CVE-2023-37582).
 constexpr std::string_view kFixedKeys[] = {"configBlackList", "rocketmqHome", "brokerConfigPath",
-                                           "configStorePath", "kvConfigPath"};
+                                           "configStorePath", "kvConfigPath", "useTLS"};
 
 wire::KeyDescription DescribeKey(const ConfigKey& key) {
   // In the order of their enums.
@@ -58,6 +59,15 @@ bool HoldsData(Context& ctx, runtime::FileSystem& files, const std::string& path
          (*parent)->Open(ctx, runtime::NameOf(path), runtime::OpenMode::kRead).has_value();
 }
 
+// TLS-6.
+void AddUseTls(ConfigSchema& schema, runtime::SecureNetwork* network) {
+  if (network == nullptr) {
+    return schema.AddUnsupported("useTLS", ConfigType::kBool, "false", "this process has no TLS");
+  }
+  schema.Add("useTLS", network->use_tls(), ConfigEffect::kAtStart);
+  schema.MarkCritical({"useTLS"});
+}
+
 }  // namespace
 
 Result<void> Settings::Read(Context& ctx, const Sources& sources) {
@@ -87,6 +97,8 @@ Result<void> Settings::Read(Context& ctx, Sources sources, const Launch& launch)
               {.one_of = {kLogLevelNames.begin(), kLogLevelNames.end()}, .any_case = true});
   schema_.Add("logFormat", log_format_, log_follower_,
               {.one_of = {kLogFormatNames.begin(), kLogFormatNames.end()}, .any_case = true});
+  runtime::SecureNetwork* const secure = runtime::SecureNetwork::Of(runtime_.network());
+  AddUseTls(schema_, secure);
   configure_log_ = launch.configure_log;
   log_follower_.Connect([this] { ConfigureLog(); });
 
@@ -96,6 +108,7 @@ Result<void> Settings::Read(Context& ctx, Sources sources, const Launch& launch)
                               launch.flags.end());
   Result<void> read = Read(ctx, sources);
   ConfigureLog();  // Also after a failure: its report is a line of the log.
+  if (read.has_value() && secure != nullptr) return secure->PrepareDialing(ctx);
   return read;
 }
 

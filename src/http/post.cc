@@ -6,12 +6,17 @@
 
 #include "base/text.h"
 #include "http/parser.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::http {
 namespace {
 
 Result<std::unique_ptr<runtime::Stream>> ConnectToAny(Context& ctx, runtime::Network& network,
                                                       const Url& url) {
+  if (url.https) {
+    return runtime::DialFor(ctx, network, runtime::Protocol::kHttp,
+                            JoinHostAndPort(url.host, url.port));
+  }
   RMQ_TRY(const std::vector<IpAddress> addresses, network.Resolve(ctx, url.host));
   Result<std::unique_ptr<runtime::Stream>> stream = Fail(ErrorCode::kNotFound, "no address");
   for (const IpAddress& ip : addresses) {
@@ -24,11 +29,11 @@ Result<std::unique_ptr<runtime::Stream>> ConnectToAny(Context& ctx, runtime::Net
 }  // namespace
 
 Result<Url> Url::Parse(std::string_view text) {
-  constexpr std::string_view kScheme = "http://";
-  if (!SameIgnoringCase(text.substr(0, kScheme.size()), kScheme)) {
-    return Fail(ErrorCode::kInvalidArgument, "it must begin with http://; https needs a relay");
+  const bool https = SameIgnoringCase(text.substr(0, 8), "https://");
+  if (!https && !SameIgnoringCase(text.substr(0, 7), "http://")) {
+    return Fail(ErrorCode::kInvalidArgument, "it must begin with http:// or https://");
   }
-  text.remove_prefix(kScheme.size());
+  text.remove_prefix(https ? 8 : 7);
   text = TakePart(text, '#');
   std::string authority(text.substr(0, text.find_first_of("/?")));
   std::string target(text.substr(authority.size()));
@@ -36,10 +41,10 @@ Result<Url> Url::Parse(std::string_view text) {
       std::ranges::any_of(text, [](char c) { return c <= ' ' || c > '~'; })) {
     return Fail(ErrorCode::kInvalidArgument, "it may have no user, no space and only ASCII");
   }
-  if (!authority.contains(':') || authority.ends_with(']')) authority += ":80";
+  if (!authority.contains(':') || authority.ends_with(']')) authority += https ? ":443" : ":80";
   RMQ_TRY(HostPort at, HostPort::Parse(authority));
   if (!target.starts_with('/')) target.insert(0, "/");
-  return Url{std::move(at.host), at.port, std::move(target)};
+  return Url{std::move(at.host), at.port, std::move(target), https};
 }
 
 Result<int> PostJson(Context& ctx, runtime::Network& network, const Url& url,

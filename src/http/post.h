@@ -1,5 +1,5 @@
-// One POST to a URL, on a connection of its own: for webhooks. Plain HTTP; redirects are not
-// followed. Rule CONSOLE-34.
+// One POST to a URL, on a connection of its own: for webhooks. Redirects are not followed. Rules
+// CONSOLE-34 and TLS-11.
 #pragma once
 
 #include <string>
@@ -13,9 +13,10 @@ struct Url {
   std::string host;
   uint16_t port = 0;
   std::string target;  // path and query
+  bool https = false;
 
-  // "http://host[:port][/path]". kInvalidArgument says what is wrong, and leaves the path out: it
-  // may be a secret.
+  // "http[s]://host[:port][/path]". kInvalidArgument says what is wrong, and leaves the path out:
+  // it may be a secret.
   static Result<Url> Parse(std::string_view text);
 };
 

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "runtime/acceptor.h"
 #include "runtime/mutex.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::http {
 namespace {
@@ -121,6 +122,11 @@ class Server::Connection : public ListNode {
       return false;
     }
     if (head) request.method = "GET";
+    // TLS-10: a handler learns of our own TLS as it does of a proxy's.
+    const auto* secure = runtime::SecureNetwork::Of(server_.runtime_.network());
+    if (secure != nullptr && secure->IsEncrypted(stream_)) {
+      request.headers.emplace(request.headers.begin(), "X-Forwarded-Proto", "https");
+    }
 
     Context timed = ctx.WithTimeout(options_.handler_timeout);
     Response response =
@@ -221,7 +227,7 @@ Server::~Server() = default;
 
 Result<std::unique_ptr<Server>> Server::Listen(Context& ctx, runtime::Runtime& runtime, Endpoint at,
                                                Handler handler, ServerOptions options) {
-  RMQ_TRY(auto listener, runtime.network().Listen(ctx, at));
+  RMQ_TRY(auto listener, runtime::ListenFor(ctx, runtime.network(), runtime::Protocol::kHttp, at));
   std::unique_ptr<Server> server(
       new Server(runtime, std::move(listener), std::move(handler), options));
   ctx.executor().Spawn(server->gate_, "http-accept",

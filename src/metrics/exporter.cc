@@ -12,6 +12,7 @@
 #include "http/accept_encoding.h"
 #include "http/gzip.h"
 #include "http/server.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::metrics {
 namespace {
@@ -128,7 +129,8 @@ Result<void> Exporter::Start(Context& ctx, const Options& options, std::string_v
     return Fail(WithContext(server.error(), "metricsPromExporterHost, metricsPromExporterPort"));
   }
   server_ = *std::move(server);
-  RMQ_LOG(log, kInfo, "metrics", "serving on http://{}/metrics", server_->local().ToString());
+  RMQ_LOG(log, kInfo, "metrics", "serving on {}://{}/metrics",
+          runtime::HttpScheme(runtime_.network()), server_->local().ToString());
   return {};
 }
 

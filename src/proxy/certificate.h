@@ -1,12 +1,13 @@
 // Certificate keeps what the proxy's TLS serves with: the configured files, read again when they
-// change, or else a key and a certificate of its own making (PROXY-2). One executor.
+// change, or else a key and a certificate of its own making (PROXY-2). The process's settings tls.*
+// apply where the proxy's own keys are at their defaults (TLS-12). One executor.
 #pragma once
 
 #include <optional>
 
 #include "proxy/proxy_config.h"
 #include "runtime/runtime.h"
-#include "tls/endpoint_context.h"
+#include "tls/credentials.h"
 
 namespace rmq::proxy {
 
@@ -20,17 +21,18 @@ class Certificate {
   // Takes changed files until `ctx` ends. A pair that can't be used leaves the old one in place.
   void Watch(Context& ctx);
 
-  // Empty: TLS is disabled.
-  [[nodiscard]] const std::optional<tls::EndpointContext>& context() const { return context_; }
+  // Null: TLS is disabled. REQUIRES: Load has succeeded.
+  [[nodiscard]] const tls::EndpointContext* context() const {
+    return credentials_.has_value() ? &*credentials_->context() : nullptr;
+  }
+  // Whether plain text is refused.
+  [[nodiscard]] bool enforces() const { return mode_ == tls::Mode::kEnforcing; }
 
  private:
-  [[nodiscard]] bool uses_files() const;
-  Result<void> TakeFiles(Context& ctx);
-
   runtime::Runtime& runtime_;
   const ProxyConfig& config_;
-  tls::Identity identity_;
-  std::optional<tls::EndpointContext> context_;
+  tls::Mode mode_ = tls::Mode::kDisabled;
+  std::optional<tls::Credentials> credentials_;
 };
 
 }  // namespace rmq::proxy

@@ -152,13 +152,13 @@ bool Ports::Identify(Newcomer& newcomer) {
   const std::string first = std::exchange(newcomer.first_bytes, {});
   auto stream = std::make_unique<Rewound>(executor, first, std::move(newcomer.stream));
   if (first.front() == tls::kHandshakeRecord) {
-    if (std::exchange(newcomer.secured, true) || !certificate_.context().has_value()) return false;
+    if (std::exchange(newcomer.secured, true) || certificate_.context() == nullptr) return false;
     auto secured = tls::Secure(executor, *certificate_.context(), std::move(stream));
     if (!secured.has_value()) return false;
     newcomer.stream = *std::move(secured);
     return true;
   }
-  if (!newcomer.secured && config_.tls_mode == kTlsEnforcing) return false;
+  if (!newcomer.secured && certificate_.enforces()) return false;
   if (first == http2::kPrefaceStart) {
     auto session = http2::Session::Start(executor, http2::Session::Role::kServer, std::move(stream),
                                          *this, options_);

@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
-#include "runtime/dial.h"
 #include "runtime/mutex.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::remoting {
 
@@ -148,7 +148,8 @@ void Client::Impl::Connect(Context& ctx, const std::string& address, Attempt& at
 
 Result<std::shared_ptr<Connection>> Client::Impl::ConnectOnce(Context& ctx,
                                                               const std::string& address) {
-  RMQ_TRY(auto stream, runtime::Dial(ctx, runtime_.network(), address));
+  RMQ_TRY(auto stream,
+          runtime::DialFor(ctx, runtime_.network(), runtime::Protocol::kRemoting, address));
   auto connection =
       Connection::Start(runtime_, executor_, std::move(stream), *this, options_.connection);
   open_.emplace(connection->id(), connection);

@@ -136,9 +136,10 @@ class Connection::Impl final : private Line::Owner {
   StreamLine* own_line_ = nullptr;
   AwayLine* away_line_ = nullptr;
   int64_t received_in_turn_ = 0;
-  int64_t votes_ = 0;    // of the latest requests, for the other kind of line
-  bool paused_ = false;  // too much waits to be written
-  bool ending_ = false;  // CloseAfterWrites
+  int64_t votes_ = 0;        // of the latest requests, for the other kind of line
+  std::string tls_failure_;  // for the errors of pending calls
+  bool paused_ = false;      // too much waits to be written
+  bool ending_ = false;      // CloseAfterWrites
   bool closed_ = false;
 
   runtime::Mutex turns_;     // of our own requests, while there is no room for them
@@ -213,6 +214,8 @@ void Connection::Impl::Ended(const Error& why) {
     RMQ_REACHED("remoting: a connection breaks");
     RMQ_LOG(runtime_.log(), kDebug, "remoting", "connection {} to {} broke: {}", id_,
             peer_.ToString(), why.ToString());
+    // Under TLS 1.3 a refused client certificate shows only here.
+    if (why.message().starts_with("TLS: ")) tls_failure_ = ": " + why.message();
   }
   Close(ErrorCode::kConnectionReset);
 }
@@ -411,8 +414,8 @@ void Connection::Impl::DeliverAnswer(RemotingCommand answer) {
 void Connection::Impl::FailCalls(ErrorCode reason) {
   while (!calls_in_order_.empty()) {
     RMQ_REACHED("remoting: a connection ends before its answers");
-    EndCall(calls_in_order_.front(),
-            Fail(reason, fmt::format("the connection to {} ended", peer_.ToString())));
+    EndCall(calls_in_order_.front(), Fail(reason, fmt::format("the connection to {} ended{}",
+                                                              peer_.ToString(), tls_failure_)));
   }
 }
 

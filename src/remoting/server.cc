@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "runtime/acceptor.h"
 #include "runtime/mutex.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::remoting {
 
@@ -93,7 +94,8 @@ Server::~Server() = default;
 
 Result<std::unique_ptr<Server>> Server::Listen(Context& ctx, runtime::Runtime& runtime, Endpoint at,
                                                RequestHandler& handler, ServerOptions options) {
-  RMQ_TRY(auto listener, runtime.network().Listen(ctx, at));
+  RMQ_TRY(auto listener,
+          runtime::ListenFor(ctx, runtime.network(), runtime::Protocol::kRemoting, at));
   std::unique_ptr<Server> server(new Server(
       std::make_unique<Impl>(runtime, ctx.executor(), std::move(listener), handler, options)));
   server->impl_->Start();

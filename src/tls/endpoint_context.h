@@ -1,14 +1,15 @@
-// An EndpointContext holds what all TLS connections of one side share: the versions and ciphers,
-// and a server's key and certificate (PROXY-2).
+// An EndpointContext holds what all TLS connections of one side share: versions, ciphers, its key
+// and certificate, and the authorities that it trusts (TLS-3).
 //
-// It offers TLS 1.2 and 1.3 with ECDHE and AEAD. It neither renegotiates nor resumes. A server
-// selects the ALPN protocol h2 if the client offers it, and demands none. OpenSSL draws its own
-// random numbers, so the bytes of a TLS connection do not follow from a simulator's seed.
+// It offers TLS 1.2 and 1.3 with ECDHE and AEAD. It neither renegotiates nor resumes. OpenSSL draws
+// its own random numbers, so the bytes of a TLS connection do not follow from a simulator's seed.
+// Immutable; any thread.
 #pragma once
 
 #include <memory>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/result.h"
 #include "base/time.h"
@@ -25,28 +26,51 @@ struct Identity {
   bool operator==(const Identity&) const = default;
 };
 
-// A new P-256 key and a certificate for `name` that it signs itself, valid for ten years.
+// A new P-256 key and a certificate that it signs itself, valid for ten years. `name` is a host's
+// name or an IP address.
 Result<Identity> MakeIdentity(std::string_view name, WallTime now);
+
+enum class Role { kClient, kServer };
+enum class ClientAuth { kNone, kOptional, kRequire };
+
+struct Policy {
+  Role role = Role::kClient;
+  bool tls12 = true;
+  bool tls13 = true;
+  std::vector<std::string> ciphers;            // of OfferedCiphers(); empty: all
+  ClientAuth client_auth = ClientAuth::kNone;  // of a server
+  bool checks_certificate = true;              // The peer's must lead to an authority.
+  bool checks_host = true;                     // The server's must name the host that was dialed.
+  bool h2 = false;  // A client offers this ALPN protocol; a server selects it if it is offered.
+};
+
+// By their standard names, which Java uses.
+std::vector<std::string_view> OfferedCiphers();
 
 // Streams keep what they need of it: it may be replaced while they are open.
 class EndpointContext {
  public:
-  // kInvalidArgument: the certificate or the key can't be read, or they do not belong together.
-  static Result<EndpointContext> ForServer(const Identity& identity);
+  // A client's `identity` may be empty. `authorities` are certificates in PEM; without any, a
+  // client trusts those of the system, which OpenSSL reads from its files. kInvalidArgument: a text
+  // can't be read, key and certificate do not belong together, or no version has a cipher.
+  static Result<EndpointContext> Create(const Policy& policy, const Identity& identity,
+                                        const std::string& authorities);
   // It offers h2, and accepts any certificate.
   static Result<EndpointContext> ForTrustingClient();
 
-  [[nodiscard]] bool serves() const { return !description_.empty(); }
-  // Of a server's certificate: its subject and the end of its validity.
+  [[nodiscard]] bool serves() const { return serves_; }
+  [[nodiscard]] bool checks_host() const { return checks_host_; }
+  // Of its own certificate: the subject and the end of its validity.
   [[nodiscard]] const std::string& description() const { return description_; }
   [[nodiscard]] ssl_ctx_st* native() const { return context_.get(); }
 
  private:
-  static Result<EndpointContext> Make();
   EndpointContext() = default;
 
   std::shared_ptr<ssl_ctx_st> context_;
   std::string description_;
+  bool serves_ = false;
+  bool checks_host_ = false;
 };
 
 // Empties OpenSSL's errors of this thread, and returns the reason of the first.

@@ -1,12 +1,17 @@
 #include "tls/tls_stream.h"
 
+#include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <utility>
+
+#include "base/assert.h"
 
 namespace rmq::tls {
 namespace {
@@ -16,6 +21,7 @@ using runtime::Stream;
 constexpr size_t kMostTakenAtOnce = 128 * 1024;
 // A peer that asks for new keys and reads nothing makes records pile up.
 constexpr size_t kMostUnwritten = 4 * kMostTakenAtOnce;
+constexpr size_t kHandshakeReadSize = 8 * 1024;
 
 class TlsStream final : public Stream {
  public:
@@ -25,7 +31,9 @@ class TlsStream final : public Stream {
   }
   ~TlsStream() override { SSL_free(ssl_); }
 
-  bool Start(bool serves);
+  bool Attach(bool serves);
+  void SendHello();
+  Result<void> ShakeHands(Context& ctx, HandshakeOptions options);
 
   Result<size_t> TryRead(std::span<std::byte> into) override;
   Result<size_t> TryWrite(std::span<const Slice> from) override;
@@ -60,6 +68,8 @@ class TlsStream final : public Stream {
   static const BIO_METHOD* Method();
   static int ReadRecords(BIO* bio, char* into, size_t size, size_t* read);
   static int WriteRecords(BIO* bio, const char* from, size_t size, size_t* written);
+  Result<void> StepHandshake(Context& ctx, runtime::Semaphore* turns);
+  Result<void> ReadHandshake(Context& ctx);
   void NoteFailure(int result);
   void Flush();
   void ArmWrite();
@@ -70,6 +80,7 @@ class TlsStream final : public Stream {
   runtime::Executor* executor_;
   std::optional<runtime::Timer> read_soon_;
   UniqueFunction<void()> writable_;
+  std::string received_;   // read from inner_ for a handshake, and not yet given to OpenSSL
   std::string unwritten_;  // records that inner_ has not taken yet
   std::optional<Error> failure_;
   bool established_ = false;
@@ -93,7 +104,7 @@ const BIO_METHOD* TlsStream::Method() {
   return method;
 }
 
-bool TlsStream::Start(bool serves) {
+bool TlsStream::Attach(bool serves) {
   BIO* bio = BIO_new(Method());
   if (bio == nullptr) return false;
   BIO_set_data(bio, this);
@@ -101,18 +112,76 @@ bool TlsStream::Start(bool serves) {
   SSL_set_bio(ssl_, bio, bio);
   if (serves) {
     SSL_set_accept_state(ssl_);
-    return true;
+  } else {
+    SSL_set_connect_state(ssl_);
   }
-  SSL_set_connect_state(ssl_);
+  return true;
+}
+
+void TlsStream::SendHello() {
   drained_ = true;
   NoteFailure(SSL_do_handshake(ssl_));
   Flush();
-  return true;
+}
+
+// No callback is armed meanwhile, so the offloaded step has this object to itself.
+Result<void> TlsStream::ShakeHands(Context& ctx, HandshakeOptions options) {
+  received_ = std::move(options.received);
+  drained_ = true;  // OpenSSL must not reach inner_ from another thread.
+  if (SSL_is_server(ssl_) == 1) RMQ_TRY(ReadHandshake(ctx));
+  for (;;) {
+    RMQ_TRY(StepHandshake(ctx, options.turns));
+    const std::string records = std::exchange(unwritten_, {});
+    const Result<void> written = runtime::WriteFully(ctx, *inner_, AsBytes(records));
+    if (failure_.has_value() || ended_) {
+      inner_->CloseWrite();  // The peer is to get the alert.
+      return Fail(failure_.value_or(Error(ErrorCode::kConnectionReset, "TLS: the peer gave up")));
+    }
+    RMQ_TRY(written);
+    if (established()) break;
+    RMQ_TRY(ReadHandshake(ctx));
+  }
+  established_ = true;
+  has_more_ = true;  // The first records may have come with the last of the handshake.
+  return {};
+}
+
+Result<void> TlsStream::StepHandshake(Context& ctx, runtime::Semaphore* turns) {
+  if (turns != nullptr) RMQ_TRY(turns->Acquire(ctx));
+  ctx.executor().Offload(ctx, [this] {
+    ERR_clear_error();
+    NoteFailure(SSL_do_handshake(ssl_));
+  });
+  if (turns != nullptr) turns->Release();
+  return {};
+}
+
+Result<void> TlsStream::ReadHandshake(Context& ctx) {
+  std::string bytes(kHandshakeReadSize, '\0');
+  const Result<size_t> read =
+      runtime::ReadSome(ctx, *inner_, std::as_writable_bytes(std::span(bytes)));
+  if (!read.has_value() && read.error().code() != ErrorCode::kConnectionReset) {
+    return Fail(read.error());
+  }
+  if (read.value_or(0) == 0) {
+    return Fail(ErrorCode::kConnectionReset,
+                fmt::format("TLS: the peer has ended the connection during the handshake{}",
+                            SSL_is_server(ssl_) == 1 ? "" : "; its port may have no TLS"));
+  }
+  received_.append(bytes, 0, *read);
+  return {};
 }
 
 int TlsStream::ReadRecords(BIO* bio, char* into, size_t size, size_t* read) {
   TlsStream& self = *static_cast<TlsStream*>(BIO_get_data(bio));
   BIO_clear_retry_flags(bio);
+  if (!self.received_.empty()) {
+    *read = std::min(size, self.received_.size());
+    std::memcpy(into, self.received_.data(), *read);
+    self.received_.erase(0, *read);
+    self.received_.shrink_to_fit();
+    return 1;
+  }
   const Result<size_t> got = self.drained_
                                  ? Fail(ErrorCode::kWouldBlock)
                                  : self.inner_->TryRead({reinterpret_cast<std::byte*>(into), size});
@@ -140,8 +209,13 @@ void TlsStream::NoteFailure(int result) {
   const int error = SSL_get_error(ssl_, result);
   if (error == SSL_ERROR_NONE || error == SSL_ERROR_WANT_READ) return;
   if (error == SSL_ERROR_ZERO_RETURN) ended_ = true;
-  const std::string reason = TakeOpenSslError();
+  const bool distrusts = ERR_GET_REASON(ERR_peek_error()) == SSL_R_CERTIFICATE_VERIFY_FAILED;
+  std::string reason = TakeOpenSslError();
   if (ended_ || failure_.has_value()) return;
+  if (distrusts) {
+    reason = fmt::format("the peer's certificate is not accepted: {}",
+                         X509_verify_cert_error_string(SSL_get_verify_result(ssl_)));
+  }
   failure_ = Error(ErrorCode::kConnectionReset, "TLS: " + reason);
 }
 
@@ -238,13 +312,45 @@ void TlsStream::CloseWrite() {
   Flush();
 }
 
+// A server may choose its certificate by the name that is sent; an address is not sent (RFC 6066).
+bool ExpectHost(SSL* ssl, const std::string& host, bool checks) {
+  if (IpAddress::Parse(host).has_value()) {
+    return !checks || X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) == 1;
+  }
+  SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+  return !host.empty() && SSL_set_tlsext_host_name(ssl, host.c_str()) == 1 &&
+         (!checks || SSL_set1_host(ssl, host.c_str()) == 1);
+}
+
 }  // namespace
+
+Result<std::unique_ptr<Stream>> ShakeHands(Context& ctx, const EndpointContext& context,
+                                           std::unique_ptr<Stream> inner,
+                                           HandshakeOptions options) {
+  SSL* ssl = SSL_new(context.native());
+  if (ssl == nullptr) return Fail(ErrorCode::kResourceExhausted, "TLS: " + TakeOpenSslError());
+  auto stream = std::make_unique<TlsStream>(ctx.executor(), ssl, std::move(inner));
+  if (!stream->Attach(context.serves())) {
+    return Fail(ErrorCode::kResourceExhausted, "TLS: " + TakeOpenSslError());
+  }
+  X509_VERIFY_PARAM_set_time(SSL_get0_param(ssl), options.now.ms / 1000);
+  if (!context.serves() && !ExpectHost(ssl, options.host, context.checks_host())) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("TLS: host '{}': {}", options.host, TakeOpenSslError()));
+  }
+  RMQ_TRY(stream->ShakeHands(ctx, std::move(options)));
+  return stream;
+}
 
 Result<std::unique_ptr<Stream>> Secure(runtime::Executor& executor, const EndpointContext& context,
                                        std::unique_ptr<Stream> inner) {
+  RMQ_ASSERT(!context.checks_host());
   if (SSL* ssl = SSL_new(context.native())) {
     auto stream = std::make_unique<TlsStream>(executor, ssl, std::move(inner));
-    if (stream->Start(context.serves())) return stream;
+    if (stream->Attach(context.serves())) {
+      if (!context.serves()) stream->SendHello();
+      return stream;
+    }
   }
   return Fail(ErrorCode::kResourceExhausted, "TLS: " + TakeOpenSslError());
 }

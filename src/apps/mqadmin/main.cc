@@ -1,6 +1,7 @@
 // mqadmin: the administrator's command line.
 #include <cstdio>
 
+#include "apps/java_options.h"
 #include "apps/mqadmin/mqadmin.h"
 #include "apps/program.h"
 #include "real/real_runtime.h"
@@ -35,7 +36,12 @@ int main(int argc, char** argv) {
   }
   int code = 0;
   (*runtime)->Run([&](rmq::Context& ctx, rmq::runtime::Runtime& world) {
-    code = rmq::mqadmin::RunMqadmin(ctx, world, shell);
+    const auto ran =
+        rmq::apps::RunWithTlsOptions(ctx, world, /*has_ports=*/false, [&](auto& secured) {
+          code = rmq::mqadmin::RunMqadmin(ctx, secured, shell);
+          return rmq::Result<void>();
+        });
+    if (!ran.has_value()) code = rmq::apps::ReportFailure("mqadmin", ran.error());
   });
   if (std::ferror(stdout) == 0) return code;
   shell.err("mqadmin: stdout has not taken all of the output\n");

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/marks.h"
-#include "runtime/dial.h"
+#include "runtime/secure_network.h"
 #include "wire/heartbeat_data.h"
 #include "wire/json_bean.h"
 
@@ -99,7 +99,8 @@ bool Forwarder::Forward(PendingRequest& request, const std::string& master) {
 
 void Forwarder::Connect(Context& ctx, Tunnel& tunnel) {
   Context timed = ctx.WithTimeout(kTunnelConnectTimeout);
-  auto stream = runtime::Dial(timed, runtime_.network(), tunnel.master);
+  auto stream =
+      runtime::DialFor(timed, runtime_.network(), runtime::Protocol::kRemoting, tunnel.master);
   tunnel.connecting = false;
   if (!stream.has_value()) tunnel.paused_until = ctx.Now() + kPauseAfterReturn;
   if (!stream.has_value() || tunnel.close_at.has_value()) return;

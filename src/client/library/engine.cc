@@ -6,10 +6,25 @@
 #include <system_error>
 
 #include "real/real_runtime.h"
+#include "tls/tls_network.h"
 
 namespace rocketmq::internal {
 
 using rmq::Context;
+
+namespace {
+
+rmq::tls::Settings TlsSettingsOf(const TlsOptions& tls) {
+  return {.use_tls = true,
+          .client = {.policy = {.checks_certificate = tls.verify_certificate,
+                                .checks_host = tls.verify_host_name},
+                     .certificate = {"tls.certificate_file", tls.certificate_file},
+                     .key = {"tls.key_file", tls.key_file},
+                     .key_password = tls.key_password,
+                     .authorities = {"tls.authorities_file", tls.authorities_file}}};
+}
+
+}  // namespace
 
 void Member::Close(Context& ctx) {
   if (closing_) {
@@ -64,7 +79,15 @@ void Engine::RunThread(std::promise<Result<void>> started) {
   // terminated, for example.
   callbacks_ = std::make_unique<rmq::real::WorkerPool>(std::max(options_.callback_threads, 1),
                                                        rmq::real::WorkerPool::Signals::kInherited);
-  (*runtime)->Run([&](Context& ctx, rmq::runtime::Runtime& world) { Main(ctx, world, started); });
+  (*runtime)->Run([&](Context& ctx, rmq::runtime::Runtime& world) {
+    if (!options_.tls.enabled) return Main(ctx, world, started);
+    const auto ran = rmq::tls::RunWithTls(ctx, world, rmq::tls::Role::kClient,
+                                          TlsSettingsOf(options_.tls), [&](auto& secured) {
+                                            Main(ctx, secured, started);
+                                            return rmq::Result<void>();
+                                          });
+    if (!ran.has_value()) started.set_value(ToPublic(ran.error()));
+  });
   callbacks_ = nullptr;  // Before the executor that its threads post to.
 }
 

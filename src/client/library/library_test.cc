@@ -9,6 +9,7 @@
 #include <chrono>
 #include <csignal>
 #include <filesystem>
+#include <fstream>
 #include <future>
 #include <mutex>
 #include <stdexcept>
@@ -22,6 +23,7 @@
 #include "rocketmq/pull_consumer.h"
 #include "rocketmq/push_consumer.h"
 #include "rocketmq/transaction_producer.h"
+#include "tls/tls_network.h"
 #include "wire/message_properties.h"
 
 namespace rocketmq {
@@ -70,13 +72,15 @@ class Servers {
     thread_.join();
   }
 
+  std::optional<rmq::tls::Settings> tls;  // for Start
+
  private:
   void Serve(std::promise<void>& serving) {
     auto runtime = rmq::real::RealRuntime::Create(
         {.log_sink = [](std::string_view) {}, .handle_signals = false});
     runtime_ = runtime->get();
     executor_ = &runtime_->executor();
-    runtime_->Run([&](rmq::Context& ctx, rmq::runtime::Runtime& world) {
+    const auto serve = [&](rmq::Context& ctx, rmq::runtime::Runtime& world) {
       rmq::runtime::TaskGroup group(ctx);
       group.Spawn("broker", [&](rmq::Context& own) { broker().Run(own, world); });
       group.Spawn("namesrv", [&](rmq::Context& own) { name_server_->Run(own, world); });
@@ -85,6 +89,13 @@ class Servers {
       }
       serving.set_value();
       group.Wait();
+    };
+    runtime_->Run([&](rmq::Context& ctx, rmq::runtime::Runtime& world) {
+      if (!tls.has_value()) return serve(ctx, world);
+      rmq::tls::RunWithTls(ctx, world, rmq::tls::Role::kServer, *tls, [&](auto& secured) {
+        serve(ctx, secured);
+        return rmq::Result<void>();
+      }).value();
     });
   }
 
@@ -130,6 +141,33 @@ class Collected {
   size_t wanted_ = 0;
   std::promise<void> complete_;
 };
+
+// TLS-6.
+TEST(Library, SendsWithTlsToServersThatItTrusts) {
+  const std::string file = fmt::format("{}rmq-library-{}.pem", testing::TempDir(), ::getpid());
+  const auto now = std::chrono::system_clock::from_time_t(std::time(nullptr)).time_since_epoch();
+  const auto identity = rmq::tls::MakeIdentity("127.0.0.1", {now / milliseconds(1)}).value();
+  std::ofstream(file) << identity.certificates << identity.key;
+  Servers servers;
+  servers.tls = {.remoting_mode = rmq::tls::Mode::kEnforcing};
+  servers.tls->server.certificate.path = servers.tls->server.key.path = file;
+  servers.broker().AddTopic("orders", 1);
+  servers.Start();
+  const auto send = [&](const TlsOptions& tls) -> std::string {
+    auto client = Client::Create({.name_servers = servers.address(), .tls = tls});
+    if (!client) return client.error().message();
+    Producer producer = *Producer::Create(*client, {.group = "senders"});
+    const auto sent = producer.Send({.topic = "orders", .body = "one"});
+    return sent ? "sent" : sent.error().message();
+  };
+
+  EXPECT_EQ(send({.enabled = true, .authorities_file = file}), "sent");
+  EXPECT_EQ(send({.enabled = true, .verify_certificate = false}), "sent");
+  EXPECT_THAT(send({.enabled = true}), HasSubstr("certificate is not accepted"));
+  EXPECT_NE(send({}), "sent");
+  std::filesystem::remove(file);
+  EXPECT_THAT(send({.enabled = true, .authorities_file = file}), HasSubstr("tls.authorities_file"));
+}
 
 TEST(Library, SendsAndConsumes) {
   Servers servers;

@@ -25,6 +25,17 @@ namespace internal {
 class ClientImpl;
 }
 
+// The files are in PEM. The client notices within 5 s when they change.
+struct TlsOptions {
+  bool enabled = false;               // for all connections, to NameServers too
+  std::string authorities_file = {};  // the certificates that it trusts; empty: the system's
+  std::string certificate_file = {};  // its own, for servers that ask for one
+  std::string key_file = {};
+  std::string key_password = {};
+  bool verify_certificate = true;  // False: any server is accepted, and its name is not checked.
+  bool verify_host_name = true;    // A broker's name is the address that it has registered.
+};
+
 struct ClientOptions {
   std::string name_servers;   // "10.0.0.1:9876;ns-b:9876"; else NAMESRV_ADDR of the environment
   std::string instance_name;  // shown to operators
@@ -38,11 +49,12 @@ struct ClientOptions {
   // Traces of what is sent, and of what push and simple consumers handle, go to this topic;
   // Apache's tools look in "RMQ_SYS_TRACE_TOPIC". Empty: there are none.
   std::string trace_topic = {};
+  TlsOptions tls = {};
 };
 
 class Client {
  public:
-  // kInvalidArgument: the list of NameServers. Connects to nobody yet.
+  // kInvalidArgument: the list of NameServers, or a file of TLS. Connects to nobody yet.
   static Result<Client> Create(ClientOptions options);
 
   // Closes what still uses this client, then the client: pending calls end with kCancelled, and no

@@ -1,0 +1,54 @@
+// The settings of TLS of one process, from Apache's keys tls.* (TLS-1, TLS-2).
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "runtime/file_system.h"
+#include "runtime/secure_network.h"
+#include "tls/endpoint_context.h"
+
+namespace rmq::tls {
+
+enum class Mode { kDisabled, kPermissive, kEnforcing };
+
+struct PemFile {
+  std::string key;   // of the setting, for messages
+  std::string path;  // empty: none
+};
+
+// What an EndpointContext is made from. A server without a certificate makes one.
+struct EndpointSettings {
+  Policy policy;
+  PemFile certificate;
+  PemFile key;
+  std::string key_password;
+  PemFile authorities;
+};
+
+struct Settings {
+  Mode remoting_mode = Mode::kPermissive;
+  Mode replication_mode = Mode::kPermissive;
+  Mode http_mode = Mode::kPermissive;
+  bool use_tls = false;  // for calls to RocketMQ's servers
+  EndpointSettings server{.policy = {.role = Role::kServer}};
+  EndpointSettings client;
+  EndpointSettings webhook;
+  std::vector<std::string> warnings;  // for the log
+
+  [[nodiscard]] Mode mode(runtime::Protocol protocol) const;
+};
+
+struct Option {
+  std::string key;  // "tls.enable"
+  std::string value;
+  std::string place;  // for messages, up to the key: "JAVA_OPT: -Dtls.enable"
+};
+
+// Reads `options` and the file that tls.config.file names. kInvalidArgument names the place and the
+// key of a setting that is unknown or wrong. A program that is no kServer skips a default file that
+// it can't read.
+Result<Settings> ReadSettings(Context& ctx, runtime::FileSystem& files, Role program,
+                              const std::vector<Option>& options);
+
+}  // namespace rmq::tls

@@ -1,0 +1,138 @@
+#include "tls/tls_network.h"
+
+#include <utility>
+
+#include "runtime/dial.h"
+#include "runtime/forwarding_runtime.h"
+#include "tls/tls_stream.h"
+
+namespace rmq::tls {
+namespace {
+
+using runtime::Protocol;
+
+class TlsListener final : public runtime::Listener {
+ public:
+  TlsListener(Handshakes& handshakes, Mode mode, std::unique_ptr<runtime::Listener> plain)
+      : handshakes_(handshakes), mode_(mode), plain_(std::move(plain)) {}
+
+  Result<std::unique_ptr<runtime::Stream>> Accept(Context& ctx) override {
+    RMQ_TRY(auto stream, plain_->Accept(ctx));
+    return std::make_unique<AcceptedStream>(handshakes_, mode_, std::move(stream));
+  }
+  [[nodiscard]] Endpoint local() const override { return plain_->local(); }
+
+ private:
+  Handshakes& handshakes_;
+  const Mode mode_;
+  const std::unique_ptr<runtime::Listener> plain_;
+};
+
+class RuntimeWithNetwork final : public runtime::ForwardingRuntime {
+ public:
+  RuntimeWithNetwork(runtime::Runtime& world, runtime::Network& network)
+      : ForwardingRuntime(world), network_(network) {}
+  runtime::Network& network() override { return network_; }
+
+ private:
+  runtime::Network& network_;
+};
+
+}  // namespace
+
+TlsNetwork* TlsNetwork::Of(runtime::Network& network) {
+  return dynamic_cast<TlsNetwork*>(&network);
+}
+
+TlsNetwork::TlsNetwork(runtime::Runtime& world, Settings settings, HandshakeLimits limits)
+    : world_(world),
+      settings_(std::move(settings)),
+      server_(world, settings_.server),
+      client_(world, settings_.client),
+      webhook_(world, settings_.webhook),
+      handshakes_(world, server_, limits) {}
+
+Result<void> TlsNetwork::Start(Context& ctx, Role program) {
+  for (const std::string& warning : std::exchange(settings_.warnings, {})) {
+    RMQ_LOG(world_.log(), kWarn, "tls", "{}", warning);
+  }
+  const bool serves = program == Role::kServer && (settings_.remoting_mode != Mode::kDisabled ||
+                                                   settings_.replication_mode != Mode::kDisabled ||
+                                                   settings_.http_mode != Mode::kDisabled);
+  // With the defaults nothing can be wrong, and OpenSSL is not started before the first handshake.
+  const Policy& policy = settings_.server.policy;
+  const bool is_configured =
+      server_.has_files() || policy.client_auth != ClientAuth::kNone || !policy.ciphers.empty();
+  if (serves && is_configured) RMQ_TRY(server_.Get(ctx));
+  if (program == Role::kServer && webhook_.has_files()) RMQ_TRY(webhook_.Get(ctx));
+  RMQ_TRY(PrepareDialing(ctx));
+  if (!server_.has_files() && !client_.has_files() && !webhook_.has_files()) return {};
+  world_.executor().Spawn(gate_, "tls files", [this](Context& own) {
+    while (own.SleepFor(kRefreshInterval).has_value()) {
+      for (Credentials* credentials : {&server_, &client_, &webhook_}) credentials->Refresh(own);
+    }
+  });
+  return {};
+}
+
+void TlsNetwork::Close(Context& ctx) {
+  gate_.Close(ctx);
+  handshakes_.Close(ctx);
+}
+
+Result<void> TlsNetwork::PrepareDialing(Context& ctx) {
+  if (settings_.use_tls) RMQ_TRY(client_.Get(ctx));
+  return {};
+}
+
+Result<std::unique_ptr<runtime::Listener>> TlsNetwork::ListenFor(Context& ctx, Protocol protocol,
+                                                                 Endpoint at) {
+  RMQ_TRY(auto plain, Listen(ctx, at));
+  const Mode mode = settings_.mode(protocol);
+  if (mode == Mode::kDisabled) return plain;
+  if (!std::exchange(told_of_certificate_, true)) {
+    RMQ_LOG(world_.log(), kInfo, "tls", "TLS serves with {}", server_.Describe());
+  }
+  return std::make_unique<TlsListener>(handshakes_, mode, std::move(plain));
+}
+
+bool TlsNetwork::IsEncrypted(const runtime::Stream& accepted) const {
+  const auto* ours = dynamic_cast<const AcceptedStream*>(&accepted);
+  return ours != nullptr && ours->encrypted();
+}
+
+Credentials* TlsNetwork::CredentialsFor(Protocol protocol) {
+  if (protocol == Protocol::kHttp) return &webhook_;
+  const bool exempt =
+      protocol == Protocol::kReplication && settings_.replication_mode == Mode::kDisabled;
+  return settings_.use_tls && !exempt ? &client_ : nullptr;
+}
+
+Result<std::unique_ptr<runtime::Stream>> TlsNetwork::DialFor(Context& ctx, Protocol protocol,
+                                                             std::string_view address) {
+  Credentials* credentials = CredentialsFor(protocol);
+  if (credentials == nullptr) {
+    if (Enforces(protocol) && !std::exchange(warned_of_plain_calls_, true)) {
+      RMQ_LOG(world_.log(), kWarn, "tls",
+              "this process enforces TLS, but calls {} without it: write tls.enable=true", address);
+    }
+    return runtime::Dial(ctx, world_.network(), address);
+  }
+  RMQ_TRY(HostPort server, HostPort::Parse(address));
+  RMQ_TRY(const EndpointContext context, credentials->Get(ctx));
+  RMQ_TRY(auto plain, runtime::Dial(ctx, world_.network(), address));
+  return ShakeHands(ctx, context, std::move(plain),
+                    {.now = world_.clock().WallNow(), .host = std::move(server.host)});
+}
+
+Result<void> RunWithTls(Context& ctx, runtime::Runtime& world, Role program, Settings settings,
+                        UniqueFunction<Result<void>(runtime::Runtime&)> body) {
+  const auto network = std::make_unique<TlsNetwork>(world, std::move(settings));
+  RuntimeWithNetwork secured(world, *network);
+  Result<void> ran = network->Start(ctx, program);
+  if (ran.has_value()) ran = body(secured);
+  network->Close(ctx);
+  return ran;
+}
+
+}  // namespace rmq::tls
