@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "runtime/dial.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::ha {
 namespace {
@@ -25,7 +25,8 @@ Result<void> CheckLinkVersion(int32_t theirs) {
 Result<Link> Link::Connect(Context& ctx, runtime::Network& network, std::string_view address,
                            nanoseconds idle_timeout, int64_t first) {
   Context dialing = ctx.WithTimeout(idle_timeout);
-  RMQ_TRY(auto stream, runtime::Dial(dialing, network, address));
+  RMQ_TRY(auto stream,
+          runtime::DialFor(dialing, network, runtime::Protocol::kReplication, address));
   Link link(std::move(stream), idle_timeout);
   const Tick greeted = ctx.Now();
   RMQ_TRY(link.WriteOffset(ctx, first));

@@ -7,6 +7,7 @@
 #include "base/marks.h"
 #include "ha/java_wire.h"
 #include "runtime/acceptor.h"
+#include "runtime/secure_network.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 
@@ -57,7 +58,8 @@ void Throttle::Sent(Tick now, size_t size) {
 }
 
 Result<Endpoint> LogServer::Listen(Context& ctx, Endpoint at) {
-  RMQ_TRY(listener_, node_.runtime.network().Listen(ctx, at));
+  RMQ_TRY(listener_,
+          runtime::ListenFor(ctx, node_.runtime.network(), runtime::Protocol::kReplication, at));
   ctx.executor().Spawn(gate_, "ha accept", [this](Context& own) {
     runtime::AcceptAll(own, *listener_, node_.runtime.log(),
                        {.area = "ha", .admit = std::bind_front(&LogServer::TakeConnection, this)});
