@@ -143,10 +143,11 @@ class Group:
         self.start_namesrv()
         return self
 
-    def start_namesrv(self) -> None:
+    def start_namesrv(self, keys: Keys | None = None) -> None:
         config = self.directory / "namesrv.conf"
         servers.write_properties(config, {"listenPort": self.namesrv_port,
-                                          "kvConfigPath": self.directory / "kvConfig.json"})
+                                          "kvConfigPath": self.directory / "kvConfig.json",
+                                          **(keys or {})})
         self.namesrv = launch(self.binaries / "mqnamesrv", config)
 
     def __exit__(self, *_: object) -> None:

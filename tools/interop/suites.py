@@ -1,9 +1,11 @@
 """The programs that judge a cluster: Apache's clients, and its mqadmin."""
 
 import hashlib
+import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import sys
 
@@ -170,6 +172,21 @@ def judge(line, bugs):
     if case in bugs and re.fullmatch(bugs[case], reason):
         return "BUG", rest
     return verdict, rest
+
+
+def enter_own_network():
+    """Starts this program again in a network that has loopback alone.
+
+    Python's client learns its own address by connecting a socket towards a public one.
+    """
+    if "INTEROP_OWN_NETWORK" not in os.environ:
+        os.environ["INTEROP_OWN_NETWORK"] = "1"
+        as_root = ["--map-root-user"] if os.getuid() != 0 else []
+        os.execvp("unshare", ["unshare", "--net", "--uts", *as_root, sys.executable, *sys.argv])
+    if [name for _, name in socket.if_nameindex()] != ["lo"]:
+        raise servers.Trouble("this network has more than loopback")
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    socket.sethostname("localhost")  # Java looks its host's name up.
 
 
 def listed(file):

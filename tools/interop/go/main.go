@@ -35,12 +35,17 @@ func main() {
 	flag.IntVar(&s.count, "count", 10_000, "messages of each scenario")
 	flag.DurationVar(&s.deadline, "deadline", time.Minute, "longest wait of a scenario")
 	failover := flag.Bool("failover", false, "send and consume until the input ends: for tools/failover")
+	access := flag.Bool("access", false, "try users with and without rights: for tools/interop/access")
 	flag.Parse()
 	if os.Getenv("INTEROP_SHOW") == "" {
 		rlog.SetLogLevel("fatal")
 	}
 
 	r := &report{}
+	if *access {
+		runAccess(s, r)
+		os.Exit(r.failed)
+	}
 	c, err := newCluster(s)
 	if err != nil {
 		r.run("start_producer", func() (string, error) { return "", err })

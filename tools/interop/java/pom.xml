@@ -30,6 +30,18 @@
       <activation><property><name>rocketmq.version</name><value>!4.9.8</value></property></activation>
       <properties><interop.version>since5</interop.version></properties>
     </profile>
+    <profile>
+      <!-- Since 5 the hook that signs requests is part of the client. -->
+      <id>before-5</id>
+      <activation><property><name>rocketmq.version</name><value>4.9.8</value></property></activation>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.rocketmq</groupId>
+          <artifactId>rocketmq-acl</artifactId>
+          <version>${rocketmq.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 
   <build>

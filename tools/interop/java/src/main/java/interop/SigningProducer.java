@@ -1,0 +1,34 @@
+package interop;
+
+import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.SendStatus;
+import org.apache.rocketmq.common.message.Message;
+
+/**
+ * SigningProducer NAMESRV TOPIC sends with credentials until it is killed. For each send it prints
+ * "sent" and the master in its route, or "failed" and the reason. For tools/interop/access.
+ */
+public final class SigningProducer {
+  private SigningProducer() {}
+
+  @SuppressWarnings("deprecation")
+  public static void main(String[] args) throws Exception {
+    var producer = new DefaultMQProducer("signing", AccessClient.hook(User.APP));
+    producer.setNamesrvAddr(args[0]);
+    producer.setPollNameServerInterval(500);
+    producer.setSendMsgTimeout(30_000);
+    producer.setMqClientApiTimeout(30_000);
+    producer.start();
+    AccessClient.awaitRoute(producer, args[1]);
+    var instance = producer.getDefaultMQProducerImpl().getMqClientFactory();
+    for (; ; Thread.sleep(20)) {
+      try {
+        SendStatus status = producer.send(new Message(args[1], new byte[100])).getSendStatus();
+        Check.equal(SendStatus.SEND_OK, status, "the status");
+        System.out.println("sent " + instance.findBrokerAddressInPublish("broker-a"));
+      } catch (Exception e) {
+        System.out.println(("failed " + e + " " + e.getCause()).replaceAll("\\s+", " "));
+      }
+    }
+  }
+}
