@@ -10,6 +10,8 @@ rmq_fuzz(NAME sql_expression_fuzz SRCS sql_expression_fuzz.cc DEPS rmq::filter)
 rmq_fuzz(NAME http_fuzz SRCS http_fuzz.cc DEPS rmq::http)
 rmq_fuzz(NAME receipt_fuzz SRCS receipt_fuzz.cc DEPS rmq::wire)
 
+rmq_fuzz(NAME access_fuzz SRCS access_fuzz.cc DEPS rmq::config)
+
 # A store with hostile files.
 add_library(rmq_fuzzed_store STATIC store_for_fuzz.cc)
 add_library(rmq::fuzzed_store ALIAS rmq_fuzzed_store)

@@ -2,7 +2,7 @@
 # builds all of it; what has not been built is left out.
 
 # One archive of all that the library needs of ours; rocketmq.pc and rocketmqConfig.cmake name the rest.
-set(parts rocketmq client filter remoting tls wire real runtime base)
+set(parts rocketmq client access filter remoting tls wire real runtime base)
 list(TRANSFORM parts PREPEND rmq_ OUTPUT_VARIABLE targets)
 list(TRANSFORM targets REPLACE "(.+)" "addlib $<PATH:RELATIVE_PATH,$<TARGET_FILE:\\1>,${CMAKE_CURRENT_BINARY_DIR}>\n"
      OUTPUT_VARIABLE lines)

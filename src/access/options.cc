@@ -32,6 +32,18 @@ Result<Credentials> ParseInnerUser(std::string_view json) {
   return ParseUser(json, "accessKey", "secretKey");
 }
 
+std::string InnerUserJson(const Credentials& user) {
+  std::string json;
+  wire::JsonWriter writer(json);
+  writer.BeginObject();
+  writer.Key("accessKey");
+  writer.String(user.name);
+  writer.Key("secretKey");
+  writer.String(user.secret);
+  writer.EndObject();
+  return json;
+}
+
 Result<Credentials> ParseFirstUser(std::string_view json) {
   return ParseUser(json, "username", "password");
 }

@@ -28,5 +28,6 @@ struct Options {
 // nobody. kInvalidArgument quotes nothing of it.
 Result<Credentials> ParseInnerUser(std::string_view json);
 Result<Credentials> ParseFirstUser(std::string_view json);
+std::string InnerUserJson(const Credentials& user);
 
 }  // namespace rmq::access

@@ -32,6 +32,13 @@ class RefusalLog {
   int64_t count_ = 0;
 };
 
+// The same for an unknown user and for a wrong signature.
+inline constexpr std::string_view kBadSignatureRemark =
+    "check signature failed: unknown user or wrong secret key";
+inline constexpr std::string_view kUnsignedRemark =
+    "access control is on, and the request is not signed: give the client an access key and a "
+    "secret key";
+
 // The warning at the start of a server without access control.
 void WarnIfOpen(runtime::Log& log, std::string_view area, std::string_view bind_address);
 

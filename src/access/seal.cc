@@ -47,7 +47,8 @@ std::string Seal(std::string_view sealing_secret, const Credentials& user, const
   const std::string nonce_text(reinterpret_cast<const char*>(nonce.data()), nonce.size());
   std::string text = user.secret;
   std::string tag(kTagSize, '\0');
-  const bool is_sealed = Cipher(/*encrypts=*/true, sealing_secret, user.name, nonce_text, text, tag);
+  const bool is_sealed =
+      Cipher(/*encrypts=*/true, sealing_secret, user.name, nonce_text, text, tag);
   RMQ_ASSERT(is_sealed);
   return wire::ToBase64(nonce_text + tag + text);
 }

@@ -31,6 +31,12 @@ bool SameSignature(std::string_view a, std::string_view b) {
 
 }  // namespace
 
+std::string UpperHexOf(std::string_view bytes) {
+  std::string hex;
+  for (const char byte : bytes) hex += fmt::format("{:02X}", static_cast<uint8_t>(byte));
+  return hex;
+}
+
 void SigningKey::Free::operator()(EVP_MAC_CTX* mac) const {
   EVP_MAC_CTX_free(mac);
 }
@@ -61,17 +67,22 @@ std::string SigningKey::Digest(std::string_view first, std::string_view second) 
   return digest;
 }
 
-std::string SigningKey::Sign(const wire::RemotingCommand& request) {
+std::string SignedValuesOf(const wire::RemotingCommand& request) {
   std::vector<wire::ExtFields::Field> fields;
   fields.reserve(request.ext_fields.size());
   for (const wire::ExtFields::Field field : request.ext_fields) {
-    const bool is_late = field.key == kUniqueKeyQueryField && request.version <= wire::kVersion4_9_3;
+    const bool is_late = field.key == kProxiedField || (field.key == kUniqueKeyQueryField &&
+                                                        request.version <= wire::kVersion4_9_3);
     if (field.key != kSignatureField && !is_late) fields.push_back(field);
   }
   std::ranges::sort(fields, {}, &wire::ExtFields::Field::key);
   std::string values;
   for (const wire::ExtFields::Field& field : fields) values += field.value;
-  return wire::ToBase64(Digest(values, request.body.text()));
+  return values;
+}
+
+std::string SigningKey::Sign(const wire::RemotingCommand& request) {
+  return wire::ToBase64(Digest(SignedValuesOf(request), request.body.text()));
 }
 
 bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
@@ -79,9 +90,7 @@ bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
 }
 
 std::string SigningKey::SignText(std::string_view text) {
-  std::string hex;
-  for (const char byte : Digest(text, {})) hex += fmt::format("{:02X}", static_cast<uint8_t>(byte));
-  return hex;
+  return UpperHexOf(Digest(text, {}));
 }
 
 bool SigningKey::HasSignedText(std::string_view text, std::string_view hex) {

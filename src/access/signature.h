@@ -16,6 +16,10 @@ namespace rmq::access {
 
 inline constexpr std::string_view kUserField = "AccessKey";
 inline constexpr std::string_view kSignatureField = "Signature";
+// A proxy adds it to what its client has signed: see Proxied.
+inline constexpr std::string_view kProxiedField = "proxiedFor";
+
+std::string UpperHexOf(std::string_view bytes);
 
 // One executor.
 class SigningKey {
@@ -39,6 +43,9 @@ class SigningKey {
 
   std::unique_ptr<evp_mac_ctx_st, Free> mac_;
 };
+
+// What a signature covers in front of the body.
+std::string SignedValuesOf(const wire::RemotingCommand& request);
 
 // Adds name and signature to a request whose other fields are final. One executor.
 using Signer = std::function<void(wire::RemotingCommand&)>;

@@ -20,6 +20,9 @@ Result<void> FollowBroker(Context& ctx, runtime::Runtime& runtime,
     if (key.key == "brokerClusterName") config.cluster = key.value;
     if (key.key == "namesrvAddr" && config.name_servers.empty()) config.name_servers = key.value;
   }
+  RMQ_TRY(const access::Options access, broker::ReadAccessOptions(ctx, runtime, options));
+  if (access.authentication_enabled && config.inner_user.empty())
+    config.inner_user = access.inner_user;
   if (!config.name_servers.empty()) return {};
   return Fail(ErrorCode::kInvalidArgument, "a proxy needs a NameServer: name one with -n");
 }
@@ -34,6 +37,7 @@ broker::BrokerOptions BrokerOptionsFrom(const FlagValues& flags, std::string_vie
   options.default_name = HostName();
   options.working_directory = WorkingDirectory();
   options.environment_name_servers = Environment("NAMESRV_ADDR");
+  options.rocketmq_home = Environment("ROCKETMQ_HOME");
   options.launch = std::move(launch);
   if (flags.Has("namesrvAddr")) {
     options.overrides.emplace_back("namesrvAddr", flags.Get("namesrvAddr"));

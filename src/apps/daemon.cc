@@ -86,6 +86,7 @@ class DaemonRun {
     RMQ_TRY(launch.variables, ReadJavaOptions(traits_.runs_broker));
     launch.configure_log = [this](const runtime::LogSettings& wanted) { ConfigureLog(wanted); };
     launch.read_process_usage = ReadProcessUsage;
+    launch.warns_if_open = true;
     return RunWithTlsOptions(ctx, world, /*has_ports=*/true, [&](runtime::Runtime& secured) {
       return body(ctx, secured, flags_, std::move(launch));
     });

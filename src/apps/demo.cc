@@ -88,10 +88,11 @@ Result<void> Demonstrate(Context& ctx, client::ClientInstance& client, const std
 }  // namespace
 
 Result<DemoResult> RunDemo(Context& ctx, runtime::Runtime& runtime, const std::string& name_server,
-                           int64_t count) {
+                           int64_t count, const access::Credentials& credentials) {
   const std::string traces(count <= kMostTraced ? wire::kTraceTopic : "");
-  RMQ_TRY(const auto client, client::ClientInstance::Create(
-                                 runtime, {.name_servers = name_server, .trace_topic = traces}));
+  RMQ_TRY(const auto client, client::ClientInstance::Create(runtime, {.name_servers = name_server,
+                                                                      .trace_topic = traces,
+                                                                      .credentials = credentials}));
   const std::string run = fmt::format("{:x}", runtime.clock().WallNow().ms);
   DemoResult result;
   const Result<void> shown = Demonstrate(ctx, *client, run, count, result);

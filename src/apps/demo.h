@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "access/credentials.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "runtime/runtime.h"
@@ -22,6 +23,6 @@ struct DemoResult {
 // Sends `count` messages to the topic "demo" and consumes them as the group "demo". Fails with the
 // first error of a send, if nothing arrives for a minute, or with the Context's error.
 Result<DemoResult> RunDemo(Context& ctx, runtime::Runtime& runtime, const std::string& name_server,
-                           int64_t count);
+                           int64_t count, const access::Credentials& credentials = {});
 
 }  // namespace rmq::apps

@@ -32,9 +32,10 @@ Result<void> MakeMissingTopics(Context& ctx, client::ClientInstance& client,
 }  // namespace
 
 Result<void> MakeExampleTopics(Context& ctx, runtime::Runtime& runtime,
-                               const std::string& name_server, const std::string& broker) {
-  RMQ_TRY(const auto client,
-          client::ClientInstance::Create(runtime, {.name_servers = name_server}));
+                               const std::string& name_server, const std::string& broker,
+                               const access::Credentials& credentials) {
+  RMQ_TRY(const auto client, client::ClientInstance::Create(runtime, {.name_servers = name_server,
+                                                                      .credentials = credentials}));
   Result<void> made = MakeMissingTopics(ctx, *client, broker);
   client->Close(ctx);
   return made;

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "access/credentials.h"
 #include "base/result.h"
 #include "runtime/runtime.h"
 
@@ -10,6 +11,7 @@ namespace rmq::apps {
 
 // Makes those that `broker` does not have. The others stay as they are.
 Result<void> MakeExampleTopics(Context& ctx, runtime::Runtime& runtime,
-                               const std::string& name_server, const std::string& broker);
+                               const std::string& name_server, const std::string& broker,
+                               const access::Credentials& credentials);
 
 }  // namespace rmq::apps

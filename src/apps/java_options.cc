@@ -102,7 +102,7 @@ struct FixedProperty {
 };
 
 constexpr auto kFixedBrokerProperties = std::to_array<FixedProperty>({
-    {"rocketmq.acl.plain.file", "", "this broker has no access control: any client could use it"},
+    {"rocketmq.acl.plain.file", "", "write the path of that file into the key plainAclPath"},
     {"rocketmq.broker.multiPathSplitter", ",", "this broker keeps its log in one directory"},
     {"rocketmq.broker.rebalance.lockMaxLiveTime", "60000",
      "a queue lock of this broker lasts 60000 ms"},

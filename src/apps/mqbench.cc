@@ -171,7 +171,9 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   RMQ_TRY(load.server_pids, NumbersFrom(flags.Get("server-pids")));
   const std::string name_servers(flags.Has("namesrv") ? flags.Get("namesrv") : "127.0.0.1:9876");
   RMQ_TRY(const auto client,
-          rmq::client::ClientInstance::Create(runtime, {.name_servers = name_servers}));
+          rmq::client::ClientInstance::Create(
+              runtime, {.name_servers = name_servers,
+                        .credentials = rmq::apps::CredentialsFromEnvironment()}));
   Context stoppable = ctx.WithCancellation(runtime.stop());
   const Result<void> measured = Measure(stoppable, *client, flags, load);
   client->Close(ctx);

@@ -118,6 +118,7 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
                                        .pages = std::string(flags.Get("pages"))};
   if (options.name_servers.empty()) options.name_servers = rmq::apps::Environment("NAMESRV_ADDR");
   if (options.name_servers.empty()) options.name_servers = "127.0.0.1:9876";
+  options.credentials = rmq::apps::CredentialsFromEnvironment();
   if (options.webhook.empty()) options.webhook = rmq::apps::Environment("MQCONSOLE_WEBHOOK");
   if (options.directory.empty()) options.directory = rmq::apps::HomeDirectory() + "/console";
   if (flags.Has("simulator")) {

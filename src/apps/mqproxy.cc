@@ -1,5 +1,6 @@
 // mqproxy: the proxy for gRPC clients, alone or with a broker in its process.
 
+#include "access/refusal_log.h"
 #include "apps/broker_launch.h"
 #include "apps/daemon.h"
 #include "base/text.h"
@@ -46,6 +47,8 @@ rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const F
   if (config.name_servers.empty()) {
     return rmq::Fail(rmq::ErrorCode::kInvalidArgument, "name a NameServer with -n");
   }
+  if (config.inner_user.empty())
+    rmq::access::WarnIfOpen(runtime.log(), "proxy", config.bind_address);
   return rmq::proxy::RunProxy(
       ctx, runtime, {.config = std::move(config), .started = rmq::apps::PrintProxyStarted});
 }

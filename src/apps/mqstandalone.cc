@@ -226,11 +226,13 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
   const rmq::Tick begin = ctx.Now();
   RMQ_TRY(cluster.Start(ctx));
   if (flags.Has("example-topics")) {
-    RMQ_TRY(rmq::apps::MakeExampleTopics(ctx, runtime, cluster.name_server(), cluster.broker()));
+    RMQ_TRY(rmq::apps::MakeExampleTopics(ctx, runtime, cluster.name_server(), cluster.broker(),
+                                         cluster.inner_user()));
   }
   std::string grpc;
   if (proxy_config.has_value()) {
     proxy_config->name_servers = cluster.name_server();
+    if (proxy_config->inner_user.empty()) proxy_config->inner_user = cluster.inner_user();
     RMQ_TRY(const rmq::Endpoint at, StartProxy(ctx, proxy, flags, *std::move(proxy_config)));
     grpc = rmq::Endpoint{ReachableAddress(at.ip), at.port}.ToString();
   }
@@ -240,7 +242,8 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
                                  cluster.console_token()));
   }
   if (demo > 0) {
-    RMQ_TRY(const DemoResult shown, rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), demo));
+    RMQ_TRY(const DemoResult shown,
+            rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), demo, cluster.inner_user()));
     Print(shown);
   }
   PrintAddresses(cluster, options, rmq::runtime::HttpScheme(runtime.network()), grpc, demo > 0);

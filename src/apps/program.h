@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "access/credentials.h"
 #include "apps/flags.h"
 #include "base/result.h"
 #include "base/unique_function.h"
@@ -60,5 +61,9 @@ std::string HostName();
 std::string WorkingDirectory();
 // The value of an environment variable; empty if there is none.
 std::string Environment(const char* name);
+// With what a tool signs: ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
+inline access::Credentials CredentialsFromEnvironment() {
+  return {Environment("ROCKETMQ_ACCESS_KEY"), Environment("ROCKETMQ_SECRET_KEY")};
+}
 
 }  // namespace rmq::apps

@@ -72,11 +72,19 @@ void Standalone::StartNameServer() {
   namesrv::NameServerOptions options;
   options.home = options_.data;
   options.overrides = {{"listenPort", fmt::to_string(options_.name_server_port)}};
+  if (access_.authentication_enabled) {
+    options.overrides.insert(
+        options.overrides.end(),
+        {{"authenticationEnabled", "true"},
+         {"accessLogOnly", fmt::to_string(access_.log_only)},
+         {"initAuthenticationUser", access_.first_user_json},
+         {"innerClientAuthenticationCredentials", access::InnerUserJson(access_.inner_user)}});
+  }
   AddBindAddress(options.overrides);
   StartPart(name_server_, "name server", namesrv::RunNameServer, std::move(options));
 }
 
-Result<void> Standalone::StartBroker(Context& ctx) {
+Result<broker::BrokerOptions> Standalone::PrepareBroker(Context& ctx) {
   RMQ_TRY(const auto data, world_.files().OpenDirectory(ctx, options_.data, /*create=*/true));
   if (!data->Open(ctx, kBrokerConf, runtime::OpenMode::kRead).has_value()) {
     RMQ_TRY(const auto made, data->Open(ctx, kBrokerConf, runtime::OpenMode::kCreateNew));
@@ -101,31 +109,36 @@ Result<void> Standalone::StartBroker(Context& ctx) {
                        {"storePathRootDir", store}};
   for (const auto& key : options_.broker_keys) options.overrides.push_back(key);
   AddBindAddress(options.overrides);
-  StartPart(broker_, "broker", broker::RunBroker, std::move(options));
-  return Await(ctx, broker_);
+  RMQ_TRY(const access::Options access, broker::ReadAccessOptions(ctx, world_, options));
+  if (access.authentication_enabled) access_ = access;
+  return options;
 }
 
 void Standalone::StartFilterServer() {
   filtersrv::FilterServerOptions options;
   options.overrides = {{"listenPort", fmt::to_string(options_.broker_port)},
                        {"filterServerIP", options_.broker_ip}};
+  if (!access_.inner_user.empty())
+    options.overrides.emplace_back("innerClientAuthenticationCredentials",
+                                   access::InnerUserJson(access_.inner_user));
   AddBindAddress(options.overrides);
   StartPart(filter_server_, "filter server", filtersrv::RunFilterServer, std::move(options));
 }
 
 Result<void> Standalone::StartConsole(Context& ctx, uint16_t port) {
   console_.ended.reset();
-  StartPart(
-      console_, "console", console::RunConsole,
-      console::ConsoleOptions{.name_servers = name_server(),
-                              .listen = {options_.console_address, port},
-                              .directory = options_.data + "/console",
-                              .users_file = options_.console_users,
-                              .pages = options_.console_pages,
-                              .started = [this](const Endpoint& at, const std::string& token) {
-                                console_at_ = at;
-                                console_token_ = token;
-                              }});
+  StartPart(console_, "console", console::RunConsole,
+            console::ConsoleOptions{.name_servers = name_server(),
+                                    .listen = {options_.console_address, port},
+                                    .directory = options_.data + "/console",
+                                    .users_file = options_.console_users,
+                                    .pages = options_.console_pages,
+                                    .started =
+                                        [this](const Endpoint& at, const std::string& token) {
+                                          console_at_ = at;
+                                          console_token_ = token;
+                                        },
+                                    .credentials = access_.inner_user});
   Result<void> serves = Await(ctx, console_);
   if (serves.has_value() || !console_.ended.has_value()) return serves;
   if (serves.error().code() == ErrorCode::kInvalidArgument && !options_.console_users.empty()) {
@@ -157,9 +170,11 @@ Result<void> Standalone::AwaitRegistration(Context& ctx) {
 }
 
 Result<void> Standalone::Start(Context& ctx) {
+  RMQ_TRY(broker::BrokerOptions broker_options, PrepareBroker(ctx));
   StartNameServer();
   RMQ_TRY(Await(ctx, name_server_));
-  RMQ_TRY(StartBroker(ctx));
+  StartPart(broker_, "broker", broker::RunBroker, std::move(broker_options));
+  RMQ_TRY(Await(ctx, broker_));
   if (options_.filter_server) {
     StartFilterServer();
     RMQ_TRY(Await(ctx, filter_server_));

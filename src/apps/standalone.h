@@ -12,6 +12,7 @@
 #include "apps/part_runtime.h"
 #include "base/endpoint.h"
 #include "base/result.h"
+#include "broker/broker.h"
 #include "config/launch.h"
 #include "runtime/channel.h"
 #include "runtime/gate.h"
@@ -60,6 +61,8 @@ class Standalone {
 
   std::string name_server() const;
   std::string broker() const;
+  // The broker's inner user, with which the other parts sign. Empty without access control.
+  const access::Credentials& inner_user() const { return access_.inner_user; }
   // Empty unless it serves.
   const std::optional<Endpoint>& console() const { return console_at_; }
   // Empty unless this start has made it.
@@ -78,7 +81,7 @@ class Standalone {
   void StartPart(Part& part, std::string_view name, Run run, Options options);
   void AddBindAddress(std::vector<std::pair<std::string, std::string>>& overrides) const;
   void StartNameServer();
-  Result<void> StartBroker(Context& ctx);
+  Result<broker::BrokerOptions> PrepareBroker(Context& ctx);
   void StartFilterServer();
   Result<void> StartConsole(Context& ctx, uint16_t port);
   // Until it serves, or the error it ended with.
@@ -87,6 +90,7 @@ class Standalone {
 
   runtime::Runtime& world_;
   const StandaloneOptions options_;
+  access::Options access_;  // of the broker, if it authenticates
   Part name_server_;
   Part broker_;
   Part filter_server_;

@@ -81,6 +81,11 @@ rmq_library(NAME broker
     tables/pop_leases.cc
     tables/pop_queue.cc
     config/access_config.cc
+    guard/accounts.cc
+    guard/guard.cc
+    guard/rights.cc
+    guard/send_rates.cc
+    admin/user_admin.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
@@ -110,6 +115,8 @@ rmq_test(NAME broker_test
     tables/tables_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME pop_test SRCS broker_for_test.cc pop/pop_test.cc takeover_test.cc
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+rmq_test(NAME guard_test SRCS broker_for_test.cc guard/guard_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)

@@ -18,6 +18,8 @@
 #include "config/host_address.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
+#include "runtime/file_path.h"
+#include "runtime/forwarding_runtime.h"
 #include "store/replicated_log.h"
 
 namespace rmq::broker {
@@ -27,6 +29,16 @@ using config::ConfigOrigin;
 
 constexpr seconds kResolveTimeout{5};
 constexpr seconds kWaitForRoleWithoutPorts{1};
+
+class QuietRuntime final : public runtime::ForwardingRuntime, private runtime::Log {
+ public:
+  using ForwardingRuntime::ForwardingRuntime;
+  runtime::Log& log() override { return *this; }
+
+ private:
+  [[nodiscard]] bool enabled(runtime::LogLevel) const override { return false; }
+  void Write(runtime::LogLevel, std::string_view, std::string_view) override {}
+};
 
 void SetDefaults(const BrokerOptions& options, BrokerConfig& config) {
   std::string_view home = options.home;
@@ -63,7 +75,11 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
   config.metrics.read_process_usage = options.launch.read_process_usage;
   RMQ_TRY(CheckReplicationKeys(config, schema));
   RMQ_TRY(CheckAddressServer(config, schema));
-  RMQ_TRY(ResolveAccessKeys(schema, config.access));
+  RMQ_TRY(ResolveAccessKeys(ctx, runtime, schema,
+                            options.rocketmq_home.empty()
+                                ? runtime::DirectoryOf(options.config_file)
+                                : options.rocketmq_home + "/conf",
+                            config.access));
   if (config.broker_id != 0 && !config.is_replica()) {
     RMQ_LOG(runtime.log(), kWarn, "broker",
             "{}: brokerId={}: it is 0, since this broker is a master",
@@ -314,10 +330,22 @@ Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime
   return settings.schema().FileText(important_only ? Keys::kImportant : Keys::kAll);
 }
 
+Result<access::Options> ReadAccessOptions(Context& ctx, runtime::Runtime& runtime,
+                                          const BrokerOptions& options) {
+  QuietRuntime quiet(runtime);  // The broker gives the warnings.
+  BrokerConfig config;
+  config::Settings settings(quiet, "broker");
+  RMQ_TRY(ReadConfig(ctx, quiet, options, config, settings));
+  return static_cast<const access::Options&>(config.access);
+}
+
 Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions options) {
   BrokerConfig config;
   config::Settings settings(runtime, "broker");
   RMQ_TRY(ReadConfig(ctx, runtime, options, config, settings));
+  if (options.launch.warns_if_open && !config.access.enforces()) {
+    access::WarnIfOpen(runtime.log(), "broker", config.bind_address);
+  }
   Monitor monitor(runtime, config);
   monitor.Start(ctx);
   Result<void> ran = RecoverAndServe(ctx, runtime, options, config, settings, monitor);

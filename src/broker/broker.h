@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/options.h"
 #include "base/result.h"
 #include "base/unique_function.h"
 #include "config/launch.h"
@@ -34,6 +35,8 @@ struct BrokerOptions {
   std::string default_name;
   // What "~" of the default paths stands for: ~/store. An absolute path.
   std::string home = "/";
+  // ROCKETMQ_HOME, whose conf/ has plain_acl.yml; empty: that lies beside the file.
+  std::string rocketmq_home;
   // What relative paths begin with, for messages; empty: unknown.
   std::string working_directory;
   config::Launch launch;
@@ -55,5 +58,9 @@ Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions op
 // for the important keys and those that are not at their defaults.
 Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime,
                                          const BrokerOptions& options, bool important_only);
+
+// For servers in the broker's process, which sign with its inner user.
+Result<access::Options> ReadAccessOptions(Context& ctx, runtime::Runtime& runtime,
+                                          const BrokerOptions& options);
 
 }  // namespace rmq::broker

@@ -9,6 +9,7 @@
 #include "broker/cluster/announcements.h"
 #include "broker/cluster/pull_detours.h"
 #include "broker/cluster/replication.h"
+#include "broker/guard/guard.h"
 #include "broker/stats/stats.h"
 #include "broker/tables/client_table.h"
 #include "broker/tables/metadata.h"
@@ -33,6 +34,7 @@ struct BrokerCore {
   remoting::NetworkExecutors network;
   ClientTable clients;
   Metadata metadata;
+  Guard guard;
   Stats stats;
   Announcements announcements;
   PullDetours detours;

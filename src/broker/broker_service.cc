@@ -48,6 +48,7 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       store_admin_(self, *core.store, core.metadata, changes_, *core.replication),
       config_admin_(self, core.settings, *core.store, core.metadata.topics(), core.stats,
                     *core.replication),
+      user_admin_(self, core.guard, core.metadata.users(), changes_, *core.replication),
       surveyor_(self, *core.store, core.metadata),
       measures_(self, *core.store, core.metadata, core.stats.traffic),
       lag_(self, *core.store, core.metadata, core.stats.traffic),
@@ -75,13 +76,16 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   executor.Spawn(gate, "purge deleted topics",
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
+  if (!core_.metadata.users().all().empty()) {
+    executor.Spawn(gate, "reseal passwords", [this](Context& ctx) { user_admin_.Reseal(ctx); });
+  }
   executor.Spawn(gate, "filter servers",
                  [this](Context& ctx) { filter_servers_.UpdatePeriodically(ctx); });
 }
 
 // What the broker answers, and what each request does to the topic and the group that its header
 // names. Rules: spec/wire/broker.md and broker-admin.md.
-std::vector<remoting::RequestEntry> BrokerService::Requests() {
+std::vector<BrokerService::Row> BrokerService::Requests() {
   using Code = RequestCode;
   const auto send = On(send_, &SendProcessor::HandleSend);
   const auto reply = On(replies_, &ReplyProcessor::Reply);
@@ -242,14 +246,36 @@ std::vector<remoting::RequestEntry> BrokerService::Requests() {
       {Code::kUpdateBrokerConfig, On(config_admin_, &ConfigAdmin::UpdateConfig), {Access::kChange}},
       {Code::kGetBrokerRuntimeInfo, On(*this, &BrokerService::DescribeBroker)},
       {Code::kViewBrokerStatsData, On(group_admin_, &GroupAdmin::ViewTraffic)},
+
+      // Users and policies
+      {Code::kAuthCreateUser, On(user_admin_, &UserAdmin::SetUser), {Access::kChange}},
+      {Code::kAuthUpdateUser, On(user_admin_, &UserAdmin::SetUser), {Access::kChange}},
+      {Code::kAuthDeleteUser, On(user_admin_, &UserAdmin::DeleteUser), {Access::kDelete}},
+      {Code::kAuthGetUser, On(user_admin_, &UserAdmin::ReadUser)},
+      {Code::kAuthListUser, On(user_admin_, &UserAdmin::ListUsers)},
+      {Code::kAuthCreateAcl, On(user_admin_, &UserAdmin::UpdatePolicies), {Access::kChange}},
+      {Code::kAuthUpdateAcl, On(user_admin_, &UserAdmin::UpdatePolicies), {Access::kChange}},
+      {Code::kAuthDeleteAcl, On(user_admin_, &UserAdmin::DeletePolicies), {Access::kDelete}},
+      {Code::kAuthGetAcl, On(user_admin_, &UserAdmin::ReadPolicies)},
+      {Code::kAuthListAcl, On(user_admin_, &UserAdmin::ListPolicies)},
   };
 }
 
 // HA-52: a replica changes neither log nor tables.
 std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
-  std::vector<remoting::RequestEntry> entries = Requests();
+  std::vector<remoting::RequestEntry> entries;
+  for (Row& row : Requests()) {
+    const RequestRule& rule = row.code.rule;
+    entries.push_back(
+        {rule.code, core_.guard.WithMessageCheck(rule, std::move(row.handler)), row.subject});
+  }
   if (self_.role.master()) return entries;
-  if (!self_.role.serves_consumers) for_master_.insert(RequestCode::kQueryAssignment);
+  if (!self_.role.serves_consumers)
+    for_master_.insert({RequestCode::kQueryAssignment, RequestCode::kAuthGetAcl});
+  // ACCESS-8.
+  for_master_.insert({RequestCode::kAuthCreateUser, RequestCode::kAuthUpdateUser,
+                      RequestCode::kAuthDeleteUser, RequestCode::kAuthCreateAcl,
+                      RequestCode::kAuthUpdateAcl, RequestCode::kAuthDeleteAcl});
   constexpr std::array kOfEveryRole = {RequestCode::kUpdateBrokerConfig,
                                        RequestCode::kDeleteExpiredCommitLog,
                                        RequestCode::kConsumeMessageDirectly};
@@ -313,6 +339,11 @@ std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request&
 void BrokerService::ConnectionClosed(remoting::Connection& connection) {
   pull_.ConnectionClosed(connection);
   filter_servers_.ConnectionClosed(connection);
+}
+
+void BrokerService::UsersChanged() {
+  pull_.ReleaseAll();
+  pops_.ReleaseAll();
 }
 
 void BrokerService::SendClientsAway() {
@@ -408,6 +439,9 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
   state.table["popPendingMessages"] = fmt::to_string(core_.metadata.leases().pending_count());
+  if (self_.config.access.authentication_enabled) {
+    state.table["accessRefusals"] = fmt::to_string(core_.guard.refusal_count());
+  }
   dispatcher_.stats().Describe(state.table);
   const auto since = request.command().ext_fields.Find(wire::kSurveyField);
   if (!since.has_value()) return request.OkWithJson(state);

@@ -12,6 +12,7 @@
 #include "broker/admin/store_admin.h"
 #include "broker/admin/surveyor.h"
 #include "broker/admin/topic_admin.h"
+#include "broker/admin/user_admin.h"
 #include "broker/broker_core.h"
 #include "broker/consume/assignments.h"
 #include "broker/consume/client_processor.h"
@@ -60,6 +61,9 @@ class BrokerService {
   // All metrics but those of replication.
   Result<void> Measure(Context& ctx, metrics::Page& page);
 
+  // ACCESS-9: held polls are answered before another message can reach them.
+  void UsersChanged();
+
   // Answers the pulls that are held. From now on pulls are refused, and other requests are answered
   // with GO_AWAY if their client knows that code.
   void SendClientsAway();
@@ -74,7 +78,13 @@ class BrokerService {
   void FinishSends(Context& ctx);
 
  private:
-  std::vector<remoting::RequestEntry> Requests();
+  struct Row {
+    RuledCode code;
+    remoting::Handler handler;
+    remoting::Subject subject = {};
+  };
+
+  std::vector<Row> Requests();
   std::vector<remoting::RequestEntry> RequestsOfRole();
   std::optional<wire::RemotingCommand> RefusalOfStop(const Request& request);
   Answer DeleteTopicAndWakeReaders(Context& ctx, Request& request);
@@ -109,6 +119,7 @@ class BrokerService {
   GroupAdmin group_admin_;
   StoreAdmin store_admin_;
   ConfigAdmin config_admin_;
+  UserAdmin user_admin_;
   Surveyor surveyor_;
   Measures measures_;
   LagMeter lag_;

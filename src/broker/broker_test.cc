@@ -294,7 +294,6 @@ SIM_TEST(BrokerStart, RefusesWhatWouldBreakAPromise) {
                                             {"recoverFromSlave", "10.0.0.2"},
                                             {"storeType", "defaultRocksDB"},
                                             {"enableControllerMode", "true"},
-                                            {"authenticationEnabled", "true"},
                                             {"authorizationEnabled", "true"},
                                             {"aclEnable", "true"},
                                             {"enableMultiDispatch", "true"},

@@ -25,8 +25,13 @@ constexpr seconds kLastWritesTimeout{10};
 Frontend::Frontend(BrokerCore& core)
     : core_(core),
       forwarder_(core.runtime, *this, core.detours,
+                 access::SignerFor(core.config.access.inner_user),
                  [this](PendingRequest request) { Hold(std::move(request)); }),
-      started_(core.runtime.clock().Now()) {}
+      started_(core.runtime.clock().Now()) {
+  core.guard.WhenChanged([this] {
+    if (serving_) service_->UsersChanged();
+  });
+}
 
 // --- the ports ---
 
@@ -37,7 +42,10 @@ Result<uint16_t> Frontend::Listen(Context& ctx) {
   const remoting::ServerOptions options{
       .connection = {.idle_timeout = seconds(core_.config.idle_seconds),
                      .executors = &core_.network},
-      .max_connections = static_cast<size_t>(core_.config.max_connections)};
+      .max_connections = static_cast<size_t>(core_.config.max_connections),
+      .max_connections_per_address =
+          static_cast<size_t>(core_.config.access.max_connections_per_address),
+      .limits_strangers = core_.config.access.enforces()};
   RMQ_TRY(main_, remoting::Server::Listen(ctx, core_.runtime, {ip, port}, *this, options));
   forwarding_ = true;
   ctx.executor().Spawn(gate_.emplace(), "route requests", [this](Context& own) { Run(own); });
@@ -94,6 +102,7 @@ void Frontend::ConnectionClosed(remoting::Connection& connection) {
 // --- requests ---
 
 void Frontend::HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) {
+  if (!core_.guard.Admit(*connection, request)) return;
   if (const std::optional<Endpoint> client = ClientOfTunnel(request)) {
     connection->MarkForwarded(*client);
     return;
@@ -124,6 +133,8 @@ bool Frontend::IsForMaster(const PendingRequest& request) const {
 bool Frontend::Route(PendingRequest& request) {
   const Replication& replication = *core_.replication;
   if (serving_ && !IsForMaster(request)) {
+    // A new master may have learnt of a deleted user while the request waited.
+    if (request.was_held && !core_.guard.Admit(*request.connection, request.command)) return true;
     service_->HandleRequest(request.connection, std::move(request.command));
     return true;
   }
@@ -172,6 +183,7 @@ void Frontend::Hold(PendingRequest request) {
                    "[OVERLOAD]system busy, too many requests wait for the master");
     return;
   }
+  request.was_held = true;
   ++held_by_connection_[request.connection->id()];
   held_bytes_ += request.command.body.size();
   const uint64_t number = request.number;

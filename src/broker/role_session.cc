@@ -85,6 +85,7 @@ RoleSession::RoleSession(BrokerCore& core, Frontend& frontend, const ha::Role& r
       client_(core.runtime, &link_),
       peers_(core.config, client_),
       service_(core, self_, peers_) {
+  client_.SignWith(access::SignerFor(core.config.access.inner_user));
   ConnectFollowers(core_);
 }
 

@@ -44,7 +44,7 @@ rmq_library(NAME client
     pop_call.cc
     pop_watcher.cc
     simple_consumer.cc
-  DEPS rmq::filter rmq::remoting)
+  DEPS rmq::access rmq::filter rmq::remoting)
 
 rmq_library(NAME client_fakes FOR_TESTS SRCS fake_cluster_for_test.cc DEPS rmq::client rmq::sim)
 rmq_test(NAME client_test SHARES_NAMES

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "access/signature.h"
 #include "base/assert.h"
 #include "base/hash.h"
 #include "base/marks.h"
@@ -15,6 +16,10 @@ using wire::RemotingCommand;
 
 Result<std::unique_ptr<ClientInstance>> ClientInstance::Create(runtime::Runtime& runtime,
                                                                ClientOptions options) {
+  if (options.credentials.name.empty() != options.credentials.secret.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "an access key needs a secret key, and the other way round");
+  }
   RMQ_TRY(auto name_servers, NameServers::Parse(options.name_servers));
   if (!options.trace_topic.empty()) RMQ_TRY(wire::ValidateTopic(options.trace_topic));
   std::unique_ptr<ClientInstance> made(
@@ -31,6 +36,7 @@ ClientInstance::ClientInstance(runtime::Runtime& runtime, ClientOptions options,
       uniq_ids_(runtime),
       server_requests_(runtime),
       remoting_(std::make_unique<remoting::Client>(runtime, &server_requests_)) {
+  remoting_->SignWith(access::SignerFor(options_.credentials));
   const size_t first = static_cast<size_t>(runtime.random().Draw(
       "client: first NameServer", StableHash(options_.name_servers), name_servers.size()));
   name_servers_ = std::make_unique<NameServers>(*remoting_, std::move(name_servers), first);

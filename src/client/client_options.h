@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "access/credentials.h"
 #include "base/time.h"
 #include "wire/remoting_command.h"
 
@@ -25,6 +26,8 @@ struct ClientOptions {
   minutes route_lifetime{10};
   // Where traces of sent and consumed messages go; empty: there are none.
   std::string trace_topic;
+  // Each request is signed with these, unless they are empty.
+  access::Credentials credentials;
 };
 
 }  // namespace rmq::client

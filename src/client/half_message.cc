@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "access/signature.h"
 #include "wire/client_headers.h"
 #include "wire/message_sys_flag.h"
 
@@ -64,9 +65,10 @@ Result<TransactionQuestion> TransactionQuestion::Read(std::shared_ptr<remoting::
 }
 
 Result<void> TransactionQuestion::Answer(TransactionState state,
-                                         wire::HeaderType header_type) const {
+                                         const ClientOptions& options) const {
   wire::RemotingCommand end = half.End(state, /*asked=*/true);
-  end.header_type = header_type;
+  end.header_type = options.header_type;
+  if (!options.credentials.empty()) access::SignerFor(options.credentials)(end);
   return broker->SendOneway(std::move(end));
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "client/client_options.h"
 #include "client/message.h"
 #include "remoting/connection.h"
 #include "wire/remoting_command.h"
@@ -42,7 +43,7 @@ struct TransactionQuestion {
   static Result<TransactionQuestion> Read(std::shared_ptr<remoting::Connection> broker,
                                           const wire::RemotingCommand& request);
   // Success means written to the connection's queue. kClosed: the connection has ended.
-  Result<void> Answer(TransactionState state, wire::HeaderType header_type) const;
+  Result<void> Answer(TransactionState state, const ClientOptions& options) const;
 };
 
 }  // namespace rmq::client

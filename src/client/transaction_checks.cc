@@ -68,7 +68,7 @@ void TransactionChecks::Answer(Context& ctx, const Key& key) {
   const TransactionState state = check_(limited, *first.question.message);
   const Asked last = std::move(asked_.extract(key).mapped());
   Result<void> told = Fail(ErrorCode::kDeadlineExceeded, "the check took too long");
-  if (ctx.Now() < last.deadline) told = last.question.Answer(state, client_.options().header_type);
+  if (ctx.Now() < last.deadline) told = last.question.Answer(state, client_.options());
   RMQ_SOMETIMES("client: the answer to a check is lost", !told.has_value());
   if (told.has_value()) return;
   RMQ_LOG(client_.runtime().log(), kWarn, "client", "no answer for transaction {}: {}", key.second,

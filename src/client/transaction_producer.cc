@@ -89,7 +89,7 @@ Result<TransactionResult> TransactionProducer::Send(Context& ctx, const Message&
 Result<void> TransactionProducer::Finish(Context& ctx, const HalfMessage& half,
                                          TransactionState state) {
   if (const std::optional<TransactionQuestion>& asked = under_way_.at(half.msg_id).asked) {
-    return asked->Answer(state, client_.options().header_type);
+    return asked->Answer(state, client_.options());
   }
   Context limited = ctx.WithTimeout(options_.send_timeout);
   RMQ_TRY(const std::string address, client_.BrokerAddress(limited, half.topic, half.broker_name,

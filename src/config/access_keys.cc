@@ -34,13 +34,13 @@ void AddAccessKeys(ConfigSchema& schema, access::Options& options) {
 
 Result<void> ResolveAccessKeys(const ConfigSchema& schema, access::Options& options) {
   RMQ_TRY(options.first_user, access::ParseFirstUser(options.first_user_json));
-  RMQ_TRY(options.inner_user, access::ParseInnerUser(options.inner_user_json));
-  if (options.inner_user.empty()) options.inner_user = options.first_user;
+  RMQ_TRY(const access::Credentials inner_user, access::ParseInnerUser(options.inner_user_json));
+  if (!options.first_user.empty()) options.inner_user = options.first_user;
+  if (!inner_user.empty()) options.inner_user = inner_user;
   if (options.authentication_enabled && options.inner_user.empty()) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("{}: {}=true needs a first user: set initAuthenticationUser, or "
-                            "innerClientAuthenticationCredentials",
-                            schema.Find(kAuthenticationKey)->place, kAuthenticationKey));
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        R"(access control needs a first user: set initAuthenticationUser={"username":"name","password":"secret"})");
   }
   if (options.inner_user.name == options.first_user.name &&
       options.inner_user.secret != options.first_user.secret && !options.first_user.empty()) {

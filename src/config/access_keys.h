@@ -8,7 +8,8 @@ namespace rmq::config {
 
 void AddAccessKeys(ConfigSchema& schema, access::Options& options);
 
-// Completes `options` once the keys are read. kInvalidArgument names the keys that don't fit.
+// Completes `options` once the keys are read; an inner user stays if they name none.
+// kInvalidArgument names the keys that don't fit.
 Result<void> ResolveAccessKeys(const ConfigSchema& schema, access::Options& options);
 
 }  // namespace rmq::config

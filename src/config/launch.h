@@ -33,6 +33,8 @@ struct Launch {
   std::function<void(const runtime::LogSettings&)> configure_log;
   // Any thread; may block.
   std::function<std::optional<ProcessUsage>()> read_process_usage;
+  // ACCESS-11: the daemon says if it listens beyond loopback without access control.
+  bool warns_if_open = false;
 };
 
 }  // namespace rmq::config

@@ -38,8 +38,8 @@ wire::KeyDescription DescribeKey(const ConfigKey& key) {
                                  .one_of = {key.rule.one_of.begin(), key.rule.one_of.end()},
                                  .effect = kEffects[static_cast<size_t>(key.use.effect)],
                                  .important = key.rule.important,
-                                 .value = key.text,
-                                 .running = key.used_text,
+                                 .value = std::string(key.Shown(key.text)),
+                                 .running = std::string(key.Shown(key.used_text)),
                                  .origin = kOrigins[static_cast<size_t>(key.origin)]};
   // The bounds of a type are no rule of the key.
   if (key.rule.min > INT32_MIN) described.min = key.rule.min;

@@ -15,6 +15,7 @@ constexpr size_t kLongestClusterName = 100;
 }  // namespace
 
 Result<void> Clusters::Open(Context& ctx, const ConsoleOptions& options) {
+  credentials_ = options.credentials;
   if (!options.webhook.empty()) {
     Result<http::Url> url = http::Url::Parse(options.webhook);
     if (!url.has_value()) return Fail(WithContext(url.error(), "the webhook's URL"));
@@ -45,8 +46,9 @@ Result<void> Clusters::ReadFile(Context& ctx, const ConsoleOptions& options) {
 Result<void> Clusters::Add(std::string name, std::string_view name_servers,
                            const std::string& directory) {
   RMQ_TRY(auto client,
-          client::ClientInstance::Create(
-              runtime_, {.name_servers = std::string(name_servers), .instance_name = "console"}));
+          client::ClientInstance::Create(runtime_, {.name_servers = std::string(name_servers),
+                                                    .instance_name = "console",
+                                                    .credentials = credentials_}));
   auto poller = std::make_unique<Poller>(*client);
   auto alerts = std::make_unique<Alerts>(runtime_, name, directory,
                                          webhook_.has_value() ? &*webhook_ : nullptr);

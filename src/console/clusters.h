@@ -41,6 +41,7 @@ class Clusters {
   Result<void> ReadFile(Context& ctx, const ConsoleOptions& options);
 
   runtime::Runtime& runtime_;
+  access::Credentials credentials_;
   std::optional<Webhook> webhook_;
   std::deque<LiveCluster> all_;
   runtime::Gate gate_;

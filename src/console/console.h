@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "access/credentials.h"
 #include "base/endpoint.h"
 #include "base/result.h"
 #include "base/unique_function.h"
@@ -41,6 +42,7 @@ struct ConsoleOptions {
   // Called once, when requests are served; must not suspend. `token` is empty unless it was made
   // now.
   UniqueFunction<void(const Endpoint& at, const std::string& token)> started;
+  access::Credentials credentials;  // for its requests to all clusters; may be empty
 };
 
 // Serves until runtime.stop() or ctx is cancelled. Fails at the start alone: kInvalidArgument

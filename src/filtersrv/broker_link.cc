@@ -40,6 +40,19 @@ Result<RemotingCommand> BrokerLink::Ask(Context& ctx, RemotingCommand request) {
   return Fail(ErrorCode::kRejected, fmt::format("{}: {}", answer.code, answer.remark));
 }
 
+Result<access::Verdict> BrokerLink::CheckAccess(Context& ctx, const RemotingCommand& pull,
+                                                const IpAddress& source) {
+  // Unsigned, it gets no more from the broker than its reader would.
+  if (!signs_) return access::Verdict{.allowed = true};
+  access::Question question = access::QuestionAbout(pull, source);
+  question.Add(access::ResourceType::kGroup, pull.ext_fields.Find("consumerGroup").value_or(""),
+               access::kSub);
+  question.Add(access::ResourceType::kTopic, pull.ext_fields.Find("topic").value_or(""),
+               access::kSub);
+  RMQ_TRY(const RemotingCommand answer, Ask(ctx, access::MakeQuestionRequest(question)));
+  return wire::FromJson<access::Verdict>(answer.body);
+}
+
 // FILTERSRV-1.
 void BrokerLink::KeepRegistered(Context& ctx, const std::string& address) {
   std::optional<bool> was_registered;

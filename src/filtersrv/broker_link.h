@@ -4,6 +4,7 @@
 
 #include <string>
 
+#include "access/delegation.h"
 #include "remoting/client.h"
 #include "runtime/mutex.h"
 #include "wire/pull_headers.h"
@@ -12,8 +13,13 @@ namespace rmq::filtersrv {
 
 class BrokerLink final : private remoting::RequestHandler {
  public:
-  BrokerLink(runtime::Runtime& runtime, std::string broker)
-      : runtime_(runtime), broker_(std::move(broker)), client_(runtime, this) {}
+  BrokerLink(runtime::Runtime& runtime, std::string broker, const access::Credentials& inner_user)
+      : runtime_(runtime),
+        broker_(std::move(broker)),
+        signs_(!inner_user.empty()),
+        client_(runtime, this) {
+    client_.SignWith(access::SignerFor(inner_user));
+  }
 
   // Keeps this Filter Server known to the broker under `address`, until `ctx` ends.
   void KeepRegistered(Context& ctx, const std::string& address);
@@ -23,6 +29,9 @@ class BrokerLink final : private remoting::RequestHandler {
                                      milliseconds hold);
   // The condition that `pull` brings, or that the heartbeats of its group have brought.
   Result<std::string> ConditionOf(Context& ctx, const wire::PullMessageRequestHeader& pull);
+  // ACCESS-20: whether the broker would serve `pull` to its sender.
+  Result<access::Verdict> CheckAccess(Context& ctx, const wire::RemotingCommand& pull,
+                                      const IpAddress& source);
   void Close(Context& ctx) { client_.Close(ctx); }
 
  private:
@@ -36,6 +45,7 @@ class BrokerLink final : private remoting::RequestHandler {
 
   runtime::Runtime& runtime_;
   const std::string broker_;
+  const bool signs_;
   runtime::Condition lost_;
   remoting::Client client_;
 };

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "config/access_keys.h"
 #include "config/address_faults.h"
 #include "config/settings.h"
 #include "config/transport_keys.h"
@@ -19,6 +20,7 @@ struct FilterServerConfig {
   std::string bind_address = "0.0.0.0";
   int32_t port = 0;
   int64_t cache_bytes = int64_t{256} << 20;
+  access::Options access;
 };
 
 std::string FaultOfBroker(std::string_view text) {
@@ -39,6 +41,7 @@ Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, Filter
              {.fault = config::FaultOfAddress, .important = true});
   schema.Add("filterServerCacheSize", c.cache_bytes, kAtStart, {.min = 0, .important = true});
   config::AddUnsupportedTransportKeys(schema);
+  config::AddAccessKeys(schema, c.access);
   schema.MarkCritical({"bindAddress"});
   std::vector<std::string> ignored = {"namesrvAddr",
                                       "rocketmqHome",
@@ -55,6 +58,7 @@ Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, Filter
   }
   RMQ_TRY(settings.Read(ctx, {.file = options.config_file, .command_line = options.overrides},
                         options.launch));
+  RMQ_TRY(config::ResolveAccessKeys(schema, c.access));
   if (c.broker.empty()) {
     const bool anywhere = c.bind_address == "0.0.0.0" || c.bind_address == "::";
     c.broker = JoinHostAndPort(anywhere ? "127.0.0.1" : c.bind_address, c.broker_port);
@@ -72,7 +76,7 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
   if (config.ip.empty()) config.ip = runtime.network().LocalAddress().ToString();
   RMQ_TRY(const IpAddress bound, IpAddress::Parse(config.bind_address));
 
-  BrokerLink broker(runtime, config.broker);
+  BrokerLink broker(runtime, config.broker, config.access.inner_user);
   runtime::Gate gate;
   FilterService service(runtime, broker, gate, config.cache_bytes);
   const auto server =

@@ -44,9 +44,19 @@ Answer FilterService::CheckCondition(Request& request) {
           condition.error().message());
 }
 
+// ACCESS-20.
+Answer FilterService::RefusalOf(Context& ctx, const Request& request) {
+  RMQ_TRY(const access::Verdict verdict,
+          broker_.CheckAccess(ctx, request.command(), request.connection()->peer().ip));
+  if (verdict.allowed) return std::nullopt;
+  return request.Refuse(ResponseCode::kNoPermission, verdict.reason);
+}
+
 // FILTERSRV-4.
 Answer FilterService::Pull(Context& ctx, Request& request) {
   RMQ_TRY(const auto pull, request.Decode<PullHeader>());
+  if (Answer refusal = RefusalOf(ctx, request); !refusal.has_value() || refusal->has_value())
+    return refusal;
   const QueueName queue{pull.topic, pull.queue_id};
   const Reader reader{pull.consumer_group, queue, pull.subscription.empty() ? pull.sub_version : 0};
   std::optional<Admission> admission;
@@ -108,7 +118,8 @@ Answer FilterService::Serve(Context& ctx, Request& request, const PullHeader& pu
       std::clamp(milliseconds(pull.suspend_timeout_millis), milliseconds(0), kAdmissionTime);
   Context held = ctx.WithDeadline(std::min(ctx.Now() + hold, admission.until));
   const QueueWindow& window = copy->window;
-  copy->used = ctx.Now();
+  const Tick began = ctx.Now();
+  copy->used = began;
   QueueWindow::Selected selected{.next = QueueOffset{pull.queue_offset}};
   do {
     if (copy->dropped.has_value()) return Fail(*copy->dropped);
@@ -119,8 +130,12 @@ Answer FilterService::Serve(Context& ctx, Request& request, const PullHeader& pu
   } while (copies_.WaitForMore(held, copy).has_value());
 
   const bool found = !selected.messages.empty();
-  RMQ_SOMETIMES("filtersrv: a pull gets messages from memory", found);
   wire::PullMessageResponseHeader header = copy->last_answer;
+  if (found && ctx.Now() > began) {  // The users may have changed while it was held.
+    if (Answer refusal = RefusalOf(ctx, request); !refusal.has_value() || refusal->has_value())
+      return refusal;
+  }
+  RMQ_SOMETIMES("filtersrv: a pull gets messages from memory", found);
   header.next_begin_offset = selected.next.value;
   const bool nothing_new =
       header.next_begin_offset == pull.queue_offset && pull.queue_offset >= header.max_offset;

@@ -46,6 +46,8 @@ class FilterService final : public remoting::RequestHandler {
   };
 
   Answer CheckCondition(Request& request);
+  // Empty: the pull may be served.
+  Answer RefusalOf(Context& ctx, const Request& request);
   Answer Pull(Context& ctx, Request& request);
   Result<Admission> Admit(Context& ctx, const Reader& reader, const PullHeader& pull);
   Answer Relay(const Request& request, wire::RemotingCommand answer);

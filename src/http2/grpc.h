@@ -19,6 +19,7 @@ inline constexpr size_t kMessagePrefixSize = 5;
 enum class GrpcStatus : uint8_t {
   kOk = 0,
   kDeadlineExceeded = 4,
+  kPermissionDenied = 7,
   kResourceExhausted = 8,
   kUnimplemented = 12,
   kInternal = 13,

@@ -5,6 +5,7 @@ rmq_library(NAME namesrv
     name_server_config.cc
     name_server_handler.cc
     route_table.cc
+    name_server_guard.cc
   DEPS rmq::config rmq::remoting rmq::metrics)
 
 rmq_test(NAME namesrv_test

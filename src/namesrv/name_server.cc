@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "config/access_keys.h"
 #include "config/host_address.h"
 #include "config/settings.h"
 #include "namesrv/name_server_config.h"
@@ -19,6 +20,7 @@ Result<void> ReadConfig(Context& ctx, const NameServerOptions& options, NameServ
                          .command_line = options.overrides,
                          .working_directory = options.working_directory},
                         options.launch));
+  RMQ_TRY(config::ResolveAccessKeys(settings.schema(), config.access));
   config.metrics.read_process_usage = options.launch.read_process_usage;
   if (options.config_file.empty()) {
     settings.StoreIn(config.config_store_path);
@@ -84,6 +86,9 @@ Result<void> RunNameServer(Context& ctx, runtime::Runtime& runtime, NameServerOp
   NameServerConfig config(options.home);
   config::Settings settings(runtime, "namesrv");
   RMQ_TRY(ReadConfig(ctx, options, config, settings));
+  if (options.launch.warns_if_open && !config.access.enforces()) {
+    access::WarnIfOpen(runtime.log(), "namesrv", config.bind_address);
+  }
 
   runtime::Condition interval_changed;
   config.scans.Connect([&] { interval_changed.NotifyAll(); });

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "config/access_keys.h"
 #include "config/transport_keys.h"
 
 namespace rmq::namesrv {
@@ -106,6 +107,7 @@ void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
              {.required = true, .is_path = true, .important = true});
   schema.Add("configStorePath", c.config_store_path, ConfigEffect::kAtStart,
              {.required = true, .is_path = true, .important = true});
+  config::AddAccessKeys(schema, c.access);
   schema.Add("configBlackList", c.black_list, ConfigEffect::kAtStart);
   AddRouteKeys(c, schema);
   metrics::AddKeys(schema, c.metrics);

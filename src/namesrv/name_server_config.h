@@ -5,6 +5,7 @@
 #include <string>
 #include <string_view>
 
+#include "access/options.h"
 #include "config/schema.h"
 #include "metrics/options.h"
 #include "namesrv/route_table.h"
@@ -32,6 +33,7 @@ struct NameServerConfig {
   bool enable_topic_list = true;
   bool need_wait_for_service = false;
   int32_t wait_seconds_for_service = 45;
+  access::Options access;
   metrics::Options metrics{.port = 5558};  // A broker on the same machine has 5557.
 };
 

@@ -47,8 +47,12 @@ NameServerHandler::NameServerHandler(runtime::Runtime& runtime, NameServerConfig
       routes_(config.routes),
       kv_(runtime.files(), config.kv_config_path),
       client_(runtime, nullptr),
-      dispatcher_(runtime, gate_, Requests(),
-                  {.who = "name server", .max_in_fibers = kMaxSlowRequests}) {}
+      guard_(runtime, config.access),
+      dispatcher_(
+          runtime, gate_, Requests(),
+          {.who = "name server",
+           .max_in_fibers = kMaxSlowRequests,
+           .refuse = [this](const Request& request) { return guard_.RefusalOf(request); }}) {}
 
 Result<void> NameServerHandler::Load(Context& ctx) {
   return kv_.Load(ctx, runtime_.log());

@@ -14,6 +14,7 @@
 #include "metrics/exporter.h"
 #include "namesrv/kv_config.h"
 #include "namesrv/name_server_config.h"
+#include "namesrv/name_server_guard.h"
 #include "namesrv/route_table.h"
 #include "remoting/client.h"
 #include "remoting/connection.h"
@@ -86,6 +87,7 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   std::map<std::string, Tick> displacement_warned_at_;  // by broker name, of the last minute
   KvConfig kv_;
   remoting::Client client_;
+  NameServerGuard guard_;
   runtime::Gate gate_;
   remoting::Dispatcher dispatcher_;
 };

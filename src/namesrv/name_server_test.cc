@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "access/signature.h"
 #include "metrics/scrape_for_test.h"
 #include "remoting/client.h"
 #include "remoting/server.h"
@@ -180,6 +181,53 @@ SIM_TEST(NameServer, TellsClientsWhereATopicIs) {
   EXPECT_EQ(missing.remark,
             "No topic route info in name server for the topic: X\nSee "
             "https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details.");
+}
+
+// ACCESS-16.
+SIM_TEST(NameServer, WithAccessControlTellsRoutesToAllAndObeysItsUsersAlone) {
+  Server server(sim, "ns");
+  server.Start(
+      {.overrides = {{"authenticationEnabled", "true"},
+                     {"initAuthenticationUser", R"({"username":"root","password":"secret"})"}}});
+  ctx.SleepFor(seconds(1)).value();
+  Asker asker(ctx, sim);
+  const auto code_for = [&](const access::Credentials& user, RemotingCommand request) {
+    if (!user.empty()) access::SignerFor(user)(request);
+    return asker.CodeOf(server, std::move(request));
+  };
+  for (const access::Credentials& user :
+       {access::Credentials(), {"root", "guess"}, {"eve", "secret"}}) {
+    EXPECT_EQ(code_for(user, RegisterRequest("b", TopicsNamed({"T", "U"}))),
+              ResponseCode::kNoPermission);
+    for (const RequestCode code :
+         {RequestCode::kUnregisterBroker, RequestCode::kBrokerHeartbeat,
+          RequestCode::kQueryDataVersion, RequestCode::kRegisterTopicInNamesrv,
+          RequestCode::kDeleteTopicInNamesrv, RequestCode::kWipeWritePermOfBroker,
+          RequestCode::kAddWritePermOfBroker, RequestCode::kPutKvConfig,
+          RequestCode::kDeleteKvConfig, RequestCode::kGetNamesrvConfig,
+          RequestCode::kUpdateNamesrvConfig}) {
+      EXPECT_EQ(code_for(user, wire::MakeRequest(code)), ResponseCode::kNoPermission);
+    }
+  }
+  EXPECT_EQ(code_for({}, RouteRequest("T")), ResponseCode::kTopicNotExist);
+  EXPECT_EQ(code_for({"root", "secret"}, RegisterRequest("b", TopicsNamed({"T", "U"}))),
+            ResponseCode::kSuccess);
+  EXPECT_EQ(code_for({}, RouteRequest("T")), ResponseCode::kSuccess);
+}
+
+// ACCESS-11.
+SIM_TEST_OPTIONS(NameServer, SaysThatItIsOpenBeyondLoopback, 1, sim::WithWarnings()) {
+  for (const std::string address : {"127.0.0.1", "0.0.0.0"}) {
+    sim::TheWarnings().lines.clear();
+    Server server(sim, "ns-" + address);
+    server.Start({.overrides = {{"bindAddress", address}}, .launch = {.warns_if_open = true}});
+    ctx.SleepFor(seconds(1)).value();
+    EXPECT_EQ(std::ranges::count_if(
+                  sim::TheWarnings().lines,
+                  [](const std::string& line) { return line.contains("access control is off"); }),
+              address == "0.0.0.0" ? 1 : 0);
+    sim.Kill(*server.process);
+  }
 }
 
 // NS-16.

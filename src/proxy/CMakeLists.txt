@@ -27,5 +27,7 @@ rmq_library(NAME proxy
     relay.cc
     traces.cc
     watches.cc
+    gatekeeper.cc
+    needs.cc
   DEPS rmq::client rmq::http2 rmq::tls rmq_proxy_messages PRIVATE ZLIB::ZLIB)
 rmq_library(NAME proxy_client FOR_TESTS SRCS client_for_test.cc DEPS rmq::proxy)

@@ -135,7 +135,8 @@ Outcome<void> ForwardToDeadLetters(Context& ctx, const Parts& parts, const Calle
                                                       .delay_level = -1,
                                                       .origin_msg_id = request.message_id(),
                                                       .origin_topic = topic};
-  RMQ_TRY(ask(wire::MakeRequest(wire::RequestCode::kConsumerSendMsgBack, header)));
+  RMQ_TRY(ask(parts.gatekeeper.OnBehalfOf(
+      *caller.call, wire::MakeRequest(wire::RequestCode::kConsumerSendMsgBack, header))));
   RMQ_TRY(ask(client::MakeAck(group, topic, handle)));
   parts.traces.Consumed(group, request.message_id(), handle, /*success=*/false);
   return {};

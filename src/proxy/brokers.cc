@@ -42,13 +42,16 @@ void Brokers::Listener::HandleRequest(const std::shared_ptr<remoting::Connection
 }
 
 Brokers::Brokers(runtime::Runtime& runtime, std::vector<std::string> name_servers,
-                 uint32_t max_frame_size)
+                 uint32_t max_frame_size, const access::Credentials& inner_user)
     : executor_(runtime.executor()),
+      signer_(access::SignerFor(inner_user)),
       listener_(max_frame_size),
       client_(runtime, &listener_, kBrokerClientOptions),
       name_servers_(client_, std::move(name_servers), 0),
       routes_(runtime, name_servers_, route_options_, [](const std::string&) {}),
-      resume_(executor_) {}
+      resume_(executor_) {
+  client_.SignWith(signer_);
+}
 
 // --- which member ---
 

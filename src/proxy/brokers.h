@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "access/signature.h"
 #include "client/route_cache.h"
 #include "remoting/client.h"
 
@@ -36,9 +37,11 @@ class Brokers {
   using Done = UniqueFunction<void(Result<wire::RemotingCommand>)>;
 
   // `max_frame_size`: of requests and answers. REQUIRES: `name_servers` is not empty.
-  Brokers(runtime::Runtime& runtime, std::vector<std::string> name_servers,
-          uint32_t max_frame_size);
+  Brokers(runtime::Runtime& runtime, std::vector<std::string> name_servers, uint32_t max_frame_size,
+          const access::Credentials& inner_user);
 
+  // For other connections on which the proxy asks in its own name. May be empty.
+  [[nodiscard]] const access::Signer& signer() const { return signer_; }
   client::RouteCache& routes() { return routes_; }
   [[nodiscard]] const std::string& name_server() const { return name_servers_.current(); }
 
@@ -91,6 +94,7 @@ class Brokers {
 
   runtime::Executor& executor_;
   const client::ClientOptions route_options_;
+  const access::Signer signer_;
   Listener listener_;
   remoting::Client client_;
   client::NameServers name_servers_;

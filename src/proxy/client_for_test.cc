@@ -4,6 +4,7 @@
 
 #include <array>
 
+#include "access/signature.h"
 #include "runtime/dial.h"
 #include "tls/tls_stream.h"
 
@@ -76,8 +77,17 @@ Result<std::shared_ptr<TestClient::Stream>> TestClient::Open(Context& ctx,
   const auto open = [&]() -> Result<http2::CallPtr> {
     if (sessions_.empty()) return Fail(ErrorCode::kClosed);
     const std::string timeout = fmt::format("{}m", (ctx.deadline() - ctx.Now()) / milliseconds(1));
-    const std::array<std::pair<std::string_view, std::string_view>, 3> headers = {
-        {{kClientIdHeader, options_.id}, {kLanguageHeader, "CPP"}, {"grpc-timeout", timeout}}};
+    std::vector<std::pair<std::string_view, std::string_view>> headers = {
+        {kClientIdHeader, options_.id}, {kLanguageHeader, "CPP"}, {"grpc-timeout", timeout}};
+    std::string authorization;
+    if (!options_.credentials.empty()) {
+      constexpr std::string_view kTime = "20260101T000000Z";
+      authorization = fmt::format("MQv2-HMAC-SHA1 Credential={}, SignedHeaders={}, Signature={}",
+                                  options_.credentials.name, kDateTimeHeader,
+                                  access::SigningKey(options_.credentials.secret).SignText(kTime));
+      headers.insert(headers.end(),
+                     {{kDateTimeHeader, kTime}, {kAuthorizationHeader, authorization}});
+    }
     return sessions_.rbegin()->second->Open(fmt::format("{}{}", kServicePath, method), headers);
   };
   Result<http2::CallPtr> call = open();

@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "access/credentials.h"
 #include "http2/session.h"
 #include "proxy/protocol.h"
 #include "runtime/mutex.h"
@@ -22,6 +23,7 @@ struct TestClientOptions {
   std::string address;  // of the proxy
   std::string id = "client";
   bool tls = false;
+  access::Credentials credentials;  // Empty: it signs nothing.
 };
 
 struct ReceiveOptions {

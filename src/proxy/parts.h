@@ -5,6 +5,7 @@
 #include "proxy/brokers.h"
 #include "proxy/catalog.h"
 #include "proxy/clients.h"
+#include "proxy/gatekeeper.h"
 #include "proxy/lease_keeper.h"
 #include "proxy/proxy_config.h"
 #include "proxy/traces.h"
@@ -19,6 +20,7 @@ struct Parts {
   Clients& clients;
   LeaseKeeper& leases;
   Traces& traces;
+  Gatekeeper& gatekeeper;
 };
 
 struct Caller {

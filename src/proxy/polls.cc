@@ -207,7 +207,8 @@ void Polls::Pop(const PollPtr& poll) {
   parts_.brokers.Send(
       {.broker = poll->broker,
        .topic = poll->pop.topic,
-       .command = wire::MakeRequest(wire::RequestCode::kPopMessage, poll->pop),
+       .command = parts_.gatekeeper.OnBehalfOf(
+           *poll->caller.call, wire::MakeRequest(wire::RequestCode::kPopMessage, poll->pop)),
        .deadline = now + hold + kPopSlack,
        .try_again = [] { return false; }},
       [this, poll, generation = client.holder_generation](Result<wire::RemotingCommand> answer) {

@@ -14,7 +14,8 @@ namespace {
 constexpr seconds kNewcomerTimeout{10};
 constexpr size_t kMostNewcomers = 4096;  // A handshake has some 50 KB of buffers.
 constexpr size_t kRoomBesideBodies = 1 << 20;
-constexpr std::array kKeptHeaders = {kClientIdHeader, kLanguageHeader};
+constexpr std::array kKeptHeaders = {kClientIdHeader, kLanguageHeader, kAuthorizationHeader,
+                                     kDateTimeHeader};
 
 constexpr size_t kLongestPreamble = 4096;
 

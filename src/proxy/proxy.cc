@@ -15,15 +15,16 @@ class Proxy {
       : runtime_(runtime),
         config_(config),
         max_frame_size_(wire::FrameSizeFor(static_cast<int32_t>(config.max_body_bytes))),
-        brokers_(runtime, std::move(name_servers), max_frame_size_),
+        brokers_(runtime, std::move(name_servers), max_frame_size_, config.inner_user),
+        gatekeeper_(config, brokers_),
         catalog_(runtime, brokers_, config.cluster),
         clients_(runtime.clock()),
         leases_(runtime, brokers_, clients_, milliseconds(config.default_invisible_ms)),
         registrar_(runtime, brokers_, clients_, max_frame_size_),
         traces_(runtime.clock(), brokers_, config.trace),
-        parts_{runtime, config, brokers_, catalog_, clients_, leases_, traces_},
+        parts_{runtime, config, brokers_, catalog_, clients_, leases_, traces_, gatekeeper_},
         service_(parts_),
-        relay_(runtime, config, brokers_, budget),
+        relay_(runtime, config, brokers_, gatekeeper_, budget),
         certificate_(runtime, config),
         ports_(runtime, config, certificate_, service_, relay_, budget) {
     clients_.WhenLeaving([this](Client& client) { registrar_.Unregister(client); });
@@ -43,6 +44,10 @@ class Proxy {
     executor.Spawn(gate_, "proxy probes", [this](Context& own) { brokers_.Probe(own); });
     executor.Spawn(gate_, "proxy leases", [this](Context& own) { leases_.Run(own); });
     executor.Spawn(gate_, "proxy heartbeats", [this](Context& own) { registrar_.Run(own); });
+    if (gatekeeper_.is_on()) {
+      executor.Spawn(gate_, "proxy streams",
+                     [this](Context& own) { service_.RecheckStreams(own); });
+    }
     executor.Spawn(gate_, "proxy traces", [this](Context& own) { traces_.Run(own); });
     executor.Spawn(gate_, "proxy certificate", runtime::StackClass::kLarge,
                    [this](Context& own) { certificate_.Watch(own); });
@@ -80,6 +85,7 @@ class Proxy {
   const ProxyConfig& config_;
   const uint32_t max_frame_size_;
   Brokers brokers_;
+  Gatekeeper gatekeeper_;
   Catalog catalog_;
   Clients clients_;
   LeaseKeeper leases_;
@@ -98,6 +104,7 @@ class Proxy {
 Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions options) {
   auto name_servers = client::NameServers::Parse(options.config.name_servers);
   if (!name_servers.has_value()) return Fail(WithContext(name_servers.error(), "namesrvAddr"));
+  RMQ_TRY(CheckAccessKeys(options.config));
   const auto budget = std::make_shared<http2::Budget>(
       http2::Budget{.limit = static_cast<size_t>(options.config.max_buffered_bytes)});
   auto proxy = std::make_unique<Proxy>(runtime, options.config, *std::move(name_servers), budget);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <variant>
 
+#include "access/options.h"
 #include "base/text.h"
 #include "wire/json.h"
 #include "wire/pop_headers.h"
@@ -54,10 +55,11 @@ constexpr ProxyKey kProxyKeys[] = {
     {"grpcClientConsumerLongPollingBatchSize", &ProxyConfig::receive_batch_size, 1,
      wire::kMaxPopCount},
     {"traceOn", &ProxyConfig::trace},
+    {"authenticationEnabled", &ProxyConfig::authentication_enabled},
+    {"authorizationEnabled", &ProxyConfig::authorization_enabled},
 };
 
-constexpr std::string_view kAccessControlKeys[] = {"authenticationEnabled", "authorizationEnabled",
-                                                   "enableACL"};
+constexpr std::string_view kInnerUserKey = "innerClientAuthenticationCredentials";
 
 Result<void> SetKey(const ProxyKey& key, const wire::JsonValue& value, ProxyConfig& config) {
   const auto refuse = [&](std::string_view wanted) {
@@ -91,9 +93,22 @@ Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyCon
   std::vector<std::string> ignored;
   for (const auto& [name, value] : document->root().members()) {
     const auto is_named = [&](std::string_view key) { return SameIgnoringCase(key, name.text()); };
-    if (std::ranges::any_of(kAccessControlKeys, is_named) && value.AsBool() != false) {
-      return Fail(ErrorCode::kInvalidArgument,
-                  fmt::format("{}: the proxy has no access control", name.text()));
+    if (is_named("enableACL") && value.AsBool() != false) {
+      return Fail(
+          ErrorCode::kInvalidArgument,
+          fmt::format(
+              "{}: the proxy reads no plain_acl.yml; set aclEnable at the brokers, and {} here",
+              name.text(), kInnerUserKey));
+    }
+    if (is_named(kInnerUserKey) && !value.is_null()) {
+      if (value.type() != wire::JsonValue::Type::kString) {
+        return Fail(ErrorCode::kInvalidArgument,
+                    fmt::format("{}: not a string that holds JSON", kInnerUserKey));
+      }
+      Result<access::Credentials> user = access::ParseInnerUser(value.text());
+      if (!user.has_value()) return Fail(WithContext(user.error(), kInnerUserKey));
+      config.inner_user = *std::move(user);
+      continue;
     }
     const auto* key = std::ranges::find_if(kProxyKeys, is_named, &ProxyKey::name);
     if (key == std::end(kProxyKeys)) {

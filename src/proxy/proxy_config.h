@@ -6,6 +6,7 @@
 #include <string_view>
 #include <vector>
 
+#include "access/credentials.h"
 #include "base/result.h"
 
 namespace rmq::proxy {
@@ -55,10 +56,14 @@ struct ProxyConfig {
   int64_t receive_batch_size = 32;
 
   bool trace = false;
+
+  // ACCESS-13: with an inner user the brokers check each call, at least as far as the flags say.
+  access::Credentials inner_user;
+  bool authentication_enabled = false;
+  bool authorization_enabled = false;
 };
 
-// Sets what `json` names, and returns its keys that have no effect. kInvalidArgument names the key:
-// its value is bad, or it asks for access control, which the proxy does not have.
+// Sets what `json` names, and returns its keys that have no effect. kInvalidArgument names the key.
 Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyConfig& config);
 
 }  // namespace rmq::proxy

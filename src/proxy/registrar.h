@@ -29,7 +29,9 @@ class Registrar {
   class Link final : public remoting::RequestHandler {
    public:
     Link(Registrar& owner, std::string broker)
-        : owner_(owner), broker_(std::move(broker)), client_(owner.runtime_, this) {}
+        : owner_(owner), broker_(std::move(broker)), client_(owner.runtime_, this) {
+      client_.SignWith(owner.brokers_.signer());
+    }
     void SendToMembers(const wire::RemotingCommand& request);
     void Close(Context& ctx) { client_.Close(ctx); }
 

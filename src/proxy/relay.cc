@@ -132,6 +132,7 @@ void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connectio
                           RemotingCommand request) {
   const PeerPtr peer = peers_.at(connection->id());
   const RequestCode code = request.request_code();
+  gatekeeper_.MarkRelayed(connection->peer().ip, request);
   if (peer->under_way >= kMostRelayedOfAPeer || lookups_ >= kMostRelayLookups || budget_->spent()) {
     return ReplyWith(*connection, request, ResponseCode::kSystemBusy,
                      "[OVERLOAD]system busy, too many requests are under way at this proxy");

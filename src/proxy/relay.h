@@ -12,6 +12,7 @@
 
 #include "http2/session.h"
 #include "proxy/brokers.h"
+#include "proxy/gatekeeper.h"
 #include "proxy/proxy_config.h"
 
 namespace rmq::proxy {
@@ -19,8 +20,12 @@ namespace rmq::proxy {
 class Relay final : private remoting::RequestHandler {
  public:
   Relay(runtime::Runtime& runtime, const ProxyConfig& config, Brokers& brokers,
-        std::shared_ptr<http2::Budget> budget)
-      : runtime_(runtime), config_(config), brokers_(brokers), budget_(std::move(budget)) {}
+        Gatekeeper& gatekeeper, std::shared_ptr<http2::Budget> budget)
+      : runtime_(runtime),
+        config_(config),
+        brokers_(brokers),
+        gatekeeper_(gatekeeper),
+        budget_(std::move(budget)) {}
 
   void Add(std::unique_ptr<runtime::Stream> stream);
   [[nodiscard]] size_t connection_count() const { return peers_.size(); }
@@ -53,6 +58,7 @@ class Relay final : private remoting::RequestHandler {
   runtime::Runtime& runtime_;
   const ProxyConfig& config_;
   Brokers& brokers_;
+  Gatekeeper& gatekeeper_;
   const std::shared_ptr<http2::Budget> budget_;
   std::map<uint64_t, PeerPtr> peers_;  // by the connection's id
   size_t lookups_ = 0;

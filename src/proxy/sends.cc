@@ -111,11 +111,12 @@ Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
                  : TargetAt(topic, QueueOfMessageGroup(message_group, topic.write_queue_count));
     const bool is_last = attempt + 1 == topic.brokers.size();
     answer = parts.brokers.Call(
-        ctx, {.broker = target.broker->broker_name,
-              .topic = name,
-              .command = MakeSend(name, run, target.queue_id),
-              .deadline = ctx.deadline(),
-              .try_again = [&] { return is_last ? !caller.call->finished() : stays(); }});
+        ctx,
+        {.broker = target.broker->broker_name,
+         .topic = name,
+         .command = parts.gatekeeper.OnBehalfOf(*caller.call, MakeSend(name, run, target.queue_id)),
+         .deadline = ctx.deadline(),
+         .try_again = [&] { return is_last ? !caller.call->finished() : stays(); }});
     if (!IsPassingFailure(answer) || caller.call->finished() || !goes_elsewhere() ||
         !ctx.Check().has_value()) {
       break;
@@ -239,7 +240,7 @@ Outcome<void> SendMessage(Context& ctx, const Parts& parts, const Caller& caller
   return {};
 }
 
-Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller&,
+Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller& caller,
                              v2::EndTransactionRequest& request, v2::StatusResponse&) {
   const std::optional<TransactionId> id = TransactionId::Parse(request.transaction_id());
   if (!id.has_value()) return Refuse(v2::INVALID_TRANSACTION_ID, "the transaction id is malformed");
@@ -256,8 +257,10 @@ Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller&,
       .from_transaction_check = request.source() == v2::SOURCE_SERVER_CHECK,
       .msg_id = request.message_id(),
       .transaction_id = request.message_id()};
-  RMQ_TRY(AskBrokerOf(ctx, parts, request.topic(), id->broker,
-                      wire::MakeRequest(wire::RequestCode::kEndTransaction, header)));
+  RMQ_TRY(AskBrokerOf(
+      ctx, parts, request.topic(), id->broker,
+      parts.gatekeeper.OnBehalfOf(*caller.call,
+                                  wire::MakeRequest(wire::RequestCode::kEndTransaction, header))));
   return {};
 }
 

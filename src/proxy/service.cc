@@ -5,6 +5,7 @@
 
 #include "base/marks.h"
 #include "proxy/acks.h"
+#include "proxy/needs.h"
 #include "proxy/routes.h"
 #include "proxy/send_checks.h"
 #include "proxy/sends.h"
@@ -17,6 +18,7 @@ constexpr size_t kMostCallsInFibers = 10'000;
 // Of a request, bodies aside. Parsed, it may take fifty times as much.
 constexpr size_t kMostRequestBytes = 512 << 10;
 constexpr seconds kLongestCall{30};
+constexpr seconds kStreamCheckInterval{10};
 constexpr milliseconds kTimeToAnswer{100};
 constexpr std::string_view kTelemetryName = "Telemetry";
 
@@ -41,6 +43,18 @@ void AnswerWith(http2::Call& call, Response& response, const Outcome<void>& outc
   call.Finish();
 }
 
+// Each answer has its status in the same field.
+void RefuseCall(http2::Call& call, const Refusal& refusal) {
+  if (call.path().ends_with(kTelemetryName)) {
+    const bool is_final = refusal.code == v2::UNAUTHORIZED;
+    return call.Finish(
+        is_final ? http2::GrpcStatus::kPermissionDenied : http2::GrpcStatus::kUnavailable,
+        refusal.message);
+  }
+  v2::StatusResponse response;
+  AnswerWith(call, response, std::unexpected(refusal));
+}
+
 void AnswerOk(http2::Call& call) {
   v2::StatusResponse response;
   AnswerWith(call, response, {});
@@ -48,20 +62,27 @@ void AnswerOk(http2::Call& call) {
 
 }  // namespace
 
+template <auto kHandler>
+constexpr Service::Method Service::UnaryMethod(std::string_view name) {
+  return {name, &Service::Unary<kHandler>,
+          &Service::NeedsOf<typename Signature<decltype(kHandler)>::Request>};
+}
+
 const Service::Method* Service::FindMethod(std::string_view path) {
   static constexpr Method kMethods[] = {
-      {"SendMessage", &Service::Unary<SendMessage>},
-      {"AckMessage", &Service::Unary<AckMessage>},
-      {"ReceiveMessage", &Service::Receive},
-      {"ChangeInvisibleDuration", &Service::Unary<ChangeInvisibleDuration>},
-      {"EndTransaction", &Service::Unary<EndTransaction>},
-      {"Heartbeat", &Service::Heartbeat},
-      {"QueryAssignment", &Service::Unary<QueryAssignment>},
-      {"QueryRoute", &Service::Unary<QueryRoute>},
-      {kTelemetryName, &Service::Telemetry},
-      {"ForwardMessageToDeadLetterQueue", &Service::Unary<ForwardToDeadLetters>},
-      {"RecallMessage", &Service::Unary<RecallMessage>},
-      {"NotifyClientTermination", &Service::Terminate},
+      UnaryMethod<SendMessage>("SendMessage"),
+      UnaryMethod<AckMessage>("AckMessage"),
+      {"ReceiveMessage", &Service::Receive, &Service::NeedsOf<v2::ReceiveMessageRequest>},
+      UnaryMethod<ChangeInvisibleDuration>("ChangeInvisibleDuration"),
+      UnaryMethod<EndTransaction>("EndTransaction"),
+      {"Heartbeat", &Service::Heartbeat, &Service::NeedsOf<v2::HeartbeatRequest>},
+      UnaryMethod<QueryAssignment>("QueryAssignment"),
+      UnaryMethod<QueryRoute>("QueryRoute"),
+      {kTelemetryName, &Service::Telemetry, &Service::NeedsOf<v2::TelemetryCommand>},
+      UnaryMethod<ForwardToDeadLetters>("ForwardMessageToDeadLetterQueue"),
+      UnaryMethod<RecallMessage>("RecallMessage"),
+      {"NotifyClientTermination", &Service::Terminate,
+       &Service::NeedsOf<v2::NotifyClientTerminationRequest>},
   };
   if (!path.starts_with(kServicePath)) return nullptr;
   const Method* method =
@@ -79,8 +100,9 @@ void Service::CallBegan(const http2::CallPtr& call) {
   if (method->name != kTelemetryName) return;
   if (stopped_) return call->Finish(http2::GrpcStatus::kUnavailable, "the proxy stops");
   call->BeginStreaming();  // Rust's client waits for the headers.
-  streams_.emplace(++last_stream_, call);
-  call->WhenOver([this, number = last_stream_](bool) { streams_.erase(number); });
+  const StreamKey key(call->session_id(), ++last_stream_);
+  streams_.emplace(key, Stream{.call = call});
+  call->WhenOver([this, key](bool) { streams_.erase(key); });
 }
 
 void Service::MessageArrived(const http2::CallPtr& call, std::string_view message) {
@@ -88,6 +110,7 @@ void Service::MessageArrived(const http2::CallPtr& call, std::string_view messag
   if (method.name != kTelemetryName && call->message_count() > 1) {
     return call->Finish(http2::GrpcStatus::kInternal, "this call takes one request");
   }
+  if (parts_.gatekeeper.is_on()) return TakeIfAllowed(method, call, message);
   (this->*method.take)({call, parts_.clients.Enter(*call)}, message);
 }
 
@@ -110,8 +133,8 @@ void Service::SessionEnded(uint64_t session) {
 void Service::Stop() {
   stopped_ = true;
   polls_.Stop();
-  for (const auto& [number, stream] : streams_) {
-    stream->Finish(http2::GrpcStatus::kUnavailable, "the proxy stops");
+  for (const auto& [key, stream] : streams_) {
+    stream.call->Finish(http2::GrpcStatus::kUnavailable, "the proxy stops");
   }
 }
 
@@ -131,6 +154,58 @@ std::unique_ptr<Request> Service::Parse(http2::Call& call, std::string_view mess
   RMQ_REACHED("proxy: a request can't be read");
   call.Finish(http2::GrpcStatus::kInternal, "the request is malformed");
   return nullptr;
+}
+
+template <typename Request>
+std::optional<access::Question> Service::NeedsOf(http2::Call& call, std::string_view message) {
+  const auto request = Parse<Request>(call, message);
+  if (request == nullptr) return std::nullopt;
+  access::Question question;
+  AddNeeds(*request, question);
+  for (access::Question::Item& need : question.needs) need.name = ValidUtf8(need.name);
+  return question;
+}
+
+// ACCESS-13. Before its check a call leaves no trace among the clients.
+void Service::TakeIfAllowed(const Method& method, const http2::CallPtr& call,
+                            std::string_view message) {
+  std::optional<access::Question> question = (this->*method.needs)(*call, message);
+  if (!question.has_value()) return;
+  // The session counts a stream's messages only until they are handed over.
+  if (unchecked_bytes_ + message.size() > static_cast<size_t>(parts_.config.max_buffered_bytes)) {
+    return RefuseCall(*call, Overloaded());
+  }
+  const bool began = Spawn({call, nullptr}, [this, &method, call, question = *std::move(question),
+                                             copy = std::string(message)](Context& ctx) mutable {
+    const Outcome<void> allowed = parts_.gatekeeper.Check(ctx, *call, question);
+    unchecked_bytes_ -= copy.size();
+    if (call->finished()) return;
+    if (!allowed.has_value()) return RefuseCall(*call, allowed.error());
+    if (method.name == kTelemetryName && !question.needs.empty()) NoteNeeds(*call, question);
+    (this->*method.take)({call, parts_.clients.Enter(*call)}, copy);
+  });
+  if (!began) return RefuseCall(*call, Overloaded());
+  unchecked_bytes_ += message.size();
+}
+
+void Service::NoteNeeds(const http2::Call& call, const access::Question& needs) {
+  for (auto entry = streams_.lower_bound({call.session_id(), 0});
+       entry != streams_.end() && entry->first.first == call.session_id(); ++entry) {
+    if (entry->second.call.get() == &call) entry->second.needs = needs;
+  }
+}
+
+void Service::RecheckStreams(Context& ctx) {
+  while (ctx.SleepFor(kStreamCheckInterval).has_value()) {
+    for (auto entry = streams_.begin(); entry != streams_.end() && ctx.Check().has_value();) {
+      const auto [key, stream] = *entry;  // The map may change during the check.
+      Context timed = ctx.WithTimeout(kStreamCheckInterval);
+      const Outcome<void> allowed = parts_.gatekeeper.Check(timed, *stream.call, stream.needs);
+      if (!allowed.has_value() && allowed.error().code == v2::UNAUTHORIZED)
+        RefuseCall(*stream.call, allowed.error());
+      entry = streams_.upper_bound(key);
+    }
+  }
 }
 
 bool Service::Spawn(const Caller& caller, UniqueFunction<void(Context&)> body) {

@@ -22,6 +22,9 @@ class Service {
   void AnswerDropped(uint64_t session);
   void SessionEnded(uint64_t session);
 
+  // Ends the Telemetry streams whose users are gone or have lost their rights, until `ctx` ends.
+  void RecheckStreams(Context& ctx);
+
   // Answers the held polls, and ends the Telemetry streams. Other calls go on.
   void Stop();
   [[nodiscard]] bool is_idle() const { return gate_.fiber_count() == 0 && !polls_.is_returning(); }
@@ -29,14 +32,27 @@ class Service {
   void Close(Context& ctx) { gate_.Close(ctx); }
 
  private:
+  using StreamKey = std::pair<uint64_t, uint64_t>;  // the session's id, and a running number
+  struct Stream {
+    http2::CallPtr call;
+    access::Question needs;  // of its last settings
+  };
   struct Method {
     std::string_view name;
     void (Service::*take)(const Caller&, std::string_view);
+    // Empty: the call is answered.
+    std::optional<access::Question> (Service::*needs)(http2::Call&, std::string_view);
   };
+  template <auto kHandler>
+  static constexpr Method UnaryMethod(std::string_view name);
   static const Method* FindMethod(std::string_view path);
 
   template <typename Request>
   std::unique_ptr<Request> Parse(http2::Call& call, std::string_view message);
+  template <typename Request>
+  std::optional<access::Question> NeedsOf(http2::Call& call, std::string_view message);
+  void TakeIfAllowed(const Method& method, const http2::CallPtr& call, std::string_view message);
+  void NoteNeeds(const http2::Call& call, const access::Question& needs);
   // False: too many calls are under way.
   bool Spawn(const Caller& caller, UniqueFunction<void(Context&)> body);
   template <auto kHandler>
@@ -48,7 +64,8 @@ class Service {
 
   const Parts& parts_;
   Polls polls_;
-  std::map<uint64_t, http2::CallPtr> streams_;  // of Telemetry
+  std::map<StreamKey, Stream> streams_;  // of Telemetry
+  size_t unchecked_bytes_ = 0;           // of the requests that wait for their check
   uint64_t last_stream_ = 0;
   bool stopped_ = false;
   runtime::Gate gate_;

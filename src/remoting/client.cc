@@ -288,6 +288,7 @@ Client::~Client() = default;
 Result<RemotingCommand> Client::Call(Context& ctx, std::string_view address,
                                      RemotingCommand request) {
   RMQ_TRY(const std::shared_ptr<Connection> connection, impl_->Reach(ctx, address));
+  if (sign_) sign_(request);
   Result<RemotingCommand> answer = connection->Call(ctx, request);
   // The connection broke while this waited for its turn. It is the client's own end that is final.
   if (!answer.has_value() && answer.error().code() == ErrorCode::kClosed && !impl_->closed()) {
@@ -304,10 +305,12 @@ Result<RemotingCommand> Client::Call(Context& ctx, std::string_view address,
 }
 void Client::CallAsync(std::string_view address, RemotingCommand request, nanoseconds timeout,
                        Done done) {
+  if (sign_) sign_(request);
   impl_->CallAsync(address, std::move(request), timeout, std::move(done));
 }
 Result<void> Client::SendOneway(Context& ctx, std::string_view address, RemotingCommand request) {
   RMQ_TRY(const std::shared_ptr<Connection> connection, impl_->Reach(ctx, address));
+  if (sign_) sign_(request);
   return connection->SendOneway(std::move(request));
 }
 bool Client::Connected(std::string_view address) const {

@@ -5,6 +5,7 @@
 // One executor. Requests that servers send us (code 40, 220, 307 …) go to the RequestHandler.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -40,6 +41,9 @@ class Client {
   // Success means written to the connection's queue, no more.
   Result<void> SendOneway(Context& ctx, std::string_view address, wire::RemotingCommand request);
 
+  // `sign` gets each later request just before it is sent. It may be empty.
+  void SignWith(std::function<void(wire::RemotingCommand&)> sign) { sign_ = std::move(sign); }
+
   // Whether there is a connection to `address`.
   bool Connected(std::string_view address) const;
   // Closes the connection to `address`, if there is one: the next call makes a new one.
@@ -51,6 +55,7 @@ class Client {
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;
+  std::function<void(wire::RemotingCommand&)> sign_;
 };
 
 }  // namespace rmq::remoting

@@ -129,6 +129,7 @@ class Connection::Impl final : private Line::Owner {
   const Endpoint local_;
   Endpoint peer_;
   bool forwarded_ = false;
+  bool is_stranger_ = false;
   Connection* self_ = nullptr;
 
   std::shared_ptr<Line> line_;  // null some time after closed_
@@ -193,6 +194,7 @@ void Connection::Impl::TurnEnded() {
 }
 
 void Connection::Impl::MoveToNetworkExecutor() {
+  if (is_stranger_) return;
   if (own_line_ == nullptr || !own_line_->may_leave()) return;
   StreamLine::State state = std::exchange(own_line_, nullptr)->Leave();
   auto line =
@@ -522,6 +524,15 @@ Endpoint Connection::peer() const {
 void Connection::MarkForwarded(Endpoint client) {
   impl_->peer_ = client;
   impl_->forwarded_ = true;
+}
+void Connection::SetStranger(bool is_stranger) {
+  impl_->is_stranger_ = is_stranger;
+}
+bool Connection::is_stranger() const {
+  return impl_->is_stranger_;
+}
+size_t Connection::buffered_bytes() const {
+  return impl_->closed_ ? 0 : impl_->line_->inbound_bytes() + impl_->line_->outbound_bytes();
 }
 bool Connection::forwarded() const {
   return impl_->forwarded_;

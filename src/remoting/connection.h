@@ -107,6 +107,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // The other end forwards the requests of `client`. From now on peer() is `client`.
   void MarkForwarded(Endpoint client);
   bool forwarded() const;
+  // ACCESS-18: its peer has yet to show who it is. Until then it stays on its executor.
+  void SetStranger(bool is_stranger);
+  bool is_stranger() const;
+  // What it holds in both directions.
+  size_t buffered_bytes() const;
   // Unique within the process; in order of creation on one executor. For tables and for logs.
   uint64_t id() const;
   size_t outbound_bytes() const;

@@ -53,6 +53,8 @@ class Line {
 
   // What waits to be written. On another executor it is an estimate.
   virtual size_t outbound_bytes() const = 0;
+  // What is held of a frame that is not whole yet. On another executor it is unknown, and 0.
+  virtual size_t inbound_bytes() const { return 0; }
   virtual Tick last_received() const = 0;
 };
 

@@ -16,6 +16,9 @@ struct ServerOptions {
   size_t max_connections = 100'000;  // more are accepted and closed at once, with a warning
   milliseconds accept_pause{100};    // after a failed accept, mostly for want of descriptors
   milliseconds close_grace{1000};    // for peers to take the last answers, see Close
+  size_t max_connections_per_address = SIZE_MAX;
+  // ACCESS-18: a connection is a stranger until the handler says otherwise.
+  bool limits_strangers = false;
 };
 
 class Server {

@@ -32,6 +32,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   void EndAfterWrites() override;
   void Close() override;
   size_t outbound_bytes() const override { return state_.outbound.bytes(); }
+  size_t inbound_bytes() const override { return state_.reader.block_size(); }
   Tick last_received() const override { return last_received_; }
 
   bool may_leave() const { return reads() && !ending_ && unread_.empty(); }

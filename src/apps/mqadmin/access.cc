@@ -3,9 +3,11 @@
 
 #include <algorithm>
 
+#include "access/delegation.h"
 #include "apps/mqadmin/session.h"
 #include "client/admin_call.h"
 #include "wire/access_bodies.h"
+#include "wire/json_bean.h"
 
 namespace rmq::mqadmin {
 namespace {
@@ -300,6 +302,33 @@ Result<void> ListAcls(Context& ctx, Session& s) {
   return {};
 }
 
+// ACCESS-14.
+Result<void> CheckAcl(Context& ctx, Session& s) {
+  RMQ_TRY(const access::Resource resource, access::Resource::Parse(s.args.Text("r")));
+  RMQ_TRY(const access::Actions action, access::ParseActions({s.args.Text("a")}));
+  RMQ_TRY(const IpAddress source, IpAddress::Parse(s.args.Text("i", "0.0.0.0")));
+  if (resource.is_prefix || action == access::kAllActions) {
+    return Fail(ErrorCode::kInvalidArgument, "name one action, and one resource without *");
+  }
+  access::Question question{.source = source.ToString(), .user = s.args.Text("u")};
+  question.Add(resource.type, resource.name, action);
+  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const auto ask = [&](Context& own, const BrokerNode& broker) -> Result<access::Verdict> {
+    RMQ_TRY(const wire::RemotingCommand answer,
+            client::AskServer(own, s.client(), broker.address,
+                              access::MakeQuestionRequest(question), "check acl"));
+    return wire::FromJson<access::Verdict>(answer.body);
+  };
+  bool is_allowed = true;
+  for (const auto& [broker, verdict] : s.Each(ctx, masters, ask)) {
+    s.out.Print("{}: {}: {}\n", broker.address, verdict.allowed ? "allowed" : "refused",
+                verdict.reason);
+    is_allowed &= verdict.allowed;
+  }
+  if (is_allowed) return {};
+  return Fail(ErrorCode::kRejected, "the user may not do that");
+}
+
 }  // namespace
 
 Subject AccessSubject() {
@@ -366,6 +395,15 @@ Subject AccessSubject() {
              kWholeClusterFlag,
              {"s", "subject", kName, "those with this in their subject"},
              {"r", "resource", kName, "entries with this in their resource"}}},
+           {"checkAcl",
+            "Say whether a user may do something, and which policy decides",
+            CheckAcl,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kUser,
+             {"r", "resource", kName, "as Topic:orders", kRequired},
+             {"a", "action", kName, "as Pub", kRequired},
+             {"i", "sourceIp", kName, "from this address"}}},
            {"copyAcl",
             "Copy policies from one broker to another",
             CopyEntries<AclKind>,

@@ -21,6 +21,10 @@ int main(int argc, char** argv) {
                             .name_servers = rmq::apps::Environment("NAMESRV_ADDR"),
                             .out = [](std::string_view text) { WriteTo(stdout, text); },
                             .err = [](std::string_view text) { WriteTo(stderr, text); }};
+  shell.credentials = rmq::apps::CredentialsFromEnvironment();
+  if (const std::string home = rmq::apps::Environment("ROCKETMQ_HOME"); !home.empty()) {
+    shell.tools_file = home + "/conf/tools.yml";
+  }
   if (const std::string directory = rmq::apps::Environment("TMPDIR"); !directory.empty()) {
     shell.temporary_directory = directory;
   }

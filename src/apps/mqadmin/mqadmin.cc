@@ -7,6 +7,8 @@
 #include "apps/program.h"
 #include "base/text.h"
 #include "base/version.h"
+#include "config/plain_acl.h"
+#include "runtime/replace_file.h"
 
 namespace rmq::mqadmin {
 namespace {
@@ -133,6 +135,20 @@ Result<client::ClientOptions> ClientOptionsOf(const Shell& shell, const Argument
   return options;
 }
 
+// ACCESS-17.
+Result<access::Credentials> CredentialsOf(Context& ctx, runtime::Runtime& runtime,
+                                          const Shell& shell) {
+  if (shell.credentials.name.empty() != shell.credentials.secret.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "set both ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY, or neither");
+  }
+  if (!shell.credentials.empty() || shell.tools_file.empty()) return shell.credentials;
+  const Result<std::string> text = runtime::ReadWholeFile(ctx, runtime.files(), shell.tools_file);
+  if (text.has_value()) return config::ParseToolsFile(shell.tools_file, *text);
+  if (text.error().code() == ErrorCode::kNotFound) return access::Credentials();
+  return Fail(text.error());
+}
+
 // MQADMIN-9. On stderr, since stdout has Apache's lines.
 void NoteTimes(Session& s, const Subcommand& subcommand) {
   for (const Option& option : subcommand.options) {
@@ -147,6 +163,7 @@ void NoteTimes(Session& s, const Subcommand& subcommand) {
 Result<void> RunInSession(Context& ctx, runtime::Runtime& runtime, const Shell& shell,
                           const Subcommand& subcommand, const Arguments& arguments, Output& out) {
   RMQ_TRY(client::ClientOptions options, ClientOptionsOf(shell, arguments));
+  RMQ_TRY(options.credentials, CredentialsOf(ctx, runtime, shell));
   Session session(runtime, shell, arguments, out, std::move(options));
   if (!arguments.names_broker_address()) RMQ_TRY(session.NeedNameServer());
   NoteTimes(session, subcommand);

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <vector>
 
+#include "access/credentials.h"
 #include "runtime/runtime.h"
 
 namespace rmq::mqadmin {
@@ -18,6 +19,8 @@ struct Shell {
   std::string temporary_directory = "/tmp";
   std::function<void(std::string_view)> out;
   std::function<void(std::string_view)> err;
+  access::Credentials credentials;  // of the environment
+  std::string tools_file;           // has them otherwise, if it exists
 };
 
 // Returns the exit code: 0 done, 1 failed in whole or in part, 2 wrong usage. A subcommand that

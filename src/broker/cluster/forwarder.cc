@@ -109,6 +109,7 @@ void Forwarder::Connect(Context& ctx, Tunnel& tunnel) {
   // If these can't be sent, the connection has ended, and the next request notices that.
   RemotingCommand first = wire::MakeRequest(RequestCode::kExchangeBrokerHaInfo);
   first.ext_fields.Set(kForwardedForField, tunnel.client->peer().ToString());
+  if (sign_) sign_(first);
   static_cast<void>(tunnel.upstream->SendOneway(std::move(first)));
   const auto heartbeat = heartbeats_.find(tunnel.client->id());
   if (heartbeat != heartbeats_.end()) {

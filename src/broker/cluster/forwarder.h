@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "access/signature.h"
 #include "broker/cluster/pull_detours.h"
 #include "remoting/connection.h"
 #include "runtime/gate.h"
@@ -25,6 +26,7 @@ struct PendingRequest {
   wire::RemotingCommand command;
   Tick arrived;
   uint64_t number = 0;  // in the order of arrival
+  bool was_held = false;
 
   void Refuse(wire::ResponseCode code, std::string remark) const;
 };
@@ -39,8 +41,12 @@ class Forwarder final : private remoting::RequestHandler {
 
   // `clients` is the handler of the client connections. All references outlive it.
   Forwarder(runtime::Runtime& runtime, const remoting::RequestHandler& clients,
-            const PullDetours& detours, Returned returned)
-      : runtime_(runtime), clients_(clients), detours_(detours), returned_(std::move(returned)) {}
+            const PullDetours& detours, access::Signer sign, Returned returned)
+      : runtime_(runtime),
+        clients_(clients),
+        detours_(detours),
+        sign_(std::move(sign)),
+        returned_(std::move(returned)) {}
 
   // False, and `request` unchanged: its tunnel to `master` is not open yet; try again.
   bool Forward(PendingRequest& request, const std::string& master);
@@ -80,6 +86,7 @@ class Forwarder final : private remoting::RequestHandler {
   runtime::Runtime& runtime_;
   const remoting::RequestHandler& clients_;
   const PullDetours& detours_;
+  const access::Signer sign_;  // as the inner user; may be empty
   const Returned returned_;
   std::multimap<uint64_t, TunnelPtr> tunnels_;            // by the client connection's id
   std::map<uint64_t, TunnelPtr> by_upstream_;             // by the upstream connection's id

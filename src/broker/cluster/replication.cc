@@ -113,7 +113,9 @@ Replication::Replication(runtime::Runtime& runtime, BrokerConfig& config,
       recovered_ends_(recovered_ends),
       host_(std::move(host)),
       client_(runtime, nullptr),
-      node_(runtime, store, config.ha, *this, IdentityOf(config, host_)) {}
+      node_(runtime, store, config.ha, *this, IdentityOf(config, host_)) {
+  client_.SignWith(access::SignerFor(config.access.inner_user));
+}
 
 void Replication::FollowJavaTables(Context& ctx, const ha::Member& master) {
   broker::FollowJavaTables(ctx, node_, client_, metadata_, master);

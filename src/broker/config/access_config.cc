@@ -2,9 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
+#include <charconv>
 
+#include "base/text.h"
+#include "base/trim.h"
 #include "config/access_keys.h"
+#include "runtime/replace_file.h"
 
 namespace rmq::broker {
 namespace {
@@ -25,28 +30,72 @@ constexpr auto kProviderKeys = std::to_array<ProviderKey>({
      "org.apache.rocketmq.auth.authorization.provider.LocalAuthorizationMetadataProvider"},
 });
 
-std::string FaultOfNetworks(std::string_view list) {
-  const auto networks = access::Network::ParseList(list);
-  return networks.has_value() ? "" : networks.error().message();
+template <auto kParse>
+std::string FaultOfList(std::string_view list) {
+  const auto parsed = kParse(list);
+  return parsed.has_value() ? "" : parsed.error().message();
+}
+
+// ACCESS-15.
+Result<void> ReadPlainAcl(Context& ctx, runtime::Runtime& runtime, const std::string& directory,
+                          AccessConfig& config) {
+  const std::string path =
+      config.plain_acl_path.empty() ? directory + "/plain_acl.yml" : config.plain_acl_path;
+  RMQ_TRY(const std::string text, runtime::ReadWholeFile(ctx, runtime.files(), path));
+  RMQ_TRY(config::PlainAcl acl, config::ParsePlainAcl(path, text));
+  for (const std::string& warning : acl.warnings)
+    RMQ_LOG(runtime.log(), kWarn, "broker", "{}", warning);
+  config.plain_accounts = std::move(acl.accounts);
+  const auto admin = std::ranges::find_if(config.plain_accounts, &config::PlainAccount::is_admin);
+  if (admin != config.plain_accounts.end()) config.inner_user = admin->credentials;
+  return {};
 }
 
 }  // namespace
+
+Result<RatesByName> ParseSendRateLimits(std::string_view list) {
+  RatesByName rates;
+  while (!list.empty()) {
+    const std::string_view part = Trim(TakePart(list, ",;"), " \t");
+    if (part.empty()) continue;
+    std::string_view rest = part;
+    const std::string_view type = Trim(TakePart(rest, ':'), " \t");
+    const std::string_view name = Trim(TakePart(rest, '='), " \t");
+    const std::string_view digits = Trim(rest, " \t");
+    const bool is_user = SameIgnoringCase(type, "User");
+    int32_t rate = 0;
+    const char* const end = digits.data() + digits.size();
+    if (std::from_chars(digits.data(), end, rate).ptr != end || rate < 1 || name.empty() ||
+        (name != "*" && name.contains('*')) || (!is_user && !SameIgnoringCase(type, "Topic"))) {
+      return Fail(
+          ErrorCode::kInvalidArgument,
+          fmt::format("'{}' is not like Topic:orders=1000, User:alice=200 or User:*=200", part));
+    }
+    rates[fmt::format("{}:{}", is_user ? "User" : "Topic", name)] = rate;
+  }
+  return rates;
+}
 
 void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
   constexpr auto kAtStart = config::ConfigEffect::kAtStart;
   config::AddAccessKeys(schema, config);
   schema.Add("haAdmittedAddresses", config.ha_admitted_text, kAtStart,
-             {.fault = FaultOfNetworks, .locked = true});
+             {.fault = FaultOfList<access::Network::ParseList>, .locked = true});
+  schema.Add("maxConnectionsPerAddress", config.max_connections_per_address, kAtStart, {.min = 1});
+  schema.Add("sendRateLimits", config.send_rate_limits, config::ConfigEffect::kLive,
+             {.fault = FaultOfList<ParseSendRateLimits>});
   schema.Add("aclEnable", config.acl_enable, kAtStart, {.locked = true});
   schema.Add("migrateAuthFromV1Enabled", config.migrate_from_v1, kAtStart, {.locked = true});
   schema.Add("plainAclPath", config.plain_acl_path, kAtStart, {.is_path = true, .locked = true});
   schema.MarkCritical({"haAdmittedAddresses", "aclEnable", "migrateAuthFromV1Enabled"});
   for (const ProviderKey& key : kProviderKeys) {
-    schema.AddIgnored(key.name, config::ConfigType::kString, key.apache_class, {.locked = true});
+    schema.AddIgnored(key.name, config::ConfigType::kString, "", {.locked = true});
   }
 }
 
-Result<void> ResolveAccessKeys(const config::ConfigSchema& schema, AccessConfig& config) {
+Result<void> ResolveAccessKeys(Context& ctx, runtime::Runtime& runtime,
+                               const config::ConfigSchema& schema,
+                               const std::string& conf_directory, AccessConfig& config) {
   for (const ProviderKey& provider : kProviderKeys) {
     const config::ConfigKey& key = *schema.Find(provider.name);
     if (key.text.empty() || key.text == provider.apache_class) continue;
@@ -55,9 +104,17 @@ Result<void> ResolveAccessKeys(const config::ConfigSchema& schema, AccessConfig&
                             key.place, key.name, key.text));
   }
   RMQ_TRY(config.ha_admitted_addresses, access::Network::ParseList(config.ha_admitted_text));
-  RMQ_TRY(config::ResolveAccessKeys(schema, config));
+  if (config.acl_enable || config.migrate_from_v1) {
+    const Result<void> read = ReadPlainAcl(ctx, runtime, conf_directory, config);
+    const config::ConfigKey& key =
+        *schema.Find(config.acl_enable ? "aclEnable" : "migrateAuthFromV1Enabled");
+    if (!read.has_value()) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("{}: {}=true: {}", key.place, key.name, read.error().message()));
+    }
+  }
   if (config.acl_enable) config.authentication_enabled = config.authorization_enabled = true;
-  return {};
+  return config::ResolveAccessKeys(schema, config);
 }
 
 }  // namespace rmq::broker

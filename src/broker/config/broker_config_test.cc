@@ -97,8 +97,8 @@ SIM_TEST(BrokerConfigFile, AnUnsupportedValueIsRefusedWithTheValueToWrite) {
     EXPECT_EQ(RefusalOf(ctx, sim, fmt::format("{}={}", key, off)), "");
   };
   for (const char* key :
-       {"aclEnable", "useTLS", "lockInStrictMode", "timerStopDequeue", "timerStopEnqueue",
-        "forceVerifyPropCRC", "timerRocksDBEnable", "transRocksDBEnable", "indexRocksDBEnable",
+       {"useTLS", "lockInStrictMode", "timerStopDequeue", "timerStopEnqueue", "forceVerifyPropCRC",
+        "timerRocksDBEnable", "transRocksDBEnable", "indexRocksDBEnable",
         "popConsumerKVServiceEnable", "rocksdbCQDoubleWriteEnable", "allAckInSyncStateSet",
         "enableSlaveActingMaster", "duplicationEnable"}) {
     expect_refused(key, "true", "false");
@@ -110,7 +110,7 @@ SIM_TEST(BrokerConfigFile, AnUnsupportedValueIsRefusedWithTheValueToWrite) {
 
 // CONFIG-12.
 SIM_TEST(BrokerConfigFile, ARefusalShowsNoPassword) {
-  EXPECT_THAT(RefusalOf(ctx, sim, R"(initAuthenticationUser={"username":"a","password":"s3cret"})"),
+  EXPECT_THAT(RefusalOf(ctx, sim, R"(initAuthenticationUser={"username":"a","pasword":"s3cret"})"),
               AllOf(HasSubstr("/b.conf:1: initAuthenticationUser"), Not(HasSubstr("s3cret"))));
 }
 

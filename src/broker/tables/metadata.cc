@@ -52,7 +52,7 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       leases_(log_, offsets_, runtime.clock()) {
   for (StateMachine* table : std::initializer_list<StateMachine*>{
            &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_, &leases_,
-           &request_modes_}) {
+           &request_modes_, &users_}) {
     log_.Add(*table);
   }
   store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });

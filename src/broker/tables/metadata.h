@@ -18,6 +18,7 @@
 #include "broker/tables/subscription_groups.h"
 #include "broker/tables/subscriptions.h"
 #include "broker/tables/topics.h"
+#include "broker/tables/users.h"
 #include "runtime/gate.h"
 
 namespace rmq::broker {
@@ -73,6 +74,7 @@ class Metadata {
   DeliveryProgress& deliveries() { return deliveries_; }
   PopLeases& leases() { return leases_; }
   RequestModes& request_modes() { return request_modes_; }
+  Users& users() { return users_; }
   runtime::Directory& directory() { return *directory_; }
 
  private:
@@ -95,6 +97,7 @@ class Metadata {
   DeliveryProgress deliveries_;
   PopLeases leases_;
   RequestModes request_modes_;
+  Users users_;
 
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this

@@ -93,9 +93,11 @@ void Engine::RunThread(std::promise<Result<void>> started) {
 
 void Engine::Main(Context& ctx, rmq::runtime::Runtime& runtime,
                   std::promise<Result<void>>& started) {
-  auto core = rmq::client::ClientInstance::Create(runtime, {.name_servers = options_.name_servers,
-                                                            .instance_name = options_.instance_name,
-                                                            .trace_topic = options_.trace_topic});
+  auto core = rmq::client::ClientInstance::Create(
+      runtime, {.name_servers = options_.name_servers,
+                .instance_name = options_.instance_name,
+                .trace_topic = options_.trace_topic,
+                .credentials = {options_.access_key, options_.secret_key}});
   if (!core.has_value()) return started.set_value(ToPublic(core.error()));
   core_ = *std::move(core);
   client_id_ = core_->client_id();

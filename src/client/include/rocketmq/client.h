@@ -50,6 +50,9 @@ struct ClientOptions {
   // Apache's tools look in "RMQ_SYS_TRACE_TOPIC". Empty: there are none.
   std::string trace_topic = {};
   TlsOptions tls = {};
+  // The name and the password of a user, for a cluster with access control. Both or neither.
+  std::string access_key = {};
+  std::string secret_key = {};
 };
 
 class Client {

@@ -1,0 +1,137 @@
+// Signatures, policies and seals: spec/access.md.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "access/options.h"
+#include "access/policy.h"
+#include "access/seal.h"
+#include "access/signature.h"
+
+namespace rmq::access {
+namespace {
+
+using testing::HasSubstr;
+using testing::Not;
+
+IpAddress Ip(std::string_view text) {
+  return IpAddress::Parse(text).value();
+}
+
+wire::RemotingCommand SignedByAlice() {
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kPullMessage);
+  request.ext_fields.Set("topic", "T");
+  request.ext_fields.Set("consumerGroup", "G");
+  request.body = Bytes::Copy("body");
+  SignerFor({"alice", "secret"})(request);
+  return request;
+}
+
+// ACCESS-1. Python's hmac gives this signature for "aliceGTbody".
+TEST(Signature, CoversTheValuesInTheOrderOfTheirKeysAndTheBody) {
+  EXPECT_EQ(SignedByAlice().ext_fields.Find(kSignatureField), "HoAOeB6yuUJuLJu6F+s6r3uVrvM=");
+  SigningKey key("secret");
+  EXPECT_TRUE(key.HasSigned(SignedByAlice()));
+  EXPECT_FALSE(SigningKey("Secret").HasSigned(SignedByAlice()));
+  wire::RemotingCommand request = SignedByAlice();
+  request.body = Bytes::Copy("Body");
+  EXPECT_FALSE(key.HasSigned(request));
+  request = SignedByAlice();
+  request.ext_fields.Set(kSignatureField, "");
+  EXPECT_FALSE(key.HasSigned(request));
+  request = SignedByAlice();
+  request.ext_fields.Set("_UNIQUE_KEY_QUERY", true);
+  EXPECT_FALSE(key.HasSigned(request));
+  request.version = wire::kVersion4_9_3;
+  EXPECT_TRUE(key.HasSigned(request));
+}
+
+// ACCESS-2.
+TEST(Signature, OfGrpcComesInEitherCaseAndWithARegion) {
+  const auto found = ParseGrpcAuthorization(
+      "MQv2-HMAC-SHA1 Credential=alice//Rocketmq, SignedHeaders=x-mq-date-time, "
+      "Signature=f362c6eee72c80ef5f7b762c1b09229c3c8e8747");
+  ASSERT_TRUE(found.has_value());
+  EXPECT_EQ(found->user, "alice");
+  SigningKey key("secret");
+  EXPECT_TRUE(key.HasSignedText("20260101T000000Z", found->signature));
+  EXPECT_TRUE(key.HasSignedText("20260101T000000Z", "F362C6EEE72C80EF5F7B762C1B09229C3C8E8747"));
+  EXPECT_FALSE(key.HasSignedText("20260101T000001Z", found->signature));
+  EXPECT_FALSE(ParseGrpcAuthorization("MQv2-HMAC-SHA1 Credential=, Signature=00").has_value());
+}
+
+// ACCESS-4.
+TEST(Network, ContainsTheAddressesOfItsPrefix) {
+  const Network network = Network::Parse("10.1.16.0/20").value();
+  EXPECT_TRUE(network.Contains(Ip("10.1.31.255")));
+  EXPECT_TRUE(network.Contains(Ip("::ffff:10.1.16.1")));
+  EXPECT_FALSE(network.Contains(Ip("10.1.32.0")));
+  EXPECT_FALSE(network.Contains(Ip("a01:1000::")));
+  EXPECT_TRUE(Network::Parse("fd00::/8").value().Contains(Ip("fd12::1")));
+  EXPECT_FALSE(Network::Parse("10.0.0.1").value().Contains(Ip("10.0.0.2")));
+  for (const char* text : {"10.0.0.0/33", "10.0.0.0/", "10.0.*.*", "host"}) {
+    EXPECT_THAT(Network::Parse(text).error().message(), HasSubstr(text));
+  }
+}
+
+// ACCESS-5.
+TEST(Policies, TheMostSpecificEntryDecidesAndDenyWinsBetweenEquals) {
+  const Policies policies = Policies::From({{"Custom",
+                                             {{"*", {"Get"}, {}, "Allow"},
+                                              {"Topic:*", {"Get"}, {}, "Deny"},
+                                              {"Topic:a*", {"Pub", "Sub"}, {}, "Allow"},
+                                              {"Topic:ab*", {"Pub"}, {}, "Deny"},
+                                              {"Topic:abc", {"pub"}, {}, "allow"},
+                                              {"Topic:abc", {"Pub"}, {"10.9.0.0/16"}, "Deny"}}},
+                                            {"Default", {{"Topic:abd", {"All"}, {}, "Allow"}}}})
+                                .value();
+  const auto allows = [&](std::string_view topic, Actions actions, const char* from = "10.0.0.1") {
+    return policies.Decide({ResourceType::kTopic, topic, actions}, Ip(from)).allowed;
+  };
+  EXPECT_TRUE(allows("ax", kPub));
+  EXPECT_FALSE(allows("abx", kPub));
+  EXPECT_TRUE(allows("abx", kPub | kSub));
+  EXPECT_TRUE(allows("abc", kPub));
+  EXPECT_FALSE(allows("abc", kPub, "10.9.1.1"));
+  EXPECT_FALSE(allows("abd", kPub));
+  EXPECT_TRUE(allows("abd", kDelete));
+  EXPECT_FALSE(allows("x", kPub));
+  EXPECT_FALSE(allows("x", kGet));
+  EXPECT_FALSE(allows(kEveryName, kSub));
+  EXPECT_TRUE(policies.Decide({ResourceType::kGroup, "x", kGet}, Ip("10.0.0.1")).allowed);
+  EXPECT_FALSE(policies.Decide({ResourceType::kGroup, "ax", kSub}, Ip("10.0.0.1")).allowed);
+}
+
+// ACCESS-4.
+TEST(Policies, NameTheWordThatIsWrong) {
+  const auto fault = [](wire::PolicyEntryInfo entry) {
+    return std::string(Policies::From({{"", {std::move(entry)}}}).error().message());
+  };
+  EXPECT_THAT(fault({"Topik:a", {"Pub"}, {}, "Allow"}), HasSubstr("resource 'Topik:a'"));
+  EXPECT_THAT(fault({"Topic:a*b", {"Pub"}, {}, "Allow"}), HasSubstr("resource 'Topic:a*b'"));
+  EXPECT_THAT(fault({"Topic:a", {"Send"}, {}, "Allow"}), HasSubstr("action 'Send'"));
+  EXPECT_THAT(fault({"Topic:a", {"Pub"}, {"10.0"}, "Allow"}), HasSubstr("'10.0'"));
+  EXPECT_THAT(fault({"Topic:a", {"Pub"}, {}, "Yes"}), HasSubstr("decision 'Yes'"));
+}
+
+// ACCESS-12.
+TEST(Seal, OpensForItsSecretAndItsUserAlone) {
+  std::string sealed = Seal("inner", {"alice", "password"}, SealNonce{});
+  EXPECT_EQ(Unseal("inner", "alice", sealed), "password");
+  EXPECT_EQ(Unseal("other", "alice", sealed), std::nullopt);
+  EXPECT_EQ(Unseal("inner", "bob", sealed), std::nullopt);
+  EXPECT_NE(Seal("inner", {"alice", "password"}, SealNonce{std::byte{1}}), sealed);
+  sealed[40] = sealed[40] == 'A' ? 'B' : 'A';
+  EXPECT_EQ(Unseal("inner", "alice", sealed), std::nullopt);
+  EXPECT_EQ(Unseal("inner", "alice", "AAAA"), std::nullopt);
+}
+
+// ACCESS-10.
+TEST(AccessOptions, AFaultQuotesNoSecret) {
+  EXPECT_EQ(ParseInnerUser(InnerUserJson({"a", "q\"uote"})).value().secret, "q\"uote");
+  EXPECT_EQ(ParseFirstUser(R"({"username":"a","password":12345678})").value().secret, "12345678");
+  EXPECT_THAT(ParseFirstUser(R"({"username":"a","password":s3cret})").error().message(),
+              Not(HasSubstr("s3cret")));
+}
+
+}  // namespace
+}  // namespace rmq::access

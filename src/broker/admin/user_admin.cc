@@ -1,0 +1,273 @@
+#include "broker/admin/user_admin.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr size_t kLongestUserText = 256;  // of a name, and of a password
+constexpr size_t kMostUsers = 100'000;
+constexpr size_t kMostAclBytes = 256 << 10;
+constexpr seconds kResealRetry{5};
+
+auto Rejected(std::string why) {
+  return Fail(ErrorCode::kInvalidArgument, std::move(why));
+}
+
+Result<std::string> UserOfSubject(std::string_view subject) {
+  std::string_view name = subject;
+  if (SameIgnoringCase(TakePart(name, ':'), "User") && !name.empty()) return std::string(name);
+  return Rejected(fmt::format("subject '{}': must be User: and a name", subject));
+}
+
+// `word` is one of the two, or empty for `value` as it is.
+Result<void> SetChoice(std::string_view key, std::string_view word, std::string_view yes,
+                       std::string_view no, bool& value) {
+  if (word.empty()) return {};
+  value = SameIgnoringCase(word, yes);
+  if (value || SameIgnoringCase(word, no)) return {};
+  return Rejected(fmt::format("{} '{}': must be {} or {}", key, word, yes, no));
+}
+
+auto NoSuchUser(std::string_view name) {
+  return Rejected(fmt::format("User:{} does not exist", name));
+}
+
+remoting::Answer OkWithText(const remoting::Request& request, const std::string& text) {
+  wire::RemotingCommand response = request.Ok();
+  response.body = Bytes::Copy(text);
+  return response;
+}
+
+}  // namespace
+
+remoting::Answer UserAdmin::Change(Context& ctx, remoting::Request& request,
+                                   const std::string& name, const Edit& edit) {
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+  const Account* old = accounts_.Find(name);
+  Result<UserRecord> record = edit(old);
+  if (record.has_value() && old != nullptr && old->is_inner) {
+    record =
+        Rejected(fmt::format("User:{} is the inner user: only the configuration changes it", name));
+  }
+  if (!record.has_value()) {
+    return request.Refuse(wire::ResponseCode::kNoPermission,
+                          access::Printable(record.error().message()));
+  }
+  record->is_configured |= accounts_.IsConfigured(name);
+  RMQ_TRY(change.Commit(ctx, {table_.Encode(*record)}));
+  RMQ_LOG(self_.runtime.log(), kInfo, "broker", "{}",
+          access::Printable(fmt::format(
+              "{} of User:{} by User:{} at {}", wire::RequestCodeName(request.code()), name,
+              request.command().ext_fields.Find(access::kUserField).value_or("(unsigned)"),
+              request.connection()->peer().ToString())));
+  return request.Ok();
+}
+
+// --- users ---
+
+remoting::Answer UserAdmin::SetUser(Context& ctx, remoting::Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::UserRequestHeader>());
+  if (wire::IsBlank(header.username))
+    return request.Refuse(wire::ResponseCode::kInvalidParameter, "The username is blank");
+  RMQ_TRY(wire::UserInfo wanted, wire::DecodeUserInfo(request.command().body.text()));
+  wanted.username = header.username;
+  const bool creates = request.code() == wire::RequestCode::kAuthCreateUser;
+  // Apache's copyUser updates each user that both brokers have.
+  if (const Account* inner = accounts_.Find(wanted.username);
+      inner != nullptr && inner->is_inner && !creates) {
+    const bool keeps_password =
+        wanted.password.empty() ||
+        (wanted.password == inner->password && guard_.IsOfSuperUser(request.command()));
+    if (keeps_password && wanted.user_type == "Super" && wanted.user_status == "enable")
+      return request.Ok();
+  }
+  return Change(ctx, request, wanted.username, [&](const Account* old) -> Result<UserRecord> {
+    if (old != nullptr && creates) {
+      // ACCESS-8: mqadmin sends it to each member of a group.
+      const bool is_repeated = replication_.has_had_replicas() &&
+                               old->password == wanted.password &&
+                               old->record.is_super == SameIgnoringCase(wanted.user_type, "Super");
+      if (is_repeated) return old->record;
+      return Rejected(fmt::format("User:{} exists already", wanted.username));
+    }
+    if (old == nullptr && !creates) return NoSuchUser(wanted.username);
+    return EditedUser(old, wanted);
+  });
+}
+
+Result<UserRecord> UserAdmin::EditedUser(const Account* old, const wire::UserInfo& wanted) {
+  const auto is_odd = [](unsigned char c) { return c <= ' ' || c == 0x7f; };
+  if (wanted.username.size() > kLongestUserText || std::ranges::any_of(wanted.username, is_odd)) {
+    return Rejected(
+        fmt::format("a username has at most {} bytes, and no blanks", kLongestUserText));
+  }
+  if ((old == nullptr && wanted.password.empty()) || wanted.password.size() > kLongestUserText) {
+    return Rejected(fmt::format("a password has 1 to {} bytes", kLongestUserText));
+  }
+  if (old == nullptr && table_.all().size() >= kMostUsers)
+    return Rejected(fmt::format("a broker has at most {} users", kMostUsers));
+  UserRecord record = old == nullptr ? UserRecord{.name = wanted.username} : old->record;
+  RMQ_TRY(SetChoice("userType", wanted.user_type, "Super", "Normal", record.is_super));
+  RMQ_TRY(SetChoice("userStatus", wanted.user_status, "enable", "disable", record.enabled));
+  if (!wanted.password.empty()) {
+    RMQ_TRY(record.sealed_password, accounts_.Seal({wanted.username, wanted.password}));
+  }
+  return record;
+}
+
+remoting::Answer UserAdmin::DeleteUser(Context& ctx, remoting::Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::UserRequestHeader>());
+  if (wire::IsBlank(header.username) || header.username.size() > kLongestUserText) {
+    return request.Refuse(wire::ResponseCode::kInvalidParameter,
+                          "The username is blank or too long");
+  }
+  return Change(ctx, request, header.username, [&](const Account* old) -> Result<UserRecord> {
+    return UserRecord{.deleted = true,
+                      .is_configured = old != nullptr && old->record.is_configured,
+                      .name = header.username};
+  });
+}
+
+wire::UserInfo UserAdmin::Describe(const Account& account, bool with_password) const {
+  // Apache's dashboard checks a login against the password, so that of the first user is shown.
+  const bool is_for_servers =
+      account.is_inner && account.record.name != self_.config.access.first_user.name;
+  return {.username = account.record.name,
+          .password = with_password && !is_for_servers ? account.password : "",
+          .user_type = account.record.is_super ? "Super" : "Normal",
+          .user_status = account.record.enabled ? "enable" : "disable"};
+}
+
+remoting::Answer UserAdmin::ReadUser(remoting::Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::UserRequestHeader>());
+  if (wire::IsBlank(header.username))
+    return request.Refuse(wire::ResponseCode::kInvalidParameter, "The username is blank");
+  const bool with_password = guard_.IsOfSuperUser(request.command());
+  const Account* account = accounts_.Find(header.username);
+  if (account == nullptr) return request.Ok();
+  return OkWithText(request, wire::EncodeUserInfo(Describe(*account, with_password)));
+}
+
+remoting::Answer UserAdmin::ListUsers(remoting::Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::ListUsersRequestHeader>());
+  const bool with_passwords = guard_.IsOfSuperUser(request.command());
+  std::vector<wire::UserInfo> users;
+  for (const std::string& name : accounts_.Names()) {
+    if (name.contains(header.filter))
+      users.push_back(Describe(*accounts_.Find(name), with_passwords));
+  }
+  return OkWithText(request, users.empty() ? "" : wire::EncodeUserInfos(users));
+}
+
+void UserAdmin::Reseal(Context& ctx) {
+  const auto reseal = [&](const std::string& name) -> Result<void> {
+    RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+    const Account* account = accounts_.Find(name);
+    if (account == nullptr || !account->has_old_seal) return {};
+    UserRecord record = account->record;
+    RMQ_TRY(record.sealed_password, accounts_.Seal({name, account->password}));
+    return change.Commit(ctx, {table_.Encode(record)});
+  };
+  size_t resealed = 0;
+  for (const std::string& name : accounts_.Names()) {
+    const Account* account = accounts_.Find(name);
+    if (account == nullptr || !account->has_old_seal) continue;
+    while (!reseal(name).has_value()) {
+      if (!ctx.SleepFor(kResealRetry).has_value()) return;
+    }
+    ++resealed;
+  }
+  if (resealed > 0) {
+    RMQ_LOG(self_.runtime.log(), kInfo, "broker",
+            "{} passwords are now sealed under the present inner secret", resealed);
+  }
+}
+
+// --- policies ---
+
+remoting::Answer UserAdmin::UpdatePolicies(Context& ctx, remoting::Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::AclRequestHeader>());
+  RMQ_TRY(const wire::AclInfo acl, wire::DecodeAclInfo(request.command().body.text()));
+  RMQ_TRY(const std::string name,
+          UserOfSubject(acl.subject.empty() ? header.subject : acl.subject));
+  return Change(ctx, request, name, [&](const Account* old) -> Result<UserRecord> {
+    if (old == nullptr) return NoSuchUser(name);
+    RMQ_TRY(const access::Policies added, access::Policies::From(acl.policies));
+    if (added.entries().empty()) return Rejected("the request has no policies");
+    access::Policies policies = old->policies;
+    policies.Update(added);
+    UserRecord record = old->record;
+    record.acl = AclTextOf(name, policies);
+    if (record.acl.size() <= kMostAclBytes) return record;
+    return Rejected(fmt::format("the policies of a user have at most {} bytes", kMostAclBytes));
+  });
+}
+
+remoting::Answer UserAdmin::DeletePolicies(Context& ctx, remoting::Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::DeleteAclRequestHeader>());
+  RMQ_TRY(const std::string name, UserOfSubject(header.subject));
+  return Change(ctx, request, name, [&](const Account* old) -> Result<UserRecord> {
+    if (old == nullptr) return NoSuchUser(name);
+    access::Policies policies;
+    if (!header.resource.empty()) {
+      policies = old->policies;
+      RMQ_TRY(const bool is_default, access::IsDefaultPolicy(header.policy_type));
+      RMQ_TRY(const access::Resource resource, access::Resource::Parse(header.resource));
+      if (!policies.Remove(is_default, resource) && !replication_.has_had_replicas()) {
+        return Rejected(fmt::format("User:{} has no {} policy for {}", name,
+                                    is_default ? "Default" : "Custom", header.resource));
+      }
+    }
+    UserRecord record = old->record;
+    record.acl = AclTextOf(name, policies);
+    return record;
+  });
+}
+
+remoting::Answer UserAdmin::ReadPolicies(remoting::Request& request) {
+  if (request.command().ext_fields.Find(access::kQuestionField).has_value()) {
+    RMQ_TRY(const auto question, request.DecodeJson<access::Question>());
+    // A proxy that is no Super user could serve nobody.
+    const bool is_checked = self_.config.access.enforces() || question.level > 0;
+    if (question.signed_text.has_value() && is_checked &&
+        !guard_.IsOfSuperUser(request.command())) {
+      return request.Refuse(wire::ResponseCode::kNoPermission,
+                            "only a Super user may ask on behalf of another");
+    }
+    return request.OkWithJson(guard_.Judge(question));
+  }
+  RMQ_TRY(const auto header, request.Decode<wire::AclRequestHeader>());
+  RMQ_TRY(const std::string name, UserOfSubject(header.subject));
+  const Account* account = accounts_.Find(name);
+  if (account == nullptr) {
+    return request.Refuse(wire::ResponseCode::kNoPermission,
+                          access::Printable(NoSuchUser(name).error().message()));
+  }
+  return OkWithText(request, account->record.acl);
+}
+
+remoting::Answer UserAdmin::ListPolicies(remoting::Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::ListAclsRequestHeader>());
+  std::vector<wire::AclInfo> acls;
+  for (const std::string& name : accounts_.Names()) {
+    wire::AclInfo acl{.subject = "User:" + name,
+                      .policies = accounts_.Find(name)->policies.ToInfos()};
+    for (wire::PolicyInfo& policy : acl.policies) {
+      std::erase_if(policy.entries, [&](const wire::PolicyEntryInfo& entry) {
+        return !entry.resource.contains(header.resource_filter);
+      });
+    }
+    std::erase_if(acl.policies,
+                  [](const wire::PolicyInfo& policy) { return policy.entries.empty(); });
+    if (acl.subject.contains(header.subject_filter) && !acl.policies.empty())
+      acls.push_back(std::move(acl));
+  }
+  return OkWithText(request, acls.empty() ? "" : wire::EncodeAclInfos(acls));
+}
+
+}  // namespace rmq::broker

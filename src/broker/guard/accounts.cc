@@ -1,0 +1,98 @@
+#include "broker/guard/accounts.h"
+
+#include <utility>
+
+#include "access/seal.h"
+
+namespace rmq::broker {
+namespace {
+
+// Policies that can't be read allow nothing.
+access::Policies PoliciesOf(const UserRecord& record) {
+  const Result<wire::AclInfo> acl = wire::DecodeAclInfo(record.acl);
+  if (!acl.has_value()) return {};
+  return access::Policies::From(acl->policies).value_or(access::Policies());
+}
+
+}  // namespace
+
+std::string AclTextOf(const std::string& user, const access::Policies& policies) {
+  if (policies.entries().empty()) return {};
+  return wire::EncodeAclInfo({.subject = "User:" + user, .policies = policies.ToInfos()});
+}
+
+std::optional<Account> Accounts::Configured(std::string_view name) const {
+  const auto account_of = [](const access::Credentials& user, bool is_super) {
+    return Account{.record = {.is_configured = true, .is_super = is_super, .name = user.name},
+                   .password = user.secret};
+  };
+  if (name.empty()) return std::nullopt;
+  if (name == config_.inner_user.name) return account_of(config_.inner_user, true);
+  if (name == config_.first_user.name) return account_of(config_.first_user, true);
+  for (const config::PlainAccount& plain : config_.plain_accounts) {
+    if (plain.credentials.name != name) continue;
+    Account account = account_of(plain.credentials, plain.is_admin);
+    account.record.acl = AclTextOf(plain.credentials.name, plain.policies);
+    return account;
+  }
+  return std::nullopt;
+}
+
+Account* Accounts::Find(std::string_view name) {
+  if (const auto known = known_.find(name); known != known_.end()) return &known->second;
+  std::optional<Account> configured = Configured(name);
+  const auto stored = table_.all().find(std::string(name));
+  const bool is_inner = configured.has_value() && name == config_.inner_user.name;
+  const bool is_stored = stored != table_.all().end() && !is_inner;
+  if (is_stored ? stored->second.deleted : !configured.has_value()) return nullptr;
+
+  Account account = std::move(configured).value_or(Account());
+  account.is_inner = is_inner;
+  if (is_stored) account.record = stored->second;
+  if (!account.record.sealed_password.empty()) Unseal(account);
+  if (!account.password.empty()) account.key.emplace(account.password);
+  account.policies = PoliciesOf(account.record);
+  return &known_.emplace(name, std::move(account)).first->second;
+}
+
+void Accounts::Unseal(Account& account) const {
+  account.password.clear();
+  for (const std::string* secret :
+       {&config_.inner_user.secret, &config_.former_inner_secret, &config_.first_user.secret}) {
+    if (secret->empty()) continue;
+    auto password = access::Unseal(*secret, account.record.name, account.record.sealed_password);
+    if (!password.has_value()) continue;
+    account.password = *std::move(password);
+    account.has_old_seal = secret != &config_.inner_user.secret;
+    return;
+  }
+}
+
+std::set<std::string> Accounts::Names() const {
+  std::set<std::string> names = {config_.first_user.name};
+  for (const config::PlainAccount& plain : config_.plain_accounts)
+    names.insert(plain.credentials.name);
+  for (const auto& [name, record] : table_.all()) {
+    if (record.deleted) {
+      names.erase(name);
+    } else {
+      names.insert(name);
+    }
+  }
+  names.insert(config_.inner_user.name);
+  names.erase("");
+  return names;
+}
+
+Result<std::string> Accounts::Seal(const access::Credentials& user) {
+  if (config_.inner_user.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "this broker has no secret with which to seal passwords: set "
+                "initAuthenticationUser or innerClientAuthenticationCredentials");
+  }
+  access::SealNonce nonce{};
+  runtime_.random().Fill("broker: nonce of a seal", nonce);
+  return access::Seal(config_.inner_user.secret, user, nonce);
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,57 @@
+// Accounts are the broker's users as they count now: those of its configuration, overlaid by the
+// table. One executor. Rules: ACCESS-8, ACCESS-12.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "access/policy.h"
+#include "access/signature.h"
+#include "broker/config/access_config.h"
+#include "broker/tables/users.h"
+
+namespace rmq::broker {
+
+struct Account {
+  UserRecord record;
+  std::string password;                   // empty: it can't be unsealed
+  std::optional<access::SigningKey> key;  // of the password
+  access::Policies policies;
+  bool is_inner = false;
+  bool has_old_seal = false;  // under another secret than the inner user's present one
+};
+
+class Accounts {
+ public:
+  // All outlive it.
+  Accounts(runtime::Runtime& runtime, const AccessConfig& config, const Users& table)
+      : runtime_(runtime), config_(config), table_(table) {}
+
+  // Null: there is none. Valid until the table changes.
+  Account* Find(std::string_view name);
+  [[nodiscard]] std::set<std::string> Names() const;
+  [[nodiscard]] bool IsConfigured(std::string_view name) const {
+    return Configured(name).has_value();
+  }
+  void TableChanged() { known_.clear(); }
+
+  // kInvalidArgument: the configuration has no secret to seal it with.
+  Result<std::string> Seal(const access::Credentials& user);
+
+ private:
+  [[nodiscard]] std::optional<Account> Configured(std::string_view name) const;
+  void Unseal(Account& account) const;
+
+  runtime::Runtime& runtime_;
+  const AccessConfig& config_;
+  const Users& table_;
+  std::map<std::string, Account, std::less<>> known_;
+};
+
+// For UserRecord::acl.
+std::string AclTextOf(const std::string& user, const access::Policies& policies);
+
+}  // namespace rmq::broker

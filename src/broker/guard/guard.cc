@@ -1,0 +1,267 @@
+#include "broker/guard/guard.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/guard/rights.h"
+#include "wire/from_chars.h"
+#include "wire/message.h"
+#include "wire/message_properties.h"
+
+namespace rmq::broker {
+namespace {
+
+using access::Level;
+
+// Connections ask this to learn whether their peer lives (CONN-16).
+bool IsProbe(const wire::RemotingCommand& request) {
+  return request.request_code() == wire::RequestCode::kCheckClientConfig && request.body.empty();
+}
+
+// The topic that its producer has named, also while the message waits in one of the system's.
+std::string_view OwnTopicOf(const wire::StoredMessage& message) {
+  const bool waits = message.topic == wire::kScheduleTopic || message.topic == wire::kTimerTopic ||
+                     message.topic == wire::kTransHalfTopic;
+  if (!waits) return message.topic;
+  return wire::PropertiesView(message.properties)
+      .Find(wire::kPropertyRealTopic)
+      .value_or(message.topic);
+}
+
+}  // namespace
+
+Guard::Guard(runtime::Runtime& runtime, const BrokerConfig& config, Users& table,
+             store::MessageStore& store)
+    : clock_(runtime.clock()),
+      config_(config),
+      store_(store),
+      accounts_(runtime, config.access, table),
+      log_(runtime, "broker", config.access.log_only),
+      rates_(config.access.send_rate_limits) {
+  if (!config.access.inner_user.empty()) spare_key_.emplace(config.access.former_inner_secret);
+  table.WhenChanged([this] {
+    accounts_.TableChanged();
+    if (changed_) changed_();
+  });
+}
+
+// --- who ---
+
+Guard::Caller Guard::CallerAt(const IpAddress& source) const {
+  const AccessConfig& config = config_.access;
+  return {.source = source,
+          .level = access::LevelOf(config.authentication_enabled, config.authorization_enabled),
+          .is_enforced = !config.log_only};
+}
+
+Guard::Found Guard::FindEnabled(std::string_view name) {
+  Account* user = accounts_.Find(name);
+  if (user != nullptr && user->record.enabled) return user;
+  return std::unexpected(Denial{access::Printable(
+      fmt::format("User:{} {}", name, user == nullptr ? "does not exist" : "is disabled"))});
+}
+
+// ACCESS-3.
+template <typename HasSigned>
+Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed) {
+  if (name.empty()) return std::unexpected(Denial{std::string(access::kUnsignedRemark)});
+  Account* user = accounts_.Find(name);
+  const bool has_key = user != nullptr && user->key.has_value();
+  if (has_key && has_signed(*user->key)) return FindEnabled(name);
+  const bool has_former = has_key && user->is_inner && !config_.access.former_inner_secret.empty();
+  if (spare_key_.has_value() && (has_former || !has_key) && has_signed(*spare_key_) && has_former)
+    return user;
+  const std::string_view why =
+      has_key ? "has signed with a wrong secret key"
+      : user == nullptr
+          ? "does not exist"
+          : "has a password that was sealed under another inner secret: see formerInnerSecretKey";
+  return std::unexpected(
+      Denial{std::string(access::kBadSignatureRemark), fmt::format("User:{} {}", name, why)});
+}
+
+Guard::Found Guard::SignerOf(const wire::RemotingCommand& request) {
+  return Authenticate(request.ext_fields.Find(access::kUserField).value_or(""),
+                      [&](access::SigningKey& key) { return key.HasSigned(request); });
+}
+
+bool Guard::IsOfSuperUser(const wire::RemotingCommand& request) {
+  const Found signer = SignerOf(request);
+  return signer.has_value() && (*signer)->record.is_super;
+}
+
+// ACCESS-13.
+std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& request, Caller& caller) {
+  if (const auto text = request.ext_fields.Find(access::kProxiedField)) {
+    const access::Proxied proxied = access::Proxied::Parse(*text).value_or(access::Proxied());
+    caller.is_enforced |= proxied.level != Level::kOpen;
+    caller.level = std::max(caller.level, proxied.level);
+    if (caller.level == Level::kOpen) return std::nullopt;
+    const Found proxy = Authenticate(proxied.proxy_user, [&](access::SigningKey& key) {
+      return key.HasSignedText(proxied.SignedText(), proxied.signature);
+    });
+    if (!proxy.has_value() || !(*proxy)->record.is_super) {
+      return Denial{
+          "the proxy's innerClientAuthenticationCredentials are not those of a Super user"};
+    }
+    caller.source = proxied.source;
+  }
+  if (caller.level == Level::kOpen) return std::nullopt;
+  Found user = SignerOf(request);
+  const auto other = request.ext_fields.Find(access::kOnBehalfOfField);
+  if (user.has_value() && other.has_value()) {
+    if (!(*user)->record.is_super) return Denial{"only a Super user may ask on behalf of another"};
+    user = FindEnabled(*other);
+  }
+  if (!user.has_value()) return user.error();
+  caller.user = *user;
+  return std::nullopt;
+}
+
+// --- what ---
+
+std::optional<Guard::Denial> Guard::Authorize(const wire::RemotingCommand& request,
+                                              const Caller& caller) const {
+  const RequestRule* rule = FindRule(request.request_code());
+  // Without a rule it has no handler.
+  if (caller.user == nullptr || caller.user->record.is_super || rule == nullptr)
+    return std::nullopt;
+  if (rule->scope == Scope::kSuperUser) {
+    return Denial{
+        access::Printable(fmt::format("User:{} is no Super user", caller.user->record.name))};
+  }
+  if (!caller.needs_policies()) return std::nullopt;
+  Rights rights(config_, *caller.user, caller.source);
+  rights.RequireFor(*rule, request);
+  return rights.suffice() ? std::nullopt : std::optional(Denial{rights.lack()});
+}
+
+std::optional<wire::RemotingCommand> Guard::Refusal(const wire::RemotingCommand& request,
+                                                    const Caller& caller, const Denial& denial) {
+  log_.Note(wire::RequestCodeName(request.request_code()), caller.source,
+            denial.logged.empty() ? denial.remark : denial.logged);
+  if (!caller.is_enforced) return std::nullopt;
+  return wire::MakeResponse(request, wire::ResponseCode::kNoPermission, denial.remark);
+}
+
+// ACCESS-19.
+std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingCommand& request,
+                                                      const Caller& caller) {
+  using enum wire::RequestCode;
+  const wire::RequestCode code = request.request_code();
+  if (rates_.empty() ||
+      (code != kSendMessage && code != kSendMessageV2 && code != kSendBatchMessage))
+    return std::nullopt;
+  const auto exceeded =
+      rates_.Take(caller.user == nullptr ? std::string_view() : caller.user->record.name,
+                  request.ext_fields.Find(FindRule(code)->topic_field).value_or(""), clock_.Now());
+  if (!exceeded.has_value()) return std::nullopt;
+  return wire::MakeResponse(
+      request, wire::ResponseCode::kSystemBusy,
+      fmt::format("[RATE_LIMIT]{} (sendRateLimits)", access::Printable(*exceeded)));
+}
+
+bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand& request) {
+  const bool is_open = !config_.access.authentication_enabled &&
+                       !request.ext_fields.Find(access::kProxiedField).has_value();
+  if (is_open && rates_.empty()) return true;
+  Caller caller = CallerAt(connection.peer().ip);
+  std::optional<Denial> denial = Identify(request, caller);
+  if (caller.user != nullptr) connection.SetStranger(false);
+  if (IsProbe(request)) return true;
+  if (!denial.has_value()) denial = Authorize(request, caller);
+  std::optional<wire::RemotingCommand> refusal;
+  if (denial.has_value()) refusal = Refusal(request, caller, *denial);
+  if (!refusal.has_value()) refusal = CheckRate(request, caller);
+  if (!refusal.has_value()) return true;
+  connection.Reply(request, *std::move(refusal));
+  return false;
+}
+
+remoting::Handler Guard::WithMessageCheck(const RequestRule& rule, remoting::Handler handler) {
+  // Without an inner user nobody can be authenticated.
+  if (rule.offset_field.empty() || config_.access.inner_user.empty()) return handler;
+  return remoting::SlowHandler([this, rule, handler = std::move(handler)](
+                                   Context& ctx, remoting::Request& request) -> remoting::Answer {
+    if (auto refusal = CheckMessage(ctx, rule, request)) return refusal;
+    if (const auto* quick = std::get_if<remoting::QuickHandler>(&handler)) return (*quick)(request);
+    return std::get<remoting::SlowHandler>(handler)(ctx, request);
+  });
+}
+
+std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const RequestRule& rule,
+                                                         const remoting::Request& request) {
+  const wire::RemotingCommand& command = request.command();
+  Caller caller = CallerAt(request.connection()->peer().ip);
+  // Admit has logged it, if it has let it pass.
+  if (Identify(command, caller).has_value() && !caller.is_enforced) return std::nullopt;
+  if (caller.level == Level::kOpen || (caller.user != nullptr && !caller.needs_policies()))
+    return std::nullopt;
+
+  const std::string_view digits = command.ext_fields.Find(rule.offset_field).value_or("");
+  CommitLogOffset offset{-1};
+  const bool is_number =
+      wire::FromChars(digits.data(), digits.data() + digits.size(), offset.value).ptr ==
+      digits.data() + digits.size();
+  const Result<Bytes> record = store_.MessageAt(ctx, is_number ? offset : CommitLogOffset{-1});
+  const auto message = wire::DecodeStoredMessage(record.has_value() ? record->view() : Slice());
+  if (!message.has_value()) {
+    // The handler might find one a moment later.
+    if (!caller.is_enforced) return std::nullopt;
+    return request.Refuse(wire::ResponseCode::kSystemError,
+                          fmt::format("can not find message by the offset, {}", offset.value));
+  }
+  // The users may have changed meanwhile.
+  if (const auto denial = Identify(command, caller)) return Refusal(command, caller, *denial);
+  if (!caller.needs_policies()) return std::nullopt;
+  Rights rights(config_, *caller.user, caller.source);
+  rights.Require({access::ResourceType::kTopic, OwnTopicOf(*message), rule.actions});
+  return rights.suffice() ? std::nullopt : Refusal(command, caller, Denial{rights.lack()});
+}
+
+// --- questions ---
+
+access::Verdict Guard::Judge(const access::Question& question) {
+  Caller caller = CallerAt(IpAddress::Parse(question.source).value_or(IpAddress::Any()));
+  const auto asked = static_cast<Level>(
+      std::clamp(question.level, 0, static_cast<int32_t>(Level::kAuthorization)));
+  caller.is_enforced |= asked != Level::kOpen;
+  caller.level = std::max(caller.level, asked);
+  if (caller.level == Level::kOpen) return {.allowed = true, .reason = "access control is off"};
+
+  const auto refuse = [&](const Denial& denial) -> access::Verdict {
+    if (question.signed_text.has_value()) {
+      log_.Note("a call at a proxy or a Filter Server", caller.source,
+                denial.logged.empty() ? denial.remark : denial.logged);
+    }
+    return {.allowed = !caller.is_enforced, .reason = denial.remark};
+  };
+  const auto has_signed = [&](access::SigningKey& key) {
+    return key.HasSignedText(*question.signed_text, question.signature);
+  };
+  const Found user = question.signed_text.has_value() ? Authenticate(question.user, has_signed)
+                                                      : FindEnabled(question.user);
+  if (!user.has_value()) return refuse(user.error());
+  caller.user = *user;
+  if (!caller.needs_policies()) {
+    return {.allowed = true,
+            .reason = caller.user->record.is_super ? "a Super user may do anything"
+                                                   : "authorization is off"};
+  }
+  Rights rights(config_, *caller.user, caller.source);
+  for (const access::Question::Item& item : question.needs) {
+    const int32_t type =
+        std::clamp(item.type, 0, static_cast<int32_t>(access::ResourceType::kGroup));
+    rights.Require({static_cast<access::ResourceType>(type), item.name,
+                    static_cast<access::Actions>(item.actions & access::kAllActions)});
+  }
+  if (!rights.suffice()) return refuse(Denial{rights.lack()});
+  const access::PolicyEntry* entry = rights.last_entry();
+  return {
+      .allowed = true,
+      .reason = entry == nullptr ? "each user may do that" : "the policy is " + entry->ToString()};
+}
+
+}  // namespace rmq::broker

@@ -1,0 +1,84 @@
+// Guard decides who has sent a request, and whether it is served. It remembers no decision. It
+// lives as long as the store. One executor. Rules: spec/access.md.
+#pragma once
+
+#include <expected>
+#include <functional>
+#include <optional>
+#include <string>
+
+#include "access/delegation.h"
+#include "access/refusal_log.h"
+#include "broker/config/broker_config.h"
+#include "broker/guard/accounts.h"
+#include "broker/guard/request_rules.h"
+#include "broker/guard/send_rates.h"
+#include "remoting/dispatcher.h"
+#include "store/message_store.h"
+
+namespace rmq::broker {
+
+class Guard {
+ public:
+  // All outlive it.
+  Guard(runtime::Runtime& runtime, const BrokerConfig& config, Users& table,
+        store::MessageStore& store);
+
+  // False: the request is refused, and answered.
+  bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request);
+  // ACCESS-7: `handler`, behind a check of the message that the request names by its offset.
+  remoting::Handler WithMessageCheck(const RequestRule& rule, remoting::Handler handler);
+  // ACCESS-14.
+  access::Verdict Judge(const access::Question& question);
+  // Whether it has the signature of a Super user, whatever is enforced.
+  bool IsOfSuperUser(const wire::RemotingCommand& request);
+
+  // `changed` is called after each change of users or policies. It may be empty.
+  void WhenChanged(std::function<void()> changed) { changed_ = std::move(changed); }
+  Accounts& accounts() { return accounts_; }
+  [[nodiscard]] int64_t refusal_count() const { return log_.count(); }
+
+ private:
+  struct Denial {
+    std::string remark;
+    std::string logged = {};  // empty: the remark
+  };
+  struct Caller {
+    Account* user = nullptr;  // null: nothing is checked
+    IpAddress source;
+    access::Level level = access::Level::kOpen;
+    bool is_enforced = false;
+
+    [[nodiscard]] bool needs_policies() const {
+      return user != nullptr && level == access::Level::kAuthorization && !user->record.is_super;
+    }
+  };
+  using Found = std::expected<Account*, Denial>;
+
+  [[nodiscard]] Caller CallerAt(const IpAddress& source) const;
+  template <typename HasSigned>
+  Found Authenticate(std::string_view name, HasSigned has_signed);
+  Found SignerOf(const wire::RemotingCommand& request);
+  Found FindEnabled(std::string_view name);
+  std::optional<Denial> Identify(const wire::RemotingCommand& request, Caller& caller);
+  [[nodiscard]] std::optional<Denial> Authorize(const wire::RemotingCommand& request,
+                                                const Caller& caller) const;
+  std::optional<wire::RemotingCommand> CheckRate(const wire::RemotingCommand& request,
+                                                 const Caller& caller);
+  std::optional<wire::RemotingCommand> CheckMessage(Context& ctx, const RequestRule& rule,
+                                                    const remoting::Request& request);
+  std::optional<wire::RemotingCommand> Refusal(const wire::RemotingCommand& request,
+                                               const Caller& caller, const Denial& denial);
+
+  runtime::Clock& clock_;
+  const BrokerConfig& config_;
+  store::MessageStore& store_;
+  Accounts accounts_;
+  access::RefusalLog log_;
+  SendRates rates_;
+  // The inner user's former one. Without that, a signature takes the same time for unknown users.
+  std::optional<access::SigningKey> spare_key_;
+  std::function<void()> changed_;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,410 @@
+// Access control at a single broker: spec/access.md.
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "access/delegation.h"
+#include "broker/guard/request_rules.h"
+#include "broker/pop/pop_for_test.h"
+#include "runtime/dial.h"
+#include "wire/access_bodies.h"
+#include "wire/config_description.h"
+#include "wire/route_data.h"
+
+namespace rmq::broker {
+namespace {
+
+using access::Credentials;
+using testing::AllOf;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::Not;
+using wire::RemotingCommand;
+using wire::RequestCode;
+using wire::ResponseCode;
+
+constexpr ResponseCode kServed = ResponseCode::kSuccess;
+constexpr ResponseCode kRefused = ResponseCode::kNoPermission;
+const Credentials kNobody;
+const Credentials kRoot{"root", "root-secret"};
+const Credentials kAlice{"alice", "alice-secret"};
+
+KeyValues ClosedWith(KeyValues keys = {}) {
+  keys.insert(keys.begin(),
+              {{"authenticationEnabled", "true"},
+               {"authorizationEnabled", "true"},
+               {"initAuthenticationUser", R"({"username":"root","password":"root-secret"})"}});
+  return keys;
+}
+
+RemotingCommand Signed(const Credentials& user, RemotingCommand request) {
+  if (!user.empty()) access::SignerFor(user)(request);
+  return request;
+}
+
+RemotingCommand UserRequest(RequestCode code, const wire::UserInfo& user) {
+  return RawRequest(code, {{"username", user.username}}, wire::EncodeUserInfo(user));
+}
+
+// With the topics T and Secret, a message in each, and Alice, who may do nothing.
+struct ClosedBroker {
+  ClosedBroker(Context& context, sim::Simulation& sim, KeyValues keys = {})
+      : ctx(context), broker(sim), client(ctx, sim) {
+    EXPECT_TRUE(broker.StartAndWait(ctx, ClosedWith(std::move(keys))));
+    for (const std::string topic : {"T", "Secret"}) {
+      EXPECT_EQ(CodeOf(kRoot, CreateTopicRequest(topic, 1)), kServed);
+      EXPECT_EQ(CodeOf(kRoot, SendRequest({.topic = topic, .body = "in " + topic})), kServed);
+    }
+    EXPECT_EQ(
+        CodeOf(kRoot, UserRequest(RequestCode::kAuthCreateUser, {kAlice.name, kAlice.secret})),
+        kServed);
+  }
+
+  RemotingCommand Ask(const Credentials& user, RemotingCommand request) {
+    return client.Ask(broker, Signed(user, std::move(request)));
+  }
+  ResponseCode CodeOf(const Credentials& user, RemotingCommand request) {
+    return Ask(user, std::move(request)).response_code();
+  }
+  std::string TextOf(const Credentials& user, RemotingCommand request) {
+    return std::string(Ask(user, std::move(request)).body.text());
+  }
+  void Allow(const std::string& resource, std::vector<std::string> actions,
+             std::vector<std::string> sources = {}) {
+    const wire::AclInfo acl{"User:alice",
+                            {{"", {{resource, std::move(actions), std::move(sources), "Allow"}}}}};
+    EXPECT_EQ(CodeOf(kRoot, RawRequest(RequestCode::kAuthCreateAcl, {}, wire::EncodeAclInfo(acl))),
+              kServed);
+  }
+  std::string FirstOffsetOf(const std::string& topic) {
+    const RemotingCommand pulled = Ask(kRoot, PullRequestOf({.topic = topic}));
+    return fmt::to_string(
+        wire::DecodeStoredMessage(pulled.body.view()).value().physical_offset.value);
+  }
+  void Restart(KeyValues keys) {
+    broker.Kill();
+    client.Disconnect(broker);
+    EXPECT_TRUE(broker.StartAndWait(ctx, ClosedWith(std::move(keys))));
+  }
+
+  Context& ctx;
+  TestBroker broker;
+  TestClient client;
+};
+
+// It names the topic Secret, its message and the group G in each way that any request has.
+RemotingCommand AboutTheSecret(RequestCode code, const std::string& offset) {
+  RemotingCommand request = RawRequest(
+      code, {{"offset", offset}, {"commitLogOffset", offset}},
+      R"({"topic":"Secret","consumerGroup":"G","groupName":"G","consumerDataSet":[{"groupName":"G"}],)"
+      R"("acks":[{"c":"G","t":"Secret"}],"topicConfigList":[{"topicName":"Secret"}],)"
+      R"("groupConfigList":[{"groupName":"G"}]})");
+  for (const char* field : {"topic", "b"}) request.ext_fields.Set(field, "Secret");
+  for (const char* field : {"consumerGroup", "group", "groupName", "destGroup"})
+    request.ext_fields.Set(field, "G");
+  return request;
+}
+
+// ACCESS-3, ACCESS-6.
+SIM_TEST(Guard, EachRequestNeedsAUserAndARight) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T", {"All"});
+  b.Allow("Group:Other", {"All"});
+  const std::string offset = b.FirstOffsetOf("Secret");
+  const auto log_end = [&] {
+    return wire::FromJson<wire::KVTable>(
+               b.Ask(kRoot, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)).body)
+        .value()
+        .table.at("commitLogMaxOffset");
+  };
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  const std::string end_before = log_end();
+  for (int32_t number = 0; number < 3100; ++number) {
+    const auto code = static_cast<RequestCode>(number);
+    EXPECT_EQ(b.CodeOf(kNobody, AboutTheSecret(code, offset)), kRefused) << number;
+  }
+  for (const RequestRule& rule : kRequestRules) {
+    SCOPED_TRACE(wire::RequestCodeName(rule.code));
+    for (const Credentials& user :
+         {kNobody, Credentials{"root", "guess"}, Credentials{"eve", "x"}, kAlice}) {
+      if (user.name == "alice" && rule.code == RequestCode::kCheckClientConfig) continue;
+      const RemotingCommand answer = b.Ask(user, AboutTheSecret(rule.code, offset));
+      EXPECT_EQ(answer.response_code(), kRefused) << user.name;
+      EXPECT_TRUE(answer.body.empty());
+      EXPECT_THAT(answer.remark, Not(HasSubstr("can't be read")));
+    }
+  }
+  EXPECT_EQ(log_end(), end_before);
+
+  b.Allow("*", {"All"});
+  for (const RequestRule& rule : kRequestRules) {
+    const RemotingCommand answer = b.Ask(kAlice, AboutTheSecret(rule.code, offset));
+    EXPECT_EQ(answer.remark.starts_with("User:alice"), rule.scope == Scope::kSuperUser)
+        << wire::RequestCodeName(rule.code) << ": " << answer.remark;
+    EXPECT_NE(answer.response_code(), ResponseCode::kRequestCodeNotSupported)
+        << wire::RequestCodeName(rule.code);
+  }
+}
+
+// ACCESS-3.
+SIM_TEST(Guard, AnUnknownUserAndAWrongSecretGetOneAnswer) {
+  ClosedBroker b(ctx, sim);
+  EXPECT_EQ(b.Ask({"alice", "guess"}, SendRequest({})).remark,
+            b.Ask({"eve", "guess"}, SendRequest({})).remark);
+  EXPECT_EQ(b.CodeOf({"eve", ""}, SendRequest({})), kRefused);
+  EXPECT_EQ(b.CodeOf({"root", ""}, SendRequest({})), kRefused);
+}
+
+// ACCESS-6.
+SIM_TEST(Guard, AProducerAndAConsumerNeedTheirTopicAndGroupAlone) {
+  ClosedBroker b(ctx, sim, {{"traceTopicEnable", "true"}});
+  EXPECT_THAT(b.Ask(kAlice, SendRequest({})).remark,
+              AllOf(HasSubstr("Pub on Topic:T"), HasSubstr("no policy matches")));
+  b.Allow("Topic:T", {"Pub", "Sub"});
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, PullRequestOf({})), kRefused);
+  b.Allow("Group:G", {"Sub"});
+  EXPECT_THAT(BodiesOf(b.Ask(kAlice, PullRequestOf({}))), ElementsAre("in T", "hello"));
+  EXPECT_EQ(b.CodeOf(kAlice, HeartbeatRequest(ConsumerHeartbeat("c", "G", "%RETRY%G"))), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, HeartbeatRequest(ConsumerHeartbeat("c", "G", "Secret"))), kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({.topic = "%RETRY%G"})), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({.topic = "RMQ_SYS_TRACE_TOPIC"})), kServed);
+  for (const char* topic : {"%RETRY%H", "%DLQ%G", "RMQ_SYS_TRACE_TOPIC", "SCHEDULE_TOPIC_XXXX"}) {
+    EXPECT_THAT(b.Ask(kAlice, PullRequestOf({.topic = topic})).remark, HasSubstr("no policy"))
+        << topic;
+  }
+}
+
+// ACCESS-7.
+SIM_TEST(Guard, AnOffsetReachesNoMessageOfAnotherTopic) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T", {"Pub", "Sub"});
+  b.Allow("Group:G", {"Sub"});
+  const auto at = [](RequestCode code, const std::string& offset) {
+    return RawRequest(code, {{"topic", "T"},
+                             {"originTopic", "T"},
+                             {"group", "G"},
+                             {"delayLevel", "-1"},
+                             {"offset", offset},
+                             {"commitLogOffset", offset}});
+  };
+  const std::string secret = b.FirstOffsetOf("Secret");
+  for (const RequestCode code : {RequestCode::kViewMessageById, RequestCode::kConsumerSendMsgBack,
+                                 RequestCode::kEndTransaction}) {
+    EXPECT_THAT(b.Ask(kAlice, at(code, secret)).remark, HasSubstr("on Topic:Secret"));
+    for (const std::string& odd : {"+" + secret, " " + secret, secret + " "}) {
+      EXPECT_NE(b.CodeOf(kAlice, at(code, odd)), kServed) << odd;
+    }
+  }
+  EXPECT_EQ(b.CodeOf(kAlice, at(RequestCode::kViewMessageById, b.FirstOffsetOf("T"))), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, at(RequestCode::kConsumerSendMsgBack, b.FirstOffsetOf("T"))), kServed);
+}
+
+// ACCESS-9.
+SIM_TEST(Guard, AHeldPollGetsNoMessageAfterItsUserIsDisabled) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("*", {"Sub"});
+  std::optional<RemotingCommand> pulled;
+  std::optional<RemotingCommand> popped;
+  b.client.AskAsync(b.broker, Signed(kAlice, PullRequestOf({.offset = 1, .suspend_ms = 20'000})),
+                    pulled);
+  wire::PopMessageRequestHeader pop{.consumer_group = "P"};
+  ASSERT_EQ(b.CodeOf(kAlice, PopRequestOf(pop)), kServed);
+  pop.poll_time = 5000;
+  pop.born_time = sim.runtime().clock().WallNow().ms;
+  b.client.AskAsync(b.broker, Signed(kAlice, PopRequestOf(pop)), popped);
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  ASSERT_FALSE(pulled.has_value() || popped.has_value());
+
+  EXPECT_EQ(b.CodeOf(kRoot, UserRequest(RequestCode::kAuthUpdateUser,
+                                        {.username = "alice", .user_status = "disable"})),
+            kServed);
+  EXPECT_EQ(b.CodeOf(kRoot, SendRequest({})), kServed);
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  ASSERT_TRUE(pulled.has_value() && popped.has_value());
+  EXPECT_TRUE(pulled->body.empty());
+  EXPECT_TRUE(popped->body.empty());
+  EXPECT_EQ(b.Ask(kAlice, PullRequestOf({})).remark, "User:alice is disabled");
+}
+
+// ACCESS-8, ACCESS-12.
+SIM_TEST(Guard, UsersOutliveAKillAndNoSecretIsStoredOrShown) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Cluster:*", {"Get", "Update"});
+  b.Restart({});
+  const RemotingCommand get_alice = UserRequest(RequestCode::kAuthGetUser, {"alice"});
+  EXPECT_THAT(b.TextOf(kRoot, get_alice), HasSubstr("alice-secret"));
+  EXPECT_THAT(b.TextOf(kAlice, get_alice), AllOf(HasSubstr("alice"), Not(HasSubstr("secret"))));
+  EXPECT_THAT(b.TextOf(kAlice, wire::MakeRequest(RequestCode::kAuthListUser)),
+              AllOf(HasSubstr("root"), Not(HasSubstr("secret"))));
+  for (const auto& fields : {KeyValues{}, KeyValues{{std::string(wire::kDescribeField), "true"}}}) {
+    EXPECT_THAT(b.TextOf(kRoot, RawRequest(RequestCode::kGetBrokerConfig, fields)),
+                AllOf(HasSubstr("initAuthenticationUser"), Not(HasSubstr("root-secret"))));
+  }
+  EXPECT_NE(b.CodeOf(kRoot, ConfigRequest("authenticationEnabled=false")), kServed);
+  ASSERT_TRUE(b.broker.StopAndWait(ctx));
+  for (const char* file : {"/store/config/users.json", "/store/commitlog/00000000000000000000"}) {
+    EXPECT_THAT(b.broker.disk().ReadFile(file).value(),
+                AllOf(HasSubstr("sealedPassword"), Not(HasSubstr("alice-secret"))))
+        << file;
+  }
+}
+
+// ACCESS-8.
+SIM_TEST(Guard, AUserOfTheConfigurationStaysDeletedAndTheInnerUserStays) {
+  const KeyValues keys = {
+      {"innerClientAuthenticationCredentials", R"({"accessKey":"inner","secretKey":"one"})"}};
+  ClosedBroker b(ctx, sim, keys);
+  const Credentials inner{"inner", "one"};
+  EXPECT_THAT(b.Ask(kRoot, UserRequest(RequestCode::kAuthDeleteUser, {"inner"})).remark,
+              HasSubstr("is the inner user"));
+  EXPECT_THAT(b.TextOf(kRoot, UserRequest(RequestCode::kAuthGetUser, {"inner"})),
+              Not(HasSubstr("one")));
+  EXPECT_EQ(b.CodeOf(inner, UserRequest(RequestCode::kAuthDeleteUser, {"root"})), kServed);
+  b.Restart(keys);
+  EXPECT_EQ(b.CodeOf(kRoot, SendRequest({})), kRefused);
+  EXPECT_EQ(b.CodeOf(inner, SendRequest({})), kServed);
+}
+
+// ACCESS-12.
+SIM_TEST(Guard, PasswordsAreSealedAgainForANewInnerSecret) {
+  const auto inner = [](std::string_view secret, const std::string& former = "") {
+    return KeyValues{{"innerClientAuthenticationCredentials",
+                      fmt::format(R"({{"accessKey":"inner","secretKey":"{}"}})", secret)},
+                     {"formerInnerSecretKey", former}};
+  };
+  ClosedBroker b(ctx, sim, inner("one"));
+  b.Allow("Topic:T", {"Pub"});
+  b.Restart(inner("two"));
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kRefused);
+  EXPECT_EQ(b.CodeOf({"alice", ""}, SendRequest({})), kRefused);
+  b.Restart(inner("two", "one"));
+  EXPECT_EQ(b.CodeOf({"inner", "one"}, SendRequest({})), kServed);
+  EXPECT_EQ(b.CodeOf({"root", "one"}, SendRequest({})), kRefused);
+  ASSERT_TRUE(ctx.SleepFor(seconds(2)).has_value());
+  b.Restart(inner("two"));
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
+  EXPECT_EQ(b.CodeOf({"inner", "one"}, SendRequest({})), kRefused);
+}
+
+// ACCESS-13.
+SIM_TEST(Guard, OnlyASuperUserNamesAnotherSourceOrUser) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T", {"Pub"}, {"192.168.7.0/24"});
+  const auto through_proxy_of = [](const Credentials& proxy) {
+    access::Proxied proxied{.source = IpAddress::V4(192, 168, 7, 1), .proxy_user = proxy.name};
+    proxied.signature = access::SigningKey(proxy.secret).SignText(proxied.SignedText());
+    RemotingCommand request = SendRequest({});
+    request.ext_fields.Set(access::kProxiedField, proxied.ToString());
+    return request;
+  };
+  EXPECT_EQ(b.CodeOf(kAlice, through_proxy_of(kRoot)), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, through_proxy_of(kAlice)), kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, through_proxy_of({"root", "guess"})), kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kExchangeBrokerHaInfo,
+                                        {{"forwardedFor", "192.168.7.1:1"}})),
+            kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kRefused);
+  RemotingCommand request = SendRequest({});
+  request.ext_fields.Set(access::kOnBehalfOfField, "root");
+  EXPECT_EQ(b.CodeOf(kAlice, request), kRefused);
+  request.ext_fields.Set(access::kOnBehalfOfField, "alice");
+  EXPECT_THAT(b.Ask(kRoot, request).remark, HasSubstr("User:alice has no permission"));
+}
+
+// ACCESS-14.
+SIM_TEST(Guard, SaysWhichPolicyDecides) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T*", {"Pub"});
+  access::Question question{.user = "alice"};
+  question.Add(access::ResourceType::kTopic, "T", access::kPub);
+  const auto verdict =
+      wire::FromJson<access::Verdict>(b.Ask(kRoot, access::MakeQuestionRequest(question)).body)
+          .value();
+  EXPECT_TRUE(verdict.allowed);
+  EXPECT_EQ(verdict.reason, "the policy is Allow Pub on Topic:T* (Custom)");
+}
+
+// ACCESS-3, ACCESS-10.
+SIM_TEST_OPTIONS(Guard, InLogOnlyModeServesAllAndLogsAtABoundedRate, 1, WithWarnings()) {
+  ClosedBroker b(ctx, sim, {{"accessLogOnly", "true"}});
+  TheWarnings().lines.clear();
+  EXPECT_EQ(b.CodeOf({"eve\nforged", "x"}, SendRequest({})), kServed);
+  EXPECT_THAT(TheWarnings().lines, ElementsAre(AllOf(HasSubstr("would refuse SEND_MESSAGE_V2"),
+                                                     HasSubstr("User:eve?forged does not exist"))));
+  for (int i = 0; i < 100; ++i) EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
+  EXPECT_EQ(TheWarnings().lines.size(), 20U);
+  EXPECT_THAT(b.TextOf(kNobody, UserRequest(RequestCode::kAuthGetUser, {"root"})),
+              Not(HasSubstr("secret")));
+}
+
+// ACCESS-18.
+SIM_TEST(Guard, StrangersGetLittleTimeAndMemory) {
+  ClosedBroker b(ctx, sim, {{"maxConnectionsPerAddress", "12"}});
+  const auto dial = [&] {
+    return runtime::Dial(ctx, sim.runtime().network(), b.broker.address()).value();
+  };
+  const auto is_open = [&](runtime::Stream& stream) {
+    Context briefly = ctx.WithTimeout(milliseconds(200));
+    std::array<std::byte, 1> byte{};
+    const Result<size_t> read = runtime::ReadSome(briefly, stream, byte);
+    return !read.has_value() && read.error().code() == ErrorCode::kDeadlineExceeded;
+  };
+  const auto silent = dial();
+  std::string frame = wire::EncodeFrame(SendRequest({.body = std::string(15 << 20, 'x')}));
+  frame.pop_back();
+  std::vector<std::unique_ptr<runtime::Stream>> large;
+  for (int i = 0; i < 5; ++i) {
+    ASSERT_TRUE(runtime::WriteFully(ctx, *large.emplace_back(dial()), AsBytes(frame)).has_value());
+  }
+  EXPECT_TRUE(is_open(*large.back()));
+  EXPECT_FALSE(is_open(*large.front()));
+  EXPECT_TRUE(is_open(*silent));
+  while (large.size() < 11) large.push_back(dial());
+  EXPECT_TRUE(is_open(*large.back()));
+  EXPECT_FALSE(is_open(*dial()));
+
+  ASSERT_TRUE(ctx.SleepFor(seconds(11)).has_value());
+  EXPECT_FALSE(is_open(*silent));
+  EXPECT_TRUE(b.client.client().Connected(b.broker.address()));
+}
+
+// ACCESS-19.
+SIM_TEST(Guard, HoldsUsersAndTopicsToTheirRates) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("*", {"Pub"});
+  EXPECT_THAT(b.Ask(kRoot, ConfigRequest("sendRateLimits=User:alice")).remark,
+              HasSubstr("'User:alice' is not like"));
+  ASSERT_EQ(b.CodeOf(kRoot, ConfigRequest("sendRateLimits=User:alice=2, Topic:*=3")), kServed);
+  for (int second = 0; second < 2; ++second) {
+    EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
+    EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
+    const RemotingCommand third = b.Ask(kAlice, SendRequest({}));
+    EXPECT_EQ(third.response_code(), ResponseCode::kSystemBusy);
+    EXPECT_THAT(third.remark, HasSubstr("User:alice may send 2 times a second"));
+    EXPECT_EQ(b.CodeOf(kRoot, SendRequest({})), kServed);
+    EXPECT_THAT(b.Ask(kRoot, SendRequest({})).remark, HasSubstr("Topic:T may send 3"));
+    EXPECT_EQ(b.CodeOf(kRoot, SendRequest({.topic = "Secret"})), kServed);
+    ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  }
+}
+
+// ACCESS-10, ACCESS-15.
+SIM_TEST(Guard, AclEnableEnforcesThePlainFile) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_FALSE(broker.StartAndWait(ctx, {{"authenticationEnabled", "true"}}));
+  EXPECT_THAT(broker.error()->message(), HasSubstr("initAuthenticationUser"));
+  broker.disk().WriteFile("/plain_acl.yml",
+                          "accounts:\n- {accessKey: root, secretKey: root-secret, admin: true}\n"
+                          "- {accessKey: alice, secretKey: alice-secret, topicPerms: [T=PUB]}\n");
+  ASSERT_TRUE(
+      broker.StartAndWait(ctx, {{"aclEnable", "true"}, {"plainAclPath", "/plain_acl.yml"}}));
+  EXPECT_EQ(client.CodeOf(broker, Signed(kRoot, CreateTopicRequest("T"))), kServed);
+  EXPECT_EQ(client.CodeOf(broker, Signed(kAlice, SendRequest({}))), kServed);
+  EXPECT_EQ(client.CodeOf(broker, Signed(kAlice, PullRequestOf({}))), kRefused);
+  EXPECT_EQ(client.CodeOf(broker, SendRequest({})), kRefused);
+}
+
+}  // namespace
+}  // namespace rmq::broker

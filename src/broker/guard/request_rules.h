@@ -1,0 +1,162 @@
+// What each request needs of its user (ACCESS-6). Pure.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <string_view>
+
+#include "access/policy.h"
+#include "wire/request_code.h"
+
+namespace rmq::broker {
+
+enum class Scope : uint8_t {
+  kFields,  // the topic and the group that header fields name
+  kBody,    // those that the body names
+  kReply,   // as kFields, but a reply topic is open to each user
+  kCluster,
+  kAllTopics,
+  kAllGroups,
+  kSuperUser,
+};
+
+struct RequestRule {
+  wire::RequestCode code;
+  Scope scope;
+  access::Actions actions = 0;
+  std::string_view topic_field = {};
+  std::string_view group_field = {};
+  // ACCESS-7: this field has the offset of a message, on whose topic `actions` are needed.
+  std::string_view offset_field = {};
+};
+
+consteval auto MakeRequestRules() {
+  using namespace access;
+  using enum Scope;
+  using Code = wire::RequestCode;
+  constexpr Actions kRead = kSub | kGet;
+  auto rules = std::to_array<RequestRule>({
+      // Messages
+      {Code::kSendMessage, kFields, kPub, "topic"},
+      {Code::kSendMessageV2, kFields, kPub, "b"},
+      {Code::kSendBatchMessage, kFields, kPub, "b"},
+      {Code::kSendReplyMessage, kReply, kPub, "topic"},
+      {Code::kSendReplyMessageV2, kReply, kPub, "b"},
+      {Code::kRecallMessage, kFields, kPub, "topic"},
+      {Code::kEndTransaction, kFields, kPub, {}, {}, "commitLogOffset"},
+      {Code::kConsumerSendMsgBack, kFields, kSub, {}, "group", "offset"},
+      {Code::kViewMessageById, kFields, kRead, {}, {}, "offset"},
+      {Code::kPullMessage, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kLitePullMessage, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kQueryMessage, kFields, kRead, "topic"},
+      // These two reach a message of any topic by its id.
+      {Code::kResumeCheckHalfMessage, kAllTopics, kUpdate},
+      {Code::kConsumeMessageDirectly, kAllTopics, kRead, {}, "consumerGroup"},
+
+      // POP
+      {Code::kPopMessage, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kNotification, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kPeekMessage, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kPollingInfo, kFields, kRead, "topic", "consumerGroup"},
+      {Code::kAckMessage, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kBatchAckMessage, kBody, kSub},
+      {Code::kChangeMessageInvisibleTime, kFields, kSub, "topic", "consumerGroup"},
+
+      // Offsets
+      {Code::kQueryConsumerOffset, kFields, kRead, "topic", "consumerGroup"},
+      {Code::kUpdateConsumerOffset, kFields, kSub | kUpdate, "topic", "consumerGroup"},
+      {Code::kGetMaxOffset, kFields, kRead, "topic"},
+      {Code::kGetMinOffset, kFields, kRead, "topic"},
+      {Code::kSearchOffsetByTimestamp, kFields, kRead, "topic"},
+      {Code::kGetEarliestMsgStoreTime, kFields, kRead, "topic"},
+
+      // Clients
+      {Code::kHeartBeat, kBody, kSub},
+      {Code::kUnregisterClient, kBody, kSub},
+      {Code::kGetConsumerListByGroup, kFields, kRead, {}, "consumerGroup"},
+      {Code::kCheckClientConfig, kBody},
+      {Code::kLockBatchMq, kBody, kSub},
+      {Code::kUnlockBatchMq, kBody, kSub},
+      {Code::kQueryAssignment, kBody, kSub},
+      {Code::kSetMessageRequestMode, kBody, kUpdate},
+      {Code::kGetAllMessageRequestMode, kCluster, kGet},
+      {Code::kRegisterFilterServer, kSuperUser},
+      {Code::kRegisterMessageFilterClass, kFields, kSub, "topic", "consumerGroup"},
+
+      // Topics
+      {Code::kUpdateAndCreateTopic, kFields, kCreate, "topic"},
+      {Code::kUpdateAndCreateTopicList, kBody, kCreate},
+      {Code::kDeleteTopicInBroker, kFields, kDelete, "topic"},
+      {Code::kGetAllTopicConfig, kAllTopics, kGet | kList},
+      {Code::kGetTopicConfig, kFields, kRead | kPub, "topic"},
+      {Code::kGetTopicStatsInfo, kFields, kGet, "topic"},
+      {Code::kGetSystemTopicListFromBroker, kAllTopics, kGet | kList},
+
+      // Groups
+      {Code::kUpdateAndCreateSubscriptionGroup, kBody, kCreate},
+      {Code::kUpdateAndCreateSubscriptionGroupList, kBody, kCreate},
+      {Code::kDeleteSubscriptionGroup, kFields, kDelete, {}, "groupName"},
+      {Code::kGetAllSubscriptionGroupConfig, kAllGroups, kGet | kList},
+      {Code::kGetSubscriptionGroupConfig, kFields, kRead, {}, "group"},
+      {Code::kGetConsumerConnectionList, kFields, kGet, {}, "consumerGroup"},
+      {Code::kGetProducerConnectionList, kCluster, kGet},
+      {Code::kGetAllProducerInfo, kCluster, kGet},
+      {Code::kGetConsumeStats, kFields, kGet, "topic", "consumerGroup"},
+      {Code::kGetBrokerConsumeStats, kCluster, kGet},
+      {Code::kQueryConsumeTimeSpan, kFields, kGet, "topic", "group"},
+      {Code::kQueryTopicConsumeByWho, kFields, kGet, "topic"},
+      {Code::kQueryTopicsByConsumer, kFields, kGet, {}, "group"},
+      {Code::kQuerySubscriptionByConsumer, kFields, kGet, "topic", "group"},
+      {Code::kGetAllConsumerOffset, kCluster, kGet},
+      {Code::kGetAllDelayOffset, kCluster, kGet},
+      {Code::kGetTimerCheckPoint, kCluster, kGet},
+      {Code::kGetTimerMetrics, kCluster, kGet},
+      {Code::kCloneGroupOffset, kFields, kUpdate, "topic", "destGroup"},
+      {Code::kInvokeBrokerToResetOffset, kFields, kUpdate, "topic", "group"},
+      {Code::kGetConsumerRunningInfo, kFields, kGet, {}, "consumerGroup"},
+
+      // The broker itself
+      {Code::kCleanExpiredConsumeQueue, kCluster, kUpdate | kDelete},
+      {Code::kCleanUnusedTopic, kCluster, kUpdate | kDelete},
+      {Code::kDeleteExpiredCommitLog, kCluster, kUpdate | kDelete},
+      {Code::kQueryConsumeQueue, kFields, kGet, "topic"},
+      {Code::kGetBrokerHaStatus, kCluster, kGet},
+      {Code::kExchangeBrokerHaInfo, kSuperUser},
+      {Code::kGetColdDataFlowCtrInfo, kCluster, kGet},
+      {Code::kGetBrokerConfig, kCluster, kGet},
+      {Code::kUpdateBrokerConfig, kCluster, kUpdate},
+      {Code::kGetBrokerRuntimeInfo, kCluster, kGet},
+      {Code::kViewBrokerStatsData, kCluster, kGet},
+
+      // Users and policies
+      {Code::kAuthCreateUser, kSuperUser},
+      {Code::kAuthUpdateUser, kSuperUser},
+      {Code::kAuthDeleteUser, kSuperUser},
+      {Code::kAuthGetUser, kCluster, kGet},
+      {Code::kAuthListUser, kCluster, kGet},
+      {Code::kAuthCreateAcl, kSuperUser},
+      {Code::kAuthUpdateAcl, kSuperUser},
+      {Code::kAuthDeleteAcl, kSuperUser},
+      {Code::kAuthGetAcl, kCluster, kGet},
+      {Code::kAuthListAcl, kCluster, kGet},
+  });
+  std::ranges::sort(rules, {}, &RequestRule::code);
+  return rules;
+}
+
+inline constexpr auto kRequestRules = MakeRequestRules();
+
+// Null: the broker does not serve it.
+constexpr const RequestRule* FindRule(wire::RequestCode code) {
+  const auto* found = std::ranges::lower_bound(kRequestRules, code, {}, &RequestRule::code);
+  return found != kRequestRules.end() && found->code == code ? found : nullptr;
+}
+
+// A request code that does not compile unless it has a rule.
+struct RuledCode {
+  consteval RuledCode(wire::RequestCode code)  // NOLINT: converts
+      : rule(*std::ranges::find(kRequestRules, code, &RequestRule::code)) {}
+  RequestRule rule;
+};
+
+}  // namespace rmq::broker

@@ -1,0 +1,71 @@
+// ACCESS-15, ACCESS-17.
+#include "config/plain_acl.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace rmq::config {
+namespace {
+
+using testing::ElementsAre;
+using testing::StartsWith;
+
+TEST(PlainAcl, IsReadAsPeopleSaveIt) {
+  const PlainAcl acl = ParsePlainAcl("acl.yml",
+                                     "\xEF\xBB\xBF# ours\r\n"
+                                     "globalWhiteRemoteAddresses:\r\n"
+                                     "- 10.10.103.*\r\n"
+                                     "accounts:\r\n"
+                                     "  - accessKey: shop\r\n"
+                                     "    SecretKey: 012345678  # a number to YAML\r\n"
+                                     "    whiteRemoteAddress:\r\n"
+                                     "    admin: False\r\n"
+                                     "    defaultTopicPerm: SUB\r\n"
+                                     "    topicPerms: [a=DENY, 'b = pub|sub', c=PUB]\r\n"
+                                     "    groupPerms:\r\n"
+                                     "  - {accessKey: root, secretKey: 'x', admin: true}\r\n")
+                           .value();
+  EXPECT_THAT(
+      acl.warnings,
+      ElementsAre(StartsWith("acl.yml:3: globalWhiteRemoteAddresses: clients at 10.10.103.*")));
+  ASSERT_EQ(acl.accounts.size(), 2U);
+  EXPECT_EQ(acl.accounts[0].credentials.secret, "012345678");
+  EXPECT_FALSE(acl.accounts[0].is_admin);
+  EXPECT_TRUE(acl.accounts[1].is_admin);
+  const auto rights = [&](std::string_view name,
+                          access::ResourceType type = access::ResourceType::kTopic) {
+    const auto has = [&](access::Actions action) {
+      return acl.accounts[0].policies.Decide({type, name, action}, {}).allowed;
+    };
+    return std::string(has(access::kPub) ? "P" : "") + (has(access::kSub) ? "S" : "");
+  };
+  EXPECT_EQ(rights("a"), "");
+  EXPECT_EQ(rights("b"), "PS");
+  EXPECT_EQ(rights("c"), "P");
+  EXPECT_EQ(rights("d"), "S");
+  EXPECT_EQ(rights("d", access::ResourceType::kGroup), "");
+}
+
+TEST(PlainAcl, AMisspeltWordIsNamedWithItsLine) {
+  const auto fault = [](const std::string& line) {
+    return std::string(
+        ParsePlainAcl("f", "accounts:\n- accessKey: a\n  secretKey: s\n" + line).error().message());
+  };
+  EXPECT_THAT(fault("  defaultTopicPerm: DENNY"), StartsWith("f:4: defaultTopicPerm: 'DENNY'"));
+  EXPECT_THAT(fault("  topicPerms:\n  - t=PUB|DENY"), StartsWith("f:5: topicPerms: 'PUB|DENY'"));
+  EXPECT_THAT(fault("  topicPerms:\n  - t"), StartsWith("f:5: topicPerms: must be like"));
+  EXPECT_THAT(fault("  topicPerm: []"), StartsWith("f:4: topicPerm: unknown key"));
+  EXPECT_THAT(fault("  admin: maybe"), StartsWith("f:4: admin: "));
+  EXPECT_THAT(fault("- accessKey: a\n  secretKey: t"),
+              StartsWith("f:4: accessKey: a is there twice"));
+  EXPECT_THAT(fault("- accessKey: b"), StartsWith("f:4: secretKey: is missing"));
+  EXPECT_THAT(fault("  admin: true\n x: [\n"), StartsWith("f:5: not YAML"));
+}
+
+TEST(ToolsFile, HasCredentialsOrNothing) {
+  EXPECT_EQ(ParseToolsFile("f", "accessKey: a\r\nsecretKey: 123\r\n").value().secret, "123");
+  EXPECT_TRUE(ParseToolsFile("f", "# nothing\n").value().empty());
+}
+
+}  // namespace
+}  // namespace rmq::config
