@@ -17,7 +17,7 @@ add_library(rmq_harness STATIC
   harness/checkers/promptness.cc harness/checkers/queue_reader.cc
   harness/checkers/disk_witness.cc harness/checkers/link_witness.cc harness/checkers/log_auditor.cc
   harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc
-  harness/cluster/fleet.cc harness/workloads/remoting_channel.cc)
+  harness/cluster/fleet.cc harness/workloads/remoting_channel.cc harness/workloads/intruder.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
@@ -145,4 +145,4 @@ rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc consol
 
 # gRPC clients, proxies and brokers.
 rmq_test(NAME proxy_test SRCS scenarios/proxy_calls_test.cc scenarios/proxy_ports_test.cc
-  scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness)
+  scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/proxy_access_test.cc DEPS rmq::harness)

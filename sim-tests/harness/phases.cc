@@ -61,6 +61,7 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     probes_->offsets.Start();
     probes_->locks.Start();
   }
+  if (cluster_.options().closed) intruder_.emplace(cluster_, oracle_).Start();
   runtime::Gate storm;
   if (shop_wait_ > milliseconds(0)) {
     ctx.executor().Spawn(storm, "shop", [this](Context& own) { shop_.Run(own, shop_wait_); });
@@ -97,6 +98,7 @@ void Phases::Heal(Context& ctx) {
     probes_->locks.Kill();
   }
   stranger_.Kill();
+  if (intruder_.has_value()) intruder_->Kill();
   tenant_.Kill();
   shop_.StopSelling();
   if (poppers_.has_value()) poppers_->Finish();

@@ -12,6 +12,7 @@
 #include "harness/faults/fault_plan.h"
 #include "harness/workloads/administrator.h"
 #include "harness/workloads/caller.h"
+#include "harness/workloads/intruder.h"
 #include "harness/workloads/lock_prober.h"
 #include "harness/workloads/offset_prober.h"
 #include "harness/workloads/operator.h"
@@ -86,6 +87,7 @@ class Phases {
   Auditor auditor_;
   Operator operator_;
   Stranger stranger_;
+  std::optional<Intruder> intruder_;  // if the cluster is closed
   Tenant tenant_;
   std::optional<FilterFleet> filters_;
   std::optional<Caller> caller_;

@@ -187,6 +187,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   // SWARM-20.
   const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
   if (twin == Twin::kNone) servers.shapes = DrawShapes(draws);
+  servers.closed = twin == Twin::kNone && draws.Draw("cluster: closed", sim::kNoObject, 6) == 1;
   const auto is_single = [&](size_t broker) {
     return broker >= servers.shapes.size() || servers.shapes[broker].size == 1;
   };
@@ -299,7 +300,9 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   for (const GroupShape& shape : DrawShapes(draws)) {
     if (shape.size > 1) traits.insert(shape.is_dledger() ? "dledger" : "pair");
   }
-  if (traits.empty()) traits.insert("alone");
+  const bool is_alone = traits.empty();
+  if (draws.Draw("cluster: closed", sim::kNoObject, 6) == 1) traits.insert("closed");
+  if (is_alone) traits.insert("alone");
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");
   if (std::ranges::find(keys, no_threads) == keys.end()) traits.insert("threads");

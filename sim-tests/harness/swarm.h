@@ -66,8 +66,8 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group;
 // and whether its brokers have network executors.
-inline constexpr std::array<std::string_view, 4> kSeedTraits = {"alone", "pair", "dledger",
-                                                                "threads"};
+inline constexpr std::array<std::string_view, 5> kSeedTraits = {"alone", "pair", "dledger",
+                                                                "threads", "closed"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

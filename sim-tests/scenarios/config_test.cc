@@ -58,6 +58,9 @@ void AddTexts(const ConfigKey& key, HotKey& hot) {
     hot.illegal = {"n0"};
   } else if (key.name == "retiredReplicaIds") {
     hot.legal = {"", "2", "1, former-master;10.0.0.7"};
+  } else if (key.name == "sendRateLimits") {
+    hot.legal = {"", "User:*=1", "Topic:other=1; topic:* = 2147483647"};
+    hot.illegal = {"5", "Topic:a", "Topic:a=0", "Topic:a*=1", "Group:a=1"};
   } else if (key.name == "regionId") {
     hot.legal = {"", "r", "a region = with anything\\"};
   } else {

@@ -1,8 +1,10 @@
 // Filter Servers between our broker and its consumers: spec/filter/filter-server.md.
+#include "access/signature.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/filter_fleet.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
+#include "wire/access_bodies.h"
 #include "wire/json_bean.h"
 #include "wire/pull_headers.h"
 
@@ -19,8 +21,9 @@ using wire::ResponseCode;
 // One broker with one queue and two Filter Servers, and consumers that talk as Java's do.
 class Market : public Scenario {
  public:
-  Market(Context& ctx, sim::Simulation& sim, KeyValues keys = {})
-      : Scenario(ctx, sim, {.name_servers = 1, .brokers = 1, .broker_keys = QuietDisk()}),
+  Market(Context& ctx, sim::Simulation& sim, KeyValues keys = {}, bool closed = false)
+      : Scenario(ctx, sim,
+                 {.name_servers = 1, .brokers = 1, .broker_keys = QuietDisk(), .closed = closed}),
         filters(cluster(), oracle(), std::move(keys)) {
     Begin(/*queues=*/1);
     SleepFor(seconds(2));
@@ -80,6 +83,31 @@ class Market : public Scenario {
   int offers_ = 0;
   int64_t version_ = 0;
 };
+
+// ACCESS-20.
+SIM_TEST(FilterServer, ServesThoseAloneWhomItsBrokerWouldServe) {
+  Market market(ctx, sim, {}, /*closed=*/true);
+  market.Subscribe("reds", "TAGS = 'red'");
+  market.Offer("red");
+  EXPECT_EQ(market.Pull("reds", 0), "0 1 red-0");
+  wire::RemotingCommand create =
+      wire::MakeRequest(RequestCode::kAuthCreateUser, wire::UserRequestHeader{"alice"});
+  create.body = Bytes::Copy(wire::EncodeUserInfo({"alice", "secret"}));
+  ASSERT_EQ(market.Ask(market.broker().address, std::move(create)).code, 0);
+  for (const access::Credentials& user :
+       {access::Credentials(), {"inner", "guess"}, {"alice", "secret"}}) {
+    remoting::Client other(sim.runtime(), nullptr);
+    other.SignWith(access::SignerFor(user));
+    const wire::PullMessageRequestHeader pull{.consumer_group = "reds",
+                                              .topic = market.kTopic,
+                                              .max_msg_nums = 32,
+                                              .sys_flag = wire::kPullAtFilterServerFlag};
+    const auto answer = other.Call(ctx, market.filters.address(0),
+                                   wire::MakeRequest(RequestCode::kPullMessage, pull));
+    EXPECT_EQ(answer.value().response_code(), ResponseCode::kNoPermission) << user.name;
+    other.Close(ctx);
+  }
+}
 
 // FILTERSRV-1, FILTERSRV-2.
 SIM_TEST(FilterServer, IsInRoutesWhileItLivesAndThenTheBrokerIs) {

@@ -92,7 +92,7 @@ TEST(ProxyConfig, IsReadAsPeopleSaveItAndNamesWhatIsWrong) {
     return std::string(proxy::ReadProxyConfig(json, config).error().message());
   };
   EXPECT_EQ(fault(R"({"grpcServerPort": 70000})"), "grpcServerPort: not a number from 0 to 65535");
-  EXPECT_THAT(fault(R"({"authenticationEnabled": true})"), HasSubstr("authenticationEnabled: "));
+  EXPECT_THAT(fault(R"({"enableACL": true})"), HasSubstr("enableACL: "));
 }
 
 // PROXY-2.

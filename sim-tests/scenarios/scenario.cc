@@ -45,9 +45,10 @@ Scenario::Scenario(Context& ctx, sim::Simulation& sim, ClusterOptions options)
       sim_(sim),
       cluster_(sim, oracle_, WithSmallFiles(std::move(options))),
       inspector_(cluster_, oracle_, {kTopic}, {}),
-      client_(*client::ClientInstance::Create(
-          sim.runtime(),
-          {.name_servers = cluster_.name_server_list(), .instance_name = "scenario"})),
+      client_(*client::ClientInstance::Create(sim.runtime(),
+                                              {.name_servers = cluster_.name_server_list(),
+                                               .instance_name = "scenario",
+                                               .credentials = cluster_.credentials()})),
       producer_(*client::Producer::Create(
           *client_, {.group = "senders", .retries = 0, .compress_above = SIZE_MAX})),
       reader_(*client::PullConsumer::Create(*client_, {.group = "readers"})) {}

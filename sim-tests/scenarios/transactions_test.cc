@@ -118,6 +118,27 @@ SIM_TEST_SEEDS(TransactionScenario, WhatIsInTheBooksIsDeliveredAndNothingElse, 5
   EXPECT_THAT(town.Findings(), IsEmpty());
 }
 
+// ACCESS-1.
+SIM_TEST(TransactionScenario, TheAnswerToACheckIsSigned) {
+  Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1, .closed = true});
+  town.Begin(1);
+  const auto producer =
+      client::TransactionProducer::Create(
+          town.client(), {.group = "shops"}, {.topics = {Scenario::kTopic}},
+          [](Context&, const client::MessageExt&) { return TransactionState::kCommit; })
+          .value();
+  client::Message message;
+  message.topic = Scenario::kTopic;
+  message.body = Bytes::Copy(BodyOf("order", 50));
+  const auto unknown = [](Context&, const client::Message&, std::string_view) {
+    return TransactionState::kUnknown;
+  };
+  EXPECT_TRUE(producer->Send(ctx, message, unknown).has_value());
+  town.SleepFor(minutes(2));
+  EXPECT_THAT(town.Read(), testing::ElementsAre("order"));
+  producer->Close(ctx);
+}
+
 // The half message was answered, and not readable behind an operator's change.
 SIM_TEST(TransactionScenario, ACommitThatOvertakesASyncNeedsNoCheck) {
   Scenario town(ctx, sim,

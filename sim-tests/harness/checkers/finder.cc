@@ -53,9 +53,10 @@ void Finder::Check(Context& ctx, const std::map<MessageQueue, Oracle::QueueConte
   sim::Draws& draws = cluster_.sim().draws();
   const uint64_t count = draws.Draw("finder: how many", sim::kNoObject, kMostLookedFor + 1);
   if (count == 0) return;
-  auto client = client::ClientInstance::Create(
-      cluster_.sim().runtime(),
-      {.name_servers = cluster_.name_server_list(), .instance_name = "finder"});
+  auto client = client::ClientInstance::Create(cluster_.sim().runtime(),
+                                               {.name_servers = cluster_.name_server_list(),
+                                                .instance_name = "finder",
+                                                .credentials = cluster_.credentials()});
   auto reader = client::PullConsumer::Create(**client, {.group = "finder"});
   for (uint64_t i = 0; i < count; ++i) {
     const auto& [queue, contents] =

@@ -33,9 +33,10 @@ Result<void> Tell(Context& ctx, client::ClientInstance& client, const BrokerAt& 
 
 void AskEachBroker(Context& ctx, Cluster& cluster, Oracle& oracle, const std::string& name,
                    const std::function<Result<void>(client::ClientInstance&, int broker)>& ask) {
-  const auto client = client::ClientInstance::Create(
-                          cluster.sim().runtime(),
-                          {.name_servers = cluster.name_server_list(), .instance_name = name})
+  const auto client = client::ClientInstance::Create(cluster.sim().runtime(),
+                                                     {.name_servers = cluster.name_server_list(),
+                                                      .instance_name = name,
+                                                      .credentials = cluster.credentials()})
                           .value();
   for (int broker = 0; broker < cluster.broker_count(); ++broker) {
     const Result<void> answered = WithRetries(ctx, [&] { return ask(*client, broker); });

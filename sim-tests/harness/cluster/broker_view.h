@@ -20,9 +20,11 @@ template <typename Inspect>
 void WithClient(Context& ctx, sim::Simulation& sim, const std::string& name_servers,
                 const std::string& name, Inspect inspect) {
   // What a NameServer has just forgotten must not be shown half a minute longer.
-  auto client = client::ClientInstance::Create(
-      sim.runtime(),
-      {.name_servers = name_servers, .instance_name = name, .route_interval = seconds(1)});
+  auto client =
+      client::ClientInstance::Create(sim.runtime(), {.name_servers = name_servers,
+                                                     .instance_name = name,
+                                                     .route_interval = seconds(1),
+                                                     .credentials = SimulatedInnerUser()});
   inspect(**client);
   (*client)->Close(ctx);
 }

@@ -201,7 +201,8 @@ void Cluster::StartNameServer(int number) {
   node.process = &sim_.Start(
       *node.machine, "namesrv", [this, number, life](Context& ctx, runtime::Runtime& runtime) {
         namesrv::NameServerOptions options;
-        options.overrides = {{"listenPort", fmt::to_string(kNameServerPort)}};
+        options.overrides = AccessKeys();
+        options.overrides.emplace_back("listenPort", fmt::to_string(kNameServerPort));
         options.started = [this, number, life](Endpoint) {
           Node& own = name_servers_[At(number)];
           if (own.life == life) own.serving = !own.stopping;
@@ -213,6 +214,13 @@ void Cluster::StartNameServer(int number) {
       });
 }
 
+KeyValues Cluster::AccessKeys() const {
+  if (!options_.closed) return {};
+  return {{"authenticationEnabled", "true"},
+          {"authorizationEnabled", "true"},
+          {"innerClientAuthenticationCredentials", access::InnerUserJson(credentials())}};
+}
+
 KeyValues Cluster::BrokerKeys(int number) const {
   KeyValues keys = {{"brokerName", BrokerName(BrokerOf(number))},
                     {"brokerClusterName", "sim"},
@@ -221,6 +229,7 @@ KeyValues Cluster::BrokerKeys(int number) const {
                     {"storePathRootDir", kStoreRoot},
                     {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
                     {"defaultTopicQueueNums", "4"}};
+  std::ranges::move(AccessKeys(), std::back_inserter(keys));
   keys.insert(keys.end(), options_.broker_keys.begin(), options_.broker_keys.end());
   if (has_replicas() && !shape(BrokerOf(number)).is_dledger()) {
     std::erase_if(keys, [](const auto& key) { return key.first == "preferredLeaderId"; });

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/options.h"
 #include "harness/checkers/disk_witness.h"
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/group_shape.h"
@@ -34,6 +35,11 @@ struct BrokerAt {
   std::string address;
 };
 
+// The inner user of a closed cluster.
+inline access::Credentials SimulatedInnerUser() {
+  return {"inner", "inner-secret"};
+}
+
 struct ClusterOptions {
   int name_servers = 2;
   int brokers = 2;
@@ -42,6 +48,7 @@ struct ClusterOptions {
   sim::DiskOptions disk;
   bool large_files = false;  // too large to be read whole: they are neither damaged nor compared
   std::vector<GroupShape> shapes;  // by broker; those behind its end are single
+  bool closed = false;             // SWARM-46: access control is on
 };
 
 class Cluster {
@@ -125,6 +132,12 @@ class Cluster {
   sim::Process& broker(int number) { return *brokers_[At(number)].process; }
   sim::Machine& broker_machine(int number) { return *brokers_[At(number)].machine; }
   sim::Machine& name_server_machine(int number) { return *name_servers_[At(number)].machine; }
+
+  // With which its clients sign, and its servers. Both are empty unless it is closed.
+  access::Credentials credentials() const {
+    return options_.closed ? SimulatedInnerUser() : access::Credentials();
+  }
+  KeyValues AccessKeys() const;
 
   // "10.0.0.2:9876;10.0.0.3:9876"
   std::string name_server_list() const;

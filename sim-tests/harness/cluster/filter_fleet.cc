@@ -17,6 +17,7 @@ int NodeOfFilterServer(const Cluster& cluster, size_t number) {
 
 FleetOptions FilterServers(const Cluster& cluster, KeyValues keys) {
   keys.emplace_back("filterServerPort", std::to_string(kFilterServerPort));
+  std::ranges::move(cluster.AccessKeys(), std::back_inserter(keys));
   const auto run = [&cluster, keys](Context& ctx, runtime::Runtime& runtime, size_t number) {
     KeyValues own = keys;
     own.emplace_back("connectWhichBroker",

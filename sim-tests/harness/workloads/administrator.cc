@@ -70,7 +70,8 @@ std::string Administrator::NewestTopic(int broker) const {
 
 void Administrator::Work(Context& ctx, runtime::Runtime& runtime) {
   const auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()})
+      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
+                                               .credentials = cluster_.credentials()})
           .value();
   sim::Draws& draws = sim_.draws();
   while (ctx.SleepFor(DrawPause(draws, "admin: pause", sim::kNoObject, kMeanTimeToChange))

@@ -25,8 +25,12 @@ v2::Message MessageWith(const wire::ReceiptHandle& handle) {
 // A pop with a holder is a push consumer's. The proxy names the holder itself, after the client id.
 class GrpcChannel final : public PopChannel {
  public:
-  GrpcChannel(runtime::Runtime& runtime, std::string proxy, std::string name)
-      : runtime_(runtime), proxy_(std::move(proxy)), name_(std::move(name)) {
+  GrpcChannel(runtime::Runtime& runtime, std::string proxy, std::string name,
+              access::Credentials credentials)
+      : runtime_(runtime),
+        proxy_(std::move(proxy)),
+        name_(std::move(name)),
+        credentials_(std::move(credentials)) {
     StartClient();
   }
 
@@ -90,13 +94,15 @@ class GrpcChannel final : public PopChannel {
 
  private:
   void StartClient() {
-    client_.emplace(runtime_, proxy::TestClientOptions{
-                                  .address = proxy_, .id = fmt::format("{}@{}", name_, ++lives_)});
+    client_.emplace(runtime_, proxy::TestClientOptions{.address = proxy_,
+                                                       .id = fmt::format("{}@{}", name_, ++lives_),
+                                                       .credentials = credentials_});
   }
 
   runtime::Runtime& runtime_;
   const std::string proxy_;
   const std::string name_;
+  const access::Credentials credentials_;
   std::optional<proxy::TestClient> client_;
   int lives_ = 0;
 };
@@ -104,8 +110,9 @@ class GrpcChannel final : public PopChannel {
 }  // namespace
 
 std::unique_ptr<PopChannel> MakeGrpcChannel(runtime::Runtime& runtime, std::string proxy,
-                                            std::string name) {
-  return std::make_unique<GrpcChannel>(runtime, std::move(proxy), std::move(name));
+                                            std::string name, access::Credentials credentials) {
+  return std::make_unique<GrpcChannel>(runtime, std::move(proxy), std::move(name),
+                                       std::move(credentials));
 }
 
 }  // namespace rmq::simtest

@@ -28,7 +28,8 @@ void LockProber::Start() {
 
 void LockProber::Work(Context& ctx, runtime::Runtime& runtime) {
   const auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()})
+      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
+                                               .credentials = cluster_.credentials()})
           .value();
   sim::Draws& draws = sim_.draws();
   while (

@@ -49,7 +49,8 @@ OffsetProber::OffsetProber(Cluster& cluster, Oracle& oracle)
 void OffsetProber::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) {
     const auto client =
-        client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()})
+        client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
+                                                 .credentials = cluster_.credentials()})
             .value();
     runtime::TaskGroup brokers(ctx);
     for (int broker = 0; broker < cluster_.broker_count(); ++broker) {

@@ -27,8 +27,9 @@ bool Operator::IsWatched(const std::string& group) const {
 }
 
 void Operator::Work(Context& ctx, runtime::Runtime& runtime) {
-  auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()});
+  auto client = client::ClientInstance::Create(
+      runtime,
+      {.name_servers = cluster_.name_server_list(), .credentials = cluster_.credentials()});
   sim::Draws& draws = sim_.draws();
   for (;;) {
     const nanoseconds pause = DrawPause(draws, "operator: pause", sim::kNoObject, kOperatorsPause);

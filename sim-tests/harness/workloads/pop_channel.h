@@ -57,6 +57,6 @@ std::unique_ptr<PopChannel> MakeRemotingChannel(client::ClientInstance& client,
                                                 std::function<BrokerAt()> node);
 // REQUIRES: kBuildHasProxies.
 std::unique_ptr<PopChannel> MakeGrpcChannel(runtime::Runtime& runtime, std::string proxy,
-                                            std::string name);
+                                            std::string name, access::Credentials credentials);
 
 }  // namespace rmq::simtest

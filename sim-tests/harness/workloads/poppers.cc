@@ -47,6 +47,7 @@ Poppers::Poppers(Cluster& cluster, Oracle& oracle, int broker, bool with_proxies
     proxy::ProxyConfig config = SimulatedProxyConfig(cluster.name_server_list());
     config.default_invisible_ms = kProxyLease.count();
     config.check_message_type = false;
+    config.inner_user = cluster.credentials();
     proxies_.emplace(sim_, oracle, Proxies(config));
   }
 }
@@ -68,8 +69,9 @@ Poppers::Channels Poppers::MakeChannels(runtime::Runtime& runtime, client::Clien
   channels.push_back(MakeRemotingChannel(client, [this, number] { return AnyNode(number); }));
   if constexpr (kBuildHasProxies) {
     for (size_t i = 0; proxies_.has_value() && i < proxies_->size(); ++i) {
-      channels.push_back(
-          MakeGrpcChannel(runtime, proxies_->address(i), fmt::format("grpc-{}-{}", number, i)));
+      channels.push_back(MakeGrpcChannel(runtime, proxies_->address(i),
+                                         fmt::format("grpc-{}-{}", number, i),
+                                         cluster_.credentials()));
     }
   }
   return channels;
@@ -78,7 +80,8 @@ Poppers::Channels Poppers::MakeChannels(runtime::Runtime& runtime, client::Clien
 void Poppers::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) {
     const auto client =
-        client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()})
+        client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
+                                                 .credentials = cluster_.credentials()})
             .value();
     while (!SetUp(ctx, *client).has_value() && ctx.SleepFor(kPauseAfterFailedPop).has_value()) {
     }

@@ -91,7 +91,8 @@ WallTime Shop::TimeAt(int broker, milliseconds from_now) {
 
 void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
   const auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()})
+      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
+                                               .credentials = cluster_.credentials()})
           .value();
   const auto timers = client::Producer::Create(*client, {.group = "shop"}).value();
   const auto check = [this](Context&, const client::MessageExt& half) {
@@ -264,8 +265,9 @@ void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
     return cluster_.ClockDoubt(Cluster::BrokerNamed(order.broker), order.sent);
   });
   const auto client =
-      client::ClientInstance::Create(
-          sim_.runtime(), {.name_servers = cluster_.name_server_list(), .instance_name = "shop"})
+      client::ClientInstance::Create(sim_.runtime(), {.name_servers = cluster_.name_server_list(),
+                                                      .instance_name = "shop",
+                                                      .credentials = cluster_.credentials()})
           .value();
   const auto reader = client::PullConsumer::Create(*client, {.group = "shop"}).value();
   const auto look = [&] { return WithRetries(ctx, [&] { return Look(ctx, *client, *reader); }); };

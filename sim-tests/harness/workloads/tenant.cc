@@ -35,8 +35,9 @@ void Tenant::Start() {
 }
 
 void Tenant::Work(Context& ctx, runtime::Runtime& runtime) {
-  auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list()});
+  auto client = client::ClientInstance::Create(
+      runtime,
+      {.name_servers = cluster_.name_server_list(), .credentials = cluster_.credentials()});
   auto producer = client::Producer::Create(**client, {.group = "tenant"});
   sim::Draws& draws = sim_.draws();
   for (;;) {
@@ -91,8 +92,10 @@ void Tenant::Delete(Context& ctx, client::ClientInstance& client, Room& room) {
 }
 
 std::unique_ptr<client::ClientInstance> Tenant::MakeClient() {
-  return std::move(*client::ClientInstance::Create(
-      sim_.runtime(), {.name_servers = cluster_.name_server_list(), .instance_name = "tenant"}));
+  return std::move(
+      *client::ClientInstance::Create(sim_.runtime(), {.name_servers = cluster_.name_server_list(),
+                                                       .instance_name = "tenant",
+                                                       .credentials = cluster_.credentials()}));
 }
 
 void Tenant::MoveOut(Context& ctx) {

@@ -143,7 +143,9 @@ void Workload::KillClients() {
 }
 
 client::ClientOptions Workload::ClientOptions() const {
-  return {.name_servers = cluster_.name_server_list(), .header_type = options_.header_type};
+  return {.name_servers = cluster_.name_server_list(),
+          .header_type = options_.header_type,
+          .credentials = cluster_.credentials()};
 }
 
 void Workload::Produce(Context& ctx, runtime::Runtime& runtime, const Client& self) {

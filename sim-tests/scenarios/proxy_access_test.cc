@@ -1,0 +1,205 @@
+// Users at the proxy, in front of a broker that is open itself (ACCESS-13), and at a change of
+// leader.
+#include "access/signature.h"
+#include "scenarios/proxy_scenario.h"
+#include "scenarios/replica_scenario.h"
+#include "wire/access_bodies.h"
+#include "wire/header_codec.h"
+#include "wire/receipt_handle.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+using wire::RequestCode;
+
+const access::Credentials kInner{"inner", "inner-secret"};
+const access::Credentials kAlice{"alice", "alice-secret"};
+const KeyValues kInnerKey = {{"innerClientAuthenticationCredentials",
+                              R"({"accessKey":"inner","secretKey":"inner-secret"})"}};
+
+wire::RemotingCommand SignedBy(const access::Credentials& user, wire::RemotingCommand request) {
+  access::SignerFor(user)(request);
+  return request;
+}
+
+wire::RemotingCommand AboutAlice(RequestCode code) {
+  wire::RemotingCommand request = wire::MakeRequest(code, wire::UserRequestHeader{kAlice.name});
+  request.body = Bytes::Copy(wire::EncodeUserInfo({kAlice.name, kAlice.secret}));
+  return SignedBy(kInner, std::move(request));
+}
+
+class GuardedProxy : public ProxyScenario {
+ public:
+  GuardedProxy(Context& ctx, sim::Simulation& sim)
+      : ProxyScenario(ctx, sim, Close, {.brokers = 1, .broker_keys = kInnerKey}),
+        root(sim.runtime(), {.address = proxies->address(0), .id = "root", .credentials = kInner}),
+        alice(sim.runtime(),
+              {.address = proxies->address(0), .id = "alice", .credentials = kAlice}) {
+    Change(AboutAlice(RequestCode::kAuthCreateUser));
+  }
+
+  void Change(wire::RemotingCommand request) {
+    EXPECT_EQ(client().Call(limited, cluster().broker_address(0), std::move(request)).value().code,
+              0);
+  }
+  void AllowAlice(const std::string& resource) {
+    wire::RemotingCommand request = wire::MakeRequest(RequestCode::kAuthCreateAcl);
+    request.body = Bytes::Copy(
+        wire::EncodeAclInfo({"User:alice", {{"", {{resource, {"Pub", "Sub"}, {}, "Allow"}}}}}));
+    Change(std::move(request));
+  }
+  v2::Code CodeOf(proxy::TestClient& by, std::string_view method,
+                  const google::protobuf::MessageLite& request) {
+    return by.Call<v2::StatusResponse>(limited, method, request).value().status().code();
+  }
+
+  proxy::TestClient root;
+  proxy::TestClient alice;
+
+ private:
+  static void Close(proxy::ProxyConfig& config) {
+    config.inner_user = kInner;
+    config.authentication_enabled = config.authorization_enabled = true;
+  }
+};
+
+template <typename Request>
+Request Naming() {
+  Request request;
+  if constexpr (requires { request.mutable_topic(); })
+    request.mutable_topic()->set_name(Scenario::kTopic);
+  if constexpr (requires { request.mutable_group(); })
+    request.mutable_group()->set_name(ProxyScenario::kGroup);
+  return request;
+}
+
+// ACCESS-6, ACCESS-13.
+SIM_TEST(ProxyAccess, EachCallNeedsAUserAndARight) {
+  GuardedProxy s(ctx, sim);
+  v2::SendMessageRequest send;
+  *send.add_messages() = s.Order("a");
+  auto receive = Naming<v2::ReceiveMessageRequest>();
+  receive.mutable_message_queue()->mutable_topic()->set_name(s.kTopic);
+  const std::pair<std::string_view, std::string> calls[] = {
+      {"QueryRoute", Naming<v2::QueryRouteRequest>().SerializeAsString()},
+      {"QueryAssignment", Naming<v2::QueryAssignmentRequest>().SerializeAsString()},
+      {"SendMessage", send.SerializeAsString()},
+      {"RecallMessage", Naming<v2::RecallMessageRequest>().SerializeAsString()},
+      {"EndTransaction", Naming<v2::EndTransactionRequest>().SerializeAsString()},
+      {"ReceiveMessage", receive.SerializeAsString()},
+      {"AckMessage", Naming<v2::AckMessageRequest>().SerializeAsString()},
+      {"ChangeInvisibleDuration", Naming<v2::ChangeInvisibleDurationRequest>().SerializeAsString()},
+      {"ForwardMessageToDeadLetterQueue",
+       Naming<v2::ForwardMessageToDeadLetterQueueRequest>().SerializeAsString()},
+      {"Heartbeat", Naming<v2::HeartbeatRequest>().SerializeAsString()},
+      {"NotifyClientTermination",
+       Naming<v2::NotifyClientTerminationRequest>().SerializeAsString()}};
+  const auto refused_calls = [&](proxy::TestClient& by) {
+    return static_cast<size_t>(std::ranges::count_if(calls, [&](const auto& call) {
+      v2::StatusResponse response;
+      response.ParseFromString(by.CallRaw(s.limited, call.first, call.second).value().at(0));
+      return response.status().code() == v2::UNAUTHORIZED;
+    }));
+  };
+  proxy::TestClient guesser(sim.runtime(),
+                            {.address = s.proxies->address(0), .credentials = {"inner", "guess"}});
+  EXPECT_EQ(refused_calls(*s.first), std::size(calls));
+  EXPECT_EQ(refused_calls(guesser), std::size(calls));
+  EXPECT_EQ(refused_calls(s.alice), std::size(calls));
+  EXPECT_THAT(s.Take(s.root).messages, IsEmpty());
+  s.AllowAlice("*");
+  EXPECT_EQ(refused_calls(s.alice), 0U);
+}
+
+// ACCESS-7.
+SIM_TEST(ProxyAccess, AHandleReachesNoMessageOfAnotherTopic) {
+  GuardedProxy s(ctx, sim);
+  s.SetType("secret", "NORMAL");
+  s.AllowAlice(std::string("Topic:") + s.kTopic);
+  s.AllowAlice("Group:*");
+  ASSERT_EQ(s.root.Send(s.limited, proxy::MakeTestMessage("secret", "id", "hidden"))
+                .value()
+                .status()
+                .code(),
+            v2::OK);
+  ASSERT_EQ(s.alice.Send(s.limited, s.Order("mine")).value().status().code(), v2::OK);
+  const auto handle_of = [](const proxy::Received& got) {
+    return wire::ReceiptHandle::Parse(got.messages.at(0).system_properties().receipt_handle())
+        .value();
+  };
+  wire::ReceiptHandle forged = handle_of(s.Take(s.alice));
+  forged.commit_log_offset =
+      handle_of(s.Take(s.root, seconds(1), minutes(1), "secret")).commit_log_offset;
+  auto request = Naming<v2::ForwardMessageToDeadLetterQueueRequest>();
+  request.set_receipt_handle(forged.ToString());
+  EXPECT_EQ(s.CodeOf(s.alice, "ForwardMessageToDeadLetterQueue", request), v2::FORBIDDEN);
+}
+
+// ACCESS-9.
+SIM_TEST(ProxyAccess, ADeletedUserLosesItsPollAndItsStream) {
+  GuardedProxy s(ctx, sim);
+  s.AllowAlice("*");
+  const auto stream = s.alice.Open(s.limited, "Telemetry").value();
+  std::optional<proxy::Received> polled;
+  runtime::Gate gate;
+  ctx.executor().Spawn(gate, "poll", [&](Context& own) {
+    Context limited = own.WithTimeout(seconds(30));
+    polled = s.alice
+                 .Receive(limited, {.group = s.kGroup,
+                                    .topic = s.kTopic,
+                                    .invisible = minutes(1),
+                                    .poll = seconds(20)})
+                 .value();
+  });
+  s.SleepFor(seconds(12));
+  EXPECT_FALSE(stream->call().finished());
+  s.Change(AboutAlice(RequestCode::kAuthDeleteUser));
+  ASSERT_EQ(s.root.Send(s.limited, s.Order("later")).value().status().code(), v2::OK);
+  s.SleepFor(seconds(12));
+  gate.Close(ctx);
+  EXPECT_THAT(polled.value().messages, IsEmpty());
+  EXPECT_THAT(stream->Next(s.limited).error().message(), testing::StartsWith("7: "));
+  EXPECT_THAT(BodiesIn(s.Take(s.root)), ElementsAre("later"));
+}
+
+// ACCESS-8, ACCESS-9.
+SIM_TEST_SEEDS(ReplicatedUsers, OneThatIsDeletedBeforeTheLeaderDiesStaysOut, 5) {
+  ReplicaScenario s(ctx, sim, {.mode = GroupMode::kDLedger, .size = 3});
+  s.Begin();
+  KeyValues closed = kInnerKey;
+  closed.emplace_back("authenticationEnabled", "true");
+  for (int member = 0; member < 3; ++member) s.group().Kill(member);
+  for (int member = 0; member < 3; ++member) s.group().Start(member, closed);
+  const auto ask_as_alice = [&](int member) {
+    return s.Ask(member, SignedBy(kAlice, wire::MakeRequest(RequestCode::kGetAllTopicConfig)))
+        .response_code();
+  };
+  // As mqadmin -c does it. Returns the leader.
+  const auto change = [&](RequestCode code) {
+    int leader = -1;
+    for (int member = 0; member < 3; ++member) {
+      const auto status =
+          s.Ask(member, SignedBy(kInner, wire::MakeRequest(RequestCode::kGetBrokerHaStatus)));
+      if (status.body.text().contains(R"("master":true)")) leader = member;
+    }
+    for (int member = 0; member < 3; ++member) EXPECT_EQ(s.Ask(member, AboutAlice(code)).code, 0);
+    return leader;
+  };
+  for (const bool exists : {true, false}) {
+    s.SleepFor(seconds(15));
+    const int leader = change(exists ? RequestCode::kAuthCreateUser : RequestCode::kAuthDeleteUser);
+    ASSERT_GE(leader, 0);
+    s.group().Kill(leader);
+    const auto expected = exists ? wire::ResponseCode::kSuccess : wire::ResponseCode::kNoPermission;
+    s.SleepFor(seconds(5));
+    for (const int other : {1, 2}) EXPECT_EQ(ask_as_alice((leader + other) % 3), expected);
+    s.group().Start(leader, closed);
+    s.SleepFor(seconds(5));
+    EXPECT_EQ(ask_as_alice(leader), expected);
+  }
+}
+
+}  // namespace
+}  // namespace rmq::simtest
