@@ -1,6 +1,8 @@
 // SWARM-1. A few seeds of the swarm in every test run; CI hunts with thousands (rmq-sim hunt).
 #include <gtest/gtest.h>
 
+#include <algorithm>
+
 #include "harness/faults/log_watch.h"
 #include "harness/swarm.h"
 #include "runtime/gate.h"
@@ -50,6 +52,50 @@ TEST(Swarm, ASeedIsTheSameRunTwiceAndInBothKillModes) {
     EXPECT_EQ(unwound.run.hash, again.run.hash) << "seed " << seed;
     EXPECT_EQ(unwound.run.hash, abandoned.run.hash) << "seed " << seed;
   }
+}
+
+uint64_t FirstSeedWith(const std::set<std::string_view>& traits) {
+  uint64_t seed = 1;
+  while (!std::ranges::includes(TraitsOfSeed(seed), traits)) ++seed;
+  return seed;
+}
+
+// Counts the connections of brokers to brokers by their first byte.
+class FirstBytes final : public sim::TraceSink {
+ public:
+  void BytesWritten(Tick, std::string_view process, std::string_view to_machine, uint64_t pipe,
+                    Slice bytes) override {
+    if (!process.starts_with("broker-") || !to_machine.starts_with("broker-")) return;
+    if (pipe % 2 == 0 && pipes_.insert(pipe).second) ++counts[AsText(bytes).front()];
+  }
+  void BytesRead(Tick, std::string_view, uint64_t, size_t) override {}
+  void ProcessChanged(Tick, std::string_view, std::string_view) override {}
+  bool wants_file_operations() const override { return false; }
+  uint64_t FileOperationBegan(Tick, std::string_view, std::string_view, uint64_t) override {
+    return ++operations_;  // The LogWatch tells operations apart by this.
+  }
+  void FileOperationEnded(Tick, uint64_t, bool) override {}
+
+  std::map<char, int> counts;
+
+ private:
+  std::set<uint64_t> pipes_;
+  uint64_t operations_ = 0;
+};
+
+// SWARM-47. The hash covers each byte on the network.
+TEST(Swarm, ASeedWithTlsIsTheSameRunTwice) {
+  const uint64_t seed = FirstSeedWith({"dledger", "tls"});
+  FirstBytes first;
+  const SwarmReport report =
+      RunSwarmSeed({.seed = seed, .kill_mode = sim::KillMode::kUnwind, .trace_sink = &first});
+  EXPECT_TRUE(report.ok()) << report.Summary();
+  EXPECT_GT(report.acked, 0U);
+  const int greetings = first.counts['\xff'];  // in the plain text, which the LinkWitness reads
+  EXPECT_GT(greetings, 0);
+  EXPECT_GE(first.counts['\x16'], greetings);  // handshakes
+  EXPECT_EQ(RunSwarmSeed({.seed = seed, .kill_mode = sim::KillMode::kAbandon}).run.hash,
+            report.run.hash);
 }
 
 // REPLAY-6.

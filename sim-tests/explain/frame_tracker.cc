@@ -17,6 +17,8 @@ namespace {
 
 using wire::RemotingCommand;
 
+constexpr char kTlsHandshakeRecord = 0x16;
+
 // " orders/3", from the fields that say what a request is about. V2 has short names (WIRE-30).
 std::string PlaceOf(const RemotingCommand& request) {
   const bool is_short = request.request_code() == wire::RequestCode::kSendMessageV2 ||
@@ -115,7 +117,9 @@ std::vector<std::string> MessagesIn(std::string_view text) {
 
 std::vector<FrameTracker::Frame> FrameTracker::Written(uint64_t pipe, Slice bytes) {
   Pipe& p = pipes_[pipe];
+  if (p.written == 0) p.encrypted = AsText(bytes).starts_with(kTlsHandshakeRecord);
   p.written += bytes.size();
+  if (p.encrypted) return {};
   std::vector<Frame> frames;
   const auto add = [&](Frame frame, uint64_t end) {
     frame.number = frame_count_++;

@@ -27,6 +27,7 @@ class FrameTracker {
 
   // A pipe is one direction of a connection, as in sim::TraceSink. Returns the frames that are
   // complete now. What comes after something that is no frame is one frame with every write.
+  // TLS has no frames: its plain text comes as another pipe (SWARM-47).
   std::vector<Frame> Written(uint64_t pipe, Slice bytes);
   // The numbers of the frames that have been read to their end now.
   std::vector<uint64_t> Read(uint64_t pipe, size_t count);
@@ -35,6 +36,7 @@ class FrameTracker {
   struct Pipe {
     std::string rest;  // of a frame that is not complete
     bool readable = true;
+    bool encrypted = false;
     uint64_t written = 0;
     uint64_t read = 0;
     std::deque<std::pair<uint64_t, uint64_t>> unread;  // where a frame ends, and its number

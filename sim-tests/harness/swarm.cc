@@ -6,6 +6,7 @@
 #include "harness/checkers/log_auditor.h"
 #include "harness/cluster/cluster.h"
 #include "harness/cluster/old_store.h"
+#include "harness/cluster/simulated_tls.h"
 #include "harness/faults/fault_plan.h"
 #include "harness/phases.h"
 #include "harness/workloads/workload.h"
@@ -143,6 +144,11 @@ bool NetworkIsStormy(uint64_t seed) {
   return MixBits(seed ^ 0x6e6574) % 2 == 1;
 }
 
+// SWARM-47. It is no draw, because a draw would enter the hashes of the other seeds.
+bool HasTls(uint64_t seed) {
+  return MixBits(seed ^ 0x746c73) % 128 == 0;
+}
+
 // TWIN-3.
 void CountNoBytes(sim::NetworkOptions& network) {
   const sim::NetworkOptions calm;
@@ -275,6 +281,8 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   if (options.watch) {
     sim.hash().Watch([&](const sim::TraceEvent& event) { options.watch(sim.Now(), event); });
   }
+  std::optional<SimulatedTls> tls;
+  if (HasTls(options.seed) && options.twin == Twin::kNone) tls.emplace(sim);
   oracle.WatchViolations([&](const Violation& violation) {
     RMQ_LOG(sim.runtime().log(), kError, "oracle", "{}: {}", violation.checker, violation.text);
     if (options.ends_with && options.ends_with(violation)) sim.EndRun();
@@ -302,6 +310,7 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   }
   const bool is_alone = traits.empty();
   if (draws.Draw("cluster: closed", sim::kNoObject, 6) == 1) traits.insert("closed");
+  if (HasTls(seed)) traits.insert("tls");
   if (is_alone) traits.insert("alone");
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");

@@ -65,9 +65,9 @@ void PutViolations(const std::vector<Violation>& violations, Results& results);
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group;
-// and whether its brokers have network executors.
-inline constexpr std::array<std::string_view, 5> kSeedTraits = {"alone", "pair", "dledger",
-                                                                "threads", "closed"};
+// and whether it has network executors, access control and TLS.
+inline constexpr std::array<std::string_view, 6> kSeedTraits = {"alone",   "pair",   "dledger",
+                                                                "threads", "closed", "tls"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

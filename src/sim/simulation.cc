@@ -137,7 +137,12 @@ Process& Simulation::Start(Machine& machine, std::string name, Process::Main mai
   if (!machine.up()) Boot(machine);
   Process& process = MakeProcess(machine, std::move(name), /*faulty=*/true);
   NoteProcess(process, ProcessEvent::kStarted);
-  process.Start(std::move(main));
+  if (wrapper_) {
+    process.Start([this, &process, main = std::move(main)](
+                      Context& ctx, runtime::Runtime&) mutable { wrapper_(ctx, process, main); });
+  } else {
+    process.Start(std::move(main));
+  }
   return process;
 }
 

@@ -99,6 +99,9 @@ class Simulation final : private ProcessObserver {
   // Boots the machine if it is down. `main` is the daemon: when it has returned and its fibers have
   // ended, the process exits.
   Process& Start(Machine& machine, std::string name, Process::Main main);
+  // Each process that is started from now on runs `wrapper`, which calls the process's `main`.
+  using MainWrapper = UniqueFunction<void(Context&, Process&, Process::Main& main)>;
+  void WrapMains(MainWrapper wrapper) { wrapper_ = std::move(wrapper); }
   // As SIGTERM. Nothing happens if the process is dead, here and below.
   void Stop(Process& process);
   // As SIGKILL: the machine closes its sockets, its files are as they are.
@@ -164,6 +167,7 @@ class Simulation final : private ProcessObserver {
   SimNetwork network_;
   std::vector<std::unique_ptr<Machine>> machines_;   // the test machine first
   std::vector<std::unique_ptr<Process>> processes_;  // the test process first
+  MainWrapper wrapper_;
   bool clock_stepped_ = false;
   bool run_ends_ = false;  // the test returned, or said so
 };

@@ -1,6 +1,7 @@
 #include "harness/cluster/proxies.h"
 
 #include "proxy/proxy.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::simtest {
 
@@ -18,7 +19,11 @@ FleetOptions Proxies(proxy::ProxyConfig config) {
           .port = static_cast<uint16_t>(config.grpc_port),
           .draws = StableHash("proxies"),
           .run = [config](Context& ctx, runtime::Runtime& runtime, size_t) {
-            return proxy::RunProxy(ctx, runtime, {.config = config});
+            proxy::ProxyConfig own = config;
+            if (runtime::SecureNetwork::Of(runtime.network()) != nullptr) {
+              own.tls_mode = proxy::kTlsEnforcing;
+            }
+            return proxy::RunProxy(ctx, runtime, {.config = std::move(own)});
           }};
 }
 

@@ -13,9 +13,9 @@ inline constexpr bool kBuildHasProxies = false;
 inline constexpr bool kBuildHasProxies = true;
 #endif
 
-// Without TLS, whose bytes do not follow from the seed.
+// Without TLS: outside of SimulatedTls its bytes do not follow from the seed.
 proxy::ProxyConfig SimulatedProxyConfig(std::string name_servers);
-// Two proxies; the Fleet's addresses are their gRPC ports.
+// Two proxies; the Fleet's addresses are their gRPC ports. Under SimulatedTls they take TLS alone.
 FleetOptions Proxies(proxy::ProxyConfig config);
 
 }  // namespace rmq::simtest

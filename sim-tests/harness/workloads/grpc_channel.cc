@@ -2,6 +2,7 @@
 
 #include "harness/workloads/pop_channel.h"
 #include "proxy/client_for_test.h"
+#include "runtime/secure_network.h"
 
 namespace rmq::simtest {
 namespace {
@@ -94,8 +95,10 @@ class GrpcChannel final : public PopChannel {
 
  private:
   void StartClient() {
+    const bool has_tls = runtime::SecureNetwork::Of(runtime_.network()) != nullptr;
     client_.emplace(runtime_, proxy::TestClientOptions{.address = proxy_,
                                                        .id = fmt::format("{}@{}", name_, ++lives_),
+                                                       .tls = has_tls,
                                                        .credentials = credentials_});
   }
 
