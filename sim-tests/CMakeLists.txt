@@ -18,7 +18,7 @@ add_library(rmq_harness STATIC
   harness/checkers/disk_witness.cc harness/checkers/link_witness.cc harness/checkers/log_auditor.cc
   harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc
   harness/cluster/fleet.cc harness/workloads/remoting_channel.cc harness/workloads/intruder.cc
-  harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc)
+  harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)

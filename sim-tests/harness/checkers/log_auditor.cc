@@ -6,6 +6,7 @@
 #include <array>
 
 #include "harness/cluster/broker_group.h"
+#include "harness/cluster/users.h"
 #include "harness/trace_relay.h"
 
 namespace rmq::simtest {
@@ -66,6 +67,9 @@ void LogAuditor::Write(Tick at, std::string_view process, runtime::LogLevel leve
                        std::string_view area, std::string_view line) {
   if (next_ != nullptr) next_->Write(at, process, level, area, line);
   if (cluster_ == nullptr || level < runtime::LogLevel::kWarn || area == "oracle") return;
+  if (IsRefusalOfUser(line)) {
+    return oracle_.Report("I19", fmt::format("{} demands too much: {}", MachineOf(process), line));
+  }
   const int node = cluster_->NodeOn(MachineOf(process));
   if (node >= 0 && line.starts_with("the store has failed")) cluster_->ExpectEndOfBroker(node);
   const bool is_name_server = process.starts_with("ns-");

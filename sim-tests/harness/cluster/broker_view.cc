@@ -18,6 +18,16 @@
 
 namespace rmq::simtest {
 
+GroupClient::GroupClient(const Cluster& cluster, runtime::Runtime& runtime,
+                         client::ClientInstance& admin, const std::string& group)
+    : admin_(admin) {
+  if (!cluster.options().closed) return;
+  own_ = client::ClientInstance::Create(runtime, {.name_servers = cluster.name_server_list(),
+                                                  .instance_name = group,
+                                                  .credentials = cluster.CredentialsOf(group)})
+             .value();
+}
+
 Result<wire::RemotingCommand> Call(Context& ctx, client::ClientInstance& client,
                                    const BrokerAt& broker, wire::RemotingCommand request) {
   RMQ_TRY(wire::RemotingCommand answer, client.Call(ctx, broker.address, std::move(request)));

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "client/client_instance.h"
@@ -28,6 +29,22 @@ void WithClient(Context& ctx, sim::Simulation& sim, const std::string& name_serv
   inspect(**client);
   (*client)->Close(ctx);
 }
+
+// The client of a group, in a program that is an operator, too. In an open cluster it is `admin`.
+class GroupClient {
+ public:
+  GroupClient(const Cluster& cluster, runtime::Runtime& runtime, client::ClientInstance& admin,
+              const std::string& group);
+  client::ClientInstance& operator*() const { return own_ == nullptr ? admin_ : *own_; }
+  [[nodiscard]] client::ClientInstance& admin() const { return admin_; }
+  void Close(Context& ctx) const {
+    if (own_ != nullptr) own_->Close(ctx);
+  }
+
+ private:
+  client::ClientInstance& admin_;
+  std::unique_ptr<client::ClientInstance> own_;
+};
 
 // These three ask NameServers, too.
 Result<wire::RemotingCommand> Call(Context& ctx, client::ClientInstance& client,

@@ -10,6 +10,7 @@
 #include "harness/checkers/store_reader.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/users.h"
 #include "namesrv/name_server.h"
 #include "runtime/gate.h"
 #include "sim/disk.h"
@@ -23,6 +24,7 @@ namespace {
 constexpr int kNameServerPort = 9876;
 constexpr int kBrokerPort = 10911;
 constexpr const char* kStoreRoot = "/store";
+constexpr const char* kPlainAclFile = "/plain_acl.yml";
 
 std::vector<milliseconds> DelaysOf(const KeyValues& broker_keys) {
   const auto levels =
@@ -214,6 +216,10 @@ void Cluster::StartNameServer(int number) {
       });
 }
 
+access::Credentials Cluster::CredentialsOf(std::string_view group) const {
+  return options_.closed ? UserOfGroup(group) : access::Credentials();
+}
+
 KeyValues Cluster::AccessKeys() const {
   if (!options_.closed) return {};
   return {{"authenticationEnabled", "true"},
@@ -230,6 +236,10 @@ KeyValues Cluster::BrokerKeys(int number) const {
                     {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
                     {"defaultTopicQueueNums", "4"}};
   std::ranges::move(AccessKeys(), std::back_inserter(keys));
+  if (options_.closed) {
+    keys.insert(keys.end(),
+                {{"migrateAuthFromV1Enabled", "true"}, {"plainAclPath", kPlainAclFile}});
+  }
   keys.insert(keys.end(), options_.broker_keys.begin(), options_.broker_keys.end());
   if (has_replicas() && !shape(BrokerOf(number)).is_dledger()) {
     std::erase_if(keys, [](const auto& key) { return key.first == "preferredLeaderId"; });
@@ -243,6 +253,9 @@ void Cluster::StartBroker(int number) {
   const int life = ++node.life;
   node.serving = node.stopping = false;
   node.disk_has_failed = node.disk_broken;
+  if (sim::Disk& disk = node.machine->disk(); options_.closed && !disk.HasFile(kPlainAclFile)) {
+    disk.WriteFile(kPlainAclFile, PlainAclOfUsers());
+  }
   KeyValues keys = BrokerKeys(number);
   if (BrokerGroup* own = group(node.broker)) {
     std::ranges::move(own->KeysForStart(node.member), std::back_inserter(keys));

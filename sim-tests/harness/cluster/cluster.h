@@ -133,10 +133,12 @@ class Cluster {
   sim::Machine& broker_machine(int number) { return *brokers_[At(number)].machine; }
   sim::Machine& name_server_machine(int number) { return *name_servers_[At(number)].machine; }
 
-  // With which its clients sign, and its servers. Both are empty unless it is closed.
+  // With which its operators and servers sign. All three are empty unless it is closed.
   access::Credentials credentials() const {
     return options_.closed ? SimulatedInnerUser() : access::Credentials();
   }
+  // With which the members of a ProducerGroup or a ConsumerGroup sign (users.h).
+  access::Credentials CredentialsOf(std::string_view group) const;
   KeyValues AccessKeys() const;
 
   // "10.0.0.2:9876;10.0.0.3:9876"

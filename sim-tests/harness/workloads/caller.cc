@@ -29,7 +29,7 @@ void Caller::Start() {
 void Caller::Ask(Context& ctx, runtime::Runtime& runtime) {
   const auto client =
       client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                               .credentials = cluster_.credentials()})
+                                               .credentials = cluster_.CredentialsOf("requesters")})
           .value();
   const auto producer = client::Producer::Create(*client, {.group = "requesters"}).value();
   sim::Draws& draws = cluster_.sim().draws();
@@ -59,7 +59,7 @@ void Caller::AskOnce(Context& ctx, client::Producer& producer) {
 void Caller::Reply(Context& ctx, runtime::Runtime& runtime) {
   const auto client =
       client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                               .credentials = cluster_.credentials()})
+                                               .credentials = cluster_.CredentialsOf("service")})
           .value();
   const auto producer = client::Producer::Create(*client, {.group = "service"}).value();
   const auto echo = [&](Context& own, std::span<const client::MessagePtr> requests,

@@ -52,8 +52,9 @@ class PopChannel {
   [[nodiscard]] virtual bool is_grpc() const = 0;
 };
 
-// `node` is asked for each request.
+// `node` is asked for each request. `admin` renews holders: only a proxy's Super user does that.
 std::unique_ptr<PopChannel> MakeRemotingChannel(client::ClientInstance& client,
+                                                client::ClientInstance& admin,
                                                 std::function<BrokerAt()> node);
 // REQUIRES: kBuildHasProxies.
 std::unique_ptr<PopChannel> MakeGrpcChannel(runtime::Runtime& runtime, std::string proxy,

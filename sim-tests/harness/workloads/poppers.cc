@@ -25,6 +25,7 @@ constexpr milliseconds kPopPoll{2000};
 constexpr std::array<std::pair<const char*, int32_t>, 4> kMessageGroups = {
     {{"", 0}, {"g1", 0}, {"g5", 1}, {"g4", 1}}};
 constexpr uint64_t kPopSender = 100;  // the object of its draws
+constexpr const char* kPopSenderGroup = "pop-senders";
 // A proxy waits 5 s for its calls.
 constexpr seconds kProxiesEnd{10};
 // A proxy drops a silent connection after 120 s, and so does a broker.
@@ -63,15 +64,16 @@ void Poppers::Finish() {
   }
 }
 
-Poppers::Channels Poppers::MakeChannels(runtime::Runtime& runtime, client::ClientInstance& client,
-                                        uint64_t number) {
+Poppers::Channels Poppers::MakeChannels(runtime::Runtime& runtime, const GroupClient& client,
+                                        const std::string& group, uint64_t number) {
   Channels channels;
-  channels.push_back(MakeRemotingChannel(client, [this, number] { return AnyNode(number); }));
+  channels.push_back(
+      MakeRemotingChannel(*client, client.admin(), [this, number] { return AnyNode(number); }));
   if constexpr (kBuildHasProxies) {
     for (size_t i = 0; proxies_.has_value() && i < proxies_->size(); ++i) {
       channels.push_back(MakeGrpcChannel(runtime, proxies_->address(i),
                                          fmt::format("grpc-{}-{}", number, i),
-                                         cluster_.credentials()));
+                                         cluster_.CredentialsOf(group)));
     }
   }
   return channels;
@@ -87,12 +89,17 @@ void Poppers::Start() {
     }
     runtime::TaskGroup all(ctx);
     all.Spawn("send", [&](Context& own) {
-      Send(own, *client, MakeChannels(runtime, *client, kPopSender));
+      const GroupClient sender(cluster_, runtime, *client, kPopSenderGroup);
+      Send(own, *client, MakeChannels(runtime, sender, kPopSenderGroup, kPopSender));
+      sender.Close(own);
     });
     all.Spawn("reset", [&](Context& own) { Reset(own, *client); });
     for (uint64_t number = 0; number < 2 * kPopGroups.size(); ++number) {
       all.Spawn("pop", [&, number](Context& own) {
-        Consume(own, {kPopGroups[number % 2], number, MakeChannels(runtime, *client, number)});
+        const Group& group = kPopGroups[number % 2];
+        const GroupClient member(cluster_, runtime, *client, group.name);
+        Consume(own, {group, number, MakeChannels(runtime, member, group.name, number)});
+        member.Close(own);
       });
     }
     all.Wait();
@@ -424,7 +431,7 @@ void Poppers::CheckStaysDone(Context& ctx) {
     for (const Group& group : kPopGroups) {
       Member member{.group = group, .number = 2 * kPopGroups.size()};
       member.channels.push_back(
-          MakeRemotingChannel(client, [this] { return cluster_.broker_at(broker_); }));
+          MakeRemotingChannel(client, client, [this] { return cluster_.broker_at(broker_); }));
       // The ledger judges what comes.
       static_cast<void>(Pop(ctx, member, {.invisible_time = 1}));
     }

@@ -52,7 +52,8 @@ class Poppers {
   // What a member has done with a message.
   enum class Outcome : uint8_t { kAcked, kChanged, kOpen };
 
-  Channels MakeChannels(runtime::Runtime& runtime, client::ClientInstance& client, uint64_t number);
+  Channels MakeChannels(runtime::Runtime& runtime, const GroupClient& client,
+                        const std::string& group, uint64_t number);
   BrokerAt AnyNode(uint64_t number);
   Result<void> SetUp(Context& ctx, client::ClientInstance& client);
   void Send(Context& ctx, client::ClientInstance& client, Channels channels);

@@ -8,8 +8,9 @@ namespace {
 
 class RemotingChannel final : public PopChannel {
  public:
-  RemotingChannel(client::ClientInstance& client, std::function<BrokerAt()> node)
-      : client_(client), node_(std::move(node)) {}
+  RemotingChannel(client::ClientInstance& client, client::ClientInstance& admin,
+                  std::function<BrokerAt()> node)
+      : client_(client), admin_(admin), node_(std::move(node)) {}
 
   Result<void> Send(Context& ctx, const Outgoing& message) override {
     wire::Properties properties;
@@ -58,20 +59,22 @@ class RemotingChannel final : public PopChannel {
  private:
   bool RenewFor(Context& ctx, const std::string& holder, milliseconds period) {
     const wire::RenewLeasesRequestHeader renewal{holder, period.count()};
-    return Tell(ctx, client_, node_(),
+    return Tell(ctx, admin_, node_(),
                 wire::MakeRequest(wire::RequestCode::kChangeMessageInvisibleTime, renewal))
         .has_value();
   }
 
   client::ClientInstance& client_;
+  client::ClientInstance& admin_;
   const std::function<BrokerAt()> node_;
 };
 
 }  // namespace
 
 std::unique_ptr<PopChannel> MakeRemotingChannel(client::ClientInstance& client,
+                                                client::ClientInstance& admin,
                                                 std::function<BrokerAt()> node) {
-  return std::make_unique<RemotingChannel>(client, std::move(node));
+  return std::make_unique<RemotingChannel>(client, admin, std::move(node));
 }
 
 }  // namespace rmq::simtest

@@ -94,13 +94,14 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
       client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
                                                .credentials = cluster_.credentials()})
           .value();
-  const auto timers = client::Producer::Create(*client, {.group = "shop"}).value();
+  const GroupClient seller(cluster_, runtime, *client, "shop");
+  const auto timers = client::Producer::Create(*seller, {.group = "shop"}).value();
   const auto check = [this](Context&, const client::MessageExt& half) {
     OrderBook::Order& order = book_.at(IdOf(half.body));
     order.first_check = std::min(order.first_check, sim_.Now());
     return StateOf(IdOf(half.body));
   };
-  const auto transactions = client::TransactionProducer::Create(*client, {.group = "shop"},
+  const auto transactions = client::TransactionProducer::Create(*seller, {.group = "shop"},
                                                                 {.topics = {kShopTopic}}, check)
                                 .value();
   const auto draw = [this](runtime::Site site, int64_t below) {
@@ -137,6 +138,7 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
   (void)ctx.SleepUntil(kNever);
   transactions->Close(ctx);
   timers->Close(ctx);
+  seller.Close(ctx);
   client->Close(ctx);
 }
 

@@ -142,14 +142,14 @@ void Workload::KillClients() {
   }
 }
 
-client::ClientOptions Workload::ClientOptions() const {
+client::ClientOptions Workload::ClientOptions(std::string_view group) const {
   return {.name_servers = cluster_.name_server_list(),
           .header_type = options_.header_type,
-          .credentials = cluster_.credentials()};
+          .credentials = cluster_.CredentialsOf(group)};
 }
 
 void Workload::Produce(Context& ctx, runtime::Runtime& runtime, const Client& self) {
-  auto instance = client::ClientInstance::Create(runtime, ClientOptions());
+  auto instance = client::ClientInstance::Create(runtime, ClientOptions("producers"));
   auto producer = client::Producer::Create(
       **instance, {.group = "producers",
                    .max_async_count = options_.max_async_count,
@@ -305,7 +305,7 @@ void Workload::Sent(runtime::Log& log, const std::vector<MessageId>& ids, int32_
 }
 
 void Workload::Consume(Context& ctx, runtime::Runtime& runtime, const Client& self) {
-  auto instance = client::ClientInstance::Create(runtime, ClientOptions());
+  auto instance = client::ClientInstance::Create(runtime, ClientOptions(self.group()));
   const auto listener = [this, &self, &runtime](Context& own,
                                                 std::span<const client::MessagePtr> messages,
                                                 client::ConsumeContext& consume) {

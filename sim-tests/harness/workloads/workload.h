@@ -135,7 +135,7 @@ class Workload {
   };
   void AddClient(Client::Kind kind, int number);
   void Start(Client& client);
-  client::ClientOptions ClientOptions() const;
+  client::ClientOptions ClientOptions(std::string_view group) const;
   void Produce(Context& ctx, runtime::Runtime& runtime, const Client& self);
   // What a producer sends at one occasion.
   struct Operation {

@@ -49,7 +49,7 @@ void Workload::ProbeWhenAsked(Context& ctx, runtime::Log& log, client::Producer&
 void Workload::ProbeUntilEmpty(Context& ctx, const Places& places, nanoseconds at_most) {
   if (places.empty()) return;
   const auto probe = [this, &places](Context& own, runtime::Runtime& runtime) {
-    client::ClientOptions options = ClientOptions();
+    client::ClientOptions options = ClientOptions("producers");
     options.route_interval = seconds(1);
     const auto instance = client::ClientInstance::Create(runtime, options).value();
     const auto producer =
