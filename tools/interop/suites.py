@@ -43,13 +43,15 @@ class MavenSuite:
 
 
 class GoSuite:
-    name = "go"
     project = HERE / "go"
-    out = BUILD / "go"
+
+    def __init__(self, name, flags=()):
+        self.name, self.flags, self.out = name, flags, BUILD / name
 
     def build(self):
         sources = sorted(p for p in self.project.iterdir() if p.is_file())
-        build_once(self.out, sources, ["go", "build", "-o", self.out / "interop", "."],
+        build_once(self.out, sources,
+                   ["go", "build", *self.flags, "-o", self.out / "interop", "."],
                    directory=self.project)
 
     def command(self):
@@ -111,7 +113,7 @@ QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 SUITES = {suite.name: suite for suite in (
     MavenSuite("java55", "java", CLIENT, ["rocketmq.version=5.5.0"]),
     MavenSuite("java49", "java", CLIENT, ["rocketmq.version=4.9.8"]),
-    GoSuite(),
+    GoSuite("go"),
     MavenSuite("admin", "admin", ADMIN, jvm=[f"-Dinterop.expected={HERE / 'admin'}"]),
     MavenSuite("mqadmin", "admin", "interop.SideBySide"),
     # The client's requests in the binary header instead of JSON.
@@ -130,6 +132,7 @@ SUITES = {suite.name: suite for suite in (
     PythonSuite(),
     NodeSuite(),
 )}
+GO_WITH_TLS = GoSuite("gotls", ["-modfile=tls.mod", "-tags=tls"])
 APACHE_PROXY = MavenSuite("proxy", "proxy", "org.apache.rocketmq.proxy.ProxyStartup", jvm=QUICK)
 DEFAULT_SUITES = "java55,java49,go,admin,mqadmin,deferred55,deferred49,matching55,matching49"
 # These get two Filter Servers, and kill them.

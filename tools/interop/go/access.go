@@ -25,6 +25,12 @@ var (
 	}
 )
 
+// More options of these users' clients. tls.go fills them.
+var (
+	producerTransport []producer.Option
+	consumerTransport []consumer.Option
+)
+
 // runAccess tries users with and without rights. A case's group has the name of its topic.
 func runAccess(s *settings, r *report) {
 	r.run("retry", func() (string, error) { return "", accessRetry(s, s.topic("retry")) })
@@ -85,12 +91,12 @@ func (u user) credentials() primitive.Credentials {
 }
 
 func (u user) send(s *settings, topic string) error {
-	p, err := rocketmq.NewProducer(
+	p, err := rocketmq.NewProducer(append(producerTransport,
 		producer.WithNameServer([]string{s.namesrv}),
 		producer.WithGroupName(topic),
 		producer.WithInstanceName(topic+"_"+u.role),
 		producer.WithSendMsgTimeout(30*time.Second),
-		producer.WithCredentials(u.credentials()))
+		producer.WithCredentials(u.credentials()))...)
 	if err != nil {
 		return err
 	}
@@ -106,12 +112,12 @@ func (u user) send(s *settings, topic string) error {
 
 func (u user) consume(s *settings, topic string,
 	receive func(*primitive.MessageExt) consumer.ConsumeResult) error {
-	member, err := rocketmq.NewPushConsumer(
+	member, err := rocketmq.NewPushConsumer(append(consumerTransport,
 		consumer.WithNameServer([]string{s.namesrv}),
 		consumer.WithGroupName(topic),
 		consumer.WithInstance(topic+"_consumer_"+u.role),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
-		consumer.WithCredentials(u.credentials()))
+		consumer.WithCredentials(u.credentials()))...)
 	if err != nil {
 		return err
 	}
