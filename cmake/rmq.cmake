@@ -1,5 +1,6 @@
 # The only CMake functions of the project: rmq_library, rmq_test, rmq_program and rmq_fuzz.
-# With RMQ_CLIENT_ONLY they make no tests, no programs and no libraries FOR_TESTS.
+# Without RMQ_TESTS they make no tests and no libraries FOR_TESTS. With RMQ_CLIENT_ONLY they also make
+# no programs.
 
 # What every target of ours is compiled with.
 add_library(rmq_options INTERFACE)
@@ -72,7 +73,7 @@ endif()
 # PRIVATE are third-party libraries its sources need.
 function(rmq_library)
   cmake_parse_arguments(ARG "FOR_TESTS" "NAME" "SRCS;DEPS;PRIVATE" ${ARGN})
-  if(ARG_FOR_TESTS AND RMQ_CLIENT_ONLY)
+  if(ARG_FOR_TESTS AND NOT RMQ_TESTS)
     return()
   endif()
   add_library(rmq_${ARG_NAME} STATIC ${ARG_SRCS})
@@ -87,7 +88,7 @@ endfunction()
 # rmq_test(NAME store_test SRCS a_test.cc DEPS rmq::store): a GoogleTest program, one ctest entry.
 # SHARES_NAMES: its files name different things alike, so that they can't be compiled as one.
 function(rmq_test)
-  if(RMQ_CLIENT_ONLY)
+  if(NOT RMQ_TESTS)
     return()
   endif()
   cmake_parse_arguments(ARG "SHARES_NAMES" "NAME;TIMEOUT" "SRCS;DEPS" ${ARGN})

@@ -11,11 +11,15 @@ rmq_library(NAME broker_launch SRCS broker_launch.cc proxy_thread.cc DEPS rmq::a
 rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::broker_launch)
 rmq_program(NAME mqproxy SRCS mqproxy.cc DEPS rmq::broker_launch)
 rmq_program(NAME mqfiltersrv SRCS mqfiltersrv.cc DEPS rmq::apps rmq::broker rmq::filtersrv)
-add_dependencies(apps_test mqbroker)  # It is run.
+if(RMQ_TESTS)
+  add_dependencies(apps_test mqbroker)  # It is run.
+endif()
 rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc example_topics.cc
             DEPS rmq::broker_launch rmq::namesrv rmq::filtersrv rmq::console)
 rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
 rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_features.cc DEPS rmq::apps rmq::client)
 rmq_test(NAME daemons_test SRCS daemons_test.cc DEPS rmq::real rmq::remoting rmq::http_for_test rmq::tls)
-add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqproxy mqstandalone mqadmin)  # They are run.
+if(RMQ_TESTS)
+  add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqproxy mqstandalone mqadmin)  # They are run.
+endif()
 rmq_test(NAME network_threads_test SRCS network_threads_test.cc DEPS rmq::remoting rmq::real)

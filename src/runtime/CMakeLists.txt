@@ -12,6 +12,6 @@ rmq_library(NAME runtime_conformance FOR_TESTS
        conformance_interruptions.cc conformance_listeners.cc conformance_locks.cc
        conformance_stream_ends.cc conformance_streams.cc conformance_time.cc conformance_tools.cc
   DEPS rmq::runtime PRIVATE GTest::gmock)
-if(NOT RMQ_CLIENT_ONLY)
+if(RMQ_TESTS)
   set_target_properties(rmq_runtime_conformance PROPERTIES UNITY_BUILD OFF)  # The files share names.
 endif()

@@ -65,8 +65,10 @@ rmq_test(NAME store_recovery_test
 rmq_test(NAME store_crash_test SRCS store_crash_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME store_model_test SRCS store_model_test.cc
   DEPS rmq::store rmq::sim rapidcheck rapidcheck_gtest)
-set_tests_properties(store_model_test PROPERTIES
-  ENVIRONMENT "RC_PARAMS=max_success=500 seed=1")
+if(RMQ_TESTS)
+  set_tests_properties(store_model_test PROPERTIES
+    ENVIRONMENT "RC_PARAMS=max_success=500 seed=1")
+endif()
 rmq_test(NAME timer_store_test SRCS timer/timer_files_test.cc timer/timer_store_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME retention_test SRCS retention_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME store_replica_test SRCS replicated_log_test.cc scrubber_test.cc DEPS rmq::store rmq::sim)
