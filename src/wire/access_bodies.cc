@@ -26,7 +26,7 @@ static void VisitFields(V& v, PolicyEntryInfo& entry) {
   FieldUnlessEmpty(v, "actions", entry.actions);
   FieldUnlessEmpty(v, "decision", entry.decision);
   FieldUnlessEmpty(v, "resource", entry.resource);
-  FieldUnlessEmpty(v, "sourceIps", entry.source_ips);
+  v.Field("sourceIps", entry.source_ips);  // Apache's dashboard lists no ACL if one lacks it.
 }
 
 template <typename V>

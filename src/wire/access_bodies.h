@@ -2,8 +2,8 @@
 // AUTH_LIST_ACL (3010). Pure; any thread.
 //
 // The words in them (types, statuses, actions, decisions) are text here, and the broker checks
-// them. An empty string or list is left out of the JSON, as Java leaves out a null. A broker
-// answers AUTH_GET_USER, AUTH_GET_ACL and the lists with an empty body when it has found nothing.
+// them. An empty string or list but sourceIps is left out of the JSON, as Java leaves out a null. A
+// broker answers AUTH_GET_USER, AUTH_GET_ACL and the lists with an empty body if it finds nothing.
 #pragma once
 
 #include <string>

@@ -25,6 +25,11 @@ TEST(AccessBodies, PoliciesAreWrittenAsJavaWritesThem) {
   EXPECT_EQ(DecodeAclInfos(EncodeAclInfos({acl})).value(), std::vector({acl}));
 }
 
+TEST(AccessBodies, AnEntryForAllAddressesHasAnEmptyListOfThem) {
+  EXPECT_EQ(EncodeAclInfo({.policies = {{.entries = {{.resource = "*"}}}}}),
+            R"({"policies":[{"entries":[{"resource":"*","sourceIps":[]}]}]})");
+}
+
 TEST(AccessBodies, AnEmptyBodyIsAnEmptyList) {
   EXPECT_TRUE(DecodeUserInfos("").value().empty());
   EXPECT_TRUE(DecodeAclInfos("").value().empty());

@@ -28,8 +28,8 @@ constexpr const char* kBob =
     R"({"password":"x","userStatus":"disable","userType":"Super","username":"bob"})";
 constexpr const char* kAliceAcl =
     R"({"policies":[{"entries":[{"actions":["Pub","Sub"],"decision":"Allow","resource":"Topic:a",)"
-    R"("sourceIps":["10.0.0.0/8"]},{"actions":["Sub"],"decision":"Deny","resource":"Group:g"}],)"
-    R"("policyType":"Custom"}],"subject":"User:alice"})";
+    R"("sourceIps":["10.0.0.0/8"]},{"actions":["Sub"],"decision":"Deny","resource":"Group:g",)"
+    R"("sourceIps":[]}],"policyType":"Custom"}],"subject":"User:alice"})";
 
 // A request is written as "code key=value body". One without a script gets SUCCESS and no body.
 class ScriptedServer final : public remoting::RequestHandler {
@@ -139,8 +139,9 @@ SIM_TEST(MqadminAccess, ChangesPolicies) {
   EXPECT_THAT(
       c.a.requests,
       ElementsAre(R"(3006 subject=User:alice {"policies":[{"entries":[{"actions":["Pub","Sub"],)"
-                  R"("decision":"Allow","resource":"Topic:a"},{"actions":["Pub","Sub"],)"
-                  R"("decision":"Allow","resource":"Group:g"}]}],"subject":"User:alice"})",
+                  R"("decision":"Allow","resource":"Topic:a","sourceIps":[]},)"
+                  R"({"actions":["Pub","Sub"],"decision":"Allow","resource":"Group:g",)"
+                  R"("sourceIps":[]}]}],"subject":"User:alice"})",
                   R"(3007 subject=User:alice {"policies":[{"entries":[{"actions":["Pub"],)"
                   R"("decision":"Deny","resource":"Topic:a","sourceIps":["10.0.0.1",)"
                   R"("10.1.0.0/16"]}]}],"subject":"User:alice"})",
