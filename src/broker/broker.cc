@@ -139,7 +139,8 @@ class Broker {
         host_name_(IpAddress::Parse(core.config.broker_ip).has_value() ? ""
                                                                        : core.config.broker_ip),
         unread_alarm_(core.stats.dropped, core.metadata.offsets(), core.clients),
-        frontend_(core) {}
+        frontend_(core),
+        link_(std::in_place, core.runtime, core.config.access.inner_user) {}
 
   // Closes the store, too.
   Result<void> Run(Context& ctx, const Takeover& takeover) {
@@ -149,6 +150,7 @@ class Broker {
     });
     monitor_.StoreIsRecovered();
     if (served.has_value()) served = ServeSessions(ctx);
+    link_->client().Close(ctx);
     frontend_.Close(ctx);
     OfferGlance(nullptr);
     monitor_.EndOfSession();
@@ -253,7 +255,7 @@ class Broker {
     if (role.master()) {
       RMQ_TRY(core_.metadata.BecomeMaster(ctx, role.term, /*diverged=*/role.may_lack_messages));
     }
-    session_.emplace(core_, frontend_, role, address_, host_name_);
+    session_.emplace(core_, frontend_, *link_, role, address_, host_name_);
     hears_arrivals_ = true;
     return {};
   }
@@ -280,6 +282,7 @@ class Broker {
       static_cast<void>(session_->service().background().SaveProgress(ctx));
     }
     session_.reset();
+    if (!core_.config.ha.dledger) link_.emplace(core_.runtime, core_.config.access.inner_user);
     return {};
   }
 
@@ -290,6 +293,7 @@ class Broker {
   const std::string host_name_;  // brokerIP1 if it is a name
   UnreadAlarm unread_alarm_;
   Frontend frontend_;
+  std::optional<NameServerLink> link_;  // never empty
   runtime::Cancellation store_failed_;
   runtime::Gate watchers_;
   std::optional<RoleSession> session_;  // The store answers into it until it is closed.

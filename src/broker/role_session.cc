@@ -72,8 +72,8 @@ void ConnectFollowers(BrokerCore& core) {
 
 }  // namespace
 
-RoleSession::RoleSession(BrokerCore& core, Frontend& frontend, const ha::Role& role,
-                         IpAddress address, std::string host_name)
+RoleSession::RoleSession(BrokerCore& core, Frontend& frontend, NameServerLink& link,
+                         const ha::Role& role, IpAddress address, std::string host_name)
     : core_(core),
       frontend_(frontend),
       self_{.runtime = core.runtime,
@@ -82,10 +82,9 @@ RoleSession::RoleSession(BrokerCore& core, Frontend& frontend, const ha::Role& r
             .role = role,
             .store_host = {address, static_cast<uint16_t>(core.config.listen_port)},
             .host_name = std::move(host_name)},
-      client_(core.runtime, &link_),
-      peers_(core.config, client_),
+      link_(link),
+      peers_(core.config, link.client()),
       service_(core, self_, peers_) {
-  client_.SignWith(access::SignerFor(core.config.access.inner_user));
   ConnectFollowers(core_);
 }
 
@@ -138,12 +137,12 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
   }();
   if (!port.has_value()) {
     requests_.Close(ctx);
-    client_.Close(ctx);
+    link_.client().Close(ctx);
     return Fail(port.error());
   }
   self_.store_host.port = *port;
   Registration registration(self_, core_.metadata.topics(), core_.announcements, *core_.replication,
-                            service_.filter_servers(), client_, link_);
+                            service_.filter_servers(), link_);
   runtime::Gate background;
   registration.Start(background);
   StartBackground(background);
@@ -163,7 +162,6 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
     FinishRequests(ctx);
     service_.AnswerHeldPulls(ctx);
     frontend_.Detach();
-    client_.Close(ctx);
     return {};
   }
 
@@ -183,7 +181,7 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
   service_.WaitForLastPulls(briefly);
   frontend_.Close(ctx);
   frontend_.Detach();
-  client_.Close(ctx);
+  link_.client().Close(ctx);
   HandOverOffsets(ctx);  // Older clients commit until their connections close.
   return {};
 }

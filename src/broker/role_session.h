@@ -12,17 +12,17 @@
 #include "broker/cluster/registration.h"
 #include "broker/common/local_broker.h"
 #include "broker/frontend.h"
-#include "remoting/client.h"
 
 namespace rmq::broker {
 
 class RoleSession {
  public:
-  // `core` and `frontend` outlive it. `address` and `host_name`: as in LocalBroker.
-  RoleSession(BrokerCore& core, Frontend& frontend, const ha::Role& role, IpAddress address,
-              std::string host_name);
+  // The references outlive it. `address` and `host_name`: as in LocalBroker.
+  RoleSession(BrokerCore& core, Frontend& frontend, NameServerLink& link, const ha::Role& role,
+              IpAddress address, std::string host_name);
 
   // Serves until `serving` ends, and leaves in order. `ready` is called when requests are served.
+  // It closes the link, unless a DLedger member changes its role.
   // Call it once, and destroy the session only when no callback of a put can come any more.
   Result<void> Serve(Context& ctx, Context& serving, const std::function<void()>& ready);
 
@@ -39,8 +39,7 @@ class RoleSession {
   Frontend& frontend_;
   runtime::Gate requests_;
   LocalBroker self_;
-  NameServerLink link_;
-  remoting::Client client_;
+  NameServerLink& link_;
   Peers peers_;
   BrokerService service_;
 };

@@ -4,9 +4,12 @@
 
 #include <algorithm>
 
+#include "access/signature.h"
 #include "base/marks.h"
+#include "broker/cluster/peers.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
+#include "wire/name_rules.h"
 #include "wire/namesrv_headers.h"
 #include "wire/register_broker_body.h"
 #include "wire/route_data.h"
@@ -21,6 +24,9 @@ constexpr seconds kQuestionPeriod{5};
 constexpr seconds kQuestionTimeout{3};
 // BROKER-90: three questions in a row have failed by then.
 constexpr milliseconds kSilenceOfReplicatedBroker{15'000};
+// DLEDGER-16: as long as requests wait for a new leader (HA-82).
+constexpr seconds kSuccessorTimeout{3};
+constexpr milliseconds kSuccessorPollInterval{50};
 // Apache's broker looks names up every 2 min.
 constexpr seconds kLookUpPeriod{120};
 constexpr seconds kLookUpTimeout{5};
@@ -29,15 +35,20 @@ constexpr size_t kMaxPlainBody = wire::kMaxFrameSize / 2;
 
 }  // namespace
 
+NameServerLink::NameServerLink(runtime::Runtime& runtime, const access::Credentials& inner_user)
+    : client_(runtime, this) {
+  client_.SignWith(access::SignerFor(inner_user));
+}
+
 Registration::Registration(const LocalBroker& self, Topics& topics, Announcements& announcements,
                            const Replication& replication, FilterServers& filter_servers,
-                           remoting::Client& client, NameServerLink& link)
+                           NameServerLink& link)
     : self_(self),
       topics_(topics),
       announcements_(announcements),
       replication_(replication),
       filter_servers_(filter_servers),
-      client_(client),
+      client_(link.client()),
       link_(link) {}
 
 void Registration::Start(runtime::Gate& gate) {
@@ -66,6 +77,7 @@ void Registration::FollowConfiguration(Context& ctx, runtime::Gate& gate) {
     for (const std::string& address : wanted_) {
       if (!name_servers_.insert(address).second) continue;
       self_.runtime.executor().Spawn(gate, "registration", [this, address](Context& own) {
+        AwaitSuccessor(own, address);
         KeepRegistered(own, address);
         if (!own.Check().has_value()) return;
         RMQ_REACHED("broker: a NameServer is no longer wanted");
@@ -113,6 +125,24 @@ void Registration::Tell(const std::string& name_server, const Result<void>& regi
     RMQ_REACHED("broker: it can't register at a NameServer");
     RMQ_LOG(log, kWarn, "broker", "NameServer {}: clients do not find this broker there: {}",
             name_server, registered.error().ToString());
+  }
+}
+
+// DLEDGER-16. A registration with the follower's id would leave the routes without a master.
+void Registration::AwaitSuccessor(Context& ctx, const std::string& name_server) {
+  // Only the link of an earlier role session is connected already.
+  if (self_.role.master() || !client_.Connected(name_server)) return;
+  Context timed = ctx.WithTimeout(kSuccessorTimeout);
+  const auto is_named_as_master = [&] {
+    const auto route = AskForRoute(timed, client_, name_server, std::string(wire::kSelfTestTopic));
+    if (!route.has_value()) return false;
+    return std::ranges::any_of(route->broker_datas, [&](const wire::BrokerData& group) {
+      const auto master = group.broker_addrs.find(wire::kMasterId);
+      return master != group.broker_addrs.end() && master->second == self_.address();
+    });
+  };
+  while (is_named_as_master() && timed.SleepFor(kSuccessorPollInterval).has_value()) {
+    RMQ_REACHED("broker: a former leader stays in the routes");
   }
 }
 

@@ -19,26 +19,32 @@
 
 namespace rmq::broker {
 
-// Hears of lost connections to NameServers: they have dropped the broker's routes by then.
-class NameServerLink : public remoting::RequestHandler {
+// The broker's connections to NameServers and other brokers. A NameServer drops the broker's routes
+// when its connection ends, so a DLedger member keeps one link through its changes of role.
+class NameServerLink final : private remoting::RequestHandler {
  public:
+  NameServerLink(runtime::Runtime& runtime, const access::Credentials& inner_user);
+
+  // To be closed before the link dies.
+  remoting::Client& client() { return client_; }
+  runtime::Condition& lost() { return lost_; }
+
+ private:
   void HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) override {
     connection->Reply(request,
                       wire::MakeResponse(request, wire::ResponseCode::kRequestCodeNotSupported));
   }
   void ConnectionClosed(remoting::Connection&) override { lost_.NotifyAll(); }
-  runtime::Condition& lost() { return lost_; }
 
- private:
   runtime::Condition lost_;
+  remoting::Client client_;
 };
 
 class Registration {
  public:
-  // All outlive it. `link` is the handler of `client`.
+  // All outlive it.
   Registration(const LocalBroker& self, Topics& topics, Announcements& announcements,
-               const Replication& replication, FilterServers& filter_servers,
-               remoting::Client& client, NameServerLink& link);
+               const Replication& replication, FilterServers& filter_servers, NameServerLink& link);
 
   // Spawns the fibers into `gate`.
   void Start(runtime::Gate& gate);
@@ -51,6 +57,7 @@ class Registration {
   // Sets `wanted_`, or leaves it as it is.
   Result<void> LookUpWanted(Context& ctx);
   void Unregister(Context& ctx, const std::string& name_server) const;
+  void AwaitSuccessor(Context& ctx, const std::string& name_server);
   // Until `ctx` ends or the configuration names it no longer.
   void KeepRegistered(Context& ctx, const std::string& name_server);
   void NotifyWhenLost(Context& ctx);

@@ -8,8 +8,7 @@ import org.apache.rocketmq.common.message.Message;
  * SigningProducer NAMESRV TOPIC sends with credentials until it is killed. For each send it prints
  * "sent" and the master in its route, or "failed" and the reason. For tools/interop/access.
  *
- * <p>It fetches its route again only for a byte of input. A route that is fetched during a transfer
- * of leadership has no master, and the client then fails its sends without asking a broker.
+ * <p>It fetches its route before each send, so it meets every moment of a transfer of leadership.
  */
 public final class SigningProducer {
   private SigningProducer() {}
@@ -18,15 +17,17 @@ public final class SigningProducer {
   public static void main(String[] args) throws Exception {
     var producer = new DefaultMQProducer("signing", AccessClient.hook(User.APP));
     producer.setNamesrvAddr(args[0]);
-    producer.setPollNameServerInterval(Integer.MAX_VALUE);
     producer.setSendMsgTimeout(30_000);
     producer.setMqClientApiTimeout(30_000);
     producer.start();
     AccessClient.awaitRoute(producer, args[1]);
     var instance = producer.getDefaultMQProducerImpl().getMqClientFactory();
     for (; ; Thread.sleep(20)) {
-      if (System.in.available() > 0 && System.in.read() >= 0) {
+      try {
         instance.updateTopicRouteInfoFromNameServer(args[1]);
+      } catch (IllegalStateException e) {
+        // The NameServer restarts. The client's own poll keeps the old route too.
+        System.err.println("no route: " + e);
       }
       try {
         SendStatus status = producer.send(new Message(args[1], new byte[100])).getSendStatus();
