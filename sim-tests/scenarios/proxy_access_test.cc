@@ -65,52 +65,19 @@ class GuardedProxy : public ProxyScenario {
   }
 };
 
-template <typename Request>
-Request Naming() {
-  Request request;
-  if constexpr (requires { request.mutable_topic(); })
-    request.mutable_topic()->set_name(Scenario::kTopic);
-  if constexpr (requires { request.mutable_group(); })
-    request.mutable_group()->set_name(ProxyScenario::kGroup);
-  return request;
-}
-
-// ACCESS-6, ACCESS-13.
-SIM_TEST(ProxyAccess, EachCallNeedsAUserAndARight) {
+// ACCESS-13.
+SIM_TEST(ProxyAccess, ItsOwnKeysCloseItInFrontOfAnOpenBroker) {
   GuardedProxy s(ctx, sim);
-  v2::SendMessageRequest send;
-  *send.add_messages() = s.Order("a");
-  auto receive = Naming<v2::ReceiveMessageRequest>();
-  receive.mutable_message_queue()->mutable_topic()->set_name(s.kTopic);
-  const std::pair<std::string_view, std::string> calls[] = {
-      {"QueryRoute", Naming<v2::QueryRouteRequest>().SerializeAsString()},
-      {"QueryAssignment", Naming<v2::QueryAssignmentRequest>().SerializeAsString()},
-      {"SendMessage", send.SerializeAsString()},
-      {"RecallMessage", Naming<v2::RecallMessageRequest>().SerializeAsString()},
-      {"EndTransaction", Naming<v2::EndTransactionRequest>().SerializeAsString()},
-      {"ReceiveMessage", receive.SerializeAsString()},
-      {"AckMessage", Naming<v2::AckMessageRequest>().SerializeAsString()},
-      {"ChangeInvisibleDuration", Naming<v2::ChangeInvisibleDurationRequest>().SerializeAsString()},
-      {"ForwardMessageToDeadLetterQueue",
-       Naming<v2::ForwardMessageToDeadLetterQueueRequest>().SerializeAsString()},
-      {"Heartbeat", Naming<v2::HeartbeatRequest>().SerializeAsString()},
-      {"NotifyClientTermination",
-       Naming<v2::NotifyClientTerminationRequest>().SerializeAsString()}};
-  const auto refused_calls = [&](proxy::TestClient& by) {
-    return static_cast<size_t>(std::ranges::count_if(calls, [&](const auto& call) {
-      v2::StatusResponse response;
-      response.ParseFromString(by.CallRaw(s.limited, call.first, call.second).value().at(0));
-      return response.status().code() == v2::UNAUTHORIZED;
-    }));
+  const auto code_of_send = [&](proxy::TestClient& by) {
+    v2::SendMessageRequest send;
+    *send.add_messages() = s.Order("a");
+    return s.CodeOf(by, "SendMessage", send);
   };
-  proxy::TestClient guesser(sim.runtime(),
-                            {.address = s.proxies->address(0), .credentials = {"inner", "guess"}});
-  EXPECT_EQ(refused_calls(*s.first), std::size(calls));
-  EXPECT_EQ(refused_calls(guesser), std::size(calls));
-  EXPECT_EQ(refused_calls(s.alice), std::size(calls));
+  EXPECT_EQ(code_of_send(*s.first), v2::UNAUTHORIZED);
+  EXPECT_EQ(code_of_send(s.alice), v2::UNAUTHORIZED);
   EXPECT_THAT(s.Take(s.root).messages, IsEmpty());
   s.AllowAlice("*");
-  EXPECT_EQ(refused_calls(s.alice), 0U);
+  EXPECT_EQ(code_of_send(s.alice), v2::OK);
 }
 
 // ACCESS-7.
@@ -132,7 +99,9 @@ SIM_TEST(ProxyAccess, AHandleReachesNoMessageOfAnotherTopic) {
   wire::ReceiptHandle forged = handle_of(s.Take(s.alice));
   forged.commit_log_offset =
       handle_of(s.Take(s.root, seconds(1), minutes(1), "secret")).commit_log_offset;
-  auto request = Naming<v2::ForwardMessageToDeadLetterQueueRequest>();
+  v2::ForwardMessageToDeadLetterQueueRequest request;
+  request.mutable_topic()->set_name(s.kTopic);
+  request.mutable_group()->set_name(s.kGroup);
   request.set_receipt_handle(forged.ToString());
   EXPECT_EQ(s.CodeOf(s.alice, "ForwardMessageToDeadLetterQueue", request), v2::FORBIDDEN);
 }

@@ -45,7 +45,9 @@ Result<uint16_t> Frontend::Listen(Context& ctx) {
       .max_connections = static_cast<size_t>(core_.config.max_connections),
       .max_connections_per_address =
           static_cast<size_t>(core_.config.access.max_connections_per_address),
-      .limits_strangers = core_.config.access.enforces()};
+      .strangers = core_.config.access.enforces()
+                       ? std::optional(runtime::StrangerPolicy::kMustAuthenticate)
+                       : std::nullopt};
   RMQ_TRY(main_, remoting::Server::Listen(ctx, core_.runtime, {ip, port}, *this, options));
   forwarding_ = true;
   ctx.executor().Spawn(gate_.emplace(), "route requests", [this](Context& own) { Run(own); });

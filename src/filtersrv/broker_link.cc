@@ -19,6 +19,7 @@ namespace {
 constexpr seconds kAnswerTimeout{5};
 constexpr seconds kRegistrationPeriod{10};
 constexpr seconds kRegistrationPause{1};
+constexpr size_t kMostUncheckedBytes = 16 << 20;
 
 }  // namespace
 
@@ -40,17 +41,25 @@ Result<RemotingCommand> BrokerLink::Ask(Context& ctx, RemotingCommand request) {
   return Fail(ErrorCode::kRejected, fmt::format("{}: {}", answer.code, answer.remark));
 }
 
-Result<access::Verdict> BrokerLink::CheckAccess(Context& ctx, const RemotingCommand& pull,
-                                                const IpAddress& source) {
+Result<access::Verdict> BrokerLink::CheckAccess(Context& ctx, const RemotingCommand& request,
+                                                access::Actions actions, const IpAddress& source) {
   // Unsigned, it gets no more from the broker than its reader would.
   if (!signs_) return access::Verdict{.allowed = true};
-  access::Question question = access::QuestionAbout(pull, source);
-  question.Add(access::ResourceType::kGroup, pull.ext_fields.Find("consumerGroup").value_or(""),
-               access::kSub);
-  question.Add(access::ResourceType::kTopic, pull.ext_fields.Find("topic").value_or(""),
-               access::kSub);
-  RMQ_TRY(const RemotingCommand answer, Ask(ctx, access::MakeQuestionRequest(question)));
-  return wire::FromJson<access::Verdict>(answer.body);
+  access::Question question = access::QuestionAbout(request, source);
+  *question.signed_text += request.body.text();  // The source of a filter class is signed too.
+  const size_t bytes = question.signed_text->size() + request.remark.size();
+  if (unchecked_bytes_ + bytes > kMostUncheckedBytes) {
+    return Fail(ErrorCode::kResourceExhausted, "too many requests wait for their check");
+  }
+  question.Add(access::ResourceType::kGroup, request.ext_fields.Find("consumerGroup").value_or(""),
+               actions);
+  question.Add(access::ResourceType::kTopic, request.ext_fields.Find("topic").value_or(""),
+               actions);
+  unchecked_bytes_ += bytes;
+  const Result<RemotingCommand> answer = Ask(ctx, access::MakeQuestionRequest(question));
+  unchecked_bytes_ -= bytes;
+  if (!answer.has_value()) return Fail(answer.error());
+  return wire::FromJson<access::Verdict>(answer->body);
 }
 
 // FILTERSRV-1.

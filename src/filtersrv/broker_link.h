@@ -29,9 +29,10 @@ class BrokerLink final : private remoting::RequestHandler {
                                      milliseconds hold);
   // The condition that `pull` brings, or that the heartbeats of its group have brought.
   Result<std::string> ConditionOf(Context& ctx, const wire::PullMessageRequestHeader& pull);
-  // ACCESS-20: whether the broker would serve `pull` to its sender.
-  Result<access::Verdict> CheckAccess(Context& ctx, const wire::RemotingCommand& pull,
-                                      const IpAddress& source);
+  // ACCESS-20: whether the sender of `request` has `actions` on the topic and the group that it
+  // names.
+  Result<access::Verdict> CheckAccess(Context& ctx, const wire::RemotingCommand& request,
+                                      access::Actions actions, const IpAddress& source);
   void Close(Context& ctx) { client_.Close(ctx); }
 
  private:
@@ -46,6 +47,7 @@ class BrokerLink final : private remoting::RequestHandler {
   runtime::Runtime& runtime_;
   const std::string broker_;
   const bool signs_;
+  size_t unchecked_bytes_ = 0;  // of the requests whose check is under way
   runtime::Condition lost_;
   remoting::Client client_;
 };

@@ -20,6 +20,8 @@ struct FilterServerConfig {
   std::string bind_address = "0.0.0.0";
   int32_t port = 0;
   int64_t cache_bytes = int64_t{256} << 20;
+  int32_t max_connections = 100'000;
+  int32_t max_connections_per_address = INT32_MAX;
   access::Options access;
 };
 
@@ -40,6 +42,8 @@ Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, Filter
   schema.Add("bindAddress", c.bind_address, kAtStart,
              {.fault = config::FaultOfAddress, .important = true});
   schema.Add("filterServerCacheSize", c.cache_bytes, kAtStart, {.min = 0, .important = true});
+  schema.Add("maxConnections", c.max_connections, kAtStart, {.min = 1});
+  schema.Add("maxConnectionsPerAddress", c.max_connections_per_address, kAtStart, {.min = 1});
   config::AddUnsupportedTransportKeys(schema);
   config::AddAccessKeys(schema, c.access);
   schema.MarkCritical({"bindAddress"});
@@ -79,8 +83,13 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
   BrokerLink broker(runtime, config.broker, config.access.inner_user);
   runtime::Gate gate;
   FilterService service(runtime, broker, gate, config.cache_bytes);
-  const auto server =
-      remoting::Server::Listen(ctx, runtime, {bound, static_cast<uint16_t>(config.port)}, service);
+  remoting::ServerOptions limits{
+      .max_connections = static_cast<size_t>(config.max_connections),
+      .max_connections_per_address = static_cast<size_t>(config.max_connections_per_address)};
+  if (!config.access.inner_user.empty())
+    limits.strangers = runtime::StrangerPolicy::kMustAuthenticate;
+  const auto server = remoting::Server::Listen(
+      ctx, runtime, {bound, static_cast<uint16_t>(config.port)}, service, limits);
   if (!server.has_value()) {
     broker.Close(ctx);
     return Fail(server.error());

@@ -9,7 +9,6 @@ namespace rmq::filtersrv {
 
 using remoting::Access;
 using remoting::Answer;
-using remoting::On;
 using wire::RequestCode;
 using wire::ResponseCode;
 
@@ -25,16 +24,30 @@ FilterService::FilterService(runtime::Runtime& runtime, BrokerLink& broker, runt
                              size_t cache_bytes)
     : broker_(broker),
       copies_(broker, gate, cache_bytes),
-      dispatcher_(
-          runtime, gate,
-          {{RequestCode::kPullMessage,
-            On(*this, &FilterService::Pull),
-            {Access::kConsume, "topic", "consumerGroup"}},
-           {RequestCode::kRegisterMessageFilterClass, On(*this, &FilterService::CheckCondition)}},
-          {.who = "filtersrv"}) {}
+      dispatcher_(runtime, gate,
+                  Guarded({{RequestCode::kPullMessage, access::kSub, &FilterService::Pull},
+                           {RequestCode::kRegisterMessageFilterClass, access::kSub,
+                            &FilterService::CheckCondition}}),
+                  {.who = "filtersrv"}) {}
+
+// ACCESS-20.
+std::vector<remoting::RequestEntry> FilterService::Guarded(std::initializer_list<Row> rows) {
+  std::vector<remoting::RequestEntry> entries;
+  for (const Row& row : rows) {
+    const auto checked = [this, row](Context& ctx, Request& request) {
+      Answer refusal = RefusalOf(ctx, request, row.actions);
+      if (!refusal.has_value() || refusal->has_value()) return refusal;
+      request.connection()->SetStranger(false);
+      return (this->*row.handler)(ctx, request);
+    };
+    entries.push_back(
+        {row.code, remoting::SlowHandler(checked), {Access::kConsume, "topic", "consumerGroup"}});
+  }
+  return entries;
+}
 
 // FILTERSRV-7.
-Answer FilterService::CheckCondition(Request& request) {
+Answer FilterService::CheckCondition(Context&, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::RegisterMessageFilterClassRequestHeader>());
   const auto condition = filter::SqlExpression::Parse(header.class_name);
   if (condition.has_value()) return request.Ok();
@@ -44,10 +57,9 @@ Answer FilterService::CheckCondition(Request& request) {
           condition.error().message());
 }
 
-// ACCESS-20.
-Answer FilterService::RefusalOf(Context& ctx, const Request& request) {
+Answer FilterService::RefusalOf(Context& ctx, const Request& request, access::Actions actions) {
   RMQ_TRY(const access::Verdict verdict,
-          broker_.CheckAccess(ctx, request.command(), request.connection()->peer().ip));
+          broker_.CheckAccess(ctx, request.command(), actions, request.connection()->peer().ip));
   if (verdict.allowed) return std::nullopt;
   return request.Refuse(ResponseCode::kNoPermission, verdict.reason);
 }
@@ -55,8 +67,6 @@ Answer FilterService::RefusalOf(Context& ctx, const Request& request) {
 // FILTERSRV-4.
 Answer FilterService::Pull(Context& ctx, Request& request) {
   RMQ_TRY(const auto pull, request.Decode<PullHeader>());
-  if (Answer refusal = RefusalOf(ctx, request); !refusal.has_value() || refusal->has_value())
-    return refusal;
   const QueueName queue{pull.topic, pull.queue_id};
   const Reader reader{pull.consumer_group, queue, pull.subscription.empty() ? pull.sub_version : 0};
   std::optional<Admission> admission;
@@ -132,7 +142,8 @@ Answer FilterService::Serve(Context& ctx, Request& request, const PullHeader& pu
   const bool found = !selected.messages.empty();
   wire::PullMessageResponseHeader header = copy->last_answer;
   if (found && ctx.Now() > began) {  // The users may have changed while it was held.
-    if (Answer refusal = RefusalOf(ctx, request); !refusal.has_value() || refusal->has_value())
+    if (Answer refusal = RefusalOf(ctx, request, access::kSub);
+        !refusal.has_value() || refusal->has_value())
       return refusal;
   }
   RMQ_SOMETIMES("filtersrv: a pull gets messages from memory", found);

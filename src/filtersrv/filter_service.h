@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 #include <tuple>
+#include <vector>
 
 #include "filtersrv/broker_link.h"
 #include "filtersrv/queue_copies.h"
@@ -45,9 +46,20 @@ class FilterService final : public remoting::RequestHandler {
     std::shared_ptr<const filter::SqlExpression> condition;
   };
 
-  Answer CheckCondition(Request& request);
-  // Empty: the pull may be served.
-  Answer RefusalOf(Context& ctx, const Request& request);
+  // A row of the table of requests. Its sender needs `actions` on the topic and on the group.
+  struct Row {
+    Row(wire::RequestCode own_code, access::Actions own_actions,
+        Answer (FilterService::*own_handler)(Context&, Request&))
+        : code(own_code), actions(own_actions), handler(own_handler) {}
+    wire::RequestCode code;
+    access::Actions actions;
+    Answer (FilterService::*handler)(Context&, Request&);
+  };
+
+  std::vector<remoting::RequestEntry> Guarded(std::initializer_list<Row> rows);
+  Answer CheckCondition(Context& ctx, Request& request);
+  // Empty: the request may be served.
+  Answer RefusalOf(Context& ctx, const Request& request, access::Actions actions);
   Answer Pull(Context& ctx, Request& request);
   Result<Admission> Admit(Context& ctx, const Reader& reader, const PullHeader& pull);
   Answer Relay(const Request& request, wire::RemotingCommand answer);

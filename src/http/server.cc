@@ -74,14 +74,21 @@ Response EventResponse(EventSource events) {
 }
 
 // Lives on the stack of its fiber.
-class Server::Connection : public ListNode {
+class Server::Connection {
  public:
   Connection(Server& server, Stream& stream)
       : server_(server), options_(server.options_), stream_(stream) {}
 
-  void Serve(Context& ctx) {
-    while (AwaitRequest(ctx) && ServeRequest(ctx)) {
+  // HTTP-6: until a request is whole, the server can't know who sends it.
+  void Serve(Context& ctx, runtime::ConnectionLimiter::Slot& slot) {
+    for (milliseconds timeout = options_.request_timeout;; timeout = options_.idle_timeout) {
+      server_.limiter_.Watch(
+          slot, {.policy = runtime::StrangerPolicy::kMayStay,
+                 .held_bytes = [this] { return std::optional(input_.size() + body_bytes_); },
+                 .close = [this] { stream_.Abort(); }});
+      if (!AwaitRequest(ctx, timeout) || !ServeRequest(ctx, slot)) break;
     }
+    slot.Trust();
   }
 
   void Refuse(Context& ctx, Response response) {
@@ -97,25 +104,22 @@ class Server::Connection : public ListNode {
     }
   }
 
-  void Drop() { stream_.Abort(); }
-
  private:
-  bool AwaitRequest(Context& ctx) {
+  bool AwaitRequest(Context& ctx, milliseconds timeout) {
     if (!ctx.Yield().has_value()) return false;  // A peer that never pauses shares the executor.
     if (!input_.empty()) return true;
-    Context timed = ctx.WithTimeout(options_.idle_timeout);
-    server_.idle_.PushBack(*this);
-    const bool begun = ReadMore(timed, stream_, input_).value_or(0) > 0;
-    Unlink();
-    return begun;
+    Context timed = ctx.WithTimeout(timeout);
+    return ReadMore(timed, stream_, input_).value_or(0) > 0;
   }
 
   // Returns whether another request may follow.
-  bool ServeRequest(Context& ctx) {
+  bool ServeRequest(Context& ctx, runtime::ConnectionLimiter::Slot& slot) {
     Parser parser(Parser::Kind::kRequest, options_.limits);
     Request& request = parser.message().request;
     request.peer = stream_.peer();
     std::optional<Response> refusal = ReadRequest(ctx, parser);
+    slot.Trust();
+    body_bytes_ = 0;
     const bool head = request.method == "HEAD";
     if (refusal.has_value()) {
       (void)Write(ctx, *refusal, !head, /*keep_alive=*/false);
@@ -148,6 +152,7 @@ class Server::Connection : public ListNode {
       }
       const Parser::Message& message = parser.message();
       if (message.done) return std::nullopt;
+      body_bytes_ = message.request.body.size();
       if (message.request.body.size() > options_.unscreened_bytes &&
           !std::exchange(screened, true)) {
         if (auto refusal = options_.screen(timed, message.request)) return refusal;
@@ -213,6 +218,7 @@ class Server::Connection : public ListNode {
   const ServerOptions& options_;
   Stream& stream_;
   std::string input_;
+  size_t body_bytes_ = 0;  // of the request that is being read
 };
 
 Server::Server(runtime::Runtime& runtime, std::unique_ptr<runtime::Listener> listener,
@@ -221,7 +227,9 @@ Server::Server(runtime::Runtime& runtime, std::unique_ptr<runtime::Listener> lis
       local_(listener->local()),
       listener_(std::move(listener)),
       handler_(std::move(handler)),
-      options_(options) {}
+      options_(options),
+      limiter_(runtime.executor(), {.total = options.max_connections,
+                                    .per_address = options.max_connections_per_address}) {}
 
 Server::~Server() = default;
 
@@ -250,27 +258,23 @@ void Server::AcceptAll(Context& ctx) {
 
 // HTTP-6.
 void Server::Admit(Context& ctx, std::unique_ptr<Stream> stream) {
-  const bool admitted = connections_ < options_.max_connections || DropLongestIdle();
+  auto slot = limiter_.Admit(stream->peer().ip);
+  const bool admitted = slot != nullptr;
   if (!admitted && refusals_ >= kMaxRefusals) return;
   size_t& count = admitted ? connections_ : refusals_;
   ++count;
-  ctx.executor().Spawn(gate_, "http", runtime::StackClass::kLarge,
-                       [this, admitted, &count, stream = std::move(stream)](Context& own) {
-                         Connection connection(*this, *stream);
-                         if (admitted) {
-                           connection.Serve(own);
-                         } else {
-                           connection.Refuse(own, TextResponse(503, "too many connections\n"));
-                         }
-                         connection.Linger(own);
-                         --count;
-                       });
-}
-
-bool Server::DropLongestIdle() {
-  if (idle_.empty()) return false;
-  idle_.PopFront().Drop();
-  return true;
+  ctx.executor().Spawn(
+      gate_, "http", runtime::StackClass::kLarge,
+      [this, &count, slot = std::move(slot), stream = std::move(stream)](Context& own) {
+        Connection connection(*this, *stream);
+        if (slot != nullptr) {
+          connection.Serve(own, *slot);
+        } else {
+          connection.Refuse(own, TextResponse(503, "too many connections\n"));
+        }
+        connection.Linger(own);
+        --count;
+      });
 }
 
 }  // namespace rmq::http

@@ -21,6 +21,7 @@
 #include "base/unique_function.h"
 #include "http/message.h"
 #include "http/parser.h"
+#include "runtime/connection_limiter.h"
 #include "runtime/runtime.h"
 
 namespace rmq::http {
@@ -58,8 +59,10 @@ struct ServerOptions {
   std::function<std::optional<Response>(Context&, const Request&)> screen;
   size_t unscreened_bytes = 0;
   size_t max_connections = 256;
-  milliseconds idle_timeout{120'000};    // until the first byte of a request
-  milliseconds request_timeout{10'000};  // from its first byte to its last
+  size_t max_connections_per_address = SIZE_MAX;
+  milliseconds idle_timeout{120'000};  // between two requests
+  // From a request's first byte to its last, and from the connection's start to its first byte.
+  milliseconds request_timeout{10'000};
   milliseconds handler_timeout{30'000};
   milliseconds write_timeout{30'000};    // for a whole response, or one event
   milliseconds event_heartbeat{15'000};  // a comment shows proxies that a stream is alive
@@ -86,7 +89,6 @@ class Server {
          ServerOptions options);
   void AcceptAll(Context& ctx);
   void Admit(Context& ctx, std::unique_ptr<runtime::Stream> stream);
-  bool DropLongestIdle();
 
   runtime::Runtime& runtime_;
   const Endpoint local_;
@@ -94,8 +96,8 @@ class Server {
   Handler handler_;
   const ServerOptions options_;
   size_t connections_ = 0;
-  size_t refusals_ = 0;             // connections beyond the limit that are being told so
-  IntrusiveList<Connection> idle_;  // those that wait for a request, the longest first
+  size_t refusals_ = 0;  // connections beyond the limit that are being told so
+  runtime::ConnectionLimiter limiter_;
   runtime::Gate gate_;
 };
 

@@ -231,6 +231,8 @@ SIM_TEST(HttpServer, WaitsForNobodyForever) {
   EXPECT_EQ(site.StatusOf(ctx, "GET / HT"), 408);
   EXPECT_EQ(site.Connect(ctx).Get(ctx, "/slow")->status, 504);
   const Client silent = site.Connect(ctx);
+  Client idle = site.Connect(ctx);
+  EXPECT_EQ(idle.Get(ctx, "/")->status, 200);
   Client deaf = site.Connect(ctx);
   deaf.Write(ctx, "GET /large HTTP/1.1\r\nHost: a\r\n\r\n").value();
   ctx.SleepFor(seconds(20)).value();
@@ -252,6 +254,22 @@ SIM_TEST(HttpServer, AtItsLimitDropsAnIdleConnectionOrRefuses) {
   EXPECT_FALSE(idle.Get(ctx, "/").has_value());
   EXPECT_EQ(site.Connect(ctx).Get(ctx, "/")->status, 503);
   site.server->Close(ctx);
+}
+
+// HTTP-6.
+SIM_TEST(HttpServer, AtALimitDropsAnUnfinishedRequest) {
+  for (const ServerOptions& options :
+       {ServerOptions{.max_connections = 1}, ServerOptions{.max_connections_per_address = 1}}) {
+    Site site(ctx, sim, options);
+    Client slow = site.Connect(ctx);
+    slow.Write(ctx, "GET / HT").value();
+    ctx.SleepFor(seconds(1)).value();
+    Client busy = site.Connect(ctx);
+    EXPECT_EQ(busy.Get(ctx, "/events", {{"Stay", "1"}})->status, 200);
+    EXPECT_FALSE(slow.ReadReply(ctx).has_value());
+    EXPECT_EQ(site.Connect(ctx).Get(ctx, "/")->status, 503);
+    site.server->Close(ctx);
+  }
 }
 
 // HTTP-7.

@@ -264,6 +264,10 @@ void Call::Cancel() {
   session_->ScheduleFlush();
 }
 
+void Call::MarkAuthenticated() {
+  if (session_ != nullptr) session_->authenticated_ = true;
+}
+
 // --- beginning and end ---
 
 Session::Session(runtime::Executor& executor, Role role, std::unique_ptr<runtime::Stream> stream,
@@ -376,6 +380,12 @@ void Session::Watch() {
     if (now < call->awaited_since_ + options_.message_timeout) continue;
     Refuse(*call, GrpcStatus::kDeadlineExceeded, "the message has not arrived in time");
   }
+}
+
+size_t Session::BufferedBytes() const {
+  size_t bytes = unsent_bytes_ + encoded_.size();
+  for (const auto& [id, call] : calls_) bytes += call->charged_bytes_;
+  return bytes;
 }
 
 // --- receiving ---

@@ -81,6 +81,8 @@ class Call : public ListNode {
   // Ends our side after what was written. Only a server's has a status. Idempotent.
   void Finish(GrpcStatus status = GrpcStatus::kOk, std::string_view message = {});
   void Cancel();
+  // The peer has shown who it is: see Session::is_authenticated.
+  void MarkAuthenticated();
   // `over` is called once, when the stream is gone. `complete`: all that we wrote has left, and its
   // end. It replaces an earlier one. REQUIRES: !finished().
   void WhenOver(UniqueFunction<void(bool complete)> over) { over_ = std::move(over); }
@@ -159,6 +161,10 @@ class Session : public std::enable_shared_from_this<Session> {
   // It has written its last byte, and waits for the end of the peer's side.
   [[nodiscard]] bool drained() const { return ends_at_ != kNever; }
   [[nodiscard]] Endpoint peer() const { return stream_->peer(); }
+  // One of its calls was marked so.
+  [[nodiscard]] bool is_authenticated() const { return authenticated_; }
+  // Of its open calls, and of what waits to be written. It visits each call.
+  [[nodiscard]] size_t BufferedBytes() const;
 
  private:
   friend class Call;
@@ -206,6 +212,7 @@ class Session : public std::enable_shared_from_this<Session> {
   Tick last_received_;
   Tick last_progress_;  // of writing, or when there was nothing to write
   Tick ends_at_ = kNever;
+  bool authenticated_ = false;
   bool flush_scheduled_ = false;
   bool write_blocked_ = false;
   bool closed_ = false;

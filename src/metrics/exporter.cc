@@ -20,6 +20,8 @@ namespace {
 constexpr seconds kResolveTimeout{5};
 // Each may hold a page of many megabytes.
 constexpr size_t kMaxConnections = 32;
+// One peer that reads no answers must not keep the probes out.
+constexpr size_t kMaxConnectionsPerAddress = 16;
 
 // Labels of our own series. One that a series has twice makes Prometheus drop the whole page.
 constexpr std::string_view kOwnLabels[] = {"broker_id",
@@ -124,7 +126,9 @@ Result<void> Exporter::Start(Context& ctx, const Options& options, std::string_v
   auto server = http::Server::Listen(
       ctx, runtime_, {config::PreferIpv4(*ips), static_cast<uint16_t>(options.port)},
       [this](Context& own, const http::Request& request) { return Answer(own, request); },
-      {.limits = {.body_bytes = 0}, .max_connections = kMaxConnections});
+      {.limits = {.body_bytes = 0},
+       .max_connections = kMaxConnections,
+       .max_connections_per_address = kMaxConnectionsPerAddress});
   if (!server.has_value()) {
     return Fail(WithContext(server.error(), "metricsPromExporterHost, metricsPromExporterPort"));
   }

@@ -61,6 +61,10 @@ Result<void> Serve(Context& ctx, runtime::Runtime& runtime, const NameServerConf
   RMQ_TRY(const Endpoint at, BindEndpoint(ctx, runtime, config));
   remoting::ServerOptions options;
   options.connection.idle_timeout = seconds(config.idle_seconds);
+  options.max_connections = static_cast<size_t>(config.max_connections);
+  options.max_connections_per_address = static_cast<size_t>(config.max_connections_per_address);
+  // Java's client connects to each NameServer, and asks only one.
+  if (config.access.enforces()) options.strangers = runtime::StrangerPolicy::kMayStay;
   RMQ_TRY(const auto server, remoting::Server::Listen(ctx, runtime, at, handler, options));
   metrics::Exporter exporter(runtime, handler);
   const Endpoint own{runtime.network().LocalAddress(), server->local().port};

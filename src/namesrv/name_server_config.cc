@@ -108,6 +108,11 @@ void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
   schema.Add("configStorePath", c.config_store_path, ConfigEffect::kAtStart,
              {.required = true, .is_path = true, .important = true});
   config::AddAccessKeys(schema, c.access);
+  schema.Add("routeAuthenticationEnabled", c.route_authentication_enabled, ConfigEffect::kAtStart,
+             {.locked = true, .needs = "authenticationEnabled"});
+  schema.Add("maxConnections", c.max_connections, ConfigEffect::kAtStart, {.min = 1});
+  schema.Add("maxConnectionsPerAddress", c.max_connections_per_address, ConfigEffect::kAtStart,
+             {.min = 1});
   schema.Add("configBlackList", c.black_list, ConfigEffect::kAtStart);
   AddRouteKeys(c, schema);
   metrics::AddKeys(schema, c.metrics);
@@ -115,8 +120,8 @@ void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
   AddIgnoredServerKeys(schema);
   AddIgnoredClientKeys(schema);
   AddUnsupportedNamesrvKeys(schema);
-  schema.MarkCritical(
-      {"bindAddress", "configBlackList", "configStorePath", "kvConfigPath", "orderMessageEnable"});
+  schema.MarkCritical({"bindAddress", "configBlackList", "configStorePath", "kvConfigPath",
+                       "orderMessageEnable", "routeAuthenticationEnabled"});
 }
 
 }  // namespace rmq::namesrv

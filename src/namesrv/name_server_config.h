@@ -19,6 +19,8 @@ struct NameServerConfig {
   std::string bind_address = "0.0.0.0";
   int32_t listen_port = 9876;
   int32_t idle_seconds = 120;
+  int32_t max_connections = 100'000;
+  int32_t max_connections_per_address = INT32_MAX;
   std::string kv_config_path;
   std::string config_store_path;
   std::string black_list = "configBlackList;configStorePath;kvConfigPath";
@@ -34,6 +36,7 @@ struct NameServerConfig {
   bool need_wait_for_service = false;
   int32_t wait_seconds_for_service = 45;
   access::Options access;
+  bool route_authentication_enabled = false;
   metrics::Options metrics{.port = 5558};  // A broker on the same machine has 5557.
 };
 

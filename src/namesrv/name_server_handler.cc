@@ -33,8 +33,9 @@ constexpr std::string_view kZoneMode = "__ZONE_MODE";
 constexpr std::string_view kFaq =
     "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details.";
 constexpr milliseconds kNotifyTimeout{300};
-// Each waits for the disk in a fiber of its own.
+// Each waits for the disk or for a broker in a fiber of its own.
 constexpr size_t kMaxSlowRequests = 1000;
+constexpr seconds kCheckedLookupTimeout{3};
 
 }  // namespace
 
@@ -47,12 +48,13 @@ NameServerHandler::NameServerHandler(runtime::Runtime& runtime, NameServerConfig
       routes_(config.routes),
       kv_(runtime.files(), config.kv_config_path),
       client_(runtime, nullptr),
-      guard_(runtime, config.access),
-      dispatcher_(
-          runtime, gate_, Requests(),
-          {.who = "name server",
-           .max_in_fibers = kMaxSlowRequests,
-           .refuse = [this](const Request& request) { return guard_.RefusalOf(request); }}) {}
+      guard_(runtime, config, routes_, client_),
+      dispatcher_(runtime, gate_, Guarded(Requests()),
+                  {.who = "name server",
+                   .max_in_fibers = kMaxSlowRequests,
+                   .refuse = [this](const Request& request) { return RefusalOf(request); }}) {
+  client_.SignWith(access::SignerFor(config.access.inner_user));
+}
 
 Result<void> NameServerHandler::Load(Context& ctx) {
   return kv_.Load(ctx, runtime_.log());
@@ -64,7 +66,8 @@ void NameServerHandler::Close(Context& ctx) {
 }
 
 // What a NameServer answers. Rules: spec/wire/name-server.md.
-std::vector<remoting::RequestEntry> NameServerHandler::Requests() {
+std::vector<NameServerHandler::Row> NameServerHandler::Requests() {
+  using enum Rule;
   using Code = RequestCode;
   using Self = NameServerHandler;
   const auto list = [](auto make) {
@@ -79,36 +82,77 @@ std::vector<remoting::RequestEntry> NameServerHandler::Requests() {
     });
   };
   return {
-      {Code::kRegisterBroker, On(*this, &Self::RegisterBroker)},
-      {Code::kUnregisterBroker, On(*this, &Self::UnregisterBroker)},
-      {Code::kBrokerHeartbeat, On(*this, &Self::BrokerHeartbeat)},
-      {Code::kQueryDataVersion, On(*this, &Self::QueryDataVersion)},
-      {Code::kGetBrokerMemberGroup, On(*this, &Self::BrokerMemberGroup)},
-      {Code::kGetBrokerClusterInfo, list([this] { return routes_.Clusters(); })},
+      {Code::kRegisterBroker, kSuperUser, On(*this, &Self::RegisterBroker)},
+      {Code::kUnregisterBroker, kSuperUser, On(*this, &Self::UnregisterBroker)},
+      {Code::kBrokerHeartbeat, kSuperUser, On(*this, &Self::BrokerHeartbeat)},
+      {Code::kQueryDataVersion, kSuperUser, On(*this, &Self::QueryDataVersion)},
+      {Code::kGetBrokerMemberGroup, kLookup, On(*this, &Self::BrokerMemberGroup)},
+      {Code::kGetBrokerClusterInfo, kLookup, list([this] { return routes_.Clusters(); })},
 
-      {Code::kGetRouteInfoByTopic, On(*this, &Self::RouteOfTopic), {Access::kRead, "topic"}},
-      {Code::kRegisterTopicInNamesrv, On(*this, &Self::RegisterTopic), {Access::kChange, "topic"}},
-      {Code::kDeleteTopicInNamesrv, On(*this, &Self::DeleteTopic), {Access::kDelete, "topic"}},
-      {Code::kWipeWritePermOfBroker, On(*this, &Self::WipeWritePermission), {Access::kChange}},
-      {Code::kAddWritePermOfBroker, On(*this, &Self::AddWritePermission), {Access::kChange}},
-      {Code::kGetTopicsByCluster, On(*this, &Self::TopicsOfCluster)},
-      {Code::kGetSystemTopicListFromNs, list([this] { return routes_.SystemTopics(); })},
-      {Code::kGetAllTopicListFromNameServer,
+      {Code::kGetRouteInfoByTopic,
+       kLookup,
+       On(*this, &Self::RouteOfTopic),
+       {Access::kRead, "topic"}},
+      {Code::kRegisterTopicInNamesrv,
+       kSuperUser,
+       On(*this, &Self::RegisterTopic),
+       {Access::kChange, "topic"}},
+      {Code::kDeleteTopicInNamesrv,
+       kSuperUser,
+       On(*this, &Self::DeleteTopic),
+       {Access::kDelete, "topic"}},
+      {Code::kWipeWritePermOfBroker,
+       kSuperUser,
+       On(*this, &Self::WipeWritePermission),
+       {Access::kChange}},
+      {Code::kAddWritePermOfBroker,
+       kSuperUser,
+       On(*this, &Self::AddWritePermission),
+       {Access::kChange}},
+      {Code::kGetTopicsByCluster, kLookup, On(*this, &Self::TopicsOfCluster)},
+      {Code::kGetSystemTopicListFromNs, kLookup, list([this] { return routes_.SystemTopics(); })},
+      {Code::kGetAllTopicListFromNameServer, kLookup,
        list_if(config_.enable_all_topic_list, [this] { return routes_.AllTopics(); })},
-      {Code::kGetUnitTopicList,
+      {Code::kGetUnitTopicList, kLookup,
        list_if(config_.enable_topic_list, [this] { return routes_.UnitTopics(); })},
-      {Code::kGetHasUnitSubTopicList,
+      {Code::kGetHasUnitSubTopicList, kLookup,
        list_if(config_.enable_topic_list, [this] { return routes_.UnitSubTopics(); })},
-      {Code::kGetHasUnitSubUnunitTopicList,
+      {Code::kGetHasUnitSubUnunitTopicList, kLookup,
        list_if(config_.enable_topic_list, [this] { return routes_.UnitSubButNotUnitTopics(); })},
 
-      {Code::kGetKvConfig, On(*this, &Self::GetKv)},
-      {Code::kGetKvListByNamespace, On(*this, &Self::KvOfNamespace)},
-      {Code::kPutKvConfig, On(*this, &Self::PutKv), {Access::kChange}},
-      {Code::kDeleteKvConfig, On(*this, &Self::DeleteKv), {Access::kDelete}},
-      {Code::kGetNamesrvConfig, On(*this, &Self::ReadConfig)},
-      {Code::kUpdateNamesrvConfig, On(*this, &Self::UpdateConfig), {Access::kChange}},
+      {Code::kGetKvConfig, kLookup, On(*this, &Self::GetKv)},
+      {Code::kGetKvListByNamespace, kLookup, On(*this, &Self::KvOfNamespace)},
+      {Code::kPutKvConfig, kSuperUser, On(*this, &Self::PutKv), {Access::kChange}},
+      {Code::kDeleteKvConfig, kSuperUser, On(*this, &Self::DeleteKv), {Access::kDelete}},
+      {Code::kGetNamesrvConfig, kSuperUser, On(*this, &Self::ReadConfig)},
+      {Code::kUpdateNamesrvConfig, kSuperUser, On(*this, &Self::UpdateConfig), {Access::kChange}},
   };
+}
+
+std::vector<remoting::RequestEntry> NameServerHandler::Guarded(std::vector<Row> rows) {
+  std::vector<remoting::RequestEntry> entries;
+  for (Row& row : rows) {
+    rules_.emplace(row.entry.code, row.rule);
+    remoting::Handler& handler = entries.emplace_back(std::move(row.entry)).handler;
+    if (row.rule != Rule::kLookup) continue;
+    handler = remoting::QuickHandler(
+        [this, look_up = std::get<remoting::QuickHandler>(handler)](Request& request) -> Answer {
+          if (!guard_.NeedsBroker(request)) return look_up(request);
+          return dispatcher_.InFiber(std::move(request), kCheckedLookupTimeout,
+                                     [this, &look_up](Context& ctx, Request& moved) -> Answer {
+                                       if (auto refusal = guard_.CheckAtBroker(ctx, moved))
+                                         return refusal;
+                                       return look_up(moved);
+                                     });
+        });
+  }
+  return entries;
+}
+
+// A request without a rule has no handler either. Probes are among those (CONN-16).
+NameServerGuard::Refusal NameServerHandler::RefusalOf(const Request& request) {
+  const auto rule = rules_.find(request.code());
+  return rule == rules_.end() ? std::nullopt : guard_.RefusalOf(rule->second, request);
 }
 
 // --- brokers ---
@@ -248,6 +292,7 @@ Answer NameServerHandler::BrokerMemberGroup(Request& request) {
 
 // NS-11, as RemoveExpired.
 void NameServerHandler::ConnectionClosed(remoting::Connection& connection) {
+  guard_.ConnectionClosed(connection.id());
   RMQ_SOMETIMES("namesrv: the connection of a broker ends",
                 !routes_.DecideClosed(connection.id()).empty());
   Remove(routes_.DecideClosed(connection.id()), "closed its connection");

@@ -6,6 +6,7 @@
 // spec/wire/name-server.md.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -51,7 +52,19 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   using Request = remoting::Request;
   using Answer = remoting::Answer;
 
-  std::vector<remoting::RequestEntry> Requests();
+  // ACCESS-16: a row without a rule does not compile.
+  struct Row {
+    Row(wire::RequestCode code, Rule own_rule, remoting::Handler handler,
+        remoting::Subject subject = {})
+        : rule(own_rule), entry{code, std::move(handler), subject} {}
+    Rule rule;
+    remoting::RequestEntry entry;
+  };
+
+  std::vector<Row> Requests();
+  // Fills `rules_`.
+  std::vector<remoting::RequestEntry> Guarded(std::vector<Row> rows);
+  NameServerGuard::Refusal RefusalOf(const Request& request);
 
   Answer RegisterBroker(Request& request);
   Result<Registration> ReadRegistration(const Request& request);
@@ -88,6 +101,7 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   KvConfig kv_;
   remoting::Client client_;
   NameServerGuard guard_;
+  std::map<wire::RequestCode, Rule> rules_;
   runtime::Gate gate_;
   remoting::Dispatcher dispatcher_;
 };

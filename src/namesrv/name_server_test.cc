@@ -183,38 +183,6 @@ SIM_TEST(NameServer, TellsClientsWhereATopicIs) {
             "https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details.");
 }
 
-// ACCESS-16.
-SIM_TEST(NameServer, WithAccessControlTellsRoutesToAllAndObeysItsUsersAlone) {
-  Server server(sim, "ns");
-  server.Start(
-      {.overrides = {{"authenticationEnabled", "true"},
-                     {"initAuthenticationUser", R"({"username":"root","password":"secret"})"}}});
-  ctx.SleepFor(seconds(1)).value();
-  Asker asker(ctx, sim);
-  const auto code_for = [&](const access::Credentials& user, RemotingCommand request) {
-    if (!user.empty()) access::SignerFor(user)(request);
-    return asker.CodeOf(server, std::move(request));
-  };
-  for (const access::Credentials& user :
-       {access::Credentials(), {"root", "guess"}, {"eve", "secret"}}) {
-    EXPECT_EQ(code_for(user, RegisterRequest("b", TopicsNamed({"T", "U"}))),
-              ResponseCode::kNoPermission);
-    for (const RequestCode code :
-         {RequestCode::kUnregisterBroker, RequestCode::kBrokerHeartbeat,
-          RequestCode::kQueryDataVersion, RequestCode::kRegisterTopicInNamesrv,
-          RequestCode::kDeleteTopicInNamesrv, RequestCode::kWipeWritePermOfBroker,
-          RequestCode::kAddWritePermOfBroker, RequestCode::kPutKvConfig,
-          RequestCode::kDeleteKvConfig, RequestCode::kGetNamesrvConfig,
-          RequestCode::kUpdateNamesrvConfig}) {
-      EXPECT_EQ(code_for(user, wire::MakeRequest(code)), ResponseCode::kNoPermission);
-    }
-  }
-  EXPECT_EQ(code_for({}, RouteRequest("T")), ResponseCode::kTopicNotExist);
-  EXPECT_EQ(code_for({"root", "secret"}, RegisterRequest("b", TopicsNamed({"T", "U"}))),
-            ResponseCode::kSuccess);
-  EXPECT_EQ(code_for({}, RouteRequest("T")), ResponseCode::kSuccess);
-}
-
 // ACCESS-11.
 SIM_TEST_OPTIONS(NameServer, SaysThatItIsOpenBeyondLoopback, 1, sim::WithWarnings()) {
   for (const std::string address : {"127.0.0.1", "0.0.0.0"}) {

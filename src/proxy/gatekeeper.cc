@@ -20,10 +20,12 @@ Result<void> CheckAccessKeys(const ProxyConfig& config) {
   if (config.authorization_enabled && !config.authentication_enabled) {
     return Fail(ErrorCode::kInvalidArgument, "authorizationEnabled needs authenticationEnabled");
   }
-  if (config.authentication_enabled && config.inner_user.empty()) {
+  if ((config.authentication_enabled || config.route_authentication_enabled) &&
+      config.inner_user.empty()) {
+    const std::string key =
+        config.authentication_enabled ? "authenticationEnabled" : "routeAuthenticationEnabled";
     return Fail(ErrorCode::kInvalidArgument,
-                "authenticationEnabled needs innerClientAuthenticationCredentials: a Super user of "
-                "the brokers");
+                key + " needs innerClientAuthenticationCredentials: a Super user of the brokers");
   }
   return {};
 }
@@ -55,6 +57,17 @@ Outcome<void> Gatekeeper::Check(Context& ctx, const http2::Call& call, access::Q
   question.signed_text = ValidUtf8(call.Header(kDateTimeHeader));
   question.source = call.peer().ip.ToString();
   question.user = ValidUtf8(authorization.user);
+  return Ask(ctx, question);
+}
+
+Outcome<void> Gatekeeper::CheckSignature(Context& ctx, const wire::RemotingCommand& request,
+                                         const IpAddress& source) {
+  access::Question question = access::QuestionAbout(request, source);
+  question.level = static_cast<int32_t>(access::Level::kAuthentication);
+  return Ask(ctx, question);
+}
+
+Outcome<void> Gatekeeper::Ask(Context& ctx, const access::Question& question) {
   Result<wire::RemotingCommand> answer;
   std::string next;
   RMQ_TRY(next, ChooseBroker(ctx));

@@ -25,6 +25,10 @@ class Gatekeeper {
   // Whether the user of `call` has signed it, and has the needs of `question`. REQUIRES: is_on().
   Outcome<void> Check(Context& ctx, const http2::Call& call, access::Question question);
 
+  // Whether a user has signed `request`, which has no body. REQUIRES: is_on().
+  Outcome<void> CheckSignature(Context& ctx, const wire::RemotingCommand& request,
+                               const IpAddress& source);
+
   // The broker shall check `request` as one of the client at `source`, who has signed it.
   void MarkRelayed(const IpAddress& source, wire::RemotingCommand& request);
   // The same for a request that the proxy makes for `call`. REQUIRES: the call has passed Check.
@@ -32,6 +36,7 @@ class Gatekeeper {
 
  private:
   Outcome<std::string> ChooseBroker(Context& ctx);
+  Outcome<void> Ask(Context& ctx, const access::Question& question);
 
   const ProxyConfig& config_;
   Brokers& brokers_;

@@ -11,7 +11,6 @@
 namespace rmq::proxy {
 namespace {
 
-constexpr seconds kNewcomerTimeout{10};
 constexpr size_t kMostNewcomers = 4096;  // A handshake has some 50 KB of buffers.
 constexpr size_t kRoomBesideBodies = 1 << 20;
 constexpr std::array kKeptHeaders = {kClientIdHeader, kLanguageHeader, kAuthorizationHeader,
@@ -80,12 +79,14 @@ class Rewound final : public runtime::Stream {
 }  // namespace
 
 Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, const Certificate& certificate,
-             Service& service, Relay& relay, std::shared_ptr<http2::Budget> budget)
+             Service& service, Relay& relay, runtime::ConnectionLimiter& limiter,
+             std::shared_ptr<http2::Budget> budget)
     : runtime_(runtime),
       config_(config),
       certificate_(certificate),
       service_(service),
       relay_(relay),
+      limiter_(limiter),
       options_{
           .max_message_bytes = 2 * static_cast<size_t>(config.max_body_bytes) + kRoomBesideBodies,
           .kept_headers = kKeptHeaders,
@@ -104,20 +105,22 @@ Result<Endpoint> Ports::Listen(Context& ctx, Endpoint at) {
 }
 
 bool Ports::Admit(std::unique_ptr<runtime::Stream> stream) {
-  const size_t open = newcomers_.size() + sessions_.size() + relay_.connection_count();
-  const bool is_full = open >= static_cast<size_t>(config_.max_connections);
-  if (is_full && newcomers_.empty()) return false;
+  SlotPtr slot = limiter_.Admit(stream->peer().ip);
+  if (slot == nullptr) return false;
   // Connections that stay silent must not keep others out.
-  if (is_full || newcomers_.size() >= kMostNewcomers) newcomers_.erase(newcomers_.begin());
-  runtime::Executor& executor = runtime_.executor();
-  const uint64_t number = executor.NextNumber();
-  Newcomer& newcomer = newcomers_.try_emplace(number, executor).first->second;
+  if (newcomers_.size() >= kMostNewcomers) newcomers_.erase(newcomers_.begin());
+  const uint64_t number = runtime_.executor().NextNumber();
+  Newcomer& newcomer = newcomers_[number];
+  newcomer.slot = std::move(slot);
   newcomer.stream = std::move(stream);
   newcomer.stream->WhenReadable([this, number] { ReadFirstBytes(number); });
-  newcomer.timeout.Arm(executor.Now() + kNewcomerTimeout, [this, number] {
-    RMQ_REACHED("proxy: a connection does not show its protocol");
-    newcomers_.erase(number);
-  });
+  limiter_.Watch(*newcomer.slot,
+                 {.held_bytes = [&newcomer] { return std::optional(newcomer.first_bytes.size()); },
+                  .close =
+                      [this, number] {
+                        RMQ_REACHED("proxy: a connection does not show its protocol");
+                        newcomers_.erase(number);
+                      }});
   return true;
 }
 
@@ -161,14 +164,28 @@ bool Ports::Identify(Newcomer& newcomer) {
   }
   if (!newcomer.secured && certificate_.enforces()) return false;
   if (first == http2::kPrefaceStart) {
-    auto session = http2::Session::Start(executor, http2::Session::Role::kServer, std::move(stream),
-                                         *this, options_);
-    const uint64_t id = session->id();
-    sessions_.emplace(id, std::move(session));
+    StartSession(std::move(stream), std::move(newcomer.slot));
   } else {
-    relay_.Add(std::move(stream));
+    relay_.Add(std::move(stream), std::move(newcomer.slot));
   }
   return false;
+}
+
+void Ports::StartSession(std::unique_ptr<runtime::Stream> stream, SlotPtr slot) {
+  const auto session = http2::Session::Start(runtime_.executor(), http2::Session::Role::kServer,
+                                             std::move(stream), *this, options_);
+  if (config_.inner_user.empty()) {
+    slot->Trust();
+  } else {
+    const auto held_bytes = [own = session.get()] {
+      return own->is_authenticated() ? std::nullopt : std::optional(own->BufferedBytes());
+    };
+    const auto close = [session] {
+      session->Close(Error(ErrorCode::kResourceExhausted, "the peer has not authenticated"));
+    };
+    limiter_.Watch(*slot, {.held_bytes = held_bytes, .close = close});
+  }
+  sessions_.emplace(session->id(), GrpcConnection{session, std::move(slot)});
 }
 
 void Ports::SessionEnded(http2::Session& session, const Error& why) {
@@ -181,16 +198,17 @@ void Ports::Drain(Context& ctx) {
   gate_.Close(ctx);
   listeners_.clear();
   newcomers_.clear();
-  for (const auto& [id, session] : sessions_) session->Drain();
+  for (const auto& [id, connection] : sessions_) connection.session->Drain();
 }
 
 bool Ports::is_idle() const {
-  return std::ranges::all_of(sessions_, [](const auto& entry) { return entry.second->drained(); });
+  return std::ranges::all_of(sessions_,
+                             [](const auto& entry) { return entry.second.session->drained(); });
 }
 
 void Ports::Close() {
   const Error why(ErrorCode::kClosed, "the proxy stops");
-  while (!sessions_.empty()) sessions_.begin()->second->Close(why);
+  while (!sessions_.empty()) sessions_.begin()->second.session->Close(why);
 }
 
 }  // namespace rmq::proxy

@@ -20,7 +20,8 @@ namespace rmq::proxy {
 class Ports final : private http2::CallHandler {
  public:
   Ports(runtime::Runtime& runtime, const ProxyConfig& config, const Certificate& certificate,
-        Service& service, Relay& relay, std::shared_ptr<http2::Budget> budget);
+        Service& service, Relay& relay, runtime::ConnectionLimiter& limiter,
+        std::shared_ptr<http2::Budget> budget);
 
   // Returns where it listens. kAlreadyExists: the port is taken.
   Result<Endpoint> Listen(Context& ctx, Endpoint at);
@@ -31,20 +32,25 @@ class Ports final : private http2::CallHandler {
   void Close();
 
  private:
+  using SlotPtr = std::unique_ptr<runtime::ConnectionLimiter::Slot>;
   // A connection whose protocol is not known yet.
   struct Newcomer {
-    explicit Newcomer(runtime::Executor& executor) : timeout(executor) {}
+    SlotPtr slot;
     std::unique_ptr<runtime::Stream> stream;
     std::string first_bytes;
     bool had_preamble = false;
     bool secured = false;
-    runtime::Timer timeout;
+  };
+  struct GrpcConnection {
+    std::shared_ptr<http2::Session> session;
+    SlotPtr slot;
   };
 
   bool Admit(std::unique_ptr<runtime::Stream> stream);
   void ReadFirstBytes(uint64_t number);
   // False: the connection is no newcomer any more.
   bool Identify(Newcomer& newcomer);
+  void StartSession(std::unique_ptr<runtime::Stream> stream, SlotPtr slot);
 
   void CallBegan(const http2::CallPtr& call) override { service_.CallBegan(call); }
   void MessageArrived(const http2::CallPtr& call, std::string_view message) override {
@@ -59,10 +65,11 @@ class Ports final : private http2::CallHandler {
   const Certificate& certificate_;
   Service& service_;
   Relay& relay_;
+  runtime::ConnectionLimiter& limiter_;
   const http2::SessionOptions options_;
   std::vector<std::unique_ptr<runtime::Listener>> listeners_;
   std::map<uint64_t, Newcomer> newcomers_;  // in the order of arrival
-  std::map<uint64_t, std::shared_ptr<http2::Session>> sessions_;
+  std::map<uint64_t, GrpcConnection> sessions_;
   runtime::Gate gate_;
 };
 

@@ -24,9 +24,12 @@ class Proxy {
         traces_(runtime.clock(), brokers_, config.trace),
         parts_{runtime, config, brokers_, catalog_, clients_, leases_, traces_, gatekeeper_},
         service_(parts_),
-        relay_(runtime, config, brokers_, gatekeeper_, budget),
+        limiter_(runtime.executor(),
+                 {.total = static_cast<size_t>(config.max_connections),
+                  .per_address = static_cast<size_t>(config.max_connections_per_address)}),
+        relay_(runtime, config, brokers_, gatekeeper_, limiter_, budget),
         certificate_(runtime, config),
-        ports_(runtime, config, certificate_, service_, relay_, budget) {
+        ports_(runtime, config, certificate_, service_, relay_, limiter_, budget) {
     clients_.WhenLeaving([this](Client& client) { registrar_.Unregister(client); });
   }
 
@@ -93,6 +96,7 @@ class Proxy {
   Traces traces_;
   const Parts parts_;
   Service service_;
+  runtime::ConnectionLimiter limiter_;  // of both ports
   Relay relay_;
   Certificate certificate_;
   Ports ports_;

@@ -31,6 +31,7 @@ constexpr ProxyKey kProxyKeys[] = {
     {"remotingListenPort", &ProxyConfig::remoting_port, kNoPort, UINT16_MAX},
     {"remotingAccessAddr", &ProxyConfig::remoting_access_address},
     {"maxConnections", &ProxyConfig::max_connections},
+    {"maxConnectionsPerAddress", &ProxyConfig::max_connections_per_address},
     {"maxBufferedBytes", &ProxyConfig::max_buffered_bytes, 1 << 20, INT64_MAX},
     {"grpcShutdownTimeSeconds", &ProxyConfig::shutdown_seconds, 0},
     {"tlsMode", &ProxyConfig::tls_mode},
@@ -57,6 +58,7 @@ constexpr ProxyKey kProxyKeys[] = {
     {"traceOn", &ProxyConfig::trace},
     {"authenticationEnabled", &ProxyConfig::authentication_enabled},
     {"authorizationEnabled", &ProxyConfig::authorization_enabled},
+    {"routeAuthenticationEnabled", &ProxyConfig::route_authentication_enabled},
 };
 
 constexpr std::string_view kInnerUserKey = "innerClientAuthenticationCredentials";

@@ -30,6 +30,7 @@ struct ProxyConfig {
   int64_t remoting_port = 8080;          // the same, or kNoPort
   std::string remoting_access_address;
   int64_t max_connections = 100'000;
+  int64_t max_connections_per_address = INT32_MAX;
   int64_t max_buffered_bytes = 512 << 20;
   int64_t shutdown_seconds = 5;
 
@@ -61,6 +62,7 @@ struct ProxyConfig {
   access::Credentials inner_user;
   bool authentication_enabled = false;
   bool authorization_enabled = false;
+  bool route_authentication_enabled = false;  // ACCESS-21
 };
 
 // Sets what `json` names, and returns its keys that have no effect. kInvalidArgument names the key.

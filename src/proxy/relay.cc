@@ -68,6 +68,10 @@ void ReplyWith(remoting::Connection& connection, const RemotingCommand& request,
   connection.Reply(request, wire::MakeResponse(request, code, std::move(remark)));
 }
 
+bool IsRefusal(const Result<RemotingCommand>& answer) {
+  return answer.has_value() && answer->response_code() == ResponseCode::kNoPermission;
+}
+
 }  // namespace
 
 // One client's connections to the members of one broker.
@@ -109,14 +113,24 @@ uint32_t Relay::MaxFrameSize() const {
   return wire::FrameSizeFor(static_cast<int32_t>(config_.max_body_bytes));
 }
 
-void Relay::Add(std::unique_ptr<runtime::Stream> stream) {
-  auto connection = remoting::Connection::Start(runtime_, std::move(stream), *this, {});
-  const uint64_t id = connection->id();
-  peers_.emplace(id, std::make_shared<Peer>(Peer{.connection = std::move(connection)}));
+void Relay::Add(std::unique_ptr<runtime::Stream> stream,
+                std::unique_ptr<runtime::ConnectionLimiter::Slot> slot) {
+  const auto connection = remoting::Connection::Start(runtime_, std::move(stream), *this, {});
+  const auto peer = std::make_shared<Peer>(Peer{.connection = connection, .slot = std::move(slot)});
+  peers_.emplace(connection->id(), peer);
+  if (!gatekeeper_.is_on()) return peer->slot->Trust();
+  const auto held_bytes = [own = peer.get()] {
+    return std::optional(own->connection->buffered_bytes() + own->body_bytes_under_way);
+  };
+  // A client may ask for nothing but routes for a long time.
+  limiter_.Watch(*peer->slot, {.policy = runtime::StrangerPolicy::kMayStay,
+                               .held_bytes = held_bytes,
+                               .close = [connection] { connection->Close(); }});
 }
 
 void Relay::ConnectionClosed(remoting::Connection& connection) {
   const PeerPtr peer = peers_.extract(connection.id()).mapped();
+  peer->slot.reset();
   if (peer->tunnels.empty()) return;
   runtime_.executor().Spawn(gate_, "close tunnels", [peer](Context& ctx) {
     for (const auto& [broker, tunnel] : peer->tunnels) tunnel->client.Close(ctx);
@@ -169,6 +183,16 @@ void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connectio
 }
 
 void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& request) {
+  if (config_.route_authentication_enabled) {  // ACCESS-21
+    const Outcome<void> checked =
+        gatekeeper_.CheckSignature(ctx, request, peer.connection->peer().ip);
+    if (!checked.has_value()) {
+      return ReplyWith(*peer.connection, request,
+                       checked.error().code == v2::UNAUTHORIZED ? ResponseCode::kNoPermission
+                                                                : ResponseCode::kSystemError,
+                       checked.error().message);
+    }
+  }
   const Result<client::RoutePtr> route =
       brokers_.routes().Refresh(ctx, FieldOf(request, "topic", ""));
   if (!route.has_value()) {
@@ -203,7 +227,10 @@ void Relay::TellAllBrokers(const PeerPtr& peer, const RemotingCommand& request) 
   if (names.empty()) ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
   const auto awaited = std::make_shared<size_t>(names.size());
   for (const std::string& name : names) {
-    Send(peer, name, request, [peer, request, awaited](Result<RemotingCommand>) {
+    Send(peer, name, request, [peer, request, awaited](Result<RemotingCommand> answer) {
+      // A stranger's heartbeat is not kept.
+      if (IsRefusal(answer) && peer->slot != nullptr && peer->slot->is_stranger())
+        peer->heartbeat.reset();
       if (--*awaited == 0) ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
     });
   }
@@ -275,14 +302,20 @@ void Relay::Send(const PeerPtr& peer, const std::string& broker, RemotingCommand
   const size_t bytes = kBytesOfARequest + request.body.size();
   budget_->used += bytes;
   ++peer->under_way;
+  peer->body_bytes_under_way += request.body.size();
+  // A broker checks each request first, but answers a probe to anybody (ACCESS-3).
+  const bool is_checked = request.request_code() != RequestCode::kCheckClientConfig;
   const std::string topic = FieldOf(request, "topic", "b");
   request.flag &= ~RemotingCommand::kOnewayFlag;  // The answer ends its count; Reply drops it.
   tunnel->client.CallAsync(
       *address, std::move(request), kRelayTimeout,
-      [this, weak = std::weak_ptr(tunnel), peer, broker, address, topic, bytes,
+      [this, weak = std::weak_ptr(tunnel), peer, broker, address, topic, bytes, is_checked,
        done = std::move(done)](Result<RemotingCommand> answer) mutable {
         budget_->used -= bytes;
         --peer->under_way;
+        peer->body_bytes_under_way -= bytes - kBytesOfARequest;
+        if (is_checked && answer.has_value() && !IsRefusal(answer) && peer->slot != nullptr)
+          peer->slot->Trust();
         if (IsPassingFailure(answer) && !peer->connection->closed()) {
           brokers_.NoteFailure(broker, *address, topic);
           const auto own = weak.lock();

@@ -14,21 +14,24 @@
 #include "proxy/brokers.h"
 #include "proxy/gatekeeper.h"
 #include "proxy/proxy_config.h"
+#include "runtime/connection_limiter.h"
 
 namespace rmq::proxy {
 
 class Relay final : private remoting::RequestHandler {
  public:
   Relay(runtime::Runtime& runtime, const ProxyConfig& config, Brokers& brokers,
-        Gatekeeper& gatekeeper, std::shared_ptr<http2::Budget> budget)
+        Gatekeeper& gatekeeper, runtime::ConnectionLimiter& limiter,
+        std::shared_ptr<http2::Budget> budget)
       : runtime_(runtime),
         config_(config),
         brokers_(brokers),
         gatekeeper_(gatekeeper),
+        limiter_(limiter),
         budget_(std::move(budget)) {}
 
-  void Add(std::unique_ptr<runtime::Stream> stream);
-  [[nodiscard]] size_t connection_count() const { return peers_.size(); }
+  void Add(std::unique_ptr<runtime::Stream> stream,
+           std::unique_ptr<runtime::ConnectionLimiter::Slot> slot);
   // No request that stores a message is under way.
   [[nodiscard]] bool is_idle() const { return sends_ == 0; }
   void Close(Context& ctx);
@@ -40,6 +43,8 @@ class Relay final : private remoting::RequestHandler {
     std::map<std::string, std::shared_ptr<Tunnel>> tunnels;  // by the broker's name
     std::optional<wire::RemotingCommand> heartbeat;          // for a tunnel's new connection
     size_t under_way = 0;
+    size_t body_bytes_under_way = 0;
+    std::unique_ptr<runtime::ConnectionLimiter::Slot> slot;  // null once it is closed
   };
   using PeerPtr = std::shared_ptr<Peer>;
 
@@ -59,6 +64,7 @@ class Relay final : private remoting::RequestHandler {
   const ProxyConfig& config_;
   Brokers& brokers_;
   Gatekeeper& gatekeeper_;
+  runtime::ConnectionLimiter& limiter_;
   const std::shared_ptr<http2::Budget> budget_;
   std::map<uint64_t, PeerPtr> peers_;  // by the connection's id
   size_t lookups_ = 0;

@@ -181,6 +181,7 @@ void Service::TakeIfAllowed(const Method& method, const http2::CallPtr& call,
     unchecked_bytes_ -= copy.size();
     if (call->finished()) return;
     if (!allowed.has_value()) return RefuseCall(*call, allowed.error());
+    call->MarkAuthenticated();
     if (method.name == kTelemetryName && !question.needs.empty()) NoteNeeds(*call, question);
     (this->*method.take)({call, parts_.clients.Enter(*call)}, copy);
   });

@@ -1,8 +1,7 @@
 #include "remoting/server.h"
 
 #include <map>
-#include <ranges>
-#include <vector>
+#include <optional>
 
 #include "base/assert.h"
 #include "runtime/acceptor.h"
@@ -12,11 +11,6 @@
 namespace rmq::remoting {
 
 using runtime::Executor;
-
-constexpr seconds kStrangerTimeout{10};
-constexpr size_t kMostBytesOfStrangers = size_t{64} << 20;
-constexpr size_t kFreeBytesOfAStranger = 16 << 10;
-constexpr milliseconds kStrangerSweepInterval{50};
 
 class Server::Impl : public RequestHandler {
  public:
@@ -28,7 +22,8 @@ class Server::Impl : public RequestHandler {
         listener_(std::move(listener)),
         handler_(handler),
         options_(options),
-        sweep_(executor) {}
+        limiter_(executor, {.total = options.max_connections,
+                            .per_address = options.max_connections_per_address}) {}
   ~Impl() override { RMQ_ASSERT((connections_.empty() && !listener_) || executor_.dead()); }
 
   void Start() {
@@ -46,9 +41,7 @@ class Server::Impl : public RequestHandler {
   }
   void ConnectionClosed(Connection& connection) override {
     connections_.erase(connection.id());
-    strangers_.erase(connection.id());
-    const auto count = counts_.find(addresses_.extract(connection.id()).mapped());
-    if (--count->second == 0) counts_.erase(count);
+    slots_.erase(connection.id());
     handler_.ConnectionClosed(connection);
     if (connections_.empty()) all_closed_.NotifyAll();
   }
@@ -58,7 +51,6 @@ class Server::Impl : public RequestHandler {
   friend class Server;
   void AcceptAll(Context& ctx);
   bool Admit(std::unique_ptr<runtime::Stream> stream);
-  void SweepStrangers();
 
   runtime::Runtime& runtime_;
   Executor& executor_;
@@ -67,10 +59,8 @@ class Server::Impl : public RequestHandler {
   RequestHandler& handler_;
   const ServerOptions options_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;  // by id
-  std::map<uint64_t, IpAddress> addresses_;  // as accepted: a forwarded connection changes its peer
-  std::map<IpAddress, size_t> counts_;
-  std::map<uint64_t, Tick> strangers_;  // since when
-  runtime::Timer sweep_;
+  runtime::ConnectionLimiter limiter_;
+  std::map<uint64_t, std::unique_ptr<runtime::ConnectionLimiter::Slot>> slots_;  // by id
   runtime::Condition all_closed_;
   runtime::Gate gate_;
 };
@@ -83,43 +73,22 @@ void Server::Impl::AcceptAll(Context& ctx) {
 }
 
 bool Server::Impl::Admit(std::unique_ptr<runtime::Stream> stream) {
-  if (connections_.size() >= options_.max_connections) return false;
-  const IpAddress address = stream->peer().ip;
-  if (const auto count = counts_.find(address);
-      count != counts_.end() && count->second >= options_.max_connections_per_address)
-    return false;
-  auto connection =
+  auto slot = limiter_.Admit(stream->peer().ip);
+  if (slot == nullptr) return false;
+  const auto connection =
       Connection::Start(runtime_, executor_, std::move(stream), *this, options_.connection);
-  const uint64_t id = connection->id();
-  ++counts_[address];
-  addresses_.emplace(id, address);
-  if (options_.limits_strangers) {
+  if (options_.strangers.has_value()) {
     connection->SetStranger(true);
-    strangers_.emplace(id, executor_.Now());
-    if (!sweep_.armed())
-      sweep_.Arm(executor_.Now() + kStrangerSweepInterval, [this] { SweepStrangers(); });
+    const auto held_bytes = [own = connection.get()] {
+      return own->is_stranger() ? std::optional(own->buffered_bytes()) : std::nullopt;
+    };
+    limiter_.Watch(*slot, {.policy = *options_.strangers,
+                           .held_bytes = held_bytes,
+                           .close = [connection] { connection->Close(); }});
   }
-  connections_.emplace(id, std::move(connection));
+  slots_.emplace(connection->id(), std::move(slot));
+  connections_.emplace(connection->id(), connection);
   return true;
-}
-
-// ACCESS-18. The newest keep their room, so those who hold on to it can't keep a user out.
-void Server::Impl::SweepStrangers() {
-  std::erase_if(strangers_,
-                [this](const auto& one) { return !connections_.at(one.first)->is_stranger(); });
-  std::vector<std::shared_ptr<Connection>> ending;
-  size_t bytes = 0;
-  for (const auto& [id, since] : strangers_ | std::views::reverse) {
-    const std::shared_ptr<Connection>& connection = connections_.at(id);
-    const size_t held = connection->buffered_bytes();
-    const bool is_large = held > kFreeBytesOfAStranger;
-    if (is_large) bytes += held;
-    if (executor_.Now() - since >= kStrangerTimeout || (is_large && bytes > kMostBytesOfStrangers))
-      ending.push_back(connection);
-  }
-  for (const std::shared_ptr<Connection>& connection : ending) connection->Close();
-  if (!strangers_.empty())
-    sweep_.Arm(executor_.Now() + kStrangerSweepInterval, [this] { SweepStrangers(); });
 }
 
 // CONN-11.
@@ -133,7 +102,6 @@ void Server::Impl::Close(Context& ctx) {
   }
   RMQ_SOMETIMES("remoting: a peer does not take its last answers", !connections_.empty());
   for (const auto& [id, connection] : open) connection->Close();
-  sweep_.Disarm();
   RMQ_ASSERT(connections_.empty());
 }
 

@@ -6,8 +6,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 #include "remoting/connection.h"
+#include "runtime/connection_limiter.h"
 
 namespace rmq::remoting {
 
@@ -17,8 +19,8 @@ struct ServerOptions {
   milliseconds accept_pause{100};    // after a failed accept, mostly for want of descriptors
   milliseconds close_grace{1000};    // for peers to take the last answers, see Close
   size_t max_connections_per_address = SIZE_MAX;
-  // ACCESS-18: a connection is a stranger until the handler says otherwise.
-  bool limits_strangers = false;
+  // ACCESS-18: if set, a connection is a stranger until the handler says otherwise.
+  std::optional<runtime::StrangerPolicy> strangers = std::nullopt;
 };
 
 class Server {

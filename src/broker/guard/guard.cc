@@ -233,7 +233,7 @@ access::Verdict Guard::Judge(const access::Question& question) {
 
   const auto refuse = [&](const Denial& denial) -> access::Verdict {
     if (question.signed_text.has_value()) {
-      log_.Note("a call at a proxy or a Filter Server", caller.source,
+      log_.Note("a call at another server", caller.source,
                 denial.logged.empty() ? denial.remark : denial.logged);
     }
     return {.allowed = !caller.is_enforced, .reason = denial.remark};

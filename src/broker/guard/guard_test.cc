@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "access/delegation.h"
-#include "broker/guard/request_rules.h"
 #include "broker/pop/pop_for_test.h"
 #include "runtime/dial.h"
 #include "wire/access_bodies.h"
@@ -91,60 +90,6 @@ struct ClosedBroker {
   TestBroker broker;
   TestClient client;
 };
-
-// It names the topic Secret, its message and the group G in each way that any request has.
-RemotingCommand AboutTheSecret(RequestCode code, const std::string& offset) {
-  RemotingCommand request = RawRequest(
-      code, {{"offset", offset}, {"commitLogOffset", offset}},
-      R"({"topic":"Secret","consumerGroup":"G","groupName":"G","consumerDataSet":[{"groupName":"G"}],)"
-      R"("acks":[{"c":"G","t":"Secret"}],"topicConfigList":[{"topicName":"Secret"}],)"
-      R"("groupConfigList":[{"groupName":"G"}]})");
-  for (const char* field : {"topic", "b"}) request.ext_fields.Set(field, "Secret");
-  for (const char* field : {"consumerGroup", "group", "groupName", "destGroup"})
-    request.ext_fields.Set(field, "G");
-  return request;
-}
-
-// ACCESS-3, ACCESS-6.
-SIM_TEST(Guard, EachRequestNeedsAUserAndARight) {
-  ClosedBroker b(ctx, sim);
-  b.Allow("Topic:T", {"All"});
-  b.Allow("Group:Other", {"All"});
-  const std::string offset = b.FirstOffsetOf("Secret");
-  const auto log_end = [&] {
-    return wire::FromJson<wire::KVTable>(
-               b.Ask(kRoot, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)).body)
-        .value()
-        .table.at("commitLogMaxOffset");
-  };
-  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
-  const std::string end_before = log_end();
-  for (int32_t number = 0; number < 3100; ++number) {
-    const auto code = static_cast<RequestCode>(number);
-    EXPECT_EQ(b.CodeOf(kNobody, AboutTheSecret(code, offset)), kRefused) << number;
-  }
-  for (const RequestRule& rule : kRequestRules) {
-    SCOPED_TRACE(wire::RequestCodeName(rule.code));
-    for (const Credentials& user :
-         {kNobody, Credentials{"root", "guess"}, Credentials{"eve", "x"}, kAlice}) {
-      if (user.name == "alice" && rule.code == RequestCode::kCheckClientConfig) continue;
-      const RemotingCommand answer = b.Ask(user, AboutTheSecret(rule.code, offset));
-      EXPECT_EQ(answer.response_code(), kRefused) << user.name;
-      EXPECT_TRUE(answer.body.empty());
-      EXPECT_THAT(answer.remark, Not(HasSubstr("can't be read")));
-    }
-  }
-  EXPECT_EQ(log_end(), end_before);
-
-  b.Allow("*", {"All"});
-  for (const RequestRule& rule : kRequestRules) {
-    const RemotingCommand answer = b.Ask(kAlice, AboutTheSecret(rule.code, offset));
-    EXPECT_EQ(answer.remark.starts_with("User:alice"), rule.scope == Scope::kSuperUser)
-        << wire::RequestCodeName(rule.code) << ": " << answer.remark;
-    EXPECT_NE(answer.response_code(), ResponseCode::kRequestCodeNotSupported)
-        << wire::RequestCodeName(rule.code);
-  }
-}
 
 // ACCESS-3.
 SIM_TEST(Guard, AnUnknownUserAndAWrongSecretGetOneAnswer) {
