@@ -1,5 +1,6 @@
 rmq_program(NAME filterbench SRCS filterbench.cc DEPS rmq::filter)
 add_subdirectory(bench_store)
+add_subdirectory(settings_page)
 add_subdirectory(storectl)
 add_test(NAME servers_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/servers_test.py)
 add_test(NAME manual_test COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/manual_test.py)

@@ -17,16 +17,30 @@ std::string FaultOfUser(std::string_view json) {
 
 void AddAccessKeys(ConfigSchema& schema, access::Options& options) {
   constexpr ConfigEffect kAtStart = ConfigEffect::kAtStart;
-  schema.Add(kAuthenticationKey, options.authentication_enabled, kAtStart, {.locked = true});
+  schema.BeginSection("Access control");
+  schema.Add(
+      kAuthenticationKey, options.authentication_enabled, kAtStart,
+      "Requires requests to be signed by a known user. docs/security.md lists the exceptions.",
+      {.locked = true});
   schema.Add("authorizationEnabled", options.authorization_enabled, kAtStart,
+             "Makes a broker check each request against the user's policies. It needs "
+             "authenticationEnabled.",
              {.locked = true, .needs = kAuthenticationKey});
-  schema.Add("accessLogOnly", options.log_only, kAtStart, {.locked = true});
+  schema.Add("accessLogOnly", options.log_only, kAtStart,
+             "Logs the requests that access control would refuse, and serves them.",
+             {.locked = true});
   schema.Add("initAuthenticationUser", options.first_user_json, kAtStart,
+             "The first Super user, as {\"username\":\"NAME\",\"password\":\"SECRET\"}.",
              {.fault = FaultOfUser<access::ParseFirstUser>, .secret = true, .locked = true});
   schema.Add("innerClientAuthenticationCredentials", options.inner_user_json, kAtStart,
+             {"The inner user, with which servers sign their requests to each other, as "
+              "{\"accessKey\":\"NAME\",\"secretKey\":\"SECRET\"}.",
+              "", "initAuthenticationUser"},
              {.fault = FaultOfUser<access::ParseInnerUser>, .secret = true, .locked = true});
-  schema.Add("formerInnerSecretKey", options.former_inner_secret, kAtStart,
-             {.secret = true, .locked = true});
+  schema.Add(
+      "formerInnerSecretKey", options.former_inner_secret, kAtStart,
+      "A second secret that is accepted for the inner user while its secret is being changed.",
+      {.secret = true, .locked = true});
   schema.MarkCritical({kAuthenticationKey, "authorizationEnabled", "accessLogOnly",
                        "initAuthenticationUser", "innerClientAuthenticationCredentials",
                        "formerInnerSecretKey"});

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/text.h"
 #include "base/trim.h"
+#include "config/description.h"
 #include "config/spelling.h"
 #include "wire/from_chars.h"
 #include "wire/json_text.h"
@@ -73,25 +75,30 @@ std::string_view Surprise(std::string_view value) {
 
 }  // namespace
 
-void ConfigSchema::Add(std::string_view name, bool& field, ConfigUse use, ConfigRule rule) {
-  AddKey(name, ConfigType::kBool, use, std::move(rule), field, &field);
+void ConfigSchema::Add(std::string_view name, bool& field, ConfigUse use, wire::KeyHelp help,
+                       ConfigRule rule) {
+  AddKey(name, ConfigType::kBool, use, help, std::move(rule), field, &field);
 }
-void ConfigSchema::Add(std::string_view name, int32_t& field, ConfigUse use, ConfigRule rule) {
-  AddKey(name, ConfigType::kInt, use, std::move(rule), int64_t{field}, &field);
+void ConfigSchema::Add(std::string_view name, int32_t& field, ConfigUse use, wire::KeyHelp help,
+                       ConfigRule rule) {
+  AddKey(name, ConfigType::kInt, use, help, std::move(rule), int64_t{field}, &field);
 }
-void ConfigSchema::Add(std::string_view name, int64_t& field, ConfigUse use, ConfigRule rule) {
-  AddKey(name, ConfigType::kLong, use, std::move(rule), field, &field);
+void ConfigSchema::Add(std::string_view name, int64_t& field, ConfigUse use, wire::KeyHelp help,
+                       ConfigRule rule) {
+  AddKey(name, ConfigType::kLong, use, help, std::move(rule), field, &field);
 }
-void ConfigSchema::Add(std::string_view name, double& field, ConfigUse use, ConfigRule rule) {
-  AddKey(name, ConfigType::kDouble, use, std::move(rule), field, &field);
+void ConfigSchema::Add(std::string_view name, double& field, ConfigUse use, wire::KeyHelp help,
+                       ConfigRule rule) {
+  AddKey(name, ConfigType::kDouble, use, help, std::move(rule), field, &field);
 }
-void ConfigSchema::Add(std::string_view name, std::string& field, ConfigUse use, ConfigRule rule) {
-  AddKey(name, ConfigType::kString, use, std::move(rule), field, &field);
+void ConfigSchema::Add(std::string_view name, std::string& field, ConfigUse use, wire::KeyHelp help,
+                       ConfigRule rule) {
+  AddKey(name, ConfigType::kString, use, help, std::move(rule), field, &field);
 }
 
 void ConfigSchema::AddIgnored(std::string_view name, ConfigType type, std::string_view default_text,
                               ConfigRule rule) {
-  AddKey(name, type, ConfigEffect::kNone, std::move(rule), std::string(default_text),
+  AddKey(name, type, ConfigEffect::kNone, {}, std::move(rule), std::string(default_text),
          std::monostate());
 }
 
@@ -116,8 +123,8 @@ void ConfigSchema::AddMyth(std::string_view name, std::string_view why) {
   myths_.emplace(name, why);
 }
 
-void ConfigSchema::AddKey(std::string_view name, ConfigType type, ConfigUse use, ConfigRule rule,
-                          const Value& value, Field field) {
+void ConfigSchema::AddKey(std::string_view name, ConfigType type, ConfigUse use, wire::KeyHelp help,
+                          ConfigRule rule, const Value& value, Field field) {
   const bool added = by_name_.emplace(name, keys_.size()).second;
   RMQ_ASSERT(added);
   if (type == ConfigType::kInt) {
@@ -128,6 +135,8 @@ void ConfigSchema::AddKey(std::string_view name, ConfigType type, ConfigUse use,
   keys_.push_back({.name = std::string(name),
                    .type = type,
                    .use = use,
+                   .help = help,
+                   .section = section_,
                    .rule = std::move(rule),
                    .default_text = text,
                    .text = text,
@@ -401,15 +410,26 @@ std::string ConfigSchema::Text() const {
 }
 
 std::string ConfigSchema::FileText(Keys keys) const {
-  std::string out;
+  std::string with_effect;
+  std::string unsupported;
+  std::string ignored;
+  std::string_view section;
   for (const ConfigKey& key : keys_) {
     const bool set = key.text != key.default_text;
     if (keys == Keys::kImportant && !key.rule.important && !set) continue;
+    const bool has_effect = key.use.effect != ConfigEffect::kNone;
+    std::string& out = has_effect ? with_effect : key.unsupported.empty() ? ignored : unsupported;
+    if (has_effect && std::exchange(section, key.section) != key.section) {
+      out += HeadingComment(section);
+    }
+    out += ExplainingComment(DescribeKey(key));
     if (set && !key.place.empty()) out += fmt::format("# from {}\n", key.place);
     if (set && key.rule.secret) out += "# ";  // The stars are not the value.
     out += wire::PropertyLine(key.name, key.Shown(key.text));
   }
-  return out;
+  if (!unsupported.empty()) with_effect += HeadingComment(kUnsupportedHeading) + unsupported;
+  if (!ignored.empty()) with_effect += HeadingComment(kIgnoredHeading) + ignored;
+  return with_effect;
 }
 
 }  // namespace rmq::config

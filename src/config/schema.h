@@ -1,11 +1,13 @@
 // ConfigSchema: the table of a daemon's configuration keys. One table drives the reading of the
-// file, `-p`, the answers to GET_*_CONFIG and UPDATE_*_CONFIG, and the list of keys that are
-// accepted for compatibility alone.
+// file, `-p`, docs/settings.md, and the answers to GET_*_CONFIG and UPDATE_*_CONFIG.
 //
 //   struct NamesrvConfig { int32_t listen_port = 9876; … };
 //   ConfigSchema schema;
-//   schema.Add("listenPort", config.listen_port, ConfigEffect::kAtStart, {.min = 0, .max = 65535});
-//   schema.Add("scanNotActiveBrokerInterval", config.scan_interval, config.scans);  // a Follower
+//   schema.BeginSection("Addresses");
+//   schema.Add("listenPort", config.listen_port, ConfigEffect::kAtStart, "The port for clients.",
+//              {.min = 0, .max = 65535});
+//   schema.Add("scanInterval", config.scan_interval, config.scans,  // a Follower
+//              {"How often expired brokers are removed.", "ms"});
 //   schema.AddIgnored("serverWorkerThreads", ConfigType::kInt, "8");
 //
 // Add takes the default from the field. Names, spelling and defaults are Apache's. The fields
@@ -23,6 +25,7 @@
 
 #include "base/result.h"
 #include "config/follower.h"
+#include "wire/config_description.h"
 #include "wire/properties_text.h"
 
 namespace rmq::config {
@@ -30,8 +33,8 @@ namespace rmq::config {
 enum class ConfigType { kBool, kInt, kLong, kDouble, kString };
 
 enum class ConfigEffect {
-  kLive,     // a new value counts from the moment it is set: the field is read at each use
-  kAtStart,  // read once when the daemon starts; an update counts from the next start on
+  kLive,     // a new value takes effect at once: the field is read at each use
+  kAtStart,  // read once when the daemon starts; an update takes effect at the next start
   kNone,     // known to Apache, accepted, without effect here
 };
 
@@ -71,10 +74,12 @@ struct ConfigKey {
   std::string name;
   ConfigType type = ConfigType::kString;
   ConfigUse use = ConfigEffect::kNone;
+  wire::KeyHelp help;  // empty for a key without effect
+  std::string_view section;
   ConfigRule rule;
   std::string default_text;
   std::string text;       // as it will be printed: numbers and booleans in Java's form
-  std::string used_text;  // the one that counts now; `text` may be that of the next start
+  std::string used_text;  // the one in effect now; `text` may be that of the next start
   ConfigOrigin origin = ConfigOrigin::kDefault;
   std::string place;             // where the value was found: "broker.conf:3"; empty for a default
   bool critical = false;         // see MarkCritical
@@ -92,12 +97,19 @@ class ConfigSchema {
   ConfigSchema(const ConfigSchema&) = delete;
   ConfigSchema& operator=(const ConfigSchema&) = delete;
 
+  // The heading under which the keys that are added next are listed. Static storage.
+  void BeginSection(std::string_view title) { section_ = title; }
   // REQUIRES: no key of this name yet.
-  void Add(std::string_view name, bool& field, ConfigUse use, ConfigRule rule = {});
-  void Add(std::string_view name, int32_t& field, ConfigUse use, ConfigRule rule = {});
-  void Add(std::string_view name, int64_t& field, ConfigUse use, ConfigRule rule = {});
-  void Add(std::string_view name, double& field, ConfigUse use, ConfigRule rule = {});
-  void Add(std::string_view name, std::string& field, ConfigUse use, ConfigRule rule = {});
+  void Add(std::string_view name, bool& field, ConfigUse use, wire::KeyHelp help,
+           ConfigRule rule = {});
+  void Add(std::string_view name, int32_t& field, ConfigUse use, wire::KeyHelp help,
+           ConfigRule rule = {});
+  void Add(std::string_view name, int64_t& field, ConfigUse use, wire::KeyHelp help,
+           ConfigRule rule = {});
+  void Add(std::string_view name, double& field, ConfigUse use, wire::KeyHelp help,
+           ConfigRule rule = {});
+  void Add(std::string_view name, std::string& field, ConfigUse use, wire::KeyHelp help,
+           ConfigRule rule = {});
   void AddIgnored(std::string_view name, ConfigType type, std::string_view default_text,
                   ConfigRule rule = {});
   // A critical key of which only the default is accepted. `reason` is a part of the refusal. Both
@@ -153,8 +165,9 @@ class ConfigSchema {
     kAll,
     kImportant,  // and those that are not at their defaults
   };
-  // A .properties text for people and for SetFromFile, in order of Add: `mqbroker -p`. A comment
-  // above each value that is not its default names the place.
+  // A .properties text for people and for SetFromFile, in order of Add: `mqbroker -p`. Comments
+  // explain each key, and name the place of a value that is not the default. Keys without effect
+  // come last (CONFIG-5).
   std::string FileText(Keys keys) const;
 
  private:
@@ -166,10 +179,11 @@ class ConfigSchema {
   static Result<Value> ParseOrExplain(const ConfigKey& key, std::string_view text);
   Result<void> CheckSpelling(const wire::ConfigProperty& unknown, std::string_view place) const;
   static std::string Print(const Value& value);
-  void AddKey(std::string_view name, ConfigType type, ConfigUse use, ConfigRule rule,
-              const Value& value, Field field);
+  void AddKey(std::string_view name, ConfigType type, ConfigUse use, wire::KeyHelp help,
+              ConfigRule rule, const Value& value, Field field);
   void Store(size_t at, const Value& value);
 
+  std::string_view section_;
   std::vector<ConfigKey> keys_;
   std::vector<Field> fields_;  // of keys_[i]
   std::map<std::string, size_t, std::less<>> by_name_;

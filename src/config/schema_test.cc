@@ -22,15 +22,17 @@ struct Options {
 class ConfigSchemaTest : public testing::Test {
  protected:
   ConfigSchemaTest() {
-    schema_.Add("listenPort", options_.listen_port, ConfigEffect::kAtStart,
+    schema_.BeginSection("Ports");
+    schema_.Add("listenPort", options_.listen_port, ConfigEffect::kAtStart, "The port.",
                 {.min = 0, .max = 65535, .important = true});
-    schema_.Add("scanInterval", options_.scan_interval, ConfigEffect::kLive, {.min = 1});
-    schema_.Add("supportActingMaster", options_.acting_master, ConfigEffect::kLive);
-    schema_.Add("diskRatio", options_.ratio, ConfigEffect::kLive);
-    schema_.Add("flushDiskType", options_.flush, ConfigEffect::kAtStart,
+    schema_.Add("scanInterval", options_.scan_interval, ConfigEffect::kLive,
+                {"How often it scans.", "ms"}, {.min = 1});
+    schema_.Add("supportActingMaster", options_.acting_master, ConfigEffect::kLive, "A key.");
+    schema_.Add("diskRatio", options_.ratio, ConfigEffect::kLive, "A key.");
+    schema_.Add("flushDiskType", options_.flush, ConfigEffect::kAtStart, "A key.",
                 {.one_of = {"ASYNC_FLUSH", "SYNC_FLUSH"}});
-    schema_.Add("brokerName", options_.name, ConfigEffect::kAtStart, {.required = true});
-    schema_.Add("brokerIP1", options_.ip, ConfigEffect::kAtStart,
+    schema_.Add("brokerName", options_.name, ConfigEffect::kAtStart, "A key.", {.required = true});
+    schema_.Add("brokerIP1", options_.ip, ConfigEffect::kAtStart, "A key.",
                 {.fault = [](std::string_view ip) {
                   return std::string(ip == "0.0.0.0" ? "nobody can connect to that" : "");
                 }});
@@ -213,8 +215,42 @@ TEST_F(ConfigSchemaTest, PrintsAFileWithThePlaceOfEachValue) {
   schema_.Set("listenPort", "1", ConfigOrigin::kFlag, "the command line").value();
   schema_.Set("diskRatio", "0.5", ConfigOrigin::kFile, "b.conf:7").value();
   EXPECT_EQ(schema_.FileText(ConfigSchema::Keys::kImportant),
-            "# from the command line\nlistenPort=1\n# from b.conf:7\ndiskRatio=0.5\n");
-  EXPECT_THAT(schema_.FileText(ConfigSchema::Keys::kAll), HasSubstr("\nscanInterval=5000\n"));
+            R"(#
+# --- Ports ---
+#
+# The port.
+# Default: 9876. A change takes effect at the next start.
+# from the command line
+listenPort=1
+#
+# A key.
+# Default: 0.75. A change takes effect at once.
+# from b.conf:7
+diskRatio=0.5
+)");
+}
+
+// CONFIG-5, CONFIG-16.
+TEST_F(ConfigSchemaTest, PrintsUnitsAndChoicesAndTheKeysWithoutEffectLast) {
+  int64_t cache = 3 << 20;
+  schema_.AddUnsupported("enableLmq", ConfigType::kBool, "false", "there are no light queues");
+  schema_.Add("cacheSize", cache, ConfigEffect::kLive, {"The cache.", "bytes"});
+  const std::string text = schema_.FileText(ConfigSchema::Keys::kAll);
+  EXPECT_THAT(text,
+              HasSubstr("# Default: 5000 ms. A change takes effect at once.\nscanInterval=5000\n"));
+  EXPECT_THAT(text, HasSubstr("# A key. One of ASYNC_FLUSH, SYNC_FLUSH.\n"));
+  EXPECT_THAT(text,
+              testing::EndsWith(R"(# Default: 3145728 bytes (3 MiB). A change takes effect at once.
+cacheSize=3145728
+#
+# --- Keys that accept only their default ---
+# Reason: there are no light queues.
+enableLmq=false
+#
+# --- Keys without effect ---
+serverWorkerThreads=8
+brokerRole=ASYNC_MASTER
+)"));
 }
 
 // CONFIG-5: what is escaped is read back, too.

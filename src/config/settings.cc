@@ -8,6 +8,7 @@
 
 #include "base/marks.h"
 #include "base/text.h"
+#include "config/description.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
 #include "runtime/secure_network.h"
@@ -27,27 +28,6 @@ constexpr uint64_t kMaxFileSize = 1 << 20;
 constexpr std::string_view kFixedKeys[] = {"configBlackList", "rocketmqHome", "brokerConfigPath",
                                            "configStorePath", "kvConfigPath", "useTLS"};
 
-wire::KeyDescription DescribeKey(const ConfigKey& key) {
-  // In the order of their enums.
-  constexpr const char* kTypes[] = {"bool", "int", "long", "double", "string"};
-  constexpr const char* kEffects[] = {"live", "start", "none"};
-  constexpr const char* kOrigins[] = {"default", "file", "environment", "flag", "update"};
-  wire::KeyDescription described{.name = key.name,
-                                 .type = kTypes[static_cast<size_t>(key.type)],
-                                 .default_value = key.default_text,
-                                 .one_of = {key.rule.one_of.begin(), key.rule.one_of.end()},
-                                 .effect = kEffects[static_cast<size_t>(key.use.effect)],
-                                 .important = key.rule.important,
-                                 .value = std::string(key.Shown(key.text)),
-                                 .running = std::string(key.Shown(key.used_text)),
-                                 .origin = kOrigins[static_cast<size_t>(key.origin)]};
-  // The bounds of a type are no rule of the key.
-  if (key.rule.min > INT32_MIN) described.min = key.rule.min;
-  const int64_t most = key.type == ConfigType::kInt ? INT32_MAX : INT64_MAX;
-  if (key.rule.max < most) described.max = key.rule.max;
-  return described;
-}
-
 // Whether `path` is a file, or a directory that is not empty.
 bool HoldsData(Context& ctx, runtime::FileSystem& files, const std::string& path) {
   if (const auto directory = files.OpenDirectory(ctx, path, /*create=*/false)) {
@@ -59,16 +39,31 @@ bool HoldsData(Context& ctx, runtime::FileSystem& files, const std::string& path
          (*parent)->Open(ctx, runtime::NameOf(path), runtime::OpenMode::kRead).has_value();
 }
 
-// TLS-6.
-void AddUseTls(ConfigSchema& schema, runtime::SecureNetwork* network) {
-  if (network == nullptr) {
+}  // namespace
+
+void AddProcessKeys(ConfigSchema& schema, const runtime::LogSettings& defaults, LogKeys& log,
+                    bool* use_tls) {
+  using runtime::kLogFormatNames;
+  using runtime::kLogLevelNames;
+  log.level = kLogLevelNames[static_cast<size_t>(defaults.level)];
+  log.format = kLogFormatNames[static_cast<size_t>(defaults.format)];
+  schema.BeginSection("Logging and TLS");
+  schema.Add(
+      "logLevel", log.level, log.follower,
+      "The least severe level that is logged. Also set by --log-level and ROCKETMQ_LOG_LEVEL.",
+      {.one_of = {kLogLevelNames.begin(), kLogLevelNames.end()}, .any_case = true});
+  schema.Add("logFormat", log.format, log.follower,
+             "The format of log lines. Also set by --log-format and ROCKETMQ_LOG_FORMAT.",
+             {.one_of = {kLogFormatNames.begin(), kLogFormatNames.end()}, .any_case = true});
+  // TLS-6.
+  if (use_tls == nullptr) {
     return schema.AddUnsupported("useTLS", ConfigType::kBool, "false", "this process has no TLS");
   }
-  schema.Add("useTLS", network->use_tls(), ConfigEffect::kAtStart);
+  schema.Add(
+      "useTLS", *use_tls, ConfigEffect::kAtStart,
+      {"Uses TLS for this server's own requests to NameServers and brokers.", "", "tls.enable"});
   schema.MarkCritical({"useTLS"});
 }
-
-}  // namespace
 
 Result<void> Settings::Read(Context& ctx, const Sources& sources) {
   file_ = sources.file;
@@ -89,18 +84,10 @@ Result<void> Settings::Read(Context& ctx, const Sources& sources) {
 }
 
 Result<void> Settings::Read(Context& ctx, Sources sources, const Launch& launch) {
-  using runtime::kLogFormatNames;
-  using runtime::kLogLevelNames;
-  log_level_ = kLogLevelNames[static_cast<size_t>(launch.log.level)];
-  log_format_ = kLogFormatNames[static_cast<size_t>(launch.log.format)];
-  schema_.Add("logLevel", log_level_, log_follower_,
-              {.one_of = {kLogLevelNames.begin(), kLogLevelNames.end()}, .any_case = true});
-  schema_.Add("logFormat", log_format_, log_follower_,
-              {.one_of = {kLogFormatNames.begin(), kLogFormatNames.end()}, .any_case = true});
   runtime::SecureNetwork* const secure = runtime::SecureNetwork::Of(runtime_.network());
-  AddUseTls(schema_, secure);
+  AddProcessKeys(schema_, launch.log, log_, secure == nullptr ? nullptr : &secure->use_tls());
   configure_log_ = launch.configure_log;
-  log_follower_.Connect([this] { ConfigureLog(); });
+  log_.follower.Connect([this] { ConfigureLog(); });
 
   sources.environment.insert(sources.environment.begin(), launch.variables.begin(),
                              launch.variables.end());
@@ -115,9 +102,9 @@ Result<void> Settings::Read(Context& ctx, Sources sources, const Launch& launch)
 void Settings::ConfigureLog() {
   if (!configure_log_) return;
   configure_log_(
-      {.level = *runtime::ParseLogName<runtime::LogLevel>(runtime::kLogLevelNames, log_level_),
+      {.level = *runtime::ParseLogName<runtime::LogLevel>(runtime::kLogLevelNames, log_.level),
        .format =
-           *runtime::ParseLogName<runtime::LogFormat>(runtime::kLogFormatNames, log_format_)});
+           *runtime::ParseLogName<runtime::LogFormat>(runtime::kLogFormatNames, log_.format)});
 }
 
 // CONFIG-1, CONFIG-13.
@@ -176,11 +163,8 @@ void Settings::Show(const wire::RemotingCommand& request, wire::RemotingCommand&
     response.body = Bytes::Copy(schema_.Text());
     return;
   }
-  wire::ConfigDescription description{.file = file_};
-  for (const ConfigKey& key : schema_.keys()) {
-    description.keys.push_back(DescribeKey(key));
-    description.keys.back().locked = IsBlackListed(key.name);
-  }
+  wire::ConfigDescription description{.file = file_, .keys = DescribeSchema(schema_)};
+  for (wire::KeyDescription& key : description.keys) key.locked = IsBlackListed(key.name);
   response.body = Bytes::Copy(wire::ToJson(description));
   response.ext_fields.Set(wire::kDescribeField, true);
 }

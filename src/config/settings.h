@@ -36,6 +36,17 @@ struct Sources {
   std::string working_directory;                                  // for messages; empty: unknown
 };
 
+struct LogKeys {
+  std::string level;
+  std::string format;
+  Follower follower;
+};
+
+// Adds logLevel, logFormat and useTLS, which every daemon has. `use_tls` is null in a process
+// without TLS.
+void AddProcessKeys(ConfigSchema& schema, const runtime::LogSettings& defaults, LogKeys& log,
+                    bool* use_tls);
+
 class Settings {
  public:
   // `area` is the one of its log lines.
@@ -83,9 +94,7 @@ class Settings {
   std::string file_;  // that updates go to; empty: none
   bool file_may_be_missing_ = false;
   runtime::Mutex changing_;
-  std::string log_level_;
-  std::string log_format_;
-  Follower log_follower_;
+  LogKeys log_;
   std::function<void(const runtime::LogSettings&)> configure_log_;
 };
 

@@ -16,13 +16,13 @@ using wire::ResponseCode;
 struct Daemon {
   explicit Daemon(sim::Simulation& sim) : settings(sim.runtime(), "test") {
     ConfigSchema& schema = settings.schema();
-    schema.Add("listenPort", port, ConfigEffect::kAtStart, {.min = 0, .max = 65535});
-    schema.Add("namesrvAddr", servers, ConfigEffect::kLive);
-    schema.Add("flushDiskType", flush, flushes);
-    schema.Add("flushInterval", interval, flushes);
-    schema.Add("configBlackList", black_list, ConfigEffect::kAtStart);
+    schema.Add("listenPort", port, ConfigEffect::kAtStart, "The port.", {.min = 0, .max = 65535});
+    schema.Add("namesrvAddr", servers, ConfigEffect::kLive, "A key.");
+    schema.Add("flushDiskType", flush, flushes, "A key.");
+    schema.Add("flushInterval", interval, flushes, "A key.");
+    schema.Add("configBlackList", black_list, ConfigEffect::kAtStart, "A key.");
     schema.AddIgnored("threads", ConfigType::kInt, "8");
-    schema.Add("storePathRootDir", root, ConfigEffect::kAtStart, {.is_path = true});
+    schema.Add("storePathRootDir", root, ConfigEffect::kAtStart, "A key.", {.is_path = true});
   }
 
   int32_t port = 1;

@@ -93,7 +93,8 @@ Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
       continue;
     }
     const wire::KeyDescription& key = found->second;
-    if (config.described && described == nullptr) described = &key;
+    // During an upgrade only some servers explain their keys.
+    if (config.described && (described == nullptr || described->meaning.empty())) described = &key;
     different.insert(key.value);
     values.Push(
         Json::Object({{"value", Shown(name, key.value)},
@@ -103,7 +104,11 @@ Json KeyRow(const std::string& name, const std::vector<ServerConfig>& configs) {
   const wire::KeyDescription none;
   const wire::KeyDescription& key = described == nullptr ? none : *described;
   return Json::Object({{"name", name},
+                       {"meaning", Json::TextOrNull(key.meaning)},
+                       {"unit", Json::TextOrNull(key.unit)},
+                       {"unsupported", Json::TextOrNull(key.unsupported)},
                        {"type", Json::TextOrNull(key.type)},
+                       {"defaultNote", Json::TextOrNull(key.default_note)},
                        {"default", described == nullptr ? Json() : Json(key.default_value)},
                        {"min", key.min.has_value() ? Json::Offset(*key.min) : Json()},
                        {"max", key.max.has_value() ? Json::Offset(*key.max) : Json()},
@@ -152,7 +157,7 @@ Result<Applied> ApplySettings(Context& ctx, const Call& call, const Configured& 
     if (was.origin == "flag")
       say(fmt::format("the command line sets {} again at the next start", name));
   }
-  if (!before.described) say("this server neither checks values nor says when they count");
+  if (!before.described) say("this server neither checks values nor says when they take effect");
   return applied;
 }
 

@@ -58,6 +58,7 @@ Record = {place: text, next: offset, checksumFits: bool,
   fields: [{name: text, at: int, size: int, hex: text?, value: text}]}
 Config = {...Partial, servers: [{server: text, address: text, described: bool, file: text?}],
   keys: [{name: text, type: text?, default: text?, min: offset?, max: offset?, oneOf: [text]?,
+    meaning: text?, unit: text?, defaultNote: text?, unsupported: text?,
     effect: Effect?, important: bool, locked: bool, drift: bool, perServer: bool,
     values: [{value: text, running: text?, origin: text?}?]}]}
 

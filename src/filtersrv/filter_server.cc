@@ -4,6 +4,7 @@
 
 #include "config/access_keys.h"
 #include "config/address_faults.h"
+#include "config/description.h"
 #include "config/settings.h"
 #include "config/transport_keys.h"
 #include "filtersrv/filter_service.h"
@@ -29,35 +30,53 @@ std::string FaultOfBroker(std::string_view text) {
   return text.empty() || config::IsHostAndPort(text) ? "" : "not host:port";
 }
 
-Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, FilterServerConfig& c,
-                        config::Settings& settings) {
+void AddFilterServerKeys(config::ConfigSchema& schema, FilterServerConfig& c) {
   constexpr auto kAtStart = config::ConfigEffect::kAtStart;
-  config::ConfigSchema& schema = settings.schema();
-  schema.Add("connectWhichBroker", c.broker, kAtStart, {.fault = FaultOfBroker, .important = true});
-  schema.Add("listenPort", c.broker_port, kAtStart, {.min = 1, .max = 65'535, .important = true});
-  schema.Add("brokerIP1", c.broker_ip, kAtStart, {.fault = config::FaultOfAnnouncedAddress});
+  schema.BeginSection("Addresses and memory");
+  schema.Add("connectWhichBroker", c.broker, kAtStart,
+             {"The broker whose messages are filtered, as host:port. Also set by -b.", "",
+              "this machine, at listenPort"},
+             {.fault = FaultOfBroker, .important = true});
+  schema.Add("listenPort", c.broker_port, kAtStart,
+             "The broker's port, if connectWhichBroker is empty. The Filter Server's own is "
+             "filterServerPort.",
+             {.min = 1, .max = 65'535, .important = true});
+  schema.Add("brokerIP1", c.broker_ip, kAtStart,
+             "Stands in for filterServerIP if that and connectWhichBroker are empty.",
+             {.fault = config::FaultOfAnnouncedAddress});
   schema.Add("filterServerIP", c.ip, kAtStart,
+             {"The address or host name that consumers are told to connect to.", "",
+              "the machine's address"},
              {.fault = config::FaultOfAnnouncedAddress, .important = true});
-  schema.Add("filterServerPort", c.port, kAtStart, {.min = 0, .max = 65'535, .important = true});
+  schema.Add("filterServerPort", c.port, kAtStart, "The port for consumers. 0 takes any free port.",
+             {.min = 0, .max = 65'535, .important = true});
   schema.Add("bindAddress", c.bind_address, kAtStart,
+             "The local IP address that the Filter Server listens on. 0.0.0.0 means all addresses.",
              {.fault = config::FaultOfAddress, .important = true});
-  schema.Add("filterServerCacheSize", c.cache_bytes, kAtStart, {.min = 0, .important = true});
-  schema.Add("maxConnections", c.max_connections, kAtStart, {.min = 1});
-  schema.Add("maxConnectionsPerAddress", c.max_connections_per_address, kAtStart, {.min = 1});
+  schema.Add("filterServerCacheSize", c.cache_bytes, kAtStart,
+             {"The memory for the newest messages. The broker filters older ones itself.", "bytes"},
+             {.min = 0, .important = true});
+  schema.Add("maxConnections", c.max_connections, kAtStart,
+             "The most client connections at each port. Further ones are closed.", {.min = 1});
+  schema.Add("maxConnectionsPerAddress", c.max_connections_per_address, kAtStart,
+             {"The most connections from one IP address at each port.", "", "no limit"},
+             {.min = 1});
   config::AddUnsupportedTransportKeys(schema);
   config::AddAccessKeys(schema, c.access);
   schema.MarkCritical({"bindAddress"});
-  std::vector<std::string> ignored = {"namesrvAddr",
-                                      "rocketmqHome",
-                                      "compressMsgBodyOverHowmuch",
-                                      "zipCompressLevel",
-                                      "clientUploadFilterClassEnable",
-                                      "filterClassRepertoryUrl",
-                                      "fsServerAsyncSemaphoreValue",
-                                      "fsServerCallbackExecutorThreads",
-                                      "fsServerWorkerThreads"};
-  ignored.insert(ignored.end(), options.keys_of_brokers.begin(), options.keys_of_brokers.end());
-  for (const std::string& key : ignored) {
+  for (const std::string_view key :
+       {"namesrvAddr", "rocketmqHome", "compressMsgBodyOverHowmuch", "zipCompressLevel",
+        "clientUploadFilterClassEnable", "filterClassRepertoryUrl", "fsServerAsyncSemaphoreValue",
+        "fsServerCallbackExecutorThreads", "fsServerWorkerThreads"}) {
+    schema.AddIgnored(key, config::ConfigType::kString, "");
+  }
+}
+
+Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, FilterServerConfig& c,
+                        config::Settings& settings) {
+  config::ConfigSchema& schema = settings.schema();
+  AddFilterServerKeys(schema, c);
+  for (const std::string& key : options.keys_of_brokers) {
     if (schema.Find(key) == nullptr) schema.AddIgnored(key, config::ConfigType::kString, "");
   }
   RMQ_TRY(settings.Read(ctx, {.file = options.config_file, .command_line = options.overrides},
@@ -114,6 +133,13 @@ Result<std::string> DescribeFilterServerConfig(Context& ctx, runtime::Runtime& r
   config::Settings settings(runtime, "filtersrv");
   RMQ_TRY(ReadConfig(ctx, options, config, settings));
   return settings.schema().FileText(config::ConfigSchema::Keys::kImportant);
+}
+
+std::vector<wire::KeyDescription> DescribeFilterServerKeys() {
+  FilterServerConfig config;
+  config::ConfigSchema schema;
+  AddFilterServerKeys(schema, config);
+  return config::DescribeSchema(schema);
 }
 
 }  // namespace rmq::filtersrv

@@ -13,6 +13,7 @@
 #include "base/unique_function.h"
 #include "config/launch.h"
 #include "runtime/runtime.h"
+#include "wire/config_description.h"
 
 namespace rmq::filtersrv {
 
@@ -35,5 +36,8 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
 // The effective configuration as a file that starts the same server: what `mqfiltersrv -p` prints.
 Result<std::string> DescribeFilterServerConfig(Context& ctx, runtime::Runtime& runtime,
                                                const FilterServerOptions& options);
+
+// Its own keys with their defaults, for docs/settings.md.
+std::vector<wire::KeyDescription> DescribeFilterServerKeys();
 
 }  // namespace rmq::filtersrv

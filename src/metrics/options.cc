@@ -33,10 +33,17 @@ std::string FaultOfHost(std::string_view text) {
 
 void AddKeys(config::ConfigSchema& schema, Options& options) {
   constexpr auto kAtStart = config::ConfigEffect::kAtStart;
-  schema.Add("metricsExporterType", options.type, kAtStart, {.fault = FaultOfType});
-  schema.Add("metricsPromExporterHost", options.host, kAtStart, {.fault = FaultOfHost});
-  schema.Add("metricsPromExporterPort", options.port, kAtStart, {.min = 0, .max = 65'535});
-  schema.Add("metricsLabel", options.labels, kAtStart);
+  schema.BeginSection("Metrics");
+  schema.Add("metricsExporterType", options.type, kAtStart,
+             "PROM opens an HTTP port for Prometheus and health probes. DISABLE, OTLP_GRPC and LOG "
+             "export nothing.",
+             {.fault = FaultOfType});
+  schema.Add("metricsPromExporterHost", options.host, kAtStart,
+             {"The local address of the metrics port.", "", "bindAddress"}, {.fault = FaultOfHost});
+  schema.Add("metricsPromExporterPort", options.port, kAtStart,
+             "The HTTP port for metrics and health probes.", {.min = 0, .max = 65'535});
+  schema.Add("metricsLabel", options.labels, kAtStart,
+             "Labels that are added to all metrics, as in zone:a,team:shop.");
 }
 
 ExporterType TypeOf(const Options& options) {

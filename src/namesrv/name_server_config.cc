@@ -14,19 +14,35 @@ using config::ConfigType;
 namespace {
 
 void AddRouteKeys(NameServerConfig& c, ConfigSchema& schema) {
+  schema.BeginSection("Routes");
   schema.Add("scanNotActiveBrokerInterval", c.scan_interval_ms, c.scans,
+             {"How often the NameServer looks for brokers whose registration has expired, and "
+              "removes them from the routes.",
+              "ms"},
              {.min = 1, .max = config::kLongestMs});
-  schema.Add("supportActingMaster", c.routes.support_acting_master, ConfigEffect::kLive);
-  schema.Add("deleteTopicWithBrokerRegistration", c.routes.delete_topic_with_registration,
-             ConfigEffect::kLive);
-  schema.Add("notifyMinBrokerIdChanged", c.notify_min_broker_id_changed, ConfigEffect::kLive);
-  schema.Add("orderMessageEnable", c.order_message_enable, ConfigEffect::kLive);
+  schema.Add("supportActingMaster", c.routes.support_acting_master, ConfigEffect::kLive,
+             "Shows a slave as a read-only master while its master is down. Only Apache's brokers "
+             "with enableSlaveActingMaster use this.");
+  schema.Add(
+      "deleteTopicWithBrokerRegistration", c.routes.delete_topic_with_registration,
+      ConfigEffect::kLive,
+      "Removes a topic from a broker's routes when the broker's registration no longer lists it.");
+  schema.Add("notifyMinBrokerIdChanged", c.notify_min_broker_id_changed, ConfigEffect::kLive,
+             "Tells the replicas of a broker when the lowest brokerId among them changes. Apache's "
+             "acting masters need this.");
+  schema.Add("orderMessageEnable", c.order_message_enable, ConfigEffect::kLive,
+             "Adds a topic's fixed list of queues (mqadmin updateOrderConf) to its route.");
   schema.Add("returnOrderTopicConfigToBroker", c.return_order_topic_config_to_broker,
-             ConfigEffect::kLive);
-  schema.Add("enableAllTopicList", c.enable_all_topic_list, ConfigEffect::kLive);
-  schema.Add("enableTopicList", c.enable_topic_list, ConfigEffect::kLive);
-  schema.Add("needWaitForService", c.need_wait_for_service, ConfigEffect::kLive);
+             ConfigEffect::kLive, "Sends the fixed lists of queues to each broker that registers.");
+  schema.Add("enableAllTopicList", c.enable_all_topic_list, ConfigEffect::kLive,
+             "Answers requests for the list of all topics.");
+  schema.Add("enableTopicList", c.enable_topic_list, ConfigEffect::kLive,
+             "Answers requests for the topics of a cluster or of a unit.");
+  schema.Add("needWaitForService", c.need_wait_for_service, ConfigEffect::kLive,
+             "Refuses requests for routes for waitSecondsForService after the start, so that "
+             "brokers can register first.");
   schema.Add("waitSecondsForService", c.wait_seconds_for_service, ConfigEffect::kLive,
+             {"How long needWaitForService refuses requests for routes.", "s"},
              {.min = 0, .max = config::kLongestMs / 1000});
 }
 
@@ -97,24 +113,36 @@ NameServerConfig::NameServerConfig(std::string_view home) {
 }
 
 void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
+  schema.BeginSection("Addresses and files");
   schema.Add("listenPort", c.listen_port, ConfigEffect::kAtStart,
-             {.min = 0, .max = 65'535, .important = true});
+             "The port for clients and brokers.", {.min = 0, .max = 65'535, .important = true});
   schema.Add("bindAddress", c.bind_address, ConfigEffect::kAtStart,
+             "The local address that the NameServer listens on. 0.0.0.0 means all addresses.",
              {.required = true, .important = true});
+  schema.Add("maxConnections", c.max_connections, ConfigEffect::kAtStart,
+             "The most client connections at each port. Further ones are closed.", {.min = 1});
+  schema.Add("maxConnectionsPerAddress", c.max_connections_per_address, ConfigEffect::kAtStart,
+             {"The most connections from one IP address at each port.", "", "no limit"},
+             {.min = 1});
   schema.Add("serverChannelMaxIdleTimeSeconds", c.idle_seconds, ConfigEffect::kAtStart,
+             {"A connection without traffic for this long is closed. 0 turns that off.", "s"},
              {.min = 0, .max = config::kLongestMs / 1000});
   schema.Add("kvConfigPath", c.kv_config_path, ConfigEffect::kAtStart,
+             {"The file of the NameServer's key-value store.", "", "~/namesrv/kvConfig.json"},
              {.required = true, .is_path = true, .important = true});
-  schema.Add("configStorePath", c.config_store_path, ConfigEffect::kAtStart,
-             {.required = true, .is_path = true, .important = true});
+  schema.Add(
+      "configStorePath", c.config_store_path, ConfigEffect::kAtStart,
+      {"The file that changed settings are saved to if the NameServer was started without -c.", "",
+       "~/namesrv/namesrv.properties"},
+      {.required = true, .is_path = true, .important = true});
+  schema.Add("configBlackList", c.black_list, ConfigEffect::kAtStart,
+             "Keys that can't be changed over the network, separated by semicolons.");
+  AddRouteKeys(c, schema);
   config::AddAccessKeys(schema, c.access);
   schema.Add("routeAuthenticationEnabled", c.route_authentication_enabled, ConfigEffect::kAtStart,
+             "Requires a user of the brokers for reading routes and lists. It needs "
+             "authenticationEnabled.",
              {.locked = true, .needs = "authenticationEnabled"});
-  schema.Add("maxConnections", c.max_connections, ConfigEffect::kAtStart, {.min = 1});
-  schema.Add("maxConnectionsPerAddress", c.max_connections_per_address, ConfigEffect::kAtStart,
-             {.min = 1});
-  schema.Add("configBlackList", c.black_list, ConfigEffect::kAtStart);
-  AddRouteKeys(c, schema);
   metrics::AddKeys(schema, c.metrics);
   AddIgnoredNamesrvKeys(schema);
   AddIgnoredServerKeys(schema);

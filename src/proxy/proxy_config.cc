@@ -17,48 +17,118 @@ namespace {
 struct ProxyKey {
   std::string_view name;
   std::variant<std::string ProxyConfig::*, int64_t ProxyConfig::*, bool ProxyConfig::*> member;
+  wire::KeyHelp help;
   int64_t min = 1;
   int64_t max = INT32_MAX;
 };
 
 constexpr ProxyKey kProxyKeys[] = {
-    {"namesrvAddr", &ProxyConfig::name_servers},
-    {"rocketMQClusterName", &ProxyConfig::cluster},
-    {"proxyMode", &ProxyConfig::mode},
-    {"brokerConfigPath", &ProxyConfig::broker_config_path},
-    {"bindAddress", &ProxyConfig::bind_address},
-    {"grpcServerPort", &ProxyConfig::grpc_port, 0, UINT16_MAX},
-    {"remotingListenPort", &ProxyConfig::remoting_port, kNoPort, UINT16_MAX},
-    {"remotingAccessAddr", &ProxyConfig::remoting_access_address},
-    {"maxConnections", &ProxyConfig::max_connections},
-    {"maxConnectionsPerAddress", &ProxyConfig::max_connections_per_address},
-    {"maxBufferedBytes", &ProxyConfig::max_buffered_bytes, 1 << 20, INT64_MAX},
-    {"grpcShutdownTimeSeconds", &ProxyConfig::shutdown_seconds, 0},
-    {"tlsMode", &ProxyConfig::tls_mode},
-    {"tlsTestModeEnable", &ProxyConfig::tls_test_mode},
-    {"tlsCertPath", &ProxyConfig::tls_certificate_path},
-    {"tlsKeyPath", &ProxyConfig::tls_key_path},
-    {"tlsKeyPassword", &ProxyConfig::tls_key_password},
-    {"tlsCertWatchIntervalMs", &ProxyConfig::tls_watch_interval_ms, 100},
-    {"maxMessageSize", &ProxyConfig::max_body_bytes, 1, 256 << 20},
-    {"maxUserPropertySize", &ProxyConfig::max_property_bytes},
-    {"userPropertyMaxNum", &ProxyConfig::max_property_count},
-    {"maxMessageGroupSize", &ProxyConfig::max_message_group_bytes},
-    {"maxDelayTimeMills", &ProxyConfig::max_delay_ms, 1, INT64_MAX},
-    {"maxTransactionRecoverySecond", &ProxyConfig::max_transaction_recovery_seconds},
-    {"enableMessageBodyEmptyCheck", &ProxyConfig::refuse_empty_bodies},
-    {"enableTopicMessageTypeCheck", &ProxyConfig::check_message_type},
-    {"grpcClientProducerMaxAttempts", &ProxyConfig::producer_attempts},
-    {"defaultInvisibleTimeMills", &ProxyConfig::default_invisible_ms, 1000,
+    {"namesrvAddr", &ProxyConfig::name_servers,
+     "The NameServers, as host:port;host:port. Also set by -n and NAMESRV_ADDR."},
+    {"rocketMQClusterName", &ProxyConfig::cluster,
+     "The cluster whose brokers check users for the proxy. Error messages name it too. A proxy "
+     "inside a broker's process uses that broker's cluster."},
+    {"proxyMode", &ProxyConfig::mode,
+     "With cluster the proxy runs alone; with local it runs a broker in its process. Also set by "
+     "-pm."},
+    {"brokerConfigPath", &ProxyConfig::broker_config_path,
+     "The broker's configuration file in local mode. Also set by -bc."},
+    {"bindAddress", &ProxyConfig::bind_address,
+     "The local address that the proxy listens on. 0.0.0.0 means all addresses."},
+    {"grpcServerPort", &ProxyConfig::grpc_port,
+     "The port for gRPC clients. It also serves remoting clients. 0 takes any free port.", 0,
+     UINT16_MAX},
+    {"remotingListenPort", &ProxyConfig::remoting_port,
+     "The port for remoting clients. It also serves gRPC clients. -1 closes it.", kNoPort,
+     UINT16_MAX},
+    {"remotingAccessAddr",
+     &ProxyConfig::remoting_access_address,
+     {"The host, or host:port, that remoting clients are told to connect to.", "",
+      "the address that the client has connected to"}},
+    {"maxConnections", &ProxyConfig::max_connections,
+     "The most client connections, at both ports together. Further ones are closed."},
+    {"maxConnectionsPerAddress",
+     &ProxyConfig::max_connections_per_address,
+     {"The most connections from one IP address, at both ports together.", "", "no limit"}},
+    {"maxBufferedBytes",
+     &ProxyConfig::max_buffered_bytes,
+     {"The most memory for the data of calls in progress. Beyond it, calls are refused.", "bytes"},
+     1 << 20,
+     INT64_MAX},
+    {"grpcShutdownTimeSeconds",
+     &ProxyConfig::shutdown_seconds,
+     {"How long a stopping proxy waits for calls in progress.", "s"},
+     0},
+    {"tlsMode", &ProxyConfig::tls_mode,
+     "The proxy takes plain text and TLS (permissive), only TLS (enforcing) or only plain text "
+     "(disabled)."},
+    {"tlsTestModeEnable", &ProxyConfig::tls_test_mode,
+     "Uses a self-signed certificate even if tlsCertPath is set."},
+    {"tlsCertPath", &ProxyConfig::tls_certificate_path,
+     "The PEM file with the proxy's certificate and its chain."},
+    {"tlsKeyPath", &ProxyConfig::tls_key_path, "The PEM file with the certificate's private key."},
+    {"tlsKeyPassword", &ProxyConfig::tls_key_password,
+     "The password of the private key, if that is encrypted."},
+    {"tlsCertWatchIntervalMs",
+     &ProxyConfig::tls_watch_interval_ms,
+     {"How often the proxy checks whether certificate and key have been replaced.", "ms"},
+     100},
+    {"maxMessageSize",
+     &ProxyConfig::max_body_bytes,
+     {"The largest message body that the proxy accepts.", "bytes"},
+     1,
+     256 << 20},
+    {"maxUserPropertySize",
+     &ProxyConfig::max_property_bytes,
+     {"The largest size of a message's properties, tag and keys together.", "bytes"}},
+    {"userPropertyMaxNum", &ProxyConfig::max_property_count,
+     "The most user properties of a message."},
+    {"maxMessageGroupSize",
+     &ProxyConfig::max_message_group_bytes,
+     {"The longest name of a FIFO message's group.", "bytes"}},
+    {"maxDelayTimeMills",
+     &ProxyConfig::max_delay_ms,
+     {"The longest delay of a timed message.", "ms"},
+     1,
+     INT64_MAX},
+    {"maxTransactionRecoverySecond",
+     &ProxyConfig::max_transaction_recovery_seconds,
+     {"The longest time that a producer may set until the first check of its transaction.", "s"}},
+    {"enableMessageBodyEmptyCheck", &ProxyConfig::refuse_empty_bodies,
+     "Refuses a message with an empty body."},
+    {"enableTopicMessageTypeCheck", &ProxyConfig::check_message_type,
+     "Refuses a message whose type differs from the message.type of its topic."},
+    {"grpcClientProducerMaxAttempts", &ProxyConfig::producer_attempts,
+     "How many attempts gRPC producers are told to make for each send."},
+    {"defaultInvisibleTimeMills",
+     &ProxyConfig::default_invisible_ms,
+     {"How long the messages of a push consumer that has gone silent stay invisible to other "
+      "consumers.",
+      "ms"},
+     1000,
      wire::kMaxInvisibleTimeMs},
-    {"minInvisibleTimeMillsForRecv", &ProxyConfig::min_invisible_ms, 0, wire::kMaxInvisibleTimeMs},
-    {"grpcClientConsumerMaxLongPollingTimeoutMillis", &ProxyConfig::max_poll_ms, 1, 60'000},
-    {"grpcClientConsumerLongPollingBatchSize", &ProxyConfig::receive_batch_size, 1,
-     wire::kMaxPopCount},
-    {"traceOn", &ProxyConfig::trace},
-    {"authenticationEnabled", &ProxyConfig::authentication_enabled},
-    {"authorizationEnabled", &ProxyConfig::authorization_enabled},
-    {"routeAuthenticationEnabled", &ProxyConfig::route_authentication_enabled},
+    {"minInvisibleTimeMillsForRecv",
+     &ProxyConfig::min_invisible_ms,
+     {"The shortest invisible time that a simple consumer may ask for.", "ms"},
+     0,
+     wire::kMaxInvisibleTimeMs},
+    {"grpcClientConsumerMaxLongPollingTimeoutMillis",
+     &ProxyConfig::max_poll_ms,
+     {"The longest time that a receive call waits for messages.", "ms"},
+     1,
+     60'000},
+    {"grpcClientConsumerLongPollingBatchSize", &ProxyConfig::receive_batch_size,
+     "How many messages push consumers are told to ask for in one call.", 1, wire::kMaxPopCount},
+    {"traceOn", &ProxyConfig::trace,
+     "Writes message traces for the sends, deliveries and acks of gRPC clients."},
+    {"authenticationEnabled", &ProxyConfig::authentication_enabled,
+     "Requires signed calls even if the brokers don't. It needs "
+     "innerClientAuthenticationCredentials."},
+    {"authorizationEnabled", &ProxyConfig::authorization_enabled,
+     "Has calls checked against the user's policies even if the brokers don't require that. It "
+     "needs authenticationEnabled."},
+    {"routeAuthenticationEnabled", &ProxyConfig::route_authentication_enabled,
+     "Requires remoting clients to sign their requests for routes. gRPC clients always do."},
 };
 
 constexpr std::string_view kInnerUserKey = "innerClientAuthenticationCredentials";
@@ -120,6 +190,29 @@ Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyCon
     }
   }
   return ignored;
+}
+
+std::vector<wire::KeyDescription> DescribeProxyKeys() {
+  const ProxyConfig defaults;
+  std::vector<wire::KeyDescription> keys;
+  const auto add = [&](std::string_view name, std::string_view type, std::string default_value,
+                       const wire::KeyHelp& help) {
+    keys.push_back({.name = std::string(name),
+                    .type = std::string(type),
+                    .default_value = std::move(default_value),
+                    .effect = "start"});
+    keys.back().Explain(help);
+  };
+  for (const ProxyKey& key : kProxyKeys) {
+    constexpr std::string_view kTypes[] = {"string", "long", "bool"};  // as in ProxyKey::member
+    const auto text_of = [&](auto member) { return fmt::format("{}", defaults.*member); };
+    add(key.name, kTypes[key.member.index()], std::visit(text_of, key.member), key.help);
+  }
+  add(kInnerUserKey, "string", "",
+      "A Super user of the brokers, as a string that holds "
+      "{\"accessKey\":\"NAME\",\"secretKey\":\"SECRET\"}. With it, the proxy has a broker check "
+      "each call.");
+  return keys;
 }
 
 }  // namespace rmq::proxy

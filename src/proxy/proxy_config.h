@@ -8,6 +8,7 @@
 
 #include "access/credentials.h"
 #include "base/result.h"
+#include "wire/config_description.h"
 
 namespace rmq::proxy {
 
@@ -18,7 +19,7 @@ inline constexpr std::string_view kTlsDisabled = "disabled";
 inline constexpr std::string_view kTlsPermissive = "permissive";
 inline constexpr std::string_view kTlsEnforcing = "enforcing";
 
-// docs/grpc.md has the key and the meaning of each.
+// The table in proxy_config.cc has the key and the meaning of each.
 struct ProxyConfig {
   std::string name_servers;
   std::string cluster = "DefaultCluster";
@@ -67,5 +68,8 @@ struct ProxyConfig {
 
 // Sets what `json` names, and returns its keys that have no effect. kInvalidArgument names the key.
 Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyConfig& config);
+
+// The keys that have an effect, with their defaults, for docs/settings.md.
+std::vector<wire::KeyDescription> DescribeProxyKeys();
 
 }  // namespace rmq::proxy

@@ -13,6 +13,18 @@ namespace rmq::wire {
 // is one has the field, too. Apache's servers pass over it.
 inline constexpr std::string_view kDescribeField = "describe";
 
+// What operators are told about a key (CONFIG-16). The texts have static storage.
+struct KeyHelp {
+  KeyHelp() = default;
+  constexpr KeyHelp(const char* sentences, std::string_view unit_name = {},  // NOLINT: converts
+                    std::string_view default_words = {})
+      : meaning(sentences), unit(unit_name), default_note(default_words) {}
+
+  std::string_view meaning;       // Whole sentences, without the default and the time of effect.
+  std::string_view unit;          // "ms", "bytes"; empty for a count, a port or an id
+  std::string_view default_note;  // Replaces a default that varies or stands for something else.
+};
+
 struct KeyDescription {
   std::string name;
   std::string type;  // bool, int, long, double, string
@@ -26,6 +38,18 @@ struct KeyDescription {
   std::string value;
   std::string running;  // the one that counts now; `value` may be that of the next start
   std::string origin;   // default, file, environment, flag, update
+  // Servers of older releases leave the following empty.
+  std::string meaning;
+  std::string unit;
+  std::string default_note;
+  std::string section;
+  std::string unsupported;  // why only the default is accepted
+
+  void Explain(const KeyHelp& help) {
+    meaning = help.meaning;
+    unit = help.unit;
+    default_note = help.default_note;
+  }
 
   template <typename V>
   void Fields(V& v) {
@@ -41,6 +65,11 @@ struct KeyDescription {
     v.Field("value", value);
     v.Field("running", running);
     v.Field("origin", origin);
+    v.Field("meaning", meaning);
+    v.Field("unit", unit);
+    v.Field("defaultNote", default_note);
+    v.Field("section", section);
+    v.Field("unsupported", unsupported);
   }
 };
 

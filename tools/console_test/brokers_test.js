@@ -42,7 +42,7 @@ journey(
   "row 4: a setting is changed on one broker, is in its file, and is undone",
   async (open) => {
     const page = await open(server, `settings?server=${broker.address}`);
-    await row(page, "flushDiskType", "At once").waitFor();
+    await row(page, /^flushDiskType SYNC_FLUSH acknowledges/, "At once").waitFor();
     await fill(page, { flushDiskType: "SYNC_FLUSH" });
     await press(page, "Review");
     await row(page, "flushDiskType", "ASYNC_FLUSH", "SYNC_FLUSH").last().waitFor();
@@ -82,7 +82,7 @@ journey(
     await fill(page, { maxIndexNum: "1000000" });
     await press(page, "Review");
     await submit(page, "Apply");
-    await sees(page, "counts from the next start");
+    await sees(page, "take effect at the next start");
     await sees(page, "runs with 20000000");
   },
 );
@@ -103,6 +103,19 @@ journey(
     assert.equal(await valueOf("brokerRole"), "ASYNC_MASTER");
   },
 );
+
+journey("a setting is found by its meaning, and keys without effect stand apart", async (open) => {
+  const page = await open(server, "settings?q=whether+consumed");
+  const group = (name) => page.getByRole("group", { name, exact: true });
+  await sees(group("Settings"), "A CommitLog file expires");
+  assert.match(await group("Settings").innerText(), /fileReservedTime.* hours/s);
+  await page.getByRole("searchbox").fill("ThreadPoolNums");
+  await sees(group("Keys without effect"), "sendMessageThreadPoolNums");
+  assert.equal(await group("Settings").count(), 0);
+  await page.getByRole("searchbox").fill("controller");
+  await sees(group("Keys without effect"), /Only the default is accepted: .*no controller mode/);
+  await inspectInAllLooks(page, "settings_without_effect");
+});
 
 journey("row 5: a key in which brokers differ is named, with the value of each", async (open) => {
   const page = await open(server, "settings?show=drift");

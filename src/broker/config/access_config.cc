@@ -79,14 +79,29 @@ Result<RatesByName> ParseSendRateLimits(std::string_view list) {
 void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
   constexpr auto kAtStart = config::ConfigEffect::kAtStart;
   config::AddAccessKeys(schema, config);
+  schema.BeginSection("Access control at the broker");
   schema.Add("haAdmittedAddresses", config.ha_admitted_text, kAtStart,
+             "Addresses or networks from which Apache's brokers may replicate without proving the "
+             "inner user's secret.",
              {.fault = FaultOfList<access::Network::ParseList>, .locked = true});
-  schema.Add("maxConnectionsPerAddress", config.max_connections_per_address, kAtStart, {.min = 1});
+  schema.Add("maxConnectionsPerAddress", config.max_connections_per_address, kAtStart,
+             {"The most connections from one IP address at each port.", "", "no limit"},
+             {.min = 1});
   schema.Add("sendRateLimits", config.send_rate_limits, config::ConfigEffect::kLive,
+             "The most send requests per second for single users or topics. Further ones get "
+             "SYSTEM_BUSY. docs/security.md has the format.",
              {.fault = FaultOfList<ParseSendRateLimits>});
-  schema.Add("aclEnable", config.acl_enable, kAtStart, {.locked = true});
-  schema.Add("migrateAuthFromV1Enabled", config.migrate_from_v1, kAtStart, {.locked = true});
-  schema.Add("plainAclPath", config.plain_acl_path, kAtStart, {.is_path = true, .locked = true});
+  schema.Add("aclEnable", config.acl_enable, kAtStart,
+             "Reads users and rights from plain_acl.yml (ACL 1.0), and turns on authentication and "
+             "authorization.",
+             {.locked = true});
+  schema.Add("migrateAuthFromV1Enabled", config.migrate_from_v1, kAtStart,
+             "Reads users and rights from plain_acl.yml without turning on any check.",
+             {.locked = true});
+  schema.Add(
+      "plainAclPath", config.plain_acl_path, kAtStart,
+      {"The path of plain_acl.yml.", "", "in $ROCKETMQ_HOME/conf, else beside the broker's file"},
+      {.is_path = true, .locked = true});
   schema.MarkCritical({"haAdmittedAddresses", "aclEnable", "migrateAuthFromV1Enabled"});
   for (const ProviderKey& key : kProviderKeys) {
     schema.AddIgnored(key.name, config::ConfigType::kString, "", {.locked = true});

@@ -12,7 +12,6 @@
 
 namespace rmq::broker {
 
-using config::ConfigEffect;
 using config::ConfigSchema;
 using config::kLongestMs;
 
@@ -129,224 +128,509 @@ store::RetentionOptions BrokerConfig::ToRetentionOptions() const {
 
 namespace {
 
+using enum config::ConfigEffect;
+
 void AddIdentity(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("brokerClusterName", c.cluster_name, ConfigEffect::kAtStart,
+  schema.BeginSection("Identity and addresses");
+  schema.Add("brokerClusterName", c.cluster_name, kAtStart,
+             "The cluster that the broker belongs to.", {.required = true, .important = true});
+  schema.Add("brokerName", c.broker_name, kAtStart,
+             {"The name under which clients see the broker's queues. All replicas of a broker have "
+              "the same name.",
+              "", "the host name"},
              {.required = true, .important = true});
-  schema.Add("brokerName", c.broker_name, ConfigEffect::kAtStart,
-             {.required = true, .important = true});
-  // Files for DLedger say -1: the election decides.
-  schema.Add("brokerId", c.broker_id, ConfigEffect::kAtStart, {.min = -1, .important = true});
-  schema.Add("brokerIP1", c.broker_ip, ConfigEffect::kAtStart,
+  // Files for DLedger say -1.
+  schema.Add("brokerId", c.broker_id, kAtStart,
+             "0 for a master; above 0, and different for each, for its slaves. With DLedger the "
+             "election decides.",
+             {.min = -1, .important = true});
+  schema.Add("brokerIP1", c.broker_ip, kAtStart,
+             {"The address or host name that clients are told to connect to. Set it in containers, "
+              "and on machines with several networks.",
+              "", "the machine's address"},
              {.fault = config::FaultOfAnnouncedAddress, .important = true});
-  schema.Add("bindAddress", c.bind_address, ConfigEffect::kAtStart,
+  schema.Add("bindAddress", c.bind_address, kAtStart,
+             "The local IP address that the broker listens on. 0.0.0.0 means all addresses.",
              {.fault = config::FaultOfAddress});
-  schema.Add("listenPort", c.listen_port, ConfigEffect::kAtStart,
+  schema.Add("listenPort", c.listen_port, kAtStart,
+             "The port for clients. The broker also listens two ports below it (the VIP channel).",
              {.min = 0, .max = 65'535, .important = true});
   schema.Add("namesrvAddr", c.namesrv_addr, c.followers.registration,
+             "The NameServers that the broker registers with, as host:port;host:port. Also set by "
+             "-n and NAMESRV_ADDR.",
              {.fault = FaultOfNameServers, .important = true});
-  schema.Add("fetchNameSrvAddrByDnsLookup", c.look_name_servers_up, ConfigEffect::kAtStart);
-  schema.Add("regionId", c.region_id, ConfigEffect::kLive);
-  schema.Add("traceOn", c.trace_on, ConfigEffect::kLive);
-  schema.Add("storePathRootDir", c.store_root, ConfigEffect::kAtStart,
-             {.required = true, .is_path = true, .important = true});
+  schema.Add("fetchNameSrvAddrByDnsLookup", c.look_name_servers_up, kAtStart,
+             "Treats every address of a host name in namesrvAddr as a NameServer. The names are "
+             "looked up every 120 s.");
+  schema.Add("regionId", c.region_id, kLive,
+             "The region that the broker reports to clients. It appears in message traces.");
+  schema.Add("configBlackList", c.config_black_list, kAtStart,
+             "Keys that can't be changed over the network, separated by semicolons.");
 }
 
 void AddPermissions(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("brokerPermission", c.broker_permission, c.followers.permission, {.min = 0, .max = 7});
+  schema.BeginSection("Topics and groups");
+  schema.Add("brokerPermission", c.broker_permission, c.followers.permission,
+             "What clients may do: 6 send and consume, 4 only consume, 2 only send.",
+             {.min = 0, .max = 7});
   schema.Add("autoCreateTopicEnable", c.auto_create_topic_enable, c.followers.topics,
-             {.important = true});
-  schema.Add("autoCreateSubscriptionGroup", c.auto_create_subscription_group, ConfigEffect::kLive,
-             {.important = true});
-  schema.Add("enableCreateSysGroup", c.enable_create_sys_group, ConfigEffect::kLive);
-  schema.Add("defaultTopicQueueNums", c.default_topic_queue_nums, ConfigEffect::kAtStart,
-             {.min = 1, .max = 4096});
-  schema.Add("clusterTopicEnable", c.cluster_topic_enable, ConfigEffect::kAtStart);
-  schema.Add("brokerTopicEnable", c.broker_topic_enable, ConfigEffect::kAtStart);
-  schema.Add("enableTopicMessageTypeCheck", c.enable_topic_message_type_check, ConfigEffect::kLive);
-  schema.Add("enableMixedMessageType", c.enable_mixed_message_type, ConfigEffect::kLive);
-  schema.Add("traceTopicEnable", c.trace_topic_enable, ConfigEffect::kAtStart);
-  schema.Add("msgTraceTopicName", c.msg_trace_topic_name, ConfigEffect::kAtStart,
+             "Creates a topic when a producer first sends to it.", {.important = true});
+  schema.Add("autoCreateSubscriptionGroup", c.auto_create_subscription_group, kLive,
+             "Creates a consumer group when a client first uses it.", {.important = true});
+  schema.Add("enableCreateSysGroup", c.enable_create_sys_group, kLive,
+             "Creates system groups on first use even if autoCreateSubscriptionGroup is off.");
+  schema.Add(
+      "defaultTopicQueueNums", c.default_topic_queue_nums, kAtStart,
+      "The most queues that an automatically created topic gets. The producer may ask for fewer.",
+      {.min = 1, .max = 4096});
+  schema.Add("clusterTopicEnable", c.cluster_topic_enable, kAtStart,
+             "Lets clients send to and consume from the topic that has the cluster's name.");
+  schema.Add("brokerTopicEnable", c.broker_topic_enable, kAtStart,
+             "Lets clients send to and consume from the topic that has the broker's name.");
+  schema.Add("enableTopicMessageTypeCheck", c.enable_topic_message_type_check, kLive,
+             "Refuses a message whose type differs from the message.type of its topic.");
+  schema.Add("enableMixedMessageType", c.enable_mixed_message_type, kLive,
+             "Allows topics with the message.type MIXED.");
+  schema.Add("traceOn", c.trace_on, kLive,
+             "Tells clients that they may write traces of this broker's messages.");
+  schema.Add(
+      "traceTopicEnable", c.trace_topic_enable, kAtStart,
+      "Creates the topic named by msgTraceTopicName. RMQ_SYS_TRACE_TOPIC exists in any case.");
+  schema.Add("msgTraceTopicName", c.msg_trace_topic_name, kAtStart,
+             "The topic for message traces that traceTopicEnable creates.",
              {.fault = FaultOfTopic});
+  schema.Add(
+      "enableSplitMetadata", c.enable_split_metadata, kLive,
+      "Returns the lists of all topics and all groups in pages, to tools that ask for pages.");
+  schema.Add("splitMetadataSize", c.split_metadata_size, kLive,
+             "The most topics or groups in one such page.", {.min = 1, .max = 1'000'000});
 }
 
-void AddClientKeys(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("longPollingEnable", c.long_polling_enable, ConfigEffect::kLive);
-  schema.Add("shortPollingTimeMills", c.short_polling_time_ms, ConfigEffect::kLive,
-             {.min = 1, .max = kLongestMs});
-  schema.Add("channelExpiredTimeout", c.channel_expired_timeout_ms, ConfigEffect::kLive,
+void AddConnectionKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Connections");
+  schema.Add("maxConnections", c.max_connections, kAtStart,
+             "The most client connections at each port. Further ones are closed.", {.min = 1});
+  schema.Add("channelExpiredTimeout", c.channel_expired_timeout_ms, kLive,
+             {"A client that sends no heartbeat for this long is removed from its groups.", "ms"},
              {.min = 1000, .max = kLongestMs});
-  schema.Add("enablePropertyFilter", c.enable_property_filter, ConfigEffect::kLive);
-  schema.Add("storeReplyMessageEnable", c.store_reply_message_enable, ConfigEffect::kLive);
-  schema.Add("notifyConsumerIdsChangedEnable", c.notify_consumer_ids_changed_enable,
-             ConfigEffect::kLive);
-  schema.Add("serverLoadBalancerEnable", c.server_load_balancer_enable, ConfigEffect::kLive);
-  schema.Add("litePullMessageEnable", c.lite_pull_message_enable, ConfigEffect::kLive);
-  schema.Add("rejectPullConsumerEnable", c.reject_pull_consumer_enable, ConfigEffect::kLive);
-  schema.Add("disableConsumeIfConsumerReadSlowly", c.disable_consume_if_consumer_read_slowly,
-             ConfigEffect::kLive);
-  schema.Add("consumerFallbehindThreshold", c.consumer_fallbehind_threshold, ConfigEffect::kLive,
-             {.min = 1});
-  schema.Add("sendThreadPoolQueueCapacity", c.send_queue_capacity, ConfigEffect::kLive, {.min = 1});
-  schema.Add("osPageCacheBusyTimeOutMills", c.os_page_cache_busy_timeout_ms, ConfigEffect::kLive,
-             {.min = 1, .max = kLongestMs});
-  schema.Add("startAcceptSendRequestTimeStamp", c.start_accept_send_request_time,
-             ConfigEffect::kLive);
-  schema.Add("brokerFastFailureEnable", c.broker_fast_failure_enable, c.followers.store_limits);
-  schema.Add("waitTimeMillsInSendQueue", c.wait_time_in_send_queue_ms, c.followers.store_limits,
-             {.min = 1, .max = kLongestMs});
-  schema.Add("maxHeldPulls", c.max_held_pulls, ConfigEffect::kLive, {.min = 1});
-  schema.Add("defaultMessageRequestMode", c.default_message_request_mode, ConfigEffect::kLive,
-             {.one_of = {"PULL", "POP"}});
-  schema.Add("defaultPopShareQueueNum", c.default_pop_share_queue_num, ConfigEffect::kLive);
-  schema.Add("maxPopPollingSize", c.max_held_pops, ConfigEffect::kLive, {.min = 1});
-  schema.Add("priorityOrderAsc", c.priority_order_asc, ConfigEffect::kLive);
-  schema.Add("popMaxPending", c.pop_max_pending, ConfigEffect::kLive, {.min = 1});
-  schema.Add("popMaxPendingPerGroup", c.pop_max_pending_per_group, ConfigEffect::kLive, {.min = 1});
-  schema.Add("maxColdReads", c.max_cold_reads, ConfigEffect::kAtStart, {.min = 1});
-  schema.Add("maxDueAtOnce", c.max_due_at_once, ConfigEffect::kLive, {.min = 1});
-  schema.Add("maxConnections", c.max_connections, ConfigEffect::kAtStart, {.min = 1});
-  schema.Add("serverSelectorThreads", c.network_threads, ConfigEffect::kAtStart);
-  schema.Add("serverSelectorAfter", c.network_thread_after, ConfigEffect::kAtStart, {.min = 0});
-  schema.Add("serverChannelMaxIdleTimeSeconds", c.idle_seconds, ConfigEffect::kAtStart,
+  schema.Add("serverChannelMaxIdleTimeSeconds", c.idle_seconds, kAtStart,
+             {"A connection without traffic for this long is closed.", "s"},
              {.min = 1, .max = kLongestMs / 1000});
+  schema.Add("serverSelectorThreads", c.network_threads, kAtStart,
+             {"The number of network threads for busy connections, at most 64. With 0 the broker's "
+              "main thread serves all connections.",
+              "", "(processors - 1) / 2, at most 8"});
+  schema.Add("serverSelectorAfter", c.network_thread_after, kAtStart,
+             "A connection moves to a network thread once this many of its requests have waited "
+             "behind others.",
+             {.min = 0});
 }
 
-void AddCycles(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("registerNameServerPeriod", c.register_name_server_period_ms, ConfigEffect::kLive,
+void AddSendKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Sending");
+  schema.Add("maxMessageSize", c.max_message_size, c.followers.store_limits,
+             {"The largest message body, or batch, that the broker accepts.", "bytes"}, {.min = 1});
+  schema.Add("sendThreadPoolQueueCapacity", c.send_queue_capacity, kLive,
+             "The most sends that may wait for the store. Further ones get SYSTEM_BUSY.",
              {.min = 1});
-  schema.Add("compressedRegister", c.compressed_register, ConfigEffect::kLive);
-  schema.Add("registerBrokerTimeoutMills", c.register_broker_timeout_ms, ConfigEffect::kLive,
+  schema.Add(
+      "osPageCacheBusyTimeOutMills", c.os_page_cache_busy_timeout_ms, kLive,
+      {"While a write to the CommitLog takes longer than this, new sends get SYSTEM_BUSY.", "ms"},
+      {.min = 1, .max = kLongestMs});
+  schema.Add("brokerFastFailureEnable", c.broker_fast_failure_enable, c.followers.store_limits,
+             "Answers a send with SYSTEM_BUSY once it has waited waitTimeMillsInSendQueue for the "
+             "store. The message is not stored.");
+  schema.Add("waitTimeMillsInSendQueue", c.wait_time_in_send_queue_ms, c.followers.store_limits,
+             {"How long a send may wait for the store if brokerFastFailureEnable is on.", "ms"},
+             {.min = 1, .max = kLongestMs});
+  schema.Add("startAcceptSendRequestTimeStamp", c.start_accept_send_request_time, kLive,
+             {"Sends are refused before this time. 0 turns that off.", "ms since 1970"});
+  schema.Add(
+      "storeReplyMessageEnable", c.store_reply_message_enable, kLive,
+      "Stores the replies of request-reply messaging, besides passing them to the requester.");
+}
+
+void AddConsumeKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Consuming");
+  schema.Add("longPollingEnable", c.long_polling_enable, kLive,
+             "Holds a pull that finds no message for as long as the consumer asks. If off, "
+             "shortPollingTimeMills applies.");
+  schema.Add("shortPollingTimeMills", c.short_polling_time_ms, kLive,
+             {"How long a pull that finds no message is held if longPollingEnable is off.", "ms"},
+             {.min = 1, .max = kLongestMs});
+  schema.Add(
+      "maxHeldPulls", c.max_held_pulls, kLive,
+      "The most pulls that may wait for new messages at the same time. Further ones are refused.",
+      {.min = 1});
+  schema.Add(
+      "maxColdReads", c.max_cold_reads, kAtStart,
+      "The most pulls that read old messages from the disk at the same time. Further ones wait.",
+      {.min = 1});
+  schema.Add("maxTransferBytesOnMessageInMemory", c.max_transfer_bytes_in_memory,
+             c.followers.store_limits,
+             {"The most data that one pull returns from recent messages.", "bytes"}, {.min = 1});
+  schema.Add("maxTransferCountOnMessageInMemory", c.max_transfer_count_in_memory,
+             c.followers.store_limits, "The most recent messages that one pull returns.",
+             {.min = 1});
+  schema.Add("maxTransferBytesOnMessageInDisk", c.max_transfer_bytes_in_disk,
+             c.followers.store_limits,
+             {"The most data that one pull returns from old messages.", "bytes"}, {.min = 1});
+  schema.Add("maxTransferCountOnMessageInDisk", c.max_transfer_count_in_disk,
+             c.followers.store_limits, "The most old messages that one pull returns.", {.min = 1});
+  schema.Add("accessMessageInMemoryMaxRatio", c.access_message_in_memory_max_ratio,
+             c.followers.store_limits,
+             {"A message is recent, and assumed to be in the page cache, while the CommitLog "
+              "written after it is smaller than this share of the machine's memory.",
+              "%"},
+             {.min = 0, .max = 100});
+  schema.Add("enablePropertyFilter", c.enable_property_filter, kLive,
+             "Allows consumers to subscribe with SQL filters.");
+  schema.Add(
+      "notifyConsumerIdsChangedEnable", c.notify_consumer_ids_changed_enable, kLive,
+      "Tells the consumers of a group when one joins or leaves, so that they rebalance at once.");
+  schema.Add("serverLoadBalancerEnable", c.server_load_balancer_enable, kLive,
+             "Divides the queues among consumers that ask the broker for their assignment. If off, "
+             "each gets all queues.");
+  schema.Add("litePullMessageEnable", c.lite_pull_message_enable, kLive,
+             "Serves the pulls of lite pull consumers.");
+  schema.Add("rejectPullConsumerEnable", c.reject_pull_consumer_enable, kLive,
+             "Refuses pull consumers. Push consumers are still served.");
+  schema.Add("disableConsumeIfConsumerReadSlowly", c.disable_consume_if_consumer_read_slowly, kLive,
+             "Disables a group that lags by more than consumerFallbehindThreshold, until an "
+             "operator enables it again.");
+  schema.Add("consumerFallbehindThreshold", c.consumer_fallbehind_threshold, kLive,
+             {"The lag, measured in the CommitLog, at which disableConsumeIfConsumerReadSlowly "
+              "disables a group.",
+              "bytes"},
              {.min = 1});
   schema.Add("flushConsumerOffsetInterval", c.flush_consumer_offset_interval_ms,
-             c.followers.persistence, {.min = 1, .max = kLongestMs});
-  schema.Add("flushDelayOffsetInterval", c.flush_delay_offset_interval_ms, ConfigEffect::kLive,
+             c.followers.persistence,
+             {"How often changed consumer offsets are written to their file.", "ms"},
              {.min = 1, .max = kLongestMs});
+}
+
+void AddPopKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("POP consumers");
+  schema.Add("defaultMessageRequestMode", c.default_message_request_mode, kLive,
+             "How consumers that ask the broker for their assignment get messages, unless mqadmin "
+             "setConsumeMode has set it for their group.",
+             {.one_of = {"PULL", "POP"}});
+  schema.Add("defaultPopShareQueueNum", c.default_pop_share_queue_num, kLive,
+             "A POP consumer also reads the queues of this many other consumers of its group. With "
+             "0 or less each reads all queues.");
+  schema.Add("maxPopPollingSize", c.max_held_pops, kLive,
+             "The most pops that may wait for new messages at the same time. Further ones get "
+             "POLLING_FULL.",
+             {.min = 1});
+  schema.Add("priorityOrderAsc", c.priority_order_asc, kLive,
+             "In a PRIORITY topic, the queue with the highest number is served first. If off, "
+             "queue 0 is.");
+  schema.Add("popMaxPending", c.pop_max_pending, kLive,
+             "The most popped messages that may be unacknowledged at this broker. At the limit, "
+             "pops get no new messages. Each takes about 70 bytes of memory.",
+             {.min = 1});
+  schema.Add(
+      "popMaxPendingPerGroup", c.pop_max_pending_per_group, kLive,
+      "The most popped messages that one consumer group may leave unacknowledged in one topic.",
+      {.min = 1});
+}
+
+void AddRegistrationKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Registration with the NameServers");
+  schema.Add(
+      "registerNameServerPeriod", c.register_name_server_period_ms, kLive,
+      {"How often the broker renews its registration. The value is kept between 10 s and 60 s.",
+       "ms"},
+      {.min = 1});
+  schema.Add("registerBrokerTimeoutMills", c.register_broker_timeout_ms, kLive,
+             {"How long the broker waits for a NameServer to answer a registration.", "ms"},
+             {.min = 1});
+  schema.Add("compressedRegister", c.compressed_register, kLive,
+             "Compresses every registration. One above 8 MiB is compressed in any case.");
 }
 
 void AddTransactionKeys(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("rejectTransactionMessage", c.reject_transaction_message, ConfigEffect::kLive);
-  schema.Add("transactionTimeOut", c.transaction_timeout_ms, ConfigEffect::kLive,
+  schema.BeginSection("Transactions");
+  schema.Add("rejectTransactionMessage", c.reject_transaction_message, kLive,
+             "Refuses transactional messages.");
+  schema.Add("transactionTimeOut", c.transaction_timeout_ms, kLive,
+             {"How old an open transaction must be before the broker asks a producer for its "
+              "outcome. A message may set its own time.",
+              "ms"},
              {.min = 0, .max = kLongestMs, .important = true});
-  schema.Add("transactionCheckInterval", c.transaction_check_interval_ms, ConfigEffect::kLive,
+  schema.Add("transactionCheckInterval", c.transaction_check_interval_ms, kLive,
+             {"How often the broker asks producers about open transactions.", "ms"},
              {.min = 1, .max = kLongestMs, .important = true});
-  schema.Add("transactionCheckMax", c.transaction_check_max, ConfigEffect::kLive,
+  schema.Add("transactionCheckMax", c.transaction_check_max, kLive,
+             "After this many checks without an outcome, the half message moves to "
+             "TRANS_CHECK_MAX_TIME_TOPIC.",
              {.min = 0, .important = true});
-  schema.Add("transactionOpBatchInterval", c.transaction_op_batch_interval_ms, ConfigEffect::kLive,
-             {.min = 1});
-  schema.Add("transactionOpMsgMaxSize", c.transaction_op_msg_max_size, ConfigEffect::kLive,
+  schema.Add(
+      "transactionOpBatchInterval", c.transaction_op_batch_interval_ms, kLive,
+      {"How long the broker collects ended transactions before it records them in one op message.",
+       "ms"},
+      {.min = 1});
+  schema.Add("transactionOpMsgMaxSize", c.transaction_op_msg_max_size, kLive,
+             {"The size at which such an op message is written without waiting longer.", "bytes"},
              {.min = 1, .max = 1 << 20});
 }
 
 void AddTimerKeys(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("timerWheelEnable", c.timer_wheel_enable, ConfigEffect::kAtStart);
-  schema.Add("recallMessageEnable", c.recall_message_enable, ConfigEffect::kLive);
-  schema.Add("timerMaxDelaySec", c.timer_max_delay_sec, ConfigEffect::kLive, {.min = 1});
+  schema.BeginSection("Delayed and timed messages");
+  schema.Add("messageDelayLevel", c.message_delay_level, kAtStart,
+             "The delays of level 1, 2 and so on, separated by spaces, each with s, m, h or d. "
+             "Retries use them too.",
+             {.required = true, .fault = FaultOfDelayLevels});
+  schema.Add("flushDelayOffsetInterval", c.flush_delay_offset_interval_ms, kLive,
+             {"How often the progress of the delay levels is saved. After a crash, messages "
+              "delivered since then may come again.",
+              "ms"},
+             {.min = 1, .max = kLongestMs});
+  schema.Add("timerWheelEnable", c.timer_wheel_enable, kAtStart,
+             "Accepts and delivers messages with a delivery time of their own. If off, they are "
+             "refused, and stored ones wait.");
+  schema.Add("recallMessageEnable", c.recall_message_enable, kLive,
+             "Lets a producer recall a timed message before it is due.");
+  schema.Add("timerMaxDelaySec", c.timer_max_delay_sec, kLive,
+             {"The longest delay of a timed message. A send with a longer one is refused.", "s"},
+             {.min = 1});
+  schema.Add(
+      "timerPrecisionMs", c.timer_precision_ms, kAtStart,
+      {"The time that one slot of the timer wheel covers, and so the precision of delivery.", "ms"},
+      {.min = 100, .max = 1000});
   // A turn of the wheel, less a minute, is a week of slots.
-  schema.Add("timerRollWindowSlot", c.timer_roll_window_slot, ConfigEffect::kAtStart,
-             {.min = 2, .max = 7 * 24 * 3600 - 60});
-  schema.Add("timerFlushIntervalMs", c.timer_flush_interval_ms, ConfigEffect::kLive, {.min = 1});
-  schema.Add("timerPrecisionMs", c.timer_precision_ms, ConfigEffect::kAtStart,
-             {.min = 100, .max = 1000});
-  schema.Add("mappedFileSizeTimerLog", c.mapped_file_size_timer_log, ConfigEffect::kAtStart,
+  schema.Add(
+      "timerRollWindowSlot", c.timer_roll_window_slot, kAtStart,
+      "A timed message that is due more than this many slots ahead is stored again on the way.",
+      {.min = 2, .max = 7 * 24 * 3600 - 60});
+  schema.Add("timerFlushIntervalMs", c.timer_flush_interval_ms, kLive,
+             {"How often the files of the timer wheel are synced.", "ms"}, {.min = 1});
+  schema.Add("mappedFileSizeTimerLog", c.mapped_file_size_timer_log, kAtStart,
+             {"The size of each file of the timer log. Keep it for an existing store.", "bytes"},
              {.min = 4096});
+  schema.Add("maxDueAtOnce", c.max_due_at_once, kLive,
+             "The most delayed or timed messages that the broker delivers in one round.",
+             {.min = 1});
 }
 
 void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("storePathCommitLog", c.store_commit_log_path, ConfigEffect::kAtStart,
+  schema.BeginSection("Store");
+  schema.Add("storePathRootDir", c.store_root, kAtStart,
+             {"The directory of the store: CommitLog, ConsumeQueues, index, topics and offsets.",
+              "", "~/store"},
+             {.required = true, .is_path = true, .important = true});
+  schema.Add("storePathCommitLog", c.store_commit_log_path, kAtStart,
+             {"The directory of the CommitLog, if it is to be on another disk.", "",
+              "commitlog in storePathRootDir"},
              {.is_path = true, .fault = FaultOfLogDirectory});
-  schema.Add("mappedFileSizeCommitLog", c.mapped_file_size_commit_log, ConfigEffect::kAtStart,
-             {.min = 4096});
-  schema.Add("mappedFileSizeConsumeQueue", c.mapped_file_size_consume_queue, ConfigEffect::kAtStart,
-             {.min = 20});
-  schema.Add("mapedFileSizeCommitLog", c.maped_file_size_commit_log, ConfigEffect::kAtStart,
-             {.min = 0});
-  schema.Add("mapedFileSizeConsumeQueue", c.maped_file_size_consume_queue, ConfigEffect::kAtStart,
-             {.min = 0});
-  schema.Add("maxHashSlotNum", c.max_hash_slot_num, ConfigEffect::kAtStart, {.min = 1});
-  schema.Add("maxIndexNum", c.max_index_num, ConfigEffect::kAtStart, {.min = 2});
-  schema.Add("messageIndexEnable", c.message_index_enable, ConfigEffect::kAtStart);
-  schema.Add("enabledAppendPropCRC", c.append_property_crc, ConfigEffect::kAtStart);
   schema.Add("flushDiskType", c.flush_disk_type, c.followers.flush_mode,
+             "SYNC_FLUSH acknowledges a message once it is on the disk. ASYNC_FLUSH does so "
+             "earlier, and a power cut can lose the newest messages.",
              {.one_of = {"ASYNC_FLUSH", kSyncFlush}, .important = true});
   schema.Add("flushIntervalCommitLog", c.flush_interval_commit_log_ms, c.followers.store_limits,
+             {"How often the CommitLog is synced with ASYNC_FLUSH.", "ms"}, {.min = 1});
+  schema.Add("syncFlushTimeout", c.sync_flush_timeout_ms, c.followers.store_limits,
+             {"With SYNC_FLUSH, a send that is not synced within this time gets "
+              "FLUSH_DISK_TIMEOUT. The message may still be delivered.",
+              "ms"},
              {.min = 1});
-  schema.Add("syncFlushTimeout", c.sync_flush_timeout_ms, c.followers.store_limits, {.min = 1});
-  schema.Add("flushIntervalConsumeQueue", c.flush_interval_consume_queue_ms, ConfigEffect::kAtStart,
-             {.min = 1});
+  schema.Add("flushIntervalConsumeQueue", c.flush_interval_consume_queue_ms, kAtStart,
+             {"How often new ConsumeQueue entries are written to their files.", "ms"}, {.min = 1});
   schema.Add("flushConsumeQueueThoroughInterval", c.flush_consume_queue_thorough_interval_ms,
-             ConfigEffect::kAtStart, {.min = 1});
-  schema.Add("messageDelayLevel", c.message_delay_level, ConfigEffect::kAtStart,
-             {.required = true, .fault = FaultOfDelayLevels});
-  schema.Add("maxMessageSize", c.max_message_size, c.followers.store_limits, {.min = 1});
-  schema.Add("maxTransferBytesOnMessageInMemory", c.max_transfer_bytes_in_memory,
-             c.followers.store_limits, {.min = 1});
-  schema.Add("maxTransferCountOnMessageInMemory", c.max_transfer_count_in_memory,
-             c.followers.store_limits, {.min = 1});
-  schema.Add("maxTransferBytesOnMessageInDisk", c.max_transfer_bytes_in_disk,
-             c.followers.store_limits, {.min = 1});
-  schema.Add("maxTransferCountOnMessageInDisk", c.max_transfer_count_in_disk,
-             c.followers.store_limits, {.min = 1});
-  schema.Add("accessMessageInMemoryMaxRatio", c.access_message_in_memory_max_ratio,
-             c.followers.store_limits, {.min = 0, .max = 100});
-  schema.Add("defaultQueryMaxNum", c.default_query_max_num, ConfigEffect::kLive, {.min = 1});
-  schema.Add("enableSplitMetadata", c.enable_split_metadata, ConfigEffect::kLive);
-  schema.Add("splitMetadataSize", c.split_metadata_size, ConfigEffect::kLive,
-             {.min = 1, .max = 1'000'000});
-  schema.Add("configBlackList", c.config_black_list, ConfigEffect::kAtStart);
-  schema.Add("hotTailSize", c.hot_tail_size_bytes, ConfigEffect::kAtStart, {.min = 0});
-  schema.Add("queueSnapshotFrom", c.queue_snapshot_from, ConfigEffect::kAtStart, {.min = 0});
-  schema.Add("acceptDataLoss", c.accept_data_loss, ConfigEffect::kAtStart);
-  schema.Add("scrubBytesPerSecond", c.scrub_bytes_per_second, c.followers.store_limits, {.min = 0});
-  schema.Add("scrubInterval", c.scrub_interval_ms, c.followers.store_limits, {.min = 1000});
+             kAtStart,
+             {"How often a checkpoint syncs the ConsumeQueues and the index. Recovery after a "
+              "crash starts at the last checkpoint.",
+              "ms"},
+             {.min = 1});
+  schema.Add("mappedFileSizeCommitLog", c.mapped_file_size_commit_log, kAtStart,
+             {"The size of each CommitLog file. Keep it for an existing store, and the same on all "
+              "replicas.",
+              "bytes"},
+             {.min = 4096});
+  schema.Add("mappedFileSizeConsumeQueue", c.mapped_file_size_consume_queue, kAtStart,
+             {"The size of each ConsumeQueue file; a message takes 20 bytes in it. Keep it for an "
+              "existing store.",
+              "bytes"},
+             {.min = 20});
+  schema.Add("mapedFileSizeCommitLog", c.maped_file_size_commit_log, kAtStart,
+             {"The name of mappedFileSizeCommitLog before RocketMQ 4.5.2. It is used only if that "
+              "key is not set and the store has files of this size.",
+              "bytes", "not set"},
+             {.min = 0});
+  schema.Add("mapedFileSizeConsumeQueue", c.maped_file_size_consume_queue, kAtStart,
+             {"The name of mappedFileSizeConsumeQueue before RocketMQ 4.5.2. It is used only if "
+              "that key is not set and the store has files of this size.",
+              "bytes", "not set"},
+             {.min = 0});
+  schema.Add("messageIndexEnable", c.message_index_enable, kAtStart,
+             "Indexes messages, so that they can be found by key and by unique id.");
+  schema.Add("maxHashSlotNum", c.max_hash_slot_num, kAtStart,
+             "The number of hash slots in each index file.", {.min = 1});
+  schema.Add("maxIndexNum", c.max_index_num, kAtStart,
+             "The number of keys that one index file holds.", {.min = 2});
+  schema.Add("defaultQueryMaxNum", c.default_query_max_num, kLive,
+             "The most messages that a search by unique id returns.", {.min = 1});
+  schema.Add("enabledAppendPropCRC", c.append_property_crc, kAtStart,
+             "Adds a checksum to every stored message that also covers its properties.");
+  schema.Add("hotTailSize", c.hot_tail_size_bytes, kAtStart,
+             {"The most memory that the broker uses to cache the end of the CommitLog. While no "
+              "consumer lags, it uses 8 MiB.",
+              "bytes"},
+             {.min = 0});
+  schema.Add("queueSnapshotFrom", c.queue_snapshot_from, kAtStart,
+             "With at least this many queues, each checkpoint also saves a snapshot of them, which "
+             "speeds up the next start.",
+             {.min = 0});
+  schema.Add(
+      "scrubBytesPerSecond", c.scrub_bytes_per_second, c.followers.store_limits,
+      {"How fast the background check for corruption reads the store. 0 turns it off.", "bytes/s"},
+      {.min = 0});
+  schema.Add("scrubInterval", c.scrub_interval_ms, c.followers.store_limits,
+             {"The shortest pause between two passes of the check for corruption. The check also "
+              "rests for nine tenths of the time.",
+              "ms"},
+             {.min = 1000});
+  schema.Add("acceptDataLoss", c.accept_data_loss, kAtStart,
+             "Lets the broker start although acknowledged messages are lost or can't be delivered. "
+             "Set it for one start only.");
 }
 
 void AddRetentionKeys(ConfigSchema& schema, BrokerConfig& c) {
-  schema.Add("fileReservedTime", c.file_reserved_time_hours, c.followers.retention,
-             {.min = 0, .max = kLongestMs / 3'600'000, .important = true});
-  schema.Add("deleteWhen", c.delete_when, c.followers.retention,
-             {.fault = FaultOfHours, .important = true});
+  schema.BeginSection("Retention");
+  schema.Add(
+      "fileReservedTime", c.file_reserved_time_hours, c.followers.retention,
+      {"A CommitLog file expires when its newest message is this old, whether consumed or not.",
+       "hours"},
+      {.min = 0, .max = kLongestMs / 3'600'000, .important = true});
+  schema.Add(
+      "deleteWhen", c.delete_when, c.followers.retention,
+      "The hours of the day, in local time, in which expired files are deleted, as in 04;16.",
+      {.fault = FaultOfHours, .important = true});
   schema.Add("diskMaxUsedSpaceRatio", c.disk_max_used_space_ratio, c.followers.retention,
+             {"Above this disk use, expired files are deleted at any hour. The value is kept "
+              "between 10 and 95.",
+              "%"},
              {.important = true});
   schema.Add("diskSpaceCleanForciblyRatio", c.disk_space_clean_forcibly_ratio,
-             c.followers.retention);
-  schema.Add("diskSpaceWarningLevelRatio", c.disk_space_warning_level_ratio, c.followers.retention);
-  schema.Add("cleanFileForciblyEnable", c.clean_file_forcibly_enable, c.followers.retention);
+             c.followers.retention,
+             {"Above this disk use, the oldest files are deleted even if they have not expired. "
+              "The value is kept between 30 and 85.",
+              "%"});
+  schema.Add("diskSpaceWarningLevelRatio", c.disk_space_warning_level_ratio, c.followers.retention,
+             {"Above this disk use, sends are refused. The value is kept between 35 and 90.", "%"});
+  schema.Add("cleanFileForciblyEnable", c.clean_file_forcibly_enable, c.followers.retention,
+             "Allows deleting files that have not expired, above diskSpaceCleanForciblyRatio.");
   schema.Add("cleanResourceInterval", c.clean_resource_interval_ms, c.followers.retention,
-             {.min = 1});
-  schema.Add("deleteFileBatchMax", c.delete_file_batch_max, c.followers.retention, {.min = 1});
+             {"How often the broker looks for files to delete.", "ms"}, {.min = 1});
+  schema.Add("deleteFileBatchMax", c.delete_file_batch_max, c.followers.retention,
+             "The most CommitLog files that are deleted in one round.", {.min = 1});
   schema.Add("deleteCommitLogFilesInterval", c.delete_commit_log_files_interval_ms,
-             c.followers.retention, {.min = 0});
+             c.followers.retention, {"The pause after deleting a CommitLog file.", "ms"},
+             {.min = 0});
   schema.Add("deleteConsumeQueueFilesInterval", c.delete_consume_queue_files_interval_ms,
-             c.followers.retention, {.min = 0});
+             c.followers.retention, {"The pause after deleting files of a ConsumeQueue.", "ms"},
+             {.min = 0});
 }
 
 void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Replication");
   ha::Options& o = c.ha;
   schema.Add("brokerRole", o.role, c.followers.role,
+             "ASYNC_MASTER acknowledges a send by itself, SYNC_MASTER waits for slaves, SLAVE "
+             "copies from its master. Changing it promotes or demotes the broker.",
              {.one_of = {ha::kAsyncMaster, ha::kSyncMaster, ha::kSlave}, .important = true});
-  schema.Add("haListenPort", o.listen_port, ConfigEffect::kAtStart, {.max = 65'535});
-  schema.Add("brokerIP2", o.announced_ip, ConfigEffect::kAtStart);
-  schema.Add("haMasterAddress", o.master_address, ConfigEffect::kAtStart);
-  schema.Add("recoverFromSlave", o.recover_from, ConfigEffect::kAtStart, {.fault = FaultOfSlave});
-  schema.Add("retiredReplicaIds", o.retired_ids, ConfigEffect::kLive);
-  schema.Add("inSyncReplicas", o.in_sync_replicas, c.followers.replicas);
-  schema.Add("minInSyncReplicas", o.min_in_sync_replicas, c.followers.replicas);
-  schema.Add("enableAutoInSyncReplicas", o.auto_in_sync_replicas, c.followers.replicas);
-  schema.Add("haMaxGapNotInSync", o.max_gap_not_in_sync, c.followers.replicas, {.min = 1});
-  schema.Add("slaveTimeout", o.slave_timeout_ms, c.followers.replicas, {.min = 1});
-  schema.Add("slaveReadEnable", c.slave_read_enable, ConfigEffect::kLive);
-  schema.Add("haFlowControlEnable", o.flow_control, ConfigEffect::kLive);
-  schema.Add("maxHaTransferByteInSecond", o.max_bytes_in_second, ConfigEffect::kLive, {.min = 1});
-  schema.Add("haSendHeartbeatInterval", o.heartbeat_interval_ms, ConfigEffect::kLive, {.min = 1});
-  schema.Add("haHousekeepingInterval", o.housekeeping_interval_ms, ConfigEffect::kLive, {.min = 1});
-  schema.Add("haTransferBatchSize", o.transfer_batch_size, ConfigEffect::kLive, {.min = 1});
+  schema.Add("haListenPort", o.listen_port, kAtStart,
+             {"The port that slaves connect to. With DLedger the port in dLegerPeers is used.", "",
+              "listenPort + 1"},
+             {.max = 65'535});
+  schema.Add("brokerIP2", o.announced_ip, kAtStart,
+             {"The address that slaves are told to connect to.", "", "brokerIP1"});
+  schema.Add("haMasterAddress", o.master_address, kAtStart,
+             "The host and replication port that a slave copies from. If empty, the slave asks the "
+             "NameServers.");
+  schema.Add("recoverFromSlave", o.recover_from, kAtStart,
+             "The host and replication port of a slave. A master with an empty store waits for "
+             "that slave and copies its log before it serves.",
+             {.fault = FaultOfSlave});
+  schema.Add("retiredReplicaIds", o.retired_ids, kLive,
+             "The ids of slaves that are gone for good, separated by commas. The master stops "
+             "reporting them as missing.");
+  schema.Add("inSyncReplicas", o.in_sync_replicas, c.followers.replicas,
+             "How many copies of a message a SYNC_MASTER needs before it acknowledges, including "
+             "its own.");
+  schema.Add("enableAutoInSyncReplicas", o.auto_in_sync_replicas, c.followers.replicas,
+             "Lets a SYNC_MASTER acknowledge with fewer copies while slaves are out of sync, down "
+             "to minInSyncReplicas.");
+  schema.Add("minInSyncReplicas", o.min_in_sync_replicas, c.followers.replicas,
+             "The fewest copies that enableAutoInSyncReplicas accepts, including the master's.");
+  schema.Add("haMaxGapNotInSync", o.max_gap_not_in_sync, c.followers.replicas,
+             {"A replica whose replication lag reaches this size is out of sync.", "bytes"},
+             {.min = 1});
+  schema.Add(
+      "slaveTimeout", o.slave_timeout_ms, c.followers.replicas,
+      {"A send that replicas have not acknowledged within this time gets FLUSH_SLAVE_TIMEOUT.",
+       "ms"},
+      {.min = 1});
+  schema.Add("slaveReadEnable", c.slave_read_enable, kLive,
+             "Redirects consumers that read old messages from the disk to a slave.");
+  schema.Add("haFlowControlEnable", o.flow_control, kLive,
+             "Limits replication to maxHaTransferByteInSecond.");
+  schema.Add(
+      "maxHaTransferByteInSecond", o.max_bytes_in_second, kLive,
+      {"The highest rate at which the log is sent to each replica if haFlowControlEnable is on.",
+       "bytes/s"},
+      {.min = 1});
+  schema.Add(
+      "haSendHeartbeatInterval", o.heartbeat_interval_ms, kLive,
+      {"How often an idle master sends a heartbeat to a slave that is Apache's broker.", "ms"},
+      {.min = 1});
+  schema.Add("haHousekeepingInterval", o.housekeeping_interval_ms, kLive,
+             {"A replication connection that is silent for this long is closed.", "ms"},
+             {.min = 1});
+  schema.Add("haTransferBatchSize", o.transfer_batch_size, kLive,
+             {"The most data in one transfer to a slave that is Apache's broker.", "bytes"},
+             {.min = 1});
+}
+
+void AddDLedgerKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Automatic failover (DLedger)");
+  ha::Options& o = c.ha;
   constexpr std::string_view kDLedger = "enableDLegerCommitLog";
-  schema.Add(kDLedger, o.dledger, ConfigEffect::kAtStart);
-  schema.Add("dLegerPeers", o.dledger_peers, c.followers.members, {.needs = kDLedger});
-  schema.Add("dLegerGroup", o.dledger_group, ConfigEffect::kAtStart, {.needs = kDLedger});
-  schema.Add("dLegerSelfId", o.dledger_self_id, ConfigEffect::kAtStart, {.needs = kDLedger});
-  schema.Add("preferredLeaderId", o.preferred_leader_id, c.followers.preferred_leader,
+  schema.Add(kDLedger, o.dledger, kAtStart,
+             "Replicates with Raft: the replicas elect their leader, and a send is acknowledged "
+             "once a majority has it.");
+  schema.Add("dLegerPeers", o.dledger_peers, c.followers.members,
+             "The members, as n0-host:port;n1-host:port. A member with /learner appended does not "
+             "vote. Changing it at the leader adds or removes members.",
              {.needs = kDLedger});
+  schema.Add("dLegerGroup", o.dledger_group, kAtStart,
+             {"The name of the DLedger group, the same on all members.", "", "brokerName"},
+             {.needs = kDLedger});
+  schema.Add("dLegerSelfId", o.dledger_self_id, kAtStart, "This member's id in dLegerPeers.",
+             {.needs = kDLedger});
+  schema.Add("preferredLeaderId", o.preferred_leader_id, c.followers.preferred_leader,
+             "The id of the member that should lead whenever it can. Changing it transfers the "
+             "leadership.",
+             {.needs = kDLedger});
+}
+
+void AddMetricsKeys(ConfigSchema& schema, BrokerConfig& c) {
+  metrics::AddKeys(schema, c.metrics);
+  schema.BeginSection("Groups of metrics");
+  schema.Add("enableStatsMetrics", c.measured.stats, kLive,
+             "Exports the broker's own metrics: its topics, its groups and its waiting requests.");
+  schema.Add("enableRequestMetrics", c.measured.messages, kLive,
+             "Exports the metrics of messages sent and consumed.");
+  schema.Add("enableConnectionMetrics", c.measured.connections, kLive,
+             "Exports the metrics of connected producers and consumers.");
+  schema.Add("enableLagAndDlqMetrics", c.measured.lag, kLive,
+             "Exports the metrics of consumer lag and dead letters.");
+  schema.Add("enableTransactionMetrics", c.measured.transactions, kLive,
+             "Exports the metrics of transactions.");
+  schema.Add("enableRemotingMetrics", c.measured.requests, kLive,
+             "Exports the metrics of requests and their latency.");
+  schema.Add("enableMessageStoreMetrics", c.measured.store, kLive,
+             "Exports the metrics of the store and of timed messages.");
 }
 
 // CONFIG-10.
@@ -371,29 +655,22 @@ void AddMyths(ConfigSchema& schema) {
   }
 }
 
-void AddMetricsKeys(ConfigSchema& schema, BrokerConfig& c) {
-  metrics::AddKeys(schema, c.metrics);
-  schema.Add("enableStatsMetrics", c.measured.stats, ConfigEffect::kLive);
-  schema.Add("enableRequestMetrics", c.measured.messages, ConfigEffect::kLive);
-  schema.Add("enableConnectionMetrics", c.measured.connections, ConfigEffect::kLive);
-  schema.Add("enableLagAndDlqMetrics", c.measured.lag, ConfigEffect::kLive);
-  schema.Add("enableTransactionMetrics", c.measured.transactions, ConfigEffect::kLive);
-  schema.Add("enableRemotingMetrics", c.measured.requests, ConfigEffect::kLive);
-  schema.Add("enableMessageStoreMetrics", c.measured.store, ConfigEffect::kLive);
-}
-
 }  // namespace
 
 void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   AddIdentity(schema, config);
   AddPermissions(schema, config);
-  AddClientKeys(schema, config);
-  AddCycles(schema, config);
+  AddConnectionKeys(schema, config);
+  AddSendKeys(schema, config);
+  AddConsumeKeys(schema, config);
+  AddPopKeys(schema, config);
+  AddRegistrationKeys(schema, config);
   AddTransactionKeys(schema, config);
   AddTimerKeys(schema, config);
   AddStoreKeys(schema, config);
   AddRetentionKeys(schema, config);
   AddReplicationKeys(schema, config);
+  AddDLedgerKeys(schema, config);
   AddMetricsKeys(schema, config);
   AddAccessKeys(schema, config.access);
   schema.AddIgnored("readOnlyCommitLogStorePaths", config::ConfigType::kString, "",

@@ -31,8 +31,7 @@ constexpr std::string_view kOneIndexSwitch = "messageIndexEnable turns this brok
 // does not implement (BROKER-46).
 constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
     {"allAckInSyncStateSet", kBool, "false",
-     "this broker has no controller mode; with brokerRole=SYNC_MASTER a send waits for "
-     "inSyncReplicas brokers"},
+     "this broker has no controller mode; a SYNC_MASTER waits for inSyncReplicas copies"},
     {"asyncLearner", kBool, "false", kNoController},
     {"controllerAddr", kString, "", kNoController},
     {"enableControllerMode", kBool, "false", kNoController},

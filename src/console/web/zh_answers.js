@@ -98,7 +98,7 @@ export default {
   "Take an address from the overview.": "请使用概览中的地址。",
   "it has no key '{0}'; nothing is changed": "它没有配置项“{0}”；未做任何修改",
   "the command line sets {0} again at the next start": "下次启动时命令行会再次设置 {0}",
-  "this server neither checks values nor says when they count":
+  "this server neither checks values nor says when they take effect":
     "该服务器既不校验取值，也不说明何时生效",
   "{0} is set for one server at a time": "{0} 须逐台设置",
   "Choose one server. In the API, name its address in `servers`.":

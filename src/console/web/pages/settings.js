@@ -38,6 +38,13 @@ function range({ type, min, max }) {
   return [type, limit("≥", min), limit("≤", max)].filter(Boolean).join(", ");
 }
 
+// Servers explain their keys in English, and Apache's not at all.
+function explanation({ meaning, unsupported }) {
+  const english = (text) => h("span", { lang: "en" }, text);
+  if (unsupported) return h("small", t`Only the default is accepted:`, " ", english(unsupported));
+  return meaning && h("small", english(meaning));
+}
+
 // The value that all servers have, if there is one.
 function common({ values }) {
   const all = new Set(values.map((entry) => entry?.value));
@@ -79,7 +86,7 @@ const exceptions = (key, servers) =>
 
 export const confirmation = ({ results }) =>
   results.some(({ changes }) => changes?.some(({ effect }) => effect === "start"))
-    ? t`Saved. Some of it counts from the next start.`
+    ? t`Saved. Some changes take effect at the next start.`
     : t`Saved.`;
 
 // What the dangerous values of some changes will do. A change is [method, path, body].
@@ -141,6 +148,30 @@ function discard(draft) {
   redraw();
 }
 
+const keyColumns = (draft, toAll, servers) => [
+  [
+    t`Key`,
+    (key) => [
+      spaced([
+        h("code", key.name),
+        key.drift && badge(t`Differing`, "warn"),
+        key.locked && badge(t`In the file only`),
+        key.perServer && toAll && !key.locked && badge(t`One server at a time`),
+      ]),
+      explanation(key),
+    ],
+    "prose",
+  ],
+  [
+    t`Value`,
+    (key) => [editor(key, draft, toAll), key.unit && ` ${key.unit}`, exceptions(key, servers)],
+    "prose",
+  ],
+  [t`Default`, (key) => key.defaultNote ?? key.default ?? "–", "cut dim"],
+  [t`Type`, range, "dim"],
+  [t`Effect`, effectOf],
+];
+
 async function keysOf(kind) {
   const { server, q, show = "main" } = route().query;
   const [all, config] = await Promise.all([
@@ -157,6 +188,16 @@ async function keysOf(kind) {
     drift: (key) => key.drift,
   }[show];
   const matches = matcher();
+  const shown = config.keys.filter(
+    (key) => matches(key.name, key.meaning) && (!isWanted || isWanted(key)),
+  );
+  const effective = shown.filter((key) => key.effect !== "none");
+  const ineffective = shown.filter((key) => key.effect === "none");
+  const keyTable = (label, keys) =>
+    h(
+      ".card.settings",
+      table(label, keys, keyColumns(draft, toAll, config.servers), { empty: t`Nothing matches.` }),
+    );
   const drifting = all.keys.filter((key) => key.drift).map((key) => key.name);
   return [
     missing(config),
@@ -175,34 +216,11 @@ async function keysOf(kind) {
         ["all", t`All keys`],
       ]),
     ),
-    h(
-      ".card.settings",
-      table(
-        t`Settings`,
-        config.keys.filter((key) => matches(key.name) && (!isWanted || isWanted(key))),
-        [
-          [
-            t`Key`,
-            (key) =>
-              spaced([
-                h("code", key.name),
-                key.drift && badge(t`Differing`, "warn"),
-                key.locked && badge(t`In the file only`),
-                key.perServer && toAll && !key.locked && badge(t`One server at a time`),
-              ]),
-          ],
-          [
-            t`Value`,
-            (key) => [editor(key, draft, toAll), exceptions(key, config.servers)],
-            "prose",
-          ],
-          plain(t`Default`, "default", "cut dim"),
-          [t`Type`, range, "dim"],
-          [t`Effect`, effectOf],
-        ],
-        { empty: t`Nothing matches.` },
-      ),
-    ),
+    (effective.length > 0 || ineffective.length === 0) && keyTable(t`Settings`, effective),
+    ineffective.length > 0 && [
+      h("h2", t`Keys without effect`),
+      keyTable(t`Keys without effect`, ineffective),
+    ],
     edits > 0 &&
       h(
         ".card.pending.row",
