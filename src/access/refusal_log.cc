@@ -43,7 +43,7 @@ void WarnIfOpen(runtime::Log& log, std::string_view area, std::string_view bind_
   const Result<IpAddress> address = IpAddress::Parse(bind_address);
   if (!address.has_value() || IsLoopback(*address)) return;
   RMQ_LOG(log, kWarn, area,
-          "access control is off: whoever reaches this server at {} may use and change it. See "
+          "access control is off: anyone who can reach {} can use and change this server. See "
           "authenticationEnabled in docs/security.md",
           bind_address);
 }

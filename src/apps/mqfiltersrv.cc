@@ -15,16 +15,18 @@ constexpr Flag kFlags[] = {
     {.short_name = "b",
      .long_name = "connectWhichBroker",
      .takes_value = true,
-     .help = "Its broker (default: 127.0.0.1:10911)"},
+     .help = "The broker whose messages are filtered (default: 127.0.0.1:10911)"},
     {.short_name = "c",
      .long_name = "configFile",
      .takes_value = true,
-     .help = "A properties file of its own, or the broker's"},
+     .help = "A properties file, which may be the broker's"},
     {.short_name = "n",
      .long_name = "namesrvAddr",
      .takes_value = true,
-     .help = "Accepted for compatibility: the broker tells the NameServers"},
-    {.short_name = "p", .long_name = "printConfigItem", .help = "Print all config items"},
+     .help = "Accepted for compatibility, without effect"},
+    {.short_name = "p",
+     .long_name = "printConfigItem",
+     .help = "Print the settings with their explanations, and exit"},
 };
 
 std::vector<std::string> KeysOfBrokers() {

@@ -17,12 +17,14 @@ constexpr Flag kFlags[] = {
     {.short_name = "c",
      .long_name = "configFile",
      .takes_value = true,
-     .help = "Name server config properties file"},
+     .help = "The NameServer's properties file"},
     {.short_name = "n",
      .long_name = "namesrvAddr",
      .takes_value = true,
      .help = "Accepted for compatibility, without effect"},
-    {.short_name = "p", .long_name = "printConfigItem", .help = "Print all config items"},
+    {.short_name = "p",
+     .long_name = "printConfigItem",
+     .help = "Print the settings with their explanations, and exit"},
 };
 
 NameServerOptions OptionsFrom(const FlagValues& flags) {

@@ -19,7 +19,7 @@ constexpr Flag kFlags[] = {
     {.short_name = "n",
      .long_name = "namesrvAddr",
      .takes_value = true,
-     .help = "Name server address list, eg: '192.168.0.1:9876;192.168.0.2:9876'"},
+     .help = "The NameServers, as host:port;host:port (default: NAMESRV_ADDR)"},
     rmq::apps::kProxyConfigFlag,
     {.short_name = "pm",
      .long_name = "proxyMode",

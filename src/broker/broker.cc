@@ -82,7 +82,7 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
                             config.access));
   if (config.broker_id != 0 && !config.is_replica()) {
     RMQ_LOG(runtime.log(), kWarn, "broker",
-            "{}: brokerId={}: it is 0, since this broker is a master",
+            "{}: brokerId={} is ignored: a master always has the id 0",
             schema.Find("brokerId")->place, config.broker_id);
     RMQ_TRY(schema.Set("brokerId", "0", ConfigOrigin::kDefault));
   }

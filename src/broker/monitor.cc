@@ -43,7 +43,8 @@ void MeasureReplication(const LocalBroker& self, const BrokerCore& core, metrics
       .Add(status.in_sync_slave_nums);
   page.Gauge("rocketmq_replicas_expected", "Replicas that this master should have, without itself.")
       .Add(core.replication->ExpectedReplicaCount());
-  Family& lag = page.Gauge("rocketmq_replica_lag_bytes", "Log that a replica has not confirmed.");
+  Family& lag =
+      page.Gauge("rocketmq_replica_lag_bytes", "Log data that a replica has not acknowledged.");
   std::map<std::string, int64_t> away_seconds;  // by id, which two slaves may share by mistake
   for (const auto& replica : status.ha_connection_info) {
     const std::string id = replica.replica_id.value_or(replica.addr);

@@ -270,7 +270,8 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
       warnings.push_back(fmt::format("{}: {}", place, what));
     };
     if (last_line[property.key] != property.line) {
-      warn(fmt::format("{} counts from line {}", property.key, last_line[property.key]));
+      warn(fmt::format("{} is set again in line {}, which takes precedence", property.key,
+                       last_line[property.key]));
       continue;
     }
     const Result<void> set = Set(property.key, property.value, ConfigOrigin::kFile, place);

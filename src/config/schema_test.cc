@@ -192,7 +192,7 @@ TEST_F(ConfigSchemaTest, SaysThatAFileIsEmptyOrInAnotherEncoding) {
 // CONFIG-4: as in Java.
 TEST_F(ConfigSchemaTest, TakesTheLastOfTwoValues) {
   EXPECT_THAT(WarningsOf("listenPort=x\nbrokerName=a\nlistenPort=2\n"),
-              ElementsAre("b.conf:1: listenPort counts from line 3"));
+              ElementsAre("b.conf:1: listenPort is set again in line 3, which takes precedence"));
   EXPECT_EQ(options_.listen_port, 2);
 }
 

@@ -111,7 +111,7 @@ void Access::ReadUsersAgain(Context& ctx) {
   Result<Users> users = ReadUsers(ctx, runtime_, options_.users_file);
   const std::string fault = users.has_value() ? "" : users.error().message();
   if (std::exchange(users_fault_, fault) != fault && !fault.empty()) {
-    RMQ_LOG(runtime_.log(), kError, "console", "nobody is let in: {}", fault);
+    RMQ_LOG(runtime_.log(), kError, "console", "all logins are refused: {}", fault);
   }
   users_ = std::move(users).value_or(Users());
 }

@@ -48,7 +48,8 @@ void Webhook::Deliver(Context& ctx, const std::string& body) {
     if (status.has_value() && code < 500 && code != 408 && code != 429) break;  // It never will.
   }
   ++dropped_;
-  RMQ_LOG(runtime_.log(), kError, "console", "the webhook has not got an alert: {}", fault_);
+  RMQ_LOG(runtime_.log(), kError, "console", "an alert was not delivered to the webhook: {}",
+          fault_);
 }
 
 Json Webhook::Describe() const {

@@ -109,7 +109,8 @@ Result<void> Exporter::Start(Context& ctx, const Options& options, std::string_v
   const ExporterType type = TypeOf(options);
   if (type == ExporterType::kDisable) return {};
   if (type != ExporterType::kProm) {
-    RMQ_LOG(log, kWarn, "metrics", "metricsExporterType={}: no metrics are exported; PROM is known",
+    RMQ_LOG(log, kWarn, "metrics",
+            "metricsExporterType={}: no metrics are exported; only PROM is supported",
             options.type);
     return {};
   }

@@ -333,8 +333,8 @@ void NameServerHandler::Tell(const std::vector<MinBrokerIdChange>& changes) {
             Context quick = ctx.WithTimeout(kNotifyTimeout);
             const Result<void> sent = client_.SendOneway(quick, address, std::move(request));
             if (sent.has_value()) return;
-            RMQ_LOG(runtime_.log(), kWarn, "namesrv", "tell {} the least broker id: {}", address,
-                    sent.error().ToString());
+            RMQ_LOG(runtime_.log(), kWarn, "namesrv", "can't tell {} the lowest brokerId: {}",
+                    address, sent.error().ToString());
           });
     }
   }

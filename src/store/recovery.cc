@@ -70,8 +70,8 @@ Result<void> Recovery::Open(Context& ctx) {
   if (options.accept_data_loss) {
     RMQ_REACHED("store: a start accepts the loss of messages");
     RMQ_LOG(state_.runtime.log(), kWarn, "store",
-            "{}: this start accepts the loss of promised messages (acceptDataLoss); take that out "
-            "again for the next one",
+            "{}: this start accepts the loss of acknowledged messages; remove acceptDataLoss "
+            "before the next start",
             options.root);
   }
   const std::string log_path =
@@ -273,7 +273,7 @@ Result<void> Recovery::CheckPromises(Context& ctx) {
   }
   RMQ_REACHED("store: the log ends before what is promised");
   const std::string lost =
-      fmt::format("{}: the log ends here ({}), but the checkpoint promises it up to {}",
+      fmt::format("{}: the log ends here ({}), but the checkpoint says it was synced up to {}",
                   state_.log->Place(end_), end_reason_, promised.value);
   return GoOnWithoutEnd(ctx, lost);
 }
@@ -411,7 +411,7 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
     const ConsumeQueueStore::Totals promised = PromisedTotals();
     if (totals == promised) return true;
     RMQ_LOG(state_.runtime.log(), kWarn, "store",
-            "rebuilding all queues: {} hold {} offsets, the checkpoint promises {} with {}",
+            "rebuilding all queues: {} hold {} offsets, the checkpoint expects {} with {}",
             totals.filled_count, totals.offset_sum, promised.filled_count, promised.offset_sum);
     RMQ_REACHED("store: queues hold other offsets than the checkpoint promises");
     return false;

@@ -70,7 +70,7 @@ void Measures::MeasureStore(Context& ctx, metrics::Page& page) {
       stats.dispatch_behind_bytes);
   add("rocketmq_storage_commit_log_bytes", "The size of the log.",
       stats.written_offset - stats.min_offset);
-  add("rocketmq_storage_damaged_bytes", "Log that had been promised and can't be read.",
+  add("rocketmq_storage_damaged_bytes", "Acknowledged log data that can't be read.",
       stats.damaged_bytes);
   page.Counter("rocketmq_storage_scrubbed_bytes_total", "Log that the scrubber has checked.")
       .Add(static_cast<int64_t>(stats.scrubbed_bytes));

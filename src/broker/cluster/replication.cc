@@ -165,8 +165,8 @@ void Replication::StartDLedger(bool may_have_lost) {
   const ha::Membership& membership = dledger_->membership();
   if (!ha::HaveSameTarget(membership.configuration(), membership.static_configuration())) {
     RMQ_LOG(node_.runtime.log(), kWarn, "ha",
-            "{}: dLegerPeers={}: the members in this broker's store count instead ({}); they are "
-            "changed by mqadmin updateBrokerConfig at the leader",
+            "{}: dLegerPeers={} is ignored: the members in this broker's store ({}) take "
+            "precedence. Change them with mqadmin updateBrokerConfig at the leader",
             schema_.Find("dLegerPeers")->place, config_.ha.dledger_peers,
             membership.configuration().Describe());
   }

@@ -426,7 +426,7 @@ void PullProcessor::DisableIfSlow(const wire::PullMessageRequestHeader& header,
       !self_.role.master())
     return;
   RMQ_LOG(self_.runtime.log(), kWarn, "broker",
-          "group {} reads topic {} {} bytes behind the newest message: it may not consume any more "
+          "group {} lags in topic {} by {} bytes, so its consumption is disabled "
           "(consumerFallbehindThreshold)",
           header.consumer_group, header.topic, behind);
   metadata_.groups().Disable(header.consumer_group);

@@ -193,7 +193,7 @@ void TimedDelivery::Finish(Context& ctx) {
   if (finished.has_value()) finished = timers_->Flush(ctx);
   if (finished.has_value()) return;
   // The next start finds in the log what is not in the files.
-  RMQ_LOG(self_.runtime.log(), kWarn, "broker", "timers can't be written at the end: {}",
+  RMQ_LOG(self_.runtime.log(), kWarn, "broker", "timers can't be written at shutdown: {}",
           finished.error().ToString());
 }
 

@@ -491,7 +491,8 @@ void Transactions::WriteMarksPeriodically(Context& ctx) {
     while (!unmarked_.empty() && ctx.Check().has_value()) {
       const Result<void> written = WriteMark(ctx);
       if (written.has_value() || !ctx.Check().has_value()) continue;
-      RMQ_LOG(self_.runtime.log(), kWarn, "broker", "ended transactions can't be marked: {}",
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker",
+              "ended transactions can't be recorded in an op message: {}",
               written.error().ToString());
       static_cast<void>(ctx.SleepFor(kPauseAfterFailedMark));
     }

@@ -111,7 +111,7 @@ std::string ReplyProcessor::Push(Context& ctx, const Request& request,
   Context timed = ctx.WithTimeout(kPushTimeout);
   const auto taken = channel->Call(timed, std::move(push));
   if (taken.has_value() && taken->response_code() == ResponseCode::kSuccess) return {};
-  RMQ_LOG(self_.runtime.log(), kWarn, "broker", "a reply for {} is not taken: {}", requester,
+  RMQ_LOG(self_.runtime.log(), kWarn, "broker", "a reply for {} was not delivered: {}", requester,
           taken.has_value() ? taken->remark : taken.error().ToString());
   return fmt::format("push reply message to {}fail.", requester);
 }
