@@ -28,7 +28,7 @@ struct Line {
   uint64_t seed = 0;
   bool done = false;
   bool red = false;
-  bool idle = false;  // without acked messages or faults
+  bool idle = false;  // without acked messages, or without faults in its storm
   uint64_t acked = 0;
   uint64_t events = 0;
   uint64_t faults = 0;
@@ -55,7 +55,7 @@ void RunSeed(int pipe, const World& world, const SwarmOptions& options) {
   Line line{.seed = seed,
             .done = true,
             .red = !report.ok(),
-            .idle = report.acked == 0 || report.fault_count == 0,
+            .idle = report.acked == 0 || !report.storm_had_faults,
             .acked = report.acked,
             .events = report.run.steps,
             .faults = static_cast<uint64_t>(report.fault_count),

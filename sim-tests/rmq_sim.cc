@@ -63,36 +63,25 @@ constexpr std::string_view kUsage =
     "       (all but explain, recording, fork and bisect: [--json FILE], which gets the results, "
     "too)\n"
     "\n"
-    "run   one seed, with its summary, its violations and what the processes logged\n"
-    "hunt  many; a line for each violation, then the sums; a record of each red seed into DIR;\n"
-    "      with --marks, how many seeds have reached each mark of the code\n"
-    "twin  as hunt, but each seed runs once more with right clocks, which must change nothing\n"
-    "explore\n"
-    "      searches behind rare marks: runs that reach one go on from there in many ways; a "
-    "record\n"
-    "      of each that fails into DIR\n"
-    "replay\n"
-    "      a recorded run; where the record is silent, draws are 0 or what the seed says\n"
-    "shrink\n"
-    "      takes out of a record, or of a seed, what its failure does not need\n"
-    "explain\n"
-    "      a recorded run on a timeline, as a web page, and when its failure became inevitable\n"
-    "recording\n"
-    "      that very run, for `mqconsole --recording`; with --odds, how many of RUNS runs fail\n"
-    "      that go on by chance from each of 11 moments before its failure\n"
-    "fork  a recording of the same run until a time, with one more fault from then on\n"
-    "bisect\n"
-    "      the first event in which another rmq-sim runs a seed differently\n"
-    "load  a fixed load, with what it costs: paced, full, idle; N seconds of simulated time\n"
-    "crashpoints\n"
-    "      short lives of a store, each crashed before and after every disk operation that "
-    "changes\n"
-    "      anything, on every file system, by a kill and by power cuts with N draws of what "
-    "survives\n"
+    "run          runs one seed; prints the verdict, a summary and the violations\n"
+    "hunt         runs many seeds; --records keeps each failing run, and --marks counts\n"
+    "             how many seeds reached each mark in the code\n"
+    "twin         like hunt, but runs each seed again with correct clocks, and compares\n"
+    "explore      branches runs at rarely reached marks; keeps each failing run in DIR\n"
+    "replay       runs a record again; missing draws are 0, or with --silent seed the seed's\n"
+    "shrink       removes from a failing run all that the failure does not need\n"
+    "explain      writes a run's timeline as a web page, with the moment when its failure\n"
+    "             became inevitable\n"
+    "recording    writes a run for `mqconsole --recording`; --odds continues it at random RUNS\n"
+    "             times from each of 11 moments, and counts the failures\n"
+    "fork         writes a recording of the same run, with one more fault at a given time\n"
+    "bisect       finds the first event in which another rmq-sim runs a seed differently\n"
+    "load         measures the simulator under a fixed load: w1 paced, w2 full, w3 idle\n"
+    "crashpoints  crashes a store before and after each disk write, on each file system, by a\n"
+    "             kill and by power cuts with N draws of what survives\n"
     "\n"
-    "Ends with 0 if nothing failed (shrink and explain: if they are done), 1 if something did, 2 "
-    "if\n"
-    "the command or a file is wrong.\n";
+    "Exit code: 0 if nothing failed, 1 if a run failed, 2 if the command or a file is wrong.\n"
+    "shrink, explain, recording and fork exit with 0 once they have written their file.\n";
 
 // The options of a command line, each taken once; what is left is wrong.
 class Arguments {
@@ -194,7 +183,7 @@ int RunOne(Arguments& arguments, Results& results) {
   if (!arguments.wrong().empty()) return Refuse(arguments.wrong());
   if (record.has_value() && !RecordSeed(options.seed, *record)) return 2;
   const SwarmReport report = RunSwarmSeed(options);
-  fmt::print("{}\n", report.Summary());
+  fmt::print("{}\n{}\n", report.Verdict(), report.Summary());
   PrintViolations(report);
   report.PutInto(results);
   return report.ok() ? 0 : 1;

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "harness/faults/added_faults.h"
 #include "harness/faults/log_watch.h"
 #include "harness/swarm.h"
 #include "runtime/gate.h"
@@ -24,8 +25,36 @@ TEST(Swarm, TwentySeedsAreClean) {
   for (uint64_t seed = 1; seed <= 20; ++seed) {
     const SwarmReport report = ExpectClean(seed);
     EXPECT_GT(report.acked, 0U) << "seed " << seed;
-    EXPECT_GT(report.fault_count, 0) << "seed " << seed;
+    EXPECT_TRUE(report.storm_had_faults) << "seed " << seed;
   }
+}
+
+class FaultLineCounter final : public sim::LogSink {
+ public:
+  void Write(Tick /*at*/, std::string_view /*process*/, runtime::LogLevel /*level*/,
+             std::string_view /*area*/, std::string_view line) override {
+    if (line.starts_with("fault: ")) ++count_;
+  }
+  int count() const { return count_; }
+
+ private:
+  int count_ = 0;
+};
+
+// REPLAY-13. The walk in docs/simulator.md begins with this run.
+TEST(Swarm, ALostDiskFailsSeed17AndTheSummaryCountsEachLossAndFault) {
+  sim::DrawRecord draws;
+  EXPECT_EQ(RunSwarmSeed({.seed = 17, .record = &draws}).Verdict(), "passed");
+  AddedFault{
+      .kind = AddedFault::Kind::kLoseDisk, .at = Tick{} + milliseconds(5500), .lasts = seconds(3)}
+      .AddTo(draws);
+
+  FaultLineCounter logged;
+  const SwarmReport report = RunSwarmSeed({.seed = 17, .log_sink = &logged, .replay = &draws});
+
+  EXPECT_TRUE(report.Verdict().starts_with("FAILED: I")) << report.Verdict();
+  EXPECT_GT(report.lost, report.lost_within_promise);
+  EXPECT_EQ(report.fault_count, logged.count());
 }
 
 // The judge looked at a route that its client had kept for half a minute.

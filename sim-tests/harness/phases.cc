@@ -211,6 +211,7 @@ void Phases::Accident(Context& ctx) {
   const std::string damage =
       cluster_.DamageStoppedStore(0, draws.Draw("phase: accident at", sim::kNoObject, UINT64_MAX));
   if (!damage.empty()) {
+    oracle_.CountFault("damage a stopped store");
     RMQ_LOG(sim.runtime().log(), kInfo, "swarm", "fault: {}, {}", damage,
             cluster_.broker_machine(0).name());
   }

@@ -1,6 +1,9 @@
 #include "harness/swarm.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
 
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"
@@ -255,8 +258,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     ctx.executor().Spawn(watching, "watch", [&](Context& own) { cluster.WatchGroups(own); });
   }
   phases.Storm(ctx, faults);
-  report.faults = faults.by_kind();
-  report.fault_count = faults.count();
+  report.storm_had_faults = faults.count() > 0;
   phases.Heal(ctx);
   phases.Verify(ctx);
   if (calm) phases.Calm(ctx);
@@ -296,7 +298,10 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   report.sent = oracle.sent();
   report.acked = oracle.acked();
   report.delivered = oracle.delivered();
+  report.lost = oracle.lost();
   report.lost_within_promise = oracle.lost_within_promise();
+  report.faults = oracle.faults();
+  for (const auto& [kind, count] : report.faults) report.fault_count += count;
   report.promises = oracle.promises();
   return report;
 }
@@ -318,11 +323,21 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   return traits;
 }
 
+std::string SwarmReport::Verdict() const {
+  if (ok()) return "passed";
+  std::vector<std::string_view> checkers;
+  for (const Violation& violation : violations) {
+    if (std::ranges::count(checkers, violation.checker) == 0) checkers.push_back(violation.checker);
+  }
+  return fmt::format("FAILED: {}", fmt::join(checkers, ", "));
+}
+
 std::string SwarmReport::Summary() const {
   std::string text = fmt::format(
-      "seed {} hash {} events {} time {:.1f} s sent {} acked {} delivered {} lost {} faults {}",
+      "seed {} hash {} events {} time {:.1f} s sent {} acked {} delivered {} lost {} ({} excused) "
+      "faults {}",
       seed, run.hash.ToString(), run.steps, static_cast<double>(run.time.ns) / 1e9, sent, acked,
-      delivered, lost_within_promise, fault_count);
+      delivered, lost, lost_within_promise, fault_count);
   for (const auto& [kind, count] : faults) text += fmt::format(" [{} x{}]", kind, count);
   return text;
 }
@@ -342,7 +357,8 @@ void SwarmReport::PutInto(Results& results) const {
   results.Put("sent", sent);
   results.Put("acked", acked);
   results.Put("delivered", delivered);
-  results.Put("lost", lost_within_promise);
+  results.Put("lost", lost);
+  results.Put("lostExcused", lost_within_promise);
   results.PutEach("faults", faults, [&](const auto& fault) {
     results.Put("kind", fault.first);
     results.Put("count", fault.second);

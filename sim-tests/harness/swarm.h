@@ -43,17 +43,21 @@ struct SwarmOptions {
 struct SwarmReport {
   uint64_t seed = 0;
   std::vector<Violation> violations;
-  std::map<std::string, int> faults;  // by kind, those that were carried out
+  std::map<std::string, int> faults;  // by kind, those that were carried out in any phase
   int fault_count = 0;
+  bool storm_had_faults = false;
   bool clocks_were_good = true;
   size_t sent = 0;
   size_t acked = 0;
   size_t delivered = 0;
-  size_t lost_within_promise = 0;
+  size_t lost = 0;                 // of the acked messages
+  size_t lost_within_promise = 0;  // of the lost ones
   PromiseCounts promises;
   sim::RunReport run;
 
   bool ok() const { return violations.empty(); }
+  // "passed", or the invariants that were violated: "FAILED: I2, I14".
+  std::string Verdict() const;
   // One line: seed, hash, counts, faults.
   std::string Summary() const;
   // The same, and the violations.

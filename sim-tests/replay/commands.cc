@@ -57,7 +57,8 @@ class Story final : public sim::LogSink {
   void Print() const {
     const std::vector<std::string> told = Told();
     if (told.size() > kReadable) {
-      fmt::print("{} messages and faults: too many to read, --log info has them\n", told.size());
+      fmt::print("the story has {} lines: shrink the run, or see all with --log info\n",
+                 told.size());
       return;
     }
     for (const std::string& line : told) fmt::print("{}", line);
@@ -94,13 +95,17 @@ class Story final : public sim::LogSink {
 };
 
 // "knob: flush interval 2": what was chosen once for the run, or how often something was drawn.
+// Prints nothing for a run that has not been shrunk, which has a hundred such lines.
 void PrintDeviations(const sim::DrawRecord& draws) {
+  constexpr size_t kMostSites = 30;
   std::map<std::string, std::vector<uint64_t>> values;
   for (const sim::Deviation& deviation : draws.deviations) {
     const std::string& site = draws.site_names.at(deviation.site);
     if (site.starts_with("send:") || site.starts_with("fault:")) continue;
     values[site].push_back(deviation.value);
   }
+  if (values.empty() || values.size() > kMostSites) return;
+  fmt::print("draws that are not 0:\n");
   for (const auto& [site, drawn] : values) {
     if (drawn.size() == 1) {
       fmt::print("  {} = {}\n", site, drawn.front());
@@ -110,13 +115,15 @@ void PrintDeviations(const sim::DrawRecord& draws) {
   }
 }
 
-void PrintEnd(const SwarmReport& report) {
-  fmt::print("{}\n", report.Summary());
+// REPLAY-13. `remark` follows the verdict.
+void PrintOutcome(const SwarmReport& report, std::string_view remark = "") {
+  fmt::print("{}{}\n", report.Verdict(), remark);
   std::set<std::string> told;  // The first of each cause.
   for (const Violation& violation : report.violations) {
     if (!told.insert(CauseOf(violation)).second) continue;
     fmt::print("{}: {}\n", violation.checker, violation.text);
   }
+  fmt::print("{}\n", report.Summary());
 }
 
 void CompareHashes(const RunRecord& record, const SwarmReport& report) {
@@ -168,13 +175,11 @@ bool FailsAgain(const RunRecord& record, const SwarmReport& report) {
   return std::ranges::any_of(report.violations, EndsWithTheFailureOf(record));
 }
 
-void PrintVerdict(const RunRecord& record, const SwarmReport& report) {
-  if (record.causes.empty()) return;
-  if (FailsAgain(record, report)) {
-    fmt::print("it still fails\n");
-  } else {
-    fmt::print("{}\n", report.ok() ? "it does not fail any more" : "it fails, for another reason");
-  }
+std::string ComparedWith(const RunRecord& record, const SwarmReport& report) {
+  if (record.causes.empty()) return "";
+  if (FailsAgain(record, report)) return " (it still fails)";
+  if (report.ok()) return " (it does not fail any more)";
+  return fmt::format(" (the recorded failure was another one: {})", fmt::join(record.causes, "; "));
 }
 
 // A run as Explain and WriteRecording show it.
@@ -206,7 +211,7 @@ Shown RunToShow(const std::optional<RunRecord>& record, uint64_t seed) {
   }
   shown.facts = {
       .title = shown.run.recording.title,
-      .summary = report.Summary(),
+      .summary = fmt::format("{}; {}", report.Verdict(), report.Summary()),
       .has_replicas = shown.record.draws.site_names.contains(StableHash("cluster: replicas"))};
   return shown;
 }
@@ -248,10 +253,7 @@ std::string WhyNotForked(const Timeline& timeline, const RecordingOptions& optio
 int ReplayAndTell(const std::string& path, SwarmOptions options, Story& story, Results& results) {
   const Result<RunRecord> record = RunRecord::Load(path);
   if (!record.has_value()) return Refuse(record.error());
-  fmt::print("{}: seed {}, {}\n", path, record->draws.seed, SizeOf(record->draws).ToString());
-  PrintDeviations(record->draws);
-  for (const std::string& cause : record->causes) fmt::print("recorded failure: {}\n", cause);
-  std::fflush(stdout);
+  std::fflush(stdout);  // The run may end the process.
   const bool is_logged = options.log_sink != nullptr;
   if (is_logged) {
     options.ends_with = EndsWithTheFailureOf(*record);
@@ -262,11 +264,11 @@ int ReplayAndTell(const std::string& path, SwarmOptions options, Story& story, R
   options.seed = record->draws.seed;
   options.replay = &record->draws;
   const SwarmReport report = RunSwarmSeed(options);
-  story.Print();
-  PrintEnd(report);
-  report.PutInto(results);
+  PrintOutcome(report, ComparedWith(*record, report));
   if (!is_logged) CompareHashes(*record, report);
-  PrintVerdict(*record, report);
+  story.Print();
+  PrintDeviations(record->draws);
+  report.PutInto(results);
   return report.ok() ? 0 : 1;
 }
 
@@ -291,7 +293,7 @@ int Explain(const std::string& path, const std::string& page, const std::string&
   Shown shown = RunToShow(*record, 0);
   const SwarmReport& report = shown.run.report;
   Timeline& timeline = shown.run.timeline;
-  PrintEnd(report);
+  PrintOutcome(report);
   if (!record->causes.empty() && !FailsAgain(*record, report)) {
     fmt::print(stderr, "rmq-sim: the run does not fail as recorded any more; no page is written\n");
     return 2;
@@ -320,7 +322,7 @@ int WriteRecording(const RecordingOptions& options) {
   }
   Shown shown = RunToShow(record, options.seed);
   auto& [report, recording, timeline, has_brokers] = shown.run;
-  PrintEnd(report);
+  PrintOutcome(report);
   const std::string wrong = !has_brokers               ? "no broker of this run can be looked into"
                             : options.fork.has_value() ? WhyNotForked(timeline, options)
                                                        : "";
@@ -346,6 +348,9 @@ int WriteRecording(const RecordingOptions& options) {
   fmt::print("{} moments, {} events: mqconsole --recording {} --simulator {}\n",
              recording.frames.size(), timeline.events().size(), options.out,
              program_invocation_name);
+  if (options.fork.has_value() && !report.ok()) {
+    fmt::print("next: {} shrink {}\n", program_invocation_name, options.out);
+  }
   return 0;
 }
 

@@ -349,8 +349,8 @@ Size SizeOf(const DrawRecord& draws) {
 }
 
 std::string Size::ToString() const {
-  return fmt::format("{} operations, {} faults, {} draws that are not 0", operations, faults,
-                     deviations);
+  return fmt::format("{} operations, {} faults planned, {} draws that are not 0", operations,
+                     faults, deviations);
 }
 
 Result<Shrunk> Shrink(const World& world, const RunRecord& record, const ShrinkOptions& options) {

@@ -105,6 +105,8 @@ bool Oracle::Observe(Number message, const MessageQueue& queue, int64_t queue_of
   if (slot.message == message) return slot.promised;
   if (slot.message != kNobody && slot.promised) {
     if (!promised) return false;  // From before the cut: no news of the slot.
+    Send& displaced = sends_[slot.message];
+    displaced.missing = displaced.outcome == Outcome::kOk;
     Report("I2", fmt::format("{} at {} offset {}: '{}', where '{}' was before", how,
                              ToString(queue), queue_offset, names_[message], names_[slot.message]));
   }

@@ -167,7 +167,12 @@ class Oracle {
   size_t sent() const { return sends_.size(); }
   size_t acked() const { return acked_; }
   size_t delivered() const { return delivered_; }
+  // Acked messages that were not in their places when last looked for, with or without an excuse.
+  size_t lost() const;
   size_t lost_within_promise() const { return lost_; }
+  // Called once for each log line "fault: …", so that a summary and a timeline count alike.
+  void CountFault(const std::string& kind) { ++faults_[kind]; }
+  const std::map<std::string, int>& faults() const { return faults_; }
   void CountPromise(Promise kind, bool excused) { promises_.Add(kind, excused); }
   // Those of CountPromise, and those about the messages of SendOk.
   PromiseCounts promises() const;
@@ -219,9 +224,10 @@ class Oracle {
     bool promised = true;  // false after a power cut that its mode does not cover
     int first_cut = 0;     // the number of that cut among all; 0: none, or it can't be told
     int began_after_cut = 0;
-    bool damaged = false;  // its place in the log went bad
-    Tick not_before;       // of a delayed one
-    bool lost = false;
+    bool damaged = false;       // its place in the log went bad
+    Tick not_before;            // of a delayed one
+    bool missing = false;       // it was not in its place when last looked for
+    bool lost = false;          // gone with an excuse, and no longer owed
     bool was_in_doubt = false;  // `promised` has been false
   };
 
@@ -287,6 +293,7 @@ class Oracle {
   size_t acked_ = 0;
   size_t delivered_ = 0;
   size_t lost_ = 0;
+  std::map<std::string, int> faults_;  // by kind
 };
 
 }  // namespace rmq::simtest

@@ -1,6 +1,8 @@
 // What the Oracle checks when nobody sends: that what was promised is there and has arrived.
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "harness/checkers/oracle.h"
 
 namespace rmq::simtest {
@@ -15,9 +17,8 @@ void Oracle::CheckDurable(const std::map<MessageQueue, QueueContents>& contents)
     const bool known = queue != contents.end();
     const auto found = known ? queue->second.messages.find(send.queue_offset)
                              : decltype(queue->second.messages.find(0)){};
-    if (known && found != queue->second.messages.end() && found->second == names_[i]) {
-      continue;
-    }
+    send.missing = !known || found == queue->second.messages.end() || found->second != names_[i];
+    if (!send.missing) continue;
     const bool excused =
         send.damaged || HasExpiredAtMember(send.queue->first.broker_name, send.commit_log_offset);
     if (excused) send.first_cut = 0;  // No power cut has taken it.
@@ -37,6 +38,10 @@ void Oracle::CheckDurable(const std::map<MessageQueue, QueueContents>& contents)
   }
   if (lost_ > lost_before) CheckLossIsASuffix();
   PromiseAgain(contents);
+}
+
+size_t Oracle::lost() const {
+  return static_cast<size_t>(std::ranges::count_if(sends_, &Send::missing));
 }
 
 // I17. Of what a power cut made doubtful nobody knows who took it.

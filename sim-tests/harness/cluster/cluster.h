@@ -182,6 +182,7 @@ class Cluster {
   // Where it waits that is sent to `queue`: there, at level 0.
   MessageQueue WaitingQueue(MessageQueue queue, int32_t level) const;
   sim::Simulation& sim() { return sim_; }
+  Oracle& oracle() { return oracle_; }
 
   // Tells the oracle what retention has left of the logs (ORACLE-30, ORACLE-52).
   void ReportLogBegins();

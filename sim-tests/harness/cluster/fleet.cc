@@ -48,6 +48,7 @@ void Fleet::Disturb(Context& ctx) {
       Start(number);
     } else if (how > 0) {
       RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {} ends", server.machine->name());
+      oracle_.CountFault("end " + options_.program);
       if (how == 1) Kill(number);
       if (how == 2) Stop(number);
       if (how == 3) sim_.PowerCut(*server.machine);

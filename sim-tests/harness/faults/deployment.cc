@@ -52,6 +52,7 @@ class Deployment {
   // Returns the time from which messages have to come promptly again.
   Tick Begin(std::string_view what, const sim::Machine& machine, seconds lasts) {
     RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}", what, machine.name());
+    oracle_.CountFault(std::string(what));
     workload_.promptness().MayBeLate(sim_.Now() + lasts);
     return sim_.Now() + lasts;
   }

@@ -60,6 +60,7 @@ class FailoverDrill {
 
   void Begin(const char* what) {
     what_ = what;
+    oracle_.CountFault(what);
     RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "fault: {}, {}", what,
             group_.machine(master_).name());
   }

@@ -303,7 +303,7 @@ sim::Simulation::Machines FaultPlan::AllBut(const sim::Machine& machine) {
 }
 
 void FaultPlan::Count(const char* kind, const sim::Machine& machine, nanoseconds lasts) {
-  ++by_kind_[kind];
+  cluster_.oracle().CountFault(kind);
   ++count_;
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}, {:.3f} s", kind, machine.name(),
           static_cast<double>(lasts.count()) / 1e9);

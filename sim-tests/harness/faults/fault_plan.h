@@ -2,7 +2,6 @@
 // SWARM-12.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -24,7 +23,6 @@ class FaultPlan {
   void Run(Context& ctx);
 
   int count() const { return count_; }
-  const std::map<std::string, int>& by_kind() const { return by_kind_; }
 
  private:
   enum class Kind {
@@ -104,7 +102,6 @@ class FaultPlan {
   std::vector<Event> events_;
   std::optional<LogWatch> logs_;  // if somebody waits for one
   int count_ = 0;
-  std::map<std::string, int> by_kind_;
 };
 
 }  // namespace rmq::simtest
