@@ -1,9 +1,9 @@
 # docs/settings.md is made from the daemons' tables of settings.
-add_library(rmq_settings_page STATIC EXCLUDE_FROM_ALL page.cc)
+add_library(rmq_settings_page STATIC page.cc)
 target_include_directories(rmq_settings_page PUBLIC ${PROJECT_SOURCE_DIR}/tools)
 target_link_libraries(rmq_settings_page PUBLIC rmq_options rmq::broker rmq::namesrv rmq::filtersrv rmq::proxy)
 
-add_executable(print_settings_page EXCLUDE_FROM_ALL main.cc)
+add_executable(print_settings_page main.cc)
 target_link_libraries(print_settings_page PRIVATE rmq_settings_page)
 add_custom_target(settings_page COMMAND print_settings_page > ${PROJECT_SOURCE_DIR}/docs/settings.md)
 
