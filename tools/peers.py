@@ -1,4 +1,4 @@
-"""Starts and stops the peers of tools/bench: one NATS server with JetStream, or one Kafka broker.
+"""Starts and stops the peers of tools/bench: one or three NATS servers, or one Kafka broker.
 
 tools/bench_peers/install puts them into build/peers.
 """
@@ -14,8 +14,10 @@ HOME = servers.ROOT / "build" / "peers"
 
 # What a reader of the table has to know.
 UNFAIR = """\
-- Kafka's client and ours (auto_batch) join the messages in flight into batches. Kafka's server
-  works for each batch, ours for each message in it. NATS gets a request for each message.
+- Kafka's client joins the messages in flight into batches, and its server works for each batch.
+  NATS and ours get a request for each message, but for our rows with auto_batch.
+- Kafka is not measured with replicas: three JVMs never warm up on two processors. The client of
+  NATS is connected to its stream's leader, as ours is to the master.
 - Ours indexes each message by its id, and checks each one that it reads from a file. Kafka hands
   its files to the socket unread.
 - The reader of ours is a group that commits offsets. Those of the peers acknowledge nothing. It
@@ -80,13 +82,43 @@ class Peer:
 class Nats(Peer):
     name = "nats"
     program = HOME / "nats-server"
+    cluster = ""  # its part of the configuration
 
     def prepare(self) -> list[str | pathlib.Path]:
         config = self.directory / "nats.conf"
         sync = "sync_interval: always" if self.synced else ""
         config.write_text(f'listen: "{self.address}"\n'
-                          f'jetstream {{\nstore_dir: "{self.directory}"\n{sync}\n}}\n')
+                          f'jetstream {{\nstore_dir: "{self.directory}"\n{sync}\n}}\n{self.cluster}')
         return [self.program, "-c", config]
+
+
+class NatsCluster(Peer):
+    """Three servers, each with a replica of the stream."""
+
+    name = Nats.name
+    program = Nats.program
+
+    def __init__(self, directory: pathlib.Path, synced: bool) -> None:
+        super().__init__(directory, synced)
+        self.members = [Nats(directory / f"n{i}", synced) for i in range(3)]
+        self.address = ",".join(member.address for member in self.members)
+
+    def start(self) -> float:
+        routes = ", ".join(f'"nats://127.0.0.1:{member.second_port}"' for member in self.members)
+        for member in self.members:
+            member.cluster = (f"server_name: {member.directory.name}\ncluster {{\nname: bench\n"
+                              f'listen: "127.0.0.1:{member.second_port}"\nroutes: [{routes}]\n}}\n')
+        return sum(member.start() for member in self.members)
+
+    def pids(self) -> dict[str, int]:
+        return {each.directory.name: each.process.pid for each in self.members if each.process}
+
+    def load_command(self) -> list[str | pathlib.Path]:
+        return [*super().load_command(), "--replicas", str(len(self.members))]
+
+    def stop(self) -> None:
+        for member in self.members:
+            member.stop()
 
 
 class Kafka(Peer):

@@ -6,7 +6,6 @@
 
 #include "apps/process_stats.h"
 #include "client/producer.h"
-#include "client/push_consumer.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
 
@@ -22,11 +21,6 @@ Bytes MakeBody(client::ClientInstance& client, size_t size) {
   });
 }
 
-void NoteFailure(Measured& measured, const Error& error) {
-  ++measured.failed;
-  if (!measured.first_failure.has_value()) measured.first_failure = error;
-}
-
 void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, int64_t& begun,
                    Measured& measured) {
   while (begun < count && ctx.Now() < end && ctx.Check().has_value()) {
@@ -35,7 +29,7 @@ void SendUntilDone(Context& ctx, const SendOne& send, int64_t count, Tick end, i
     if (sent.has_value()) {
       measured.latencies_ns.push_back((ctx.Now() - begin).count());
     } else if (ctx.Check().has_value()) {
-      NoteFailure(measured, sent.error());
+      measured.NoteFailure(sent.error());
       (void)ctx.SleepFor(kPauseAfterFailure);
     }
   }
@@ -58,12 +52,12 @@ void SendAsyncUntilDone(Context& ctx, client::Producer& producer, const Load& lo
     const Result<void> begun = producer.SendAsync(
         messages[number % messages.size()], {}, [&, begin](const Result<client::SendResult>& sent) {
           if (sent.has_value()) measured.latencies_ns.push_back((ctx.Now() - begin).count());
-          if (!sent.has_value()) NoteFailure(measured, sent.error());
+          if (!sent.has_value()) measured.NoteFailure(sent.error());
           --in_flight;
           ended.NotifyAll();
         });
     if (begun.has_value()) ++in_flight;
-    if (!begun.has_value()) NoteFailure(measured, begun.error());
+    if (!begun.has_value()) measured.NoteFailure(begun.error());
   }
   while (in_flight > 0) (void)ended.Wait(patient);
 }
@@ -88,6 +82,11 @@ Result<Measured> MeasureLoad(Context& ctx, const Load& load,
 
 }  // namespace
 
+void Measured::NoteFailure(const Error& error) {
+  ++failed;
+  if (!first_failure.has_value()) first_failure = error;
+}
+
 nanoseconds Measured::Percentile(double part) const {
   if (latencies_ns.empty()) return nanoseconds(0);
   const auto last = static_cast<double>(latencies_ns.size() - 1);
@@ -96,6 +95,15 @@ nanoseconds Measured::Percentile(double part) const {
 
 client::Message MessageOf(client::ClientInstance& client, const Load& load) {
   return {.topic = load.topic, .body = MakeBody(client, load.body_bytes)};
+}
+
+client::PushConsumerOptions ConsumerOptionsOf(client::ClientInstance& client, const Load& load) {
+  client::PushConsumerOptions options;
+  options.group = fmt::format("bench-{}", client.runtime().clock().WallNow().ms);
+  options.from = wire::ConsumeFromWhere::kFirstOffset;
+  options.pull_batch = load.pull_batch;
+  options.consume_batch = static_cast<size_t>(load.pull_batch);
+  return options;
 }
 
 Result<Measured> MeasureSending(Context& ctx, client::ClientInstance& client, const Load& load,
@@ -114,8 +122,8 @@ Result<Measured> MeasureSending(Context& ctx, client::ClientInstance& client, co
   const auto send_async = [&](Tick end, Measured& measured) {
     SendAsyncUntilDone(ctx, *producer, load, messages, end, measured);
   };
-  Result<Measured> measured =
-      load.auto_batch ? MeasureLoad(ctx, load, send_async) : MeasureSends(ctx, load, send);
+  Result<Measured> measured = load.async || load.auto_batch ? MeasureLoad(ctx, load, send_async)
+                                                            : MeasureSends(ctx, load, send);
   producer->Close(ctx);
   return measured;
 }
@@ -148,12 +156,8 @@ Result<Measured> MeasureConsuming(Context& ctx, client::ClientInstance& client, 
     if (measured.messages >= load.count) done.NotifyAll();
     return client::ConsumeResult::kSuccess;
   };
-  client::PushConsumerOptions options;
-  options.group = fmt::format("bench-{}", client.runtime().clock().WallNow().ms);
-  options.from = wire::ConsumeFromWhere::kFirstOffset;
-  options.pull_batch = load.pull_batch;
-  options.consume_batch = static_cast<size_t>(load.pull_batch);
-  RMQ_TRY(const auto consumer, client::PushConsumer::Create(client, options, listener));
+  RMQ_TRY(const auto consumer,
+          client::PushConsumer::Create(client, ConsumerOptionsOf(client, load), listener));
   Context limited = ctx.WithTimeout(load.at_most);
   Result<void> outcome = consumer->Subscribe(load.topic, "*");
   if (outcome.has_value()) outcome = consumer->Start(limited);

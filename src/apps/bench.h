@@ -11,6 +11,7 @@
 #include "base/time.h"
 #include "client/client_instance.h"
 #include "client/producer.h"
+#include "client/push_consumer.h"
 
 namespace rmq::apps {
 
@@ -19,7 +20,8 @@ struct Load {
   size_t body_bytes = 1024;
   int window = 128;         // messages in flight
   int batch = 1;            // messages of one send; `window` is a multiple of it
-  bool auto_batch = false;  // by SendAsync, which joins the messages
+  bool async = false;       // by SendAsync, without a fiber for each send
+  bool auto_batch = false;  // the same, and the producer joins the messages
   int queues = 4;           // of the topic, if it is new
   int pull_batch = 32;
   int64_t count = 0;
@@ -35,12 +37,15 @@ struct Measured {
   nanoseconds server_cpu{0};
   std::vector<int64_t> latencies_ns;  // in order of size; of acknowledged sends
 
+  void NoteFailure(const Error& error);
   // The latency that the share `part` of all sends did not exceed.
   nanoseconds Percentile(double part) const;
 };
 
 // One of the load's topic and size.
 client::Message MessageOf(client::ClientInstance& client, const Load& load);
+// Of a new group, which begins at the first message.
+client::PushConsumerOptions ConsumerOptionsOf(client::ClientInstance& client, const Load& load);
 
 using SendOne = std::function<Result<client::SendResult>(Context& ctx, int64_t number)>;
 // Sends `count` messages, or fewer when the time is over, `window` of them at a time. Each call of

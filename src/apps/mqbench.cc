@@ -9,6 +9,7 @@
 #include <cstdio>
 
 #include "apps/bench.h"
+#include "apps/bench_delivery.h"
 #include "apps/bench_features.h"
 #include "apps/java_options.h"
 #include "apps/program.h"
@@ -39,6 +40,7 @@ constexpr Flag kFlags[] = {
      .help = "Time limit of a run, in seconds (default: 10)"},
     {.long_name = "size", .takes_value = true, .help = "Body size in bytes (default: 1024)"},
     {.long_name = "batch", .takes_value = true, .help = "Messages per send (default: 1)"},
+    {.long_name = "async", .help = "Send asynchronously, one message per request"},
     {.long_name = "auto-batch",
      .help = "Send asynchronously, and let the producer batch the messages"},
     {.long_name = "pull-batch", .takes_value = true, .help = "Messages per pull (default: 32)"},
@@ -55,6 +57,9 @@ constexpr Flag kFlags[] = {
     {.long_name = "groups",
      .takes_value = true,
      .help = "Measure sends while this many groups consume with SQL filters"},
+    {.long_name = "rate",
+     .takes_value = true,
+     .help = "Measure the time from send to consumer at this many messages per second"},
     {.long_name = "no-consume", .help = "Only send"},
     {.long_name = "only-consume",
      .help = "Only consume --count messages that are already in --topic"},
@@ -116,8 +121,11 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
                      fmt::format("--windows: {} is no multiple of --batch {}", window, batch));
   }
   load.auto_batch = flags.Has("auto-batch");
-  if (load.auto_batch && batch > 1) {
-    return rmq::Fail(ErrorCode::kInvalidArgument, "--auto-batch and --batch exclude each other");
+  load.async = flags.Has("async");
+  if ((load.auto_batch || load.async) && batch > 1) {
+    return rmq::Fail(ErrorCode::kInvalidArgument,
+                     fmt::format("--{} and --batch exclude each other",
+                                 load.auto_batch ? "auto-batch" : "async"));
   }
   const bool json = flags.Has("json");
   const auto consume = [&](int64_t messages) -> Result<void> {
@@ -148,6 +156,12 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
     RMQ_TRY(const int64_t groups, NumberFlag(flags, "groups", 1, 1, 1000));
     RMQ_TRY(const Measured filtered, MeasureConditions(ctx, client, load, groups));
     Print("conditions", 0, filtered, json);
+    return {};
+  }
+  if (flags.Has("rate")) {
+    RMQ_TRY(const int64_t rate, NumberFlag(flags, "rate", 1, 1, 1'000'000));
+    RMQ_TRY(const Measured delivered, MeasureDelivery(ctx, client, load, rate));
+    Print("delivery", 0, delivered, json);
     return {};
   }
   load.batch = static_cast<int>(batch);

@@ -33,7 +33,7 @@ func (p *kafkaPeer) send(body []byte) {
 }
 
 // Without a group: no offsets are committed.
-func (p *kafkaPeer) consume(got func(int) bool) error {
+func (p *kafkaPeer) consume(got func([]byte) bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	p.client.AddConsumeTopics(p.topic)
@@ -42,8 +42,10 @@ func (p *kafkaPeer) consume(got func(int) bool) error {
 		if err := fetches.Err(); err != nil {
 			return err
 		}
-		if count := fetches.NumRecords(); count > 0 && !got(count) {
-			return nil
+		for records := fetches.RecordIter(); !records.Done(); {
+			if !got(records.Next().Value) {
+				return nil
+			}
 		}
 	}
 }

@@ -4,6 +4,7 @@ package main
 
 import (
 	"crypto/rand"
+	"encoding/binary"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -25,8 +26,8 @@ const patience = 60 * time.Second
 type peer interface {
 	// send returns at once. The outcome of each message arrives on the channel of the peer's maker.
 	send(body []byte)
-	// consume reads from the topic's beginning, until got returns false. got is told how many came.
-	consume(got func(count int) bool) error
+	// consume reads from the topic's beginning, and calls got for each body until it returns false.
+	consume(got func(body []byte) bool) error
 }
 
 type outcome struct {
@@ -46,6 +47,8 @@ var (
 	size     = flag.Int("size", 1024, "bytes of a body")
 	warmup   = flag.Int("warmup", 20000, "messages before the first load, not measured")
 	pids     = flag.String("server-pids", "", "whose processor time is counted, separated by ','")
+	rate     = flag.Int("rate", 0, "instead: so many messages a second, and their time to a consumer")
+	replicas = flag.Int("replicas", 1, "of a stream of NATS; --address then names all servers")
 	sendOnly = flag.Bool("no-consume", false, "only send")
 )
 
@@ -106,17 +109,63 @@ func measureConsuming(from peer, count int) measured {
 	var m measured
 	var cpu time.Duration
 	var first time.Time
-	err := from.consume(func(more int) bool {
+	err := from.consume(func([]byte) bool {
 		if m.messages == 0 {
 			cpu, first = serverCPU(), time.Now()
 		}
-		m.messages += more
+		m.messages++
 		return m.messages < count
 	})
 	if err != nil {
 		log.Fatalf("%d of %d messages were delivered: %v", m.messages, count, err)
 	}
 	m.took, m.serverCPU = time.Since(first), serverCPU()-cpu
+	return m
+}
+
+// Sends what is due once a millisecond, after a consumer has read the `earlier` messages. A body
+// begins with the time of its send.
+func measureDelivery(via peer, outcomes <-chan outcome, earlier int) measured {
+	m := measured{messages: *rate * *seconds}
+	origin := time.Now()
+	caughtUp, ended := make(chan struct{}), make(chan error)
+	go func() {
+		ended <- via.consume(func(body []byte) bool {
+			if earlier--; earlier == 0 {
+				close(caughtUp)
+			} else if earlier < 0 {
+				sentAt := time.Duration(binary.BigEndian.Uint64(body))
+				m.latencies = append(m.latencies, time.Since(origin)-sentAt)
+			}
+			return len(m.latencies) < m.messages
+		})
+	}()
+	go func() {
+		for next := range outcomes {
+			if next.err != nil {
+				log.Fatal("a send has failed: ", next.err)
+			}
+		}
+	}()
+	select {
+	case <-caughtUp:
+	case err := <-ended:
+		log.Fatal("the consumer does not begin: ", err)
+	}
+	cpu, begin := serverCPU(), time.Now()
+	for begun := 0; begun < m.messages; time.Sleep(time.Millisecond) {
+		for due := int(time.Since(begin).Seconds() * float64(*rate)); begun < min(due, m.messages); begun++ {
+			body := make([]byte, max(*size, 8))
+			binary.BigEndian.PutUint64(body, uint64(time.Since(origin)))
+			via.send(body)
+		}
+	}
+	m.took = time.Since(begin)
+	if err := <-ended; err != nil {
+		log.Fatal("not all messages were delivered: ", err)
+	}
+	m.serverCPU = serverCPU() - cpu
+	slices.Sort(m.latencies)
 	return m
 }
 
@@ -151,7 +200,11 @@ func main() {
 	if err != nil {
 		log.Fatalf("%s: %v", *address, err)
 	}
-	sent := measureSends(server, outcomes, 128, *warmup, 30*time.Second).messages
+	sent := measureSends(server, outcomes, 128, max(*warmup, 1), 30*time.Second).messages
+	if *rate > 0 {
+		measureDelivery(server, outcomes, sent).print("delivery", 0)
+		return
+	}
 	for _, window := range numbers(*windows) {
 		if window > widestWindow {
 			log.Fatalf("--windows %d: at most %d", window, widestWindow)

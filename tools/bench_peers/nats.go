@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,20 +24,44 @@ type published struct {
 	err    error
 }
 
-func connectNats(address, topic string, outcomes chan<- outcome) (peer, error) {
+// Makes the stream, and returns it from the server at address, with the name of that server.
+// Servers that have just started refuse until they have elected a leader.
+func (p *natsPeer) open(address string) (string, error) {
 	connection, err := nats.Connect("nats://" + address)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	p := &natsPeer{subject: topic, inFlight: make(chan published, widestWindow)}
 	p.js, err = jetstream.New(connection, jetstream.WithPublishAsyncMaxPending(2*widestWindow),
 		jetstream.WithPublishAsyncTimeout(patience))
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	p.stream, err = p.js.CreateStream(ctx, jetstream.StreamConfig{Name: topic, Storage: jetstream.FileStorage})
+	config := jetstream.StreamConfig{Name: p.subject, Storage: jetstream.FileStorage, Replicas: *replicas}
+	for end := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		p.stream, err = p.js.CreateStream(ctx, config)
+		cancel()
+		if err == nil || time.Now().After(end) {
+			return connection.ConnectedServerName(), err
+		}
+	}
+}
+
+// Any other server would pass each message on to the stream's leader.
+func (p *natsPeer) openAtLeader(addresses []string) error {
+	for _, address := range addresses {
+		name, err := p.open(address)
+		if err != nil || len(addresses) == 1 || p.stream.CachedInfo().Cluster.Leader == name {
+			return err
+		}
+		p.js.Conn().Close()
+	}
+	return fmt.Errorf("no server leads the stream %s", p.subject)
+}
+
+func connectNats(addresses, topic string, outcomes chan<- outcome) (peer, error) {
+	p := &natsPeer{subject: topic, inFlight: make(chan published, widestWindow)}
+	err := p.openAtLeader(strings.Split(addresses, ","))
 	// A stream answers in order.
 	go func() {
 		for next := range p.inFlight {
@@ -58,7 +84,7 @@ func (p *natsPeer) send(body []byte) {
 }
 
 // An ordered consumer acknowledges nothing, which makes it the cheapest reader of a stream.
-func (p *natsPeer) consume(got func(int) bool) error {
+func (p *natsPeer) consume(got func([]byte) bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	consumer, err := p.stream.OrderedConsumer(ctx, jetstream.OrderedConsumerConfig{})
@@ -66,8 +92,8 @@ func (p *natsPeer) consume(got func(int) bool) error {
 		return err
 	}
 	done := make(chan struct{})
-	reading, err := consumer.Consume(func(jetstream.Msg) {
-		if !got(1) {
+	reading, err := consumer.Consume(func(message jetstream.Msg) {
+		if !got(message.Data()) {
 			close(done)
 		}
 	}, jetstream.PullMaxMessages(4096))

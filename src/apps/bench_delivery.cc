@@ -1,0 +1,118 @@
+#include "apps/bench_delivery.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+
+#include "apps/process_stats.h"
+#include "client/push_consumer.h"
+#include "runtime/mutex.h"
+
+namespace rmq::apps {
+namespace {
+
+constexpr milliseconds kPace{1};  // What is due within it is sent at once.
+constexpr milliseconds kTimeBetweenProbes{20};
+constexpr seconds kMostWait{60};
+constexpr size_t kMostInFlight = size_t{1} << 16U;
+// Nanoseconds from the measurement's making to the send. A probe has none.
+constexpr std::string_view kSentAtProperty = "t";
+
+class Delivery {
+ public:
+  Delivery(Tick now, client::Message message) : origin_(now), message_(std::move(message)) {}
+
+  void Received(Tick now, const client::MessageExt& message) {
+    probed_[static_cast<size_t>(message.queue.queue_id) % probed_.size()] = true;
+    const std::string_view text = message.properties.Find(kSentAtProperty).value_or("");
+    int64_t sent_at = 0;
+    if (std::from_chars(text.begin(), text.end(), sent_at).ec != std::errc()) return;
+    measured_.latencies_ns.push_back((now - origin_).count() - sent_at);
+    if (IsComplete()) complete_.NotifyAll();
+  }
+
+  // Returns when the group reads each queue.
+  Result<void> Probe(Context& ctx, client::Producer& producer, size_t queues) {
+    probed_.assign(queues, false);
+    while (std::ranges::find(probed_, false) != probed_.end()) {
+      RMQ_TRY(producer.Send(ctx, message_));
+      RMQ_TRY(ctx.SleepFor(kTimeBetweenProbes));
+    }
+    return {};
+  }
+
+  Result<Measured> Run(Context& ctx, client::Producer& producer, const Load& load, int64_t rate) {
+    const nanoseconds cpu = ProcessorTime(load.server_pids);
+    const Tick begin = ctx.Now();
+    for (int64_t begun = 0; ctx.Now() - begin < load.at_most;) {
+      const int64_t due = (ctx.Now() - begin) * rate / seconds(1);
+      for (; begun < due; ++begun) Send(ctx.Now(), producer);
+      RMQ_TRY(ctx.SleepFor(kPace));
+    }
+    measured_.time = ctx.Now() - begin;
+    Context patient = ctx.WithTimeout(kMostWait);
+    while (!IsComplete()) RMQ_TRY(complete_.Wait(patient));
+    measured_.server_cpu = ProcessorTime(load.server_pids) - cpu;
+    std::ranges::sort(measured_.latencies_ns);
+    return std::move(measured_);
+  }
+
+ private:
+  void Send(Tick now, client::Producer& producer) {
+    client::Message message = message_;
+    message.properties.Set(kSentAtProperty, fmt::to_string((now - origin_).count()));
+    const Result<void> begun =
+        producer.SendAsync(std::move(message), {}, [this](const Result<client::SendResult>& sent) {
+          --in_flight_;
+          if (sent.has_value()) ++measured_.messages;
+          if (!sent.has_value()) measured_.NoteFailure(sent.error());
+          if (IsComplete()) complete_.NotifyAll();
+        });
+    if (begun.has_value()) ++in_flight_;
+    if (!begun.has_value()) measured_.NoteFailure(begun.error());
+  }
+
+  [[nodiscard]] bool IsComplete() const {
+    return in_flight_ == 0 && std::ssize(measured_.latencies_ns) >= measured_.messages;
+  }
+
+  Tick origin_;
+  client::Message message_;
+  std::vector<bool> probed_ = {false};
+  int64_t in_flight_ = 0;
+  Measured measured_;
+  runtime::Condition complete_;
+};
+
+}  // namespace
+
+Result<Measured> MeasureDelivery(Context& ctx, client::ClientInstance& client, const Load& load,
+                                 int64_t rate) {
+  Delivery delivery(ctx.Now(), MessageOf(client, load));
+  const auto listener = [&](Context& own, std::span<const client::MessagePtr> messages,
+                            client::ConsumeContext&) {
+    for (const client::MessagePtr& message : messages) delivery.Received(own.Now(), *message);
+    return client::ConsumeResult::kSuccess;
+  };
+  client::PushConsumerOptions options = ConsumerOptionsOf(client, load);
+  options.from = wire::ConsumeFromWhere::kLastOffset;
+  RMQ_TRY(const auto consumer, client::PushConsumer::Create(client, options, listener));
+  RMQ_TRY(const auto producer, client::Producer::Create(client, {.group = "bench",
+                                                                 .max_async_count = kMostInFlight,
+                                                                 .max_async_bytes = SIZE_MAX}));
+  const auto measure = [&]() -> Result<Measured> {
+    Context patient = ctx.WithTimeout(kMostWait);
+    RMQ_TRY(consumer->Subscribe(load.topic, "*"));
+    RMQ_TRY(consumer->Start(patient));
+    RMQ_TRY(const client::RoutePtr route, client.routes().Get(patient, load.topic));
+    RMQ_TRY(delivery.Probe(patient, *producer, std::max<size_t>(route->read_queues().size(), 1)));
+    return delivery.Run(ctx, *producer, load, rate);
+  };
+  Result<Measured> measured = measure();
+  producer->Close(ctx);
+  consumer->Close(ctx);
+  return measured;
+}
+
+}  // namespace rmq::apps
