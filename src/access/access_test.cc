@@ -45,6 +45,22 @@ TEST(Signature, CoversTheValuesInTheOrderOfTheirKeysAndTheBody) {
   EXPECT_TRUE(key.HasSigned(request));
 }
 
+// Python's hmac gives these. A key of more than 64 bytes is hashed first.
+TEST(Signature, TakesKeysOfAnyLength) {
+  const auto sign = [](size_t size) { return SigningKey(std::string(size, 'k')).SignText("text"); };
+  EXPECT_EQ(sign(0), "F3F276F5001644013DBD202F1854BD61F9123D0F");
+  EXPECT_EQ(sign(64), "79FF55FA698F97A703BB0AD426871006EE745343");
+  EXPECT_EQ(sign(65), "23CDC442DBA98C8865255F4FCE14ACA27F4444BA");
+}
+
+TEST(Signature, SortsKeysThatBeginAlike) {
+  wire::RemotingCommand request;
+  for (const char* key : {"topic", "queueOffset", "b", "queueId", "Z", "queue"}) {
+    request.ext_fields.Set(key, std::string(key) + ' ');
+  }
+  EXPECT_EQ(SignedValuesOf(request), "Z b queue queueId queueOffset topic ");
+}
+
 // ACCESS-2.
 TEST(Signature, OfGrpcComesInEitherCaseAndWithARegion) {
   const auto found = ParseGrpcAuthorization(

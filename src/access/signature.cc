@@ -1,13 +1,12 @@
 #include "access/signature.h"
 
 #include <fmt/format.h>
-#include <openssl/core_names.h>
 #include <openssl/crypto.h>
-#include <openssl/evp.h>
+#include <openssl/sha.h>
 
 #include <algorithm>
 #include <array>
-#include <vector>
+#include <span>
 
 #include "base/assert.h"
 #include "base/text.h"
@@ -17,12 +16,36 @@
 namespace rmq::access {
 namespace {
 
-constexpr size_t kSha1Size = 20;
+constexpr unsigned char kInnerPad = 0x36;
+constexpr unsigned char kOuterPad = 0x5c;
+constexpr size_t kUsualFieldCount = 32;
 // Clients up to 4.9.3 add this field after signing.
 constexpr std::string_view kUniqueKeyQueryField = "_UNIQUE_KEY_QUERY";
 
-const unsigned char* Unsigned(std::string_view text) {
-  return reinterpret_cast<const unsigned char*>(text.empty() ? "" : text.data());
+std::string_view TextOf(std::span<const unsigned char> bytes) {
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
+// Sorts the numbers of the fields. Each has its key's first byte in front, which mostly decides.
+fmt::memory_buffer JoinSignedValues(const wire::RemotingCommand& request) {
+  constexpr unsigned kNumberBits = 32;
+  const wire::ExtFields& fields = request.ext_fields;
+  fmt::basic_memory_buffer<uint64_t, kUsualFieldCount> order;
+  for (size_t i = 0; i < fields.size(); ++i) {
+    const std::string_view key = fields[i].key;
+    const bool is_late = key == kProxiedField ||
+                         (key == kUniqueKeyQueryField && request.version <= wire::kVersion4_9_3);
+    if (is_late || key == kSignatureField) continue;
+    const uint64_t first_byte = key.empty() ? 0 : static_cast<uint8_t>(key.front());
+    order.push_back(first_byte << kNumberBits | i);
+  }
+  const auto field = [&](uint64_t entry) { return fields[static_cast<uint32_t>(entry)]; };
+  std::sort(order.begin(), order.end(), [&](uint64_t a, uint64_t b) {
+    return (a ^ b) >> kNumberBits != 0 ? a < b : field(a).key < field(b).key;
+  });
+  fmt::memory_buffer values;
+  for (const uint64_t entry : order) values.append(field(entry).value);
+  return values;
 }
 
 bool SameSignature(std::string_view a, std::string_view b) {
@@ -37,52 +60,55 @@ std::string UpperHexOf(std::string_view bytes) {
   return hex;
 }
 
-void SigningKey::Free::operator()(EVP_MAC_CTX* mac) const {
-  EVP_MAC_CTX_free(mac);
+// HMAC (RFC 2104) from the states of SHA-1 behind the padded key. OpenSSL's own HMAC allocates and
+// wipes three states for each signature.
+struct SigningKey::Pads {
+  SHA_CTX inner;
+  SHA_CTX outer;
+};
+
+void SigningKey::Free::operator()(Pads* pads) const {
+  OPENSSL_clear_free(pads, sizeof *pads);
 }
 
-SigningKey::SigningKey(std::string_view secret) {
-  EVP_MAC* const hmac = EVP_MAC_fetch(nullptr, OSSL_MAC_NAME_HMAC, nullptr);
-  RMQ_ASSERT(hmac != nullptr);
-  mac_.reset(EVP_MAC_CTX_new(hmac));
-  EVP_MAC_free(hmac);
-  std::string digest = OSSL_DIGEST_NAME_SHA1;
-  const std::array parameters = {
-      OSSL_PARAM_construct_utf8_string(OSSL_MAC_PARAM_DIGEST, digest.data(), 0),
-      OSSL_PARAM_construct_end()};
-  const bool is_keyed = mac_ != nullptr && EVP_MAC_init(mac_.get(), Unsigned(secret), secret.size(),
-                                                        parameters.data()) == 1;
-  RMQ_ASSERT(is_keyed);
+SigningKey::SigningKey(std::string_view secret)
+    : pads_(static_cast<Pads*>(OPENSSL_zalloc(sizeof(Pads)))) {
+  RMQ_ASSERT(pads_ != nullptr);
+  std::array<unsigned char, SHA_CBLOCK> block{};
+  if (secret.size() > block.size()) {
+    SHA1(reinterpret_cast<const unsigned char*>(secret.data()), secret.size(), block.data());
+  } else {
+    std::ranges::copy(secret, block.begin());
+  }
+  const auto begin = [&](SHA_CTX& state, unsigned char pad) {
+    std::array padded = block;
+    for (unsigned char& byte : padded) byte ^= pad;
+    SHA1_Init(&state);
+    SHA1_Update(&state, padded.data(), padded.size());
+  };
+  begin(pads_->inner, kInnerPad);
+  begin(pads_->outer, kOuterPad);
 }
 
-std::string SigningKey::Digest(std::string_view first, std::string_view second) {
-  std::string digest(kSha1Size, '\0');
-  size_t size = 0;
-  const bool is_done = EVP_MAC_init(mac_.get(), nullptr, 0, nullptr) == 1 &&
-                       EVP_MAC_update(mac_.get(), Unsigned(first), first.size()) == 1 &&
-                       EVP_MAC_update(mac_.get(), Unsigned(second), second.size()) == 1 &&
-                       EVP_MAC_final(mac_.get(), reinterpret_cast<unsigned char*>(digest.data()),
-                                     &size, digest.size()) == 1;
-  RMQ_ASSERT(is_done && size == kSha1Size);
+SigningKey::Sha1 SigningKey::Digest(std::string_view first, std::string_view second) const {
+  Sha1 digest{};
+  SHA_CTX state = pads_->inner;
+  SHA1_Update(&state, first.data(), first.size());
+  SHA1_Update(&state, second.data(), second.size());
+  SHA1_Final(digest.data(), &state);
+  state = pads_->outer;
+  SHA1_Update(&state, digest.data(), digest.size());
+  SHA1_Final(digest.data(), &state);
   return digest;
 }
 
 std::string SignedValuesOf(const wire::RemotingCommand& request) {
-  std::vector<wire::ExtFields::Field> fields;
-  fields.reserve(request.ext_fields.size());
-  for (const wire::ExtFields::Field field : request.ext_fields) {
-    const bool is_late = field.key == kProxiedField || (field.key == kUniqueKeyQueryField &&
-                                                        request.version <= wire::kVersion4_9_3);
-    if (field.key != kSignatureField && !is_late) fields.push_back(field);
-  }
-  std::ranges::sort(fields, {}, &wire::ExtFields::Field::key);
-  std::string values;
-  for (const wire::ExtFields::Field& field : fields) values += field.value;
-  return values;
+  return fmt::to_string(JoinSignedValues(request));
 }
 
 std::string SigningKey::Sign(const wire::RemotingCommand& request) {
-  return wire::ToBase64(Digest(SignedValuesOf(request), request.body.text()));
+  const fmt::memory_buffer values = JoinSignedValues(request);
+  return wire::ToBase64(TextOf(Digest({values.data(), values.size()}, request.body.text())));
 }
 
 bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
@@ -90,7 +116,7 @@ bool SigningKey::HasSigned(const wire::RemotingCommand& request) {
 }
 
 std::string SigningKey::SignText(std::string_view text) {
-  return UpperHexOf(Digest(text, {}));
+  return UpperHexOf(TextOf(Digest(text, {})));
 }
 
 bool SigningKey::HasSignedText(std::string_view text, std::string_view hex) {

@@ -1,6 +1,7 @@
 // The signatures of requests: HMAC-SHA1 under the user's password (ACCESS-1, ACCESS-2).
 #pragma once
 
+#include <array>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -9,8 +10,6 @@
 
 #include "access/credentials.h"
 #include "wire/remoting_command.h"
-
-struct evp_mac_ctx_st;
 
 namespace rmq::access {
 
@@ -36,12 +35,14 @@ class SigningKey {
   bool HasSignedText(std::string_view text, std::string_view hex);
 
  private:
+  using Sha1 = std::array<unsigned char, 20>;
+  struct Pads;
   struct Free {
-    void operator()(evp_mac_ctx_st* mac) const;
+    void operator()(Pads* pads) const;
   };
-  std::string Digest(std::string_view first, std::string_view second);
+  [[nodiscard]] Sha1 Digest(std::string_view first, std::string_view second) const;
 
-  std::unique_ptr<evp_mac_ctx_st, Free> mac_;
+  std::unique_ptr<Pads, Free> pads_;
 };
 
 // What a signature covers in front of the body.

@@ -5,18 +5,15 @@
 namespace rmq::wire {
 
 std::string ToBase64(std::string_view bytes, std::string_view digits) {
-  std::string text;
-  text.reserve((bytes.size() + 2) / 3 * 4);
-  for (size_t at = 0; at < bytes.size(); at += 3) {
-    const std::string_view group = bytes.substr(at, 3);
-    uint32_t bits = 0;
-    for (size_t i = 0; i < 3; ++i) {
-      bits = bits << 8 | (i < group.size() ? static_cast<uint8_t>(group[i]) : 0U);
-    }
-    for (size_t i = 0; i < 4; ++i) {
-      text += i <= group.size() ? digits[bits >> (18 - 6 * i) & 63] : '=';
-    }
+  std::string text((bytes.size() + 2) / 3 * 4, '=');
+  char* next = text.data();
+  uint32_t bits = 0;
+  int count = 0;
+  for (const char byte : bytes) {
+    bits = bits << 8 | static_cast<uint8_t>(byte);
+    for (count += 8; count >= 6; count -= 6) *next++ = digits[bits >> (count - 6) & 63];
   }
+  if (count > 0) *next = digits[bits << (6 - count) & 63];
   return text;
 }
 
