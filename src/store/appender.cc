@@ -257,6 +257,10 @@ void Appender::AppendLoop(Context& ctx) {
 
 // What is not synced is bounded: recovery relies on it (STORE-71).
 Result<void> Appender::WaitForRoom(Context& ctx) {
+  if (next_append_ > ctx.Now()) {
+    RMQ_REACHED("store: appends are paced");
+    RMQ_TRY(ctx.SleepUntil(next_append_));
+  }
   while (UnsyncedBytes() >= state_.options.max_unsynced_bytes) {
     RMQ_TRY(state_.CheckUsable());
     RMQ_TRY(synced_.Wait(ctx));
@@ -475,6 +479,9 @@ void Appender::Written(Batch batch) {
   state_.positions.MarkWritten(batch.end);
   if (!batch.entries.empty()) state_.written_time = batch.store_time;
   batch.written_at = state_.runtime.clock().Now();
+  next_append_ =
+      batch.written_at + pacer_.PauseAfter(batch.written_at, batch.end - batch.begin,
+                                           UnsyncedBytes(), state_.options.max_unsynced_bytes);
   ++state_.counters.write_count;
   state_.counters.put_count += batch.entries.size() - batch.metadata_count;
   state_.counters.put_bytes +=
@@ -513,6 +520,10 @@ nanoseconds Appender::BusyFor() const {
 
 // --- the sync fiber ---
 
+bool Appender::IsMuchUnsynced() const {
+  return UnsyncedBytes() >= state_.options.max_unsynced_bytes / kSyncedInParts;
+}
+
 void Appender::SyncLoop(Context& ctx) {
   Tick last_sync = ctx.Now();
   for (;;) {
@@ -522,8 +533,7 @@ void Appender::SyncLoop(Context& ctx) {
       continue;
     }
     const Tick due = last_sync + state_.options.flush_interval;
-    const bool much = UnsyncedBytes() >= state_.options.max_unsynced_bytes / kSyncedInParts;
-    if (sync_wanted_ <= state_.positions.synced() && !much && ctx.Now() < due) {
+    if (sync_wanted_ <= state_.positions.synced() && !IsMuchUnsynced() && ctx.Now() < due) {
       Context until_due = ctx.WithDeadline(due);
       static_cast<void>(sync_work_.Wait(until_due));
       if (!ctx.Check().has_value()) return;
@@ -540,7 +550,9 @@ Result<void> Appender::SyncLog(Context& ctx) {
   if (state_.positions.synced() == state_.positions.written()) return {};
   const CommitLogOffset target = state_.positions.written();
   const WallTime time = state_.written_time;
+  if (IsMuchUnsynced()) pacer_.SyncBegan(ctx.Now(), UnsyncedBytes());
   const Result<void> synced = state_.log->Sync(ctx, state_.positions.synced(), target);
+  pacer_.SyncEnded(ctx.Now());
   if (!synced.has_value()) {
     if (MayHaveLostData(synced)) FailStore(synced.error());
     return synced;
@@ -593,6 +605,7 @@ Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, 
   RMQ_TRY(PrepareBatch(ctx));
   RMQ_TRY(state_.CheckUsable());
   Batch batch = NewBatch();
+  batch.entries.reserve(copies.size());
   for (const auto& [message, record] : copies) {
     Entry entry{.queue = nullptr,
                 .queue_offset = message.queue_offset,

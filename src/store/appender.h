@@ -19,6 +19,7 @@
 #include "base/result.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
+#include "store/append_pacer.h"
 #include "store/commit_queue.h"
 #include "store/consume_queue_store.h"
 #include "store/message_store.h"
@@ -105,6 +106,7 @@ class Appender {
   void SyncLoop(Context& ctx);
 
   int64_t UnsyncedBytes() const { return state_.positions.written() - state_.positions.synced(); }
+  bool IsMuchUnsynced() const;
   Result<void> WaitForRoom(Context& ctx);
   bool HasWaiting() const { return next_taken_ < taken_.size() || !waiting_.empty(); }
   PutRequest* NextWaiting();
@@ -152,6 +154,8 @@ class Appender {
   bool held_ = false;
   bool refusing_ = false;  // the last batch could not be stored
   std::optional<Tick> writing_since_;
+  AppendPacer pacer_;
+  Tick next_append_;              // STORE-103
   CommitLogOffset ahead_tried_;   // the file made ahead last, or tried to
   CommitLogOffset zeroed_until_;  // the disk has written zeros up to here
   CommitLogOffset sync_wanted_;   // the end of the last batch that needs a sync

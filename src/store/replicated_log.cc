@@ -125,6 +125,7 @@ Result<Bytes> ReplicatedLog::Read(Context& ctx, CommitLogOffset from, int64_t mo
   }
   const auto size =
       static_cast<size_t>(std::min({most, held() - from, state_.log->SpaceLeft(from)}));
+  state_.hot.NoteReader(from);
   if (const Slice hot = state_.hot.View(from); !hot.empty()) {
     return *state_.hot.Read(from, std::min(size, hot.size()));
   }

@@ -355,6 +355,29 @@ SIM_TEST(StoreFailure, WritesWaitForSyncsWhenMuchIsNotSynced) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-103. A sync of all that may be unsynced takes a second.
+SIM_TEST(StoreFailure, ADiskThatFallsBehindSlowsEachWriteALittle) {
+  constexpr int64_t kDiskSpeed = 1 << 20;
+  StoreOptions options = SmallStore();
+  options.commit_log_file_size = 16 << 20;
+  options.consume_queue_file_units = 10'000;
+  options.index_enabled = false;
+  options.max_unsynced_bytes = kDiskSpeed;
+  auto store = OpenStore(ctx, sim.runtime(), options);
+  store->Put(ctx, TestMessage("a", 0, "makes the files")).value();
+  sim.disk().SetThrottle(0, kDiskSpeed);
+  const Tick began = ctx.Now();
+  nanoseconds longest{0};
+  while (store->Stats().written_offset.value < 8 * kDiskSpeed) {
+    const Tick sent = ctx.Now();
+    store->Put(ctx, TestMessage("a", 0, std::string(1500, 'x'))).value();
+    if (sent - began > seconds(2)) longest = std::max(longest, ctx.Now() - sent);
+  }
+  EXPECT_LT(longest, milliseconds(60));
+  EXPECT_LT(ctx.Now() - began, seconds(9));
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 // BROKER-63.
 SIM_TEST(StoreFailure, SaysHowLongAWriteHasWaitedForASync) {
   StoreOptions options = SmallStore();
