@@ -106,6 +106,31 @@ SIM_TEST(MasterSlave, AFarSlaveCostsEachMessageOneRoundTrip) {
   senders.Wait();
 }
 
+// HA-34. The round trip is 3 ms, and a reply has one log file at most.
+SIM_TEST(MasterSlave, ANearSlaveThatLagsGetsSeveralRepliesInARoundTrip) {
+  constexpr int64_t kFileSize = 1 << 16;
+  constexpr microseconds kLatency{1500};
+  sim.network().SetOptions({.least_latency = kLatency, .most_latency = kLatency});
+  ReplicaScenario pair(ctx, sim,
+                       SyncPair({{"mappedFileSizeCommitLog", std::to_string(kFileSize)},
+                                 {"maxMessageSize", std::to_string(kFileSize)},
+                                 {"slaveTimeout", "20000"}}));
+  pair.Send(pair.Begin(), "warm");
+  constexpr int kFiles = 40;
+  constexpr seconds kPause{1};
+  const Tick goes_on = ctx.Now() + kPause;
+  sim.Pause(pair.group().process(1), kPause);
+  runtime::TaskGroup senders(ctx);
+  for (int i = 0; i < kFiles; ++i) {
+    senders.Spawn("send", [&](Context& own) {
+      EXPECT_EQ(pair.Send(own, 0, std::string(kFileSize * 3 / 4, 'x')), ResponseCode::kSuccess);
+    });
+  }
+  senders.Wait();
+  EXPECT_LT(ctx.Now() - goes_on, kFiles * 2 * kLatency);
+  EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
+}
+
 // HA-30, HA-31, M12.
 SIM_TEST(MasterSlave, AJavaSlaveGetsAllOfTheLogAndCountsOnceAndForWhatItWasSent) {
   ReplicaScenario pair(ctx, sim, SyncPair());

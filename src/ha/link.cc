@@ -11,6 +11,40 @@ namespace {
 
 constexpr uint32_t kMaxRequestBytes = 64 << 10;
 constexpr uint32_t kMaxReplyBytes = 256 << 20;  // large enough for a snapshot
+// One read takes a small frame whole, with its sizes.
+constexpr size_t kReadAheadBytes = 2048;
+
+// Leaves out the fields that are 0, false or empty. A reader takes them for that.
+class SparseWriter {
+ public:
+  explicit SparseWriter(wire::JsonWriter& writer) : fields_(writer) {}
+
+  template <typename T>
+  void Field(std::string_view name, const T& member) {
+    if constexpr (std::integral<T>) {
+      if (member == T{}) return;
+    } else if constexpr (std::ranges::range<T>) {
+      if (member.empty()) return;
+    }
+    fields_.Field(name, member);
+  }
+
+ private:
+  wire::BeanWriter fields_;
+};
+
+template <typename Header>
+std::string SparseJsonOf(Header& header) {
+  constexpr size_t kUsualSize = 256;
+  std::string text;
+  text.reserve(kUsualSize);
+  wire::JsonWriter writer(text, {});
+  writer.BeginObject();
+  SparseWriter fields(writer);
+  header.Fields(fields);
+  writer.EndObject();
+  return text;
+}
 
 }  // namespace
 
@@ -39,13 +73,23 @@ Result<Link> Link::Connect(Context& ctx, runtime::Network& network, std::string_
 }
 
 Result<void> Link::Read(Context& ctx, std::span<std::byte> into) {
-  while (!into.empty()) {
+  RMQ_TRY(ctx.Check());
+  for (;;) {
+    const size_t taken = read_ahead_.copy(reinterpret_cast<char*>(into.data()), into.size());
+    read_ahead_.erase(0, taken);
+    into = into.subspan(taken);
+    if (into.empty()) return {};
+    std::array<std::byte, kReadAheadBytes> ahead;
+    const bool is_small = into.size() < ahead.size();
     Context timed = ctx.WithTimeout(idle_timeout_);
-    RMQ_TRY(const size_t read, runtime::ReadSome(timed, *stream_, into));
+    RMQ_TRY(const size_t read, runtime::ReadSome(timed, *stream_, is_small ? ahead : into));
     if (read == 0) return Fail(ErrorCode::kClosed, "the peer has closed the connection");
-    into = into.subspan(read);
+    if (is_small) {
+      read_ahead_ = AsText(std::span(ahead).first(read));
+    } else {
+      into = into.subspan(read);
+    }
   }
-  return {};
 }
 
 Result<void> Link::Write(Context& ctx, Slice head, Slice body) {
@@ -105,7 +149,7 @@ Result<Reply> Link::Call(Context& ctx, const Request& request) {
 
 Result<void> Link::SendRequest(Context& ctx, Request request) {
   request.version = kLinkVersion;
-  return WriteFrame(ctx, wire::ToJson(request), {});
+  return WriteFrame(ctx, SparseJsonOf(request), {});
 }
 
 Result<Reply> Link::ReceiveReply(Context& ctx) {
@@ -124,7 +168,7 @@ Result<Request> Link::ReceiveRequest(Context& ctx) {
 
 Result<void> Link::SendReply(Context& ctx, Reply reply) {
   reply.version = kLinkVersion;
-  return WriteFrame(ctx, wire::ToJson(reply), reply.body.view());
+  return WriteFrame(ctx, SparseJsonOf(reply), reply.body.view());
 }
 
 }  // namespace rmq::ha

@@ -217,6 +217,7 @@ class Link {
   nanoseconds idle_timeout_;
   nanoseconds round_trip_{};
   std::optional<uint32_t> max_frame_bytes_;
+  std::string read_ahead_;  // received, and not asked for yet
 };
 
 }  // namespace rmq::ha

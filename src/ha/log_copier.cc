@@ -15,6 +15,7 @@ namespace {
 constexpr int64_t kComparedBytes = 1 << 20;
 // Below this round-trip time, one fetch at a time gives larger batches and fewer syncs.
 constexpr milliseconds kPipeliningRoundTrip{4};
+constexpr int64_t kMaxFetchesOfNearSource = 4;
 constexpr seconds kProgressInterval{5};
 
 }  // namespace
@@ -78,12 +79,23 @@ Result<Reply> LogCopier::Call(Context& ctx, const Request& request) {
   return ReceiveReply(ctx);
 }
 
-// HA-34.
+// HA-34. A near source is asked ahead only for bytes that it has. It would hold one more fetch
+// until new bytes come, and the acknowledgement of the others would wait for that reply.
+size_t LogCopier::FetchesToKeepInFlight(const Request& request) const {
+  if (is_far_) return kMaxPipelinedFetches;
+  const int64_t reply_bytes = std::min(kMaxFetchBytes, node_.log.file_size());
+  const int64_t lag = node_.source->end.value - request.from;
+  return static_cast<size_t>(
+      std::clamp<int64_t>((lag + reply_bytes - 1) / reply_bytes, 1, kMaxFetchesOfNearSource));
+}
+
 Result<Reply> LogCopier::Fetch(Context& ctx, Request request) {
-  if (!pipelining_ || !request.in_epoch) return Call(ctx, request);
-  RMQ_REACHED("ha: a replica pipelines its fetches");
+  const size_t wanted = FetchesToKeepInFlight(request);
+  if (!request.in_epoch || (wanted == 1 && in_flight_ == 0)) return Call(ctx, request);
+  RMQ_SOMETIMES("ha: a far replica pipelines its fetches", is_far_);
+  RMQ_SOMETIMES("ha: a near replica that lags pipelines its fetches", !is_far_);
   request.pipelined = true;
-  while (in_flight_ < kMaxPipelinedFetches) RMQ_TRY(SendRequest(ctx, request));
+  while (in_flight_ < wanted) RMQ_TRY(SendRequest(ctx, request));
   return ReceiveReply(ctx);
 }
 
@@ -93,7 +105,7 @@ Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
     Context stoppable = ctx.WithCancellation(stop_);
     RMQ_TRY(link_, node_.authenticator.Connect(stoppable, address, idle_timeout_));
   }
-  pipelining_ = link_->round_trip() >= kPipeliningRoundTrip;
+  is_far_ = link_->round_trip() >= kPipeliningRoundTrip;
   RMQ_TRY(described_, Call(ctx, node_.MakeRequest(RequestType::kDescribe)));
   if (described_.file_size != node_.log.file_size()) {
     return Fail(ErrorCode::kInvalidArgument,

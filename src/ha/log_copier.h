@@ -70,6 +70,7 @@ class LogCopier {
   Result<Reply> ReceiveReply(Context& ctx);
   // Discards the replies in flight first.
   Result<Reply> Call(Context& ctx, const Request& request);
+  size_t FetchesToKeepInFlight(const Request& request) const;
   Result<Reply> Fetch(Context& ctx, Request request);
   Result<CommonPrefix> CompareWithoutEpochs(Context& ctx, const History& own);
   bool MayDropLog(const History& own) const;
@@ -85,8 +86,8 @@ class LogCopier {
   const nanoseconds idle_timeout_;
   std::string address_;
   std::optional<Link> link_;
-  bool pipelining_ = false;  // The source is far away, so fetches are pipelined.
-  bool has_state_ = false;   // The local state id equals the source's.
+  bool is_far_ = false;     // The source is far away, so all fetches are pipelined.
+  bool has_state_ = false;  // The local state id equals the source's.
   size_t in_flight_ = 0;
   Reply described_;
   std::optional<size_t> adopted_;  // how many of the described epochs are saved

@@ -14,7 +14,6 @@
 namespace rmq::ha {
 namespace {
 
-constexpr int64_t kMaxFetchBytes = 1 << 20;
 constexpr int64_t kMaxTerm = int64_t{1} << 53;  // Far below overflow, however many terms follow.
 constexpr size_t kMaxConnections = 256;
 

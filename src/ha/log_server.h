@@ -15,6 +15,8 @@ namespace rmq::ha {
 // How long a fetch waits for new bytes. This is also the heartbeat interval of a master and its
 // replicas.
 inline constexpr milliseconds kMaxFetchWait{250};
+// The most bytes of one reply. They also lie in one file of the log.
+inline constexpr int64_t kMaxFetchBytes = 1 << 20;
 // How many fetches of one connection may wait for their replies.
 inline constexpr size_t kMaxPipelinedFetches = 8;
 
