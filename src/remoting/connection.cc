@@ -23,6 +23,8 @@ using Done = UniqueFunction<void(Result<RemotingCommand>)>;
 
 // CONN-17. So many requests and other work may come in one turn without counting as a crowd.
 constexpr int64_t kNoCrowd = 4;
+// CONN-17. So many bytes, read or written, count as one more request.
+constexpr size_t kBytesOfARequest = 8 * 1024;
 // CONN-13. A call with less time than this may be late without anything being wrong.
 constexpr nanoseconds kSuspiciousSilence = seconds(1);
 // CONN-16.
@@ -136,7 +138,7 @@ class Connection::Impl final : private Line::Owner {
   // One of these is `line_`, until it closes.
   StreamLine* own_line_ = nullptr;
   AwayLine* away_line_ = nullptr;
-  int64_t received_in_turn_ = 0;
+  int64_t load_in_turn_ = 0;
   int64_t votes_ = 0;        // of the latest requests, for the other kind of line
   std::string tls_failure_;  // for the errors of pending calls
   bool paused_ = false;      // too much waits to be written
@@ -170,19 +172,19 @@ void Connection::Impl::GoOnWith(std::shared_ptr<StreamLine> line) {
   votes_ = 0;
 }
 
-void Connection::Impl::Received(RemotingCommand&& command, size_t /*frame_size*/) {
-  ++received_in_turn_;
+void Connection::Impl::Received(RemotingCommand&& command, size_t frame_size) {
+  load_in_turn_ += 1 + static_cast<int64_t>(frame_size / kBytesOfARequest);
   if (command.IsResponse()) return DeliverAnswer(std::move(command));
   if (!ending_) handler_.HandleRequest(self_->shared_from_this(), std::move(command));
 }
 
 // CONN-17.
 void Connection::Impl::TurnEnded() {
-  const int64_t received = std::exchange(received_in_turn_, 0);
+  const int64_t load = std::exchange(load_in_turn_, 0);
   if (options_.executors == nullptr) return;
-  const bool crowded = received + static_cast<int64_t>(executor_.ready_count()) > kNoCrowd;
+  const bool crowded = load + static_cast<int64_t>(executor_.ready_count()) > kNoCrowd;
   const bool away = away_line_ != nullptr;
-  votes_ = std::max<int64_t>(0, votes_ + (crowded != away ? received : -received));
+  votes_ = std::max<int64_t>(0, votes_ + (crowded != away ? load : -load));
   if (away && options_.executors->Releases(votes_)) {
     votes_ = 0;
     away_line_->Return([this](std::shared_ptr<StreamLine> line) { GoOnWith(std::move(line)); });
@@ -223,6 +225,7 @@ void Connection::Impl::Ended(const Error& why) {
 }
 
 void Connection::Impl::Send(RemotingCommand&& command, std::vector<Bytes>&& body) {
+  load_in_turn_ += static_cast<int64_t>(BodySize(command, body) / kBytesOfARequest);
   line_->Send(std::move(command), std::move(body));
   PauseOrResume();
 }

@@ -61,6 +61,18 @@ SIM_TEST(NetworkExecutors, TakeBusyConnectionsAndLeaveLoneRequestsWhereTheyAre) 
 }
 
 // CONN-17.
+SIM_TEST(NetworkExecutors, TakeAConnectionWithFewAndLargeRequests) {
+  NetworkExecutors executors(sim.runtime(), "network", {.count = 1, .move_after = 20});
+  MovingEnd end(ctx, sim, executors);
+  for (int i = 0; i < 3; ++i) {
+    end.Write(FrameOf(EchoRequest(std::string(100'000, 'x')), i));
+    ASSERT_EQ(ReadFrame(ctx, *end.peer).value().opaque, i);
+    end.Settle();
+  }
+  EXPECT_THAT(executors.ConnectionCounts(), testing::ElementsAre(1));
+}
+
+// CONN-17.
 SIM_TEST(NetworkExecutors, GiveBackAConnectionThatHasBecomeQuiet) {
   NetworkExecutors executors(sim.runtime(), "network", {.count = 1, .move_after = 20});
   MovingEnd end(ctx, sim, executors);
