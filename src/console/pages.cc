@@ -54,9 +54,11 @@ http::Response Pages::Serve(Context& ctx, const http::Request& request) {
                                       {"ETag", page->etag},
                                       {"Cache-Control", "no-cache"},
                                       {"Vary", "Accept-Encoding"}}};
+  // Scanners report BREACH for any compressed HTML, and ours is small.
+  const bool compresses = !path.ends_with(".html") && http::AcceptsGzip(request);
   if (request.header("If-None-Match").value_or("").contains(page->etag)) {
     response.status = 304;
-  } else if (!page->gzipped.empty() && http::AcceptsGzip(request)) {
+  } else if (compresses && !page->gzipped.empty()) {
     response.headers.emplace_back("Content-Encoding", "gzip");
     response.body = std::move(page->gzipped);
   } else {
