@@ -229,6 +229,12 @@ Result<std::vector<QueueChange>> FindPoppedMessages(Context& ctx, runtime::Direc
   return PoppedMessages(store, offsets, timers).FindUnacknowledged(ctx);
 }
 
+bool HasApachesUsers(Context& ctx, runtime::Directory& root) {
+  const auto config = root.OpenDirectory(ctx, "config", /*create=*/false);
+  return config.has_value() && (HasRocksDbData(ctx, **config, "users").value_or(false) ||
+                                HasRocksDbData(ctx, **config, "acls").value_or(false));
+}
+
 Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& root,
                                             store::MessageStore& store) {
   std::vector<Leftover> leftovers;

@@ -28,5 +28,7 @@ Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& ro
 Result<std::vector<QueueChange>> FindPoppedMessages(Context& ctx, runtime::Directory& root,
                                                     store::MessageStore& store,
                                                     const ConsumerOffsets& offsets);
+// Whether Apache's broker has written users or policies into the store at `root` (ACCESS-22).
+bool HasApachesUsers(Context& ctx, runtime::Directory& root);
 
 }  // namespace rmq::broker

@@ -17,6 +17,14 @@ constexpr std::string_view kTakeoverFile = "takeover";
 Takeover Takeover::Begin(Context& ctx, runtime::Runtime& runtime, const BrokerConfig& config) {
   const auto root = runtime.files().OpenDirectory(ctx, config.store_root, /*create=*/false);
   if (!root.has_value()) return {runtime, config, /*pending=*/false};
+  if (HasApachesUsers(ctx, **root)) {
+    RMQ_LOG(
+        runtime.log(), kWarn, "broker",
+        "{}/config/users and acls hold users and policies of Apache's broker, which this broker "
+        "can't read. Start Apache's broker on a copy of the store, bring them over with mqadmin "
+        "copyUser and copyAcl, and remove the two directories",
+        config.store_root);
+  }
   const auto checkpoint =
       store::ReadCheckpoint(ctx, **root, config.mapped_file_size_commit_log).value_or(std::nullopt);
   const bool is_apaches = checkpoint.has_value() && !checkpoint->positions.has_value();

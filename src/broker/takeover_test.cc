@@ -156,5 +156,18 @@ SIM_TEST(Takeover, RefusesWhatWaitsInRocksDbUntilTheOperatorAcceptsItsLoss) {
   EXPECT_THAT(store.Start(), IsEmpty());
 }
 
+// ACCESS-22.
+SIM_TEST_OPTIONS(Takeover, NamesTheCommandsThatBringApachesUsersOver, 1, WithWarnings()) {
+  ApachesStore store(ctx, sim);
+  for (const std::string records : {"", "records"}) {
+    ASSERT_TRUE(store.broker.StopAndWait(ctx));
+    store.broker.disk().WriteFile("/store/config/users/000004.log", records);
+    ASSERT_THAT(store.Start(), IsEmpty());
+    EXPECT_THAT(
+        TheWarnings().lines,
+        testing::Contains(HasSubstr("copyUser and copyAcl")).Times(records.empty() ? 0 : 1));
+  }
+}
+
 }  // namespace
 }  // namespace rmq::broker
