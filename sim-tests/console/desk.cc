@@ -97,7 +97,8 @@ void Desk::Start() {
          .webhook = options_.webhook,
          .login = options_.login,
          .read_only = options_.read_only,
-         .started = [this](const Endpoint&, const std::string& token) { token_ = token; }});
+         .started = [this](const Endpoint&, const std::string& token) { token_ = token; },
+         .credentials = options_.credentials});
   });
   (void)ctx_.SleepFor(seconds(3));
 }

@@ -222,7 +222,7 @@ Json ToJson(const std::vector<Finding>& findings) {
   return list;
 }
 
-Reply Listing::Page(Call& call) const {
+Reply Listing::Page(Call& call, const Missing& missing) const {
   const std::string part = call.input.Text("q").value_or("");
   const std::string order = call.input.Text("sort").value_or("");
   const int64_t first = call.input.Int("offset", 0, INT32_MAX).value_or(0);
@@ -235,9 +235,11 @@ Reply Listing::Page(Call& call) const {
     return Refuse(400, fmt::format("this list can't be sorted by '{}'", order),
                   fmt::format("Sort by one of {}.", fmt::join(fields, ", ")));
   }
-  return WithState(*call.state, Json::Object({{"total", rows->size()},
-                                              {"offset", first},
-                                              {"items", RowsFrom(*this, *rows, first, limit)}}));
+  return Json::Object({{"total", rows->size()},
+                       {"offset", first},
+                       {"items", RowsFrom(*this, *rows, first, limit)},
+                       {"at", call.state->at},
+                       {"missing", missing.ToJson()}});
 }
 
 Json Listing::Top(std::string_view sort, size_t limit) const {

@@ -164,7 +164,9 @@ struct Listing {
   std::vector<Sort> sorts;
 
   // The page that q, sort, offset and limit of `call` ask for.
-  Reply Page(Call& call) const;
+  Reply Page(Call& call) const { return Page(call, Missing(*call.state)); }
+  // The same for rows that are not of the State.
+  Reply Page(Call& call, const Missing& missing) const;
   // The first rows in the order of `sort`, which it has.
   Json Top(std::string_view sort, size_t limit) const;
 };

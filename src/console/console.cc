@@ -228,10 +228,10 @@ class Console {
       problem.recorded = true;
       return std::unexpected(problem);
     }
-    if (!route.changes()) return {};
+    if (!route.changes() && !route.is_for_admins()) return {};
     if (options_.read_only)
       return Refuse(403, "this Console changes nothing", "It was started with --read-only.");
-    const Role needed = route.needs == Route::Needs::kAdmin ? Role::kAdmin : Role::kOperator;
+    const Role needed = route.is_for_admins() ? Role::kAdmin : Role::kOperator;
     if (visitor.role >= needed) return {};
     return Refuse(403, fmt::format("{} has the role {}", visitor.name, RoleName(visitor.role)),
                   fmt::format("That needs the role {}.", RoleName(needed)));

@@ -74,6 +74,18 @@ Reply GetKeyValues(Call& call);
 Reply PutKeyValue(Call& call);
 Reply DeleteKeyValue(Call& call);
 
+// api_acl.cc
+Reply GetAcl(Call& call);
+Reply GetAclUsers(Call& call);
+Reply GetAclUser(Call& call);
+Reply PostAclUser(Call& call);
+Reply PatchAclUser(Call& call);
+Reply DeleteAclUser(Call& call);
+Reply PostAclUserCopy(Call& call);
+Reply PutAclEntry(Call& call);
+Reply DeleteAclEntry(Call& call);
+Reply GetAclCheck(Call& call);
+
 // api_held.cc
 Reply GetTransactions(Call& call);
 Reply PostCheck(Call& call);

@@ -206,10 +206,9 @@ Result<Json> OperationOf(const Route& route, const ShapesByName& named) {
                                 {"content", ContentOf("application/json", takes.schema)}}));
   }
   if (route.needs == Route::Needs::kNoLogin) operation.Set("security", Json::Array());
-  if (route.changes()) {
+  if (route.changes() || route.is_for_admins()) {
     operation.Set("description",
-                  fmt::format("Needs the role {}.",
-                              route.needs == Route::Needs::kAdmin ? "admin" : "operator"));
+                  fmt::format("Needs the role {}.", route.is_for_admins() ? "admin" : "operator"));
   }
   return operation;
 }

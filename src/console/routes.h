@@ -13,10 +13,11 @@ namespace rmq::console {
 struct Route {
   enum class Needs {
     kNoLogin,
-    kState,     // so a recording answers it, too
-    kCluster,   // it asks servers, and changes nothing
-    kOperator,  // it changes something
-    kAdmin,     // it changes settings, or deletes
+    kState,      // so a recording answers it, too
+    kCluster,    // it asks servers, and changes nothing
+    kAdminView,  // the same, for admins alone
+    kOperator,   // it changes something
+    kAdmin,      // it changes settings, or deletes
   };
   std::string_view method;
   std::string_view path;    // below api/v1/; a "{name}" is one part
@@ -30,6 +31,7 @@ struct Route {
   std::string_view action;
 
   bool changes() const { return needs >= Needs::kOperator; }
+  bool is_for_admins() const { return needs == Needs::kAdminView || needs == Needs::kAdmin; }
 };
 
 const std::vector<Route>& Routes();

@@ -33,6 +33,16 @@ Alerts = {...Page, rules: [AlertRule], webhook: {server: text, delivered: int, d
 KeyValues = {...Partial, namespace: text, namespaces: [text], servers: [text],
   items: [{key: text, values: [text?]}]}
 
+Acl = {...Partial, consoleUser: text?, refusing: [text], brokers: [{server: text, address: text,
+  mode: 'off' | 'log_only' | 'authentication' | 'enforced'?, consoleIsSuper: bool}]}
+UserType = 'Normal' | 'Super'
+UserDifferences = ['presence' | 'type' | 'status' | 'policies' | 'password']
+AclSlot = {policyType?: 'Custom' | 'Default', resource: text}
+AclEntry = {...AclSlot, actions: [text], sourceIps?: [text], decision: 'Allow' | 'Deny'}
+AclUserRow = {name: text, type: UserType, enabled: bool, entries: int, differences: UserDifferences}
+AclUser = {...Partial, name: text, differences: UserDifferences, entries: [{...AclEntry, brokers: [text]}],
+  brokers: [{server: text, address: text, user: {type: UserType, enabled: bool}?}]}
+
 BrokerRow = {name: text, id: int, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
   version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, inRate: number?, outRate: number?,

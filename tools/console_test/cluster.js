@@ -27,13 +27,14 @@ export async function until(look, seconds = 30) {
 
 export class Cluster {
   directory = mkdtempSync(join(tmpdir(), "console-test-"));
+  environment = {}; // of the programs that are started from now on
   #processes = [];
   #clients = [];
   #port;
 
-  // Test files run at the same time: each has a `number` of its own, from 0 to 9, for its ports.
+  // Test files run at the same time: each has a `number` of its own, from 0 to 11, for its ports.
   constructor(number) {
-    this.#port = +(process.env.PORTS ?? 24000) + number * 100;
+    this.#port = +(process.env.PORTS ?? 24000) + number * 80;
     process.on("exit", () => this.#processes.forEach((child) => child.kill("SIGKILL")));
     for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(1));
   }
@@ -51,7 +52,7 @@ export class Cluster {
     const output = openSync(log, "a");
     const child = spawn(join(process.env.BIN, program), flags, {
       cwd: this.directory,
-      env: { HOME: this.directory },
+      env: { HOME: this.directory, ...this.environment },
       stdio: ["pipe", output, output],
     });
     this.#processes.push(child);

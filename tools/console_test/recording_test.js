@@ -6,7 +6,7 @@ import { card, follow, journey, row, sees, tile, visit } from "./browser.js";
 import { Cluster, until } from "./cluster.js";
 import { inspect, inspectInAllLooks, LOOKS } from "./inspection.js";
 
-const cluster = new Cluster(7);
+const cluster = new Cluster(11);
 after(() => cluster.stop());
 
 // What a seed does changes with the code, so the first one is taken in which a broker is seen down.

@@ -9,7 +9,11 @@ export const files = readdirSync(PAGES, { recursive: true, withFileTypes: true }
   .filter((entry) => entry.isFile())
   .map((entry) => join(entry.parentPath, entry.name));
 
-export const isOfRuns = (file) => /^\/(run\/|pages\/run)/.test(file.slice(PAGES.length));
+// The file of translations that is loaded with a file of the pages.
+export const translationsOf = (file) =>
+  ({ run: "zh_run.js", user: "zh_users.js" })[
+    file.slice(PAGES.length).match(/^\/(?:pages\/)?(run|user)/)?.[1]
+  ] ?? "zh.js";
 
 // The modules with all that they import.
 export function withImports(...names) {
@@ -32,6 +36,7 @@ export const firstLoad = (name) =>
     "zh.js",
     "zh_findings.js",
     "zh_answers.js",
+    translationsOf(`${PAGES}/pages/${name}.js`),
   );
 
 // t`Reset ${group}` gives "Reset {0}". A value in a text must not have a template of its own.

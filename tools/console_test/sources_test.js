@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 import { gzipSync } from "node:zlib";
-import { files, firstLoad, isOfRuns, PAGES, texts, withImports } from "./sources.js";
+import { files, firstLoad, PAGES, texts, translationsOf, withImports } from "./sources.js";
 
 for (const [what, some, most] of [
-  ...["overview", "brokers", "topics", "group", "messages"].map((name) => [
+  ...["overview", "brokers", "topics", "group", "messages", "users"].map((name) => [
     `the first load of ${name}`,
     firstLoad(name),
     60_000,
@@ -100,13 +100,18 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
 });
 
 test("row 50: Chinese has each text with its values, and no other", async () => {
-  const common = await read("zh.js");
-  const chinese = { ...common, ...(await read("zh_run.js")) };
-  assert.deepEqual(Object.keys(common).sort(), texts(files.filter((file) => !isOfRuns(file))));
-  assert.deepEqual(Object.keys(chinese).sort(), texts());
+  const textsFor = (name) => texts(files.filter((file) => translationsOf(file) === name));
   const values = (text) => (text.match(/{\d}/g) ?? []).sort();
-  for (const [english, text] of Object.entries(chinese))
-    assert.deepEqual(values(text), values(english), english);
+  for (const name of new Set(files.map(translationsOf))) {
+    const chinese = await read(name);
+    const common = name === "zh.js" ? [] : textsFor("zh.js");
+    assert.deepEqual(
+      Object.keys(chinese).sort(),
+      textsFor(name).filter((text) => !common.includes(text)),
+    );
+    for (const [english, text] of Object.entries(chinese))
+      assert.deepEqual(values(text), values(english), english);
+  }
 });
 
 test("no file makes markup or code of a string", () => {

@@ -73,6 +73,7 @@ export function curl(method, path, body, query) {
     password: ` -u ${quoted(`${session.user}`)}`,
     token: ' -H "Authorization: Bearer $TOKEN"',
   };
-  const data = body ? ` -d ${quoted(JSON.stringify(body))}` : "";
+  const shown = body?.password ? { ...body, password: "…" } : body;
+  const data = body ? ` -d ${quoted(JSON.stringify(shown))}` : "";
   return `curl -X ${method} -H 'X-Requested-With: curl'${login[session.login] ?? ""}${data} ${quoted(new URL(url(path, query), location).href)}`;
 }

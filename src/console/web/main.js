@@ -30,10 +30,11 @@ const lazy =
     (await import(`./${file}.js`))[name](...values);
 const pageOf = (name, file = name) => lazy(`pages/${file}`, name);
 
-async function run(place) {
-  await learn("./zh_run.js");
-  return pageOf("run")(place);
-}
+// A page whose texts are in a file of their own.
+const pageWithTexts = (name, file) => async (place) => {
+  await learn(`./zh_${file}.js`);
+  return pageOf(name, file)(place);
+};
 
 // These are loaded once the first page is on the screen, so that a change of page waits for data alone.
 const NEXT_PAGES = ["brokers", "topics", "group", "messages", "message", "settings", "options"];
@@ -58,7 +59,7 @@ const SECTIONS = [
     one: pageOf("topic", "topics"),
   },
   { name: "groups", title: t`Groups`, key: "g", all: pageOf("groups"), one: pageOf("group") },
-  { name: "run", title: t`Run`, key: "r", all: run, recorded: true },
+  { name: "run", title: t`Run`, key: "r", all: pageWithTexts("run", "run"), recorded: true },
   {
     name: "messages",
     title: t`Messages`,
@@ -69,10 +70,22 @@ const SECTIONS = [
   },
   { name: "alerts", title: t`Alerts`, key: "l", all: pageOf("alerts"), live: true },
   { name: "settings", title: t`Settings`, key: "s", all: pageOf("settings"), live: true },
+  {
+    name: "users",
+    title: t`Users`,
+    key: "u",
+    all: pageWithTexts("users", "users"),
+    one: pageWithTexts("user", "users"),
+    live: true,
+    admin: true,
+  },
   { name: "audit", title: t`Audit`, key: "a", all: pageOf("audit"), live: true },
 ];
 const sections = () =>
-  SECTIONS.filter(({ live, recorded }) => !(session.recording ? live : recorded));
+  SECTIONS.filter(
+    ({ live, recorded, admin }) =>
+      !(session.recording ? live : recorded) && (!admin || session.role === "admin"),
+  );
 const find = (selector) => document.querySelector(selector);
 
 let stream;

@@ -362,6 +362,7 @@ export default {
     "直到被拉取，以及在消费者中等待监听器空闲",
   Up: "在线",
   User: "用户",
+  Users: "用户",
   Value: "值",
   Version: "版本",
   "Voted for": "投票给",

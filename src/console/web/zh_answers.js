@@ -1,6 +1,25 @@
 // The Chinese of errors and other sentences in the API's answers, by the formats that they are made
 // of: see told in words.js. Of several that fit, the first counts. Findings are in zh_findings.js.
 export default {
+  // The brokers' users
+  "there is no user {0}": "用户 {0} 不存在",
+  "Look for it in the list of users.": "请在用户列表中查找。",
+  "{0} is the Console's own user": "{0} 是控制台自己的用户",
+  "The change could lock the Console out. Make it with mqadmin.":
+    "该修改可能使控制台无法访问。请用 mqadmin 修改。",
+  "there is a user {0} already": "用户 {0} 已存在",
+  "Change it, or copy it to the brokers that lack it.": "请修改它，或将它复制到缺少它的 Broker。",
+  "password, type or enabled": "password、type 或 enabled",
+  "{0} does not show a user {1}": "{0} 上未读到用户 {1}",
+  "Copy from a broker that answers and has the user.": "请从有响应且有该用户的 Broker 复制。",
+  "its users can't be read": "无法读取它的用户",
+  "{0} has a blank address": "{0} 含有空地址",
+  "{0} has no {1} entry for {2}": "{0} 没有针对 {2} 的 {1} 条目",
+  "Look for it on the user's page.": "请在该用户的页面中查找。",
+  "a check takes one action, and one resource without *": "检查需要一个操作和一个不含 * 的资源",
+  "Ask for Pub on Topic:orders, for example.": "例如检查 Topic:orders 上的 Pub。",
+  "Apache's brokers have no check": "Apache 的 Broker 不支持此检查",
+
   // Access
   "this Console needs a login": "该控制台需要登录",
   "Log in.": "请登录。",

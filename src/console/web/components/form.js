@@ -92,14 +92,14 @@ export function form({ title, submit, danger, look, view, request, done, send = 
 }
 
 // Deleting takes the name, typed.
-export function confirmDeletion(section, name, loss) {
+export function confirmDeletion(section, name, loss, path = [section, name]) {
   const values = {};
   form({
     title: t`Delete ${name}`,
     submit: t`Delete`,
     danger: true,
     view: () => [loss, field(values, "name", t`Type the name to confirm`)],
-    request: () => values.name === name && ["DELETE", [section, name]],
+    request: () => values.name === name && ["DELETE", path],
     done: () => void (location.hash = `#/${section}`),
   });
 }

@@ -75,9 +75,9 @@ export function pager(first, size, total) {
 }
 
 // One page of a list of the API, which filters and sorts as the address says.
-export async function list(name, label, columns, defaultSort) {
+export async function list(path, label, columns, defaultSort, read = get) {
   const { q, kind, sort = defaultSort, offset = 0 } = route().query;
-  const answer = await get([name], { q, kind, sort, offset, limit: PAGE });
+  const answer = await read(path.split("/"), { q, kind, sort, offset, limit: PAGE });
   const view = h(
     ".card",
     table(label, answer.items, columns, { sort, empty: q ? t`Nothing matches.` : t`None.` }),
