@@ -134,7 +134,7 @@ rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqad
 rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc console/desk.cc
   console/alerts_test.cc console/insides_test.cc console/life_test.cc console/masks_test.cc
   console/messages_test.cc console/recording_test.cc console/replicas_test.cc console/state_test.cc
-  console/forget_test.cc console/status_table_test.cc console/acl_test.cc
+  console/forget_test.cc console/status_table_test.cc console/acl_test.cc console/dead_letters_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq_recorder rmq::console rmq::http_for_test)
 target_sources(console_test PRIVATE console/stored_files_test.cc)

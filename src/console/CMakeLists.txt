@@ -8,7 +8,8 @@ add_custom_command(OUTPUT embedded_pages.cc DEPENDS ${pages} embed_pages.cmake
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 # What the Console knows, without a cluster and without HTTP: the simulator writes recordings with it.
-rmq_library(NAME console_model SRCS drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
+rmq_library(NAME console_model
+  SRCS dead_letter_marks.cc drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
   DEPS rmq::filter rmq::runtime)
 
 rmq_library(NAME console
@@ -20,7 +21,7 @@ rmq_library(NAME console
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_send.cc api_topics.cc browser.cc messages.cc
     mask_line.cc outcome.cc setting_rules.cc
-    api_acl.cc broker_users.cc
+    api_acl.cc broker_users.cc dead_letter_file.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc
   DEPS rmq::console_model rmq::client rmq::http
   PRIVATE ${RMQ_CRYPT})

@@ -36,7 +36,7 @@ Reading Compared(const AlertRule& rule, std::string_view kind, std::string_view 
 
 std::optional<double> MeasureOf(const GroupState& group, std::string_view when) {
   if (when == "lagSeconds") return group.lag_seconds;
-  if (when == "deadLetters") return static_cast<double>(group.dead_letters);
+  if (when == "deadLetters") return static_cast<double>(group.open_dead_letters);
   return group.lag.has_value() ? std::optional(static_cast<double>(*group.lag)) : std::nullopt;
 }
 

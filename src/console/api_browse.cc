@@ -2,6 +2,7 @@
 
 #include "base/text.h"
 #include "console/browser.h"
+#include "console/dead_letter_file.h"
 #include "console/handlers.h"
 #include "wire/message_id.h"
 #include "wire/name_rules.h"
@@ -162,16 +163,28 @@ Json FindByTime(Call& call, int64_t time, const TopicState* topic, Missing& miss
                        {"hint", Json::TextOrNull(hint)}});
 }
 
+// Adds its mark to each row, and leaves out those with another than `only`.
+RowOf MarkedRows(RowOf rows, const DeadLetterFile& file, std::optional<DeadLetterMark> only) {
+  return [rows = std::move(rows), &file, only](client::MessageExt& message) -> std::optional<Json> {
+    const DeadLetterMark mark = file.Find(message);
+    std::optional<Json> row = only.value_or(mark) == mark ? rows(message) : std::nullopt;
+    if (row.has_value()) row->Set("mark", MarkName(mark));
+    return row;
+  };
+}
+
 }  // namespace
 
 Reply GetMessages(Call& call) {
   RMQ_TRY(const TopicState* topic, call.Topic(call.names[0]));
   Input& input = call.input;
-  RMQ_TRY(Filter filter, Filter::From(input));
+  RMQ_TRY(const Filter filter, Filter::From(input));
+  const auto mark = input.OneOf("mark", {"open", "resent", "dismissed"});
+  const bool dead = topic->kind == TopicKind::kDlq;
+  if (mark.has_value() && !dead) input.Refuse("mark", "is only for dead letters");
   BrowseRequest request{
       .topic = *topic,
-      .masks = call.masks,
-      .filter = std::move(filter),
+      .row_of = MaskedRows(call.masks, filter),
       .broker = input.Text("broker"),
       .queue = input.Int32("queue", 0, INT32_MAX),
       .offset = input.Int("offset", 0, INT64_MAX - 1),
@@ -184,6 +197,10 @@ Reply GetMessages(Call& call) {
   if (request.offset && !request.queue) input.Refuse("offset", "needs a queue");
   RMQ_TRY(input.Check());
   if (request.broker.has_value()) RMQ_TRY(call.Source(*request.broker));
+  if (dead) {
+    RMQ_TRY(call.dead_letters->Lock(call.ctx, *call.state, topic->name));  // Drops outdated marks.
+    request.row_of = MarkedRows(request.row_of, *call.dead_letters, MarkNamed(mark.value_or("")));
+  }
   Missing missing;
   RMQ_TRY(const BrowsedPage page, Browse(call.ctx, *call.client, request, missing));
   return Json::Object({{"missing", missing.ToJson()},

@@ -60,6 +60,7 @@ Json GroupRow(const GroupState& group) {
        {"inRate", unknown("inRate", group.in_rate, kNoRate)},
        {"retrying", group.retrying},
        {"deadLetters", group.dead_letters},
+       {"openDeadLetters", group.open_dead_letters},
        {"consistent", !differ},
        {"byBroker", SharesOfBrokers(group)},
        {"level", LevelName(group.level())},
@@ -157,6 +158,7 @@ Listing GroupListing(const State& state, std::optional<bool> system) {
                 {"outRate", [&all](size_t i) { return Key(all[i].out_rate); }},
                 {"retrying", [&all](size_t i) { return Key(all[i].retrying); }},
                 {"deadLetters", [&all](size_t i) { return Key(all[i].dead_letters); }},
+                {"openDeadLetters", [&all](size_t i) { return Key(all[i].open_dead_letters); }},
                 {"level", [&all](size_t i) { return Key(static_cast<int64_t>(all[i].level())); }}}};
 }
 

@@ -4,6 +4,7 @@
 #include "client/answer_error.h"
 #include "client/queue_choice.h"
 #include "client/send_request.h"
+#include "console/dead_letter_file.h"
 #include "console/handlers.h"
 #include "console/messages.h"
 #include "wire/message_sys_flag.h"
@@ -14,6 +15,7 @@ namespace {
 
 constexpr int64_t kMostCopies = 1000;
 constexpr size_t kMostResent = 500;
+constexpr size_t kMostMarkRanges = 100'000;
 
 client::ProducerOptions ConsoleProducer() {
   // The broker's maxMessageSize decides.
@@ -96,26 +98,76 @@ bool IsOfItsWay(std::string_view name) {
 }
 
 // CONSOLE-13: into the group's retry topic, at once and with all its retries before it.
-Checked<void> Resend(Call& call, const GroupState& group, std::string_view place) {
-  std::vector<std::string> parts;
-  while (!place.empty()) parts.push_back(http::PercentDecode(TakePart(place, '/')));
-  const std::string name(group.name);
-  if (parts.size() != 4 || parts[1] != wire::DlqTopic(name)) {
-    return Refuse(400, fmt::format("it is not among the dead letters of {}", name), "");
-  }
-  RMQ_TRY(const client::MessagePtr message, FetchUnmasked(call, parts));
-  message->topic = OriginOf(*message);
-  message->reconsume_times = -1;
-  message->properties.Remove(wire::kPropertyReconsumeTime);
-  message->properties.Remove(wire::kPropertyMaxReconsumeTimes);
+Checked<void> Resend(Call& call, const std::string& group, client::MessageExt message) {
+  message.topic = OriginOf(message);
+  message.reconsume_times = -1;
+  message.properties.Remove(wire::kPropertyReconsumeTime);
+  message.properties.Remove(wire::kPropertyMaxReconsumeTimes);
   RMQ_TRY(auto request,
-          client::MakeRetryRequest(call.ctx, call.client->runtime(), ConsoleProducer(), *message,
-                                   {.group = name, .delay_level = 1, .max_reconsume = 1}));
+          client::MakeRetryRequest(call.ctx, call.client->runtime(), ConsoleProducer(), message,
+                                   {.group = group, .delay_level = 1, .max_reconsume = 1}));
   wire::Properties properties = wire::Properties::Parse(request.header.properties);
   properties.Remove(wire::kPropertyDelayTimeLevel);
   request.header.properties = properties.ToString();
-  RMQ_TRY(SendTo(call, request, {request.header.topic, parts[0], 0}, /*waits=*/false));
+  RMQ_TRY(
+      SendTo(call, request, {request.header.topic, message.queue.broker_name, 0}, /*waits=*/false));
   return {};
+}
+
+// Whether the dead letter was changed; false if it is skipped.
+using DeadLetterChange = std::function<Checked<bool>(const client::MessageExt&)>;
+
+Checked<bool> ChangeDeadLetter(Call& call, std::string_view place, const DeadLetterChange& change) {
+  std::vector<std::string> parts;
+  while (!place.empty()) parts.push_back(http::PercentDecode(TakePart(place, '/')));
+  if (parts.size() != 4 || parts[1] != wire::DlqTopic(call.names[0])) {
+    return Refuse(400, fmt::format("it is not among the dead letters of {}", call.names[0]), "");
+  }
+  RMQ_TRY(const client::MessagePtr message, FetchUnmasked(call, parts));
+  return change(*message);
+}
+
+// CONSOLE-58. The lock keeps two requests from both finding a dead letter open.
+Reply ChangeDeadLetters(Call& call, const std::vector<std::string>& places,
+                        const DeadLetterChange& change) {
+  DeadLetterFile& file = *call.dead_letters;
+  RMQ_TRY(const auto alone, file.Lock(call.ctx, *call.state, wire::DlqTopic(call.names[0])));
+  call.change.subject = call.names[0];
+  Json results = Json::Array();
+  std::optional<Problem> silence;  // after which nothing more is tried
+  for (const std::string& place : places) {
+    const Checked<bool> changed =
+        silence.has_value() ? std::unexpected(*silence) : ChangeDeadLetter(call, place, change);
+    if (!changed.has_value()) {
+      call.change.ok = false;
+      call.change.note = changed.error().cause;
+      if (changed.error().status == 504)
+        silence = Problem(504, "not tried, since a broker does not answer", "");
+    }
+    results.Push(Json::Object({{"place", place},
+                               {"ok", changed.has_value()},
+                               {"skipped", !changed.value_or(true)},
+                               {"note", changed.has_value() ? "" : changed.error().cause}}));
+  }
+  if (const Result<void> saved = file.Save(call.ctx); !saved.has_value()) {
+    return Refuse(409,
+                  fmt::format("done, but the marks are not stored: {}", saved.error().ToString()),
+                  "The Console's --data must be writable.");
+  }
+  return Json::Object({{"ok", call.change.ok}, {"results", results}});
+}
+
+Result<std::vector<std::string>> ReadPlaces(Input& input) {
+  auto places = input.Texts("places", kMostResent);
+  if (!places.has_value()) input.Refuse("places", "is missing");
+  RMQ_TRY(input.Check());
+  return std::move(places).value_or(std::vector<std::string>());
+}
+
+Checked<void> CheckRoomForMarks(const Call& call) {
+  if (call.dead_letters->marks().range_count() < kMostMarkRanges) return {};
+  return Refuse(409, "the Console keeps too many separate marks",
+                "Reopen some dead letters, or wait until they expire.");
 }
 
 }  // namespace
@@ -185,32 +237,34 @@ Reply PostConsume(Call& call) {
 }
 
 Reply PostResend(Call& call) {
-  const auto places = call.input.Texts("places", kMostResent);
-  if (!places.has_value()) call.input.Refuse("places", "is missing");
-  RMQ_TRY(call.input.Check());
+  RMQ_TRY(const auto places, ReadPlaces(call.input));
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
   if (!group->members.empty() &&
       group->consume_type == static_cast<int32_t>(wire::ConsumeType::kPop)) {
     return Refuse(409, "members that pop don't read this group's retry topic",
                   "Copy the messages to their topic.");
   }
-  call.change.subject = call.names[0];
-  Json results = Json::Array();
-  std::optional<Problem> silence;  // after which nothing more is tried
-  for (const std::string& place : *places) {
-    const Checked<void> sent =
-        silence.has_value() ? std::unexpected(*silence) : Resend(call, *group, place);
-    if (!sent.has_value()) {
-      call.change.ok = false;
-      call.change.note = sent.error().cause;
-      if (sent.error().status == 504)
-        silence = Problem(504, "not tried, since a broker does not answer", "");
-    }
-    results.Push(Json::Object({{"place", place},
-                               {"ok", sent.has_value()},
-                               {"note", sent.has_value() ? "" : sent.error().cause}}));
-  }
-  return Json::Object({{"ok", call.change.ok}, {"results", results}});
+  RMQ_TRY(CheckRoomForMarks(call));
+  return ChangeDeadLetters(call, places, [&](const client::MessageExt& message) -> Checked<bool> {
+    if (call.dead_letters->Find(message) != DeadLetterMark::kOpen) return false;
+    RMQ_TRY(Resend(call, call.names[0], message));
+    call.dead_letters->Set(message, DeadLetterMark::kResent);
+    return true;
+  });
+}
+
+Reply PutMarks(Call& call) {
+  const auto name = call.input.OneOf("mark", {"open", "resent", "dismissed"});
+  if (!name.has_value()) call.input.Refuse("mark", "is missing");
+  RMQ_TRY(const auto places, ReadPlaces(call.input));
+  RMQ_TRY(call.Group(call.names[0]));
+  const DeadLetterMark mark = MarkNamed(name.value_or("")).value_or(DeadLetterMark::kOpen);
+  if (mark != DeadLetterMark::kOpen) RMQ_TRY(CheckRoomForMarks(call));
+  return ChangeDeadLetters(call, places, [&](const client::MessageExt& message) -> Checked<bool> {
+    if (call.dead_letters->Find(message) == mark) return false;
+    call.dead_letters->Set(message, mark);
+    return true;
+  });
 }
 
 }  // namespace rmq::console

@@ -35,8 +35,7 @@ struct Lane {
 
 // The messages of [from, to), in order.
 Result<std::deque<Seen>> ReadRange(Context& ctx, client::ClientInstance& client, const Lane& lane,
-                                   const Masks& masks, const Filter& filter, int64_t from,
-                                   int64_t to) {
+                                   const RowOf& row_of, int64_t from, int64_t to) {
   std::deque<Seen> seen;
   while (from < to) {
     const auto count = static_cast<int32_t>(std::min(to - from, kMessagesOfRead));
@@ -44,9 +43,7 @@ Result<std::deque<Seen>> ReadRange(Context& ctx, client::ClientInstance& client,
             client::ReadQueueSlice(ctx, client, lane.broker->address, lane.queue, {from}, count));
     for (const client::MessagePtr& message : slice.messages) {
       if (message->queue_offset.value >= to) break;
-      seen.push_back({message->store_time.ms, message->queue_offset.value});
-      masks.Apply(*message);
-      if (filter.Matches(*message)) seen.back().row = MessageJson(*message, kBodyInLists);
+      seen.push_back({message->store_time.ms, message->queue_offset.value, row_of(*message)});
     }
     if (slice.next.value <= from) break;
     from = slice.next.value;
@@ -208,7 +205,7 @@ class PageReader {
     while (lane.ahead.empty() && lane.read_to != (cursor_.forwards ? lane.max : lane.min)) {
       const int64_t step = cursor_.forwards ? kMessagesOfRead : -kMessagesOfRead;
       const int64_t end = std::clamp(lane.read_to + step, lane.min, lane.max);
-      RMQ_TRY(lane.ahead, ReadRange(ctx, client_, lane, request_.masks, request_.filter,
+      RMQ_TRY(lane.ahead, ReadRange(ctx, client_, lane, request_.row_of,
                                     std::min(lane.read_to, end), std::max(lane.read_to, end)));
       if (!cursor_.forwards) std::ranges::reverse(lane.ahead);
       lane.read_to = end;
@@ -258,6 +255,14 @@ class PageReader {
 
 }  // namespace
 
+RowOf MaskedRows(const Masks& masks, const Filter& filter) {
+  return [&masks, &filter](client::MessageExt& message) -> std::optional<Json> {
+    masks.Apply(message);
+    if (!filter.Matches(message)) return std::nullopt;
+    return MessageJson(message, kBodyInLists);
+  };
+}
+
 Result<BrowsedPage> Browse(Context& ctx, client::ClientInstance& client,
                            const BrowseRequest& request, Missing& missing) {
   std::optional<Cursor> cursor = Cursor{.forwards = request.time.has_value()};
@@ -276,7 +281,7 @@ BrowsedPage FirstSince(Context& ctx, client::ClientInstance& client, const Masks
   const Filter all = Filter::Parse(filter::kTagType, "*").value();
   const auto read = [&](Context& own, Lane& lane, int64_t count) -> Result<void> {
     const int64_t end = std::min(lane.read_to + count, lane.max);
-    RMQ_TRY(lane.ahead, ReadRange(own, client, lane, masks, all, lane.read_to, end));
+    RMQ_TRY(lane.ahead, ReadRange(own, client, lane, MaskedRows(masks, all), lane.read_to, end));
     return {};
   };
   std::vector<Lane> lanes = LanesSince(ctx, client, topics, time, missing);
@@ -319,7 +324,8 @@ Json Tail::Next(Context& ctx, const State& state) {
   std::vector<Seen> news;
   ForLanes(ctx, lanes, missing, [&](Context& own, Lane& lane) -> Result<void> {
     const int64_t from = std::max({lane.read_to, lane.min, lane.max - share});
-    RMQ_TRY(std::deque<Seen> seen, ReadRange(own, client_, lane, masks_, filter_, from, lane.max));
+    RMQ_TRY(std::deque<Seen> seen,
+            ReadRange(own, client_, lane, MaskedRows(masks_, filter_), from, lane.max));
     skipped_ += from - lane.read_to;
     scanned_ += std::ssize(seen);
     positions_[lane.queue] = lane.max;

@@ -3,6 +3,7 @@
 // CONSOLE-7, CONSOLE-8.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -12,10 +13,14 @@
 
 namespace rmq::console {
 
+// The row of a message in a list; empty if the list leaves it out.
+using RowOf = std::function<std::optional<Json>(client::MessageExt&)>;
+// Masks each message, and takes those that match then. Both arguments outlive the result.
+RowOf MaskedRows(const Masks& masks, const Filter& filter);
+
 struct BrowseRequest {
   const TopicState& topic;
-  const Masks& masks;
-  Filter filter;
+  RowOf row_of;
   std::optional<std::string> broker;
   std::optional<int32_t> queue;
   std::optional<int64_t> offset;

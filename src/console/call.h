@@ -18,6 +18,7 @@
 namespace rmq::console {
 
 class Alerts;
+class DeadLetterFile;
 class Masks;
 class Poller;
 class Recordings;
@@ -71,6 +72,7 @@ struct Call {
   client::ClientInstance* client = nullptr;
   Poller* poller = nullptr;
   Alerts* alerts = nullptr;
+  DeadLetterFile* dead_letters = nullptr;
   Recordings* recordings = nullptr;  // null in a live Console
   bool may_fork = false;
   Change change;

@@ -23,7 +23,10 @@ Result<void> Clusters::Open(Context& ctx, const ConsoleOptions& options) {
   }
   RMQ_TRY(options.clusters_file.empty() ? Add("", options.name_servers, options.directory)
                                         : ReadFile(ctx, options));
-  for (LiveCluster& cluster : all_) RMQ_TRY(cluster.alerts->Load(ctx));
+  for (LiveCluster& cluster : all_) {
+    RMQ_TRY(cluster.alerts->Load(ctx));
+    RMQ_TRY(cluster.dead_letters->Load(ctx));
+  }
   return {};
 }
 
@@ -49,10 +52,12 @@ Result<void> Clusters::Add(std::string name, std::string_view name_servers,
           client::ClientInstance::Create(runtime_, {.name_servers = std::string(name_servers),
                                                     .instance_name = "console",
                                                     .credentials = credentials_}));
-  auto poller = std::make_unique<Poller>(*client);
+  auto dead_letters = std::make_unique<DeadLetterFile>(*client, name, directory);
+  auto poller = std::make_unique<Poller>(*client, dead_letters->marks());
   auto alerts = std::make_unique<Alerts>(runtime_, name, directory,
                                          webhook_.has_value() ? &*webhook_ : nullptr);
-  all_.push_back({std::move(name), std::move(client), std::move(poller), std::move(alerts)});
+  all_.push_back({std::move(name), std::move(client), std::move(dead_letters), std::move(poller),
+                  std::move(alerts)});
   return {};
 }
 
@@ -65,7 +70,12 @@ void Clusters::Start() {
     cluster.poller->Start(gate_);
     executor.Spawn(gate_, "alerts", [&cluster](Context& ctx) {
       while (cluster.poller->WaitForNews(ctx).has_value()) {
-        cluster.alerts->Check(cluster.poller->newest());
+        cluster.alerts->Check(*cluster.poller->newest());
+      }
+    });
+    executor.Spawn(gate_, "dead letters", [&cluster](Context& ctx) {
+      while (cluster.poller->WaitForNews(ctx).has_value()) {
+        cluster.dead_letters->Tidy(ctx, *cluster.poller->newest());
       }
     });
   }

@@ -8,6 +8,7 @@
 
 #include "console/alerts.h"
 #include "console/console.h"
+#include "console/dead_letter_file.h"
 #include "console/poller.h"
 
 namespace rmq::console {
@@ -15,6 +16,7 @@ namespace rmq::console {
 struct LiveCluster {
   std::string name;  // empty: the only one, of -n
   std::unique_ptr<client::ClientInstance> client;
+  std::unique_ptr<DeadLetterFile> dead_letters;
   std::unique_ptr<Poller> poller;
   std::unique_ptr<Alerts> alerts;
 };
@@ -24,7 +26,7 @@ class Clusters {
   explicit Clusters(runtime::Runtime& runtime) : runtime_(runtime) {}
 
   // Connects to nobody yet. kInvalidArgument: NameServers, the file of clusters, the webhook, or a
-  // file of alert rules.
+  // file of alert rules or of marks.
   Result<void> Open(Context& ctx, const ConsoleOptions& options);
   // Begins to poll, and to check the rules.
   void Start();

@@ -189,6 +189,7 @@ class Console {
               .client = cluster ? cluster->client.get() : nullptr,
               .poller = cluster ? cluster->poller.get() : nullptr,
               .alerts = cluster ? cluster->alerts.get() : nullptr,
+              .dead_letters = cluster ? cluster->dead_letters.get() : nullptr,
               .recordings = recordings_.has_value() ? &*recordings_ : nullptr,
               .may_fork = visitor.role >= Role::kOperator && !options_.read_only};
     call.state = source->At(ctx, at);

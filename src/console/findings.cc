@@ -294,12 +294,13 @@ void FindFailures(const GroupState& group, const State& state, Findings& finding
                      SpanInWords(static_cast<double>(state.at - retries->last_write) / 1000)),
          fmt::format("Look at the consumers' logs and at the messages of {}.", retries->name)});
   }
-  if (group.dead_letters > 0) {
+  if (group.open_dead_letters > 0) {
     findings.push_back(
         {"dead_letters",
          is_recent(state.FindTopic(wire::DlqTopic(group.name))) ? Level::kWarning : Level::kInfo,
-         fmt::format("The group has given up on {}.", Counted(group.dead_letters, "message")),
-         "Mend the cause, then resend the dead letters."});
+         fmt::format("The group has dead-lettered {}.",
+                     Counted(group.open_dead_letters, "message")),
+         "Fix the cause, then resend or dismiss the dead letters."});
   }
 }
 

@@ -114,5 +114,6 @@ Reply PostMessage(Call& call);
 Reply PostCopy(Call& call);
 Reply PostConsume(Call& call);
 Reply PostResend(Call& call);
+Reply PutMarks(Call& call);
 
 }  // namespace rmq::console

@@ -96,7 +96,7 @@ std::set<std::string_view> TopicsNamedBy(const GroupState& group) {
   return topics;
 }
 
-void SumUpGroup(size_t index, State& state) {
+void SumUpGroup(size_t index, const DeadLetterMarks& marks, State& state) {
   GroupState& group = state.groups[index];
   const auto by_id = [](const wire::SurveyedMember* member) -> const std::string& {
     return member->client_id;
@@ -133,6 +133,7 @@ void SumUpGroup(size_t index, State& state) {
   }
   if (const TopicState* dead = state.FindTopic(wire::DlqTopic(group.name))) {
     group.dead_letters = dead->messages.value_or(0);
+    group.open_dead_letters = std::max<int64_t>(group.dead_letters - marks.CountIn(*dead), 0);
   }
 }
 
@@ -350,7 +351,7 @@ bool Model::IsRegistered(const std::string& address) const {
   return !any_answers;
 }
 
-std::shared_ptr<const State> Model::StateAt(int64_t at) const {
+std::shared_ptr<const State> Model::StateAt(int64_t at, const DeadLetterMarks& marks) const {
   const auto state = std::make_shared<State>();
   state->at = at;
   for (const auto& [address, server] : name_servers_) {
@@ -362,7 +363,7 @@ std::shared_ptr<const State> Model::StateAt(int64_t at) const {
   AddGroups(sources, *state);
   if (!sources.empty()) state->lag = 0;
   for (size_t i = 0; i < state->groups.size(); ++i) {
-    SumUpGroup(i, *state);
+    SumUpGroup(i, marks, *state);
     GroupState& group = state->groups[i];
     if (group.system) continue;
     group.findings = FindingsOf(group, *state);

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "console/dead_letter_marks.h"
 #include "console/drop_counter.h"
 #include "console/meter.h"
 #include "console/state.h"
@@ -61,7 +62,7 @@ class Model {
   explicit Model(int64_t rate_window_ms) : window_ms_(rate_window_ms) {}
 
   void Apply(Observation observation);
-  std::shared_ptr<const State> StateAt(int64_t at) const;
+  std::shared_ptr<const State> StateAt(int64_t at, const DeadLetterMarks& marks = {}) const;
 
   // Empty if the broker has vanished, or is not known.
   std::optional<KeepReason> ReasonToKeep(const std::string& address) const;

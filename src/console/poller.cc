@@ -25,7 +25,8 @@ std::string WhyNoAnswer(const Error& error) {
 
 }  // namespace
 
-Poller::Poller(client::ClientInstance& client) : client_(client), model_(kRateWindowMs) {
+Poller::Poller(client::ClientInstance& client, const DeadLetterMarks& marks)
+    : client_(client), marks_(marks), model_(kRateWindowMs) {
   for (const std::string& address : client.name_servers().addresses()) {
     name_servers_.try_emplace(address);
     model_.Apply({.address = address, .name_server = true, .why = "has not answered yet"});
@@ -204,7 +205,7 @@ bool Poller::HasMaster(const std::string& broker_name) const {
 
 void Poller::Publish() {
   const runtime::Clock& clock = client_.runtime().clock();
-  state_ = model_.StateAt(clock.WallNow().ms);
+  state_ = model_.StateAt(clock.WallNow().ms, marks_);
   history_.Add(*state_);
   published_at_ = clock.Now();
   ++rounds_done_;

@@ -22,7 +22,8 @@ namespace rmq::console {
 
 class Poller final : public StateSource {
  public:
-  explicit Poller(client::ClientInstance& client);
+  // `marks` outlive it.
+  Poller(client::ClientInstance& client, const DeadLetterMarks& marks);
 
   // The rounds go on until `gate` closes.
   void Start(runtime::Gate& gate);
@@ -36,8 +37,8 @@ class Poller final : public StateSource {
   std::shared_ptr<const State> At(Context& ctx, std::optional<int64_t> time) override;
   Result<void> WaitForNews(Context& ctx) override;
   const History& history() const override { return history_; }
-  // Unlike At, it does not make the rounds faster. Valid until the caller suspends.
-  const State& newest() const { return *state_; }
+  // Unlike At, it does not make the rounds faster.
+  std::shared_ptr<const State> newest() const { return state_; }
 
  private:
   struct Server {
@@ -63,6 +64,7 @@ class Poller final : public StateSource {
   void Publish();
 
   client::ClientInstance& client_;
+  const DeadLetterMarks& marks_;
   runtime::Gate* gate_ = nullptr;
   Model model_;
   History history_;

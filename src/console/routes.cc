@@ -117,7 +117,8 @@ const std::vector<Route>& Routes() {
        "topic.change"},
       {"DELETE", "topics/{topic}", DeleteTopic, "Delete a topic", "", "Results", kAdmin, "topic.delete"},
       {"GET", "topics/{topic}/messages", GetMessages, "Browse messages",
-       "{...Filter, from?: text, broker?: text, queue?: int, offset?: offset, limit?: int, cursor?: text}",
+       "{...Filter, from?: text, broker?: text, queue?: int, offset?: offset, limit?: int, cursor?: text, "
+       "mark?: Mark}",
        "{...Messages, scanned: int, next: text?}", kCluster},
       {"POST", "topics/{topic}/messages", PostMessage, "Send messages", "NewMessage", "Sent", kOperator,
        "message.send"},
@@ -161,8 +162,10 @@ const std::vector<Route>& Routes() {
        "{topic?: text, to: any}", "{...Partial, lagBefore: int, lagAfter: int, queues: [Move]}", kCluster},
       {"PUT", "groups/{group}/offsets", PutOffsets, "Set offsets", "{queues: [Move], strict?: bool}", "Results",
        kOperator, "group.reset"},
-      {"POST", "groups/{group}/resend", PostResend, "Resend dead letters", "{places: [text]}",
-       "{ok: bool, results: [{place: text, ok: bool, note: text}]}", kOperator, "group.resend"},
+      {"POST", "groups/{group}/resend", PostResend, "Resend open dead letters", "{places: [text]}", "MarkResults",
+       kOperator, "group.resend"},
+      {"PUT", "groups/{group}/marks", PutMarks, "Mark dead letters", "{places: [text], mark: Mark}", "MarkResults",
+       kOperator, "group.mark"},
   };
   // clang-format on
   return routes;

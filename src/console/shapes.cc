@@ -85,7 +85,7 @@ TopicChange = {readQueues?: int, writeQueues?: int, perm?: Perm, order?: bool, b
 
 GroupRow = {name: text, kind: 'normal' | 'system', members: int, mode: 'push' | 'pull' | 'pop'?,
   model: 'CLUSTERING' | 'BROADCASTING'?, topics: [text], lag: int?, lagSeconds: number?,
-  outRate: number?, inRate: number?, retrying: int, deadLetters: int, consistent: bool,
+  outRate: number?, inRate: number?, retrying: int, deadLetters: int, openDeadLetters: int, consistent: bool,
   level: 'ok' | 'info' | 'warning' | 'error', why: text?,
   byBroker: [{broker: text, lag: int?, outRate: number?}], ...Unknown}
 GroupSettings = {consumeEnable?: bool, consumeBroadcastEnable?: bool, consumeMessageOrderly?: bool,
@@ -108,9 +108,11 @@ Overview = {...OfState, ...Unknown, topics: int, groups: int, messages: int, inR
   brokers: [BrokerRow], laggards: [GroupRow], busiest: [TopicRow],
   alarms: [{...Finding, kind: 'broker' | 'nameserver' | 'group' | 'topic', name: text}]}
 
+Mark = 'open' | 'resent' | 'dismissed'
 Message = {id: text, offsetId: text, place: text, ...Queue, offset: offset, tag: text?, keys: [text],
   born: time, bornHost: text, stored: time, storeHost: text, retries: int, properties: {*: text},
-  size: int, text: text?, base64: text?, truncated: bool}
+  size: int, text: text?, base64: text?, truncated: bool, mark?: Mark}
+MarkResults = {ok: bool, results: [{place: text, ok: bool, skipped: bool, note: text}]}
 Messages = {...Partial, items: [Message]}
 Life = {...Partial, message: Message,
   outcome: {text: text, due: time?, state: 'open' | 'committed' | 'rolled_back' | 'given_up' |

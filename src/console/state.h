@@ -134,6 +134,7 @@ struct GroupState {
   double longest_pause_seconds = 0;
   int64_t retrying = 0;
   int64_t dead_letters = 0;
+  int64_t open_dead_letters = 0;  // neither resent nor dismissed
   std::vector<Finding> findings;  // the worst first
 
   Level level() const { return findings.empty() ? Level::kOk : findings.front().level; }

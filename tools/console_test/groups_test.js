@@ -213,17 +213,29 @@ journey("row 35: a group is made, changed, given another's offsets, and deleted"
   await misses(page.locator("tbody"), "twin");
 });
 
-journey("row 36: dead letters are listed, and resent one or all", async (open) => {
+journey("row 36: dead letters are resent once, dismissed and reopened", async (open) => {
   const page = await open(server, "groups/billing/dead");
   await press(row(page, "order-1"), "Resend");
   await submit(page, "Resend");
+  await press(row(page, "order-2", "Open"), "Mark");
+  await submit(page, "Save", { State: "dismissed" });
+  await sees(page, "1 of 3 are open.");
+  await row(page, "order-2", "Dismissed").waitFor();
+  await inspectInAllLooks(page, "dead_marked");
   await press(page, "Resend all");
   await submit(page, "Resend", { "Messages a second": "2" });
-  await sees(page, "3 of 3 resent");
-  await until(async () => (await client.end("%RETRY%billing", 0)) === "4");
-  await visit(page, "topics/%25RETRY%25billing/messages");
-  await sees(page, "4 of 4 scanned");
-  assert.equal(await row(page, "order-1").count(), 2);
+  await sees(page, "1 of 1 resent");
+  await sees(tile(page, "Dead letters"), /^0$/);
+  assert.equal(await client.end("%RETRY%billing", 0), "2");
+
+  await press(row(page, "order-1", "Resent"), "Mark");
+  await submit(page, "Save", { State: "open" });
+  await sees(page, "1 of 3 are open.");
+  await press(page, "Dismiss all");
+  await submit(page, "Dismiss");
+  await fill(page, { State: "dismissed" });
+  await press(page, "Show");
+  await sees(page, "2 of 3 scanned");
 });
 
 journey("row 53: an offset above 2^53 keeps each digit, to the broker and back", async (open) => {

@@ -133,7 +133,7 @@ journey("row 50: a Chinese browser gets Chinese, and can choose English", async 
   const page = await open(server, "groups/billing", { locale: "zh-CN" });
   await sees(page, "堆积原因");
   await sees(page, /没有消费者连接，\d+ 条消息在等待。/);
-  await sees(page, "排除原因后重发死信。");
+  await sees(page, "排除原因后重发或忽略死信。");
   assert.equal(await page.getAttribute("html", "lang"), "zh");
   assert.deepEqual(await inspect(page, "group-chinese"), []);
   await press(page, "选项");

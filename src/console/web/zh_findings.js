@@ -42,8 +42,8 @@ export default {
   "The listener fails: messages come again, the last one {0} ago.":
     "监听器失败：消息在重试，最近一次在 {0}前。",
   "Look at the consumers' logs and at the messages of {0}.": "请查看消费者的日志和 {0} 中的消息。",
-  "The group has given up on {0}.": "该组已放弃 {0}。",
-  "Mend the cause, then resend the dead letters.": "排除原因后重发死信。",
+  "The group has dead-lettered {0}.": "该组有 {0}转入死信。",
+  "Fix the cause, then resend or dismiss the dead letters.": "排除原因后重发或忽略死信。",
   "No member subscribes to {0} any more, with {1} unread.": "已没有成员订阅 {0}，还有 {1}未读。",
   "Subscribe again if they are needed. They don't count as lag.":
     "如有需要请重新订阅。它们不计入堆积。",

@@ -53,7 +53,7 @@ export const GROUP_COLUMNS = {
   outRate: figure(t`Out/s`, "outRate", rate),
   members: figure(t`Members`, "members"),
   mode: plain(t`Mode`, "mode"),
-  deadLetters: figure(t`Dead letters`, "deadLetters"),
+  deadLetters: figure(t`Dead letters`, "openDeadLetters"),
   why: [t`Why`, (row) => inWords(row.why), "prose"],
 };
 

@@ -9,7 +9,7 @@ import { bytes, count, exactTime, isoTime, parseTime } from "../format.js";
 import { go, here, route } from "../router.js";
 import { t } from "../words.js";
 
-export const messageTable = (items, withTopic, more) =>
+export const messageTable = (items, withTopic, more = []) =>
   table(
     t`Messages`,
     items,
@@ -25,7 +25,7 @@ export const messageTable = (items, withTopic, more) =>
         "cut",
       ],
       [t`Size`, (row) => bytes(row.size), "number"],
-      more,
+      ...more,
     ],
     { empty: t`No messages.` },
   );
@@ -49,16 +49,17 @@ export function apply(query) {
   renewAll();
 }
 
-// `column` is one more for the table.
-export async function browse(topic, column) {
+// Dead letters have more `columns`, and `marks` to choose from.
+export async function browse(topic, { columns, marks } = {}) {
   const { query } = route();
-  const { from, broker, queue, offset, cursor } = query;
+  const { from, broker, queue, offset, cursor, mark } = query;
   const wanted = {
     from: from ?? (offset && "oldest"),
     broker,
     queue,
     offset,
     cursor,
+    mark,
     ...filterOf(query),
   };
   const save = async () => (await import("./export.js")).exportMessages(topic, wanted);
@@ -66,7 +67,7 @@ export async function browse(topic, column) {
     missing(answer),
     h(
       ".card",
-      messageTable(answer.items, false, column),
+      messageTable(answer.items, false, columns),
       h(
         "p.row",
         h("small.grow", t`${answer.items.length} of ${count(answer.scanned)} scanned`),
@@ -83,6 +84,11 @@ export async function browse(topic, column) {
       "form.row",
       { onsubmit },
       filterFields(),
+      marks &&
+        select({ name: "mark", "aria-label": t`State`, value: mark ?? "" }, [
+          ["", t`All`],
+          ...marks,
+        ]),
       select(
         {
           name: "from",

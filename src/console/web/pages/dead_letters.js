@@ -1,71 +1,119 @@
-// A group's dead letters, and giving them to the group again.
+// A group's dead letters. Each is open until it is resent or dismissed.
 import { call, change, mayChange, url } from "../api.js";
 import { action, field, form } from "../components/form.js";
+import { badge, spaced } from "../components/parts.js";
 import { h } from "../dom.js";
 import { count } from "../format.js";
 import { t } from "../words.js";
 import { browse } from "./browse.js";
 
-const request = (group, places) => ["POST", ["groups", group, "resend"], { places }];
+const MARKS = { open: [t`Open`, "warn"], resent: [t`Resent`, "good"], dismissed: [t`Dismissed`] };
+const MARK_OPTIONS = Object.entries(MARKS).map(([name, [text]]) => [name, text]);
+
+const resending = (group, places) => ["POST", ["groups", group, "resend"], { places }];
+const marking = (group, places, mark) => ["PUT", ["groups", group, "marks"], { places, mark }];
 
 const resendOne = (group, { place }) =>
   form({
     title: t`Resend`,
     submit: t`Resend`,
-    view: () => h("p", t`Only ${group} gets it again. It stays in this list.`),
-    request: () => request(group, [place]),
+    view: () => h("p", t`Only ${group} gets it again. It is marked as resent.`),
+    request: () => resending(group, [place]),
   });
 
-// Goes from the newest to the oldest, so that what dies again meanwhile is not sent twice. Closing
-// the dialog stops it.
-function resendAll({ name, deadLetters }) {
-  const values = { rate: 100 };
-  let sent = 0;
+function markOne(group, { place, mark }) {
+  const values = { mark: mark === "open" ? "dismissed" : "open" };
+  form({
+    title: t`Mark`,
+    submit: t`Save`,
+    view: () =>
+      field(values, "mark", t`State`, {
+        options: MARK_OPTIONS,
+        hint: t`Only open dead letters are counted and resent. A mark sends and deletes nothing.`,
+      }),
+    request: () => marking(group, [place], values.mark),
+  });
+}
+
+// Changes the open ones from the newest to the oldest, so that what dies again meanwhile stays
+// open. Closing the dialog stops it.
+function changeAll({ name, openDeadLetters }, { request, progress, paced, ...texts }) {
+  const values = { rate: paced ? 100 : 500 };
+  let changed = 0;
   let cursor;
+  const status = () => progress(count(changed), count(openDeadLetters));
   async function send() {
     const node = document.querySelector("dialog[open]");
     do {
-      const second = new Promise((done) => setTimeout(done, 1000));
+      const second = paced && new Promise((done) => setTimeout(done, 1000));
       const page = await call(
         "GET",
-        url(["topics", `%DLQ%${name}`, "messages"], { cursor, limit: values.rate }),
+        url(["topics", `%DLQ%${name}`, "messages"], { cursor, limit: values.rate, mark: "open" }),
       );
       const places = page.items.map(({ place }) => place);
-      const answer = places.length ? await change(...request(name, places)) : { results: [] };
-      const refused = answer.results.filter(({ ok }) => !ok);
-      sent += places.length - refused.length;
-      cursor = page.next;
+      const { results } = places.length ? await change(...request(places)) : { results: [] };
+      const refused = results.filter(({ ok }) => !ok);
+      changed += results.filter(({ ok, skipped }) => ok && !skipped).length;
       if (refused.length) return { ok: false, results: refused };
+      if (page.missing.length)
+        throw { cause: t`Incomplete: not all servers have answered.`, remedy: page.missing[0].why };
+      cursor = page.next;
       draw();
-      if (cursor) await second;
+      if (cursor && places.length) await second;
     } while (cursor && node.open);
     return {};
   }
   const draw = form({
-    title: t`Resend all`,
-    submit: t`Resend`,
+    ...texts,
     view: () => [
-      field(values, "rate", t`Messages a second`, { min: 1, max: 500 }),
-      h("p", { role: "status" }, t`${count(sent)} of ${count(deadLetters)} resent`),
+      paced && field(values, "rate", t`Messages a second`, { min: 1, max: 500 }),
+      h("p", { role: "status" }, status()),
     ],
-    request: () => request(name, ["…"]),
+    request: () => request(["…"]),
     send,
-    done: () => t`${count(sent)} of ${count(deadLetters)} resent`,
+    done: status,
   });
 }
 
+const resendAll = (group) =>
+  changeAll(group, {
+    title: t`Resend all`,
+    submit: t`Resend`,
+    request: (places) => resending(group.name, places),
+    progress: (some, all) => t`${some} of ${all} resent`,
+    paced: true,
+  });
+
+const dismissAll = (group) =>
+  changeAll(group, {
+    title: t`Dismiss all`,
+    submit: t`Dismiss`,
+    request: (places) => marking(group.name, places, "dismissed"),
+    progress: (some, all) => t`${some} of ${all} dismissed`,
+  });
+
 export async function deadLetters(group) {
   if (group.deadLetters === 0) return h("p.dim", t`No messages.`);
-  const column = mayChange() && [
-    t`Actions`,
-    (row) => action(t`Resend`, () => resendOne(group.name, row)),
-  ];
+  const actions = (row) =>
+    spaced([
+      row.mark === "open" && action(t`Resend`, () => resendOne(group.name, row)),
+      action(t`Mark`, () => markOne(group.name, row)),
+    ]);
   return [
-    mayChange() &&
-      h(
-        "",
+    h(
+      ".row",
+      h("span.grow", t`${count(group.openDeadLetters)} of ${count(group.deadLetters)} are open.`),
+      group.openDeadLetters > 0 && [
         action(t`Resend all`, () => resendAll(group)),
-      ),
-    await browse(`%DLQ%${group.name}`, column),
+        action(t`Dismiss all`, () => dismissAll(group)),
+      ],
+    ),
+    await browse(`%DLQ%${group.name}`, {
+      columns: [
+        [t`State`, ({ mark }) => badge(...MARKS[mark])],
+        mayChange() && [t`Actions`, actions],
+      ],
+      marks: MARK_OPTIONS,
+    }),
   ];
 }

@@ -28,7 +28,6 @@ import { h } from "../dom.js";
 import { count, rate, seconds, time } from "../format.js";
 import { route } from "../router.js";
 import { inWords, t } from "../words.js";
-import { deadLetters } from "./dead_letters.js";
 import { editGroup } from "./groups.js";
 import { resetOffsets } from "./reset.js";
 
@@ -161,13 +160,16 @@ export async function group({ path: [, name, tab] }) {
       tile(t`Caught up in`, "drainSeconds", seconds),
       tile(t`Members`, "members"),
       tile(t`Retries`, "retrying"),
-      tile(t`Dead letters`, "deadLetters"),
+      tile(t`Dead letters`, "openDeadLetters"),
     ),
     await tabs(t`Group`, ["groups", name], {
       queues: [t`Queues`, () => progress(shown)],
       members: [t`Members`, () => members(shown)],
       allocation: [t`Allocation`, async () => (await import("./allocation.js")).allocation(shown)],
-      dead: !session.recording && [t`Dead letters`, () => deadLetters(shown)],
+      dead: !session.recording && [
+        t`Dead letters`,
+        async () => (await import("./dead_letters.js")).deadLetters(shown),
+      ],
       settings: [
         t`Settings`,
         async () => [

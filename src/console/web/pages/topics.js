@@ -122,7 +122,10 @@ export async function topic({ path: [, name, tab] }) {
     ),
     await tabs(t`Topic`, ["topics", name], {
       status: [t`Status`, () => status(shown)],
-      messages: live && [t`Messages`, async () => browse(name, await heldColumn(name))],
+      messages: live && [
+        t`Messages`,
+        async () => browse(name, { columns: [await heldColumn(name)] }),
+      ],
       tail: live && [t`Live tail`, () => tail(name)],
     }),
   ];

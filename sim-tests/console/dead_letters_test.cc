@@ -1,0 +1,111 @@
+// The marks of dead letters (CONSOLE-58).
+#include "console/dead_letter_marks.h"
+#include "console/desk.h"
+
+namespace rmq::simtest {
+namespace {
+
+using testing::Contains;
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::Not;
+
+// Sends messages that the group billing dead-letters, with all others that it has not read.
+void MakeDeadLetters(Scenario& s, Desk& desk, int count) {
+  const Reader billing(s, {.group = "billing", .max_reconsume = 0},
+                       [](Context&, const auto&) { return client::ConsumeResult::kRetry; });
+  SendNumbered(s, count);
+  desk.Watch(seconds(10));
+}
+
+std::string DeadLetterAt(int offset, std::string_view more = "") {
+  return fmt::format(R"({{"places": ["broker-a/%25DLQ%25billing/0/{}"]{}}})", offset, more);
+}
+
+std::vector<std::string> MarksOfBilling(Desk& desk, const std::string& more = "") {
+  return desk.Get("topics/%25DLQ%25billing/messages?from=oldest" + more).Each("items", "mark");
+}
+
+SIM_TEST(DeadLetters, AreResentOnceAlsoAfterARestartOfTheConsole) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetters(s, desk, 3);
+  const auto resend = [&](int offset) {
+    return desk.Call("POST", "groups/billing/resend", DeadLetterAt(offset))["results.0.skipped"];
+  };
+
+  EXPECT_EQ(resend(0), "false");
+  desk.Call("PUT", "groups/billing/marks", DeadLetterAt(1, R"(, "mark": "dismissed")"));
+  desk.Restart();
+  EXPECT_EQ(resend(0), "true");
+  EXPECT_EQ(resend(1), "true");
+  EXPECT_EQ(desk.Get("topics/%25RETRY%25billing")["messages"], "1");
+  EXPECT_THAT(MarksOfBilling(desk), ElementsAre("resent", "dismissed", "open"));
+  EXPECT_THAT(MarksOfBilling(desk, "&mark=open"), ElementsAre("open"));
+  EXPECT_EQ(desk.Get("groups/billing")["deadLetters"], "3");
+  EXPECT_EQ(desk.Get("groups/billing")["openDeadLetters"], "1");
+  EXPECT_THAT(desk.Get("groups/billing").Each("findings", "code"), Contains("dead_letters"));
+
+  desk.Call("PUT", "groups/billing/marks", DeadLetterAt(0, R"(, "mark": "open")"));
+  EXPECT_EQ(resend(0), "false");
+  EXPECT_EQ(resend(2), "false");
+  EXPECT_THAT(desk.Get("groups/billing").Each("findings", "code"), Not(Contains("dead_letters")));
+  EXPECT_EQ(desk.Get("topics/orders/messages?mark=open").status(), 400);
+}
+
+SIM_TEST(DeadLetters, OfATopicThatWasCreatedAgainAreOpen) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetters(s, desk, 1);
+  desk.Call("PUT", "groups/billing/marks", DeadLetterAt(0, R"(, "mark": "dismissed")"));
+  ASSERT_EQ(desk.Get("groups/billing")["openDeadLetters"], "0");
+
+  ASSERT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "true");
+  MakeDeadLetters(s, desk, 1);
+
+  EXPECT_EQ(desk.Get("groups/billing")["openDeadLetters"], "2");
+  EXPECT_THAT(MarksOfBilling(desk), ElementsAre("open", "open"));
+}
+
+SIM_TEST(DeadLetters, AMarkOfAnEarlierMessageAtTheSameOffsetIsDropped) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetters(s, desk, 1);
+  console::DeadLetterMarks marks;
+  marks.Set({"%DLQ%billing", "broker-a", 0}, {.offset = 0, .stored = 1},
+            console::DeadLetterMark::kResent);
+  WriteTestFile(ctx, sim.files(), "/console/dead-letters.json", marks.ToText());
+
+  desk.Restart();
+  desk.Watch(seconds(5));
+
+  EXPECT_EQ(desk.Get("groups/billing")["openDeadLetters"], "1");
+}
+
+TEST(DeadLetterMarks, NeighboursWithOneMarkAreOneRange) {
+  using enum console::DeadLetterMark;
+  const console::DeadLetterMarks::Key key{"%DLQ%billing", "broker-a", 0};
+  console::DeadLetterMarks marks;
+  for (const int64_t offset : {7, 5, 6, 8}) marks.Set(key, {.offset = offset}, kResent);
+  EXPECT_EQ(marks.range_count(), 1U);
+
+  marks.Set(key, {.offset = 6}, kDismissed);
+  marks.Set(key, {.offset = 7}, kOpen);
+  marks = console::DeadLetterMarks::FromText(marks.ToText()).value();
+
+  std::vector<console::DeadLetterMark> found;
+  for (int64_t offset = 4; offset <= 9; ++offset) found.push_back(marks.Find(key, offset));
+  EXPECT_THAT(found, ElementsAre(kOpen, kResent, kDismissed, kOpen, kResent, kOpen));
+}
+
+TEST(DeadLetterMarks, AFileWithAWrongRangeIsRefused) {
+  const auto marks = console::DeadLetterMarks::FromText(
+      R"({"queues": [{"topic": "%DLQ%a", "ranges": [{"begin": 3, "end": 2, "mark": "resent"}]}]})");
+  EXPECT_THAT(marks.error().message(), HasSubstr("%DLQ%a: the range from 3"));
+}
+
+}  // namespace
+}  // namespace rmq::simtest
