@@ -64,6 +64,7 @@ SIM_TEST(Masks, HideAllOfADeadLetterThatIsNoJsonAndItIsResentWhole) {
 
   const Answer dead = desk.Get("topics/%25DLQ%25billing/messages");
   EXPECT_EQ(dead["items.0.text"], "***");
+  EXPECT_EQ(desk.Get("topics/%25DLQ%25billing/messages?body=m0")["items.0.text"], "absent");
   desk.Call("POST", "groups/billing/resend", R"({"places": [")" + dead["items.0.place"] + "\"]}");
   s.SleepFor(seconds(60));
   EXPECT_THAT(reader.bodies, testing::ElementsAre("m0", "m0"));

@@ -166,6 +166,23 @@ double TimeOnTheWayTo(std::string_view group, const Answer& life) {
   return ms;
 }
 
+// CONSOLE-59.
+SIM_TEST(Browse, FindsATextInBodiesInAnyCaseAndSaysHowMuchRemains) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  SendNumbered(s, 100);
+  Desk desk(s);
+  desk.Call("POST", "topics/orders/messages",
+            fmt::format(R"({{"body": "{}Needle"}})", std::string(5000, 'x')));
+
+  EXPECT_EQ(AllPages(desk, "body=nEEDLE").size(), 1U);
+  EXPECT_THAT(AllPages(desk, "body=M99"), ElementsAre("m99"));
+  const Answer forwards = desk.Get("topics/orders/messages?body=m4&from=oldest&limit=2");
+  EXPECT_THAT(forwards.Each("items", "text"), ElementsAre("m4", "m40"));
+  EXPECT_EQ(forwards["remaining"], "60");
+  EXPECT_EQ(desk.Get("topics/orders/messages?body=m90&limit=1")["remaining"], "90");
+}
+
 // CONSOLE-11, CONSOLE-13.
 SIM_TEST(Life, GoesThroughRetryAndDeadLettersUntilItIsResent) {
   Scenario s(ctx, sim, {.brokers = 1});

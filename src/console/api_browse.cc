@@ -178,7 +178,7 @@ RowOf MarkedRows(RowOf rows, const DeadLetterFile& file, std::optional<DeadLette
 Reply GetMessages(Call& call) {
   RMQ_TRY(const TopicState* topic, call.Topic(call.names[0]));
   Input& input = call.input;
-  RMQ_TRY(const Filter filter, Filter::From(input));
+  RMQ_TRY(const Filter filter, Filter::WithBodyFrom(input));
   const auto mark = input.OneOf("mark", {"open", "resent", "dismissed"});
   const bool dead = topic->kind == TopicKind::kDlq;
   if (mark.has_value() && !dead) input.Refuse("mark", "is only for dead letters");
@@ -206,11 +206,12 @@ Reply GetMessages(Call& call) {
   return Json::Object({{"missing", missing.ToJson()},
                        {"items", page.items},
                        {"scanned", page.scanned},
+                       {"remaining", page.remaining},
                        {"next", Json::TextOrNull(page.next)}});
 }
 
 Reply GetTail(Call& call) {
-  RMQ_TRY(Filter filter, Filter::From(call.input));
+  RMQ_TRY(Filter filter, Filter::WithBodyFrom(call.input));
   const int64_t rate = call.input.Int("rate", 2, 1000).value_or(100);
   RMQ_TRY(call.input.Check());
   std::set<std::string> topics;

@@ -179,6 +179,9 @@ class PageReader {
     });
     BrowsedPage page = Merge(ctx);
     for (const Lane& lane : lanes_) {
+      page.remaining += std::ssize(lane.ahead);
+      if (!lane.failed)
+        page.remaining += cursor_.forwards ? lane.max - lane.read_to : lane.read_to - lane.min;
       if (lane.ahead.empty() && !lane.failed) cursor_.positions.erase(KeyOf(lane));
     }
     page.next = cursor_.ToText();

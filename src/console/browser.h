@@ -33,7 +33,8 @@ struct BrowsedPage {
   Json items = Json::Array();
   size_t count = 0;
   int64_t scanned = 0;
-  std::string next;  // empty: the end
+  int64_t remaining = 0;  // not scanned yet, in the queues that could be read
+  std::string next;       // empty: the end
 };
 
 // kInvalidArgument: the cursor, or too many queues.

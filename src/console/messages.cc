@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <cstring>
+
 #include "base/text.h"
 #include "wire/base64.h"
 #include "wire/name_rules.h"
@@ -10,6 +12,18 @@ namespace rmq::console {
 namespace {
 
 constexpr size_t kQueriesAtOnce = 16;
+
+std::string WithLowerAscii(std::string_view text) {
+  std::string lower(text);
+  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  return lower;
+}
+
+// Unlike string::find, memmem takes linear time for any text.
+bool BodyHas(const client::MessageExt& message, std::string_view lower_part) {
+  const std::string body = WithLowerAscii(message.body.text());
+  return memmem(body.data(), body.size(), lower_part.data(), lower_part.size()) != nullptr;
+}
 
 }  // namespace
 
@@ -162,7 +176,14 @@ Result<Filter> Filter::From(Input& input) {
   return sql ? Parse(filter::kSqlType, *sql) : Parse(filter::kTagType, tag.value_or("*"));
 }
 
+Result<Filter> Filter::WithBodyFrom(Input& input) {
+  RMQ_TRY(Filter filter, From(input));
+  filter.body_part_ = WithLowerAscii(input.Text("body").value_or(""));
+  return filter;
+}
+
 bool Filter::Matches(const client::MessageExt& message) const {
+  if (!body_part_.empty() && !BodyHas(message, body_part_)) return false;
   if (condition_.has_value()) return condition_->Matches(message.properties.ToString());
   return tags_.MatchesTag(message.tags());
 }

@@ -55,6 +55,8 @@ class Filter {
   static Result<Filter> Parse(std::string_view type, std::string_view expression);
   // Of the parameters `tag` and `sql`. Fails as Parse does, and if both are given.
   static Result<Filter> From(Input& input);
+  // From, and the parameter `body`: a text that the body has, with ASCII letters in any case.
+  static Result<Filter> WithBodyFrom(Input& input);
 
   bool Matches(const client::MessageExt& message) const;
   const std::string& expression() const { return expression_; }
@@ -65,6 +67,7 @@ class Filter {
   std::string expression_ = "*";
   filter::TagExpression tags_;
   std::optional<filter::SqlExpression> condition_;
+  std::string body_part_;  // in lower case
 };
 
 }  // namespace rmq::console

@@ -118,11 +118,11 @@ const std::vector<Route>& Routes() {
       {"DELETE", "topics/{topic}", DeleteTopic, "Delete a topic", "", "Results", kAdmin, "topic.delete"},
       {"GET", "topics/{topic}/messages", GetMessages, "Browse messages",
        "{...Filter, from?: text, broker?: text, queue?: int, offset?: offset, limit?: int, cursor?: text, "
-       "mark?: Mark}",
-       "{...Messages, scanned: int, next: text?}", kCluster},
+       "mark?: Mark, body?: text}",
+       "{...Messages, scanned: int, remaining: int, next: text?}", kCluster},
       {"POST", "topics/{topic}/messages", PostMessage, "Send messages", "NewMessage", "Sent", kOperator,
        "message.send"},
-      {"GET", "topics/{topic}/tail", GetTail, "Follow topics, named with commas", "{...Filter, rate?: int}",
+      {"GET", "topics/{topic}/tail", GetTail, "Follow topics, named with commas", "{...Filter, body?: text, rate?: int}",
        "events {...Messages, scanned: int, matched: int, skipped: int}", kCluster},
 
       {"GET", "messages/{broker}/{topic}/{queue}/{offset}", GetMessage, "One message", "", "Message", kCluster},

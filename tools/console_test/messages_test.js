@@ -340,3 +340,21 @@ journey("markup in keys, tags, bodies, properties and client ids stays text", as
   await client.send("Markup", markup);
   await row(page, markup).waitFor();
 });
+
+journey("a search in bodies shows its progress, pauses, and goes on", async (open) => {
+  await topicWith("Haystack", 40_100, (i) => [i === 5 ? "a Needle" : "hay", {}]);
+  const page = await open(server, "messages?q=needle&topic=Haystack");
+  let resolve;
+  const paused = new Promise((done) => (resolve = done));
+  await page.route(/cursor=/, async (route) => (await paused, route.continue()));
+  await follow(page, "Search the bodies of Haystack");
+  await sees(page, /^Searched [\d,]+ of 40,100 messages$/);
+  await press(page, "Pause");
+  resolve();
+  await page.getByRole("button", { name: "Resume" }).waitFor();
+  await sees(page, "Nothing found so far.");
+  await inspectInAllLooks(page, "body_search");
+  await press(page, "Resume");
+  await row(page, "a Needle").waitFor();
+  await sees(page, "1 of 40,100 scanned");
+});

@@ -205,6 +205,7 @@ export default {
   "No messages.": "没有消息。",
   "No writes": "禁止写入",
   "None.": "无。",
+  "Nothing found so far.": "目前尚未找到。",
   "One server at a time": "须逐台设置",
   "Only open dead letters are counted and resent. A mark sends and deletes nothing.":
     "只有待处理的死信会被计数和重发。标记不会发送或删除消息。",
@@ -218,6 +219,9 @@ export default {
   Resent: "已重发",
   "Rolled back": "已回滚",
   Scheduled: "等待到期",
+  "Search the bodies of {0}": "搜索 {0} 的消息体",
+  "Searched {0} of {1} messages": "已搜索 {0}/{1} 条消息",
+  "Text in the body": "消息体中的文本",
   "This client does not tell its threads.": "此客户端不提供线程信息。",
   Normal: "普通",
   "Not indexed": "未建索引",

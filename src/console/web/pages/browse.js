@@ -1,5 +1,6 @@
 // A topic's messages, page by page.
 import { ask, renewAll } from "../api.js";
+import { bar } from "../components/chart.js";
 import { failure, missing } from "../components/notices.js";
 import { button, input, link, select, submitted, topicLink } from "../components/parts.js";
 import { pathOf } from "../components/places.js";
@@ -8,8 +9,9 @@ import { h } from "../dom.js";
 import { bytes, count, exactTime, isoTime, parseTime } from "../format.js";
 import { go, here, route } from "../router.js";
 import { t } from "../words.js";
+import { scanFrom } from "./scan.js";
 
-export const messageTable = (items, withTopic, more = []) =>
+export const messageTable = (items, withTopic, more = [], empty = t`No messages.`) =>
   table(
     t`Messages`,
     items,
@@ -27,7 +29,7 @@ export const messageTable = (items, withTopic, more = []) =>
       [t`Size`, (row) => bytes(row.size), "number"],
       ...more,
     ],
-    { empty: t`No messages.` },
+    { empty },
   );
 
 // Fields for a filter, and what they mean to the API.
@@ -42,6 +44,7 @@ export const filterFields = () => [
     placeholder: t`Tags as a || b, or a condition as price > 5`,
   }),
 ];
+const bodyField = () => input("body", t`Text in the body`, { maxlength: 1000 });
 export const filterOf = ({ by, filter }) => ({ [by === "sql" ? by : "tag"]: filter });
 
 export function apply(query) {
@@ -49,10 +52,22 @@ export function apply(query) {
   renewAll();
 }
 
+const progress = ({ scanned, remaining, running, stop, resume }) =>
+  h(
+    ".row",
+    h(
+      "span",
+      { role: "status" },
+      t`Searched ${count(scanned)} of ${count(scanned + remaining)} messages`,
+    ),
+    bar(scanned / (scanned + remaining)),
+    running ? button(t`Pause`, stop) : button(t`Resume`, resume),
+  );
+
 // Dead letters have more `columns`, and `marks` to choose from.
 export async function browse(topic, { columns, marks } = {}) {
   const { query } = route();
-  const { from, broker, queue, offset, cursor, mark } = query;
+  const { from, broker, queue, offset, cursor, mark, body } = query;
   const wanted = {
     from: from ?? (offset && "oldest"),
     broker,
@@ -60,19 +75,30 @@ export async function browse(topic, { columns, marks } = {}) {
     offset,
     cursor,
     mark,
+    body,
     ...filterOf(query),
   };
+  const request = [["topics", topic, "messages"], { ...wanted, limit: query.limit }];
   const save = async () => (await import("./export.js")).exportMessages(topic, wanted);
   const page = (answer) => [
     missing(answer),
+    answer.error && failure(answer.error),
+    (answer.running || answer.paused) && progress(answer),
     h(
       ".card",
-      messageTable(answer.items, false, columns),
+      messageTable(
+        answer.items,
+        false,
+        columns,
+        answer.next ? t`Nothing found so far.` : undefined,
+      ),
       h(
         "p.row",
         h("small.grow", t`${answer.items.length} of ${count(answer.scanned)} scanned`),
         answer.items.length > 0 && button(t`Export`, save),
-        answer.next && h("a.button", { href: here({ cursor: answer.next }) }, t`Next`),
+        answer.next &&
+          !answer.running &&
+          h("a.button", { href: here({ cursor: answer.next }) }, t`Next`),
       ),
     ),
   ];
@@ -84,6 +110,7 @@ export async function browse(topic, { columns, marks } = {}) {
       "form.row",
       { onsubmit },
       filterFields(),
+      bodyField(),
       marks &&
         select({ name: "mark", "aria-label": t`State`, value: mark ?? "" }, [
           ["", t`All`],
@@ -114,6 +141,6 @@ export async function browse(topic, { columns, marks } = {}) {
       ),
       h("button", t`Show`),
     ),
-    await ask(["topics", topic, "messages"], { ...wanted, limit: query.limit }).then(page, failure),
+    await ask(...request).then((first) => page(scanFrom(first, ...request)), failure),
   ];
 }

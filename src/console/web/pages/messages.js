@@ -101,6 +101,8 @@ async function found({ q, topic }) {
           answer.hint && notice("info", told(answer.hint)),
         ])
       : notice("info", t`Nothing matches.`, told(answer.hint)),
+    topic &&
+      h("p", link(t`Search the bodies of ${topic}`, ["topics", topic, "messages"], { body: q })),
   ];
 }
 
