@@ -3,6 +3,7 @@
 #include "client/admin_call.h"
 #include "console/desk.h"
 #include "console/history.h"
+#include "console/load_meter.h"
 #include "wire/survey.h"
 
 namespace rmq::simtest {
@@ -142,6 +143,23 @@ SIM_TEST(Console, TheRateOfTheOverviewIsThatOfItsTopicsWithoutTraces) {
   const Answer overview = desk.Get("overview");
   EXPECT_NEAR(overview.Number("inRate"), 10, 0.5);
   EXPECT_EQ(overview["inRate"], overview["busiest.0.inRate"]);
+}
+
+// CONSOLE-60.
+TEST(LoadMeter, HasNoLatencyWithoutSendsAndNoRateAcrossARestart) {
+  console::LoadMeter meter;
+  const auto report = [&](int64_t at, const char* sends, const char* micros) {
+    console::BrokerState broker;
+    broker.status = {
+        {"sendRequestsTotal", sends}, {"sendMicrosTotal", micros}, {"processCpuMicros", micros}};
+    return meter.Add(at, broker, /*window_ms=*/1000);
+  };
+
+  EXPECT_EQ(report(1000, "10", "100000").cpu_cores, std::nullopt);
+  EXPECT_EQ(report(2000, "110", "600000").send_ms, 5);
+  EXPECT_EQ(report(3000, "110", "600000").send_ms, std::nullopt);
+  EXPECT_EQ(report(4000, "0", "0").cpu_cores, std::nullopt);
+  EXPECT_EQ(report(5000, "1", "250000").cpu_cores, 0.25);
 }
 
 // CONSOLE-21.

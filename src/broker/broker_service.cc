@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/marks.h"
+#include "broker/admin/resource_use.h"
 #include "metrics/requests.h"
 #include "wire/inspection.h"
 #include "wire/mq_version.h"
@@ -445,6 +446,8 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   dispatcher_.stats().Describe(state.table);
   const auto since = request.command().ext_fields.Find(wire::kSurveyField);
   if (!since.has_value()) return request.OkWithJson(state);
+  DescribeSendTimes(dispatcher_.stats(), state.table);
+  DescribeProcess(ctx, self_.config, state.table);
   wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
   survey.status = std::move(state.table);
   survey.status["fileReservedTime"] = fmt::to_string(self_.config.file_reserved_time_hours);

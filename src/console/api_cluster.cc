@@ -63,7 +63,9 @@ Reply GetHistory(Call& call) {
   RMQ_TRY(call.input.Check());
   const std::map<std::string, std::pair<Of, std::vector<std::string_view>>> kinds = {
       {"cluster", {Of::kCluster, {"inRate", "outRate", "lag"}}},
-      {"broker", {Of::kBroker, {"inRate", "outRate", "behindBytes"}}},
+      {"broker",
+       {Of::kBroker,
+        {"inRate", "outRate", "behindBytes", "inBytesRate", "sendMs", "cpuCores", "memoryBytes"}}},
       {"topic", {Of::kTopic, {"inRate"}}},
       {"group", {Of::kGroup, {"outRate", "lag", "lagSeconds"}}}};
   const History& history = call.source.history();

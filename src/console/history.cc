@@ -33,6 +33,10 @@ void History::Add(const State& state) {
     Note(next, Of::kBroker, broker.address, "inRate", broker.in_rate);
     Note(next, Of::kBroker, broker.address, "outRate", broker.out_rate);
     Note(next, Of::kBroker, broker.address, "behindBytes", AsReal(broker.behind_bytes));
+    Note(next, Of::kBroker, broker.address, "inBytesRate", broker.load.in_bytes_rate);
+    Note(next, Of::kBroker, broker.address, "sendMs", broker.load.send_ms);
+    Note(next, Of::kBroker, broker.address, "cpuCores", broker.load.cpu_cores);
+    Note(next, Of::kBroker, broker.address, "memoryBytes", broker.load.memory_bytes);
   }
   for (const TopicState& topic : state.topics)
     Note(next, Of::kTopic, topic.name, "inRate", topic.in_rate);

@@ -266,6 +266,7 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   };
   state.in_rate = count(broker.put, put_before, put);
   state.out_rate = count(broker.got, got_before, got);
+  state.load = broker.load.Add(at, state, window_ms_);
 
   DropGone(survey.whole, survey.topics, survey.gone_topics, broker.topics);
   DropGone(survey.whole, survey.groups, survey.gone_groups, broker.groups);
@@ -389,7 +390,10 @@ Model::Sources Model::AddBrokers(State& state) const {
     broker.registered = IsRegistered(broker.address);
     BrokerState*& chosen = best[broker.name];
     if (chosen == nullptr || rank(broker) > rank(*chosen)) chosen = &broker;
-    if (!broker.up()) broker.in_rate = broker.out_rate = std::nullopt;
+    if (!broker.up()) {
+      broker.in_rate = broker.out_rate = std::nullopt;
+      broker.load = {};
+    }
     AddRate(state.out_rate, broker, broker.out_rate);
   }
   for (BrokerState& broker : state.brokers) {

@@ -11,6 +11,7 @@
 
 #include "console/dead_letter_marks.h"
 #include "console/drop_counter.h"
+#include "console/load_meter.h"
 #include "console/meter.h"
 #include "console/state.h"
 
@@ -95,6 +96,7 @@ class Model {
     std::optional<int64_t> down_since;
     Meter put;
     Meter got;
+    LoadMeter load;
     DropCounter drops;
     std::map<std::string, Topic, std::less<>> topics;
     std::map<std::string, Group, std::less<>> groups;

@@ -44,6 +44,14 @@ struct NameServerState {
   std::string why;  // it does not answer; empty: it does
 };
 
+// What a broker takes in and uses, over the last moments. CONSOLE-60.
+struct BrokerLoad {
+  std::optional<double> in_bytes_rate;
+  std::optional<double> send_ms;  // the mean
+  std::optional<double> cpu_cores;
+  std::optional<double> memory_bytes;
+};
+
 // One process.
 struct BrokerState {
   std::string name;
@@ -61,6 +69,7 @@ struct BrokerState {
   std::optional<wire::HaRuntimeInfo> ha;
   std::optional<double> in_rate;
   std::optional<double> out_rate;
+  BrokerLoad load;
   std::optional<int64_t> behind_bytes;
   std::map<std::string, int64_t> recent_drops;  // by reason (drop_counter.h)
   bool source = false;  // the topics and groups of its name are taken from it

@@ -224,3 +224,17 @@ journey(
     await sees(page.getByRole("alert"), /no topic Ordres.*not_found/);
   },
 );
+
+journey("a broker's page has charts of bytes, send latency, CPU and memory", async (open) => {
+  const page = await open(server, `brokers/${broker.address}`);
+  await until(async () => {
+    await client.sendMany("Orders", 10, () => ["x".repeat(1000), {}]);
+    const { series } = await server.api(`history?of=broker&name=${broker.address}`);
+    return series.sendMs.filter((ms) => ms > 0).length > 2;
+  });
+  await sees(card(page, "Bytes a second"), /^In [\d.]+ [KM]iB$/);
+  await sees(card(page, "Send latency"), /^Mean [\d.]+ ms$/);
+  await sees(card(page, "CPU, in percent of one core").locator(".values"), "0 %");
+  await sees(card(page, "Memory"), /^Resident [\d.]+ MiB$/);
+  await inspectInAllLooks(page, "broker_load");
+});

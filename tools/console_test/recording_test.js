@@ -78,6 +78,23 @@ function consoleWithStatus(...tables) {
   return cluster.startConsole("--recording", cluster.file("made-up.recording", recording));
 }
 
+journey("the axes of charts have round values in their units", async (open) => {
+  const status = (i) => ({
+    putMessageSizeTotal: `${i * 2 * 1010 * 1024}`,
+    sendRequestsTotal: `${i * 100}`,
+    sendMicrosTotal: `${i * 35_000}`,
+    processCpuMicros: `${i * 3_000_000}`,
+    processResidentBytes: `${300 << 20}`,
+  });
+  const page = await open(await consoleWithStatus(...[1, 2, 3].map(status)), "brokers/broker-a");
+  const axis = (name) => card(page, name).locator(".values small").allInnerTexts();
+  await sees(card(page, "Send latency"), "Mean 0.35 ms");
+  assert.deepEqual(await axis("Bytes a second"), ["1 MiB", "512 KiB", "0 B"]);
+  assert.deepEqual(await axis("Send latency"), ["0.4 ms", "0.2 ms", "0 ms"]);
+  assert.deepEqual(await axis("CPU, in percent of one core"), ["200 %", "100 %", "0 %"]);
+  assert.deepEqual(await axis("Memory"), ["400 MiB", "200 MiB", "0 B"]);
+});
+
 journey(
   "versions and dropped messages show on the overview and on the broker's page",
   async (open) => {

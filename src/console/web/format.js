@@ -26,6 +26,8 @@ export const duration = known((ms) =>
   +ms ? scaled(+ms, ["ms", "s", "min", "h", "d"], [1000, 60, 60, 24]) : "0 s",
 );
 
+export const latency = known((ms) => `${ms < 10 ? +(+ms).toFixed(2) : rate(ms)} ms`);
+
 export const seconds = known((value) => duration(value * 1000));
 
 const isUtc = () => preference("zone") === "utc";

@@ -443,6 +443,10 @@ export default {
   "Bytes stored since the start": "启动以来存储的字节数",
   "Bytes of a stored message, on average": "已存储消息的平均字节数",
   "Messages stored from the start until then": "从启动到该时刻存储的消息数",
+  "CPU time of its process since the start, in µs": "进程启动以来的 CPU 时间（µs）",
+  "Memory that its process holds": "进程占用的常驻内存",
+  "Send requests that it has answered": "已响应的发送请求数",
+  "Time that all sends have taken, in µs": "所有发送的总耗时（µs）",
   "Sends that wait for the store": "等待存储的发送数",
   "Pulls a second that found messages, over 10 s, 1 min and 10 min":
     "每秒取到消息的拉取数（10 秒、1 分钟、10 分钟）",

@@ -1,7 +1,7 @@
 // Lines over time, and bars.
 import { get } from "../api.js";
 import { h } from "../dom.js";
-import { clock, rate, seconds, time } from "../format.js";
+import { bytes, clock, isoTime, latency, percent, rate, seconds } from "../format.js";
 import { redraw, route } from "../router.js";
 import { t } from "../words.js";
 import { card, choice, toned } from "./parts.js";
@@ -10,11 +10,21 @@ const TONES = ["info", "good"];
 const BOX = { viewBox: "0 0 100 100", preserveAspectRatio: "none", "aria-hidden": "true" };
 let pointer = {};
 
-// The next of 1, 2, 5, 10, 20…
-function ceiling(values) {
-  const most = Math.max(1, ...values);
-  const unit = 10 ** Math.floor(Math.log10(most));
-  return [1, 2, 5, 10].find((step) => step * unit >= most) * unit;
+// The units in which a format writes its values. The first is the lowest top of an axis.
+const UNITS = new Map([
+  [bytes, [10, 1024, 1024 ** 2, 1024 ** 3, 1024 ** 4]],
+  [seconds, [1, 60, 3600, 86400]],
+  [latency, [0.1]],
+  [percent, [0.1]],
+]);
+
+// The top of an axis: the next of 1, 2, 4, 6, 10, 20… of a unit, so that its half is round too.
+function ceiling(values, units = [1]) {
+  const most = Math.max(units[0], ...values);
+  const unit = units.findLast((each) => each <= most);
+  const power = 10 ** Math.floor(Math.log10(most / unit)) * unit;
+  const top = [1, 2, 4, 6, 10].find((step) => step * power >= most) * power;
+  return Math.min(top, ...units.filter((each) => each > most));
 }
 
 // `xs` go from 0 to 100. A value that is not known leaves a gap.
@@ -38,12 +48,15 @@ function line(xs, values, top, tone) {
 export function chart({ times, series }, names, format = rate) {
   if (times.length < 2) return h("p.dim", t`No history yet.`);
   const shown = Object.keys(names);
-  const top = ceiling(shown.flatMap((name) => series[name]));
+  const top = ceiling(
+    shown.flatMap((name) => series[name]),
+    UNITS.get(format),
+  );
   const [from, to] = [times[0], times.at(-1)];
   const xs = times.map((at) => ((at - from) / (to - from)) * 100);
   const x = pointer.over === shown[0] ? pointer.x : 100;
   const index = xs.findLastIndex((each) => each <= x);
-  const label = to - from > 864e5 ? time : clock;
+  const label = to - from > 432e5 ? (at) => isoTime(at).slice(5, 16).replace("T", " ") : clock;
   const point = ({ type, clientX, currentTarget }) => {
     const { left, width } = currentTarget.getBoundingClientRect();
     pointer =
@@ -56,19 +69,23 @@ export function chart({ times, series }, names, format = rate) {
     "figure.chart",
     h(
       "figcaption.row",
-      h("small.grow", format(top)),
+      h("span.grow"),
       x < 100 && h("small", label(times[index])),
       shown.map((name, i) => toned(`${names[name]} ${format(series[name][index])}`, TONES[i])),
     ),
     h(
+      ".values",
+      [top, top / 2, 0].map((value) => h("small", format(value))),
+    ),
+    h(
       "svg",
       { ...BOX, onpointermove: point, onpointerleave: point },
-      h("path.grid", { d: `M0 0H100M0 50H100M0 100H100M${x} 0V100` }),
+      h("path.grid", { d: `M0 0H100M0 50H100M0 100H100M50 0V100M${x} 0V100` }),
       shown.map((name, i) => line(xs, series[name], top, TONES[i])),
     ),
     h(
-      ".row",
-      [from, to].map((at) => h("small", label(at))),
+      ".times",
+      [from, (from + to) / 2, to].map((at) => h("small", label(at))),
     ),
   );
 }

@@ -1,6 +1,6 @@
 // The list of brokers, and one broker.
 import { ask, get, session } from "../api.js";
-import { history, trafficCard } from "../components/chart.js";
+import { chart, history, trafficCard } from "../components/chart.js";
 import { BROKER_COLUMNS, brokerBadge, CLIENT_COLUMNS } from "../components/columns.js";
 import { action, adminAction, form } from "../components/form.js";
 import { finding, known, missing } from "../components/notices.js";
@@ -16,7 +16,7 @@ import {
 } from "../components/parts.js";
 import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
-import { count, percent, rate, time } from "../format.js";
+import { bytes, count, latency, percent, rate, time } from "../format.js";
 import { href } from "../router.js";
 import { t, told } from "../words.js";
 import { map } from "./map.js";
@@ -74,6 +74,24 @@ const dropped = ({ reasons }) =>
       [t`Meaning`, (row) => told(row.meaning), "prose dim"],
     ]),
   );
+
+// Apache's brokers and recordings lack some of the series.
+function load(past) {
+  const one = (title, series, name, format) =>
+    past.series[series].some((value) => value != null) &&
+    card(title, chart(past, { [series]: name }, format));
+  const pair = (...cards) => cards.some(Boolean) && h(".columns", cards);
+  return [
+    pair(
+      one(t`Bytes a second`, "inBytesRate", t`In`, bytes),
+      one(t`Send latency`, "sendMs", t`Mean`, latency),
+    ),
+    pair(
+      one(t`CPU, in percent of one core`, "cpuCores", "", percent),
+      one(t`Memory`, "memoryBytes", t`Resident`, bytes),
+    ),
+  ];
+}
 
 async function producers(address) {
   const { items } = await ask(["brokers", address, "producers"]);
@@ -142,6 +160,7 @@ export async function broker({ path: [, given] }) {
         t`Traffic and replicas`,
         async () => [
           trafficCard(past),
+          load(past),
           await (await import("./replication.js")).replication(shown),
         ],
       ],
