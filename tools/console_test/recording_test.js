@@ -34,17 +34,23 @@ const [laggard] = states[worst].laggards;
 journey("row 56: the slider puts each page at its time, and links keep it", async (open) => {
   const page = await open(server);
   const slider = page.getByRole("slider");
-  await slider.fill(`${outage}`);
+  await visit(page, `?at=${times[outage - 1]}`);
+  await slider.press("ArrowRight");
   await row(page, "Down").first().waitFor();
   await slider.press("ArrowLeft");
   await until(async () => (await row(page, "Down").count()) === 0);
-  await slider.fill(`${worst}`);
+  await visit(page, `?at=${times[worst]}`);
+  const position = await slider.inputValue();
+  await slider.press("Home");
+  await page.waitForURL(new RegExp(`at=${times[0]}`));
+  await slider.fill(position);
+  await page.waitForURL(new RegExp(`at=${times[worst]}`));
   await sees(tile(page, "Lag"), new RegExp(`^${states[worst].lag.toLocaleString("en")}$`));
   await follow(card(page, "Groups furthest behind"), laggard.name);
   await page.getByRole("heading", { name: laggard.name, level: 1 }).waitFor();
   await page.reload();
   await sees(tile(page, "Lag"), new RegExp(`^${laggard.lag.toLocaleString("en")}$`));
-  assert.equal(await slider.inputValue(), `${worst}`);
+  assert.equal(await slider.inputValue(), position);
   assert.equal(await page.getByRole("main").getByRole("button").count(), 0);
 });
 
@@ -77,6 +83,18 @@ function consoleWithStatus(...tables) {
   const recording = JSON.stringify({ consoleRecording: 1, title: "made up", frames });
   return cluster.startConsole("--recording", cluster.file("made-up.recording", recording));
 }
+
+journey("the slider gives the seconds with faults most of its width", async (open) => {
+  const frames = Array.from({ length: 600 }, (_, i) => ({ at: (i + 1) * 1000 }));
+  const events = [2000, 5000].map((at) => ({ at, kind: "crash", text: "killed" }));
+  const recording = JSON.stringify({ consoleRecording: 1, title: "long", frames, events });
+  const long = await cluster.startConsole("--recording", cluster.file("long.recording", recording));
+  const page = await open(long);
+  await page.getByRole("slider").fill("0.666");
+  await page.waitForURL(/at=10000$/);
+  await page.getByRole("slider").fill("1");
+  await page.waitForURL(/at=600000$/);
+});
 
 journey("the axes of charts have round values in their units", async (open) => {
   const status = (i) => ({

@@ -53,13 +53,45 @@ export async function latestEvents() {
   );
 }
 
+// Where each state is on the slider, from 0 to 1. Faults often come within seconds of a run of
+// minutes: the states around them get two thirds of the width, if they would have less.
+function positionsOf(times, events) {
+  const faults = events.filter(({ kind }) => !/^(start|stop|note)$/.test(kind));
+  const isNear = times
+    .slice(1)
+    .map((time) => faults.some(({ at }) => time >= at - 1000 && time <= at + 5000));
+  const near = isNear.filter(Boolean).length;
+  const weight = Math.max(1, (2 * (isNear.length - near)) / near);
+  const sums = [0];
+  for (const one of isNear) sums.push(sums.at(-1) + (one ? weight : 1));
+  return sums.map((sum) => sum / (sums.at(-1) || 1));
+}
+
+const STEPS = { ArrowLeft: -1, ArrowDown: -1, ArrowRight: 1, ArrowUp: 1 };
+
 export async function slider() {
   const { title, runs, times, events, at, since, stateOf } = await recorded();
   const current =
     events[picked] && stateOf(events[picked]) === at
       ? picked
       : events.findLastIndex((event) => stateOf(event) <= at);
-  const x = (event) => (times.indexOf(stateOf(event)) / (times.length - 1 || 1)) * 100;
+  const positions = positionsOf(times, events);
+  const x = (event) => positions[times.indexOf(stateOf(event))] * 100;
+  const indexAt = (moment) =>
+    Math.max(
+      0,
+      times.findLastIndex((time) => time <= moment),
+    );
+  function oninput({ target }) {
+    const distances = positions.map((position) => Math.abs(position - target.value));
+    amend({ at: times[distances.indexOf(Math.min(...distances))] });
+  }
+  function onkeydown(event) {
+    if (!STEPS[event.key] || event.altKey) return;
+    event.preventDefault();
+    const index = indexAt(route().query.at ?? at);
+    amend({ at: times[index + STEPS[event.key]] ?? times[index] });
+  }
   return h(
     ".recording.row",
     runs.length === 1
@@ -81,11 +113,13 @@ export async function slider() {
       ),
       h("input", {
         type: "range",
-        max: times.length - 1,
-        value: times.findLastIndex((time) => time <= at),
+        max: 1,
+        step: "any",
+        value: positions[indexAt(at)],
         "aria-label": t`Time`,
         "aria-valuetext": since(at),
-        oninput: ({ target }) => amend({ at: times[target.value] }),
+        oninput,
+        onkeydown,
       }),
     ),
     h("code", since(at)),
