@@ -84,15 +84,15 @@ LifeEvent EventOfCopy(const MessageExt& copy, const MessageExt* held) {
     event.kind = "dead";
     event.ok = false;
     event.group = to.substr(wire::kDlqTopicPrefix.size());
-    event.text = "Given up on, and put among the dead letters";
+    event.text = "Dead-lettered";
   } else if (wire::IsRetryTopic(to)) {
     event.kind = "retry";
     event.ok = !waits;
     event.group = to.substr(wire::kRetryTopicPrefix.size());
-    event.text = waits ? fmt::format("Given back, and waits for retry {}", copy.reconsume_times)
+    event.text = waits ? fmt::format("Sent back, and waits for retry {}", copy.reconsume_times)
                  : copy.reconsume_times == 0
                      ? "Resent from the dead letters"
-                     : fmt::format("Offered again: retry {}", copy.reconsume_times);
+                     : fmt::format("Redelivered: retry {}", copy.reconsume_times);
   } else if (IsRecallMark(copy)) {
     event.kind = "recalled";
     event.text = "Recalled before it was due";
@@ -469,11 +469,11 @@ Reply GetExplanation(Call& call) {
   }
   std::string text;
   if (by_condition) {
-    text = matches ? "The condition is true of these values."
-                   : "The condition is not true of these values.";
+    text = matches ? "The SQL filter matches these values."
+                   : "The SQL filter does not match these values.";
     if (!matches && !absent.empty()) {
       text = fmt::format(
-          "The condition is not true of these values. The message has no {}, and no comparison "
+          "The SQL filter does not match these values. The message has no {}, and no comparison "
           "with a missing property is true.",
           absent.front());
     }

@@ -127,14 +127,14 @@ journey("row 35: a retry policy is set, and the broker has it", async (open) => 
   const page = await open(server, "groups/shipping/settings");
   await sees(card(page, "Retry policy"), "delay levels");
   await press(page, "Change the policy");
-  await fill(dialog(page), { Type: "EXPONENTIAL", Factor: "3" });
+  await fill(dialog(page), { Type: "EXPONENTIAL", Multiplier: "3" });
   await inspectInAllLooks(page, "retry_policy");
   await submit(page, "Save");
   await sees(page, "5 s × 3 … 2 h");
   assert.equal((await stored()).exponentialRetryPolicy.multiplier, 3);
   await press(page, "Change the policy");
-  await submit(page, "Save", { Type: "CUSTOMIZED", "Waits in ms": "1000, 60000" });
-  await sees(page, "A list of waits: 1 s, 1 min");
+  await submit(page, "Save", { Type: "CUSTOMIZED", "Delays in ms": "1000, 60000" });
+  await sees(page, "Custom delays: 1 s, 1 min");
 });
 
 journey("queues that stand still lead to the messages that block them", async (open) => {

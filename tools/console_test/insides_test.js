@@ -112,7 +112,7 @@ journey("row 37: a rule fires, the webhook is told, and it is told of the end", 
       Name: "late",
       When: "lag",
       Above: "100",
-      "For so many seconds": "1",
+      "Duration in seconds": "1",
     });
     await inspectInAllLooks(page, "alert_rule");
     await submit(page, "Save");
@@ -229,7 +229,7 @@ journey(
       fromTransactionCheck: true,
     });
     await misses(page, "pay-1");
-    await follow(page, "Marks of ended ones");
+    await follow(page, "Commit and rollback records");
     await until(async () => (await press(page, "Show"), await row(page, "d", "0,").count()));
   },
 );

@@ -228,7 +228,7 @@ journey(
     await until(async () => (await server.api("groups/archive")).members === 1);
     await visit(page, "topics/Copies/messages");
     await row(page, "order-50").getByRole("link").click();
-    await press(row(page, "archive"), "Hand to a member");
+    await press(row(page, "archive"), "Consume directly");
     await submit(page, "Send");
     await sees(page, "CR_SUCCESS");
     assert.equal(deliveries(), 2);
@@ -285,14 +285,14 @@ journey("row 38: a message's life goes from its producer to the dead letter", as
   const page = await open(server, routeOf(sent));
   await row(page, "Sent", "checkout").waitFor();
   await row(page, "Failed", "250 ms", "billing").waitFor();
-  assert.deepEqual(await card(page, "Life").locator("td:first-child").allInnerTexts(), [
+  assert.deepEqual(await card(page, "Trace").locator("td:first-child").allInnerTexts(), [
     "Sent",
     "Network",
     "Stored",
     "Answer",
     "In the queue",
     "Failed",
-    "Given back",
+    "Sent back for retry",
     "Dead letter",
   ]);
   await sees(card(page, "Details"), /Synced|Written/);
@@ -307,7 +307,7 @@ journey("row 38: a message's life goes from its producer to the dead letter", as
   const slices = await exportedTrace(page);
   const { ts, dur, ph } = slices.find(({ name }) => name === "Failed");
   assert.deepEqual([ph, ts, dur], ["X", 1000 * (way[0].ms + way[1].ms), 250_000]);
-  await card(page, "Life").getByRole("link").last().click();
+  await card(page, "Trace").getByRole("link").last().click();
   await page.getByRole("heading", { name: "%DLQ%billing" }).waitFor();
 });
 

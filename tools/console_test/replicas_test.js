@@ -26,13 +26,13 @@ journey(
     slave.process.kill("SIGCONT");
     await row(page, "In sync", "0 B").waitFor();
     await follow(row(page, "slave"), "broker-a");
-    await sees(card(page, "Replication"), "Follows");
+    await sees(card(page, "Replication"), "Replicates from");
     assert.equal(await page.getByRole("button", { name: "Make it the master" }).count(), 0);
     await visit(page, "brokers");
     await sees(card(page, "Map"), "1 of 1 replicas in sync");
-    await sees(card(page, "Map").locator(".edge"), "Behind 0 B");
+    await sees(card(page, "Map").locator(".edge"), "Replication lag 0 B");
     await visit(page, `brokers/${master.address}`);
-    await card(page, `Behind: ${slave.address}`).locator("svg").waitFor();
+    await card(page, `Replication lag: ${slave.address}`).locator("svg").waitFor();
     await inspectInAllLooks(page, "replication");
 
     await master.process.end();

@@ -54,7 +54,7 @@ const red = await show("red.recording --beside small.recording");
 const chosen = (page) => page.getByRole("option", { selected: true }).and(page.locator(".event"));
 const inView = async (page) =>
   +(await page.locator("#listed-what").innerText()).match(/[\d,]+/)[0].replaceAll(",", "");
-const steps = (page) => card(page, "Life").locator("td:first-child").allInnerTexts();
+const steps = (page) => card(page, "Trace").locator("td:first-child").allInnerTexts();
 
 journey("row 55: a red run opens with its first violation chosen", async (open) => {
   const { events } = await red.api("recording");

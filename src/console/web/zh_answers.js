@@ -278,9 +278,9 @@ export default {
   "Handed out, with no trace of an ack, on {0}": "已投递给 {0}，没有确认的轨迹",
   "Consumed on {0}": "在 {0} 上消费成功",
   "The listener failed on {0}": "{0} 上的监听器失败",
-  "Given back, and waits for retry {0}": "已退回，等待第 {0} 次重试",
-  "Offered again: retry {0}": "再次投递：第 {0} 次重试",
-  "Given up on, and put among the dead letters": "已放弃，转入死信",
+  "Sent back, and waits for retry {0}": "已退回，等待第 {0} 次重试",
+  "Redelivered: retry {0}": "再次投递：第 {0} 次重试",
+  "Dead-lettered": "已放弃，转入死信",
   "{0} is only for dead letters": "{0} 仅用于死信",
   "done, but the marks are not stored": "已完成，但标记未能保存",
   "the Console keeps too many separate marks": "控制台保存的零散标记过多",
@@ -329,9 +329,9 @@ export default {
   "no member of {0} subscribes to {1} now": "{0} 目前没有成员订阅 {1}",
   "Brokers know subscriptions only while members run. Give the expression itself.":
     "Broker 只在成员运行时知道订阅。请直接给出表达式。",
-  "The condition is true of these values.": "对这些值，条件成立。",
-  "The condition is not true of these values.": "对这些值，条件不成立。",
-  "The condition is not true of these values. The message has no {0}, and no comparison with a missing property is true.":
+  "The SQL filter matches these values.": "对这些值，条件成立。",
+  "The SQL filter does not match these values.": "对这些值，条件不成立。",
+  "The SQL filter does not match these values. The message has no {0}, and no comparison with a missing property is true.":
     "对这些值，条件不成立。消息没有属性 {0}，与缺失属性的比较都不成立。",
   "The expression takes its tag.": "表达式包含它的 Tag。",
   "Its tag is none of those named. Tags must match in full and in case.":

@@ -1,6 +1,7 @@
 // The Chinese texts of the pages of a simulated run that zh.js lacks. They are loaded with those pages.
 export default {
   ": too many to draw each, zoom in or filter": "：数量太多，无法逐个绘制，请放大或过滤",
+  "A delayed message is delivered on time, and once": "定时消息按时到达，且只到达一次",
   "A queue offset means one message, for good": "一个队列位点永远只对应一条消息",
   "A recording written with --odds 10 says how likely the failure was at each time.":
     "用 --odds 10 生成的录制会给出各时刻出错的概率。",
@@ -28,7 +29,6 @@ export default {
   "Copy as a test": "复制为测试",
   Crash: "崩溃",
   "Debug log": "调试日志",
-  Demands: "要求",
   "Download the script": "下载脚本",
   Drag: "拖动",
   "Every message reaches every group that wants it": "每条消息都到达订阅它的每个消费组",
@@ -48,7 +48,6 @@ export default {
   Invariants: "不变量",
   "It needs --simulator rmq-sim, and the role operator.":
     "这需要 --simulator rmq-sim 和 operator 角色。",
-  "Life of {0}": "{0} 的轨迹",
   Log: "日志",
   "Lost disk": "磁盘丢失",
   Move: "平移",
@@ -70,6 +69,7 @@ export default {
   Replay: "重放",
   Request: "请求",
   Requests: "请求",
+  Requires: "要求",
   "Rewound to": "回退到",
   "Runs that go on by chance and fail": "随机继续后出错的运行",
   Schedule: "故障计划",
@@ -102,11 +102,11 @@ export default {
   "To a replica": "发往副本",
   "To see the shrunken run here, write a recording of it and name that with --beside.":
     "要在此查看缩减后的运行，请为它生成录制并用 --beside 指定。",
+  "Trace of {0}": "{0} 的轨迹",
   Violation: "违例",
   "Waits for a flush": "等待刷盘",
   "Waits for replicas": "等待副本",
   "Waits in the broker": "在 Broker 中等待",
-  "What waits for its time comes then, and once": "定时消息按时到达，且只到达一次",
   "What was answered SEND_OK is there": "返回了 SEND_OK 的消息不会丢失",
   "What was committed is visible once, and nothing else":
     "已提交的事务消息恰好可见一次，其余不可见",

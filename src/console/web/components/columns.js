@@ -24,7 +24,7 @@ export const BROKER_COLUMNS = [
   [t`Version`, (row) => row.serverVersion ?? row.version ?? "–"],
   figure(t`In/s`, "inRate", rate),
   figure(t`Out/s`, "outRate", rate),
-  figure(t`Behind`, "behindBytes", bytes),
+  figure(t`Replication lag`, "behindBytes", bytes),
   figure(t`Disk`, "diskUsed", disk),
 ];
 
@@ -39,7 +39,7 @@ export const TOPIC_COLUMNS = {
   messages: figure(t`Stored`, "messages"),
   inRate: figure(t`In/s`, "inRate", rate),
   spark: [t`Trend`, (row) => sparkline(row.spark)],
-  retention: figure(t`Kept for`, "retentionHours", (hours) => seconds(hours * 3600)),
+  retention: figure(t`Retention`, "retentionHours", (hours) => seconds(hours * 3600)),
   lastWrite: figure(t`Last write`, "lastWrite", time),
 };
 

@@ -54,7 +54,7 @@ export function waterfall(title, steps, { whoTitle, timeOf, below }) {
     return bar(0.01 + to - from, `span ${step.tone ?? "between"}`, from);
   }
   const rows = table(
-    t`Life`,
+    t`Trace`,
     steps.map((step, key) => ({ key, step })),
     [
       [t`Event`, ({ name, tone }) => (tone ? badge(name, tone) : h("span.dim", name))],
@@ -68,7 +68,7 @@ export function waterfall(title, steps, { whoTitle, timeOf, below }) {
   const href = `data:application/json,${encodeURIComponent(traceOf(title, steps, begin))}`;
   const download = `${title.replace(/[^\w-]/g, "-")}.trace.json`;
   return card(
-    t`Life`,
+    t`Trace`,
     [rows, below],
     h("small", t`The bars shorten long times.`),
     h("a.button", { href, download }, t`Export as a trace`),

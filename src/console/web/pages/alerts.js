@@ -15,7 +15,7 @@ const MEASURES = {
   lagSeconds: t`A group's lag, in seconds`,
   deadLetters: t`A group's dead letters`,
   diskPercent: t`A broker's disk, in percent`,
-  behindBytes: t`A replica's distance, in bytes`,
+  behindBytes: t`Replication lag, in bytes`,
 };
 const hasLimit = ({ when }) => when !== "error" && when !== "warning";
 
@@ -27,10 +27,10 @@ function editRule(old) {
     view: () =>
       fields(
         !old && field(values, "name", t`Name`, { required: true }),
-        field(values, "subject", t`Of`, { required: true, hint: t`A name, or its begin with *` }),
+        field(values, "subject", t`Of`, { required: true, hint: t`A name, or a prefix with *` }),
         field(values, "when", t`When`, { options: Object.entries(MEASURES) }),
         hasLimit(values) && field(values, "above", t`Above`, { min: 0 }),
-        field(values, "forSeconds", t`For so many seconds`, { min: 0 }),
+        field(values, "forSeconds", t`Duration in seconds`, { min: 0 }),
       ),
     request: () => [
       "PUT",
@@ -69,7 +69,7 @@ function delivery(webhook) {
     return notice(
       "info",
       t`Alerts are only shown here and logged.`,
-      t`Start the Console with --webhook URL to be told.`,
+      t`For notifications, start the Console with --webhook URL.`,
     );
   const { server, delivered, dropped, why } = webhook;
   return notice(

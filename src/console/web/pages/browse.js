@@ -18,7 +18,7 @@ export const messageTable = (items, withTopic, more = [], empty = t`No messages.
     [
       [t`Time`, (row) => link(exactTime(row.stored), pathOf(row.place))],
       withTopic && [t`Topic`, (row) => topicLink(row.topic)],
-      [t`Place`, (row) => `${row.broker}/${row.queue}@${row.offset}`, "dim"],
+      [t`Queue / offset`, (row) => `${row.broker}/${row.queue}@${row.offset}`, "dim"],
       plain(t`Tag`, "tag", "cut"),
       [t`Keys`, (row) => row.keys.join(" "), "cut"],
       [
@@ -41,7 +41,7 @@ export const filterFields = () => [
   input("filter", t`Filter`, {
     type: "search",
     class: "grow",
-    placeholder: t`Tags as a || b, or a condition as price > 5`,
+    placeholder: t`Tags (a || b) or a SQL filter (price > 5)`,
   }),
 ];
 const bodyField = () => input("body", t`Text in the body`, { maxlength: 1000 });

@@ -9,7 +9,7 @@ import { t } from "../words.js";
 import { filterFields, filterOf } from "./browse.js";
 
 const COLUMNS = [
-  [t`Condition`, ({ depth, text }) => h("code", "· ".repeat(depth), text), "prose"],
+  [t`SQL filter`, ({ depth, text }) => h("code", "· ".repeat(depth), text), "prose"],
   [
     t`Result`,
     ({ holds }) =>
@@ -29,7 +29,7 @@ const COLUMNS = [
 
 export async function filterSteps(path) {
   const { query } = route();
-  const rows = ({ steps }) => table(t`Condition`, steps, COLUMNS);
+  const rows = ({ steps }) => table(t`SQL filter`, steps, COLUMNS);
   return card(t`A filter, step by step`, [
     h(
       "form.row",

@@ -37,7 +37,7 @@ function member({ role, address, up, inRate, behindBytes }) {
   if (leads({ role })) return h("small", server, up && `${t`In/s`} ${rate(inRate)}`);
   return h(
     "small.replica",
-    h("span.edge", `${t`Behind`} ${bytes(behindBytes)}`),
+    h("span.edge", `${t`Replication lag`} ${bytes(behindBytes)}`),
     h("span", server),
   );
 }

@@ -65,7 +65,7 @@ const STATES = {
   recalled: [t`Recalled`],
   consumed: [t`Consumed`, "good"],
   waiting: [t`Waiting`, "info"],
-  handed_out: [t`Handed out`, "info"],
+  handed_out: [t`In flight`, "info"],
   filtered: [t`Filtered out`],
   retrying: [t`Retry`, "warn"],
   dead: [t`Dead letter`, "bad"],
@@ -75,15 +75,15 @@ const STATES = {
 const SPANS = {
   network: [t`Network`, t`From the producer into the broker's log, by the clocks of both`],
   answer: [t`Answer`, t`Flush and replicas, if the send waits for them, and the way back`],
-  held: [t`Held back`, t`It waits for its time, or for its transaction`],
+  held: [t`Waiting`, t`For its delivery time, or for its transaction`],
   queued: [t`In the queue`, t`Until it is pulled, and in the consumer until the listener is free`],
-  returned: [t`Given back`, t`From the listener to the broker`],
+  returned: [t`Sent back for retry`, t`From the listener to the broker`],
   untraced: [t`Not traced`, t`In the queue and in the listener`],
 };
 const KEPT = {
   synced: [t`Synced`, "good"],
   written: [t`Written`, "info"],
-  behind: [t`Not there yet`, "warn"],
+  behind: [t`Not replicated yet`, "warn"],
   unknown: [t`unknown`],
 };
 
@@ -144,7 +144,7 @@ function standings(groups, path) {
     post(
       path,
       "consume",
-      t`Hand to a member`,
+      t`Consume directly`,
       "group",
       t`Group`,
       { group },
@@ -160,7 +160,7 @@ function standings(groups, path) {
       ({ group }) =>
         spaced([
           h("a", { href: here({ group, filter: null }) }, t`Explain the filter`),
-          action(t`Hand to a member`, () => handOver(group)),
+          action(t`Consume directly`, () => handOver(group)),
         ]),
     ],
   ]);
@@ -235,7 +235,7 @@ export async function message({ path, query }) {
           [t`Sent`, `${exactTime(shown.born)} · ${shown.bornHost}`],
           [t`Stored`, `${exactTime(shown.stored)} · ${shown.storeHost}`],
           life.kept && [
-            t`Kept`,
+            t`Replicas`,
             life.kept.map(({ address, state }) => h("", badge(...KEPT[state]), " ", address)),
           ],
           [t`Retries`, shown.retries],

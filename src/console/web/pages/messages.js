@@ -84,7 +84,7 @@ async function start() {
     );
   return [
     card(
-      t`Topics written to last`,
+      t`Recently written topics`,
       table(t`Topics`, items, [name, messages, lastWrite, [t`Messages`, ways]]),
     ),
     await waiting(),

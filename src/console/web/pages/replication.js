@@ -12,9 +12,9 @@ import { t } from "../words.js";
 
 const REPLICA_COLUMNS = [
   plain(t`Address`, "address"),
-  [t`State`, ({ inSync }) => (inSync ? badge(t`In sync`, "good") : badge(t`Behind`, "warn"))],
+  [t`State`, ({ inSync }) => (inSync ? badge(t`In sync`, "good") : badge(t`Out of sync`, "warn"))],
   figure(t`Offset`, "offset"),
-  figure(t`Behind`, "behindBytes", bytes),
+  figure(t`Replication lag`, "behindBytes", bytes),
 ];
 
 const PEER_COLUMNS = [
@@ -35,7 +35,7 @@ function promote({ address, behindBytes }) {
       notice(
         "warning",
         t`What the former master alone had is lost. Make sure that it has stopped.`,
-        behindBytes > 0 && `${t`Behind`}: ${bytes(behindBytes)}`,
+        behindBytes > 0 && `${t`Replication lag`}: ${bytes(behindBytes)}`,
       ),
       field(set, "brokerRole", t`Role`, { options: ["ASYNC_MASTER", "SYNC_MASTER"] }),
     ],
@@ -45,7 +45,7 @@ function promote({ address, behindBytes }) {
 
 async function distance({ address }) {
   const past = await history("broker", address);
-  return card(`${t`Behind`}: ${address}`, chart(past, { behindBytes: t`Behind` }, bytes));
+  return card(`${t`Replication lag`}: ${address}`, chart(past, { behindBytes: "" }, bytes));
 }
 
 export async function replication(broker) {
@@ -66,7 +66,7 @@ export async function replication(broker) {
           [t`Mode`, mode],
           [t`End of the log`, count(logEnd)],
           term != null && [t`Term`, term],
-          master && [t`Follows`, master],
+          master && [t`Replicates from`, master],
         ]),
         orphaned && adminAction(t`Make it the master`, () => promote(broker)),
       ),

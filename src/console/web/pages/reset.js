@@ -76,7 +76,7 @@ export function resetOffsets({ name, topics, members }) {
   const targets = [
     ["time", t`A time`],
     ["earliest", t`The oldest message`],
-    ["latest", t`The end: skip all that waits`],
+    ["latest", t`The end: skip the backlog`],
     ["group", t`Where another group is`],
   ];
   let preview = {};

@@ -8,8 +8,8 @@ import { t } from "../words.js";
 
 const TYPES = {
   LEVELS: t`The broker's delay levels`,
-  EXPONENTIAL: t`Growing waits`,
-  CUSTOMIZED: t`A list of waits`,
+  EXPONENTIAL: t`Exponential backoff`,
+  CUSTOMIZED: t`Custom delays`,
 };
 
 function edit(
@@ -29,12 +29,12 @@ function edit(
       fields(
         field(values, "type", t`Type`, { options: Object.entries(TYPES) }),
         values.type === "EXPONENTIAL" && [
-          field(values, "initial", t`First wait in ms`, { min: 1 }),
-          field(values, "multiplier", t`Factor`, { min: 1 }),
-          field(values, "max", t`Longest wait in ms`, { min: 1 }),
+          field(values, "initial", t`First delay in ms`, { min: 1 }),
+          field(values, "multiplier", t`Multiplier`, { min: 1 }),
+          field(values, "max", t`Longest delay in ms`, { min: 1 }),
         ],
         values.type === "CUSTOMIZED" &&
-          field(values, "waits", t`Waits in ms`, { hint: t`The last one repeats.` }),
+          field(values, "waits", t`Delays in ms`, { hint: t`The last one repeats.` }),
       ),
     request: () => ["PUT", ["groups", name, "retries"], body()],
   });

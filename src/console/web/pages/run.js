@@ -44,7 +44,7 @@ function newViewer(run, recording) {
       [t`The cluster then`, href([""], { at: stateAt(recording, event.t) })],
       ...messages
         .slice(0, 3)
-        .map((name) => [t`Life of ${name}`, href(["run", "messages"], { q: name, at: null })]),
+        .map((name) => [t`Trace of ${name}`, href(["run", "messages"], { q: name, at: null })]),
     ],
   });
   return viewer;
@@ -58,7 +58,7 @@ const INVARIANTS = [
   ["I5", t`Committed offsets lie behind what was handled, and are kept`],
   ["I6", t`Every message reaches every group that wants it`],
   ["I8", t`An orderly group handles a queue in its order`],
-  ["I9", t`What waits for its time comes then, and once`],
+  ["I9", t`A delayed message is delivered on time, and once`],
   ["I10", t`What was committed is visible once, and nothing else`],
   ["I11", t`A term has one leader, and replicas have equal logs`, true],
   ["I13", t`Servers start and stay`],
@@ -99,7 +99,7 @@ async function invariants(run) {
           ({ broken }) => (broken ? badge(t`Broken`, "bad") : badge(t`No violation`, "good")),
         ],
         [t`Time`, ({ broken }) => broken && eventLink(broken), "number"],
-        [t`Demands`, (row) => [demands.get(row.name), h("p", cause(row))], "prose"],
+        [t`Requires`, (row) => [demands.get(row.name), h("p", cause(row))], "prose"],
       ]),
       h(
         "small",

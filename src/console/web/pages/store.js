@@ -102,10 +102,10 @@ export async function store(address) {
   const behind = (position) => bytes(position && Number(BigInt(shown.written) - BigInt(position)));
   return [
     tiles(
-      [t`Begin of the log`, count(shown.min)],
+      [t`Start of the log`, count(shown.min)],
       [t`End of the log`, count(shown.written)],
       [t`Not synced`, behind(shown.flushed)],
-      [t`In no queue yet`, behind(shown.dispatched)],
+      [t`Not dispatched`, behind(shown.dispatched)],
       [t`Not indexed`, behind(shown.indexed)],
     ),
     h(

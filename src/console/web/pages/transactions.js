@@ -19,7 +19,7 @@ export async function transactions(address) {
       figure(t`Checks`, "checks"),
       mayChange() && checkColumn,
     ]),
-    link(t`Marks of ended ones`, ["topics", "RMQ_SYS_TRANS_OP_HALF_TOPIC", "messages"]),
+    link(t`Commit and rollback records`, ["topics", "RMQ_SYS_TRANS_OP_HALF_TOPIC", "messages"]),
     link(t`Given up`, ["topics", "TRANS_CHECK_MAX_TIME_TOPIC", "messages"]),
   );
 }
