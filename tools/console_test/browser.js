@@ -58,7 +58,7 @@ export function journey(name, steps) {
           [url, mayAsk].some((own) => request.url().includes(own)) || troubles.push(request.url()),
       );
       await watchApi(page, troubles);
-      await page.goto(`${url}#/${route}`);
+      await page.goto(route.startsWith("#") ? url + route : `${url}#/${route}`);
       await page.locator("h1").waitFor();
       return page;
     }
