@@ -123,7 +123,7 @@ rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_mem
 
 # What Prometheus and probes see of them.
 rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
-  DEPS rmq::harness rmq::metrics_for_test)
+  DEPS rmq::harness rmq::metrics_for_test rmq::tls)
 target_compile_definitions(monitoring_test PRIVATE RMQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # Our mqadmin in front of a cluster.

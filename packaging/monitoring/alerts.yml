@@ -88,6 +88,10 @@ groups:
         expr: rocketmq_storage_damaged_bytes > 0
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} can't read messages that it has acknowledged"}
+      - alert: RocketMQCertificateExpires
+        expr: rocketmq_tls_certificate_expiry_time_seconds - time() < 14 * 86400
+        labels: {severity: warning}
+        annotations: {summary: "the certificate of {{ $labels.instance }} has less than 14 days left; replace its files"}
       - alert: RocketMQGroupLags
         expr: max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency_milliseconds) > 600000
         for: 5m

@@ -383,3 +383,18 @@ tests:
           - exp_labels: {severity: warning, cluster: c, consumer_group: shipping, topic: orders}
             exp_annotations: {summary: "shipping has given up messages of orders"}
       - {eval_time: 46m, alertname: RocketMQDeadLetters, exp_alerts: []}
+
+  - name: a certificate fires from 14 days before its end until it is renewed
+    interval: 1m
+    input_series:
+      # It ends 14 days and 10 minutes after the first sample.
+      - series: 'rocketmq_tls_certificate_expiry_time_seconds{job="rocketmq",instance="a:5557"}'
+        values: 1210200x19 7776000x10
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RocketMQCertificateExpires, exp_alerts: []}
+      - eval_time: 11m
+        alertname: RocketMQCertificateExpires
+        exp_alerts:
+          - exp_labels: {severity: warning, job: rocketmq, instance: "a:5557"}
+            exp_annotations: {summary: "the certificate of a:5557 has less than 14 days left; replace its files"}
+      - {eval_time: 21m, alertname: RocketMQCertificateExpires, exp_alerts: []}

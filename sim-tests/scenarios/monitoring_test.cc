@@ -8,6 +8,7 @@
 #include "metrics/scrape_for_test.h"
 #include "namesrv/name_server.h"
 #include "scenarios/replica_scenario.h"
+#include "tls/tls_network.h"
 
 namespace rmq::simtest {
 namespace {
@@ -143,6 +144,47 @@ SIM_TEST(Monitoring, ALoneBrokerExpectsNoReplica) {
   WatchedGroup lone(ctx, sim, GroupMode::kAsyncMaster, 1);
   lone.Begin();
   EXPECT_EQ(lone.Scrape(0).Sum("rocketmq_replicas_expected"), 0);
+}
+
+// METRICS-21.
+SIM_TEST(Monitoring, AServerTellsWhenItsConfiguredCertificateExpires) {
+  sim::Machine& machine = sim.AddMachine("watched-namesrv");
+  // Returns the expiry. A self-made certificate is valid for 3650 days.
+  const auto write_certificate = [&](int64_t days_left) {
+    constexpr int64_t kDay = 86'400;
+    const int64_t expiry = sim.runtime().clock().WallNow().ms / 1000 + days_left * kDay;
+    const tls::Identity identity =
+        tls::MakeIdentity("mq", WallTime{(expiry - 3650 * kDay) * 1000}).value();
+    machine.disk().WriteFile("/mq.pem", identity.certificates);
+    machine.disk().WriteFile("/mq.key", identity.key);
+    return static_cast<double>(expiry);
+  };
+  const auto start = [&](const std::vector<tls::Option>& options) -> sim::Process& {
+    return sim.Start(machine, "namesrv", [options](Context& own, runtime::Runtime& world) {
+      const auto settings = tls::ReadSettings(own, world.files(), tls::Role::kServer, options);
+      (void)tls::RunWithTls(own, world, tls::Role::kServer, settings.value(),
+                            [&](runtime::Runtime& secured) {
+                              return namesrv::RunNameServer(
+                                  own, secured, {.overrides = {{"metricsExporterType", "PROM"}}});
+                            });
+    });
+  };
+  const auto exported = [&] {
+    ctx.SleepFor(2 * tls::kRefreshInterval).value();
+    return metrics::Scrape(ctx, sim.runtime(), {machine.ip(), 5558})
+        .Sum("rocketmq_tls_certificate_expiry_time_seconds");
+  };
+  sim::Process& self_made = start({});
+  EXPECT_EQ(exported(), std::nullopt);
+  sim.Kill(self_made);
+
+  const double first = write_certificate(7);
+  sim::Process& configured = start({{.key = "tls.server.certPath", .value = "/mq.pem"},
+                                    {.key = "tls.server.keyPath", .value = "/mq.key"}});
+  EXPECT_EQ(exported(), first);
+  const double renewed = write_certificate(90);
+  EXPECT_EQ(exported(), renewed);
+  sim.Kill(configured);
 }
 
 // Without the ends that the series of a histogram have.

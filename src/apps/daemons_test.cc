@@ -156,6 +156,14 @@ TEST_F(Daemons, TakeUseTlsFromTheirFileAndReadTheFilesForItAtTheStart) {
   }
 }
 
+// TLS-6.
+TEST_F(Daemons, WarnIfUseTlsTurnsTlsOff) {
+  Write("a.conf", "useTLS=false\n");
+  const auto warning = HasSubstr("a.conf:1: useTLS=false wins over tls.enable=true");
+  EXPECT_THAT(OutputOf("JAVA_OPT=-Dtls.enable=true mqnamesrv -p -c a.conf"), warning);
+  EXPECT_THAT(OutputOf("mqnamesrv -p -c a.conf"), testing::Not(warning));
+}
+
 // What the server at `address` sends for `request`, up to `end`; else the error.
 std::string AnswerOf(Context& ctx, runtime::Runtime& world, const tls::Settings& settings,
                      const std::string& address, std::string_view request, std::string_view end) {

@@ -85,6 +85,7 @@ Result<void> Settings::Read(Context& ctx, const Sources& sources) {
 
 Result<void> Settings::Read(Context& ctx, Sources sources, const Launch& launch) {
   runtime::SecureNetwork* const secure = runtime::SecureNetwork::Of(runtime_.network());
+  const bool tls_was_enabled = secure != nullptr && secure->use_tls();
   AddProcessKeys(schema_, launch.log, log_, secure == nullptr ? nullptr : &secure->use_tls());
   configure_log_ = launch.configure_log;
   log_.follower.Connect([this] { ConfigureLog(); });
@@ -95,6 +96,12 @@ Result<void> Settings::Read(Context& ctx, Sources sources, const Launch& launch)
                               launch.flags.end());
   Result<void> read = Read(ctx, sources);
   ConfigureLog();  // Also after a failure: its report is a line of the log.
+  if (read.has_value() && tls_was_enabled && !secure->use_tls()) {
+    RMQ_LOG(runtime_.log(), kWarn, area_,
+            "{}: useTLS=false wins over tls.enable=true, so this server's calls are not encrypted: "
+            "remove useTLS",
+            schema_.Find("useTLS")->place);
+  }
   if (read.has_value() && secure != nullptr) return secure->PrepareDialing(ctx);
   return read;
 }

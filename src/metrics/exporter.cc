@@ -96,6 +96,15 @@ void MeasureProcess(const ProcessUsage& usage, Page& page) {
       .Add(usage.max_descriptor_count);
 }
 
+// METRICS-21.
+void MeasureCertificate(runtime::Network& network, Page& page) {
+  Family& family = page.Gauge("rocketmq_tls_certificate_expiry_time_seconds",
+                              "When the configured certificate expires, in Unix time.");
+  const runtime::SecureNetwork* secure = runtime::SecureNetwork::Of(network);
+  if (secure == nullptr) return;
+  if (const auto expiry = secure->CertificateExpiry()) family.Add(expiry->ms / 1000);
+}
+
 }  // namespace
 
 Exporter::Exporter(runtime::Runtime& runtime, Source& source)
@@ -184,6 +193,7 @@ Result<std::string> Exporter::Scrape(Context& ctx, bool gzip) {
       .Add(started_.ms / 1000);
   page->Gauge("rocketmq_build_info", "1, with the version of the server.")
       .Add(1, Labels({{"version", kVersion}}));
+  MeasureCertificate(runtime_.network(), *page);
   RMQ_TRY(source_.Measure(ctx, *page));
   Result<std::string> text;
   ctx.executor().Offload(ctx, [&] {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "runtime/network.h"
@@ -28,6 +29,8 @@ class SecureNetwork : public Network {
   [[nodiscard]] virtual bool Enforces(Protocol protocol) const = 0;
   // Whether `accepted`, a stream of one of its listeners, has completed a handshake.
   [[nodiscard]] virtual bool IsEncrypted(const Stream& accepted) const = 0;
+  // When the certificate of its ports expires. Empty: none is configured.
+  [[nodiscard]] virtual std::optional<WallTime> CertificateExpiry() const = 0;
 
   // The field of the key useTLS: whether calls to RocketMQ's servers use TLS.
   virtual bool& use_tls() = 0;

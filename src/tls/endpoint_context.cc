@@ -243,6 +243,18 @@ Result<EndpointContext> EndpointContext::Create(const Policy& policy, const Iden
   return made;
 }
 
+std::optional<WallTime> EndpointContext::Expiry() const {
+  const X509* own = SSL_CTX_get0_certificate(native());
+  const Owned<ASN1_TIME, ASN1_TIME_free> epoch(ASN1_TIME_set(nullptr, 0));
+  int day_count = 0;
+  int second_count = 0;
+  if (own == nullptr || epoch == nullptr ||
+      ASN1_TIME_diff(&day_count, &second_count, epoch.get(), X509_get0_notAfter(own)) != 1) {
+    return std::nullopt;
+  }
+  return WallTime{(hours(24) * day_count + seconds(second_count)) / milliseconds(1)};
+}
+
 Result<EndpointContext> EndpointContext::ForTrustingClient() {
   return Create({.checks_certificate = false, .h2 = true}, {}, "");
 }

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,6 +63,8 @@ class EndpointContext {
   [[nodiscard]] bool checks_host() const { return checks_host_; }
   // Of its own certificate: the subject and the end of its validity.
   [[nodiscard]] const std::string& description() const { return description_; }
+  // The end of that validity. Empty: it has no certificate.
+  [[nodiscard]] std::optional<WallTime> Expiry() const;
   [[nodiscard]] ssl_ctx_st* native() const { return context_.get(); }
 
  private:

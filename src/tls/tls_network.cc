@@ -101,6 +101,12 @@ bool TlsNetwork::IsEncrypted(const runtime::Stream& accepted) const {
   return ours != nullptr && ours->encrypted();
 }
 
+std::optional<WallTime> TlsNetwork::CertificateExpiry() const {
+  const std::optional<EndpointContext>& context = server_.context();
+  if (settings_.server.certificate.path.empty() || !context.has_value()) return std::nullopt;
+  return context->Expiry();
+}
+
 Credentials* TlsNetwork::CredentialsFor(Protocol protocol) {
   if (protocol == Protocol::kHttp) return &webhook_;
   const bool exempt =

@@ -119,6 +119,9 @@ class TappedRuntime final : public runtime::ForwardingRuntime, public runtime::S
   [[nodiscard]] bool Enforces(Protocol protocol) const override {
     return tap_.network.Enforces(protocol);
   }
+  [[nodiscard]] std::optional<WallTime> CertificateExpiry() const override {
+    return tap_.network.CertificateExpiry();
+  }
   bool& use_tls() override { return tap_.network.use_tls(); }
   Result<void> PrepareDialing(Context& ctx) override { return tap_.network.PrepareDialing(ctx); }
   Result<std::unique_ptr<runtime::Listener>> Listen(Context& ctx, Endpoint at) override {
