@@ -171,11 +171,13 @@ http::Response Exporter::Answer(Context& ctx, const http::Request& request) {
   if (request.path != "/metrics" && request.path != "/") {
     return http::TextResponse(404, "there are /metrics, /livez and /readyz\n");
   }
-  const bool gzip = http::AcceptsGzip(request);
+  // Scanners take a compressed root page for open to BREACH.
+  const bool gzip = request.path == "/metrics" && http::AcceptsGzip(request);
   Result<std::string> text = Scrape(ctx, gzip);
   if (!text.has_value()) return http::TextResponse(503, text.error().ToString() + "\n");
   http::Response response{.headers = {{"Content-Type", "text/plain; version=0.0.4; charset=utf-8"}},
                           .body = *std::move(text)};
+  response.headers.emplace_back("X-Content-Type-Options", "nosniff");
   response.headers.emplace_back("Vary", "Accept-Encoding");
   if (gzip) response.headers.emplace_back("Content-Encoding", "gzip");
   return response;

@@ -125,6 +125,9 @@ SIM_TEST(Exporter, CompressesForThoseWhoAsk) {
   http::Reply packed =
       http::Get(ctx, sim.runtime(), daemon.at, "/metrics", {{"Accept-Encoding", "gzip"}}).value();
   EXPECT_EQ(packed.header("Content-Encoding"), "gzip");
+  EXPECT_EQ(packed.header("X-Content-Type-Options"), "nosniff");
+  EXPECT_EQ(http::Get(ctx, sim.runtime(), daemon.at, "/", {{"Accept-Encoding", "gzip"}})->body,
+            plain);
   EXPECT_EQ(
       http::Get(ctx, sim.runtime(), daemon.at, "/metrics", {{"Accept-Encoding", "gzip;q=0"}})->body,
       plain);
