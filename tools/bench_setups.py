@@ -50,7 +50,8 @@ class SecuredServers:
         first_user = dict(zip(("username", "password"), ADMIN.values(), strict=True))
         access = {"authenticationEnabled": "true", "authorizationEnabled": "true",
                   "initAuthenticationUser": json.dumps(first_user)}
-        self.servers = servers.OurServers(directory, binaries, {**keys, **(access if signed else {})})
+        all_keys = {**keys, **access} if signed else keys
+        self.servers = servers.OurServers(directory, binaries, all_keys)
         self.address: str = self.servers.address
         self.running = contextlib.ExitStack()
 

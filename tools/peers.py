@@ -88,7 +88,8 @@ class Nats(Peer):
         config = self.directory / "nats.conf"
         sync = "sync_interval: always" if self.synced else ""
         config.write_text(f'listen: "{self.address}"\n'
-                          f'jetstream {{\nstore_dir: "{self.directory}"\n{sync}\n}}\n{self.cluster}')
+                          f'jetstream {{\nstore_dir: "{self.directory}"\n{sync}\n}}\n'
+                          f"{self.cluster}")
         return [self.program, "-c", config]
 
 
