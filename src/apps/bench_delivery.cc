@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <set>
 
 #include "apps/process_stats.h"
 #include "client/push_consumer.h"
@@ -16,26 +17,27 @@ constexpr milliseconds kPace{1};  // What is due within it is sent at once.
 constexpr milliseconds kTimeBetweenProbes{20};
 constexpr seconds kMostWait{60};
 constexpr size_t kMostInFlight = size_t{1} << 16U;
-// Nanoseconds from the measurement's making to the send. A probe has none.
-constexpr std::string_view kSentAtProperty = "t";
+constexpr std::string_view kProbe = "probe";
 
 class Delivery {
  public:
-  Delivery(Tick now, client::Message message) : origin_(now), message_(std::move(message)) {}
+  Delivery(Tick now, std::string stamp, client::Message message)
+      : origin_(now), stamp_(std::move(stamp)), message_(std::move(message)) {
+    message_.properties.Set(stamp_, kProbe);
+  }
 
   void Received(Tick now, const client::MessageExt& message) {
-    probed_[static_cast<size_t>(message.queue.queue_id) % probed_.size()] = true;
-    const std::string_view text = message.properties.Find(kSentAtProperty).value_or("");
+    const std::string_view text = message.properties.Find(stamp_).value_or("");
+    if (text == kProbe) probed_.insert(message.queue);
     int64_t sent_at = 0;
     if (std::from_chars(text.begin(), text.end(), sent_at).ec != std::errc()) return;
     measured_.latencies_ns.push_back((now - origin_).count() - sent_at);
     if (IsComplete()) complete_.NotifyAll();
   }
 
-  // Returns when the group reads each queue.
+  // Returns when the group has read what each queue had before.
   Result<void> Probe(Context& ctx, client::Producer& producer, size_t queues) {
-    probed_.assign(queues, false);
-    while (std::ranges::find(probed_, false) != probed_.end()) {
+    while (probed_.size() < queues) {
       RMQ_TRY(producer.Send(ctx, message_));
       RMQ_TRY(ctx.SleepFor(kTimeBetweenProbes));
     }
@@ -61,7 +63,7 @@ class Delivery {
  private:
   void Send(Tick now, client::Producer& producer) {
     client::Message message = message_;
-    message.properties.Set(kSentAtProperty, fmt::to_string((now - origin_).count()));
+    message.properties.Set(stamp_, fmt::to_string((now - origin_).count()));
     const Result<void> begun =
         producer.SendAsync(std::move(message), {}, [this](const Result<client::SendResult>& sent) {
           --in_flight_;
@@ -78,8 +80,10 @@ class Delivery {
   }
 
   Tick origin_;
+  // A property that only this run sets: kProbe, or the nanoseconds from origin_ to the send.
+  std::string stamp_;
   client::Message message_;
-  std::vector<bool> probed_ = {false};
+  std::set<MessageQueue> probed_;
   int64_t in_flight_ = 0;
   Measured measured_;
   runtime::Condition complete_;
@@ -89,14 +93,13 @@ class Delivery {
 
 Result<Measured> MeasureDelivery(Context& ctx, client::ClientInstance& client, const Load& load,
                                  int64_t rate) {
-  Delivery delivery(ctx.Now(), MessageOf(client, load));
+  const client::PushConsumerOptions options = ConsumerOptionsOf(client, load);
+  Delivery delivery(ctx.Now(), options.group, MessageOf(client, load));
   const auto listener = [&](Context& own, std::span<const client::MessagePtr> messages,
                             client::ConsumeContext&) {
     for (const client::MessagePtr& message : messages) delivery.Received(own.Now(), *message);
     return client::ConsumeResult::kSuccess;
   };
-  client::PushConsumerOptions options = ConsumerOptionsOf(client, load);
-  options.from = wire::ConsumeFromWhere::kLastOffset;
   RMQ_TRY(const auto consumer, client::PushConsumer::Create(client, options, listener));
   RMQ_TRY(const auto producer, client::Producer::Create(client, {.group = "bench",
                                                                  .max_async_count = kMostInFlight,
@@ -106,7 +109,7 @@ Result<Measured> MeasureDelivery(Context& ctx, client::ClientInstance& client, c
     RMQ_TRY(consumer->Subscribe(load.topic, "*"));
     RMQ_TRY(consumer->Start(patient));
     RMQ_TRY(const client::RoutePtr route, client.routes().Get(patient, load.topic));
-    RMQ_TRY(delivery.Probe(patient, *producer, std::max<size_t>(route->read_queues().size(), 1)));
+    RMQ_TRY(delivery.Probe(patient, *producer, route->read_queues().size()));
     return delivery.Run(ctx, *producer, load, rate);
   };
   Result<Measured> measured = measure();
