@@ -61,6 +61,8 @@ journey("row 7: a DLedger group shows its new leader, in a later term", async (o
   const term = async () => +(await page.locator('dt:text-is("Term") + dd').innerText());
   const leader = row(page, "raft", "leader", "Up");
   await until(async () => (await row(page, "raft", "follower").count()) === 2);
+  // A new member that has not caught up can't help to elect a successor (DLEDGER-3).
+  await sees(card(page, "Map"), /2 of 2 replicas in sync/);
   const first = await leader.locator("td", { hasText: "127.0.0.1" }).innerText();
   await follow(leader, "raft");
   const before = await term();
