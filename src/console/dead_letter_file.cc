@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <ranges>
+
 #include "client/admin.h"
 #include "runtime/replace_file.h"
 

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/assert.h"
+#include "base/marks.h"
 #include "runtime/acceptor.h"
 #include "runtime/mutex.h"
 #include "runtime/secure_network.h"

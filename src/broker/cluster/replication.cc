@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "access/signature.h"
 #include "broker/cluster/java_tables.h"
 #include "broker/cluster/peers.h"
 #include "ha/log_repair.h"
