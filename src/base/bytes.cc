@@ -30,8 +30,9 @@ Bytes Bytes::Sub(size_t at, size_t size) const {
 }
 
 void Bytes::Release() {
-  if (block_ == nullptr) return;
-  if (block_->count.fetch_sub(1, std::memory_order_acq_rel) == 1) {
+  // The only owner needs no atomic decrement.
+  if (block_->count.load(std::memory_order_acquire) == 1 ||
+      block_->count.fetch_sub(1, std::memory_order_acq_rel) == 1) {
     block_->~Block();
     ::operator delete(block_);
   }

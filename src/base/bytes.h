@@ -73,7 +73,9 @@ class Bytes {
     std::swap(view_, other.view_);
     return *this;
   }
-  ~Bytes() { Release(); }
+  ~Bytes() {
+    if (block_ != nullptr) Release();
+  }
 
   Slice view() const { return view_; }
   std::string_view text() const { return AsText(view_); }

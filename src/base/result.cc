@@ -40,6 +40,21 @@ std::string_view ErrorCodeName(ErrorCode code) {
   return "Unknown";
 }
 
+Error::Error(ErrorCode code) : code_(code) {}
+Error::Error(ErrorCode code, std::string message) : code_(code), message_(std::move(message)) {}
+Error::Error(const Error& other) = default;
+Error::Error(Error&& other) noexcept = default;
+Error& Error::operator=(const Error& other) = default;
+Error& Error::operator=(Error&& other) noexcept = default;
+Error::~Error() = default;
+
+std::unexpected<Error> Fail(ErrorCode code, std::string message) {
+  return std::unexpected<Error>(Error(code, std::move(message)));
+}
+std::unexpected<Error> Fail(Error error) {
+  return std::unexpected<Error>(std::move(error));
+}
+
 std::string Error::ToString() const {
   if (message_.empty()) return std::string(ErrorCodeName(code_));
   return fmt::format("{}: {}", ErrorCodeName(code_), message_);

@@ -35,9 +35,15 @@ std::string_view ErrorCodeName(ErrorCode code);
 
 class [[nodiscard]] Error {
  public:
-  explicit Error(ErrorCode code) : code_(code) {}
+  explicit Error(ErrorCode code);
   // `message` names operation, object and values: "index 0001: read slot 7: EIO".
-  Error(ErrorCode code, std::string message) : code_(code), message_(std::move(message)) {}
+  Error(ErrorCode code, std::string message);
+  // Not inline: each RMQ_TRY would have a copy of them.
+  Error(const Error& other);
+  Error(Error&& other) noexcept;
+  Error& operator=(const Error& other);
+  Error& operator=(Error&& other) noexcept;
+  ~Error();
 
   ErrorCode code() const { return code_; }
   const std::string& message() const { return message_; }
@@ -53,12 +59,8 @@ template <typename T>
 using Result = std::expected<T, Error>;
 
 // return Fail(ErrorCode::kNotFound, fmt::format("topic {}", name));
-inline std::unexpected<Error> Fail(ErrorCode code, std::string message = {}) {
-  return std::unexpected<Error>(Error(code, std::move(message)));
-}
-inline std::unexpected<Error> Fail(Error error) {
-  return std::unexpected<Error>(std::move(error));
-}
+std::unexpected<Error> Fail(ErrorCode code, std::string message = {});
+std::unexpected<Error> Fail(Error error);
 
 // Puts `what` in front of the message of `error`, for the caller that knows more.
 Error WithContext(Error error, std::string_view what);
