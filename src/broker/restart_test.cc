@@ -317,6 +317,28 @@ SIM_TEST(BrokerRestart, ACommitOverAnotherConnectionDoesNotTakeItsGroupBack) {
   EXPECT_EQ(Committed(pulls, broker, "G", "T", 0), 12);
 }
 
+// BROKER-113.
+SIM_TEST(BrokerRestart, AMemberKeepsItsProgressOnItsOtherConnection) {
+  TestBroker broker(sim);
+  TestClient detour(ctx, sim);
+  LoseFiveOfTen(ctx, broker, detour);
+  TestClient direct(ctx, sim);
+  TestClient away(ctx, sim);
+  detour.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("member", "G", "T")));
+  direct.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("member", "G", "T")));
+  away.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("away", "G", "T")));
+  ASSERT_EQ(detour.CodeOf(broker, PullRequestOf({.offset = 5, .count = 4})),
+            ResponseCode::kSuccess);
+
+  away.Ask(broker, CommitRequest("G", "T", 0, 8));
+  EXPECT_EQ(Committed(direct, broker, "G", "T", 0), 5);
+  direct.Ask(broker, CommitRequest("G", "T", 0, 7));
+  EXPECT_EQ(Committed(direct, broker, "G", "T", 0), 7);
+  EXPECT_EQ(Number(away.Ask(broker, PullRequestOf({.offset = 9})), "nextBeginOffset"), 7);
+  EXPECT_EQ(Number(direct.Ask(broker, PullRequestOf({.offset = 10})), "nextBeginOffset"), 9);
+  EXPECT_EQ(direct.CodeOf(broker, PullRequestOf({.offset = 9})), ResponseCode::kSuccess);
+}
+
 // BROKER-55: an operator has had enough of losses.
 SIM_TEST(BrokerRestart, SendsReadersBackThoughItSyncsFromNowOn) {
   TestBroker broker(sim);

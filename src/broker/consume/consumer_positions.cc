@@ -2,7 +2,45 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 namespace rmq::broker {
+namespace {
+
+// Empty if no heartbeat of the group has come over `connection`.
+std::string_view ClientIdAt(const ConsumerGroup& group, uint64_t connection) {
+  for (const auto& [client_id, channel] : group.members) {
+    if (channel.connection->id() == connection) return client_id;
+  }
+  return {};
+}
+
+// The last pull of the queue, if the same client has sent it over another connection; else null.
+const ConsumerGroup::Pull* OwnPullElsewhere(const ConsumerGroup& group, const QueueReader& reader) {
+  const auto topic = group.pulls.find(reader.topic);
+  if (topic == group.pulls.end()) return nullptr;
+  const auto pull = topic->second.find(reader.queue_id);
+  if (pull == topic->second.end() || pull->second.connection == reader.connection) return nullptr;
+  const std::string_view client_id = ClientIdAt(group, reader.connection);
+  const bool is_own = !client_id.empty() && client_id == ClientIdAt(group, pull->second.connection);
+  return is_own ? &pull->second : nullptr;
+}
+
+}  // namespace
+
+// BROKER-113.
+std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& reader) const {
+  const auto committed = offsets_.Find(reader.group, reader.topic, reader.queue_id);
+  if (!MayTakeBack(reader.topic)) return committed;
+  const ConsumerGroup* group = clients_.FindConsumers(reader.group);
+  const ConsumerGroup::Pull* pull = group == nullptr ? nullptr : OwnPullElsewhere(*group, reader);
+  if (pull == nullptr) return committed;
+  // That pull may be older than the loss.
+  const QueueOffset read =
+      recovered_ends_.Trusted(reader.group, pull->connection, reader.topic, reader.queue_id,
+                              pull->from, committed, clock_.Now());
+  return std::max(read, committed.value_or(read));
+}
 
 // A commit beyond the end of the queue would skip messages to come (museum M03).
 Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset,
@@ -16,9 +54,8 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
                 fmt::format("offset {} of {} queue {} is outside of 0 to {}", offset, topic,
                             queue_id, max));
   }
-  const QueueOffset trusted =
-      recovered_ends_.Trusted(group, connection, topic, queue_id, QueueOffset{offset},
-                              offsets_.Find(group, topic, queue_id), now);
+  const QueueOffset trusted = recovered_ends_.Trusted(
+      group, connection, topic, queue_id, QueueOffset{offset}, KnownProgress(reader), now);
   offsets_.Commit(group, topic, queue_id, trusted);
   return {};
 }
@@ -32,8 +69,7 @@ std::optional<QueueOffset> ConsumerPositions::TakeBack(std::string_view name,
                                                        const QueueReader& reader,
                                                        QueueOffset from) {
   return recovered_ends_.TakeBack(name, reader.connection, reader.topic, reader.queue_id, from,
-                                  offsets_.Find(reader.group, reader.topic, reader.queue_id),
-                                  clock_.Now());
+                                  KnownProgress(reader), clock_.Now());
 }
 
 }  // namespace rmq::broker

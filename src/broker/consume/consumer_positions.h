@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/tables/client_table.h"
 #include "broker/tables/consumer_offsets.h"
 #include "broker/tables/recovered_ends.h"
 #include "store/message_store.h"
@@ -25,8 +26,13 @@ class ConsumerPositions {
  public:
   // All outlive it.
   ConsumerPositions(const runtime::Clock& clock, const store::MessageStore& store,
-                    ConsumerOffsets& offsets, RecoveredEnds& recovered_ends)
-      : clock_(clock), store_(store), offsets_(offsets), recovered_ends_(recovered_ends) {}
+                    const ClientTable& clients, ConsumerOffsets& offsets,
+                    RecoveredEnds& recovered_ends)
+      : clock_(clock),
+        store_(store),
+        clients_(clients),
+        offsets_(offsets),
+        recovered_ends_(recovered_ends) {}
 
   // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54). kInvalidArgument if it
   // lies outside of the queue. `by_operator`: as ConsumerOffsets::IgnoresCommits.
@@ -49,8 +55,12 @@ class ConsumerPositions {
   }
 
  private:
+  // How far `reader` may go over a connection that has not read its queue (BROKER-53).
+  std::optional<QueueOffset> KnownProgress(const QueueReader& reader) const;
+
   const runtime::Clock& clock_;
   const store::MessageStore& store_;
+  const ClientTable& clients_;
   ConsumerOffsets& offsets_;
   RecoveredEnds& recovered_ends_;
 };

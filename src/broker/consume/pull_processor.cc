@@ -396,7 +396,9 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
                 {.messages = static_cast<uint64_t>(got->message_count),
                  .bytes = static_cast<uint64_t>(got->total_bytes)},
                 got->next_begin);
-  if (!got->messages.empty()) NoteReader(metadata_.clients(), pull, got->next_begin);
+  if (!got->messages.empty() || got->status == GetStatus::kNoMatchedMessage) {
+    NoteReader(metadata_.clients(), pull, got->next_begin);
+  }
   if (self_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
   pull.request.Reply(std::move(response), std::move(got->messages));
 }
