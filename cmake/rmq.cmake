@@ -1,4 +1,4 @@
-# The only CMake functions of the project: rmq_library, rmq_test, rmq_program and rmq_fuzz.
+# Targets are made by rmq_library, rmq_test, rmq_program and rmq_fuzz.
 # Without RMQ_TESTS they make no tests and no libraries FOR_TESTS. With RMQ_CLIENT_ONLY they also make
 # no programs.
 
@@ -85,21 +85,21 @@ function(rmq_library)
   endif()
 endfunction()
 
+# Optimizing a test takes longer than the test, and so does reading GoogleTest's headers twice.
+function(rmq_compile_as_test target)
+  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
+  set_target_properties(${target} PROPERTIES RMQ_IS_TEST ON UNITY_BUILD_BATCH_SIZE 16)
+endfunction()
+
 # rmq_test(NAME store_test SRCS a_test.cc DEPS rmq::store): a GoogleTest program, one ctest entry.
-# SHARES_NAMES: its files name different things alike, so that they can't be compiled as one.
 function(rmq_test)
   if(NOT RMQ_TESTS)
     return()
   endif()
-  cmake_parse_arguments(ARG "SHARES_NAMES" "NAME;TIMEOUT" "SRCS;DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "" "NAME;TIMEOUT" "SRCS;DEPS" ${ARGN})
   add_executable(${ARG_NAME} ${ARG_SRCS})
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS} GTest::gmock GTest::gtest_main)
-  if(ARG_SHARES_NAMES)
-    set_target_properties(${ARG_NAME} PROPERTIES UNITY_BUILD OFF)
-  endif()
-  # Optimizing a test takes longer than the test.
-  target_compile_options(${ARG_NAME} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
-  set_target_properties(${ARG_NAME} PROPERTIES RMQ_IS_TEST ON)
+  rmq_compile_as_test(${ARG_NAME})
   add_test(NAME ${ARG_NAME} COMMAND ${ARG_NAME} --gtest_brief=1)
   if(NOT ARG_TIMEOUT)
     set(ARG_TIMEOUT 300)

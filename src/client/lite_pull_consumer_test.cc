@@ -7,7 +7,7 @@
 #include "client/fake_cluster_for_test.h"
 #include "sim/sim_test.h"
 
-namespace rmq::client {
+namespace rmq::client::lite_pull_consumer_test {
 namespace {
 
 using testing::ElementsAre;
@@ -212,4 +212,4 @@ SIM_TEST(LitePullConsumer, CloseEndsAPoll) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::lite_pull_consumer_test

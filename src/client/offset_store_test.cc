@@ -6,7 +6,7 @@
 #include "client/fake_cluster_for_test.h"
 #include "sim/sim_test.h"
 
-namespace rmq::client {
+namespace rmq::client::offset_store_test {
 namespace {
 
 using wire::RequestCode;
@@ -112,4 +112,4 @@ SIM_TEST(LocalOffsets, GoBackOnlyAfterAReset) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::offset_store_test

@@ -8,7 +8,7 @@
 #include "client/push_consumer.h"
 #include "sim/sim_test.h"
 
-namespace rmq::client {
+namespace rmq::client::orderly_consumer_test {
 namespace {
 
 using testing::ElementsAre;
@@ -632,4 +632,4 @@ SIM_TEST(OrderlyConsumer, KeepsAMessageThatNobodyTakesForADeadLetter) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::orderly_consumer_test

@@ -9,7 +9,7 @@
 #include "wire/client_headers.h"
 #include "wire/json_bean.h"
 
-namespace rmq::client {
+namespace rmq::client::pull_consumer_test {
 namespace {
 
 using testing::ElementsAre;
@@ -329,4 +329,4 @@ SIM_TEST(PullConsumer, CloseEndsAPull) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::pull_consumer_test

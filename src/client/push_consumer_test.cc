@@ -19,7 +19,7 @@
 #include "wire/offset_bodies.h"
 #include "wire/offset_headers.h"
 
-namespace rmq::client {
+namespace rmq::client::push_consumer_test {
 namespace {
 
 using testing::AllOf;
@@ -1947,4 +1947,4 @@ SIM_TEST(LocalOffsets, WritesAgainWhatCouldNotBeWritten) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::push_consumer_test

@@ -10,7 +10,7 @@
 #include "sim/sim_test.h"
 #include "wire/offset_headers.h"
 
-namespace rmq::client {
+namespace rmq::client::route_cache_test {
 namespace {
 
 using testing::ElementsAre;
@@ -337,4 +337,4 @@ SIM_TEST(ClientInstance, ConnectsAnewToABrokerThatAsksItToGoAway) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::route_cache_test

@@ -8,7 +8,7 @@
 #include "client/push_consumer.h"
 #include "sim/sim_test.h"
 
-namespace rmq::client {
+namespace rmq::client::storm_test {
 namespace {
 
 using testing::Each;
@@ -118,4 +118,4 @@ SIM_TEST_OPTIONS(Storm, WhatWasStoredIsConsumed, /*seeds=*/30, Storm()) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::storm_test

@@ -8,7 +8,7 @@
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
 
-namespace rmq::client {
+namespace rmq::client::transaction_producer_test {
 namespace {
 
 using testing::ElementsAre;
@@ -465,4 +465,4 @@ SIM_TEST(TransactionProducer, SaysWhatIsWrongWithItsOptions) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::transaction_producer_test

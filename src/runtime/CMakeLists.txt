@@ -13,5 +13,5 @@ rmq_library(NAME runtime_conformance FOR_TESTS
        conformance_stream_ends.cc conformance_streams.cc conformance_time.cc conformance_tools.cc
   DEPS rmq::runtime PRIVATE GTest::gmock)
 if(RMQ_TESTS)
-  set_target_properties(rmq_runtime_conformance PROPERTIES UNITY_BUILD OFF)  # The files share names.
+  rmq_compile_as_test(rmq_runtime_conformance)
 endif()

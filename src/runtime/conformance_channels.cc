@@ -5,6 +5,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace channels_cases {
 namespace {
 
 using testing::ElementsAre;
@@ -229,8 +230,10 @@ Cases Futures() {
 }
 
 }  // namespace
+}  // namespace channels_cases
 
 Cases ChannelCases() {
+  using namespace channels_cases;
   Cases cases = Channels();
   std::ranges::move(Futures(), std::back_inserter(cases));
   return cases;

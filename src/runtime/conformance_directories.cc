@@ -5,6 +5,7 @@
 #include "runtime/replace_file.h"
 
 namespace rmq::runtime::conformance {
+namespace directories_cases {
 namespace {
 
 using testing::AnyOf;
@@ -495,8 +496,10 @@ Cases Naming() {
 }
 
 }  // namespace
+}  // namespace directories_cases
 
 Cases DirectoryCases() {
+  using namespace directories_cases;
   Cases cases = Opening();
   for (auto* more : {&Listing, &Renaming, &Removing, &Locking, &Space}) {
     std::ranges::move((*more)(), std::back_inserter(cases));

@@ -9,6 +9,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace executor_cases {
 namespace {
 
 using testing::Each;
@@ -360,8 +361,10 @@ Cases Surroundings() {
 }
 
 }  // namespace
+}  // namespace executor_cases
 
 Cases ExecutorCases() {
+  using namespace executor_cases;
   Cases cases = Functions();
   std::ranges::move(SeveralExecutors(), std::back_inserter(cases));
   std::ranges::move(Offloading(), std::back_inserter(cases));

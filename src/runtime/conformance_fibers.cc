@@ -9,6 +9,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace fibers_cases {
 namespace {
 
 constexpr char kArea[] = "Fibers";
@@ -393,8 +394,10 @@ Cases Cancelling() {
 }
 
 }  // namespace
+}  // namespace fibers_cases
 
 Cases FiberCases() {
+  using namespace fibers_cases;
   Cases cases = Running();
   std::ranges::move(Crowds(), std::back_inserter(cases));
   std::ranges::move(Cancelling(), std::back_inserter(cases));

@@ -6,6 +6,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace files_cases {
 namespace {
 
 constexpr char kArea[] = "File";
@@ -452,8 +453,10 @@ Cases Modes() {
 }
 
 }  // namespace
+}  // namespace files_cases
 
 Cases FileCases() {
+  using namespace files_cases;
   Cases cases = Reading();
   for (auto* more : {&Writing, &Sizes, &Syncs, &Modes}) {
     std::ranges::move((*more)(), std::back_inserter(cases));

@@ -4,6 +4,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace gates_cases {
 namespace {
 
 using testing::UnorderedElementsAre;
@@ -298,8 +299,10 @@ Cases Groups() {
 }
 
 }  // namespace
+}  // namespace gates_cases
 
 Cases GateCases() {
+  using namespace gates_cases;
   Cases cases = Gates();
   std::ranges::move(Groups(), std::back_inserter(cases));
   return cases;

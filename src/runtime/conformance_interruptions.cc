@@ -7,6 +7,7 @@
 #include "runtime/mutex.h"
 
 namespace rmq::runtime::conformance {
+namespace interruptions_cases {
 namespace {
 
 constexpr char kArea[] = "Interruption";
@@ -271,8 +272,10 @@ void Add(Cases& cases, const std::vector<Interruptible>& calls, const std::strin
 }
 
 }  // namespace
+}  // namespace interruptions_cases
 
 Cases InterruptionCases() {
+  using namespace interruptions_cases;
   Cases cases;
   for (const auto& calls : {WaitingCalls(), FileCalls(), OtherCalls()}) {
     Add(cases, calls, "CancelledBefore", &CancelledBefore);

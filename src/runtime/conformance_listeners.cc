@@ -7,6 +7,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace listeners_cases {
 namespace {
 
 constexpr char kArea[] = "Listener";
@@ -279,8 +280,10 @@ Cases Resolving() {
 }
 
 }  // namespace
+}  // namespace listeners_cases
 
 Cases ListenerCases() {
+  using namespace listeners_cases;
   Cases cases = Listening();
   std::ranges::move(Connecting(), std::back_inserter(cases));
   std::ranges::move(Resolving(), std::back_inserter(cases));

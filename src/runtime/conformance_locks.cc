@@ -7,6 +7,7 @@
 #include "runtime/mutex.h"
 
 namespace rmq::runtime::conformance {
+namespace locks_cases {
 namespace {
 
 using testing::ElementsAre;
@@ -255,8 +256,10 @@ Cases Conditions() {
 }
 
 }  // namespace
+}  // namespace locks_cases
 
 Cases LockCases() {
+  using namespace locks_cases;
   Cases cases = Mutexes();
   std::ranges::move(Semaphores(), std::back_inserter(cases));
   std::ranges::move(Conditions(), std::back_inserter(cases));

@@ -6,6 +6,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace stream_ends_cases {
 namespace {
 
 using testing::AnyOf;
@@ -359,8 +360,10 @@ Cases Aborts() {
 }
 
 }  // namespace
+}  // namespace stream_ends_cases
 
 Cases StreamEndCases() {
+  using namespace stream_ends_cases;
   Cases cases = HalfCloses();
   std::ranges::move(Aborts(), std::back_inserter(cases));
   return cases;

@@ -6,6 +6,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace streams_cases {
 namespace {
 
 constexpr char kArea[] = "Stream";
@@ -405,8 +406,10 @@ Cases Readiness() {
 }
 
 }  // namespace
+}  // namespace streams_cases
 
 Cases StreamCases() {
+  using namespace streams_cases;
   Cases cases = Transfers();
   std::ranges::move(Pressure(), std::back_inserter(cases));
   std::ranges::move(Readiness(), std::back_inserter(cases));

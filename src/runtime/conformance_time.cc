@@ -4,6 +4,7 @@
 #include "runtime/conformance_tools.h"
 
 namespace rmq::runtime::conformance {
+namespace time_cases {
 namespace {
 
 using testing::ElementsAre;
@@ -293,8 +294,10 @@ Cases Timers() {
 }
 
 }  // namespace
+}  // namespace time_cases
 
 Cases TimeCases() {
+  using namespace time_cases;
   Cases cases = Sleeps();
   std::ranges::move(Deadlines(), std::back_inserter(cases));
   std::ranges::move(Timers(), std::back_inserter(cases));

@@ -13,7 +13,7 @@ using runtime::Directory;
 
 namespace {
 
-constexpr uint64_t kMagic = 0x726d712d71732d33;  // "rmq-qs-3"
+constexpr uint64_t kSnapshotMagic = 0x726d712d71732d33;  // "rmq-qs-3"
 constexpr uint64_t kMostBytes = uint64_t{1} << 30;
 
 // Reads numbers one after another; after the end everything is 0 and ok() is false.
@@ -52,7 +52,7 @@ class Cursor {
 
 std::string EncodeQueueSnapshot(const QueueSnapshot& snapshot) {
   std::string bytes;
-  AppendBigEndian(bytes, kMagic);
+  AppendBigEndian(bytes, kSnapshotMagic);
   AppendBigEndian(bytes, snapshot.position.value);
   AppendBigEndian(bytes, snapshot.log_begin.value);
   AppendBigEndian(bytes, snapshot.file_units);
@@ -79,7 +79,7 @@ std::optional<QueueSnapshot> DecodeQueueSnapshot(Slice bytes) {
     return std::nullopt;
   }
   Cursor from(covered);
-  if (from.Take<uint64_t>() != kMagic) return std::nullopt;
+  if (from.Take<uint64_t>() != kSnapshotMagic) return std::nullopt;
   QueueSnapshot snapshot;
   snapshot.position.value = from.Take<int64_t>();
   snapshot.log_begin.value = from.Take<int64_t>();

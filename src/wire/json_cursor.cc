@@ -10,7 +10,7 @@
 namespace rmq::wire {
 namespace {
 
-bool IsSpace(char c) {
+bool IsJsonSpace(char c) {
   return c == ' ' || (c >= '\b' && c <= '\r' && c != '\v');
 }
 
@@ -53,7 +53,7 @@ char LowerCase(char c) {
 
 char JsonCursor::PeekBehindSpace() {
   do {
-    while (at_ < text_.size() && IsSpace(text_[at_])) ++at_;
+    while (at_ < text_.size() && IsJsonSpace(text_[at_])) ++at_;
   } while (PassComment());
   return at_ < text_.size() ? text_[at_] : '\0';
 }
@@ -166,7 +166,8 @@ Result<void> JsonCursor::SkipMembers(char close, int depth) {
 }
 
 std::unexpected<Error> JsonCursor::Fault(std::string_view what) const {
-  if (std::ranges::all_of(text_, IsSpace)) return Fail(ErrorCode::kCorruption, "json: it is empty");
+  if (std::ranges::all_of(text_, IsJsonSpace))
+    return Fail(ErrorCode::kCorruption, "json: it is empty");
   const auto line = std::ranges::count(text_.substr(0, at_), '\n') + 1;
   return Fail(ErrorCode::kCorruption, line == 1 ? fmt::format("json: offset {}: {}", at_, what)
                                                 : fmt::format("json: line {}: {}", line, what));

@@ -18,7 +18,7 @@ namespace {
 
 constexpr int kMaxDepth = 16;
 
-enum class Property {
+enum class HeaderKey {
   kCode,
   kFlag,
   kOpaque,
@@ -34,15 +34,15 @@ constexpr std::array<std::string_view, 8> kPropertyNames = {
     "language", "remark", "extFields", "serializeTypeCurrentRPC"};
 
 // Nearly everybody spells them exactly so, and that is quick to find out.
-Property PropertyNamed(std::string_view key) {
+HeaderKey PropertyNamed(std::string_view key) {
 #pragma GCC unroll 8  // With constants to compare with there is nothing to call.
   for (size_t i = 0; i < kPropertyNames.size(); ++i) {
-    if (kPropertyNames[i] == key) return static_cast<Property>(i);
+    if (kPropertyNames[i] == key) return static_cast<HeaderKey>(i);
   }
   for (size_t i = 0; i < kPropertyNames.size(); ++i) {
-    if (SamePropertyName(key, kPropertyNames[i])) return static_cast<Property>(i);
+    if (SamePropertyName(key, kPropertyNames[i])) return static_cast<HeaderKey>(i);
   }
-  return Property::kUnknown;
+  return HeaderKey::kUnknown;
 }
 
 // JSON without space, in double quotes. A call that fails may have passed some of the text.
@@ -183,22 +183,22 @@ class Decoder {
 
   Result<void> DecodeProperty(std::string_view key) {
     switch (PropertyNamed(key)) {
-      case Property::kCode:
+      case HeaderKey::kCode:
         return ReadInt(command_.code);
-      case Property::kFlag:
+      case HeaderKey::kFlag:
         return ReadInt(command_.flag);
-      case Property::kOpaque:
+      case HeaderKey::kOpaque:
         return ReadInt(command_.opaque);
-      case Property::kVersion:
+      case HeaderKey::kVersion:
         return ReadInt(command_.version);
-      case Property::kLanguage:
+      case HeaderKey::kLanguage:
         return ReadLanguage();
-      case Property::kRemark:
+      case HeaderKey::kRemark:
         return ReadRemark();
-      case Property::kExtFields:
+      case HeaderKey::kExtFields:
         return ReadFields();
-      case Property::kSerializeType:
-      case Property::kUnknown:
+      case HeaderKey::kSerializeType:
+      case HeaderKey::kUnknown:
         break;
     }
     return cursor_.SkipValue(kMaxDepth);

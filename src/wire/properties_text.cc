@@ -2,13 +2,13 @@
 
 #include <fmt/format.h>
 
+#include "wire/saved_text.h"
 #include "wire/unicode_escape.h"
 
 namespace rmq::wire {
 namespace {
 
 constexpr std::string_view kBlank = " \t\f";
-constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";  // by editors of Windows
 
 bool IsSpace(char c) {
   return kBlank.find(c) != std::string_view::npos;

@@ -8,8 +8,6 @@
 namespace rmq::wire {
 namespace {
 
-constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-
 enum class ByteOrder { kLittleEndian, kBigEndian };
 
 // All our files begin with a character of ASCII: UTF-16 without a mark has a zero beside it.

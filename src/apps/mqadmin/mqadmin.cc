@@ -16,7 +16,7 @@ namespace {
 constexpr int32_t kDefaultTimeoutMs = 5000;
 
 // Apache's subcommands that we lack, with the reason.
-constexpr std::pair<std::string_view, std::string_view> kLacking[] = {
+constexpr std::pair<std::string_view, std::string_view> kLackingCommands[] = {
     {"getSyncStateSet getBrokerEpoch getControllerMetaData getControllerConfig "
      "updateControllerConfig electMaster cleanBrokerMetadata",
      "our servers have no controller; haStatus shows masters and replicas"},
@@ -50,7 +50,7 @@ Result<Subcommand> FindSubcommand(const std::vector<Subject>& subjects, std::str
       known.emplace_back(subcommand.name);
     }
   }
-  for (const auto& [names, reason] : kLacking) {
+  for (const auto& [names, reason] : kLackingCommands) {
     for (const std::string& lacking : SplitList(names, ' ')) {
       if (!SameIgnoringCase(lacking, name)) continue;
       return Fail(ErrorCode::kInvalidArgument,

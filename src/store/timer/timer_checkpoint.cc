@@ -14,15 +14,15 @@ using runtime::OpenMode;
 
 namespace {
 
-constexpr size_t kPageSize = 4096;
+constexpr size_t kTimerCheckSize = 4096;
 constexpr size_t kShortSize = 32;  // of Java's brokers before 5.0.1
-constexpr size_t kJavaSize = 56;
+constexpr size_t kJavaTimerCheckSize = 56;
 constexpr uint64_t kCheckpointMagic = 0x726d712d74632d31;  // "rmq-tc-1"
 
 // All of it lies in the first sector, which disks write as a whole.
 //   0 Apache's numbers, 56 magic, 64 five numbers, 104 CRC of 0..103
-constexpr size_t kOwnAt = kJavaSize + sizeof kCheckpointMagic;
-constexpr size_t kCrcAt = 104;
+constexpr size_t kOwnAt = kJavaTimerCheckSize + sizeof kCheckpointMagic;
+constexpr size_t kTimerCheckCrcAt = 104;
 
 }  // namespace
 
@@ -48,7 +48,7 @@ std::string EncodeTimerCheckpoint(const TimerCheckpoint& checkpoint) {
     AppendBigEndian(page, checkpoint.own->done.slot);
     AppendBigEndian(page, wire::Crc32(AsBytes(page)));
   }
-  page.resize(kPageSize);
+  page.resize(kTimerCheckSize);
   return page;
 }
 
@@ -65,8 +65,10 @@ std::optional<TimerCheckpoint> DecodeTimerCheckpoint(Slice page) {
       .master_queue_offset = {number(24)},
       .version = {.state_version = number(32), .counter = number(48), .timestamp = number(40)},
       .own = {}};
-  if (page.size() < kPageSize || static_cast<uint64_t>(number(kJavaSize)) != kCheckpointMagic ||
-      LoadBigEndian<uint32_t>(page.data() + kCrcAt) != wire::Crc32(page.first(kCrcAt))) {
+  if (page.size() < kTimerCheckSize ||
+      static_cast<uint64_t>(number(kJavaTimerCheckSize)) != kCheckpointMagic ||
+      LoadBigEndian<uint32_t>(page.data() + kTimerCheckCrcAt) !=
+          wire::Crc32(page.first(kTimerCheckCrcAt))) {
     return checkpoint;
   }
   checkpoint.own =
@@ -85,7 +87,7 @@ Result<std::optional<TimerCheckpoint>> ReadTimerCheckpoint(Context& ctx,
     return Fail(file.error());
   }
   RMQ_TRY(const uint64_t size, (*file)->Size(ctx));
-  std::vector<std::byte> page(std::min<uint64_t>(size, kPageSize));
+  std::vector<std::byte> page(std::min<uint64_t>(size, kTimerCheckSize));
   RMQ_TRY(runtime::ReadFully(ctx, **file, 0, page));
   const std::optional<TimerCheckpoint> checkpoint = DecodeTimerCheckpoint(page);
   RMQ_SOMETIMES("timers: the checkpoint is one of Java's",
@@ -97,7 +99,7 @@ Result<std::unique_ptr<TimerCheckpointFile>> TimerCheckpointFile::Open(Context& 
                                                                        runtime::Directory& config) {
   RMQ_TRY(auto file, config.Open(ctx, kTimerCheckpointFile, OpenMode::kCreate));
   RMQ_TRY(const uint64_t size, file->Size(ctx));
-  if (size < kPageSize) RMQ_TRY(file->Truncate(ctx, kPageSize));
+  if (size < kTimerCheckSize) RMQ_TRY(file->Truncate(ctx, kTimerCheckSize));
   RMQ_TRY(config.Sync(ctx));
   return std::unique_ptr<TimerCheckpointFile>(new TimerCheckpointFile(std::move(file)));
 }

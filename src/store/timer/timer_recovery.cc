@@ -22,7 +22,7 @@ namespace {
 constexpr std::string_view kLogDirectory = "timerlog";
 
 // Derived files that can't be read are made again, whatever the reason.
-bool IsDamage(const Error& error) {
+bool IsDamageOrLoss(const Error& error) {
   return error.code() == ErrorCode::kCorruption || error.code() == ErrorCode::kIoError ||
          error.code() == ErrorCode::kNotFound;
 }
@@ -93,7 +93,7 @@ Result<TimerState> TimerRecovery::Run(Context& ctx) {
     recovered = last->own.has_value() ? FromOwnFiles(ctx, *last) : FromJavasFiles(ctx, *last);
   }
   if (recovered.has_value()) return std::move(state_);
-  if (!IsDamage(recovered.error())) return Fail(std::move(recovered).error());
+  if (!IsDamageOrLoss(recovered.error())) return Fail(std::move(recovered).error());
   if (QueueMax() > QueueOffset{0}) {
     RMQ_REACHED("timers: the wheel is made again from the log");
     RMQ_LOG(runtime_.log(), kWarn, "store", "timers are made again from the log: {}",
@@ -112,7 +112,7 @@ Result<TimerState> TimerRecovery::Remake(Context& ctx) {
 // One that can't be read is as good as none.
 Result<std::optional<TimerCheckpoint>> TimerRecovery::LastCheckpoint(Context& ctx) {
   Result<std::optional<TimerCheckpoint>> read = ReadTimerCheckpoint(ctx, *files_.config);
-  if (!read.has_value() && IsDamage(read.error())) return std::nullopt;
+  if (!read.has_value() && IsDamageOrLoss(read.error())) return std::nullopt;
   return read;
 }
 

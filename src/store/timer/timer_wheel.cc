@@ -33,9 +33,9 @@ TimerSlot DecodeSlot(const std::byte* from) {
           .magic = LoadBigEndian<int32_t>(from + 28)};
 }
 
-bool IsZero(Slice page) {
-  static constexpr std::array<std::byte, TimerWheel::kPageSize> kZeros{};
-  return std::memcmp(page.data(), kZeros.data(), page.size()) == 0;
+bool IsZeroPage(Slice page) {
+  static constexpr std::array<std::byte, TimerWheel::kPageSize> kZeroPage{};
+  return std::memcmp(page.data(), kZeroPage.data(), page.size()) == 0;
 }
 
 }  // namespace
@@ -211,7 +211,7 @@ Result<void> TimerWheel::LoadFrom(Context& ctx, runtime::File& file) {
 }
 
 Result<void> TimerWheel::Decode(int64_t index, Slice bytes) {
-  if (IsZero(bytes)) return {};
+  if (IsZeroPage(bytes)) return {};
   for (int64_t i = 0; i < kPageSlots; ++i) {
     const TimerSlot slot = DecodeSlot(bytes.data() + i * kSlotSize);
     if (slot.number == 0) continue;
