@@ -87,6 +87,7 @@ rmq_library(NAME broker
     guard/send_rates.cc
     admin/user_admin.cc
     admin/resource_use.cc
+    produce/prepared_send.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test

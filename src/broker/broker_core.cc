@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "broker/produce/prepared_send.h"
 #include "wire/client_headers.h"
 
 namespace rmq::broker {
@@ -43,7 +44,8 @@ BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
       store(std::move(open_store)),
       network(runtime, "network",
               {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
-               .move_after = config.network_thread_after}),
+               .move_after = config.network_thread_after,
+               .prepare = PrepareIfSend}),
       clients(runtime.executor(),
               [this](std::string_view name, const ConsumerGroup& group) {
                 NotifyMembers(runtime, config, metadata.groups(), name, group);

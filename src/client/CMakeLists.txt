@@ -23,6 +23,7 @@ rmq_library(NAME client
     orderly_service.cc
     process_queue.cc
     producer.cc
+    producer_direct.cc
     pull_call.cc
     pull_consumer.cc
     push_consumer.cc
@@ -47,7 +48,7 @@ rmq_library(NAME client
   DEPS rmq::access rmq::filter rmq::remoting)
 
 rmq_library(NAME client_fakes FOR_TESTS SRCS fake_cluster_for_test.cc DEPS rmq::client rmq::sim)
-rmq_test(NAME client_test SHARES_NAMES
+rmq_test(NAME client_test
   SRCS
     allocation_test.cc
     lite_pull_consumer_test.cc

@@ -90,6 +90,13 @@ Result<RemotingCommand> ClientInstance::Call(Context& ctx, std::string_view addr
   return remoting_->Call(limited, address, std::move(request));
 }
 
+void ClientInstance::CallAsync(std::string_view address, RemotingCommand request,
+                               nanoseconds timeout,
+                               UniqueFunction<void(Result<RemotingCommand>)> done) {
+  request.header_type = options_.header_type;
+  remoting_->CallAsync(address, std::move(request), timeout, std::move(done));
+}
+
 Result<RemotingCommand> ClientInstance::CallBroker(Context& ctx, const MessageQueue& queue,
                                                    RemotingCommand request, int64_t id,
                                                    bool only_this) {

@@ -64,7 +64,11 @@ class ClientInstance {
   Result<wire::RemotingCommand> Call(Context& ctx, std::string_view address,
                                      wire::RemotingCommand request,
                                      std::optional<nanoseconds> timeout = std::nullopt);
-  // The same to a broker of the route of `topic`, which is fetched if no broker of that name is
+  // As remoting::Client's. GO_AWAY is an answer like any other.
+  bool IsReadyForCall(std::string_view address) const { return remoting_->IsReadyForCall(address); }
+  void CallAsync(std::string_view address, wire::RemotingCommand request, nanoseconds timeout,
+                 UniqueFunction<void(Result<wire::RemotingCommand>)> done);
+  // As Call, to a broker of the route of `topic`, which is fetched if no broker of that name is
   // known. kUnavailable: none is. With `only_this`, only broker `id` will do.
   Result<wire::RemotingCommand> CallBroker(Context& ctx, const MessageQueue& queue,
                                            wire::RemotingCommand request,

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/marks.h"
 #include "client/answer_error.h"
+#include "client/producer_round.h"
 #include "client/tracer.h"
 #include "wire/name_rules.h"
 #include "wire/recall_handle.h"
@@ -79,23 +80,6 @@ Result<SendResult> ReadSendResult(const SendRequest& request, const MessageQueue
 
 }  // namespace
 
-// What one attempt came to.
-struct Producer::Outcome {
-  Result<SendResult> result;
-  bool retry = false;  // another attempt may help
-};
-
-// The attempts of one send.
-struct Producer::Round {
-  std::optional<MessageQueue> bound;
-  RoutePtr route;               // unless it is bound
-  std::set<std::string> tried;  // brokers
-  int attempts_left = 0;
-  std::optional<SendResult> stored;
-  std::optional<Error> maybe_stored;  // of an attempt whose outcome is unknown
-  std::optional<Error> last;
-};
-
 Result<std::unique_ptr<Producer>> Producer::Create(ClientInstance& client,
                                                    ProducerOptions options) {
   RMQ_TRY(wire::ValidateGroup(options.group));
@@ -109,12 +93,14 @@ Producer::Producer(ClientInstance& client, ProducerOptions options)
 
 Producer::~Producer() {
   RMQ_ASSERT(closed_ || client_.runtime().executor().dead());
+  AbandonDirectSends();
 }
 
 void Producer::Close(Context& ctx) {
   if (closed_) return;
   closed_ = true;
   batcher_.CloseAll();
+  CancelDirectSendsAfterGrace();
   calls_.Close(ctx, options_.close_grace);
   gate_.Close(ctx);
   client_.membership().RemoveProducer(ctx, options_.group);
@@ -194,7 +180,8 @@ Result<void> Producer::SendAsync(Message message, SendOptions options, SendCallb
   ++async_count_;
   async_bytes_ += size;
   runtime::Executor& executor = client_.runtime().executor();
-  if (!options.queue && !options.selector && !options.timeout && batcher_.Takes(message)) {
+  const bool has_options = options.queue || options.selector || options.timeout;
+  if (!has_options && batcher_.Takes(message)) {
     if (auto batch = batcher_.Add(std::move(message), std::move(done))) {
       executor.Spawn(gate_, "send batch",
                      [this, guard = std::move(guard), batch = std::move(batch)](Context& ctx) {
@@ -203,10 +190,15 @@ Result<void> Producer::SendAsync(Message message, SendOptions options, SendCallb
     }
     return {};
   }
+  if (!has_options && queued_sends_ == 0 && TrySendDirectly(message, guard, done)) return {};
+  ++queued_sends_;
   executor.Spawn(gate_, "send async",
-                 [this, guard = std::move(guard), message = std::move(message),
+                 [this, has_options, guard = std::move(guard), message = std::move(message),
                   options = std::move(options), done = std::move(done)](Context& ctx) mutable {
-                   EndAsync(message, done, SendInside(ctx, message, options));
+                   if (has_options || !TrySendDirectly(message, guard, done)) {
+                     EndAsync(message, done, SendInside(ctx, message, options));
+                   }
+                   --queued_sends_;
                  });
   return {};
 }
@@ -350,14 +342,24 @@ Result<SendResult> Producer::SendRequested(Context& ctx, const SendRequest& requ
                                            const Message& message, const SendOptions& options) {
   Round round;
   RMQ_TRY(round.bound, BoundQueue(ctx, message, options));
-  round.attempts_left = 1 + std::clamp(options_.retries, 0, kMostRetries);
-  while (round.attempts_left > 0 && TryOnce(ctx, request, round)) {
+  round.attempts_left = AttemptsOfASend();
+  if (TryOnce(ctx, request, round)) Retry(ctx, request, round);
+  return Conclude(std::move(round));
+}
+
+int Producer::AttemptsOfASend() const {
+  return 1 + std::clamp(options_.retries, 0, kMostRetries);
+}
+
+// The attempts after the first.
+void Producer::Retry(Context& ctx, const SendRequest& request, Round& round) {
+  while (round.attempts_left > 0 && ctx.Check().has_value()) {
     RMQ_REACHED("client: a send is tried again");
     RMQ_LOG(client_.runtime().log(), kInfo, "client", "send {} again, {} attempts left{}{}",
             request.msg_id, round.attempts_left, round.last ? ": " : "",
             round.last ? round.last->ToString() : "");
+    if (!TryOnce(ctx, request, round)) return;
   }
-  return Conclude(std::move(round));
 }
 
 // One attempt of a round; whether another one is worth its while.
@@ -374,9 +376,13 @@ bool Producer::TryOnce(Context& ctx, const SendRequest& request, Round& round) {
     return false;
   }
   Context share = ctx.WithTimeout(FairShare(ctx, SharersOf(round)));
+  return Record(Attempt(share, request, *queue), *queue, round);
+}
+
+// Whether another attempt may help.
+bool Producer::Record(Outcome outcome, const MessageQueue& queue, Round& round) {
   --round.attempts_left;
-  Outcome outcome = Attempt(share, request, *queue);
-  round.tried.insert(queue->broker_name);
+  if (outcome.retry) round.tried.insert(queue.broker_name);
   if (outcome.result.has_value()) {
     round.stored = *std::move(outcome.result);  // Of several the last one counts.
     return outcome.retry && !round.bound;
@@ -387,7 +393,7 @@ bool Producer::TryOnce(Context& ctx, const SendRequest& request, Round& round) {
   if (MayBeStored(*round.last) && !round.maybe_stored) round.maybe_stored = round.last;
   // Sent twice, it would come twice, and perhaps after its successor.
   if (round.bound && round.maybe_stored) return false;
-  return outcome.retry && ctx.Check().has_value();
+  return outcome.retry;
 }
 
 // CLIENT-27: how many attempts the time that is left is for. As long as there are brokers that
@@ -429,16 +435,22 @@ Producer::Outcome Producer::Attempt(Context& ctx, const SendRequest& request,
     return {.result = Fail(known.error()), .retry = true};
   }
   const Tick started = ctx.Now();
-  auto answer = client_.Call(ctx, *address, request.For(queue), hours(1));
+  return EndAttempt(request, queue, *address, started,
+                    client_.Call(ctx, *address, request.For(queue), hours(1)));
+}
+
+Producer::Outcome Producer::EndAttempt(const SendRequest& request, const MessageQueue& queue,
+                                       const std::string& address, Tick started,
+                                       const Result<RemotingCommand>& answer) {
   Outcome outcome = Judge(request, queue, answer);
-  const Tick now = ctx.Now();
+  const Tick now = client_.runtime().executor().Now();
   if (!outcome.result.has_value()) {
     if (outcome.retry) NoteFailure(queue, now);
   } else if (options_.avoid_slow_brokers) {
     faults_.Succeeded(queue.broker_name, now - started, now);
   }
   if (outcome.result.has_value() && client_.tracer() != nullptr) {
-    client_.tracer()->Sent(request, *outcome.result, *answer, *address, now - started);
+    client_.tracer()->Sent(request, *outcome.result, *answer, address, now - started);
   }
   return outcome;
 }

@@ -93,9 +93,16 @@ class Producer {
  private:
   struct Outcome;
   struct Round;
+  struct DirectSend;
 
   Producer(ClientInstance& client, ProducerOptions options);
   Result<SendResult> SendInside(Context& ctx, const Message& message, const SendOptions& options);
+  bool TrySendDirectly(const Message& message, Calls::Guard& guard, SendCallback& done);
+  void DirectSendAnswered(std::unique_ptr<DirectSend> send,
+                          const Result<wire::RemotingCommand>& answer);
+  void EndDirectSend(DirectSend& send, Result<SendResult> result);
+  void CancelDirectSendsAfterGrace();
+  void AbandonDirectSends();
   void SendGathered(Context& ctx, SendBatcher::Batch& batch);
   void SendEachAlone(Context& ctx, SendBatcher::Batch& batch);
   void EndAsync(const Message& message, SendCallback& done, Result<SendResult> result);
@@ -106,6 +113,12 @@ class Producer {
   Result<RoutePtr> WritableRoute(Context& ctx, const std::string& topic);
   Result<MessageQueue> ChooseQueue(Context& ctx, const std::string& topic, Round& round);
   static size_t SharersOf(const Round& round);
+  int AttemptsOfASend() const;
+  void Retry(Context& ctx, const SendRequest& request, Round& round);
+  static bool Record(Outcome outcome, const MessageQueue& queue, Round& round);
+  Outcome EndAttempt(const SendRequest& request, const MessageQueue& queue,
+                     const std::string& address, Tick started,
+                     const Result<wire::RemotingCommand>& answer);
   bool TryOnce(Context& ctx, const SendRequest& request, Round& round);
   Outcome Attempt(Context& ctx, const SendRequest& request, const MessageQueue& queue);
   Outcome Judge(const SendRequest& request, const MessageQueue& queue,
@@ -119,7 +132,9 @@ class Producer {
   BrokerFaults faults_;
   SendBatcher batcher_{options_};
   Calls calls_;
-  runtime::Gate gate_;  // of SendAsync
+  runtime::Gate gate_;                    // of SendAsync
+  IntrusiveList<ListNode> direct_sends_;  // DirectSends that wait for their first answer
+  size_t queued_sends_ = 0;  // in fibers of SendAsync; a direct send would overtake them
   size_t async_count_ = 0;
   size_t async_bytes_ = 0;
   bool closed_ = false;

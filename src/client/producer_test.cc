@@ -9,7 +9,7 @@
 #include "wire/compression.h"
 #include "wire/message_id.h"
 
-namespace rmq::client {
+namespace rmq::client::producer_test {
 namespace {
 
 using testing::AllOf;
@@ -991,6 +991,76 @@ SIM_TEST(Producer, AnAsyncSendThatFailsMakesRoomForTheNext) {
   EXPECT_EQ(failed, 10);
 }
 
+// A producer that has connections to two brokers.
+struct ConnectedSender : TwoBrokers {
+  ConnectedSender(Context& ctx, sim::Simulation& sim, ProducerOptions options = {})
+      : TwoBrokers(sim, "orders", 1) {
+    EXPECT_TRUE(cluster.Start(ctx));
+    sender.emplace(ctx, cluster, std::move(options));
+    for (int i = 0; i < 2; ++i) (*sender)->Send(ctx, MessageOf("orders", "first")).value();
+  }
+  void SendAsync(int count) {
+    for (int i = 0; i < count; ++i) {
+      (*sender)
+          ->SendAsync(MessageOf("orders", "x"), {},
+                      [this](const Result<SendResult>& sent) {
+                        ends.emplace_back(sent.has_value()
+                                              ? std::string_view(sent->queue.broker_name)
+                                              : ErrorCodeName(sent.error().code()));
+                      })
+          .value();
+    }
+  }
+
+  std::vector<std::string> ends;  // the broker, or the error
+  std::optional<Sender> sender;
+};
+
+// CLIENT-99.
+SIM_TEST(Producer, AsyncSendsOverAReadyConnectionTakeNoFiber) {
+  ConnectedSender two(ctx, sim);
+  const size_t fibers = ctx.executor().fiber_count();
+  two.SendAsync(2);
+  EXPECT_EQ(ctx.executor().fiber_count(), fibers);
+  EXPECT_THAT(two.ends, IsEmpty());
+  ctx.SleepFor(seconds(1)).value();
+  EXPECT_THAT(two.ends, UnorderedElementsAre("broker-a", "broker-b"));
+}
+
+// CLIENT-99, CLIENT-27.
+SIM_TEST(Producer, ADirectSendGoesToAnotherBrokerWithinItsTime) {
+  ConnectedSender two(ctx, sim, {.send_timeout = seconds(3)});
+  two.a.SetJudge(IgnoresSends());
+  two.SendAsync(2);
+  ctx.SleepFor(seconds(2)).value();
+  EXPECT_THAT(two.ends, ElementsAre("broker-b", "broker-b"));
+}
+
+// CLIENT-99, CLIENT-3.
+SIM_TEST(Producer, ADirectSendThatIsSentAwayNeedsNoRetry) {
+  ProducerOptions options;
+  options.retries = 0;
+  ConnectedSender two(ctx, sim, options);
+  two.a.SetJudge([&two](const wire::RemotingCommand& request) {
+    const bool stays = two.a.received(RequestCode::kSendMessageV2) > 2;
+    return stays ? Verdict() : RefuseSends(request, ResponseCode::kGoAway);
+  });
+  two.SendAsync(2);
+  ctx.SleepFor(seconds(1)).value();
+  EXPECT_THAT(two.ends, AllOf(SizeIs(2), testing::Each(HasSubstr("broker-"))));
+}
+
+// CLIENT-99.
+SIM_TEST(Producer, CloseCancelsADirectSendAndIgnoresItsLateAnswer) {
+  ConnectedSender two(ctx, sim, {.send_timeout = seconds(100), .close_grace = seconds(1)});
+  two.a.SetJudge(Only({RequestCode::kSendMessageV2}, {.delay = seconds(10)}));
+  two.SendAsync(2);
+  (*two.sender)->Close(ctx);
+  EXPECT_THAT(two.ends, ElementsAre("broker-b", "Cancelled"));
+  ctx.SleepFor(seconds(20)).value();
+  EXPECT_THAT(two.ends, SizeIs(2));
+}
+
 SIM_TEST(Producer, CloseEndsSendsThatGetNoAnswerAndLeavesTheGroup) {
   FakeCluster cluster(sim);
   FakeBroker& broker = cluster.AddBroker("broker-a");
@@ -1325,4 +1395,4 @@ SIM_TEST(Producer, ANewTopicHasNoMoreQueuesThanTheDefaultTopic) {
 }
 
 }  // namespace
-}  // namespace rmq::client
+}  // namespace rmq::client::producer_test

@@ -21,6 +21,8 @@ class QueueChoice {
   const MessageQueue& Next(const std::vector<MessageQueue>& queues,
                            const std::set<std::string>& tried, const BrokerFaults& faults,
                            Tick now);
+  // The queue that Next has just returned for `topic` was not used, and keeps its turn.
+  void PutBack(const std::string& topic) { --turns_.at(topic); }
 
  private:
   runtime::Random& random_;

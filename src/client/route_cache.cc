@@ -45,13 +45,10 @@ Result<RoutePtr> RouteCache::Get(Context& ctx, const std::string& topic) {
 
 Result<RoutePtr> RouteCache::GetForSend(Context& ctx, const std::string& topic,
                                         int32_t max_queues) {
-  if (RoutePtr own = Find(topic); own && !own->write_queues().empty()) return own;
-  const auto made = new_topics_.find(topic);
-  if (made == new_topics_.end()) {
+  if (RoutePtr cached = FindForSend(topic)) return cached;
+  if (!new_topics_.contains(topic)) {
     const Result<RoutePtr> own = Refresh(ctx, topic);
     if (own.has_value() || own.error().code() != ErrorCode::kNotFound) return own;
-  } else if (ctx.Now() - made->second.made < options_.route_interval) {
-    return made->second.route;
   } else {
     // The topic should have a route by now. No send waits for it: perhaps no NameServer is left
     // (CLIENT-6).
@@ -68,6 +65,14 @@ Result<RoutePtr> RouteCache::GetForSend(Context& ctx, const std::string& topic,
   RoutePtr route = TopicRoute::ForNewTopic(**basis, topic, max_queues);
   if (!route->write_queues().empty()) new_topics_[topic] = {.route = route, .made = ctx.Now()};
   return route;
+}
+
+RoutePtr RouteCache::FindForSend(const std::string& topic) {
+  if (RoutePtr own = Find(topic); own && !own->write_queues().empty()) return own;
+  const auto made = new_topics_.find(topic);
+  if (made == new_topics_.end()) return nullptr;
+  const bool is_fresh = runtime_.clock().Now() - made->second.made < options_.route_interval;
+  return is_fresh ? made->second.route : nullptr;
 }
 
 RoutePtr RouteCache::Find(std::string_view topic) {

@@ -36,6 +36,8 @@ class RouteCache {
   Result<RoutePtr> GetForSend(Context& ctx, const std::string& topic, int32_t max_queues);
   // The route if it is known; null: it is not. Asks nobody.
   RoutePtr Find(std::string_view topic);
+  // What GetForSend would return without asking; else null.
+  RoutePtr FindForSend(const std::string& topic);
   // Asks a NameServer in any case.
   Result<RoutePtr> Refresh(Context& ctx, const std::string& topic);
   // Something failed that the route had promised: fetches it again soon, at most once a second.

@@ -175,6 +175,14 @@ Result<void> CheckMessage(const Message& message, const ProducerOptions& options
 
 Result<SendRequest> MakeSendRequest(Context& ctx, runtime::Runtime& runtime, UniqIdSource& ids,
                                     const ProducerOptions& options, const Message& message) {
+  RMQ_TRY(SendRequest request, MakeUncompressedRequest(runtime, ids, options, message));
+  RMQ_TRY(CompressBody(ctx, options, request));
+  return request;
+}
+
+Result<SendRequest> MakeUncompressedRequest(runtime::Runtime& runtime, UniqIdSource& ids,
+                                            const ProducerOptions& options,
+                                            const Message& message) {
   RMQ_TRY(CheckMessage(message, options));
   SendRequest request;
   request.header = HeaderFor(runtime, options, message.topic);
@@ -184,7 +192,6 @@ Result<SendRequest> MakeSendRequest(Context& ctx, runtime::Runtime& runtime, Uni
   AppendPropertiesOf(message, request.msg_id, request.header.properties);
   RMQ_TRY(CheckProperties(request.header.properties));
   request.body = message.body;
-  RMQ_TRY(CompressBody(ctx, options, request));
   return request;
 }
 

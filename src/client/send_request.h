@@ -35,6 +35,10 @@ Result<void> CheckMessage(const Message& message, const ProducerOptions& options
 Result<SendRequest> MakeSendRequest(Context& ctx, runtime::Runtime& runtime, UniqIdSource& ids,
                                     const ProducerOptions& options, const Message& message);
 
+// The same without compression.
+Result<SendRequest> MakeUncompressedRequest(runtime::Runtime& runtime, UniqIdSource& ids,
+                                            const ProducerOptions& options, const Message& message);
+
 // CLIENT-72: a half message, whose transaction has yet to end. kInvalidArgument: also one with a
 // delay.
 Result<SendRequest> MakeHalfRequest(Context& ctx, runtime::Runtime& runtime, UniqIdSource& ids,

@@ -134,11 +134,11 @@ Result<void> LogServer::Admit(Context& ctx, Connection& connection, const Reques
   if (request.type == RequestType::kDescribe) return Describe(reply);
   if (request.type != RequestType::kFetch || HasNewEpoch(request)) return {};
   RMQ_TRY(CheckSameLog(request));
-  const int64_t held = node_.log.held().value;
-  if (request.end < 0 || request.end > request.from || request.from > held ||
+  const int64_t offered = node_.log.offered().value;
+  if (request.end < 0 || request.end > request.from || request.from > offered ||
       request.until < request.from) {
     return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("its log ends at {}, before {}", held, request.from));
+                fmt::format("its log ends at {}, before {}", offered, request.from));
   }
   if (request.from_replica) ReportReplica(connection, request, ctx.Now());
   return {};
@@ -258,7 +258,7 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
   RMQ_TRY(const int64_t max_bytes, connection.throttle.Admit(ctx, kMaxFetchBytes));
   const uint64_t truncation_count = node_.truncation_count;
   store::ReplicatedLog::Deletions deletions = log.DeletionsAt(from);
-  const int64_t until = std::min({request.until, deletions.next.value, log.held().value});
+  const int64_t until = std::min({request.until, deletions.next.value, log.offered().value});
   if (until > from.value) {
     const Result<Bytes> read = log.Read(ctx, from, std::min(max_bytes, until - from.value));
     if (!read.has_value() && read.error().code() == ErrorCode::kIoError) {
@@ -277,7 +277,7 @@ Result<void> LogServer::Fetch(Context& ctx, Connection& connection, const Reques
   }
   if (request.pipelined) connection.sent_until = from.value + std::ssize(reply.body.view());
   reply.deleted = std::move(deletions.topics);
-  reply.log = {.epochs = {}, .begin = log.begin().value, .end = log.held().value};
+  reply.log = {.epochs = {}, .begin = log.begin().value, .end = log.offered().value};
   reply.sync = log.NeedsSync(from);
   reply.committed = log.committed().value;
   reply.state_id = node_.host.StateId();

@@ -87,7 +87,7 @@ Result<void> Node::SaveRoster(Context& ctx) {
 }
 
 History Node::history() const {
-  return {.epochs = state.epochs, .begin = log.begin().value, .end = log.held().value};
+  return {.epochs = state.epochs, .begin = log.begin().value, .end = log.offered().value};
 }
 
 Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration,
@@ -97,7 +97,7 @@ Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> c
   const Epoch epoch{.term = state.term,
                     .number = history().last().number + 1,
                     .id = id,
-                    .begin = log.held().value,
+                    .begin = log.offered().value,
                     .group_id = state.epochs.empty() ? id : GroupIdOf(state.epochs),
                     .after_loss = after_loss,
                     .configuration = std::move(configuration)};

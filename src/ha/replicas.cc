@@ -50,7 +50,7 @@ void Replicas::Report(const std::string& name, const Replica& replica) {
   Replica& known = replicas_[name];
   if (known.link > replica.link) return;
   const TransferRate rate = known.rate;
-  RMQ_ASSERT(replica.end <= log_.held());
+  RMQ_ASSERT(replica.end <= log_.offered());
   known = replica;
   known.rate = rate;
   known.rate.Record(replica.heard, replica.end);

@@ -127,8 +127,7 @@ class Server::Connection {
     }
     if (head) request.method = "GET";
     // TLS-10: a handler learns of our own TLS as it does of a proxy's.
-    const auto* secure = runtime::SecureNetwork::Of(server_.runtime_.network());
-    if (secure != nullptr && secure->IsEncrypted(stream_)) {
+    if (stream_.encrypted()) {
       request.headers.emplace(request.headers.begin(), "X-Forwarded-Proto", "https");
     }
 

@@ -51,10 +51,21 @@ struct EventLoop::Reactor {
   asio::steady_timer alarm{io};
   Tick alarm_at = kNever;  // what `alarm` is set to
   std::unique_ptr<asio::signal_set> signals;
+  size_t lone_events = 0;  // wake-ups since one has brought several events
 
+  void TakeFurtherEvents();
   void SetAlarm(Tick when, int64_t start_ns);
   void AwaitSignal(std::function<void(int)> caught, int interrupts = 0);
 };
+
+// Events that come together are handled in one turn, so that their work is batched. Looking for
+// them costs a system call, which is mostly left out while events come alone. An event that is
+// not taken here ends the next wait at once.
+void EventLoop::Reactor::TakeFurtherEvents() {
+  constexpr size_t kLookEvery = 8;
+  if (++lone_events > kLookEvery && lone_events % kLookEvery != 0) return;
+  if (io.poll() > 0) lone_events = 0;
+}
 
 // An alarm that rings too early costs one turn; setting it costs a system call. So it is only ever
 // moved forward.
@@ -154,12 +165,16 @@ void EventLoop::RunBatch(size_t limit) {
 
 void EventLoop::WaitForEvents() {
   if (armed_ != kNever) reactor_->SetAlarm(armed_, options_.start_ns);
-  if (PrepareToSleep()) {
-    reactor_->io.run_one();
+  if (!PrepareToSleep()) {
+    reactor_->io.poll();  // Posts that keep coming must not starve the sockets.
+    return;
+  }
+  reactor_->io.run_one();
+  {
     const std::lock_guard lock(mutex_);
     sleeping_ = false;
   }
-  reactor_->io.poll();  // Also if posts keep coming.
+  reactor_->TakeFurtherEvents();
 }
 
 // From here until it wakes, a Post must wake the loop. False: one came already.

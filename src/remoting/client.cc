@@ -48,6 +48,11 @@ class Client::Impl : public RequestHandler {
     const auto link = links_.find(address);
     return link != links_.end() && link->second.connection != nullptr;
   }
+  bool IsReadyForCall(std::string_view address) const {
+    const auto link = links_.find(address);
+    return link != links_.end() && link->second.connection != nullptr &&
+           link->second.connection->IsReadyForCall();
+  }
   void Disconnect(std::string_view address);
   void Retire(Connection& connection);
   void CloseIfRetired(Connection& connection);
@@ -315,6 +320,9 @@ Result<void> Client::SendOneway(Context& ctx, std::string_view address, Remoting
 }
 bool Client::Connected(std::string_view address) const {
   return impl_->Connected(address);
+}
+bool Client::IsReadyForCall(std::string_view address) const {
+  return impl_->IsReadyForCall(address);
 }
 
 void Client::Disconnect(std::string_view address) {

@@ -46,6 +46,8 @@ class Client {
 
   // Whether there is a connection to `address`.
   bool Connected(std::string_view address) const;
+  // Whether a call to `address` would be sent at once, without a wait for a connection or for room.
+  bool IsReadyForCall(std::string_view address) const;
   // Closes the connection to `address`, if there is one: the next call makes a new one.
   void Disconnect(std::string_view address);
   // Ends everything; pending calls fail with kCancelled. What is queued is still written (at most

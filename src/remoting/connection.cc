@@ -132,6 +132,7 @@ class Connection::Impl final : private Line::Owner {
   Endpoint peer_;
   bool forwarded_ = false;
   bool is_stranger_ = false;
+  bool encrypted_ = false;
   Connection* self_ = nullptr;
 
   std::shared_ptr<Line> line_;  // null some time after closed_
@@ -184,12 +185,14 @@ void Connection::Impl::TurnEnded() {
   if (options_.executors == nullptr) return;
   const bool crowded = load + static_cast<int64_t>(executor_.ready_count()) > kNoCrowd;
   const bool away = away_line_ != nullptr;
+  if (own_line_ != nullptr) encrypted_ = own_line_->encrypted();
+  if (away && encrypted_) return;
   votes_ = std::max<int64_t>(0, votes_ + (crowded != away ? load : -load));
   if (away && options_.executors->Releases(votes_)) {
     votes_ = 0;
     away_line_->Return([this](std::shared_ptr<StreamLine> line) { GoOnWith(std::move(line)); });
   }
-  if (away || !options_.executors->Wants(votes_)) return;
+  if (away || !options_.executors->Wants(encrypted_ ? INT64_MAX : votes_)) return;
   executor_.Defer([connection = self_->weak_from_this()] {
     if (const auto keep = connection.lock()) keep->impl_->MoveToNetworkExecutor();
   });
@@ -551,6 +554,9 @@ bool Connection::paused() const {
 }
 Result<void> Connection::WaitForRoom(Context& ctx) {
   return impl_->WaitForRoom(ctx);
+}
+bool Connection::IsReadyForCall() const {
+  return !impl_->closed_ && !impl_->ending_ && impl_->has_room() && !impl_->turns_.locked();
 }
 size_t Connection::pending_calls() const {
   return impl_->calls_.size();

@@ -120,6 +120,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Waits until less than half of max_outbound_bytes waits to be written. kClosed;
   // kResourceExhausted: not before ctx ended.
   Result<void> WaitForRoom(Context& ctx);
+  // Whether a Call would send its request at once.
+  bool IsReadyForCall() const;
   size_t pending_calls() const;
   // Answers that belonged to no call, mostly of calls that had given up. They are ignored.
   uint64_t unmatched_answers() const;

@@ -97,29 +97,6 @@ SIM_TEST(Connection, TakesRequestsByteByByte) {
 
 // CONN-7.
 SIM_TEST(Connection, AnswersPipelinedRequestsInOneWrite) {
-  // Counts the writes that get through to the stream.
-  class CountingStream : public runtime::Stream {
-   public:
-    CountingStream(std::unique_ptr<runtime::Stream> inner, int& writes)
-        : inner_(std::move(inner)), writes_(writes) {}
-    Result<size_t> TryRead(std::span<std::byte> into) override { return inner_->TryRead(into); }
-    Result<size_t> TryWrite(std::span<const Slice> from) override {
-      ++writes_;
-      return inner_->TryWrite(from);
-    }
-    void WhenReadable(UniqueFunction<void()> f) override { inner_->WhenReadable(std::move(f)); }
-    void WhenWritable(UniqueFunction<void()> f) override { inner_->WhenWritable(std::move(f)); }
-    void CloseWrite() override { inner_->CloseWrite(); }
-    void Abort() override { inner_->Abort(); }
-    void Leave() override { inner_->Leave(); }
-    Result<void> Join(runtime::Executor& executor) override { return inner_->Join(executor); }
-    Endpoint local() const override { return inner_->local(); }
-    Endpoint peer() const override { return inner_->peer(); }
-
-   private:
-    std::unique_ptr<runtime::Stream> inner_;
-    int& writes_;
-  };
   StreamPair streams = MakeStreams(ctx, sim);
   int writes = 0;
   EchoHandler handler;
@@ -130,6 +107,21 @@ SIM_TEST(Connection, AnswersPipelinedRequestsInOneWrite) {
   WriteFully(ctx, *streams.a, AsBytes(frames)).value();
   for (int i = 0; i < 100; ++i) EXPECT_EQ(ReadFrame(ctx, *streams.a).value().opaque, i);
   EXPECT_LE(writes, 3);
+  connection->Close();
+}
+
+// CONN-22.
+SIM_TEST(Connection, WritesTheFirstRequestsOfABurstBeforeItsEnd) {
+  StreamPair streams = MakeStreams(ctx, sim);
+  int writes = 0;
+  EchoHandler handler;
+  const auto connection = Connection::Start(
+      sim.runtime(), std::make_unique<CountingStream>(std::move(streams.b), writes), handler, {});
+  for (int i = 1; i <= 100; ++i) {
+    connection->SendOneway(EchoRequest("x")).value();
+    EXPECT_EQ(writes, i < 32 ? 0 : 1) << i;
+  }
+  for (int i = 1; i <= 100; ++i) EXPECT_EQ(ReadFrame(ctx, *streams.a).value().opaque, i);
   connection->Close();
 }
 

@@ -15,6 +15,7 @@ namespace {
 
 using runtime::Executor;
 using wire::RemotingCommand;
+using Prepare = decltype(NetworkExecutors::Options::prepare);
 
 // What a header counts as until it is encoded.
 constexpr size_t kHeaderEstimate = 256;
@@ -67,7 +68,7 @@ class MovedLine final : public AwayLine,
   MovedLine(Executor& home, Executor& network, size_t& line_count, Owner& owner, Limits limits)
       : home_(home), network_(network), line_count_(line_count), owner_(owner), limits_(limits) {}
 
-  void Start(StreamLine::State state);
+  void Start(StreamLine::State state, Prepare prepare);
   void Take(Report report);
   void PostSoon();
 
@@ -96,6 +97,7 @@ class MovedLine final : public AwayLine,
   std::shared_ptr<FarEnd> far_;  // only ever handed to `network_`
 
   Orders orders_;
+  size_t last_outgoing_count_ = 0;
   bool posts_soon_ = false;
   Back back_;  // while `leave` is not answered
   uint64_t posted_delivered_sum_ = 0;
@@ -112,8 +114,13 @@ class MovedLine final : public AwayLine,
 // The half on the network executor.
 class FarEnd final : public Line::Owner {
  public:
-  FarEnd(Executor& home, std::weak_ptr<MovedLine> near, Limits limits, uint32_t max_frame_size)
-      : home_(home), near_(std::move(near)), limits_(limits), max_frame_size_(max_frame_size) {}
+  FarEnd(Executor& home, std::weak_ptr<MovedLine> near, Limits limits, Prepare prepare,
+         uint32_t max_frame_size)
+      : home_(home),
+        near_(std::move(near)),
+        limits_(limits),
+        prepare_(prepare),
+        max_frame_size_(max_frame_size) {}
 
   void Start(Executor& executor, StreamLine::State state) {
     closed_ = false;
@@ -142,8 +149,9 @@ class FarEnd final : public Line::Owner {
 
  private:
   void Received(RemotingCommand&& command, size_t frame_size) override {
+    if (prepare_ != nullptr && !command.IsResponse()) prepare_(command);
     if (incoming_.empty()) incoming_.reserve(last_count_);
-    incoming_.push_back({std::move(command), frame_size});
+    incoming_.emplace_back(std::move(command), frame_size);
     received_sum_ += frame_size;
     FollowWindow();
   }
@@ -183,6 +191,7 @@ class FarEnd final : public Line::Owner {
   Executor& home_;
   const std::weak_ptr<MovedLine> near_;  // locked on `home_` alone
   const Limits limits_;
+  const Prepare prepare_;
   uint32_t max_frame_size_;
   std::shared_ptr<StreamLine> line_;
   bool closed_ = false;
@@ -196,10 +205,10 @@ class FarEnd final : public Line::Owner {
   size_t reported_outbound_ = 0;
 };
 
-void MovedLine::Start(StreamLine::State state) {
+void MovedLine::Start(StreamLine::State state, Prepare prepare) {
   ++line_count_;
   last_received_ = home_.Now();
-  far_ = std::make_shared<FarEnd>(home_, weak_from_this(), limits_, owner_.MaxFrameSize());
+  far_ = std::make_shared<FarEnd>(home_, weak_from_this(), limits_, prepare, owner_.MaxFrameSize());
   HandOver(std::move(state));
 }
 
@@ -275,7 +284,8 @@ void MovedLine::SetPaused(bool paused) {
 
 void MovedLine::Send(RemotingCommand&& command, std::vector<Bytes>&& body) {
   orders_.sent_sum += kHeaderEstimate + command.remark.size() + BodySize(command, body);
-  orders_.outgoing.push_back({std::move(command), std::move(body)});
+  if (orders_.outgoing.empty()) orders_.outgoing.reserve(last_outgoing_count_);
+  orders_.outgoing.emplace_back(std::move(command), std::move(body));
   PostSoon();
 }
 
@@ -296,6 +306,7 @@ void MovedLine::Post() {
   posts_soon_ = false;
   if (closed() || back_) return;
   std::vector<Orders::Outgoing> outgoing = std::exchange(orders_.outgoing, {});
+  if (!outgoing.empty()) last_outgoing_count_ = outgoing.size();
   Orders orders = orders_;
   orders.outgoing = std::move(outgoing);
   orders.max_frame_size = owner_.MaxFrameSize();
@@ -361,7 +372,7 @@ std::shared_ptr<AwayLine> NetworkExecutors::Adopt(StreamLine::State state, Execu
   const auto line = std::make_shared<MovedLine>(home, thread.executor, thread.line_count, owner,
                                                 Limits(max_outbound_bytes));
   thread.lines.PushBack(*line);
-  line->Start(std::move(state));
+  line->Start(std::move(state), options_.prepare);
   return line;
 }
 

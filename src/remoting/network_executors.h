@@ -4,11 +4,11 @@
 //
 // A connection begins on the daemon's executor, since two changes of threads would cost a lone
 // request more than its decoding. It moves once its requests keep waiting behind others, to the
-// executor that has the fewest, and returns once they keep coming alone. The executors share
-// nothing but posts.
+// executor that has the fewest, and returns once they keep coming alone. One with TLS moves at
+// once, and stays. The executors share nothing but posts.
 //
 // Belongs to the daemon's executor, and outlives the open time of the connections that use it.
-// Rules CONN-17 to CONN-19 of spec/wire/connection.md.
+// Rules CONN-17 to CONN-19 and CONN-21 of spec/wire/connection.md.
 #pragma once
 
 #include <cstdint>
@@ -37,6 +37,9 @@ class NetworkExecutors {
     // A connection moves when so many of its requests have waited behind others. 0: after its first
     // bytes.
     int64_t move_after = 10'000;
+    // CONN-21: called on a network executor with each request that it has read. It may set the
+    // attachment, and must use no shared state. May be null.
+    void (*prepare)(wire::RemotingCommand& request) = nullptr;
   };
   // How many suit a machine.
   static int32_t CountFor(int32_t processors);

@@ -195,5 +195,24 @@ SIM_TEST(NetworkExecutors, FollowALargerFrameSize) {
   EXPECT_EQ(ReadFrame(ctx, *end.peer).value().body.size(), 5000U);
 }
 
+// CONN-17.
+SIM_TEST(NetworkExecutors, TakeAnEncryptedConnectionAtOnceAndKeepIt) {
+  NetworkExecutors executors(sim.runtime(), "network", {.count = 1, .move_after = 20});
+  StreamPair streams = MakeStreams(ctx, sim);
+  int writes = 0;
+  EchoHandler handler;
+  const auto connection = Connection::Start(
+      sim.runtime(),
+      std::make_unique<CountingStream>(std::move(streams.b), writes, /*encrypted=*/true), handler,
+      {.executors = &executors});
+  for (int i = 0; i < 50; ++i) {
+    WriteFully(ctx, *streams.a, AsBytes(FrameOf(EchoRequest("x"), i))).value();
+    EXPECT_EQ(ReadFrame(ctx, *streams.a).value().opaque, i);
+    ctx.SleepFor(milliseconds(100)).value();
+    EXPECT_THAT(executors.ConnectionCounts(), testing::ElementsAre(1)) << i;
+  }
+  connection->Close();
+}
+
 }  // namespace
 }  // namespace rmq::remoting

@@ -61,6 +61,32 @@ inline wire::RemotingCommand EchoRequest(std::string_view body, std::string_view
   return request;
 }
 
+// Counts the writes that get through to the stream, and may claim to be encrypted.
+class CountingStream : public runtime::Stream {
+ public:
+  CountingStream(std::unique_ptr<runtime::Stream> inner, int& writes, bool encrypted = false)
+      : inner_(std::move(inner)), writes_(writes), encrypted_(encrypted) {}
+  Result<size_t> TryRead(std::span<std::byte> into) override { return inner_->TryRead(into); }
+  Result<size_t> TryWrite(std::span<const Slice> from) override {
+    ++writes_;
+    return inner_->TryWrite(from);
+  }
+  void WhenReadable(UniqueFunction<void()> f) override { inner_->WhenReadable(std::move(f)); }
+  void WhenWritable(UniqueFunction<void()> f) override { inner_->WhenWritable(std::move(f)); }
+  void CloseWrite() override { inner_->CloseWrite(); }
+  void Abort() override { inner_->Abort(); }
+  void Leave() override { inner_->Leave(); }
+  Result<void> Join(runtime::Executor& executor) override { return inner_->Join(executor); }
+  Endpoint local() const override { return inner_->local(); }
+  Endpoint peer() const override { return inner_->peer(); }
+  bool encrypted() const override { return encrypted_; }
+
+ private:
+  std::unique_ptr<runtime::Stream> inner_;
+  int& writes_;
+  const bool encrypted_;
+};
+
 struct StreamPair {
   std::unique_ptr<runtime::Stream> a;
   std::unique_ptr<runtime::Stream> b;

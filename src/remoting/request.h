@@ -51,6 +51,10 @@ class Request {
   }
   // Moves the body out, and frees the header fields: for requests that wait in large numbers.
   Bytes TakeBody();
+  // What a network executor has prepared (CONN-21); else null.
+  std::unique_ptr<wire::Attachment> TakeAttachment() {
+    return std::move(command_.attachment.value);
+  }
   // It has waited as its sender wished (long polling): the time that it takes begins now.
   void Resumed(Tick now) {
     held_ += now - arrived_;

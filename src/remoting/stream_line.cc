@@ -14,6 +14,7 @@ namespace {
 // would be too small for this.
 constexpr size_t kScratchSize = 64 * 1024;
 constexpr size_t kSlicesPerWrite = 64;
+constexpr size_t kRequestsWrittenAhead = 32;
 // So much is read and written before the others have their turn.
 constexpr int kReadsPerTurn = 4;
 constexpr size_t kWrittenPerTurn = 1024 * 1024;
@@ -112,6 +113,9 @@ void StreamLine::SetPaused(bool paused) {
 // --- writing ---
 
 void StreamLine::Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) {
+  if (command.IsResponse() && command.attachment.value != nullptr) {
+    command.attachment.value->AddResponseFields(command.ext_fields);
+  }
   OutboundQueue& outbound = state_.outbound;
   std::string& tail = outbound.Tail();
   const size_t before = tail.size();
@@ -120,6 +124,24 @@ void StreamLine::Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body
   outbound.Append(std::move(command.body));
   for (Bytes& part : body) outbound.Append(std::move(part));
   ScheduleFlush();
+  if (!command.IsResponse() && ++unflushed_requests_ == kRequestsWrittenAhead) WriteAhead();
+}
+
+// CONN-22. The owner is not called: it is in the middle of a Send.
+void StreamLine::WriteAhead() {
+  if (closed_ || write_blocked_) return;
+  const Result<size_t> written = WriteOnce();
+  if (!written.has_value() && !WouldBlock(written.error())) write_error_ = written.error();
+}
+
+Result<size_t> StreamLine::WriteOnce() {
+  if (write_error_.has_value()) return Fail(*write_error_);
+  std::array<Slice, kSlicesPerWrite> slices;
+  const size_t count = state_.outbound.Gather(slices);
+  RMQ_TRY(const size_t written, state_.stream->TryWrite(std::span(slices).first(count)));
+  state_.outbound.Drop(written);
+  last_activity_ = executor_.Now();
+  return written;
 }
 
 // CONN-7: everything that is ready runs before the flush, so that its answers leave in one write.
@@ -133,21 +155,18 @@ void StreamLine::ScheduleFlush() {
 
 void StreamLine::Flush() {
   flush_scheduled_ = false;
+  unflushed_requests_ = 0;
   if (closed_ || write_blocked_) return;
   OutboundQueue& outbound = state_.outbound;
   size_t budget = kWrittenPerTurn;
   while (!outbound.empty()) {
-    std::array<Slice, kSlicesPerWrite> slices;
-    const size_t count = outbound.Gather(slices);
-    const Result<size_t> written = state_.stream->TryWrite(std::span(slices).first(count));
+    const Result<size_t> written = WriteOnce();
     if (!written.has_value() && !WouldBlock(written.error())) return owner_.Ended(written.error());
     if (!written.has_value()) {
       RMQ_REACHED("remoting: the peer reads more slowly than we write");
       ArmWrite();
       break;
     }
-    outbound.Drop(*written);
-    last_activity_ = executor_.Now();
     budget -= std::min(budget, *written);
     if (budget == 0 && !outbound.empty()) {
       RMQ_REACHED("remoting: a long write is interrupted for others");

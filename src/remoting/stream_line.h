@@ -4,6 +4,7 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "remoting/frame_reader.h"
@@ -36,6 +37,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   Tick last_received() const override { return last_received_; }
 
   bool may_leave() const { return reads() && !ending_ && unread_.empty(); }
+  bool encrypted() const { return state_.stream->encrypted(); }
   // Ends this line and returns its state, with a stream that has left its executor.
   // REQUIRES: may_leave(), and the owner is not being called.
   State Leave();
@@ -51,6 +53,8 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   void Deliver(Bytes frame);
 
   void ScheduleFlush();
+  void WriteAhead();
+  Result<size_t> WriteOnce();
   void Flush();
   void ArmWrite();
   void ArmIdle();
@@ -60,6 +64,8 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   Owner& owner_;
   State state_;
   Bytes unread_;  // received while reading was paused
+  size_t unflushed_requests_ = 0;
+  std::optional<Error> write_error_;  // of WriteAhead, for the next Flush
   bool paused_ = false;
   bool ending_ = false;
   bool closed_ = false;

@@ -58,6 +58,8 @@ class Stream {
 
   virtual Endpoint local() const = 0;
   virtual Endpoint peer() const = 0;
+  // Whether a listener has accepted it with TLS.
+  virtual bool encrypted() const { return false; }
 };
 
 // Waits until something can be read, then TryRead.

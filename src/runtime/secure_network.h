@@ -27,8 +27,6 @@ class SecureNetwork : public Network {
                                                   std::string_view address) = 0;
   // Whether the ports of `protocol` refuse plain text.
   [[nodiscard]] virtual bool Enforces(Protocol protocol) const = 0;
-  // Whether `accepted`, a stream of one of its listeners, has completed a handshake.
-  [[nodiscard]] virtual bool IsEncrypted(const Stream& accepted) const = 0;
   // When the certificate of its ports expires. Empty: none is configured.
   [[nodiscard]] virtual std::optional<WallTime> CertificateExpiry() const = 0;
 

@@ -24,6 +24,7 @@ rmq_library(NAME store
     local_message_store.cc
     log_damage.cc
     log_scanner.cc
+    message_digest.cc
     message_reader.cc
     open_files.cc
     queue_mender.cc

@@ -113,10 +113,13 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
       message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.max_message_size);
   const bool storable = IsStorableQueue(message.topic, message.queue_id) &&
                         message.is_metadata == (message.topic == kMetadataTopic);
+  // DigestOf has looked for the properties that need care.
+  const bool has_digest = message.digest.has_value();
+  RMQ_ASSERT(!has_digest || message.parts.empty());
   ForEachPart(message, [&](BatchPart& part) {
-    DropLightOffsets(message, part);
+    if (!has_digest) DropLightOffsets(message, part);
     const wire::MessageToStore encoded = ToWire(message, part, state_.options);
-    if (!storable || encoded.body.size() > max_body || ClaimsToBeABatch(encoded)) {
+    if (!storable || encoded.body.size() > max_body || (!has_digest && ClaimsToBeABatch(encoded))) {
       RMQ_REACHED("store: a message is illegal");
       refused = PutStatus::kMessageIllegal;
     } else if (!wire::CheckStorable(encoded, max_body).has_value()) {
@@ -366,6 +369,7 @@ Appender::Batch Appender::Form() {
   Batch batch = NewBatch();
   batch.entries.reserve(std::min(pending_count(), kUsualBatch));
   batch.answers.reserve(std::min(pending_count(), kUsualBatch));
+  batch.keys.keys.reserve(std::min(pending_count(), kUsualBatch));
   const auto limit = static_cast<int64_t>(state_.options.max_write_bytes);
   while (PutRequest* request = NextWaiting()) {
     if (state_.hot.end() - batch.begin >= limit) break;
@@ -404,24 +408,35 @@ void Appender::Encode(PutRequest& request, Batch& batch) {
   if (several) answer.result.batch_offsets.reserve(message.parts.size());
   ForEachPart(message, [&](const BatchPart& part) {
     if (several) answer.result.batch_offsets.push_back(state_.hot.end());
-    EncodeOne(ToWire(message, part, state_.options), queue, batch);
+    EncodeOne(ToWire(message, part, state_.options), message.digest, queue, batch);
     ++answer.result.message_count;
   });
   batch.answers.push_back(std::move(answer));
 }
 
-void Appender::EncodeOne(wire::MessageToStore encoded, const ConsumeQueueStore::QueueRef& queue,
-                         Batch& batch) {
+void Appender::EncodeOne(wire::MessageToStore encoded, const std::optional<MessageDigest>& digest,
+                         const ConsumeQueueStore::QueueRef& queue, Batch& batch) {
   Entry entry{.queue = queue, .queue_offset = {}, .unit = {}};
   if (queue != nullptr) entry.queue_offset = queue->AssignOffset();
   encoded.queue_offset = entry.queue_offset;
   encoded.physical_offset = state_.hot.end();
   encoded.store_time = batch.store_time;
-  encoded.body_crc = wire::MessageBodyCrc(encoded.body);
+  encoded.body_crc = digest.has_value() ? digest->body_crc : wire::MessageBodyCrc(encoded.body);
   const std::span<std::byte> record = state_.hot.Extend(wire::StoredMessageSize(encoded));
   wire::EncodeStoredMessage(encoded, record);
   if (encoded.append_property_crc) wire::SealPropertyCrc(record);
 
+  if (digest.has_value()) {
+    entry.unit = {.offset = encoded.physical_offset,
+                  .size = static_cast<int32_t>(record.size()),
+                  .tags_code = digest->tags_code};
+    for (const uint32_t hash : std::span(digest->key_hashes).first(digest->key_count)) {
+      batch.keys.keys.push_back(
+          {.hash = hash, .offset = encoded.physical_offset, .stored_at = batch.store_time});
+    }
+    batch.entries.push_back(std::move(entry));
+    return;
+  }
   const wire::StoredMessage stored{.total_size = static_cast<uint32_t>(record.size()),
                                    .sys_flag = encoded.sys_flag,
                                    .physical_offset = encoded.physical_offset,
@@ -491,10 +506,13 @@ void Appender::Written(Batch batch) {
     sync_wanted_ = batch.end;
   } else {
     state_.positions.MarkHeld(batch.end);
-    state_.held_moved.NotifyAll();
   }
+  if (state_.positions.offered() == batch.end) state_.offered_moved.NotifyAll();
+  // With unsynced bytes in front of this batch, the sync fiber is at work or has set its timer.
+  const bool wakes_sync_fiber =
+      batch.needs_sync || IsMuchUnsynced() || state_.positions.synced() == batch.begin;
   commits_.Add(std::move(batch), /*is_copy=*/!appending_);  // Another fiber writes copies.
-  sync_work_.NotifyOne();
+  if (wakes_sync_fiber) sync_work_.NotifyOne();
 }
 
 // So that the next file's making, which takes syncs, does not hold up the batch that needs it.
@@ -560,7 +578,7 @@ Result<void> Appender::SyncLog(Context& ctx) {
   ++state_.counters.sync_count;
   state_.positions.MarkSynced(target);
   state_.flushed_time = time;
-  state_.held_moved.NotifyAll();
+  state_.offered_moved.NotifyAll();
   synced_.NotifyAll();
   commits_.ReleaseCommitted();
   return {};

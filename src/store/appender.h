@@ -123,8 +123,8 @@ class Appender {
   Batch NewBatch() const;
   Batch Form();
   void Encode(PutRequest& request, Batch& batch);
-  void EncodeOne(wire::MessageToStore encoded, const ConsumeQueueStore::QueueRef& queue,
-                 Batch& batch);
+  void EncodeOne(wire::MessageToStore encoded, const std::optional<MessageDigest>& digest,
+                 const ConsumeQueueStore::QueueRef& queue, Batch& batch);
   void EndFile();
   Result<void> Write(Context& ctx, const Batch& batch);
   void AddZeros(const Batch& batch);

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "base/text.h"
+#include "store/index_keys.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 
@@ -160,18 +160,11 @@ Result<void> IndexService::TruncateTo(Context& ctx, CommitLogOffset log_begin,
 void IndexService::Collect(const wire::StoredMessage& message, Keys& into) {
   into.end = message.physical_offset + message.total_size;
   if (wire::TransactionTypeOf(message.sys_flag) == wire::TransactionType::kRollback) return;
-  const auto add = [&](std::string_view key) {
+  ForEachIndexKey(message.properties, [&](std::string_view key) {
     into.keys.push_back({.hash = wire::IndexKeyHash(message.topic, key),
                          .offset = message.physical_offset,
                          .stored_at = message.store_time});
-  };
-  const wire::PropertiesView properties(message.properties);
-  if (const auto unique_key = properties.Find(wire::kPropertyUniqKey)) add(*unique_key);
-  std::string_view keys = properties.Find(wire::kPropertyKeys).value_or("");
-  while (!keys.empty()) {
-    const std::string_view key = TakePart(keys, wire::kKeySeparator);
-    if (!key.empty()) add(key);
-  }
+  });
 }
 
 void IndexService::Remember(const Keys& keys) {

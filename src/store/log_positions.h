@@ -18,8 +18,10 @@ class LogPositions {
   CommitLogOffset written() const { return written_; }
   // The end of what is on the disk.
   CommitLogOffset synced() const { return synced_; }
-  // The end of what is written or synced, as its flush mode promises. Replicas get this much.
+  // The end of what is written or synced, as its flush mode promises.
   CommitLogOffset held() const { return held_; }
+  // The end of what replicas may copy (HA-5).
+  CommitLogOffset offered() const { return needs_quorum_ ? written_ : held_; }
   // The end of what is dispatched to the ConsumeQueues.
   CommitLogOffset readable() const { return readable_; }
   // The end of what no election takes back. It is readable(), except at a DLedger follower.

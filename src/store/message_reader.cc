@@ -14,9 +14,11 @@
 namespace rmq::store {
 namespace {
 
-constexpr size_t kUnitsPerRead = 256;
+constexpr size_t kUnitsPerGet = 256;
 // Between two messages of one read. To copy more costs more than a read of its own.
 constexpr int64_t kWidestGap = 8 << 10;
+// Less is verified sooner than another thread is woken.
+constexpr int64_t kLeastOffloadedBytes = 32 << 10;
 constexpr int32_t kLargeMessage = 16 << 20;
 // Up to the store time, with IPv6 hosts.
 constexpr size_t kTimeHeadSize = 76;
@@ -88,9 +90,51 @@ Result<void> MessageReader::Load(Context* ctx, const GetRequest& request,
                                  const ConsumeQueueUnit& unit, Cursor& cursor) {
   RMQ_TRY(CheckSize(ctx, unit));
   const bool reads_file = ctx != nullptr && unit.offset < state_.hot.begin();
-  return records_.Load(
+  cursor.verified.clear();
+  RMQ_TRY(records_.Load(
       ctx, unit.offset, static_cast<size_t>(unit.size), cursor.block,
-      reads_file ? EndOfNeighbours(unit, cursor.ahead, request.filter) : unit.offset);
+      reads_file ? EndOfNeighbours(unit, cursor.ahead, request.filter) : unit.offset));
+  if (request.offloads && cursor.block.from_file) VerifyAhead(*ctx, request, unit, cursor);
+  return {};
+}
+
+// STORE-104. A message that is not plainly right is left to Checked, which says what is wrong.
+void MessageReader::VerifyAhead(Context& ctx, const GetRequest& request,
+                                const ConsumeQueueUnit& first, Cursor& cursor) const {
+  std::vector<ConsumeQueueUnit> units = {first};
+  int64_t bytes = first.size;
+  for (const ConsumeQueueUnit& unit : cursor.ahead) {
+    if (!LooksLikeUnit(unit) || unit.offset <= units.back().offset ||
+        !cursor.block.Holds(unit.offset, static_cast<size_t>(unit.size))) {
+      break;
+    }
+    if (!MayMatch(request.filter, unit)) continue;
+    units.push_back(unit);
+    bytes += unit.size;
+  }
+  if (bytes < kLeastOffloadedBytes) return;
+  RMQ_REACHED("store: messages from a file are verified on another thread");
+  const MessageFilter* filter = request.filter;
+  ctx.executor().Offload(ctx, [&] {
+    for (const ConsumeQueueUnit& unit : units) {
+      const auto message = wire::DecodeStoredMessage(
+          cursor.block.View(unit.offset, static_cast<size_t>(unit.size)), {.verify_crc = true});
+      if (!message.has_value() || message->topic != request.topic ||
+          unit.tags_code != UnitOf(*message, /*delay_levels=*/{}).tags_code) {
+        continue;
+      }
+      const bool matches = filter == nullptr || !filter->looks_at_properties() ||
+                           filter->MatchesProperties(message->properties);
+      cursor.verified.push_back({.unit = unit, .matches = matches});
+    }
+  });
+}
+
+const MessageReader::Verified* MessageReader::Cursor::FindVerified(
+    const ConsumeQueueUnit& unit) const {
+  const auto found = std::ranges::lower_bound(
+      verified, unit.offset, {}, [](const Verified& each) { return each.unit.offset; });
+  return found != verified.end() && found->unit == unit ? &*found : nullptr;
 }
 
 Result<Slice> MessageReader::Checked(Context* ctx, const GetRequest& request, QueueOffset at,
@@ -106,7 +150,7 @@ Result<Slice> MessageReader::Checked(Context* ctx, const GetRequest& request, Qu
   if (!cursor.block.Holds(unit.offset, size)) RMQ_TRY(Load(ctx, request, unit, cursor));
   const Slice record = cursor.block.View(unit.offset, size);
   RMQ_TRY(CheckRecord(request, at, unit, record));
-  if (!cursor.block.from_file) return record;
+  if (!cursor.block.from_file || cursor.FindVerified(unit) != nullptr) return record;
   // The disk may have changed any bit.
   const Result<wire::StoredMessage> message =
       wire::DecodeStoredMessage(record, {.verify_crc = true});
@@ -293,7 +337,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
          !collector.ExaminedEnough(result.next_begin)) {
     units.clear();
     const auto wanted = static_cast<size_t>(std::clamp<int64_t>(
-        int64_t{request.max_count} - result.message_count, 1, static_cast<int64_t>(kUnitsPerRead)));
+        int64_t{request.max_count} - result.message_count, 1, static_cast<int64_t>(kUnitsPerGet)));
     units.reserve(wanted);
     const uint64_t resets = state_.hot.resets();
     Result<void> found = state_.queues->Read(ctx, queue, result.next_begin, wanted, units);
@@ -340,7 +384,14 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
         missed = GetStatus::kMessageWasRemoving;
         continue;
       }
-      if (request.filter != nullptr && !Matches(*request.filter, unit, *read)) {
+      // A corrected unit has led to another message than the one that was verified.
+      const Verified* verified = cursor.FindVerified(unit);
+      const bool is_judged =
+          verified != nullptr && read->data() == cursor.block.View(unit.offset, 0).data();
+      const bool matches = is_judged
+                               ? verified->matches
+                               : request.filter == nullptr || Matches(*request.filter, unit, *read);
+      if (!matches) {
         ++result.filtered_count;
         continue;
       }
@@ -429,7 +480,7 @@ Result<WallTime> MessageReader::StoreTimeAt(Context& ctx, CommitLogOffset at) {
 Result<std::optional<MessageReader::Dated>> MessageReader::NextDated(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset from, QueueOffset until) {
   std::vector<ConsumeQueueUnit> units;
-  for (size_t count = 1; from < until; count = kUnitsPerRead) {
+  for (size_t count = 1; from < until; count = kUnitsPerGet) {
     units.clear();
     RMQ_TRY(state_.queues->Read(&ctx, queue, from, count, units));
     if (units.empty()) {

@@ -46,11 +46,21 @@ class MessageReader {
   Result<void> CheckSize(Context* ctx, const ConsumeQueueUnit& unit);
   Result<void> CheckRecord(const GetRequest& request, QueueOffset at, const ConsumeQueueUnit& unit,
                            Slice record) const;
+  // A unit whose message has passed the checks of bytes from a file (STORE-104).
+  struct Verified {
+    ConsumeQueueUnit unit;
+    bool matches = false;  // the filter
+  };
   // One Get's place in the log.
   struct Cursor {
     RecordReader::Block block;
     std::span<const ConsumeQueueUnit> ahead;  // the units behind the one that is read
+    std::vector<Verified> verified;           // in `block`, by offset
+
+    const Verified* FindVerified(const ConsumeQueueUnit& unit) const;
   };
+  void VerifyAhead(Context& ctx, const GetRequest& request, const ConsumeQueueUnit& first,
+                   Cursor& cursor) const;
   Result<void> Load(Context* ctx, const GetRequest& request, const ConsumeQueueUnit& unit,
                     Cursor& cursor);
   // The views of these two are of `cursor.block`.

@@ -138,5 +138,30 @@ SIM_TEST(MessageReader, SharesNoBlockFromBeforeTheLogWasCut) {
   store->Close(ctx).value();
 }
 
+// STORE-104.
+SIM_TEST(MessageReader, VerifiesAndFiltersALargeBlockOnAnotherThread) {
+  struct RedByProperties : MessageFilter {
+    bool MatchesTagsCode(int64_t) const override { return true; }
+    bool looks_at_properties() const override { return true; }
+    bool MatchesProperties(std::string_view properties) const override {
+      return properties.contains("red");
+    }
+  };
+  const auto body = [](char letter) { return std::string(10'000, letter); };
+  auto store = OpenStore(ctx, sim.runtime(), OneLogFile());
+  for (const char letter : {'a', 'b', 'c', 'd', 'e'}) {
+    store->Put(ctx, TaggedMessage("t", 0, body(letter), letter == 'b' ? "tan" : "red")).value();
+  }
+  Reopen(ctx, sim, store);
+  const size_t body_at = sim.disk().ReadFile(kFirstLogFile)->find(body('d'));
+  sim.disk().Corrupt(kFirstLogFile, body_at + 5, AsBytes("D")).value();
+
+  const RedByProperties red;
+  const GetResult got = store->Get(ctx, {.topic = "t", .filter = &red, .offloads = true}).value();
+  EXPECT_THAT(RunsOf(got), ElementsAre(body('a'), body('c'), body('e')));
+  EXPECT_EQ(store->Stats().damaged_range_count, 1);
+  store->Close(ctx).value();
+}
+
 }  // namespace
 }  // namespace rmq::store

@@ -37,6 +37,7 @@
 #include "base/unique_function.h"
 #include "runtime/runtime.h"
 #include "store/consume_queue.h"
+#include "store/message_digest.h"
 #include "store/store_options.h"
 #include "wire/message.h"
 
@@ -81,6 +82,8 @@ struct MessageToStore {
   bool needs_sync = false;
   // Not empty: a batch. Its messages lie next to each other in one CommitLog file, all or none.
   std::vector<BatchPart> parts;
+  // Optional. REQUIRES: it is that of this message, which is no batch and of no transaction.
+  std::optional<MessageDigest> digest;
 };
 
 // Java's PutMessageStatus, as far as a store decides it.
@@ -144,6 +147,9 @@ struct GetRequest {
   const MessageFilter* filter = nullptr;  // null: all messages
   // Messages that are neighbours in the log and in memory come as one element of the result.
   bool joined = false;
+  // STORE-104: messages from a file are verified and filtered on another thread. `filter` must
+  // allow that.
+  bool offloads = false;
 };
 
 struct GetResult {

@@ -62,6 +62,9 @@ CommitLogOffset ReplicatedLog::begin() const {
 CommitLogOffset ReplicatedLog::held() const {
   return state_.positions.held();
 }
+CommitLogOffset ReplicatedLog::offered() const {
+  return state_.positions.offered();
+}
 CommitLogOffset ReplicatedLog::written() const {
   return state_.positions.written();
 }
@@ -89,7 +92,7 @@ bool ReplicatedLog::has_messages() const {
 }
 void ReplicatedLog::SetWriting(Writing writing, nanoseconds replica_timeout) {
   appender_.SetWriting(writing, replica_timeout);
-  state_.held_moved.NotifyAll();
+  state_.offered_moved.NotifyAll();
 }
 Writing ReplicatedLog::writing() const {
   return appender_.writing();
@@ -106,11 +109,11 @@ Result<void> ReplicatedLog::Settle(Context& ctx) {
 
 Result<void> ReplicatedLog::WaitBeyond(Context& ctx, CommitLogOffset end) {
   const Writing was = writing();
-  while (state_.positions.held() <= end) {
+  while (offered() <= end) {
     if (writing() != was) return Fail(ErrorCode::kUnavailable, "the log is written in another way");
-    RMQ_TRY(state_.held_moved.Wait(ctx));
+    RMQ_TRY(state_.offered_moved.Wait(ctx));
     // A leader that hands over refuses puts first, and once more when it resigns (DLEDGER-8).
-    if (was == Writing::kRefused && state_.positions.held() <= end) {
+    if (was == Writing::kRefused && offered() <= end) {
       return Fail(ErrorCode::kUnavailable, "the log is not written any more");
     }
   }
@@ -119,12 +122,12 @@ Result<void> ReplicatedLog::WaitBeyond(Context& ctx, CommitLogOffset end) {
 
 Result<Bytes> ReplicatedLog::Read(Context& ctx, CommitLogOffset from, int64_t most) {
   RMQ_TRY(state_.CheckUsable());
-  if (from < begin() || from >= held()) {
+  if (from < begin() || from >= offered()) {
     return Fail(ErrorCode::kNotFound, fmt::format("{} is not within the log, {} to {}", from.value,
-                                                  begin().value, held().value));
+                                                  begin().value, offered().value));
   }
   const auto size =
-      static_cast<size_t>(std::min({most, held() - from, state_.log->SpaceLeft(from)}));
+      static_cast<size_t>(std::min({most, offered() - from, state_.log->SpaceLeft(from)}));
   state_.hot.NoteReader(from);
   if (const Slice hot = state_.hot.View(from); !hot.empty()) {
     return *state_.hot.Read(from, std::min(size, hot.size()));

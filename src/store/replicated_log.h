@@ -1,10 +1,10 @@
 // ReplicatedLog is the CommitLog of a MessageStore as replication sees it: bytes at positions.
 //
-//   committed ≤ held ≤ written
+//   committed ≤ held ≤ offered ≤ written
 //
-// A master reads bytes up to `held` for its replicas, and says how far they have them; then senders
-// are answered and the messages become readable. A replica appends these bytes, and derives queues
-// and index from them. Two logs with the same bytes have equal files. Rules: spec/ha/.
+// A master reads bytes up to `offered` for its replicas, and says how far they have them; then
+// senders are answered and the messages become readable. A replica appends these bytes, and derives
+// queues and index from them. Two logs with the same bytes have equal files. Rules: spec/ha/.
 //
 // Part of one MessageStore, on its executor. One fiber appends; any may read.
 #pragma once
@@ -47,6 +47,8 @@ class ReplicatedLog {
   CommitLogOffset begin() const;
   // The end of what is written, or synced where the flush mode promises that.
   CommitLogOffset held() const;
+  // The end of what replicas may copy (HA-5).
+  CommitLogOffset offered() const;
   CommitLogOffset written() const;
   int64_t file_size() const;
   // The end of what no election takes back (HA-9).
@@ -57,10 +59,11 @@ class ReplicatedLog {
   // False: it is empty, or has never had anything but metadata records.
   bool has_messages() const;
 
-  // Returns when held() is greater than `end`. Fails with the Context, and when writing() changes.
+  // Returns when offered() is greater than `end`. Fails with the Context, and when writing()
+  // changes.
   Result<void> WaitBeyond(Context& ctx, CommitLogOffset end);
   // 1 to `most` bytes of one file; they may end inside a record. kNotFound outside of [begin,
-  // held).
+  // offered).
   Result<Bytes> Read(Context& ctx, CommitLogOffset from, int64_t most);
 
   // The topics that were deleted when the log ended at some place.

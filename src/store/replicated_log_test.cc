@@ -267,5 +267,25 @@ SIM_TEST(ReplicatedLog, WithSyncFlushReplicasGetWhatIsSyncedAlone) {
   EXPECT_EQ(flushed, two.master->log().held());
 }
 
+// HA-5.
+SIM_TEST(ReplicatedLog, ALeaderOffersWhatItHasNotSyncedAndDoesNotCommitIt) {
+  TwoStores two(ctx, sim);
+  ReplicatedLog& log = two.master->log();
+  two.master->SetFlushMode(FlushMode::kSyncFlush);
+  log.RequireQuorum();
+  log.SetWriting(Writing::kWithQuorum);
+  runtime::TaskGroup follower(ctx);
+  follower.Spawn("follower", [&](Context& own) {
+    log.WaitBeyond(own, {}).value();
+    EXPECT_EQ(two.master->Stats().flushed_offset.value, 0);
+    EXPECT_EQ(std::ssize(log.Read(own, {}, 4096).value().view()), log.written().value);
+    log.Confirm(log.written());
+    EXPECT_EQ(log.committed().value, 0);
+  });
+  two.Put("t", 1);
+  follower.Wait();
+  EXPECT_EQ(log.committed(), log.written());
+}
+
 }  // namespace
 }  // namespace rmq::store

@@ -69,7 +69,7 @@ struct StoreState {
   std::optional<Error> failure;
   runtime::Condition failed;
   runtime::Condition published;  // readable has moved, or the store has failed
-  runtime::Condition held_moved;
+  runtime::Condition offered_moved;
 
   TopicDeletions deletions;
   LogDamage damage;  // of the log

@@ -67,7 +67,7 @@ class AcceptedStream final : public runtime::Stream {
   AcceptedStream(Handshakes& handshakes, Mode mode, std::unique_ptr<runtime::Stream> plain);
   ~AcceptedStream() override;
 
-  [[nodiscard]] bool encrypted() const { return state_ == State::kEncrypted; }
+  [[nodiscard]] bool encrypted() const override { return state_ == State::kEncrypted; }
 
   Result<size_t> TryRead(std::span<std::byte> into) override;
   Result<size_t> TryWrite(std::span<const Slice> from) override;

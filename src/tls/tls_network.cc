@@ -96,11 +96,6 @@ Result<std::unique_ptr<runtime::Listener>> TlsNetwork::ListenFor(Context& ctx, P
   return std::make_unique<TlsListener>(handshakes_, mode, std::move(plain));
 }
 
-bool TlsNetwork::IsEncrypted(const runtime::Stream& accepted) const {
-  const auto* ours = dynamic_cast<const AcceptedStream*>(&accepted);
-  return ours != nullptr && ours->encrypted();
-}
-
 std::optional<WallTime> TlsNetwork::CertificateExpiry() const {
   const std::optional<EndpointContext>& context = server_.context();
   if (settings_.server.certificate.path.empty() || !context.has_value()) return std::nullopt;

@@ -40,7 +40,6 @@ class TlsNetwork final : public runtime::SecureNetwork {
   [[nodiscard]] bool Enforces(runtime::Protocol protocol) const override {
     return settings_.mode(protocol) == Mode::kEnforcing;
   }
-  [[nodiscard]] bool IsEncrypted(const runtime::Stream& accepted) const override;
   [[nodiscard]] std::optional<WallTime> CertificateExpiry() const override;
   bool& use_tls() override { return settings_.use_tls; }
   Result<void> PrepareDialing(Context& ctx) override;

@@ -101,7 +101,7 @@ class EchoPort {
   void Echo(Context& ctx, Stream& stream) {
     std::vector<std::byte> buffer(5000);
     while (const size_t size = ReadSome(ctx, stream, buffer).value_or(0)) {
-      encrypted_ = network_.IsEncrypted(stream);
+      encrypted_ = stream.encrypted();
       stream.Leave();  // As a busy connection does when it moves.
       stream.Join(ctx.executor()).value();
       if (!WriteFully(ctx, stream, Slice(buffer).first(size)).has_value()) return;

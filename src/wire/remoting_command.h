@@ -10,6 +10,7 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -30,6 +31,28 @@ inline constexpr uint32_t kMaxFrameSize =
     16 * 1024 * 1024;  // with its length word; see FrameSizeFor
 inline constexpr size_t kMaxExtFields = 1024;
 
+// State that goes with a command from one executor to another, so that a network executor can do
+// a part of its handler's work (CONN-21). It never goes on the wire.
+class Attachment {
+ public:
+  virtual ~Attachment() = default;
+  // Called just before the response that has this attachment is encoded.
+  virtual void AddResponseFields(ExtFields& fields) = 0;
+};
+
+// Owns an Attachment. A copy is empty, because one executor at a time may use an attachment.
+struct AttachmentSlot {
+  AttachmentSlot() = default;
+  AttachmentSlot(const AttachmentSlot&) {}
+  AttachmentSlot(AttachmentSlot&&) noexcept = default;
+  AttachmentSlot& operator=(AttachmentSlot other) noexcept {
+    value = std::move(other.value);
+    return *this;
+  }
+
+  std::unique_ptr<Attachment> value;
+};
+
 struct RemotingCommand {
   static constexpr int32_t kResponseFlag = 1;
   static constexpr int32_t kOnewayFlag = 2;
@@ -43,6 +66,7 @@ struct RemotingCommand {
   ExtFields ext_fields;
   Bytes body;
   HeaderType header_type = HeaderType::kJson;
+  AttachmentSlot attachment;
 
   bool IsResponse() const { return (flag & kResponseFlag) != 0; }
   bool IsOneway() const { return (flag & kOnewayFlag) != 0; }

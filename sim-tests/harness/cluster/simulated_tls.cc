@@ -62,7 +62,7 @@ class TappedStream final : public Stream {
   [[nodiscard]] Endpoint local() const override { return inner_->local(); }
   [[nodiscard]] Endpoint peer() const override { return inner_->peer(); }
 
-  [[nodiscard]] bool encrypted() const { return !accepted_ || tap_.network.IsEncrypted(*inner_); }
+  [[nodiscard]] bool encrypted() const override { return !accepted_ || inner_->encrypted(); }
 
  private:
   // Null: there is nothing to tell. The network itself tells the bytes of a plain connection.
@@ -111,9 +111,6 @@ class TappedRuntime final : public runtime::ForwardingRuntime, public runtime::S
                                           std::string_view address) override {
     RMQ_TRY(auto stream, tap_.network.DialFor(ctx, protocol, address));
     return std::make_unique<TappedStream>(tap_, std::move(stream), /*accepted=*/false);
-  }
-  [[nodiscard]] bool IsEncrypted(const Stream& accepted) const override {
-    return dynamic_cast<const TappedStream&>(accepted).encrypted();
   }
 
   [[nodiscard]] bool Enforces(Protocol protocol) const override {

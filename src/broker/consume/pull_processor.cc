@@ -338,6 +338,7 @@ void PullProcessor::Pull(PullRequest pull) {
       [this, pull = std::move(pull), get](Context& ctx, Request& own) mutable -> Answer {
         pull.request = std::move(own);
         const SelectorFilter cold_filter(pull.selector);
+        get.offloads = self_.config.network_threads > 0;
         get.topic = pull.header.topic;
         get.filter = &cold_filter;
         Result<store::GetResult> read = ReadCold(ctx, *pull.request.connection(), get);

@@ -7,17 +7,16 @@
 #include <optional>
 
 #include "base/marks.h"
-#include "base/text.h"
 #include "broker/config/message_type.h"
 #include "broker/deferred/transactions.h"
 #include "broker/intake/sent_again.h"
 #include "broker/intake/sent_sizes.h"
 #include "broker/intake/timed_message.h"
+#include "broker/produce/prepared_send.h"
 #include "broker/produce/retry_processor.h"
 #include "wire/from_chars.h"
 #include "wire/message.h"
 #include "wire/message_batch.h"
-#include "wire/message_id.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
@@ -29,60 +28,33 @@ using wire::ResponseCode;
 // A send between its arrival and its answer.
 struct SendProcessor::Work {
   Work(Request& from, const BrokerConfig& own_config, DroppedMessages& drops)
-      : request(std::move(from)), config(own_config), dropped(drops) {}
+      : request(std::move(from)),
+        config(own_config),
+        dropped(drops),
+        send(static_cast<PreparedSend*>(request.TakeAttachment().release())) {
+    if (send == nullptr) send = std::make_unique<PreparedSend>(request.command());
+  }
 
   Request request;  // without its header fields and body
   const BrokerConfig& config;
   DroppedMessages& dropped;
-  std::string topic;
-  std::string oneway_properties;  // for the report of a refusal
+  std::unique_ptr<PreparedSend> send;
   SentSizes sizes;
-  int32_t queue_id = 0;
-  std::string transaction_id;
-  std::string recall_handle;
   bool in_transaction = false;
   MessageType type = MessageType::kNormal;
   bool makes_topic = false;
 
-  wire::RemotingCommand Response(ResponseCode code, std::string remark = {}) const {
-    wire::RemotingCommand response = request.Refuse(code, std::move(remark));
-    response.ext_fields.Set(wire::kPropertyMsgRegion, config.region_id);
-    response.ext_fields.Set(wire::kPropertyTraceSwitch, config.trace_on);
-    return response;
-  }
   void Fail(SendRefusal refusal) { Fail(refusal.code, std::move(refusal.remark)); }
   void Fail(ResponseCode code, std::string remark) {
     if (request.command().IsOneway()) {
+      const auto header = send->header.value_or(wire::SendMessageRequestHeader());
       dropped.Report(DropReason::kOnewayRefused,
-                     {.topic = topic, .properties = oneway_properties, .detail = remark});
+                     {.topic = header.topic, .properties = header.properties, .detail = remark});
     }
-    request.Reply(Response(code, std::move(remark)));
+    wire::RemotingCommand response = request.Refuse(code, std::move(remark));
+    AddBrokerFields(response.ext_fields, config.region_id, config.trace_on);
+    request.Reply(std::move(response));
   }
-};
-
-// What one pass over the properties of a send finds. The views are of its header.
-struct SendProcessor::SentProperties {
-  explicit SentProperties(std::string_view properties) {
-    for (const auto [name, value] : wire::PropertiesView(properties)) {
-      if (name == wire::kPropertyUniqKey) {
-        uniq_id = value;
-      } else if (name == wire::kPropertyWaitStoreMsgOk) {
-        waits_for_store = IsTrue(value);
-      } else if (name == wire::kPropertyTransactionPrepared) {
-        prepared = IsTrue(value);
-      } else if (name == wire::kPropertyDelayTimeLevel || name.starts_with("TIMER_") ||
-                 name.starts_with('_')) {
-        ordinary = false;
-      }
-    }
-  }
-
-  std::string_view uniq_id;
-  bool waits_for_store = true;  // WAIT: the answer comes when the flush mode's promise holds
-  bool prepared = false;
-  // No name may ask for a delay, a timer, a priority, an order or a lite topic. The checks of
-  // those, which each read the properties again, are left out then.
-  bool ordinary = true;
 };
 
 namespace {
@@ -92,26 +64,6 @@ void AppendBrokerProperties(std::string& text, const BrokerConfig& config) {
   wire::AppendProperty(text, wire::kPropertyMsgRegion, config.region_id);
   wire::AppendProperty(text, wire::kPropertyTraceSwitch, config.trace_on ? "true" : "false");
   wire::AppendProperty(text, wire::kPropertyCluster, config.cluster_name);
-}
-
-// WAIT=true is what an absent property means: dropping it saves 10 bytes in every message.
-void AppendKeptProperties(std::string& text, std::string_view sent) {
-  static constexpr std::string_view kWaitTrue = "WAIT\x01true\x02";
-  const size_t begin = text.size();
-  const size_t at = sent.find(kWaitTrue);
-  const bool whole_pair = at != std::string_view::npos && (at == 0 || sent[at - 1] == '\x02');
-  if (whole_pair) {
-    text.append(sent.substr(0, at)).append(sent.substr(at + kWaitTrue.size()));
-  } else {
-    text.append(sent);
-  }
-  if (text.size() > begin && text.back() != wire::kPropertySeparator)
-    text += wire::kPropertySeparator;
-}
-
-// Room for `sent` and the broker's properties.
-size_t StoredSizeOf(std::string_view sent, const BrokerConfig& config) {
-  return sent.size() + config.cluster_name.size() + config.region_id.size() + 48;
 }
 
 std::optional<int64_t> NumberOf(std::string_view text) {
@@ -156,26 +108,23 @@ Answer SendProcessor::HandleSend(Request& request) {
 }
 
 void SendProcessor::Take(Request& request) {
-  auto header = wire::DecodeSendMessageHeader(request.command());
-  Bytes body = request.TakeBody();
   auto work = std::make_unique<Work>(request, self_.config, stats_.dropped);
+  Bytes body = work->request.TakeBody();
+  auto& header = work->send->header;
+  SentProperties& sent = work->send->sent;
   if (!header.has_value()) {
     RMQ_REACHED("broker: a send can't be read");
     return work->Fail(ResponseCode::kSystemError, header.error().message());
   }
   work->sizes = {.body_bytes = body.size(), .properties_bytes = header->properties.size()};
-  if (work->request.command().IsOneway()) {
-    work->topic = header->topic;
-    work->oneway_properties = header->properties;
-  }
   if (auto refusal = intake_.CheckRequest(*header)) return work->Fail(*std::move(refusal));
   if (auto refusal = intake_.CheckLoad()) return work->Fail(*std::move(refusal));
   const wire::TopicConfig* topic = CheckedTopic(*header, *work);
   if (topic == nullptr) return;
   if (wire::IsRetryTopic(header->topic) || wire::IsDlqTopic(header->topic)) {
     DropWhatRetriesDoNotHave(*header);
+    sent = SentProperties(header->properties);
   }
-  SentProperties sent(header->properties);
   if ((sent.prepared || !sent.ordinary) && ForgetEarlierWaits(*header)) {
     sent = SentProperties(header->properties);
   }
@@ -184,7 +133,7 @@ void SendProcessor::Take(Request& request) {
   work->in_transaction = sent.prepared || !wire::EntersConsumeQueue(header->sys_flag);
   work->type =
       TypeOfMessage(sent.ordinary ? std::string_view() : header->properties, work->in_transaction);
-  const bool batch = header->batch || work->request.code() == wire::RequestCode::kSendBatchMessage;
+  const bool batch = work->send->batch;
   const SendKind kind{
       .batch = batch, .in_transaction = work->in_transaction, .ordinary = sent.ordinary};
   if (auto refusal = intake_.CheckMessage(*header, *topic, kind, body.view())) {
@@ -194,11 +143,10 @@ void SendProcessor::Take(Request& request) {
   if (!batch && !work->in_transaction && !sent.ordinary) {
     header->queue_id = QueueByPriority(header->properties, *topic).value_or(header->queue_id);
   }
-  work->queue_id = header->queue_id;
   if (batch) {
-    StoreBatch(std::move(work), *header, sent, std::move(body));
+    StoreBatch(std::move(work), std::move(body));
   } else {
-    StoreOne(std::move(work), *header, sent, std::move(body));
+    StoreOne(std::move(work), std::move(body));
   }
 }
 
@@ -276,23 +224,28 @@ store::MessageToStore SendProcessor::MessageOf(const wire::SendMessageRequestHea
   return message;
 }
 
-void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
-                             const SentProperties& sent, Bytes body) {
-  work->transaction_id = sent.uniq_id;
-  if (work->transaction_id.empty()) {
-    work->transaction_id = uniq_ids_.Next();
-    wire::AppendProperty(header.properties, wire::kPropertyUniqKey, work->transaction_id);
+void SendProcessor::StoreOne(std::unique_ptr<Work> work, Bytes body) {
+  PreparedSend& send = *work->send;
+  wire::SendMessageRequestHeader& header = *send.header;
+  if (send.sent.uniq_id.empty()) {
+    wire::AppendProperty(header.properties, wire::kPropertyUniqKey, uniq_ids_.Next());
+    send.sent = SentProperties(header.properties);
   }
   store::MessageToStore message =
       MessageOf(header, work->request.connection()->peer(), std::move(body));
-  message.wait_store_ok = sent.waits_for_store;
-  message.properties.reserve(StoredSizeOf(header.properties, self_.config));
-  AppendKeptProperties(message.properties, header.properties);
+  message.wait_store_ok = send.sent.waits_for_store;
+  message.digest = send.digest;
+  if (send.digest.has_value()) {
+    message.properties = std::move(send.kept_properties);
+  } else {
+    message.properties.reserve(header.properties.size() + kUsualBrokerPropertiesSize);
+    AppendKeptProperties(message.properties, header.properties);
+  }
   AppendBrokerProperties(message.properties, self_.config);
   if (work->in_transaction) Transactions::Prepare(message, header.producer_group);
-  if (!sent.ordinary) {
+  if (!send.sent.ordinary) {
     intake_.Redirect(message);
-    work->recall_handle = RecallHandleOf(message, self_.config);
+    send.response.recall_handle = RecallHandleOf(message, self_.config);
   }
   work->sizes.properties_bytes = message.properties.size();
   if (message.topic != header.topic) {
@@ -300,22 +253,18 @@ void SendProcessor::StoreOne(std::unique_ptr<Work> work, wire::SendMessageReques
       return work->Fail(*std::move(refusal));
     }
   }
-  Began(*work, std::move(header.topic));
-  intake_.PutDueAsync(std::move(message),
-                      [this, work = std::move(work)](const Result<store::PutResult>& result) {
-                        Finish(*work, result);
-                      });
+  Store(std::move(work), std::move(message));
 }
 
-void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
-                               const SentProperties& sent, Bytes body) {
+void SendProcessor::StoreBatch(std::unique_ptr<Work> work, Bytes body) {
+  const wire::SendMessageRequestHeader& header = *work->send->header;
   store::MessageToStore batch = MessageOf(header, work->request.connection()->peer(), body);
-  batch.wait_store_ok = sent.waits_for_store;
+  batch.wait_store_ok = work->send->sent.waits_for_store;
   const size_t count = wire::CountBatchRecords(body.view()).value_or(0);
   batch.parts.reserve(count);
   // Most messages have what the header has: an id, and WAIT.
   batch.properties.reserve(
-      std::min(count * StoredSizeOf(header.properties, self_.config), body.size()));
+      std::min(count * (header.properties.size() + kUsualBrokerPropertiesSize), body.size()));
   std::string brokers_properties;
   AppendBrokerProperties(brokers_properties, self_.config);
   wire::BatchReader reader(body.view());
@@ -342,25 +291,23 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequ
     work->sizes.properties_bytes = std::max(work->sizes.properties_bytes, part.properties_size);
   }
   if (batch.parts.empty()) return work->Fail(ResponseCode::kMessageIllegal, "the batch is empty");
-  Began(*work, std::move(header.topic));
-  // No batchUniqId in the answer: with it, clients take the batch for one message.
-  intake_.PutDueAsync(std::move(batch),
-                      [this, work = std::move(work)](const Result<store::PutResult>& result) {
-                        Finish(*work, result);
-                      });
+  Store(std::move(work), std::move(batch));
 }
 
-void SendProcessor::Began(Work& work, std::string topic) {
-  work.topic = std::move(topic);
-  stats_.broker.SendBegan(work.request.arrived());
+void SendProcessor::Store(std::unique_ptr<Work> work, store::MessageToStore&& message) {
+  stats_.broker.SendBegan(work->request.arrived());
   ++unanswered_;
+  intake_.PutDueAsync(std::move(message),
+                      [this, work = std::move(work)](Result<store::PutResult>&& result) {
+                        Finish(*work, std::move(result));
+                      });
 }
 
 void SendProcessor::WaitForAnswers(Context& ctx) {
   while (unanswered_ > 0 && answered_.Wait(ctx).has_value()) continue;
 }
 
-void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
+void SendProcessor::Finish(Work& work, Result<store::PutResult>&& result) {
   stats_.broker.SendEnded(work.request.arrived(), self_.runtime.clock().Now());
   --unanswered_;
   answered_.NotifyAll();
@@ -380,31 +327,31 @@ void SendProcessor::Finish(Work& work, const Result<store::PutResult>& result) {
                      fmt::format("service not available now: {}", result.error().ToString()));
   }
   const ResponseCode code = ResponseCodeOf(result->status);
+  const std::string& topic = work.send->header->topic;
   if (result->status == store::PutStatus::kPropertiesSizeExceeded) {
     return work.Fail(code, WhyPropertiesAreRefused(work.sizes));
   }
   if (code == ResponseCode::kTopicNotExist) {
-    return work.Fail(code, fmt::format("topic[{}] not exist, apply first please!", work.topic));
+    return work.Fail(code, fmt::format("topic[{}] not exist, apply first please!", topic));
   }
   if (code == ResponseCode::kMessageIllegal) {
     return work.Fail(code, WhyRecordIsRefused(work.sizes, self_.config));
   }
-  wire::SendMessageResponseHeader header;
-  std::span<const CommitLogOffset> offsets = result->batch_offsets;
-  if (offsets.empty()) offsets = {&result->offset, 1};
-  for (const CommitLogOffset offset : offsets) {
-    if (!header.msg_id.empty()) header.msg_id += ',';
-    wire::OffsetMessageId{self_.store_host, offset}.AppendTo(header.msg_id);
+  const size_t count = std::max<size_t>(result->batch_offsets.size(), 1);
+  stats_.traffic.Stored(topic, work.type,
+                        {.messages = count, .bytes = static_cast<uint64_t>(result->size_bytes)});
+  PreparedSend::Response& fields = work.send->response;
+  fields.stored = *std::move(result);
+  fields.store_host = self_.store_host;
+  fields.region_id = self_.config.region_id;
+  fields.trace_on = self_.config.trace_on;
+  wire::RemotingCommand response = work.request.Refuse(code, {});
+  if (count > 1) {
+    // The connection has to see how long the ids of a batch are (CONN-8).
+    work.send->AddResponseFields(response.ext_fields);
+  } else {
+    response.attachment.value = std::move(work.send);
   }
-  header.queue_id = work.queue_id;
-  header.queue_offset = result->queue_offset.value;
-  header.transaction_id = std::move(work.transaction_id);
-  header.recall_handle = std::move(work.recall_handle);
-  wire::RemotingCommand response = work.Response(code);
-  wire::EncodeHeader(header, response.ext_fields);
-  stats_.traffic.Stored(
-      work.topic, work.type,
-      {.messages = offsets.size(), .bytes = static_cast<uint64_t>(result->size_bytes)});
   if (!work.makes_topic) return work.request.Reply(std::move(response));
   changes_.AfterNewTopics(
       [request = std::move(work.request), response = std::move(response)]() mutable {

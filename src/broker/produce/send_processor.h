@@ -34,19 +34,16 @@ class SendProcessor {
 
  private:
   struct Work;
-  struct SentProperties;
   void Take(Request& request);
   // Null: refused, and answered.
   const wire::TopicConfig* CheckedTopic(wire::SendMessageRequestHeader& header, Work& work);
   bool RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work);
   store::MessageToStore MessageOf(const wire::SendMessageRequestHeader& header, Endpoint peer,
                                   Bytes body) const;
-  void StoreOne(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
-                const SentProperties& sent, Bytes body);
-  void StoreBatch(std::unique_ptr<Work> work, wire::SendMessageRequestHeader& header,
-                  const SentProperties& sent, Bytes body);
-  void Began(Work& work, std::string topic);
-  void Finish(Work& work, const Result<store::PutResult>& result);
+  void StoreOne(std::unique_ptr<Work> work, Bytes body);
+  void StoreBatch(std::unique_ptr<Work> work, Bytes body);
+  void Store(std::unique_ptr<Work> work, store::MessageToStore&& message);
+  void Finish(Work& work, Result<store::PutResult>&& result);
   int32_t AnyQueue(int32_t queue_count);
 
   const LocalBroker& self_;

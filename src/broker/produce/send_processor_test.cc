@@ -1045,5 +1045,38 @@ SIM_TEST(Send, RefusesAnotherTypeThanItsTopicsWhereThatIsChecked) {
   EXPECT_EQ(Send(client, broker, {.topic = "untyped"}), 0);
 }
 
+// CONN-21. A digest has room for the id and three keys.
+SIM_TEST(BrokerSend, ANetworkExecutorPreparesChecksumTagKeysAndAnswer) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(
+      broker.StartAndWait(ctx, {{"serverSelectorThreads", "1"}, {"serverSelectorAfter", "0"}}));
+  client.Ask(broker, CreateTopicRequest("T"));
+  for (const std::string keys : {"a b c", "d e f g"}) {
+    const std::string id = "ID-" + keys.substr(0, 1);
+    const auto sent = client.Ask(
+        broker, SendRequest({.body = keys,
+                             .queue_id = 1,
+                             .properties = Property("UNIQ_KEY", id) + Property("KEYS", keys) +
+                                           Property("TAGS", id)}));
+    EXPECT_EQ(sent.ext_fields.Find("transactionId"), id);
+    EXPECT_EQ(sent.ext_fields.Find("MSG_REGION"), "DefaultRegion");
+    EXPECT_EQ(Number(sent, "queueId"), 1);
+
+    const auto pulled = client.Ask(broker, PullRequestOf({.queue_id = 1, .subscription = id}));
+    EXPECT_THAT(BodiesOf(pulled), ElementsAre(keys));
+    EXPECT_TRUE(wire::DecodeStoredMessage(pulled.body.view(), {.verify_crc = true}).has_value());
+    for (const std::string& key : {id, keys.substr(keys.size() - 1)}) {
+      const auto query =
+          RawRequest(wire::RequestCode::kQueryMessage, {{"topic", "T"},
+                                                        {"key", key},
+                                                        {"maxNum", "8"},
+                                                        {"beginTimestamp", "0"},
+                                                        {"endTimestamp", "9999999999999"}});
+      EXPECT_THAT(BodiesOf(client.Ask(broker, query)), ElementsAre(keys)) << key;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace rmq::broker

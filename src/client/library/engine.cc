@@ -237,7 +237,17 @@ void Engine::CallBack(Context& ctx, rmq::UniqueFunction<void()> callback, Errand
   waiter.WaitForWake();
 }
 
-void Engine::CallBackSoon(rmq::UniqueFunction<void()> callback, rmq::UniqueFunction<void()> after) {
+void Engine::CallBackSoon(rmq::UniqueFunction<void()> callback, rmq::UniqueFunction<void()> after,
+                          bool in_turn) {
+  if (!in_turn) {
+    executor_->Spawn(
+        gate_, "library callback",
+        [this, callback = std::move(callback), after = std::move(after)](Context& ctx) mutable {
+          CallBack(ctx, std::move(callback));
+          after();
+        });
+    return;
+  }
   soon_.push_back({.callback = std::move(callback), .after = std::move(after)});
   if (soon_.size() > 1) return;
   executor_->Spawn(gate_, "library callbacks", [this](Context& ctx) {

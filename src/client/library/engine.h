@@ -85,9 +85,10 @@ class Engine : public std::enable_shared_from_this<Engine> {
   // Runs a callback of the program and waits for its end: on a thread of the pool, or as `errand`
   // of the thread that waits for this fiber. Exceptions are logged.
   void CallBack(rmq::Context& ctx, rmq::UniqueFunction<void()> callback, Errand* errand = nullptr);
-  // Runs a callback of the program on the pool, and then `after` here. Those of one turn of the
-  // engine run one after the other, for one change of threads.
-  void CallBackSoon(rmq::UniqueFunction<void()> callback, rmq::UniqueFunction<void()> after);
+  // Runs a callback of the program on the pool, and then `after` here. With `in_turn`, those of one
+  // turn of the engine run one after the other, for one change of threads.
+  void CallBackSoon(rmq::UniqueFunction<void()> callback, rmq::UniqueFunction<void()> after,
+                    bool in_turn);
 
   const std::string& client_id() const { return client_id_; }
 

@@ -72,26 +72,16 @@ class ProducerImpl : public MemberHandle<ProducerState> {
 };
 
 // False: the client is closed.
-bool SendOnFiber(Engine& engine, const std::shared_ptr<ProducerState>& state, core::Message message,
-                 core::SendOptions options, std::function<void(Result<SendResult>)> done) {
-  return engine.Run([&engine, state, message = std::move(message), options = std::move(options),
-                     done = std::move(done)](rmq::Context& ctx) mutable {
-    Result<SendResult> result = ToPublic(state->producer->Send(ctx, message, options));
-    engine.CallBack(ctx, [&result, done = std::move(done)] { done(std::move(result)); });
-    state->in_flight.Leave(message.body.size());
-  });
-}
-
-// With auto_batch: the send has no fiber of its own.
-bool SendBatched(Engine& engine, const std::shared_ptr<ProducerState>& state, core::Message message,
-                 core::SendOptions options, std::function<void(Result<SendResult>)> done) {
+bool PostSend(Engine& engine, const std::shared_ptr<ProducerState>& state, core::Message message,
+              core::SendOptions options, std::function<void(Result<SendResult>)> done) {
   // The core drops its callback when it refuses the message, so `done` is shared with it.
   auto end = [&engine, state, size = message.body.size(),
               done = std::make_shared<decltype(done)>(std::move(done))](
                  const rmq::Result<core::SendResult>& sent) {
     engine.CallBackSoon(
         [done = std::move(*done), result = ToPublic(sent)]() mutable { done(std::move(result)); },
-        [state, size] { state->in_flight.Leave(size); });
+        [state, size] { state->in_flight.Leave(size); },
+        /*in_turn=*/state->options.auto_batch);
   };
   return engine.Post([producer = state->producer.get(), message = std::move(message),
                       options = std::move(options), end = std::move(end)]() mutable {
@@ -140,9 +130,8 @@ Result<void> Producer::SendAsync(Message message, std::function<void(Result<Send
   const size_t size = message.body.size();
   Result<void> entered = state->in_flight.Enter(size);
   if (!entered) return entered;
-  const auto send = state->options.auto_batch ? internal::SendBatched : internal::SendOnFiber;
-  if (send(*engine, state, internal::ToCore(message), internal::ToCore(std::move(options)),
-           std::move(done))) {
+  if (internal::PostSend(*engine, state, internal::ToCore(message),
+                         internal::ToCore(std::move(options)), std::move(done))) {
     return {};
   }
   state->in_flight.Leave(size);
