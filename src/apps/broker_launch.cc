@@ -55,7 +55,7 @@ Result<proxy::ProxyConfig> LoadProxyConfig(Context& ctx, runtime::Runtime& runti
   proxy::ProxyConfig config;
   if (path.empty()) return config;
   const Result<std::string> text = runtime::ReadWholeFile(ctx, runtime.files(), path);
-  if (!text.has_value()) return Fail(ErrorCode::kInvalidArgument, text.error().ToString());
+  if (!text.has_value()) return Fail(ErrorCode::kInvalidArgument, text.error().message());
   const auto ignored = proxy::ReadProxyConfig(*text, config);
   if (!ignored.has_value()) return Fail(WithContext(ignored.error(), path));
   if (!ignored->empty()) {

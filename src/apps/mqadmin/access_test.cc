@@ -255,5 +255,22 @@ SIM_TEST(MqadminAccess, EachSubcommandPrintsOneJsonValue) {
   }
 }
 
+SIM_TEST(MqadminAccess, ShowsTheLagOfAGroupWithoutTheRightToListGroups) {
+  ScriptedCluster c(ctx, sim);
+  c.a.refuses = c.b.refuses = "201";
+  c.a.bodies["208"] = R"({"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"t"}:)"
+                      R"({"brokerOffset":7,"consumerOffset":0}}})";
+  c.b.bodies["208"] = "{}";
+  EXPECT_THAT(c.Ok("consumerProgress -g billing"), HasSubstr("Consume Diff Total: 7"));
+}
+
+SIM_TEST(MqadminAccess, DoesNotCallAGroupOfflineAfterARefusal) {
+  ScriptedCluster c(ctx, sim);
+  c.a.refuses = c.b.refuses = "203";
+  EXPECT_EQ(c.Run("consumerConnection -g billing"), 1);
+  EXPECT_THAT(c.err, HasSubstr("not for you"));
+  EXPECT_THAT(c.err, testing::Not(HasSubstr("no member online")));
+}
+
 }  // namespace
 }  // namespace rmq::mqadmin

@@ -14,7 +14,11 @@ Result<Members> MembersOnline(Context& ctx, Session& s) {
   RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kOneOfEachName));
   Members members = FetchMembers(ctx, s, brokers, group);
   if (!members.broker_of.empty()) return members;
-  RMQ_TRY(FindGroup(ctx, s, brokers, group));
+  if (s.out.failed()) {
+    return Fail(ErrorCode::kNotFound,
+                fmt::format("no broker has named a member of group {}", group));
+  }
+  RMQ_TRY(FindGroup(ctx, s, brokers, group, IfDenied::kSkipBroker));
   return Fail(ErrorCode::kNotFound, fmt::format("group {} has no member online", group));
 }
 

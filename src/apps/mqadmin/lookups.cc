@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "client/admin_call.h"
+#include "client/answer_error.h"
 #include "wire/config_description.h"
 #include "wire/name_rules.h"
 #include "wire/namesrv_headers.h"
@@ -127,9 +128,17 @@ Members FetchMembers(Context& ctx, Session& session, const Brokers& brokers,
 }
 
 Result<std::vector<std::pair<BrokerNode, wire::SubscriptionGroupConfig>>> FindGroup(
-    Context& ctx, Session& session, const Brokers& brokers, const std::string& group) {
+    Context& ctx, Session& session, const Brokers& brokers, const std::string& group,
+    IfDenied if_denied) {
+  bool is_unknown = false;
   const auto tables = session.Each(ctx, brokers, [&](Context& own, const BrokerNode& broker) {
-    return client::FetchAllGroups(own, session.client(), broker.address);
+    auto table = client::FetchAllGroups(own, session.client(), broker.address);
+    if (if_denied == IfDenied::kSkipBroker && !table.has_value() &&
+        client::IsAnswer(table.error(), wire::ResponseCode::kNoPermission)) {
+      is_unknown = true;
+      table = {};
+    }
+    return table;
   });
   std::vector<std::pair<BrokerNode, wire::SubscriptionGroupConfig>> found;
   std::vector<std::string> others;
@@ -139,7 +148,7 @@ Result<std::vector<std::pair<BrokerNode, wire::SubscriptionGroupConfig>>> FindGr
       others.push_back(name);
     }
   }
-  if (!found.empty() || tables.size() < brokers.size()) return found;
+  if (!found.empty() || is_unknown || tables.size() < brokers.size()) return found;
   return Fail(ErrorCode::kNotFound,
               fmt::format("group {} does not exist{}", group, DidYouMean(group, others)));
 }

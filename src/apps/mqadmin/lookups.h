@@ -48,8 +48,12 @@ Result<std::map<std::string, std::set<std::string>>> FetchReaders(
     Context& ctx, client::ClientInstance& client, const std::string& broker,
     const std::set<std::string>& topics);
 
+// A user with rights on one group may not list all groups, which FindGroup does.
+enum class IfDenied { kReport, kSkipBroker };
+
 // The brokers among `brokers` that have a group. kNotFound: none has, and all have answered.
 Result<std::vector<std::pair<BrokerNode, wire::SubscriptionGroupConfig>>> FindGroup(
-    Context& ctx, Session& session, const Brokers& brokers, const std::string& group);
+    Context& ctx, Session& session, const Brokers& brokers, const std::string& group,
+    IfDenied if_denied = IfDenied::kReport);
 
 }  // namespace rmq::mqadmin

@@ -43,7 +43,7 @@ Result<void> ResetQueues(Context& ctx, Session& s, WallTime time, bool only_back
   RMQ_TRY(const Brokers brokers, s.args.Has("b")
                                      ? s.Targets(ctx, Roles::kMasters)
                                      : s.OfTopic(ctx, s.args.Text("t"), s.args.Text("c")));
-  RMQ_TRY(FindGroup(ctx, s, brokers, s.args.Text("g")));
+  RMQ_TRY(FindGroup(ctx, s, brokers, s.args.Text("g"), IfDenied::kSkipBroker));
   const auto done = s.Each(ctx, brokers, [&](Context& own, const BrokerNode& master) {
     return ResetAtBroker(own, s, master, time, only_back);
   });

@@ -55,7 +55,7 @@ Result<wire::ConsumeStats> FetchProgress(Context& ctx, Session& s, const Brokers
   // For any name a broker shows the queues of a topic as unread.
   if (std::ranges::all_of(all.offset_table,
                           [](const auto& row) { return row.second.consumer_offset == 0; })) {
-    RMQ_TRY(FindGroup(ctx, s, brokers, group));
+    RMQ_TRY(FindGroup(ctx, s, brokers, group, IfDenied::kSkipBroker));
   }
   if (!all.offset_table.empty() || s.out.failed()) return all;
   return Fail(
