@@ -222,7 +222,8 @@ void AddConnectionKeys(ConfigSchema& schema, BrokerConfig& c) {
               "", "(processors - 1) / 2, at most 8"});
   schema.Add("serverSelectorAfter", c.network_thread_after, kAtStart,
              "A connection moves to a network thread once this many of its requests have waited "
-             "behind others. Each 8 KiB of a request or an answer count as one more request.",
+             "behind others. Each 8 KiB of a request or an answer count as one more request. "
+             "A connection with TLS moves at once.",
              {.min = 0});
 }
 

@@ -32,7 +32,7 @@ std::string BatchOf(const std::vector<wire::BatchRecord>& records) {
 }
 
 // The first message of a queue, as stored.
-wire::StoredMessage FirstOf(const RemotingCommand& pulled) {
+wire::StoredMessage FirstPulled(const RemotingCommand& pulled) {
   return wire::DecodeStoredMessage(pulled.body.view()).value();
 }
 
@@ -100,7 +100,7 @@ SIM_TEST(Send, StoresWhatItsProducerSaysOfTheMessage) {
   request.ext_fields.Set("h", 7);  // flag
   client.Ask(broker, std::move(request));
   const RemotingCommand pulled = client.Ask(broker, PullRequestOf({}));
-  const wire::StoredMessage message = FirstOf(pulled);
+  const wire::StoredMessage message = FirstPulled(pulled);
   EXPECT_EQ(message.sys_flag, 1);
   EXPECT_EQ(message.flag, 7);
   EXPECT_EQ(message.reconsume_times, 2);
@@ -368,7 +368,7 @@ SIM_TEST(Send, NamesAMessageThatComesWithoutAnId) {
   ASSERT_TRUE(broker.StartAndWait(ctx));
   const RemotingCommand answer = client.Ask(broker, SendRequest({}));
   const RemotingCommand pulled = client.Ask(broker, PullRequestOf({}));
-  const auto id = wire::PropertiesView(FirstOf(pulled).properties).Find("UNIQ_KEY");
+  const auto id = wire::PropertiesView(FirstPulled(pulled).properties).Find("UNIQ_KEY");
   ASSERT_TRUE(id.has_value());
   EXPECT_EQ(id->size(), 32U);
   EXPECT_EQ(answer.ext_fields.Find("transactionId"), id);
@@ -434,7 +434,7 @@ SIM_TEST(Send, AddsWhatTheBrokerKnowsToTheProperties) {
   Send(client, broker,
        {.properties = Property("a", "1") + Property("WAIT", "true") + Property("AWAIT", "true")});
   const RemotingCommand pulled = client.Ask(broker, PullRequestOf({}));
-  const wire::PropertiesView properties(FirstOf(pulled).properties);
+  const wire::PropertiesView properties(FirstPulled(pulled).properties);
   EXPECT_EQ(properties.Find("a"), "1");
   EXPECT_EQ(properties.Find("AWAIT"), "true");
   EXPECT_EQ(properties.Find("WAIT"), std::nullopt);
@@ -443,7 +443,7 @@ SIM_TEST(Send, AddsWhatTheBrokerKnowsToTheProperties) {
   EXPECT_EQ(properties.Find("CLUSTER"), "c");
   Send(client, broker, {.properties = Property("AWAIT", "true")});
   const RemotingCommand second = client.Ask(broker, PullRequestOf({.offset = 1}));
-  EXPECT_EQ(wire::PropertiesView(FirstOf(second).properties).Find("AWAIT"), "true");
+  EXPECT_EQ(wire::PropertiesView(FirstPulled(second).properties).Find("AWAIT"), "true");
 }
 
 // BROKER-7.
@@ -466,8 +466,8 @@ SIM_TEST(Send, StoresABatchAsSingleMessages) {
   }
   const RemotingCommand pulled = client.Ask(broker, PullRequestOf({}));
   EXPECT_THAT(BodiesOf(pulled), ElementsAre("one", "", "three", "one", "", "three"));
-  EXPECT_EQ(FirstOf(pulled).flag, 1);
-  EXPECT_EQ(wire::PropertiesView(FirstOf(pulled).properties).Find("TAGS"), "red");
+  EXPECT_EQ(FirstPulled(pulled).flag, 1);
+  EXPECT_EQ(wire::PropertiesView(FirstPulled(pulled).properties).Find("TAGS"), "red");
 }
 
 // BROKER-7: as in Java, the request's body counts, not what its messages take in the log.
@@ -833,7 +833,7 @@ SIM_TEST(SendBack, StoresTheMessageAgainUnderTheRetryTopic) {
   ctx.SleepFor(kFirstRetry).value();
   RemotingCommand pulled = client.Ask(broker, PullRequestOf({.topic = "%RETRY%G"}));
   ASSERT_THAT(BodiesOf(pulled), ElementsAre("hello"));
-  wire::StoredMessage message = FirstOf(pulled);
+  wire::StoredMessage message = FirstPulled(pulled);
   EXPECT_EQ(message.reconsume_times, 1);
   EXPECT_EQ(message.born_time.ms, 1'700'000'000'000);
   wire::PropertiesView properties(message.properties);
@@ -848,7 +848,7 @@ SIM_TEST(SendBack, StoresTheMessageAgainUnderTheRetryTopic) {
   EXPECT_EQ(client.CodeOf(broker, SendBackRequest(second)), ResponseCode::kSuccess);
   ctx.SleepFor(seconds(31)).value();
   pulled = client.Ask(broker, PullRequestOf({.topic = "%RETRY%G", .offset = 1}));
-  message = FirstOf(pulled);
+  message = FirstPulled(pulled);
   EXPECT_EQ(message.reconsume_times, 2);
   properties = wire::PropertiesView(message.properties);
   EXPECT_EQ(properties.Find("RETRY_TOPIC"), "T");
@@ -889,10 +889,10 @@ SIM_TEST(SendBack, LeavesTheMessageAsItsProducerSentIt) {
             ResponseCode::kSuccess);
   ctx.SleepFor(kFirstRetry).value();
   const RemotingCommand pulled = consumer.Ask(broker, PullRequestOf({.topic = "%RETRY%G"}));
-  const wire::StoredMessage message = FirstOf(pulled);
+  const wire::StoredMessage message = FirstPulled(pulled);
   EXPECT_EQ(message.sys_flag, 1);
   EXPECT_EQ(message.flag, 7);
-  EXPECT_EQ(message.born_host, FirstOf(first).born_host);
+  EXPECT_EQ(message.born_host, FirstPulled(first).born_host);
 }
 
 // BROKER-14.
@@ -965,7 +965,7 @@ SIM_TEST(SendBack, SurvivesAMessageThatWasTriedTwoBillionTimes) {
   Send(client, broker, {.reconsume_times = INT32_MAX});
   EXPECT_EQ(client.CodeOf(broker, SendBackRequest(FirstMessageAt(client, broker))),
             ResponseCode::kSuccess);
-  EXPECT_EQ(FirstOf(client.Ask(broker, PullRequestOf({.topic = "%DLQ%G"}))).reconsume_times,
+  EXPECT_EQ(FirstPulled(client.Ask(broker, PullRequestOf({.topic = "%DLQ%G"}))).reconsume_times,
             INT32_MAX);
 }
 
