@@ -17,6 +17,7 @@ StoreOptions OneLogFile() {
   StoreOptions options = SmallStore();
   options.commit_log_file_size = 1 << 20;
   options.hot_tail_size = 4 << 20;
+  options.max_message_size = 16 << 10;
   return options;
 }
 
