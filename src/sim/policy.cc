@@ -132,17 +132,17 @@ class StarveOne : public Policy {
 
 }  // namespace
 
-constexpr std::array<std::string_view, 5> kNames = {"fifo", "uniform", "starve", "priorities",
-                                                    "swaps"};
+constexpr std::array<std::string_view, 5> kPolicyNames = {"fifo", "uniform", "starve", "priorities",
+                                                          "swaps"};
 
 std::string_view NameOf(PolicyKind kind) {
-  return kNames.at(static_cast<size_t>(kind));
+  return kPolicyNames.at(static_cast<size_t>(kind));
 }
 
 std::optional<PolicyKind> PolicyNamed(std::string_view name) {
-  const auto found = std::ranges::find(kNames, name);
-  if (found == kNames.end()) return std::nullopt;
-  return static_cast<PolicyKind>(found - kNames.begin());
+  const auto found = std::ranges::find(kPolicyNames, name);
+  if (found == kPolicyNames.end()) return std::nullopt;
+  return static_cast<PolicyKind>(found - kPolicyNames.begin());
 }
 
 std::unique_ptr<Policy> MakePolicy(PolicyKind kind, Draws& draws) {

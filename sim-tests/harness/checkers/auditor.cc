@@ -25,7 +25,7 @@ constexpr seconds kAuditPause{5};
 constexpr seconds kConnectionsSettled{15};
 constexpr uint64_t kOperatorsAtATime = 3;
 constexpr int kChangesOfEach = 3;
-constexpr milliseconds kMeanTimeToChange{10};
+constexpr milliseconds kMeanTimeToAudit{10};
 constexpr uint64_t kFarthestMs = 50;
 
 std::unexpected<Error> Wrong(std::string what) {
@@ -196,7 +196,7 @@ Result<void> Auditor::ChangeAndCompare(Context& ctx, Client& client, uint64_t nu
   const BrokerAt broker = Masters()[draws.Draw("audit: broker", number, cluster_.broker_count())];
   const std::string name = fmt::format("audit-{}", number);
   for (int version = 1; version <= kChangesOfEach; ++version) {
-    RMQ_TRY(ctx.SleepFor(DrawPause(draws, "audit: pause", number, kMeanTimeToChange)));
+    RMQ_TRY(ctx.SleepFor(DrawPause(draws, "audit: pause", number, kMeanTimeToAudit)));
     RMQ_TRY(SetTopicVersion(ctx, client, broker, name, version));
     RMQ_TRY(TopicIs(ctx, client, broker, name, version));
   }
