@@ -27,6 +27,7 @@ const PAGES = {
   found: "messages?q=order-7",
   message: "messages/broker-a/Orders/1/0?filter=paid",
   settings: "settings",
+  nameserver_settings: "settings/nameservers",
   audit: "audit",
   error: "topics/Ordres",
 };
@@ -74,6 +75,19 @@ journey("the label of a notice keeps its distance from the text in a wide font",
       return notice.lastChild.getBoundingClientRect().left - label.getBoundingClientRect().right;
     });
   assert.ok(gap >= 6, `${gap} px`);
+});
+
+journey("a narrow screen shows each tab, and a setting's whole field", async (open) => {
+  const page = await open(server, "", LOOKS.narrow);
+  for (const [route, selector] of [
+    [PAGES.broker, "main .tabs a"],
+    [PAGES.group, "main .tabs a"],
+    [PAGES.settings, ".settings input"],
+  ]) {
+    await visit(page, route);
+    const { x, width } = await page.locator(selector).last().boundingBox();
+    assert.ok(x + width <= LOOKS.narrow.viewport.width, route);
+  }
 });
 
 journey("row 47: the theme follows the system until one is chosen", async (open) => {
