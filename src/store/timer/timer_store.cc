@@ -144,9 +144,12 @@ bool TimerStore::Take(const wire::StoredMessage& message) {
   const bool done = message.queue_offset < state_.done.next &&
                     record->out.ms / options_.precision.count() < state_.done.slot;
   if (done || WasTaken(message.physical_offset, *record)) return true;
-  if (!state_.wheel.Fits(place.slot)) {
-    return false;
+  if (opened_.has_value() && place.slot <= opened_->slots.back()) {
+    // TIMER-48: the clock was set back. In a later slot it would be late, and miss its mark.
+    if (place.slot >= NowSlot()) return false;
+    place.slot = opened_->slots.back() + 1;
   }
+  if (!state_.wheel.Fits(place.slot)) return false;
   const bool recalls = !record->recalls.empty();
   if (recalls) place.flags |= kRecallFlag;
   const TimerSlot* const slot = state_.wheel.Find(place.slot);
@@ -188,10 +191,8 @@ TimerStore::Place TimerStore::PlaceFor(WallTime out) const {
     place.flags |= kRollFlag;
     place.slot = now + (ahead - window < window / 3 ? window / 2 : window);
   }
-  // What is overdue: not more than half a turn behind, and not among those that are being
-  // delivered.
-  const int64_t first = opened_.has_value() ? opened_->slots.back() + 1 : 1;
-  place.slot = std::max({place.slot, first, now - state_.wheel.slot_count() / 2 + 1});
+  // What is overdue is at most half a turn behind.
+  place.slot = std::max({place.slot, int64_t{1}, now - state_.wheel.slot_count() / 2 + 1});
   return place;
 }
 
@@ -199,10 +200,10 @@ TimerStore::Place TimerStore::PlaceFor(WallTime out) const {
 
 Result<std::vector<DueTimer>> TimerStore::Due(Context& ctx, size_t max) {
   std::vector<DueTimer> due;
-  // The clock is read first: every mark that has come in time for these slots is taken below.
-  const int64_t now = NowSlot();
-  RMQ_TRY(TakeArrivals(ctx));
   while (due.empty()) {
+    // The clock is read first: every mark that has come in time for these slots is taken below.
+    const int64_t now = NowSlot();
+    RMQ_TRY(TakeArrivals(ctx));
     if (!opened_.has_value()) RMQ_TRY(RemakeIfDamaged(ctx, OpenSlots(ctx, now)));
     if (!opened_.has_value()) break;
     RMQ_TRY(ReadMessages(ctx, max, due));

@@ -511,5 +511,25 @@ SIM_TEST(TimerStore, SaysWhichMessagesAreStillNeeded) {
   broker.Close(ctx);
 }
 
+// TIMER-48.
+SIM_TEST(TimerStore, AClockSetBackDuringADeliveryNeitherDelaysATimerNorUndoesItsRecall) {
+  Broker broker(ctx, sim.runtime());
+  broker.Put(ctx, "first", seconds(1));
+  ctx.SleepFor(seconds(3)).value();
+  ASSERT_THAT(broker.timers->Due(ctx, 1).value(), SizeIs(1));  // Its slot stays open.
+  sim.StepWallClock(sim.test_machine(), -seconds(50));
+  const WallTime sent = broker.Now();
+  const WallTime due = broker.Put(ctx, "kept", seconds(5));
+  broker.store->Put(ctx, Timer(sent, "orders", "recalled", seconds(5))).value();
+  broker.Deliver(ctx).value();
+  broker.store->Put(ctx, Recall(Timer(sent, "orders", "recalled", seconds(5)), "recalled")).value();
+
+  broker.DeliverUntil(ctx, {due.ms + 2000});
+  EXPECT_THAT(broker.Delivered(ctx), ElementsAre("first", "kept"));
+  broker.DeliverUntil(ctx, {due.ms + 60'000});
+  EXPECT_THAT(broker.Delivered(ctx), ElementsAre("first", "kept"));
+  broker.Close(ctx);
+}
+
 }  // namespace
 }  // namespace rmq::store
