@@ -628,5 +628,40 @@ SIM_TEST(MasterSlave, BytesThatAreNoQuestionEndTheirConnectionAlone) {
   EXPECT_EQ(pair.Send(0, "m"), ResponseCode::kSuccess);
 }
 
+// HA-53.
+SIM_TEST(MasterSlave, AFencedMasterServesNoConsumerBeforeItsLogIsCutBack) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Send(pair.Begin(), "both");
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(1);
+  pair.Send(0, "lost");
+  pair.group().Kill(0);
+  pair.group().Start(1);
+  pair.SleepFor(seconds(2));
+  pair.group().Promote(ctx, pair.client(), 1).value();
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  pair.Send(1, "new");
+
+  // Nobody listens there: it learns of the promotion, and can't follow.
+  pair.group().Start(0, {{"haMasterAddress", pair.group().machine(1).ip().ToString() + ":1"}});
+  pair.SleepFor(seconds(10));
+  wire::PullMessageRequestHeader header;
+  header.consumer_group = "billing";
+  header.topic = ReplicaScenario::kTopic;
+  header.max_msg_nums = 32;
+  header.sys_flag = wire::kPullHasSubscriptionFlag;
+  header.subscription = "*";
+  const auto pull = wire::MakeRequest(wire::RequestCode::kPullMessage, header);
+  EXPECT_EQ(pair.Ask(0, pull).response_code(), ResponseCode::kServiceNotAvailable);
+  EXPECT_THAT(pair.Read(0), ElementsAre("both", "lost"));
+
+  pair.group().Kill(0);
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 1);
+  pair.SleepFor(seconds(2));
+  EXPECT_EQ(pair.Ask(0, pull).response_code(), ResponseCode::kSuccess);
+  EXPECT_THAT(pair.Read(0), ElementsAre("both", "new"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -381,6 +381,11 @@ void Replication::DescribeHistory(std::map<std::string, std::string>& facts) con
   if (dledger_ != nullptr) facts["dLegerVotedFor"] = node_.state.voted_for;
 }
 
+bool Replication::LogMayDiverge() const {
+  return !config_.ha.dledger && !node_.leads && !follows_master() && has_had_replicas() &&
+         node_.state.term > node_.state.epochs.back().term;
+}
+
 int64_t Replication::ExpectedReplicaCount() const {
   const int64_t known = std::ssize(protocol_->ExpectedReplicas());
   if (config_.ha.dledger || config_.ha.role != ha::kSyncMaster) return known;

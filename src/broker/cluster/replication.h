@@ -51,6 +51,8 @@ class Replication final : private ha::Host {
   bool has_had_replicas() const { return !node_.state.epochs.empty(); }
   bool has_replicas() const { return !node_.replicas.all().empty(); }
   bool follows_master() const { return node_.source.has_value(); }
+  // Whether this slave knows of a promotion, and has not compared its log with the new master's.
+  bool LogMayDiverge() const;
   CommitLogOffset OldestNeeded() const { return node_.OldestNeeded(); }
 
   // The clients' address of the master that this replica follows. Empty: none, or Apache's.

@@ -158,6 +158,10 @@ bool PullProcessor::Check(PullRequest& pull) {
         ResponseCode::kNoPermission,
         fmt::format("the broker[{}] pulling message is forbidden", self_.store_host.ip.ToString()));
   }
+  if (replication_.LogMayDiverge() && header.consumer_group != kToolsConsumerGroup) {  // HA-53
+    return refuse(ResponseCode::kServiceNotAvailable,
+                  "another broker was promoted: this slave serves consumers once it follows it");
+  }
   if (pull.request.code() == wire::RequestCode::kLitePullMessage &&
       !self_.config.lite_pull_message_enable) {
     return refuse(ResponseCode::kNoPermission,
