@@ -29,12 +29,15 @@ bool Producer::TrySendDirectly(const Message& message, Calls::Guard& guard, Send
   }
   RoutePtr route = client_.routes().FindForSend(message.topic);
   if (route == nullptr) return false;
-  auto request = MakeUncompressedRequest(client_.runtime(), client_.uniq_ids(), options_, message);
-  if (!request.has_value()) return false;
   const Tick now = client_.runtime().executor().Now();
   const MessageQueue& queue = choice_.Next(route->write_queues(), /*tried=*/{}, faults_, now);
   auto address = client_.routes().Address(queue.broker_name, wire::kMasterId, /*only_this=*/true);
   if (!address.has_value() || !client_.IsReadyForCall(*address)) {
+    choice_.PutBack(message.topic);
+    return false;
+  }
+  auto request = MakeUncompressedRequest(client_.runtime(), client_.uniq_ids(), options_, message);
+  if (!request.has_value()) {
     choice_.PutBack(message.topic);
     return false;
   }
@@ -61,7 +64,7 @@ bool Producer::TrySendDirectly(const Message& message, Calls::Guard& guard, Send
 void Producer::DirectSendAnswered(std::unique_ptr<DirectSend> send,
                                   const Result<wire::RemotingCommand>& answer) {
   send->Unlink();
-  // CLIENT-3: this is no attempt. A call from a fiber makes the new connection.
+  // CLIENT-3: this is no attempt.
   const bool sent_away =
       answer.has_value() && answer->response_code() == wire::ResponseCode::kGoAway;
   if (!sent_away) {

@@ -34,6 +34,10 @@ Error NotConnected(Error error, std::string_view address) {
   }
 }
 
+bool SendsAway(const Result<RemotingCommand>& answer) {
+  return answer.has_value() && answer->response_code() == wire::ResponseCode::kGoAway;
+}
+
 }  // namespace
 
 class Client::Impl : public RequestHandler {
@@ -54,8 +58,7 @@ class Client::Impl : public RequestHandler {
            link->second.connection->IsReadyForCall();
   }
   void Disconnect(std::string_view address);
-  void Retire(Connection& connection);
-  void CloseIfRetired(Connection& connection);
+  void CallEnded(Connection& connection, const Result<RemotingCommand>& answer);
   void Close(Context& ctx);
   bool closed() const { return closed_; }
 
@@ -90,6 +93,7 @@ class Client::Impl : public RequestHandler {
   std::shared_ptr<Attempt> StartConnecting(std::string_view address);
   void Connect(Context& ctx, const std::string& address, Attempt& attempt);
   Result<std::shared_ptr<Connection>> ConnectOnce(Context& ctx, const std::string& address);
+  void CallOn(Connection& connection, RemotingCommand request, nanoseconds timeout, Done done);
   void Queue(Attempt& attempt, RemotingCommand request, nanoseconds timeout, Done done);
   void StartQueued(Attempt& attempt);
   void DeferDone(Done done, Result<RemotingCommand> result);
@@ -173,11 +177,23 @@ void Client::Impl::CallAsync(std::string_view address, RemotingCommand request, 
   }
   const auto link = links_.find(address);
   if (link != links_.end() && link->second.connection) {
-    return link->second.connection->CallAsync(std::move(request), timeout, std::move(done));
+    return CallOn(*link->second.connection, std::move(request), timeout, std::move(done));
   }
   const std::shared_ptr<Attempt> attempt =
       link != links_.end() ? link->second.attempt : StartConnecting(address);
   Queue(*attempt, std::move(request), timeout, std::move(done));
+}
+
+void Client::Impl::CallOn(Connection& connection, RemotingCommand request, nanoseconds timeout,
+                          Done done) {
+  connection.CallAsync(std::move(request), timeout,
+                       [this, weak = connection.weak_from_this(),
+                        done = std::move(done)](Result<RemotingCommand>&& answer) mutable {
+                         // The callbacks of a closed connection may outlive the client.
+                         if (const auto used = weak.lock(); used && !used->closed())
+                           CallEnded(*used, answer);
+                         done(std::move(answer));
+                       });
 }
 
 void Client::Impl::Queue(Attempt& attempt, RemotingCommand request, nanoseconds timeout,
@@ -205,9 +221,8 @@ void Client::Impl::StartQueued(Attempt& attempt) {
     queued->timer.Disarm();
     Done done = std::exchange(queued->done, nullptr);
     if (attempt.result->has_value()) {
-      (**attempt.result)
-          ->CallAsync(std::move(queued->request), queued->deadline - executor_.Now(),
-                      std::move(done));
+      CallOn(*attempt.result->value(), std::move(queued->request),
+             queued->deadline - executor_.Now(), std::move(done));
     } else {
       RMQ_REACHED("remoting: a waiting call fails with its connect");
       DeferDone(std::move(done), Fail(attempt.result->error()));
@@ -252,16 +267,14 @@ void Client::Impl::Disconnect(std::string_view address) {
   connection->Close();
 }
 
-// Later calls make a new connection.
-void Client::Impl::Retire(Connection& connection) {
-  if (connection.closed()) return;
-  RMQ_REACHED("remoting: a server sends us away");
-  std::erase_if(links_,
-                [&](const auto& link) { return link.second.connection.get() == &connection; });
-  retired_.insert(connection.id());
-}
-
-void Client::Impl::CloseIfRetired(Connection& connection) {
+// CLIENT-3: after GO_AWAY later calls make a new connection. The old one ends with its last call.
+void Client::Impl::CallEnded(Connection& connection, const Result<RemotingCommand>& answer) {
+  if (SendsAway(answer) && !connection.closed()) {
+    RMQ_REACHED("remoting: a server sends us away");
+    std::erase_if(links_,
+                  [&](const auto& link) { return link.second.connection.get() == &connection; });
+    retired_.insert(connection.id());
+  }
   if (retired_.contains(connection.id()) && connection.pending_calls() == 0) connection.Close();
 }
 
@@ -299,11 +312,8 @@ Result<RemotingCommand> Client::Call(Context& ctx, std::string_view address,
   if (!answer.has_value() && answer.error().code() == ErrorCode::kClosed && !impl_->closed()) {
     answer = Fail(ErrorCode::kUnavailable, answer.error().message());
   }
-  const bool sent_away =
-      answer.has_value() && answer->response_code() == wire::ResponseCode::kGoAway;
-  if (sent_away) impl_->Retire(*connection);
-  impl_->CloseIfRetired(*connection);
-  if (!sent_away) return answer;
+  impl_->CallEnded(*connection, answer);
+  if (!SendsAway(answer)) return answer;
   const Result<std::shared_ptr<Connection>> other = impl_->Reach(ctx, address);
   RMQ_SOMETIMES("remoting: who was sent away finds nobody", !other.has_value());
   return other.has_value() ? (*other)->Call(ctx, std::move(request)) : std::move(answer);

@@ -154,6 +154,27 @@ SIM_TEST(Client, LeavesAServerThatSendsItAway) {
   EXPECT_EQ(world.server->connection_count(), 1U);
 }
 
+// CLIENT-3.
+SIM_TEST(Client, LeavesAServerThatSendsAnAsynchronousCallAway) {
+  World world(ctx, sim);
+  int answers = 0;
+  const auto call = [&](wire::RemotingCommand request) {
+    world.client.CallAsync(world.address, std::move(request), seconds(9),
+                           [&](const auto& answer) { answers += answer.has_value() ? 1 : 0; });
+    ctx.SleepFor(seconds(1)).value();
+  };
+  call(EchoRequest("x", "later"));
+  world.handler.sends_away = 1;
+  call(EchoRequest("y"));
+  call(EchoRequest("z"));
+  EXPECT_EQ(world.server->connection_count(), 2U);
+
+  EchoHandler::Answer(*world.handler.kept.at(0).first, world.handler.kept.at(0).second);
+  ctx.SleepFor(seconds(1)).value();
+  EXPECT_EQ(answers, 3);
+  EXPECT_EQ(world.server->connection_count(), 1U);
+}
+
 // Its own end would be final for who calls.
 SIM_TEST(Client, AConnectionThatEndsIsNotTheEndOfTheClient) {
   World world(ctx, sim, {.connection = {.max_outbound_bytes = 500'000}});
