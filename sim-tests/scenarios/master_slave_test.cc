@@ -663,5 +663,27 @@ SIM_TEST(MasterSlave, AFencedMasterServesNoConsumerBeforeItsLogIsCutBack) {
   EXPECT_THAT(pair.Read(0), ElementsAre("both", "new"));
 }
 
+// HA-24.
+SIM_TEST(MasterSlave, OfTwoSlavesPromotedIntoOneTermTheOneThatIsMadeASlaveFollows) {
+  ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
+  three.Send(three.Begin(), "all");
+  ASSERT_TRUE(three.AwaitEqualLogs(0, 1) && three.AwaitEqualLogs(0, 2));
+  three.group().Kill(0);
+  sim.Partition({&three.group().machine(1)}, {&three.group().machine(2)});
+  for (const int member : {2, 1}) {
+    three.group().Promote(ctx, three.client(), member).value();
+    three.SleepFor(seconds(10));
+    ASSERT_EQ(three.Send(member, fmt::format("at {}", member)), ResponseCode::kSuccess);
+  }
+  sim.Heal();
+  three.SleepFor(seconds(10));
+  ASSERT_EQ(three.group().NoteOf(1).term, three.group().NoteOf(2).term);
+  EXPECT_THAT(three.Read(2), ElementsAre("all", "at 2"));
+
+  UpdateBrokerConfig(ctx, three.client(), three.group().broker_at(2), "brokerRole=SLAVE").value();
+  three.SleepFor(seconds(40));  // The NameServers may have listed the other master.
+  EXPECT_THAT(three.Read(2), ElementsAre("all", "at 1"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

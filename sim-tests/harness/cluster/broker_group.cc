@@ -210,6 +210,9 @@ bool BrokerGroup::AllowLossOfDisk(int member) {
 
 bool BrokerGroup::Promote(int member) {
   if (shape_.is_dledger() || member == designated_ || !all_logs_intact()) return false;
+  // A slave that has missed the last promotion would take the same term (HA-24).
+  if (ReadReplicaFile(machine(member)).term + 1 == ReadReplicaFile(machine(designated_)).term)
+    return false;
   designated_ = member;
   members_[member].lacks_data_since = cluster_.sim().Now();
   BeginFailover(member);
