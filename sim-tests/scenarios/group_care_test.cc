@@ -127,6 +127,34 @@ SIM_TEST_OPTIONS(GroupIdentity, AMemberThatTheOthersRefuseSaysWhyOnce, 1, sim::W
   EXPECT_EQ(sim::TheWarnings().lines.size(), warnings);
 }
 
+// HA-16, HA-60.
+SIM_TEST(GroupIdentity, ASlaveWhoseFirstCopyWasOvertakenByRetentionCopiesAnew) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  pair.group().LoseDisk(1);
+  pair.group().LoseDisk(0);
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(), 0);
+  pair.SendMany(0, "before the first epoch", 600);
+  sim::Disk& disk = pair.group().machine(1).disk();
+  disk.SetThrottle(/*operations_per_second=*/10, /*bytes_per_second=*/0);
+  pair.group().Start(1);
+  ASSERT_TRUE(WaitUntil(ctx, seconds(60), [&] {
+    return disk.HasFile(ReplicaScenario::kFirstLogFile) &&
+           pair.group().LogOf(1).contains("epoch-0");
+  }));
+  pair.group().Kill(1);
+  disk.SetThrottle(0, 0);
+  ASSERT_TRUE(pair.group().NoteOf(1).epochs.empty());
+  pair.SleepFor(seconds(70));
+  ExpireMessages(ctx, pair.client(), pair.group().broker_at(0)).value();
+  pair.SleepFor(seconds(20));
+
+  pair.group().Start(1);
+  EXPECT_EQ(pair.AwaitMaster(/*replicas=*/1), 0);
+  EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
+}
+
 // HA-13, HA-16, HA-60.
 SIM_TEST(GroupIdentity, ASlaveKeepsTheOnlyCopyWhenItsMasterHasBegunAnewAndHasExpiredFiles) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});

@@ -134,12 +134,12 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
     RMQ_TRY(node_.Save(ctx));
     common = CommonPrefix{.epoch_count = 0, .end = 0};
   }
-  if (purpose_ == Purpose::kFollow && described_.sender.has_value() &&
-      (common->end == 0 || common->end >= described_.log.begin)) {
-    node_.master = described_.sender->member;
-  }
+  const bool follows =
+      purpose_ == Purpose::kFollow && (common->end == 0 || common->end >= described_.log.begin);
+  if (follows && described_.sender.has_value()) node_.master = described_.sender->member;
   if (common->end < own.end) RMQ_TRY(Truncate(ctx, *common));
   node_.state.epochs.resize(common->epoch_count);
+  if (follows) node_.state.copied_group_id = GroupIdOf(described_.log.epochs);
   RMQ_TRY(node_.Save(ctx));
   RMQ_TRY(node_.log.MatchDeletions(ctx, described_.deletions, described_.log.begin));
   RMQ_TRY(SkipToSourceBegin(ctx, node_, described_.log.begin));
@@ -157,7 +157,8 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
 // HA-16: only a log of the source's own group has nothing that the source did not have once.
 bool LogCopier::MayDropLog(const History& own) const {
   if (!node_.log.has_messages() || FindCommonPrefix(own, described_.log).has_value()) return true;
-  return !own.epochs.empty() && GroupIdOf(own.epochs) == GroupIdOf(described_.log.epochs);
+  const int64_t group_id = own.epochs.empty() ? node_.state.copied_group_id : GroupIdOf(own.epochs);
+  return group_id != 0 && group_id == GroupIdOf(described_.log.epochs);
 }
 
 // HA-17.

@@ -121,6 +121,9 @@ Result<void> MasterSlave::Copy(Context& ctx, const Member& master, const Role& r
       RMQ_TRY(node_.authenticator.AdmitJavaMaster(stoppable, master.address));
       RMQ_TRY(node_.authenticator.AdmitJavaMaster(stoppable, master.ha_address));
     }
+    // HA-16: the log may get messages that the group never had.
+    node_.state.copied_group_id = 0;
+    RMQ_TRY(node_.Save(ctx));
     runtime::Gate tables;
     ctx.executor().Spawn(tables, "ha tables",
                          [&](Context& own) { node_.host.FollowJavaTables(own, master); });

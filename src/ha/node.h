@@ -88,6 +88,8 @@ struct Place {
 // The contents of config/replica.json (HA-11). A broker that never had a replica has no such file.
 struct ReplicaState {
   std::vector<Epoch> epochs;
+  // The group whose log this one copies; 0: none. It counts while the copy has reached no epoch.
+  int64_t copied_group_id = 0;
   int64_t term = 0;
   // DLedger only: these three and `term` are raft::HardState.
   std::string voted_for;
@@ -106,6 +108,7 @@ struct ReplicaState {
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("copiedGroupId", copied_group_id);
     v.Field("epochs", epochs);
     v.Field("fenced", fenced);
     v.Field("knowsTerm", knows_term);
