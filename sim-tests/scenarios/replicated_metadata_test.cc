@@ -274,5 +274,15 @@ SIM_TEST(ReplicatedMetadata, AMemberOfTheLastReleaseIsRefusedWithTheReason) {
   EXPECT_THAT(reply.error().message(), testing::HasSubstr("replication protocol versions 1 and 2"));
 }
 
+// ORACLE-51: a broker that has been told to stop still grants locks.
+SIM_TEST(Cluster, CountsAStopWhenItIsOver) {
+  Scenario one(ctx, sim, {});
+  one.Begin();
+  one.cluster().StopBroker(0);
+  EXPECT_EQ(one.cluster().StopsAlone(0), 0);
+  ASSERT_TRUE(one.StopBroker() && one.StartBroker());
+  EXPECT_EQ(one.cluster().StopsAlone(0), 1);
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -251,6 +251,7 @@ void Cluster::StartBroker(int number) {
   Node& node = brokers_[At(number)];
   if (Runs(node)) return;
   const int life = ++node.life;
+  if (node.stopping && ReadReplicaFile(*node.machine).epochs.empty()) ++node.stops_alone;
   node.serving = node.stopping = false;
   node.disk_has_failed = node.disk_broken;
   if (sim::Disk& disk = node.machine->disk(); options_.closed && !disk.HasFile(kPlainAclFile)) {
@@ -306,9 +307,7 @@ void Cluster::StopNode(Node& node) {
 }
 
 void Cluster::StopBroker(int number) {
-  Node& node = brokers_[At(number)];
-  if (Runs(node) && ReadReplicaFile(*node.machine).epochs.empty()) ++node.stops_alone;
-  StopNode(node);
+  StopNode(brokers_[At(number)]);
 }
 
 void Cluster::Forget(Node& node) {
