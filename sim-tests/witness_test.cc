@@ -159,6 +159,19 @@ SIM_TEST(LinkWitness, DemandsWhatAFetchAcknowledgesAndAReplyCommits) {
   EXPECT_EQ(group.News(), "");
 }
 
+// ORACLE-54, HA-5.
+SIM_TEST(LinkWitness, AcceptsAFetchBeyondWhatAPowerCutHasLeftToTheLeader) {
+  ThreeMembers group(sim);
+  group.WriteMessage(0, "torn");
+  const int64_t end = group.WriteMessage(1, "sent");
+  group.WriteState(1, 1, "n0");
+  group.Fetch(1, end);
+  EXPECT_THAT(group.News(), HasSubstr("bytes that its disk does not hold"));
+  group.cluster().PowerCutIdleBroker(0);
+  group.Fetch(1, end);
+  EXPECT_EQ(group.News(), "");
+}
+
 // ORACLE-55.
 SIM_TEST(LinkWitness, DemandsOneDurableVoteATermForALogWithAllThatWasAcknowledged) {
   ThreeMembers group(sim);

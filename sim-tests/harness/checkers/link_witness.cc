@@ -113,7 +113,11 @@ void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
   if (std::exchange(pipe.checked_end, end) == end) return;
   const LogOnDisk log = cluster_.LogOf(pipe.from);
   if (end % log.file_size() == 0) return;  // The log may begin there.
-  const std::string masters = cluster_.LogOf(pipe.to).BytesBefore(end, Layer::kCache);
+  // HA-5: a power cut may take from a leader what it has sent.
+  const bool leader_was_cut = cluster_.shape(cluster_.BrokerOf(pipe.to)).is_dledger() &&
+                              cluster_.PowerCutSince(pipe.to, pipe.opened);
+  const std::string masters =
+      cluster_.LogOf(leader_was_cut ? pipe.from : pipe.to).BytesBefore(end, Layer::kCache);
   if (masters.empty() || log.BytesBefore(end, cluster_.promised_layer()) == masters) return;
   const ha::ReplicaState master = ReadReplicaFile(cluster_.broker_machine(pipe.to));
   if (cluster_.LostDataSince(pipe.to, pipe.opened) || master.was_slave ||

@@ -116,6 +116,9 @@ class Cluster {
   bool LostDataSince(int number, Tick since) const {
     return brokers_[At(number)].lost_data_at >= since;
   }
+  bool PowerCutSince(int number, Tick since) const {
+    return brokers_[At(number)].power_cut_at >= since;
+  }
   bool StoreReplacedSince(int number, Tick since) const {
     return brokers_[At(number)].store_replaced_at >= since;
   }
@@ -186,7 +189,7 @@ class Cluster {
 
   // Tells the oracle what retention has left of the logs (ORACLE-30, ORACLE-52).
   void ReportLogBegins();
-  // How often the node was stopped in order before it had a replica.
+  // How often the node was started after a stop in order, before it had a replica.
   int StopsAlone(int number) const { return brokers_[At(number)].stops_alone; }
 
   // Starts what is down and waits until everything serves and each group has settled: I13 and I15
@@ -212,6 +215,7 @@ class Cluster {
     bool disk_has_failed = false;  // in this life of the broker
     bool disk_is_damaged = false;
     Tick lost_data_at{-1};
+    Tick power_cut_at{-1};
     Tick store_replaced_at{-1};
     bool files_damaged = false;  // those made from the log: what nobody has read may be wrong
     bool index_damaged = false;

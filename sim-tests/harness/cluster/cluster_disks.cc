@@ -83,6 +83,7 @@ void Cluster::PowerCutBroker(int number) {
 void Cluster::PowerCutIdleBroker(int number) {
   may_have_lost_ = true;
   Forget(brokers_[At(number)]);
+  brokers_[At(number)].power_cut_at = sim_.Now();
   sim_.PowerCut(*brokers_[At(number)].machine);
 }
 
