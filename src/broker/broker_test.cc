@@ -518,13 +518,13 @@ SIM_TEST(BrokerStop, SendsClientsAwayWhoUnderstandIt) {
   ctx.SleepFor(milliseconds(50)).value();
   std::optional<RemotingCommand> refused;
   client.AskAsync(broker, SendRequest({}), refused);
-  ctx.SleepFor(milliseconds(100)).value();
-  ASSERT_TRUE(refused.has_value());
-  EXPECT_EQ(refused->response_code(), ResponseCode::kGoAway);
   std::optional<RemotingCommand> old;
   RemotingCommand request = SendRequest({});
   request.version = 475;  // 5.3.1
   client.AskAsync(broker, std::move(request), old);
+  ctx.SleepFor(milliseconds(100)).value();
+  ASSERT_TRUE(refused.has_value());
+  EXPECT_EQ(refused->response_code(), ResponseCode::kGoAway);
   EXPECT_TRUE(sim.WaitForEnd(ctx, broker.process()).has_value());
   ASSERT_TRUE(old.has_value());
   EXPECT_EQ(old->response_code(), ResponseCode::kSuccess);
@@ -564,11 +564,11 @@ SIM_TEST(BrokerStop, CarriesOutOneWayRequestsToTheEnd) {
   ctx.SleepFor(milliseconds(50)).value();
   std::optional<RemotingCommand> refused;
   client.AskAsync(broker, CommitRequest("G", "T", 0, 1), refused);
+  ASSERT_TRUE(
+      client.client().SendOneway(ctx, broker.address(), CommitRequest("G", "T", 0, 2)).has_value());
   ctx.SleepFor(milliseconds(100)).value();
   ASSERT_TRUE(refused.has_value());
   EXPECT_EQ(refused->response_code(), ResponseCode::kGoAway);
-  ASSERT_TRUE(
-      client.client().SendOneway(ctx, broker.address(), CommitRequest("G", "T", 0, 2)).has_value());
   EXPECT_TRUE(sim.WaitForEnd(ctx, broker.process()).has_value());
   ASSERT_TRUE(broker.StartAndWait(ctx));
   EXPECT_EQ(Committed(client, broker, "G", "T", 0), 2);
