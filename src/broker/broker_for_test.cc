@@ -255,6 +255,10 @@ int64_t Number(const RemotingCommand& answer, std::string_view field) {
   return number;
 }
 
+wire::StoredMessage FirstPulled(const RemotingCommand& answer) {
+  return wire::DecodeStoredMessage(answer.body.view()).value();
+}
+
 std::vector<std::string> BodiesOf(const RemotingCommand& answer) {
   std::vector<std::string> bodies;
   Slice rest = answer.body.view();

@@ -20,6 +20,7 @@
 #include "wire/header_codec.h"
 #include "wire/heartbeat_data.h"
 #include "wire/json_bean.h"
+#include "wire/message.h"
 #include "wire/pull_headers.h"
 #include "wire/remoting_command.h"
 #include "wire/send_headers.h"
@@ -165,6 +166,8 @@ std::string Property(std::string_view name, std::string_view value);
 
 // The number of a field; -999 without it.
 int64_t Number(const wire::RemotingCommand& answer, std::string_view field);
+// The first message that a pull has brought. Its views point into `answer`.
+wire::StoredMessage FirstPulled(const wire::RemotingCommand& answer);
 // The bodies of the messages that a pull has brought.
 std::vector<std::string> BodiesOf(const wire::RemotingCommand& answer);
 

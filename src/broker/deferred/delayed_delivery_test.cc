@@ -18,10 +18,6 @@ using wire::RequestCode;
 
 constexpr std::string_view kDelaysFile = "/store/config/delayOffset.json";
 
-wire::StoredMessage FirstOf(const RemotingCommand& answer) {
-  return wire::DecodeStoredMessage(answer.body.view()).value();
-}
-
 // BROKER-70, BROKER-71.
 SIM_TEST(DelayedDelivery, BringsAMessageWhenItsTimeHasCome) {
   TestBroker broker(sim);
@@ -36,7 +32,7 @@ SIM_TEST(DelayedDelivery, BringsAMessageWhenItsTimeHasCome) {
   ctx.SleepFor(milliseconds(4020)).value();  // The tables are saved at about this time.
   const RemotingCommand pulled = client.Ask(broker, PullRequestOf({.offset = 1}));
   ASSERT_THAT(BodiesOf(pulled), ElementsAre("5 s"));
-  const wire::PropertiesView properties(FirstOf(pulled).properties);
+  const wire::PropertiesView properties(FirstPulled(pulled).properties);
   EXPECT_EQ(properties.Find("DELAY"), "2");
   EXPECT_EQ(properties.Find("TAGS"), "red");
   EXPECT_EQ(properties.Find("REAL_TOPIC"), "T");
@@ -53,7 +49,7 @@ SIM_TEST(DelayedDelivery, TakesTheLastLevelForAHigherOne) {
   ctx.SleepFor(milliseconds(200)).value();
   const RemotingCommand pulled = client.Ask(broker, PullRequestOf({}));
   ASSERT_THAT(BodiesOf(pulled), ElementsAre("hello"));
-  EXPECT_EQ(wire::PropertiesView(FirstOf(pulled).properties).Find("DELAY"), "2");
+  EXPECT_EQ(wire::PropertiesView(FirstPulled(pulled).properties).Find("DELAY"), "2");
 }
 
 // BROKER-72: whatever was written down of the progress, and whether or not the copies of the last

@@ -32,10 +32,6 @@ std::string BatchOf(const std::vector<wire::BatchRecord>& records) {
 }
 
 // The first message of a queue, as stored.
-wire::StoredMessage FirstPulled(const RemotingCommand& pulled) {
-  return wire::DecodeStoredMessage(pulled.body.view()).value();
-}
-
 void UpdateGroup(TestClient& client, TestBroker& broker, std::string_view group, int32_t max_times,
                  int32_t retry_queues = 1) {
   wire::SubscriptionGroupConfig config;
