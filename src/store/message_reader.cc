@@ -194,7 +194,7 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
   // STORE-73: a cut hides messages before it takes their units.
   const bool is_hidden =
       unit.offset >= state_.positions.readable() && unit.offset < state_.positions.written();
-  if (is_hidden || at >= queue->max()) {
+  if (is_hidden || at >= queue->max() || cursor.cut_count != state_.hot.resets()) {
     return Fail(ErrorCode::kUnavailable, "the log was cut during the read");
   }
   if (record.error().code() != ErrorCode::kCorruption) return Fail(std::move(record).error());
@@ -339,7 +339,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
     const auto wanted = static_cast<size_t>(std::clamp<int64_t>(
         int64_t{request.max_count} - result.message_count, 1, static_cast<int64_t>(kUnitsPerGet)));
     units.reserve(wanted);
-    const uint64_t resets = state_.hot.resets();
+    cursor.cut_count = state_.hot.resets();
     Result<void> found = state_.queues->Read(ctx, queue, result.next_begin, wanted, units);
     if (!found.has_value() && units.empty()) {
       // As with a bad sector of the log.
@@ -352,7 +352,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
       missed = GetStatus::kOffsetFoundNull;
       break;
     }
-    if (resets != state_.hot.resets()) cursor.block = {};  // The log was cut meanwhile.
+    if (cursor.cut_count != state_.hot.resets()) cursor.block = {};
     cursor.ahead = units;
     for (const ConsumeQueueUnit& unit : units) {
       cursor.ahead = cursor.ahead.subspan(1);

@@ -56,6 +56,7 @@ class MessageReader {
     RecordReader::Block block;
     std::span<const ConsumeQueueUnit> ahead;  // the units behind the one that is read
     std::vector<Verified> verified;           // in `block`, by offset
+    uint64_t cut_count = 0;                   // of the log, before the units were read
 
     const Verified* FindVerified(const ConsumeQueueUnit& unit) const;
   };

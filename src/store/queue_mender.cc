@@ -19,8 +19,12 @@ constexpr seconds kMendingPause{5};
 Result<std::optional<ConsumeQueueUnit>> QueueMender::Correct(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at,
     const ConsumeQueueUnit& unit, const Error& why) {
+  const uint64_t cuts = state_.hot.resets();
   RMQ_TRY(const std::optional<ConsumeQueueUnit> right,
           search_.RightUnit(ctx, queue, at, unit, why));
+  if (state_.hot.resets() != cuts) {
+    return Fail(ErrorCode::kUnavailable, "the log was cut during the search for a unit");
+  }
   if (!right.has_value()) return std::nullopt;
   RMQ_LOG(state_.runtime.log(), kError, "store", "unit {} of {} queue {} is {}: {}", at.value,
           queue->topic(), queue->queue_id(), right->hole() ? "given up" : "corrected",

@@ -883,6 +883,32 @@ SIM_TEST_OPTIONS(Recovery, AReadDuringACutGivesUpNoUnit, 5, sim::WithWarnings())
   EXPECT_THAT(sim::TheWarnings().lines, Each(testing::Not(HasSubstr("is given up"))));
 }
 
+// Calls `interrupt` once: when a reader has its units, and none of their messages yet. It stands
+// for a slow disk, and so suspends as no real filter may.
+struct InterruptingFilter final : MessageFilter {
+  [[nodiscard]] bool MatchesTagsCode(int64_t /*tags_code*/) const override {
+    if (interrupt) std::exchange(interrupt, nullptr)();
+    return true;
+  }
+
+  mutable std::function<void()> interrupt;
+};
+
+// STORE-73. A slow read returned units from before a cut, and took them for corrupt ones.
+SIM_TEST(Recovery, AReadThatOutlastsACutCorrectsNoUnit) {
+  FillStore(ctx, sim);
+  auto store = OpenStore(ctx, sim.runtime());
+  InterruptingFilter filter;
+  filter.interrupt = [&] {
+    store->TruncateTo(ctx, CommitLogOffset{4096}).value();
+    for (int i = 0; i < 100; ++i) store->Put(ctx, TestMessage("T", 0, "after the cut")).value();
+  };
+  const auto got = store->Get(ctx, {.topic = "T", .from = QueueOffset{40}, .filter = &filter});
+  EXPECT_TRUE(store->Close(ctx).has_value());
+  ASSERT_FALSE(got.has_value());
+  EXPECT_THAT(got.error().message(), HasSubstr("the log was cut during the read"));
+}
+
 // The queue begins inside a file that has not been made yet.
 SIM_TEST(Recovery, TakesBackAJumpInAQueueWhoseFirstMessagesHaveExpired) {
   WriteLog(sim, {5, 6, 7 + 16, 8, 9}, /*begin=*/4096);
