@@ -9,6 +9,7 @@
 #include "wire/from_chars.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
@@ -212,6 +213,11 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
     if (!caller.is_enforced) return std::nullopt;
     return request.Refuse(wire::ResponseCode::kSystemError,
                           fmt::format("can not find message by the offset, {}", offset.value));
+  }
+  // The half message is gone. The handler refuses the request, and counts a commit as dropped.
+  if (command.request_code() == wire::RequestCode::kEndTransaction &&
+      message->topic != wire::kTransHalfTopic) {
+    return std::nullopt;
   }
   // The users may have changed meanwhile.
   if (const auto denial = Identify(command, caller)) return Refusal(command, caller, *denial);

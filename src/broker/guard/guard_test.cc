@@ -7,7 +7,10 @@
 #include "broker/pop/pop_for_test.h"
 #include "runtime/dial.h"
 #include "wire/access_bodies.h"
+#include "wire/client_headers.h"
 #include "wire/config_description.h"
+#include "wire/message_id.h"
+#include "wire/message_sys_flag.h"
 #include "wire/route_data.h"
 
 namespace rmq::broker {
@@ -133,9 +136,14 @@ SIM_TEST(Guard, AnOffsetReachesNoMessageOfAnotherTopic) {
                              {"offset", offset},
                              {"commitLogOffset", offset}});
   };
-  const std::string secret = b.FirstOffsetOf("Secret");
+  const RemotingCommand half =
+      b.Ask(kRoot, SendRequest({.topic = "Secret", .properties = Property("TRAN_MSG", "true")}));
+  const auto half_id = wire::OffsetMessageId::Parse(half.ext_fields.Find("msgId").value()).value();
   for (const RequestCode code : {RequestCode::kViewMessageById, RequestCode::kConsumerSendMsgBack,
                                  RequestCode::kEndTransaction}) {
+    const std::string secret = code == RequestCode::kEndTransaction
+                                   ? fmt::to_string(half_id.physical_offset.value)
+                                   : b.FirstOffsetOf("Secret");
     EXPECT_THAT(b.Ask(kAlice, at(code, secret)).remark, HasSubstr("on Topic:Secret"));
     for (const std::string& odd : {"+" + secret, " " + secret, secret + " "}) {
       EXPECT_NE(b.CodeOf(kAlice, at(code, odd)), kServed) << odd;
@@ -143,6 +151,22 @@ SIM_TEST(Guard, AnOffsetReachesNoMessageOfAnotherTopic) {
   }
   EXPECT_EQ(b.CodeOf(kAlice, at(RequestCode::kViewMessageById, b.FirstOffsetOf("T"))), kServed);
   EXPECT_EQ(b.CodeOf(kAlice, at(RequestCode::kConsumerSendMsgBack, b.FirstOffsetOf("T"))), kServed);
+}
+
+// ACCESS-7, BROKER-105. After a power cut any message may lie where a half message was.
+SIM_TEST(Guard, ACommitWhoseHalfMessageWasOverwrittenIsCountedAsDropped) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T", {"Pub"});
+  const wire::EndTransactionRequestHeader commit{
+      .topic = "T",
+      .producer_group = "P",
+      .commit_log_offset = std::stoll(b.FirstOffsetOf("Secret")),
+      .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit),
+      .msg_id = "lost"};
+  EXPECT_EQ(b.Ask(kAlice, wire::MakeRequest(RequestCode::kEndTransaction, commit)).remark,
+            "Find prepared transaction message failed");
+  EXPECT_THAT(b.TextOf(kRoot, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)),
+              HasSubstr(R"("droppedMessages":"1")"));
 }
 
 // ACCESS-9.
