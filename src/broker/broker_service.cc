@@ -77,6 +77,7 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "purge deleted topics",
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
+  if (core_.recovered_ends.loss_is_recent(executor.Now())) pops_.holders().ReleaseAfterLoss();
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
   if (!core_.metadata.users().all().empty()) {
     executor.Spawn(gate, "reseal passwords", [this](Context& ctx) { user_admin_.Reseal(ctx); });

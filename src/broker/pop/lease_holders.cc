@@ -65,17 +65,27 @@ void LeaseHolders::EndLapsed() {
   }
   if (lapsed.empty()) return;
   for (const uint32_t holder : lapsed) until_.erase(holder);
+  RMQ_REACHED("broker: a holder falls silent");
+  Release([&](uint32_t holder) { return lapsed.contains(holder); }, now);
+}
+
+void LeaseHolders::ReleaseAfterLoss() {
+  if (!leases_.CheckRoom().has_value()) return;
+  Release([](uint32_t) { return true; }, leases_.now() + kPeriodAtNewMasterMs);
+}
+
+// The leases of the chosen holders become ordinary ones, which end at `due` at the latest.
+void LeaseHolders::Release(const std::function<bool(uint32_t)>& is_chosen, int64_t due) {
   for (const auto& [key, queues] : leases_.all()) {
     for (const auto& [id, queue] : queues.by_id) {
       std::vector<Lease> ended;
       for (Lease lease : queue.pending()) {
-        if (lease.holder == 0 || !lapsed.contains(lease.holder)) continue;
+        if (lease.holder == 0 || !is_chosen(lease.holder)) continue;
         lease.holder = 0;
-        lease.due = std::min(lease.due, now);
+        lease.due = std::min(lease.due, due);
         ended.push_back(lease);
       }
       if (ended.empty()) continue;
-      RMQ_REACHED("broker: the leases of a silent holder end");
       leases_.Replace(key, id, ended);
       due_(key);
     }

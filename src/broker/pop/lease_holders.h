@@ -21,6 +21,8 @@ class LeaseHolders {
   void Add(uint32_t holder, int64_t period_ms);
   // Has no effect on a holder without leases. A period of 0 ends them.
   void Renew(uint32_t holder, int64_t period_ms);
+  // For a new master that may have lost acks: no holder renews its present leases any more.
+  void ReleaseAfterLoss();
   // At the master, until `ctx` ends.
   void Run(Context& ctx);
 
@@ -28,6 +30,7 @@ class LeaseHolders {
 
  private:
   void EndLapsed();
+  void Release(const std::function<bool(uint32_t)>& is_chosen, int64_t due);
 
   PopLeases& leases_;
   std::function<void(std::string_view)> due_;

@@ -310,6 +310,20 @@ SIM_TEST(Pop, AHoldersLeasesLastWhileItIsRenewed) {
   EXPECT_THAT(desk.Pop({.poll_time = 1000}), SizeIs(1));
 }
 
+// POP-12. The holder may have acknowledged the message, and would never do so again.
+SIM_TEST(Pop, AHolderRenewsNoLeaseFromBeforeALossOfData) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a");
+  ASSERT_THAT(desk.Pop({.holder = "h"}), SizeIs(1));
+  desk.Wait(seconds(1));
+  desk.Ask(CreateTopicRequest("U"));  // syncs the log
+  desk.broker.PowerCut();
+  desk.client.Disconnect(desk.broker);
+  ASSERT_TRUE(desk.broker.StartAndWait(ctx));
+  for (int i = 0; i < 7; ++i) EXPECT_THAT(desk.Pop({.poll_time = 8000, .holder = "h"}), IsEmpty());
+  EXPECT_THAT(desk.Pop({.poll_time = 8000, .holder = "h"}), SizeIs(1));
+}
+
 // POP-13.
 SIM_TEST(Pop, PeekAndNotificationLeaseNothing) {
   PopDesk desk(ctx, sim);
