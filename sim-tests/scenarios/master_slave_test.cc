@@ -3,6 +3,8 @@
 #include "harness/cluster/broker_view.h"
 #include "scenarios/replica_scenario.h"
 #include "wire/message_properties.h"
+#include "wire/message_sys_flag.h"
+#include "wire/name_rules.h"
 
 namespace rmq::simtest {
 namespace {
@@ -683,6 +685,37 @@ SIM_TEST(MasterSlave, OfTwoSlavesPromotedIntoOneTermTheOneThatIsMadeASlaveFollow
   UpdateBrokerConfig(ctx, three.client(), three.group().broker_at(2), "brokerRole=SLAVE").value();
   three.SleepFor(seconds(40));  // The NameServers may have listed the other master.
   EXPECT_THAT(three.Read(2), ElementsAre("all", "at 1"));
+}
+
+// HA-14. A slave takes a snapshot of the tables before it copies the log.
+SIM_TEST(MasterSlave, APromotedSlaveWhoseTablesAreAheadOfItsLogKeepsTransactionsOpen) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  std::string properties;
+  wire::AppendProperty(properties, "TRAN_MSG", "true");
+  pair.Send(pair.Begin(), "paid", properties);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(1);
+  const wire::RemotingCommand half = pair.Pull(0, 0, std::string(wire::kTransHalfTopic));
+  const auto commit = wire::MakeRequest(
+      wire::RequestCode::kEndTransaction,
+      wire::EndTransactionRequestHeader{
+          .producer_group = "shop",
+          .commit_log_offset =
+              wire::DecodeStoredMessage(half.body.view()).value().physical_offset.value,
+          .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit)});
+  ASSERT_EQ(pair.Ask(0, commit).response_code(), ResponseCode::kSuccess);
+  pair.SleepFor(seconds(30));
+  pair.group().Kill(0);
+
+  constexpr std::string_view kOffsets = "store/config/consumerOffset.json";
+  pair.group().machine(1).disk().WriteFile(
+      kOffsets, pair.group().machine(0).disk().ReadFile(kOffsets).value());
+  pair.group().Start(1);
+  pair.SleepFor(seconds(2));
+  pair.group().Promote(ctx, pair.client(), 1).value();
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  pair.Ask(1, commit);
+  EXPECT_THAT(pair.Read(1), ElementsAre("paid"));
 }
 
 }  // namespace

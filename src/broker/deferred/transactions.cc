@@ -101,26 +101,38 @@ void Transactions::Prepare(store::MessageToStore& message, std::string_view prod
 
 // --- the start ---
 
+// The half messages that no mark has named so far: `listed`, and all from `next` to `end`. Without
+// the group's offsets (HA-14) a start goes through all transactions, and keeps only the open ones.
+struct Transactions::UnmarkedHalves {
+  std::set<int64_t> listed;
+  int64_t next = 0;
+  int64_t end = 0;
+
+  void ListUpTo(int64_t last) {
+    for (; next <= last && next < end; ++next) listed.insert(listed.end(), next);
+  }
+};
+
 Result<void> Transactions::Load(Context& ctx) {
   marks_.clear();  // of a call that has failed
   earlier_.emplace(store_, CommitLogOffset{});
-  RMQ_TRY(LoadHalves(ctx));
-  RMQ_TRY(LoadMarks(ctx));
+  const auto min = store_.MinOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
+  next_half_ = store_.MaxOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{}).value;
+  // Those in front of the group's offset are done with.
+  const auto done = offsets_.Find(wire::kTransGroup, wire::kTransHalfTopic, 0).value_or(min);
+  UnmarkedHalves halves{.next = std::max(min, done).value, .end = next_half_};
+  RMQ_TRY(LoadMarks(ctx, halves));
+  RMQ_TRY(LoadHalves(ctx, halves));
   RMQ_LOG(self_.runtime.log(), kInfo, "broker", "{} open transactions", open_.size());
   return {};
 }
 
-// Those in front of the group's offset are done with.
-Result<void> Transactions::LoadHalves(Context& ctx) {
-  const auto min = store_.MinOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
-  const auto max = store_.MaxOffset(wire::kTransHalfTopic, 0).value_or(QueueOffset{});
-  next_half_ = max.value;
-  QueueOffset at =
-      std::max(min, offsets_.Find(wire::kTransGroup, wire::kTransHalfTopic, 0).value_or(min));
-  for (; at < max; at = at + 1) {
-    const auto unit = store_.UnitAt(ctx, wire::kTransHalfTopic, 0, at);
+Result<void> Transactions::LoadHalves(Context& ctx, UnmarkedHalves& halves) {
+  halves.ListUpTo(halves.end);
+  for (const int64_t half : halves.listed) {
+    const auto unit = store_.UnitAt(ctx, wire::kTransHalfTopic, 0, QueueOffset{half});
     if (unit.has_value()) {
-      open_[at.value] = {.at = unit->offset, .since = started_, .is_old = true};
+      open_[half] = {.at = unit->offset, .since = started_, .is_old = true};
     } else if (unit.error().code() != ErrorCode::kNotFound) {
       return Fail(unit.error());
     }
@@ -128,7 +140,7 @@ Result<void> Transactions::LoadHalves(Context& ctx) {
   return {};
 }
 
-Result<void> Transactions::LoadMarks(Context& ctx) {
+Result<void> Transactions::LoadMarks(Context& ctx, UnmarkedHalves& unmarked) {
   const auto min = store_.MinOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
   const auto max = store_.MaxOffset(wire::kTransOpHalfTopic, 0).value_or(QueueOffset{});
   QueueOffset at =
@@ -139,7 +151,10 @@ Result<void> Transactions::LoadMarks(Context& ctx) {
     for (const Bytes& record : got.messages) {
       RMQ_TRY(const wire::StoredMessage mark, wire::DecodeStoredMessage(record.view()));
       const std::vector<int64_t> halves = NumbersOf(AsText(mark.body));
-      for (const int64_t half : halves) open_.erase(half);
+      for (const int64_t half : halves) {
+        unmarked.ListUpTo(half);
+        unmarked.listed.erase(half);
+      }
       if (!halves.empty()) {
         marks_.push_back({.offset = mark.queue_offset, .last_half = std::ranges::max(halves)});
       }

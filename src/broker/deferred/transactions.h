@@ -94,8 +94,9 @@ class Transactions final : public BackgroundService {
     std::optional<Bytes> half;  // a newer half message, which may have ended, too
   };
 
-  Result<void> LoadHalves(Context& ctx);
-  Result<void> LoadMarks(Context& ctx);
+  struct UnmarkedHalves;
+  Result<void> LoadHalves(Context& ctx, UnmarkedHalves& halves);
+  Result<void> LoadMarks(Context& ctx, UnmarkedHalves& unmarked);
   void Done(int64_t half);
   void Ended(int64_t half, std::string_view topic, WallTime stored, bool committed);
   void StopEnding(int64_t half);

@@ -145,6 +145,8 @@ Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
   // With older progress the background services look at more of the log.
   static_cast<void>(deliveries_.Save(ctx, *directory_));
   const CommitLogOffset end = store_.MaxCommitLogOffset();
+  // HA-14: another master's progress may pass over transactions whose commits this log lacks.
+  if (diverged && offsets_.applied_offset() > end) offsets_.RemoveGroup(wire::kTransGroup);
   for (StateMachine* table : log_.tables()) {
     if (table->applied_offset() <= end) continue;
     RMQ_REACHED("broker: a table is ahead of the log");
