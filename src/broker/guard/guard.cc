@@ -214,16 +214,17 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
     return request.Refuse(wire::ResponseCode::kSystemError,
                           fmt::format("can not find message by the offset, {}", offset.value));
   }
-  // The half message is gone. The handler refuses the request, and counts a commit as dropped.
-  if (command.request_code() == wire::RequestCode::kEndTransaction &&
-      message->topic != wire::kTransHalfTopic) {
-    return std::nullopt;
-  }
   // The users may have changed meanwhile.
   if (const auto denial = Identify(command, caller)) return Refusal(command, caller, *denial);
   if (!caller.needs_policies()) return std::nullopt;
   Rights rights(config_, *caller.user, caller.source);
-  rights.Require({access::ResourceType::kTopic, OwnTopicOf(*message), rule.actions});
+  std::string_view topic = OwnTopicOf(*message);
+  if (command.request_code() == wire::RequestCode::kEndTransaction &&
+      message->topic != wire::kTransHalfTopic) {
+    // The half message is gone. The handler only counts a commit to the named topic as dropped.
+    topic = command.ext_fields.Find("topic").value_or(topic);
+  }
+  rights.Require({access::ResourceType::kTopic, topic, rule.actions});
   return rights.suffice() ? std::nullopt : Refusal(command, caller, Denial{rights.lack()});
 }
 
