@@ -120,6 +120,7 @@ journey("row 56: the lag at a time is what the log of events has", async (open) 
 journey("row 57: a broken invariant turns red, and leads to what broke it", async (open) => {
   const page = await open(green, "run/invariants");
   await row(page, "I1", "No violation").waitFor();
+  await row(page, "I14", "No violation").waitFor();
   assert.equal(await row(page, "Broken").count(), 0);
 
   const broken = await open(red, "run/invariants");

@@ -51,18 +51,27 @@ function newViewer(run, recording) {
 }
 
 // spec/sim/oracle.md. A last element of true: only runs with replicas check it.
+// Few runs check I18 and I19, which are listed only when they are broken.
 const INVARIANTS = [
   ["I1", t`What was answered SEND_OK is there`],
   ["I2", t`A queue offset means one message, for good`],
   ["I3", t`Queues and index say what the log says`],
+  ["I4", t`Nobody reads what may still be lost`],
   ["I5", t`Committed offsets lie behind what was handled, and are kept`],
   ["I6", t`Every message reaches every group that wants it`],
+  ["I7", t`Without faults no message comes twice`],
   ["I8", t`An orderly group handles a queue in its order`],
   ["I9", t`A delayed message is delivered on time, and once`],
   ["I10", t`What was committed is visible once, and nothing else`],
   ["I11", t`A term has one leader, and replicas have equal logs`, true],
+  ["I12", t`NameServers list the brokers that run`],
   ["I13", t`Servers start and stay`],
+  ["I14", t`Answered changes of topics and groups are kept`],
   ["I15", t`Nothing is stuck or late`],
+  ["I16", t`Nothing is kept for clients that have gone`],
+  ["I17", t`Retention deletes only the oldest messages`],
+  ["I20", t`No input crashes a server`],
+  ["I21", t`Each error and each dropped message has a cause`],
 ];
 
 async function invariants(run) {
