@@ -17,11 +17,6 @@ add_dependencies(installed librocketmq)
 include(CMakePackageConfigHelpers)
 write_basic_package_version_file(rocketmqConfigVersion.cmake COMPATIBILITY SameMajorVersion)
 configure_file(rocketmq.pc.in rocketmq.pc @ONLY)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/src/client/include/rocketmq DESTINATION include COMPONENT library)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/librocketmq.a DESTINATION lib COMPONENT library OPTIONAL)
-install(FILES ${CMAKE_CURRENT_BINARY_DIR}/rocketmq.pc DESTINATION lib/pkgconfig COMPONENT library)
-install(FILES rocketmqConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/rocketmqConfigVersion.cmake
-        DESTINATION lib/cmake/rocketmq COMPONENT library)
 
 # So that the compiler's warnings and tools/lint see it.
 rmq_program(NAME orders SRCS try/orders.cc DEPS rocketmq::rocketmq)
@@ -34,3 +29,15 @@ if(NOT RMQ_CLIENT_ONLY)
     PATTERN "*_test.yml" EXCLUDE)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/rocketmq-cpp COMPONENT servers)
 endif()
+
+# Without the archive, the other files would let a project configure and then fail to link.
+# Keep this last: return() skips all rules below it.
+install(CODE "if(NOT EXISTS [[${CMAKE_CURRENT_BINARY_DIR}/librocketmq.a]])
+  message(STATUS [[Left out: the client library, which is not built]])
+  return()
+endif()" COMPONENT library)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/src/client/include/rocketmq DESTINATION include COMPONENT library)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/librocketmq.a DESTINATION lib COMPONENT library)
+install(FILES ${CMAKE_CURRENT_BINARY_DIR}/rocketmq.pc DESTINATION lib/pkgconfig COMPONENT library)
+install(FILES rocketmqConfig.cmake ${CMAKE_CURRENT_BINARY_DIR}/rocketmqConfigVersion.cmake
+        DESTINATION lib/cmake/rocketmq COMPONENT library)
