@@ -243,8 +243,8 @@ Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& ro
   if (has_pop_records) {
     leftovers.push_back({.what = "kvStore may hold popped messages that were not acknowledged "
                                  "(popConsumerKVServiceEnable)",
-                         .way_out = "Run Apache's broker and its mqadmin exportPopRecord, stop it, "
-                                    "and remove the directory kvStore"});
+                         .way_out = "Run Apache's broker and its mqadmin exportPopRecord -b "
+                                    "ADDRESS, stop it, and remove the directory kvStore"});
   }
   RMQ_TRY(FindRocksDbTransactions(ctx, store, leftovers));
 
