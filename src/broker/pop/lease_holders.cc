@@ -65,8 +65,11 @@ void LeaseHolders::EndLapsed() {
   }
   if (lapsed.empty()) return;
   for (const uint32_t holder : lapsed) until_.erase(holder);
-  RMQ_REACHED("broker: a holder falls silent");
-  Release([&](uint32_t holder) { return lapsed.contains(holder); }, now);
+  const auto has_lapsed = [&](uint32_t holder) {
+    RMQ_SOMETIMES("broker: a holder falls silent", lapsed.contains(holder));
+    return lapsed.contains(holder);
+  };
+  Release(has_lapsed, now);
 }
 
 void LeaseHolders::ReleaseAfterLoss() {

@@ -70,8 +70,8 @@ bool PopBatch::MakeRoomFor(size_t size) {
 }
 
 void PopBatch::Add(wire::PopSource source, const Bytes& record, const wire::StoredMessage& message,
-                   const Lease& lease) {
-  items_.push_back({source, message.queue_id, lease.offset, lease.pop_time});
+                   const Lease& lease, bool is_repeated) {
+  items_.push_back({source, message.queue_id, lease.offset, lease.pop_time, is_repeated});
   size_bytes_ += std::ssize(record.view());
   // A consumer that sends a popped message on leaves its handle in it.
   if (source == wire::PopSource::kTopic && lease.deliveries == 1 && lease.pop_time == pop_time_ &&

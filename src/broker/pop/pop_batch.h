@@ -22,6 +22,7 @@ class PopBatch {
     int32_t queue_id = 0;
     int64_t offset = 0;
     int64_t pop_time = 0;
+    bool is_repeated = false;  // An earlier answer to the same attempt had it, too.
   };
 
   // `request` and `broker_name` outlive it.
@@ -39,7 +40,7 @@ class PopBatch {
 
   // `message` is decoded from `record`; `lease` is that of this delivery.
   void Add(wire::PopSource source, const Bytes& record, const wire::StoredMessage& message,
-           const Lease& lease);
+           const Lease& lease, bool is_repeated = false);
 
   // `rest_count`: messages that were never handed out.
   [[nodiscard]] wire::PopMessageResponseHeader Header(int64_t rest_count) const;

@@ -324,7 +324,8 @@ Result<bool> PopPicker::Redeliver(Picking& picking, const PopTarget& target, con
   RMQ_SOMETIMES("broker: a popped message comes again", lease.deliveries > 0);
   const Lease delivery = Delivery(picking, lease);
   leases_.Replace(target.key, target.queue_id, {delivery});
-  picking.batch.Add(target.source, got.messages[0], message, delivery);
+  picking.batch.Add(target.source, got.messages[0], message, delivery,
+                    IsOfSameAttempt(picking.pop, lease));
   return true;
 }
 

@@ -215,6 +215,7 @@ void PopProcessor::GiveBack(const std::string& topic, const std::string& group,
   if (!metadata_.log().is_master()) return;
   RMQ_REACHED("broker: the messages of a pop are given back");
   for (const PopBatch::Item& item : items) {
+    if (item.is_repeated) continue;  // The earlier answer may have arrived.
     const std::string key = OffsetKey(wire::TopicOfSource(item.source, topic, group), group);
     const PopQueue* queue = leases_.Find(key, item.queue_id);
     const Lease* found = queue == nullptr ? nullptr : queue->Find(item.offset);

@@ -241,6 +241,20 @@ SIM_TEST(Pop, InOrderTheSameAttemptGetsItsMessagesAgainAndALateAckIsRefused) {
   EXPECT_EQ(desk.Ack(again[0]), kDone);
 }
 
+// POP-9. A pop that its caller gave up may arrive after the repetition that got the messages.
+SIM_TEST(Pop, AnUndeliveredRepetitionOfAnAttemptEndsNoLease) {
+  PopDesk desk(ctx, sim, {{"flushDiskType", "SYNC_FLUSH"}});
+  desk.Put("a");
+  ASSERT_THAT(desk.PopBodies({.order = true, .attempt_id = "x"}), ElementsAre("a"));
+  std::optional<RemotingCommand> answer;
+  sim.Pause(desk.broker.process(), milliseconds(500));
+  desk.client.AskAsync(desk.broker, PopRequestOf({.order = true, .attempt_id = "x"}), answer);
+  desk.Wait(milliseconds(100));
+  desk.client.Disconnect(desk.broker);
+  desk.Wait(seconds(1));
+  EXPECT_THAT(desk.PopBodies({.order = true, .attempt_id = "y"}), IsEmpty());
+}
+
 // POP-10.
 SIM_TEST(Pop, HandsOutNothingNewWhileTooManyArePending) {
   PopDesk desk(ctx, sim, {{"popMaxPendingPerGroup", "2"}, {"popMaxPending", "3"}});
