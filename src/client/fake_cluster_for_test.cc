@@ -602,6 +602,11 @@ std::optional<RemotingCommand> FakeBroker::TryPull(const RemotingCommand& reques
     told.remark = "OFFSET_RESET";
     return told;
   }
+  if (withholds_messages_) {
+    RemotingCommand again = AnswerWith(request, answer);
+    again.code = static_cast<int32_t>(ResponseCode::kPullRetryImmediately);
+    return again;
+  }
   if (header.queue_offset < queue.begin || header.queue_offset > queue.end()) {
     answer.next_begin_offset = header.queue_offset < queue.begin ? queue.begin : queue.end();
     RemotingCommand moved = AnswerWith(request, answer);

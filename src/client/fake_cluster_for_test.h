@@ -61,6 +61,8 @@ class FakeBroker final : public remoting::RequestHandler {
   sim::Machine& machine() { return *machine_; }
   // Which broker of its name it recommends for the next pull.
   void set_suggested_id(int64_t id) { suggested_id_ = id; }
+  // It answers each pull with PULL_RETRY_IMMEDIATELY and the same offset.
+  void set_withholds_messages(bool withholds) { withholds_messages_ = withholds; }
   std::string address() const {
     return host_.empty() ? endpoint_.ToString() : fmt::format("{}:{}", host_, endpoint_.port);
   }
@@ -168,6 +170,7 @@ class FakeBroker final : public remoting::RequestHandler {
   std::string host_;
   sim::Machine* const machine_;
   int64_t suggested_id_ = wire::kMasterId;
+  bool withholds_messages_ = false;
   std::map<std::string, int32_t> topics_;  // name, number of queues
   std::map<QueueKey, Stored> queues_;
   std::vector<wire::SendMessageRequestHeader> sends_;

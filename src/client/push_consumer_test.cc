@@ -1196,6 +1196,37 @@ SIM_TEST(PushConsumer, ANewGroupReadsNothingWhileItsBeginCannotBeSaved) {
   EXPECT_THAT(reader.bodies(), Contains("newer"));
 }
 
+// CLIENT-48. A broker makes the group at a heartbeat, and may have failed to.
+SIM_TEST(PushConsumer, SendsAHeartbeatWhenItsBeginIsRefused) {
+  FakeCluster cluster(sim);
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  broker.AddTopic("orders", 1);
+  broker.AddTopic(wire::RetryTopic(Options().group), 1);
+  ASSERT_TRUE(cluster.Start(ctx));
+  broker.SetJudge(Only({RequestCode::kUpdateConsumerOffset},
+                       {.refuse = wire::ResponseCode::kSubscriptionGroupNotExist}));
+  const Reader reader(ctx, cluster, Options());
+  Sleep(ctx, seconds(10));
+  const int heartbeats = broker.received(RequestCode::kHeartBeat);
+  Sleep(ctx, seconds(6));
+  EXPECT_GT(broker.received(RequestCode::kHeartBeat), heartbeats);
+}
+
+// HA-51. A former master leaves an expired offset to the new one, which the route lacks so far.
+SIM_TEST(PushConsumer, AsksForTheRouteWhenPullsMakeNoProgress) {
+  FakeCluster cluster(sim);
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  broker.AddTopic("orders", 1);
+  broker.AddTopic(wire::RetryTopic(Options().group), 1);
+  ASSERT_TRUE(cluster.Start(ctx));
+  broker.set_withholds_messages(true);
+  const Reader reader(ctx, cluster, Options());
+  Sleep(ctx, seconds(10));
+  const int questions = cluster.name_server().questions();
+  Sleep(ctx, seconds(6));
+  EXPECT_GT(cluster.name_server().questions(), questions);
+}
+
 // CLIENT-48.
 SIM_TEST(PushConsumer, BeginsAtATimeIfItIsToldTo) {
   FakeCluster cluster(sim);

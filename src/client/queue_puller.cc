@@ -174,7 +174,12 @@ nanoseconds QueuePuller::PauseAfter(const PullResult& result, nanoseconds took) 
     quick_empties_ = 0;
     return nanoseconds(0);
   }
-  return ++quick_empties_ < kQuickEmpties ? nanoseconds(0) : kPauseAfterQuickEmpties;
+  if (++quick_empties_ < kQuickEmpties) return nanoseconds(0);
+  // HA-51: so answers a slave for an expired offset. The route may still name it as the master.
+  if (result.status == PullStatus::kNoMatchedMessage) {
+    parts_.client.routes().RefreshSoon(queue_->queue().topic);
+  }
+  return kPauseAfterQuickEmpties;
 }
 
 }  // namespace rmq::client

@@ -282,6 +282,7 @@ Result<QueueOffset> Rebalancer::SavedOrFirstOffset(Context& ctx, const MessageQu
   // CLIENT-48. Whoever takes the queue next, soon or after a crash, would begin at the end again.
   parts_.offsets->Save(ctx, {{queue, first}});
   if (parts_.offsets->Saved(queue, first)) return first;
+  parts_.client.membership().AnnounceSoon();  // A heartbeat makes a group that the broker lacks.
   return Fail(ErrorCode::kRejected,
               fmt::format("{}: its first offset could not be saved", ToString(queue)));
 }
