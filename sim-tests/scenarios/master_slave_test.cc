@@ -718,5 +718,23 @@ SIM_TEST(MasterSlave, APromotedSlaveWhoseTablesAreAheadOfItsLogKeepsTransactions
   EXPECT_THAT(pair.Read(1), ElementsAre("paid"));
 }
 
+// HA-24. The promoted slave waits for a silent member, and does not serve yet.
+SIM_TEST(MasterSlave, AnEmptyMasterThatStartsDuringAPromotionIsFenced) {
+  ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
+  three.Send(three.Begin(), "all");
+  ASSERT_TRUE(three.AwaitEqualLogs(0, 1) && three.AwaitEqualLogs(0, 2));
+  three.group().Kill(0);
+  three.group().LoseDisk(0);
+  sim.Partition({&three.group().machine(1)}, {&three.group().machine(2)});
+  three.group().Promote(ctx, three.client(), 1).value();
+  three.SleepFor(milliseconds(500));
+  three.group().Start(0, {{"brokerRole", "ASYNC_MASTER"},
+                          {"brokerId", "0"},
+                          {"recoverFromSlave", three.group().ha_address(1)}});
+  three.SleepFor(seconds(10));
+  sim.Heal();
+  EXPECT_EQ(three.AwaitMaster(2), 1);
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -131,7 +131,7 @@ struct Reply {
   int32_t version = 1;
   std::string refusal;  // why the request was rejected; empty on success
   int64_t term = 0;
-  bool master = false;
+  bool master = false;                       // also a promoted one that does not serve yet
   History log;                               // kFetch: without epochs
   int64_t file_size = 0;                     // kDescribe
   std::map<std::string, int64_t> deletions;  // kDescribe: ReplicatedLog::LastDeletions

@@ -200,7 +200,7 @@ Result<void> LogServer::ReplyTo(Context& ctx, Connection& connection, PendingReq
 Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Request& request,
                                Reply& reply) {
   if (request.type != RequestType::kVote) reply.term = node_.state.term;
-  reply.master = node_.leads;
+  reply.master |= node_.leads;
   if (!request.pipelined) connection.sent_until = 0;
   if (request.type == RequestType::kChecksum) {
     if (request.from < 0 || request.until < 0 || request.until - request.from > kMaxFetchBytes) {

@@ -349,7 +349,7 @@ void MasterSlave::Fence(int64_t term) {
   node_.host.Fenced();
 }
 
-Result<void> MasterSlave::OnRequest(Context& ctx, const Request& request, Reply&) {
+Result<void> MasterSlave::OnRequest(Context& ctx, const Request& request, Reply& reply) {
   if (request.type == RequestType::kVote || request.type == RequestType::kLead) {
     return Fail(ErrorCode::kInvalidArgument, "it has no enableDLegerCommitLog=true");
   }
@@ -359,6 +359,8 @@ Result<void> MasterSlave::OnRequest(Context& ctx, const Request& request, Reply&
       !node_.IsForeign(request.sender->group_id)) {
     Fence(request.term);
   }
+  // HA-24: an empty master must not take the term of a promoted one for its own.
+  reply.master = !is_slave() && !node_.state.was_slave && node_.state.term > 0;
   if (request.type != RequestType::kDescribe || !request.from_replica || !node_.leads) return {};
   RMQ_TRY(const auto locked, first_epoch_.Lock(ctx));
   if (!node_.state.epochs.empty()) return node_.Save(ctx);
