@@ -284,5 +284,29 @@ SIM_TEST(Cluster, CountsAStopWhenItIsOver) {
   EXPECT_EQ(one.cluster().StopsAlone(0), 1);
 }
 
+// META-8. The member that stays up takes no snapshot, so it needs a record of the offset.
+SIM_TEST_SEEDS(ReplicatedMetadata, AnOffsetThatOnlyASnapshotBroughtIsLoggedByTheNextLeader, 6) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  const int restarted = (old + 1) % 3;
+  const int other = (old + 2) % 3;
+  three.SendMany(old, "m", 9);
+  ReadUpTo(three, old, 1);
+  three.SleepFor(seconds(1));
+  three.group().machine(old).disk().SetCapacity(0);
+  while (three.Send(old, "fills the file") == ResponseCode::kSuccess) {
+  }
+  ReadUpTo(three, old, 9);
+  three.group().Kill(restarted);
+  three.group().Start(restarted);
+  three.SleepFor(seconds(2));
+  three.group().Kill(old);
+  const int64_t shown = three.Committed(three.AwaitMaster(1));
+  three.SleepFor(seconds(10));
+  EXPECT_THAT(
+      three.group().machine(other).disk().ReadFile("store/config/consumerOffset.json").value(),
+      testing::ContainsRegex(fmt::format("orders@billing[^}}]*: *{}", shown)));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

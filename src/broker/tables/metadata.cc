@@ -297,7 +297,8 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
     }
     RMQ_TRY(table->Restore(json, store_.log().written()));
   }
-  offsets_.ForgetUnlogged();
+  // META-8: as the next leader, this member must log what the other followers lack.
+  if (!config_.ha.dledger) offsets_.ForgetUnlogged();
   must_save_ = true;
   RMQ_TRY(Save(ctx));
   must_save_ = false;
