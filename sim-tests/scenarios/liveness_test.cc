@@ -55,6 +55,18 @@ SIM_TEST(Liveness, ABrokerReturnsToANameServerThatHasLostPower) {
   EXPECT_TRUE(town.RouteIsRight(0));
 }
 
+// BROKER-102. A registration itself waits for 24 s.
+SIM_TEST(Liveness, ARegistrationOnASilentConnectionIsRepeatedSoon) {
+  Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
+  town.Begin();
+  ASSERT_NE(sim.network().SilenceConnection(town.cluster().broker_machine(0), 0), nullptr);
+  wire::TopicConfig topic;
+  topic.topic_name = "new";
+  client::CreateTopic(ctx, town.client(), town.cluster().broker_address(0), topic).value();
+  town.SleepFor(seconds(6));
+  EXPECT_TRUE(town.client().routes().Get(ctx, "new").has_value());
+}
+
 // CLIENT-12.
 SIM_TEST(Liveness, AConsumerReturnsToARestartedBroker) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 2});

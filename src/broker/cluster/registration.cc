@@ -238,6 +238,8 @@ wire::RemotingCommand Registration::RegisterRequest(const Encoded& topics) const
 Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_server) {
   Context timed = ctx.WithTimeout(milliseconds(self_.config.register_broker_timeout_ms));
   RMQ_TRY(const Encoded topics, EncodedTopics(timed));
+  // Sent first, so that a long registration does not delay its answer.
+  if (client_.Connected(name_server)) TryConnection(name_server);
   RMQ_TRY(const auto response, client_.Call(timed, name_server, RegisterRequest(topics)));
   if (response.response_code() != wire::ResponseCode::kSuccess) {
     return Fail(ErrorCode::kRejected, fmt::format("{}: {}", response.code, response.remark));
