@@ -141,6 +141,8 @@ RemotingCommand AboutTheSecret(RequestCode code, int64_t offset) {
   request.ext_fields.Set("b", Scenario::kTopic);
   request.ext_fields.Set("bname", Cluster::BrokerName(0));
   for (const char* field : {"offset", "commitLogOffset"}) request.ext_fields.Set(field, offset);
+  for (const char* field : {"tranStateTableOffset", "commitOrRollback", "msgId", "producerGroup"})
+    request.ext_fields.Set(field, "0");
   for (const char* field : {"group", "groupName", "destGroup"})
     request.ext_fields.Set(field, kSecretGroup);
   return request;

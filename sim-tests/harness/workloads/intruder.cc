@@ -110,8 +110,9 @@ void Intruder::TryAnyRequest(Context& ctx, remoting::Client& client, int node) {
       R"("acks":[{"c":"t1","t":"t1"}],"topicConfigList":[{"topicName":"t1"}],)"
       R"("groupConfigList":[{"groupName":"t1"}]})");
   // Any user may have a filter checked, and learn that no message is at an offset.
-  const bool needs_right =
-      rule.offset_field.empty() && rule.code != wire::RequestCode::kCheckClientConfig;
+  const bool needs_right = rule.offset_field.empty() &&
+                           rule.code != wire::RequestCode::kEndTransaction &&
+                           rule.code != wire::RequestCode::kCheckClientConfig;
   const access::Credentials users[] = {
       {},
       {cluster_.credentials().name, "a guess"},

@@ -182,15 +182,20 @@ void Transactions::Arrived(const store::MessageArrival& arrival) {
 Answer Transactions::End(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::EndTransactionRequestHeader>());
   const auto outcome = static_cast<TransactionType>(header.commit_or_rollback);
+  // ACCESS-7: for a request that ends no transaction. Older clients name no topic.
+  const auto check_named_topic = [&] {
+    return header.topic.empty() ? std::nullopt : guard_.CheckTopic(request, header.topic);
+  };
   // The producer does not know yet: it will be asked.
   if (outcome != TransactionType::kCommit && outcome != TransactionType::kRollback) {
-    return request.Ok();
+    return check_named_topic().value_or(request.Ok());
   }
   const CommitLogOffset place{header.commit_log_offset};
   if (place >= store_.MaxCommitLogOffset()) RMQ_TRY(WaitUntilReadable(ctx, store_));
   const auto record = store_.MessageAt(ctx, place);
   if (!record.has_value()) {
     RMQ_REACHED("broker: a transaction ends whose message is gone");
+    if (auto refusal = check_named_topic()) return refusal;
     // A transaction that is still open will be checked. A read that fails says nothing of the
     // others.
     const ErrorCode code = record.error().code();
@@ -201,13 +206,18 @@ Answer Transactions::End(Context& ctx, Request& request) {
     return request.Refuse(ResponseCode::kSystemError, "Find prepared transaction message failed");
   }
   RMQ_TRY(const wire::StoredMessage half, wire::DecodeStoredMessage(record->view()));
-  if (const std::string_view why = WhyAnother(half, header); !why.empty()) {
+  const std::string_view why = WhyAnother(half, header);
+  if (!why.empty()) {
     RMQ_REACHED("broker: a transaction ends that is another one's");
+    if (auto refusal = check_named_topic()) return refusal;
     if (wire::PropertiesView(half.properties).Find(wire::kPropertyUniqKey) != header.msg_id) {
       ReportCommitWithoutMessage(stats_.dropped, header);
     }
-    return request.Refuse(ResponseCode::kSystemError, std::string(why));
   }
+  if (half.topic == wire::kTransHalfTopic) {
+    if (auto refusal = guard_.CheckTopic(request, RealTopicOf(half))) return refusal;
+  }
+  if (!why.empty()) return request.Refuse(ResponseCode::kSystemError, std::string(why));
   const Answer answer = EndAs(ctx, request, *record, outcome);
   return answer.has_value() ? answer : RefuseFor(request, answer.error());
 }

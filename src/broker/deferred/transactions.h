@@ -24,6 +24,7 @@
 #include "broker/common/local_broker.h"
 #include "broker/deferred/background_service.h"
 #include "broker/deferred/earlier_copies.h"
+#include "broker/guard/guard.h"
 #include "broker/intake/message_intake.h"
 #include "broker/stats/stats.h"
 #include "broker/tables/client_table.h"
@@ -41,13 +42,14 @@ namespace rmq::broker {
 class Transactions final : public BackgroundService {
  public:
   Transactions(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
-               ConsumerOffsets& offsets, ClientTable& clients, Stats& stats)
+               ConsumerOffsets& offsets, ClientTable& clients, Stats& stats, Guard& guard)
       : self_(self),
         store_(store),
         intake_(intake),
         offsets_(offsets),
         clients_(clients),
         stats_(stats),
+        guard_(guard),
         started_(self.runtime.clock().Now()),
         started_wall_(self.now()) {}
 
@@ -136,6 +138,7 @@ class Transactions final : public BackgroundService {
   ConsumerOffsets& offsets_;
   ClientTable& clients_;
   Stats& stats_;
+  Guard& guard_;
   const Tick started_;
   const WallTime started_wall_;
   std::optional<EarlierCopies> earlier_;  // from Load on

@@ -214,17 +214,21 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
     return request.Refuse(wire::ResponseCode::kSystemError,
                           fmt::format("can not find message by the offset, {}", offset.value));
   }
-  // The users may have changed meanwhile.
-  if (const auto denial = Identify(command, caller)) return Refusal(command, caller, *denial);
-  if (!caller.needs_policies()) return std::nullopt;
-  Rights rights(config_, *caller.user, caller.source);
-  std::string_view topic = OwnTopicOf(*message);
-  if (command.request_code() == wire::RequestCode::kEndTransaction &&
-      message->topic != wire::kTransHalfTopic) {
-    // The half message is gone. The handler only counts a commit to the named topic as dropped.
-    topic = command.ext_fields.Find("topic").value_or(topic);
+  return CheckTopic(request, OwnTopicOf(*message));
+}
+
+std::optional<wire::RemotingCommand> Guard::CheckTopic(const remoting::Request& request,
+                                                       std::string_view topic) {
+  if (config_.access.inner_user.empty()) return std::nullopt;
+  const wire::RemotingCommand& command = request.command();
+  Caller caller = CallerAt(request.connection()->peer().ip);
+  // The users may have changed since Admit.
+  if (const auto denial = Identify(command, caller)) {
+    return caller.is_enforced ? Refusal(command, caller, *denial) : std::nullopt;
   }
-  rights.Require({access::ResourceType::kTopic, topic, rule.actions});
+  if (caller.user == nullptr || !caller.needs_policies()) return std::nullopt;
+  Rights rights(config_, *caller.user, caller.source);
+  rights.Require({access::ResourceType::kTopic, topic, FindRule(command.request_code())->actions});
   return rights.suffice() ? std::nullopt : Refusal(command, caller, Denial{rights.lack()});
 }
 

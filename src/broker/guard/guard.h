@@ -28,6 +28,9 @@ class Guard {
   bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request);
   // ACCESS-7: `handler`, behind a check of the message that the request names by its offset.
   remoting::Handler WithMessageCheck(const RequestRule& rule, remoting::Handler handler);
+  // The refusal, if the sender lacks the request's right on a topic that its handler has found.
+  std::optional<wire::RemotingCommand> CheckTopic(const remoting::Request& request,
+                                                  std::string_view topic);
   // ACCESS-14.
   access::Verdict Judge(const access::Question& question);
   // Whether it has the signature of a Super user, whatever is enforced.

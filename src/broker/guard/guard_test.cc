@@ -134,6 +134,10 @@ SIM_TEST(Guard, AnOffsetReachesNoMessageOfAnotherTopic) {
                              {"group", "G"},
                              {"delayLevel", "-1"},
                              {"offset", offset},
+                             {"producerGroup", ""},
+                             {"tranStateTableOffset", "0"},
+                             {"commitOrRollback", "8"},
+                             {"msgId", ""},
                              {"commitLogOffset", offset}});
   };
   const RemotingCommand half =
@@ -157,16 +161,27 @@ SIM_TEST(Guard, AnOffsetReachesNoMessageOfAnotherTopic) {
 SIM_TEST(Guard, ACommitWhoseHalfMessageWasOverwrittenIsCountedAsDropped) {
   ClosedBroker b(ctx, sim);
   b.Allow("Topic:T", {"Pub"});
-  const wire::EndTransactionRequestHeader commit{
-      .topic = "T",
-      .producer_group = "P",
-      .commit_log_offset = std::stoll(b.FirstOffsetOf("Secret")),
-      .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit),
-      .msg_id = "lost"};
-  EXPECT_EQ(b.Ask(kAlice, wire::MakeRequest(RequestCode::kEndTransaction, commit)).remark,
-            "Find prepared transaction message failed");
+  const RemotingCommand half =
+      b.Ask(kRoot, SendRequest({.topic = "Secret", .properties = Property("TRAN_MSG", "true")}));
+  const auto half_id = wire::OffsetMessageId::Parse(half.ext_fields.Find("msgId").value()).value();
+  const int64_t plain = std::stoll(b.FirstOffsetOf("Secret"));
+  for (const int64_t offset : {plain, plain + 1, half_id.physical_offset.value, plain + 100'000}) {
+    wire::EndTransactionRequestHeader commit{
+        .topic = "T",
+        .producer_group = "P",
+        .commit_log_offset = offset,
+        .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit),
+        .msg_id = "lost"};
+    commit.tran_state_table_offset = 1;
+    EXPECT_EQ(b.CodeOf(kAlice, wire::MakeRequest(RequestCode::kEndTransaction, commit)),
+              offset == half_id.physical_offset.value ? ResponseCode::kNoPermission
+                                                      : ResponseCode::kSystemError);
+    commit.topic = "Secret";
+    EXPECT_EQ(b.CodeOf(kAlice, wire::MakeRequest(RequestCode::kEndTransaction, commit)),
+              ResponseCode::kNoPermission);
+  }
   EXPECT_THAT(b.TextOf(kRoot, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)),
-              HasSubstr(R"("droppedMessages":"1")"));
+              HasSubstr(R"("droppedMessages":"4")"));
 }
 
 // ACCESS-9.

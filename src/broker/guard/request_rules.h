@@ -43,7 +43,7 @@ consteval auto MakeRequestRules() {
       {Code::kSendReplyMessage, kReply, kPub, "topic"},
       {Code::kSendReplyMessageV2, kReply, kPub, "b"},
       {Code::kRecallMessage, kFields, kPub, "topic"},
-      {Code::kEndTransaction, kFields, kPub, {}, {}, "commitLogOffset"},
+      {Code::kEndTransaction, kFields, kPub, {}, {}},  // Its handler calls Guard::CheckTopic.
       {Code::kConsumerSendMsgBack, kFields, kSub, {}, "group", "offset"},
       {Code::kViewMessageById, kFields, kRead, {}, {}, "offset"},
       {Code::kPullMessage, kFields, kSub, "topic", "consumerGroup"},

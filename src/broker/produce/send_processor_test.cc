@@ -31,7 +31,6 @@ std::string BatchOf(const std::vector<wire::BatchRecord>& records) {
   return std::string(wire::EncodeBatch(records).value().text());
 }
 
-// The first message of a queue, as stored.
 void UpdateGroup(TestClient& client, TestBroker& broker, std::string_view group, int32_t max_times,
                  int32_t retry_queues = 1) {
   wire::SubscriptionGroupConfig config;
