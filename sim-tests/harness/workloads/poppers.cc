@@ -189,6 +189,7 @@ Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member,
     member.attempt_id = fmt::format("{}-{}", member.number, member.pop_count);
   }
   header.attempt_id = member.attempt_id;
+  header.born_time = sim_.runtime().clock().WallNow().ms;
   PopChannel& channel = *member.channels[member.channel];
   const LeaseLedger::Moment began = ledger_.Now();
   RMQ_TRY(const auto messages, channel.Pop(ctx, header));

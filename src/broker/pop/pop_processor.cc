@@ -148,6 +148,7 @@ Answer PopProcessor::Hold(PopRequest pop) {
     request.Reply(*std::move(refusal));
     return remoting::kAnswersItself;
   }
+  attempts_.Add(pop.header);
   request.TakeBody();  // Thousands may wait.
   const milliseconds poll(std::clamp<int64_t>(pop.header.poll_time, 0, kLongestPollMs));
   hold_.Add(std::move(pop), self_.runtime.clock().Now() + poll);
@@ -166,6 +167,10 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
     // Topic and group may have changed while it waited.
     if (auto refusal = RefusalOf(request, header)) {
       request.Reply(*std::move(refusal));
+      return kNever;
+    }
+    if (attempts_.IsSuperseded(header)) {
+      request.Reply(NothingToPop(request, ResponseCode::kPollingTimeout));
       return kNever;
     }
     const std::vector<PopTarget> targets = picker_.Targets(header);

@@ -8,6 +8,7 @@
 #include "broker/consume/selectors.h"
 #include "broker/pop/lease_answers.h"
 #include "broker/pop/lease_holders.h"
+#include "broker/pop/pop_attempts.h"
 #include "broker/pop/pop_hold.h"
 #include "broker/pop/pop_picker.h"
 #include "broker/stats/traffic_stats.h"
@@ -55,6 +56,7 @@ class PopProcessor {
   Selectors selectors_;
   LeaseAnswers answers_;
   LeaseHolders holders_;
+  PopAttempts attempts_;
   PopPicker picker_;
   PopHold hold_;
 };

@@ -255,6 +255,24 @@ SIM_TEST(Pop, AnUndeliveredRepetitionOfAnAttemptEndsNoLease) {
   EXPECT_THAT(desk.PopBodies({.order = true, .attempt_id = "y"}), IsEmpty());
 }
 
+// POP-9.
+SIM_TEST(Pop, OnlyTheNewestPopOfAnAttemptGetsMessages) {
+  PopDesk desk(ctx, sim);
+  const auto born_at = [](int64_t time) {
+    return PopRequestOf({.poll_time = 5000, .born_time = time, .order = true, .attempt_id = "x"});
+  };
+  std::optional<RemotingCommand> older;
+  std::optional<RemotingCommand> newer;
+  desk.client.AskAsync(desk.broker, born_at(1), older);
+  desk.client.AskAsync(desk.broker, born_at(3), newer);
+  desk.Wait(seconds(1));
+  desk.Put("a");
+  desk.Wait(seconds(1));
+  EXPECT_THAT(BodiesOf(older.value()), IsEmpty());
+  EXPECT_THAT(BodiesOf(desk.Ask(born_at(2))), IsEmpty());
+  EXPECT_EQ(desk.Ack(DeliveriesOf(newer.value()).at(0)), kDone);
+}
+
 // POP-10.
 SIM_TEST(Pop, HandsOutNothingNewWhileTooManyArePending) {
   PopDesk desk(ctx, sim, {{"popMaxPendingPerGroup", "2"}, {"popMaxPending", "3"}});
