@@ -157,7 +157,7 @@ Result<store::MessageToStore> TimedDelivery::CopyOf(const store::DueTimer& timer
     properties.Set(wire::kPropertyTimerRollTimes, fmt::to_string(TimesIn(times) + 1));
   }
   properties.Set(wire::kPropertyTimerEnqueueMs, fmt::to_string(waiting.store_time.ms));
-  properties.Set(wire::kPropertyTimerDequeueMs, fmt::to_string(self_.now().ms));
+  properties.Set(wire::kPropertyTimerDequeueMs, fmt::to_string(timer.dequeued.ms));
   copy.properties = properties.ToString();
   if (timer.rolls) HideIn(copy, wire::kTimerTopic, 0);
   return copy;

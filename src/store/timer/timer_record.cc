@@ -11,6 +11,9 @@ std::optional<TimerRecord> ParseTimerRecord(std::string_view properties) {
   std::string_view out;
   for (const auto [name, value] : wire::PropertiesView(properties)) {
     if (name == wire::kPropertyTimerOutMs) out = value;
+    if (name == wire::kPropertyTimerDequeueMs) {
+      wire::FromChars(value.data(), value.data() + value.size(), record.dequeued.ms);
+    }
     if (name == wire::kPropertyRealTopic) record.topic = value;
     if (name == wire::kPropertyUniqKey) record.unique_key = value;
     if (name == wire::kPropertyTimerDelUniqKey) record.recalls = value;

@@ -337,8 +337,8 @@ Result<void> TimerRecovery::FindDeliveries(Context& ctx, CommitLogOffset from) {
       state_.recounted.Add(rolled ? timer->topic : message.topic, timer->recalls.empty() ? -1 : 1,
                            message.store_time);
     }
-    replay.last_slot =
-        std::max({replay.last_slot, SlotOf(message.store_time), rolled ? 0 : SlotOf(timer->out)});
+    replay.last_slot = std::max({replay.last_slot, SlotOf(message.store_time),
+                                 SlotOf(timer->dequeued), rolled ? 0 : SlotOf(timer->out)});
   }));
   if (!replay.delivered.empty()) state_.replay = std::move(replay);
   return {};

@@ -304,6 +304,8 @@ Result<void> TimerStore::ReadMessages(Context& ctx, size_t max, std::vector<DueT
     // What was read in front of it can be delivered.
     if (!read.has_value()) return due.empty() ? Fail(std::move(read).error()) : Result<void>();
     if (read->has_value()) {
+      (*read)->dequeued = std::max(runtime_.clock().WallNow(),
+                                   WallTime{opened_->slots.back() * options_.precision.count()});
       bytes += (*read)->record.size();
       due.push_back(std::move(**read));
       continue;

@@ -50,6 +50,8 @@ struct DueTimer {
   // It has a longer way to go, and is put into the timer topic again in the same way. So is a mark
   // that lies in front of its message (TIMER-47).
   bool rolls = false;
+  // For the copy's TIMER_DEQUEUE_MS: now, but not before its slot (TIMER-42).
+  WallTime dequeued;
   size_t index = 0;  // TimerStore's
 };
 

@@ -61,6 +61,7 @@ MessageToStore CopyOf(const DueTimer& timer) {
   const auto record = wire::DecodeStoredMessage(timer.record.view()).value();
   auto properties = wire::Properties::Parse(record.properties);
   if (!timer.rolls) properties.Remove(wire::kPropertyRealTopic);
+  properties.Set(wire::kPropertyTimerDequeueMs, fmt::to_string(timer.dequeued.ms));
   MessageToStore copy =
       TestMessage(timer.rolls ? wire::kTimerTopic : timer.topic, 0, AsText(record.body));
   copy.properties = properties.ToString();
@@ -528,6 +529,23 @@ SIM_TEST(TimerStore, AClockSetBackDuringADeliveryNeitherDelaysATimerNorUndoesIts
   EXPECT_THAT(broker.Delivered(ctx), ElementsAre("first", "kept"));
   broker.DeliverUntil(ctx, {due.ms + 60'000});
   EXPECT_THAT(broker.Delivered(ctx), ElementsAre("first", "kept"));
+  broker.Close(ctx);
+}
+
+// TIMER-42.
+SIM_TEST(TimerStore, ATimerThatRollsWhileTheClockIsSetBackComesOnceAfterACrash) {
+  Broker broker(ctx, sim.runtime());
+  const WallTime due = broker.Put(ctx, "far", seconds(100));
+  broker.Deliver(ctx).value();
+  broker.timers->Flush(ctx).value();
+  ctx.SleepFor(seconds(62)).value();
+  ASSERT_TRUE(broker.timers->Due(ctx, 1).value().at(0).rolls);
+  sim.StepWallClock(sim.test_machine(), -seconds(50));
+  ASSERT_EQ(broker.Deliver(ctx).value(), 1U);
+
+  broker.timers = OpenTimers(ctx, sim.runtime(), *broker.store);
+  broker.DeliverUntil(ctx, {due.ms + 2000});
+  EXPECT_THAT(broker.Delivered(ctx), ElementsAre("far"));
   broker.Close(ctx);
 }
 
