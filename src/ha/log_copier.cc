@@ -220,6 +220,7 @@ Result<void> LogCopier::AdoptEpochs(Context& ctx) {
   size_t count = adopted_.value_or(0);
   while (count < epochs.size() && epochs[count].begin <= node_.log.written().value) ++count;
   if (adopted_ == count) return {};
+  RMQ_TRY(node_.log.Settle(ctx));
   RMQ_TRY(node_.store.Sync(ctx));
   // HA-26: the readers may come back at this member.
   const auto adopted = std::span(epochs).first(count);

@@ -75,6 +75,7 @@ class Appender {
   CommitLogOffset sync_wanted() const { return sync_wanted_; }
   nanoseconds UnconfirmedFor() const;
   Result<void> Settle(Context& ctx);
+  bool defers_dispatch() const { return commits_.defers(); }
   // Writes `bytes` of one file in front of the log's end again, durably.
   Result<void> Overwrite(Context& ctx, CommitLogOffset at, Slice bytes);
   // A record of another store, at the end of this log.

@@ -8,6 +8,9 @@
 namespace rmq::store {
 namespace {
 
+constexpr milliseconds kDispatchDelay{10};
+constexpr int64_t kMostDeferredBytes = 4 << 20;
+
 Error Unconfirmed() {
   return {ErrorCode::kCancelled, "this broker is no master any more; the next one may have it"};
 }
@@ -19,9 +22,18 @@ CommitQueue::CommitQueue(StoreState& state, Dispatcher::Arrived arrived,
     : state_(state),
       dispatcher_(state, std::move(arrived)),
       released_(std::move(released)),
-      replicas_late_(state.executor) {}
+      replicas_late_(state.executor),
+      dispatch_due_(state.executor) {}
 
 void CommitQueue::Add(WriteBatch batch, bool is_copy) {
+  if (is_copy && MayDefer(batch)) {
+    RMQ_REACHED("store: a follower defers the dispatch of a copy");
+    if (!defers())
+      dispatch_due_.Arm(batch.written_at + kDispatchDelay, [this] { ReleaseCommitted(); });
+    batches_.push_back(std::move(batch));
+    return;
+  }
+  if (defers()) ReleaseCommitted();
   DecideOnReplicas(batch, is_copy);
   const bool waits = batch.needs_sync || batch.needs_replicas;
   if (!waits && batches_.empty()) {
@@ -39,8 +51,15 @@ void CommitQueue::Add(WriteBatch batch, bool is_copy) {
   RMQ_WATERMARK("store: batches waiting for a sync", std::ssize(batches_));
 }
 
+// HA-36. A slave serves consumers, and each member applies metadata as soon as it is committed.
+bool CommitQueue::MayDefer(const WriteBatch& copy) const {
+  return state_.positions.needs_quorum() && (batches_.empty() || defers()) && !copy.needs_sync &&
+         copy.metadata_count == 0 && copy.end - state_.positions.readable() <= kMostDeferredBytes;
+}
+
 // In the order of the log: a batch that needs no sync may have to wait for one that does.
 void CommitQueue::ReleaseCommitted() {
+  dispatch_due_.Disarm();
   while (!batches_.empty()) {
     WriteBatch& oldest = batches_.front();
     const bool unsynced = oldest.needs_sync && oldest.end > state_.positions.synced();
@@ -84,6 +103,7 @@ void CommitQueue::DecideOnReplicas(WriteBatch& batch, bool is_copy) {
 }
 
 void CommitQueue::SetWriting(Writing writing, nanoseconds replica_timeout) {
+  if (defers()) ReleaseCommitted();
   replica_timeout_ = replica_timeout;
   const Writing before = std::exchange(writing_, writing);
   if (before == writing) return;
@@ -168,6 +188,7 @@ void CommitQueue::AnswerLateSyncs(Context& ctx) {
 }
 
 void CommitQueue::Abandon() {
+  dispatch_due_.Disarm();
   for (WriteBatch& batch : std::exchange(batches_, {})) AnswerUnsynced(batch);
 }
 

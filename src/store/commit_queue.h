@@ -1,7 +1,8 @@
 // CommitQueue holds the batches that are written and not committed yet, in the order of the log.
 // It is the policy that moves the commit position: a batch is committed when it is synced, if its
 // flush mode asks for that, and when the replicas that Writing names have confirmed it (HA-1). Then
-// the Dispatcher makes it readable, and its senders are answered.
+// the Dispatcher makes it readable, and its senders are answered. A DLedger follower's copies wait
+// here for a moment, so that its acknowledgement does not wait for their dispatch (HA-36).
 //
 // Part of one MessageStore, on its executor.
 #pragma once
@@ -25,6 +26,8 @@ class CommitQueue {
   // To be called when more of the log is synced.
   void ReleaseCommitted();
   [[nodiscard]] bool empty() const { return batches_.empty(); }
+  // Whether all batches are copies whose dispatch is deferred.
+  [[nodiscard]] bool defers() const { return dispatch_due_.armed(); }
   // When the oldest batch was written.
   [[nodiscard]] std::optional<Tick> waiting_since() const;
 
@@ -45,6 +48,7 @@ class CommitQueue {
 
  private:
   void DecideOnReplicas(WriteBatch& batch, bool is_copy);
+  [[nodiscard]] bool MayDefer(const WriteBatch& copy) const;
   void WatchReplicas();
   void GoOnWithoutReplicas(PutStatus status, Tick written_until);
   void Release(WriteBatch& batch);
@@ -57,6 +61,7 @@ class CommitQueue {
   Writing writing_ = Writing::kAlone;
   nanoseconds replica_timeout_{};
   runtime::Timer replicas_late_;
+  runtime::Timer dispatch_due_;
   std::deque<WriteBatch> batches_;
   runtime::Condition added_;
   runtime::Condition sync_timeout_changed_;

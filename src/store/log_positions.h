@@ -27,6 +27,8 @@ class LogPositions {
   // The end of what no election takes back. It is readable(), except at a DLedger follower.
   CommitLogOffset committed() const { return committed_; }
 
+  bool needs_quorum() const { return needs_quorum_; }
+
   void MarkWritten(CommitLogOffset end) { Advance(written_, end); }
   void MarkHeld(CommitLogOffset end) { Advance(held_, end); }
   void MarkSynced(CommitLogOffset end) {

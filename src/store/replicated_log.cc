@@ -281,7 +281,7 @@ Result<size_t> ReplicatedLog::Append(Context& ctx, Slice bytes) {
     if (taken == 0) break;
     size += taken;
   }
-  RMQ_TRY(appender_.Settle(ctx));
+  if (!appender_.defers_dispatch()) RMQ_TRY(appender_.Settle(ctx));
   return size;
 }
 

@@ -112,8 +112,8 @@ class ReplicatedLog {
   // Lets a log that ends at 0 begin at `at`, the begin of a file. kInvalidArgument: it ends later.
   Result<void> BeginAt(Context& ctx, CommitLogOffset at);
   // Appends the whole records at the front of `bytes`, which another log has at written(), and
-  // returns their size. They are held and readable then. kCorruption: the bytes are no such
-  // records; the message names the place.
+  // returns their size. They are held then, and readable unless HA-36 defers that. kCorruption: the
+  // bytes are no such records; the message names the place.
   Result<size_t> Append(Context& ctx, Slice bytes);
   // Derives anew the queues of topics that were deleted otherwise here than in `theirs`, those of a
   // log with the same bytes that begins at `their_begin`. A failure is one of the store.

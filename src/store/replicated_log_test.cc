@@ -287,5 +287,35 @@ SIM_TEST(ReplicatedLog, ALeaderOffersWhatItHasNotSyncedAndDoesNotCommitIt) {
   EXPECT_EQ(log.committed(), log.written());
 }
 
+// HA-36.
+SIM_TEST(ReplicatedLog, AFollowerOnlyAppendsUntilItMustDispatch) {
+  TwoStores two(ctx, sim);
+  ReplicatedLog& log = two.replica->log();
+  log.RequireQuorum();
+  const auto copy_one = [&] {
+    two.Put("t", 1);
+    two.Copy().value();
+    EXPECT_EQ(log.held(), two.master->log().held());
+  };
+  const auto undispatched = [&] { return log.held() - two.replica->Stats().readable_offset; };
+
+  copy_one();
+  EXPECT_GT(undispatched(), 0);
+  ctx.SleepFor(milliseconds(11)).value();
+  EXPECT_EQ(undispatched(), 0);
+
+  copy_one();
+  MessageToStore record = KeyedMessage(kMetadataTopic, 0, "change", "key");
+  record.is_metadata = true;
+  two.master->Put(ctx, std::move(record)).value();
+  two.Copy().value();
+  EXPECT_EQ(undispatched(), 0);
+
+  copy_one();
+  log.SetWriting(Writing::kWithQuorum);
+  EXPECT_EQ(log.committed(), log.written());
+  EXPECT_EQ(two.replica->MaxOffset("t", 0), QueueOffset{3});
+}
+
 }  // namespace
 }  // namespace rmq::store
