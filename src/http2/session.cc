@@ -66,7 +66,10 @@ struct Session::Callbacks {
                     size_t name_size, const uint8_t* value, size_t value_size, uint8_t,
                     void* session) {
     Session& self = Of(session);
-    const CallPtr call = self.Find(frame->hd.stream_id);
+    // A request has about 20 headers, and its call is the newest.
+    const int32_t id = frame->hd.stream_id;
+    const bool is_newest = !self.calls_.empty() && self.calls_.rbegin()->first == id;
+    Call* const call = is_newest ? self.calls_.rbegin()->second.get() : self.Find(id).get();
     const bool fits = call == nullptr ||
                       self.TakeHeader(*call, TextOf(name, name_size), TextOf(value, value_size));
     return fits ? 0 : NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;

@@ -1,5 +1,6 @@
 #include "wire/receipt_handle.h"
 
+#include <fmt/compile.h>
 #include <fmt/format.h>
 
 #include "base/text.h"
@@ -58,9 +59,9 @@ Result<ReceiptHandle> ReceiptHandle::Parse(std::string_view text) {
 
 std::string ReceiptHandle::ToString() const {
   std::string text =
-      fmt::format("{} {} {} {} {} {} {} {}", start_offset, pop_time, invisible_time, revive_qid,
-                  static_cast<int>(retry), broker_name, queue_id, offset);
-  if (commit_log_offset.has_value()) text += fmt::format(" {}", *commit_log_offset);
+      fmt::format(FMT_COMPILE("{} {} {} {} {} {} {} {}"), start_offset, pop_time, invisible_time,
+                  revive_qid, static_cast<int>(retry), broker_name, queue_id, offset);
+  if (commit_log_offset.has_value()) text += fmt::format(FMT_COMPILE(" {}"), *commit_log_offset);
   return text;
 }
 
