@@ -1,6 +1,7 @@
 // Topics, groups, offsets and locks of a group of replicas are what its log says, whoever leads.
 #include <algorithm>
 
+#include "client/pop_call.h"
 #include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"
@@ -48,6 +49,24 @@ bool TakesLock(ReplicaScenario& group, int member, const std::string& client_id)
 void ReadUpTo(ReplicaScenario& group, int member, int64_t offset) {
   group.Pull(member, 0);
   ASSERT_EQ(group.Commit(member, offset), ResponseCode::kSuccess);
+}
+
+void FillDisk(ReplicaScenario& group, int member) {
+  group.group().machine(member).disk().SetCapacity(0);
+  while (group.Send(member, "fills the file") == ResponseCode::kSuccess) {
+  }
+}
+
+// The queue offset of the last of two messages, which are leased for an hour.
+Result<int64_t> PopTwo(ReplicaScenario& group, int member) {
+  const wire::PopMessageRequestHeader pop{.consumer_group = "billing",
+                                          .topic = ReplicaScenario::kTopic,
+                                          .max_msg_nums = 2,
+                                          .invisible_time = 3'600'000,
+                                          .init_mode = wire::kInitAtFirst};
+  const auto answer = group.Ask(member, wire::MakeRequest(RequestCode::kPopMessage, pop));
+  RMQ_TRY(const auto popped, client::ReadPopAnswer(pop, "broker-a", answer));
+  return popped.at(1).handle.offset;
 }
 
 // META-2: the member that was away has no vote of the other.
@@ -293,9 +312,7 @@ SIM_TEST_SEEDS(ReplicatedMetadata, AnOffsetThatOnlyASnapshotBroughtIsLoggedByThe
   three.SendMany(old, "m", 9);
   ReadUpTo(three, old, 1);
   three.SleepFor(seconds(1));
-  three.group().machine(old).disk().SetCapacity(0);
-  while (three.Send(old, "fills the file") == ResponseCode::kSuccess) {
-  }
+  FillDisk(three, old);
   ReadUpTo(three, old, 9);
   three.group().Kill(restarted);
   three.group().Start(restarted);
@@ -306,6 +323,27 @@ SIM_TEST_SEEDS(ReplicatedMetadata, AnOffsetThatOnlyASnapshotBroughtIsLoggedByThe
   EXPECT_THAT(
       three.group().machine(other).disk().ReadFile("store/config/consumerOffset.json").value(),
       testing::ContainsRegex(fmt::format("orders@billing[^}}]*: *{}", shown)));
+}
+
+// META-8. The second leader's records build on a pop that the third has never seen.
+SIM_TEST_SEEDS(ReplicatedMetadata, APopThatOnlyASnapshotBroughtCostsNoLeases, 16) {
+  ReplicaScenario three(ctx, sim, {});
+  const int first = three.Begin();
+  three.SendMany(first, "m", 12);
+  ASSERT_EQ(PopTwo(three, first), 1);
+  FillDisk(three, first);
+  ASSERT_FALSE(PopTwo(three, first).has_value());
+  three.group().Kill((first + 1) % 3);
+  three.group().Start((first + 1) % 3);
+  three.SleepFor(seconds(2));
+  three.group().Kill(first);
+
+  const int second = three.AwaitMaster(1);
+  const int64_t leased = PopTwo(three, second).value();
+  three.group().Kill(second);
+  three.group().machine(first).disk().SetCapacity(uint64_t{1} << 40);
+  three.group().Start(first);
+  EXPECT_GT(PopTwo(three, three.AwaitMaster(1)).value(), leased);
 }
 
 }  // namespace

@@ -118,6 +118,7 @@ Result<void> LogCopier::Connect(Context& ctx, const std::string& address) {
 // HA-12.
 Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_drop) {
   RMQ_TRY(node_.log.Settle(ctx));
+  node_.host.CopyBegins();
   const History own = node_.history();
   std::optional<CommonPrefix> common = FindCommonPrefix(own, described_.log);
   if (!common.has_value()) {

@@ -79,6 +79,7 @@ class Replication final : private ha::Host {
  private:
   std::vector<ha::Member> FindMembers(Context& ctx) override;
   int64_t StateId() const override { return metadata_.log().state_id(); }
+  void CopyBegins() override { metadata_.MasterMayChange(); }
   Bytes TakeSnapshot(Context& ctx) override { return metadata_.TakeSnapshot(ctx); }
   Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) override {
     return metadata_.InstallSnapshot(ctx, snapshot);

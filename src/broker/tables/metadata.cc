@@ -142,6 +142,7 @@ void Metadata::Stop(Context& ctx) {
 
 Result<void> Metadata::BecomeMaster(Context& ctx, int64_t term, bool diverged) {
   RMQ_TRY(CatchUp(ctx));
+  MasterMayChange();
   // With older progress the background services look at more of the log.
   static_cast<void>(deliveries_.Save(ctx, *directory_));
   const CommitLogOffset end = store_.MaxCommitLogOffset();
@@ -304,6 +305,13 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
   must_save_ = false;
   if (log_.state_id() == while_saving) log_.set_state_id(id);
   return {};
+}
+
+// META-8.
+void Metadata::MasterMayChange() {
+  if (!leases_.awaits_records()) return;
+  RMQ_REACHED("broker: the records of a snapshot's leases have not come");
+  log_.ChangedOutsideLog();
 }
 
 // HA-14.

@@ -103,6 +103,7 @@ void PopLeases::ApplyChange(LeasesChange change, const RecordInfo& record) {
   if (!change.changes.has_value()) return;
   MarkChanged();
   if (record.own) return;
+  awaited_count_ -= std::min<int64_t>(awaited_count_, std::ssize(*change.changes));
   SetClock(change.clock.value_or(now()));
   for (const QueueChange& one : *change.changes) Change(one);
 }
@@ -164,7 +165,9 @@ void PopLeases::Forget(const LeasesToForget& which) {
 }
 
 LeasesState PopLeases::CopyState() const {
-  LeasesState state{.clock = now(), .last_pop_time = last_pop_time_};
+  LeasesState state{.clock = now(),
+                    .last_pop_time = last_pop_time_,
+                    .unlogged_count = awaited_count_ + std::ssize(backlog_)};
   for (const auto& [key, queues] : all_) {
     for (const auto& [id, queue] : queues.by_id) {
       LeaseWriter writer;
@@ -183,6 +186,7 @@ void PopLeases::ReplaceState(LeasesState state) {
   RMQ_ASSERT(!in_record_.has_value());
   all_.clear();
   backlog_.clear();
+  awaited_count_ = std::clamp<int64_t>(state.unlogged_count, 0, INT32_MAX);
   pending_count_ = latest_due_ = 0;
   last_pop_time_ = std::clamp<int64_t>(state.last_pop_time, 0, int64_t{1} << 60);
   SetClock(state.clock);
@@ -222,6 +226,7 @@ void PopLeases::Adopt(const std::vector<QueueChange>& queues) {
 // --- the master ---
 
 void PopLeases::BecomeMaster(int64_t /*term*/) {
+  awaited_count_ = 0;
   failure_.reset();
   for (const auto& [key, queues] : all_) {
     for (const auto& [id, queue] : queues.by_id) CommitFloor(key, id);
