@@ -736,5 +736,19 @@ SIM_TEST(MasterSlave, AnEmptyMasterThatStartsDuringAPromotionIsFenced) {
   EXPECT_EQ(three.AwaitMaster(2), 1);
 }
 
+// HA-24. Two brokers with one id would push each other out of the routes.
+SIM_TEST(MasterSlave, AFencedMasterGivesUpTheIdOfASlaveThatReturns) {
+  ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
+  three.Send(three.Begin(), "all");
+  ASSERT_TRUE(three.AwaitEqualLogs(0, 1) && three.AwaitEqualLogs(0, 2));
+  three.group().Kill(1);
+  three.group().Promote(ctx, three.client(), 2).value();
+  three.SleepFor(seconds(10));
+  three.group().Start(1, {{"brokerId", "1"}});
+  three.SleepFor(seconds(90));
+  const auto route = three.client().routes().Refresh(ctx, ReplicaScenario::kTopic).value();
+  EXPECT_THAT(route->brokers().at("broker-a"), testing::SizeIs(3));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -17,6 +17,7 @@ namespace {
 constexpr seconds kMemberTimeout{3};
 constexpr milliseconds kRetryDelay{500};
 constexpr seconds kQueryInterval{3};
+constexpr milliseconds kIdCheckInterval{5000};
 
 std::string DescribeAny(const Roster& slaves) {
   std::string text;
@@ -94,7 +95,8 @@ Result<void> MasterSlave::Follow(Context& ctx) {
   if (own_id != 0) node_.role_sessions.Assign({.broker_id = own_id});
   const std::vector<Member> members = node_.host.FindMembers(stoppable);
   for (int64_t id = 1; own_id == 0; ++id) {
-    if (std::ranges::find(members, id, &Member::broker_id) == members.end()) own_id = id;
+    if (std::ranges::find(members, id, &Member::broker_id) == members.end())
+      own_id = chosen_id_ = id;
   }
   const Role role{.broker_id = own_id};
   node_.role_sessions.Assign(role);
@@ -106,10 +108,33 @@ Result<void> MasterSlave::Follow(Context& ctx) {
     return Fail(ErrorCode::kNotFound,
                 fmt::format("no master of {} was found; this slave waits", node_.identity.group));
   }
+  runtime::Gate watching;
+  if (own_id == chosen_id_) {
+    ctx.executor().Spawn(watching, "ha broker id", [this](Context& own) { WatchChosenId(own); });
+  }
   const Result<void> copied = Copy(ctx, master, role);
+  watching.Close(ctx);
   return Fail(WithContext(copied.error(),
                           fmt::format("can't follow the master at {}: {}", master.ha_address,
                                       ErrorCodeName(copied.error().code()))));
+}
+
+// HA-24. The pauses differ, so that two slaves with one id do not move on together.
+void MasterSlave::WatchChosenId(Context& ctx) {
+  for (;;) {
+    const milliseconds jitter(
+        node_.runtime.random().Draw("ha: id check", 0, kIdCheckInterval.count()));
+    if (!ctx.SleepFor(kIdCheckInterval + jitter).has_value()) return;
+    const std::vector<Member> members = node_.host.FindMembers(ctx);
+    if (role_scope_->cancelled()) return;
+    const auto other = std::ranges::find(members, chosen_id_, &Member::broker_id);
+    if (other == members.end()) continue;
+    RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+            "the broker at {} has brokerId {}, too: this one takes another", other->address,
+            chosen_id_);
+    node_.identity.broker_id = 0;
+    return role_scope_->Cancel();
+  }
 }
 
 // Always returns an error.

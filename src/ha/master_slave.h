@@ -38,6 +38,7 @@ class MasterSlave final : public Protocol {
 
   bool is_slave() const { return node_.options.role == kSlave; }
   Result<void> Follow(Context& ctx);
+  void WatchChosenId(Context& ctx);
   Result<void> Copy(Context& ctx, const Member& master, const Role& role);
   Result<void> Lead(Context& ctx);
   Result<void> BecomeMaster(Context& ctx);
@@ -50,6 +51,7 @@ class MasterSlave final : public Protocol {
 
   Node& node_;
   std::optional<runtime::Cancellation> role_scope_;  // Cancelled when the current role must end.
+  int64_t chosen_id_ = 0;  // the broker id that this slave took for lack of a configured one
   bool stopping_ = false;
   bool may_lack_messages_ = false;
   runtime::Mutex first_epoch_;
