@@ -463,9 +463,9 @@ Result<bool> Recovery::UnitsMatchLog(Context& ctx) {
 // What a crash has left of topics that were being deleted (STORE-27).
 std::vector<ConsumeQueueStore::QueueRef> Recovery::DeletedQueues() const {
   std::vector<ConsumeQueueStore::QueueRef> deleted;
-  for (const auto& [topic, before] : state_.deletions.positions()) {
+  for (const auto& [topic, places] : state_.deletions.positions()) {
     for (const auto& queue : state_.queues->QueuesOf(topic)) {
-      if (queue->last_offset().value > 0 && queue->last_offset() <= before) {
+      if (queue->last_offset().value > 0 && queue->last_offset() <= *places.rbegin()) {
         deleted.push_back(queue);
       }
     }
@@ -589,7 +589,7 @@ Result<void> Recovery::RebuildQueues(Context& ctx, QueueReplay& replay) {
           state_.queues->Clear(ctx, {.log_begin = begin, .end = end_, .cut = true}));
   RMQ_TRY(state_.queues->CutFiles(ctx));
   // What has stayed expired before anything that was deleted and is still in the log.
-  for (const auto& [topic, before] : state_.deletions.positions()) {
+  for (const auto& [topic, places] : state_.deletions.positions()) {
     for (const auto& queue : state_.queues->QueuesOf(topic)) {
       RMQ_TRY(state_.queues->RemoveQueue(ctx, queue, /*forgotten=*/[] {}));
     }

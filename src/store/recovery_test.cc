@@ -1444,7 +1444,10 @@ TEST(TopicDeletions, KnowsWhereTheLogWasWhenATopicWasDeleted) {
 }
 
 TEST(TopicDeletions, RoundTripsAndRefusesWhatIsNone) {
-  const TopicDeletions::Positions positions = {{"a \"topic\"", {0}}, {"b", {4096}}};
+  const TopicDeletions::Positions positions = {{"a \"topic\"", {CommitLogOffset{0}}},
+                                               {"b", {CommitLogOffset{9}, CommitLogOffset{4096}}}};
+  EXPECT_THAT(EncodeTopicDeletions(positions),
+              testing::EndsWith(R"(4096},{"topic":"b","before":9}]})"));
   EXPECT_EQ(DecodeTopicDeletions(EncodeTopicDeletions(positions)).value(), positions);
   for (const auto* text : {"", "{}", "[]", R"({"topics":[{"topic":"a"}]})",
                            R"({"topics":[{"topic":"a","before":-1}]})"}) {
@@ -1649,7 +1652,7 @@ SIM_TEST(Recovery, KeepsWhatJavaHasStoredInADeletedTopic) {
   ASSERT_TRUE(store->Close(ctx).has_value());
   WriteCheckpointAsJava(sim);
   sim.disk().WriteFile("store/abort", "1");
-  sim.disk().WriteFile("store/deletions", EncodeTopicDeletions({{"T", end}}));
+  sim.disk().WriteFile("store/deletions", EncodeTopicDeletions({{"T", {end}}}));
   for (const std::string& file : FilesUnder(sim, "store/consumequeue/")) {
     ASSERT_TRUE(sim.disk().RemoveFile(file).has_value());
   }

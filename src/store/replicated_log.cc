@@ -140,16 +140,19 @@ Result<Bytes> ReplicatedLog::Read(Context& ctx, CommitLogOffset from, int64_t mo
 
 ReplicatedLog::Deletions ReplicatedLog::DeletionsAt(CommitLogOffset at) const {
   Deletions deletions;
-  for (const auto& [topic, before] : state_.deletions.positions()) {
-    if (before == at) deletions.topics.push_back(topic);
-    if (before > at) deletions.next = std::min(deletions.next, before);
+  for (const auto& [topic, places] : state_.deletions.positions()) {
+    if (places.contains(at)) deletions.topics.push_back(topic);
+    const auto next = places.upper_bound(at);
+    if (next != places.end()) deletions.next = std::min(deletions.next, *next);
   }
   return deletions;
 }
 
 ReplicatedLog::LastDeletions ReplicatedLog::last_deletions() const {
   LastDeletions last;
-  for (const auto& [topic, before] : state_.deletions.positions()) last[topic] = before.value;
+  for (const auto& [topic, places] : state_.deletions.positions()) {
+    last[topic] = places.rbegin()->value;
+  }
   return last;
 }
 
@@ -195,7 +198,8 @@ Result<void> ReplicatedLog::MatchDeletions(Context& ctx, const LastDeletions& th
       continue;
     }
     RMQ_REACHED("store: a topic was deleted on one replica alone");
-    const Result<void> restored = RestoreTopic(ctx, topic, CommitLogOffset{there});
+    const Result<void> restored =
+        RestoreTopic(ctx, topic, CommitLogOffset{there}, CommitLogOffset{their_begin});
     if (!restored.has_value()) appender_.FailStore(restored.error());
     RMQ_TRY(restored);
   }
@@ -203,13 +207,15 @@ Result<void> ReplicatedLog::MatchDeletions(Context& ctx, const LastDeletions& th
 }
 
 Result<void> ReplicatedLog::RestoreTopic(Context& ctx, const std::string& topic,
-                                         CommitLogOffset deleted_before) {
+                                         CommitLogOffset deleted_before,
+                                         CommitLogOffset their_begin) {
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
   RMQ_TRY(appender_.SyncLog(ctx));
   // A start in between rebuilds all queues.
   RMQ_TRY(Truncation(state_).PromiseNoQueues(ctx));
-  state_.deletions.Remove(topic);
+  // The other log has forgotten the deletions in front of its begin: those stay.
+  state_.deletions.UndoAfter(topic, std::max(deleted_before, their_begin));
   if (deleted_before > begin()) state_.deletions.Add(topic, deleted_before);
   RMQ_TRY(state_.deletions.Save(ctx, *state_.directory));
   RMQ_TRY(state_.queues->RemoveTopic(

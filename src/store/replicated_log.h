@@ -123,7 +123,8 @@ class ReplicatedLog {
   Result<void> AddExpiredQueues(Context& ctx, const QueueEnds& ends);
 
  private:
-  Result<void> RestoreTopic(Context& ctx, const std::string& topic, CommitLogOffset deleted_before);
+  Result<void> RestoreTopic(Context& ctx, const std::string& topic, CommitLogOffset deleted_before,
+                            CommitLogOffset their_begin);
   Result<size_t> AppendInOneFile(Context& ctx, Slice bytes);
   Result<void> MoveQueueTo(Context& ctx, const wire::StoredMessage& message);
 

@@ -194,6 +194,26 @@ SIM_TEST(ReplicatedLog, ATopicThatTheMasterStillHasComesBack) {
   EXPECT_THAT(two.replica->log().last_deletions(), IsEmpty());
 }
 
+// HA-6: the master has forgotten the earlier deletion with the files in front of it.
+SIM_TEST(ReplicatedLog, AnUndoneDeletionLeavesAnEarlierOneInForce) {
+  TwoStores two(ctx, sim);
+  two.Put("t", 10);
+  two.Copy().value();
+  two.master->DeleteTopic(ctx, "t").value();
+  two.replica->DeleteTopic(ctx, "t").value();
+  const int64_t master_begin = two.master->log().held().value;
+  two.Put("t", 1);
+  two.Copy().value();
+  two.replica->DeleteTopic(ctx, "t").value();
+  two.replica->Close(ctx).value();
+  two.OpenReplica();
+
+  two.replica->log().MatchDeletions(ctx, {}, master_begin).value();
+
+  EXPECT_EQ(BodiesOf(ctx, *two.replica, "t", 0), BodiesOf(ctx, *two.master, "t", 0));
+  EXPECT_THAT(BodiesOf(ctx, *two.replica, "t", 1), IsEmpty());
+}
+
 // The message that waits is of the topic's old life, for replicas too.
 SIM_TEST(ReplicatedLog, ADeletionThatIsGivenUpLiesBehindWhatWaitsForReplicas) {
   TwoStores two(ctx, sim);

@@ -1,5 +1,6 @@
 #include "store/topic_deletions.h"
 
+#include <ranges>
 #include <utility>
 
 #include "base/marks.h"
@@ -14,13 +15,16 @@ std::string EncodeTopicDeletions(const TopicDeletions::Positions& positions) {
   json.BeginObject();
   json.Key("topics");
   json.BeginList();
-  for (const auto& [topic, before] : positions) {
-    json.BeginObject();
-    json.Key("topic");
-    json.String(topic);
-    json.Key("before");
-    json.Int(before.value);
-    json.EndObject();
+  for (const auto& [topic, places] : positions) {
+    // Version 0.1 reads only the first entry of a topic.
+    for (const CommitLogOffset before : std::views::reverse(places)) {
+      json.BeginObject();
+      json.Key("topic");
+      json.String(topic);
+      json.Key("before");
+      json.Int(before.value);
+      json.EndObject();
+    }
   }
   json.EndArray();
   json.EndObject();
@@ -39,7 +43,7 @@ Result<TopicDeletions::Positions> DecodeTopicDeletions(std::string_view text) {
     if (topic == nullptr || !position.has_value() || *position < 0) {
       return Fail(ErrorCode::kCorruption, "deletions: no topic");
     }
-    positions.emplace(topic->text(), CommitLogOffset{*position});
+    positions[std::string(topic->text())].insert(CommitLogOffset{*position});
   }
   return positions;
 }
@@ -64,23 +68,31 @@ Result<void> TopicDeletions::Save(Context& ctx, runtime::Directory& directory) {
 
 std::optional<CommitLogOffset> TopicDeletions::Find(std::string_view topic) const {
   const auto found = positions_.find(topic);
-  return found == positions_.end() ? std::nullopt : std::optional(found->second);
+  return found == positions_.end() ? std::nullopt : std::optional(*found->second.rbegin());
 }
 
 void TopicDeletions::Add(std::string_view topic, CommitLogOffset before) {
-  positions_.insert_or_assign(std::string(topic), before);
+  positions_[std::string(topic)].insert(before);
+  changed_ = true;
+}
+
+void TopicDeletions::UndoAfter(std::string_view topic, CommitLogOffset at) {
+  const auto found = positions_.find(topic);
+  if (found == positions_.end()) return;
+  found->second.erase(found->second.upper_bound(at), found->second.end());
+  if (found->second.empty()) positions_.erase(found);
   changed_ = true;
 }
 
 void TopicDeletions::Keep(CommitLogOffset begin, CommitLogOffset end) {
-  const size_t gone = std::erase_if(positions_, [&](const auto& p) { return p.second <= begin; });
-  changed_ = changed_ || gone > 0;
-  for (auto& [topic, before] : positions_) {
-    if (before <= end) continue;
+  for (auto& [topic, places] : positions_) {
+    if (std::erase_if(places, [&](CommitLogOffset at) { return at <= begin; }) > 0) changed_ = true;
+    if (std::erase_if(places, [&](CommitLogOffset at) { return at > end; }) == 0) continue;
     RMQ_REACHED("store: the log was cut in front of the deletion of a topic");
-    before = end;
+    places.insert(end);
     changed_ = true;
   }
+  std::erase_if(positions_, [](const auto& topic) { return topic.second.empty(); });
 }
 
 }  // namespace rmq::store

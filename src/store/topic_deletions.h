@@ -9,6 +9,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -21,8 +22,9 @@ namespace rmq::store {
 
 class TopicDeletions {
  public:
-  // By topic: its messages before this were deleted.
-  using Positions = std::map<std::string, CommitLogOffset, std::less<>>;
+  // By topic: where the log ended at each of its deletions. No set is empty. The last deletion
+  // counts; an earlier one counts again if a failover undoes the later ones (HA-6).
+  using Positions = std::map<std::string, std::set<CommitLogOffset>, std::less<>>;
 
   // None if there is no such file, or if it can't be read.
   static Result<TopicDeletions> Load(Context& ctx, runtime::Log& log,
@@ -31,9 +33,10 @@ class TopicDeletions {
   Result<void> Save(Context& ctx, runtime::Directory& directory);
 
   const Positions& positions() const { return positions_; }
+  // The topic's messages before this were deleted.
   std::optional<CommitLogOffset> Find(std::string_view topic) const;
   void Add(std::string_view topic, CommitLogOffset before);
-  void Remove(const std::string& topic) { changed_ = positions_.erase(topic) > 0 || changed_; }
+  void UndoAfter(std::string_view topic, CommitLogOffset at);
   // The log is now [begin, end): forgets deletions of which no message is left, and ends the others
   // at `end`, so that they don't touch messages to come.
   void Keep(CommitLogOffset begin, CommitLogOffset end);

@@ -149,7 +149,8 @@ void StoreImage::ReadDeletions(std::string_view json) {
   const std::vector<std::string_view> topics = TextsOf(json, "topic");
   const std::vector<int64_t> before = NumbersOf(json, "before");
   for (size_t i = 0; i < std::min(topics.size(), before.size()); ++i) {
-    deleted_before_[std::string(topics[i])] = before[i];
+    // The last deletion of a topic comes first.
+    deleted_before_.try_emplace(std::string(topics[i]), before[i]);
   }
 }
 

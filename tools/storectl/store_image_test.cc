@@ -189,7 +189,8 @@ TEST(StoreImage, MissesNoUnitOfADeletedTopic) {
   OwnedFiles files = GoodStore();
   std::erase_if(files, [](const auto& file) { return file.first.starts_with("consumequeue/t/"); });
   EXPECT_THAT(Image(files).findings(), testing::Not(IsEmpty()));
-  files["deletions"] = R"({"topics":[{"topic":"other","before":9},{"topic":"t","before":1000}]})";
+  files["deletions"] = R"({"topics":[{"topic":"other","before":9},{"topic":"t","before":1000},)"
+                       R"({"topic":"t","before":1}]})";
   EXPECT_THAT(Image(files).findings(), IsEmpty());
   // A power cut has come while the file was being replaced.
   auto note = files.extract("deletions");
