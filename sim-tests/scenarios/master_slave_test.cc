@@ -750,5 +750,31 @@ SIM_TEST(MasterSlave, AFencedMasterGivesUpTheIdOfASlaveThatReturns) {
   EXPECT_THAT(route->brokers().at("broker-a"), testing::SizeIs(3));
 }
 
+// HA-5. A master that has lost its disk gets back no more than that.
+SIM_TEST(MasterSlave, WithSyncFlushASlaveShowsOnlyWhatItHasSynced) {
+  ReplicaScenario pair(
+      ctx, sim,
+      {.mode = GroupMode::kAsyncMaster, .size = 2, .keys = {{"flushDiskType", "SYNC_FLUSH"}}});
+  pair.Send(pair.Begin(), "first");
+  pair.SleepFor(seconds(10));
+  sim::Disk& disk = pair.group().machine(1).disk();
+  disk.SetThrottle(/*operations_per_second=*/1, /*bytes_per_second=*/0);
+  pair.Send(0, "second");
+  const auto status = [&](int member) {
+    return pair.group().Status(ctx, pair.client(), member).value();
+  };
+  const int64_t end = status(0).master_commit_log_max_offset;
+
+  for (int polls = 0;
+       status(1).ha_client_runtime_info.value_or(wire::HaClientRuntimeInfo()).max_offset < end;
+       ++polls) {
+    ASSERT_LT(polls, 300);
+    pair.SleepFor(milliseconds(100));
+  }
+
+  EXPECT_TRUE(disk.ReadDurableFile(ReplicaScenario::kFirstLogFile).value().contains("second"));
+  disk.SetThrottle(0, 0);
+}
+
 }  // namespace
 }  // namespace rmq::simtest

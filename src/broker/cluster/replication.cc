@@ -446,7 +446,7 @@ wire::HaRuntimeInfo Replication::status() const {
   }
   if (!node_.leads) {
     wire::HaClientRuntimeInfo& client = info.ha_client_runtime_info.emplace();
-    client.max_offset = end.value;
+    client.max_offset = node_.log.held().value;  // HA-5
     if (const auto& source = node_.source) {
       const runtime::Clock& clock = node_.runtime.clock();
       client.transferred_byte_in_second = node_.copy_rate.bytes_per_second();
