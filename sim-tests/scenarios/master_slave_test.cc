@@ -776,5 +776,34 @@ SIM_TEST(MasterSlave, WithSyncFlushASlaveShowsOnlyWhatItHasSynced) {
   disk.SetThrottle(0, 0);
 }
 
+// HA-10. The backup has epochs that the slave never got.
+SIM_TEST(MasterSlave, ABackupFromBeforeARecoveryDoesNotReplaceTheNewerLog) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  pair.Send(pair.Begin(), "old");
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(1);
+  for (int starts = 0; starts < 3; ++starts) {
+    pair.group().Kill(0);
+    pair.group().Start(0);
+    pair.SleepFor(seconds(10));
+  }
+  sim::Disk& disk = pair.group().machine(0).disk();
+  disk.SyncEverything();
+  const sim::DiskImage backup = disk.Image();
+  pair.group().LoseDisk(0);
+  pair.group().Start(1);
+  pair.SleepFor(seconds(2));
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  ASSERT_EQ(pair.Send(0, "new"), ResponseCode::kSuccess);
+
+  pair.group().PowerCut(0);
+  disk.Restore(backup);
+  pair.group().Start(0);
+
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  EXPECT_THAT(pair.Read(0), ElementsAre("old", "new"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -16,6 +16,7 @@ namespace {
 
 constexpr seconds kMemberTimeout{3};
 constexpr milliseconds kRetryDelay{500};
+constexpr int64_t kMostLostEpochs = 1'000'000;
 constexpr seconds kQueryInterval{3};
 constexpr milliseconds kIdCheckInterval{5000};
 
@@ -260,10 +261,13 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
     RMQ_TRY(node_.NoteLoss(ctx));  // before the state forgets it
     may_lack_messages_ = true;
   }
+  // HA-10: lost epochs of this term may come back with a backup, and must not look newer.
+  const int64_t skipped = state.recover_until > 0 ? kMostLostEpochs : 0;
   state.recover_until.reset();
   state.promoted = false;
-  RMQ_TRY(state.epochs.empty() && state.term == 0 ? node_.Save(ctx)
-                                                  : node_.BeginEpoch(ctx, {}, may_lack_messages_));
+  RMQ_TRY(state.epochs.empty() && state.term == 0
+              ? node_.Save(ctx)
+              : node_.BeginEpoch(ctx, {}, may_lack_messages_, skipped));
   RMQ_TRY(stoppable.Check());
   node_.WarnOnce({});
   node_.leads = true;

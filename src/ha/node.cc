@@ -91,11 +91,11 @@ History Node::history() const {
 }
 
 Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration,
-                              bool after_loss) {
+                              bool after_loss, int64_t skipped_numbers) {
   const auto drawn = runtime.random().Draw("ha: epoch", StableHash(identity.member), 1ULL << 52);
   const int64_t id = static_cast<int64_t>(drawn) + 1;
   const Epoch epoch{.term = state.term,
-                    .number = history().last().number + 1,
+                    .number = history().last().number + 1 + skipped_numbers,
                     .id = id,
                     .begin = log.offered().value,
                     .group_id = state.epochs.empty() ? id : GroupIdOf(state.epochs),

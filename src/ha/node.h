@@ -164,7 +164,7 @@ class Node {
   // Durably begins an epoch in state.term at the end of the log. Pass `configuration` if the epoch
   // changes it. After a failure the epoch may be in `state` but not on disk.
   Result<void> BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration = {},
-                          bool after_loss = false);
+                          bool after_loss = false, int64_t skipped_numbers = 0);
   // Host::LogMayLackMessages, for a master that then begins an epoch `after_loss`.
   Result<void> NoteLoss(Context& ctx);
   // This node, in its present role.
