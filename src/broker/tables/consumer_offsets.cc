@@ -102,18 +102,22 @@ void ConsumerOffsets::ReplaceState(OffsetsState state) {
     resets_[queue] = {.to = QueueOffset{to}, .until = clock_.Now() + kResetTimeout};
   });
   unlogged_.clear();
+  in_flight_.clear();
   MarkUnlogged(ToTable(state.unlogged));
 }
 
 void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record) {
   // The master has had its own commits before their record, and may have newer ones.
-  if (!record.own) {
-    ForEachOffset(change.commit,
-                  [&](const QueueKey& queue, int64_t offset) { Set(queue, offset); });
-  }
+  ForEachOffset(change.commit, [&](const QueueKey& queue, int64_t offset) {
+    if (record.own) {
+      in_flight_.erase(queue);
+    } else {
+      Set(queue, offset);
+    }
+  });
+  MarkChanged();
   if (!change.commit.empty()) return;
   last_operator_change_ = record.offset.value;
-  MarkChanged();
   if (change.remove_group.has_value()) RemoveGroup(*change.remove_group);
   if (change.remove_topic.has_value()) {
     RemoveIf([&](std::string_view key) { return TopicOfKey(key) == *change.remove_topic; });
@@ -267,7 +271,9 @@ void ConsumerOffsets::RemoveGroup(std::string_view group) {
 
 void ConsumerOffsets::RemoveIf(const std::function<bool(std::string_view key)>& matches) {
   std::erase_if(resets_, [&](const auto& reset) { return matches(reset.first.first); });
-  std::erase_if(unlogged_, [&](const QueueKey& queue) { return matches(queue.first); });
+  for (auto* queues : {&unlogged_, &in_flight_}) {
+    std::erase_if(*queues, [&](const QueueKey& queue) { return matches(queue.first); });
+  }
   if (std::erase_if(offsets_, [&](const auto& entry) { return matches(entry.first); }) > 0) {
     MarkChanged();
   }
@@ -283,16 +289,23 @@ void ConsumerOffsets::BeginAnew(std::string_view topic, int32_t queue_id) {
 
 OffsetTable ConsumerOffsets::UnloggedOffsets() const {
   OffsetTable table;
-  for (const auto& [key, queue_id] : unlogged_) {
-    table[key][queue_id] = offsets_.at(key).at(queue_id);
+  for (const auto* queues : {&unlogged_, &in_flight_}) {
+    for (const auto& [key, queue_id] : *queues) {
+      table[key][queue_id] = offsets_.at(key).at(queue_id);
+    }
   }
   return table;
+}
+
+bool ConsumerOffsets::HasUnloggedOf(std::string_view group) const {
+  return std::ranges::any_of(
+      unlogged_, [&](const QueueKey& queue) { return GroupOfKey(queue.first) == group; });
 }
 
 std::vector<OffsetsChange> ConsumerOffsets::TakeUnlogged(size_t max_size) {
   std::vector<OffsetsChange> changes;
   size_t size = 0;
-  for (const auto& [key, queue_id] : std::exchange(unlogged_, {})) {
+  for (const auto& [key, queue_id] : unlogged_) {
     if (changes.empty() || size + key.size() + kOffsetSize > max_size) {
       changes.emplace_back();
       size = 0;
@@ -301,12 +314,13 @@ std::vector<OffsetsChange> ConsumerOffsets::TakeUnlogged(size_t max_size) {
     size += kOffsetSize + (queues.empty() ? key.size() : 0);
     queues[queue_id] = offsets_.at(key).at(queue_id);
   }
-  if (!changes.empty()) MarkChanged();
+  in_flight_.merge(std::exchange(unlogged_, {}));
   return changes;
 }
 
 void ConsumerOffsets::MarkUnlogged(const OffsetTable& commits) {
   ForEachOffset(commits, [&](const QueueKey& queue, int64_t) {
+    in_flight_.erase(queue);
     const auto queues = offsets_.find(queue.first);
     const bool exists = queues != offsets_.end() && queues->second.contains(queue.second);
     if (exists && !resets_.contains(queue)) AddUnlogged(queue);

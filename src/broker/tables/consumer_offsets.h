@@ -149,11 +149,13 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   // --- commits that no record has ---
   bool has_unlogged() const { return !unlogged_.empty(); }
   runtime::Condition& unlogged_added() { return unlogged_added_; }
-  // All of them, as changes of at most `max_size` bytes. They count as logged from now on.
+  // All of them, as changes of at most `max_size` bytes. A snapshot lists them as unlogged until
+  // their record is applied.
   std::vector<OffsetsChange> TakeUnlogged(size_t max_size);
   // The record of these commits has failed.
   void MarkUnlogged(const OffsetTable& commits);
   void ForgetUnlogged() { unlogged_.clear(); }
+  bool HasUnloggedOf(std::string_view group) const;
   // HA-43: those of a slave as JSON, and its master takes the ones that are greater than its own.
   std::string UnloggedToJson() const;
   Result<void> RaiseToUnlogged(std::string_view json);
@@ -178,6 +180,7 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   std::map<std::string, QueueOffsets, std::less<>> offsets_;  // by "topic@group"
   std::map<QueueKey, PendingReset> resets_;
   std::set<QueueKey> unlogged_;
+  std::set<QueueKey> in_flight_;  // taken for a record that has neither been applied nor failed
   runtime::Condition unlogged_added_;
   UniqueFunction<void(std::string_view, int32_t)> on_reset_;
   std::optional<int64_t> lmq_taken_;

@@ -298,8 +298,12 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
     }
     RMQ_TRY(table->Restore(json, store_.log().written()));
   }
-  // META-8: as the next leader, this member must log what the other followers lack.
-  if (!config_.ha.dledger) offsets_.ForgetUnlogged();
+  // META-8: as the next leader, a DLedger member must log what the other followers lack.
+  if (!config_.ha.dledger) {
+    // HA-14: without its record, nothing says how much of the log this progress rests on.
+    if (offsets_.HasUnloggedOf(wire::kTransGroup)) offsets_.RemoveGroup(wire::kTransGroup);
+    offsets_.ForgetUnlogged();
+  }
   must_save_ = true;
   RMQ_TRY(Save(ctx));
   must_save_ = false;

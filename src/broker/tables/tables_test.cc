@@ -2,7 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/tables/metadata.h"
 #include "broker/tables/tables_for_test.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
@@ -113,6 +115,45 @@ SIM_TEST(Topics, ThatASendMakesDoNotReplaceThoseOfAnOperator) {
   tables.Apply(tables.topics.Encode({.put = {{.read_queue_nums = 2, .topic_name = "T"}}}));
   tables.Apply(tables.topics.Encode({.create = {{.read_queue_nums = 4, .topic_name = "T"}}}));
   EXPECT_EQ(tables.topics.Find("T")->read_queue_nums, 2);
+}
+
+// META-8. The record may never reach the follower that takes the snapshot.
+SIM_TEST(ConsumerOffsets, AreUnloggedInASnapshotUntilTheirRecordIsApplied) {
+  TestTables leader(ctx, sim);
+  TestTables follower(ctx, sim);
+  leader.offsets.Commit("G", "T", 0, QueueOffset{5});
+  const OffsetsChange change = leader.offsets.TakeUnlogged(1000).at(0);
+  follower.offsets.Restore(leader.offsets.TakeSnapshot()({}), {}).value();
+  EXPECT_TRUE(follower.offsets.has_unlogged());
+
+  leader.Apply(leader.offsets.Encode(change), /*own=*/true);
+  follower.offsets.Restore(leader.offsets.TakeSnapshot()({}), {}).value();
+  EXPECT_FALSE(follower.offsets.has_unlogged());
+}
+
+// HA-14. A slave may be promoted before it has copied the commits that this progress passes over.
+SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
+  BrokerConfig config;
+  config.store_root = "store";
+  const auto store =
+      store::MessageStore::Open(ctx, sim.runtime(), config.ToStoreOptions(int64_t{1} << 30))
+          .value();
+  ClientTable clients(ctx.executor(), nullptr);
+  Metadata master(sim.runtime(), config, *store, clients);
+  Metadata slave(sim.runtime(), config, *store, clients);
+  slave.Load(ctx).value();
+  const auto progress_at_slave = [&] {
+    const Bytes snapshot = master.TakeSnapshot(ctx);
+    slave.InstallSnapshot(ctx, snapshot.text()).value();
+    return slave.offsets().Find(wire::kTransGroup, wire::kTransHalfTopic, 0);
+  };
+  ConsumerOffsets& offsets = master.offsets();
+  offsets.Commit(wire::kTransGroup, wire::kTransHalfTopic, 0, QueueOffset{5});
+  EXPECT_EQ(progress_at_slave(), std::nullopt);
+
+  offsets.Apply(offsets.Encode(offsets.TakeUnlogged(1000).at(0)).json, {.own = true}).value();
+  EXPECT_EQ(progress_at_slave(), QueueOffset{5});
+  store->Close(ctx).value();
 }
 
 }  // namespace
