@@ -128,6 +128,11 @@ TEST(Shrink, TakesTheDeathOfTheProcessForAFailureLikeOthers) {
   EXPECT_EQ(SizeOf(shrunk->record.draws).faults, 1U);
 }
 
+// One more run follows, for the record's hash.
+TEST(Shrink, StartsNoTrialBeyondItsLimit) {
+  EXPECT_EQ(Shrink(RunShop, FirstFailure("I1"), {.runs = 1}).value().runs, 2);
+}
+
 TEST(Shrink, RefusesARunThatDidNotFail) {
   EXPECT_EQ(Shrink(RunShop, {}, {}).error().code(), ErrorCode::kInvalidArgument);
 }

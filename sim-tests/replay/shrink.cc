@@ -186,7 +186,7 @@ class Shrinker {
   void BeginSmall() {
     const Grouping operations = OccasionsOf("send");
     const std::vector<uint64_t> all = GroupsOf(operations);
-    for (size_t count = 8; 2 * count < all.size(); count *= 4) {
+    for (size_t count = 8; 2 * count < all.size() && !Spent(); count *= 4) {
       const auto few = [&](int way) {
         // Neighbours, or from all over the run.
         const size_t step = way / 2 % 2 == 0 ? 1 : all.size() / count;
@@ -286,7 +286,7 @@ class Shrinker {
   void Aim() {
     const DrawRecord draws = best_.draws;
     for (const Deviation& draw : draws.deviations) {
-      if (draws.site_names.at(draw.site) == "fault: happens") AimFault(draw.counter);
+      if (draws.site_names.at(draw.site) == "fault: happens" && !Spent()) AimFault(draw.counter);
     }
   }
 
