@@ -97,6 +97,9 @@ target_link_libraries(rmq_explore PUBLIC rmq::replay)
 rmq_test(NAME explore_test SRCS explore/explorer_test.cc explore/mark_counts_test.cc DEPS rmq::explore)
 
 rmq_program(NAME rmq-sim SRCS hunt.cc load.cc rmq_sim.cc DEPS rmq::bisect rmq::crashpoints rmq::explore rmq::replay)
+add_test(NAME load_counts_no_idle_hours COMMAND rmq-sim load --load w1 --seconds 1)
+set_tests_properties(load_counts_no_idle_hours PROPERTIES
+  PASS_REGULAR_EXPRESSION "W1: [0-9]?[0-9]?[0-9][.][0-9] s of simulated time" TIMEOUT 120)
 
 # A real cluster's history before the same judge: tools/kill9.
 rmq_program(NAME record_history SRCS record_history.cc history.cc DEPS rmq::apps rmq::harness)

@@ -86,7 +86,8 @@ bool MeasureLoad(const LoadOptions& options, Results& results) {
   sim::Simulation sim({.seed = options.seed});
   const int64_t began = CpuMicroseconds();
   const sim::RunReport run = sim.Run([&](Context& ctx, sim::Simulation& world) {
-    Cluster cluster(world, oracle, {.brokers = 3});
+    // The checks wait for the longest delay. Idle hours would count as time under load.
+    Cluster cluster(world, oracle, {.brokers = 3, .broker_keys = {{"messageDelayLevel", "1s"}}});
     Workload workload(cluster, oracle, shape.workload);
     FaultPlan faults(cluster, workload, seconds(shape.simulated_seconds));
     Phases phases(cluster, workload, oracle);
