@@ -328,5 +328,52 @@ SIM_TEST(IndexService, GoesOnWithTheKeyThatItCouldNotPut) {
   EXPECT_EQ(index->indexed(), At(300));
 }
 
+std::unique_ptr<IndexService> OpenWithTwoKeysPerFile(Context& ctx, sim::Simulation& sim,
+                                                     const std::string& path) {
+  return IndexService::Open(ctx, sim.files(), sim.runtime().clock(),
+                            {.path = path, .file = {.slot_count = 16, .entry_count = 3}})
+      .value_or(nullptr);
+}
+
+Result<void> PutKeysUntil(Context& ctx, IndexService& index, int64_t end) {
+  IndexService::Keys keys{{}, index.indexed(), At(end)};
+  for (int64_t at = keys.begin.value; at < end; ++at) {
+    keys.keys.push_back(
+        {.hash = wire::IndexKeyHash("T", "k"), .offset = At(at), .stored_at = kNoon});
+  }
+  return index.Put(ctx, keys);
+}
+
+// STORE-47. A start would take it for damage, and index all later messages again.
+SIM_TEST(IndexService, LeavesNoHalfMadeFileBetweenOthers) {
+  const auto index = OpenWithTwoKeysPerFile(ctx, sim, "index");
+  sim.disk().FailNthOperation(2);
+  ASSERT_FALSE(PutKeysUntil(ctx, *index, 4).has_value());
+  ctx.SleepFor(seconds(1)).value();
+  PutKeysUntil(ctx, *index, 4).value();
+  EXPECT_EQ(sim.disk().ListFiles().size(), 2U);
+}
+
+// STORE-47.
+SIM_TEST(IndexService, HasNoGapAfterAnInterruptedRemovalOfDamagedFiles) {
+  bool was_interrupted = true;
+  for (uint64_t nth = 1; was_interrupted || nth < 20; ++nth) {
+    const std::string path = fmt::format("index{:03}", nth);
+    auto index = OpenWithTwoKeysPerFile(ctx, sim, path);
+    PutKeysUntil(ctx, *index, 10).value();
+    index->Flush(ctx, At(0)).value();
+    const std::vector<std::string> files = sim.disk().ListFiles();
+    sim.disk().WriteFile(files[files.size() - 4], "damaged");
+
+    sim.disk().FailNthOperation(nth);
+    was_interrupted = OpenWithTwoKeysPerFile(ctx, sim, path) == nullptr;
+    sim.disk().CancelPlannedFailures();
+    index = OpenWithTwoKeysPerFile(ctx, sim, path);
+    index->Recover(ctx, At(0), At(10), std::nullopt).value();
+    PutKeysUntil(ctx, *index, 10).value();
+    EXPECT_EQ(index->Find(ctx, "T", "k", WallTime{0}, WallTime{INT64_MAX}, 20)->size(), 10U) << nth;
+  }
+}
+
 }  // namespace
 }  // namespace rmq::store

@@ -65,13 +65,14 @@ Result<std::unique_ptr<IndexService>> IndexService::Open(Context& ctx, runtime::
          (before->full() && (*opened)->header().begin_offset >= before->header().end_offset));
     if (!follows) {
       RMQ_REACHED("store: damaged index files are made again");
-      // Everything from here on is indexed again.
-      for (auto later = std::ranges::find(entries, entry); later != entries.end(); ++later) {
-        if (!later->is_directory && IsIndexName(later->name)) {
-          RMQ_TRY(service->directory_->Remove(ctx, later->name));
-        }
+      // Everything from here on is indexed again. The newest file goes first, since the next start
+      // would not notice a gap.
+      for (auto later = entries.rbegin(); later != entries.rend() && later->name >= entry.name;
+           ++later) {
+        if (later->is_directory || !IsIndexName(later->name)) continue;
+        RMQ_TRY(service->directory_->Remove(ctx, later->name));
+        RMQ_TRY(service->directory_->Sync(ctx));
       }
-      RMQ_TRY(service->directory_->Sync(ctx));
       break;
     }
     service->files_.push_back(std::move(*opened));
@@ -230,13 +231,15 @@ Result<void> IndexService::AddFile(Context& ctx) {
     files_.back()->DropPages();
     RMQ_REACHED("store: the index gets its next file");
   }
-  const std::string name = NewName();
+  if (unfinished_name_.empty()) unfinished_name_ = NewName();
+  const std::string name = unfinished_name_;
   RMQ_TRY(auto file, directory_->Open(ctx, name, OpenMode::kCreate));
   const IndexFile::Header* previous = files_.empty() ? nullptr : &files_.back()->header();
   RMQ_TRY(auto added, IndexFile::Create(ctx, name, std::move(file), options_.file, previous));
   RMQ_TRY(Noted(added->Sync(ctx), *added));
   RMQ_TRY(directory_->Sync(ctx));
   files_.push_back(std::move(added));
+  unfinished_name_.clear();
   return {};
 }
 

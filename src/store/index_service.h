@@ -117,6 +117,7 @@ class IndexService {
   const runtime::Clock& clock_;
   const Options options_;
   std::vector<std::unique_ptr<IndexFile>> files_;  // the oldest first
+  std::string unfinished_name_;  // of a file that AddFile has begun; its next attempt reuses it
   CommitLogOffset indexed_;
   Keys remembered_;                    // begin == end: nothing
   std::optional<Tick> failing_since_;  // the newest file, since the last time it was flushed
