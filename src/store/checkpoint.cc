@@ -25,11 +25,14 @@ constexpr int64_t kJavaLogicsOffset = 0;
 constexpr uint64_t kMagic = 0x726d712d63702d33;  // "rmq-cp-3"
 
 // All of it lies in the first sector, which disks write as a whole.
-//   0 Java's six numbers, 48 magic, 56 nine numbers, 128 clean exit, 136 CRC of 0..135
+//   0 Java's six numbers, 48 magic, 56 nine numbers, 128 clean exit, 136 CRC of 0..135,
+//   140 sum of the minimum offsets, 148 CRC of 0..147
 constexpr size_t kMagicAt = kJavaSize + sizeof(kJavaLogicsOffset);
 constexpr size_t kPositionsAt = 56;
 constexpr size_t kCleanAt = 128;
 constexpr size_t kCrcAt = 136;
+constexpr size_t kMinSumAt = 140;
+constexpr size_t kMinSumCrcAt = 148;
 
 uint32_t PageCrc(Slice page) {
   return wire::Crc32(page.first(kCrcAt));
@@ -69,6 +72,10 @@ std::string EncodeCheckpoint(const Checkpoint& checkpoint) {
     AppendBigEndian(page, positions.log_begin.value);
     AppendBigEndian(page, static_cast<uint64_t>(positions.clean_exit));
     AppendBigEndian(page, PageCrc(AsBytes(page)));
+    if (positions.queue_min_sum.has_value()) {
+      AppendBigEndian(page, *positions.queue_min_sum);
+      AppendBigEndian(page, wire::Crc32(AsBytes(page)));
+    }
   }
   page.resize(kPageSize);
   return page;
@@ -100,6 +107,10 @@ std::optional<Checkpoint> DecodeCheckpoint(Slice page) {
                             .index_file_count = static_cast<uint64_t>(number(kPositionsAt + 56)),
                             .log_begin = {number(kPositionsAt + 64)},
                             .clean_exit = number(kCleanAt) != 0};
+  if (LoadBigEndian<uint32_t>(page.data() + kMinSumCrcAt) ==
+      wire::Crc32(page.first(kMinSumCrcAt))) {
+    checkpoint.positions->queue_min_sum = static_cast<uint64_t>(number(kMinSumAt));
+  }
   return checkpoint;
 }
 

@@ -39,6 +39,8 @@ struct Checkpoint {
     uint64_t index_file_count = 0;   // without those of messages before log_begin
     CommitLogOffset log_begin;       // messages before this have expired (RETAIN-10)
     bool clean_exit = false;
+    // Of the queues' min(), as of log_begin. Earlier versions leave it out.
+    std::optional<uint64_t> queue_min_sum;
     bool operator==(const Positions&) const = default;
   };
   std::optional<Positions> positions;  // empty: the page was last written by Java

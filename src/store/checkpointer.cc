@@ -56,6 +56,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   const ConsumeQueueStore::Totals totals = state_.queues->totals();
   positions.queue_offset_sum = totals.offset_sum;
   positions.queue_first_sum = totals.first_sum;
+  positions.queue_min_sum = state_.queues->MinOffsetSum();
   positions.queue_count = totals.filled_count;
   positions.clean_exit = clean_exit;
   checkpoint.logics_time = state_.readable_time;
@@ -120,6 +121,7 @@ Result<void> Checkpointer::WriteFrontLocked(Context& ctx) {
   }
   positions.log_begin = log_begin;
   positions.queue_first_sum = state_.queues->totals().first_sum;
+  positions.queue_min_sum = state_.queues->MinOffsetSum();
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
   last_ = checkpoint;
   return {};

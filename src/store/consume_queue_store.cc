@@ -73,6 +73,14 @@ ConsumeQueueStore::Totals ConsumeQueueStore::totals() const {
   return totals;
 }
 
+uint64_t ConsumeQueueStore::MinOffsetSum() const {
+  uint64_t sum = 0;
+  for (const auto& [name, topic] : topics_) {
+    for (const QueueRef& queue : topic->queues) sum += static_cast<uint64_t>(queue->min().value);
+  }
+  return sum;
+}
+
 std::string ConsumeQueueStore::FileName(int64_t file) const {
   return OffsetFileName(file * file_bytes());
 }

@@ -99,6 +99,7 @@ class ConsumeQueueStore {
     bool operator==(const Totals&) const = default;
   };
   Totals totals() const;
+  uint64_t MinOffsetSum() const;
 
   // The next unit of `queue`.
   void Append(const QueueRef& queue, const ConsumeQueueUnit& unit);

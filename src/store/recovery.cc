@@ -409,7 +409,7 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
   if (promises() != nullptr && start == promises()->queues_durable) {
     const ConsumeQueueStore::Totals totals = state_.queues->totals();
     const ConsumeQueueStore::Totals promised = PromisedTotals();
-    if (totals == promised) return true;
+    if (totals == promised) return QueuesBeginAsPromised();
     RMQ_LOG(state_.runtime.log(), kWarn, "store",
             "rebuilding all queues: {} hold {} offsets, the checkpoint expects {} with {}",
             totals.filled_count, totals.offset_sum, promised.filled_count, promised.offset_sum);
@@ -417,6 +417,17 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
     return false;
   }
   return UnitsMatchLog(ctx);
+}
+
+// A damaged unit that points in front of the log looks like that of an expired message (STORE-65).
+bool Recovery::QueuesBeginAsPromised() const {
+  const uint64_t sum = state_.queues->MinOffsetSum();
+  const uint64_t promised = promises()->queue_min_sum.value_or(sum);
+  if (sum <= promised || PromisedBegin().value == 0) return true;
+  RMQ_LOG(state_.runtime.log(), kWarn, "store",
+          "rebuilding all queues: they begin {} offsets later than the checkpoint expects",
+          sum - promised);
+  return false;
 }
 
 ConsumeQueueStore::Totals Recovery::PromisedTotals() const {

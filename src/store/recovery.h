@@ -70,6 +70,7 @@ class Recovery {
   Result<bool> LoadFromSnapshotOrFiles(Context& ctx, CommitLogOffset start);
   Result<bool> LoadFromSnapshot(Context& ctx, CommitLogOffset start);
   Result<bool> LoadFromFiles(Context& ctx, CommitLogOffset start);
+  bool QueuesBeginAsPromised() const;
   ConsumeQueueStore::Totals PromisedTotals() const;
   CommitLogOffset PromisedBegin() const;
   Result<bool> UnitsMatchLog(Context& ctx);

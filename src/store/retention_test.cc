@@ -1318,5 +1318,27 @@ SIM_TEST(Retention, CountsTheHourOfDeleteWhenInLocalTime) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-65. The first unit of a queue points in front of the log, like that of an expired message.
+SIM_TEST(Retention, DoesNotTakeTheMessageOfARottenUnitForExpired) {
+  auto store = OpenStore(ctx, sim.runtime());
+  RetentionOptions options = EveryTenSeconds();
+  options.reserved = hours(1);
+  store->SetRetention(options);
+  Fill(ctx, *store, 0, kMessages);
+  ctx.SleepFor(hours(6)).value();
+  ASSERT_GT(store->MinCommitLogOffset().value, 0);
+  for (size_t count = 1; count <= 2; ++count) {
+    store->Put(ctx, TestMessage("late", 0, "kept")).value();
+    store->Close(ctx).value();
+    store.reset();
+    const std::string path = FilesUnder(sim.disk(), "store/consumequeue/late/").at(0);
+    sim.disk().WriteFile(path, sim.disk().ReadFile(path).value().replace(0, 7, 7, '\0'));
+
+    store = OpenStore(ctx, sim.runtime());
+    EXPECT_THAT(BodiesOf(ctx, *store, "late", 0, QueueOffset{0}), SizeIs(count));
+  }
+  store->Close(ctx).value();
+}
+
 }  // namespace
 }  // namespace rmq::store
