@@ -179,6 +179,7 @@ Result<void> MasterSlave::Lead(Context& ctx) {
   while (node_.state.epochs.empty()) RMQ_TRY(first_slave_.Wait(stoppable));
   for (;;) {
     const std::vector<MemberStatus> found = QueryMembers(stoppable);
+    RMQ_TRY(stoppable.Check());  // An answer may have fenced this master.
     // HA-20: the slave was down when this master started with an empty disk.
     if (std::ranges::any_of(found, [&](const MemberStatus& other) {
           return !other.described.master && HasOnlyCopy(other.described);
