@@ -262,6 +262,21 @@ SIM_TEST(BrokerRestart, AMemberThatWasAwayGoesNoFurtherThanItsGroupHasCommitted)
   EXPECT_EQ(away.CodeOf(broker, PullRequestOf({.offset = 14})), ResponseCode::kSuccess);
 }
 
+// BROKER-53: in between it has read at a former master that was not fenced yet.
+SIM_TEST(BrokerRestart, SendsAReaderBackThatHasReadOnElsewhere) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  LoseFiveOfTen(ctx, broker, client);
+  MakeGroup(client, broker, "G");
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 5})), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, CommitRequest("G", "T", 0, 15)), ResponseCode::kSuccess);
+  for (int i = 15; i < 20; ++i) ASSERT_EQ(Send(client, broker, {}), i);
+
+  EXPECT_EQ(client.CodeOf(broker, CommitRequest("G", "T", 0, 17)), ResponseCode::kSuccess);
+  EXPECT_EQ(Committed(client, broker, "G", "T", 0), 15);
+  EXPECT_EQ(Number(client.Ask(broker, PullRequestOf({.offset = 17})), "nextBeginOffset"), 15);
+}
+
 // BROKER-53: in broadcasting each member has offsets of its own.
 SIM_TEST(BrokerRestart, BroadcastMembersAreSentBackOneByOne) {
   TestBroker broker(sim);

@@ -49,6 +49,10 @@ class ConsumerPositions {
   // lost. `name` is the group, or one member of a broadcasting group.
   std::optional<QueueOffset> TakeBack(std::string_view name, const QueueReader& reader,
                                       QueueOffset from);
+  // A pull of that reader is answered.
+  void Answered(std::string_view name, const QueueReader& reader) {
+    recovered_ends_.Answered(name, reader.topic, reader.queue_id);
+  }
   // True while readers of `topic` may have to be taken back.
   [[nodiscard]] bool MayTakeBack(std::string_view topic) const {
     return recovered_ends_.Watches(topic, clock_.Now());

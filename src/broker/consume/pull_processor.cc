@@ -27,6 +27,14 @@ QueueReader ReaderOf(const PullRequest& pull) {
           .queue_id = pull.header.queue_id};
 }
 
+// BROKER-52: the group, or in broadcasting the member.
+std::string ReaderName(const ClientTable& clients, const PullRequest& pull) {
+  const std::string& name = pull.header.consumer_group;
+  const ConsumerGroup* group = clients.FindConsumers(name);
+  if (group == nullptr || group->message_model != wire::MessageModel::kBroadcasting) return name;
+  return fmt::format("{}@{}", name, pull.request.connection()->peer().ToString());
+}
+
 // CONSOLE-2. `from`: where the reader goes on.
 void NoteReader(ClientTable& clients, const PullRequest& pull, QueueOffset from) {
   clients.NotePull(
@@ -221,11 +229,7 @@ bool PullProcessor::TakeBack(PullRequest& pull) {
   const wire::PullMessageRequestHeader& header = pull.header;
   if (header.consumer_group == kToolsConsumerGroup)
     return false;  // Whoever looks has read nothing.
-  const ConsumerGroup* group = metadata_.clients().FindConsumers(header.consumer_group);
-  std::string reader = header.consumer_group;
-  if (group != nullptr && group->message_model == wire::MessageModel::kBroadcasting) {
-    reader = fmt::format("{}@{}", reader, pull.request.connection()->peer().ToString());
-  }
+  const std::string reader = ReaderName(metadata_.clients(), pull);
   const auto end = positions_.TakeBack(reader, ReaderOf(pull), QueueOffset{header.queue_offset});
   if (!end.has_value()) return false;
   RMQ_REACHED("broker: a reader is sent back to what survived");
@@ -396,6 +400,9 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
                                       .min_offset = got->min.value,
                                       .max_offset = got->max.value},
       response.ext_fields);
+  if (positions_.MayTakeBack(pull.header.topic)) {
+    positions_.Answered(ReaderName(metadata_.clients(), pull), ReaderOf(pull));
+  }
   if (code == ResponseCode::kPullNotFound) return ReplyNotFound(pull, std::move(response));
   traffic_.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
                 {.messages = static_cast<uint64_t>(got->message_count),

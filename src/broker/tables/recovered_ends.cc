@@ -43,6 +43,7 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
   RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, fmt::format("{}/config", store_root),
                                                     /*create=*/true));
   RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), *directory_));
+  if (last.has_value()) last->told_earlier = last->has_known_loss();
   RMQ_TRY(const auto entries, directory_->List(ctx));
   is_marked_ = std::ranges::count(entries, kUnnotedFile, &runtime::DirectoryEntry::name) > 0;
   if (is_marked_) {
@@ -62,6 +63,7 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
            .async_flush = !start.sync_flush,
            .lost = loses || has_lost,
            .untold = loses || (last.has_value() && last->untold),
+           .told_earlier = last.has_value() && last->told_earlier,
            .ends = {},
            .deleted = {}};
   async_flush_is_noted_ = note_.async_flush;
@@ -207,15 +209,34 @@ std::optional<QueueOffset> RecoveredEnds::TakeBack(std::string_view reader, uint
   }
   Queue& queue = found->second.queues[queue_id];
   const auto seen = queue.readers.find(reader);
-  if (seen != queue.readers.end() && seen->second.contains(connection)) return std::nullopt;
+  if (seen != queue.readers.end()) {
+    if (MayHaveReadHere(seen->second, connection, from, now)) return std::nullopt;
+    seen->second.connections.erase(connection);
+  }
   QueueOffset limit = std::max(queue.end, committed.value_or(queue.end));
   if (from > limit) {
     // What had these offsets after the start may have expired.
     limit = std::max(limit, store_->MinOffset(topic, queue_id).value_or(limit));
   }
   if (from > limit) return limit;
-  queue.readers[std::string(reader)].insert(connection);
+  queue.readers[std::string(reader)].connections.insert(connection);
+  Answered(reader, topic, queue_id);
   return std::nullopt;
+}
+
+void RecoveredEnds::Answered(std::string_view reader, std::string_view topic, int32_t queue_id) {
+  const auto found = topics_.find(topic);
+  if (found == topics_.end()) return;
+  auto& readers = found->second.queues[queue_id].readers;
+  if (const auto seen = readers.find(reader); seen != readers.end()) {
+    seen->second.offered = store_->MaxOffset(topic, queue_id).value_or(QueueOffset{});
+  }
+}
+
+bool RecoveredEnds::MayHaveReadHere(const Reader& reader, uint64_t connection, QueueOffset offset,
+                                    Tick now) const {
+  return reader.connections.contains(connection) &&
+         (offset <= reader.offered || !loss_is_recent(now));
 }
 
 QueueOffset RecoveredEnds::Trusted(std::string_view reader, uint64_t connection,
@@ -230,7 +251,8 @@ QueueOffset RecoveredEnds::Trusted(std::string_view reader, uint64_t connection,
   if (queue == found->second.queues.end()) return of_empty_queue;
   const auto& [end, readers] = queue->second;
   const auto seen = readers.find(reader);
-  const bool known = seen != readers.end() && seen->second.contains(connection);
+  const bool known =
+      seen != readers.end() && MayHaveReadHere(seen->second, connection, offset, now);
   return known ? offset : std::min(offset, std::max(end, committed.value_or(end)));
 }
 

@@ -51,7 +51,9 @@ class RecoveredEnds {
   // Whether the log may have lost its end since the last LossIsKnown.
   bool loss_is_new() const { return note_.untold; }
   // Whether an earlier run has left the ends of a loss that replication knows of.
-  bool has_known_loss() const { return earlier_loss_.has_value() && !earlier_loss_->untold; }
+  bool has_known_loss() const {
+    return earlier_loss_.has_value() && earlier_loss_->has_known_loss();
+  }
   // Whether readers are still sent back because of a loss.
   bool loss_is_recent(Tick now) const { return note_.lost && now < until_; }
   // Replication has noted it. With `forget` nobody is sent back: a replica gets back what it has
@@ -82,6 +84,8 @@ class RecoveredEnds {
   std::optional<QueueOffset> TakeBack(std::string_view reader, uint64_t connection,
                                       std::string_view topic, int32_t queue_id, QueueOffset from,
                                       std::optional<QueueOffset> committed, Tick now);
+  // A pull of `reader` is answered.
+  void Answered(std::string_view reader, std::string_view topic, int32_t queue_id);
   // `reader` commits `offset`: returns what is to be stored. Over a connection that has not read
   // the queue since the start, that is at most the recovered end, or what is `committed` if that is
   // more (BROKER-54). Java clients until 4.5 commit over a connection that never pulls; their pulls
@@ -91,10 +95,14 @@ class RecoveredEnds {
                       Tick now) const;
 
  private:
+  struct Reader {
+    std::set<uint64_t> connections;  // Groups of one program share one.
+    QueueOffset offered;             // the queue's end at the last answer to it
+  };
   struct Queue {
     QueueOffset end;
-    // Who has read in this life, and over which connections. Groups of one program share one.
-    std::map<std::string, std::set<uint64_t>, std::less<>> readers;
+    // Who has read in this life.
+    std::map<std::string, Reader, std::less<>> readers;
   };
   struct Topic {
     Tick until;
@@ -103,12 +111,15 @@ class RecoveredEnds {
   };
   // What a run leaves to the next one.
   struct Note {
-    std::string boot_id;       // of the machine; empty once the disk has failed
-    bool async_flush = false;  // at any time
-    bool lost = false;         // `ends` count
-    bool untold = false;       // replication has not heard of the loss
+    std::string boot_id;        // of the machine; empty once the disk has failed
+    bool async_flush = false;   // at any time
+    bool lost = false;          // `ends` count
+    bool untold = false;        // replication has not heard of the last loss
+    bool told_earlier = false;  // but of one before it
     std::map<std::string, std::map<int32_t, int64_t>> ends;
     std::map<std::string, int64_t> deleted;  // topics, and when
+
+    bool has_known_loss() const { return lost && (!untold || told_earlier); }
 
     template <typename V>
     void Fields(V& v) {
@@ -116,11 +127,15 @@ class RecoveredEnds {
       v.Field("asyncFlush", async_flush);
       v.Field("lost", lost);
       v.Field("untold", untold);
+      v.Field("toldEarlier", told_earlier);
       v.Field("ends", ends);
       v.Field("deleted", deleted);
     }
   };
 
+  // Whether `reader` can have come to `offset` by reading here, over `connection` (BROKER-53).
+  bool MayHaveReadHere(const Reader& reader, uint64_t connection, QueueOffset offset,
+                       Tick now) const;
   // Where the queues end now, or ended at the earlier loss if that is less.
   void TakeEnds(Tick now);
   // Empty: there is none that can be read.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/tables/metadata.h"
+#include "broker/tables/recovered_ends.h"
 #include "broker/tables/tables_for_test.h"
 #include "wire/name_rules.h"
 
@@ -153,6 +154,25 @@ SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
 
   offsets.Apply(offsets.Encode(offsets.TakeUnlogged(1000).at(0)).json, {.own = true}).value();
   EXPECT_EQ(progress_at_slave(), QueueOffset{5});
+  store->Close(ctx).value();
+}
+
+// HA-25. A replica forgets the ends of a loss that replication has never heard of.
+SIM_TEST(RecoveredEnds, OfAPromotionStayKnownThroughInterruptedStarts) {
+  BrokerConfig config;
+  config.store_root = "store";
+  const auto store =
+      store::MessageStore::Open(ctx, sim.runtime(), config.ToStoreOptions(int64_t{1} << 30))
+          .value();
+  RecoveredEnds promoted;
+  promoted.Begin(ctx, sim.runtime(), "store", *store, {}).value();
+  promoted.NoteLoss(ctx).value();
+  promoted.DiskHasFailed(ctx, sim.runtime(), "store");
+  for (int start = 0; start < 3; ++start) {
+    RecoveredEnds ends;
+    ends.Begin(ctx, sim.runtime(), "store", *store, {.aborted = true}).value();
+    EXPECT_TRUE(ends.has_known_loss()) << start;
+  }
   store->Close(ctx).value();
 }
 
