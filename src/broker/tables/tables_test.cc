@@ -16,6 +16,11 @@ std::set<MessageQueue> OneQueue() {
   return {{.topic = "T", .broker_name = "b", .queue_id = 0}};
 }
 
+std::unique_ptr<store::MessageStore> OpenStore(Context& ctx, runtime::Runtime& runtime,
+                                               const BrokerConfig& config) {
+  return store::MessageStore::Open(ctx, runtime, config.ToStoreOptions(int64_t{1} << 30)).value();
+}
+
 bool Holds(TestTables& tables, const std::string& group, const std::string& client) {
   return !tables.locks.Renew(group, client, OneQueue()).empty();
 }
@@ -136,9 +141,7 @@ SIM_TEST(ConsumerOffsets, AreUnloggedInASnapshotUntilTheirRecordIsApplied) {
 SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
   BrokerConfig config;
   config.store_root = "store";
-  const auto store =
-      store::MessageStore::Open(ctx, sim.runtime(), config.ToStoreOptions(int64_t{1} << 30))
-          .value();
+  const auto store = OpenStore(ctx, sim.runtime(), config);
   ClientTable clients(ctx.executor(), nullptr);
   Metadata master(sim.runtime(), config, *store, clients);
   Metadata slave(sim.runtime(), config, *store, clients);
@@ -161,9 +164,7 @@ SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
 SIM_TEST(RecoveredEnds, OfAPromotionStayKnownThroughInterruptedStarts) {
   BrokerConfig config;
   config.store_root = "store";
-  const auto store =
-      store::MessageStore::Open(ctx, sim.runtime(), config.ToStoreOptions(int64_t{1} << 30))
-          .value();
+  const auto store = OpenStore(ctx, sim.runtime(), config);
   RecoveredEnds promoted;
   promoted.Begin(ctx, sim.runtime(), "store", *store, {}).value();
   promoted.NoteLoss(ctx).value();
