@@ -469,9 +469,10 @@ Result<void> TimerStore::WriteFiles(Context& ctx, const TimerCheckpoint& checkpo
   return files_.checkpoint->Write(ctx, checkpoint);
 }
 
-// The checkpoint has no unit in front of `first`.
+// The checkpoint has no unit in front of `first`. With an empty wheel, that is the end of what is
+// written. A blank may have been appended there since.
 Result<void> TimerStore::ForgetBefore(Context& ctx, int64_t first) {
-  if (first < state_.log->end()) {
+  if (first < state_.log->written()) {
     TimerLog::Block block;
     RMQ_TRY(const TimerUnit unit, state_.log->Read(ctx, first, block));
     oldest_ = std::max(oldest_, unit.message);

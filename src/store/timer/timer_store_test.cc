@@ -549,5 +549,25 @@ SIM_TEST(TimerStore, ATimerThatRollsWhileTheClockIsSetBackComesOnceAfterACrash) 
   broker.Close(ctx);
 }
 
+// A blank follows the last unit of a file, so no unit begins where the checkpoint's log ends.
+SIM_TEST(TimerStore, FlushesAnEmptyWheelWhileATimerBeginsTheNextFile) {
+  constexpr int kUnitsPerFile = 18;
+  Broker broker(ctx, sim.runtime());
+  for (int i = 0; i < kUnitsPerFile; ++i) broker.Put(ctx, fmt::to_string(i), seconds(1));
+  broker.DeliverUntil(ctx, {broker.Now().ms + 3000});
+  const WallTime due = broker.Put(ctx, "next", seconds(5), "later");
+
+  runtime::Gate gate;
+  ctx.executor().Spawn(gate, "deliver", [&](Context& own) { broker.Deliver(own).value(); });
+  const Result<void> flushed = broker.timers->Flush(ctx);
+  EXPECT_EQ(broker.timers->waiting_count(), 1);
+  gate.Close(ctx);
+  EXPECT_TRUE(flushed.has_value()) << flushed.error().ToString();
+
+  broker.DeliverUntil(ctx, {due.ms + 2000});
+  EXPECT_THAT(broker.Delivered(ctx, "later"), ElementsAre("next"));
+  broker.Close(ctx);
+}
+
 }  // namespace
 }  // namespace rmq::store
