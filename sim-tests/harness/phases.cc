@@ -1,5 +1,7 @@
 #include "harness/phases.h"
 
+#include <map>
+
 #include "harness/checkers/log_comparison.h"
 #include "harness/faults/deployment.h"
 #include "harness/faults/failover_drill.h"
@@ -227,8 +229,25 @@ void Phases::Accident(Context& ctx) {
 
 // Everything is on the disks: such a power cut loses nothing, in no mode.
 void Phases::CutPower(Context& ctx, Outage outage) {
+  using Layer = LogOnDisk::Layer;
+  const auto log_end = [&](int node, Layer layer) { return cluster_.LogOf(node).Kept(layer).end; };
+  std::map<int, int64_t> ends_before;  // of DLedger members with ASYNC_FLUSH
+  for (int i = 0; i < cluster_.node_count(); ++i) {
+    if (cluster_.promised_layer() == Layer::kCache &&
+        cluster_.shape(cluster_.BrokerOf(i)).is_dledger()) {
+      ends_before[i] = log_end(i, Layer::kCache);
+    }
+  }
   (void)ctx.SleepFor(kEverythingFlushed);
-  for (int i = 0; i < cluster_.node_count(); ++i) cluster_.PowerCutIdleBroker(i);
+  // SWARM-11: rolling timers keep a log growing.
+  const auto is_still_writing = [&](int node) {
+    if (!ends_before.contains(node)) return false;
+    const int64_t durable = log_end(node, Layer::kDurable);
+    return durable >= ends_before[node] && durable < log_end(node, Layer::kCache);
+  };
+  for (int i = 0; i < cluster_.node_count(); ++i) {
+    is_still_writing(i) ? cluster_.KillBroker(i) : cluster_.PowerCutIdleBroker(i);
+  }
   if (outage != Outage::kForgotten) return;
   for (int i = 0; i < cluster_.node_count(); ++i) {
     if (cluster_.BrokerOf(i) > 0) cluster_.StartBroker(i);
