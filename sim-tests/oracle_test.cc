@@ -802,5 +802,19 @@ TEST(OrderBook, ExcusesNoOrderAndNoRecallWhoseRecordAPowerCutHasKept) {
   EXPECT_EQ(oracle.violations()[1].text, "'recalled' of b came although it was recalled");
 }
 
+// ORACLE-18.
+TEST(OrderBook, PostponesOnlyTheDeadlinesOfWaitingTimersWithTheClocks) {
+  Oracle oracle;
+  OrderBook book(oracle);
+  for (const char* id : {"held", "late", "stuck"}) {
+    book.Add(id, {.broker = "b", .timed = true, .not_after = {100}});
+  }
+  book.PostponeDeadlines({{"late", {WallTime{101}}}}, seconds(1));
+  book.Check({{"held", {WallTime{1100}}}, {"late", {WallTime{101}}}, {"stuck", {WallTime{1102}}}});
+  ASSERT_EQ(oracle.violations().size(), 2U);
+  EXPECT_EQ(oracle.violations()[0].text, "'late' of b came 1 ms too late in a calm world");
+  EXPECT_EQ(oracle.violations()[1].text, "'stuck' of b came 2 ms too late in a calm world");
+}
+
 }  // namespace
 }  // namespace rmq::simtest

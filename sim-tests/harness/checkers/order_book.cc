@@ -17,6 +17,13 @@ void OrderBook::SetDoubts(const std::function<nanoseconds(const Order&)>& doubt_
   for (const MessageId& id : std::exchange(without_doubt_, {})) at(id).doubt = doubt_of(at(id));
 }
 
+void OrderBook::PostponeDeadlines(const Shown& shown, milliseconds step) {
+  for (auto& [id, order] : orders_) {
+    const bool has_deadline = order.not_after.ms != INT64_MAX;
+    if (order.timed && has_deadline && !shown.contains(id)) order.not_after.ms += step.count();
+  }
+}
+
 // While the record that waits is kept, its broker makes a lost copy again.
 bool OrderBook::IsExcused(const MessageId& id, const Order& order) const {
   const Tick visible = order.hidden_until + -(order.timed ? order.doubt : nanoseconds(0));

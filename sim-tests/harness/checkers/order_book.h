@@ -54,6 +54,8 @@ class OrderBook {
   void MayHaveExpired(Tick now) { expired_until_ = now; }
   // Sets the doubt of each order that was added since the last call.
   void SetDoubts(const std::function<nanoseconds(const Order&)>& doubt_of);
+  // The brokers' clocks were set ahead. So are the deadlines of the timers that are not `shown`.
+  void PostponeDeadlines(const Shown& shown, milliseconds step);
 
   // The orders that are owed and not shown.
   std::vector<MessageId> Missing(const Shown& shown) const;

@@ -261,6 +261,17 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
   return shown;
 }
 
+// A clock that was set back may hold a timer for longer than a run lasts.
+void Shop::SetClocksAhead(const OrderBook::Shown& shown) {
+  constexpr hours kStep{1};
+  for (const int broker : brokers_with_topic_) {
+    for (const int node : cluster_.NodesOf(broker)) {
+      sim_.StepWallClock(cluster_.broker_machine(node), kStep);
+    }
+  }
+  book_.PostponeDeadlines(shown, kStep);
+}
+
 void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
   if (book_.empty()) return;
   book_.SetDoubts([this](const OrderBook::Order& order) {
@@ -276,12 +287,7 @@ void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
   const Tick deadline = ctx.Now() + at_most;
   Result<OrderBook::Shown> shown = look();
   while (shown.has_value() && !book_.Missing(*shown).empty() && ctx.Now() < deadline) {
-    for (const int broker : brokers_with_topic_) {
-      if (sim_.clocks_are_good()) break;
-      for (const int node : cluster_.NodesOf(broker)) {
-        sim_.StepWallClock(cluster_.broker_machine(node), hours(1));
-      }
-    }
+    if (!sim_.clocks_are_good()) SetClocksAhead(*shown);
     (void)ctx.SleepFor(kTimeBetweenLooks);
     shown = look();
   }

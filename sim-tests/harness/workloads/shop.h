@@ -51,6 +51,7 @@ class Shop {
   void CheckRightToGiveUp(int broker, const client::MessageExt& given_up);
   client::TransactionState StateOf(const MessageId& id);
   WallTime TimeAt(int broker, milliseconds from_now);
+  void SetClocksAhead(const OrderBook::Shown& shown);
   Result<OrderBook::Shown> Look(Context& ctx, client::ClientInstance& client,
                                 client::PullConsumer& reader);
   Result<void> ResumeGivenUp(Context& ctx, client::ClientInstance& client,
