@@ -276,6 +276,43 @@ SIM_TEST(ReplicatedMetadata, AFollowerThatStaysUpThroughAnElectionTakesNoSnapsho
   EXPECT_EQ(topics_of(follower), before.at(follower));
 }
 
+// META-8. After a start, a leader knows of no commit: its tables are as old as their files.
+SIM_TEST_SEEDS(ReplicatedMetadata, ASnapshotHasTheRecordsThatHaveExpiredAtTheFollower, 5) {
+  ReplicaScenario three(ctx, sim, {});
+  ReplicaGroup& group = three.group();
+  const int old = three.Begin();
+  const int stale = (old + 1) % 3;
+  const int follower = (old + 2) % 3;
+  three.SendMany(old, "m", 9);
+  ReadUpTo(three, old, 1);
+  group.Kill(stale);
+  group.Start(stale, {{"flushConsumerOffsetInterval", "3600000"}});
+  three.SleepFor(seconds(5));
+  ReadUpTo(three, old, 9);
+  three.SleepFor(seconds(1));
+  three.SendMany(old, "filler", 600);
+  three.SleepFor(seconds(70));
+  for (const int member : {old, follower}) {
+    ExpireMessages(ctx, three.client(), group.broker_at(member)).value();
+    three.SleepFor(seconds(20));
+  }
+  ASSERT_FALSE(group.machine(follower).disk().HasFile(ReplicaScenario::kFirstLogFile));
+
+  group.Kill(follower);
+  three.Send(old, "the stale member has the longer log");
+  group.Kill(old);
+  group.Kill(stale);
+  group.Start(stale);
+  group.Start(follower);
+  ASSERT_EQ(three.AwaitMaster(1), stale);
+
+  three.Send(stale, "the follower has the longer log");
+  group.Kill(stale);
+  group.Start(old);
+  ASSERT_EQ(three.AwaitMaster(1), follower);
+  EXPECT_EQ(three.Committed(follower), 9);
+}
+
 // HA-35.
 SIM_TEST(ReplicatedMetadata, AMemberOfTheLastReleaseIsRefusedWithTheReason) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});

@@ -74,7 +74,7 @@ struct Request {
   // kChecksum, kFetch
   int64_t epoch_id = 0;  // the last epoch in the reply to kDescribe
   int64_t from = 0;
-  int64_t until = 0;
+  int64_t until = 0;  // also kSnapshot: the sender knows that its log is committed up to here
   // kFetch, kCheck, kVote: the end of the sender's log, and the term and number of its last epoch
   int64_t end = 0;
   int64_t last_term = 0;

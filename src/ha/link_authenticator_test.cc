@@ -62,6 +62,7 @@ class TestMember final : public Host, public Protocol {
   Bytes TakeSnapshot(Context&) override { return Bytes::Copy(std::string(100'000, 's')); }
   Result<void> InstallSnapshot(Context&, std::string_view) override { return {}; }
   void Committed() override {}
+  Result<void> ApplyCommitted(Context&) override { return {}; }
   Bytes UnloggedOffsets() const override { return {}; }
   Result<void> TakeUnloggedOffsets(std::string_view) override { return {}; }
   void FollowJavaTables(Context&, const Member&) override {}

@@ -287,7 +287,9 @@ Result<void> LogCopier::Step(Context& ctx) {
 Result<void> LogCopier::InstallSnapshot(Context& ctx) {
   RMQ_REACHED("ha: a replica takes a snapshot of the tables");
   has_state_ = false;
-  RMQ_TRY(const Reply reply, Call(ctx, node_.MakeRequest(RequestType::kSnapshot)));
+  Request request = node_.MakeRequest(RequestType::kSnapshot);
+  request.until = std::max(node_.log.begin(), node_.log.committed()).value;
+  RMQ_TRY(const Reply reply, Call(ctx, request));
   RMQ_TRY(node_.host.InstallSnapshot(ctx, reply.body.text()));
   node_.needs_snapshot = false;
   return {};

@@ -213,8 +213,7 @@ Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Reque
     RMQ_TRY(CheckSameLog(request));
     return node_.log.Check(ctx, CommitLogOffset{request.end});
   } else if (request.type == RequestType::kSnapshot) {
-    RMQ_TRY(CheckSameLog(request));
-    reply.body = node_.host.TakeSnapshot(ctx);
+    RMQ_TRY(reply.body, TakeSnapshot(ctx, request));
   } else if (request.type == RequestType::kOffsets) {
     reply.body = node_.host.UnloggedOffsets();
   } else if (request.type == RequestType::kQueueEnds) {
@@ -223,6 +222,20 @@ Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Reque
     reply.body = Bytes::Copy(wire::ToJson(ExpiredQueues{node_.log.ExpiredQueues()}));
   }
   return {};
+}
+
+// META-8. A new leader may know of fewer commits than its follower, where their records may have
+// expired.
+Result<Bytes> LogServer::TakeSnapshot(Context& ctx, const Request& request) {
+  RMQ_TRY(CheckSameLog(request));
+  if (request.from_replica) {
+    if (node_.log.writing() == store::Writing::kRefused) {
+      node_.log.Commit(CommitLogOffset{request.until});
+    }
+    RMQ_TRY(node_.host.ApplyCommitted(ctx));
+    RMQ_TRY(CheckSameLog(request));
+  }
+  return node_.host.TakeSnapshot(ctx);
 }
 
 // Fails unless this is still the log that the sender compared its own with.

@@ -71,6 +71,7 @@ class LogServer {
   Result<void> Answer(Context& ctx, Connection& connection, const Request& request, Reply& reply);
   Result<void> CheckSameLog(const Request& request) const;
   bool HasNewEpoch(const Request& request) const;
+  Result<Bytes> TakeSnapshot(Context& ctx, const Request& request);
   Result<void> Fetch(Context& ctx, Connection& connection, const Request& request, Reply& reply);
 
   Node& node_;

@@ -53,6 +53,8 @@ class Host {
   virtual Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) = 0;
   // Called when the commit position may have advanced.
   virtual void Committed() = 0;
+  // Returns when the tables have all committed records. Fails if the log can't be read.
+  virtual Result<void> ApplyCommitted(Context& ctx) = 0;
   // The offsets that consumers committed on a slave, for its master's TakeUnloggedOffsets (HA-43).
   virtual Bytes UnloggedOffsets() const = 0;
   virtual Result<void> TakeUnloggedOffsets(std::string_view offsets) = 0;

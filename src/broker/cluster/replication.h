@@ -85,6 +85,7 @@ class Replication final : private ha::Host {
     return metadata_.InstallSnapshot(ctx, snapshot);
   }
   void Committed() override { metadata_.log().Wake(); }
+  Result<void> ApplyCommitted(Context& ctx) override { return metadata_.log().ApplyCommitted(ctx); }
   Bytes UnloggedOffsets() const override {
     return Bytes::Copy(metadata_.offsets().UnloggedToJson());
   }
