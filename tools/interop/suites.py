@@ -14,7 +14,9 @@ sys.path.insert(0, str(HERE.parent))
 import servers  # noqa: E402
 
 BUILD = servers.ROOT / "build" / "interop"
-JVM = ["java", "-Xms64m", "-Xmx512m", "-XX:MaxDirectMemorySize=512m", "-XX:-UsePerfData",
+# No suite runs for long enough to gain from the second compiler. Benchmarks leave these flags out.
+QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
+JVM = ["java", "-Xms64m", "-Xmx512m", "-XX:MaxDirectMemorySize=512m", "-XX:-UsePerfData", *QUICK,
        f"-Duser.home={BUILD / 'home'}"]
 
 
@@ -108,8 +110,6 @@ MATCHING, FILTERED = "interop.MatchingClient", "interop.FilterServerClient"
 EAGER = ["-Drocketmq.client.rebalance.waitInterval=500",
          "-Drocketmq.client.rebalance.minInterval=500",
          "-Dcom.rocketmq.remoting.client.closeSocketIfTimeout=false"]
-# Several of these run at a time, and none for long enough to gain from the second compiler.
-QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 SUITES = {suite.name: suite for suite in (
     MavenSuite("java55", "java", CLIENT, ["rocketmq.version=5.5.0"]),
     MavenSuite("java49", "java", CLIENT, ["rocketmq.version=4.9.8"]),
@@ -126,14 +126,14 @@ SUITES = {suite.name: suite for suite in (
     MavenSuite("filtersrv55", "java", FILTERED, ["rocketmq.version=5.5.0"], jvm=EAGER),
     MavenSuite("filtersrv49", "java", FILTERED, ["rocketmq.version=4.9.8"], jvm=EAGER),
     MavenSuite("deferredadmin", "admin", "interop.DeferredAdmin", jvm=EAGER),
-    MavenSuite("pop55", "grpc", "interop.PopClient", jvm=[*EAGER, *QUICK]),
-    MavenSuite("grpcjava", "grpc", "interop.GrpcClient", jvm=[*EAGER, *QUICK]),
-    MavenSuite("apacheproxy", "grpc", "interop.GrpcClient", jvm=[*EAGER, *QUICK]),
+    MavenSuite("pop55", "grpc", "interop.PopClient", jvm=EAGER),
+    MavenSuite("grpcjava", "grpc", "interop.GrpcClient", jvm=EAGER),
+    MavenSuite("apacheproxy", "grpc", "interop.GrpcClient", jvm=EAGER),
     PythonSuite(),
     NodeSuite(),
 )}
 GO_WITH_TLS = GoSuite("gotls", ["-modfile=tls.mod", "-tags=tls"])
-APACHE_PROXY = MavenSuite("proxy", "proxy", "org.apache.rocketmq.proxy.ProxyStartup", jvm=QUICK)
+APACHE_PROXY = MavenSuite("proxy", "proxy", "org.apache.rocketmq.proxy.ProxyStartup")
 DEFAULT_SUITES = "java55,java49,go,admin,mqadmin,deferred55,deferred49,matching55,matching49"
 # These get two Filter Servers, and kill them.
 FILTER_SUITES = ("filtersrv55", "filtersrv49")
