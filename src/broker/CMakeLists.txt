@@ -88,6 +88,7 @@ rmq_library(NAME broker
     admin/user_admin.cc
     admin/resource_use.cc
     produce/prepared_send.cc
+    common/wait_until_readable.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test

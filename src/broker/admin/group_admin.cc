@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
+#include "broker/common/wait_until_readable.h"
 #include "broker/config/attributes.h"
 #include "store/first_behind.h"
 #include "wire/admin_headers.h"
@@ -459,7 +460,7 @@ Answer GroupAdmin::HandMessageToClient(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ConsumeMessageDirectlyResultRequestHeader>());
   RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
   wire::RemotingCommand question = request.command();
-  RMQ_TRY(question.body, store_.MessageAt(ctx, id.physical_offset));
+  RMQ_TRY(question.body, AwaitMessageAt(ctx, store_, id.physical_offset));
   question.ext_fields.Set("brokerName", self_.config.broker_name);
   return PassOn(ctx, metadata_.clients(), request, std::move(question));
 }

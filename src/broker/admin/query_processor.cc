@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "base/marks.h"
+#include "broker/common/wait_until_readable.h"
 #include "wire/pull_headers.h"
 
 namespace rmq::broker {
@@ -57,7 +58,7 @@ Answer QueryProcessor::QueryMessage(Context& ctx, Request& request) {
 
 Answer QueryProcessor::ViewMessage(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ViewMessageRequestHeader>());
-  const auto message = store_.MessageAt(ctx, CommitLogOffset{header.offset});
+  const auto message = AwaitMessageAt(ctx, store_, CommitLogOffset{header.offset});
   if (!message.has_value()) {
     RMQ_REACHED("broker: no message has the id asked for");
     return request.Refuse(ResponseCode::kSystemError,

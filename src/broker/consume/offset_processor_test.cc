@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/broker_for_test.h"
+#include "wire/message_id.h"
 #include "wire/message_properties.h"
 
 namespace rmq::broker {
@@ -252,6 +253,24 @@ SIM_TEST(Query, FindsAMessageByItsOffset) {
     EXPECT_EQ(answer.response_code(), ResponseCode::kSystemError);
     EXPECT_THAT(answer.remark, HasSubstr("can not find message by the offset"));
   }
+}
+
+// BROKER-25, STORE-13.
+SIM_TEST(Query, FindsAnAcknowledgedMessageBehindAnUnsyncedChangeOfATopic) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Send(client, broker, {});
+  broker.disk().SetThrottle(0, 4000);  // A sync of a page takes a second.
+  std::optional<RemotingCommand> created;
+  client.AskAsync(broker, CreateTopicRequest("Other"), created);
+  ctx.SleepFor(milliseconds(10)).value();
+  const RemotingCommand sent = client.Ask(broker, SendRequest({.body = "behind"}));
+  ASSERT_FALSE(created.has_value());
+  const auto id = wire::OffsetMessageId::Parse(sent.ext_fields.Find("msgId").value()).value();
+  const RemotingCommand view = RawRequest(RequestCode::kViewMessageById,
+                                          {{"offset", std::to_string(id.physical_offset.value)}});
+  EXPECT_THAT(BodiesOf(client.Ask(broker, view)), ElementsAre("behind"));
 }
 
 // M28.

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/marks.h"
-#include "broker/deferred/wait_until_readable.h"
+#include "broker/common/wait_until_readable.h"
 #include "broker/intake/waiting_message.h"
 #include "broker/stats/storage_labels.h"
 #include "wire/from_chars.h"

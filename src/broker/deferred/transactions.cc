@@ -6,7 +6,7 @@
 
 #include "base/marks.h"
 #include "base/text.h"
-#include "broker/deferred/wait_until_readable.h"
+#include "broker/common/wait_until_readable.h"
 #include "broker/intake/waiting_message.h"
 #include "wire/from_chars.h"
 #include "wire/inspection.h"

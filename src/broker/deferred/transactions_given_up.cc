@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 
 #include "base/marks.h"
+#include "broker/common/wait_until_readable.h"
 #include "broker/deferred/later_copy.h"
 #include "broker/deferred/transactions.h"
-#include "broker/deferred/wait_until_readable.h"
 #include "broker/intake/waiting_message.h"
 #include "wire/message_id.h"
 #include "wire/name_rules.h"

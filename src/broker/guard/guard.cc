@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/common/wait_until_readable.h"
 #include "broker/guard/rights.h"
 #include "wire/from_chars.h"
 #include "wire/message.h"
@@ -206,7 +207,8 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
   const bool is_number =
       wire::FromChars(digits.data(), digits.data() + digits.size(), offset.value).ptr ==
       digits.data() + digits.size();
-  const Result<Bytes> record = store_.MessageAt(ctx, is_number ? offset : CommitLogOffset{-1});
+  const Result<Bytes> record =
+      AwaitMessageAt(ctx, store_, is_number ? offset : CommitLogOffset{-1});
   const auto message = wire::DecodeStoredMessage(record.has_value() ? record->view() : Slice());
   if (!message.has_value()) {
     // The handler might find one a moment later.

@@ -157,6 +157,23 @@ SIM_TEST(Guard, AnOffsetReachesNoMessageOfAnotherTopic) {
   EXPECT_EQ(b.CodeOf(kAlice, at(RequestCode::kConsumerSendMsgBack, b.FirstOffsetOf("T"))), kServed);
 }
 
+// BROKER-25, STORE-13.
+SIM_TEST(Guard, FindsTheTopicOfAMessageBehindAnUnsyncedChangeOfATopic) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T", {"Pub", "Sub", "Get"});
+  b.broker.disk().SetThrottle(0, 4000);  // A sync of a page takes a second.
+  std::optional<RemotingCommand> created;
+  b.client.AskAsync(b.broker, Signed(kRoot, CreateTopicRequest("Other")), created);
+  ctx.SleepFor(milliseconds(10)).value();
+  const RemotingCommand sent = b.Ask(kAlice, SendRequest({}));
+  ASSERT_FALSE(created.has_value());
+  const auto id = wire::OffsetMessageId::Parse(sent.ext_fields.Find("msgId").value()).value();
+  const RemotingCommand view =
+      RawRequest(RequestCode::kViewMessageById,
+                 {{"topic", "T"}, {"offset", fmt::to_string(id.physical_offset.value)}});
+  EXPECT_EQ(b.CodeOf(kAlice, view), kServed);
+}
+
 // ACCESS-7, BROKER-105. After a power cut any message may lie where a half message was.
 SIM_TEST(Guard, ACommitWhoseHalfMessageWasOverwrittenIsCountedAsDropped) {
   ClosedBroker b(ctx, sim);

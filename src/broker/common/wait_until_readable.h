@@ -3,16 +3,13 @@
 #pragma once
 
 #include "store/message_store.h"
-#include "store/replicated_log.h"
 
 namespace rmq::broker {
 
 // Waits until all that is written now can be read. Fails after 30 s, or when `ctx` ends.
-inline Result<void> WaitUntilReadable(Context& ctx, store::MessageStore& store) {
-  const CommitLogOffset written = store.log().written();
-  Context timed = ctx.WithTimeout(seconds(30));
-  while (store.MaxCommitLogOffset() < written) RMQ_TRY(timed.SleepFor(milliseconds(5)));
-  return {};
-}
+Result<void> WaitUntilReadable(Context& ctx, store::MessageStore& store);
+
+// Reads the message at an offset that a client names. Waits if it is written and not yet readable.
+Result<Bytes> AwaitMessageAt(Context& ctx, store::MessageStore& store, CommitLogOffset offset);
 
 }  // namespace rmq::broker
