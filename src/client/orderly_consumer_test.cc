@@ -371,6 +371,46 @@ SIM_TEST(OrderlyConsumer, KeepsNoLockOfAQueueThatItNeverTook) {
   EXPECT_THAT(two.owned(), SizeIs(1));
 }
 
+// CLIENT-54: a broker whose disk is full can't store the release.
+SIM_TEST(OrderlyConsumer, RetriesARefusedUnlock) {
+  FakeCluster cluster(sim);
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  broker.AddTopic("orders", 2);
+  ASSERT_TRUE(cluster.Start(ctx));
+  broker.SetJudge(Only({RequestCode::kUnlockBatchMq}, {.refuse = ResponseCode::kSystemError}));
+  Record record;
+  Member one(ctx, cluster, record);
+  Sleep(ctx, seconds(5));
+  Member two(ctx, cluster, record);
+  Sleep(ctx, seconds(5));
+  EXPECT_THAT(two.owned(), SizeIs(0));
+  broker.SetJudge(nullptr);
+  Sleep(ctx, seconds(10));
+
+  EXPECT_THAT(one.owned(), SizeIs(1));
+  EXPECT_THAT(two.owned(), SizeIs(1));
+}
+
+// CLIENT-54.
+SIM_TEST(OrderlyConsumer, RetriesARefusedUnlockOfAQueueThatItNeverTook) {
+  FakeCluster cluster(sim);
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  broker.AddTopic("orders", 2);
+  ASSERT_TRUE(cluster.Start(ctx));
+  broker.SetJudge(Only({RequestCode::kQueryConsumerOffset, RequestCode::kUnlockBatchMq},
+                       {.refuse = ResponseCode::kSystemError}));
+  Record record;
+  Member one(ctx, cluster, record);
+  Sleep(ctx, seconds(5));
+  Member two(ctx, cluster, record);
+  Sleep(ctx, seconds(5));
+  broker.SetJudge(nullptr);
+  Sleep(ctx, seconds(10));
+
+  EXPECT_THAT(one.owned(), SizeIs(1));
+  EXPECT_THAT(two.owned(), SizeIs(1));
+}
+
 // CLIENT-52: a broker gives a queue away that was not locked anew for a minute.
 SIM_TEST(OrderlyConsumer, KeepsItsLocksWhileCloseWaitsForAListener) {
   FakeCluster cluster(sim);

@@ -30,19 +30,22 @@ Result<std::set<MessageQueue>> LockQueues(Context& ctx, ClientInstance& client,
   return std::move(locked->lock_ok_mq_set);
 }
 
-void UnlockQueues(Context& ctx, ClientInstance& client, const std::string& group,
+bool UnlockQueues(Context& ctx, ClientInstance& client, const std::string& group,
                   const std::set<MessageQueue>& queues) {
+  bool unlocked = true;
   for (const auto& [broker, part] : ByBroker(queues)) {
     const wire::UnlockBatchRequestBody body{
         .client_id = client.client_id(), .consumer_group = group, .mq_set = part};
     RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUnlockBatchMq);
     request.body = Bytes::Copy(wire::ToJson(body));
     const auto answer = client.CallBroker(ctx, *part.begin(), std::move(request));
-    if (answer.has_value()) continue;
+    if (answer.has_value() && Succeeded(*answer)) continue;
+    unlocked = false;
     RMQ_REACHED("client: a queue can't be unlocked");
     RMQ_LOG(client.runtime().log(), kInfo, "client", "unlock {} queues of {}: {}", part.size(),
-            broker, answer.error().ToString());
+            broker, answer.has_value() ? answer->remark : answer.error().ToString());
   }
+  return unlocked;
 }
 
 std::map<std::string, std::set<MessageQueue>> ByBroker(const std::set<MessageQueue>& queues) {

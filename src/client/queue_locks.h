@@ -16,8 +16,8 @@ namespace rmq::client {
 Result<std::set<MessageQueue>> LockQueues(Context& ctx, ClientInstance& client,
                                           const std::string& group,
                                           const std::set<MessageQueue>& queues);
-// Queues of any brokers. What fails is logged: the locks expire by themselves.
-void UnlockQueues(Context& ctx, ClientInstance& client, const std::string& group,
+// Queues of any brokers. Returns whether all are unlocked, and logs what fails.
+bool UnlockQueues(Context& ctx, ClientInstance& client, const std::string& group,
                   const std::set<MessageQueue>& queues);
 
 std::map<std::string, std::set<MessageQueue>> ByBroker(const std::set<MessageQueue>& queues);

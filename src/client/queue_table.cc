@@ -1,11 +1,19 @@
 #include "client/queue_table.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/marks.h"
 #include "client/queue_locks.h"
 #include "client/queue_puller.h"
 
 namespace rmq::client {
+namespace {
+
+constexpr milliseconds kFirstUnlockPause{100};
+constexpr milliseconds kLongestUnlockPause{1000};
+
+}  // namespace
 
 void QueueTable::Take(const MessageQueue& queue, QueueOffset from, Tick locked_until) {
   RMQ_ASSERT(!Has(queue));
@@ -38,6 +46,15 @@ void QueueTable::GiveUp(const MessageQueue& queue, Leave leave) {
                                     [this, &leaving](Context& ctx) { PayDebts(ctx, leaving); });
 }
 
+void QueueTable::ReturnLock(const MessageQueue& queue) {
+  RMQ_ASSERT(!Has(queue));
+  Leaving untaken{.queue = std::make_shared<ProcessQueue>(queue, QueueOffset{}),
+                  .leave = {.kind = Leave::kAbandon}};
+  const Leaving& leaving = leaving_.emplace(queue, std::move(untaken)).first->second;
+  parts_.runtime().executor().Spawn(parts_.gate, "give up",
+                                    [this, &leaving](Context& ctx) { PayDebts(ctx, leaving); });
+}
+
 void QueueTable::ResetAgain(const MessageQueue& queue, QueueOffset to) {
   const auto leaving = leaving_.find(queue);
   const auto left = resets_.find(queue);
@@ -65,12 +82,22 @@ void QueueTable::PayDebts(Context& ctx, const Leaving& leaving) {
   }
   if (leaving.leave.kind == Leave::kReset) parts_.offsets->AllowBack(name);
   if (leaving.leave.kind != Leave::kAbandon) parts_.offsets->Save(ctx, {{name, leaving.offset()}});
-  if (parts_.locks()) UnlockQueues(ctx, parts_.client, parts_.options.group, {name});
+  if (parts_.locks()) Unlock(ctx, name);
   RMQ_SOMETIMES("client: the consumer closes while it gives up a queue", !ctx.Check().has_value());
   if (!ctx.Check().has_value()) return;  // Close pays.
   if (leaving.leave.kind == Leave::kReset) resets_[name] = leaving.leave.reset_to;
   leaving_.erase(name);
   left_();
+}
+
+// CLIENT-54. The queue is not locked again meanwhile, so no retry releases a newer lock.
+void QueueTable::Unlock(Context& ctx, const MessageQueue& queue) {
+  const Tick deadline = ctx.Now() + parts_.options.lock_lifetime;
+  milliseconds pause = kFirstUnlockPause;
+  while (!UnlockQueues(ctx, parts_.client, parts_.options.group, {queue}) && ctx.Now() < deadline &&
+         ctx.SleepFor(pause).has_value()) {
+    pause = std::min(pause * 2, kLongestUnlockPause);
+  }
 }
 
 std::optional<QueueOffset> QueueTable::FindReset(const MessageQueue& queue) const {

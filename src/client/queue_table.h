@@ -38,6 +38,8 @@ class QueueTable {
   void Take(const MessageQueue& queue, QueueOffset from, Tick locked_until);
   // Nothing happens if it is not ours. One that is being reset can be reset again.
   void GiveUp(const MessageQueue& queue, Leave leave);
+  // Unlocks a queue that may have been locked, and was never taken. REQUIRES: !Has(queue).
+  void ReturnLock(const MessageQueue& queue);
   // Where to begin in a queue that was reset and not taken since. Empty: it was not reset, or the
   // broker has confirmed the offset and can be asked.
   std::optional<QueueOffset> FindReset(const MessageQueue& queue) const;
@@ -73,6 +75,7 @@ class QueueTable {
   };
   void ResetAgain(const MessageQueue& queue, QueueOffset to);
   void PayDebts(Context& ctx, const Leaving& leaving);
+  void Unlock(Context& ctx, const MessageQueue& queue);
 
   ConsumerParts& parts_;
   UniqueFunction<void()> left_;

@@ -103,7 +103,7 @@ bool Rebalancer::RebalanceTopic(Context& ctx, const std::string& topic) {
   RMQ_SOMETIMES("client: queues go to other members", !lost.empty());
   for (const MessageQueue& queue : lost) table_.GiveUp(queue, {});
   table_.ForgetOtherResets(topic, *ours);
-  ReturnLocks(ctx, topic, *ours);
+  ReturnLocks(topic, *ours);
   if (ctx.Now() < handed_over_ && rounds_of_hand_over_ < kMostRoundsOfHandOver) {
     awaits_hand_over_ = true;
     return false;
@@ -112,16 +112,17 @@ bool Rebalancer::RebalanceTopic(Context& ctx, const std::string& topic) {
 }
 
 // Of queues that we have locked, and that went to others before we could take them.
-void Rebalancer::ReturnLocks(Context& ctx, const std::string& topic,
-                             const std::set<MessageQueue>& ours) {
+void Rebalancer::ReturnLocks(const std::string& topic, const std::set<MessageQueue>& ours) {
   std::set<MessageQueue> others;
   for (const MessageQueue& queue : untaken_) {
     if (queue.topic == topic && !ours.contains(queue)) others.insert(queue);
   }
   if (others.empty()) return;
   RMQ_REACHED("client: the lock of a queue is returned that was never taken");
-  for (const MessageQueue& queue : others) untaken_.erase(queue);
-  UnlockQueues(ctx, parts_.client, parts_.options.group, others);
+  for (const MessageQueue& queue : others) {
+    untaken_.erase(queue);
+    if (!table_.Has(queue)) table_.ReturnLock(queue);
+  }
 }
 
 Result<std::set<MessageQueue>> Rebalancer::OurQueues(Context& ctx, const std::string& topic) {

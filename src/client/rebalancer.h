@@ -41,7 +41,7 @@ class Rebalancer {
   std::vector<std::string> Topics() const;
 
   Result<std::set<MessageQueue>> OurQueues(Context& ctx, const std::string& topic);
-  void ReturnLocks(Context& ctx, const std::string& topic, const std::set<MessageQueue>& ours);
+  void ReturnLocks(const std::string& topic, const std::set<MessageQueue>& ours);
   // The members of our group, sorted. Not empty.
   Result<std::vector<std::string>> Members(Context& ctx, const TopicRoute& route);
   // Adds what other brokers say.
