@@ -144,11 +144,26 @@ Result<void> DelayedDelivery::DeliverOld(Context& ctx, Level& level) {
     return {};
   }
   level.old_at = unit->offset;
-  const nanoseconds left = milliseconds(unit->tags_code - started_wall_.ms);
-  RMQ_TRY(ctx.SleepUntil(started_ + std::clamp(left, nanoseconds(0), level.delay) + kRounding));
+  RMQ_TRY(ctx.SleepUntil(DueTick(WallTime{unit->tags_code}, level.delay)));
   const nanoseconds up = ctx.Now() - started_ - kRounding;
   const DueFilter filter(up >= level.delay ? INT64_MAX : started_wall_.ms + up / milliseconds(1));
   return DeliverUpTo(ctx, level, level.first_of_run, &filter);
+}
+
+// When a message of an earlier run is due: `longest` after the start at most. `due` may be damaged.
+Tick DelayedDelivery::DueTick(WallTime due, nanoseconds longest) const {
+  const int64_t start = started_wall_.ms;
+  const int64_t latest = start + (longest / milliseconds(1));
+  return started_ + milliseconds(std::clamp(due.ms, start, latest) - start) + kRounding;
+}
+
+// BROKER-71: the time in a unit has no checksum, so the record must agree that its message is due.
+Result<Tick> DelayedDelivery::DueTickOfRecord(Context& ctx, const Level& level,
+                                              const wire::StoredMessage& waiting) {
+  RMQ_TRY(const milliseconds promised, PromisedDelay(ctx, level, waiting));
+  // OwedCopy sees to the rest of a delay that is longer than the level's.
+  const nanoseconds delay = std::min<nanoseconds>(promised, level.delay);
+  return DueTick(WallTime{waiting.store_time.ms + (delay / milliseconds(1))}, delay);
 }
 
 Result<void> DelayedDelivery::DeliverNew(Context& ctx, Level& level) {
@@ -193,12 +208,20 @@ void DelayedDelivery::CameTo(Level& level, QueueOffset next) {
   while (!level.arrivals.empty() && level.arrivals.front().end <= next) level.arrivals.pop_front();
 }
 
-// Brings waiting messages to their queues, in their order.
+// Brings waiting messages to their queues, in their order, up to the first that is not due.
 Result<void> DelayedDelivery::Hand(Context& ctx, Level& level, const std::vector<Bytes>& records) {
   auto round = std::make_shared<Round>();
   QueueOffset next = level.next;
   for (const Bytes& record : records) {
     RMQ_TRY(const wire::StoredMessage waiting, wire::DecodeStoredMessage(record.view()));
+    if (waiting.queue_offset < level.first_of_run) {
+      RMQ_TRY(const Tick due, DueTickOfRecord(ctx, level, waiting));
+      if (ctx.Now() < due) {
+        RMQ_REACHED("broker: the unit of a delayed message is due before its record");
+        if (next > level.next) break;  // Those in front of it do not wait.
+        RMQ_TRY(ctx.SleepUntil(due));
+      }
+    }
     RMQ_TRY(auto copy, OwedCopy(ctx, level, waiting));
     ReportUnreadable(level, next, waiting.queue_offset);
     next = waiting.queue_offset + 1;
@@ -229,9 +252,9 @@ Result<std::optional<store::MessageToStore>> DelayedDelivery::OwedCopy(
     HideUntil(timer, due, self_.config);
     RMQ_TRY(const bool moved, earlier_->Has(ctx, timer, waiting.store_time));
     if (moved) return std::nullopt;
-    const milliseconds left = std::min(milliseconds(due.ms - started_wall_.ms), delay) + kRounding;
-    if (ctx.Now() < started_ + left && self_.config.timer_wheel_enable) return timer;
-    RMQ_TRY(ctx.SleepUntil(started_ + std::max(left, kRounding)));
+    const Tick due_tick = DueTick(due, delay);
+    if (ctx.Now() < due_tick && self_.config.timer_wheel_enable) return timer;
+    RMQ_TRY(ctx.SleepUntil(due_tick));
   }
   return *std::move(copy);
 }

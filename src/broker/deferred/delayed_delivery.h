@@ -64,6 +64,9 @@ class DelayedDelivery final : public BackgroundService {
 
   void Deliver(Context& ctx, Level& level);
   Result<void> DeliverOld(Context& ctx, Level& level);
+  Tick DueTick(WallTime due, nanoseconds longest) const;
+  Result<Tick> DueTickOfRecord(Context& ctx, const Level& level,
+                               const wire::StoredMessage& waiting);
   Result<void> DeliverNew(Context& ctx, Level& level);
   Result<void> DeliverUpTo(Context& ctx, Level& level, QueueOffset end,
                            const store::MessageFilter* filter);

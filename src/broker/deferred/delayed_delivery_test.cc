@@ -168,6 +168,32 @@ SIM_TEST(DelayedDelivery, BringsNoMessageEarlyInPlaceOfADamagedOne) {
   EXPECT_EQ(Dropped(client, broker), (DropCounts{{"unreadable", 1}}));
 }
 
+// BROKER-71: the flipped bit moves the time in a unit back by 35 years.
+SIM_TEST(DelayedDelivery, BringsNoMessageEarlyWhoseUnitIsDamaged) {
+  constexpr uint64_t kUnitSize = 20;
+  constexpr uint64_t kHighByteOfTime = 14;
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const Tick sent = ctx.Now();
+  for (const auto* body : {"damaged", "intact", "damaged too"}) {
+    Send(client, broker, {.body = body, .properties = Property("DELAY", "3")});
+    ctx.SleepFor(seconds(2)).value();
+  }
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  const std::string queue = "/store/consumequeue/SCHEDULE_TOPIC_XXXX/2/00000000000000000000";
+  broker.disk().RotBit(queue, kHighByteOfTime, 0).value();
+  broker.disk().RotBit(queue, (2 * kUnitSize) + kHighByteOfTime, 0).value();
+  broker.disk().DropCache();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ctx.SleepUntil(sent + seconds(9)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), IsEmpty());
+  ctx.SleepUntil(sent + seconds(13)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("damaged", "intact"));
+  ctx.SleepUntil(sent + seconds(15)).value();
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("damaged", "intact", "damaged too"));
+}
+
 // BROKER-79: the crash has taken the topic T.
 SIM_TEST(DelayedDelivery, BringsBackALostTopicButNoDeletedOne) {
   TestBroker broker(sim);
