@@ -42,8 +42,9 @@ bool UnlockQueues(Context& ctx, ClientInstance& client, const std::string& group
     if (answer.has_value() && Succeeded(*answer)) continue;
     unlocked = false;
     RMQ_REACHED("client: a queue can't be unlocked");
-    RMQ_LOG(client.runtime().log(), kInfo, "client", "unlock {} queues of {}: {}", part.size(),
-            broker, answer.has_value() ? answer->remark : answer.error().ToString());
+    const Error error = answer.has_value() ? AnswerError("unlock", *answer) : answer.error();
+    RMQ_LOG(client.runtime().log(), kInfo, "client", "{} queues of {} stay locked: {}", part.size(),
+            broker, error.ToString());
   }
   return unlocked;
 }

@@ -37,22 +37,23 @@ void QueueTable::GiveUp(const MessageQueue& queue, Leave leave) {
   }
   const ProcessQueuePtr left = found->second;
   owned_.erase(found);
-  const Leaving& leaving =
-      leaving_.emplace(left->queue(), Leaving{.queue = left, .leave = leave}).first->second;
-  leaving.queue->Drop();
+  const Leaving leaving{.queue = left, .leave = leave};
   RMQ_LOG(parts_.runtime().log(), kInfo, "client", "group {}: gives up {} at {}",
-          parts_.options.group, ToString(queue), leaving.offset().value);
-  parts_.runtime().executor().Spawn(parts_.gate, "give up",
-                                    [this, &leaving](Context& ctx) { PayDebts(ctx, leaving); });
+          parts_.options.group, ToString(left->queue()), leaving.offset().value);
+  StartLeaving(leaving);
 }
 
 void QueueTable::ReturnLock(const MessageQueue& queue) {
   RMQ_ASSERT(!Has(queue));
-  Leaving untaken{.queue = std::make_shared<ProcessQueue>(queue, QueueOffset{}),
-                  .leave = {.kind = Leave::kAbandon}};
-  const Leaving& leaving = leaving_.emplace(queue, std::move(untaken)).first->second;
+  StartLeaving({.queue = std::make_shared<ProcessQueue>(queue, QueueOffset{}),
+                .leave = {.kind = Leave::kAbandon}});
+}
+
+void QueueTable::StartLeaving(const Leaving& leaving) {
+  const Leaving& entry = leaving_.emplace(leaving.queue->queue(), leaving).first->second;
+  entry.queue->Drop();
   parts_.runtime().executor().Spawn(parts_.gate, "give up",
-                                    [this, &leaving](Context& ctx) { PayDebts(ctx, leaving); });
+                                    [this, &entry](Context& ctx) { PayDebts(ctx, entry); });
 }
 
 void QueueTable::ResetAgain(const MessageQueue& queue, QueueOffset to) {

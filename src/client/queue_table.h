@@ -73,6 +73,7 @@ class QueueTable {
       return leave.kind == Leave::kReset ? leave.reset_to : queue->committable();
     }
   };
+  void StartLeaving(const Leaving& leaving);
   void ResetAgain(const MessageQueue& queue, QueueOffset to);
   void PayDebts(Context& ctx, const Leaving& leaving);
   void Unlock(Context& ctx, const MessageQueue& queue);

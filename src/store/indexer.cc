@@ -119,7 +119,7 @@ Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::st
   RMQ_TRY(state_.CheckUsable());
   QueryResult result;
   if (state_.index == nullptr || max <= 0) return result;
-  // Whoever has just been told that a message is stored finds it.
+  // A query finds each message that is readable when it begins.
   RMQ_TRY(WaitFor(ctx, state_.positions.readable()));
   const auto wanted = static_cast<size_t>(std::min(max, state_.options.max_query_count));
   // Candidates of other keys with the same hash take places: ask for more until it is enough.

@@ -10,6 +10,7 @@ namespace rmq::broker {
 Result<void> WaitUntilReadable(Context& ctx, store::MessageStore& store);
 
 // Reads the message at an offset that a client names. Waits if it is written and not yet readable.
+// Fails as WaitUntilReadable and MessageStore::MessageAt do.
 Result<Bytes> AwaitMessageAt(Context& ctx, store::MessageStore& store, CommitLogOffset offset);
 
 }  // namespace rmq::broker
