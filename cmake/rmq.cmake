@@ -135,6 +135,7 @@ function(rmq_fuzz)
     target_link_options(${ARG_NAME} PRIVATE -fsanitize=fuzzer)
   else()
     add_executable(${ARG_NAME} ${ARG_SRCS} ${PROJECT_SOURCE_DIR}/fuzz/replay_main.cc)
+    target_compile_options(${ARG_NAME} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)  # as a test
     add_test(NAME ${ARG_NAME} COMMAND ${ARG_NAME} ${PROJECT_SOURCE_DIR}/fuzz/corpus/${ARG_NAME})
   endif()
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})
