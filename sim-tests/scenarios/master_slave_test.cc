@@ -345,6 +345,22 @@ SIM_TEST(MasterSlave, GroupsGoOnAtTheSlaveAndTheirOffsetsComeBack) {
   EXPECT_EQ(pair.Committed(0), 9);
 }
 
+// HA-43: a consumer that has read an old offset at the slave commits there.
+SIM_TEST(MasterSlave, ACommitAtTheSlaveTakesNoGroupBackAtItsPromotion) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  pair.Begin();
+  pair.SendMany(0, "m", 10);
+  pair.Commit(0, 9);
+  pair.SleepFor(seconds(2));
+  EXPECT_EQ(pair.Commit(1, 1), ResponseCode::kSuccess);
+  pair.group().Kill(0);
+  ASSERT_TRUE(pair.group().Promote(ctx, pair.client(), 1).has_value());
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  EXPECT_EQ(pair.Committed(1), 9);
+  EXPECT_EQ(pair.Commit(1, 2), ResponseCode::kSuccess);
+  EXPECT_EQ(pair.Committed(1), 2);  // A master lets a consumer go back.
+}
+
 // HA-42.
 SIM_TEST(MasterSlave, ASlaveTakesNoOffsetOfMessagesThatItLacks) {
   ReplicaScenario pair(

@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/marks.h"
+
 namespace rmq::broker {
 namespace {
 
@@ -56,6 +58,11 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
   }
   const QueueOffset trusted = recovered_ends_.Trusted(
       group, connection, topic, queue_id, QueueOffset{offset}, KnownProgress(reader), now);
+  // The master would not take it, so it would stay here until a promotion or a recovery.
+  if (!log_.is_master() && offsets_.Find(group, topic, queue_id) > trusted) {
+    RMQ_REACHED("broker: a replica ignores a commit below its offset");
+    return {};
+  }
   offsets_.Commit(group, topic, queue_id, trusted);
   return {};
 }

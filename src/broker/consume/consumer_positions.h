@@ -26,16 +26,18 @@ class ConsumerPositions {
  public:
   // All outlive it.
   ConsumerPositions(const runtime::Clock& clock, const store::MessageStore& store,
-                    const ClientTable& clients, ConsumerOffsets& offsets,
+                    const ClientTable& clients, const Proposer& log, ConsumerOffsets& offsets,
                     RecoveredEnds& recovered_ends)
       : clock_(clock),
         store_(store),
         clients_(clients),
+        log_(log),
         offsets_(offsets),
         recovered_ends_(recovered_ends) {}
 
   // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54). kInvalidArgument if it
-  // lies outside of the queue. `by_operator`: as ConsumerOffsets::IgnoresCommits.
+  // lies outside of the queue. `by_operator`: as ConsumerOffsets::IgnoresCommits. A replica ignores
+  // a commit that would lower its offset (HA-43).
   Result<void> Commit(const QueueReader& reader, int64_t offset, bool by_operator);
 
   // BROKER-ADMIN-15: the offset to pull from instead of `from`, during a reset.
@@ -65,6 +67,7 @@ class ConsumerPositions {
   const runtime::Clock& clock_;
   const store::MessageStore& store_;
   const ClientTable& clients_;
+  const Proposer& log_;
   ConsumerOffsets& offsets_;
   RecoveredEnds& recovered_ends_;
 };
