@@ -15,6 +15,7 @@ namespace {
 using testing::HasSubstr;
 
 constexpr const char* kLogFile = "store/commitlog/00000000000000000000";
+constexpr int64_t kSecondFile = 1 << 30;
 
 class ThreeMembers {
  public:
@@ -31,6 +32,18 @@ class ThreeMembers {
     wire::EncodeStoredMessage(message, record);
     cluster_.broker_machine(member).disk().WriteFile(kLogFile, record, 4096);
     return std::ssize(record);
+  }
+
+  void AddSecondLogFile(int member) {
+    cluster_.broker_machine(member).disk().WriteFile(cluster_.LogOf(member).PathOf(kSecondFile),
+                                                     "");
+  }
+  // The member's broker removes the log file that begins at `offset`.
+  void RemoveLogFile(int member, int64_t offset) {
+    sim::Disk& disk = cluster_.broker_machine(member).disk();
+    const auto directory = disk.OpenPath(kLogDirectory, /*create=*/false);
+    ASSERT_TRUE(directory.has_value());
+    ASSERT_TRUE(disk.Remove(*directory, fmt::format("{:020}", offset)).has_value());
   }
 
   // Its log has one epoch, whose id is its term.
@@ -122,7 +135,7 @@ SIM_TEST(DiskWitness, RejectsTheExpiryOfAMessageThatStillWaits) {
   group.oracle().LetMessagesExpire();
   group.oracle().SendOk("a", {.topic = "t", .broker_name = "broker-a"}, 0, 0);
   group.cluster().witness().Waits({.id = "a"}, sim.Now(), sim.Now() + seconds(1));
-  group.cluster().broker_machine(1).disk().WriteFile(group.cluster().LogOf(1).PathOf(1 << 30), "");
+  group.AddSecondLogFile(1);
   group.cluster().witness().CheckWaitingMessages();
   EXPECT_THAT(group.News(), HasSubstr("while it still waits"));
   ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
@@ -138,9 +151,43 @@ SIM_TEST(Cluster, RemembersWhatHasExpiredOnADiskThatIsLost) {
   group.WriteMessage(0, "a");
   cluster.LoseDisk(2);
   EXPECT_THAT(cluster.NamesInLogs(), testing::Contains("a"));
-  cluster.broker_machine(1).disk().WriteFile(cluster.LogOf(1).PathOf(1 << 30), "");
+  group.WriteMessage(1, "a");
+  group.AddSecondLogFile(1);
+  group.RemoveLogFile(1, 0);
   cluster.LoseDisk(1);
   EXPECT_THAT(cluster.NamesInLogs(), testing::IsEmpty());
+}
+
+// ORACLE-52, seed 52003372.
+SIM_TEST(Cluster, RemembersWhatHasExpiredAtAMemberThatCopiesTheLogAnew) {
+  ThreeMembers group(sim);
+  Oracle& oracle = group.oracle();
+  const MessageQueue queue{.topic = "t", .broker_name = "broker-a"};
+  const auto missing_messages = [&] {
+    oracle.LetMessagesExpire();
+    group.cluster().ReportLogBegins();
+    oracle.CheckDurable({{queue, {.max = 1, .messages = {{0, "a"}}}}});
+    return oracle.MissingOf("group");
+  };
+  const auto remove_files = [&](const MessageId& id, int64_t first, int64_t then) {
+    group.WriteMessage(1, id);
+    group.AddSecondLogFile(1);
+    group.RemoveLogFile(1, first);
+    group.RemoveLogFile(1, then);
+    group.WriteMessage(1, "a");
+  };
+  oracle.SendBegan("a");
+  oracle.SendOk("a", queue, 0, 0);
+  oracle.Committed("group", queue, 0);
+  group.WriteMessage(0, "a");
+
+  remove_files("a", kSecondFile, 0);  // A truncation is no retention.
+  EXPECT_EQ(missing_messages(), 1U);
+  remove_files("diverged", 0, kSecondFile);
+  EXPECT_EQ(missing_messages(), 1U);
+  remove_files("a", 0, kSecondFile);
+  EXPECT_EQ(missing_messages(), 0U);
+  EXPECT_EQ(group.News(), "");
 }
 
 // ORACLE-54.

@@ -273,10 +273,18 @@ Result<void> Disk::Remove(const DiskHandle& directory, std::string_view name) {
   if (OneIn("disk: remove fails", options_.faults.write_error_one_in)) {
     return Fail(ErrorCode::kIoError, "EIO");
   }
+  if (on_removal_ && directory.inode == Walk(watched_directory_, /*durable=*/false)) {
+    on_removal_(name);
+  }
   inode->MarkRemoved();
   ChangeNames({{.directory = directory.inode, .name = std::string(name), .target = nullptr}});
   Record(Operation::kRemove, *inode, 0, 0);
   return {};
+}
+
+void Disk::WatchRemovals(std::string directory, std::function<void(std::string_view)> callback) {
+  watched_directory_ = std::move(directory);
+  on_removal_ = std::move(callback);
 }
 
 Result<std::vector<runtime::DirectoryEntry>> Disk::List(const DiskHandle& directory) {

@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -158,6 +159,10 @@ class Disk {
   void Load(const Snapshot& snapshot);
 
   // --- inspection, without a fiber ---
+
+  // `callback` gets the name of each file that a process removes from `directory`, while the file
+  // can still be read. It must not change the disk. One directory can be watched.
+  void WatchRemovals(std::string directory, std::function<void(std::string_view)> callback);
 
   Result<std::string> ReadFile(std::string_view path) const;         // as a process sees it
   Result<std::string> ReadDurableFile(std::string_view path) const;  // if nothing pending survived
@@ -306,6 +311,8 @@ class Disk {
   std::deque<Lie> lies_;              // kLying
 
   DiskObserver* observer_ = nullptr;
+  std::string watched_directory_;
+  std::function<void(std::string_view)> on_removal_;
   uint64_t change_count_ = 0;
   struct LastWrite {
     InodeRef inode;

@@ -124,8 +124,10 @@ class Oracle {
   void MayHaveExpired(const MessageQueue& queue, int64_t min);
   // ORACLE-52: retention has taken the log in front of `begin` from one member of a group.
   void LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin);
-  // The message has a record there, which another member still has.
-  void ExpiredAtMember(const MessageId& id) { expired_at_member_.insert(id); }
+  // It has taken this record of the message from one member. Another member may still have it.
+  void ExpiredAtMember(const MessageId& id, int64_t commit_log_offset) {
+    expired_at_member_[id].insert(commit_log_offset);
+  }
   bool HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const;
 
   // --- quiet points ---
@@ -285,7 +287,7 @@ class Oracle {
   // By broker, and by the number of the cut among all: the records that it has left.
   std::map<std::string, std::map<int, RecordNames>> kept_by_cuts_;
   RecordNames damaged_;
-  RecordNames expired_at_member_;
+  std::map<MessageId, std::set<int64_t>> expired_at_member_;  // the offsets of its records
   PromiseCounts promises_;
   std::multimap<std::string, std::pair<int64_t, int64_t>> damage_;  // of logs, by broker
   std::vector<Violation> violations_;

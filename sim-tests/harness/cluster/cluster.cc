@@ -85,6 +85,12 @@ Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
                           ? nullptr
                           : std::make_unique<BrokerGroup>(*this, oracle, shape(i), NodesOf(i)));
   }
+  for (int node = 0; node < node_count(); ++node) {
+    if (group(BrokerOf(node)) == nullptr) continue;
+    broker_machine(node).disk().WatchRemovals(
+        std::string(kLogDirectory),
+        [this, node](std::string_view name) { NoteRemovedLogFile(node, name); });
+  }
 }
 
 Cluster::~Cluster() = default;

@@ -12,7 +12,10 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <string_view>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -230,6 +233,7 @@ class Cluster {
   void Forget(Node& node);
   std::string NoteDamage(int number, const std::vector<LogOnDisk::Record>& records,
                          const std::optional<DiskDamage>& damage);
+  void NoteRemovedLogFile(int number, std::string_view name);
   void RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life, KeyValues keys);
 
   sim::Simulation& sim_;
@@ -241,6 +245,8 @@ class Cluster {
   std::vector<std::unique_ptr<BrokerGroup>> groups_;  // by broker
   const int64_t log_file_size_;
   DiskWitness witness_;
+  // Broker, offset and id of each record that retention has taken from a member.
+  std::set<std::tuple<int, int64_t, MessageId>> expired_records_;
   bool has_corrupt_byte_ = false;
   bool stops_all_ = false;
   bool disks_are_whole_ = true;

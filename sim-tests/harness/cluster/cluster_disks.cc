@@ -43,13 +43,24 @@ RecordNames Cluster::NamesInLogs() const {
       const std::vector<int64_t> files = LogOf(node).Files();
       if (!files.empty()) begin = std::max(begin, files.front());
     }
-    for (const int64_t file : LogOf(MasterOf(broker)).Files()) {
-      if (!oracle_.HasExpiredAtMember(BrokerName(broker), file)) break;
-      begin = std::max(begin, file + log_file_size_);
+    for (const LogOnDisk::Record& record : LogOf(MasterOf(broker)).Records()) {
+      const bool has_expired =
+          record.offset < begin || expired_records_.contains({broker, record.offset, record.id});
+      if (!has_expired) AddNames(record, names);
     }
-    names.merge(LogOf(MasterOf(broker)).Kept(Layer::kCache, begin).names);
   }
   return names;
+}
+
+// ORACLE-52. No disk shows this removal once the member has lost its disk or copied the log anew.
+// Retention takes the first file and never the last. A truncation begins with the last.
+void Cluster::NoteRemovedLogFile(int number, std::string_view name) {
+  const LogOnDisk log = LogOf(number);
+  const std::vector<int64_t> files = log.Files();
+  if (files.size() < 2 || files.front() != std::stoll(std::string(name))) return;
+  for (LogOnDisk::Record& record : log.RecordsOfFile(files.front())) {
+    expired_records_.emplace(BrokerOf(number), record.offset, std::move(record.id));
+  }
 }
 
 void Cluster::ReportLogBegins() {
@@ -64,8 +75,13 @@ void Cluster::ReportLogBegins() {
     const std::vector<int64_t> files = LogOf(node).Files();
     if (files.empty() || !oracle_.HasExpiredAtMember(broker, files.front())) continue;
     for (const LogOnDisk::Record& record : LogOf(node).Records()) {
-      if (oracle_.HasExpiredAtMember(broker, record.offset)) oracle_.ExpiredAtMember(record.id);
+      if (!oracle_.HasExpiredAtMember(broker, record.offset)) break;
+      oracle_.ExpiredAtMember(record.id, record.offset);
     }
+  }
+  for (const auto& [broker, offset, id] : expired_records_) {
+    if (!oracle_.HasExpiredAtMember(BrokerName(broker), offset))
+      oracle_.ExpiredAtMember(id, offset);
   }
 }
 
@@ -94,11 +110,6 @@ void Cluster::LoseDisk(int number) {
 void Cluster::ReplaceDisk(int number, const sim::DiskImage& image) {
   PowerCutIdleBroker(number);
   Node& node = brokers_[At(number)];
-  // ORACLE-52: only this disk may show what retention has taken.
-  const std::vector<int64_t> files = LogOf(number).Files();
-  if (oracle_.messages_have_expired() && group(node.broker) != nullptr && !files.empty()) {
-    oracle_.LogOfMemberBeginsAt(BrokerName(node.broker), files.front());
-  }
   node.machine->disk().Restore(image);
   node.lost_data_at = node.store_replaced_at = sim_.Now();
 }

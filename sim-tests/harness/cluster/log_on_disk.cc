@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <iterator>
 
 #include "wire/message.h"
 #include "wire/message_properties.h"
@@ -11,7 +12,6 @@
 namespace rmq::simtest {
 namespace {
 
-constexpr std::string_view kLogDirectory = "store/commitlog";
 constexpr int64_t kBytesCompared = 48;
 // More than a damaged page and the records that touch it.
 constexpr size_t kWidestDamage = 32 << 10;
@@ -99,18 +99,24 @@ std::optional<LogOnDisk::Record> LogOnDisk::FirstRecordAfterDamage(int64_t offse
 std::vector<LogOnDisk::Record> LogOnDisk::Records() const {
   std::vector<Record> records;
   for (const int64_t file : Files()) {
-    for (int64_t at = file; at < file + file_size_;) {
-      std::optional<Record> record = RecordAt(at, Layer::kCache);
-      if (!record.has_value()) record = FirstRecordAfterDamage(at);
-      if (!record.has_value()) break;
-      at = record->end;
-      records.push_back(*std::move(record));
-    }
+    std::ranges::move(RecordsOfFile(file), std::back_inserter(records));
   }
   return records;
 }
 
-KeptLog LogOnDisk::Kept(Layer layer, int64_t from) const {
+std::vector<LogOnDisk::Record> LogOnDisk::RecordsOfFile(int64_t begin) const {
+  std::vector<Record> records;
+  for (int64_t at = begin; at < begin + file_size_;) {
+    std::optional<Record> record = RecordAt(at, Layer::kCache);
+    if (!record.has_value()) record = FirstRecordAfterDamage(at);
+    if (!record.has_value()) break;
+    at = record->end;
+    records.push_back(*std::move(record));
+  }
+  return records;
+}
+
+KeptLog LogOnDisk::Kept(Layer layer) const {
   KeptLog kept;
   for (const Record& record : Records()) {
     if (layer == Layer::kDurable) {
@@ -123,7 +129,7 @@ KeptLog LogOnDisk::Kept(Layer layer, int64_t from) const {
       if (differs(record.offset, record.end - record.offset)) break;
     }
     kept.end = record.end;
-    if (record.offset >= from) AddNames(record, kept.names);
+    AddNames(record, kept.names);
   }
   return kept;
 }

@@ -5,12 +5,15 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "harness/checkers/record_names.h"
 #include "sim/disk.h"
 
 namespace rmq::simtest {
+
+inline constexpr std::string_view kLogDirectory = "store/commitlog";
 
 class LogOnDisk {
  public:
@@ -36,8 +39,9 @@ class LogOnDisk {
   std::optional<Record> RecordAt(int64_t offset, Layer layer) const;
   // The whole records in the cache. Damage between them is skipped.
   std::vector<Record> Records() const;
-  // What a power cut can't take (kDurable), or a kill (kCache). Names records from `from` on.
-  KeptLog Kept(Layer layer, int64_t from = 0) const;
+  std::vector<Record> RecordsOfFile(int64_t begin) const;
+  // What a power cut can't take (kDurable), or a kill (kCache).
+  KeptLog Kept(Layer layer) const;
 
  private:
   std::string Read(int64_t offset, size_t size, Layer layer) const;
