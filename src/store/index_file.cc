@@ -299,6 +299,8 @@ Result<void> IndexFile::Flush(Context& ctx) {
 }
 
 Result<void> IndexFile::Sync(Context& ctx) {
+  // STORE-12: the kernel would report success, and the header would count entries that are lost.
+  if (sync_failed_) return At("sync", Error(ErrorCode::kIoError, "an earlier sync has failed"));
   Result<void> synced = file_->SyncData(ctx);
   RMQ_SOMETIMES("store: a sync of the index fails", !synced.has_value());
   if (synced.has_value()) return {};

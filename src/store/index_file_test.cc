@@ -132,11 +132,13 @@ SIM_TEST(IndexFile, ReportsTheFailureOfEachDiskOperationInFlush) {
     const Result<void> flushed = index->Flush(ctx);
     if (flushed.has_value()) break;
     EXPECT_EQ(flushed.error().code(), ErrorCode::kIoError);
-    // What is in memory is still right, and the next flush succeeds.
-    EXPECT_THAT(Find(ctx, *index, "order-7"), ElementsAre(At(100)));
-    EXPECT_TRUE(index->Flush(ctx).has_value());
-    EXPECT_THAT(Find(ctx, *OpenAgain(ctx, sim, 2), "order-7"), ElementsAre(At(100)));
     ++failures;
+    // What is in memory is still right, and after a failed write the next flush succeeds.
+    EXPECT_THAT(Find(ctx, *index, "order-7"), ElementsAre(At(100)));
+    const bool was_sync = nth == 2;
+    EXPECT_EQ(index->Flush(ctx).has_value(), !was_sync);
+    if (was_sync) continue;
+    EXPECT_THAT(Find(ctx, *OpenAgain(ctx, sim, 2), "order-7"), ElementsAre(At(100)));
   }
   EXPECT_EQ(failures, 4);  // Write the entries, sync them, write the slots, the header.
 }
@@ -151,6 +153,16 @@ SIM_TEST(IndexFile, TellsAFailedSyncFromAFailedWrite) {
   sim.disk().FailNextSync(sim::SyncFailure::kKeepCache);
   EXPECT_FALSE(index->Flush(ctx).has_value());
   EXPECT_TRUE(index->sync_failed());
+}
+
+// STORE-12, seed 53009844. A checkpoint had waited for the index while the indexer's sync failed.
+SIM_TEST(IndexFile, CountsNoEntryAfterAFailedSync) {
+  auto index = Make(ctx, sim, 2);
+  Put(ctx, *index, "order-7", 100).value();
+  sim.disk().FailNextSync(sim::SyncFailure::kKeepCache);
+  ASSERT_FALSE(index->Flush(ctx).has_value());
+  EXPECT_FALSE(index->Flush(ctx).has_value());
+  EXPECT_TRUE(OpenAgain(ctx, sim, 2)->empty());
 }
 
 // A power cut loses any subset of the unsynced sectors. After the repair all that a finished flush
