@@ -543,6 +543,20 @@ TEST(Retention, OwesNoGroupWhatHasExpiredAtOneMemberAndStillOwesTheRest) {
   EXPECT_EQ(history.oracle.MissingOf("group"), 1U);
 }
 
+// ORACLE-52.
+TEST(Retention, LetsAGroupSkipAMessageOnlyInTheTopicOfItsExpiredRecord) {
+  const auto verdict_if_expired_in = [](const std::string& topic) {
+    History history;
+    history.Acked("a", 0);
+    history.oracle.ExpiredAtMember("a", topic, 0);
+    history.Holds({"a"});
+    history.oracle.CheckCommitted("group", kQueue, 1, 1);
+    return history.Verdict();
+  };
+  EXPECT_EQ(verdict_if_expired_in(kQueue.topic), "");
+  EXPECT_EQ(verdict_if_expired_in("%RETRY%group"), "I5");
+}
+
 TEST(Retention, AcceptsThatWhatAPowerCutTookLayBehindWhatIsLeft) {
   History history;
   history.Acked("a", 5);

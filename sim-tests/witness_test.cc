@@ -5,6 +5,7 @@
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"
 #include "sim/sim_test.h"
+#include "store/file_name.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/message.h"
@@ -43,7 +44,7 @@ class ThreeMembers {
     sim::Disk& disk = cluster_.broker_machine(member).disk();
     const auto directory = disk.OpenPath(kLogDirectory, /*create=*/false);
     ASSERT_TRUE(directory.has_value());
-    ASSERT_TRUE(disk.Remove(*directory, fmt::format("{:020}", offset)).has_value());
+    ASSERT_TRUE(disk.Remove(*directory, store::OffsetFileName(offset)).has_value());
   }
 
   // Its log has one epoch, whose id is its term.
@@ -158,6 +159,16 @@ SIM_TEST(Cluster, RemembersWhatHasExpiredOnADiskThatIsLost) {
   EXPECT_THAT(cluster.NamesInLogs(), testing::IsEmpty());
 }
 
+SIM_TEST(Cluster, ExcusesNoRemovedLogFileInARunWithoutRetention) {
+  ThreeMembers group(sim);
+  group.WriteMessage(0, "a");
+  group.WriteMessage(1, "a");
+  group.AddSecondLogFile(1);
+  group.RemoveLogFile(1, 0);
+  group.cluster().LoseDisk(1);
+  EXPECT_THAT(group.cluster().NamesInLogs(), testing::Contains("a"));
+}
+
 // ORACLE-52, seed 52003372.
 SIM_TEST(Cluster, RemembersWhatHasExpiredAtAMemberThatCopiesTheLogAnew) {
   ThreeMembers group(sim);
@@ -179,6 +190,7 @@ SIM_TEST(Cluster, RemembersWhatHasExpiredAtAMemberThatCopiesTheLogAnew) {
   oracle.SendBegan("a");
   oracle.SendOk("a", queue, 0, 0);
   oracle.Committed("group", queue, 0);
+  oracle.LetMessagesExpire();
   group.WriteMessage(0, "a");
 
   remove_files("a", kSecondFile, 0);  // A truncation is no retention.

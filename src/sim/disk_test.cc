@@ -168,6 +168,23 @@ TEST(Disk, RemovedFilesLiveAsLongAsTheirHandles) {
   EXPECT_EQ(t.disk->used_bytes(), 0);
 }
 
+TEST(Disk, ShowsAFileOfTheWatchedDirectoryBeforeItIsRemoved) {
+  TestDisk t;
+  t.disk->WriteFile("a", "not watched");
+  t.disk->WriteFile("dir/a", "watched");
+  std::string seen;
+  t.disk->WatchRemovals("dir", [&](std::string_view name) {
+    seen += t.disk->ReadFile("dir/" + std::string(name)).value();
+  });
+  const DiskHandle directory = t.disk->OpenPath("dir", /*create=*/false).value();
+
+  ASSERT_TRUE(t.disk->Remove(t.Root(), "a").has_value());
+  EXPECT_FALSE(t.disk->Remove(directory, "missing").has_value());
+  EXPECT_EQ(seen, "");
+  ASSERT_TRUE(t.disk->Remove(directory, "a").has_value());
+  EXPECT_EQ(seen, "watched");
+}
+
 TEST(Disk, RemovedDirectoriesTakeNoMoreFiles) {
   TestDisk t;
   const DiskHandle directory = t.Directory("dir");

@@ -180,7 +180,7 @@ void Oracle::CheckHandled(const std::string& group, const MessageQueue& queue, i
     const Slot& slot = slots[static_cast<size_t>(at - first)];
     if (slot.message == kNobody || !slot.promised || handled.IsDoneWith(slot.message) ||
         IsSet(handled.handed_back, slot.message) || sends_[slot.message].damaged ||
-        expired_at_member_.contains(MessageId(names_[slot.message]))) {
+        expired_topics_.contains({MessageId(names_[slot.message]), queue.topic})) {
       continue;
     }
     Report("I5", fmt::format("group {} has committed offset {} of {} without having handled '{}' "

@@ -125,8 +125,9 @@ class Oracle {
   // ORACLE-52: retention has taken the log in front of `begin` from one member of a group.
   void LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin);
   // It has taken this record of the message from one member. Another member may still have it.
-  void ExpiredAtMember(const MessageId& id, int64_t commit_log_offset) {
-    expired_at_member_[id].insert(commit_log_offset);
+  void ExpiredAtMember(const MessageId& id, const std::string& topic, int64_t commit_log_offset) {
+    expired_topics_.emplace(id, topic);
+    expired_offsets_.emplace(id, commit_log_offset);
   }
   bool HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const;
 
@@ -287,7 +288,9 @@ class Oracle {
   // By broker, and by the number of the cut among all: the records that it has left.
   std::map<std::string, std::map<int, RecordNames>> kept_by_cuts_;
   RecordNames damaged_;
-  std::map<MessageId, std::set<int64_t>> expired_at_member_;  // the offsets of its records
+  // Of the records that have expired at a member.
+  std::set<std::pair<MessageId, std::string>> expired_topics_;
+  std::set<std::pair<MessageId, int64_t>> expired_offsets_;
   PromiseCounts promises_;
   std::multimap<std::string, std::pair<int64_t, int64_t>> damage_;  // of logs, by broker
   std::vector<Violation> violations_;

@@ -63,10 +63,9 @@ void Oracle::CheckExpired(const std::map<MessageQueue, QueueContents>& contents)
   for (Number i = 0; i < sends_.size(); ++i) {
     const Send& send = sends_[i];
     if (send.outcome != Outcome::kOk) continue;
-    const auto records = expired_at_member_.find(MessageId(names_[i]));
     const bool has_expired =
         HasExpiredAtMember(send.queue->first.broker_name, send.commit_log_offset) ||
-        (records != expired_at_member_.end() && records->second.contains(send.commit_log_offset));
+        expired_offsets_.contains({MessageId(names_[i]), send.commit_log_offset});
     if (!has_expired) continue;
     for (auto& [name, group] : groups_) Set(group.excused, i);
   }

@@ -7,6 +7,7 @@
 #include "harness/faults/disk_damage.h"
 #include "sim/disk.h"
 #include "sim/machine.h"
+#include "store/file_name.h"
 
 namespace rmq::simtest {
 
@@ -55,11 +56,12 @@ RecordNames Cluster::NamesInLogs() const {
 // ORACLE-52. No disk shows this removal once the member has lost its disk or copied the log anew.
 // Retention takes the first file and never the last. A truncation begins with the last.
 void Cluster::NoteRemovedLogFile(int number, std::string_view name) {
+  if (!oracle_.messages_have_expired()) return;
   const LogOnDisk log = LogOf(number);
   const std::vector<int64_t> files = log.Files();
-  if (files.size() < 2 || files.front() != std::stoll(std::string(name))) return;
+  if (files.size() < 2 || files.front() != store::ParseOffsetFileName(name)) return;
   for (LogOnDisk::Record& record : log.RecordsOfFile(files.front())) {
-    expired_records_.emplace(BrokerOf(number), record.offset, std::move(record.id));
+    expired_records_[{BrokerOf(number), record.offset, record.id}] = std::move(record.topic);
   }
 }
 
@@ -76,12 +78,13 @@ void Cluster::ReportLogBegins() {
     if (files.empty() || !oracle_.HasExpiredAtMember(broker, files.front())) continue;
     for (const LogOnDisk::Record& record : LogOf(node).Records()) {
       if (!oracle_.HasExpiredAtMember(broker, record.offset)) break;
-      oracle_.ExpiredAtMember(record.id, record.offset);
+      oracle_.ExpiredAtMember(record.id, record.topic, record.offset);
     }
   }
-  for (const auto& [broker, offset, id] : expired_records_) {
-    if (!oracle_.HasExpiredAtMember(BrokerName(broker), offset))
-      oracle_.ExpiredAtMember(id, offset);
+  for (const auto& [record, topic] : expired_records_) {
+    const auto& [broker, offset, id] = record;
+    if (oracle_.HasExpiredAtMember(BrokerName(broker), offset)) continue;
+    oracle_.ExpiredAtMember(id, topic, offset);
   }
 }
 

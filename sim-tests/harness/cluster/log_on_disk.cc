@@ -81,6 +81,7 @@ std::optional<LogOnDisk::Record> LogOnDisk::RecordAt(int64_t offset, Layer layer
   return Record{.offset = offset,
                 .end = offset + message->total_size,
                 .id = std::string(id),
+                .topic = std::string(message->topic),
                 .role = RoleOf(*message, id)};
 }
 

@@ -22,6 +22,7 @@ class LogOnDisk {
     int64_t offset = 0;
     int64_t end = 0;
     std::string id;
+    std::string topic;
     std::string role;  // its second name, if it has one
   };
 
