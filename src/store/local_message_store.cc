@@ -313,8 +313,16 @@ Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   RMQ_SOMETIMES("store: a topic is deleted that has no queues",
                 state_.queues->QueuesOf(topic).empty());
-  // What an earlier attempt could not save.
-  if (state_.queues->QueuesOf(topic).empty()) return state_.deletions.Save(ctx, *state_.directory);
+  if (state_.queues->QueuesOf(topic).empty()) {
+    // HA-6. A replica notes each deletion of its master. A master notes one if its replicas may
+    // have messages of the topic in front of this log's begin.
+    const bool is_replica = appender_.writing() == Writing::kRefused;
+    const CommitLogOffset needed =
+        is_replica ? state_.positions.written() : state_.log->min_offset();
+    const bool is_noted = state_.deletions.Find(topic).value_or(CommitLogOffset{}) >= needed;
+    if (!is_noted && confirm()) return NoteDeletion(ctx, topic);
+    return state_.deletions.Save(ctx, *state_.directory);  // An earlier attempt may have failed.
+  }
   RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->RemoveTopic(
       ctx, topic, confirm, [&](Context& own) { return NoteDeletion(own, topic); })));

@@ -214,6 +214,42 @@ SIM_TEST(ReplicatedLog, AnUndoneDeletionLeavesAnEarlierOneInForce) {
   EXPECT_THAT(BodiesOf(ctx, *two.replica, "t", 1), IsEmpty());
 }
 
+// HA-6, seed 54002582. As a master it would have its replicas undo the deletion.
+SIM_TEST(ReplicatedLog, AReplicaNotesTheDeletionOfATopicOfWhichItHasNoMessage) {
+  TwoStores two(ctx, sim);
+  two.Put("deleted", 2);
+  two.Put("t", 100);
+  two.replica->log().BeginAt(ctx, CommitLogOffset{8192}).value();
+  for (int life = 0; life < 2; ++life) {
+    two.Copy().value();
+    two.master->DeleteTopic(ctx, "deleted").value();
+    two.replica->DeleteTopic(ctx, "deleted").value();
+    EXPECT_THAT(two.replica->log().DeletionsAt(two.master->log().held()).topics,
+                ElementsAre("deleted"));
+    two.Put("t", 1);
+  }
+}
+
+// STORE-27.
+SIM_TEST(ReplicatedLog, AMasterNotesTheDeletionOfAnEmptyTopicIfAReplicaMayHaveOlderMessages) {
+  TwoStores two(ctx, sim);
+  two.Put("t", 100);
+  two.master->DeleteTopic(ctx, "empty").value();
+  EXPECT_THAT(two.master->log().last_deletions(), IsEmpty());
+
+  two.replica->log().BeginAt(ctx, CommitLogOffset{8192}).value();
+  two.Copy().value();
+  MessageStore& promoted = *two.replica;
+  promoted.log().SetWriting(Writing::kAlone);
+  const ReplicatedLog::LastDeletions first{{"empty", promoted.log().written().value}};
+  promoted.DeleteTopic(ctx, "empty").value();
+  EXPECT_EQ(promoted.log().last_deletions(), first);
+
+  promoted.Put(ctx, TestMessage("t", 0, "m")).value();
+  promoted.DeleteTopic(ctx, "empty").value();
+  EXPECT_EQ(promoted.log().last_deletions(), first);
+}
+
 // The message that waits is of the topic's old life, for replicas too.
 SIM_TEST(ReplicatedLog, ADeletionThatIsGivenUpLiesBehindWhatWaitsForReplicas) {
   TwoStores two(ctx, sim);
