@@ -438,16 +438,49 @@ Result<bool> ConsumeQueueStore::LoadIfExpired(Context& ctx, const std::string& t
   const auto uncut = static_cast<ptrdiff_t>(uncut_.size());
   const Result<void> loaded = LoadQueue(ctx, topic, queue_id, limits);
   const QueueRef queue = Find(topic, queue_id);
-  if (loaded.has_value() && queue != nullptr && queue->expired()) return true;
+  const QueueOffset max = queue == nullptr ? QueueOffset{} : queue->max();
+  // With log_begin 0 the log has all its messages.
+  const bool has_expiry = limits.log_begin.value > 0;
+  Result<QueueOffset> end = max;
+  if (!loaded.has_value()) {
+    end = Fail(loaded.error());
+  } else if (has_expiry && (queue == nullptr || queue->expired())) {
+    end = EndBehindDamage(ctx, topic, queue_id, max, limits);
+  }
+  const bool is_intact = end.has_value() && *end == max;
+  if (is_intact && queue != nullptr && queue->expired()) return true;
   if (queue != nullptr) {
-    if (loaded.has_value()) others.push_back(StateOf(*queue));
+    if (is_intact) others.push_back(StateOf(*queue));
     ForgetQueue(queue);
   }
   uncut_.erase(uncut_.begin() + uncut, uncut_.end());
-  // With log_begin 0 the log has all its messages.
-  if (loaded.has_value() || limits.log_begin.value == 0) return false;
-  if (!IsDamage(loaded.error())) return Fail(loaded.error());
+  if (is_intact || !has_expiry) return false;
+  if (end.has_value()) return ReplaceByExpired(ctx, topic, queue_id, *end);
+  if (!IsDamage(end.error())) return Fail(end.error());
   return EndWithLastFile(ctx, topic, queue_id);
+}
+
+// STORE-65. Loading has stopped at `from`, where a damaged unit may hide later ones. After a crash
+// only units in front of the log count: the others may be of messages that were cut off.
+Result<QueueOffset> ConsumeQueueStore::EndBehindDamage(Context& ctx, const std::string& topic,
+                                                       int32_t queue_id, QueueOffset from,
+                                                       const LoadLimits& limits) {
+  const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
+  RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, path, /*create=*/false));
+  RMQ_TRY(const std::vector<int64_t> files, FilesOf(ctx, *directory));
+  QueueOffset end = from;
+  for (const int64_t number : files) {
+    if (number < FileOf(from)) continue;
+    RMQ_TRY(const auto file, directory->Open(ctx, FileName(number), OpenMode::kRead));
+    const QueueOffset begin = FileBegin(number);
+    for (QueueOffset at = std::max(begin, from); at < FileBegin(number + 1); at = at + 1) {
+      RMQ_TRY(const ConsumeQueueUnit unit, ReadUnit(ctx, *file, at - begin));
+      if (unit.size == 0) return end;
+      const bool counts = unit.hole() ? at == end : unit.offset < limits.log_begin;
+      if (counts || limits.clean_exit) end = at + 1;
+    }
+  }
+  return end;
 }
 
 // Where a damaged queue ended is lost, but that was not behind its last file. False: it has none.
@@ -469,8 +502,14 @@ Result<bool> ConsumeQueueStore::EndWithLastFile(Context& ctx, const std::string&
     end = std::max(end, *last + static_cast<int64_t>(*size));
   }
   RMQ_REACHED("store: where a damaged queue ended is guessed");
+  return ReplaceByExpired(ctx, topic, queue_id, QueueOffset{end / int64_t{kUnitSize}});
+}
+
+// True: the queue stays.
+Result<bool> ConsumeQueueStore::ReplaceByExpired(Context& ctx, const std::string& topic,
+                                                 int32_t queue_id, QueueOffset end) {
   RMQ_TRY(RemoveFiles(ctx, topic, queue_id));
-  MakeExpired(FindOrMake(topic, queue_id), QueueOffset{end / int64_t{kUnitSize}});
+  MakeExpired(FindOrMake(topic, queue_id), end);
   return true;
 }
 

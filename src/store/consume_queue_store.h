@@ -58,6 +58,7 @@ class ConsumeQueueStore {
     // … and with `cut` erased by CutFiles: the files may hold anything behind the last unit.
     bool cut = false;
     const LogDamage* damage = nullptr;  // sets lost_until of the queues; null: none
+    bool clean_exit = false;            // for Clear: no unit is of a message that was cut off
   };
 
   ConsumeQueueStore(runtime::FileSystem& files, Options options)
@@ -294,7 +295,11 @@ class ConsumeQueueStore {
   Result<void> CutQueue(Context& ctx, const Uncut& uncut);
   Result<bool> LoadIfExpired(Context& ctx, const std::string& topic, int32_t queue_id,
                              const LoadLimits& limits, std::vector<QueueState>& others);
+  Result<QueueOffset> EndBehindDamage(Context& ctx, const std::string& topic, int32_t queue_id,
+                                      QueueOffset from, const LoadLimits& limits);
   Result<bool> EndWithLastFile(Context& ctx, const std::string& topic, int32_t queue_id);
+  Result<bool> ReplaceByExpired(Context& ctx, const std::string& topic, int32_t queue_id,
+                                QueueOffset end);
 
   runtime::FileSystem& files_;
   const Options options_;

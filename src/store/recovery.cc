@@ -597,7 +597,8 @@ Result<void> Recovery::RebuildQueues(Context& ctx, QueueReplay& replay) {
   state_.queues->Forget();
   RMQ_TRY(Truncation(state_).PromiseNoQueues(ctx));
   RMQ_TRY(const std::vector<QueueState> removed,
-          state_.queues->Clear(ctx, {.log_begin = begin, .end = end_, .cut = true}));
+          state_.queues->Clear(
+              ctx, {.log_begin = begin, .end = end_, .cut = true, .clean_exit = clean()}));
   RMQ_TRY(state_.queues->CutFiles(ctx));
   // What has stayed expired before anything that was deleted and is still in the log.
   for (const auto& [topic, places] : state_.deletions.positions()) {

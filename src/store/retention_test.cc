@@ -864,6 +864,35 @@ SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWithALargerFile) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-65, seed 54002728.
+SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWithARottenUnit) {
+  constexpr uint64_t kSignOfOffset = 0;
+  constexpr uint64_t kHighByteOfOffset = 4;
+  constexpr uint64_t kSignOfSize = 8;
+  const auto end_after_rot = [&](int unit, uint64_t byte, bool crashed) {
+    sim.EmptyDisk();
+    auto store = OpenStore(ctx, sim.runtime());
+    Fill(ctx, *store, 0, kMessages);
+    CleanSome(ctx, sim.disk(), *store);
+    store->Close(ctx).value();
+    if (crashed) sim.disk().WriteFile("store/abort", "");
+    const std::string file = FilesUnder(sim.disk(), "store/consumequeue/idle/").at(0);
+    sim.disk().RotBit(file, static_cast<uint64_t>(unit) * kUnitSize + byte, 7).value();
+    sim.disk().DropCache();
+    OpenStore(ctx, sim.runtime())->Close(ctx).value();
+    store = OpenStore(ctx, sim.runtime());
+    const QueueOffset end = store->Put(ctx, TestMessage("idle", 0, "late")).value().queue_offset;
+    store->Close(ctx).value();
+    return end.value;
+  };
+  for (const uint64_t byte : {kSignOfOffset, kHighByteOfOffset, kSignOfSize}) {
+    SCOPED_TRACE(byte);
+    EXPECT_EQ(end_after_rot(0, byte, /*crashed=*/true), kIdle);
+    EXPECT_EQ(end_after_rot(7, byte, /*crashed=*/true), kIdle);
+    EXPECT_EQ(end_after_rot(kIdle - 1, byte, /*crashed=*/false), kIdle);
+  }
+}
+
 // STORE-25: the disk has lost units that the search for the front comes by. They are not those of
 // messages that have expired.
 SIM_TEST(Retention, TakesNoMessagesFromAQueueThatHasLostUnits) {
