@@ -17,4 +17,4 @@ rmq_library(NAME ha
     roster.cc
     link_authenticator.cc
   DEPS rmq::raft rmq::store rmq::tls)
-rmq_test(NAME ha_test SRCS epochs_test.cc link_authenticator_test.cc DEPS rmq::ha rmq::sim)
+rmq_test(NAME ha_test SRCS epochs_test.cc link_authenticator_test.cc replicas_test.cc DEPS rmq::ha rmq::sim)

@@ -14,6 +14,30 @@ using store::Writing;
 constexpr seconds kReplicaTimeout{2};
 constexpr seconds kSilentReplicaAfter{4};
 
+namespace {
+
+// HA-1. A slave that restarts with another brokerId or address has another name, and its old
+// connection may still be open. False: `slave` is such an old connection.
+bool ReplaceOldConnections(std::map<std::string, Replicas::Replica>& table,
+                           const Replicas::Replica& slave) {
+  const auto has_its_address = [&](const Replicas::Replica& other) {
+    return other.member.address == slave.member.address && other.peer.ip == slave.peer.ip;
+  };
+  for (const auto& [name, other] : table) {
+    if (other.link == slave.link) return true;
+    if (other.link > slave.link && has_its_address(other)) return false;
+  }
+  // Another slave with the same brokerId comes back with its next report.
+  std::erase_if(table, [&](const auto& named) {
+    const Replicas::Replica& other = named.second;
+    return other.link < slave.link &&
+           (has_its_address(other) || other.member.id == slave.member.id);
+  });
+  return true;
+}
+
+}  // namespace
+
 void TransferRate::Record(Tick now, CommitLogOffset end) {
   if (since_.has_value()) {
     const int64_t passed_ms = (now - *since_) / milliseconds(1);
@@ -47,6 +71,7 @@ void Replicas::Close() {
 }
 
 void Replicas::Report(const std::string& name, const Replica& replica) {
+  if (!options_.dledger && !ReplaceOldConnections(replicas_, replica)) return;
   Replica& known = replicas_[name];
   if (known.link > replica.link) return;
   const TransferRate rate = known.rate;
