@@ -162,7 +162,7 @@ class Broker {
       }
       served = core_.metadata.Save(ctx);
     }
-    Result<void> closed = core_.store->Close(ctx);
+    Result<void> closed = CloseStore(ctx);
     watchers_.Close(ctx);
     if (!closed.has_value()) {
       core_.recovered_ends.DiskHasFailed(ctx, core_.runtime, core_.config.store_root);
@@ -189,6 +189,7 @@ class Broker {
                                        {.aborted = core_.store->was_aborted(),
                                         .sync_flush = core_.config.sync_flush(),
                                         .accepts_loss = core_.config.accept_data_loss}));
+    last_exit_is_noted_ = true;
     RMQ_TRY(core_.metadata.Load(ctx));
     // Only a leader knows what is committed (HA-9).
     if (core_.config.ha.dledger) core_.store->log().RequireQuorum();
@@ -225,6 +226,17 @@ class Broker {
     // HA-26: the readers of an earlier loss may come back at any member.
     const bool keeps_ends = core_.recovered_ends.has_known_loss();
     return core_.recovered_ends.LossIsKnown(ctx, core_.config.is_replica() && !keeps_ends);
+  }
+
+  // BROKER-55. Until RecoveredEnds has noted a crash, only the store's mark tells the next run of
+  // it.
+  Result<void> CloseStore(Context& ctx) {
+    if (last_exit_is_noted_ || !core_.store->was_aborted()) return core_.store->Close(ctx);
+    runtime::Cancellation at_once;
+    at_once.Cancel();
+    Context cancelled = ctx.WithCancellation(at_once);
+    static_cast<void>(core_.store->Close(cancelled));
+    return {};
   }
 
   // Until told to stop, or until the store has failed. The last session is left for Run.
@@ -297,6 +309,7 @@ class Broker {
   runtime::Cancellation store_failed_;
   runtime::Gate watchers_;
   std::optional<RoleSession> session_;  // The store answers into it until it is closed.
+  bool last_exit_is_noted_ = false;
   bool hears_arrivals_ = false;
   bool has_served_ = false;
 };

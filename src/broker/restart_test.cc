@@ -413,6 +413,28 @@ SIM_TEST(BrokerRestart, SendsReadersBackAfterARunThatCouldNotNoteTheEnds) {
   }
 }
 
+// BROKER-55, seed 58003656. Each disk operation of the first start after the power cut fails once.
+SIM_TEST(BrokerRestart, SendsReadersBackAfterAStartThatFailed) {
+  for (uint64_t nth = 1;; ++nth) {
+    SCOPED_TRACE(nth);
+    TestBroker broker(sim, fmt::format("broker-{}", nth));
+    TestClient client(ctx, sim);
+    ASSERT_NO_FATAL_FAILURE(CutThePowerAfterTen(ctx, broker, client));
+    const uint64_t before = broker.disk().operation_count();
+    broker.disk().FailNthOperation(nth);
+    const bool has_started = broker.StartAndWait(ctx, kNeverFlushes);
+    broker.disk().CancelPlannedFailures();
+    if (has_started) {
+      if (broker.disk().operation_count() - before < nth) break;
+      broker.Kill();
+    }
+    ASSERT_TRUE(broker.StartAndWait(ctx, kNeverFlushes));
+    for (int i = 5; i < 15; ++i) ASSERT_EQ(Send(client, broker, {.body = "new"}), i);
+    ASSERT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 10})), ResponseCode::kPullOffsetMoved);
+    broker.Kill();
+  }
+}
+
 // BROKER-55: later on, who asks beyond the recovered end is new and wants the newest alone.
 SIM_TEST(BrokerRestart, SendsNobodyBackTenMinutesLater) {
   TestBroker broker(sim);
