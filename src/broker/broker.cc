@@ -232,10 +232,7 @@ class Broker {
   // it.
   Result<void> CloseStore(Context& ctx) {
     if (last_exit_is_noted_ || !core_.store->was_aborted()) return core_.store->Close(ctx);
-    runtime::Cancellation at_once;
-    at_once.Cancel();
-    Context cancelled = ctx.WithCancellation(at_once);
-    static_cast<void>(core_.store->Close(cancelled));
+    core_.store->Abort(ctx);
     return {};
   }
 

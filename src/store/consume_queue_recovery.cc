@@ -178,7 +178,7 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
     RMQ_TRY(const Front front, FindFront(ctx, queue, limits.log_begin));
     queue->Expire(front.min, front.position);
     if (limits.damage != nullptr && !limits.damage->ranges().empty()) {
-      RMQ_TRY(FindLost(ctx, *directory, queue, files, *limits.damage));
+      RMQ_TRY(FindLost(ctx, *directory, queue, *limits.damage));
     }
     if (limits.cut) uncut_.push_back({topic, queue_id, queue, files});
     return {};
@@ -196,25 +196,37 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
   return {};
 }
 
-// The units behind the end are not believed; but those that point into lost parts of the log say
-// which offsets are taken (STORE-76).
-Result<void> ConsumeQueueStore::FindLost(Context& ctx, Directory& directory, const QueueRef& queue,
-                                         const std::vector<int64_t>& files,
-                                         const LogDamage& damage) {
-  std::vector<std::byte> raw(static_cast<size_t>(file_bytes()));
+// Visits what the files hold from `from` on, up to the first unit that is all zeros or until
+// `visit` returns false.
+Result<void> ConsumeQueueStore::VisitUnits(Context& ctx, Directory& directory, QueueOffset from,
+                                           const UnitVisitor& visit) {
+  std::array<std::byte, kBlockUnits * kUnitSize> block{};
+  RMQ_TRY(const std::vector<int64_t> files, FilesOf(ctx, directory));
   for (const int64_t number : files) {
-    if (FileBegin(number + 1) <= queue->max()) continue;
+    if (number < FileOf(from)) continue;
     RMQ_TRY(const auto file, directory.Open(ctx, FileName(number), OpenMode::kRead));
-    RMQ_TRY(ReadUnits(ctx, *file, 0, raw));
-    QueueOffset at = std::max(FileBegin(number), queue->max());
-    for (; at < FileBegin(number + 1); at = at + 1) {
-      const auto place = static_cast<size_t>(at - FileBegin(number)) * kUnitSize;
-      const ConsumeQueueUnit unit = DecodeUnit(raw.data() + place);
-      if (unit.offset.value < 0 || unit.size <= 0) return {};
-      if (!unit.hole() && damage.Find(unit.offset) != nullptr) queue->lost_until = at + 1;
+    const QueueOffset end = FileBegin(number + 1);
+    for (QueueOffset at = std::max(FileBegin(number), from); at < end;) {
+      const auto size = static_cast<size_t>(std::min(kBlockUnits, end - at)) * kUnitSize;
+      RMQ_TRY(ReadUnits(ctx, *file, at - FileBegin(number), std::span(block).first(size)));
+      for (size_t place = 0; place < size; place += kUnitSize, at = at + 1) {
+        const ConsumeQueueUnit unit = DecodeUnit(block.data() + place);
+        if (unit == ConsumeQueueUnit{} || !visit(at, unit)) return {};
+      }
     }
   }
   return {};
+}
+
+// The units behind the end are not believed; but those that point into lost parts of the log say
+// which offsets are taken (STORE-76).
+Result<void> ConsumeQueueStore::FindLost(Context& ctx, Directory& directory, const QueueRef& queue,
+                                         const LogDamage& damage) {
+  return VisitUnits(ctx, directory, queue->max(), [&](QueueOffset at, const auto& unit) {
+    if (unit.offset.value < 0 || unit.size <= 0) return false;
+    if (!unit.hole() && damage.Find(unit.offset) != nullptr) queue->lost_until = at + 1;
+    return true;
+  });
 }
 
 // Older files are full.
@@ -410,10 +422,11 @@ Result<void> ConsumeQueueStore::CutQueue(Context& ctx, const Uncut& uncut) {
 
 // --- rebuilding ---
 
-Result<std::vector<QueueState>> ConsumeQueueStore::Clear(Context& ctx, const LoadLimits& limits) {
+Result<std::vector<QueueState>> ConsumeQueueStore::LoadExpired(Context& ctx,
+                                                               const LoadLimits& limits) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   Forget();
-  std::vector<QueueState> removed;
+  std::vector<QueueState> others;
   RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, options_.path, /*create=*/true));
   RMQ_TRY(const auto entries, directory->List(ctx));
   for (const DirectoryEntry& topic : entries) {
@@ -423,94 +436,79 @@ Result<std::vector<QueueState>> ConsumeQueueStore::Clear(Context& ctx, const Loa
     for (const DirectoryEntry& id : ids) {
       const std::optional<int32_t> queue_id = ParseQueueId(id.name);
       if (!id.is_directory || !queue_id.has_value()) continue;
-      RMQ_TRY(const bool stays, LoadIfExpired(ctx, topic.name, *queue_id, limits, removed));
-      if (!stays) RMQ_TRY(RemoveFiles(ctx, topic.name, *queue_id));
+      const size_t uncut_count = uncut_.size();
+      RMQ_TRY(QueueState state, LoadState(ctx, topic.name, *queue_id, limits));
+      const QueueRef queue = Find(topic.name, *queue_id);
+      if (queue != nullptr && queue->expired() && queue->max() == state.max) continue;
+      if (queue != nullptr) ForgetQueue(queue);
+      uncut_.resize(uncut_count);
+      others.push_back(std::move(state));
     }
   }
-  return removed;
+  return others;
 }
 
-// Whether the files say that the queue has had messages and has none any more. Adds its state to
-// `others` if they say that it still has some.
-Result<bool> ConsumeQueueStore::LoadIfExpired(Context& ctx, const std::string& topic,
-                                              int32_t queue_id, const LoadLimits& limits,
-                                              std::vector<QueueState>& others) {
-  const auto uncut = static_cast<ptrdiff_t>(uncut_.size());
+// Loads a queue as far as its files allow, and returns what they say (STORE-65).
+Result<QueueState> ConsumeQueueStore::LoadState(Context& ctx, const std::string& topic,
+                                                int32_t queue_id, const LoadLimits& limits) {
   const Result<void> loaded = LoadQueue(ctx, topic, queue_id, limits);
   const QueueRef queue = Find(topic, queue_id);
-  const QueueOffset max = queue == nullptr ? QueueOffset{} : queue->max();
-  // With log_begin 0 the log has all its messages.
-  const bool has_expiry = limits.log_begin.value > 0;
-  Result<QueueOffset> end = max;
-  if (!loaded.has_value()) {
-    end = Fail(loaded.error());
-  } else if (has_expiry && (queue == nullptr || queue->expired())) {
-    end = EndBehindDamage(ctx, topic, queue_id, max, limits);
-  }
-  const bool is_intact = end.has_value() && *end == max;
-  if (is_intact && queue != nullptr && queue->expired()) return true;
-  if (queue != nullptr) {
-    if (is_intact) others.push_back(StateOf(*queue));
-    ForgetQueue(queue);
-  }
-  uncut_.erase(uncut_.begin() + uncut, uncut_.end());
-  if (is_intact || !has_expiry) return false;
-  if (end.has_value()) return ReplaceByExpired(ctx, topic, queue_id, *end);
-  if (!IsDamage(end.error())) return Fail(end.error());
-  return EndWithLastFile(ctx, topic, queue_id);
-}
+  QueueState damaged;
+  damaged.topic = topic;
+  damaged.queue_id = queue_id;
+  const QueueState state = loaded.has_value() && queue != nullptr ? StateOf(*queue) : damaged;
+  // If nothing has expired, the log says where each queue ends.
+  if (limits.log_begin.value == 0) return state;
 
-// STORE-65. Loading has stopped at `from`, where a damaged unit may hide later ones. After a crash
-// only units in front of the log count: the others may be of messages that were cut off.
-Result<QueueOffset> ConsumeQueueStore::EndBehindDamage(Context& ctx, const std::string& topic,
-                                                       int32_t queue_id, QueueOffset from,
-                                                       const LoadLimits& limits) {
   const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
   RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, path, /*create=*/false));
-  RMQ_TRY(const std::vector<int64_t> files, FilesOf(ctx, *directory));
-  QueueOffset end = from;
-  for (const int64_t number : files) {
-    if (number < FileOf(from)) continue;
-    RMQ_TRY(const auto file, directory->Open(ctx, FileName(number), OpenMode::kRead));
-    const QueueOffset begin = FileBegin(number);
-    for (QueueOffset at = std::max(begin, from); at < FileBegin(number + 1); at = at + 1) {
-      RMQ_TRY(const ConsumeQueueUnit unit, ReadUnit(ctx, *file, at - begin));
-      if (unit.size == 0) return end;
-      const bool counts = unit.hole() ? at == end : unit.offset < limits.log_begin;
-      if (counts || limits.clean_exit) end = at + 1;
-    }
+  Result<QueueOffset> end = state.max;
+  if (!loaded.has_value()) {
+    end = Fail(loaded.error());
+  } else if (state.min == state.max) {
+    end = EndBehindDamage(ctx, *directory, state.max, limits);
   }
+  if (!end.has_value() && IsDamage(end.error())) end = EndOfLastFile(ctx, *directory);
+  RMQ_TRY(damaged.max, end);
+  return damaged.max == state.max ? state : damaged;
+}
+
+// Loading has stopped at `from`, where a damaged unit may hide later ones. If the log was cut, only
+// units in front of it count: the others may be of messages that were cut off.
+Result<QueueOffset> ConsumeQueueStore::EndBehindDamage(Context& ctx, Directory& directory,
+                                                       QueueOffset from, const LoadLimits& limits) {
+  QueueOffset end = from;
+  RMQ_TRY(VisitUnits(ctx, directory, from, [&](QueueOffset at, const ConsumeQueueUnit& unit) {
+    const bool counts = unit.hole() ? at == end : unit.offset < limits.log_begin;
+    if (counts || !limits.log_was_cut) end = at + 1;
+    return true;
+  }));
   return end;
 }
 
-// Where a damaged queue ended is lost, but that was not behind its last file. False: it has none.
-Result<bool> ConsumeQueueStore::EndWithLastFile(Context& ctx, const std::string& topic,
-                                                int32_t queue_id) {
-  const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
-  RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, path, /*create=*/false));
-  RMQ_TRY(const auto entries, directory->List(ctx));
+// Where a damaged queue ended is lost, but that was not behind its last file. 0: it has none.
+Result<QueueOffset> ConsumeQueueStore::EndOfLastFile(Context& ctx, Directory& directory) {
+  RMQ_TRY(const auto entries, directory.List(ctx));
   std::optional<int64_t> last;
   for (const DirectoryEntry& entry : entries) {
     if (const auto begin = ParseOffsetFileName(entry.name); begin.has_value()) last = begin;
   }
-  if (!last.has_value()) return false;
+  if (!last.has_value()) return QueueOffset{};
   // It may be larger than files are now.
   int64_t end = (*last / file_bytes() + 1) * file_bytes();
-  const auto file = directory->Open(ctx, fmt::format("{:020}", *last), OpenMode::kReadWrite);
+  const auto file = directory.Open(ctx, fmt::format("{:020}", *last), OpenMode::kReadWrite);
   if (const auto size = file.has_value() ? (*file)->Size(ctx) : Result<uint64_t>(0);
       size.has_value()) {
     end = std::max(end, *last + static_cast<int64_t>(*size));
   }
   RMQ_REACHED("store: where a damaged queue ended is guessed");
-  return ReplaceByExpired(ctx, topic, queue_id, QueueOffset{end / int64_t{kUnitSize}});
+  return QueueOffset{end / int64_t{kUnitSize}};
 }
 
-// True: the queue stays.
-Result<bool> ConsumeQueueStore::ReplaceByExpired(Context& ctx, const std::string& topic,
-                                                 int32_t queue_id, QueueOffset end) {
-  RMQ_TRY(RemoveFiles(ctx, topic, queue_id));
-  MakeExpired(FindOrMake(topic, queue_id), end);
-  return true;
+Result<void> ConsumeQueueStore::RemoveFilesOf(Context& ctx, const std::vector<QueueState>& others) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  for (const QueueState& other : others) RMQ_TRY(RemoveFiles(ctx, other.topic, other.queue_id));
+  return {};
 }
 
 Result<void> ConsumeQueueStore::CutQueueTo(Context& ctx, const QueueRef& queue, QueueOffset end) {

@@ -157,11 +157,10 @@ Result<std::shared_ptr<File>> ConsumeQueueStore::OpenToRead(Context& ctx, const 
 // --- removing ---
 
 Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic,
-                                            const std::function<bool()>& confirm,
                                             UniqueFunction<Result<void>(Context&)> forgotten) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   const auto found = topics_.find(topic);
-  if (found == topics_.end() || !confirm()) return {};
+  if (found == topics_.end()) return {};
   const std::unique_ptr<Topic> removed = std::move(found->second);
   by_name_.erase(*removed->name);
   topics_.erase(found);

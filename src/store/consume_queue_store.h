@@ -58,7 +58,7 @@ class ConsumeQueueStore {
     // … and with `cut` erased by CutFiles: the files may hold anything behind the last unit.
     bool cut = false;
     const LogDamage* damage = nullptr;  // sets lost_until of the queues; null: none
-    bool clean_exit = false;            // for Clear: no unit is of a message that was cut off
+    bool log_was_cut = false;           // for LoadExpired: units behind `end` are no damage
   };
 
   ConsumeQueueStore(runtime::FileSystem& files, Options options)
@@ -81,10 +81,12 @@ class ConsumeQueueStore {
 
   // Forgets all queues. Their files stay.
   void Forget();
-  // Forgets all queues and removes their files, durably, but for those whose messages have all
-  // expired: nothing else says where they end. Returns what the files said of the queues that it
-  // has removed. CutFiles has to follow.
-  Result<std::vector<QueueState>> Clear(Context& ctx, const LoadLimits& limits);
+  // The first step of a rebuild. Forgets all queues, and loads those whose messages have all
+  // expired and whose files are intact. Returns what the files say of the others; of a damaged one
+  // only `max`. Changes no file.
+  Result<std::vector<QueueState>> LoadExpired(Context& ctx, const LoadLimits& limits);
+  // The second step: removes the files of the `others`, durably. CutFiles has to follow.
+  Result<void> RemoveFilesOf(Context& ctx, const std::vector<QueueState>& others);
 
   // Null if there is none.
   QueueRef Find(std::string_view topic, int32_t queue_id) const;
@@ -161,10 +163,9 @@ class ConsumeQueueStore {
   // Removes them, the oldest first, durably.
   Result<void> RemoveExpired(Context& ctx, const QueueRef& queue);
 
-  // If `confirm` says so, forgets the queues of a topic in the same step, calls `forgotten`, and
-  // removes their files, durably. Returns the first failure.
+  // Forgets the queues of a topic, calls `forgotten`, and removes their files, durably. Returns the
+  // first failure.
   Result<void> RemoveTopic(Context& ctx, std::string_view topic,
-                           const std::function<bool()>& confirm,
                            UniqueFunction<Result<void>(Context&)> forgotten);
   // Removes one queue in the same way, unless something has come into it. `forgotten` is called in
   // the step in which it is forgotten.
@@ -284,8 +285,11 @@ class ConsumeQueueStore {
   Result<void> LoadQueue(Context& ctx, const std::string& topic, int32_t queue_id,
                          const LoadLimits& limits);
   Result<std::vector<int64_t>> FilesOf(Context& ctx, runtime::Directory& directory);
+  using UnitVisitor = std::function<bool(QueueOffset at, const ConsumeQueueUnit& unit)>;
+  Result<void> VisitUnits(Context& ctx, runtime::Directory& directory, QueueOffset from,
+                          const UnitVisitor& visit);
   Result<void> FindLost(Context& ctx, runtime::Directory& directory, const QueueRef& queue,
-                        const std::vector<int64_t>& files, const LogDamage& damage);
+                        const LogDamage& damage);
   Result<void> CheckOlderFile(Context& ctx, runtime::Directory& directory, int64_t number,
                               CommitLogOffset end);
   Result<int64_t> CountUnits(Context& ctx, runtime::File& file, CommitLogOffset end);
@@ -293,13 +297,11 @@ class ConsumeQueueStore {
   Result<void> TruncateQueue(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   Result<QueueOffset> FindCut(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   Result<void> CutQueue(Context& ctx, const Uncut& uncut);
-  Result<bool> LoadIfExpired(Context& ctx, const std::string& topic, int32_t queue_id,
-                             const LoadLimits& limits, std::vector<QueueState>& others);
-  Result<QueueOffset> EndBehindDamage(Context& ctx, const std::string& topic, int32_t queue_id,
-                                      QueueOffset from, const LoadLimits& limits);
-  Result<bool> EndWithLastFile(Context& ctx, const std::string& topic, int32_t queue_id);
-  Result<bool> ReplaceByExpired(Context& ctx, const std::string& topic, int32_t queue_id,
-                                QueueOffset end);
+  Result<QueueState> LoadState(Context& ctx, const std::string& topic, int32_t queue_id,
+                               const LoadLimits& limits);
+  Result<QueueOffset> EndBehindDamage(Context& ctx, runtime::Directory& directory, QueueOffset from,
+                                      const LoadLimits& limits);
+  Result<QueueOffset> EndOfLastFile(Context& ctx, runtime::Directory& directory);
 
   runtime::FileSystem& files_;
   const Options options_;

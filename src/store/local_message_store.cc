@@ -125,10 +125,19 @@ Result<void> LocalMessageStore::MarkRunning(Context& ctx) {
 }
 
 Result<void> LocalMessageStore::Close(Context& ctx) {
+  return Shut(ctx, /*clean_exit=*/true);
+}
+
+void LocalMessageStore::Abort(Context& ctx) {
+  static_cast<void>(Shut(ctx, /*clean_exit=*/false));
+}
+
+Result<void> LocalMessageStore::Shut(Context& ctx, bool clean_exit) {
   if (closed_) return {};
   closed_ = true;
   upkeep_gate_.Close(ctx);
-  const Result<void> result = CloseCleanly(ctx);
+  Result<void> result = appender_.Drain(ctx);
+  if (result.has_value() && clean_exit) result = MarkCleanExit(ctx);
   gate_.Close(ctx);
   lock_.reset();
   return result;
@@ -139,8 +148,7 @@ Result<void> LocalMessageStore::WaitForFailure(Context& ctx) {
   return {};
 }
 
-Result<void> LocalMessageStore::CloseCleanly(Context& ctx) {
-  RMQ_TRY(appender_.Drain(ctx));
+Result<void> LocalMessageStore::MarkCleanExit(Context& ctx) {
   // What it does not get done now it does after the next start.
   if (state_.index != nullptr) {
     Context patient = ctx.WithTimeout(kMostIndexingAtTheEnd);
@@ -307,8 +315,7 @@ Result<QueueOffset> LocalMessageStore::OffsetByTime(Context& ctx, std::string_vi
 // --- the rest ---
 
 // STORE-27.
-Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic,
-                                            const Confirmation& confirm) {
+Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic) {
   RMQ_TRY(state_.CheckUsable());
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   RMQ_SOMETIMES("store: a topic is deleted that has no queues",
@@ -320,12 +327,12 @@ Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic
     const CommitLogOffset needed =
         is_replica ? state_.positions.written() : state_.log->min_offset();
     const bool is_noted = state_.deletions.Find(topic).value_or(CommitLogOffset{}) >= needed;
-    if (!is_noted && confirm()) return NoteDeletion(ctx, topic);
+    if (!is_noted) return NoteDeletion(ctx, topic);
     return state_.deletions.Save(ctx, *state_.directory);  // An earlier attempt may have failed.
   }
   RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->RemoveTopic(
-      ctx, topic, confirm, [&](Context& own) { return NoteDeletion(own, topic); })));
+      ctx, topic, [&](Context& own) { return NoteDeletion(own, topic); })));
   return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
 }
 

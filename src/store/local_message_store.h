@@ -31,6 +31,7 @@ class LocalMessageStore final : public MessageStore {
   Result<void> Start(Context& ctx);
 
   Result<void> Close(Context& ctx) override;
+  void Abort(Context& ctx) override;
   Result<PutResult> Put(Context& ctx, MessageToStore message) override;
   void PutAsync(MessageToStore message, PutCallback done) override;
   void GuardTopics(TopicGuard guard) override { state_.topic_guard = std::move(guard); }
@@ -73,9 +74,7 @@ class LocalMessageStore final : public MessageStore {
     state_.oldest_needed = std::move(oldest);
   }
   void DeleteExpired() override { retention_.DeleteExpired(); }
-  using MessageStore::DeleteTopic;
-  Result<void> DeleteTopic(Context& ctx, std::string_view topic,
-                           const Confirmation& confirm) override;
+  Result<void> DeleteTopic(Context& ctx, std::string_view topic) override;
   Result<int> CleanExpiredQueues(Context& ctx, const QueuePredicate& in_use,
                                  const QueueCallback& forgotten) override;
   std::vector<std::string> Topics() const override { return state_.queues->Topics(); }
@@ -93,7 +92,8 @@ class LocalMessageStore final : public MessageStore {
   Result<void> OpenDirectory(Context& ctx);
   Result<void> CheckNotes(Context& ctx);
   Result<void> MarkRunning(Context& ctx);
-  Result<void> CloseCleanly(Context& ctx);
+  Result<void> Shut(Context& ctx, bool clean_exit);
+  Result<void> MarkCleanExit(Context& ctx);
   Result<void> TruncateHeld(Context& ctx, CommitLogOffset end);
   Result<void> NoteDeletion(Context& ctx, std::string_view topic);
   Result<GetResult> Counted(const GetRequest& request, Result<GetResult> result);

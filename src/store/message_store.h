@@ -253,6 +253,8 @@ class MessageStore {
   // clean exit. Puts fail from now on. Fails if that did not work out, for instance because `ctx`
   // was cancelled: then the store is closed anyway, and the next start recovers it.
   virtual Result<void> Close(Context& ctx) = 0;
+  // Closes without the mark of a clean exit: the next start recovers the store as after a kill.
+  virtual void Abort(Context& ctx) = 0;
 
   // --- writing ---
   // Appends and waits for the promise of the flush mode. Cancelled or expired: the
@@ -331,14 +333,8 @@ class MessageStore {
   virtual void DeleteExpired() = 0;
 
   // Forgets the queues of a topic; its messages stay in the log until they expire. A later message
-  // of the topic starts with queue offset 0. `confirm` is asked in the very step in which they are
-  // forgotten: false keeps them, and what is known of them elsewhere can go at the same time.
-  using Confirmation = std::function<bool()>;
-  virtual Result<void> DeleteTopic(Context& ctx, std::string_view topic,
-                                   const Confirmation& confirm) = 0;
-  Result<void> DeleteTopic(Context& ctx, std::string_view topic) {
-    return DeleteTopic(ctx, topic, [] { return true; });
-  }
+  // of the topic starts with queue offset 0.
+  virtual Result<void> DeleteTopic(Context& ctx, std::string_view topic) = 0;
   // Forgets the queues whose messages have all expired and that are not `in_use`, in the same way;
   // `forgotten` is called in the step in which one is. Returns how many.
   using QueuePredicate = std::function<bool(std::string_view topic, int32_t queue_id)>;

@@ -564,15 +564,6 @@ SIM_TEST(MessageStore, KeepsPreparedMessagesOutOfTheQueues) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
-// STORE-27: it is in use again by the time its turn comes.
-SIM_TEST(MessageStore, DeletesNoTopicThatItsCallerKeeps) {
-  auto store = OpenStore(ctx, sim.runtime());
-  store->Put(ctx, TestMessage("a", 0, "x")).value();
-  EXPECT_TRUE(store->DeleteTopic(ctx, "a", [] { return false; }).has_value());
-  EXPECT_THAT(BodiesOf(ctx, *store, "a", 0), ElementsAre("x"));
-  EXPECT_TRUE(store->Close(ctx).has_value());
-}
-
 // STORE-27.
 SIM_TEST(MessageStore, StartsADeletedTopicOver) {
   auto store = OpenStore(ctx, sim.runtime());

@@ -224,27 +224,22 @@ bool QueueReplay::NoteWrongOffset(const wire::StoredMessage& message) {
   return true;
 }
 
-void QueueReplay::SkipLostOffsets() {
+void QueueReplay::SkipLostOffsets(const std::vector<QueueState>& former) {
+  const bool has_expiry = state_.log->min_offset().value > 0;
+  for (const QueueState& state : former) {
+    const ConsumeQueueStore::QueueRef queue = state_.queues->Find(state.topic, state.queue_id);
+    const CommitLogOffset last = queue == nullptr ? CommitLogOffset{} : queue->last_offset();
+    // Then it has had only holes behind that message.
+    const bool has_last_message = last == state.last_offset;
+    const bool last_message_is_lost = state_.damage.Find(state.last_offset + -1) != nullptr;
+    const bool all_have_expired = has_expiry && last <= state_.log->min_offset();
+    if (has_last_message || last_message_is_lost || all_have_expired) EndWhereItDid(state);
+  }
   for (const std::string& topic : state_.queues->Topics()) {
     for (const auto& queue : state_.queues->QueuesOf(topic)) {
       FillWithHoles(queue, queue->lost_until);
     }
   }
-}
-
-void QueueReplay::SkipLostOffsets(const std::vector<QueueState>& removed) {
-  for (const QueueState& state : removed) {
-    const ConsumeQueueStore::QueueRef queue = state_.queues->Find(state.topic, state.queue_id);
-    // If the last message is still there, what the files had behind it are holes.
-    const CommitLogOffset last = queue == nullptr ? CommitLogOffset{} : queue->last_offset();
-    if (last == state.last_offset || state_.damage.Find(state.last_offset + -1) != nullptr) {
-      EndWhereItDid(state);
-    }
-  }
-}
-
-void QueueReplay::SkipUnwrittenOffsets(const std::vector<QueueState>& unwritten) {
-  for (const QueueState& state : unwritten) EndWhereItDid(state);
 }
 
 // Of a queue whose messages have all expired or are lost, nothing else says where it ended.

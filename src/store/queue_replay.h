@@ -5,7 +5,7 @@
 // and for offsets that can't be right (STORE-65, STORE-67, STORE-76).
 //
 // Recovery makes one as soon as the log has its end for good. It calls From, or All, or All after
-// From has said that it takes more; then the two that skip offsets. Nobody else uses the store
+// From has said that it takes more; then SkipLostOffsets. Nobody else uses the store
 // meanwhile. A replica makes one for a single topic (ReplicatedLog::MatchDeletions).
 #pragma once
 
@@ -43,12 +43,9 @@ class QueueReplay {
   // their messages have expired.
   Result<void> All(Context& ctx);
 
-  // Of messages that are lost at the end of their queue (STORE-76).
-  void SkipLostOffsets();
-  // The same after All, for queues whose files were removed: `removed` is what these have said.
-  void SkipLostOffsets(const std::vector<QueueState>& removed);
-  // Of messages in `unwritten`, the queues that the last run could not write (STORE-94).
-  void SkipUnwrittenOffsets(const std::vector<QueueState>& unwritten);
+  // Skips the offsets of messages that have expired or are lost at the end of their queue
+  // (STORE-76). `former` is what was known of the queues that are rebuilt.
+  void SkipLostOffsets(const std::vector<QueueState>& former);
 
  private:
   Result<bool> Add(Context& ctx, const wire::StoredMessage& message, bool from_the_begin);

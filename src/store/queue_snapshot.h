@@ -4,8 +4,8 @@
 // It is only believed beside the checkpoint that it was made for; whoever finds that it was wrong
 // removes it, and the next start looks at the files.
 //
-// The file `unwrittenqueues` has the same format: the queues of which a checkpoint promises
-// nothing, since their files can't be written (STORE-94).
+// The file `unwrittenqueues` has the same format: the queues whose files don't say where they end,
+// since these can't be written (STORE-94) or are being rebuilt (STORE-65).
 #pragma once
 
 #include <cstdint>

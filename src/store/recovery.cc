@@ -54,8 +54,7 @@ Result<void> Recovery::Run(Context& ctx) {
     RMQ_TRY(replayed, replay.From(ctx, std::min(start, end_)));
   }
   if (!replayed) RMQ_TRY(RebuildQueues(ctx, replay));
-  replay.SkipLostOffsets();
-  replay.SkipUnwrittenOffsets(unwritten_);
+  replay.SkipLostOffsets(unwritten_);
   RMQ_TRY(state_.queues->Expire(ctx, state_.log->min_offset()));
 
   RMQ_TRY(state_.queues->WriteBack(ctx, {.log_synced = end_, .hot_begin = end_}));
@@ -351,7 +350,7 @@ Result<bool> Recovery::LoadFromSnapshotOrFiles(Context& ctx, CommitLogOffset sta
   state_.queues->Forget();
   if (!unwritten_.empty()) {
     RMQ_LOG(state_.runtime.log(), kWarn, "store",
-            "rebuilding all queues: {} could not be written, one is {}/{}", unwritten_.size(),
+            "rebuilding all queues: {} were not written, one is {}/{}", unwritten_.size(),
             unwritten_[0].topic, unwritten_[0].queue_id);
     return false;
   }
@@ -596,9 +595,13 @@ Result<void> Recovery::RebuildQueues(Context& ctx, QueueReplay& replay) {
   const CommitLogOffset begin = state_.log->min_offset();
   state_.queues->Forget();
   RMQ_TRY(Truncation(state_).PromiseNoQueues(ctx));
-  RMQ_TRY(const std::vector<QueueState> removed,
-          state_.queues->Clear(
-              ctx, {.log_begin = begin, .end = end_, .cut = true, .clean_exit = clean()}));
+  // Our units are written after their messages are synced (STORE-33). Java's are not.
+  const bool log_was_cut = damaged_ || (was_aborted_ && java_has_run());
+  RMQ_TRY(const std::vector<QueueState> others,
+          state_.queues->LoadExpired(
+              ctx, {.log_begin = begin, .end = end_, .cut = true, .log_was_cut = log_was_cut}));
+  RMQ_TRY(NoteAsUnwritten(ctx, others));
+  RMQ_TRY(state_.queues->RemoveFilesOf(ctx, others));
   RMQ_TRY(state_.queues->CutFiles(ctx));
   // What has stayed expired before anything that was deleted and is still in the log.
   for (const auto& [topic, places] : state_.deletions.positions()) {
@@ -606,9 +609,23 @@ Result<void> Recovery::RebuildQueues(Context& ctx, QueueReplay& replay) {
       RMQ_TRY(state_.queues->RemoveQueue(ctx, queue, /*forgotten=*/[] {}));
     }
   }
-  RMQ_TRY(replay.All(ctx));
-  replay.SkipLostOffsets(removed);
-  return {};
+  return replay.All(ctx);
+}
+
+// STORE-65. The files of `queues` are about to go, and may be all that says where these end. The
+// checkpoint that ends the start removes the note.
+Result<void> Recovery::NoteAsUnwritten(Context& ctx, const std::vector<QueueState>& queues) {
+  const size_t noted = unwritten_.size();
+  for (const QueueState& queue : queues) {
+    if (queue.max.value > 0) unwritten_.push_back(queue);
+  }
+  if (unwritten_.size() == noted) return {};
+  const Result<void> written = WriteQueueSnapshot(
+      ctx, directory_, kUnwrittenQueues,
+      {.position = end_, .log_begin = state_.log->min_offset(), .queues = unwritten_});
+  // A full disk needs a store that makes space.
+  if (!written.has_value() && written.error().code() == ErrorCode::kNoSpace) return {};
+  return written;
 }
 
 Result<void> Recovery::RecoverIndex(Context& ctx) {

@@ -82,6 +82,7 @@ class Recovery {
   Result<void> Settle(Context& ctx, CommitLogOffset queues_end);
   CommitLogOffset DurableUntil() const;
   Result<void> RebuildQueues(Context& ctx, QueueReplay& replay);
+  Result<void> NoteAsUnwritten(Context& ctx, const std::vector<QueueState>& queues);
   Result<void> RecoverIndex(Context& ctx);
 
   StoreState& state_;
@@ -90,7 +91,7 @@ class Recovery {
   const bool was_aborted_;
   bool damaged_ = false;               // bytes are given up that were promised
   bool restored_ = false;              // the queues are those of the snapshot
-  std::vector<QueueState> unwritten_;  // queues that the last run could not write
+  std::vector<QueueState> unwritten_;  // queues whose files do not say where they end
   CommitLogOffset end_;
   WallTime last_time_;
   std::string end_reason_;

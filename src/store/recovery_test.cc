@@ -1135,10 +1135,16 @@ SIM_TEST(Recovery, HasNoSnapshotOfATopicThatIsBeingDeleted) {
   options.queue_snapshot_from = 1;
   auto store = OpenStore(ctx, sim.runtime(), options);
   for (const auto* topic : {"A", "B", "C"}) store->Put(ctx, TestMessage(topic, 0, "x")).value();
+  ASSERT_TRUE(store->Close(ctx).has_value());
+  store = OpenStore(ctx, sim.runtime(), options);
+  bool had_snapshot = false;
   for (const auto* topic : {"A", "B"}) {
-    const auto without_snapshot = [&] { return !sim.disk().HasFile("store/queuesnapshot"); };
-    ASSERT_TRUE(store->DeleteTopic(ctx, topic, without_snapshot).has_value());
-    EXPECT_EQ(store->MaxOffset(topic, 0), std::nullopt);
+    had_snapshot = true;
+    sim.disk().WatchRemovals(fmt::format("store/consumequeue/{}/0", topic), [&](std::string_view) {
+      had_snapshot = sim.disk().HasFile("store/queuesnapshot");
+    });
+    ASSERT_TRUE(store->DeleteTopic(ctx, topic).has_value());
+    EXPECT_FALSE(had_snapshot);
     EXPECT_TRUE(sim.disk().HasFile("store/queuesnapshot"));
   }
   EXPECT_TRUE(store->Close(ctx).has_value());
@@ -1422,10 +1428,15 @@ SIM_TEST(Recovery, FindsNothingOfATopicWhoseDeletionWasCancelled) {
   store = OpenStore(ctx, sim.runtime());
   runtime::Cancellation stop;
   Context stopped = ctx.WithCancellation(stop);
-  static_cast<void>(store->DeleteTopic(stopped, "T", [&] {
+  runtime::Gate gate;
+  ctx.executor().Spawn(gate, "cancel", [&](Context& own) {
+    while (store->MaxOffset("T", 0).has_value()) {
+      if (!own.SleepFor(microseconds(1)).has_value()) return;
+    }
     stop.Cancel();
-    return true;
-  }));
+  });
+  EXPECT_FALSE(store->DeleteTopic(stopped, "T").has_value());
+  gate.Close(ctx);
   EXPECT_TRUE(store->Close(ctx).has_value());
   EXPECT_THAT(sim.disk().ListFiles(), testing::Each(testing::Not(testing::HasSubstr("/T/"))));
   EXPECT_THAT(sim.disk().ListFiles(), testing::Contains("store/deletions"));

@@ -218,8 +218,7 @@ Result<void> ReplicatedLog::RestoreTopic(Context& ctx, const std::string& topic,
   state_.deletions.UndoAfter(topic, std::max(deleted_before, their_begin));
   if (deleted_before > begin()) state_.deletions.Add(topic, deleted_before);
   RMQ_TRY(state_.deletions.Save(ctx, *state_.directory));
-  RMQ_TRY(state_.queues->RemoveTopic(
-      ctx, topic, [] { return true; }, [](Context&) { return Result<void>(); }));
+  RMQ_TRY(state_.queues->RemoveTopic(ctx, topic, [](Context&) { return Result<void>(); }));
   QueueReplay replay(state_, {.end = state_.positions.readable(),
                               .scan = {.detect_lost_sectors = false, .damage = &state_.damage},
                               .only_topic = topic});

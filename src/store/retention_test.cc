@@ -890,7 +890,63 @@ SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWithARottenUnit) {
     EXPECT_EQ(end_after_rot(0, byte, /*crashed=*/true), kIdle);
     EXPECT_EQ(end_after_rot(7, byte, /*crashed=*/true), kIdle);
     EXPECT_EQ(end_after_rot(kIdle - 1, byte, /*crashed=*/false), kIdle);
+    EXPECT_EQ(end_after_rot(kIdle - 1, byte, /*crashed=*/true), kIdle);
   }
+}
+
+// Leaves a closed store in which the queue `idle` has expired. Its unit `at` is changed by
+// `damage`. The next start rebuilds the queues, since one of T has lost its files.
+void LeaveDamagedUnit(Context& ctx, sim::Simulation& sim, size_t at,
+                      const std::function<void(ConsumeQueueUnit&, const StoreStats&)>& damage) {
+  auto store = OpenStore(ctx, sim.runtime());
+  Fill(ctx, *store, 0, kMessages);
+  CleanSome(ctx, sim.disk(), *store);
+  const StoreStats stats = store->Stats();
+  store->Close(ctx).value();
+  const std::string file = FilesUnder(sim.disk(), "store/consumequeue/idle/").at(0);
+  std::string units = sim.disk().ReadFile(file).value();
+  std::byte* raw = std::as_writable_bytes(std::span(units)).subspan(at * kUnitSize).data();
+  ConsumeQueueUnit unit = DecodeUnit(raw);
+  damage(unit, stats);
+  EncodeUnit(unit, raw);
+  sim.disk().WriteFile(file, units);
+  for (const std::string& lost : FilesUnder(sim.disk(), "store/consumequeue/T/0/")) {
+    sim.disk().RemoveFile(lost).value();
+  }
+}
+
+int64_t NextOffsetOfIdle(Context& ctx, sim::Simulation& sim) {
+  const auto store = OpenStore(ctx, sim.runtime());
+  const QueueOffset next = store->Put(ctx, TestMessage("idle", 0, "late")).value().queue_offset;
+  store->Close(ctx).value();
+  return next.value;
+}
+
+// STORE-65: the queue seems to have a message.
+SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWhoseLastUnitPointsIntoTheLog) {
+  LeaveDamagedUnit(ctx, sim, kIdle - 1, [](ConsumeQueueUnit& unit, const StoreStats& stats) {
+    unit.offset = stats.min_offset;
+  });
+  EXPECT_EQ(NextOffsetOfIdle(ctx, sim), kIdle);
+}
+
+// STORE-65: one bit is enough if the size was a power of two.
+SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWithAUnitOfSizeZero) {
+  LeaveDamagedUnit(ctx, sim, 7, [](ConsumeQueueUnit& unit, const StoreStats&) { unit.size = 0; });
+  EXPECT_EQ(NextOffsetOfIdle(ctx, sim), kIdle);
+}
+
+// STORE-65: each disk operation of the rebuild fails once.
+SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWhoseRebuildWasInterrupted) {
+  LeaveDamagedUnit(ctx, sim, kIdle - 1, [](ConsumeQueueUnit& unit, const StoreStats& stats) {
+    unit.offset = stats.min_offset;
+  });
+  FailOperationsOfOpen(ctx, sim, 1, [&](uint64_t nth, const auto& opened) {
+    if (opened.has_value()) static_cast<void>((*opened)->Close(ctx));
+    EXPECT_GE(NextOffsetOfIdle(ctx, sim), kIdle) << "operation " << nth;
+    EXPECT_FALSE(sim.disk().HasFile("store/unwrittenqueues"));
+    return !testing::Test::HasFailure();
+  });
 }
 
 // STORE-25: the disk has lost units that the search for the front comes by. They are not those of

@@ -45,8 +45,7 @@ Result<void> Truncation::DropExpired(Context& ctx) {
   RMQ_REACHED("store: a log that begins behind 0 is dropped");
   RMQ_TRY(PromiseNoQueues(ctx));
   for (const std::string& topic : state_.queues->Topics()) {
-    RMQ_TRY(state_.queues->RemoveTopic(
-        ctx, topic, [] { return true; }, [](Context&) { return Result<void>(); }));
+    RMQ_TRY(state_.queues->RemoveTopic(ctx, topic, [](Context&) { return Result<void>(); }));
   }
   return state_.log->RemoveExpired(ctx);
 }
