@@ -8,6 +8,7 @@ add_library(rmq_harness STATIC
   harness/faults/failover_drill.cc harness/faults/fault_plan.cc harness/faults/group_faults.cc
   harness/faults/log_watch.cc
   harness/workloads/administrator.cc harness/workloads/caller.cc harness/workloads/lock_prober.cc
+  harness/workloads/id_prober.cc
   harness/workloads/offset_prober.cc harness/workloads/operator.cc harness/workloads/shop.cc
   harness/workloads/stranger.cc harness/workloads/tenant.cc harness/workloads/workload.cc
   harness/workloads/workload_probes.cc harness/workloads/wrong_requests.cc

@@ -62,6 +62,7 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     probes_->administrator.Start();
     probes_->offsets.Start();
     probes_->locks.Start();
+    probes_->ids.Start();
   }
   if (cluster_.options().closed) intruder_.emplace(cluster_, oracle_).Start();
   runtime::Gate storm;
@@ -98,6 +99,7 @@ void Phases::Heal(Context& ctx) {
     probes_->administrator.Kill();
     probes_->offsets.Kill();
     probes_->locks.Kill();
+    probes_->ids.Kill();
   }
   stranger_.Kill();
   if (intruder_.has_value()) intruder_->Kill();

@@ -12,6 +12,7 @@
 #include "harness/faults/fault_plan.h"
 #include "harness/workloads/administrator.h"
 #include "harness/workloads/caller.h"
+#include "harness/workloads/id_prober.h"
 #include "harness/workloads/intruder.h"
 #include "harness/workloads/lock_prober.h"
 #include "harness/workloads/offset_prober.h"
@@ -44,7 +45,7 @@ class Phases {
   void AddCaller() { caller_.emplace(cluster_, oracle_); }
   // Storm has a Shop, whose messages wait up to `longest_wait`; 0: it has none.
   void OpenShop(milliseconds longest_wait) { shop_wait_ = longest_wait; }
-  // Storm has an Administrator, and probes of offsets and locks.
+  // Storm has an Administrator, and probes of offsets, locks and message ids.
   void AddMetadataProbes() { probes_.emplace(cluster_, oracle_); }
   // Storm has groups that pop at this broker.
   void AddPoppers(int broker, bool with_proxies) {
@@ -71,10 +72,14 @@ class Phases {
  private:
   struct MetadataProbes {
     MetadataProbes(Cluster& cluster, Oracle& oracle)
-        : administrator(cluster, oracle), offsets(cluster, oracle), locks(cluster, oracle) {}
+        : administrator(cluster, oracle),
+          offsets(cluster, oracle),
+          locks(cluster, oracle),
+          ids(cluster, oracle) {}
     Administrator administrator;
     OffsetProber offsets;
     LockProber locks;
+    IdProber ids;
   };
   void CutPower(Context& ctx, Outage outage);
   void CheckMetadata(Context& ctx);

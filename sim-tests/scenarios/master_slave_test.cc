@@ -528,7 +528,8 @@ SIM_TEST(MasterSlave, AQueueThatHadExpiredBeforeTheCopyGoesOnAtItsOffset) {
   ASSERT_EQ(pair.AwaitMaster(), 1);
   EXPECT_EQ(
       SendToQueue(ctx, pair.client(), pair.group().broker_at(1), ReplicaScenario::kTopic, 0, "next")
-          .value(),
+          .value()
+          .queue_offset,
       3);
 }
 

@@ -99,9 +99,11 @@ Result<void> UpdateBrokerConfig(Context& ctx, client::ClientInstance& client,
   return Tell(ctx, client, broker, std::move(change));
 }
 
-Result<int64_t> SendToQueue(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
-                            const std::string& topic, int32_t queue_id, const std::string& body,
-                            const std::string& properties) {
+Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::ClientInstance& client,
+                                                    const BrokerAt& broker,
+                                                    const std::string& topic, int32_t queue_id,
+                                                    const std::string& body,
+                                                    const std::string& properties) {
   wire::SendMessageRequestHeader header;
   header.producer_group = "probers";
   header.topic = topic;
@@ -113,8 +115,7 @@ Result<int64_t> SendToQueue(Context& ctx, client::ClientInstance& client, const 
   wire::EncodeSendMessageHeader(header, request.ext_fields);
   request.body = Bytes::Copy(body);
   RMQ_TRY(const auto answer, Call(ctx, client, broker, std::move(request)));
-  RMQ_TRY(const auto sent, wire::DecodeHeader<wire::SendMessageResponseHeader>(answer));
-  return sent.queue_offset;
+  return wire::DecodeHeader<wire::SendMessageResponseHeader>(answer);
 }
 
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,

@@ -12,6 +12,7 @@
 #include "harness/cluster/cluster.h"
 #include "wire/header_codec.h"
 #include "wire/json_bean.h"
+#include "wire/send_headers.h"
 #include "wire/stats_bodies.h"
 
 namespace rmq::simtest {
@@ -88,10 +89,12 @@ Result<wire::HaRuntimeInfo> FetchHaStatus(Context& ctx, client::ClientInstance& 
 // `line` is "key=value".
 Result<void> UpdateBrokerConfig(Context& ctx, client::ClientInstance& client,
                                 const BrokerAt& broker, const std::string& line);
-// Returns the queue offset. The send makes no topic, and is not repeated.
-Result<int64_t> SendToQueue(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
-                            const std::string& topic, int32_t queue_id, const std::string& body,
-                            const std::string& properties = {});
+// The send makes no topic, and is not repeated.
+Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::ClientInstance& client,
+                                                    const BrokerAt& broker,
+                                                    const std::string& topic, int32_t queue_id,
+                                                    const std::string& body,
+                                                    const std::string& properties = {});
 
 // Of all groups and queues.
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,

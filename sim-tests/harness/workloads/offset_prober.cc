@@ -84,7 +84,8 @@ Result<void> OffsetProber::RunRound(Context& ctx, client::ClientInstance& client
     RMQ_TRY(SetTopicVersion(ctx, client, master, kProbedTopic, 1));
     RMQ_TRY(SetGroupVersion(ctx, client, master, kCommittingGroup, 1));
   }
-  RMQ_TRY(const int64_t offset, SendToQueue(ctx, client, master, kProbedTopic, 0, "probe"));
+  RMQ_TRY(const auto sent, SendToQueue(ctx, client, master, kProbedTopic, 0, "probe"));
+  const int64_t offset = sent.queue_offset;
   RMQ_TRY(client::UpdateConsumerOffset(ctx, client, master.address, kCommittingGroup,
                                        ProbedQueue(broker), {offset + 1}));
   probed.is_set_up = true;

@@ -61,8 +61,9 @@ Answer QueryProcessor::ViewMessage(Context& ctx, Request& request) {
   const auto message = AwaitMessageAt(ctx, store_, CommitLogOffset{header.offset});
   if (!message.has_value()) {
     RMQ_REACHED("broker: no message has the id asked for");
-    return request.Refuse(ResponseCode::kSystemError,
-                          fmt::format("can not find message by the offset, {}", header.offset));
+    std::string remark = fmt::format("can not find message by the offset, {}", header.offset);
+    if (message.error().code() != ErrorCode::kNotFound) remark += ": " + message.error().ToString();
+    return request.Refuse(ResponseCode::kSystemError, std::move(remark));
   }
   request.Reply(request.Ok(), {*message});
   return remoting::kAnswersItself;

@@ -255,6 +255,28 @@ SIM_TEST(Query, FindsAMessageByItsOffset) {
   }
 }
 
+// BROKER-25.
+SIM_TEST(Query, SaysWhyAMessageCannotBeRead) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Send(client, broker, {});
+  const int64_t offset = FirstMessageAt(client, broker);
+  Send(client, broker, {});
+  broker.Kill();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  constexpr uint64_t kBodyAt = 88;
+  const auto files = broker.disk().ListFiles();
+  const auto log = std::ranges::find_if(
+      files, [](const std::string& file) { return file.contains("/commitlog/"); });
+  broker.disk().RotBit(*log, static_cast<uint64_t>(offset) + kBodyAt, 0).value();
+  broker.disk().DropCache();
+  const RemotingCommand answer = client.Ask(
+      broker, RawRequest(RequestCode::kViewMessageById, {{"offset", std::to_string(offset)}}));
+  EXPECT_EQ(answer.response_code(), ResponseCode::kSystemError);
+  EXPECT_THAT(answer.remark, HasSubstr("commitlog/00000000000000000000"));
+}
+
 // BROKER-25, STORE-13.
 SIM_TEST(Query, FindsAnAcknowledgedMessageBehindAnUnsyncedChangeOfATopic) {
   TestBroker broker(sim);
