@@ -248,6 +248,19 @@ TEST(OffsetSanity, RejectsThatACommitIsForgottenOrMadeUpWhenNothingMayBeLost) {
   EXPECT_EQ(history.oracle.violations().size(), 3U);
 }
 
+// HA-43, seed 245013497115.
+TEST(OffsetSanity, AcceptsOnlyAHigherCommitThatASlaveHad) {
+  History history;
+  const auto at = [](int64_t offset) {
+    return Oracle::CommittedOffsets{{{"group", kQueue}, offset}};
+  };
+  history.oracle.CheckCommitsKept(at(3), at(5), {at(2), at(5)});
+  EXPECT_EQ(history.oracle.violations().size(), 0U);
+  history.oracle.CheckCommitsKept(at(3), at(4), {at(2), at(5)});
+  history.oracle.CheckCommitsKept(at(3), at(2), {at(2), at(5)});
+  EXPECT_EQ(history.oracle.violations().size(), 2U);
+}
+
 TEST(OffsetSanity, AcceptsThatACommitGoesBack) {
   History history;
   history.Acked("a", 0);

@@ -171,6 +171,7 @@ void Phases::Calm(Context& ctx) {
 void Phases::End(Context& ctx, Outage outage) {
   workload_.StopConsumers(ctx, kStopTime);
   const Oracle::CommittedOffsets before = inspector_.Committed(ctx);
+  const auto at_slaves = inspector_.CommittedAtSlaves(ctx);
   tenant_.MoveOut(ctx);  // With nothing but what is its own.
   shop_.Kill();
   if (cluster_.has_replicas()) {
@@ -193,7 +194,7 @@ void Phases::End(Context& ctx, Outage outage) {
   (void)ctx.SleepFor(cluster_.LongestDelay() + kDelivered);
   inspector_.CheckContents(ctx);
   oracle_.CheckCameOnce(inspector_.contents());
-  oracle_.CheckCommitsKept(before, inspector_.Committed(ctx));
+  oracle_.CheckCommitsKept(before, inspector_.Committed(ctx), at_slaves);
   CheckMetadata(ctx);
   if (poppers_.has_value()) poppers_->CheckStaysDone(ctx);
   tenant_.CheckAll(ctx);

@@ -158,6 +158,21 @@ Oracle::CommittedOffsets Inspector::Committed(Context& ctx) {
   return committed;
 }
 
+std::vector<Oracle::CommittedOffsets> Inspector::CommittedAtSlaves(Context& ctx) {
+  std::vector<Oracle::CommittedOffsets> all;
+  WithClient(ctx, sim_, cluster_.name_server_list(), "auditor",
+             [&](client::ClientInstance& client) {
+               for (int node = 0; node < cluster_.node_count(); ++node) {
+                 const int broker = cluster_.BrokerOf(node);
+                 if (cluster_.shape(broker).is_dledger() || node == cluster_.MasterOf(broker))
+                   continue;
+                 auto committed = FetchCommitted(ctx, client, cluster_.node_at(node));
+                 if (committed.has_value()) all.push_back(*std::move(committed));
+               }
+             });
+  return all;
+}
+
 std::string Inspector::CommitFault(const Oracle::CommittedOffsets& committed) const {
   for (const std::string& group : groups_) {
     for (const auto& [queue, held] : contents_) {

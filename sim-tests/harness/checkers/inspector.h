@@ -32,6 +32,8 @@ class Inspector {
   void WaitForCommits(Context& ctx, nanoseconds at_most);
   // What the groups have committed on all brokers; I15 for one that can't be asked.
   Oracle::CommittedOffsets Committed(Context& ctx);
+  // The offsets of each slave that answers. DLedger followers are left out.
+  std::vector<Oracle::CommittedOffsets> CommittedAtSlaves(Context& ctx);
 
  private:
   Result<std::vector<MessageQueue>> FetchAllQueues(Context& ctx, client::PullConsumer& reader,

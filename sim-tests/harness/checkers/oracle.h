@@ -155,7 +155,9 @@ class Oracle {
                       int64_t max);
   // What groups had committed when nobody consumed any more, and after a stop that loses nothing.
   using CommittedOffsets = std::map<std::pair<std::string, MessageQueue>, int64_t>;
-  void CheckCommitsKept(const CommittedOffsets& before, const CommittedOffsets& after);
+  // `at_slaves` is what each slave had then: a master takes a higher offset from it (HA-43).
+  void CheckCommitsKept(const CommittedOffsets& before, const CommittedOffsets& after,
+                        const std::vector<CommittedOffsets>& at_slaves = {});
   // For checkers that live outside.
   void Report(std::string checker, std::string text);
   // `watcher` hears of each violation at once.

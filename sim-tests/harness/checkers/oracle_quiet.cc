@@ -187,11 +187,15 @@ void Oracle::CheckCommitted(const std::string& group, const MessageQueue& queue,
   CheckHandled(group, queue, 0, committed);
 }
 
-void Oracle::CheckCommitsKept(const CommittedOffsets& before, const CommittedOffsets& after) {
+void Oracle::CheckCommitsKept(const CommittedOffsets& before, const CommittedOffsets& after,
+                              const std::vector<CommittedOffsets>& at_slaves) {
   for (const auto& [place, offset] : before) {
     const auto found = after.find(place);
     const int64_t now = found == after.end() ? -1 : found->second;
-    if (now == offset) continue;
+    const auto has_it = [&](const CommittedOffsets& slave) {
+      return slave.contains(place) && slave.at(place) == now;
+    };
+    if (now == offset || (now > offset && std::ranges::any_of(at_slaves, has_it))) continue;
     Report("I5", fmt::format("group {} had committed offset {} of {}, and after a stop that loses "
                              "nothing {}",
                              place.first, offset, ToString(place.second), now));
