@@ -335,7 +335,16 @@ Result<std::optional<MessageQueue>> Producer::BoundQueue(Context& ctx, const Mes
 Result<MessageQueue> Producer::ChooseQueue(Context& ctx, const std::string& topic, Round& round) {
   if (round.bound.has_value()) return *round.bound;
   RMQ_TRY(round.route, WritableRoute(ctx, topic));
-  return choice_.Next(round.route->write_queues(), round.tried, faults_, ctx.Now());
+  const std::vector<MessageQueue>& queues = round.route->write_queues();
+  const auto was_tried = [&](const MessageQueue& queue) {
+    return round.tried.contains(queue.broker_name);
+  };
+  // CLIENT-27: a broker that was only busy is the likeliest to take the message now.
+  std::set<std::string> skipped = round.tried;
+  if (std::ranges::all_of(queues, was_tried)) {
+    for (const std::string& broker : round.busy) skipped.erase(broker);
+  }
+  return choice_.Next(queues, skipped, faults_, ctx.Now());
 }
 
 Result<SendResult> Producer::SendRequested(Context& ctx, const SendRequest& request,
@@ -383,6 +392,7 @@ bool Producer::TryOnce(Context& ctx, const SendRequest& request, Round& round) {
 bool Producer::Record(Outcome outcome, const MessageQueue& queue, Round& round) {
   --round.attempts_left;
   if (outcome.retry) round.tried.insert(queue.broker_name);
+  round.busy.erase(queue.broker_name);
   if (outcome.result.has_value()) {
     round.stored = *std::move(outcome.result);  // Of several the last one counts.
     return outcome.retry && !round.bound;
@@ -390,6 +400,7 @@ bool Producer::Record(Outcome outcome, const MessageQueue& queue, Round& round) 
   RMQ_SOMETIMES("client: nobody knows whether a send was carried out",
                 MayBeStored(outcome.result.error()));
   round.last = std::move(outcome.result).error();
+  if (IsAnswer(*round.last, ResponseCode::kSystemBusy)) round.busy.insert(queue.broker_name);
   if (MayBeStored(*round.last) && !round.maybe_stored) round.maybe_stored = round.last;
   // Sent twice, it would come twice, and perhaps after its successor.
   if (round.bound && round.maybe_stored) return false;

@@ -20,6 +20,7 @@ struct Producer::Round {
   std::optional<MessageQueue> bound;
   RoutePtr route;               // unless it is bound
   std::set<std::string> tried;  // brokers
+  std::set<std::string> busy;   // those whose last answer was SYSTEM_BUSY
   int attempts_left = 0;
   std::optional<SendResult> stored;
   std::optional<Error> maybe_stored;  // of an attempt whose outcome is unknown

@@ -296,6 +296,25 @@ SIM_TEST(Producer, TriesAnotherBrokerWhenOneIsBusy) {
   EXPECT_EQ(a.received(RequestCode::kSendMessageV2), 1);
 }
 
+// CLIENT-27, seed 60003569. The seed decides which broker is tried first.
+SIM_TEST_SEEDS(Producer, ReturnsToTheBusyBrokerWhenAllHaveFailed, /*seeds=*/16) {
+  TwoBrokers both(sim, "orders", 4);
+  auto& [cluster, a, b] = both;
+  int sends = 0;
+  a.SetJudge([&](const wire::RemotingCommand& request) -> Verdict {
+    if (request.request_code() != RequestCode::kSendMessageV2 || ++sends > 1) return {};
+    return {.refuse = ResponseCode::kSystemBusy};
+  });
+  b.SetJudge(RefusesSends(ResponseCode::kServiceNotAvailable));
+  ASSERT_TRUE(cluster.Start(ctx));
+  Sender sender(ctx, cluster);
+
+  const auto sent = sender->Send(ctx, MessageOf("orders", "x"));
+
+  ASSERT_TRUE(sent.has_value()) << sent.error().ToString();
+  EXPECT_EQ(b.received(RequestCode::kSendMessageV2), 1);
+}
+
 // CLIENT-29.
 SIM_TEST(Producer, TriesAgainAfterEveryAnswerThatAnotherBrokerMayDoBetter) {
   FakeCluster cluster(sim);
