@@ -7,6 +7,7 @@
 #include "client/admin.h"
 #include "client/offset_calls.h"
 #include "harness/checkers/queue_reader.h"
+#include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
 
 namespace rmq::simtest {
@@ -53,20 +54,17 @@ void Finder::Check(Context& ctx, const std::map<MessageQueue, Oracle::QueueConte
   sim::Draws& draws = cluster_.sim().draws();
   const uint64_t count = draws.Draw("finder: how many", sim::kNoObject, kMostLookedFor + 1);
   if (count == 0) return;
-  auto client = client::ClientInstance::Create(cluster_.sim().runtime(),
-                                               {.name_servers = cluster_.name_server_list(),
-                                                .instance_name = "finder",
-                                                .credentials = cluster_.credentials()});
-  auto reader = client::PullConsumer::Create(**client, {.group = "finder"});
+  auto client = MakeAdminClient(cluster_, cluster_.sim().runtime(), "finder");
+  auto reader = client::PullConsumer::Create(*client, {.group = "finder"});
   for (uint64_t i = 0; i < count; ++i) {
     const auto& [queue, contents] =
         *queues[draws.Draw("finder: queue", sim::kNoObject, queues.size())];
     auto chosen = contents.messages.begin();
     std::advance(chosen, draws.Draw("finder: message", sim::kNoObject, contents.messages.size()));
-    FindAllWays(ctx, **client, **reader, queue, {contents.min}, {chosen->first});
+    FindAllWays(ctx, *client, **reader, queue, {contents.min}, {chosen->first});
   }
   (*reader)->Close(ctx);
-  (*client)->Close(ctx);
+  client->Close(ctx);
 }
 
 void Finder::FindAllWays(Context& ctx, client::ClientInstance& client, client::PullConsumer& reader,

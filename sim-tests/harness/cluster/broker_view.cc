@@ -18,6 +18,15 @@
 
 namespace rmq::simtest {
 
+std::unique_ptr<client::ClientInstance> MakeAdminClient(const Cluster& cluster,
+                                                        runtime::Runtime& runtime,
+                                                        const std::string& instance_name) {
+  return client::ClientInstance::Create(runtime, {.name_servers = cluster.name_server_list(),
+                                                  .instance_name = instance_name,
+                                                  .credentials = cluster.credentials()})
+      .value();
+}
+
 GroupClient::GroupClient(const Cluster& cluster, runtime::Runtime& runtime,
                          client::ClientInstance& admin, const std::string& group)
     : admin_(admin) {
@@ -43,11 +52,7 @@ Result<void> Tell(Context& ctx, client::ClientInstance& client, const BrokerAt& 
 
 void AskEachBroker(Context& ctx, Cluster& cluster, Oracle& oracle, const std::string& name,
                    const std::function<Result<void>(client::ClientInstance&, int broker)>& ask) {
-  const auto client = client::ClientInstance::Create(cluster.sim().runtime(),
-                                                     {.name_servers = cluster.name_server_list(),
-                                                      .instance_name = name,
-                                                      .credentials = cluster.credentials()})
-                          .value();
+  const auto client = MakeAdminClient(cluster, cluster.sim().runtime(), name);
   for (int broker = 0; broker < cluster.broker_count(); ++broker) {
     const Result<void> answered = WithRetries(ctx, [&] { return ask(*client, broker); });
     if (answered.has_value()) continue;

@@ -17,6 +17,11 @@
 
 namespace rmq::simtest {
 
+// A client that may do everything: in a closed cluster it signs as the inner user.
+std::unique_ptr<client::ClientInstance> MakeAdminClient(const Cluster& cluster,
+                                                        runtime::Runtime& runtime,
+                                                        const std::string& instance_name = {});
+
 // A client of the test process, closed when `inspect` has returned.
 template <typename Inspect>
 void WithClient(Context& ctx, sim::Simulation& sim, const std::string& name_servers,

@@ -69,10 +69,7 @@ std::string Administrator::NewestTopic(int broker) const {
 }
 
 void Administrator::Work(Context& ctx, runtime::Runtime& runtime) {
-  const auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                               .credentials = cluster_.credentials()})
-          .value();
+  const auto client = MakeAdminClient(cluster_, runtime);
   sim::Draws& draws = sim_.draws();
   while (ctx.SleepFor(DrawPause(draws, "admin: pause", sim::kNoObject, kMeanTimeToChange))
              .has_value()) {

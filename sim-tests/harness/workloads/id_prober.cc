@@ -2,11 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "client/admin_messages.h"
 #include "harness/occasions.h"
 #include "runtime/gate.h"
-#include "wire/message.h"
 #include "wire/message_id.h"
-#include "wire/pull_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -16,24 +15,11 @@ constexpr const char* kViewingGroup = "viewer";
 constexpr seconds kMeanViewPause{2};
 constexpr seconds kSecondViewAfter{1};
 
-// Returns the body of the message at `offset`.
-Result<std::string> ViewBody(Context& ctx, client::ClientInstance& client, const BrokerAt& broker,
-                             int64_t offset) {
-  const wire::ViewMessageRequestHeader header{.topic = kViewedTopic, .offset = offset};
-  RMQ_TRY(const auto answer, Call(ctx, client, broker,
-                                  wire::MakeRequest(wire::RequestCode::kViewMessageById, header)));
-  RMQ_TRY(const auto message, wire::DecodeStoredMessage(answer.body.view()));
-  return std::string(AsText(message.body));
-}
-
 }  // namespace
 
 void IdProber::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) {
-    const auto client =
-        client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                                 .credentials = cluster_.credentials()})
-            .value();
+    const auto client = MakeAdminClient(cluster_, runtime);
     sim::Draws& draws = cluster_.sim().draws();
     while (ctx.SleepFor(DrawPause(draws, "ids: pause", 0, kMeanViewPause)).has_value()) {
       const auto broker = static_cast<int>(draws.Draw("ids: broker", 0, cluster_.broker_count()));
@@ -65,16 +51,16 @@ Result<void> IdProber::SendAndView(Context& ctx, client::ClientInstance& client,
   const std::string body = fmt::format("view {}", round_count_);
   RMQ_TRY(const auto sent, SendToQueue(ctx, client, master, kViewedTopic, 0, body));
   const int64_t offset = wire::OffsetMessageId::Parse(sent.msg_id).value().physical_offset.value;
-  const Result<std::string> first = ViewBody(ctx, client, master, offset);
+  const auto first = client::ViewMessage(ctx, client, kViewedTopic, sent.msg_id);
   // If the disk has failed, its error follows the offset (BROKER-25).
   const std::string unknown = fmt::format("can not find message by the offset, {}", offset);
   if (first.has_value() || !first.error().message().ends_with(unknown)) return {};
 
   // The message may be lost or expired. It is neither if the same master has it later.
   RMQ_TRY(ctx.SleepFor(kSecondViewAfter));
-  RMQ_TRY(const std::string second, ViewBody(ctx, client, master, offset));
+  RMQ_TRY(const auto second, client::ViewMessage(ctx, client, kViewedTopic, sent.msg_id));
   RMQ_TRY(ConfirmTenure(ctx, client, cluster_, tenure));
-  if (second != body) return {};
+  if (AsText(second->body.view()) != body) return {};
   oracle_.Report("I3", fmt::format("{} has acked a message with id {}, and finds it only later",
                                    master.name, sent.msg_id));
   return {};

@@ -43,10 +43,7 @@ void Intruder::Start() {
 }
 
 void Intruder::Work(Context& ctx, runtime::Runtime& runtime) {
-  const auto admin =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                               .credentials = cluster_.credentials()})
-          .value();
+  const auto admin = MakeAdminClient(cluster_, runtime);
   remoting::Client client(runtime, nullptr);
   sim::Draws& draws = sim_.draws();
   while (ctx.SleepFor(DrawPause(draws, "intruder: pause", sim::kNoObject, kMeanTimeToIntrude))

@@ -27,10 +27,7 @@ void LockProber::Start() {
 }
 
 void LockProber::Work(Context& ctx, runtime::Runtime& runtime) {
-  const auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                               .credentials = cluster_.credentials()})
-          .value();
+  const auto client = MakeAdminClient(cluster_, runtime);
   sim::Draws& draws = sim_.draws();
   while (
       ctx.SleepFor(DrawPause(draws, "locks: pause", sim::kNoObject, kMeanTimeToLock)).has_value()) {

@@ -48,10 +48,7 @@ OffsetProber::OffsetProber(Cluster& cluster, Oracle& oracle)
 
 void OffsetProber::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) {
-    const auto client =
-        client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                                 .credentials = cluster_.credentials()})
-            .value();
+    const auto client = MakeAdminClient(cluster_, runtime);
     runtime::TaskGroup brokers(ctx);
     for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
       brokers.Spawn("probe", [&, broker](Context& own) { Work(own, *client, broker); });

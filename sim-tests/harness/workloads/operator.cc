@@ -27,9 +27,7 @@ bool Operator::IsWatched(const std::string& group) const {
 }
 
 void Operator::Work(Context& ctx, runtime::Runtime& runtime) {
-  auto client = client::ClientInstance::Create(
-      runtime,
-      {.name_servers = cluster_.name_server_list(), .credentials = cluster_.credentials()});
+  auto client = MakeAdminClient(cluster_, runtime);
   sim::Draws& draws = sim_.draws();
   for (;;) {
     const nanoseconds pause = DrawPause(draws, "operator: pause", sim::kNoObject, kOperatorsPause);
@@ -39,15 +37,15 @@ void Operator::Work(Context& ctx, runtime::Runtime& runtime) {
     const bool expires = draws.Draw("operator: expires", sim::kNoObject, 3) == 2;
     if (expires && oracle_.messages_expire()) {
       for (const int node : cluster_.NodesOf(broker)) {
-        (void)ExpireMessages(ctx, **client, cluster_.node_at(node));
+        (void)ExpireMessages(ctx, *client, cluster_.node_at(node));
       }
     }
     cluster_.witness().CheckWaitingMessages();
     const bool resets = draws.Draw("operator: resets", sim::kNoObject, 25) == 24;
-    if (resets) (void)ResetOne(ctx, **client, broker);
-    (void)Look(ctx, **client, broker);
+    if (resets) (void)ResetOne(ctx, *client, broker);
+    (void)Look(ctx, *client, broker);
   }
-  (*client)->Close(ctx);
+  client->Close(ctx);
 }
 
 Result<void> Operator::ResetOne(Context& ctx, client::ClientInstance& client, int number) {

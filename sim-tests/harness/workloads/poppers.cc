@@ -81,10 +81,7 @@ Poppers::Channels Poppers::MakeChannels(runtime::Runtime& runtime, const GroupCl
 
 void Poppers::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) {
-    const auto client =
-        client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                                 .credentials = cluster_.credentials()})
-            .value();
+    const auto client = MakeAdminClient(cluster_, runtime);
     while (!SetUp(ctx, *client).has_value() && ctx.SleepFor(kPauseAfterFailedPop).has_value()) {
     }
     runtime::TaskGroup all(ctx);

@@ -90,10 +90,7 @@ WallTime Shop::TimeAt(int broker, milliseconds from_now) {
 }
 
 void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
-  const auto client =
-      client::ClientInstance::Create(runtime, {.name_servers = cluster_.name_server_list(),
-                                               .credentials = cluster_.credentials()})
-          .value();
+  const auto client = MakeAdminClient(cluster_, runtime);
   const GroupClient seller(cluster_, runtime, *client, "shop");
   const auto timers = client::Producer::Create(*seller, {.group = "shop"}).value();
   const auto check = [this](Context&, const client::MessageExt& half) {
@@ -277,11 +274,7 @@ void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
   book_.SetDoubts([this](const OrderBook::Order& order) {
     return cluster_.ClockDoubt(Cluster::BrokerNamed(order.broker), order.sent);
   });
-  const auto client =
-      client::ClientInstance::Create(sim_.runtime(), {.name_servers = cluster_.name_server_list(),
-                                                      .instance_name = "shop",
-                                                      .credentials = cluster_.credentials()})
-          .value();
+  const auto client = MakeAdminClient(cluster_, sim_.runtime(), "shop");
   const auto reader = client::PullConsumer::Create(*client, {.group = "shop"}).value();
   const auto look = [&] { return WithRetries(ctx, [&] { return Look(ctx, *client, *reader); }); };
   const Tick deadline = ctx.Now() + at_most;

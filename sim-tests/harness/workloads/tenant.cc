@@ -35,10 +35,8 @@ void Tenant::Start() {
 }
 
 void Tenant::Work(Context& ctx, runtime::Runtime& runtime) {
-  auto client = client::ClientInstance::Create(
-      runtime,
-      {.name_servers = cluster_.name_server_list(), .credentials = cluster_.credentials()});
-  auto producer = client::Producer::Create(**client, {.group = "tenant"});
+  auto client = MakeAdminClient(cluster_, runtime);
+  auto producer = client::Producer::Create(*client, {.group = "tenant"});
   sim::Draws& draws = sim_.draws();
   for (;;) {
     const nanoseconds pause = DrawPause(draws, "tenant: pause", sim::kNoObject, kMeanPause);
@@ -48,15 +46,15 @@ void Tenant::Work(Context& ctx, runtime::Runtime& runtime) {
     if (!ctx.SleepFor(pause).has_value()) break;
     if (!comes) continue;
     if (!room.exists) {
-      (void)Make(ctx, **client, room);
+      (void)Make(ctx, *client, room);
     } else if (deletes) {
-      Delete(ctx, **client, room);
+      Delete(ctx, *client, room);
     } else {
       Send(ctx, **producer, room);
     }
   }
   (*producer)->Close(ctx);
-  (*client)->Close(ctx);
+  client->Close(ctx);
 }
 
 Result<void> Tenant::Make(Context& ctx, client::ClientInstance& client, Room& room) {
@@ -92,10 +90,7 @@ void Tenant::Delete(Context& ctx, client::ClientInstance& client, Room& room) {
 }
 
 std::unique_ptr<client::ClientInstance> Tenant::MakeClient() {
-  return std::move(
-      *client::ClientInstance::Create(sim_.runtime(), {.name_servers = cluster_.name_server_list(),
-                                                       .instance_name = "tenant",
-                                                       .credentials = cluster_.credentials()}));
+  return MakeAdminClient(cluster_, sim_.runtime(), "tenant");
 }
 
 void Tenant::MoveOut(Context& ctx) {
