@@ -335,16 +335,7 @@ Result<std::optional<MessageQueue>> Producer::BoundQueue(Context& ctx, const Mes
 Result<MessageQueue> Producer::ChooseQueue(Context& ctx, const std::string& topic, Round& round) {
   if (round.bound.has_value()) return *round.bound;
   RMQ_TRY(round.route, WritableRoute(ctx, topic));
-  const std::vector<MessageQueue>& queues = round.route->write_queues();
-  const auto was_tried = [&](const MessageQueue& queue) {
-    return round.tried.contains(queue.broker_name);
-  };
-  // CLIENT-27: a broker that was only busy is the likeliest to take the message now.
-  std::set<std::string> skipped = round.tried;
-  if (std::ranges::all_of(queues, was_tried)) {
-    for (const std::string& broker : round.busy) skipped.erase(broker);
-  }
-  return choice_.Next(queues, skipped, faults_, ctx.Now());
+  return choice_.Next(round.route->write_queues(), round.tried, round.busy, faults_, ctx.Now());
 }
 
 Result<SendResult> Producer::SendRequested(Context& ctx, const SendRequest& request,

@@ -30,7 +30,8 @@ bool Producer::TrySendDirectly(const Message& message, Calls::Guard& guard, Send
   RoutePtr route = client_.routes().FindForSend(message.topic);
   if (route == nullptr) return false;
   const Tick now = client_.runtime().executor().Now();
-  const MessageQueue& queue = choice_.Next(route->write_queues(), /*tried=*/{}, faults_, now);
+  const MessageQueue& queue =
+      choice_.Next(route->write_queues(), /*tried=*/{}, /*busy=*/{}, faults_, now);
   auto address = client_.routes().Address(queue.broker_name, wire::kMasterId, /*only_this=*/true);
   if (!address.has_value() || !client_.IsReadyForCall(*address)) {
     choice_.PutBack(message.topic);

@@ -7,11 +7,12 @@
 
 namespace rmq::client {
 
-// Three rounds with falling demands; the turn counter goes on from where the choice was made, so
+// Rounds with falling demands; the turn counter goes on from where the choice was made, so
 // that the load stays even.
 const MessageQueue& QueueChoice::Next(const std::vector<MessageQueue>& queues,
                                       const std::set<std::string>& tried,
-                                      const BrokerFaults& faults, Tick now) {
+                                      const std::set<std::string>& busy, const BrokerFaults& faults,
+                                      Tick now) {
   RMQ_ASSERT(!queues.empty());
   const std::string& topic = queues.front().topic;
   auto turn = turns_.find(topic);
@@ -36,6 +37,9 @@ const MessageQueue& QueueChoice::Next(const std::vector<MessageQueue>& queues,
   if (best == nullptr)
     best = find([&](const std::string& broker) { return !tried.contains(broker); });
   RMQ_SOMETIMES("client: all brokers have been tried", best == nullptr);
+  // CLIENT-27: a broker that was only busy is the likeliest to take the message now.
+  if (best == nullptr)
+    best = find([&](const std::string& broker) { return busy.contains(broker); });
   if (best == nullptr)
     best = find([&](const std::string& broker) { return !faults.Avoid(broker, now); });
   if (best == nullptr) best = find([](const std::string&) { return true; });

@@ -17,10 +17,11 @@ class QueueChoice {
  public:
   explicit QueueChoice(runtime::Random& random) : random_(random) {}
 
+  // `busy` are those of the `tried` brokers whose last answer was SYSTEM_BUSY.
   // REQUIRES: queues is not empty; all of one topic.
   const MessageQueue& Next(const std::vector<MessageQueue>& queues,
-                           const std::set<std::string>& tried, const BrokerFaults& faults,
-                           Tick now);
+                           const std::set<std::string>& tried, const std::set<std::string>& busy,
+                           const BrokerFaults& faults, Tick now);
   // The queue that Next has just returned for `topic` was not used, and keeps its turn.
   void PutBack(const std::string& topic) { --turns_.at(topic); }
 
