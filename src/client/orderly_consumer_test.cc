@@ -558,6 +558,25 @@ SIM_TEST(OrderlyConsumer, ForgetsWhatItHasCachedWhenItsLockRanOutBeforeItWasRene
   EXPECT_EQ(record.calls()[before].offset, 90);
 }
 
+// CLIENT-52: the next regular renewal would come 10 s after the lock has run out.
+SIM_TEST(OrderlyConsumer, GoesOnWithoutAPauseWhenOneRenewalFails) {
+  FakeCluster cluster(sim);
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  broker.AddTopic("orders", 1);
+  AppendNumbers(broker, 0, 50);
+  ASSERT_TRUE(cluster.Start(ctx));
+  Record record;
+  Member member(ctx, cluster, record, Takes(seconds(1)));
+  Sleep(ctx, seconds(19));
+  broker.SetJudge(Only({RequestCode::kLockBatchMq}, {.refuse = ResponseCode::kSystemBusy}));
+  Sleep(ctx, seconds(2));
+  broker.SetJudge(nullptr);
+  Sleep(ctx, minutes(1));
+
+  ASSERT_THAT(record.calls(), SizeIs(50));
+  EXPECT_LT(record.calls().back().begun - record.calls().front().begun, seconds(50));
+}
+
 // CLIENT-54: the queue changes hands without an overlap and without a gap.
 SIM_TEST(OrderlyConsumer, HandsAQueueOverInOrder) {
   FakeCluster cluster(sim);

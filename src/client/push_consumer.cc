@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/marks.h"
 #include "client/concurrent_service.h"
@@ -151,12 +153,18 @@ void PushConsumer::PersistUntilStopped(Context& ctx) {
 }
 
 void PushConsumer::RenewLocksUntilStopped(Context& ctx) {
-  while (ctx.SleepFor(options_.lock_interval).has_value()) RenewLocks(ctx);
+  constexpr nanoseconds kPauseAfterFailure = seconds(2);
+  const nanoseconds interval = options_.lock_interval;
+  nanoseconds pause = interval;
+  while (ctx.SleepFor(pause).has_value()) {
+    pause = RenewLocks(ctx) ? interval : std::min(interval, kPauseAfterFailure);
+  }
 }
 
 // CLIENT-52: a lock that ran out here may have been somebody else's meanwhile, even if the broker
 // gives it to us again. What was cached under it is forgotten.
-void PushConsumer::RenewLocks(Context& ctx) {
+bool PushConsumer::RenewLocks(Context& ctx) {
+  bool complete = true;
   for (const auto& [broker, at_first] : ByBroker(table_.LockedQueues())) {
     // Some may have gone while others were asked.
     const std::set<MessageQueue> still_needed = table_.LockedQueues();
@@ -168,6 +176,7 @@ void PushConsumer::RenewLocks(Context& ctx) {
     if (!locked.has_value()) {
       RMQ_REACHED("client: locks can't be renewed");
       RMQ_LOG(parts_.runtime().log(), kInfo, "client", "{}", locked.error().ToString());
+      complete = false;
       continue;
     }
     for (const MessageQueue& queue : queues) {
@@ -181,6 +190,7 @@ void PushConsumer::RenewLocks(Context& ctx) {
       }
     }
   }
+  return complete;
 }
 
 // CLIENT-52: brokers keep locks in memory. One that was restarted has given ours away, perhaps, to

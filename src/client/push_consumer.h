@@ -85,7 +85,8 @@ class PushConsumer final : private ConsumerMember {
   void SubscribeToRetries();
   void PersistUntilStopped(Context& ctx);
   void RenewLocksUntilStopped(Context& ctx);
-  void RenewLocks(Context& ctx);
+  // False: a broker has not answered, or has refused the request.
+  bool RenewLocks(Context& ctx);
 
   wire::ConsumerData Describe() const override;
   void GroupChanged() override { rebalancer_.Wake(); }
