@@ -24,19 +24,26 @@ constexpr hours kLongestPlausibleDelay{10 * 365 * 24};
 // for so much longer.
 constexpr int64_t kArrivalsOfADelay = 1000;
 
-// The messages that are due at the front of a level's queue, by the times in its units.
+// The messages that are due by the times in their units.
 class DueFilter : public store::MessageFilter {
  public:
   explicit DueFilter(int64_t until_ms) : until_ms_(until_ms) {}
-  bool MatchesTagsCode(int64_t due_ms) const override {
-    front_ = front_ && due_ms <= until_ms_;
-    return front_;
-  }
+  bool MatchesTagsCode(int64_t due_ms) const override { return due_ms <= until_ms_; }
 
  private:
   const int64_t until_ms_;
-  mutable bool front_ = true;
 };
+
+// Leaves the records that follow each other without a gap, from `first` on.
+void KeepConsecutive(std::vector<Bytes>& records, QueueOffset first) {
+  int64_t count = 0;
+  for (const Bytes& record : records) {
+    const auto message = wire::DecodeStoredMessage(record.view());
+    if (!message.has_value() || message->queue_offset != first + count) break;
+    ++count;
+  }
+  records.resize(static_cast<size_t>(count));
+}
 
 }  // namespace
 
@@ -173,7 +180,7 @@ Result<void> DelayedDelivery::DeliverNew(Context& ctx, Level& level) {
   return DeliverUpTo(ctx, level, level.arrivals.front().end, nullptr);
 }
 
-// Delivers some of the messages in front of `end`, those that `filter` takes.
+// Delivers some of the messages in front of `end`. `filter` decides on those behind the first.
 Result<void> DelayedDelivery::DeliverUpTo(Context& ctx, Level& level, QueueOffset end,
                                           const store::MessageFilter* filter) {
   RMQ_TRY(store::GetResult got,
@@ -183,6 +190,11 @@ Result<void> DelayedDelivery::DeliverUpTo(Context& ctx, Level& level, QueueOffse
                            .max_count = static_cast<int32_t>(
                                std::min<int64_t>(end - level.next, self_.config.max_due_at_once)),
                            .filter = filter}));
+  if (filter != nullptr) {
+    // A message that the filter has left out is not lost. Only a read without it can tell.
+    KeepConsecutive(got.messages, level.next);
+    if (got.messages.empty()) return DeliverUpTo(ctx, level, level.next + 1, nullptr);
+  }
   // A read goes on behind lost messages, to some whose time has not come.
   std::erase_if(got.messages, [end](const Bytes& record) {
     const auto message = wire::DecodeStoredMessage(record.view());

@@ -194,6 +194,30 @@ SIM_TEST(DelayedDelivery, BringsNoMessageEarlyWhoseUnitIsDamaged) {
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("damaged", "intact", "damaged too"));
 }
 
+// BROKER-71: the size or the time in a unit becomes negative. The last message is due later.
+SIM_TEST(DelayedDelivery, DropsNoIntactMessageAtOrBeforeADamagedUnit) {
+  constexpr uint64_t kSizeOfFirstUnit = 8;
+  constexpr uint64_t kTimeOfThirdUnit = 52;
+  for (const uint64_t damaged : {kSizeOfFirstUnit, kTimeOfThirdUnit}) {
+    TestBroker broker(sim, "broker-" + std::to_string(damaged));
+    TestClient client(ctx, sim);
+    ASSERT_TRUE(broker.StartAndWait(ctx));
+    for (const auto* body : {"a", "b", "c"}) {
+      Send(client, broker, {.body = body, .properties = Property("DELAY", "4")});
+    }
+    ctx.SleepFor(seconds(20)).value();
+    Send(client, broker, {.body = "later", .properties = Property("DELAY", "4")});
+    ASSERT_TRUE(broker.StopAndWait(ctx));
+    const std::string queue = "/store/consumequeue/SCHEDULE_TOPIC_XXXX/3/00000000000000000000";
+    broker.disk().RotBit(queue, damaged, 7).value();
+    broker.disk().DropCache();
+    ctx.SleepFor(seconds(11)).value();
+    ASSERT_TRUE(broker.StartAndWait(ctx));
+    ctx.SleepFor(seconds(2)).value();
+    EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("a", "b", "c")) << damaged;
+  }
+}
+
 // BROKER-79: the crash has taken the topic T.
 SIM_TEST(DelayedDelivery, BringsBackALostTopicButNoDeletedOne) {
   TestBroker broker(sim);
