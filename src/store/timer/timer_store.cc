@@ -24,9 +24,11 @@ constexpr seconds kTimerLogPatience{10};
 constexpr int64_t kMostReplayed = 64 << 20;
 
 // A mark names the message as Java's brokers do: by its unique key, since 5.4 on demand with the
-// topic in front.
-std::string KeyOf(std::string_view topic, std::string_view unique_key) {
-  return fmt::format("{}+{}", topic, unique_key);
+// topic in front. The name counts within the record's own topic and slot (TIMER-35).
+std::string KeyOf(const TimerRecord& record, std::string_view name, milliseconds precision) {
+  const std::string topic = fmt::format("{}+", record.topic);
+  if (name.starts_with(topic)) name.remove_prefix(topic.size());
+  return fmt::format("{} {}{}", record.out.ms / precision.count(), topic, name);
 }
 
 // One that rolls is put into the timer topic again, as any other timer.
@@ -263,9 +265,8 @@ Result<void> TimerStore::ReadRecallMarks(Context& ctx, Opened& opened) {
     if (!record.has_value()) continue;
     RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
     const TimerRecord mark = ParseTimerRecord(message.properties).value_or(TimerRecord{});
-    for (const std::string& key : {KeyOf(mark.topic, mark.recalls), std::string(mark.recalls)}) {
-      opened.recalled[key] = std::max(opened.recalled[key], entry.message);
-    }
+    CommitLogOffset& last = opened.recalled[KeyOf(mark, mark.recalls, options_.precision)];
+    last = std::max(last, entry.message);
     // The start has counted a mark that was stored again.
     if (state_.replay.has_value() && state_.replay->delivered.contains(entry.message.value)) {
       continue;
@@ -328,7 +329,7 @@ Result<std::optional<DueTimer>> TimerStore::ReadMessage(Context& ctx, size_t ind
   RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
   const TimerRecord timer = ParseTimerRecord(message.properties).value_or(TimerRecord{});
   const bool rolls = (entry.flags & kRollFlag) != 0;
-  const auto mark = opened_->recalled.find(KeyOf(timer.topic, timer.unique_key));
+  const auto mark = opened_->recalled.find(KeyOf(timer, timer.unique_key, options_.precision));
   if (rolls || timer.unique_key.empty() || mark == opened_->recalled.end()) {
     return DueTimer{
         .record = *std::move(record), .topic = timer.topic, .rolls = rolls, .index = index};

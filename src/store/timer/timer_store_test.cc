@@ -201,6 +201,35 @@ SIM_TEST(TimerStore, GivesNothingThatWasRecalled) {
   broker.Close(ctx);
 }
 
+// TIMER-35. A message object keeps its key when it is sent again. Both slots are opened together.
+SIM_TEST(TimerStore, GivesARecalledMessageThatWasSentAgainForAnotherTime) {
+  Broker broker(ctx, sim.runtime());
+  const MessageToStore timer = Timer(broker.Now(), "orders", "a", seconds(5));
+  broker.store->Put(ctx, timer).value();
+  broker.store->Put(ctx, Recall(timer, "a")).value();
+  broker.Put(ctx, "a", seconds(10));
+  ctx.SleepFor(seconds(12)).value();
+  broker.Deliver(ctx).value();
+  EXPECT_THAT(broker.Delivered(ctx), ElementsAre("a"));
+  broker.Close(ctx);
+}
+
+// TIMER-35.
+SIM_TEST(TimerStore, AMarkRecallsNoMessageOfAnotherTopic) {
+  Broker broker(ctx, sim.runtime());
+  const WallTime now = broker.Now();
+  for (const std::string topic : {"orders", "other"}) {
+    broker.store->Put(ctx, Timer(now, topic, "a", seconds(5))).value();
+    MessageToStore mark = Timer(now, "other", "mark", seconds(5));
+    wire::AppendProperty(mark.properties, wire::kPropertyTimerDelUniqKey, topic + "+id-a");
+    broker.store->Put(ctx, mark).value();
+  }
+  broker.DeliverUntil(ctx, {now.ms + 7000});
+  EXPECT_THAT(broker.Delivered(ctx), ElementsAre("a"));
+  EXPECT_THAT(broker.Delivered(ctx, "other"), IsEmpty());
+  broker.Close(ctx);
+}
+
 // TIMER-33, M33 (#7991): whatever the number of rolls, a recall finds its message.
 SIM_TEST(TimerStore, RollsWhatIsFarAwayAndRecallsItAllTheSame) {
   for (const int64_t minutes_away : {2, 3, 4, 5}) {
