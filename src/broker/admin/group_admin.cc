@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "access/delegation.h"
 #include "base/marks.h"
 #include "base/text.h"
 #include "broker/admin/store_times.h"
@@ -438,6 +439,11 @@ Answer PassOn(Context& ctx, const ClientTable& clients, const Request& request,
   }
   const std::shared_ptr<remoting::Connection> channel = member->connection;
   question.header_type = wire::HeaderType::kJson;  // Clients in C++ and JavaScript read no other.
+  // The member could use the signatures for requests of its own.
+  for (const std::string_view key :
+       {access::kUserField, access::kSignatureField, access::kProxiedField}) {
+    question.ext_fields.Remove(key);
+  }
   auto answer = channel->Call(ctx, std::move(question));
   if (!answer.has_value()) {
     RMQ_REACHED("broker: a member does not answer an operator");

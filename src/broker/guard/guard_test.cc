@@ -201,6 +201,22 @@ SIM_TEST(Guard, ACommitWhoseHalfMessageWasOverwrittenIsCountedAsDropped) {
               HasSubstr(R"("droppedMessages":"4")"));
 }
 
+// BROKER-ADMIN-12.
+SIM_TEST(Guard, AConsumerSeesNoSignatureOfAnOperator) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("*", {"Sub"});
+  ASSERT_EQ(b.CodeOf(kAlice, HeartbeatRequest(ConsumerHeartbeat("c", "G", "T"))), kServed);
+  access::Proxied proxied{.source = IpAddress::V4(192, 168, 7, 1), .proxy_user = kRoot.name};
+  proxied.signature = access::SigningKey(kRoot.secret).SignText(proxied.SignedText());
+  RemotingCommand request =
+      RawRequest(RequestCode::kGetConsumerRunningInfo, {{"consumerGroup", "G"}, {"clientId", "c"}});
+  request.ext_fields.Set(access::kProxiedField, proxied.ToString());
+  ASSERT_EQ(b.CodeOf(kRoot, request), kServed);
+  std::vector<std::string_view> keys;
+  for (const auto field : b.client.asked().back().ext_fields) keys.push_back(field.key);
+  EXPECT_THAT(keys, testing::UnorderedElementsAre("consumerGroup", "clientId"));
+}
+
 // ACCESS-9.
 SIM_TEST(Guard, AHeldPollGetsNoMessageAfterItsUserIsDisabled) {
   ClosedBroker b(ctx, sim);
