@@ -217,6 +217,19 @@ SIM_TEST(Guard, AConsumerSeesNoSignatureOfAnOperator) {
   EXPECT_THAT(keys, testing::UnorderedElementsAre("consumerGroup", "clientId"));
 }
 
+// ACCESS-6.
+SIM_TEST(Guard, NoPolicyAllowsASendToTheTimerTopic) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:rmq*", {"Pub"});
+  const SendSpec timer{.topic = "rmq_sys_wheel_timer",
+                       .properties = Property("TIMER_OUT_MS", "1") +
+                                     Property("REAL_TOPIC", "Secret") + Property("REAL_QID", "0")};
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest(timer)), kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest(timer, RequestCode::kSendReplyMessageV2)), kRefused);
+  ctx.SleepFor(seconds(3)).value();
+  EXPECT_THAT(BodiesOf(b.Ask(kRoot, PullRequestOf({.topic = "Secret"}))), ElementsAre("in Secret"));
+}
+
 // ACCESS-9.
 SIM_TEST(Guard, AHeldPollGetsNoMessageAfterItsUserIsDisabled) {
   ClosedBroker b(ctx, sim);

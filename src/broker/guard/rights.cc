@@ -16,6 +16,11 @@ namespace rmq::broker {
 void Rights::Require(access::Need need) {
   using enum access::ResourceType;
   if (!lack_.empty()) return;
+  // Its messages go on to the topic that their properties name.
+  if (need.type == kTopic && need.actions == access::kPub && need.name == wire::kTimerTopic) {
+    lack_ = fmt::format("only a Super user may send to {}", wire::kTimerTopic);
+    return;
+  }
   if (need.type == kTopic && wire::IsRetryTopic(need.name)) {
     need.type = kGroup;
     need.name.remove_prefix(wire::kRetryTopicPrefix.size());
