@@ -290,6 +290,12 @@ Answer TimedDelivery::Recall(Context& ctx, Request& request) {
   if (handle->broker_name != self_.config.broker_name) {
     return refuse(ResponseCode::kIllegalOperation, "recall failed, broker service not available");
   }
+  // Both become values of properties.
+  if (header.producer_group.contains(wire::kPropertySeparator) ||
+      handle->uniq_id.contains(wire::kPropertySeparator)) {
+    return refuse(ResponseCode::kIllegalOperation,
+                  "recall failed, the producer group or the id contains the separator 0x02");
+  }
   const int64_t most = int64_t{self_.config.timer_max_delay_sec} * 1000;
   const int64_t left = handle->deliver_time.ms - self_.now().ms;
   if (timers_ == nullptr || left <= 0 || left >= most) {

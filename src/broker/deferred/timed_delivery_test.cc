@@ -111,6 +111,22 @@ SIM_TEST(TimedDelivery, RecallsAMessageByItsHandle) {
   EXPECT_EQ(client.CodeOf(broker, RecallRequest(handle)), ResponseCode::kIllegalOperation);
 }
 
+// BROKER-77.
+SIM_TEST(TimedDelivery, TakesNoPropertiesFromTheFieldsOfARecall) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"recallMessageEnable", "true"}}));
+  const RemotingCommand sent = client.Ask(broker, SendRequest({.properties = InSeconds(5, "id")}));
+  auto handle = wire::RecallHandle::Parse(sent.ext_fields.Find("recallHandle").value()).value();
+  const std::string odd = "P\x02" + Property("more", "1");
+  RemotingCommand recall = RecallRequest(handle.ToString());
+  recall.ext_fields.Set("producerGroup", odd);
+  EXPECT_EQ(client.CodeOf(broker, recall), ResponseCode::kIllegalOperation);
+  handle.uniq_id = odd;
+  EXPECT_EQ(client.CodeOf(broker, RecallRequest(handle.ToString())),
+            ResponseCode::kIllegalOperation);
+}
+
 // TIMER-46: a checkpoint is written before the recalled message is dropped.
 SIM_TEST(TimedDelivery, BringsAMessageThatComesWhileTheLastOneIsDropped) {
   TestBroker broker(sim);

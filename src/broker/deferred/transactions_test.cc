@@ -473,5 +473,15 @@ SIM_TEST(Transactions, DoNotHideACommittedMessageThatIsSentOn) {
   EXPECT_EQ(RuntimeInfo(client, broker)["transactionsOpen"], "1");
 }
 
+// BROKER-80.
+SIM_TEST(Transactions, TakeNoPropertiesFromTheNameOfTheirGroup) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  RemotingCommand send = SendRequest({.properties = Property("TRAN_MSG", "true")});
+  send.ext_fields.Set("a", "P\x02" + Property("REAL_TOPIC", "other"));
+  EXPECT_EQ(client.CodeOf(broker, send), ResponseCode::kMessageIllegal);
+}
+
 }  // namespace
 }  // namespace rmq::broker

@@ -134,6 +134,10 @@ MessageIntake::Verdict MessageIntake::CheckMessage(const wire::SendMessageReques
                    fmt::format("the broker[{}] sending transaction message is forbidden",
                                self_.store_host.ip.ToString()));
   }
+  // BROKER-80: the group becomes the value of a property.
+  if (kind.in_transaction && header.producer_group.contains(wire::kPropertySeparator)) {
+    return Illegal("the producer group contains the separator 0x02");
+  }
   if (config.enable_topic_message_type_check) {
     std::string why = kind.batch ? WhyBatchIsRefused(topic, body)
                                  : WhyTypeIsRefused(topic, header.properties, kind.in_transaction);
