@@ -218,8 +218,23 @@ Answer Transactions::End(Context& ctx, Request& request) {
     if (auto refusal = guard_.CheckTopic(request, RealTopicOf(half))) return refusal;
   }
   if (!why.empty()) return request.Refuse(ResponseCode::kSystemError, std::string(why));
+  RMQ_TRY(const bool is_queued, IsInHalfQueue(ctx, half));
+  if (!is_queued) {
+    ReportCommitWithoutMessage(stats_.dropped, header);
+    return request.Refuse(ResponseCode::kSystemError, "Find prepared transaction message failed");
+  }
   const Answer answer = EndAs(ctx, request, *record, outcome);
   return answer.has_value() ? answer : RefuseFor(request, answer.error());
+}
+
+// A client's offset may point into a body, which may look like any record.
+Result<bool> Transactions::IsInHalfQueue(Context& ctx, const wire::StoredMessage& half) {
+  const auto open = open_.find(half.queue_offset.value);
+  if (open != open_.end() && open->second.at == half.physical_offset) return true;
+  RMQ_TRY(
+      const store::GetResult got,
+      store_.Get(ctx, {.topic = wire::kTransHalfTopic, .from = half.queue_offset, .max_count = 1}));
+  return !got.messages.empty() && got.last_offset == half.physical_offset;
 }
 
 // Ends the transaction of the half message `record`. If that was given up, this goes on with the

@@ -483,5 +483,30 @@ SIM_TEST(Transactions, TakeNoPropertiesFromTheNameOfTheirGroup) {
   EXPECT_EQ(client.CodeOf(broker, send), ResponseCode::kMessageIllegal);
 }
 
+// BROKER-81. The body of a message is a half message that names its own place in the log.
+SIM_TEST(Transactions, AreNotEndedForARecordWithinABody) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const Prepared real = Prepare(client, broker, "real");
+  const auto record_at = [&](int64_t position) {
+    return client.TextOf(broker,
+                         RawRequest(RequestCode::kViewMessageById,
+                                    {{"topic", "T"}, {"offset", std::to_string(position)}}));
+  };
+  std::string record = record_at(real.position);
+  Prepared inner = real;
+  inner.position = std::stoll(RuntimeInfo(client, broker).at("commitLogMaxOffset")) +
+                   static_cast<int64_t>(record.find("real"));
+  StoreBigEndian(std::as_writable_bytes(std::span(record)).data() + wire::kPhysicalOffsetAt,
+                 inner.position);
+  Send(client, broker, {.body = record, .queue_id = 1});
+  ASSERT_EQ(record_at(inner.position), record);
+
+  EXPECT_EQ(End(client, broker, inner, TransactionType::kRollback), ResponseCode::kSystemError);
+  End(client, broker, real, TransactionType::kCommit);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("real"));
+}
+
 }  // namespace
 }  // namespace rmq::broker
