@@ -7,6 +7,7 @@
 #include "base/marks.h"
 #include "base/text.h"
 #include "broker/common/wait_until_readable.h"
+#include "broker/intake/timed_message.h"
 #include "broker/intake/waiting_message.h"
 #include "wire/from_chars.h"
 #include "wire/inspection.h"
@@ -291,6 +292,11 @@ Result<bool> Transactions::EndedEarlier(Context& ctx, const wire::StoredMessage&
   open.ending = true;
   Result<bool> ended = earlier_->Has(ctx, committed, half.store_time);
   if (ended.has_value() && !*ended) ended = earlier_->Has(ctx, given_up, half.store_time);
+  if (ended.has_value() && !*ended && MentionsTimer(half.properties)) {
+    // A moment that has passed by now may have been ahead at the commit.
+    HideIn(committed, wire::kTimerTopic, 0);
+    ended = earlier_->Has(ctx, committed, half.store_time);
+  }
   StopEnding(half.queue_offset.value);
   if (ended.value_or(false)) {
     RMQ_REACHED("broker: a transaction has ended before the start");

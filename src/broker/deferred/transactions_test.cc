@@ -508,5 +508,22 @@ SIM_TEST(Transactions, AreNotEndedForARecordWithinABody) {
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("real"));
 }
 
+// BROKER-86. The kill takes the mark, and the message's moment passes before the second commit.
+SIM_TEST(Transactions, WithATimerStayCommittedThroughAKill) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const int64_t due = sim.runtime().clock().WallNow().ms + 3000;
+  const Prepared timed =
+      Prepare(client, broker, "timed", Property("TIMER_DELIVER_MS", std::to_string(due)));
+  End(client, broker, timed, TransactionType::kCommit);
+  broker.Kill();
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  ctx.SleepFor(seconds(5)).value();
+  ASSERT_THAT(VisibleBodies(client, broker), ElementsAre("timed"));
+  End(client, broker, timed, TransactionType::kCommit);
+  EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("timed"));
+}
+
 }  // namespace
 }  // namespace rmq::broker
