@@ -9,6 +9,7 @@
 #include "broker/guard/rights.h"
 #include "wire/from_chars.h"
 #include "wire/message.h"
+#include "wire/message_id.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
@@ -20,6 +21,19 @@ using access::Level;
 // Connections ask this to learn whether their peer lives (CONN-16).
 bool IsProbe(const wire::RemotingCommand& request) {
   return request.request_code() == wire::RequestCode::kCheckClientConfig && request.body.empty();
+}
+
+// The offset of the message that the request names; -1 if its field can't be read.
+CommitLogOffset NamedOffset(const RequestRule& rule, const wire::ExtFields& fields) {
+  if (!rule.id_field.empty()) {
+    const auto id = wire::OffsetMessageId::Parse(fields.Find(rule.id_field).value_or(""));
+    return id.has_value() ? id->physical_offset : CommitLogOffset{-1};
+  }
+  const std::string_view digits = fields.Find(rule.offset_field).value_or("");
+  const char* const end = digits.data() + digits.size();
+  int64_t offset = -1;
+  const bool is_number = wire::FromChars(digits.data(), end, offset).ptr == end;
+  return CommitLogOffset{is_number ? offset : -1};
 }
 
 // The topic that its producer has named, also while the message waits in one of the system's.
@@ -183,8 +197,9 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
 }
 
 remoting::Handler Guard::WithMessageCheck(const RequestRule& rule, remoting::Handler handler) {
+  if (rule.offset_field.empty() && rule.id_field.empty()) return handler;
   // Without an inner user nobody can be authenticated.
-  if (rule.offset_field.empty() || config_.access.inner_user.empty()) return handler;
+  if (config_.access.inner_user.empty()) return handler;
   return remoting::SlowHandler([this, rule, handler = std::move(handler)](
                                    Context& ctx, remoting::Request& request) -> remoting::Answer {
     if (auto refusal = CheckMessage(ctx, rule, request)) return refusal;
@@ -202,13 +217,8 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
   if (caller.level == Level::kOpen || (caller.user != nullptr && !caller.needs_policies()))
     return std::nullopt;
 
-  const std::string_view digits = command.ext_fields.Find(rule.offset_field).value_or("");
-  CommitLogOffset offset{-1};
-  const bool is_number =
-      wire::FromChars(digits.data(), digits.data() + digits.size(), offset.value).ptr ==
-      digits.data() + digits.size();
-  const Result<Bytes> record =
-      AwaitMessageAt(ctx, store_, is_number ? offset : CommitLogOffset{-1});
+  const CommitLogOffset offset = NamedOffset(rule, command.ext_fields);
+  const Result<Bytes> record = AwaitMessageAt(ctx, store_, offset);
   const auto message = wire::DecodeStoredMessage(record.has_value() ? record->view() : Slice());
   if (!message.has_value()) {
     // The handler might find one a moment later.

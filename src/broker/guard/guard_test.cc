@@ -230,6 +230,25 @@ SIM_TEST(Guard, NoPolicyAllowsASendToTheTimerTopic) {
   EXPECT_THAT(BodiesOf(b.Ask(kRoot, PullRequestOf({.topic = "Secret"}))), ElementsAre("in Secret"));
 }
 
+// ACCESS-7.
+SIM_TEST(Guard, HandsAConsumerNoMessageOfADeniedTopic) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("*", {"Sub"});
+  const wire::AclInfo denial{"User:alice", {{"", {{"Topic:Secret", {"All"}, {}, "Deny"}}}}};
+  ASSERT_EQ(
+      b.CodeOf(kRoot, RawRequest(RequestCode::kAuthCreateAcl, {}, wire::EncodeAclInfo(denial))),
+      kServed);
+  ASSERT_EQ(b.CodeOf(kAlice, HeartbeatRequest(ConsumerHeartbeat("c", "G", "T"))), kServed);
+  const auto hand_over = [&](const std::string& topic) {
+    const RemotingCommand sent = b.Ask(kRoot, SendRequest({.topic = topic}));
+    const std::string id(sent.ext_fields.Find("msgId").value());
+    return b.CodeOf(kAlice, RawRequest(RequestCode::kConsumeMessageDirectly,
+                                       {{"consumerGroup", "G"}, {"clientId", "c"}, {"msgId", id}}));
+  };
+  EXPECT_EQ(hand_over("T"), kServed);
+  EXPECT_EQ(hand_over("Secret"), kRefused);
+}
+
 // ACCESS-9.
 SIM_TEST(Guard, AHeldPollGetsNoMessageAfterItsUserIsDisabled) {
   ClosedBroker b(ctx, sim);

@@ -28,6 +28,8 @@ struct RequestRule {
   std::string_view group_field = {};
   // ACCESS-7: this field has the offset of a message, on whose topic `actions` are needed.
   std::string_view offset_field = {};
+  // The same for a field with an offset message id.
+  std::string_view id_field = {};
 };
 
 consteval auto MakeRequestRules() {
@@ -51,7 +53,7 @@ consteval auto MakeRequestRules() {
       {Code::kQueryMessage, kFields, kRead, "topic"},
       // These two reach a message of any topic by its id.
       {Code::kResumeCheckHalfMessage, kAllTopics, kUpdate},
-      {Code::kConsumeMessageDirectly, kAllTopics, kRead, {}, "consumerGroup"},
+      {Code::kConsumeMessageDirectly, kAllTopics, kRead, {}, "consumerGroup", {}, "msgId"},
 
       // POP
       {Code::kPopMessage, kFields, kSub, "topic", "consumerGroup"},
