@@ -1,7 +1,5 @@
 #include "broker/admin/query_processor.h"
 
-#include <fmt/format.h>
-
 #include <vector>
 
 #include "base/marks.h"
@@ -61,9 +59,7 @@ Answer QueryProcessor::ViewMessage(Context& ctx, Request& request) {
   const auto message = AwaitMessageAt(ctx, store_, CommitLogOffset{header.offset});
   if (!message.has_value()) {
     RMQ_REACHED("broker: no message has the id asked for");
-    std::string remark = fmt::format("can not find message by the offset, {}", header.offset);
-    if (message.error().code() != ErrorCode::kNotFound) remark += ": " + message.error().ToString();
-    return request.Refuse(ResponseCode::kSystemError, std::move(remark));
+    return RefuseWithoutMessage(request, CommitLogOffset{header.offset}, message.error());
   }
   request.Reply(request.Ok(), {*message});
   return remoting::kAnswersItself;

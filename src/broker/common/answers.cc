@@ -1,5 +1,10 @@
 #include "broker/common/answers.h"
 
+#include <fmt/format.h>
+
+#include <string>
+#include <utility>
+
 namespace rmq::broker {
 
 using wire::ResponseCode;
@@ -20,6 +25,13 @@ ResponseCode ResponseCodeOf(const Error& error) {
 
 wire::RemotingCommand RefuseFor(const Request& request, const Error& error) {
   return request.Refuse(ResponseCodeOf(error), error.ToString());
+}
+
+wire::RemotingCommand RefuseWithoutMessage(const Request& request, CommitLogOffset offset,
+                                           const Error& error) {
+  std::string remark = fmt::format("can not find message by the offset, {}", offset.value);
+  if (error.code() != ErrorCode::kNotFound) remark += ": " + error.ToString();
+  return request.Refuse(ResponseCode::kSystemError, std::move(remark));
 }
 
 }  // namespace rmq::broker

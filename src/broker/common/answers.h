@@ -3,6 +3,7 @@
 
 #include <memory>
 
+#include "base/ids.h"
 #include "base/result.h"
 #include "remoting/request.h"
 
@@ -16,5 +17,8 @@ using ConnectionPtr = std::shared_ptr<remoting::Connection>;
 wire::ResponseCode ResponseCodeOf(const Error& error);
 // The answer for an error of ours, with that code and the whole error.
 wire::RemotingCommand RefuseFor(const Request& request, const Error& error);
+// BROKER-25: the answer when no message can be read at the offset that the request names.
+wire::RemotingCommand RefuseWithoutMessage(const Request& request, CommitLogOffset offset,
+                                           const Error& error);
 
 }  // namespace rmq::broker

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/common/answers.h"
 #include "broker/common/wait_until_readable.h"
 #include "broker/guard/rights.h"
 #include "wire/from_chars.h"
@@ -223,8 +224,8 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
   if (!message.has_value()) {
     // The handler might find one a moment later.
     if (!caller.is_enforced) return std::nullopt;
-    return request.Refuse(wire::ResponseCode::kSystemError,
-                          fmt::format("can not find message by the offset, {}", offset.value));
+    return RefuseWithoutMessage(request, offset,
+                                record.has_value() ? message.error() : record.error());
   }
   return CheckTopic(request, OwnTopicOf(*message));
 }

@@ -249,6 +249,22 @@ SIM_TEST(Guard, HandsAConsumerNoMessageOfADeniedTopic) {
   EXPECT_EQ(hand_over("Secret"), kRefused);
 }
 
+// BROKER-25.
+SIM_TEST(Guard, SaysWhyAMessageCannotBeViewed) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T", {"Get"});
+  const RemotingCommand view =
+      RawRequest(RequestCode::kViewMessageById, {{"topic", "T"}, {"offset", b.FirstOffsetOf("T")}});
+  ASSERT_TRUE(b.broker.StopAndWait(ctx));
+  const std::string log = "/store/commitlog/00000000000000000000";
+  b.broker.disk().RotBit(log, b.broker.disk().ReadFile(log).value().find("in T"), 0).value();
+  b.broker.disk().DropCache();
+  b.Restart({});
+  const std::string remark = b.Ask(kRoot, view).remark;
+  ASSERT_THAT(remark, HasSubstr(": "));
+  EXPECT_EQ(b.Ask(kAlice, view).remark, remark);
+}
+
 // ACCESS-9.
 SIM_TEST(Guard, AHeldPollGetsNoMessageAfterItsUserIsDisabled) {
   ClosedBroker b(ctx, sim);
