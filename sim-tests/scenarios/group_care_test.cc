@@ -267,6 +267,28 @@ SIM_TEST(GroupLoss, AReaderOfMessagesThatAPromotionHasLostGoesBackAtTheFormerMas
   EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 0, 7), "2");
 }
 
+// HA-26.
+SIM_TEST(GroupLoss, AReaderOfMessagesThatAnAsyncMasterHasLostGoesBackAtItsSlave) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.SendMany(pair.Begin(), "both", 2);
+  pair.SleepFor(seconds(20));
+  pair.group().Kill(1);
+  const sim::DiskImage image = pair.group().machine(0).disk().Image();
+  pair.SendMany(0, "lost", 5);
+  pair.group().PowerCut(0);
+  pair.group().machine(0).disk().Restore(image);
+  pair.group().StartAll();
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  pair.SendMany(0, "new", 10);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 7), "2");
+
+  pair.group().Kill(0);
+  pair.group().Promote(ctx, pair.client(), 1).value();
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 7), "2");
+}
+
 // HA-70, HA-71.
 SIM_TEST_OPTIONS(MissingReplicas, ASlaveIsMissedThroughARestartOfItsMasterUntilItIsRetired, 1,
                  sim::WithWarnings()) {

@@ -266,9 +266,10 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   const int64_t skipped = state.recover_until > 0 ? kMostLostEpochs : 0;
   state.recover_until.reset();
   state.promoted = false;
-  RMQ_TRY(state.epochs.empty() && state.term == 0
-              ? node_.Save(ctx)
-              : node_.BeginEpoch(ctx, {}, may_lack_messages_, skipped));
+  // HA-26: the broker has noted a power cut itself, at its start.
+  const bool after_loss = may_lack_messages_ || node_.host.LossIsRecent();
+  RMQ_TRY(state.epochs.empty() && state.term == 0 ? node_.Save(ctx)
+                                                  : node_.BeginEpoch(ctx, {}, after_loss, skipped));
   RMQ_TRY(stoppable.Check());
   node_.WarnOnce({});
   node_.leads = true;
