@@ -289,6 +289,47 @@ SIM_TEST(GroupLoss, AReaderOfMessagesThatAnAsyncMasterHasLostGoesBackAtItsSlave)
   EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 7), "2");
 }
 
+// The topic has had 5 messages, and has 10 in its next life. Returns the master.
+int BeginWithARecreatedTopic(Context& ctx, ReplicaScenario& s) {
+  const int master = s.Begin();
+  s.SendMany(master, "old", 5);
+  DeleteTopic(ctx, s.client(), s.group().broker_at(master), ReplicaScenario::kTopic).value();
+  SetTopicVersion(ctx, s.client(), s.group().broker_at(master), ReplicaScenario::kTopic, 1).value();
+  s.SendMany(master, "new", 10);
+  s.SleepFor(seconds(1));
+  return master;
+}
+
+// HA-6, BROKER-ADMIN-5.
+SIM_TEST(GroupLoss, AReaderOfADeletedTopicBeginsAtZeroAtTheNextLeader) {
+  ReplicaScenario three(ctx, sim, {});
+  three.group().Kill(BeginWithARecreatedTopic(ctx, three));
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(three, three.AwaitMaster(1), 5), "0");
+}
+
+SIM_TEST(GroupLoss, AReaderOfADeletedTopicBeginsAtZeroAtASlaveAndAfterItsPromotion) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.group().Kill(BeginWithARecreatedTopic(ctx, pair));
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "0");
+  pair.group().Promote(ctx, pair.client(), 1).value();
+  ASSERT_EQ(pair.AwaitMaster(), 1);
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "0");
+}
+
+SIM_TEST(GroupLoss, ASlaveSendsNoReaderBackForAnOldDeletion) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  BeginWithARecreatedTopic(ctx, pair);
+  pair.SleepFor(minutes(11));
+  ASSERT_FALSE(StatusOfMember(ctx, pair, 1).master);
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "none");
+
+  pair.group().LoseDisk(1);
+  pair.group().Start(1);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  ASSERT_FALSE(StatusOfMember(ctx, pair, 1).master);
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "none");
+}
+
 // HA-70, HA-71.
 SIM_TEST_OPTIONS(MissingReplicas, ASlaveIsMissedThroughARestartOfItsMasterUntilItIsRetired, 1,
                  sim::WithWarnings()) {

@@ -266,7 +266,11 @@ Result<void> LogCopier::Step(Context& ctx) {
   // Records must not be appended on top of another state. The dropped bytes are fetched again.
   if (node_.needs_snapshot || reply.state_id != node_.host.StateId()) return InstallSnapshot(ctx);
   has_state_ = true;
-  for (const std::string& topic : reply.deleted) RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
+  for (const std::string& topic : reply.deleted) {
+    // HA-6: a deletion from before this connection may be days old.
+    if (caught_up() && !node_.store.Queues(topic).empty()) node_.host.TopicDeleted(ctx, topic);
+    RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
+  }
   Result<void> added = assembler_.Add(ctx, reply.body.view());
   if (added.has_value()) added = assembler_.CheckEnd(std::min(request.until, reply.log.end));
   if (!added.has_value() && added.error().code() == ErrorCode::kCorruption) {

@@ -68,6 +68,8 @@ class Host {
   virtual Result<void> LogMayLackMessages(Context& ctx) = 0;
   // Whether readers are still taken back to those ends.
   virtual bool LossIsRecent() const = 0;
+  // Called at a replica before it removes the queues of a topic that has just been deleted (HA-6).
+  virtual void TopicDeleted(Context& /*ctx*/, const std::string& /*topic*/) {}
   // Called if brokerRole says master but another broker has been promoted.
   virtual void Fenced() = 0;
   // DLedger: called when the configuration in the log may have changed.

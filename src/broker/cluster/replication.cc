@@ -290,6 +290,12 @@ Result<void> Replication::StopWriting(Context& ctx) {
   return node_.log.Settle(ctx);
 }
 
+void Replication::TopicDeleted(Context& ctx, const std::string& topic) {
+  recovered_ends_.TopicDeleted(topic, ctx.Now(), node_.runtime.clock().WallNow());
+  // Only the next run needs the file, so a failure does not stop the copy.
+  static_cast<void>(recovered_ends_.Save(ctx));
+}
+
 void Replication::Fenced() {
   RMQ_LOG(node_.runtime.log(), kError, "ha",
           "another broker of {} was promoted: this one is a slave now. Set brokerRole=SLAVE and a "

@@ -98,6 +98,7 @@ class Replication final : private ha::Host {
   bool LossIsRecent() const override {
     return recovered_ends_.loss_is_recent(node_.runtime.clock().Now());
   }
+  void TopicDeleted(Context& ctx, const std::string& topic) override;
   void Fenced() override;
   void MembersChanged() override;
 

@@ -96,9 +96,11 @@ void RecoveredEnds::TakeEnds(Tick now) {
   until_ = now + kWindow;
   ends_taken_.NotifyAll();
   for (const std::string& topic : store_->Topics()) {
-    Topic& known = topics_[topic] = {.until = until_, .queues = {}};
+    Topic& known = topics_[topic];
+    const bool was_deleted = known.deleted && now < known.until;
+    known = {.until = until_, .queues = {}};
     for (const store::QueueInfo& queue : store_->Queues(topic)) {
-      int64_t end = queue.max.value;
+      int64_t end = was_deleted ? 0 : queue.max.value;
       if (earlier_loss_) end = std::min(end, earlier_loss_->ends[topic][queue.queue_id]);
       note_.ends[topic][queue.queue_id] = end;
       known.queues[queue.queue_id].end = QueueOffset{end};
@@ -185,8 +187,15 @@ void RecoveredEnds::TopicDeleted(std::string_view topic, Tick now, WallTime wall
   std::erase_if(note_.deleted,
                 [&](const auto& other) { return IsForgotten(WallTime{other.second}, wall_now); });
   topics_.insert_or_assign(
-      std::string(topic), Topic{.until = now + kDeletedTopicIsKnown, .unread = true, .queues = {}});
+      std::string(topic),
+      Topic{.until = now + kDeletedTopicIsKnown, .deleted = true, .unread = true, .queues = {}});
   note_.deleted.insert_or_assign(std::string(topic), wall_now.ms);
+}
+
+void RecoveredEnds::TopicIsInUse(std::string_view topic, const runtime::Clock& clock) {
+  const auto found = topics_.find(topic);
+  if (found == topics_.end() || !std::exchange(found->second.unread, false)) return;
+  found->second.until = std::min(found->second.until, clock.Now() + kWindow);
 }
 
 bool RecoveredEnds::Watches(std::string_view topic, Tick now) const {

@@ -67,6 +67,8 @@ class RecoveredEnds {
   void ForgetInTime(Context& ctx);
   // Its queues begin anew, at 0. The next run knows it after Save.
   void TopicDeleted(std::string_view topic, Tick now, WallTime wall_now);
+  // Begins kWindow for a deleted topic, as its first reader does.
+  void TopicIsInUse(std::string_view topic, const runtime::Clock& clock);
   // Known for a day at least.
   bool WasDeleted(const std::string& topic) const { return note_.deleted.contains(topic); }
   // Leaves to the next run what is known now, durably.
@@ -106,6 +108,7 @@ class RecoveredEnds {
   };
   struct Topic {
     Tick until;
+    bool deleted = false;             // its queues began anew
     bool unread = false;              // since it was deleted
     std::map<int32_t, Queue> queues;  // one that is not here ended at 0
   };
@@ -136,7 +139,7 @@ class RecoveredEnds {
   // Whether `reader` can have come to `offset` by reading here, over `connection` (BROKER-53).
   bool MayHaveReadHere(const Reader& reader, uint64_t connection, QueueOffset offset,
                        Tick now) const;
-  // Where the queues end now, or ended at the earlier loss if that is less.
+  // Where the queues end now, or ended at the earlier loss or a recent deletion if that is less.
   void TakeEnds(Tick now);
   // Empty: there is none that can be read.
   static Result<std::optional<Note>> ReadNote(Context& ctx, runtime::Log& log,
