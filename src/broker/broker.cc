@@ -123,6 +123,7 @@ Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Ru
   options.may_cut_corrupt_end = [&runtime, &config](Context& own) {
     return ha::NoteThatLogLosesItsEnd(own, runtime, config.store_root);
   };
+  if (config.accept_data_loss) RMQ_TRY(RecoveredEnds::ExpectLoss(ctx, runtime, config.store_root));
   return store::MessageStore::Open(stoppable, runtime, std::move(options));
 }
 

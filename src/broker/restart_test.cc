@@ -608,6 +608,35 @@ SIM_TEST(BrokerRestart, GoesOnWithoutLostMessagesOnlyIfItIsTold) {
   EXPECT_EQ(Send(client, broker, {}), next + 1);
 }
 
+// BROKER-55. Each disk operation of the start that accepts the loss fails once.
+SIM_TEST(BrokerRestart, SendsReadersBackAfterAStartThatAcceptedALossAndFailed) {
+  constexpr std::string_view kLog = "/store/commitlog/00000000000000000000";
+  const KeyValues accepting = {{"acceptDataLoss", "true"}};
+  for (uint64_t nth = 1;; ++nth) {
+    SCOPED_TRACE(nth);
+    TestBroker broker(sim, fmt::format("broker-{}", nth));
+    TestClient client(ctx, sim);
+    ASSERT_TRUE(broker.StartAndWait(ctx));
+    for (int i = 0; i < 10; ++i) ASSERT_EQ(Send(client, broker, {}), i);
+    ASSERT_TRUE(broker.StopAndWait(ctx));
+    client.Disconnect(broker);
+    std::string log = broker.disk().ReadFile(kLog).value();
+    log.replace(500, log.size() - 500, log.size() - 500, '\0');
+    broker.disk().WriteFile(kLog, log);
+
+    const uint64_t before = broker.disk().operation_count();
+    broker.disk().FailNthOperation(nth);
+    const bool has_started = broker.StartAndWait(ctx, accepting);
+    broker.disk().CancelPlannedFailures();
+    if (has_started && broker.disk().operation_count() - before < nth) break;
+    broker.Kill();
+    ASSERT_TRUE(broker.StartAndWait(ctx, {}) || broker.StartAndWait(ctx, accepting));
+    for (int i = 0; i < 10; ++i) ASSERT_GE(Send(client, broker, {}), 0);
+    ASSERT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 10})), ResponseCode::kPullOffsetMoved);
+    ASSERT_FALSE(broker.disk().HasFile("/store/config/recoveredEnds.accepted"));
+  }
+}
+
 // BROKER-55: a Java broker has left the store, or one of ours from before there was such a file.
 SIM_TEST(BrokerRestart, SendsReadersBackAlsoWithoutANoteOfTheLastRun) {
   TestBroker broker(sim);

@@ -15,6 +15,8 @@ namespace {
 constexpr std::string_view kFile = "recoveredEnds.json";
 // An empty file, which most full disks take: kFile lacks the ends of a loss.
 constexpr std::string_view kUnnotedFile = "recoveredEnds.unnoted";
+// An empty file: a start with acceptDataLoss may have cut the log, and kFile does not say so yet.
+constexpr std::string_view kAcceptedLossFile = "recoveredEnds.accepted";
 // For so long readers of a deleted topic may come back.
 constexpr hours kDeletedTopicIsKnown{24};
 
@@ -36,6 +38,21 @@ Result<std::optional<RecoveredEnds::Note>> RecoveredEnds::ReadNote(Context& ctx,
   return last;
 }
 
+Result<void> RecoveredEnds::ExpectLoss(Context& ctx, runtime::Runtime& runtime,
+                                       const std::string& store_root) {
+  Result<void> marked = [&]() -> Result<void> {
+    RMQ_TRY(const auto directory, runtime.files().OpenDirectory(
+                                      ctx, fmt::format("{}/config", store_root), /*create=*/false));
+    RMQ_TRY(directory->Open(ctx, kAcceptedLossFile, runtime::OpenMode::kCreate));
+    return directory->Sync(ctx);
+  }();
+  if (marked.has_value()) return {};
+  // A new store has no readers, and a full disk needs a broker that makes space.
+  const ErrorCode code = marked.error().code();
+  if (code == ErrorCode::kNotFound || code == ErrorCode::kNoSpace) return {};
+  return marked;
+}
+
 Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
                                   const std::string& store_root, const store::MessageStore& store,
                                   const Start& start) {
@@ -55,7 +72,10 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
   const bool same_boot = last.has_value() && !boot_id.empty() && last->boot_id == boot_id;
   const bool was_async = !start.sync_flush || (last.has_value() && last->async_flush);
   RMQ_SOMETIMES("broker: a kill has lost nothing", start.aborted && was_async && same_boot);
-  const bool loses = start.accepts_loss || (start.aborted && was_async && !same_boot);
+  loss_is_expected_ =
+      std::ranges::count(entries, kAcceptedLossFile, &runtime::DirectoryEntry::name) > 0;
+  const bool loses =
+      start.accepts_loss || loss_is_expected_ || (start.aborted && was_async && !same_boot);
   const bool has_lost = last.has_value() && last->lost;
   RMQ_SOMETIMES("broker: readers may come back from before the last run", has_lost);
 
@@ -135,9 +155,11 @@ Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool forget) {
 Result<void> RecoveredEnds::Save(Context& ctx) {
   RMQ_TRY(const auto guard, saving_.Lock(ctx));
   RMQ_TRY(runtime::ReplaceFile(ctx, *directory_, kFile, wire::ToJson(note_)));
-  if (!is_marked_) return {};
-  RMQ_TRY(directory_->Remove(ctx, kUnnotedFile));
+  if (!is_marked_ && !loss_is_expected_) return {};
+  if (is_marked_) RMQ_TRY(directory_->Remove(ctx, kUnnotedFile));
   is_marked_ = false;
+  if (loss_is_expected_) RMQ_TRY(directory_->Remove(ctx, kAcceptedLossFile));
+  loss_is_expected_ = false;
   return directory_->Sync(ctx);
 }
 

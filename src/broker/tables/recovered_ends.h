@@ -44,6 +44,10 @@ class RecoveredEnds {
     bool sync_flush = false;    // as configured now
     bool accepts_loss = false;  // acceptDataLoss
   };
+  // Call it before the store is opened with acceptDataLoss. The next Begin then counts a loss, also
+  // that of a later run. Durable when it returns.
+  static Result<void> ExpectLoss(Context& ctx, runtime::Runtime& runtime,
+                                 const std::string& store_root);
   // Looks at what the last run has left below `store_root`, and leaves the same to the next one,
   // durably. Before anybody is served. `store` outlives this.
   Result<void> Begin(Context& ctx, runtime::Runtime& runtime, const std::string& store_root,
@@ -152,6 +156,7 @@ class RecoveredEnds {
   std::optional<Note> earlier_loss_;
   bool async_flush_is_noted_ = false;  // durably
   bool is_marked_ = false;             // an empty file says that the note lacks the ends
+  bool loss_is_expected_ = false;      // the file of ExpectLoss is there
   runtime::Mutex saving_;
   runtime::Condition ends_taken_;
   Tick until_;  // for topics that are not in topics_
