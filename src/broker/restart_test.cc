@@ -637,6 +637,26 @@ SIM_TEST(BrokerRestart, SendsReadersBackAfterAStartThatAcceptedALossAndFailed) {
   }
 }
 
+// HA-45. With heartbeat V2 a consumer names its subscriptions only in the heartbeat after this one.
+SIM_TEST(BrokerRestart, ServesPullsAfterAHeartbeatWithoutSubscriptions) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  wire::HeartbeatData heartbeat = ConsumerHeartbeat("me", "G", "T");
+  client.Ask(broker, HeartbeatRequest(heartbeat));
+  Send(client, broker, {});
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  client.Disconnect(broker);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+
+  heartbeat.without_sub = true;
+  heartbeat.consumer_data_set[0].subscription_data_set.clear();
+  EXPECT_EQ(client.Ask(broker, HeartbeatRequest(heartbeat)).ext_fields.Find("IS_SUB_CHANGE"),
+            "true");
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.with_subscription = false})),
+            ResponseCode::kSuccess);
+}
+
 // BROKER-55: a Java broker has left the store, or one of ours from before there was such a file.
 SIM_TEST(BrokerRestart, SendsReadersBackAlsoWithoutANoteOfTheLastRun) {
   TestBroker broker(sim);

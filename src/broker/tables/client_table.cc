@@ -235,9 +235,10 @@ void ClientTable::Inherit(ConsumerGroups groups, Tick now) {
 }
 
 const ConsumerGroup* ClientTable::FindSubscribers(std::string_view group) const {
-  if (const ConsumerGroup* connected = FindConsumers(group)) return connected;
+  const ConsumerGroup* connected = FindConsumers(group);
+  if (connected != nullptr && !connected->subscriptions.empty()) return connected;
   const auto found = inherited_.find(group);
-  return found == inherited_.end() ? nullptr : &found->second;
+  return found == inherited_.end() ? connected : &found->second;
 }
 
 void ClientTable::ExpireBefore(Tick before) {

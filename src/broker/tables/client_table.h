@@ -91,11 +91,11 @@ class ClientTable {
   // Closes connections of clients that were silent since `before`.
   void ExpireBefore(Tick before);
 
-  // Groups without members that a former master knew. Each stays until its first heartbeat, and
-  // expires as a client does.
+  // Groups without members that a former master knew. Each stays until its first full heartbeat,
+  // and expires as a client does.
   void Inherit(ConsumerGroups groups, Tick now);
   const ConsumerGroups& inherited() const { return inherited_; }
-  // As FindConsumers, or else an inherited one.
+  // As FindConsumers, but the inherited group while no member has named a subscription.
   const ConsumerGroup* FindSubscribers(std::string_view group) const;
 
   const ConsumerGroup* FindConsumers(std::string_view group) const;
