@@ -657,6 +657,25 @@ SIM_TEST(BrokerRestart, ServesPullsAfterAHeartbeatWithoutSubscriptions) {
             ResponseCode::kSuccess);
 }
 
+// BROKER-52, HA-45.
+SIM_TEST(BrokerRestart, SendsNoBroadcastingMemberBackAtItsFirstHeartbeat) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  wire::HeartbeatData heartbeat = ConsumerHeartbeat("me", "G", "T");
+  heartbeat.consumer_data_set[0].message_model = wire::MessageModel::kBroadcasting;
+  client.Ask(broker, HeartbeatRequest(heartbeat));
+  Send(client, broker, {});
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  client.Disconnect(broker);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"acceptDataLoss", "true"}}));
+  Send(client, broker, {});
+  ASSERT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 1})), ResponseCode::kSuccess);
+
+  client.Ask(broker, HeartbeatRequest(heartbeat));
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 2})), ResponseCode::kPullNotFound);
+}
+
 // BROKER-55: a Java broker has left the store, or one of ours from before there was such a file.
 SIM_TEST(BrokerRestart, SendsReadersBackAlsoWithoutANoteOfTheLastRun) {
   TestBroker broker(sim);

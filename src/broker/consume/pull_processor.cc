@@ -30,7 +30,7 @@ QueueReader ReaderOf(const PullRequest& pull) {
 // BROKER-52: the group, or in broadcasting the member.
 std::string ReaderName(const ClientTable& clients, const PullRequest& pull) {
   const std::string& name = pull.header.consumer_group;
-  const ConsumerGroup* group = clients.FindConsumers(name);
+  const ConsumerGroup* group = clients.FindSubscribers(name);
   if (group == nullptr || group->message_model != wire::MessageModel::kBroadcasting) return name;
   return fmt::format("{}@{}", name, pull.request.connection()->peer().ToString());
 }
