@@ -2,6 +2,7 @@
 // its disk. Members 0 and 1 begin as master and slave.
 #include "harness/cluster/broker_view.h"
 #include "scenarios/replica_scenario.h"
+#include "wire/client_headers.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
