@@ -82,7 +82,8 @@ Result<QueueOffset> PopPicker::StartOf(Context& ctx, const Header& pop, const Po
       metadata_.offsets().Find(pop.consumer_group, target.topic, target.queue_id);
   if (committed.has_value()) return std::clamp(*committed, min, max);
   // A queue that an operator has added has no message from before the group's first pop.
-  const bool is_known = pop.queue_id < 0 && leases_.all().contains(target.key);
+  const bool is_known = leases_.all().contains(target.key) ||
+                        metadata_.offsets().FindAll(pop.consumer_group, target.topic) != nullptr;
   if (min == max || is_known || pop.init_mode == wire::kInitAtFirst ||
       wire::IsRetryTopic(target.topic)) {
     return min;
@@ -103,8 +104,15 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
   RMQ_TRY(answers_.CheckRoom());
   // No reset and no deletion comes between the look at the offsets and this record.
   RMQ_TRY(const auto changing, metadata_.LockChanges(ctx));
+  // A group begins in all queues at once. A queue without an offset is then one that was added.
+  std::vector<PopTarget> all = targets;
+  if (pop.queue_id >= 0 && metadata_.topics().Find(pop.topic) != nullptr) {
+    Header of_all = pop;
+    of_all.queue_id = wire::kAllQueues;
+    all = Targets(of_all);
+  }
   std::vector<QueueChange> states;
-  for (const PopTarget& target : targets) {
+  for (const PopTarget& target : all) {
     if (has_state(target) || metadata_.topics().Find(target.topic) == nullptr) continue;
     RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target));
     states.push_back({.key = target.key, .queue_id = target.queue_id, .next = start.value});

@@ -141,6 +141,25 @@ SIM_TEST(Pop, PassesOverWhatItsFilterRejectsAndStopsAtItsBytes) {
   EXPECT_EQ(Committed(desk.client, desk.broker, "G", "T", 0), 5);
 }
 
+// POP-4. An orderly push consumer pops each queue by its id.
+SIM_TEST(Pop, ReadsAnAddedQueueFromItsBeginAlsoByItsIdAndAfterAReset) {
+  PopDesk desk(ctx, sim, {{"accessMessageInMemoryMaxRatio", "0"}});
+  for (const char* body : {"old", "last"}) desk.Put(body, {}, 1);
+  EXPECT_THAT(desk.Pop({.queue_id = 0}), IsEmpty());
+  desk.Put("new", {}, 1);
+  EXPECT_THAT(desk.PopBodies({.queue_id = 1}), ElementsAre("last", "new"));
+
+  desk.Ask(CreateTopicRequest("T", 3));
+  for (const char* body : {"a", "b"}) desk.Put(body, {}, 2);
+  EXPECT_THAT(desk.PopBodies({.queue_id = 2}), ElementsAre("a", "b"));
+
+  desk.Ask(wire::MakeRequest(RequestCode::kInvokeBrokerToResetOffset,
+                             wire::ResetOffsetRequestHeader{.group = "G", .topic = "T"}));
+  desk.Ask(CreateTopicRequest("T", 4));
+  for (const char* body : {"c", "d"}) desk.Put(body, {}, 3);
+  EXPECT_THAT(desk.PopBodies(), testing::Contains("c"));
+}
+
 // POP-5, POP-13.
 SIM_TEST(Pop, WaitingPopsGetOneArrivalEachAndThenWhatBecomesDue) {
   PopDesk desk(ctx, sim, {{"maxPopPollingSize", "3"}});
