@@ -271,6 +271,32 @@ SIM_TEST(Proxy, GivesBackWhatItHasPoppedForACancelledPollAndEndsAPollBeforeItsDe
   EXPECT_EQ(received.messages[0].system_properties().delivery_attempt(), 1);
 }
 
+// PROXY-13. The client cancels its call at the length of the message, as gRPC's libraries do.
+SIM_TEST(Proxy, AMessageThatIsTooLargeForItsClientUsesUpAttemptsAndLetsOthersPass) {
+  ProxyScenario s(ctx, sim);
+  const auto packer =
+      client::Producer::Create(s.client(), {.group = "p", .compress_above = 1}).value();
+  client::Message large{.topic = Scenario::kTopic, .body = Bytes::Copy(std::string(4 << 20, 'a'))};
+  packer->Send(ctx, large).value();
+  packer->Close(ctx);
+  v2::ReceiveMessageRequest request;
+  request.mutable_group()->set_name(kBilling);
+  request.mutable_message_queue()->mutable_topic()->set_name(Scenario::kTopic);
+  request.set_batch_size(1);
+  request.set_auto_renew(true);
+  const auto stream = s.first->Open(s.limited, "ReceiveMessage").value();
+  stream->call().Write(proxy::Framed(request));
+  stream->call().Finish();
+  stream->Next(s.limited).value();  // the status
+  stream->call().Cancel();
+
+  s.SleepFor(seconds(1));
+  s.Put(s.Order("small"));
+  ASSERT_EQ(s.Take(*s.first).messages.size(), 1);
+  s.SleepFor(minutes(1));
+  EXPECT_EQ(s.Take(*s.second).messages.at(0).system_properties().delivery_attempt(), 2);
+}
+
 // POP-9.
 SIM_TEST(Proxy, PopsInOrderThoughItKnowsTheGroupFromBeforeItWasOrderly) {
   ProxyScenario s(ctx, sim);

@@ -19,6 +19,8 @@ constexpr size_t kMostWarnedGroups = 1000;
 constexpr size_t kLongestExpression = 32 << 10;
 constexpr size_t kLongestAttemptId = 255;
 constexpr size_t kMostAnswerBytes = 16 << 20;  // Bodies may unpack to much more than was popped.
+// The default limit of gRPC's libraries. They cancel a call that brings a larger message.
+constexpr int kLargestMessageOfAllClients = 4 << 20;
 constexpr milliseconds kShortestPause{20};
 constexpr milliseconds kLongestPause{500};
 constexpr seconds kLongestMargin{1};  // between the end of a poll and its deadline
@@ -292,6 +294,7 @@ Outcome<void> Polls::Deliver(const PollPtr& poll, const wire::RemotingCommand& a
   const bool is_wanted = !poll->answered && !call->finished() && call->has_room();
   std::string framed = FramedStatus({});
   Handles delivered;
+  Handles oversized;  // These are delivered, too.
   Handles left_over;
   v2::ReceiveMessageResponse response;
   for (Slice rest = answer.body.view(); !rest.empty();) {
@@ -316,17 +319,27 @@ Outcome<void> Polls::Deliver(const PollPtr& poll, const wire::RemotingCommand& a
       SetDuration(*system.mutable_invisible_duration(), milliseconds(pop.invisible_time));
       AppendMessage(framed, response);
       parts_.traces.Delivered(pop.consumer_group, system, handle);
-      delivered.push_back(std::move(handle));
+      const bool is_oversized = response.GetCachedSize() > kLargestMessageOfAllClients;
+      (is_oversized ? oversized : delivered).push_back(std::move(handle));
     }
   }
   GiveBack(*poll, left_over);
-  if (delivered.empty()) return {};
+  if (delivered.empty() && oversized.empty()) return {};
   if (poll->renews) poll->caller.client->leasing_brokers.insert(poll->broker);
   SetTime(*response.mutable_delivery_timestamp(), parts_.runtime.clock().WallNow());
   AppendMessage(framed, response);
   Finish(*poll);
-  call->WhenOver([this, poll, delivered = std::move(delivered)](bool complete) {
-    if (!complete) GiveBack(*poll, delivered);
+  call->WhenOver([this, poll, delivered = std::move(delivered),
+                  oversized = std::move(oversized)](bool complete) {
+    if (complete) return;
+    // If these were due at once without an attempt, they would break each later answer, too.
+    for (const wire::ReceiptHandle& handle : oversized) {
+      SendBack(*poll, handle,
+               client::MakeChangeInvisibleTime(poll->pop.consumer_group, poll->pop.topic, handle,
+                                               milliseconds(poll->pop.invisible_time),
+                                               /*suspend=*/false));
+    }
+    GiveBack(*poll, delivered);
   });
   call->Write(std::move(framed));
   call->Finish();
