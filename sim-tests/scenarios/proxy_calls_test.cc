@@ -187,6 +187,21 @@ SIM_TEST(Proxy, SendsToAnotherBrokerWhileOneIsDown) {
   EXPECT_LT(ctx.Now() - killed, seconds(1));
 }
 
+// PROXY-10.
+SIM_TEST(Proxy, SendsToABrokerWithFewerQueuesThanTheOneThatIsDown) {
+  ProxyScenario s(ctx, sim, {}, {.brokers = 2});
+  client::CreateTopic(
+      ctx, s.client(), s.cluster().broker_address(0),
+      {.read_queue_nums = 16, .topic_name = Scenario::kTopic, .write_queue_nums = 16})
+      .value();
+  s.SleepFor(seconds(1));
+  EXPECT_EQ(s.Put(s.Order("first")).status().code(), v2::OK);
+  s.cluster().KillBroker(0);
+  for (const MessageId& id : Numbered("next", 18)) {
+    ASSERT_EQ(s.Put(s.Order(id)).status().code(), v2::OK);
+  }
+}
+
 // PROXY-11.
 SIM_TEST(Proxy, RecallsWhatAnotherProxyHasSent) {
   ProxyScenario s(ctx, sim, {}, {.brokers = 1, .broker_keys = {{"recallMessageEnable", "true"}}});

@@ -36,13 +36,18 @@ Target TargetAt(const TopicInfo& topic, int64_t index) {
 
 // Queues take turns; those of a failing broker are left out while there are others.
 Target NextTarget(const Parts& parts, const TopicInfo& topic) {
-  auto index = static_cast<int64_t>(topic.turn++ % topic.write_queue_count);
-  for (size_t i = 0; i < topic.brokers.size(); ++i) {
-    const Target target = TargetAt(topic, index);
-    if (!parts.brokers.IsFailing(target.broker->broker_name)) return target;
-    index = (index + WritableQueueCount(*target.broker)) % topic.write_queue_count;
+  const uint64_t turn = topic.turn++;
+  const Target in_turn = TargetAt(topic, static_cast<int64_t>(turn % topic.write_queue_count));
+  if (!parts.brokers.IsFailing(in_turn.broker->broker_name)) return in_turn;
+  const auto failing = static_cast<size_t>(in_turn.broker - topic.brokers.data());
+  for (size_t i = 1; i < topic.brokers.size(); ++i) {
+    const wire::QueueData& other = topic.brokers[(failing + i) % topic.brokers.size()];
+    const int32_t count = WritableQueueCount(other);
+    if (count > 0 && !parts.brokers.IsFailing(other.broker_name)) {
+      return {&other, static_cast<int32_t>(turn % count)};
+    }
   }
-  return TargetAt(topic, index);
+  return in_turn;
 }
 
 bool HasHealthyBroker(const Parts& parts, const TopicInfo& topic) {
