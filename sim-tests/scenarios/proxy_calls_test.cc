@@ -125,6 +125,26 @@ SIM_TEST(Proxy, CompletesSettingsAndShowsItsClientsToTheBroker) {
   EXPECT_THAT(members(), IsEmpty());
 }
 
+// PROXY-5. A running consumer opens its stream again when the cluster restarts.
+SIM_TEST(Proxy, MakesUpNoSettingsOfAGroupBeforeABrokerIsKnown) {
+  ProxyScenario s(ctx, sim);
+  s.MakeOrderlyGroup();
+  s.cluster().KillBroker(0);
+  s.SleepFor(seconds(5));
+  v2::TelemetryCommand command;
+  v2::Settings& settings = *command.mutable_settings();
+  settings.mutable_subscription()->mutable_group()->set_name(kBilling);
+  settings.mutable_subscription()->add_subscriptions()->mutable_topic()->set_name(Scenario::kTopic);
+  const auto stream = s.first->Open(s.limited, "Telemetry").value();
+  stream->call().Write(proxy::Framed(command));
+  EXPECT_FALSE(stream->Next(s.limited).has_value());
+
+  s.cluster().StartBroker(0);
+  s.SleepFor(seconds(10));
+  OpenTelemetry(s, *s.first, settings);
+  EXPECT_TRUE(settings.subscription().fifo());
+}
+
 // PROXY-8.
 SIM_TEST(Proxy, RefusesAMessageBeyondEachLimit) {
   ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) { config.max_body_bytes = 1000; });

@@ -179,6 +179,11 @@ Result<GroupPtr> Catalog::LoadGroup(Context& ctx, const std::string& group,
   // Each broker has a topic with its cluster's name.
   if (!route.has_value() && route.error().code() == ErrorCode::kNotFound) {
     route = brokers_.routes().Get(ctx, cluster_);
+    // The defaults would tell a running consumer of an orderly group to drop the order.
+    if (!topic.empty() && brokers_.routes().brokers().empty()) {
+      return Fail(ErrorCode::kUnavailable,
+                  "no broker has the topic " + topic + " or is in the cluster " + cluster_);
+    }
   }
   const auto request = wire::MakeRequest(wire::RequestCode::kGetSubscriptionGroupConfig,
                                          wire::GetSubscriptionGroupConfigRequestHeader{group});
