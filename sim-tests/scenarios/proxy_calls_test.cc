@@ -267,6 +267,26 @@ SIM_TEST(Proxy, AsksAProducerAtAnotherProxyAboutATransactionAndTakesItsCommit) {
   EXPECT_THAT(BodiesIn(s.Take(*s.second)), ElementsAre("half"));
 }
 
+// PROXY-12. Some clients go on sending for minutes before they open a broken stream again.
+SIM_TEST(Proxy, AProducerWithoutAStreamUsesUpNoChecks) {
+  ProxyScenario s(ctx, sim, {}, {.brokers = 1, .broker_keys = {{"transactionCheckMax", "2"}}});
+  v2::Settings settings;
+  settings.mutable_publishing()->add_topics()->set_name(Scenario::kTopic);
+  const auto broken = OpenTelemetry(s, *s.first, settings);
+  v2::Message message = s.Order("half");
+  message.mutable_system_properties()->set_message_type(v2::TRANSACTION);
+  ASSERT_EQ(s.Put(message).status().code(), v2::OK);
+  s.SleepFor(seconds(4));
+  broken->call().Cancel();
+  for (const MessageId& id : Numbered("other", 5)) {
+    s.Put(s.Order(id));
+    s.SleepFor(seconds(30));
+  }
+  const auto stream = OpenTelemetry(s, *s.first, settings);
+  Context one_check = ctx.WithTimeout(seconds(35));
+  EXPECT_THAT(stream->Next(one_check).value_or("").value_or(""), HasSubstr("id-half"));
+}
+
 // PROXY-13.
 SIM_TEST(Proxy, DeliversARemotingProducersMessageUnpackedAndInUtf8) {
   ProxyScenario s(ctx, sim);

@@ -41,6 +41,8 @@ struct Client {
   // Registrar's.
   Tick heartbeat_due;
   std::set<std::string> registered_brokers;
+  std::set<std::string> registered_topics;  // Brokers list it as a producer of these.
+  bool had_telemetry = false;               // at its last heartbeat
 
   [[nodiscard]] bool has_telemetry() const { return telemetry && !telemetry->finished(); }
 };

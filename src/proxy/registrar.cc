@@ -76,7 +76,9 @@ void Registrar::Run(Context& ctx) {
     if (all_are_due) all_due_ = kNever;
     std::vector<Client*> due;
     for (const auto& [id, client] : clients_.all()) {
-      if (all_are_due) client->heartbeat_due = std::min(client->heartbeat_due, ctx.Now());
+      if (all_are_due || client->had_telemetry != client->has_telemetry()) {
+        client->heartbeat_due = std::min(client->heartbeat_due, ctx.Now());
+      }
       if (client->heartbeat_due <= ctx.Now()) due.push_back(client.get());
     }
     std::ranges::stable_sort(due, {}, &Client::heartbeat_due);
@@ -101,7 +103,16 @@ void Registrar::Register(Client& client) {
       client.heartbeat_due = runtime_.executor().Now() + kHeartbeatRetry;
     }
   };
-  for (const std::string& topic : client.published_topics) {
+  // A broker counts each check that it sends, and gives the transaction up after the last. So it
+  // must not know a producer that no check can reach.
+  client.had_telemetry = client.has_telemetry();
+  const std::set<std::string> before =
+      std::exchange(client.registered_topics,
+                    client.had_telemetry ? client.published_topics : std::set<std::string>());
+  for (const std::string& topic : before) {
+    if (!client.registered_topics.contains(topic)) Leave(client, {.producer_group = topic});
+  }
+  for (const std::string& topic : client.registered_topics) {
     heartbeat.producer_data_set.push_back({.group_name = topic});
     add_brokers(topic);
   }
@@ -122,17 +133,18 @@ void Registrar::Register(Client& client) {
   for (const std::string& broker : client.registered_brokers) LinkTo(broker).SendToMembers(request);
 }
 
+void Registrar::Leave(const Client& client, wire::UnregisterClientRequestHeader header) {
+  header.client_id = ValidUtf8(client.id);
+  const auto request = wire::MakeRequest(wire::RequestCode::kUnregisterClient, header);
+  for (const std::string& broker : client.registered_brokers) LinkTo(broker).SendToMembers(request);
+}
+
 void Registrar::Unregister(Client& client) {
-  const auto send = [&](wire::UnregisterClientRequestHeader header) {
-    header.client_id = ValidUtf8(client.id);
-    const auto request = wire::MakeRequest(wire::RequestCode::kUnregisterClient, header);
-    for (const std::string& broker : client.registered_brokers) {
-      LinkTo(broker).SendToMembers(request);
-    }
-  };
   if (closed_) return;  // The brokers have dropped all clients with the connections.
-  if (!client.group.empty()) send({.consumer_group = client.group});
-  for (const std::string& topic : client.published_topics) send({.producer_group = topic});
+  if (!client.group.empty()) Leave(client, {.consumer_group = client.group});
+  for (const std::string& topic : client.registered_topics) {
+    Leave(client, {.producer_group = topic});
+  }
 }
 
 // --- transactions ---

@@ -11,6 +11,7 @@
 
 #include "proxy/brokers.h"
 #include "proxy/clients.h"
+#include "wire/client_headers.h"
 
 namespace rmq::proxy {
 
@@ -48,6 +49,7 @@ class Registrar {
 
   void Register(Client& client);
   void RegisterAgain();
+  void Leave(const Client& client, wire::UnregisterClientRequestHeader header);
   void AskProducer(const std::string& broker, const wire::RemotingCommand& check);
   Link& LinkTo(const std::string& broker);
 
