@@ -55,6 +55,25 @@ class GuardedProxy : public ProxyScenario {
     return by.Call<v2::StatusResponse>(limited, method, request).value().status().code();
   }
 
+  // Its Settings name no topic.
+  auto OpenProducerStream(proxy::TestClient& by) {
+    auto stream = by.Open(limited, "Telemetry").value();
+    v2::TelemetryCommand command;
+    command.mutable_settings()->set_client_type(v2::PRODUCER);
+    stream->call().Write(proxy::Framed(command));
+    stream->Next(limited).value();
+    return stream;
+  }
+  void SendHalfAsRoot() {
+    v2::Message half = Order("half");
+    half.mutable_system_properties()->set_message_type(v2::TRANSACTION);
+    EXPECT_EQ(root.Send(limited, half).value().status().code(), v2::OK);
+  }
+  bool GetsACheck(proxy::TestClient::Stream& stream) {
+    Context two_checks = ctx().WithTimeout(seconds(70));
+    return stream.Next(two_checks).has_value();
+  }
+
   proxy::TestClient root;
   proxy::TestClient alice;
 
@@ -131,6 +150,18 @@ SIM_TEST(ProxyAccess, ADeletedUserLosesItsPollAndItsStream) {
   EXPECT_THAT(polled.value().messages, IsEmpty());
   EXPECT_THAT(stream->Next(s.limited).error().message(), testing::StartsWith("7: "));
   EXPECT_THAT(BodiesIn(s.Take(s.root)), ElementsAre("later"));
+}
+
+// PROXY-6.
+SIM_TEST(ProxyAccess, TheClientIdOfAnotherUserBringsNoneOfItsChecks) {
+  GuardedProxy s(ctx, sim);
+  const auto own = s.OpenProducerStream(s.root);
+  proxy::TestClient namesake(
+      sim.runtime(), {.address = s.proxies->address(0), .id = "root", .credentials = kAlice});
+  const auto other = s.OpenProducerStream(namesake);
+  s.SendHalfAsRoot();
+  EXPECT_FALSE(s.GetsACheck(*other));
+  EXPECT_TRUE(s.GetsACheck(*own));
 }
 
 // ACCESS-8, ACCESS-9.

@@ -1,5 +1,7 @@
 #include "proxy/clients.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "wire/language_code.h"
@@ -9,6 +11,7 @@ namespace {
 
 constexpr size_t kMostClients = 100'000;
 constexpr size_t kLongestClientId = 255;
+constexpr size_t kLongestUserOfAClient = 1024;
 constexpr size_t kMostTextBytes = 128 << 20;
 constexpr size_t kMostTextBytesOfAClient = 1 << 20;
 constexpr size_t kBytesOfAnEntry = 128;
@@ -20,25 +23,31 @@ size_t BytesOfSubscription(const std::string& topic, const v2::FilterExpression&
 
 }  // namespace
 
-ClientPtr Clients::Enter(const http2::Call& call) {
+ClientPtr Clients::Enter(const http2::Call& call, std::string_view user) {
   std::string_view id = call.Header(kClientIdHeader).substr(0, kLongestClientId);
   const std::string address = id.empty() ? call.peer().ToString() : std::string();
   if (id.empty()) id = address;
-  const auto known = by_id_.find(id);
-  ClientPtr client = known == by_id_.end() ? std::make_shared<Client>() : known->second;
+  // A client chooses its id. No header has a line break.
+  const std::string with_user =
+      user.empty() ? std::string()
+                   : fmt::format("{}\n{}", id, user.substr(0, kLongestUserOfAClient));
+  const std::string_view key = user.empty() ? id : with_user;
+  const auto known = by_key_.find(key);
+  ClientPtr client = known == by_key_.end() ? std::make_shared<Client>() : known->second;
   client->last_call = clock_.Now();
   if (client->sessions.contains(call.session_id())) return client;
   const bool has_room = by_session_.size() < kMostClients;
-  if (known == by_id_.end()) {
+  if (known == by_key_.end()) {
     client->id = id;
+    client->key = key;
     client->number = ++last_number_;
     client->language = wire::LanguageCodeFromName(call.Header(kLanguageHeader));
     client->gone = !has_room;
-    if (has_room) by_id_.emplace(id, client);
+    if (has_room) by_key_.emplace(key, client);
   }
   if (has_room) {
     client->sessions.insert(call.session_id());
-    by_session_.emplace(call.session_id(), id);
+    by_session_.emplace(call.session_id(), key);
   }
   return client;
 }
@@ -47,23 +56,23 @@ void Clients::Remove(const ClientPtr& client) {
   if (std::exchange(client->gone, true)) return;
   leaving_(*client);
   charged_bytes_ -= client->charged_bytes;
-  for (const uint64_t session : client->sessions) by_session_.erase({session, client->id});
+  for (const uint64_t session : client->sessions) by_session_.erase({session, client->key});
   client->telemetry = nullptr;
-  by_id_.erase(client->id);
+  by_key_.erase(client->key);
 }
 
 std::vector<ClientPtr> Clients::OfSession(uint64_t session) const {
   std::vector<ClientPtr> clients;
   for (auto entry = by_session_.lower_bound({session, {}});
        entry != by_session_.end() && entry->first == session; ++entry) {
-    clients.push_back(by_id_.at(entry->second));
+    clients.push_back(by_key_.at(entry->second));
   }
   return clients;
 }
 
 void Clients::SessionEnded(uint64_t session) {
   for (const ClientPtr& client : OfSession(session)) {
-    by_session_.erase({session, client->id});
+    by_session_.erase({session, client->key});
     client->sessions.erase(session);
     if (client->sessions.empty()) Remove(client);
   }
@@ -71,7 +80,7 @@ void Clients::SessionEnded(uint64_t session) {
 
 void Clients::RemoveSilent() {
   std::vector<ClientPtr> silent;
-  for (const auto& [id, client] : by_id_) {
+  for (const auto& [key, client] : by_key_) {
     const bool is_silent = clock_.Now() - client->last_call > kLongestSilence;
     if (is_silent && !client->has_telemetry()) silent.push_back(client);
   }

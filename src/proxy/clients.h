@@ -1,4 +1,4 @@
-// Clients is the table of the gRPC clients that are connected, by client id.
+// Clients is the table of the gRPC clients that are connected, by client id and user.
 //
 // Any call enters its client, and no call needs what the table knows (PROXY-5). A client leaves
 // with its last connection, by NotifyClientTermination, or after two minutes without a call and
@@ -20,6 +20,7 @@ namespace rmq::proxy {
 
 struct Client {
   std::string id;
+  std::string key;  // in the table
   wire::LanguageCode language = wire::LanguageCode::kOther;
   Tick last_call;
   milliseconds request_timeout{3000};
@@ -58,7 +59,8 @@ class Clients {
   void WhenLeaving(Leaving leaving) { leaving_ = std::move(leaving); }
 
   // The client of `call`, which counts as a sign of life. When the table is full it is `gone`.
-  ClientPtr Enter(const http2::Call& call);
+  // `user` has signed the call. It is empty if the proxy checks no users.
+  ClientPtr Enter(const http2::Call& call, std::string_view user = {});
   void Remove(const ClientPtr& client);
   // Those that have called over this connection.
   [[nodiscard]] std::vector<ClientPtr> OfSession(uint64_t session) const;
@@ -72,7 +74,7 @@ class Clients {
   // Forgets the subscriptions that `settings` does not name.
   void NoteSubscriptions(Client& client, const v2::Subscription& settings);
 
-  [[nodiscard]] const std::map<std::string, ClientPtr, std::less<>>& all() const { return by_id_; }
+  [[nodiscard]] const std::map<std::string, ClientPtr, std::less<>>& all() const { return by_key_; }
 
  private:
   bool Charge(Client& client, size_t bytes);
@@ -80,7 +82,7 @@ class Clients {
 
   runtime::Clock& clock_;
   Leaving leaving_;
-  std::map<std::string, ClientPtr, std::less<>> by_id_;
+  std::map<std::string, ClientPtr, std::less<>> by_key_;
   std::set<std::pair<uint64_t, std::string>> by_session_;
   uint64_t last_number_ = 0;
   size_t charged_bytes_ = 0;

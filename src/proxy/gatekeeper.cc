@@ -16,6 +16,10 @@ access::GrpcAuthorization AuthorizationOf(const http2::Call& call) {
 
 }  // namespace
 
+std::string UserOf(const http2::Call& call) {
+  return std::string(AuthorizationOf(call).user);
+}
+
 Result<void> CheckAccessKeys(const ProxyConfig& config) {
   if (config.authorization_enabled && !config.authentication_enabled) {
     return Fail(ErrorCode::kInvalidArgument, "authorizationEnabled needs authenticationEnabled");
@@ -112,7 +116,7 @@ void Gatekeeper::MarkRelayed(const IpAddress& source, wire::RemotingCommand& req
 wire::RemotingCommand Gatekeeper::OnBehalfOf(const http2::Call& call,
                                              wire::RemotingCommand request) {
   if (!key_.has_value()) return request;
-  request.ext_fields.Set(access::kOnBehalfOfField, AuthorizationOf(call).user);
+  request.ext_fields.Set(access::kOnBehalfOfField, UserOf(call));
   MarkRelayed(call.peer().ip, request);
   return request;
 }

@@ -13,6 +13,9 @@
 
 namespace rmq::proxy {
 
+// The user that `call` names, or an empty name.
+std::string UserOf(const http2::Call& call);
+
 // Fails with what the keys lack.
 Result<void> CheckAccessKeys(const ProxyConfig& config);
 

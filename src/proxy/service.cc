@@ -183,7 +183,7 @@ void Service::TakeIfAllowed(const Method& method, const http2::CallPtr& call,
     if (!allowed.has_value()) return RefuseCall(*call, allowed.error());
     call->MarkAuthenticated();
     if (method.name == kTelemetryName && !question.needs.empty()) NoteNeeds(*call, question);
-    (this->*method.take)({call, parts_.clients.Enter(*call)}, copy);
+    (this->*method.take)({call, parts_.clients.Enter(*call, UserOf(*call))}, copy);
   });
   if (!began) return RefuseCall(*call, Overloaded());
   unchecked_bytes_ += message.size();
