@@ -164,6 +164,23 @@ SIM_TEST(ProxyAccess, TheClientIdOfAnotherUserBringsNoneOfItsChecks) {
   EXPECT_TRUE(s.GetsACheck(*own));
 }
 
+// ACCESS-9, PROXY-12.
+SIM_TEST(ProxyAccess, AUserThatHasLostItsRightOnATopicGetsNoMoreChecks) {
+  GuardedProxy s(ctx, sim);
+  s.AllowAlice("*");
+  const auto stream = s.OpenProducerStream(s.alice);
+  ASSERT_EQ(s.alice.Send(s.limited, s.Order("mine")).value().status().code(), v2::OK);
+  wire::RemotingCommand revoke = wire::MakeRequest(RequestCode::kAuthDeleteAcl);
+  revoke.ext_fields.Set("subject", "User:alice");
+  s.Change(std::move(revoke));
+  s.SleepFor(seconds(12));
+  s.SendHalfAsRoot();
+  EXPECT_FALSE(s.GetsACheck(*stream));
+  const auto reopened = s.OpenProducerStream(s.alice);
+  EXPECT_FALSE(s.GetsACheck(*reopened));
+  EXPECT_FALSE(reopened->call().finished());
+}
+
 // ACCESS-8, ACCESS-9.
 SIM_TEST_SEEDS(ReplicatedUsers, OneThatIsDeletedBeforeTheLeaderDiesStaysOut, 5) {
   ReplicaScenario s(ctx, sim, {.mode = GroupMode::kDLedger, .size = 3});

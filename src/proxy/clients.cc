@@ -103,6 +103,14 @@ void Clients::NotePublishing(Client& client, const std::string& topic) {
   if (Charge(client, kBytesOfAnEntry + topic.size())) client.published_topics.insert(topic);
 }
 
+void Clients::ForgetPublishing(Client& client) {
+  for (const std::string& topic : std::exchange(client.published_topics, {})) {
+    charged_bytes_ -= kBytesOfAnEntry + topic.size();
+    client.charged_bytes -= kBytesOfAnEntry + topic.size();
+  }
+  client.heartbeat_due = Tick();
+}
+
 void Clients::Forget(Client& client, const std::string& topic) {
   const auto old = client.subscriptions.extract(topic);
   if (old.empty() || client.gone) return;

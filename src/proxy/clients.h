@@ -71,6 +71,8 @@ class Clients {
   void NotePublishing(Client& client, const std::string& topic);
   void NoteSubscription(Client& client, const std::string& group, const std::string& topic,
                         const v2::FilterExpression& filter);
+  // REQUIRES: the client is not gone.
+  void ForgetPublishing(Client& client);
   // Forgets the subscriptions that `settings` does not name.
   void NoteSubscriptions(Client& client, const v2::Subscription& settings);
 

@@ -182,24 +182,35 @@ void Service::TakeIfAllowed(const Method& method, const http2::CallPtr& call,
     if (call->finished()) return;
     if (!allowed.has_value()) return RefuseCall(*call, allowed.error());
     call->MarkAuthenticated();
-    if (method.name == kTelemetryName && !question.needs.empty()) NoteNeeds(*call, question);
-    (this->*method.take)({call, parts_.clients.Enter(*call, UserOf(*call))}, copy);
+    const Caller caller{call, parts_.clients.Enter(*call, UserOf(*call))};
+    if (method.name == kTelemetryName) NoteNeeds(caller, question);
+    (this->*method.take)(caller, copy);
   });
   if (!began) return RefuseCall(*call, Overloaded());
   unchecked_bytes_ += message.size();
 }
 
-void Service::NoteNeeds(const http2::Call& call, const access::Question& needs) {
+void Service::NoteNeeds(const Caller& caller, const access::Question& needs) {
+  const http2::Call& call = *caller.call;
   for (auto entry = streams_.lower_bound({call.session_id(), 0});
        entry != streams_.end() && entry->first.first == call.session_id(); ++entry) {
-    if (entry->second.call.get() == &call) entry->second.needs = needs;
+    Stream& stream = entry->second;
+    if (stream.call != caller.call) continue;
+    stream.client = caller.client;
+    if (!needs.needs.empty()) stream.needs = needs;
   }
 }
 
 void Service::RecheckStreams(Context& ctx) {
   while (ctx.SleepFor(kStreamCheckInterval).has_value()) {
     for (auto entry = streams_.begin(); entry != streams_.end() && ctx.Check().has_value();) {
-      const auto [key, stream] = *entry;  // The map may change during the check.
+      auto [key, stream] = *entry;  // The map may change during the check.
+      // The stream also gets the half messages of topics that its settings do not name.
+      if (stream.client != nullptr) {
+        for (const std::string& topic : stream.client->published_topics) {
+          stream.needs.Add(access::ResourceType::kTopic, topic, access::kPub);
+        }
+      }
       Context timed = ctx.WithTimeout(kStreamCheckInterval);
       const Outcome<void> allowed = parts_.gatekeeper.Check(timed, *stream.call, stream.needs);
       if (!allowed.has_value() && allowed.error().code == v2::UNAUTHORIZED)

@@ -36,6 +36,7 @@ class Service {
   struct Stream {
     http2::CallPtr call;
     access::Question needs;  // of its last settings
+    ClientPtr client;        // Null until a command has passed its check.
   };
   struct Method {
     std::string_view name;
@@ -52,7 +53,7 @@ class Service {
   template <typename Request>
   std::optional<access::Question> NeedsOf(http2::Call& call, std::string_view message);
   void TakeIfAllowed(const Method& method, const http2::CallPtr& call, std::string_view message);
-  void NoteNeeds(const http2::Call& call, const access::Question& needs);
+  void NoteNeeds(const Caller& caller, const access::Question& needs);
   // False: too many calls are under way.
   bool Spawn(const Caller& caller, UniqueFunction<void(Context&)> body);
   template <auto kHandler>

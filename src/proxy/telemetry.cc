@@ -77,6 +77,10 @@ Outcome<void> CompleteSettings(Context& ctx, const Parts& parts, v2::Settings& s
 void NoteSettings(const Parts& parts, const Caller& caller, const v2::Settings& settings) {
   Client& client = *caller.client;
   if (client.gone) return;
+  // The user may have lost its right on the topics from before this stream.
+  if (parts.gatekeeper.is_on() && client.telemetry != caller.call) {
+    parts.clients.ForgetPublishing(client);
+  }
   client.telemetry = caller.call;
   if (settings.has_request_timeout()) {
     client.request_timeout =
