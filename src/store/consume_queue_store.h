@@ -136,6 +136,8 @@ class ConsumeQueueStore {
   // Takes the units of messages that end behind `end` back, in memory; the files keep them until
   // CutFiles. Queues of which nothing is left are forgotten. REQUIRES: all is written back.
   Result<void> TruncateTo(Context& ctx, CommitLogOffset end);
+  // Where TruncateTo would end `queue`. REQUIRES: the Checkpointer's lock.
+  Result<QueueOffset> FindCut(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   // Erases from the files what Load did not believe and what TruncateTo has taken back (STORE-66).
   // Durable after the next Sync.
   Result<void> CutFiles(Context& ctx);
@@ -295,7 +297,6 @@ class ConsumeQueueStore {
   Result<int64_t> CountUnits(Context& ctx, runtime::File& file, CommitLogOffset end);
   Uncut UncutOf(const QueueRef& queue) const;
   Result<void> TruncateQueue(Context& ctx, const QueueRef& queue, CommitLogOffset end);
-  Result<QueueOffset> FindCut(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   Result<void> CutQueue(Context& ctx, const Uncut& uncut);
   Result<QueueState> LoadState(Context& ctx, const std::string& topic, int32_t queue_id,
                                const LoadLimits& limits);

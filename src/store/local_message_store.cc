@@ -186,6 +186,7 @@ Result<void> LocalMessageStore::TruncateTo(Context& ctx, CommitLogOffset end) {
 
 Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) {
   RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
+  if (end >= state_.log->min_offset()) CorrectUnitsAtCut(ctx, end);
   // What stays must be in the files, since the checkpoint says so before the log is cut.
   RMQ_TRY(appender_.SyncLog(ctx));
   RMQ_TRY(checkpointer_.WriteQueuesBack(ctx));
@@ -204,6 +205,19 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
                               .queues_begin = state_.queues->log_begin()}));
   RMQ_LOG(state_.runtime.log(), kWarn, "store", "the log was truncated to {}", end.value);
   return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
+}
+
+// STORE-78: a corrupt unit would make a queue end at another offset than on the other replicas.
+void LocalMessageStore::CorrectUnitsAtCut(Context& ctx, CommitLogOffset end) {
+  for (const std::string& topic : state_.queues->Topics()) {
+    for (const auto& queue : state_.queues->QueuesOf(topic)) {
+      if (queue->last_offset() <= end) continue;
+      for (;;) {
+        const Result<QueueOffset> cut = state_.queues->FindCut(ctx, queue, end);
+        if (!cut.has_value() || !reader_.CorrectUnitsAround(ctx, queue, *cut)) break;
+      }
+    }
+  }
 }
 
 // --- putting ---

@@ -217,6 +217,23 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
   return Checked(ctx, request, at, *right, cursor);
 }
 
+bool MessageReader::CorrectUnitsAround(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
+                                       QueueOffset at) {
+  if (wire::IsLmq(queue->topic())) return false;  // Only a start corrects light queues.
+  const GetRequest request{.topic = queue->topic(), .queue_id = queue->queue_id()};
+  Cursor cursor;
+  cursor.cut_count = state_.hot.resets();
+  for (const QueueOffset each : {at + -1, at}) {
+    const auto unit = UnitAt(ctx, request.topic, request.queue_id, each);
+    if (!unit.has_value() || queue->removed) continue;
+    if (Checked(&ctx, request, each, *unit, cursor).has_value()) continue;
+    static_cast<void>(MessageOf(&ctx, request, queue, each, *unit, cursor));
+    const auto now = UnitAt(ctx, request.topic, request.queue_id, each);
+    if (now.has_value() ? *now != *unit : now.error().code() == ErrorCode::kNotFound) return true;
+  }
+  return false;
+}
+
 // Collects the messages of one Get, and knows when it has enough.
 class MessageReader::Collector {
  public:
@@ -513,12 +530,21 @@ Result<QueueOffset> MessageReader::OffsetByTime(Context& ctx, std::string_view t
   RMQ_TRY(state_.CheckUsable());
   const ConsumeQueueStore::QueueRef queue = state_.queues->Find(topic, queue_id);
   if (queue == nullptr) return QueueOffset{0};
-  const QueueOffset min = queue->min();
-  const QueueOffset max = queue->max();
+  for (;;) {
+    const QueueOffset min = queue->min();
+    RMQ_TRY(const Crossing crossing, FindCrossing(ctx, queue, time, boundary));
+    if (CorrectUnitsAround(ctx, queue, crossing.to)) continue;
+    if (boundary == TimeBoundary::kLower) return crossing.to;
+    return crossing.from == min ? QueueOffset{0} : crossing.from + -1;
+  }
+}
+
+Result<MessageReader::Crossing> MessageReader::FindCrossing(
+    Context& ctx, const ConsumeQueueStore::QueueRef& queue, WallTime time, TimeBoundary boundary) {
+  QueueOffset low = queue->min();
+  QueueOffset high = queue->max();
   // The first message that lies behind the boundary.
-  QueueOffset first_behind = max;
-  QueueOffset low = min;
-  QueueOffset high = max;
+  QueueOffset first_behind = high;
   while (low < high) {
     const QueueOffset middle = low + (high - low) / 2;
     RMQ_TRY(const std::optional<Dated> next, NextDated(ctx, queue, middle, high));
@@ -530,8 +556,7 @@ Result<QueueOffset> MessageReader::OffsetByTime(Context& ctx, std::string_view t
     if (next.has_value()) first_behind = next->at;
     high = middle;
   }
-  if (boundary == TimeBoundary::kLower) return first_behind;
-  return low == min ? QueueOffset{0} : low + -1;
+  return Crossing{.from = low, .to = first_behind};
 }
 
 Result<WallTime> MessageReader::FirstStoreTime(Context& ctx) {

@@ -38,6 +38,11 @@ class MessageReader {
   // Of the first message of the log.
   Result<WallTime> FirstStoreTime(Context& ctx);
 
+  // Checks the result `at` of a bisection: reads the messages `at` - 1 and `at`, which corrects
+  // their units (STORE-78). True: a unit was wrong, so the bisection has to be repeated. A unit or
+  // message that can't be read counts as right.
+  bool CorrectUnitsAround(Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at);
+
  private:
   class Collector;
 
@@ -77,6 +82,13 @@ class MessageReader {
   };
   Result<std::optional<Dated>> NextDated(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                          QueueOffset from, QueueOffset until);
+  // The offsets in [from, to) have no time, and lie between the two sides of a boundary.
+  struct Crossing {
+    QueueOffset from;
+    QueueOffset to;
+  };
+  Result<Crossing> FindCrossing(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
+                                WallTime time, TimeBoundary boundary);
   Result<WallTime> StoreTimeAt(Context& ctx, CommitLogOffset at);
   bool Matches(const MessageFilter& filter, const ConsumeQueueUnit& unit, Slice record) const;
   StoreState& state_;

@@ -1,4 +1,5 @@
-// Files of queues that are lost under a running store, or behind the back of a queue snapshot.
+// Files of queues that are lost under a running store, or behind the back of a queue snapshot,
+// and units that are corrupt.
 #include <gmock/gmock.h>
 
 #include <string>
@@ -139,6 +140,73 @@ SIM_TEST_SEEDS(QueueMender, LeavesNoHalfFileWhenThePowerGoes, /*seeds=*/30) {
   store = losing.Open(ctx);
   EXPECT_EQ(sim.disk().ReadFile(LosingStore::File(1)), whole);
   EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+constexpr int kRottingLength = 24;
+
+// A closed store whose queue 0 of T has one file. A file of the log holds eight of its messages.
+class RottingStore {
+ public:
+  RottingStore(Context& ctx, sim::Simulation& sim) : sim_(sim) {
+    options_.consume_queue_file_units = 100;
+    const auto store = Open(ctx);
+    for (int i = 0; i < kRottingLength; ++i) {
+      puts.push_back(store->Put(ctx, TestMessage("T", 0, std::string(400, 'x'))).value());
+      ctx.SleepFor(milliseconds(1)).value();
+    }
+    store->Close(ctx).value();
+  }
+
+  std::unique_ptr<MessageStore> Open(Context& ctx) {
+    return OpenStore(ctx, sim_.runtime(), options_);
+  }
+  void PointUnitTo(int at, int64_t position) {
+    std::string bytes;
+    AppendBigEndian(bytes, position);
+    sim_.disk().Corrupt(LosingStore::File(0), at * kUnitSize, AsBytes(bytes)).value();
+  }
+  // Calls `check` with a running store in which one unit points too low or too high.
+  template <typename Check>
+  void WithEachUnitCorrupt(Context& ctx, const Check& check) {
+    const sim::DiskImage image = sim_.disk().Image();
+    for (int at = 0; at < kRottingLength && !testing::Test::HasFailure(); ++at) {
+      for (const int64_t position : {4000, 1 << 30}) {
+        SCOPED_TRACE(fmt::format("unit {} points to {}", at, position));
+        sim_.disk().Restore(image);
+        const auto store = Open(ctx);
+        PointUnitTo(at, position);
+        check(*store);
+        EXPECT_TRUE(store->Close(ctx).has_value());
+      }
+    }
+    sim_.disk().Restore(image);
+  }
+
+  std::vector<PutResult> puts;
+
+ private:
+  sim::Simulation& sim_;
+  StoreOptions options_ = SmallStore();
+};
+
+// STORE-73, STORE-78.
+SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheCutOfItsQueue) {
+  RottingStore rotting(ctx, sim);
+  rotting.WithEachUnitCorrupt(ctx, [&](MessageStore& store) {
+    store.TruncateTo(ctx, rotting.puts[20].offset).value();
+    EXPECT_EQ(store.MaxOffset("T", 0).value().value, 20);
+  });
+}
+
+// STORE-28, STORE-78.
+SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheOffsetForATime) {
+  RottingStore rotting(ctx, sim);
+  const WallTime time = rotting.puts[5].store_time;
+  for (const TimeBoundary boundary : {TimeBoundary::kLower, TimeBoundary::kUpper}) {
+    rotting.WithEachUnitCorrupt(ctx, [&](MessageStore& store) {
+      EXPECT_EQ(store.OffsetByTime(ctx, "T", 0, time, boundary).value().value, 5);
+    });
+  }
 }
 
 }  // namespace
