@@ -128,7 +128,7 @@ class ConsumeQueue : public ListNode {
     min_ = min;
     front_ = front;
   }
-  // The hole at `at`, which may lie in front of min(), has its message again.
+  // The hole or wrong unit at `at`, which may lie in front of min(), has its message again.
   void Restored(QueueOffset at, const ConsumeQueueUnit& unit);
   // The files in front of this are gone.
   void set_first(QueueOffset first) { first_ = first; }

@@ -119,8 +119,14 @@ Result<void> ConsumeQueueStore::Rewrite(Context& ctx, const Stretch& stretch,
                                         std::span<const ConsumeQueueUnit> units) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   RMQ_TRY(WriteStretch(ctx, stretch, units));
-  if (stretch.size > int64_t{kUnitSize} && !stretch.queue->removed) {
-    FindFrontAgain(ctx, stretch.queue);
+  const QueueRef& queue = stretch.queue;
+  if (queue->removed) return {};
+  if (stretch.size > int64_t{kUnitSize}) {
+    FindFrontAgain(ctx, queue);
+  } else if (units.size() == 1 && !units[0].hole() && stretch.from >= queue->min() &&
+             stretch.to == queue->max()) {
+    // The start may have taken last_offset() from the wrong unit.
+    queue->Restored(stretch.from, units[0]);
   }
   return {};
 }

@@ -153,6 +153,8 @@ class ConsumeQueueStore {
   // Those that change when messages before `log_begin` expire. Reads as few units as it can: an
   // idle queue costs nothing.
   Result<std::vector<Front>> FindFronts(Context& ctx, CommitLogOffset log_begin);
+  // That of one queue, by its units. REQUIRES: the Checkpointer's lock.
+  Result<Front> FindFront(Context& ctx, const QueueRef& queue, CommitLogOffset log_begin);
   // Raises the minimum offsets. REQUIRES: `fronts` were found for `log_begin`.
   void SetFronts(const std::vector<Front>& fronts, CommitLogOffset log_begin);
   // FindFronts and SetFronts, unless log_begin() is that far already.
@@ -268,7 +270,6 @@ class ConsumeQueueStore {
   void TrimIdleQueues(CommitLogOffset hot_begin);
   Result<void> Synced(Result<void> result);
 
-  Result<Front> FindFront(Context& ctx, const QueueRef& queue, CommitLogOffset log_begin);
   int64_t FirstFileToKeep(const ConsumeQueue& queue) const;
 
   static bool IsGone(const Error& error);

@@ -46,7 +46,7 @@ LocalMessageStore::LocalMessageStore(runtime::Executor& executor, runtime::Runti
       mender_(state_, appender_, checkpointer_, records_),
       reader_(state_, records_, mender_),
       indexer_(state_, appender_, reader_),
-      retention_(state_, appender_, checkpointer_, [this](const Expiry& expiry) {
+      retention_(state_, appender_, checkpointer_, reader_, [this](const Expiry& expiry) {
         for (ExpiryCallback& expiring : expiring_) expiring(expiry);
       }) {}
 

@@ -209,5 +209,32 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheOffsetForATime) {
   }
 }
 
+void ExpireLogBefore(Context& ctx, MessageStore& store, CommitLogOffset begin) {
+  store.KeepWhatIsNeeded([begin] { return begin; });
+  store.SetRetention({.reserved = hours(0), .interval = seconds(1)});
+  store.DeleteExpired();
+  ctx.SleepFor(seconds(5)).value();
+  EXPECT_EQ(store.MinCommitLogOffset(), begin);
+}
+
+// STORE-25, STORE-78.
+SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheMinimumOfItsQueue) {
+  RottingStore rotting(ctx, sim);
+  rotting.WithEachUnitCorrupt(ctx, [&](MessageStore& store) {
+    ExpireLogBefore(ctx, store, rotting.puts[8].offset);
+    EXPECT_EQ(store.MinOffset("T", 0).value().value, 8);
+  });
+}
+
+// STORE-25, STORE-78: the start has taken the end of the queue's last message from that unit.
+SIM_TEST(QueueMender, AQueueDoesNotExpireByItsCorruptLastUnit) {
+  RottingStore rotting(ctx, sim);
+  rotting.PointUnitTo(kRottingLength - 1, 100);
+  const auto store = rotting.Open(ctx);
+  ExpireLogBefore(ctx, *store, rotting.puts[16].offset);
+  EXPECT_EQ(store->MinOffset("T", 0).value().value, 16);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 }  // namespace
 }  // namespace rmq::store

@@ -136,12 +136,13 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   // The log may have been truncated meanwhile.
   if (!HasRemovable() || end != state_.log->min_offset() + state_.log->file_size()) return false;
-  RMQ_TRY(const std::vector<ConsumeQueueStore::Front> fronts, state_.queues->FindFronts(ctx, end));
+  RMQ_TRY(const std::vector<ConsumeQueueStore::Front> fronts, CheckedFronts(ctx, end));
   RMQ_SOMETIMES("store: a log file expires", reason == Reason::kExpired);
   Announce(end, reason, fronts);
   // In one step for everybody: no reader finds a queue that begins before the log.
   state_.log->Expire(end);
   state_.queues->SetFronts(fronts, end);
+  state_.damage.Keep(end, state_.positions.written());
   full_since_.erase(end + -state_.log->file_size());
   ++(reason == Reason::kForced ? state_.counters.forced_file_count
                                : state_.counters.expired_file_count);
@@ -150,6 +151,19 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
           reason == Reason::kForced ? "although not expired" : "expired", state_.disk.ToString());
   RMQ_TRY(state_.log->RemoveExpired(ctx));
   return true;
+}
+
+// STORE-78: a corrupt unit may look expired. The log still has the messages that tell.
+Result<std::vector<ConsumeQueueStore::Front>> Retention::CheckedFronts(Context& ctx,
+                                                                       CommitLogOffset log_begin) {
+  RMQ_TRY(auto fronts, state_.queues->FindFronts(ctx, log_begin));
+  for (ConsumeQueueStore::Front& front : fronts) {
+    while (reader_.CorrectUnitsAround(ctx, front.queue, front.min)) {
+      RMQ_TRY(front, state_.queues->FindFront(ctx, front.queue, log_begin));
+    }
+    RMQ_TRY(ctx.Yield());
+  }
+  return fronts;
 }
 
 // RETAIN-7.

@@ -1174,8 +1174,10 @@ SIM_TEST(Retention, LeavesTheIndexWhatLiesBehindAFileThatItWasReading) {
   options.index_enabled = false;
   auto store = OpenStore(ctx, sim.runtime(), options);
   for (int i = 0; i < 16; ++i) {  // Ten of them fill the first file.
-    store->Put(ctx, KeyedMessage("T", 0, Body(i), fmt::format("k{}", i))).value();
+    store->Put(ctx, KeyedMessage(i < 10 ? "U" : "T", 0, Body(i), fmt::format("k{}", i))).value();
   }
+  // No queue points into that file, so retention does not read it.
+  store->DeleteTopic(ctx, "U").value();
   ASSERT_TRUE(store->Close(ctx).has_value());
 
   sim.disk().DropCache();
