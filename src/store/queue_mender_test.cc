@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "runtime/gate.h"
 #include "sim/sim_test.h"
 #include "store/store_for_test.h"
 
@@ -233,6 +234,35 @@ SIM_TEST(QueueMender, AQueueDoesNotExpireByItsCorruptLastUnit) {
   const auto store = rotting.Open(ctx);
   ExpireLogBefore(ctx, *store, rotting.puts[16].offset);
   EXPECT_EQ(store->MinOffset("T", 0).value().value, 16);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// STORE-73: the search reads many files, and its message is cut off meanwhile.
+SIM_TEST(QueueMender, ASearchDoesNotTakeACutForDamage) {
+  RottingStore rotting(ctx, sim);
+  auto store = rotting.Open(ctx);
+  for (int i = 0; i < 400; ++i)
+    store->Put(ctx, TestMessage("U", 0, std::string(1800, 'x'))).value();
+  const PutResult cut = store->Put(ctx, TestMessage("U", 0, "cut")).value();
+  store->Put(ctx, TestMessage("T", 0, "cut")).value();
+  store->Put(ctx, TestMessage("U", 0, "cut")).value();
+  store->Close(ctx).value();
+  store = rotting.Open(ctx);
+  const std::string units = sim.disk().ReadFile(LosingStore::File(0)).value();
+  rotting.PointUnitTo(kRottingLength, 1 << 30);
+  sim.disk().SetThrottle(/*operations_per_second=*/1000, 0);
+  sim.disk().DropCache();
+  runtime::TaskGroup readers(ctx);
+  readers.Spawn("reader", [&](Context& own) {
+    EXPECT_FALSE(store->Get(own, {.topic = "T", .from = {kRottingLength}}).has_value());
+  });
+  ctx.SleepFor(milliseconds(20)).value();
+  // The truncation finds the right unit, and needs no search of its own.
+  sim.disk().Corrupt(LosingStore::File(0), 0, AsBytes(units)).value();
+  store->TruncateTo(ctx, cut.offset).value();
+  store->Put(ctx, TestMessage("U", 0, "new")).value();
+  readers.Wait();
+  EXPECT_EQ(store->Stats().damaged_range_count, 0);
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 

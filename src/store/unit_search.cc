@@ -32,7 +32,7 @@ Result<std::optional<ConsumeQueueUnit>> UnitSearch::RightUnit(
   if (in_place) {
     RMQ_TRY(right, UnitIfThere(ctx, queue, at, unit.offset));
     RMQ_TRY(const bool damaged, IsDamagedRecord(ctx, unit));
-    if (damaged) return GiveUp(unit, why);
+    if (damaged) return GiveUp(where, unit, why);
   }
   if (right.hole()) {
     RMQ_TRY(right, SearchUnit(ctx, queue, at, where));
@@ -43,15 +43,27 @@ Result<std::optional<ConsumeQueueUnit>> UnitSearch::RightUnit(
   }
   if (state_.damage.Find(unit.offset) != nullptr) return std::nullopt;
   RMQ_TRY(const bool nobodys, BelongsToNobody(ctx, unit));
-  if (nobodys && in_place && unit.offset + unit.size <= where.to) return GiveUp(unit, why);
+  if (nobodys && in_place && unit.offset + unit.size <= where.to) return GiveUp(where, unit, why);
   RMQ_REACHED("store: a unit is given up");
   return ConsumeQueueUnit::Hole();
 }
 
-std::nullopt_t UnitSearch::GiveUp(const ConsumeQueueUnit& unit, const Error& why) {
+Result<std::optional<ConsumeQueueUnit>> UnitSearch::GiveUp(const Surroundings& where,
+                                                           const ConsumeQueueUnit& unit,
+                                                           const Error& why) {
   RMQ_REACHED("store: a message is given up as damaged");
-  state_.NoteDamage({.from = unit.offset, .to = unit.offset + unit.size, .reason = why.message()});
+  RMQ_TRY(NoteDamage(
+      where, {.from = unit.offset, .to = unit.offset + unit.size, .reason = why.message()}));
   return std::nullopt;
+}
+
+// STORE-73: what a cut has erased is no damage. A cut under way has only lowered readable().
+Result<void> UnitSearch::NoteDamage(const Surroundings& where, LogDamage::Range range) {
+  if (where.cut_count != state_.hot.resets() || where.to > state_.positions.readable()) {
+    return Fail(ErrorCode::kUnavailable, "the log was cut during the search for a unit");
+  }
+  state_.NoteDamage(std::move(range));
+  return {};
 }
 
 // The unit of message `at`, or a hole if the log has none. In a large log that may take longer than
@@ -95,7 +107,8 @@ Result<UnitSearch::Surroundings> UnitSearch::SurroundingsOf(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset from, QueueOffset to) {
   const CommitLogOffset deleted = state_.deletions.Find(queue->topic()).value_or(CommitLogOffset{});
   Surroundings where{.from = std::max(state_.log->min_offset(), deleted),
-                     .to = state_.positions.readable()};
+                     .to = state_.positions.readable(),
+                     .cut_count = state_.hot.resets()};
   std::vector<ConsumeQueueUnit> units;
   for (const int direction : {-1, 1}) {
     const QueueOffset edge = direction < 0 ? from : to + -1;
@@ -198,11 +211,14 @@ Result<std::vector<ConsumeQueueUnit>> UnitSearch::FindInLog(
       // Nothing is wrong with a file that has expired meanwhile, nor with those behind it.
       if (const CommitLogOffset begin = state_.log->min_offset(); scanner.position() < begin) {
         RMQ_REACHED("store: retention overtakes a search through the log");
-        return FindInLog(ctx, queue, from, to, {.from = begin, .to = std::max(begin, where.to)},
-                         reached);
+        return FindInLog(
+            ctx, queue, from, to,
+            {.from = begin, .to = std::max(begin, where.to), .cut_count = where.cut_count},
+            reached);
       }
-      state_.NoteDamage(lost->value_or(LogDamage::Range{
-          .from = scanner.position(), .to = where.to, .reason = scanner.end_reason()}));
+      const LogDamage::Range rest{
+          .from = scanner.position(), .to = where.to, .reason = scanner.end_reason()};
+      RMQ_TRY(NoteDamage(where, lost->value_or(rest)));
       if (!lost->has_value()) return found;
       continue;
     }

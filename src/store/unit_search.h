@@ -35,6 +35,7 @@ class UnitSearch {
   struct Surroundings {
     CommitLogOffset from;
     CommitLogOffset to;
+    uint64_t cut_count = 0;  // of the log, before they were found
   };
   Result<Surroundings> SurroundingsOf(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                       QueueOffset from, QueueOffset to);
@@ -50,7 +51,9 @@ class UnitSearch {
                                                   CommitLogOffset* reached = nullptr);
   Result<ConsumeQueueUnit> SearchUnit(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                       QueueOffset at, Surroundings where);
-  std::nullopt_t GiveUp(const ConsumeQueueUnit& unit, const Error& why);
+  Result<std::optional<ConsumeQueueUnit>> GiveUp(const Surroundings& where,
+                                                 const ConsumeQueueUnit& unit, const Error& why);
+  Result<void> NoteDamage(const Surroundings& where, LogDamage::Range range);
 
   StoreState& state_;
   RecordReader& records_;
