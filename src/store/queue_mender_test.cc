@@ -266,5 +266,14 @@ SIM_TEST(QueueMender, ASearchDoesNotTakeACutForDamage) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-95: a misdirected write has left units that lead to other messages.
+SIM_TEST(QueueMender, AUnitOfAnotherMessageDoesNotBoundASearch) {
+  RottingStore rotting(ctx, sim);
+  const auto store = rotting.Open(ctx);
+  for (const int at : {10, 11, 12}) rotting.PointUnitTo(at, rotting.puts[at - 8].offset.value);
+  EXPECT_EQ(BodiesOf(ctx, *store, "T", 0).size(), kRottingLength);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 }  // namespace
 }  // namespace rmq::store

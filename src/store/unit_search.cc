@@ -116,19 +116,28 @@ Result<UnitSearch::Surroundings> UnitSearch::SurroundingsOf(
     // A whole page of units may be wrong, or not to be read.
     for (int64_t distance = 1; distance <= last; distance = std::min(2 * distance, last)) {
       units.clear();
-      const Result<void> read =
-          state_.queues->Read(&ctx, queue, edge + direction * distance, 1, units);
+      const QueueOffset at = edge + direction * distance;
+      const Result<void> read = state_.queues->Read(&ctx, queue, at, 1, units);
       if (!read.has_value() && read.error().code() != ErrorCode::kIoError) {
         return Fail(read.error());
       }
       if (read.has_value() && units.empty()) break;
       RMQ_TRY(const bool good,
-              read.has_value() ? BeginsRecord(ctx, units[0]) : Result<bool>(false));
+              read.has_value() ? LeadsToItsMessage(ctx, queue, at, units[0]) : Result<bool>(false));
       if (good) (direction < 0 ? where.from : where.to) = units[0].offset;
       if (good || distance == last) break;
     }
   }
   return where;
+}
+
+// A misdirected write leaves units that lead to good records of other messages.
+Result<bool> UnitSearch::LeadsToItsMessage(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
+                                           QueueOffset at, const ConsumeQueueUnit& unit) {
+  RMQ_TRY(const bool begins, BeginsRecord(ctx, unit));
+  if (!begins) return false;
+  RMQ_TRY(const ConsumeQueueUnit there, UnitIfThere(ctx, queue, at, unit.offset));
+  return !there.hole();
 }
 
 // The unit of message `at` if that lies at `place`; else a hole.

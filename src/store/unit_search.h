@@ -39,6 +39,8 @@ class UnitSearch {
   };
   Result<Surroundings> SurroundingsOf(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                       QueueOffset from, QueueOffset to);
+  Result<bool> LeadsToItsMessage(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
+                                 QueueOffset at, const ConsumeQueueUnit& unit);
   Result<ConsumeQueueUnit> UnitIfThere(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                        QueueOffset at, CommitLogOffset place);
   Result<bool> BelongsToNobody(Context& ctx, const ConsumeQueueUnit& unit);
