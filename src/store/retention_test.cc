@@ -13,6 +13,7 @@
 #include "store/checkpoint.h"
 #include "store/disk_use.h"
 #include "store/log_damage.h"
+#include "store/replicated_log.h"
 #include "store/store_for_test.h"
 
 namespace rmq::store {
@@ -1425,6 +1426,31 @@ SIM_TEST(Retention, DoesNotTakeTheMessageOfARottenUnitForExpired) {
     EXPECT_THAT(BodiesOf(ctx, *store, "late", 0, QueueOffset{0}), SizeIs(count));
   }
   store->Close(ctx).value();
+}
+
+// RETAIN-9: visits follow one another while the files go, without replicas and with them.
+SIM_TEST(Retention, AVisitOfTheLogGoesOnBehindAFileThatExpiresUnderIt) {
+  for (const seconds mending_time : {seconds(0), seconds(1)}) {
+    SCOPED_TRACE(mending_time.count());
+    sim.EmptyDisk();
+    auto store = OpenStore(ctx, sim.runtime());
+    store->log().SetMendingTime(mending_time);
+    Fill(ctx, *store, 0, kMessages);
+    sim.disk().SetThrottle(/*operations_per_second=*/100, 0);
+    store->SetRetention({.reserved = hours(0), .interval = seconds(1)});
+    store->DeleteExpired();
+    std::string last = Body(kMessages - 1);
+    const auto visit = [&](const wire::StoredMessage& message) { last = AsText(message.body); };
+    while (last == Body(kMessages - 1) &&
+           store->MaxCommitLogOffset() - store->MinCommitLogOffset() > 4096) {
+      last.clear();
+      sim.disk().DropCache();
+      store->ForEachMessage(ctx, CommitLogOffset{}, visit).value();
+    }
+    EXPECT_EQ(last, Body(kMessages - 1));
+    EXPECT_EQ(store->Stats().damaged_bytes, 0);
+    EXPECT_TRUE(store->Close(ctx).has_value());
+  }
 }
 
 }  // namespace

@@ -18,6 +18,8 @@ Result<bool> NoteEndOfScan(Context& ctx, StoreState& state, LogScanner& scanner,
   const LogDamage::Range rest{
       .from = scanner.position(), .to = end, .reason = scanner.end_reason()};
   RMQ_TRY(const std::optional<LogDamage::Range> lost, scanner.SkipDamage(ctx));
+  // The search ends at a file that has expired meanwhile. That says nothing of the later files.
+  if (!lost.has_value() && rest.from < state.log->min_offset()) return false;
   state.NoteDamage(lost.value_or(rest));
   return lost.has_value();
 }

@@ -46,6 +46,7 @@ Result<void> VisitMessages(Context& ctx, StoreState& state, CommitLogOffset from
         visit(**message);
         continue;
       }
+      if (scanner.position() < state.log->min_offset()) break;
       if (!mends || scanner.position() >= end) return {};
       damaged = scanner.position();
       RMQ_TRY(NoteEndOfScan(ctx, state, scanner, end));
