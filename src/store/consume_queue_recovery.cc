@@ -178,7 +178,7 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
     RMQ_TRY(const Front front, FindFront(ctx, queue, limits.log_begin));
     queue->Expire(front.min, front.position);
     if (limits.damage != nullptr && !limits.damage->ranges().empty()) {
-      RMQ_TRY(FindLost(ctx, *directory, queue, *limits.damage));
+      RMQ_TRY(FindLost(ctx, *directory, files, queue, *limits.damage));
     }
     if (limits.cut) uncut_.push_back({topic, queue_id, queue, files});
     return {};
@@ -198,10 +198,10 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
 
 // Visits what the files hold from `from` on, up to the first unit that is all zeros or until
 // `visit` returns false.
-Result<void> ConsumeQueueStore::VisitUnits(Context& ctx, Directory& directory, QueueOffset from,
+Result<void> ConsumeQueueStore::VisitUnits(Context& ctx, Directory& directory,
+                                           std::span<const int64_t> files, QueueOffset from,
                                            const UnitVisitor& visit) {
   std::array<std::byte, kBlockUnits * kUnitSize> block{};
-  RMQ_TRY(const std::vector<int64_t> files, FilesOf(ctx, directory));
   for (const int64_t number : files) {
     if (number < FileOf(from)) continue;
     RMQ_TRY(const auto file, directory.Open(ctx, FileName(number), OpenMode::kRead));
@@ -220,9 +220,10 @@ Result<void> ConsumeQueueStore::VisitUnits(Context& ctx, Directory& directory, Q
 
 // The units behind the end are not believed; but those that point into lost parts of the log say
 // which offsets are taken (STORE-76).
-Result<void> ConsumeQueueStore::FindLost(Context& ctx, Directory& directory, const QueueRef& queue,
+Result<void> ConsumeQueueStore::FindLost(Context& ctx, Directory& directory,
+                                         std::span<const int64_t> files, const QueueRef& queue,
                                          const LogDamage& damage) {
-  return VisitUnits(ctx, directory, queue->max(), [&](QueueOffset at, const auto& unit) {
+  return VisitUnits(ctx, directory, files, queue->max(), [&](QueueOffset at, const auto& unit) {
     if (unit.offset.value < 0 || unit.size <= 0) return false;
     if (!unit.hole() && damage.Find(unit.offset) != nullptr) queue->lost_until = at + 1;
     return true;
@@ -457,17 +458,13 @@ Result<QueueState> ConsumeQueueStore::LoadState(Context& ctx, const std::string&
   damaged.topic = topic;
   damaged.queue_id = queue_id;
   const QueueState state = loaded.has_value() && queue != nullptr ? StateOf(*queue) : damaged;
-  // If nothing has expired, the log says where each queue ends.
-  if (limits.log_begin.value == 0) return state;
+  // The log says where a queue ends if nothing has expired, or if it has a message of the queue.
+  if (limits.log_begin.value == 0 || state.min < state.max) return state;
 
   const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
   RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, path, /*create=*/false));
-  Result<QueueOffset> end = state.max;
-  if (!loaded.has_value()) {
-    end = Fail(loaded.error());
-  } else if (state.min == state.max) {
-    end = EndBehindDamage(ctx, *directory, state.max, limits);
-  }
+  Result<QueueOffset> end = loaded.has_value() ? EndBehindDamage(ctx, *directory, state.max, limits)
+                                               : Fail(loaded.error());
   if (!end.has_value() && IsDamage(end.error())) end = EndOfLastFile(ctx, *directory);
   RMQ_TRY(damaged.max, end);
   return damaged.max == state.max ? state : damaged;
@@ -478,11 +475,13 @@ Result<QueueState> ConsumeQueueStore::LoadState(Context& ctx, const std::string&
 Result<QueueOffset> ConsumeQueueStore::EndBehindDamage(Context& ctx, Directory& directory,
                                                        QueueOffset from, const LoadLimits& limits) {
   QueueOffset end = from;
-  RMQ_TRY(VisitUnits(ctx, directory, from, [&](QueueOffset at, const ConsumeQueueUnit& unit) {
-    const bool counts = unit.hole() ? at == end : unit.offset < limits.log_begin;
-    if (counts || !limits.log_was_cut) end = at + 1;
-    return true;
-  }));
+  RMQ_TRY(const std::vector<int64_t> files, FilesOf(ctx, directory));
+  RMQ_TRY(
+      VisitUnits(ctx, directory, files, from, [&](QueueOffset at, const ConsumeQueueUnit& unit) {
+        const bool counts = unit.hole() ? at == end : unit.offset < limits.log_begin;
+        if (counts || !limits.log_was_cut) end = at + 1;
+        return true;
+      }));
   return end;
 }
 

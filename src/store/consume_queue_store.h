@@ -289,10 +289,11 @@ class ConsumeQueueStore {
                          const LoadLimits& limits);
   Result<std::vector<int64_t>> FilesOf(Context& ctx, runtime::Directory& directory);
   using UnitVisitor = std::function<bool(QueueOffset at, const ConsumeQueueUnit& unit)>;
-  Result<void> VisitUnits(Context& ctx, runtime::Directory& directory, QueueOffset from,
+  Result<void> VisitUnits(Context& ctx, runtime::Directory& directory,
+                          std::span<const int64_t> files, QueueOffset from,
                           const UnitVisitor& visit);
-  Result<void> FindLost(Context& ctx, runtime::Directory& directory, const QueueRef& queue,
-                        const LogDamage& damage);
+  Result<void> FindLost(Context& ctx, runtime::Directory& directory, std::span<const int64_t> files,
+                        const QueueRef& queue, const LogDamage& damage);
   Result<void> CheckOlderFile(Context& ctx, runtime::Directory& directory, int64_t number,
                               CommitLogOffset end);
   Result<int64_t> CountUnits(Context& ctx, runtime::File& file, CommitLogOffset end);

@@ -1145,6 +1145,7 @@ SIM_TEST(Recovery, HasNoSnapshotOfATopicThatIsBeingDeleted) {
     });
     ASSERT_TRUE(store->DeleteTopic(ctx, topic).has_value());
     EXPECT_FALSE(had_snapshot);
+    EXPECT_EQ(store->MaxOffset(topic, 0), std::nullopt);
     EXPECT_TRUE(sim.disk().HasFile("store/queuesnapshot"));
   }
   EXPECT_TRUE(store->Close(ctx).has_value());
@@ -1428,15 +1429,16 @@ SIM_TEST(Recovery, FindsNothingOfATopicWhoseDeletionWasCancelled) {
   store = OpenStore(ctx, sim.runtime());
   runtime::Cancellation stop;
   Context stopped = ctx.WithCancellation(stop);
-  runtime::Gate gate;
-  ctx.executor().Spawn(gate, "cancel", [&](Context& own) {
-    while (store->MaxOffset("T", 0).has_value()) {
-      if (!own.SleepFor(microseconds(1)).has_value()) return;
-    }
-    stop.Cancel();
-  });
+  // The deletion is cancelled at its first disk operation, before the note is written.
+  struct Canceller final : sim::DiskObserver {
+    void BeforeOperation(uint64_t /*nth*/) override { cancellation->Cancel(); }
+    void AfterOperation(uint64_t /*nth*/) override {}
+    runtime::Cancellation* cancellation = nullptr;
+  } canceller;
+  canceller.cancellation = &stop;
+  sim.disk().Observe(&canceller);
   EXPECT_FALSE(store->DeleteTopic(stopped, "T").has_value());
-  gate.Close(ctx);
+  sim.disk().Observe(nullptr);
   EXPECT_TRUE(store->Close(ctx).has_value());
   EXPECT_THAT(sim.disk().ListFiles(), testing::Each(testing::Not(testing::HasSubstr("/T/"))));
   EXPECT_THAT(sim.disk().ListFiles(), testing::Contains("store/deletions"));

@@ -950,6 +950,31 @@ SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWhoseRebuildWasInterrupted
   });
 }
 
+// STORE-65: the power goes before each disk operation of the rebuild.
+SIM_TEST(Retention, GivesNoOffsetTwiceOfAnExpiredQueueWhoseRebuildLostPower) {
+  LeaveDamagedUnit(ctx, sim, kIdle - 1, [](ConsumeQueueUnit& unit, const StoreStats& stats) {
+    unit.offset = stats.min_offset;
+  });
+  struct Recorder final : sim::DiskObserver {
+    void BeforeOperation(uint64_t /*nth*/) override {
+      states[disk->change_count()] = disk->TakeSnapshot();
+    }
+    void AfterOperation(uint64_t /*nth*/) override {}
+    sim::Disk* disk = nullptr;
+    std::map<uint64_t, std::shared_ptr<const sim::Disk::Snapshot>> states;
+  } recorder;
+  recorder.disk = &sim.disk();
+  sim.disk().Observe(&recorder);
+  OpenStore(ctx, sim.runtime())->Close(ctx).value();
+  sim.disk().Observe(nullptr);
+  ASSERT_THAT(recorder.states, SizeIs(Gt(20)));
+  for (const auto& [change, state] : recorder.states) {
+    sim.disk().Load(*state);
+    sim.disk().CutPower();
+    ASSERT_EQ(NextOffsetOfIdle(ctx, sim), kIdle) << "change " << change;
+  }
+}
+
 // STORE-25: the disk has lost units that the search for the front comes by. They are not those of
 // messages that have expired.
 SIM_TEST(Retention, TakesNoMessagesFromAQueueThatHasLostUnits) {
