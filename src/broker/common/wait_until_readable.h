@@ -13,4 +13,9 @@ Result<void> WaitUntilReadable(Context& ctx, store::MessageStore& store);
 // Fails as WaitUntilReadable and MessageStore::MessageAt do.
 Result<Bytes> AwaitMessageAt(Context& ctx, store::MessageStore& store, CommitLogOffset offset);
 
+// As AwaitMessageAt, and kNotFound unless the message is in its queue. An offset may point into a
+// body, which may look like the head of any record.
+Result<Bytes> AwaitQueuedMessageAt(Context& ctx, store::MessageStore& store,
+                                   CommitLogOffset offset);
+
 }  // namespace rmq::broker

@@ -249,6 +249,35 @@ SIM_TEST(Guard, HandsAConsumerNoMessageOfADeniedTopic) {
   EXPECT_EQ(hand_over("Secret"), kRefused);
 }
 
+// ACCESS-7. The body of a message is a record that names its own place in the log.
+SIM_TEST(Guard, TakesNoRecordWithinABodyForAMessage) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("*", {"All"});
+  const auto send_record_of = [&](std::string_view topic) {
+    const auto state = wire::FromJson<wire::KVTable>(
+        b.TextOf(kRoot, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)));
+    constexpr int64_t kBodyAt = 88;
+    const CommitLogOffset at{std::stoll(state->table.at("commitLogMaxOffset")) + kBodyAt};
+    const std::string properties = Property("REAL_TOPIC", "T") + Property("REAL_QID", "0");
+    const wire::MessageToStore inner{
+        .topic = topic, .properties = properties, .physical_offset = at};
+    std::string record(wire::StoredMessageSize(inner), '\0');
+    wire::EncodeStoredMessage(inner, std::as_writable_bytes(std::span(record)));
+    EXPECT_EQ(b.CodeOf(kAlice, SendRequest({.body = record})), kServed);
+    return at;
+  };
+  const std::string offset = fmt::to_string(send_record_of("T").value);
+  const RemotingCommand view =
+      RawRequest(RequestCode::kViewMessageById, {{"topic", "T"}, {"offset", offset}});
+  ASSERT_EQ(b.CodeOf(kRoot, view), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, view), ResponseCode::kSystemError);
+
+  const wire::OffsetMessageId id{.physical_offset = send_record_of("TRANS_CHECK_MAX_TIME_TOPIC")};
+  EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kResumeCheckHalfMessage,
+                                        {{"topic", "T"}, {"msgId", id.ToString()}})),
+            ResponseCode::kSystemError);
+}
+
 // BROKER-25.
 SIM_TEST(Guard, SaysWhyAMessageCannotBeViewed) {
   ClosedBroker b(ctx, sim);
