@@ -483,7 +483,7 @@ Answer Transactions::Inspect(Request& request) const {
   return response;
 }
 
-// False: none of the group is there.
+// False: none of the group is there. REQUIRES: it is open.
 bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) {
   wire::Properties properties = wire::Properties::Parse(half.properties);
   properties.Set(wire::kPropertyTransactionCheckTimes, fmt::to_string(number));
@@ -523,7 +523,8 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
   wire::EncodeStoredMessage(as_sent, std::as_writable_bytes(std::span(body)));
   question.body = Bytes::Copy(body);
   auto chosen = producers->second.begin();
-  std::advance(chosen, next_producer_++ % producers->second.size());
+  const int64_t offset = half.queue_offset.value;
+  std::advance(chosen, (offset + open_.at(offset).turn++) % std::ssize(producers->second));
   return chosen->second.connection->SendOneway(std::move(question)).has_value();
 }
 

@@ -75,6 +75,7 @@ class Transactions final : public BackgroundService {
     CommitLogOffset at;
     Tick since;           // it came, or this run began; see AgeOf
     int32_t asked = 0;    // how often its producers were
+    uint16_t turn = 0;    // chooses the producer for the next question
     bool is_old = false;  // of an earlier run
     bool ending = false;  // its message is on its way to its queue
     std::string topic;    // empty until a scrape has read it
@@ -152,7 +153,6 @@ class Transactions final : public BackgroundService {
   runtime::Condition settled_;  // a half is no longer `ending`, or `reopening_` is over
   runtime::Mutex continuing_;   // one call of Continue at a time
   bool reopening_ = false;      // a new half message is on its way into the log
-  size_t next_producer_ = 0;
 };
 
 }  // namespace rmq::broker

@@ -80,6 +80,23 @@ SIM_TEST(Transactions, ShowAMessageWhenItIsCommitted) {
   EXPECT_EQ(properties.Find("REAL_TOPIC"), std::nullopt);
 }
 
+// BROKER-83.
+SIM_TEST(Transactions, AreEachCheckedWithAllProducersInTurn) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  TestClient other(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"transactionCheckInterval", "5000"}, {"transactionTimeOut", "0"}}));
+  JoinProducers(client, broker);
+  other.Ask(broker,
+            HeartbeatRequest({.client_id = "other", .producer_data_set = {{.group_name = "P"}}}));
+  Prepare(client, broker, "a");
+  Prepare(client, broker, "b");
+  ctx.SleepFor(seconds(12)).value();
+  ASSERT_THAT(other.asked(), SizeIs(2));
+  EXPECT_NE(other.asked()[0].ext_fields.Find("msgId"), other.asked()[1].ext_fields.Find("msgId"));
+}
+
 // BROKER-82, M35.
 SIM_TEST(Transactions, EndOnceWhateverIsSaidLater) {
   TestBroker broker(sim);
