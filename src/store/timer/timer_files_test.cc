@@ -70,7 +70,20 @@ SIM_TEST(TimerLog, WritesUnitsAsJavaDoes) {
             "0000000000001267"
             "000000c8"
             "fffffffe"
-            "0000000000000000");
+            "00000000"
+            "69091698");  // Java writes no checksum.
+}
+
+// TIMER-10.
+SIM_TEST(TimerLog, ReadsAUnitWithoutAChecksum) {
+  auto log = OpenLog(ctx, sim);
+  log->Append(UnitOf(1));
+  ASSERT_TRUE(log->WriteTo(ctx, log->end()).has_value());
+  log.reset();
+  const std::string path = "timerlog/00000000000000000000";
+  sim.disk().WriteFile(path, sim.disk().ReadFile(path).value().replace(44, 8, 8, '\0'));
+  TimerLog::Block block;
+  EXPECT_EQ(OpenLog(ctx, sim)->Read(ctx, 0, block).value().message, UnitOf(1).message);
 }
 
 // TIMER-11.

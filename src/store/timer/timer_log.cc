@@ -11,6 +11,7 @@
 #include "base/marks.h"
 #include "store/failed_sync.h"
 #include "store/file_name.h"
+#include "wire/checksum.h"
 
 namespace rmq::store {
 
@@ -25,6 +26,7 @@ constexpr uint32_t kBlankMagic = 0xcbd43194;
 // Of a chain that is read backwards.
 constexpr int64_t kBlockSize = 16 << 10;
 constexpr int64_t kScanBlockSize = 1 << 20;
+constexpr size_t kTimerUnitCrcAt = 48;
 
 using RawUnit = std::array<std::byte, kTimerUnitSize>;
 
@@ -39,6 +41,7 @@ RawUnit Encode(const TimerUnit& unit) {
   StoreBigEndian(to + 28, unit.message.value);
   StoreBigEndian(to + 36, unit.message_size);
   StoreBigEndian(to + 40, unit.topic_hash);
+  StoreBigEndian(to + kTimerUnitCrcAt, wire::Crc32(Slice(to, kTimerUnitCrcAt)));
   return raw;
 }
 
@@ -50,6 +53,12 @@ uint32_t FlagsOf(const std::byte* from) {
 bool IsUnit(const std::byte* from) {
   return LoadBigEndian<int32_t>(from) == kTimerUnitSize && (FlagsOf(from) & kTimerFlag) != 0 &&
          FlagsOf(from) <= (kTimerFlag | kRollFlag | kRecallFlag);
+}
+
+// TIMER-10: 0 stands for no checksum.
+bool IsIntactTimerUnit(const std::byte* from) {
+  const auto crc = LoadBigEndian<uint32_t>(from + kTimerUnitCrcAt);
+  return IsUnit(from) && (crc == 0 || crc == wire::Crc32(Slice(from, kTimerUnitCrcAt)));
 }
 
 TimerUnit Decode(const std::byte* from) {
@@ -236,7 +245,7 @@ Result<TimerUnit> TimerLog::Read(Context& ctx, int64_t position, Block& block) {
     if (!in_block()) RMQ_TRY(ReadBlock(ctx, position, block));
     from = block.bytes.data() + (position - block.begin);
   }
-  if (from != nullptr && IsUnit(from)) return Decode(from);
+  if (from != nullptr && IsIntactTimerUnit(from)) return Decode(from);
   RMQ_REACHED("timers: the timer log has no unit where one is expected");
   return Fail(ErrorCode::kCorruption, fmt::format("timer log {}: no unit begins there", position));
 }

@@ -430,6 +430,26 @@ SIM_TEST(TimerStore, MakesItsFilesAgainWhenTheyAreDamaged) {
   }
 }
 
+// TIMER-10, TIMER-43: the unit becomes a mark, or names another offset.
+SIM_TEST(TimerStore, LosesNoTimerWhoseUnitHasAFlippedBit) {
+  for (const int at : {15, 35}) {
+    sim.EmptyDisk();
+    RunForAWhile(ctx, sim);
+    sim.disk().RotBit("store/timerlog/00000000000000002000", at, 2).value();
+    sim.disk().DropCache();
+    ExpectTheRest(ctx, sim);
+  }
+}
+
+// TIMER-43.
+SIM_TEST(TimerStore, LosesNoSlotWhoseLastPositionBecomesNegative) {
+  RunForAWhile(ctx, sim);
+  const int64_t slot = (sim.runtime().clock().WallNow().ms / 1000) + 5;
+  sim.disk().RotBit("store/timerwheel", (slot % 256 * 32) + 16, 7).value();
+  sim.disk().DropCache();
+  ExpectTheRest(ctx, sim);
+}
+
 // TIMER-43: the precision is that of the slots' numbers.
 SIM_TEST(TimerStore, GoesOnWithAnotherPrecision) {
   RunForAWhile(ctx, sim);

@@ -216,7 +216,7 @@ Result<void> TimerWheel::Decode(int64_t index, Slice bytes) {
     const TimerSlot slot = DecodeSlot(bytes.data() + i * kSlotSize);
     if (slot.number == 0) continue;
     // Java marks an empty chain with -1.
-    if (slot.last < 0) continue;
+    if (slot.last == -1) continue;
     if (slot.number < 0 || PlaceOf(slot.number) != index * kPageSlots + i || slot.first < 0 ||
         slot.first > slot.last) {
       RMQ_REACHED("timers: the wheel has an impossible slot");
