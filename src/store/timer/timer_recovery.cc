@@ -68,6 +68,7 @@ class TimerRecovery {
   Result<void> FromNothing(Context& ctx, const std::optional<TimerCheckpoint>& last);
   Result<void> TakeBack(Context& ctx, int64_t log_end);
   Result<void> CheckChains();
+  Result<void> CheckPrecision(Context& ctx);
   Result<void> LoadCounts(Context& ctx, const TimerCheckpoint& last);
   Result<void> MakeEmpty(Context& ctx);
   Result<CommitLogOffset> PositionOfNext(Context& ctx);
@@ -225,11 +226,25 @@ Result<void> TimerRecovery::LoadCounts(Context& ctx, const TimerCheckpoint& last
   return {};
 }
 
+// Java's checkpoint names no precision, but a unit has the time of its slot.
+Result<void> TimerRecovery::CheckPrecision(Context& ctx) {
+  if (state_.wheel.empty()) return {};
+  const TimerSlot newest = std::ranges::max(state_.wheel.Slots(), {}, &TimerSlot::last);
+  TimerLog::Block block;
+  const Result<TimerUnit> unit = state_.log->Read(ctx, newest.last, block);
+  // The unit of a slot that is done may be gone.
+  if (!unit.has_value() && unit.error().code() == ErrorCode::kCorruption) return {};
+  if (!unit.has_value()) return Fail(unit.error());
+  if (SlotOf({unit->taken_at.ms + unit->delay_ms}) == newest.number) return {};
+  return Fail(ErrorCode::kCorruption, "timerwheel was made for another timerPrecisionMs");
+}
+
 // TIMER-45.
 Result<void> TimerRecovery::FromJavasFiles(Context& ctx, const TimerCheckpoint& last) {
   RMQ_REACHED("timers: a Java broker's timers are taken over");
   RMQ_TRY(state_.log, TimerLog::Open(ctx, runtime_.files(), log_path_, options_.log_file_size));
   RMQ_TRY(state_.wheel.LoadFrom(ctx, *files_.wheel));
+  RMQ_TRY(CheckPrecision(ctx));
   const int64_t first_slot = SlotOf(last.read_until);
   for (const TimerSlot& slot : state_.wheel.Slots()) {
     if (slot.number < first_slot) state_.wheel.Clear(slot.number);
@@ -269,6 +284,7 @@ Result<void> TimerRecovery::FromNothing(Context& ctx, const std::optional<TimerC
     state_.done = interrupted ? last->own->done
                               : TimerCheckpoint::Done{.next = last->queue_offset,
                                                       .slot = SlotOf(last->read_until)};
+    if (interrupted) state_.done.slot = SlotOf({state_.done.slot * last->own->precision_ms});
   }
   // First: the old checkpoint must not meet a new wheel.
   const CommitLogOffset begin = store_.MinCommitLogOffset();

@@ -466,6 +466,34 @@ SIM_TEST(TimerStore, GoesOnWithAnotherPrecision) {
   ExpectTheRest(ctx, sim);
 }
 
+// Has the wheel made again with slots of 500 ms. `finish`: it takes its records before the stop.
+void RunWithShortSlots(Context& ctx, sim::Simulation& sim, bool finish) {
+  auto store = OpenStore(ctx, sim.runtime());
+  TimerOptions options = SmallTimers();
+  options.precision = milliseconds(500);
+  auto timers = OpenTimers(ctx, sim.runtime(), *store, options);
+  if (finish) timers->TakeArrivals(ctx).value();
+  EXPECT_TRUE(timers->Flush(ctx).has_value());
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// TIMER-44.
+SIM_TEST(TimerStore, FinishesAnInterruptedRebuildWithAnotherPrecision) {
+  RunForAWhile(ctx, sim);
+  RunWithShortSlots(ctx, sim, /*finish=*/false);
+  ExpectTheRest(ctx, sim);
+}
+
+// TIMER-45.
+SIM_TEST(TimerStore, TakesOverFromAJavaBrokerWithAnotherPrecision) {
+  RunForAWhile(ctx, sim);
+  RunWithShortSlots(ctx, sim, /*finish=*/true);
+  std::string check = sim.disk().ReadFile("store/config/timercheck").value();
+  ++check[55];  // the counter of its version
+  sim.disk().WriteFile("store/config/timercheck", check);
+  ExpectTheRest(ctx, sim);
+}
+
 // TIMER-45: Java writes its numbers again and leaves ours; and it leaves the slots it has read.
 SIM_TEST(TimerStore, TakesOverTheFilesOfAJavaBroker) {
   RunForAWhile(ctx, sim);
