@@ -278,6 +278,19 @@ SIM_TEST(Guard, TakesNoRecordWithinABodyForAMessage) {
             ResponseCode::kSystemError);
 }
 
+// ACCESS-6.
+SIM_TEST(Guard, ChecksEachTopicInTheListOfConsumeStats) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Group:G", {"Get"});
+  b.Allow("Topic:T", {"Get"});
+  const auto stats_of = [&](const std::string& list) {
+    return b.CodeOf(kAlice, RawRequest(RequestCode::kGetConsumeStats,
+                                       {{"consumerGroup", "G"}, {"topicList", list}}));
+  };
+  EXPECT_EQ(stats_of("T;"), kServed);
+  EXPECT_EQ(stats_of("T;Secret"), kRefused);
+}
+
 // BROKER-25.
 SIM_TEST(Guard, SaysWhyAMessageCannotBeViewed) {
   ClosedBroker b(ctx, sim);

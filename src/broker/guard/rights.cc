@@ -4,6 +4,7 @@
 
 #include "access/refusal_log.h"
 #include "base/assert.h"
+#include "base/text.h"
 #include "wire/assignment.h"
 #include "wire/client_bodies.h"
 #include "wire/heartbeat_data.h"
@@ -55,6 +56,11 @@ void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& re
         topic == fmt::format("{}_{}", config_.cluster_name, wire::kReplyTopicPostfix);
     // Without a topic the request is about its group alone.
     if (!is_reply && (!topic.empty() || !has_group)) Require({kTopic, topic, rule.actions});
+  }
+  if (rule.code == wire::RequestCode::kGetConsumeStats) {
+    for (std::string_view list = field("topicList"); !list.empty();) {
+      Require({kTopic, TakePart(list, ';'), rule.actions});
+    }
   }
   if (rule.scope == Scope::kBody) RequireForBody(request, rule.actions);
   if (rule.scope == Scope::kCluster) Require({kCluster, config_.cluster_name, rule.actions});
