@@ -143,7 +143,7 @@ RemotingCommand AboutTheSecret(RequestCode code, int64_t offset) {
   for (const char* field : {"offset", "commitLogOffset"}) request.ext_fields.Set(field, offset);
   for (const char* field : {"tranStateTableOffset", "commitOrRollback", "msgId", "producerGroup"})
     request.ext_fields.Set(field, "0");
-  for (const char* field : {"group", "groupName", "destGroup"})
+  for (const char* field : {"group", "groupName", "srcGroup", "destGroup"})
     request.ext_fields.Set(field, kSecretGroup);
   return request;
 }

@@ -883,6 +883,8 @@ SIM_TEST(GroupAdmin, ClonesTheOffsetsOfAGroup) {
   EXPECT_EQ(clone("one", "T"), ResponseCode::kSuccess);
   EXPECT_EQ(clone("all", ""), ResponseCode::kSuccess);
   EXPECT_EQ(clone("G", ""), ResponseCode::kSuccess);  // Onto itself.
+  EXPECT_NE(clone("a@b", "T"), ResponseCode::kSuccess);
+  EXPECT_NE(clone("", "T"), ResponseCode::kSuccess);
   EXPECT_EQ(Committed(client, broker, "one", "T", 0), 1);
   EXPECT_EQ(Committed(client, broker, "one", "U", 0), 0);
   EXPECT_EQ(Committed(client, broker, "all", "U", 0), 1);

@@ -354,6 +354,7 @@ Answer GroupAdmin::AllConsumerOffsets(Context& ctx, Request& request) {
 
 Answer GroupAdmin::CloneOffsets(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::CloneGroupOffsetRequestHeader>());
+  RMQ_TRY(wire::ValidateGroup(header.dest_group));
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   const OffsetsChange copy =
       metadata_.offsets().Clone(header.src_group, header.dest_group, header.topic);

@@ -99,7 +99,7 @@ Answer StoreAdmin::ReadConsumeQueue(Context& ctx, Request& request) {
       body.filter_data = fmt::format("{}@{} is not online!", header.consumer_group, header.topic);
     }
   }
-  const QueueOffset begin = std::max(min, QueueOffset{header.index});
+  const QueueOffset begin = std::max(min, std::min(max, QueueOffset{header.index}));
   const QueueOffset end =
       std::min(max, begin + std::clamp<int64_t>(header.count, 0, kMostUnitsShown));
   for (QueueOffset at = begin; at < end; at = at + 1) {

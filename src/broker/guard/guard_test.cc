@@ -291,6 +291,19 @@ SIM_TEST(Guard, ChecksEachTopicInTheListOfConsumeStats) {
   EXPECT_EQ(stats_of("T;Secret"), kRefused);
 }
 
+// ACCESS-6.
+SIM_TEST(Guard, ClonesOnlyTheOffsetsOfAGroupThatTheUserMaySee) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Group:Copy", {"Update"});
+  b.Allow("Group:G", {"Get"});
+  const auto clone = [&](const std::string& source) {
+    return b.CodeOf(kAlice, RawRequest(RequestCode::kCloneGroupOffset,
+                                       {{"srcGroup", source}, {"destGroup", "Copy"}}));
+  };
+  EXPECT_EQ(clone("G"), kServed);
+  EXPECT_EQ(clone("Secret"), kRefused);
+}
+
 // BROKER-25.
 SIM_TEST(Guard, SaysWhyAMessageCannotBeViewed) {
   ClosedBroker b(ctx, sim);

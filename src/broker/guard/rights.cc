@@ -62,6 +62,9 @@ void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& re
       Require({kTopic, TakePart(list, ';'), rule.actions});
     }
   }
+  if (rule.code == wire::RequestCode::kCloneGroupOffset) {
+    Require({kGroup, field("srcGroup"), access::kGet});
+  }
   if (rule.scope == Scope::kBody) RequireForBody(request, rule.actions);
   if (rule.scope == Scope::kCluster) Require({kCluster, config_.cluster_name, rule.actions});
   if (rule.scope == Scope::kAllTopics) Require({kTopic, access::kEveryName, rule.actions});
