@@ -14,6 +14,8 @@ using wire::ResponseCode;
 
 namespace {
 
+constexpr size_t kLongestLoggedName = 255;
+
 std::vector<RequestEntry> Sorted(std::vector<RequestEntry> entries) {
   std::ranges::sort(entries, {}, &RequestEntry::code);
   const auto twice = std::ranges::adjacent_find(entries, {}, &RequestEntry::code);
@@ -101,9 +103,12 @@ void Dispatcher::Answered(const Request& request, ResponseCode code) {
 
 // What operators have changed, for the question "who did that?".
 void Dispatcher::LogChange(const Request& request, const Subject& subject, ResponseCode code) {
+  // ACCESS-3: the daemon's guard logs these, at a bounded rate.
+  if (code == ResponseCode::kNoPermission && request.connection()->is_stranger()) return;
   const auto named = [&](std::string_view what, std::string_view field) {
     const auto value = request.command().ext_fields.Find(field);
-    return value.has_value() ? fmt::format(" {} {}", what, *value) : std::string();
+    return value.has_value() ? fmt::format(" {} {}", what, value->substr(0, kLongestLoggedName))
+                             : std::string();
   };
   RMQ_LOG(runtime_.log(), kInfo, options_.who, "{}{}{} by {}: {}",
           wire::RequestCodeName(request.code()), named("topic", subject.topic_field),

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "remoting/remoting_for_test.h"
+#include "runtime/forwarding_runtime.h"
 
 namespace rmq::remoting {
 namespace {
@@ -95,6 +96,40 @@ SIM_TEST(Dispatcher, RefusesSlowRequestsThatFindNoRoom) {
   const auto late = service.client->Call(ctx, wire::MakeRequest(RequestCode::kGetMinOffset));
   EXPECT_EQ(late.value().response_code(), ResponseCode::kServiceNotAvailable);
   EXPECT_EQ(late.value().remark, "this server is stopping");
+  service.Close(ctx);
+}
+
+class LineKeeper final : public runtime::ForwardingRuntime, private runtime::Log {
+ public:
+  using ForwardingRuntime::ForwardingRuntime;
+  runtime::Log& log() override { return *this; }
+
+  std::vector<std::string> lines;
+
+ private:
+  [[nodiscard]] bool enabled(runtime::LogLevel) const override { return true; }
+  void Write(runtime::LogLevel, std::string_view, std::string_view line) override {
+    lines.emplace_back(line);
+  }
+};
+
+// ACCESS-3.
+SIM_TEST(Dispatcher, RefusedChangesDoNotFillTheLog) {
+  Service service(ctx, sim);
+  LineKeeper keeper(sim.runtime());
+  const QuickHandler refuse = [](Request& request) -> Answer {
+    return request.Refuse(ResponseCode::kNoPermission, "");
+  };
+  Dispatcher dispatcher(keeper, service.gate,
+                        {{RequestCode::kDeleteTopicInNamesrv, refuse, {Access::kDelete, "topic"}}},
+                        {.who = "server"});
+  for (const bool is_stranger : {true, false}) {
+    wire::RemotingCommand request = wire::MakeRequest(RequestCode::kDeleteTopicInNamesrv);
+    request.ext_fields.Set("topic", std::string(1000, 't'));
+    service.client->SetStranger(is_stranger);
+    dispatcher.Dispatch(service.client, std::move(request));
+  }
+  EXPECT_THAT(keeper.lines, testing::ElementsAre(HasSubstr(" " + std::string(255, 't') + " by ")));
   service.Close(ctx);
 }
 
