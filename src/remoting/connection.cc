@@ -33,6 +33,19 @@ constexpr seconds kTimeToShowLife{3};
 // A header's length has 24 bits, and JSON may write 6 characters for one.
 constexpr size_t kMaxHeaderText = 0xffffff / 6 - 64 * 1024;
 
+// ACCESS-18. A stranger's request with a longer header is copied out of its frame.
+constexpr size_t kLongestUsualHeader = 4096;
+
+// Daemons bound a waiting request by its fields and its body. Its frame may be far larger: a header
+// can have blanks, unknown members and repeated keys.
+void CopyOutOfFrame(RemotingCommand& command) {
+  wire::ExtFields fields;
+  for (const auto& field : command.ext_fields) fields.Set(field.key, field.value);
+  std::swap(command.ext_fields, fields);  // An assignment may keep the old side string's memory.
+  command.body = Bytes::Copy(command.body.view());
+  command.remark.shrink_to_fit();
+}
+
 uint64_t NewId(runtime::Runtime& runtime, Executor& executor) {
   const uint64_t number = executor.NextNumber();
   if (&executor == &runtime.executor()) return number;
@@ -176,6 +189,9 @@ void Connection::Impl::GoOnWith(std::shared_ptr<StreamLine> line) {
 void Connection::Impl::Received(RemotingCommand&& command, size_t frame_size) {
   load_in_turn_ += 1 + static_cast<int64_t>(frame_size / kBytesOfARequest);
   if (command.IsResponse()) return DeliverAnswer(std::move(command));
+  if (is_stranger_ && frame_size - command.body.size() > kLongestUsualHeader) {
+    CopyOutOfFrame(command);
+  }
   if (!ending_) handler_.HandleRequest(self_->shared_from_this(), std::move(command));
 }
 

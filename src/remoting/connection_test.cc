@@ -82,6 +82,28 @@ SIM_TEST(Connection, MatchesAnswersThatComeInAnotherOrder) {
   EXPECT_THAT(bodies, ElementsAre("a", "b", "c"));
 }
 
+// ACCESS-18. A field and a body that still lie in the frame are as far apart as they were sent.
+SIM_TEST(Connection, ARequestOfAStrangerDoesNotKeepThePaddingOfItsHeader) {
+  RawEnd end(ctx, sim);
+  end.far->SetStranger(true);
+  const std::string header =
+      R"({"code":105,"remark":"later","extFields":{"topic":"T"})" + std::string(100'000, ' ') + "}";
+  std::string frame;
+  AppendBigEndian(frame, static_cast<uint32_t>(header.size() + 8));
+  AppendBigEndian(frame, static_cast<uint32_t>(header.size()));
+  frame += header + "body";
+  WriteFully(ctx, *end.stream, AsBytes(frame)).value();
+  ctx.SleepFor(seconds(1)).value();
+
+  const RemotingCommand& request = end.handler.kept.at(0).second;
+  const std::string_view topic = request.ext_fields.Find("topic").value_or("");
+  EXPECT_EQ(topic, "T");
+  EXPECT_EQ(request.body.text(), "body");
+  EXPECT_NE(
+      reinterpret_cast<uintptr_t>(request.body.data()) - reinterpret_cast<uintptr_t>(topic.data()),
+      header.size() - header.find('T'));
+}
+
 SIM_TEST(Connection, TakesRequestsByteByByte) {
   RawEnd end(ctx, sim);
   const std::string frames = FrameOf(EchoRequest("one"), 7) + FrameOf(EchoRequest("two"), 8);
