@@ -109,6 +109,27 @@ SIM_TEST(FilterServer, ServesThoseAloneWhomItsBrokerWouldServe) {
   }
 }
 
+// ACCESS-20.
+SIM_TEST(FilterServer, CountsUnsignedFieldsOfRequestsThatWaitForTheirCheck) {
+  Market market(ctx, sim, {}, /*closed=*/true);
+  sim.Pause(market.cluster().broker(0), seconds(4));
+  RemotingCommand request = wire::MakeRequest(RequestCode::kPullMessage);
+  request.header_type = wire::HeaderType::kRocketmq;
+  request.ext_fields.Set(access::kProxiedField, std::string(2'000'000, 'x'));
+  remoting::Client stranger(sim.runtime(), nullptr);
+  std::vector<std::string> remarks;
+  for (int i = 0; i < 9; ++i) {
+    stranger.CallAsync(market.filters.address(0), request, seconds(10),
+                       [&](const Result<RemotingCommand>& answer) {
+                         if (answer.has_value()) remarks.push_back(answer->remark);
+                       });
+  }
+  market.SleepFor(seconds(3));
+  EXPECT_THAT(remarks, ElementsAre("too many requests wait for their check"));
+  stranger.Close(ctx);
+  market.SleepFor(seconds(2));
+}
+
 // FILTERSRV-1, FILTERSRV-2.
 SIM_TEST(FilterServer, IsInRoutesWhileItLivesAndThenTheBrokerIs) {
   Market market(ctx, sim);

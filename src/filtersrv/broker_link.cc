@@ -47,7 +47,8 @@ Result<access::Verdict> BrokerLink::CheckAccess(Context& ctx, const RemotingComm
   if (!signs_) return access::Verdict{.allowed = true};
   access::Question question = access::QuestionAbout(request, source);
   *question.signed_text += request.body.text();  // The source of a filter class is signed too.
-  const size_t bytes = question.signed_text->size() + request.remark.size();
+  size_t bytes = request.body.size() + request.remark.size();
+  for (const auto& field : request.ext_fields) bytes += field.key.size() + field.value.size();
   if (unchecked_bytes_ + bytes > kMostUncheckedBytes) {
     return Fail(ErrorCode::kResourceExhausted, "too many requests wait for their check");
   }
