@@ -98,11 +98,15 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   std::erase_if(group.broker_addrs, [&](const auto& member) {
     return member.first != id && member.second == broker.address;
   });
-  const bool first = group.broker_addrs.insert_or_assign(id, broker.address).second;
+  const bool first = !id_is_known || group.broker_addrs[id] != broker.address;
+  group.broker_addrs[id] = broker.address;
   // NS-7.
   const bool stands_in =
       registration.enable_acting_master.has_value() && id != kMasterId && id == MinId(group);
-  if (id == kMasterId || stands_in) TakeTopics(registration, group, first, stands_in);
+  if (id == kMasterId || stands_in) {
+    if (!id_is_known) wiped_.erase(registration.broker_name);  // NS-22
+    TakeTopics(registration, group, first, stands_in);
+  }
   if (id == kMasterId) ForgetDeletedTopics(registration, now);
 
   live_.insert_or_assign(broker, Live{.broker_name = registration.broker_name,
@@ -165,7 +169,6 @@ void RouteTable::TakeTopics(const Registration& registration, const BrokerData& 
   }
   const wire::DataVersion* before = FindDataVersion(registration.broker);
   const bool changed = first || before == nullptr || *before != topics.data_version;
-  if (first) wiped_.erase(registration.broker_name);
   if (!stands_in) ForgetTopicsOfStandIns(registration);
   for (const auto& [topic, config] : topics.topic_config_table) {
     const auto known = topics_.find(topic);

@@ -225,6 +225,19 @@ TEST_F(RouteTableTest, TheLastMasterByStateVersionKeepsTheId) {
   EXPECT_EQ(table_.FindDataVersion(older.broker), nullptr);
 }
 
+// NS-6: a second broker was started under the same name by mistake.
+TEST_F(RouteTableTest, AMasterThatTakesItsIdBackBringsItsQueuesBack) {
+  Register(Master());
+  Registration rival = Master("10.0.0.2:10911");
+  rival.topics.topic_config_table["T"].read_queue_nums = 1;
+  rival.connection_id = kConnection + 1;
+  Register(rival);
+  Register(Master());
+  RemoveClosed(rival.connection_id);
+  const auto route = table_.FindRoute("T").value_or(wire::TopicRouteData{});
+  EXPECT_EQ(route.queue_datas.at(0).read_queue_nums, 4);
+}
+
 TEST_F(RouteTableTest, TheDeposedMasterDoesNotTakeTheNewOneAlong) {
   Registration old_master = Master();
   old_master.connection_id = 1;
