@@ -318,6 +318,14 @@ int SyncNameOf(int directory) {
   return SyncNames(parent.get());
 }
 
+// A directory that may be searched but not read, as /etc/ssl/private, still opens its files. List
+// and Sync fail for it. The "." demands the right to search, which O_PATH alone does not.
+int OpenExistingDirectory(const std::string& path) {
+  const int readable = ::open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+  if (readable >= 0 || errno != EACCES) return readable;
+  return ::open((path + "/.").c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+}
+
 // Makes what is missing on the way to `path`. A descriptor of the last one, or -1 and errno. Each
 // name is synced before anything is made below it, and the last one in any case: who made it
 // may have been killed before the sync.
@@ -349,9 +357,8 @@ Result<std::unique_ptr<Directory>> RealFileSystem::OpenDirectory(Context& ctx,
                                                                  bool create) {
   RMQ_TRY(ctx.Check());
   const std::string terminated(path);
-  const int64_t opened = CallAway(ctx, [&] {
-    return create ? MakeAll(path) : ::open(terminated.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-  });
+  const int64_t opened =
+      CallAway(ctx, [&] { return create ? MakeAll(path) : OpenExistingDirectory(terminated); });
   if (opened < 0) return Failed(opened, path, "open directory");
   return std::make_unique<RealDirectory>(disk_, static_cast<int>(opened), terminated);
 }

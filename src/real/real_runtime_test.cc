@@ -1205,6 +1205,28 @@ TEST(RealRuntime, OpensDirectoriesBelowOneThatItMayNotRead) {
   std::filesystem::remove_all(path);
 }
 
+// As Debian's /etc/ssl/private is for the group ssl-cert.
+TEST(RealRuntime, ReadsAFileInADirectoryThatItMayNotList) {
+  const std::string path = ScratchPath("unlisted");
+  std::filesystem::create_directories(path);
+  std::ofstream(path + "/server.key") << "key";
+  ASSERT_EQ(::chmod((path + "/server.key").c_str(), 0644), 0);
+  ASSERT_EQ(::chmod(path.c_str(), 0111), 0);
+  EXPECT_TRUE(HoldsInAChild([&] {
+    if (::geteuid() == 0 && ::setuid(65534) != 0) return false;
+    bool holds = false;
+    RunWith(Quiet(), [&](Context& ctx, Runtime& world) {
+      const auto key = runtime::ReadWholeFile(ctx, world.files(), path + "/server.key", 100);
+      if (key.value_or("") != "key") return;
+      const auto directory = world.files().OpenDirectory(ctx, path, /*create=*/false).value();
+      holds = !directory->List(ctx).has_value() && !directory->Sync(ctx).has_value();
+    });
+    return holds;
+  }));
+  ASSERT_EQ(::chmod(path.c_str(), 0755), 0);
+  std::filesystem::remove_all(path);
+}
+
 // As after a start by root.
 TEST(RealRuntime, ALockFileOfAnotherUserIsNotTaken) {
   if (::geteuid() != 0) GTEST_SKIP() << "only root can make one";
