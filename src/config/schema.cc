@@ -63,6 +63,16 @@ std::string OutOfRange(const ConfigRule& rule) {
 // A longer name is no misspelling of any key; comparing it would only take time.
 constexpr size_t kLongestName = 128;
 
+// CONFIG-2: an unknown key has no rule that says so.
+bool LooksLikeASecret(std::string_view name) {
+  for (const std::string_view word : {"password", "secret", "credential", "authenticationuser"}) {
+    for (size_t at = 0; at + word.size() <= name.size(); ++at) {
+      if (SameIgnoringCase(name.substr(at, word.size()), word)) return true;
+    }
+  }
+  return false;
+}
+
 // What a value has that its author hardly meant to be a part of it; "" if there is nothing.
 std::string_view Surprise(std::string_view value) {
   for (const std::string_view comment : {" #", "\t#", " //", "\t//"}) {
@@ -282,8 +292,9 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
       unknown.push_back(&property);
     } else if (const std::string_view surprise = Surprise(Trim(property.value, kBlanks));
                !surprise.empty()) {
-      warn(fmt::format("{}={}: all of this is the value; {}", property.key,
-                       Trim(property.value, kBlanks), surprise));
+      const ConfigKey& key = *Find(property.key);
+      warn(fmt::format("{}={}: all of this is the value; {}", property.key, key.Shown(key.text),
+                       surprise));
     }
   }
   std::vector<std::string> misspelled;
@@ -403,7 +414,10 @@ std::vector<std::string_view> ConfigSchema::IgnoredButSet() const {
 }
 
 std::string ConfigSchema::Text() const {
-  std::map<std::string_view, std::string_view> lines(unknown_.begin(), unknown_.end());
+  std::map<std::string_view, std::string_view> lines;
+  for (const auto& [name, text] : unknown_) {
+    lines.emplace(name, LooksLikeASecret(name) ? "******" : std::string_view(text));
+  }
   for (const ConfigKey& key : keys_) lines.insert_or_assign(key.name, key.Shown(key.text));
   std::string out;
   for (const auto& [name, text] : lines) out += fmt::format("{}={}\n", name, text);

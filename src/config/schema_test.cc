@@ -181,6 +181,17 @@ TEST_F(ConfigSchemaTest, SaysThatACommentBehindAValueIsNone) {
   EXPECT_THAT(WarningsOf("brokerName=a#1\nbrokerIP1=http://h\n"), ElementsAre());
 }
 
+// ACCESS-10, CONFIG-2.
+TEST_F(ConfigSchemaTest, ShowsNoSecretInAWarningOrUnderAnUnknownKey) {
+  std::string secret;
+  schema_.Add("formerInnerSecretKey", secret, ConfigEffect::kAtStart, "A key.", {.secret = true});
+  EXPECT_THAT(WarningsOf("formerInnerSecretKey=s3cret # until May\n"),
+              ElementsAre(HasSubstr("formerInnerSecretKey=******: all of this is the value")));
+  WarningsOf("tls.server.keyPassword=s3cret\nSECRET_KEY=s3cret\ncolour=red\n");
+  EXPECT_THAT(schema_.Text(), testing::Not(HasSubstr("s3cret")));
+  EXPECT_THAT(schema_.Text(), HasSubstr("colour=red"));
+}
+
 // CONFIG-2: a failed export, or an editor that writes GBK.
 TEST_F(ConfigSchemaTest, SaysThatAFileIsEmptyOrInAnotherEncoding) {
   EXPECT_THAT(WarningsOf("# later\n"),
