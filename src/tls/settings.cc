@@ -67,6 +67,7 @@ class Given {
       if (options.contains(line.key) && std::ranges::count(kKeysOfOptions, line.key) > 0) continue;
       Put({line.key, line.value, fmt::format("{}:{}: {}", path, line.line, line.key)});
     }
+    by_key_.insert(options.begin(), options.end());  // For the keys that the file leaves empty.
     return {};
   }
 

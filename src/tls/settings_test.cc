@@ -54,6 +54,20 @@ SIM_TEST(TlsSettings, TheFileWinsButForTheModeAndTlsEnable) {
   EXPECT_EQ(settings.mode(runtime::Protocol::kHttp), Mode::kPermissive);
 }
 
+// TLS-1.
+SIM_TEST(TlsSettings, AnEmptyValueInTheFileLeavesTheOption) {
+  sim.disk().WriteFile("/etc/rocketmq/tls.properties",
+                       "tls.server.need.client.auth=\r\ntls.client.trustCertPath= \r\n"
+                       "tls.client.certPath=/old.pem\r\ntls.client.certPath=\r\n");
+  const Settings settings = SettingsOf(ctx, sim,
+                                       {{"tls.server.need.client.auth", "require"},
+                                        {"tls.client.trustCertPath", "/ca.pem"}})
+                                .value();
+  EXPECT_EQ(settings.server.policy.client_auth, ClientAuth::kRequire);
+  EXPECT_EQ(settings.client.authorities.path, "/ca.pem");
+  EXPECT_EQ(settings.client.certificate.path, "");
+}
+
 // TLS-1, TLS-3.
 SIM_TEST(TlsSettings, ARefusalNamesFileLineAndKey) {
   EXPECT_EQ(
