@@ -289,6 +289,24 @@ SIM_TEST(GroupLoss, AReaderOfMessagesThatAnAsyncMasterHasLostGoesBackAtItsSlave)
   EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 7), "2");
 }
 
+// HA-26.
+SIM_TEST(GroupLoss, ANewSlaveSendsNoReaderBackToAnOldPowerCut) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.Begin();
+  pair.group().LoseDisk(1);
+  for (int cuts = 0; cuts < 2; ++cuts) {
+    pair.SendMany(0, "kept", 3);
+    pair.SleepFor(minutes(11));
+    pair.group().PowerCut(0);
+    pair.group().Start(0);
+    ASSERT_EQ(pair.AwaitMaster(), 0);
+  }
+  pair.SendMany(0, "new", 3);
+  pair.group().Start(1);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 8), "6");
+}
+
 // The topic has had 5 messages, and has 10 in its next life. Returns the master.
 int BeginWithARecreatedTopic(Context& ctx, ReplicaScenario& s) {
   const int master = s.Begin();

@@ -130,6 +130,10 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
     RMQ_TRY(RefuseJavasDLedgerStore(ctx));
     StartDLedger(may_have_lost);
   } else {
+    // HA-26: slaves must not go back to a loss whose readers have long returned.
+    if (may_have_lost && !config_.is_replica() && !recovered_ends_.has_known_loss()) {
+      for (ha::Epoch& epoch : node_.state.epochs) epoch.after_loss = false;
+    }
     protocol_ = std::make_unique<ha::MasterSlave>(
         node_, ha::MasterSlave::Start{.may_have_lost = may_have_lost,
                                       .accepts_loss = config_.accept_data_loss});
