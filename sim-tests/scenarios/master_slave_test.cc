@@ -199,6 +199,65 @@ SIM_TEST(MasterSlave, ASyncMasterThatMayHaveLostItsEndWaitsForItsSlave) {
   EXPECT_EQ(pair.Read(0), acked);
 }
 
+// The master, which needs one slave of two, loses "both" and "one". Member 1 has them, and is down.
+// Member 2 has the first, and runs.
+void LoseAnEndThatOneSlaveHas(ReplicaScenario& trio) {
+  trio.Begin();
+  trio.group().Kill(0);
+  trio.group().Start(0, {{"inSyncReplicas", "2"}});
+  ASSERT_EQ(trio.AwaitMaster(2), 0);
+  ASSERT_EQ(trio.Send(0, "all"), ResponseCode::kSuccess);
+  trio.SleepFor(seconds(20));
+  const sim::DiskImage image = trio.group().machine(0).disk().Image();
+  ASSERT_EQ(trio.Send(0, "both"), ResponseCode::kSuccess);
+  ASSERT_TRUE(trio.AwaitEqualLogs(0, 2));
+  trio.group().Kill(2);
+  ASSERT_EQ(trio.Send(0, "one"), ResponseCode::kSuccess);
+  trio.group().Kill(1);
+  trio.group().PowerCut(0);
+  trio.group().machine(0).disk().Restore(image);
+  trio.group().Start(2);
+  trio.SleepFor(seconds(2));
+}
+
+// HA-21.
+SIM_TEST(MasterSlave, ASyncMasterWaitsForEachSlaveThatAloneMayHaveItsEnd) {
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 3});
+  LoseAnEndThatOneSlaveHas(trio);
+  trio.group().Start(0, {{"inSyncReplicas", "2"}});
+  EXPECT_EQ(trio.AwaitMaster(), -1);
+
+  trio.group().Start(1);
+  ASSERT_EQ(trio.AwaitMaster(2), 0);
+  EXPECT_THAT(trio.Read(0), ElementsAre("all", "both", "one"));
+}
+
+SIM_TEST(MasterSlave, ASyncMasterThatAcceptsALossRecoversFromTheSlavesThatRun) {
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 3});
+  LoseAnEndThatOneSlaveHas(trio);
+  trio.group().Start(0, {{"inSyncReplicas", "2"}, {"acceptDataLoss", "true"}});
+  ASSERT_EQ(trio.AwaitMaster(1), 0);
+  EXPECT_THAT(trio.Read(0), ElementsAre("all", "both"));
+}
+
+SIM_TEST(MasterSlave, ASyncMasterWaitsForNoRetiredSlave) {
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 3});
+  LoseAnEndThatOneSlaveHas(trio);
+  trio.group().Start(0, {{"inSyncReplicas", "2"}, {"retiredReplicaIds", "2"}});
+  EXPECT_EQ(trio.AwaitMaster(1), 0);
+}
+
+SIM_TEST(MasterSlave, ASyncMasterThatNeedsBothSlavesRecoversFromEither) {
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 3});
+  const auto acked = trio.SendMany(trio.Begin(), "m", 3);
+  trio.SleepFor(seconds(2));
+  trio.group().Kill(1);
+  trio.group().PowerCut(0);
+  trio.group().Start(0);
+  ASSERT_EQ(trio.AwaitMaster(1), 0);
+  EXPECT_EQ(trio.Read(0), acked);
+}
+
 // HA-20, HA-33, M14.
 SIM_TEST(MasterSlave, AMasterWithANewDiskTakesAllBackAlsoIfItIsKilledMeanwhile) {
   ReplicaScenario pair(

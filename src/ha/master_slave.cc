@@ -28,7 +28,8 @@ std::string DescribeAny(const Roster& slaves) {
 
 }  // namespace
 
-MasterSlave::MasterSlave(Node& node, const Start& start) : node_(node), role_scope_(std::in_place) {
+MasterSlave::MasterSlave(Node& node, const Start& start)
+    : node_(node), role_scope_(std::in_place), accepts_loss_(start.accepts_loss) {
   ReplicaState& state = node_.state;
   if (is_slave()) state.fenced = false;
   if (state.fenced) node_.host.Fenced();
@@ -250,13 +251,15 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
     if (!common.has_value() || common->end < other.described.log.end) continue;
     if (!other.described.master) TakeOffsets(stoppable, other.member.ha_address);
   }
+  const Roster awaited = SlavesToWaitFor(found);
   if (state.recover_until.has_value() &&
-      (found.empty() || node_.log.held().value < *state.recover_until)) {
+      (found.empty() || !awaited.empty() || node_.log.held().value < *state.recover_until)) {
     RMQ_REACHED("ha: a master waits for its slave");
     return Fail(ErrorCode::kUnavailable,
                 fmt::format("this master may lack messages that a slave has, and waits for {}. "
                             "Start that slave, or {}",
-                            DescribeAny(ExpectedReplicas()), store::kAcceptDataLossHint));
+                            DescribeAny(awaited.empty() ? ExpectedReplicas() : awaited),
+                            store::kAcceptDataLossHint));
   }
   if (state.promoted || state.recover_until.has_value()) {
     RMQ_TRY(node_.NoteLoss(ctx));  // before the state forgets it
@@ -277,6 +280,28 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   node_.role_sessions.Assign(
       {.term = state.term, .may_lack_messages = std::exchange(may_lack_messages_, false)});
   return {};
+}
+
+// HA-21: the slaves that have not answered, if they alone may have acknowledged a message.
+Roster MasterSlave::SlavesToWaitFor(const std::vector<MemberStatus>& found) const {
+  const Options& options = node_.options;
+  if (options.role != kSyncMaster || node_.state.promoted || accepts_loss_) return {};
+  Roster absent = ExpectedReplicas();
+  // A Java slave can't answer, and a former master has not followed this one. Both have broker id
+  // 0.
+  std::erase_if(absent, [](const RosterEntry& slave) { return slave.broker_id == 0; });
+  for (const MemberStatus& other : found) {
+    const std::optional<Sender>& sender = other.described.sender;
+    if (!sender.has_value()) continue;
+    const RosterEntry& member = sender->member;
+    std::erase_if(absent, [&](const RosterEntry& slave) {
+      return slave.id == member.id || slave.address == member.address;
+    });
+  }
+  const int32_t copies =
+      options.auto_in_sync_replicas ? options.min_in_sync_replicas : options.in_sync_replicas;
+  if (std::ssize(absent) + 1 < copies) return {};
+  return absent;
 }
 
 // HA-43. If this fails, consumers receive some messages again.

@@ -45,13 +45,15 @@ class MasterSlave final : public Protocol {
   Result<void> Recover(Context& ctx, const MemberStatus& found);
   void TakeOffsets(Context& ctx, const std::string& address);
   bool HasOnlyCopy(const Reply& described) const;
+  Roster SlavesToWaitFor(const std::vector<MemberStatus>& found) const;
   std::vector<MemberStatus> QueryMembers(Context& ctx);
   bool IsBlank() const;
   void Fence(int64_t term);
 
   Node& node_;
   std::optional<runtime::Cancellation> role_scope_;  // Cancelled when the current role must end.
-  int64_t chosen_id_ = 0;  // the broker id that this slave took for lack of a configured one
+  int64_t chosen_id_ = 0;      // the broker id that this slave took for lack of a configured one
+  bool accepts_loss_ = false;  // acceptDataLoss
   bool stopping_ = false;
   bool may_lack_messages_ = false;
   runtime::Mutex first_epoch_;
