@@ -180,13 +180,15 @@ Answer ClientProcessor::UnlockQueues(Request& request) {
   if (!body.has_value()) {
     return request.Refuse(ResponseCode::kSystemError, body.error().ToString());
   }
-  std::optional<TableChange> release =
+  const std::optional<LocksChange> release =
       metadata_.queue_locks().Release(body->consumer_group, body->client_id, body->mq_set);
   if (!release.has_value()) return request.Ok();
   if (const Result<void> room = metadata_.log().CheckRoom(); !room.has_value()) {
     return RefuseFor(request, room.error());
   }
-  const MetadataLog::Outcome outcome = metadata_.log().Begin({*std::move(release)}, Flush::kSync);
+  const auto outcome = std::make_shared<runtime::Future<Result<void>>>();
+  metadata_.queue_locks().ProposeRelease(
+      *release, [outcome](const Result<void>& done) { outcome->Set(done); });
   return dispatcher_.InFiber(
       std::move(request), kLockTimeout, [outcome](Context& ctx, Request& own) -> Answer {
         const Result<void> released = MetadataLog::Await(ctx, outcome);

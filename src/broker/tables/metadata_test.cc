@@ -160,6 +160,31 @@ SIM_TEST(Metadata, ALockLapsesWhileItsBrokerIsStopped) {
   EXPECT_TRUE(GetsLock(client, broker, "two"));
 }
 
+// META-11. The client asks again when its grant is applied and its release is not.
+SIM_TEST(Metadata, AnEarlierReleaseDoesNotEndALockThatWasTakenAgain) {
+  for (milliseconds delay{50}; delay < milliseconds(500); delay += milliseconds(100)) {
+    SCOPED_TRACE(delay.count());
+    TestBroker broker(sim, fmt::format("broker-{}", delay.count()));
+    TestClient client(ctx, sim);
+    ASSERT_TRUE(broker.StartAndWait(ctx));
+    Send(client, broker, {});
+    broker.disk().SetThrottle(/*operations_per_second=*/10, /*bytes_per_second=*/0);
+    std::optional<wire::RemotingCommand> granted;
+    std::optional<wire::RemotingCommand> released;
+    client.AskAsync(broker, LockRequest("one"), granted);
+    ctx.SleepFor(delay).value();
+    wire::RemotingCommand unlock = wire::MakeRequest(wire::RequestCode::kUnlockBatchMq);
+    unlock.body = LockRequest("one").body;
+    client.AskAsync(broker, unlock, released);
+    while (!granted.has_value()) ctx.SleepFor(milliseconds(1)).value();
+
+    EXPECT_TRUE(GetsLock(client, broker, "one"));
+    broker.disk().SetThrottle(0, 0);
+    ctx.SleepFor(seconds(5)).value();
+    EXPECT_FALSE(GetsLock(client, broker, "two"));
+  }
+}
+
 // META-11. On a full disk the file goes on naming a stop of long ago.
 SIM_TEST(Metadata, ALockThatIsYoungerThanItsFileDoesNotLapse) {
   constexpr std::string_view kLocksFile = "store/config/queueLocks.json";

@@ -24,6 +24,7 @@ std::set<MessageQueue> QueueLocks::Renew(std::string_view group, std::string_vie
   for (const MessageQueue& queue : queues) {
     Holder* holder = Find(group, queue);
     if (holder == nullptr || holder->client_id != client_id || !IsHeld(*holder)) continue;
+    if (releasing_.contains(std::tie(group, client_id, queue))) continue;
     holder->until = clock_.Now() + kLockLifetime;
     held.insert(queue);
   }
@@ -37,13 +38,18 @@ std::optional<TableChange> QueueLocks::Grant(const std::string& group, const std
     const Holder* holder = Find(group, queue);
     RMQ_SOMETIMES("broker: the lock of a queue lapses",
                   holder != nullptr && holder->until != Tick{} && !IsHeld(*holder));
-    if (holder == nullptr || !IsHeld(*holder)) change.grant.insert(queue);
+    // META-11: a pending release will end the client's lock, so it needs a new grant.
+    if (holder == nullptr || !IsHeld(*holder) ||
+        (holder->client_id == client_id &&
+         releasing_.contains(std::tie(group, client_id, queue)))) {
+      change.grant.insert(queue);
+    }
   }
   if (change.grant.empty()) return std::nullopt;
   return Encode(change);
 }
 
-std::optional<TableChange> QueueLocks::Release(const std::string& group,
+std::optional<LocksChange> QueueLocks::Release(const std::string& group,
                                                const std::string& client_id,
                                                const std::set<MessageQueue>& queues) {
   LocksChange change{.group = group, .client_id = client_id};
@@ -55,7 +61,20 @@ std::optional<TableChange> QueueLocks::Release(const std::string& group,
     change.release.insert(queue);
   }
   if (change.release.empty()) return std::nullopt;
-  return Encode(change);
+  return change;
+}
+
+void QueueLocks::ProposeRelease(const LocksChange& change, Proposer::Done done) {
+  for (const MessageQueue& queue : change.release) {
+    releasing_.emplace(change.group, change.client_id, queue);
+  }
+  auto finish = [this, change, done = std::move(done)](const Result<void>& outcome) mutable {
+    for (const MessageQueue& queue : change.release) {
+      releasing_.erase(releasing_.find(std::tie(change.group, change.client_id, queue)));
+    }
+    done(outcome);
+  };
+  proposer_.Propose({Encode(change)}, Flush::kSync, std::move(finish));
 }
 
 void QueueLocks::ReleaseLapsed() {

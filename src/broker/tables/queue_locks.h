@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <vector>
 
 #include "broker/tables/state_machine.h"
@@ -76,8 +77,10 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
   std::optional<TableChange> Grant(const std::string& group, const std::string& client_id,
                                    const std::set<MessageQueue>& queues);
   // The change that takes `queues` from the client, who holds them no more from now on.
-  std::optional<TableChange> Release(const std::string& group, const std::string& client_id,
+  std::optional<LocksChange> Release(const std::string& group, const std::string& client_id,
                                      const std::set<MessageQueue>& queues);
+  // Proposes a change of Release. Until `done` is called, the client can't renew those locks.
+  void ProposeRelease(const LocksChange& change, Proposer::Done done);
   void ReleaseLapsed();
   // A broker without replicas stops: a start after the lifetime of a lock finds all of them lapsed.
   void NoteStop();
@@ -105,6 +108,8 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
   Proposer& proposer_;
   const runtime::Clock& clock_;
   std::map<std::string, Holders, std::less<>> locks_;  // by group
+  // The group, client id and queue of each release that is proposed and not yet applied.
+  std::multiset<std::tuple<std::string, std::string, MessageQueue>, std::less<>> releasing_;
   std::optional<int64_t> stopped_at_ms_;
 };
 
