@@ -33,6 +33,16 @@ constexpr seconds kLookUpTimeout{5};
 // Of what a frame can hold; a longer text is compressed (BROKER-64).
 constexpr size_t kMaxPlainBody = wire::kMaxFrameSize / 2;
 
+Result<std::set<std::string>> ResolveNameServers(Context& ctx, runtime::Network& network,
+                                                 const std::string& address) {
+  RMQ_TRY(const HostPort at, HostPort::Parse(address));
+  Context timed = ctx.WithTimeout(kLookUpTimeout);
+  RMQ_TRY(const auto found, network.Resolve(timed, at.host));
+  std::set<std::string> addresses;
+  for (const IpAddress& ip : found) addresses.insert(Endpoint{ip, at.port}.ToString());
+  return addresses;
+}
+
 }  // namespace
 
 NameServerLink::NameServerLink(runtime::Runtime& runtime, const access::Credentials& inner_user)
@@ -95,21 +105,28 @@ void Registration::FollowConfiguration(Context& ctx, runtime::Gate& gate) {
   }
 }
 
-// Of a name that can't be looked up those stay that are known.
+// A name that can't be resolved keeps the addresses known so far. Returns the last such error.
 Result<void> Registration::LookUpWanted(Context& ctx) {
   const std::vector<std::string> named = SplitAddresses(self_.config.namesrv_addr);
   std::set<std::string> wanted(named.begin(), named.end());
+  std::erase_if(resolved_, [&](const auto& entry) { return !wanted.contains(entry.first); });
+  Result<void> outcome;
   if (self_.config.look_name_servers_up) {
     wanted.clear();
     for (const std::string& address : named) {
-      RMQ_TRY(const HostPort at, HostPort::Parse(address));
-      Context timed = ctx.WithTimeout(kLookUpTimeout);
-      RMQ_TRY(const auto found, self_.runtime.network().Resolve(timed, at.host));
-      for (const IpAddress& ip : found) wanted.insert(Endpoint{ip, at.port}.ToString());
+      auto found = ResolveNameServers(ctx, self_.runtime.network(), address);
+      std::set<std::string>& known = resolved_[address];
+      if (found.has_value()) {
+        known = *std::move(found);
+      } else {
+        outcome = Fail(found.error());
+      }
+      wanted.insert(known.begin(), known.end());
     }
+    RMQ_TRY(ctx.Check());
   }
   wanted_ = std::move(wanted);
-  return {};
+  return outcome;
 }
 
 // A lost connection is as good a reason to register anew as a changed topic.

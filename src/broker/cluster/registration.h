@@ -4,6 +4,7 @@
 // One fiber for each NameServer, so that a dead one delays no other (museum M25).
 #pragma once
 
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -81,6 +82,8 @@ class Registration {
   FilterServers& filter_servers_;
   remoting::Client& client_;
   NameServerLink& link_;
+  // The addresses of each entry of namesrvAddr, at its last successful look-up.
+  std::map<std::string, std::set<std::string>> resolved_;
   std::set<std::string> wanted_;        // by the configuration
   std::set<std::string> name_servers_;  // with a fiber
   std::optional<Encoded> encoded_;      // for the next NameServer, and the next period

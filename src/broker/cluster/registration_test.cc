@@ -264,6 +264,16 @@ SIM_TEST(Registration, APeriodIsBetweenTenSecondsAndAMinute) {
   EXPECT_EQ(server.times.size(), 3U);
 }
 
+// BROKER-41.
+SIM_TEST(Registration, ANameThatIsNotFoundHoldsUpNoOtherNameServer) {
+  FakeNameServer server(ctx, sim, 9876);
+  TestBroker broker(sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"namesrvAddr", "unknown:9876;" + server.address()},
+                                        {"fetchNameSrvAddrByDnsLookup", "true"}}));
+  ctx.SleepFor(seconds(6)).value();
+  EXPECT_EQ(server.times.size(), 1U);
+}
+
 // BROKER-41: as with a headless service of Kubernetes.
 SIM_TEST(Registration, GoesToEachAddressOfAName) {
   sim.RegisterHost("name-servers", {IpAddress::Loopback()});
