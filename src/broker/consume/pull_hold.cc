@@ -9,10 +9,10 @@
 namespace rmq::broker {
 
 struct PullHold::Held : ListNode {
-  Held(runtime::Executor& executor, PullRequest to_hold, uint64_t number, Tick until)
-      : pull(std::move(to_hold)), id(number), deadline(until), timer(executor) {}
+  Held(runtime::Executor& executor, PullRequest to_hold, Id own_id, Tick until)
+      : pull(std::move(to_hold)), id(std::move(own_id)), deadline(until), timer(executor) {}
   PullRequest pull;
-  const uint64_t id;
+  const Id id;
   const Tick deadline;
   bool passed = false;  // by a message that is not for it
   runtime::Timer timer;
@@ -27,7 +27,7 @@ PullHold::~PullHold() {
 
 bool PullHold::Hold(PullRequest& pull, Tick deadline, size_t max_held) {
   if (held_.size() >= max_held) return false;
-  const uint64_t id = next_id_++;
+  const Id id(pull.request.connection()->id(), next_id_++);
   const Queue queue(pull.header.topic, pull.header.queue_id);
   auto held = std::make_unique<Held>(executor_, std::move(pull), id, deadline);
   Held& entry = *held;
@@ -37,7 +37,7 @@ bool PullHold::Hold(PullRequest& pull, Tick deadline, size_t max_held) {
   return true;
 }
 
-// By number: when the call comes, an arrival may have released it already.
+// By id: when the call comes, an arrival may have released it already.
 void PullHold::WakeAt(Held& held, Tick when) {
   held.timer.Arm(when, [this, id = held.id, alive = alive_] {
     if (!*alive) return;
@@ -88,10 +88,11 @@ void PullHold::Release(Held& held) {
 }
 
 void PullHold::ConnectionClosed(const remoting::Connection& connection) {
-  for (auto it = held_.begin(); it != held_.end();) {
+  auto it = held_.lower_bound(Id(connection.id(), 0));
+  while (it != held_.end() && it->first.first == connection.id()) {
     Held& held = *it->second;
     ++it;
-    if (held.pull.request.connection().get() == &connection) Release(held);
+    Release(held);
   }
 }
 

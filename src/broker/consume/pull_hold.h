@@ -14,6 +14,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "base/intrusive_list.h"
 #include "filter/message_selector.h"
@@ -62,6 +63,7 @@ class PullHold {
  private:
   struct Held;
   using Queue = std::pair<std::string, int32_t>;
+  using Id = std::pair<uint64_t, uint64_t>;  // the connection's id, and the order of arrival
   // Java looks at all held pulls that often.
   static constexpr seconds kPassedIsTold{5};
   void Release(Held& held);
@@ -73,7 +75,7 @@ class PullHold {
   // held_ owns them, by_queue_ links them. Ordered maps: the order of wake-ups must not depend on
   // hashes.
   std::map<Queue, IntrusiveList<Held>, std::less<>> by_queue_;
-  std::map<uint64_t, std::unique_ptr<Held>> held_;  // by order of arrival
+  std::map<Id, std::unique_ptr<Held>> held_;
   uint64_t next_id_ = 0;
   size_t released_ = 0;
   std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
