@@ -7,6 +7,7 @@
 #include "broker/broker_for_test.h"
 #include "broker/tables/client_table.h"
 #include "wire/client_bodies.h"
+#include "wire/route_data.h"
 #include "wire/subscription_group_config.h"
 #include "wire/topic_config.h"
 
@@ -52,6 +53,23 @@ SIM_TEST(Heartbeat, MakesTheGroupAndItsRetryTopic) {
   EXPECT_EQ(
       client.CodeOf(broker, RawRequest(RequestCode::kGetSubscriptionGroupConfig, {{"group", "G"}})),
       ResponseCode::kSuccess);
+}
+
+// BROKER-103. A proxy's connection outlives many clients.
+SIM_TEST(Heartbeat, LeavesNothingAtItsConnectionAfterTheClientHasUnregistered) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  const auto connections = [&] {
+    const auto answer = client.Ask(broker, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo));
+    return wire::FromJson<wire::KVTable>(answer.body)->table.at("inUse_clientConnections");
+  };
+  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("me", "G", "T")));
+  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("me", "H", "T")));
+  client.Ask(broker, UnregisterRequest("me", "G"));
+  EXPECT_EQ(connections(), "1");
+  client.Ask(broker, UnregisterRequest("me", "H"));
+  EXPECT_EQ(connections(), "0");
 }
 
 // BROKER-30: who broadcasts sends nothing back, but operators' tools find the members by this

@@ -81,20 +81,6 @@ Members::iterator FindOver(const remoting::Connection& connection, Members& memb
   return found == last ? members.end() : found;
 }
 
-// True: somebody has left. Over a connection that no member uses it is one that has lost its own,
-// and the broker may not know that yet.
-bool Leave(Members& members, std::string_view client_id, const remoting::Connection& connection) {
-  const auto leaving = FindOver(connection, members, client_id);
-  if (leaving != members.end()) {
-    members.erase(leaving);
-    return true;
-  }
-  const auto [first, last] = members.equal_range(client_id);
-  const bool any = first != last;
-  members.erase(first, last);
-  return any;
-}
-
 const ClientChannel* HeardOfLast(const Members& members, std::string_view client_id) {
   const ClientChannel* newest = nullptr;
   const auto [first, last] = members.equal_range(client_id);
@@ -130,6 +116,26 @@ bool ClientTable::Join(Members& members, Membership what, const ClientChannel& c
   members.emplace(channel.client_id, channel);
   memberships_[channel.connection->id()].insert(std::move(what));
   return is_new;
+}
+
+// True: a member has left. A client that is no member over `connection` has lost its own
+// connection, and the broker may not know that yet. It then leaves over all connections.
+bool ClientTable::Leave(Members& members, const Membership& what,
+                        const remoting::Connection& connection) {
+  auto [first, last] = members.equal_range(what.client_id);
+  if (first == last) return false;
+  if (const auto own = FindOver(connection, members, what.client_id); own != members.end()) {
+    first = own;
+    last = std::next(own);
+  }
+  for (auto member = first; member != last; ++member) {
+    const uint64_t id = member->second.connection->id();
+    std::set<Membership>& of_connection = memberships_[id];
+    of_connection.erase(what);
+    if (of_connection.empty()) memberships_.erase(id);
+  }
+  members.erase(first, last);
+  return true;
 }
 
 // In broadcasting everybody has all queues, whoever else is there.
@@ -183,7 +189,9 @@ void ClientTable::RegisterProducer(const ClientChannel& channel, std::string_vie
 void ClientTable::UnregisterConsumer(std::string_view name, std::string_view client_id,
                                      const remoting::Connection& connection) {
   const auto group = consumers_.find(name);
-  if (group == consumers_.end() || !Leave(group->second.members, client_id, connection)) return;
+  const Membership what{
+      .consumes = true, .group = std::string(name), .client_id = std::string(client_id)};
+  if (group == consumers_.end() || !Leave(group->second.members, what, connection)) return;
   HasLeft(group, client_id);
 }
 
@@ -191,7 +199,8 @@ void ClientTable::UnregisterProducer(std::string_view group, std::string_view cl
                                      const remoting::Connection& connection) {
   const auto found = producers_.find(group);
   if (found == producers_.end()) return;
-  Leave(found->second, client_id, connection);
+  Leave(found->second, {.group = std::string(group), .client_id = std::string(client_id)},
+        connection);
   if (found->second.empty()) producers_.erase(found);
 }
 

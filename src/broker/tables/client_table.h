@@ -103,14 +103,14 @@ class ClientTable {
   const ClientChannel* FindProducer(std::string_view client_id) const;
   const ConsumerGroups& consumers() const { return consumers_; }
   const Producers& producers() const { return producers_; }
-  // Of the connections that have brought a heartbeat.
+  // Of the connections over which a client is registered.
   size_t connection_count() const { return memberships_.size(); }
 
  private:
   static constexpr size_t kLargeGroup = 100;
   static constexpr milliseconds kLargeGroupsArePatient{100};
 
-  // What a connection is a member of, perhaps no more.
+  // What a connection is a member of.
   struct Membership {
     bool consumes = false;
     std::string group;
@@ -118,6 +118,7 @@ class ClientTable {
     auto operator<=>(const Membership&) const = default;
   };
   bool Join(Members& members, Membership what, const ClientChannel& channel);
+  bool Leave(Members& members, const Membership& what, const remoting::Connection& connection);
   void HasLeft(ConsumerGroups::iterator group, std::string_view client_id);
   void HasChanged(std::string_view name, const ConsumerGroup& group);
 
