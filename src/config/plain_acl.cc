@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <initializer_list>
 #include <map>
+#include <optional>
 #include <span>
 
 #include "base/assert.h"
@@ -41,6 +42,8 @@ class YamlFile {
     yaml_parser_set_input_string(&parser, reinterpret_cast<const yaml_char_t*>(text.c_str()),
                                  text.size());
     is_loaded_ = yaml_parser_load(&parser, &document_) == 1;
+    const std::optional<size_t> second = is_loaded_ ? LineOfNextDocument(parser) : std::nullopt;
+    const bool is_yaml = parser.error == YAML_NO_ERROR;
     // An error of the encoding has an offset alone.
     const auto before = std::string_view(text).substr(0, parser.problem_offset);
     const size_t line = parser.error == YAML_READER_ERROR
@@ -48,7 +51,12 @@ class YamlFile {
                             : parser.problem_mark.line;
     const std::string problem = parser.problem == nullptr ? "out of memory" : parser.problem;
     yaml_parser_delete(&parser);
-    if (is_loaded_) return yaml_document_get_root_node(&document_);
+    if (second.has_value()) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("{}:{}: a second YAML document begins; merge it into the first",
+                              path_, *second));
+    }
+    if (is_yaml) return yaml_document_get_root_node(&document_);
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("{}:{}: not YAML: {}", path_, line + 1, problem));
   }
@@ -100,6 +108,17 @@ class YamlFile {
   }
 
  private:
+  // Skips empty documents. Also empty if the rest is not YAML; `parser` then has the error.
+  static std::optional<size_t> LineOfNextDocument(yaml_parser_t& parser) {
+    for (yaml_document_t next{}; yaml_parser_load(&parser, &next) == 1;) {
+      const Node root = yaml_document_get_root_node(&next);
+      const bool is_end = root == nullptr;
+      const auto line = IsEmpty(root) ? std::nullopt : std::optional(next.start_mark.line + 1);
+      yaml_document_delete(&next);
+      if (is_end || line.has_value()) return line;
+    }
+    return std::nullopt;
+  }
   static std::string_view ScalarOf(Node node) {
     return {reinterpret_cast<const char*>(node->data.scalar.value), node->data.scalar.length};
   }

@@ -62,6 +62,15 @@ TEST(PlainAcl, AMisspeltWordIsNamedWithItsLine) {
   EXPECT_THAT(fault("  admin: true\n x: [\n"), StartsWith("f:5: not YAML"));
 }
 
+TEST(PlainAcl, DropsNoAccountOfASecondDocument) {
+  const std::string one = "---\naccounts:\n- accessKey: a\n  secretKey: s\n";
+  EXPECT_EQ(ParsePlainAcl("f", one + "---\n# nothing\n").value().accounts.size(), 1U);
+  EXPECT_FALSE(ParsePlainAcl("f", one + "---\naccounts: [\n").has_value());
+  const auto two = ParsePlainAcl("f", one + one);
+  ASSERT_FALSE(two.has_value());
+  EXPECT_THAT(std::string(two.error().message()), StartsWith("f:5: a second YAML document"));
+}
+
 TEST(ToolsFile, HasCredentialsOrNothing) {
   EXPECT_EQ(ParseToolsFile("f", "accessKey: a\r\nsecretKey: 123\r\n").value().secret, "123");
   EXPECT_TRUE(ParseToolsFile("f", "# nothing\n").value().empty());
