@@ -316,6 +316,14 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
 // CONFIG-10.
 Result<void> ConfigSchema::CheckSpelling(const ConfigProperty& unknown,
                                          std::string_view place) const {
+  const std::string_view value = Trim(unknown.value, kBlanks);
+  if (SameIgnoringCase(unknown.key.substr(0, 4), "tls.") &&
+      (SameIgnoringCase(value, "enforcing") || SameIgnoringCase(value, "require"))) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}: '{}' would have no effect in this file; move the keys of TLS to "
+                            "/etc/rocketmq/tls.properties",
+                            place, unknown.key));
+  }
   if (unknown.key.size() > kLongestName || myths_.contains(unknown.key)) return {};
   constexpr size_t kMostMistakes = 2;
   // Of two keys that are equally near, one that takes the value was meant.
@@ -324,7 +332,7 @@ Result<void> ConfigSchema::CheckSpelling(const ConfigProperty& unknown,
   for (const ConfigKey& key : keys_) {
     const size_t distance = SpellingDistance(unknown.key, key.name);
     if (distance > kMostMistakes) continue;
-    const std::pair rank(distance, !Parse(key, Trim(unknown.value, kBlanks)).has_value());
+    const std::pair rank(distance, !Parse(key, value).has_value());
     if (rank >= least) continue;
     least = rank;
     meant = &key;

@@ -8,6 +8,7 @@
 
 #include "base/marks.h"
 #include "base/text.h"
+#include "base/trim.h"
 #include "config/description.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
@@ -182,7 +183,7 @@ bool Settings::IsBlackListed(std::string_view key) const {
   const ConfigKey* list = schema_.Find("configBlackList");
   if (list == nullptr) return false;
   for (std::string_view names = list->used_text; !names.empty();) {
-    if (TakePart(names, ';') == key) return true;
+    if (SameIgnoringCase(Trim(TakePart(names, ';'), " \t"), key)) return true;
   }
   return false;
 }

@@ -117,6 +117,25 @@ SIM_TEST(Settings, ChangeNothingThatAFollowerIsNotReadyFor) {
   EXPECT_EQ(sim.disk().ReadFile("/b.conf"), "flushDiskType=SYNC\n");
 }
 
+// CONFIG-8.
+SIM_TEST(Settings, LockEachKeyOfABlackListWithBlanksOrInAnotherCase) {
+  sim.disk().WriteFile("/b.conf", "configBlackList=listenport ; flushInterval\n");
+  Daemon daemon(sim);
+  ASSERT_TRUE(daemon.settings.Read(ctx, {.file = "/b.conf"}).has_value());
+  EXPECT_EQ(daemon.settings.Update(ctx, "listenPort=2").code, ResponseCode::kNoPermission);
+  EXPECT_EQ(daemon.settings.Update(ctx, "flushInterval=2").code, ResponseCode::kNoPermission);
+}
+
+// CONFIG-10.
+SIM_TEST(Settings, RefuseADemandForTlsInTheWrongFile) {
+  sim.disk().WriteFile("/b.conf", "tls.server.certPath=/a.pem\ntls.server.mode=Enforcing\n");
+  Daemon daemon(sim);
+  const auto read = daemon.settings.Read(ctx, {.file = "/b.conf"});
+  ASSERT_FALSE(read.has_value());
+  EXPECT_THAT(read.error().ToString(), HasSubstr("/b.conf:2: 'tls.server.mode'"));
+  EXPECT_THAT(read.error().ToString(), HasSubstr("tls.properties"));
+}
+
 // CONFIG-7: a success for Java's tools, and what they don't know.
 SIM_TEST(Settings, SayFromWhenOnAChangeCounts) {
   sim.disk().WriteFile("/b.conf", "listenPort=2\nconfigBlackList=\n");
