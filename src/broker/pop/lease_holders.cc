@@ -73,7 +73,7 @@ void LeaseHolders::EndLapsed() {
 }
 
 void LeaseHolders::ReleaseAfterLoss() {
-  if (!leases_.CheckRoom().has_value()) return;
+  // While records fail, these changes wait in the backlog.
   Release([](uint32_t) { return true; }, leases_.now() + kPeriodAtNewMasterMs);
 }
 

@@ -3,7 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/pop/lease_holders.h"
 #include "broker/pop/pop_for_test.h"
+#include "broker/tables/metadata.h"
 #include "broker/tables/pop_queue.h"
 #include "wire/base64.h"
 #include "wire/offset_bodies.h"
@@ -373,6 +375,33 @@ SIM_TEST(Pop, AHolderRenewsNoLeaseFromBeforeALossOfData) {
   ASSERT_TRUE(desk.broker.StartAndWait(ctx));
   for (int i = 0; i < 7; ++i) EXPECT_THAT(desk.Pop({.poll_time = 8000, .holder = "h"}), IsEmpty());
   EXPECT_THAT(desk.Pop({.poll_time = 8000, .holder = "h"}), SizeIs(1));
+}
+
+// POP-12. A new master may write a record of leases before it serves.
+SIM_TEST(LeaseHolders, LoseTheirLeasesAfterALossThoughARecordHasJustFailed) {
+  BrokerConfig config;
+  config.store_root = "store";
+  const auto store =
+      store::MessageStore::Open(ctx, sim.runtime(), config.ToStoreOptions(int64_t{1} << 30))
+          .value();
+  ClientTable clients(ctx.executor(), nullptr);
+  Metadata metadata(sim.runtime(), config, *store, clients);
+  metadata.Load(ctx).value();
+  metadata.BecomeMaster(ctx, /*term=*/1, /*diverged=*/false).value();
+  PopLeases& leases = metadata.leases();
+  LeaseWriter writer;
+  writer.Add({.due = 3'600'000, .holder = 7, .deliveries = 1});
+  leases.Adopt({{.key = "T@G", .next = 1, .leases = writer.Finish()}});
+  metadata.Start();
+  sim.disk().SetCapacity(1);
+  ctx.SleepFor(seconds(15)).value();
+  EXPECT_FALSE(leases.CheckRoom().has_value());
+
+  LeaseHolders(leases, [](std::string_view) {}).ReleaseAfterLoss();
+  EXPECT_EQ(leases.Find("T@G", 0)->Find(0)->holder, 0U);
+  EXPECT_TRUE(leases.has_backlog());
+  metadata.Stop(ctx);
+  store->Abort(ctx);
 }
 
 // POP-13.
