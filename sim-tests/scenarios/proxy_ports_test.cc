@@ -184,6 +184,28 @@ SIM_TEST(ProxyPorts, ServeARemotingClientThatKnowsTheProxyAlone) {
   client->Close(ctx);
 }
 
+// PROXY-19.
+SIM_TEST(ProxyPorts, KeepARouteThatARemotingClientUsesWhileNoNameServerIsUp) {
+  ProxyScenario s(ctx, sim);
+  const auto succeeds = [&](size_t proxy, wire::RequestCode code) {
+    wire::RemotingCommand request = wire::MakeRequest(code);
+    request.ext_fields.Set("bname", Cluster::BrokerName(0));
+    request.ext_fields.Set("topic", Scenario::kTopic);
+    request.ext_fields.Set("queueId", "0");
+    const auto answer = s.client().Call(ctx, s.proxies->address(proxy), std::move(request));
+    return answer.has_value() && answer->response_code() == wire::ResponseCode::kSuccess;
+  };
+  EXPECT_TRUE(succeeds(0, wire::RequestCode::kGetMaxOffset));
+  EXPECT_TRUE(succeeds(1, wire::RequestCode::kGetRouteInfoByTopic));
+  for (int i = 0; i < s.cluster().name_server_count(); ++i) s.cluster().KillNameServer(i);
+  for (int i = 0; i < 3; ++i) {
+    s.SleepFor(minutes(4));
+    EXPECT_TRUE(succeeds(0, wire::RequestCode::kGetMaxOffset));
+    succeeds(1, wire::RequestCode::kGetRouteInfoByTopic);  // An idle producer asks for no more.
+  }
+  EXPECT_TRUE(succeeds(1, wire::RequestCode::kGetMaxOffset));
+}
+
 // PROXY-20.
 SIM_TEST(ProxyBounds, CloseAConnectionThatIsSilentOrBreaksTheProtocolOrFloodsResets) {
   ProxyScenario s(ctx, sim);

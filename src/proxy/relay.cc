@@ -72,6 +72,11 @@ bool IsRefusal(const Result<RemotingCommand>& answer) {
   return answer.has_value() && answer->response_code() == ResponseCode::kNoPermission;
 }
 
+// The cache drops a route that is not looked up, and with it the addresses of its brokers.
+void KeepRoute(Brokers& brokers, std::string_view topic) {
+  static_cast<void>(brokers.routes().Find(topic));
+}
+
 }  // namespace
 
 // One client's connections to the members of one broker.
@@ -193,10 +198,11 @@ void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& r
                        checked.error().message);
     }
   }
-  const Result<client::RoutePtr> route =
-      brokers_.routes().Refresh(ctx, FieldOf(request, "topic", ""));
+  const std::string topic = FieldOf(request, "topic", "");
+  const Result<client::RoutePtr> route = brokers_.routes().Refresh(ctx, topic);
+  const bool is_unknown = !route.has_value() && route.error().code() == ErrorCode::kNotFound;
+  if (!is_unknown) KeepRoute(brokers_, topic);
   if (!route.has_value()) {
-    const bool is_unknown = route.error().code() == ErrorCode::kNotFound;
     return ReplyWith(*peer.connection, request,
                      is_unknown ? ResponseCode::kTopicNotExist : ResponseCode::kSystemError,
                      route.error().message());
@@ -306,6 +312,7 @@ void Relay::Send(const PeerPtr& peer, const std::string& broker, RemotingCommand
   // A broker checks each request first, but answers a probe to anybody (ACCESS-3).
   const bool is_checked = request.request_code() != RequestCode::kCheckClientConfig;
   const std::string topic = FieldOf(request, "topic", "b");
+  KeepRoute(brokers_, topic);
   request.flag &= ~RemotingCommand::kOnewayFlag;  // The answer ends its count; Reply drops it.
   tunnel->client.CallAsync(
       *address, std::move(request), kRelayTimeout,
