@@ -19,6 +19,7 @@ constexpr int64_t kOrderLookAhead = 1024;
 constexpr int kMostReadsOfOneQueue = 8;
 constexpr int64_t kPauseAtPendingLimitMs = 200;
 constexpr int64_t kPauseAfterFailedDeadLetterMs = 5000;
+constexpr seconds kPauseBetweenLeaseSweeps{5};
 constexpr size_t kBeginJsonSize = 100;
 
 bool IsInOrder(const wire::PopMessageRequestHeader& pop) {
@@ -134,17 +135,32 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
 }
 
 // What has expired is done, and so is what members that pull have consumed (POP-15).
-void PopPicker::FollowOffsets(const Header& pop, const PopTarget& target) {
-  const PopQueue* queue = leases_.Find(target.key, target.queue_id);
+void PopPicker::FollowOffsets(const std::string& key, int32_t queue_id) {
+  const PopQueue* queue = leases_.Find(key, queue_id);
   if (queue == nullptr) return;
-  const auto max = store_.MaxOffset(target.topic, target.queue_id).value_or(QueueOffset{});
-  const auto done_until =
-      std::max(store_.MinOffset(target.topic, target.queue_id),
-               metadata_.offsets().Find(pop.consumer_group, target.topic, target.queue_id));
+  const std::string_view topic = TopicOfKey(key);
+  const auto max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{});
+  const auto done_until = std::max(store_.MinOffset(topic, queue_id),
+                                   metadata_.offsets().Find(GroupOfKey(key), topic, queue_id));
   const int64_t offset = std::min(done_until.value_or(QueueOffset{}), max).value;
   if (offset <= queue->floor()) return;
-  leases_.Submit(
-      {.key = target.key, .queue_id = target.queue_id, .begun = queue->begun(), .skip_to = offset});
+  leases_.Submit({.key = key, .queue_id = queue_id, .begun = queue->begun(), .skip_to = offset});
+}
+
+// POP-10: queues that are popped no more may fill the limit with messages that are done.
+void PopPicker::SweepAtLimit(const Header& pop, Tick now) {
+  if (now < next_sweep_) return;
+  if (leases_.pending_count() < self_.config.pop_max_pending &&
+      leases_.PendingCountOf(OffsetKey(pop.topic, pop.consumer_group)) <
+          self_.config.pop_max_pending_per_group) {
+    return;
+  }
+  next_sweep_ = now + kPauseBetweenLeaseSweeps;
+  for (const auto& [key, queues] : leases_.all()) {
+    for (const auto& [id, queue] : queues.by_id) {
+      if (queue.pending_count() > 0) FollowOffsets(key, id);
+    }
+  }
 }
 
 QueueOffset PopPicker::NextOf(const Header& pop, const PopTarget& target) const {
@@ -218,7 +234,8 @@ Result<void> PopPicker::Pick(Context& ctx, const Header& pop,
   const wire::SubscriptionGroupConfig* group = metadata_.groups().FindAdmitted(pop.consumer_group);
   const int64_t retries = group == nullptr ? INT32_MAX : std::max(group->retry_max_times, 0);
   Picking picking{ctx, pop, selector, batch, /*attempt_limit=*/retries + 1};
-  for (const PopTarget& target : targets) FollowOffsets(pop, target);
+  for (const PopTarget& target : targets) FollowOffsets(target.key, target.queue_id);
+  SweepAtLimit(pop, ctx.Now());
 
   // A queue that can't be read does not stop the others.
   Result<void> outcome;

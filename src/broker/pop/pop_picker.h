@@ -74,7 +74,8 @@ class PopPicker {
   };
 
   Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target);
-  void FollowOffsets(const Header& pop, const PopTarget& target);
+  void FollowOffsets(const std::string& key, int32_t queue_id);
+  void SweepAtLimit(const Header& pop, Tick now);
   [[nodiscard]] Order OrderOf(const Header& pop, const PopQueue& queue) const;
   [[nodiscard]] int64_t RoomForNew(const Header& pop, const PopTarget& target,
                                    const PopQueue& queue) const;
@@ -92,6 +93,7 @@ class PopPicker {
   const LeaseAnswers& answers_;
   RetryProcessor& retries_;
   uint64_t turn_ = 0;
+  Tick next_sweep_;
 };
 
 }  // namespace rmq::broker

@@ -306,6 +306,27 @@ SIM_TEST(Pop, HandsOutNothingNewWhileTooManyArePending) {
   EXPECT_THAT(desk.PopBodies(), ElementsAre("c"));
 }
 
+// POP-10.
+SIM_TEST(Pop, ExpiredMessagesOfADeletedGroupAndOfARemovedQueueMakeRoom) {
+  PopDesk desk(
+      ctx, sim,
+      {{"popMaxPending", "2"}, {"mappedFileSizeCommitLog", "8192"}, {"maxMessageSize", "4096"}});
+  desk.Put("old", {}, 1);
+  ASSERT_THAT(desk.Pop(), SizeIs(1));
+  ASSERT_THAT(desk.Pop({.consumer_group = "H"}), SizeIs(1));
+  desk.Ask(RawRequest(RequestCode::kDeleteSubscriptionGroup, {{"groupName", "H"}}));
+  desk.Ask(CreateTopicRequest("T", 1));
+  for (int i = 0; i < 40; ++i) desk.Put(std::string(600, 'x'));
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+
+  desk.Wait(seconds(20));
+  desk.Ask(ConfigRequest("fileReservedTime=0\n"));
+  desk.Ask(wire::MakeRequest(RequestCode::kDeleteExpiredCommitLog));
+  desk.Wait(seconds(20));
+  for (const char* body : {"a", "b"}) desk.Put(body);
+  EXPECT_THAT(desk.Pop(), SizeIs(2));
+}
+
 // POP-11.
 SIM_TEST(Pop, ALateAckAndASecondOneCountButALateChangeDoesNot) {
   PopDesk desk(ctx, sim);
