@@ -222,6 +222,38 @@ SIM_TEST(Proxy, SendsToABrokerWithFewerQueuesThanTheOneThatIsDown) {
   }
 }
 
+// PROXY-10.
+SIM_TEST(Proxy, SendsToAnotherBrokerWhenOneRefuses) {
+  ProxyScenario s(ctx, sim, {}, {.brokers = 2});
+  // A broker without write permission refuses only topics with `order` (BROKER-1).
+  client::CreateTopicInCluster(
+      ctx, s.client(), "sim",
+      {.order = true, .read_queue_nums = 2, .topic_name = Scenario::kTopic, .write_queue_nums = 2})
+      .value();
+  const auto set = [&](int broker, const std::string& key, const std::string& value) {
+    client::UpdateBrokerConfig(ctx, s.client(), s.cluster().broker_address(broker), {{key, value}})
+        .value();
+  };
+  const auto codes = [&](bool in_groups) {
+    std::set<v2::Code> seen;
+    for (const MessageId& id : Numbered("next", 8)) {
+      v2::Message message = s.Order(id);
+      if (in_groups) message.mutable_system_properties()->set_message_group(id);
+      seen.insert(s.Put(message).status().code());
+    }
+    return seen;
+  };
+  set(0, "sendRateLimits", "Topic:*=1");
+  EXPECT_THAT(codes(/*in_groups=*/false), ElementsAre(v2::OK));
+  set(0, "sendRateLimits", "Topic:*=100000");
+  set(0, "brokerPermission", "4");
+  s.SleepFor(seconds(1));
+  EXPECT_THAT(codes(/*in_groups=*/false), ElementsAre(v2::OK));
+  EXPECT_THAT(codes(/*in_groups=*/true), ElementsAre(v2::OK, v2::FORBIDDEN));
+  set(1, "brokerPermission", "4");
+  EXPECT_THAT(codes(/*in_groups=*/false), ElementsAre(v2::FORBIDDEN));
+}
+
 // PROXY-11.
 SIM_TEST(Proxy, RecallsWhatAnotherProxyHasSent) {
   ProxyScenario s(ctx, sim, {}, {.brokers = 1, .broker_keys = {{"recallMessageEnable", "true"}}});

@@ -34,25 +34,38 @@ Target TargetAt(const TopicInfo& topic, int64_t index) {
   return {broker, static_cast<int32_t>(index)};
 }
 
-// Queues take turns; those of a failing broker are left out while there are others.
-Target NextTarget(const Parts& parts, const TopicInfo& topic) {
+// The brokers that have declined one send.
+using Declined = std::vector<const wire::QueueData*>;
+
+// The broker has not stored the messages, and another one may take them.
+bool IsDeclined(const Result<wire::RemotingCommand>& answer) {
+  return answer.has_value() && (answer->response_code() == wire::ResponseCode::kSystemBusy ||
+                                answer->response_code() == wire::ResponseCode::kNoPermission);
+}
+
+bool MayTakeSend(const Parts& parts, const wire::QueueData& broker, const Declined& declined) {
+  return WritableQueueCount(broker) > 0 && !parts.brokers.IsFailing(broker.broker_name) &&
+         std::ranges::count(declined, &broker) == 0;
+}
+
+// Queues take turns. A broker that fails or has declined is left out while there are others.
+Target NextTarget(const Parts& parts, const TopicInfo& topic, const Declined& declined) {
   const uint64_t turn = topic.turn++;
   const Target in_turn = TargetAt(topic, static_cast<int64_t>(turn % topic.write_queue_count));
-  if (!parts.brokers.IsFailing(in_turn.broker->broker_name)) return in_turn;
+  if (MayTakeSend(parts, *in_turn.broker, declined)) return in_turn;
   const auto failing = static_cast<size_t>(in_turn.broker - topic.brokers.data());
   for (size_t i = 1; i < topic.brokers.size(); ++i) {
     const wire::QueueData& other = topic.brokers[(failing + i) % topic.brokers.size()];
-    const int32_t count = WritableQueueCount(other);
-    if (count > 0 && !parts.brokers.IsFailing(other.broker_name)) {
-      return {&other, static_cast<int32_t>(turn % count)};
+    if (MayTakeSend(parts, other, declined)) {
+      return {&other, static_cast<int32_t>(turn % WritableQueueCount(other))};
     }
   }
   return in_turn;
 }
 
-bool HasHealthyBroker(const Parts& parts, const TopicInfo& topic) {
+bool HasHealthyBroker(const Parts& parts, const TopicInfo& topic, const Declined& declined) {
   return std::ranges::any_of(topic.brokers, [&](const wire::QueueData& broker) {
-    return WritableQueueCount(broker) > 0 && !parts.brokers.IsFailing(broker.broker_name);
+    return MayTakeSend(parts, broker, declined);
   });
 }
 
@@ -102,8 +115,9 @@ Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
                       const std::string& name, const TopicInfo& topic, MessageRun run,
                       v2::SendMessageResponse& response) {
   const std::string& message_group = run.front().message_group;
+  Declined declined;
   const auto goes_elsewhere = [&] {
-    return message_group.empty() && HasHealthyBroker(parts, topic);
+    return message_group.empty() && HasHealthyBroker(parts, topic, declined);
   };
   const auto stays = [&] { return !caller.call->finished() && !goes_elsewhere(); };
   const Tick began = ctx.Now();
@@ -112,7 +126,7 @@ Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
   for (size_t attempt = 0; attempt < topic.brokers.size(); ++attempt) {
     RMQ_SOMETIMES("proxy: a send goes to another broker", attempt > 0);
     target = message_group.empty()
-                 ? NextTarget(parts, topic)
+                 ? NextTarget(parts, topic, declined)
                  : TargetAt(topic, QueueOfMessageGroup(message_group, topic.write_queue_count));
     const bool is_last = attempt + 1 == topic.brokers.size();
     answer = parts.brokers.Call(
@@ -122,10 +136,12 @@ Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
          .command = parts.gatekeeper.OnBehalfOf(*caller.call, MakeSend(name, run, target.queue_id)),
          .deadline = ctx.deadline(),
          .try_again = [&] { return is_last ? !caller.call->finished() : stays(); }});
-    if (!IsPassingFailure(answer) || caller.call->finished() || !goes_elsewhere() ||
-        !ctx.Check().has_value()) {
+    if (IsDeclined(answer)) {
+      declined.push_back(target.broker);
+    } else if (!IsPassingFailure(answer)) {
       break;
     }
+    if (caller.call->finished() || !goes_elsewhere() || !ctx.Check().has_value()) break;
   }
   RMQ_TRY(const wire::RemotingCommand stored, Accepted(std::move(answer)));
   const auto header = wire::DecodeHeader<wire::SendMessageResponseHeader>(stored);
