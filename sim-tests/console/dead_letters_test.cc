@@ -1,4 +1,5 @@
 // The marks of dead letters (CONSOLE-58).
+#include "client/simple_consumer.h"
 #include "console/dead_letter_marks.h"
 #include "console/desk.h"
 
@@ -52,6 +53,26 @@ SIM_TEST(DeadLetters, AreResentOnceAlsoAfterARestartOfTheConsole) {
   EXPECT_EQ(resend(2), "false");
   EXPECT_THAT(desk.Get("groups/billing").Each("findings", "code"), Not(Contains("dead_letters")));
   EXPECT_EQ(desk.Get("topics/orders/messages?mark=open").status(), 400);
+}
+
+// CONSOLE-13.
+SIM_TEST(DeadLetters, AreNotResentToAGroupThatPopsWhileItsMembersAreAway) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "groups", R"({"name": "billing", "retryMaxTimes": 0})");
+  SendNumbered(s, 1);
+  const auto member = client::SimpleConsumer::Create(s.client(), {.group = "billing"}).value();
+  member->Subscribe(Scenario::kTopic, "*").value();
+  member->Start(ctx).value();
+  for (int i = 0; i < 2; ++i) {
+    member->Receive(ctx, {.invisible_time = seconds(10), .wait = seconds(20)}).value();
+  }
+  member->Close(ctx);
+  desk.Watch(seconds(5));
+
+  EXPECT_EQ(desk.Call("POST", "groups/billing/resend", DeadLetterAt(0)).status(), 409);
+  EXPECT_THAT(MarksOfBilling(desk), ElementsAre("open"));
 }
 
 SIM_TEST(DeadLetters, OfATopicThatWasCreatedAgainAreOpen) {

@@ -7,6 +7,7 @@
 #include "console/dead_letter_file.h"
 #include "console/handlers.h"
 #include "console/messages.h"
+#include "console/pop_mode.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
 
@@ -239,8 +240,7 @@ Reply PostConsume(Call& call) {
 Reply PostResend(Call& call) {
   RMQ_TRY(const auto places, ReadPlaces(call.input));
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
-  if (!group->members.empty() &&
-      group->consume_type == static_cast<int32_t>(wire::ConsumeType::kPop)) {
+  if (IsPop(group->consume_type)) {
     return Refuse(409, "members that pop don't read this group's retry topic",
                   "Copy the messages to their topic.");
   }
