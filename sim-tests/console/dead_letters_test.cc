@@ -90,6 +90,26 @@ SIM_TEST(DeadLetters, OfATopicThatWasCreatedAgainAreOpen) {
   EXPECT_THAT(MarksOfBilling(desk), ElementsAre("open", "open"));
 }
 
+SIM_TEST(DeadLetters, KeepTheirMarksIfTheConsoleIsStoppedDuringAResend) {
+  Scenario s(ctx, sim, {.brokers = 2});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetters(s, desk, 1);
+  sim.Pause(s.cluster().broker(1), seconds(5));
+  auto page = http::Client::Connect(ctx, sim.runtime(), desk.address()).value();
+  Context brief = ctx.WithTimeout(seconds(1));
+  const std::string_view both =
+      R"({"places": ["broker-a/%25DLQ%25billing/0/0", "broker-b/%25DLQ%25billing/0/0"]})";
+  ASSERT_FALSE(page.Call(brief, "POST", "/api/v1/groups/billing/resend",
+                         {{"X-Requested-With", "test"}}, both)
+                   .has_value());
+
+  desk.Restart();
+
+  EXPECT_EQ(desk.Get("topics/%25RETRY%25billing")["messages"], "1");
+  EXPECT_THAT(MarksOfBilling(desk), ElementsAre("resent"));
+}
+
 SIM_TEST(DeadLetters, AMarkOfAnEarlierMessageAtTheSameOffsetIsDropped) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();

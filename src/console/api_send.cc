@@ -150,7 +150,9 @@ Reply ChangeDeadLetters(Call& call, const std::vector<std::string>& places,
                                {"skipped", !changed.value_or(true)},
                                {"note", changed.has_value() ? "" : changed.error().cause}}));
   }
-  if (const Result<void> saved = file.Save(call.ctx); !saved.has_value()) {
+  // What was resent needs its mark, also if the call's time is over or the Console stops.
+  Context to_the_end = call.ctx.WithoutEnd();
+  if (const Result<void> saved = file.Save(to_the_end); !saved.has_value()) {
     return Refuse(409,
                   fmt::format("done, but the marks are not stored: {}", saved.error().ToString()),
                   "The Console's --data must be writable.");
