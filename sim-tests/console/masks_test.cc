@@ -70,6 +70,17 @@ SIM_TEST(Masks, HideAllOfADeadLetterThatIsNoJsonAndItIsResentWhole) {
   EXPECT_THAT(reader.bodies, testing::ElementsAre("m0", "m0"));
 }
 
+// CONSOLE-36, MSG-64.
+SIM_TEST(Masks, CoverTheRetryTopicsOfApachesPop) {
+  WriteTestFile(ctx, sim.files(), "/masks", "pay_eu body");
+  const auto masks = console::Masks::Read(ctx, sim.files(), "/masks").value();
+
+  EXPECT_TRUE(masks.Cover({.queue = {.topic = "%RETRY%my_group_pay_eu"}}));
+  EXPECT_TRUE(masks.Cover({.queue = {.topic = "%RETRY%my_group+pay_eu"}}));
+  EXPECT_FALSE(masks.Cover({.queue = {.topic = "%RETRY%my_group_repay_eu"}}));
+  EXPECT_FALSE(masks.Cover({.queue = {.topic = "old_pay_eu"}}));
+}
+
 // CONSOLE-36.
 SIM_TEST(Masks, AWrongLineIsNamed) {
   const auto why = [&](std::string_view text) {

@@ -21,6 +21,16 @@ bool FitsInAnyCase(std::string_view topic, std::string_view pattern) {
   return SameIgnoringCase(topic.substr(0, pattern.size()), pattern);
 }
 
+// MSG-64: in Apache's retries of POP only the topic's name tells the origin. The group's name may
+// have underscores too, so each one may be the separator.
+bool IsPopRetryOf(std::string_view topic, std::string_view pattern) {
+  if (!wire::IsRetryTopic(topic)) return false;
+  for (TakePart(topic, "_+"); !topic.empty(); TakePart(topic, "_+")) {
+    if (FitsInAnyCase(topic, pattern)) return true;
+  }
+  return false;
+}
+
 // `path` has a dot in front of each key: ".order.card.number" ends with the field "card.number".
 bool EndsWithField(std::string_view path, const std::vector<std::string_view>& fields) {
   return std::ranges::any_of(fields, [&](std::string_view field) {
@@ -90,7 +100,8 @@ std::vector<const MaskRule*> Masks::RulesFor(const client::MessageExt& message) 
   if (rules_.empty() || message.queue.topic == wire::kTraceTopic) return found;
   const std::string origin = OriginOf(message);
   for (const MaskRule& rule : rules_) {
-    if (FitsInAnyCase(message.queue.topic, rule.topic) || FitsInAnyCase(origin, rule.topic)) {
+    if (FitsInAnyCase(message.queue.topic, rule.topic) || FitsInAnyCase(origin, rule.topic) ||
+        IsPopRetryOf(origin, rule.topic)) {
       found.push_back(&rule);
     }
   }
