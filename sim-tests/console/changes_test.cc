@@ -1,6 +1,7 @@
 // Changes made through the Console, against their effects.
 #include "broker/broker.h"
 #include "client/admin.h"
+#include "client/simple_consumer.h"
 #include "console/desk.h"
 #include "console/json.h"
 
@@ -305,6 +306,27 @@ SIM_TEST(Reset, MovesAMemberThatRunsBackToATime) {
                 R"({"queues": [{"topic": "orders", "broker": "broker-a", "queue": 0, "to": "9"}]})")
           ["results.0.note"],
       HasSubstr("from 0 to 3"));
+}
+
+// CONSOLE-12.
+SIM_TEST(Reset, OfAGroupThatPopsBeginsAtItsFirstMessageWithoutAnAck) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  SendNumbered(s, 3);
+  const auto member = client::SimpleConsumer::Create(s.client(), {.group = "billing"}).value();
+  member->Subscribe(Scenario::kTopic, "*").value();
+  member->Start(ctx).value();
+  const auto popped = member->Receive(ctx, {.wait = seconds(5)}).value();
+  for (const size_t i : {1, 2}) member->Ack(ctx, popped.at(i).receipt).value();
+  member->Close(ctx);
+  Desk desk(s);
+
+  const Answer preview = desk.Call("POST", "groups/billing/reset", R"({"to": "latest"})");
+
+  EXPECT_EQ(preview["queues.0.from"], "0");
+  EXPECT_EQ(preview["lagBefore"], "1");
+  const std::string strict = RowsOfPreview(preview, R"(, "strict": true)");
+  EXPECT_EQ(desk.Call("PUT", "groups/billing/offsets", strict)["ok"], "true");
 }
 
 // CONSOLE-18.

@@ -1,4 +1,5 @@
 // Each subcommand of mqadmin does what it says and prints Apache's lines (MQADMIN-1).
+#include "client/simple_consumer.h"
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/replica_scenario.h"
 
@@ -340,6 +341,28 @@ SIM_TEST(MqadminOffsets, MovesAGroupWithoutMembers) {
               HasSubstr("group none does not exist"));
   EXPECT_THAT(desk.Refused(1, "cloneGroupOffset -s none -d copy -t orders"),
               HasSubstr("group none has no offsets"));
+}
+
+// MQADMIN-11.
+SIM_TEST(MqadminOffsets, AResetWithoutForceSkipsNoPoppedMessageThatLacksItsAck) {
+  Desk desk(ctx, sim);
+  desk.Put("a");
+  const std::string then = fmt::to_string(sim.runtime().clock().WallNow().ms - 500);
+  for (const char* body : {"b", "c"}) desk.Put(body);
+  const auto member = client::SimpleConsumer::Create(desk.client(), {.group = "billing"}).value();
+  member->Subscribe(Scenario::kTopic, "*").value();
+  member->Start(ctx).value();
+  const auto popped = member->Receive(ctx, {.wait = seconds(5)}).value();
+  for (const size_t i : {1, 2}) member->Ack(ctx, popped.at(i).receipt).value();
+  member->Close(ctx);
+  const std::string reset = "resetOffsetByTime -g billing -t orders -f false ";
+
+  desk.Ok(reset + "-b $A -q 0 -s now");
+  EXPECT_EQ(desk.Committed(), 0);
+  EXPECT_THAT(desk.Ok("consumerProgress -g billing"), HasSubstr("Diff Total: 1\n"));
+  desk.Ok(reset + "-s " + then);
+  EXPECT_EQ(desk.Committed(), 0);
+  EXPECT_THAT(desk.Ok("consumerProgress -g billing"), HasSubstr("Diff Total: 3\n"));
 }
 
 // MQADMIN-9.

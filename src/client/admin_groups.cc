@@ -177,11 +177,15 @@ Result<std::vector<OffsetMove>> PreviewReset(Context& ctx, ClientInstance& clien
       RMQ_TRY(move.to, FetchOffsetByTime(ctx, client, broker, queue, time));
     }
     // The progress leaves out a topic that the members no longer subscribe to.
-    if (const auto at = progress.offset_table.find(queue); at != progress.offset_table.end()) {
-      move.from = QueueOffset{at->second.consumer_offset};
-    } else {
+    const auto at = progress.offset_table.find(queue);
+    const bool listed = at != progress.offset_table.end();
+    const QueueOffset counted{listed ? at->second.consumer_offset : 0};
+    move.from = counted;
+    // POP-14: while messages are pending, the progress has a count in place of the offset.
+    if (!listed || at->second.pull_offset > counted.value) {
       RMQ_TRY(const auto stored, FetchConsumerOffset(ctx, client, broker, group, queue));
-      move.from = stored.value_or(QueueOffset{});
+      move.from = stored.value_or(counted);
+      move.acked_count = std::max<int64_t>(counted - move.from, 0);
     }
     moves.push_back(std::move(move));
   }

@@ -70,6 +70,8 @@ struct OffsetMove {
   QueueOffset from;  // 0 if the group has none
   QueueOffset to;
   QueueOffset max;  // the lag will be max - to
+  // Messages after `from` that a group that pops has acknowledged (POP-14).
+  int64_t acked_count = 0;
 };
 // What ResetOffsetsByTime would do now. Changes nothing.
 Result<std::vector<OffsetMove>> PreviewReset(Context& ctx, ClientInstance& client,

@@ -75,7 +75,7 @@ Reply PostResetPreview(Call& call) {
       continue;
     }
     for (const client::OffsetMove& move : *previews[i]) {
-      before += std::max<int64_t>(move.max - move.from, 0);
+      before += std::max<int64_t>(move.max - move.from - move.acked_count, 0);
       after += std::max<int64_t>(move.max - move.to, 0);
       queues.Push(MoveRow(move.queue)
                       .Set("from", Json::Offset(move.from.value))

@@ -14,6 +14,13 @@ void ShowMove(Session& s, const OffsetMove& move) {
              {"diff", move.max - move.to}});
 }
 
+// MQADMIN-11. Keeps `move` from skipping a message. Returns whether the group goes back.
+bool LimitToRewind(OffsetMove& move) {
+  const bool goes_back = move.to < move.from + move.acked_count;
+  move.to = std::min(move.to, move.from);
+  return goes_back;
+}
+
 // With `only_back` a queue in which the group is not that far yet stays as it is.
 Result<std::vector<OffsetMove>> ResetAtBroker(Context& ctx, Session& s, const BrokerNode& master,
                                               WallTime time, bool only_back) {
@@ -22,8 +29,7 @@ Result<std::vector<OffsetMove>> ResetAtBroker(Context& ctx, Session& s, const Br
   const std::string topic = s.args.Text("t");
   RMQ_TRY(auto moves, client::PreviewReset(ctx, s.client(), master.address, group, topic, time));
   for (OffsetMove& move : moves) {
-    if (only_back) move.to = std::min(move.to, move.from);
-    if (!only_back || move.to == move.from || s.args.Has("preview")) continue;
+    if (!only_back || !LimitToRewind(move) || s.args.Has("preview")) continue;
     RMQ_TRY(client::ResetQueueOffset(ctx, s.client(), master.address, group, move.queue, move.to));
   }
   if (only_back || s.args.Has("preview")) return moves;
@@ -83,12 +89,14 @@ Result<void> ResetOneQueue(Context& ctx, Session& s, WallTime time) {
   }
   OffsetMove& move = moves.front();
   move.to.value = s.args.Number("o", move.to.value);
-  if (!s.args.Bool("f", true)) move.to = std::min(move.to, move.from);
+  const bool changes = s.args.Bool("f", true) || LimitToRewind(move);
   if (s.args.Has("preview")) {
     s.out.Print("preview: nothing is changed\nthe offset would go from {} to {}\n", move.from.value,
                 move.to.value);
   } else {
-    RMQ_TRY(client::ResetQueueOffset(ctx, s.client(), broker, group, move.queue, move.to));
+    if (changes) {
+      RMQ_TRY(client::ResetQueueOffset(ctx, s.client(), broker, group, move.queue, move.to));
+    }
     s.out.Print(
         "start reset consumer offset by specified, group[{}], topic[{}], queueId[{}], broker[{}], "
         "timestamp(string)[{}], timestamp(long)[{}]\nreset consumer offset to {}\n",
