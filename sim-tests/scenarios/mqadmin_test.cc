@@ -365,6 +365,19 @@ SIM_TEST(MqadminOffsets, AResetWithoutForceSkipsNoPoppedMessageThatLacksItsAck) 
   EXPECT_THAT(desk.Ok("consumerProgress -g billing"), HasSubstr("Diff Total: 3\n"));
 }
 
+// MQADMIN-11.
+SIM_TEST(MqadminOffsets, ACloneRightAfterAResetTakesEffect) {
+  Desk desk(ctx, sim);
+  for (const char* body : {"a", "b", "c"}) desk.Put(body);
+  desk.Commit(1);
+  desk.Ok("updateSubGroup -c sim -g copy");
+  desk.Ok("skipAccumulatedMessage -g copy -t orders");
+
+  desk.Ok("cloneGroupOffset -s billing -d copy -t orders");
+
+  EXPECT_EQ(desk.Committed("copy"), 1);
+}
+
 // MQADMIN-9.
 SIM_TEST(MqadminOffsets, SecondsMoveNoGroupAndTheDateThatWasUnderstoodIsShown) {
   Desk desk(ctx, sim);

@@ -139,6 +139,13 @@ Result<std::vector<OffsetMove>> CloneAtBroker(Context& ctx, Session& s, const Br
     move.to = *offset;
     RMQ_TRY(
         client::UpdateConsumerOffset(ctx, s.client(), broker.address, target, move.queue, move.to));
+    // BROKER-ADMIN-15: for a minute after a reset, a commit is answered and has no effect.
+    RMQ_TRY(const auto taken,
+            client::FetchConsumerOffset(ctx, s.client(), broker.address, target, move.queue));
+    if (taken != move.to) {
+      RMQ_TRY(
+          client::ResetQueueOffset(ctx, s.client(), broker.address, target, move.queue, move.to));
+    }
     moves.push_back(std::move(move));
   }
   return moves;
