@@ -9,6 +9,7 @@
 #include "base/marks.h"
 #include "runtime/channel.h"
 #include "runtime/replace_file.h"
+#include "store/concurrently.h"
 #include "store/recovery.h"
 #include "store/truncation.h"
 #include "store/visit_messages.h"
@@ -209,15 +210,19 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
 
 // STORE-78: a corrupt unit would make a queue end at another offset than on the other replicas.
 void LocalMessageStore::CorrectUnitsAtCut(Context& ctx, CommitLogOffset end) {
+  std::vector<ConsumeQueueStore::QueueRef> affected;
   for (const std::string& topic : state_.queues->Topics()) {
     for (const auto& queue : state_.queues->QueuesOf(topic)) {
-      if (queue->last_offset() <= end) continue;
-      for (;;) {
-        const Result<QueueOffset> cut = state_.queues->FindCut(ctx, queue, end);
-        if (!cut.has_value() || !reader_.CorrectUnitsAround(ctx, queue, *cut)) break;
-      }
+      if (queue->last_offset() > end) affected.push_back(queue);
     }
   }
+  const auto check = [&](Context& own, const ConsumeQueueStore::QueueRef& queue) -> Result<void> {
+    for (;;) {
+      const Result<QueueOffset> cut = state_.queues->FindCut(own, queue, end);
+      if (!cut.has_value() || !reader_.CorrectUnitsAround(own, queue, *cut)) return own.Yield();
+    }
+  };
+  static_cast<void>(Concurrently(ctx, MessageReader::kChecksAtATime, affected, check));
 }
 
 // --- putting ---

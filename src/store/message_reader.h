@@ -42,6 +42,8 @@ class MessageReader {
   // their units (STORE-78). True: a unit was wrong, so the bisection has to be repeated. A unit or
   // message that can't be read counts as right.
   bool CorrectUnitsAround(Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at);
+  // How many queues a caller checks concurrently.
+  static constexpr size_t kChecksAtATime = 16;
 
  private:
   class Collector;

@@ -275,5 +275,27 @@ SIM_TEST(QueueMender, AUnitOfAnotherMessageDoesNotBoundASearch) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// RETAIN-5, STORE-78: the search for the only message of V would read the whole log.
+SIM_TEST(QueueMender, ALongSearchDoesNotKeepTheDiskFull) {
+  RottingStore rotting(ctx, sim);
+  auto store = rotting.Open(ctx);
+  for (int i = 0; i < 400; ++i) {
+    store->Put(ctx, TestMessage("U", 0, std::string(1800, 'x'))).value();
+  }
+  for (const auto* topic : {"V", "U"}) store->Put(ctx, TestMessage(topic, 0, "last")).value();
+  store->Close(ctx).value();
+  const std::string zeros(8, '\0');
+  sim.disk().Corrupt("store/consumequeue/V/0/00000000000000000000", 0, AsBytes(zeros)).value();
+  store = rotting.Open(ctx);
+  sim.disk().DropCache();
+  sim.disk().SetThrottle(/*operations_per_second=*/5, 0);
+  sim.disk().SetCapacity(sim.disk().used_bytes());
+  store->SetRetention({.interval = seconds(1)});
+  ctx.SleepFor(seconds(15)).value();
+  EXPECT_GT(store->Stats().forced_file_count, 0);
+  sim.disk().SetCapacity(uint64_t{1} << 40);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 }  // namespace
 }  // namespace rmq::store

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "store/concurrently.h"
 #include "store/log_scanner.h"
 #include "wire/message.h"
 
@@ -16,6 +17,9 @@ namespace {
 constexpr milliseconds kFirstLook{1000};
 // Between looks that somebody has asked for.
 constexpr milliseconds kLeastPause{1000};
+// For checking the queues' new minimum offsets before one log file goes.
+constexpr seconds kFrontCheckTimeout{60};
+constexpr seconds kFrontCheckTimeoutOnFullDisk{2};
 constexpr int64_t kLongestAgeMs = int64_t{100} * 365 * 24 * 3600 * 1000;
 
 }  // namespace
@@ -157,12 +161,18 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
 Result<std::vector<ConsumeQueueStore::Front>> Retention::CheckedFronts(Context& ctx,
                                                                        CommitLogOffset log_begin) {
   RMQ_TRY(auto fronts, state_.queues->FindFronts(ctx, log_begin));
-  for (ConsumeQueueStore::Front& front : fronts) {
-    while (reader_.CorrectUnitsAround(ctx, front.queue, front.min)) {
-      RMQ_TRY(front, state_.queues->FindFront(ctx, front.queue, log_begin));
+  // The search for one unit may read the whole log, while checkpoints wait and the disk fills.
+  const Tick deadline =
+      ctx.Now() + (state_.disk.above_forced() ? kFrontCheckTimeoutOnFullDisk : kFrontCheckTimeout);
+  const auto check = [&](Context& own, ConsumeQueueStore::Front& front) -> Result<void> {
+    if (own.Now() >= deadline) return {};
+    Context limited = own.WithDeadline(deadline);
+    while (reader_.CorrectUnitsAround(limited, front.queue, front.min)) {
+      RMQ_TRY(front, state_.queues->FindFront(own, front.queue, log_begin));
     }
-    RMQ_TRY(ctx.Yield());
-  }
+    return own.Yield();
+  };
+  RMQ_TRY(Concurrently(ctx, MessageReader::kChecksAtATime, fronts, check));
   return fronts;
 }
 
