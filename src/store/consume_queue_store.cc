@@ -106,6 +106,7 @@ Result<void> ConsumeQueueStore::Read(Context* ctx, const QueueRef& queue, QueueO
   const QueueOffset end = std::min(queue->max(), from + static_cast<int64_t>(count));
   while (from < end && from < queue->window().begin()) {
     if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
+    if (from >= queue->written()) return {};  // They expired before they were written (STORE-94).
     const int64_t number = FileOf(from);
     // Units in front of the window are in files. The window may move while the disk is read.
     const QueueOffset file_end = FileBegin(number + 1);

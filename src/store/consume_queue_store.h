@@ -109,7 +109,7 @@ class ConsumeQueueStore {
 
   // Appends units [from, from + count) of `queue` to `out`, fewer at its end. kWouldBlock: they are
   // not in memory and `ctx` is null. kIoError: their file fails, is short or is gone.
-  // REQUIRES: queue->min() <= from.
+  // It may stop early at units that have expired.
   Result<void> Read(Context* ctx, const QueueRef& queue, QueueOffset from, size_t count,
                     std::vector<ConsumeQueueUnit>& out);
 

@@ -11,6 +11,7 @@
 #include "sim/sim_file_system.h"
 #include "sim/sim_test.h"
 #include "store/checkpoint.h"
+#include "store/consume_queue_store.h"
 #include "store/disk_use.h"
 #include "store/log_damage.h"
 #include "store/replicated_log.h"
@@ -1476,6 +1477,23 @@ SIM_TEST(Retention, AVisitOfTheLogGoesOnBehindAFileThatExpiresUnderIt) {
     EXPECT_EQ(store->Stats().damaged_bytes, 0);
     EXPECT_TRUE(store->Close(ctx).has_value());
   }
+}
+
+// RETAIN-9, STORE-94: a slow reader asks for units that are neither in a file nor in memory.
+SIM_TEST(Retention, AReaderGetsNoUnitsThatExpiredBeforeTheyWereWritten) {
+  ConsumeQueueStore queues(sim.runtime().files(), {.path = "queues", .file_units = 16});
+  sim.disk().WriteFile("queues/T/0/00000000000000000000", "");
+  const auto queue = queues.FindOrMake("T", 0);
+  for (int64_t i = 0; i < 50; ++i) queues.Append(queue, {.offset = {100 * i}, .size = 100});
+  const CommitLogOffset end{5000};
+  sim.disk().SetReadOnly(true);
+  queues.WriteBack(ctx, {.log_synced = end, .hot_begin = end}).value();
+  queues.Expire(ctx, end).value();
+  queues.RemoveExpired(ctx, queue).value();
+  queues.WriteBack(ctx, {.log_synced = end, .hot_begin = end}).value();
+  std::vector<ConsumeQueueUnit> units;
+  for (const int from : {5, 0}) EXPECT_TRUE(queues.Read(&ctx, queue, {from}, 1, units).has_value());
+  EXPECT_THAT(units, IsEmpty());
 }
 
 }  // namespace
