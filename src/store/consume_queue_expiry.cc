@@ -175,6 +175,7 @@ Result<void> ConsumeQueueStore::RemoveQueue(Context& ctx, const QueueRef& queue,
   RMQ_REACHED("store: an expired queue is removed");
   ForgetQueue(queue);
   forgotten();
+  leftovers_.emplace(queue->topic(), queue->queue_id());
   RMQ_TRY(RemoveFiles(ctx, queue->topic(), queue->queue_id()));
   const std::string path = fmt::format("{}/{}", options_.path, queue->topic());
   RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, path, /*create=*/true));

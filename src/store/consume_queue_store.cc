@@ -170,6 +170,7 @@ Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic
     queue->removed = true;
     queue->Unlink();
     open_files_.ForgetOwner(queue->number());
+    leftovers_.emplace(queue->topic(), queue->queue_id());
   }
   // New queues of the topic must not find the old files: these go whatever it says.
   const Result<void> noted = forgotten(ctx);
@@ -230,8 +231,9 @@ Result<void> ConsumeQueueStore::RemoveFiles(Context& ctx, const std::string& top
   const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
   Result<std::unique_ptr<Directory>> directory = files_.OpenDirectory(ctx, path, /*create=*/false);
   if (!directory.has_value()) {
-    if (directory.error().code() == ErrorCode::kNotFound) return {};
-    return Fail(std::move(directory).error());
+    if (directory.error().code() != ErrorCode::kNotFound) return Fail(std::move(directory).error());
+    leftovers_.erase({topic, queue_id});
+    return {};
   }
   RMQ_TRY(const auto entries, (*directory)->List(ctx));
   bool removed = false;
@@ -240,8 +242,22 @@ Result<void> ConsumeQueueStore::RemoveFiles(Context& ctx, const std::string& top
     RMQ_TRY((*directory)->Remove(ctx, entry.name));
     removed = true;
   }
-  if (!removed) return {};
-  return Synced((*directory)->Sync(ctx));
+  if (removed) RMQ_TRY(Synced((*directory)->Sync(ctx)));
+  leftovers_.erase({topic, queue_id});
+  return {};
+}
+
+bool ConsumeQueueStore::HasLeftovers(std::string_view topic) const {
+  return std::ranges::any_of(leftovers_, [&](const auto& queue) { return queue.first == topic; });
+}
+
+// Fails only if a sync does: a file that can't be removed must not stop checkpoints.
+Result<void> ConsumeQueueStore::RemoveLeftovers(Context& ctx) {
+  for (const auto& [topic, queue_id] : std::vector(leftovers_.begin(), leftovers_.end())) {
+    Result<void> removed = RemoveFiles(ctx, topic, queue_id);
+    if (sync_failed_) return removed;
+  }
+  return {};
 }
 
 // They are about to go.

@@ -23,6 +23,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -168,13 +169,15 @@ class ConsumeQueueStore {
   Result<void> RemoveExpired(Context& ctx, const QueueRef& queue);
 
   // Forgets the queues of a topic, calls `forgotten`, and removes their files, durably. Returns the
-  // first failure.
+  // first failure. Each Sync tries again to remove the files that are left.
   Result<void> RemoveTopic(Context& ctx, std::string_view topic,
                            UniqueFunction<Result<void>(Context&)> forgotten);
   // Removes one queue in the same way, unless something has come into it. `forgotten` is called in
   // the step in which it is forgotten.
   Result<void> RemoveQueue(Context& ctx, const QueueRef& queue,
                            const std::function<void()>& forgotten);
+  // Whether a failed removal may have left files of `topic`.
+  bool HasLeftovers(std::string_view topic) const;
 
   // --- for the QueueMender ---
 
@@ -249,6 +252,7 @@ class ConsumeQueueStore {
                                                     int64_t file);
   void ForgetQueue(const QueueRef& queue);
   Result<void> RemoveFiles(Context& ctx, const std::string& topic, int32_t queue_id);
+  Result<void> RemoveLeftovers(Context& ctx);
   void ForgetFiles(const QueueRef& queue);
 
   Result<void> OpenRoot(Context& ctx);
@@ -322,6 +326,8 @@ class ConsumeQueueStore {
   std::map<OpenFiles::Key, Unsynced> unsynced_;
   std::map<uint64_t, Unwritten> unwritten_;  // by the queue's number
   std::vector<Uncut> uncut_;
+  // Topic and id of removed queues that may still have files. A new queue writes nothing there yet.
+  std::set<std::pair<std::string, int32_t>> leftovers_;
   std::deque<std::pair<QueueRef, int64_t>> failing_;  // files that perhaps can't be read
   runtime::Condition failing_noted_;
   runtime::Mutex changing_files_;

@@ -98,6 +98,9 @@ QueueOffset ConsumeQueueStore::SyncedEnd(const ConsumeQueue& queue, QueueOffset 
 
 Result<void> ConsumeQueueStore::WriteBackQueue(Context& ctx, const QueueRef& queue,
                                                CommitLogOffset log_synced) {
+  if (!leftovers_.empty() && leftovers_.contains({queue->topic(), queue->queue_id()})) {
+    RMQ_TRY(RemoveFiles(ctx, queue->topic(), queue->queue_id()));
+  }
   if (queue->written() < queue->first()) {
     RMQ_REACHED("store: units expired before their file could be written");
     ForgetFiles(queue);
@@ -215,6 +218,7 @@ void ConsumeQueueStore::TrimIdleQueues(CommitLogOffset hot_begin) {
 // STORE-34.
 Result<void> ConsumeQueueStore::Sync(Context& ctx) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  RMQ_TRY(RemoveLeftovers(ctx));
   // The others could not be synced the last time.
   std::erase_if(unwritten_, [](const auto& entry) { return !entry.second.queue->dirty(); });
   RMQ_TRY(const bool all, SyncAllAtOnce(ctx));

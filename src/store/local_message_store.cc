@@ -337,6 +337,10 @@ Result<QueueOffset> LocalMessageStore::OffsetByTime(Context& ctx, std::string_vi
 Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic) {
   RMQ_TRY(state_.CheckUsable());
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
+  // An earlier attempt has failed. The checkpoint removes its files.
+  if (state_.queues->HasLeftovers(topic)) {
+    RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
+  }
   RMQ_SOMETIMES("store: a topic is deleted that has no queues",
                 state_.queues->QueuesOf(topic).empty());
   if (state_.queues->QueuesOf(topic).empty()) {

@@ -1496,5 +1496,47 @@ SIM_TEST(Retention, AReaderGetsNoUnitsThatExpiredBeforeTheyWereWritten) {
   EXPECT_THAT(units, IsEmpty());
 }
 
+// STORE-27: each disk operation of a deletion fails in turn. The deletion is then repeated, or the
+// topic gets a new message.
+SIM_TEST(Retention, RemovesTheFilesThatAFailedDeletionHasLeft) {
+  auto store = OpenStore(ctx, sim.runtime());
+  for (int i = 0; i < 40; ++i) store->Put(ctx, TestMessage("T", i % 2, "old")).value();
+  store->Close(ctx).value();
+  const sim::DiskImage image = sim.disk().Image();
+  for (const bool repeats : {true, false}) {
+    for (uint64_t nth = 1; nth < 40; ++nth) {
+      SCOPED_TRACE(fmt::format("operation {}, repeats: {}", nth, repeats));
+      sim.disk().Restore(image);
+      store = OpenStore(ctx, sim.runtime());
+      sim.disk().FailNthOperation(nth);
+      static_cast<void>(store->DeleteTopic(ctx, "T"));
+      sim.disk().FailNthOperation(0);
+      // A failed sync ends the store.
+      if (repeats && store->DeleteTopic(ctx, "T").has_value()) {
+        EXPECT_THAT(FilesUnder(sim.disk(), "store/consumequeue/T/"), IsEmpty());
+      }
+      const bool is_new =
+          store->Queues("T").empty() && store->Put(ctx, TestMessage("T", 0, "new")).has_value();
+      if (!store->Close(ctx).has_value() || !is_new) continue;
+      const auto files = FilesUnder(sim.disk(), "store/consumequeue/T/");
+      ASSERT_THAT(files, SizeIs(1));
+      ASSERT_LT(sim.disk().ReadFile(files[0]).value().find_last_not_of('\0'), kUnitSize);
+    }
+  }
+}
+
+// STORE-27: a replica could not go on copying if the deletion failed for ever.
+SIM_TEST(Retention, AFileThatCannotBeRemovedFailsOnlyTheFirstDeletion) {
+  auto store = OpenStore(ctx, sim.runtime());
+  for (int i = 0; i < 3; ++i) store->Put(ctx, TestMessage("T", 0, "old")).value();
+  ctx.SleepFor(minutes(2)).value();
+  sim.disk().MountFile("store/consumequeue/T/0/00000000000000000000").value();
+  EXPECT_FALSE(store->DeleteTopic(ctx, "T").has_value());
+  EXPECT_TRUE(store->DeleteTopic(ctx, "T").has_value());
+  store->Put(ctx, TestMessage("T", 0, "new")).value();
+  EXPECT_THAT(BodiesOf(ctx, *store, "T", 0), ElementsAre("new"));
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 }  // namespace
 }  // namespace rmq::store
