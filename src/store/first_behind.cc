@@ -1,30 +1,59 @@
 #include "store/first_behind.h"
 
+#include <algorithm>
+
 #include "store/replicated_log.h"
 #include "wire/message.h"
 
 namespace rmq::store {
+namespace {
 
-Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_view topic,
-                                int32_t queue_id, CommitLogOffset at, QueueOffset end) {
+// FirstBehind by the units alone. It goes back from `end` in growing steps before it bisects, so it
+// reads no unit that is much older than its result.
+Result<QueueOffset> FirstUnitBehind(Context& ctx, MessageStore& store, std::string_view topic,
+                                    int32_t queue_id, CommitLogOffset at, QueueOffset end) {
   QueueOffset low = store.MinOffset(topic, queue_id).value_or(end);
   for (QueueOffset high = end; low < high;) {
-    const QueueOffset middle = low + (high - low) / 2;
-    const auto unit = store.UnitAt(ctx, topic, queue_id, middle);
+    const QueueOffset probe = std::max(low + (high - low) / 2, high + -(end - high + 1));
+    const auto unit = store.UnitAt(ctx, topic, queue_id, probe);
     if (!unit.has_value() && unit.error().code() != ErrorCode::kNotFound) return Fail(unit.error());
     if (unit.has_value() && unit->offset < at) {
-      low = middle + 1;
+      low = probe + 1;
     } else {
-      high = middle;
+      high = probe;
     }
   }
   return low;
 }
 
+// Reads the message `at`, which corrects its unit (STORE-78). True: the unit has changed.
+bool CorrectByReading(Context& ctx, MessageStore& store, std::string_view topic, int32_t queue_id,
+                      QueueOffset at) {
+  const auto before = store.UnitAt(ctx, topic, queue_id, at);
+  if (!before.has_value()) return false;
+  static_cast<void>(
+      store.Get(ctx, {.topic = topic, .queue_id = queue_id, .from = at, .max_count = 1}));
+  const auto after = store.UnitAt(ctx, topic, queue_id, at);
+  return after.has_value() ? *after != *before : after.error().code() == ErrorCode::kNotFound;
+}
+
+}  // namespace
+
+Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_view topic,
+                                int32_t queue_id, CommitLogOffset at, QueueOffset end) {
+  for (;;) {
+    RMQ_TRY(const QueueOffset first, FirstUnitBehind(ctx, store, topic, queue_id, at, end));
+    if (!CorrectByReading(ctx, store, topic, queue_id, first + -1) &&
+        !CorrectByReading(ctx, store, topic, queue_id, first)) {
+      return first;
+    }
+  }
+}
+
 Result<QueueOffset> FirstThatMayBeBehind(Context& ctx, MessageStore& store, std::string_view topic,
                                          int32_t queue_id, CommitLogOffset at, QueueOffset end) {
   for (;;) {
-    RMQ_TRY(const QueueOffset first, FirstBehind(ctx, store, topic, queue_id, at, end));
+    RMQ_TRY(const QueueOffset first, FirstUnitBehind(ctx, store, topic, queue_id, at, end));
     if (first <= store.MinOffset(topic, queue_id).value_or(first)) return first;
     // The search was right if the unit in front of its result is.
     end = first + -1;
@@ -47,7 +76,7 @@ Result<QueueOffset> CommittedEnd(Context& ctx, MessageStore& store, std::string_
   if (store.log().committed() <= store.MinCommitLogOffset()) {
     return Fail(ErrorCode::kUnavailable, "this member has not heard from a leader since its start");
   }
-  return FirstBehind(ctx, store, topic, queue_id, store.log().committed(), end);
+  return FirstUnitBehind(ctx, store, topic, queue_id, store.log().committed(), end);
 }
 
 }  // namespace rmq::store

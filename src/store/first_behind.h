@@ -6,10 +6,10 @@
 namespace rmq::store {
 
 // The first message of a queue that lies at or behind `at`; `end` if none in front of that does. A
-// hole may count as such a message.
+// hole may count as such a message. Corrects the units around its result (STORE-78).
 Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_view topic,
                                 int32_t queue_id, CommitLogOffset at, QueueOffset end);
-// The same, but no corrupt unit makes it skip a message: it may name an earlier one instead.
+// The same, but it corrects no unit: a corrupt one may make it name an earlier message.
 Result<QueueOffset> FirstThatMayBeBehind(Context& ctx, MessageStore& store, std::string_view topic,
                                          int32_t queue_id, CommitLogOffset at, QueueOffset end);
 

@@ -7,6 +7,8 @@
 
 #include "runtime/gate.h"
 #include "sim/sim_test.h"
+#include "store/first_behind.h"
+#include "store/replicated_log.h"
 #include "store/store_for_test.h"
 
 namespace rmq::store {
@@ -294,6 +296,27 @@ SIM_TEST(QueueMender, ALongSearchDoesNotKeepTheDiskFull) {
   ctx.SleepFor(seconds(15)).value();
   EXPECT_GT(store->Stats().forced_file_count, 0);
   sim.disk().SetCapacity(uint64_t{1} << 40);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// STORE-78: the tables and a replica's timers go on from this offset.
+SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheOffsetForAPosition) {
+  RottingStore rotting(ctx, sim);
+  rotting.WithEachUnitCorrupt(ctx, [&](MessageStore& store) {
+    EXPECT_EQ(FirstBehind(ctx, store, "T", 0, rotting.puts[9].offset, {kRottingLength})->value, 9);
+  });
+}
+
+// HA-9, STORE-78.
+SIM_TEST(QueueMender, AnOldCorruptUnitDoesNotMoveTheCommittedEnd) {
+  RottingStore rotting(ctx, sim);
+  const auto store = rotting.Open(ctx);
+  store->log().RequireQuorum();
+  for (int end = 1; end < kRottingLength; ++end) {
+    if (end == 20) rotting.PointUnitTo(12, 1 << 30);
+    store->log().Commit(rotting.puts[end].offset);
+    EXPECT_EQ(CommittedEnd(ctx, *store, "T", 0).value().value, end);
+  }
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
