@@ -320,5 +320,20 @@ SIM_TEST(QueueMender, AnOldCorruptUnitDoesNotMoveTheCommittedEnd) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-70, RETAIN-10: messages have expired since the snapshot, so the start reads units.
+SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheMinimumOfAQueueFromASnapshot) {
+  RottingStore rotting(ctx, sim);
+  StoreOptions options = SmallStore();
+  options.consume_queue_file_units = 100;
+  options.queue_snapshot_from = 0;
+  auto store = OpenStore(ctx, sim.runtime(), options);
+  ExpireLogBefore(ctx, *store, rotting.puts[8].offset);
+  store->Abort(ctx);
+  rotting.PointUnitTo(12, 4000);
+  store = OpenStore(ctx, sim.runtime(), options);
+  EXPECT_EQ(store->MinOffset("T", 0).value().value, 8);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 }  // namespace
 }  // namespace rmq::store

@@ -383,7 +383,8 @@ Result<bool> Recovery::LoadFromSnapshot(Context& ctx, CommitLogOffset start) {
   state_.queues->Restore(*snapshot, /*cut=*/!clean());
   // Messages may have expired since.
   const Result<void> expired = state_.queues->Expire(ctx, promises()->log_begin);
-  restored_ = expired.has_value() && state_.queues->totals() == PromisedTotals();
+  restored_ =
+      expired.has_value() && state_.queues->totals() == PromisedTotals() && QueuesBeginAsPromised();
   RMQ_SOMETIMES("store: a queue snapshot disagrees with the checkpoint", !restored_);
   RMQ_SOMETIMES("store: queues are restored from a snapshot", restored_);
   if (!restored_) state_.queues->Forget();
