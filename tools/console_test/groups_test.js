@@ -19,6 +19,8 @@ import { inspectInAllLooks } from "./inspection.js";
 import { openShop } from "./shop.js";
 
 const GET_SUBSCRIPTIONGROUP_CONFIG = 352;
+const POP_MESSAGE = 200050;
+const ACK_MESSAGE = 200051;
 const { cluster, broker, client, server, topicWith } = await openShop(4);
 
 // A queue counts as stuck after a minute, so these stand while the other tests run.
@@ -211,6 +213,25 @@ journey("row 35: a group is made, changed, given another's offsets, and deleted"
   await submit(page, "Delete", { "Type the name to confirm": "twin" });
   await row(page, "billing").waitFor();
   await misses(page.locator("tbody"), "twin");
+});
+
+journey("row 35: the offsets of a group that pops skip no pending message", async (open) => {
+  await topicWith("Popped", 8);
+  for (const group of ["popper", "heir"]) await client.createGroup(group);
+  const queue = { consumerGroup: "popper", topic: "Popped", queueId: 0 };
+  const pop = { ...queue, maxMsgNums: 4, invisibleTime: 600e3, pollTime: 0, initMode: 0 };
+  const { popTime, reviveQid } = (await client.ask(POP_MESSAGE, pop)).extFields;
+  for (const offset of [0, 2, 3]) {
+    const extraInfo = `0 ${popTime} ${pop.invisibleTime} ${reviveQid} 0 broker-a 0 ${offset}`;
+    await client.ask(ACK_MESSAGE, { ...queue, offset, extraInfo });
+  }
+  await until(async () => (await server.api("groups/popper")).queueList[0]?.committed === "3");
+  const page = await open(server, "groups/heir");
+  await press(page, "Reset offsets");
+  await fill(dialog(page), { Topic: "Popped", "Move to": "group", Group: "popper" });
+  await sees(dialog(page), "0 messages are consumed again, 1 are skipped.");
+  await submit(page, "Reset offsets");
+  assert.equal(await client.committed("heir", "Popped", 0), "1");
 });
 
 journey("row 36: dead letters are resent once, dismissed and reopened", async (open) => {

@@ -14,21 +14,23 @@ const moveOf = ({ from, to }) => (isOffset(to) && isOffset(from) ? BigInt(to) - 
 async function previewOf(group, { to, time, other, topic }) {
   const target = { time: parseTime(time), group: "earliest" }[to] ?? to;
   if (Number.isNaN(target) || (to === "group" && !other)) return {};
-  const preview = await call("POST", url(["groups", group, "reset"]), {
-    topic: topic || undefined,
-    to: target,
-  });
+  const ask = (name) =>
+    call("POST", url(["groups", name, "reset"]), { topic: topic || undefined, to: target });
+  const preview = await ask(group);
   if (to !== "group") return preview;
   const { queueList } = await get(["groups", other]);
-  const twin = (row) =>
-    queueList.find(
+  const twin = (rows, row) =>
+    rows.find(
       ({ topic, broker, queue }) =>
         topic === row.topic && broker === row.broker && queue === row.queue,
     );
+  const shared = preview.queues.filter((row) => twin(queueList, row)?.committed);
+  // For a group that pops, `committed` counts its acks. Its preview has the offset.
+  const theirs = shared.length > 0 && (await ask(other));
   return {
     ...preview,
-    queues: preview.queues
-      .map((row) => ({ ...row, to: twin(row)?.committed }))
+    queues: shared
+      .map((row) => ({ ...row, to: twin(theirs.queues, row)?.from }))
       .filter((row) => row.to),
   };
 }
