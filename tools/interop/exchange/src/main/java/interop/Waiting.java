@@ -194,6 +194,8 @@ final class Waiting {
     TransactionMQProducer producer = producer(namesrv);
     try (Remote broker = new Remote(address)) {
       recall(producer);
+      // The broker checks transactions only with a producer that has called it.
+      send(producer, message("last"), 0, true);
       Check.retry(DEADLINE_MILLIS, () -> {
         Thread.sleep(POLL_MILLIS);
         judge(broker, Long.MAX_VALUE);
