@@ -46,6 +46,8 @@ void QueueMender::Run(Context& ctx) {
 
 Result<void> QueueMender::MendNextStretch(Context& ctx) {
   RMQ_TRY(state_.queues->WaitForFailingFile(ctx));
+  // Waits for a retention step whose read may have failed: the queue's front follows the log's.
+  RMQ_TRY(checkpointer_.Lock(ctx));
   const uint64_t cuts = state_.hot.resets();
   RMQ_TRY(const auto stretch, state_.queues->NextFailingStretch(ctx));
   if (!stretch.has_value()) return {};

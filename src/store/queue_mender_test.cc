@@ -229,6 +229,31 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheMinimumOfItsQueue) {
   });
 }
 
+// STORE-25, seed 64000086. Retention checks the other queues while the failed one is read again.
+SIM_TEST(QueueMender, FindsTheFrontOfAQueueThatRetentionFailedToRead) {
+  constexpr int kQueues = 30;
+  auto store = OpenStore(ctx, sim.runtime());
+  const auto put_to_each = [&] {
+    for (int id = 0; id < kQueues; ++id) store->Put(ctx, TestMessage("T", id, "x")).value();
+  };
+  put_to_each();
+  const PutResult second_file =
+      store->Put(ctx, TestMessage("U", 0, std::string(1800, 'x'))).value();
+  put_to_each();
+  store->Close(ctx).value();
+  const sim::DiskImage image = sim.disk().Image();
+  for (uint64_t nth = 1; nth <= 40 && !testing::Test::HasFailure(); ++nth) {
+    SCOPED_TRACE(nth);
+    sim.disk().Restore(image);
+    store = OpenStore(ctx, sim.runtime());
+    sim.disk().DropCache();
+    sim.disk().FailNthOperation(nth);
+    ExpireLogBefore(ctx, *store, second_file.offset);
+    for (int id = 0; id < kQueues; ++id) EXPECT_EQ(store->MinOffset("T", id), QueueOffset{1});
+    EXPECT_TRUE(store->Close(ctx).has_value());
+  }
+}
+
 // STORE-25, STORE-78: the start has taken the end of the queue's last message from that unit.
 SIM_TEST(QueueMender, AQueueDoesNotExpireByItsCorruptLastUnit) {
   RottingStore rotting(ctx, sim);
