@@ -299,6 +299,23 @@ SIM_TEST(Proxy, AsksAProducerAtAnotherProxyAboutATransactionAndTakesItsCommit) {
   EXPECT_THAT(BodiesIn(s.Take(*s.second)), ElementsAre("half"));
 }
 
+// PROXY-12. A load balancer may give a client's other calls to another proxy.
+SIM_TEST(Proxy, AsksAProducerThatHasOnlyItsStreamThere) {
+  ProxyScenario s(ctx, sim);
+  v2::Settings settings;
+  for (int i = 0; i < 200; ++i) {
+    settings.mutable_publishing()->add_topics()->set_name("missing" + std::to_string(i));
+  }
+  settings.mutable_publishing()->add_topics()->set_name(Scenario::kTopic);
+  const auto stream = OpenTelemetry(s, *s.second, settings);
+  v2::Message message = s.Order("half");
+  message.mutable_system_properties()->set_message_type(v2::TRANSACTION);
+  ASSERT_EQ(s.Put(message).status().code(), v2::OK);
+
+  Context two_checks = ctx.WithTimeout(seconds(65));
+  EXPECT_THAT(stream->Next(two_checks).value_or("").value_or(""), HasSubstr("id-half"));
+}
+
 // PROXY-12. Some clients go on sending for minutes before they open a broken stream again.
 SIM_TEST(Proxy, AProducerWithoutAStreamUsesUpNoChecks) {
   ProxyScenario s(ctx, sim, {}, {.brokers = 1, .broker_keys = {{"transactionCheckMax", "2"}}});

@@ -19,6 +19,9 @@ constexpr seconds kHeartbeatInterval{30};
 constexpr seconds kHeartbeatRetry{3};
 constexpr seconds kHeartbeatTimeout{10};
 constexpr size_t kMostHeartbeatsInARound = 1000;
+// Clients may name topics that don't exist. Those must not delay the routes that are in use.
+constexpr int kMostLookupsInARound = 8;
+constexpr size_t kMostUnknownTopics = 10'000;
 
 wire::SubscriptionData SubscriptionOf(const std::string& topic, const v2::FilterExpression& filter,
                                       int64_t version) {
@@ -84,6 +87,17 @@ void Registrar::Run(Context& ctx) {
     std::ranges::stable_sort(due, {}, &Client::heartbeat_due);
     due.resize(std::min(due.size(), kMostHeartbeatsInARound));
     for (Client* client : due) Register(*client);
+    LookUpTopics();
+  }
+}
+
+// The topics take turns.
+void Registrar::LookUpTopics() {
+  for (int i = 0; i < kMostLookupsInARound && !unknown_topics_.empty(); ++i) {
+    auto next = unknown_topics_.upper_bound(last_looked_up_);
+    if (next == unknown_topics_.end()) next = unknown_topics_.begin();
+    last_looked_up_ = std::move(unknown_topics_.extract(next).value());
+    brokers_.routes().RefreshSoon(last_looked_up_);
   }
 }
 
@@ -99,7 +113,7 @@ void Registrar::Register(Client& client) {
     if (const client::RoutePtr route = brokers_.routes().Find(topic)) {
       for (const auto& [name, addresses] : route->brokers()) client.registered_brokers.insert(name);
     } else {
-      // Its client is about to ask for it, or it does not exist.
+      if (unknown_topics_.size() < kMostUnknownTopics) unknown_topics_.insert(topic);
       client.heartbeat_due = runtime_.executor().Now() + kHeartbeatRetry;
     }
   };

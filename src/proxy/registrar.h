@@ -7,6 +7,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "proxy/brokers.h"
@@ -49,6 +50,7 @@ class Registrar {
 
   void Register(Client& client);
   void RegisterAgain();
+  void LookUpTopics();
   void Leave(const Client& client, wire::UnregisterClientRequestHeader header);
   void AskProducer(const std::string& broker, const wire::RemotingCommand& check);
   Link& LinkTo(const std::string& broker);
@@ -58,6 +60,8 @@ class Registrar {
   Clients& clients_;
   const uint32_t max_frame_size_;
   std::map<std::string, std::unique_ptr<Link>> links_;  // by the broker's name
+  std::set<std::string> unknown_topics_;                // of clients, without a route
+  std::string last_looked_up_;
   Tick all_due_ = kNever;
   uint64_t checks_ = 0;
   bool closed_ = false;
