@@ -18,7 +18,8 @@ add_library(rmq_harness STATIC
   harness/checkers/promptness.cc harness/checkers/queue_reader.cc
   harness/checkers/disk_witness.cc harness/checkers/link_witness.cc harness/checkers/log_auditor.cc
   harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc
-  harness/cluster/fleet.cc harness/workloads/remoting_channel.cc harness/workloads/intruder.cc
+  harness/cluster/fleet.cc harness/workloads/intruder.cc
+  harness/workloads/remoting_pop_channel.cc harness/workloads/remoting_sale_channel.cc
   harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
@@ -26,7 +27,8 @@ target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv 
 find_package(OpenSSL 3.0 REQUIRED)
 target_link_libraries(rmq_harness PUBLIC rmq::tls PRIVATE OpenSSL::SSL)
 if(NOT RMQ_LIBCXX)  # kBuildHasProxies
-  target_sources(rmq_harness PRIVATE harness/cluster/proxies.cc harness/workloads/grpc_channel.cc)
+  target_sources(rmq_harness PRIVATE harness/cluster/proxies.cc
+    harness/workloads/grpc_pop_channel.cc harness/workloads/grpc_sale_channel.cc)
   target_link_libraries(rmq_harness PUBLIC rmq::proxy_client)
 endif()
 

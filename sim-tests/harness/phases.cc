@@ -140,6 +140,8 @@ void Phases::Verify(Context& ctx) {
   tenant_.CheckAll(ctx);
   stranger_.CheckAll(ctx);
   shop_.CheckAll(ctx, kConverge);
+  if (poppers_.has_value()) poppers_->EndProxies(ctx);
+  shop_.LeaveProxies();
 }
 
 void Phases::CheckMetadata(Context& ctx) {

@@ -51,6 +51,8 @@ class Phases {
   void AddPoppers(int broker, bool with_proxies) {
     poppers_.emplace(cluster_, oracle_, broker, with_proxies);
   }
+  // The Shop sells through the poppers' proxies too. REQUIRES: AddPoppers with proxies.
+  void SellThroughProxies() { shop_.UseProxies(*poppers_->proxies(), poppers_->broker()); }
   // Verify sends wrong requests.
   void AddWrongRequests() { sends_wrong_requests_ = true; }
   void AddFarTimers() { shop_.AddFarTimers(); }

@@ -23,6 +23,24 @@ T Pick(sim::Draws& draws, runtime::Site site, const T (&choices)[N]) {
   return choices[draws.Draw(site, sim::kNoObject, N)];
 }
 
+// SWARM-17, SWARM-44, SWARM-45.
+struct PopAndShop {
+  bool pops = false;
+  bool has_proxies = false;
+  seconds shop_wait{0};  // 0: there is no shop
+  bool shop_uses_grpc = false;
+};
+
+PopAndShop DrawPopAndShop(sim::Draws& draws) {
+  const bool may_have_proxies = draws.Draw("cluster: proxies", sim::kNoObject, 3) > 0;
+  PopAndShop drawn{.pops = draws.Draw("workload: pop", sim::kNoObject, 2) == 1};
+  drawn.has_proxies = drawn.pops && may_have_proxies;
+  drawn.shop_wait = seconds(Pick(draws, "workload: the shop waits", {0, 3, 30}));
+  drawn.shop_uses_grpc = drawn.has_proxies && drawn.shop_wait > seconds(0) &&
+                         draws.Draw("workload: the shop uses gRPC", sim::kNoObject, 3) > 0;
+  return drawn;
+}
+
 // SWARM-3: knobs small enough that files roll, the index fills and reads go cold every few seconds.
 KeyValues DrawBrokerKeys(sim::Draws& draws) {
   const auto number = [&](const char* key, int value) {
@@ -236,11 +254,10 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     phases.AddMetadataProbes();
     if (draws.Chance("workload: wrong requests", sim::kNoObject, 1, 16)) phases.AddWrongRequests();
     // The last broker is the one that has replicas most often.
-    const bool with_proxies = draws.Draw("cluster: proxies", sim::kNoObject, 3) > 0;
-    if (draws.Draw("workload: pop", sim::kNoObject, 2) == 1) {
-      phases.AddPoppers(/*broker=*/1, with_proxies);
-    }
-    phases.OpenShop(seconds(Pick(draws, "workload: the shop waits", {0, 3, 30})));
+    const PopAndShop drawn = DrawPopAndShop(draws);
+    if (drawn.pops) phases.AddPoppers(/*broker=*/1, drawn.has_proxies);
+    if (drawn.shop_uses_grpc) phases.SellThroughProxies();
+    phases.OpenShop(drawn.shop_wait);
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {
     const int cache = Pick(draws, "knob: filter cache", {1 << 24, 20'000});
@@ -316,6 +333,7 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   const bool is_alone = traits.empty();
   if (draws.Draw("cluster: closed", sim::kNoObject, 6) == 1) traits.insert("closed");
   if (HasTls(seed)) traits.insert("tls");
+  if (DrawPopAndShop(draws).shop_uses_grpc) traits.insert("grpc");
   if (is_alone) traits.insert("alone");
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");

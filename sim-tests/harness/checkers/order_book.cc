@@ -5,6 +5,16 @@
 #include <utility>
 
 namespace rmq::simtest {
+namespace {
+
+// PROXY-10. A proxy repeats a send after a pause, or on another connection.
+bool MayBeRepeated(const OrderBook::Order& order) {
+  constexpr milliseconds kPauseOfAProxy{40};
+  return order.through_proxy &&
+         (order.acked >= order.sent + kPauseOfAProxy || order.born_hosts.size() > 1);
+}
+
+}  // namespace
 
 OrderBook::Order& OrderBook::Add(const MessageId& id, Order order) {
   order.cuts_before = oracle_.cuts();
@@ -59,7 +69,9 @@ void OrderBook::Check(const Shown& shown) {
     const Order& order = orders_.at(id);
     if (order.fate == Fate::kRolledBack) Report(id, "is visible and was not committed");
     if (oracle_.IsDamaged(id)) continue;
-    if (times.size() > 1) Report(id, fmt::format("came {} times", times.size()));
+    if (times.size() > 1 && !MayBeRepeated(order)) {
+      Report(id, fmt::format("came {} times", times.size()));
+    }
     if (order.fate == Fate::kRecalled && !RecallIsExcused(order)) {
       Report(id, "came although it was recalled");
     }

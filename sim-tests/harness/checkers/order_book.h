@@ -1,7 +1,7 @@
 // OrderBook knows what has to become of timed messages and of transactions, and compares it with
 // what a queue shows: I9 and I10, ORACLE-34 to ORACLE-36. It reports to the Oracle.
 //
-// Each order is sent to one broker and stored there once at most.
+// Each order is sent to one broker and stored there once at most, unless a proxy repeats it.
 #pragma once
 
 #include <functional>
@@ -39,6 +39,9 @@ class OrderBook {
     std::string recall_name;  // of the mark, once it is being recalled
     int cuts_before_recall = 0;
     bool may_be_due_at_recall = false;  // by a wrong clock
+    bool through_proxy = false;
+    Tick acked = kNever;
+    std::set<std::string> born_hosts;  // of its visible copies
   };
   // The store times of each order's copies in the queues that consumers read.
   using Shown = std::map<MessageId, std::vector<WallTime>>;

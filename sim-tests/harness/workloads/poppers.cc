@@ -378,7 +378,7 @@ Result<void> Poppers::ProbePromptness(Context& ctx, client::ClientInstance& clie
 }
 
 // ORACLE-66.
-void Poppers::EndProxies(Context& ctx, client::ClientInstance& client) {
+void Poppers::CheckGrpcMembersLeave(Context& ctx, client::ClientInstance& client) {
   const auto member_left = [&]() -> std::string {
     for (const Group& group : kPopGroups) {
       const auto members = client::FetchConsumerConnections(
@@ -389,11 +389,14 @@ void Poppers::EndProxies(Context& ctx, client::ClientInstance& client) {
     }
     return {};
   };
-  std::string fault = WaitUntilFine(ctx, kGrpcClientsAreGone, member_left, seconds(3));
+  const std::string fault = WaitUntilFine(ctx, kGrpcClientsAreGone, member_left, seconds(3));
   if (!fault.empty()) oracle_.Report("I16", fault);
-  for (size_t i = 0; i < proxies_->size(); ++i) {
+}
+
+void Poppers::EndProxies(Context& ctx) {
+  for (size_t i = 0; proxies_.has_value() && i < proxies_->size(); ++i) {
     if (proxies_->Runs(i)) proxies_->Stop(i);
-    fault = WaitUntilFine(ctx, kProxiesEnd, [&] {
+    const std::string fault = WaitUntilFine(ctx, kProxiesEnd, [&] {
       return proxies_->Runs(i) ? fmt::format("proxy-{} does not stop", i) : "";
     });
     if (!fault.empty()) oracle_.Report("I15", fault);
@@ -413,7 +416,7 @@ void Poppers::CheckAll(Context& ctx) {
     const std::string fault = WaitUntilFine(ctx, kPoppersAreDone, unfinished, seconds(3));
     if (!fault.empty()) oracle_.Report("I6", fault);
     person_.Kill();
-    if (proxies_.has_value()) EndProxies(ctx, client);
+    if (proxies_.has_value()) CheckGrpcMembersLeave(ctx, client);
     if (!cluster_.disks_are_whole()) return;
     int round = 0;
     const Result<void> prompt =

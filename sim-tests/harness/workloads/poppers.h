@@ -30,8 +30,13 @@ class Poppers {
   void Finish();
   // Waits until the groups are done, and ends them. REQUIRES: Finish, a healed cluster.
   void CheckAll(Context& ctx);
+  // Stops the proxies, and checks that they end in time.
+  void EndProxies(Context& ctx);
   // After a start of all brokers: no message comes again.
   void CheckStaysDone(Context& ctx);
+
+  [[nodiscard]] int broker() const { return broker_; }
+  [[nodiscard]] const Fleet* proxies() const { return proxies_ ? &*proxies_ : nullptr; }
 
  private:
   using Group = LeaseLedger::Group;
@@ -69,7 +74,7 @@ class Poppers {
   Outcome Change(Context& ctx, Member& member, const Popped& popped, milliseconds to, bool suspend);
   void Renew(Context& ctx, Member& member, const std::string& holder,
              const std::vector<Popped>& batch);
-  void EndProxies(Context& ctx, client::ClientInstance& client);
+  void CheckGrpcMembersLeave(Context& ctx, client::ClientInstance& client);
   std::string PendingFault(Context& ctx, client::ClientInstance& client);
   Result<void> ProbePromptness(Context& ctx, client::ClientInstance& client, int round);
 

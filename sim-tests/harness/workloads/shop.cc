@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "harness/checkers/queue_reader.h"
+#include "harness/cluster/proxies.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
 #include "sim/machine.h"
@@ -17,7 +18,6 @@ namespace {
 using client::TransactionState;
 using Fate = OrderBook::Fate;
 
-constexpr const char* kShopTopic = "shop";
 constexpr milliseconds kMeanTimeToSale{150};
 constexpr seconds kMeanShopLife{12};
 constexpr int kSlowWork = 5;
@@ -34,9 +34,10 @@ MessageQueue FirstQueue(std::string_view topic, int broker) {
 
 }  // namespace
 
-// Bound to its queue, a message is sent again only if it surely was not stored.
+// Over remoting a message is bound to its queue, and sent again only if it surely was not stored.
 struct Shop::Sale {
   int broker = 0;
+  bool through_proxy = false;
   bool timed = false;
   bool undone = false;   // recalled, or rolled back
   bool variant = false;  // a moment instead of a delay; an outcome that is unknown at first
@@ -45,7 +46,7 @@ struct Shop::Sale {
   MessageId id;
   client::Message message;
 
-  client::SendOptions options() const { return {.queue = FirstQueue(kShopTopic, broker)}; }
+  MessageQueue queue() const { return FirstQueue(kShopTopic, broker); }
 };
 
 Shop::Shop(Cluster& cluster, Oracle& oracle)
@@ -65,7 +66,8 @@ void Shop::Run(Context& ctx, milliseconds longest_wait) {
     program_.Kill();
     const Tick left = sim_.Now();
     (void)ctx.SleepFor(kLongestAbsence);
-    absences_.push_back({left, sim_.Now()});
+    // A proxy that is cut off can't tell the broker that its producer has left.
+    if (proxies_ == nullptr) absences_.push_back({left, sim_.Now()});
   }
 }
 
@@ -73,6 +75,15 @@ void Shop::Restart() {
   if (longest_wait_ == milliseconds(0)) return;
   program_.Kill();
   program_.Start([this](Context& own, runtime::Runtime& runtime) { Work(own, runtime); });
+}
+
+void Shop::UseProxies(const Fleet& proxies, int broker) {
+  proxies_ = &proxies;
+  only_broker_ = broker;
+}
+
+void Shop::LeaveProxies() {
+  if (std::exchange(proxies_, nullptr) != nullptr) Restart();
 }
 
 void Shop::SellInCalm(Context& ctx) {
@@ -89,18 +100,25 @@ WallTime Shop::TimeAt(int broker, milliseconds from_now) {
           from_now.count()};
 }
 
-void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
-  const auto client = MakeAdminClient(cluster_, runtime);
-  const GroupClient seller(cluster_, runtime, *client, "shop");
-  const auto timers = client::Producer::Create(*seller, {.group = "shop"}).value();
+std::unique_ptr<SaleChannel> Shop::MakeChannel(runtime::Runtime& runtime,
+                                               client::ClientInstance& seller) {
   const auto check = [this](Context&, const client::MessageExt& half) {
     OrderBook::Order& order = book_.at(IdOf(half.body));
     order.first_check = std::min(order.first_check, sim_.Now());
     return StateOf(IdOf(half.body));
   };
-  const auto transactions = client::TransactionProducer::Create(*seller, {.group = "shop"},
-                                                                {.topics = {kShopTopic}}, check)
-                                .value();
+  if constexpr (kBuildHasProxies) {
+    if (proxies_ != nullptr && sim_.draws().Draw("shop: uses gRPC", sim::kNoObject, 4) > 0) {
+      return MakeGrpcSaleChannel(runtime, *proxies_, cluster_.CredentialsOf(kShopGroup), check);
+    }
+  }
+  return MakeRemotingSaleChannel(seller, check);
+}
+
+void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
+  const auto client = MakeAdminClient(cluster_, runtime);
+  const GroupClient seller(cluster_, runtime, *client, kShopGroup);
+  const std::unique_ptr<SaleChannel> channel = MakeChannel(runtime, *seller);
   const auto draw = [this](runtime::Site site, int64_t below) {
     return static_cast<int>(sim_.draws().Draw(site, sim::kNoObject, below));
   };
@@ -108,7 +126,8 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
   while (ctx.SleepFor(DrawPause(sim_.draws(), "sale: pause", sim::kNoObject, kMeanTimeToSale))
              .has_value() &&
          sells_) {
-    Sale sale{.broker = draw("sale: where", cluster_.broker_count()),
+    Sale sale{.broker = only_broker_.value_or(draw("sale: where", cluster_.broker_count())),
+              .through_proxy = channel->is_grpc(),
               .timed = draw("sale: timed", 2) == 1,
               .undone = draw("sale: undone", 3) == 1,
               .variant = draw("sale: variant", 3) == 1,
@@ -126,21 +145,22 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
     sale.id = fmt::format("{}#{}", sale.timed ? "timer" : "order", sales_++);
     sale.message = {.topic = kShopTopic, .body = Bytes::Copy(BodyOf(sale.id, 20))};
     sales.Spawn("sale", [&, sale](Context& own) mutable {
-      RMQ_LOG(runtime.log(), kInfo, "swarm", "sends {} to {}{}", sale.id,
-              Cluster::BrokerName(sale.broker), sale.undone ? ", and takes it back" : "");
-      sale.timed ? SendTimed(own, *timers, sale) : SendInTransaction(own, *transactions, sale);
+      RMQ_LOG(runtime.log(), kInfo, "swarm", "sends {} to {}{}{}", sale.id,
+              Cluster::BrokerName(sale.broker), sale.through_proxy ? " by gRPC" : "",
+              sale.undone ? ", and takes it back" : "");
+      sale.timed ? SendTimed(own, *channel, sale) : SendInTransaction(own, *channel, sale);
     });
   }
   sales.Wait();
   (void)ctx.SleepUntil(kNever);
-  transactions->Close(ctx);
-  timers->Close(ctx);
+  channel->Close(ctx);
   seller.Close(ctx);
   client->Close(ctx);
 }
 
 OrderBook::Order& Shop::AddOrder(const Sale& sale, OrderBook::Order order) {
   order.broker = Cluster::BrokerName(sale.broker);
+  order.through_proxy = sale.through_proxy;
   order.sent = sim_.Now();
   order.sent_by_clock = TimeAt(sale.broker, {});
   return book_.Add(sale.id, std::move(order));
@@ -152,40 +172,43 @@ void Shop::Acknowledged(const Sale& sale, Tick began, const client::SendResult& 
   cluster_.witness().Acknowledged({.broker = sale.broker, .offset = offset, .id = sale.id}, began);
 }
 
-void Shop::SendTimed(Context& ctx, client::Producer& producer, Sale& sale) {
+void Shop::SendTimed(Context& ctx, SaleChannel& channel, Sale& sale) {
   const bool is_far = has_far_timers_ && sale.work.count() % 16 == 1;
   if (is_far) sale.wait += milliseconds(int64_t{1} << (sale.undone ? 31 : 32));
   OrderBook::Order& order = AddOrder(sale, {.timed = true,
                                             .not_before = TimeAt(sale.broker, sale.wait),
                                             .hidden_until = sim_.Now() + sale.wait});
   if (calm_) order.not_after = TimeAt(sale.broker, sale.wait + kSaleIsPrompt);
-  if (sale.variant) {
+  if (sale.variant || sale.through_proxy) {
     sale.message.deliver_time = order.not_before;
   } else {
     sale.message.delay = sale.wait;
   }
-  const auto sent = producer.Send(ctx, sale.message, sale.options());
+  const auto sent = channel.SendTimed(ctx, sale.message, sale.queue());
   if (!sent.has_value() || sent->status != client::SendStatus::kSendOk || is_far) return;
-  Acknowledged(sale, order.sent, *sent);
+  order.acked = sim_.Now();
+  if (!sale.through_proxy) Acknowledged(sale, order.sent, *sent);
   order.fate = Fate::kOwed;
   if (!sale.undone || !ctx.SleepFor(sale.work).has_value()) return;
   order.fate = Fate::kOpen;
   order.recall_name = RecallName(sent->msg_id);
   order.cuts_before_recall = oracle_.cuts();
-  if (!producer.Recall(ctx, sent->recall_handle).has_value()) return;
+  if (!channel.Recall(ctx, sent->recall_handle).has_value()) return;
   order.fate = Fate::kRecalled;
   const nanoseconds doubt = cluster_.ClockDoubt(sale.broker, order.sent);
   order.may_be_due_at_recall = doubt > nanoseconds(0) && sim_.Now() + doubt >= order.hidden_until;
 }
 
 // The outcome is unknown while the half message is sent: a question may overtake its answer.
-void Shop::SendInTransaction(Context& ctx, client::TransactionProducer& producer,
-                             const Sale& sale) {
+void Shop::SendInTransaction(Context& ctx, SaleChannel& channel, const Sale& sale) {
   OrderBook::Order& order =
       AddOrder(sale, {.fate = Fate::kRolledBack,
                       .hidden_until = sim_.Now() + 2 * client::ProducerOptions().send_timeout});
   if (calm_ && !sale.variant) order.not_after = TimeAt(sale.broker, sale.work + kSaleIsPrompt);
   const auto work = [&](Context& own, const client::Message&, std::string_view) {
+    order.acked = sim_.Now();
+    // Unlike our library, a gRPC client passes a check on while the local transaction runs.
+    if (sale.through_proxy) order.hidden_until = order.hidden_until + sale.work / 2;
     (void)own.SleepFor(sale.work / 2);
     if (!sale.undone) order.fate = Fate::kOwed;
     order.hidden_until = sim_.Now() + (sale.variant ? sale.wait : milliseconds(0));
@@ -198,7 +221,7 @@ void Shop::SendInTransaction(Context& ctx, client::TransactionProducer& producer
     message.properties.Set(wire::kPropertyCheckImmunityTimeInSeconds,
                            fmt::to_string(kImmunity.count()));
   }
-  (void)producer.Send(ctx, message, work, sale.options());
+  channel.SendInTransaction(ctx, message, sale.queue(), work);
 }
 
 TransactionState Shop::StateOf(const MessageId& id) {
@@ -252,7 +275,9 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
     RMQ_TRY(ResumeGivenUp(ctx, client, reader, broker));
     RMQ_TRY(const auto messages, ReadMessages(ctx, reader, FirstQueue(kShopTopic, broker)));
     for (const client::MessagePtr& message : messages) {
-      shown[IdOf(message->body)].push_back(message->store_time);
+      const MessageId id = IdOf(message->body);
+      shown[id].push_back(message->store_time);
+      book_.at(id).born_hosts.insert(message->born_host.ToString());
     }
   }
   return shown;

@@ -1,19 +1,20 @@
 // Shop is a program that sends timed messages, recalls some, and sends others in transactions. It
 // is killed every few seconds, and may stay away; its OrderBook outlives it, as a database would.
-// SWARM-17.
+// SWARM-17, SWARM-45.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 
 #include "client/pull_consumer.h"
-#include "client/transaction_producer.h"
 #include "harness/checkers/order_book.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/cluster.h"
 #include "harness/workloads/bystander.h"
+#include "harness/workloads/sale_channel.h"
 
 namespace rmq::simtest {
 
@@ -30,6 +31,11 @@ class Shop {
   void Restart();
   // Sells for two seconds, each with a deadline, and returns when that is over: ORACLE-18.
   void SellInCalm(Context& ctx);
+  // Most starts of the program use gRPC. Only `broker` gets the topic, as a proxy would choose
+  // among several. REQUIRES: before Run.
+  void UseProxies(const Fleet& proxies, int broker);
+  // From now on the program uses remoting.
+  void LeaveProxies();
   // Some timers wait 2^31 or 2^32 ms longer: they must not come.
   void AddFarTimers() { has_far_timers_ = true; }
   bool has_far_timers() const { return has_far_timers_; }
@@ -44,8 +50,10 @@ class Shop {
  private:
   struct Sale;
   void Work(Context& ctx, runtime::Runtime& runtime);
-  void SendTimed(Context& ctx, client::Producer& producer, Sale& sale);
-  void SendInTransaction(Context& ctx, client::TransactionProducer& producer, const Sale& sale);
+  std::unique_ptr<SaleChannel> MakeChannel(runtime::Runtime& runtime,
+                                           client::ClientInstance& seller);
+  void SendTimed(Context& ctx, SaleChannel& channel, Sale& sale);
+  void SendInTransaction(Context& ctx, SaleChannel& channel, const Sale& sale);
   OrderBook::Order& AddOrder(const Sale& sale, OrderBook::Order order);
   void Acknowledged(const Sale& sale, Tick began, const client::SendResult& sent);
   void CheckRightToGiveUp(int broker, const client::MessageExt& given_up);
@@ -62,6 +70,8 @@ class Shop {
   Oracle& oracle_;
   OrderBook book_;
   Bystander program_;
+  const Fleet* proxies_ = nullptr;
+  std::optional<int> only_broker_;
   milliseconds longest_wait_{0};
   bool sells_ = true;
   bool calm_ = false;

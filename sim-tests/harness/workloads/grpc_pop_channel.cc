@@ -1,21 +1,10 @@
 #include <fmt/format.h>
 
+#include "harness/workloads/grpc_calls.h"
 #include "harness/workloads/pop_channel.h"
-#include "proxy/client_for_test.h"
-#include "runtime/secure_network.h"
 
 namespace rmq::simtest {
 namespace {
-
-namespace v2 = proxy::v2;
-
-constexpr seconds kGrpcCallTimeout{3};
-
-Result<void> IsOk(const Result<v2::Code>& code) {
-  if (!code.has_value()) return Fail(code.error());
-  if (*code == v2::OK) return {};
-  return Fail(ErrorCode::kRejected, v2::Code_Name(*code));
-}
 
 v2::Message MessageWith(const wire::ReceiptHandle& handle) {
   v2::Message message = proxy::MakeTestMessage(kPoppedTopic, "", "");
@@ -95,10 +84,9 @@ class GrpcChannel final : public PopChannel {
 
  private:
   void StartClient() {
-    const bool has_tls = runtime::SecureNetwork::Of(runtime_.network()) != nullptr;
     client_.emplace(runtime_, proxy::TestClientOptions{.address = proxy_,
                                                        .id = fmt::format("{}@{}", name_, ++lives_),
-                                                       .tls = has_tls,
+                                                       .tls = HasTls(runtime_),
                                                        .credentials = credentials_});
   }
 
