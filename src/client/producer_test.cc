@@ -1303,6 +1303,19 @@ TEST(BrokerFaults, AvoidTheSlowerBrokersForLonger) {
   EXPECT_FALSE(faults.Avoid("a", Tick{}));
 }
 
+// CLIENT-27, CLIENT-28: another send has succeeded at "b" since it was busy.
+SIM_TEST(QueueChoice, PrefersTheBusyBrokerThatIsNotAvoided) {
+  const std::vector<MessageQueue> queues = {{"t", "a", 0}, {"t", "b", 0}, {"t", "c", 0}};
+  BrokerFaults faults;
+  faults.Failed("a", ctx.Now());
+  QueueChoice choice(sim.runtime().random());
+  for (int turn = 0; turn < 3; ++turn) {
+    const MessageQueue& chosen =
+        choice.Next(queues, /*tried=*/{"a", "b", "c"}, /*busy=*/{"a", "b"}, faults, ctx.Now());
+    EXPECT_EQ(chosen.broker_name, "b");
+  }
+}
+
 // CLIENT-2, museum M29.
 SIM_TEST(ClientInstance, HasAnIdOfItsOwn) {
   const ClientOptions options{.name_servers = "10.0.0.9:9876"};

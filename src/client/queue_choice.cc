@@ -38,6 +38,11 @@ const MessageQueue& QueueChoice::Next(const std::vector<MessageQueue>& queues,
     best = find([&](const std::string& broker) { return !tried.contains(broker); });
   RMQ_SOMETIMES("client: all brokers have been tried", best == nullptr);
   // CLIENT-27: a broker that was only busy is the likeliest to take the message now.
+  if (best == nullptr) {
+    best = find([&](const std::string& broker) {
+      return busy.contains(broker) && !faults.Avoid(broker, now);
+    });
+  }
   if (best == nullptr)
     best = find([&](const std::string& broker) { return busy.contains(broker); });
   if (best == nullptr)
