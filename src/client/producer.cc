@@ -132,14 +132,11 @@ Result<SendResult> Producer::SendBatch(Context& ctx, std::span<const Message> me
   return SendRequested(limited, request, messages.front(), options);
 }
 
-Result<SendResult> Producer::SendHalf(Context& ctx, const Message& message,
-                                      const SendOptions& options) {
+Result<SendResult> Producer::SendHalf(Context& ctx, const SendRequest& request,
+                                      const Message& message, const SendOptions& options) {
   RMQ_TRY(const Calls::Guard guard, calls_.Enter());
   Context closing = ctx.WithCancellation(calls_.ending());
-  Context limited = closing.WithTimeout(options.timeout.value_or(options_.send_timeout));
-  RMQ_TRY(const SendRequest request,
-          MakeHalfRequest(limited, client_.runtime(), client_.uniq_ids(), options_, message));
-  return SendRequested(limited, request, message, options);
+  return SendRequested(closing, request, message, options);
 }
 
 Result<void> Producer::SendToRetryTopic(Context& ctx, const MessageExt& message,

@@ -62,7 +62,9 @@ class Producer {
   Result<SendResult> SendBatch(Context& ctx, std::span<const Message> messages,
                                const SendOptions& options = {});
   // For TransactionProducer: consumers get the message when its transaction is committed.
-  Result<SendResult> SendHalf(Context& ctx, const Message& message, const SendOptions& options);
+  // `request` was made of `message` by MakeHalfRequest. `ctx` has the time limit of the send.
+  Result<SendResult> SendHalf(Context& ctx, const SendRequest& request, const Message& message,
+                              const SendOptions& options);
   // What a consumer has received, to its retry topic.
   Result<void> SendToRetryTopic(Context& ctx, const MessageExt& message,
                                 const Redelivery& redelivery);

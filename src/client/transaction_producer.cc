@@ -60,7 +60,7 @@ Result<TransactionResult> TransactionProducer::Send(Context& ctx, const Message&
                                                     const SendOptions& options) {
   RMQ_TRY(const Calls::Guard guard, calls_.Enter());
   Context closing = ctx.WithCancellation(calls_.ending());
-  RMQ_TRY(SendResult sent, producer_->SendHalf(closing, message, options));
+  RMQ_TRY(SendResult sent, SendHalf(closing, message, options));
   const auto place = wire::OffsetMessageId::Parse(sent.offset_msg_id);
   // It is stored, but nothing can be said of it: the broker will ask.
   if (!place.has_value()) return Fail(ErrorCode::kConnectionReset, place.error().message());
@@ -85,6 +85,18 @@ Result<TransactionResult> TransactionProducer::Send(Context& ctx, const Message&
   return TransactionResult{.sent = std::move(sent), .state = state};
 }
 
+// CLIENT-74: a broker's question may come before its answer to the send, or together with it.
+Result<SendResult> TransactionProducer::SendHalf(Context& ctx, const Message& message,
+                                                 const SendOptions& options) {
+  Context limited = ctx.WithTimeout(options.timeout.value_or(options_.send_timeout));
+  RMQ_TRY(const SendRequest request,
+          MakeHalfRequest(limited, client_.runtime(), client_.uniq_ids(), options_, message));
+  sending_.insert(request.msg_id);
+  Result<SendResult> sent = producer_->SendHalf(limited, request, message, options);
+  sending_.erase(request.msg_id);
+  return sent;
+}
+
 // CLIENT-72, CLIENT-74.
 Result<void> TransactionProducer::Finish(Context& ctx, const HalfMessage& half,
                                          TransactionState state) {
@@ -98,6 +110,7 @@ Result<void> TransactionProducer::Finish(Context& ctx, const HalfMessage& half,
 }
 
 void TransactionProducer::Check(TransactionQuestion question) {
+  if (sending_.contains(question.half.msg_id)) return;  // The broker asks again.
   const auto under_way = under_way_.find(question.half.msg_id);
   if (under_way == under_way_.end()) return checks_.Add(std::move(question));
   RMQ_REACHED("client: a broker asks for a transaction that goes on");

@@ -14,6 +14,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "client/producer.h"
@@ -61,6 +62,7 @@ class TransactionProducer final : private TransactionMember {
   TransactionProducer(ClientInstance& client, std::unique_ptr<Producer> producer,
                       ProducerOptions options, TransactionOptions transactions,
                       TransactionCheck check);
+  Result<SendResult> SendHalf(Context& ctx, const Message& message, const SendOptions& options);
   Result<void> Finish(Context& ctx, const HalfMessage& half, TransactionState state);
   void KeepInTouch(Context& ctx);
 
@@ -72,6 +74,7 @@ class TransactionProducer final : private TransactionMember {
   const ProducerOptions options_;
   const TransactionOptions transactions_;
   const TransactionCheck check_;
+  std::set<std::string> sending_;              // msg_ids of half messages that are being sent
   std::map<std::string, UnderWay> under_way_;  // by msg_id
   Calls calls_;
   runtime::Gate gate_;

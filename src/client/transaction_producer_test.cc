@@ -283,6 +283,36 @@ SIM_TEST(TransactionProducer, ACheckOfATransactionThatGoesOnIsAnsweredByItsEnd) 
   EXPECT_THAT(shop.broker().Bodies("orders", 0), ElementsAre("book"));
 }
 
+// CLIENT-74: the program would say that work is rolled back which it has yet to begin.
+SIM_TEST(TransactionProducer, ACheckBeforeTheSendHasEndedRollsNothingBack) {
+  Shop shop(ctx, sim);
+  shop.checked = TransactionState::kRollback;
+  shop.broker().SetJudge(Only({RequestCode::kSendMessageV2}, {.delay = seconds(8)}));
+  runtime::TaskGroup broker(ctx);
+  broker.Spawn("ask", [&](Context& own) {
+    Sleep(own, seconds(7));
+    shop.Ask();
+  });
+  const auto sent =
+      shop->Send(ctx, Order("book"), Saying(TransactionState::kCommit), {.timeout = seconds(10)});
+  broker.Wait();
+  ASSERT_TRUE(sent.has_value()) << sent.error().ToString();
+  Sleep(ctx, seconds(1));
+  EXPECT_THAT(shop.checks(), IsEmpty());
+  ASSERT_THAT(shop.broker().ends(), SizeIs(1));
+  EXPECT_EQ(shop.broker().ends()[0].commit_or_rollback, kCommit);
+}
+
+// CLIENT-74.
+SIM_TEST(TransactionProducer, ACheckAfterAFailedSendGoesToTheProgram) {
+  Shop shop(ctx, sim);
+  shop.broker().SetJudge(Only({RequestCode::kSendMessageV2}, {.delay = seconds(8)}));
+  ASSERT_FALSE(shop->Send(ctx, Order("book"), Saying(TransactionState::kCommit)).has_value());
+  shop.Ask();
+  Sleep(ctx, seconds(1));
+  EXPECT_THAT(shop.checks(), SizeIs(1));
+}
+
 // CLIENT-73: the newest question is the one that counts, whatever the program is at.
 SIM_TEST(TransactionProducer, AnswersTheLastQuestionForAMessage) {
   Shop shop(ctx, sim);
