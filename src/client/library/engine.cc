@@ -125,11 +125,16 @@ void Engine::CloseAll(Context& ctx) {
   core_.reset();
 }
 
+// CLIENT-9: all at once. A consumer that waited for its turn would go on calling its listener,
+// whose calls of the library fail by now.
 void Engine::CloseMembers(Context& ctx) {
   while (!members_.empty()) {
-    const std::shared_ptr<Member> member = members_.begin()->second;
-    members_.erase(members_.begin());
-    member->Close(ctx);
+    const auto members = std::exchange(members_, {});
+    rmq::runtime::TaskGroup closers(ctx);
+    for (const auto& entry : members) {
+      closers.Spawn("close member", [&entry](Context& own) { entry.second->Close(own); });
+    }
+    closers.Wait();
   }
 }
 

@@ -476,6 +476,36 @@ TEST(Library, AfterCloseNoCallbackRunsAndCallsFail) {
   EXPECT_EQ(Producer::Create(client).error().code(), ErrorCode::kClosed);
 }
 
+// CLIENT-9: the second consumer would go on calling a listener whose sends all fail.
+TEST(Library, AClosingClientStopsAConsumerWhileItWaitsForAnother) {
+  Collected left;
+  Servers servers;
+  servers.broker().AddTopic("orders", 1);
+  servers.broker().Append("orders", 0, "x");
+  servers.broker().SetJudge([&](const rmq::wire::RemotingCommand& request) {
+    if (request.request_code() == rmq::wire::RequestCode::kUnregisterClient) {
+      left.Add(std::string(request.ext_fields.Find("consumerGroup").value_or("")));
+    }
+    return rmq::client::Verdict{};
+  });
+  servers.Start();
+  Client client = ClientOf(servers);
+  Collected begun;
+  const PushConsumer first = *PushConsumer::Start(
+      client,
+      {.group = "first", .subscriptions = {{"orders", "*"}}, .from = ConsumeFrom::kFirstOffset},
+      [&](const std::vector<MessageExt>& messages) {
+        begun.Add(messages.front().body);
+        EXPECT_TRUE(left.WaitFor(1));
+        return ConsumeResult::kSuccess;
+      });
+  const PushConsumer second = *PushConsumer::Start(
+      client, {.group = "second"}, [](const auto&) { return ConsumeResult::kSuccess; });
+  ASSERT_TRUE(begun.WaitFor(1));
+  EXPECT_TRUE(client.Close());
+  EXPECT_THAT(left.bodies(), ElementsAre("second", "first"));
+}
+
 TEST(Library, ACallbackCanSendButNotClose) {
   Servers servers;
   servers.broker().AddTopic("orders", 1);

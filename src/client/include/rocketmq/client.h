@@ -62,6 +62,8 @@ class Client {
 
   // Closes what still uses this client, then the client: pending calls end with kCancelled, and no
   // callback runs when it returns. Idempotent. kInvalidArgument: called by a callback.
+  // Calls by listeners that still run fail with kClosed: close a consumer first if its listener
+  // sends.
   Result<void> Close();
 
   // "10.0.0.5@4711#9f3c0a1b-1": unlike any other client's.
