@@ -258,6 +258,26 @@ SIM_TEST(MasterSlave, ASyncMasterThatNeedsBothSlavesRecoversFromEither) {
   EXPECT_EQ(trio.Read(0), acked);
 }
 
+// HA-21.
+SIM_TEST(MasterSlave, ASlaveWithAnEmptiedDiskDoesNotEndTheWaitForAnother) {
+  ReplicaScenario trio(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 3});
+  ASSERT_EQ(trio.Send(trio.Begin(), "early"), ResponseCode::kSuccess);
+  trio.SleepFor(seconds(20));
+  const sim::DiskImage image = trio.group().machine(0).disk().Image();
+  ASSERT_EQ(trio.Send(0, "late"), ResponseCode::kSuccess);
+  trio.group().Kill(1);
+  trio.group().PowerCut(0);
+  trio.group().machine(0).disk().Restore(image);
+  trio.group().LoseDisk(2);
+  trio.group().Start(2);
+  trio.group().Start(0);
+  EXPECT_EQ(trio.AwaitMaster(), -1);
+
+  trio.group().Start(1);
+  ASSERT_EQ(trio.AwaitMaster(2), 0);
+  EXPECT_THAT(trio.Read(0), ElementsAre("early", "late"));
+}
+
 // HA-20, HA-33, M14.
 SIM_TEST(MasterSlave, AMasterWithANewDiskTakesAllBackAlsoIfItIsKilledMeanwhile) {
   ReplicaScenario pair(

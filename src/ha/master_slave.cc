@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 
 #include "base/marks.h"
 #include "ha/java_wire.h"
@@ -282,7 +283,7 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   return {};
 }
 
-// HA-21: the slaves that have not answered, if they alone may have acknowledged a message.
+// HA-21: the slaves that have not answered, if they alone may have an acknowledged message.
 Roster MasterSlave::SlavesToWaitFor(const std::vector<MemberStatus>& found) const {
   const Options& options = node_.options;
   if (options.role != kSyncMaster || node_.state.promoted || accepts_loss_) return {};
@@ -290,17 +291,19 @@ Roster MasterSlave::SlavesToWaitFor(const std::vector<MemberStatus>& found) cons
   // A Java slave can't answer, and a former master has not followed this one. Both have broker id
   // 0.
   std::erase_if(absent, [](const RosterEntry& slave) { return slave.broker_id == 0; });
+  size_t emptied = 0;  // These may have acknowledged a message, and lost it.
   for (const MemberStatus& other : found) {
     const std::optional<Sender>& sender = other.described.sender;
     if (!sender.has_value()) continue;
     const RosterEntry& member = sender->member;
-    std::erase_if(absent, [&](const RosterEntry& slave) {
+    const size_t answered = std::erase_if(absent, [&](const RosterEntry& slave) {
       return slave.id == member.id || slave.address == member.address;
     });
+    if (other.described.log.epochs.empty()) emptied += answered;
   }
   const int32_t copies =
       options.auto_in_sync_replicas ? options.min_in_sync_replicas : options.in_sync_replicas;
-  if (std::ssize(absent) + 1 < copies) return {};
+  if (std::cmp_less(absent.size() + emptied + 1, copies)) return {};
   return absent;
 }
 
