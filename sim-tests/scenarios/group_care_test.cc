@@ -307,14 +307,19 @@ SIM_TEST(GroupLoss, ANewSlaveSendsNoReaderBackToAnOldPowerCut) {
   EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 8), "6");
 }
 
-// The topic has had 5 messages, and has 10 in its next life. Returns the master.
-int BeginWithARecreatedTopic(Context& ctx, ReplicaScenario& s) {
-  const int master = s.Begin();
-  s.SendMany(master, "old", 5);
+// Deletes the topic, creates it again, and sends 10 messages.
+void RecreateTopic(Context& ctx, ReplicaScenario& s, int master) {
   DeleteTopic(ctx, s.client(), s.group().broker_at(master), ReplicaScenario::kTopic).value();
   SetTopicVersion(ctx, s.client(), s.group().broker_at(master), ReplicaScenario::kTopic, 1).value();
   s.SendMany(master, "new", 10);
   s.SleepFor(seconds(1));
+}
+
+// The topic has had 5 messages, and has 10 in its next life. Returns the master.
+int BeginWithARecreatedTopic(Context& ctx, ReplicaScenario& s) {
+  const int master = s.Begin();
+  s.SendMany(master, "old", 5);
+  RecreateTopic(ctx, s, master);
   return master;
 }
 
@@ -331,6 +336,19 @@ SIM_TEST(GroupLoss, AReaderOfADeletedTopicBeginsAtZeroAtASlaveAndAfterItsPromoti
   EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "0");
   pair.group().Promote(ctx, pair.client(), 1).value();
   ASSERT_EQ(pair.AwaitMaster(), 1);
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "0");
+}
+
+SIM_TEST(GroupLoss, AReaderOfADeletedTopicBeginsAtZeroAtASlaveThatWasAway) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  pair.SendMany(pair.Begin(), "old", 5);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Kill(1);
+  RecreateTopic(ctx, pair, 0);
+  pair.group().Start(1);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.SleepFor(seconds(1));
+  pair.group().Kill(0);
   EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "0");
 }
 

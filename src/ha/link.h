@@ -11,6 +11,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -149,6 +150,8 @@ struct Reply {
   bool log_intact = false;           // kVote
   std::optional<std::string> nonce;  // kChallenge
   std::optional<std::string> proof;  // kProof: only if the client's proof was right
+  // kDescribe: Host::RecentDeletions
+  std::optional<std::set<std::string>> recent_deletions;
   Bytes body;
 
   template <typename V>
@@ -166,6 +169,7 @@ struct Reply {
     v.Field("newEpoch", new_epoch);
     v.Field("nonce", nonce);
     v.Field("proof", proof);
+    v.Field("recentDeletions", recent_deletions);
     v.Field("refusal", refusal);
     v.Field("roster", roster);
     v.Field("sender", sender);

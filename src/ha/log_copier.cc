@@ -268,7 +268,9 @@ Result<void> LogCopier::Step(Context& ctx) {
   has_state_ = true;
   for (const std::string& topic : reply.deleted) {
     // HA-6: a deletion from before this connection may be days old.
-    if (caught_up() && !node_.store.Queues(topic).empty()) node_.host.TopicDeleted(ctx, topic);
+    const auto& recent = described_.recent_deletions;
+    const bool is_recent = caught_up() || (recent.has_value() && recent->contains(topic));
+    if (is_recent && !node_.store.Queues(topic).empty()) node_.host.TopicDeleted(ctx, topic);
     RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
   }
   Result<void> added = assembler_.Add(ctx, reply.body.view());

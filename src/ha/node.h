@@ -68,8 +68,10 @@ class Host {
   virtual Result<void> LogMayLackMessages(Context& ctx) = 0;
   // Whether readers are still taken back to those ends.
   virtual bool LossIsRecent() const = 0;
-  // Called at a replica before it removes the queues of a topic that has just been deleted (HA-6).
+  // Called at a replica before it removes the queues of a topic that was deleted recently (HA-6).
   virtual void TopicDeleted(Context& /*ctx*/, const std::string& /*topic*/) {}
+  // The deleted topics whose readers a replica that copies the deletion now must send to 0.
+  virtual std::set<std::string> RecentDeletions() const { return {}; }
   // Called if brokerRole says master but another broker has been promoted.
   virtual void Fenced() = 0;
   // DLedger: called when the configuration in the log may have changed.

@@ -99,6 +99,9 @@ class Replication final : private ha::Host {
     return recovered_ends_.loss_is_recent(node_.runtime.clock().Now());
   }
   void TopicDeleted(Context& ctx, const std::string& topic) override;
+  std::set<std::string> RecentDeletions() const override {
+    return recovered_ends_.RecentDeletions(node_.runtime.clock().Now());
+  }
   void Fenced() override;
   void MembersChanged() override;
 

@@ -118,7 +118,7 @@ void RecoveredEnds::TakeEnds(Tick now) {
   for (const std::string& topic : store_->Topics()) {
     Topic& known = topics_[topic];
     const bool was_deleted = known.deleted && now < known.until;
-    known = {.until = until_, .queues = {}};
+    known = {.until = until_, .deleted = was_deleted, .queues = {}};
     for (const store::QueueInfo& queue : store_->Queues(topic)) {
       int64_t end = was_deleted ? 0 : queue.max.value;
       if (earlier_loss_) end = std::min(end, earlier_loss_->ends[topic][queue.queue_id]);
@@ -218,6 +218,18 @@ void RecoveredEnds::TopicIsInUse(std::string_view topic, const runtime::Clock& c
   const auto found = topics_.find(topic);
   if (found == topics_.end() || !std::exchange(found->second.unread, false)) return;
   found->second.until = std::min(found->second.until, clock.Now() + kWindow);
+}
+
+std::set<std::string> RecoveredEnds::RecentDeletions(Tick now) const {
+  std::set<std::string> recent;
+  for (const auto& [name, topic] : topics_) {
+    if (!topic.deleted || now >= topic.until) continue;
+    // HA-6: a replica does not wait a day for the first reader of a topic that has messages again.
+    const bool is_old = topic.unread && topic.until - now < kDeletedTopicIsKnown - kWindow &&
+                        !store_->Queues(name).empty();
+    if (!is_old) recent.insert(name);
+  }
+  return recent;
 }
 
 bool RecoveredEnds::Watches(std::string_view topic, Tick now) const {

@@ -73,6 +73,8 @@ class RecoveredEnds {
   void TopicDeleted(std::string_view topic, Tick now, WallTime wall_now);
   // Begins kWindow for a deleted topic, as its first reader does.
   void TopicIsInUse(std::string_view topic, const runtime::Clock& clock);
+  // The deleted topics whose readers a replica that copies the deletion now must send to 0.
+  std::set<std::string> RecentDeletions(Tick now) const;
   // Known for a day at least.
   bool WasDeleted(const std::string& topic) const { return note_.deleted.contains(topic); }
   // Leaves to the next run what is known now, durably.
