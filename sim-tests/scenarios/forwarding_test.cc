@@ -77,6 +77,28 @@ SIM_TEST(Forwarding, TheLeaderKnowsAConsumerThatHasOnlyTalkedToAFollower) {
   EXPECT_THAT(members.body.text(), testing::HasSubstr("late-comer"));
 }
 
+// HA-81.
+SIM_TEST(Forwarding, AClientThatLeavesOneGroupStaysInItsOthers) {
+  ReplicaScenario three(ctx, sim, {});
+  const int follower = (three.Begin() + 1) % 3;
+  wire::RemotingCommand heartbeat = wire::MakeRequest(RequestCode::kHeartBeat);
+  heartbeat.body = Bytes::Copy(wire::ToJson(wire::HeartbeatData{
+      .client_id = "shop",
+      .consumer_data_set = {{.group_name = "billing"}, {.group_name = "audit"}}}));
+  three.Ask(follower, heartbeat);
+  three.Ask(follower, wire::MakeRequest(RequestCode::kUnregisterClient,
+                                        wire::UnregisterClientRequestHeader{
+                                            .client_id = "shop", .consumer_group = "audit"}));
+  const auto has_member = [&](const std::string& group) {
+    const wire::GetConsumerListByGroupRequestHeader header{.consumer_group = group};
+    const auto members =
+        three.Ask(follower, wire::MakeRequest(RequestCode::kGetConsumerListByGroup, header));
+    return members.body.text().contains("shop");
+  };
+  EXPECT_TRUE(has_member("billing"));
+  EXPECT_FALSE(has_member("audit"));
+}
+
 // HA-82.
 SIM_TEST_SEEDS(Forwarding, ASendToAKilledLeaderThatIsBackAtOnceWaitsForTheElection, 5) {
   ReplicaScenario three(ctx, sim, {});

@@ -8,6 +8,8 @@
 
 #include "base/marks.h"
 #include "runtime/secure_network.h"
+#include "wire/client_headers.h"
+#include "wire/header_codec.h"
 #include "wire/heartbeat_data.h"
 #include "wire/json_bean.h"
 
@@ -28,6 +30,7 @@ constexpr milliseconds kTunnelCloseDelay{500};
 // A client that has sent nothing but heartbeats for so long has a newer route.
 constexpr seconds kIdleTunnelTimeout{45};
 constexpr milliseconds kCallPollInterval{5};
+constexpr size_t kMostRepeatedUnregisters = 16;
 
 bool StoresMessage(RequestCode code) {
   return code == RequestCode::kSendMessage || code == RequestCode::kSendMessageV2 ||
@@ -38,11 +41,6 @@ bool StoresMessage(RequestCode code) {
 bool IsLongPoll(const RemotingCommand& request) {
   return IsPull(request) || request.request_code() == RequestCode::kPopMessage ||
          request.request_code() == RequestCode::kNotification;
-}
-
-bool NamesSubscriptions(const RemotingCommand& heartbeat) {
-  const auto data = wire::FromJson<wire::HeartbeatData>(heartbeat.body);
-  return data.has_value() && !data->without_sub;
 }
 
 }  // namespace
@@ -111,9 +109,10 @@ void Forwarder::Connect(Context& ctx, Tunnel& tunnel) {
   first.ext_fields.Set(kForwardedForField, tunnel.client->peer().ToString());
   if (sign_) sign_(first);
   static_cast<void>(tunnel.upstream->SendOneway(std::move(first)));
-  const auto heartbeat = heartbeats_.find(tunnel.client->id());
-  if (heartbeat != heartbeats_.end()) {
-    static_cast<void>(tunnel.upstream->SendOneway(heartbeat->second));
+  const auto memberships = memberships_.find(tunnel.client->id());
+  if (memberships == memberships_.end()) return;
+  for (const RemotingCommand& request : memberships->second.requests) {
+    static_cast<void>(tunnel.upstream->SendOneway(request));
   }
 }
 
@@ -160,12 +159,41 @@ void Forwarder::FinishUnanswered(const PendingRequest& request, const Error& why
                  fmt::format("the master has not answered: {}", why.ToString()));
 }
 
+void Forwarder::NoteHeartbeat(const PendingRequest& request) {
+  const auto heartbeat = wire::FromJson<wire::HeartbeatData>(request.command.body);
+  if (!heartbeat.has_value() || heartbeat->without_sub) return;
+  Memberships named{.requests = {request.command}, .client_id = heartbeat->client_id};
+  for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
+    named.consumer_groups.push_back(consumer.group_name);
+  }
+  for (const wire::ProducerData& producer : heartbeat->producer_data_set) {
+    named.producer_groups.push_back(producer.group_name);
+  }
+  memberships_[request.connection->id()] = std::move(named);
+}
+
+void Forwarder::NoteUnregister(const PendingRequest& request) {
+  const auto header = wire::DecodeHeader<wire::UnregisterClientRequestHeader>(request.command);
+  const auto found = memberships_.find(request.connection->id());
+  if (!header.has_value() || found == memberships_.end()) return;
+  Memberships& known = found->second;
+  if (header->client_id != known.client_id) return;
+  const size_t left = std::erase(known.consumer_groups, header->consumer_group) +
+                      std::erase(known.producer_groups, header->producer_group);
+  if (left == 0) return;
+  const bool has_groups = !known.consumer_groups.empty() || !known.producer_groups.empty();
+  if (has_groups && known.requests.size() <= kMostRepeatedUnregisters) {
+    known.requests.push_back(request.command);
+  } else {
+    memberships_.erase(found);
+  }
+}
+
 void Forwarder::Copy(const PendingRequest& request) {
-  const uint64_t id = request.connection->id();
-  if (request.command.request_code() != RequestCode::kHeartBeat) {
-    heartbeats_.erase(id);  // It would bring the client back into the group that it leaves.
-  } else if (NamesSubscriptions(request.command)) {
-    heartbeats_[id] = request.command;
+  if (request.command.request_code() == RequestCode::kHeartBeat) {
+    NoteHeartbeat(request);
+  } else {
+    NoteUnregister(request);
   }
   const TunnelPtr tunnel = FindOpen(*request.connection);
   if (tunnel == nullptr || tunnel->upstream == nullptr) return;
@@ -198,7 +226,7 @@ void Forwarder::ConnectionClosed(remoting::Connection& upstream) {
 }
 
 void Forwarder::ClientClosed(const remoting::Connection& client) {
-  heartbeats_.erase(client.id());
+  memberships_.erase(client.id());
 }
 
 void Forwarder::Sweep(const std::string& master) {

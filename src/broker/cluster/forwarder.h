@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "access/signature.h"
 #include "broker/cluster/pull_detours.h"
@@ -72,7 +73,17 @@ class Forwarder final : private remoting::RequestHandler {
     std::optional<Tick> close_at;  // It takes no more requests.
   };
   using TunnelPtr = std::shared_ptr<Tunnel>;
+  // What a new tunnel repeats of a client connection. A signed heartbeat can't be edited, so the
+  // requests that leave its groups follow it.
+  struct Memberships {
+    std::vector<wire::RemotingCommand> requests;  // The first is the last full heartbeat.
+    std::string client_id;
+    std::vector<std::string> consumer_groups;  // that the client has not left
+    std::vector<std::string> producer_groups;
+  };
 
+  void NoteHeartbeat(const PendingRequest& request);
+  void NoteUnregister(const PendingRequest& request);
   void Connect(Context& ctx, Tunnel& tunnel);
   void Finish(Tunnel& tunnel, PendingRequest request, Result<wire::RemotingCommand> answer);
   void FinishUnanswered(const PendingRequest& request, const Error& why);
@@ -88,11 +99,11 @@ class Forwarder final : private remoting::RequestHandler {
   const PullDetours& detours_;
   const access::Signer sign_;  // as the inner user; may be empty
   const Returned returned_;
-  std::multimap<uint64_t, TunnelPtr> tunnels_;            // by the client connection's id
-  std::map<uint64_t, TunnelPtr> by_upstream_;             // by the upstream connection's id
-  std::map<uint64_t, wire::RemotingCommand> heartbeats_;  // the last full one of each connection
-  size_t calls_ = 0;                                      // whose callbacks have not come yet
-  size_t pulls_ = 0;                                      // among them
+  std::multimap<uint64_t, TunnelPtr> tunnels_;   // by the client connection's id
+  std::map<uint64_t, TunnelPtr> by_upstream_;    // by the upstream connection's id
+  std::map<uint64_t, Memberships> memberships_;  // by the client connection's id
+  size_t calls_ = 0;                             // whose callbacks have not come yet
+  size_t pulls_ = 0;                             // among them
   std::optional<runtime::Gate> connecting_{std::in_place};
 };
 
