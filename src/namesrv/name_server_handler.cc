@@ -278,8 +278,9 @@ Answer NameServerHandler::QueryDataVersion(Request& request) {
   const BrokerAddress broker{.cluster = header.cluster_name, .address = header.broker_addr};
   routes_.Heartbeat(broker, request.connection()->id(), runtime_.clock().Now());
   const DataVersion* ours = routes_.FindDataVersion(broker);
-  wire::RemotingCommand response = request.OkWith(
-      wire::QueryDataVersionResponseHeader{.changed = ours == nullptr || *ours != *theirs});
+  const bool changed = ours == nullptr || *ours != *theirs || routes_.IsDisplaced(broker);
+  wire::RemotingCommand response =
+      request.OkWith(wire::QueryDataVersionResponseHeader{.changed = changed});
   if (ours != nullptr) response.body = Bytes::Copy(wire::ToJson(*ours));
   return response;
 }

@@ -301,6 +301,30 @@ SIM_TEST(NameServer, SaysWhetherItKnowsABrokersTopics) {
   EXPECT_EQ(wire::FromJson<wire::DataVersion>(newer.body), (wire::DataVersion{0, 1, 100}));
 }
 
+// NS-5: a second broker was started under the same name by mistake.
+SIM_TEST(NameServer, ADisplacedMasterIsToldToRegisterAndRemovesItsRivalsTopics) {
+  Server server(sim, "ns");
+  server.Start();
+  ctx.SleepFor(seconds(1)).value();
+  Asker asker(ctx, sim);
+  const RemotingCommand master = RegisterRequest("b", TopicsNamed({"SELF_TEST_TOPIC", "T"}));
+  RemotingCommand rival = RegisterRequest("b", TopicsNamed({"SELF_TEST_TOPIC", "U"}));
+  rival.ext_fields.Set("brokerAddr", "rival:10911");
+  RemotingCommand query =
+      wire::MakeRequest(RequestCode::kQueryDataVersion,
+                        wire::QueryDataVersionRequestHeader{
+                            .broker_name = "b", .broker_addr = "b:10911", .cluster_name = "c"});
+  query.body = Bytes::Copy(wire::ToJson(wire::DataVersion{0, 1, 100}));
+  asker.Ask(server, master);
+  asker.Ask(server, rival);
+  EXPECT_EQ(asker.Ask(server, query).ext_fields.Find("changed"), "true");
+
+  asker.Ask(server, master);
+  EXPECT_EQ(asker.Ask(server, query).ext_fields.Find("changed"), "false");
+  EXPECT_EQ(asker.CodeOf(server, RouteRequest("T")), ResponseCode::kSuccess);
+  EXPECT_EQ(asker.CodeOf(server, RouteRequest("U")), ResponseCode::kTopicNotExist);
+}
+
 // --- operators ---
 
 // NS-22: before a broker is stopped, and after it has come back.

@@ -27,6 +27,11 @@ int64_t MinId(const BrokerData& group) {
   return group.broker_addrs.begin()->first;
 }
 
+// Apache's brokers also register single topics (NS-29).
+bool HasAllTopics(const Registration& registration) {
+  return registration.topics.topic_config_table.contains(std::string(wire::kSelfTestTopic));
+}
+
 }  // namespace
 
 // --- brokers ---
@@ -83,6 +88,11 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
     return Fail(ErrorCode::kRejected,
                 fmt::format("one topic of broker {} ({}), which has not registered",
                             registration.broker_name, broker.address));
+  }
+
+  // NS-5: the rival may have brought topics of its own.
+  if (id == kMasterId && IsDisplaced(broker) && HasAllTopics(registration)) {
+    DeleteMissingTopics(registration.broker_name, registration.topics.topic_config_table);
   }
 
   clusters_[broker.cluster].insert(registration.broker_name);
@@ -202,7 +212,7 @@ void RouteTable::ForgetTopicsOfStandIns(const Registration& master) {
 // NS-29: a registration that was sent before a deletion may arrive after it.
 void RouteTable::ForgetDeletedTopics(const Registration& master, Tick now) {
   const auto& present = master.topics.topic_config_table;
-  if (!present.contains(std::string(wire::kSelfTestTopic))) return;
+  if (!HasAllTopics(master)) return;
   std::erase_if(deleted_topics_, [&](const auto& deleted) {
     return now - deleted.second.value_or(now) > kDeletionIsRemembered;
   });
@@ -239,6 +249,15 @@ bool RouteTable::Heartbeat(const BrokerAddress& broker, uint64_t connection_id, 
 const wire::DataVersion* RouteTable::FindDataVersion(const BrokerAddress& broker) const {
   const auto live = live_.find(broker);
   return live == live_.end() ? nullptr : &live->second.data_version;
+}
+
+bool RouteTable::IsDisplaced(const BrokerAddress& broker) const {
+  const auto live = live_.find(broker);
+  if (live == live_.end()) return false;
+  const auto group = groups_.find(live->second.broker_name);
+  return group == groups_.end() ||
+         std::ranges::none_of(group->second.broker_addrs,
+                              [&](const auto& member) { return member.second == broker.address; });
 }
 
 // NS-10: a farewell that was sent on an older connection than the registration's is from the

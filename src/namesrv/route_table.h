@@ -94,6 +94,8 @@ class RouteTable {
   // The broker lives, says connection `connection_id`. False: it is not registered.
   bool Heartbeat(const BrokerAddress& broker, uint64_t connection_id, Tick now);
   const wire::DataVersion* FindDataVersion(const BrokerAddress& broker) const;
+  // Whether the broker is alive, but has lost its id to another address (NS-5).
+  bool IsDisplaced(const BrokerAddress& broker) const;
 
   // What the broker's own wish, its silence, or the end of its connection decide.
   std::optional<Removal> DecideUnregister(const BrokerAddress& broker,
