@@ -164,6 +164,38 @@ SIM_TEST(DLedger, ALeaderThatIsCutOffDoesNotSayThatATopicOrAGroupIsMade) {
   other.Wait();
 }
 
+// HA-45. Java's consumers raise the version at each rebalance. The first leader misses that.
+SIM_TEST(DLedger, ALeaderRecordsTheSubscriptionVersionsThatItHeardAsAFollower) {
+  ReplicaScenario three(ctx, sim, {});
+  const int first = three.Begin();
+  const auto heartbeat = [&](int member, int64_t version) {
+    const wire::ConsumerData billing{
+        .group_name = "billing",
+        .subscription_data_set = {{.sub_string = "*", .sub_version = version, .topic = "orders"}}};
+    wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
+    request.body = Bytes::Copy(
+        wire::ToJson(wire::HeartbeatData{.client_id = "shop", .consumer_data_set = {billing}}));
+    ASSERT_EQ(three.Ask(member, std::move(request)).response_code(), ResponseCode::kSuccess);
+  };
+  heartbeat(first, 1);
+  three.Send(first, "m");
+  three.SleepFor(seconds(2));
+  heartbeat((first + 1) % 3, 2);
+  heartbeat((first + 2) % 3, 2);
+  three.group().Kill(first);
+  ASSERT_NE(three.AwaitMaster(1), -1);
+  three.SleepFor(seconds(1));
+  three.group().Kill((first + 1) % 3);
+  three.group().Kill((first + 2) % 3);
+  for (int member = 0; member < 3; ++member) three.group().Start(member);
+
+  const wire::PullMessageRequestHeader pull{
+      .consumer_group = "billing", .topic = "orders", .max_msg_nums = 1, .sub_version = 2};
+  const auto answer =
+      three.Ask(three.AwaitMaster(2), wire::MakeRequest(wire::RequestCode::kPullMessage, pull));
+  EXPECT_EQ(answer.response_code(), ResponseCode::kSuccess);
+}
+
 // HA-45: no heartbeat reaches the second leader or the third.
 SIM_TEST(DLedger, SubscriptionsAndLocksOutliveTwoLeaders) {
   ReplicaScenario three(ctx, sim, {});

@@ -100,6 +100,7 @@ void RoleSession::StartBackground(runtime::Gate& background) {
                  [this](Context& own) { core_.recovered_ends.ForgetInTime(own); });
   executor.Spawn(background, "sample stats", [this](Context& own) { SampleStats(own, core_); });
   if (!self_.role.master()) return;
+  core_.metadata.subscriptions().RecordConnected();  // HA-45
   executor.Spawn(background, "record deliveries",
                  [this](Context& own) { RecordDeliveries(own, core_, service_); });
   service_.StartMasterWork(background);

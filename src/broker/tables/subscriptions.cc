@@ -41,6 +41,10 @@ void Subscriptions::RecordAll() {
   for (const std::string& name : names) Record(name, /*has_new_version=*/false);
 }
 
+void Subscriptions::RecordConnected() {
+  for (const auto& [name, group] : clients_.consumers()) Record(name, /*has_new_version=*/true);
+}
+
 void Subscriptions::BecomeMaster(int64_t /*term*/) {
   ClientTable::ConsumerGroups inherited;
   for (const auto& [name, data] : groups_) {

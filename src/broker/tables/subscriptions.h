@@ -38,6 +38,9 @@ class Subscriptions final : public Table<SubscribedGroups, SubscribedGroups> {
   // whether a member has named a new one.
   void Record(const std::string& group, bool has_new_version);
   void RecordAll();
+  // At a new master: proposes the groups that have members here. They may have named versions that
+  // the last master did not record.
+  void RecordConnected();
 
   void BecomeMaster(int64_t term) override;
 
