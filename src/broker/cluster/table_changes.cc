@@ -25,15 +25,11 @@ Result<void> OperatorChange::DeleteTopic(Context& ctx, const std::string& topic)
   RMQ_ASSERT(guard_.has_value());
   Metadata& metadata = owner_.metadata_;
   Topics& topics = metadata.topics();
-  const auto outcome = std::make_shared<runtime::Future<Result<void>>>();
   topics.BeginDeletion(topic);
-  metadata.log().Propose(
+  const MetadataLog::Outcome outcome = metadata.log().Begin(
       {topics.Encode({.remove = {topic}}), metadata.offsets().Encode({.remove_topic = topic}),
        metadata.leases().Forgetting({{.topic = topic}})},
-      Flush::kSync, [&topics, topic, outcome](const Result<void>& done) {
-        topics.EndDeletion(topic);
-        outcome->Set(done);
-      });
+      Flush::kSync, [&topics, topic](const Result<void>&) { topics.EndDeletion(topic); });
   RMQ_TRY(MetadataLog::Await(ctx, outcome));
   RMQ_TRY(PurgeDeletedTopics(ctx));
   // A registration that is on its way would bring it back to a NameServer that forgets it next.

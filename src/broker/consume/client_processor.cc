@@ -186,9 +186,7 @@ Answer ClientProcessor::UnlockQueues(Request& request) {
   if (const Result<void> room = metadata_.log().CheckRoom(); !room.has_value()) {
     return RefuseFor(request, room.error());
   }
-  const auto outcome = std::make_shared<runtime::Future<Result<void>>>();
-  metadata_.queue_locks().ProposeRelease(
-      *release, [outcome](const Result<void>& done) { outcome->Set(done); });
+  const MetadataLog::Outcome outcome = metadata_.queue_locks().BeginRelease(*release);
   return dispatcher_.InFiber(
       std::move(request), kLockTimeout, [outcome](Context& ctx, Request& own) -> Answer {
         const Result<void> released = MetadataLog::Await(ctx, outcome);

@@ -101,12 +101,6 @@ void MetadataLog::FinishApplied() {
   }
 }
 
-MetadataLog::Outcome MetadataLog::Begin(std::vector<TableChange> changes, Flush flush) {
-  auto outcome = std::make_shared<runtime::Future<Result<void>>>();
-  Propose(std::move(changes), flush, [outcome](const Result<void>& done) { outcome->Set(done); });
-  return outcome;
-}
-
 Result<void> MetadataLog::Await(Context& ctx, const Outcome& outcome) {
   const Result<Result<void>*> done = outcome->Get(ctx);
   if (done.has_value()) return **done;

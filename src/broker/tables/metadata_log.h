@@ -35,9 +35,6 @@ class MetadataLog final : public Proposer {
   [[nodiscard]] bool is_master() const override { return master_since_.has_value(); }
   [[nodiscard]] Result<void> CheckRoom() const override;
   void Propose(std::vector<TableChange> changes, Flush flush, Done done) override;
-  // The same for a caller that waits.
-  using Outcome = std::shared_ptr<runtime::Future<Result<void>>>;
-  Outcome Begin(std::vector<TableChange> changes, Flush flush);
   // kUnavailable: the change may be committed or not.
   static Result<void> Await(Context& ctx, const Outcome& outcome);
   // Returns when what was proposed before the call is applied or has failed.

@@ -64,17 +64,15 @@ std::optional<LocksChange> QueueLocks::Release(const std::string& group,
   return change;
 }
 
-void QueueLocks::ProposeRelease(const LocksChange& change, Proposer::Done done) {
+Proposer::Outcome QueueLocks::BeginRelease(const LocksChange& change) {
   for (const MessageQueue& queue : change.release) {
     releasing_.emplace(change.group, change.client_id, queue);
   }
-  auto finish = [this, change, done = std::move(done)](const Result<void>& outcome) mutable {
+  return proposer_.Begin({Encode(change)}, Flush::kSync, [this, change](const Result<void>&) {
     for (const MessageQueue& queue : change.release) {
       releasing_.erase(releasing_.find(std::tie(change.group, change.client_id, queue)));
     }
-    done(outcome);
-  };
-  proposer_.Propose({Encode(change)}, Flush::kSync, std::move(finish));
+  });
 }
 
 void QueueLocks::ReleaseLapsed() {

@@ -79,8 +79,8 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
   // The change that takes `queues` from the client, who holds them no more from now on.
   std::optional<LocksChange> Release(const std::string& group, const std::string& client_id,
                                      const std::set<MessageQueue>& queues);
-  // Proposes a change of Release. Until `done` is called, the client can't renew those locks.
-  void ProposeRelease(const LocksChange& change, Proposer::Done done);
+  // Proposes a change of Release. Until it has an outcome, the client can't renew those locks.
+  Proposer::Outcome BeginRelease(const LocksChange& change);
   void ReleaseLapsed();
   // A broker without replicas stops: a start after the lifetime of a lock finds all of them lapsed.
   void NoteStop();

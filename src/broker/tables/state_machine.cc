@@ -8,6 +8,16 @@
 
 namespace rmq::broker {
 
+Proposer::Outcome Proposer::Begin(std::vector<TableChange> changes, Flush flush, Done done) {
+  auto outcome = std::make_shared<runtime::Future<Result<void>>>();
+  Propose(std::move(changes), flush,
+          [outcome, done = std::move(done)](const Result<void>& result) mutable {
+            if (done) done(result);
+            outcome->Set(result);
+          });
+  return outcome;
+}
+
 void StateMachine::Advance(CommitLogOffset end) {
   RMQ_ASSERT(end > applied_offset_);
   applied_offset_ = end;

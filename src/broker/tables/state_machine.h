@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +16,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/unique_function.h"
+#include "runtime/channel.h"
 #include "runtime/file_system.h"
 #include "runtime/log.h"
 #include "wire/json_bean.h"
@@ -50,6 +52,9 @@ class Proposer {
   [[nodiscard]] virtual Result<void> CheckRoom() const = 0;
   // `done` may be empty. REQUIRES: is_master().
   virtual void Propose(std::vector<TableChange> changes, Flush flush, Done done) = 0;
+  // The same for a caller that waits. `done` is called before the outcome is set.
+  using Outcome = std::shared_ptr<runtime::Future<Result<void>>>;
+  Outcome Begin(std::vector<TableChange> changes, Flush flush, Done done = nullptr);
 };
 
 class StateMachine {
