@@ -219,7 +219,7 @@ class Broker {
     });
     core_.store->OnArrival([this](const store::MessageArrival& arrival) {
       // HA-6: a replica does not see the pulls at its master.
-      if (!core_.replication->leads()) {
+      if (core_.recovered_ends.knows_deletions() && !core_.replication->leads()) {
         core_.recovered_ends.TopicIsInUse(arrival.topic, core_.runtime.clock());
       }
       if (hears_arrivals_) session_->service().Arrived(arrival);

@@ -77,6 +77,7 @@ class RecoveredEnds {
   std::set<std::string> RecentDeletions(Tick now) const;
   // Known for a day at least.
   bool WasDeleted(const std::string& topic) const { return note_.deleted.contains(topic); }
+  bool knows_deletions() const { return !note_.deleted.empty(); }
   // Leaves to the next run what is known now, durably.
   Result<void> Save(Context& ctx);
   // What was read may be gone although the machine runs on: the next run learns of it, if the disk
