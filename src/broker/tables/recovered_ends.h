@@ -45,7 +45,7 @@ class RecoveredEnds {
     bool accepts_loss = false;  // acceptDataLoss
   };
   // Call it before the store is opened with acceptDataLoss. The next Begin then counts a loss, also
-  // that of a later run. Durable when it returns.
+  // that of a later run. On a full disk and in a new store it succeeds without leaving that mark.
   static Result<void> ExpectLoss(Context& ctx, runtime::Runtime& runtime,
                                  const std::string& store_root);
   // Looks at what the last run has left below `store_root`, and leaves the same to the next one,
