@@ -26,28 +26,12 @@ Result<QueueOffset> FirstUnitBehind(Context& ctx, MessageStore& store, std::stri
   return low;
 }
 
-// Reads the message `at`, which corrects its unit (STORE-78). True: the unit has changed.
-bool CorrectByReading(Context& ctx, MessageStore& store, std::string_view topic, int32_t queue_id,
-                      QueueOffset at) {
-  const auto before = store.UnitAt(ctx, topic, queue_id, at);
-  if (!before.has_value()) return false;
-  static_cast<void>(
-      store.Get(ctx, {.topic = topic, .queue_id = queue_id, .from = at, .max_count = 1}));
-  const auto after = store.UnitAt(ctx, topic, queue_id, at);
-  return after.has_value() ? *after != *before : after.error().code() == ErrorCode::kNotFound;
-}
-
 }  // namespace
 
 Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_view topic,
                                 int32_t queue_id, CommitLogOffset at, QueueOffset end) {
-  for (;;) {
-    RMQ_TRY(const QueueOffset first, FirstUnitBehind(ctx, store, topic, queue_id, at, end));
-    if (!CorrectByReading(ctx, store, topic, queue_id, first + -1) &&
-        !CorrectByReading(ctx, store, topic, queue_id, first)) {
-      return first;
-    }
-  }
+  return store.CheckedSearch(ctx, topic, queue_id,
+                             [&] { return FirstUnitBehind(ctx, store, topic, queue_id, at, end); });
 }
 
 Result<QueueOffset> FirstThatMayBeBehind(Context& ctx, MessageStore& store, std::string_view topic,

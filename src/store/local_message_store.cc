@@ -217,10 +217,9 @@ void LocalMessageStore::CorrectUnitsAtCut(Context& ctx, CommitLogOffset end) {
     }
   }
   const auto check = [&](Context& own, const ConsumeQueueStore::QueueRef& queue) -> Result<void> {
-    for (;;) {
-      const Result<QueueOffset> cut = state_.queues->FindCut(own, queue, end);
-      if (!cut.has_value() || !reader_.CorrectUnitsAround(own, queue, *cut)) return own.Yield();
-    }
+    const auto find_cut = [&] { return state_.queues->FindCut(own, queue, end); };
+    static_cast<void>(reader_.CheckedSearch(own, queue, find_cut));
+    return own.Yield();
   };
   static_cast<void>(Concurrently(ctx, MessageReader::kChecksAtATime, affected, check));
 }
@@ -309,6 +308,12 @@ std::optional<QueueOffset> LocalMessageStore::MaxOffset(std::string_view topic,
 Result<ConsumeQueueUnit> LocalMessageStore::UnitAt(Context& ctx, std::string_view topic,
                                                    int32_t queue_id, QueueOffset offset) {
   return reader_.UnitAt(ctx, topic, queue_id, offset);
+}
+
+Result<QueueOffset> LocalMessageStore::CheckedSearch(Context& ctx, std::string_view topic,
+                                                     int32_t queue_id, const QueueSearch& search) {
+  const auto queue = state_.queues->Find(topic, queue_id);
+  return queue == nullptr ? search() : reader_.CheckedSearch(ctx, queue, search);
 }
 
 Result<WallTime> LocalMessageStore::EarliestStoreTime(Context& ctx, std::string_view topic,

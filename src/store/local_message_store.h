@@ -48,6 +48,8 @@ class LocalMessageStore final : public MessageStore {
   std::optional<QueueOffset> MaxOffset(std::string_view topic, int32_t queue_id) const override;
   Result<ConsumeQueueUnit> UnitAt(Context& ctx, std::string_view topic, int32_t queue_id,
                                   QueueOffset offset) override;
+  Result<QueueOffset> CheckedSearch(Context& ctx, std::string_view topic, int32_t queue_id,
+                                    const QueueSearch& search) override;
   bool InMemory(CommitLogOffset offset) const override { return state_.InMemory(offset); }
   CommitLogOffset MinCommitLogOffset() const override { return state_.log->min_offset(); }
   CommitLogOffset MaxCommitLogOffset() const override { return state_.positions.readable(); }

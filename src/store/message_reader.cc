@@ -217,6 +217,15 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
   return Checked(ctx, request, at, *right, cursor);
 }
 
+Result<QueueOffset> MessageReader::CheckedSearch(Context& ctx,
+                                                 const ConsumeQueueStore::QueueRef& queue,
+                                                 const MessageStore::QueueSearch& search) {
+  for (;;) {
+    RMQ_TRY(const QueueOffset found, search());
+    if (!CorrectUnitsAround(ctx, queue, found)) return found;
+  }
+}
+
 bool MessageReader::CorrectUnitsAround(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                        QueueOffset at) {
   if (wire::IsLmq(queue->topic())) return false;  // Only a start corrects light queues.
@@ -530,13 +539,15 @@ Result<QueueOffset> MessageReader::OffsetByTime(Context& ctx, std::string_view t
   RMQ_TRY(state_.CheckUsable());
   const ConsumeQueueStore::QueueRef queue = state_.queues->Find(topic, queue_id);
   if (queue == nullptr) return QueueOffset{0};
-  for (;;) {
+  QueueOffset upper;
+  const auto search = [&]() -> Result<QueueOffset> {
     const QueueOffset min = queue->min();
     RMQ_TRY(const Crossing crossing, FindCrossing(ctx, queue, time, boundary));
-    if (CorrectUnitsAround(ctx, queue, crossing.to)) continue;
-    if (boundary == TimeBoundary::kLower) return crossing.to;
-    return crossing.from == min ? QueueOffset{0} : crossing.from + -1;
-  }
+    upper = crossing.from == min ? QueueOffset{0} : crossing.from + -1;
+    return crossing.to;
+  };
+  RMQ_TRY(const QueueOffset lower, CheckedSearch(ctx, queue, search));
+  return boundary == TimeBoundary::kLower ? lower : upper;
 }
 
 Result<MessageReader::Crossing> MessageReader::FindCrossing(

@@ -38,9 +38,11 @@ class MessageReader {
   // Of the first message of the log.
   Result<WallTime> FirstStoreTime(Context& ctx);
 
-  // Checks the result `at` of a bisection: reads the messages `at` - 1 and `at`, which corrects
-  // their units (STORE-78). True: a unit was wrong, so the bisection has to be repeated. A unit or
-  // message that can't be read counts as right.
+  // As MessageStore::CheckedSearch. Once `ctx` has ended, the result may be unchecked.
+  Result<QueueOffset> CheckedSearch(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
+                                    const MessageStore::QueueSearch& search);
+  // Reads the messages `at` - 1 and `at`, until that corrects a unit (STORE-78). True: it has. A
+  // unit or message that can't be read counts as right.
   bool CorrectUnitsAround(Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at);
   // How many queues a caller checks concurrently.
   static constexpr size_t kChecksAtATime = 16;

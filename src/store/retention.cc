@@ -166,10 +166,15 @@ Result<std::vector<ConsumeQueueStore::Front>> Retention::CheckedFronts(Context& 
       ctx.Now() + (state_.disk.above_forced() ? kFrontCheckTimeoutOnFullDisk : kFrontCheckTimeout);
   const auto check = [&](Context& own, ConsumeQueueStore::Front& front) -> Result<void> {
     if (own.Now() >= deadline) return {};
+    bool is_repeated = false;  // FindFronts was the first search.
+    const auto search = [&]() -> Result<QueueOffset> {
+      if (std::exchange(is_repeated, true)) {
+        RMQ_TRY(front, state_.queues->FindFront(own, front.queue, log_begin));
+      }
+      return front.min;
+    };
     Context limited = own.WithDeadline(deadline);
-    while (reader_.CorrectUnitsAround(limited, front.queue, front.min)) {
-      RMQ_TRY(front, state_.queues->FindFront(own, front.queue, log_begin));
-    }
+    RMQ_TRY(reader_.CheckedSearch(limited, front.queue, search));
     return own.Yield();
   };
   RMQ_TRY(Concurrently(ctx, MessageReader::kChecksAtATime, fronts, check));
