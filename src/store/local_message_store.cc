@@ -10,6 +10,7 @@
 #include "runtime/channel.h"
 #include "runtime/replace_file.h"
 #include "store/concurrently.h"
+#include "store/log_scanner.h"
 #include "store/recovery.h"
 #include "store/truncation.h"
 #include "store/visit_messages.h"
@@ -25,6 +26,7 @@ constexpr std::string_view kLockFile = "lock";
 // Small files that a start reads, and could go on without.
 constexpr std::string_view kNotes[] = {"checkpoint", "damage", "deletions"};
 constexpr seconds kMostIndexingAtTheEnd{5};
+constexpr int64_t kMostBytesScannedAtCut = 64 << 20;
 
 }  // namespace
 
@@ -208,8 +210,24 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
   return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
 }
 
+// The start may have taken a queue's last_offset() from a corrupt unit. Then only the log shows
+// that the queue has messages behind `end`.
+void LocalMessageStore::CorrectLastUnits(Context& ctx, CommitLogOffset end) {
+  LogScanner scanner(*state_.log, end,
+                     std::min(end + kMostBytesScannedAtCut, state_.positions.readable()),
+                     {.verify_crc = false, .detect_lost_sectors = false, .damage = &state_.damage});
+  while (const auto message = scanner.NextGood(ctx).value_or(std::nullopt)) {
+    const auto queue = state_.queues->Find(message->topic, message->queue_id);
+    if (queue != nullptr && queue->last_offset() <= end &&
+        message->queue_offset == queue->max() + -1) {
+      reader_.CorrectUnitsAround(ctx, queue, queue->max());
+    }
+  }
+}
+
 // STORE-78: a corrupt unit would make a queue end at another offset than on the other replicas.
 void LocalMessageStore::CorrectUnitsAtCut(Context& ctx, CommitLogOffset end) {
+  CorrectLastUnits(ctx, end);
   std::vector<ConsumeQueueStore::QueueRef> affected;
   for (const std::string& topic : state_.queues->Topics()) {
     for (const auto& queue : state_.queues->QueuesOf(topic)) {

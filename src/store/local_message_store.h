@@ -97,6 +97,7 @@ class LocalMessageStore final : public MessageStore {
   Result<void> Shut(Context& ctx, bool clean_exit);
   Result<void> MarkCleanExit(Context& ctx);
   Result<void> TruncateHeld(Context& ctx, CommitLogOffset end);
+  void CorrectLastUnits(Context& ctx, CommitLogOffset end);
   void CorrectUnitsAtCut(Context& ctx, CommitLogOffset end);
   Result<void> NoteDeletion(Context& ctx, std::string_view topic);
   Result<GetResult> Counted(const GetRequest& request, Result<GetResult> result);

@@ -201,6 +201,20 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheCutOfItsQueue) {
   });
 }
 
+// STORE-73, STORE-78: by that unit, the queue has no message behind the cut.
+SIM_TEST(QueueMender, AQueueIsCutAlthoughItsLastUnitWasCorruptAtTheStart) {
+  RottingStore rotting(ctx, sim);
+  for (const int cut : {23, 10}) {
+    const sim::DiskImage image = sim.disk().Image();
+    rotting.PointUnitTo(kRottingLength - 1, 100);
+    const auto store = rotting.Open(ctx);
+    store->TruncateTo(ctx, rotting.puts[cut].offset).value();
+    EXPECT_EQ(store->MaxOffset("T", 0).value().value, cut);
+    EXPECT_TRUE(store->Close(ctx).has_value());
+    sim.disk().Restore(image);
+  }
+}
+
 // STORE-28, STORE-78.
 SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheOffsetForATime) {
   RottingStore rotting(ctx, sim);
