@@ -278,8 +278,10 @@ SIM_TEST(QueueMender, AQueueDoesNotExpireByItsCorruptLastUnit) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
-// STORE-73: the search reads many files, and its message is cut off meanwhile.
-SIM_TEST(QueueMender, ASearchDoesNotTakeACutForDamage) {
+// A reader searches many files for the last message of T, which is cut off meanwhile. `go_on` is
+// called after the cut. The read must fail, and note no damage.
+template <typename GoOn>
+void CutDuringASearch(Context& ctx, sim::Simulation& sim, const GoOn& go_on) {
   RottingStore rotting(ctx, sim);
   auto store = rotting.Open(ctx);
   for (int i = 0; i < 400; ++i)
@@ -301,10 +303,25 @@ SIM_TEST(QueueMender, ASearchDoesNotTakeACutForDamage) {
   // The truncation finds the right unit, and needs no search of its own.
   sim.disk().Corrupt(LosingStore::File(0), 0, AsBytes(units)).value();
   store->TruncateTo(ctx, cut.offset).value();
-  store->Put(ctx, TestMessage("U", 0, "new")).value();
+  go_on(*store);
   readers.Wait();
   EXPECT_EQ(store->Stats().damaged_range_count, 0);
   EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
+// STORE-73.
+SIM_TEST(QueueMender, ASearchDoesNotTakeACutForDamage) {
+  CutDuringASearch(
+      ctx, sim, [&](MessageStore& store) { store.Put(ctx, TestMessage("U", 0, "new")).value(); });
+}
+
+// STORE-73: the search finds good records up to its end, and the offset has a new message there.
+SIM_TEST(QueueMender, ASearchDoesNotGiveUpTheMessageThatFollowsACut) {
+  CutDuringASearch(ctx, sim, [&](MessageStore& store) {
+    for (const auto* topic : {"U", "U", "U", "T"}) {
+      store.Put(ctx, TestMessage(topic, 0, "new")).value();
+    }
+  });
 }
 
 // STORE-95: a misdirected write has left units that lead to other messages.
