@@ -154,7 +154,8 @@ class ConsumeQueueStore {
   // Those that change when messages before `log_begin` expire. Reads as few units as it can: an
   // idle queue costs nothing.
   Result<std::vector<Front>> FindFronts(Context& ctx, CommitLogOffset log_begin);
-  // That of one queue, by its units. REQUIRES: the Checkpointer's lock.
+  // That of one queue, by its units. REQUIRES: no page of it is rewritten or cut meanwhile. The
+  // Checkpointer's lock ensures that, and so does changing_files_.
   Result<Front> FindFront(Context& ctx, const QueueRef& queue, CommitLogOffset log_begin);
   // Raises the minimum offsets. REQUIRES: `fronts` were found for `log_begin`.
   void SetFronts(const std::vector<Front>& fronts, CommitLogOffset log_begin);

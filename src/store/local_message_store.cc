@@ -226,6 +226,7 @@ void LocalMessageStore::CorrectLastUnits(Context& ctx, CommitLogOffset end) {
 }
 
 // STORE-78: a corrupt unit would make a queue end at another offset than on the other replicas.
+// That loses messages, so the check has no timeout of its own.
 void LocalMessageStore::CorrectUnitsAtCut(Context& ctx, CommitLogOffset end) {
   CorrectLastUnits(ctx, end);
   std::vector<ConsumeQueueStore::QueueRef> affected;
