@@ -219,6 +219,20 @@ SIM_TEST(MqadminFailures, AHungBrokerCostsOneDeadlineAndTheRestIsPrinted) {
   EXPECT_THAT(desk.Ok("topicRoute -t orders"), HasSubstr("broker-b"));
 }
 
+// MQADMIN-3.
+SIM_TEST(MqadminFailures, ADeletedTopicKeepsItsRouteToABrokerWithoutAMaster) {
+  Scenario s(ctx, sim, {.shapes = {{.size = 2}}});
+  s.Begin();
+  ASSERT_TRUE(s.StopBroker(0));
+  const std::string name_servers = s.cluster().name_server_list();
+
+  EXPECT_THAT(RunMqadmin(ctx, sim, name_servers, "deleteTopic -c sim -t orders").err,
+              HasSubstr("broker-a has no master"));
+
+  EXPECT_THAT(RunMqadmin(ctx, sim, name_servers, "topicRoute -t orders").out,
+              HasSubstr("broker-a"));
+}
+
 SIM_TEST(MqadminFailures, OneNameServerIsEnoughToLookButNotToChange) {
   Desk desk(ctx, sim);
   desk.cluster().KillNameServer(0);

@@ -96,8 +96,9 @@ bool DeleteTopicEverywhere(Context& ctx, Session& session, const Brokers& master
   const Brokers deleted = session.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
     return client::DeleteTopicInBroker(own, session.client(), master.address, topic);
   });
-  // The route stays while it leads to a broker that has the topic.
-  if (deleted != masters || masters.empty()) return false;
+  // The route stays while it leads to a broker that has the topic. A broker name without a master
+  // is not among `masters`, but has been reported.
+  if (session.out.failed() || deleted != masters || masters.empty()) return false;
   const Brokers servers = session.NameServers();
   return servers == session.Each(ctx, servers, [&](Context& own, const BrokerNode& server) {
     return client::DeleteTopicInNameServer(own, session.client(), server.address, topic, cluster);

@@ -20,7 +20,8 @@ Result<std::string> ChangeSetting(Context& ctx, client::ClientInstance& client, 
 // If none had the key to delete, a line on stderr says so.
 bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,
                       const std::string& key, const std::optional<std::string>& value);
-// Deletes a topic on `masters` of `cluster`, and then its route. False: a server has failed.
+// Deletes a topic on `masters` of `cluster`, and then its route. False: a server has failed, now or
+// earlier in the session.
 bool DeleteTopicEverywhere(Context& ctx, Session& session, const Brokers& masters,
                            const std::string& cluster, const std::string& topic);
 

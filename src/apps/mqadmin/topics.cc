@@ -185,7 +185,7 @@ Result<void> DeleteTopic(Context& ctx, Session& s) {
   const std::string cluster = s.args.Text("c");
   RMQ_TRY(const Brokers masters, s.OfCluster(ctx, cluster, Roles::kMasters));
   const Result<void> existed = CheckTopicExists(ctx, s, masters, cluster, topic);
-  if (!DeleteTopicEverywhere(ctx, s, masters, cluster, topic) || s.out.failed()) return {};
+  if (!DeleteTopicEverywhere(ctx, s, masters, cluster, topic)) return {};
   if (!existed.has_value()) s.out.Note(existed.error().message());
   s.out.Print("delete topic [{}] from cluster [{}] success.\n", topic, cluster);
   s.out.Print("delete topic [{}] from NameServer success.\n", topic);
