@@ -249,6 +249,25 @@ SIM_TEST(Groups, AreMadeChangedAndDeletedOnceTheirMembersHaveLeft) {
   EXPECT_THAT(desk.Get("topics?kind=retry&q=billing").Each("items"), IsEmpty());
 }
 
+// CONSOLE-22.
+SIM_TEST(Groups, KeepTheirDeadLettersUntilEachBrokerHasDeletedThem) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  const std::string first = s.cluster().broker_address(0);
+  client::CreateTopic(ctx, s.client(), first, {.topic_name = "%DLQ%billing"}).value();
+  Desk desk(s);
+  desk.Call("POST", "groups", R"({"name": "billing"})");
+  s.cluster().KillBroker(1);
+
+  EXPECT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "false");
+  EXPECT_TRUE(client::FetchTopicConfig(ctx, s.client(), first, "%DLQ%billing").has_value());
+
+  ASSERT_TRUE(s.StartBroker(1));
+  desk.Watch(seconds(10));
+  EXPECT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "true");
+  EXPECT_FALSE(client::FetchTopicConfig(ctx, s.client(), first, "%DLQ%billing").has_value());
+}
+
 std::string RowsOfPreview(const Answer& preview, std::string_view more = "") {
   const auto json = wire::ParseJson(preview.reply().body).value();
   return fmt::format(R"({{"queues": {}{}}})", console::Json::Of(*json.root().Find("queues")).text(),

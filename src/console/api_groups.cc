@@ -287,6 +287,8 @@ Reply DeleteGroup(Call& call) {
       call.OnMasters(BrokersWith(*group), [&](Context& ctx, const BrokerState& broker) {
         return client::DeleteGroup(ctx, *call.client, broker.address, name, /*with_offsets=*/true);
       });
+  // A group that remains needs its retries and dead letters.
+  if (!AllSucceeded(outcomes)) return call.Results(outcomes);
   for (const std::string& own : {wire::RetryTopic(name), wire::DlqTopic(name)}) {
     const TopicState* topic = call.state->FindTopic(own);
     if (topic == nullptr) continue;

@@ -255,9 +255,7 @@ std::vector<Outcome> DeleteEverywhere(Call& call, const TopicState& topic) {
         return client::DeleteTopicInBroker(ctx, *call.client, broker.address, name);
       });
   // Clients must go on finding a broker that still has it.
-  if (!std::ranges::all_of(outcomes, [](const Outcome& one) { return one.note.has_value(); })) {
-    return outcomes;
-  }
+  if (!AllSucceeded(outcomes)) return outcomes;
   const std::vector<std::string>& addresses = call.client->name_servers().addresses();
   const auto results =
       client::AskEach(call.ctx, addresses, [&](Context& ctx, const std::string& at) {

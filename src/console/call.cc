@@ -143,6 +143,10 @@ Checked<std::vector<const BrokerState*>> Call::Sources(
                 "Check that the NameServers answer and that brokers run.");
 }
 
+bool AllSucceeded(const std::vector<Outcome>& outcomes) {
+  return std::ranges::all_of(outcomes, [](const Outcome& one) { return one.note.has_value(); });
+}
+
 std::vector<Outcome> Call::OnMasters(
     const std::vector<const BrokerState*>& brokers,
     const std::function<Result<void>(Context&, const BrokerState&)>& apply) {

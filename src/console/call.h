@@ -61,6 +61,8 @@ struct Outcome {
   std::optional<Json> changes;
 };
 
+bool AllSucceeded(const std::vector<Outcome>& outcomes);
+
 struct Call {
   Context& ctx;
   Input input;
