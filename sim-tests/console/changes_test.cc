@@ -303,6 +303,21 @@ SIM_TEST(Reset, SetsWhatThePreviewSaidThoughMoreHasComeSince) {
 }
 
 // CONSOLE-12.
+SIM_TEST(Reset, LeavesOutQueuesThatAreOnlyWritten) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "groups", R"({"name": "billing"})");
+  desk.Call("PATCH", "topics/orders", R"({"writeQueues": 3})");
+
+  const Answer preview =
+      desk.Call("POST", "groups/billing/reset", R"({"topic": "orders", "to": "latest"})");
+
+  EXPECT_THAT(preview.Each("queues", "queue"), ElementsAre("0", "1"));
+  EXPECT_EQ(desk.Call("PUT", "groups/billing/offsets", RowsOfPreview(preview))["ok"], "true");
+}
+
+// CONSOLE-12.
 SIM_TEST(Reset, MovesAMemberThatRunsBackToATime) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();

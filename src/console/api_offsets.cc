@@ -54,27 +54,30 @@ Reply PostResetPreview(Call& call) {
     return Refuse(409, fmt::format("group {} has not consumed any topic", name), "Name the topic.");
   }
   Missing missing;
-  std::vector<std::pair<const BrokerState*, std::string>> parts;
+  std::vector<std::pair<TopicState::Part, std::string>> parts;
   for (const std::string& topic : topics) {
     const TopicState* found = call.state->FindTopic(topic);
     if (found == nullptr)
       return Refuse(404, fmt::format("there is no topic {}", topic), "Check the name.");
     for (const TopicState::Part& part : found->parts) {
-      if (missing.Answers(*part.broker)) parts.emplace_back(part.broker, topic);
+      if (missing.Answers(*part.broker)) parts.emplace_back(part, topic);
     }
   }
   const auto previews = client::AskEach(call.ctx, parts, [&](Context& ctx, const auto& part) {
-    return client::PreviewReset(ctx, *call.client, part.first->address, name, part.second, {*time});
+    return client::PreviewReset(ctx, *call.client, part.first.broker->address, name, part.second,
+                                {*time});
   });
   Json queues = Json::Array();
   int64_t before = 0;
   int64_t after = 0;
   for (size_t i = 0; i < parts.size(); ++i) {
+    const TopicState::Part& part = parts[i].first;
     if (!previews[i].has_value()) {
-      missing.Add(*parts[i].first, previews[i].error());
+      missing.Add(*part.broker, previews[i].error());
       continue;
     }
     for (const client::OffsetMove& move : *previews[i]) {
+      if (move.queue.queue_id >= part.row->read_queues) continue;  // A broker refuses its reset.
       before += std::max<int64_t>(move.max - move.from - move.acked_count, 0);
       after += std::max<int64_t>(move.max - move.to, 0);
       queues.Push(MoveRow(move.queue)
