@@ -234,6 +234,18 @@ journey("row 35: the offsets of a group that pops skip no pending message", asyn
   assert.equal(await client.committed("heir", "Popped", 0), "1");
 });
 
+journey("row 35: a reset names a broker that withholds the other group's offsets", async (open) => {
+  await client.createGroup("follower");
+  const page = await open(server, "groups/follower");
+  const missing = [{ server: "broker-a", address: "127.0.0.1:1", why: "no answer in time" }];
+  await page.route("**/groups/billing/reset", (route) =>
+    route.fulfill({ json: { missing, lagBefore: 0, lagAfter: 0, queues: [] } }),
+  );
+  await press(page, "Reset offsets");
+  await fill(dialog(page), { Topic: "Orders", "Move to": "group", Group: "billing" });
+  await sees(dialog(page), "Incomplete: not all servers have answered.");
+});
+
 journey("row 36: dead letters are resent once, dismissed and reopened", async (open) => {
   const page = await open(server, "groups/billing/dead");
   await press(row(page, "order-1"), "Resend");

@@ -26,9 +26,11 @@ async function previewOf(group, { to, time, other, topic }) {
     );
   const shared = preview.queues.filter((row) => twin(queueList, row)?.committed);
   // For a group that pops, `committed` counts its acks. Its preview has the offset.
-  const theirs = shared.length > 0 && (await ask(other));
+  const theirs = shared.length > 0 ? await ask(other) : { missing: [] };
+  const isNew = ({ address }) => !preview.missing.some((known) => known.address === address);
   return {
     ...preview,
+    missing: [...preview.missing, ...theirs.missing.filter(isNew)],
     queues: shared
       .map((row) => ({ ...row, to: twin(theirs.queues, row)?.from }))
       .filter((row) => row.to),
