@@ -346,6 +346,17 @@ SIM_TEST(Users, AFileAsPeopleSaveItIsReadOrTheLineIsNamed) {
               HasSubstr("/users:1: the role of ann"));
 }
 
+SIM_TEST(Users, ANewPasswordKeepsTheRoleUnlessOneIsNamed) {
+  const auto put = [&](std::string_view role) {
+    console::PutUser(ctx, sim.runtime(), "/users", "ann", "another password", role).value();
+    return console::ReadUsers(ctx, sim.runtime(), "/users").value().at("ann").role;
+  };
+  WriteTestFile(ctx, sim.files(), "/users", "ann:old: Admin # on call\r\n");
+
+  EXPECT_EQ(put(""), console::Role::kAdmin);
+  EXPECT_EQ(put("viewer"), console::Role::kViewer);
+}
+
 // CONSOLE-47.
 SIM_TEST(Users, AFileWithCarriageReturnsKeepsItsOtherUsersWhenOneIsChanged) {
   const std::string hash = console::HashPassword(ctx, sim.runtime().random(), "secret").value();

@@ -57,7 +57,7 @@ constexpr Flag kFlags[] = {
      .help = "Add this user to the --users file and exit; reads the password from standard input"},
     {.long_name = "role",
      .takes_value = true,
-     .help = "The role for --add-user: viewer (default), operator or admin"},
+     .help = "For --add-user: viewer, operator or admin (default: the old role, else viewer)"},
 };
 
 Result<rmq::Endpoint> ListenAddress(std::string text) {

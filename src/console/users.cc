@@ -66,8 +66,6 @@ Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string&
   if (name.empty() || name.find_first_of(":# \t\r\n") != std::string::npos) {
     return wrong(fmt::format("'{}': a user's name has no colon, # or space", name));
   }
-  if (!RoleNamed(role).has_value())
-    return wrong(fmt::format("role '{}' is not viewer, operator or admin", role));
   if (password.size() < kShortestPassword) {
     return wrong(fmt::format("a password has at least {} characters", kShortestPassword));
   }
@@ -76,10 +74,19 @@ Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string&
   std::string text;
   for (std::string_view rest = old.has_value() ? std::string_view(*old) : ""; !rest.empty();) {
     const std::string_view line = TakePart(rest, '\n');
-    if (Trim(line.substr(0, line.find(':')), kLineBlanks) != name) text.append(line).append("\n");
+    std::string_view fields = line;
+    if (Trim(TakePart(fields, ':'), kLineBlanks) != name) {
+      text.append(line).append("\n");
+    } else if (role.empty()) {
+      TakePart(fields, ':');
+      role = Trim(TakePart(fields, '#'), kLineBlanks);
+    }
   }
+  const std::optional<Role> known = RoleNamed(role);
+  if (!known.has_value())
+    return wrong(fmt::format("role '{}' is not viewer, operator or admin", role));
   RMQ_TRY(const std::string hash, HashPassword(ctx, runtime.random(), password));
-  text += fmt::format("{}:{}:{}\n", name, hash, RoleName(*RoleNamed(role)));
+  text += fmt::format("{}:{}:{}\n", name, hash, RoleName(*known));
   RMQ_TRY(const auto directory,
           runtime.files().OpenDirectory(ctx, runtime::DirectoryOf(path), true));
   return runtime::ReplaceFile(ctx, *directory, runtime::NameOf(path), text,

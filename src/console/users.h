@@ -27,6 +27,7 @@ using Users = std::map<std::string, User, std::less<>>;
 // kInvalidArgument: the file can't be read, or a line is wrong; the message names file and line.
 Result<Users> ReadUsers(Context& ctx, runtime::Runtime& runtime, const std::string& path);
 // Adds a user, or gives one a new password and role. Makes the file if there is none.
+// With an empty `role` a user keeps the old one, and a new user is a viewer.
 // kInvalidArgument: name, password or role; else the errors of FileSystem. The file is then as it
 // was.
 Result<void> PutUser(Context& ctx, runtime::Runtime& runtime, const std::string& path,
