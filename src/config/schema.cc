@@ -41,6 +41,19 @@ std::string_view TypeName(ConfigType type) {
 // What is copied from web pages has spaces that are none of ASCII, and that no editor shows.
 constexpr std::string_view kBlanks = " \t\r\n\f\u00A0\u200B\u3000\uFEFF";
 
+// CONFIG-10. The operator would believe that the ports demand TLS.
+Result<void> RefuseTlsDemand(const ConfigProperty& unknown, std::string_view place) {
+  const std::string_view value = Trim(unknown.value, kBlanks);
+  if (SameIgnoringCase(unknown.key.substr(0, 4), "tls.") &&
+      (SameIgnoringCase(value, "enforcing") || SameIgnoringCase(value, "require"))) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}: '{}' would have no effect in this file; move the keys of TLS to "
+                            "/etc/rocketmq/tls.properties",
+                            place, unknown.key));
+  }
+  return {};
+}
+
 template <typename Number>
 std::optional<Number> ParseNumber(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);  // As Java's parseInt does.
@@ -297,14 +310,15 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
                        surprise));
     }
   }
-  std::vector<std::string> misspelled;
+  std::vector<std::string> refusals;
   for (const ConfigProperty* property : unknown) {
-    const Result<void> spelled =
-        CheckSpelling(*property, fmt::format("{}:{}", path, property->line));
-    if (!spelled.has_value()) misspelled.push_back(spelled.error().message());
+    const std::string place = fmt::format("{}:{}", path, property->line);
+    Result<void> harmless = RefuseTlsDemand(*property, place);
+    if (harmless.has_value()) harmless = CheckSpelling(*property, place);
+    if (!harmless.has_value()) refusals.push_back(harmless.error().message());
   }
-  if (!misspelled.empty()) {
-    return Fail(ErrorCode::kInvalidArgument, fmt::format("{}", fmt::join(misspelled, ". ")));
+  if (!refusals.empty()) {
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("{}", fmt::join(refusals, ". ")));
   }
   if (!knows_any) {
     warnings.push_back(
@@ -317,13 +331,6 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
 Result<void> ConfigSchema::CheckSpelling(const ConfigProperty& unknown,
                                          std::string_view place) const {
   const std::string_view value = Trim(unknown.value, kBlanks);
-  if (SameIgnoringCase(unknown.key.substr(0, 4), "tls.") &&
-      (SameIgnoringCase(value, "enforcing") || SameIgnoringCase(value, "require"))) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("{}: '{}' would have no effect in this file; move the keys of TLS to "
-                            "/etc/rocketmq/tls.properties",
-                            place, unknown.key));
-  }
   if (unknown.key.size() > kLongestName || myths_.contains(unknown.key)) return {};
   constexpr size_t kMostMistakes = 2;
   // Of two keys that are equally near, one that takes the value was meant.
