@@ -160,7 +160,7 @@ Result<void> Standalone::AwaitRegistration(Context& ctx) {
           client::ClientInstance::Create(world_, {.name_servers = name_server()}));
   Context limited = ctx.WithTimeout(kRegistrationTimeout);
   // Every broker registers it: a NameServer that knows it knows the broker.
-  const std::string topic(wire::kAutoCreateTopicKeyTopic);
+  const std::string topic(wire::kSelfTestTopic);
   Result<void> registered;
   do {
     registered = limited.SleepFor(kRegistrationPoll);

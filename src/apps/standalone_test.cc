@@ -31,6 +31,14 @@ SIM_TEST(Standalone, ServesWhoeverAsksItsNameServer) {
   EXPECT_TRUE(cluster.Stop(ctx).has_value());
 }
 
+SIM_TEST(Standalone, StartsWithABrokerThatCreatesNoTopics) {
+  StandaloneOptions options = Options(sim);
+  options.broker_keys.emplace_back("autoCreateTopicEnable", "false");
+  Standalone cluster(sim.runtime(), options);
+  EXPECT_TRUE(cluster.Start(ctx).has_value());
+  EXPECT_TRUE(cluster.Stop(ctx).has_value());
+}
+
 // CONSOLE-19.
 SIM_TEST(Standalone, ItsConsoleShowsTheDemonstrationAlsoIfItsPortIsTaken) {
   const auto other = http::Server::Listen(ctx, sim.runtime(), {IpAddress::Loopback(), 8082},
