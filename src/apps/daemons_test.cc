@@ -134,6 +134,16 @@ TEST_F(Daemons, RunAProxyAloneOrBesideABroker) {
               AllOf(HasSubstr("exit 2: "), HasSubstr("p.json: grpcServerPort: ")));
 }
 
+// CONSOLE-19.
+TEST_F(Daemons, StandaloneServesThoughItsBrokerRefusesTheDemonstration) {
+  Write("data/broker.conf", "autoCreateTopicEnable=true\nbrokerPermission=4\n");
+  real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {
+    Command cluster(
+        home_, "mqstandalone --no-proxy --bind-address 127.0.0.1 " + FreePortFlags(ctx, runtime));
+    EXPECT_THAT(cluster.ReadUntil("Ctrl-C"), HasSubstr("Ctrl-C stops it."));
+  });
+}
+
 // CONFIG-13, TLS-1. The flags make a program end at once that takes no notice of the variable.
 TEST_F(Daemons, DoNotStartWithAWrongOptionOfTls) {
   for (const std::string program :

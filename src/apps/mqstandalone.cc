@@ -185,6 +185,20 @@ void Print(const DemoResult& demo) {
       Milliseconds(demo.consuming), PerSecond(demo.consumed, demo.consuming), demo.duplicates));
 }
 
+// CONSOLE-19. A broker that refuses the demonstration still has messages to serve.
+bool ShowDemo(Context& ctx, rmq::runtime::Runtime& runtime, const Standalone& cluster,
+              int64_t count) {
+  const Result<DemoResult> shown =
+      rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), count, cluster.inner_user());
+  if (shown.has_value()) {
+    Print(*shown);
+  } else if (ctx.Check().has_value()) {
+    RMQ_LOG(runtime.log(), kWarn, "mqstandalone",
+            "the demonstration has failed (--demo 0 leaves it out): {}", shown.error().ToString());
+  }
+  return shown.has_value();
+}
+
 std::string WhereItListens(const IpAddress& ip) {
   return ip.bytes == IpAddress::Any().bytes ? "all addresses of this machine" : ip.ToString();
 }
@@ -246,12 +260,9 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
     rmq::apps::Print(fmt::format("Token for the Console's login, shown only now: {}\n",
                                  cluster.console_token()));
   }
-  if (demo > 0) {
-    RMQ_TRY(const DemoResult shown,
-            rmq::apps::RunDemo(ctx, runtime, cluster.name_server(), demo, cluster.inner_user()));
-    Print(shown);
-  }
-  PrintAddresses(cluster, options, rmq::runtime::HttpScheme(runtime.network()), grpc, demo > 0);
+  const bool shown = demo > 0 && ShowDemo(ctx, runtime, cluster, demo);
+  RMQ_TRY(ctx.Check());
+  PrintAddresses(cluster, options, rmq::runtime::HttpScheme(runtime.network()), grpc, shown);
   return cluster.Wait(ctx);
 }
 
