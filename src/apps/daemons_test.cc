@@ -144,6 +144,13 @@ TEST_F(Daemons, StandaloneServesThoughItsBrokerRefusesTheDemonstration) {
   });
 }
 
+// CONFIG-1.
+TEST_F(Daemons, RefuseAnEmptyPathForTheirFile) {
+  for (const std::string line : {"mqbroker -p -c ''", "mqbroker -p -pc ''", "mqproxy -bc ''"}) {
+    EXPECT_THAT(OutputOf(line), ContainsRegex("^exit 2: .*: --[a-zA-Z]+ is empty")) << line;
+  }
+}
+
 // CONFIG-13, TLS-1. The flags make a program end at once that takes no notice of the variable.
 TEST_F(Daemons, DoNotStartWithAWrongOptionOfTls) {
   for (const std::string program :

@@ -92,12 +92,8 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   WarnIfAllMayRead(runtime, std::string(flags.Get("users")));
   if (flags.Has("add-user")) return AddUser(ctx, runtime, flags);
   // A script's variable that is not set must not open the Console to all.
-  for (const std::string_view name :
-       {"users", "recording", "beside", "simulator", "data", "clusters", "masks"}) {
-    if (flags.Has(name) && flags.Get(name).empty()) {
-      return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} is empty", name));
-    }
-  }
+  RMQ_TRY(rmq::apps::RefuseEmptyFlags(
+      flags, {"users", "recording", "beside", "simulator", "data", "clusters", "masks"}));
   for (const std::string_view name : {"beside", "simulator"}) {
     if (flags.Has(name) && !flags.Has("recording")) {
       return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} needs --recording", name));

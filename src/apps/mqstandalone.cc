@@ -99,11 +99,7 @@ std::string AbsolutePath(std::string_view path) {
 
 Result<void> ReadPaths(const FlagValues& flags, StandaloneOptions& options) {
   // A script's variable that is not set must neither move the store nor change the login.
-  for (const std::string_view name : {"data", "store", "console-users"}) {
-    if (flags.Has(name) && flags.Get(name).empty()) {
-      return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} is empty", name));
-    }
-  }
+  RMQ_TRY(rmq::apps::RefuseEmptyFlags(flags, {"data", "store", "console-users"}));
   // CONFIG-13.
   for (const rmq::config::Variable& variable : options.launch.variables) {
     if (variable.key != "storePathRootDir" || flags.Has("data")) continue;

@@ -102,6 +102,16 @@ Result<int64_t> NumberFlag(const FlagValues& flags, std::string_view long_name, 
               fmt::format("--{} {}: a number from {} to {} is wanted", long_name, text, min, max));
 }
 
+Result<void> RefuseEmptyFlags(const FlagValues& flags,
+                              std::initializer_list<std::string_view> long_names) {
+  for (const std::string_view name : long_names) {
+    if (flags.Has(name) && flags.Get(name).empty()) {
+      return Fail(ErrorCode::kInvalidArgument, fmt::format("--{} is empty", name));
+    }
+  }
+  return {};
+}
+
 void Print(std::string_view text) {
   PrintTo(stdout, text);
 }

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <initializer_list>
 #include <span>
 #include <string>
 #include <string_view>
@@ -42,6 +43,10 @@ int ReportFailure(std::string_view name, const Error& error);
 // names the flag.
 Result<int64_t> NumberFlag(const FlagValues& flags, std::string_view long_name, int64_t fallback,
                            int64_t min, int64_t max);
+
+// kInvalidArgument names the first of these flags that is given with an empty value.
+Result<void> RefuseEmptyFlags(const FlagValues& flags,
+                              std::initializer_list<std::string_view> long_names);
 
 // Opens /dev/null for a standard stream that is closed. Else the next file or socket would get the
 // number, and with it what is meant for stderr. RunProgram calls it.
