@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "access/refusal_log.h"
 #include "apps/daemon.h"
 #include "apps/part_runtime.h"
 #include "apps/proxy_thread.h"
@@ -72,6 +73,8 @@ void PrintProxyStarted(const Endpoint& grpc) {
 Result<void> RunBrokerWithProxy(Context& ctx, runtime::Runtime& runtime,
                                 broker::BrokerOptions options, proxy::ProxyConfig config) {
   RMQ_TRY(FollowBroker(ctx, runtime, options, config));
+  // ACCESS-11. The proxy also opens a broker that listens on loopback.
+  if (config.inner_user.empty()) access::WarnIfOpen(runtime.log(), "proxy", config.bind_address);
   PartRuntime broker_runtime(runtime);
   ProxyThread thread(runtime);
   bool broker_serves = false;

@@ -151,6 +151,13 @@ TEST_F(Daemons, RefuseAnEmptyPathForTheirFile) {
   }
 }
 
+// ACCESS-11. The store can't be made, so the program ends before the proxy listens.
+TEST_F(Daemons, WarnOfAnOpenProxyBesideABrokerOnLoopback) {
+  Write("b.conf", "bindAddress=127.0.0.1\nlistenPort=0\nstorePathRootDir=b.conf/store\n");
+  EXPECT_THAT(OutputOf("mqbroker --enable-proxy -c b.conf -n 127.0.0.1:1"),
+              HasSubstr("WARN proxy "));
+}
+
 // CONFIG-13, TLS-1. The flags make a program end at once that takes no notice of the variable.
 TEST_F(Daemons, DoNotStartWithAWrongOptionOfTls) {
   for (const std::string program :
