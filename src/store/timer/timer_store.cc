@@ -146,11 +146,9 @@ bool TimerStore::Take(const wire::StoredMessage& message) {
   const bool done = message.queue_offset < state_.done.next &&
                     record->out.ms / options_.precision.count() < state_.done.slot;
   if (done || WasTaken(message.physical_offset, *record)) return true;
-  if (opened_.has_value() && place.slot <= opened_->slots.back()) {
-    // TIMER-48: the clock was set back. In a later slot it would be late, and miss its mark.
-    if (place.slot >= NowSlot()) return false;
-    place.slot = opened_->slots.back() + 1;
-  }
+  // TIMER-32, TIMER-48: in a later slot it would miss its mark, and a rebuild would take it for
+  // done.
+  if (opened_.has_value() && place.slot <= opened_->slots.back()) return false;
   if (!state_.wheel.Fits(place.slot)) return false;
   const bool recalls = !record->recalls.empty();
   if (recalls) place.flags |= kRecallFlag;

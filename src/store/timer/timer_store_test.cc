@@ -167,7 +167,7 @@ SIM_TEST(TimerStore, GivesAgainWhatWasNotDelivered) {
   broker.Close(ctx);
 }
 
-// TIMER-32: the slot of the new one is being delivered.
+// TIMER-32: the slot before that of the new one is being delivered.
 SIM_TEST(TimerStore, TakesWhatIsOverdueWhileOthersAreDelivered) {
   Broker broker(ctx, sim.runtime());
   for (const auto* body : {"a", "b"}) broker.Put(ctx, body, seconds(1));
@@ -418,6 +418,27 @@ SIM_TEST(TimerStore, MakesItsFilesAgainFromTheLog) {
     }
     ExpectTheRest(ctx, sim);
   }
+}
+
+// TIMER-32, TIMER-44.
+SIM_TEST(TimerStore, ARebuildKeepsAnOverdueTimerThatCameDuringADelivery) {
+  {
+    Broker broker(ctx, sim.runtime());
+    broker.Put(ctx, "a", seconds(1));
+    ctx.SleepFor(seconds(5)).value();
+    const auto due = broker.timers->Due(ctx, 1).value();
+    broker.Put(ctx, "late", seconds(-6));
+    broker.timers->TakeArrivals(ctx).value();
+    broker.store->Put(ctx, CopyOf(due[0])).value();
+    broker.timers->Delivered(due[0]);
+    broker.timers->TakeArrivals(ctx).value();
+    broker.Close(ctx);
+  }
+  sim.disk().RemoveFile("store/timerwheel").value();
+  Broker broker(ctx, sim.runtime());
+  broker.Deliver(ctx).value();
+  EXPECT_THAT(broker.Delivered(ctx), ElementsAre("a", "late"));
+  broker.Close(ctx);
 }
 
 SIM_TEST(TimerStore, MakesItsFilesAgainWhenTheyAreDamaged) {
