@@ -148,11 +148,10 @@ void PopPicker::FollowOffsets(const std::string& key, int32_t queue_id) {
 }
 
 // POP-10: queues that are popped no more may fill the limit with messages that are done.
-void PopPicker::SweepAtLimit(const Header& pop, Tick now) {
+void PopPicker::SweepAtLimit(const std::string& popped_key, Tick now) {
   if (now < next_sweep_) return;
   if (leases_.pending_count() < self_.config.pop_max_pending &&
-      leases_.PendingCountOf(OffsetKey(pop.topic, pop.consumer_group)) <
-          self_.config.pop_max_pending_per_group) {
+      leases_.PendingCountOf(popped_key) < self_.config.pop_max_pending_per_group) {
     return;
   }
   next_sweep_ = now + kPauseBetweenLeaseSweeps;
@@ -235,7 +234,7 @@ Result<void> PopPicker::Pick(Context& ctx, const Header& pop,
   const int64_t retries = group == nullptr ? INT32_MAX : std::max(group->retry_max_times, 0);
   Picking picking{ctx, pop, selector, batch, /*attempt_limit=*/retries + 1};
   for (const PopTarget& target : targets) FollowOffsets(target.key, target.queue_id);
-  SweepAtLimit(pop, ctx.Now());
+  if (!targets.empty()) SweepAtLimit(targets.front().key, ctx.Now());
 
   // A queue that can't be read does not stop the others.
   Result<void> outcome;

@@ -75,7 +75,7 @@ class PopPicker {
 
   Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target);
   void FollowOffsets(const std::string& key, int32_t queue_id);
-  void SweepAtLimit(const Header& pop, Tick now);
+  void SweepAtLimit(const std::string& popped_key, Tick now);
   [[nodiscard]] Order OrderOf(const Header& pop, const PopQueue& queue) const;
   [[nodiscard]] int64_t RoomForNew(const Header& pop, const PopTarget& target,
                                    const PopQueue& queue) const;

@@ -327,8 +327,10 @@ Result<std::optional<DueTimer>> TimerStore::ReadMessage(Context& ctx, size_t ind
   RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record->view()));
   const TimerRecord timer = ParseTimerRecord(message.properties).value_or(TimerRecord{});
   const bool rolls = (entry.flags & kRollFlag) != 0;
-  const auto mark = opened_->recalled.find(KeyOf(timer, timer.unique_key, options_.precision));
-  if (rolls || timer.unique_key.empty() || mark == opened_->recalled.end()) {
+  const auto& marks = opened_->recalled;
+  const auto mark =
+      marks.empty() ? marks.end() : marks.find(KeyOf(timer, timer.unique_key, options_.precision));
+  if (rolls || timer.unique_key.empty() || mark == marks.end()) {
     return DueTimer{
         .record = *std::move(record), .topic = timer.topic, .rolls = rolls, .index = index};
   }
