@@ -55,8 +55,13 @@ bool SameSignature(std::string_view a, std::string_view b) {
 }  // namespace
 
 std::string UpperHexOf(std::string_view bytes) {
+  constexpr std::string_view kDigits = "0123456789ABCDEF";
   std::string hex;
-  for (const char byte : bytes) hex += fmt::format("{:02X}", static_cast<uint8_t>(byte));
+  hex.reserve(2 * bytes.size());
+  for (const char byte : bytes) {
+    hex += kDigits[static_cast<uint8_t>(byte) >> 4];
+    hex += kDigits[static_cast<uint8_t>(byte) & 15];
+  }
   return hex;
 }
 
