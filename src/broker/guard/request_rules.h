@@ -30,6 +30,10 @@ struct RequestRule {
   std::string_view offset_field = {};
   // The same for a field with an offset message id.
   std::string_view id_field = {};
+  // Further topics on which `actions` are needed, separated by semicolons.
+  std::string_view topic_list_field = {};
+  // A second group, which is only read: it needs Get.
+  std::string_view source_group_field = {};
 };
 
 consteval auto MakeRequestRules() {
@@ -103,7 +107,12 @@ consteval auto MakeRequestRules() {
       {Code::kGetConsumerConnectionList, kFields, kGet, {}, "consumerGroup"},
       {Code::kGetProducerConnectionList, kCluster, kGet},
       {Code::kGetAllProducerInfo, kCluster, kGet},
-      {Code::kGetConsumeStats, kFields, kGet, "topic", "consumerGroup"},
+      {.code = Code::kGetConsumeStats,
+       .scope = kFields,
+       .actions = kGet,
+       .topic_field = "topic",
+       .group_field = "consumerGroup",
+       .topic_list_field = "topicList"},
       {Code::kGetBrokerConsumeStats, kCluster, kGet},
       {Code::kQueryConsumeTimeSpan, kFields, kGet, "topic", "group"},
       {Code::kQueryTopicConsumeByWho, kFields, kGet, "topic"},
@@ -113,7 +122,12 @@ consteval auto MakeRequestRules() {
       {Code::kGetAllDelayOffset, kCluster, kGet},
       {Code::kGetTimerCheckPoint, kCluster, kGet},
       {Code::kGetTimerMetrics, kCluster, kGet},
-      {Code::kCloneGroupOffset, kFields, kUpdate, "topic", "destGroup"},
+      {.code = Code::kCloneGroupOffset,
+       .scope = kFields,
+       .actions = kUpdate,
+       .topic_field = "topic",
+       .group_field = "destGroup",
+       .source_group_field = "srcGroup"},
       {Code::kInvokeBrokerToResetOffset, kFields, kUpdate, "topic", "group"},
       {Code::kGetConsumerRunningInfo, kFields, kGet, {}, "consumerGroup"},
 

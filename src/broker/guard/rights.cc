@@ -57,13 +57,13 @@ void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& re
     // Without a topic the request is about its group alone.
     if (!is_reply && (!topic.empty() || !has_group)) Require({kTopic, topic, rule.actions});
   }
-  if (rule.code == wire::RequestCode::kGetConsumeStats) {
-    for (std::string_view list = field("topicList"); !list.empty();) {
+  if (!rule.topic_list_field.empty()) {
+    for (std::string_view list = field(rule.topic_list_field); !list.empty();) {
       Require({kTopic, TakePart(list, ';'), rule.actions});
     }
   }
-  if (rule.code == wire::RequestCode::kCloneGroupOffset) {
-    Require({kGroup, field("srcGroup"), access::kGet});
+  if (!rule.source_group_field.empty()) {
+    Require({kGroup, field(rule.source_group_field), access::kGet});
   }
   if (rule.scope == Scope::kBody) RequireForBody(request, rule.actions);
   if (rule.scope == Scope::kCluster) Require({kCluster, config_.cluster_name, rule.actions});
