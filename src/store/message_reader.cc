@@ -467,7 +467,8 @@ Result<Bytes> MessageReader::MessageAt(Context& ctx, CommitLogOffset offset) {
   RMQ_TRY(state_.CheckUsable());
   if (message.has_value()) return record;
   RMQ_REACHED("store: a message asked for by its place is damaged");
-  return damaged(message.error().message());
+  // The decoder's error quotes sizes, which a head within a body can take from any later byte.
+  return damaged("a field or the body CRC of the message is wrong");
 }
 
 Result<ConsumeQueueUnit> MessageReader::UnitAt(Context& ctx, std::string_view topic,

@@ -20,12 +20,7 @@ Result<Bytes> AwaitMessageAt(Context& ctx, store::MessageStore& store, CommitLog
     RMQ_REACHED("broker: a message is asked for by its id before it is readable");
     RMQ_TRY(WaitUntilReadable(ctx, store));
   }
-  return store.MessageAt(ctx, offset);
-}
-
-Result<Bytes> AwaitQueuedMessageAt(Context& ctx, store::MessageStore& store,
-                                   CommitLogOffset offset) {
-  RMQ_TRY(Bytes record, AwaitMessageAt(ctx, store, offset));
+  RMQ_TRY(Bytes record, store.MessageAt(ctx, offset));
   RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record.view()));
   const auto unit = store.UnitAt(ctx, message.topic, message.queue_id, message.queue_offset);
   if (unit.has_value() && unit->offset == offset) return record;

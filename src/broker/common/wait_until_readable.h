@@ -10,12 +10,8 @@ namespace rmq::broker {
 Result<void> WaitUntilReadable(Context& ctx, store::MessageStore& store);
 
 // Reads the message at an offset that a client names. Waits if it is written and not yet readable.
-// Fails as WaitUntilReadable and MessageStore::MessageAt do.
+// kNotFound unless the message is in its queue: an offset may point into a body, which may look
+// like the head of any record. Also fails as WaitUntilReadable, MessageStore::MessageAt and Get do.
 Result<Bytes> AwaitMessageAt(Context& ctx, store::MessageStore& store, CommitLogOffset offset);
-
-// As AwaitMessageAt, and kNotFound unless the message is in its queue. An offset may point into a
-// body, which may look like the head of any record.
-Result<Bytes> AwaitQueuedMessageAt(Context& ctx, store::MessageStore& store,
-                                   CommitLogOffset offset);
 
 }  // namespace rmq::broker

@@ -193,7 +193,10 @@ Answer Transactions::End(Context& ctx, Request& request) {
   }
   const CommitLogOffset place{header.commit_log_offset};
   if (place >= store_.MaxCommitLogOffset()) RMQ_TRY(WaitUntilReadable(ctx, store_));
-  const auto record = store_.MessageAt(ctx, place);
+  // The place of an open transaction is known, which saves a read of its queue.
+  const auto open = open_.find(header.tran_state_table_offset);
+  const bool is_known = open != open_.end() && open->second.at == place;
+  const auto record = is_known ? store_.MessageAt(ctx, place) : AwaitMessageAt(ctx, store_, place);
   if (!record.has_value()) {
     RMQ_REACHED("broker: a transaction ends whose message is gone");
     if (auto refusal = check_named_topic()) return refusal;
@@ -219,23 +222,8 @@ Answer Transactions::End(Context& ctx, Request& request) {
     if (auto refusal = guard_.CheckTopic(request, RealTopicOf(half))) return refusal;
   }
   if (!why.empty()) return request.Refuse(ResponseCode::kSystemError, std::string(why));
-  RMQ_TRY(const bool is_queued, IsInHalfQueue(ctx, half));
-  if (!is_queued) {
-    ReportCommitWithoutMessage(stats_.dropped, header);
-    return request.Refuse(ResponseCode::kSystemError, "Find prepared transaction message failed");
-  }
   const Answer answer = EndAs(ctx, request, *record, outcome);
   return answer.has_value() ? answer : RefuseFor(request, answer.error());
-}
-
-// A client's offset may point into a body, which may look like any record.
-Result<bool> Transactions::IsInHalfQueue(Context& ctx, const wire::StoredMessage& half) {
-  const auto open = open_.find(half.queue_offset.value);
-  if (open != open_.end() && open->second.at == half.physical_offset) return true;
-  RMQ_TRY(
-      const store::GetResult got,
-      store_.Get(ctx, {.topic = wire::kTransHalfTopic, .from = half.queue_offset, .max_count = 1}));
-  return !got.messages.empty() && got.last_offset == half.physical_offset;
 }
 
 // Ends the transaction of the half message `record`. If that was given up, this goes on with the

@@ -108,7 +108,6 @@ class Transactions final : public BackgroundService {
 
   Result<store::MessageToStore> FinalMessage(const wire::StoredMessage& half) const;
   Result<bool> EndedEarlier(Context& ctx, const wire::StoredMessage& half);
-  Result<bool> IsInHalfQueue(Context& ctx, const wire::StoredMessage& half);
   Answer EndAs(Context& ctx, const Request& request, Bytes record, wire::TransactionType outcome);
   Answer Commit(Context& ctx, const Request& request, const wire::StoredMessage& half);
   // Puts `message` and waits for the answer. `answered` is told whether the message is in the log,

@@ -105,7 +105,7 @@ Result<Bytes> Transactions::Reopen(Context& ctx, const wire::StoredMessage& give
 Answer Transactions::Resume(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ResumeCheckHalfMessageRequestHeader>());
   RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
-  RMQ_TRY(const Bytes record, AwaitQueuedMessageAt(ctx, store_, id.physical_offset));
+  RMQ_TRY(const Bytes record, AwaitMessageAt(ctx, store_, id.physical_offset));
   RMQ_TRY(const wire::StoredMessage given_up, wire::DecodeStoredMessage(record.view()));
   if (given_up.topic == wire::kTransHalfTopic) return CheckNow(request, given_up);
   if (given_up.topic != wire::kTransCheckMaxTimeTopic) {

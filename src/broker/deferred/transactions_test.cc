@@ -513,12 +513,12 @@ SIM_TEST(Transactions, AreNotEndedForARecordWithinABody) {
   };
   std::string record = record_at(real.position);
   Prepared inner = real;
-  inner.position = std::stoll(RuntimeInfo(client, broker).at("commitLogMaxOffset")) +
-                   static_cast<int64_t>(record.find("real"));
+  const int64_t outer = std::stoll(RuntimeInfo(client, broker).at("commitLogMaxOffset"));
+  inner.position = outer + static_cast<int64_t>(record.find("real"));
   StoreBigEndian(std::as_writable_bytes(std::span(record)).data() + wire::kPhysicalOffsetAt,
                  inner.position);
   Send(client, broker, {.body = record, .queue_id = 1});
-  ASSERT_EQ(record_at(inner.position), record);
+  ASSERT_EQ(record_at(outer).substr(inner.position - outer, record.size()), record);
 
   EXPECT_EQ(End(client, broker, inner, TransactionType::kRollback), ResponseCode::kSystemError);
   End(client, broker, real, TransactionType::kCommit);

@@ -219,7 +219,7 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
     return std::nullopt;
 
   const CommitLogOffset offset = NamedOffset(rule, command.ext_fields);
-  const Result<Bytes> record = AwaitQueuedMessageAt(ctx, store_, offset);
+  const Result<Bytes> record = AwaitMessageAt(ctx, store_, offset);
   const auto message = wire::DecodeStoredMessage(record.has_value() ? record->view() : Slice());
   if (!message.has_value()) {
     // The handler might find one a moment later.

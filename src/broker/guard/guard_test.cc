@@ -249,7 +249,7 @@ SIM_TEST(Guard, HandsAConsumerNoMessageOfADeniedTopic) {
   EXPECT_EQ(hand_over("Secret"), kRefused);
 }
 
-// ACCESS-7. The body of a message is a record that names its own place in the log.
+// ACCESS-7, BROKER-25. The body of a message is a record that names its own place in the log.
 SIM_TEST(Guard, TakesNoRecordWithinABodyForAMessage) {
   ClosedBroker b(ctx, sim);
   b.Allow("*", {"All"});
@@ -263,14 +263,21 @@ SIM_TEST(Guard, TakesNoRecordWithinABodyForAMessage) {
         .topic = topic, .properties = properties, .physical_offset = at};
     std::string record(wire::StoredMessageSize(inner), '\0');
     wire::EncodeStoredMessage(inner, std::as_writable_bytes(std::span(record)));
-    EXPECT_EQ(b.CodeOf(kAlice, SendRequest({.body = record})), kServed);
+    const RemotingCommand sent = b.Ask(kAlice, SendRequest({.body = record}));
+    const auto outer = wire::OffsetMessageId::Parse(sent.ext_fields.Find("msgId").value_or(""));
+    EXPECT_EQ(outer.value().physical_offset + kBodyAt, at);
     return at;
   };
   const std::string offset = fmt::to_string(send_record_of("T").value);
   const RemotingCommand view =
       RawRequest(RequestCode::kViewMessageById, {{"topic", "T"}, {"offset", offset}});
-  ASSERT_EQ(b.CodeOf(kRoot, view), kServed);
-  EXPECT_EQ(b.CodeOf(kAlice, view), ResponseCode::kSystemError);
+  const RemotingCommand send_back =
+      RawRequest(RequestCode::kConsumerSendMsgBack,
+                 {{"group", "G"}, {"offset", offset}, {"delayLevel", "-1"}});
+  for (const Credentials& user : {kAlice, kRoot}) {
+    EXPECT_EQ(b.CodeOf(user, view), ResponseCode::kSystemError);
+    EXPECT_EQ(b.CodeOf(user, send_back), ResponseCode::kSystemError);
+  }
 
   const wire::OffsetMessageId id{.physical_offset = send_record_of("TRANS_CHECK_MAX_TIME_TOPIC")};
   EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kResumeCheckHalfMessage,
@@ -302,6 +309,24 @@ SIM_TEST(Guard, ClonesOnlyTheOffsetsOfAGroupThatTheUserMaySee) {
   };
   EXPECT_EQ(clone("G"), kServed);
   EXPECT_EQ(clone("Secret"), kRefused);
+}
+
+// BROKER-25. A record within a body may have any later byte of the log as its topic size.
+SIM_TEST(Guard, QuotesNoByteOfARecordThatCannotBeDecoded) {
+  ClosedBroker b(ctx, sim);
+  const auto state = wire::FromJson<wire::KVTable>(
+      b.TextOf(kRoot, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo)));
+  constexpr int64_t kBodyAt = 88;
+  const CommitLogOffset at{std::stoll(state->table.at("commitLogMaxOffset")) + kBodyAt};
+  const wire::MessageToStore inner{.topic = "T", .physical_offset = at};
+  std::string record(wire::StoredMessageSize(inner), '\0');
+  wire::EncodeStoredMessage(inner, std::as_writable_bytes(std::span(record)));
+  record[kBodyAt] = 123;
+  ASSERT_EQ(b.CodeOf(kRoot, SendRequest({.body = record})), kServed);
+
+  const RemotingCommand view =
+      RawRequest(RequestCode::kViewMessageById, {{"offset", fmt::to_string(at.value)}});
+  EXPECT_THAT(b.Ask(kAlice, view).remark, AllOf(HasSubstr("Corruption"), Not(HasSubstr(" 123 "))));
 }
 
 // BROKER-25.

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "broker/common/wait_until_readable.h"
 #include "wire/message_id.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -142,7 +143,8 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   }
   const wire::SubscriptionGroupConfig group = *found;  // It may be deleted during the read.
   if (group.retry_queue_nums <= 0) {
-    const Bytes record = store_.MessageAt(ctx, CommitLogOffset{header.offset}).value_or(Bytes());
+    const Bytes record =
+        AwaitMessageAt(ctx, store_, CommitLogOffset{header.offset}).value_or(Bytes());
     const auto failed = wire::DecodeStoredMessage(record.view()).value_or(wire::StoredMessage{});
     const std::string detail = fmt::format("group {} has retryQueueNums=0", header.group);
     stats_.dropped.Report(
@@ -157,7 +159,7 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
         fmt::format("the topic[{}] sending message is forbidden", retries->topic_name));
   }
   const int32_t limit = header.max_reconsume_times.value_or(group.retry_max_times);
-  const auto record = store_.MessageAt(ctx, CommitLogOffset{header.offset});
+  const auto record = AwaitMessageAt(ctx, store_, CommitLogOffset{header.offset});
   if (!record.has_value()) {
     RMQ_REACHED("broker: a message is sent back that is gone");
     return request.Refuse(ResponseCode::kSystemError,
