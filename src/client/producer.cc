@@ -146,8 +146,10 @@ Result<void> Producer::SendToRetryTopic(Context& ctx, const MessageExt& message,
   Context limited = closing.WithTimeout(options_.send_timeout);
   RMQ_TRY(const SendRequest request,
           MakeRetryRequest(limited, client_.runtime(), options_, message, redelivery));
-  RMQ_TRY(SendRequested(limited, request, /*message=*/{}, /*options=*/{}));
-  return {};
+  RMQ_TRY(const SendResult sent, SendRequested(limited, request, /*message=*/{}, /*options=*/{}));
+  if (sent.status != SendStatus::kFlushDiskTimeout) return {};
+  return Fail(ErrorCode::kUnavailable,
+              fmt::format("send {} to its retry topic: FLUSH_DISK_TIMEOUT", message.msg_id));
 }
 
 Result<void> Producer::SendOneway(Context& ctx, const Message& message,

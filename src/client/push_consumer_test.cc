@@ -489,6 +489,27 @@ SIM_TEST(PushConsumer, WhatCannotGoBackComesAgainLocally) {
   EXPECT_EQ(broker.Committed("billing", "orders", 0), 2);
 }
 
+// CLIENT-47, seed 67100726: the sync may have failed, and the copy may be lost.
+SIM_TEST(PushConsumer, KeepsAMessageWhoseRetryCopyIsNotFlushed) {
+  FakeCluster cluster(sim);
+  FakeBroker& broker = cluster.AddBroker("broker-a");
+  broker.AddTopic("orders", 1);
+  AppendNumbers(broker, 0, 1);
+  ASSERT_TRUE(cluster.Start(ctx));
+  broker.SetJudge(Only({RequestCode::kConsumerSendMsgBack, RequestCode::kSendMessageV2},
+                       {.answer_code = ResponseCode::kFlushDiskTimeout}));
+  const auto fail_original = [](Context&, const MessageExt& message, ConsumeContext&) {
+    const bool is_copy = message.properties.Find(wire::kPropertyRetryTopic).has_value();
+    return is_copy ? ConsumeResult::kSuccess : ConsumeResult::kRetry;
+  };
+  Reader reader(ctx, cluster, Options(), "*", fail_original);
+
+  Sleep(ctx, seconds(12));
+
+  EXPECT_FALSE(broker.sends().empty());
+  EXPECT_EQ(broker.Committed("billing", "orders", 0), 0);
+}
+
 // CLIENT-57. What the listener says in the end would send the message back a second time.
 SIM_TEST(PushConsumer, AListenerThatHangsHoldsItsQueueUpForAQuarterOfAnHour) {
   FakeCluster cluster(sim);

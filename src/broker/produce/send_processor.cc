@@ -337,6 +337,11 @@ void SendProcessor::Finish(Work& work, Result<store::PutResult>&& result) {
   if (code == ResponseCode::kMessageIllegal) {
     return work.Fail(code, WhyRecordIsRefused(work.sizes, self_.config));
   }
+  // BROKER-8: a consumer would commit the message of which this is the retry copy.
+  if (code == ResponseCode::kFlushDiskTimeout &&
+      (wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic))) {
+    return work.Fail(ResponseCode::kSystemError, "the message is not flushed, and may be lost");
+  }
   const size_t count = std::max<size_t>(result->batch_offsets.size(), 1);
   stats_.traffic.Stored(topic, work.type,
                         {.messages = count, .bytes = static_cast<uint64_t>(result->size_bytes)});

@@ -568,6 +568,18 @@ SIM_TEST(Send, AnswersATimeoutWhenTheSyncTakesTooLong) {
   EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.offset = 1}))), ElementsAre("slow"));
 }
 
+// BROKER-8.
+SIM_TEST(Send, FailsAConsumersRetryCopyThatIsNotSyncedInTime) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(
+      broker.StartAndWait(ctx, {{"flushDiskType", "SYNC_FLUSH"}, {"syncFlushTimeout", "500"}}));
+  EXPECT_EQ(Send(client, broker, {.topic = "%RETRY%G"}), 0);
+  ctx.SleepFor(seconds(1)).value();
+  broker.disk().SetThrottle(0, 2000);  // A sync of a page takes two seconds.
+  EXPECT_EQ(client.CodeOf(broker, SendRequest({.topic = "%RETRY%G"})), ResponseCode::kSystemError);
+}
+
 // STORE-11: a single message says so itself, a batch in its header.
 SIM_TEST(Send, DoesNotWaitForTheSyncIfItIsToldNotTo) {
   TestBroker broker(sim);
