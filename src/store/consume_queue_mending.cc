@@ -118,7 +118,9 @@ void ConsumeQueueStore::FindFrontAgain(Context& ctx, const QueueRef& queue) {
 Result<void> ConsumeQueueStore::Rewrite(Context& ctx, const Stretch& stretch,
                                         std::span<const ConsumeQueueUnit> units) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  ++rewrite_version_;
   RMQ_TRY(WriteStretch(ctx, stretch, units));
+  ++rewrite_version_;
   const QueueRef& queue = stretch.queue;
   if (queue->removed) return {};
   if (stretch.size > int64_t{kUnitSize}) {

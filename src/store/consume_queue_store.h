@@ -203,6 +203,8 @@ class ConsumeQueueStore {
   // nothing, and NextFailingStretch finds it again. Durable after the next Sync.
   Result<void> Rewrite(Context& ctx, const Stretch& stretch,
                        std::span<const ConsumeQueueUnit> units);
+  // Grows before and after each Rewrite. A bisection during which it has grown may be misled.
+  uint64_t rewrite_version() const { return rewrite_version_; }
   // Whether `at` is a hole or lies outside of `queue`.
   Result<bool> LacksUnit(Context& ctx, const QueueRef& queue, QueueOffset at);
   // Rewrite for such a unit. What lies between it and the queue becomes holes, `most_holes` at
@@ -337,6 +339,7 @@ class ConsumeQueueStore {
   bool after_crash_ = false;
   bool sync_failed_ = false;
   bool found_damage_ = false;
+  uint64_t rewrite_version_ = 0;
 };
 
 }  // namespace rmq::store

@@ -220,9 +220,14 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
 Result<QueueOffset> MessageReader::CheckedSearch(Context& ctx,
                                                  const ConsumeQueueStore::QueueRef& queue,
                                                  const MessageStore::QueueSearch& search) {
-  for (;;) {
+  // A rewrite by another reader causes one repetition: a disk may fail rewrites without end.
+  for (bool was_overtaken = false;;) {
+    const uint64_t version = state_.queues->rewrite_version();
     RMQ_TRY(const QueueOffset found, search());
-    if (!CorrectUnitsAround(ctx, queue, found)) return found;
+    if (CorrectUnitsAround(ctx, queue, found)) continue;
+    if (state_.queues->rewrite_version() == version || std::exchange(was_overtaken, true)) {
+      return found;
+    }
   }
 }
 

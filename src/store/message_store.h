@@ -294,7 +294,7 @@ class MessageStore {
   virtual Result<ConsumeQueueUnit> UnitAt(Context& ctx, std::string_view topic, int32_t queue_id,
                                           QueueOffset offset) = 0;
   // Runs `search`, a bisection of the queue's units, and reads the two messages around its result.
-  // Repeats both if that has corrected a unit (STORE-78). Fails only if `search` does.
+  // Repeats both if a unit was corrected meanwhile (STORE-78). Fails only if `search` does.
   using QueueSearch = std::function<Result<QueueOffset>()>;
   virtual Result<QueueOffset> CheckedSearch(Context& ctx, std::string_view topic, int32_t queue_id,
                                             const QueueSearch& search) = 0;

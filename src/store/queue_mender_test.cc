@@ -226,6 +226,20 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheOffsetForATime) {
   }
 }
 
+// STORE-78.
+SIM_TEST(QueueMender, ASearchIsRepeatedIfAnotherReaderHasCorrectedItsUnit) {
+  RottingStore rotting(ctx, sim);
+  const auto store = rotting.Open(ctx);
+  rotting.PointUnitTo(5, 100);
+  const auto search = [&]() -> Result<QueueOffset> {
+    const bool is_misled = store->UnitAt(ctx, "T", 0, QueueOffset{5}).value().offset.value == 100;
+    store->Get(ctx, {.topic = "T", .from = QueueOffset{5}, .max_count = 1}).value();
+    return QueueOffset{is_misled ? 6 : 2};
+  };
+  EXPECT_EQ(store->CheckedSearch(ctx, "T", 0, search).value().value, 2);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 void ExpireLogBefore(Context& ctx, MessageStore& store, CommitLogOffset begin) {
   store.KeepWhatIsNeeded([begin] { return begin; });
   store.SetRetention({.reserved = hours(0), .interval = seconds(1)});

@@ -161,14 +161,15 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
 Result<std::vector<ConsumeQueueStore::Front>> Retention::CheckedFronts(Context& ctx,
                                                                        CommitLogOffset log_begin) {
   RMQ_TRY(auto fronts, state_.queues->FindFronts(ctx, log_begin));
+  const uint64_t version = state_.queues->rewrite_version();
   // The search for one unit may read the whole log, while checkpoints wait and the disk fills.
   const Tick deadline =
       ctx.Now() + (state_.disk.above_forced() ? kFrontCheckTimeoutOnFullDisk : kFrontCheckTimeout);
   const auto check = [&](Context& own, ConsumeQueueStore::Front& front) -> Result<void> {
     if (own.Now() >= deadline) return {};
-    bool is_repeated = false;  // FindFronts was the first search.
+    bool is_stale = state_.queues->rewrite_version() != version;  // what FindFronts has found
     const auto search = [&]() -> Result<QueueOffset> {
-      if (std::exchange(is_repeated, true)) {
+      if (std::exchange(is_stale, true)) {
         RMQ_TRY(front, state_.queues->FindFront(own, front.queue, log_begin));
       }
       return front.min;
