@@ -28,6 +28,9 @@ Result<void> KvConfig::Load(Context& ctx, runtime::Log& log) {
 
 Result<void> KvConfig::Put(Context& ctx, std::string_view name_space, std::string_view key,
                            std::string_view value) {
+  if (name_space == "@type" || key == "@type") {
+    return Fail(ErrorCode::kInvalidArgument, "the name @type is reserved");  // JSON-8
+  }
   RMQ_TRY(const runtime::Mutex::Guard guard, changing_.Lock(ctx));
   KVConfigSerializeWrapper next = stored_;
   next.config_table[std::string(name_space)][std::string(key)] = value;

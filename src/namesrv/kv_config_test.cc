@@ -75,6 +75,15 @@ SIM_TEST(KvConfig, ATextThatCouldNotBeStoredIsNotThere) {
   EXPECT_GE(failures, 5);  // Open, write, sync, rename, sync.
 }
 
+// JSON-8.
+SIM_TEST(KvConfig, RefusesANameThatWouldMakeItsFileUnreadable) {
+  KvConfig kv(sim.files(), kPath);
+  kv.Put(ctx, "ns", "k", "old").value();
+  ASSERT_FALSE(kv.Put(ctx, "ns", "@type", "v").has_value());
+  ASSERT_FALSE(kv.Put(ctx, "@type", "k", "v").has_value());
+  EXPECT_EQ(Reloaded(ctx, sim), "old");
+}
+
 SIM_TEST(KvConfig, ChangesQueueUp) {
   KvConfig kv(sim.files(), kPath);
   runtime::TaskGroup group(ctx);

@@ -106,6 +106,7 @@ Result<UserRecord> UserAdmin::EditedUser(const Account* old, const wire::UserInf
     return Rejected(
         fmt::format("a username has at most {} bytes, and no blanks", kLongestUserText));
   }
+  if (wanted.username == "@type") return Rejected("the name @type is reserved");  // JSON-8
   if ((old == nullptr && wanted.password.empty()) || wanted.password.size() > kLongestUserText) {
     return Rejected(fmt::format("a password has 1 to {} bytes", kLongestUserText));
   }

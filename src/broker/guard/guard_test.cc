@@ -103,6 +103,13 @@ SIM_TEST(Guard, AnUnknownUserAndAWrongSecretGetOneAnswer) {
   EXPECT_EQ(b.CodeOf({"root", ""}, SendRequest({})), kRefused);
 }
 
+// JSON-8.
+SIM_TEST(Guard, RefusesAUsernameThatWouldMakeTheTableUnreadable) {
+  ClosedBroker b(ctx, sim);
+  EXPECT_THAT(b.Ask(kRoot, UserRequest(RequestCode::kAuthCreateUser, {"@type", "secret"})).remark,
+              HasSubstr("@type is reserved"));
+}
+
 // ACCESS-6.
 SIM_TEST(Guard, AProducerAndAConsumerNeedTheirTopicAndGroupAlone) {
   ClosedBroker b(ctx, sim, {{"traceTopicEnable", "true"}});
