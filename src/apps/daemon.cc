@@ -83,8 +83,11 @@ class DaemonRun {
     if (!traits_.reads_config_file) ConfigureLog(settings_);
     RMQ_LOG(log_, kInfo, name_, "version {}", kVersion);
     WarnOfArguments(name_, flags_, log_);
-    // CONFIG-1. A script's unset variable must not start a server with the defaults.
-    RMQ_TRY(RefuseEmptyFlags(flags_, {"configFile", "brokerConfigPath", "proxyConfigPath"}));
+    // CONFIG-1. A script's unset variable must not start a server with the defaults unnoticed.
+    RMQ_TRY(RefuseEmptyFlags(flags_, {"brokerConfigPath", "proxyConfigPath"}));
+    if (flags_.Has("configFile") && flags_.Get("configFile").empty()) {
+      RMQ_LOG(log_, kWarn, name_, "--configFile is empty, so no file is read");
+    }
     RMQ_TRY(launch.variables, ReadJavaOptions(traits_.runs_broker));
     launch.configure_log = [this](const runtime::LogSettings& wanted) { ConfigureLog(wanted); };
     launch.read_process_usage = ReadProcessUsage;

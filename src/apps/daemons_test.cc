@@ -145,8 +145,9 @@ TEST_F(Daemons, StandaloneServesThoughItsBrokerRefusesTheDemonstration) {
 }
 
 // CONFIG-1.
-TEST_F(Daemons, RefuseAnEmptyPathForTheirFile) {
-  for (const std::string line : {"mqbroker -p -c ''", "mqbroker -p -pc ''", "mqproxy -bc ''"}) {
+TEST_F(Daemons, ReportAnEmptyPathForTheirFile) {
+  EXPECT_THAT(OutputOf("mqbroker -p -c ''"), ContainsRegex("^exit 0: .*--configFile is empty"));
+  for (const std::string line : {"mqbroker -p -pc ''", "mqproxy -bc ''"}) {
     EXPECT_THAT(OutputOf(line), ContainsRegex("^exit 2: .*: --[a-zA-Z]+ is empty")) << line;
   }
 }
