@@ -96,8 +96,8 @@ IpAddress StoreAddress(Context& ctx, runtime::Runtime& runtime, const std::strin
   if (broker_ip.empty()) {
     if (IsLoopback(own)) {
       RMQ_LOG(runtime.log(), kWarn, "broker",
-              "clients on other machines do not find this broker: this machine has no address but "
-              "{}. Start it once the network is up, or set brokerIP1",
+              "clients on other machines do not find this broker: this machine has no IPv4 address "
+              "but {}. Start it once the network is up, or set brokerIP1",
               own.ToString());
     }
     return own;
