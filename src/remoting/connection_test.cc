@@ -147,6 +147,23 @@ SIM_TEST(Connection, WritesTheFirstRequestsOfABurstBeforeItsEnd) {
   connection->Close();
 }
 
+// CONN-23. Over the low limit the requests wait unread until the peer has gone.
+SIM_TEST(Connection, ServesRequestsThatHaveArrivedBeforeAWriteFails) {
+  RawEnd end(ctx, sim, {.max_outbound_bytes = 1000});
+  WriteFully(ctx, *end.stream, AsBytes(FrameOf(EchoRequest(std::string(10'000'000, 'x')), 1)))
+      .value();
+  ctx.SleepFor(seconds(1)).value();
+  const std::string last = FrameOf(EchoRequest("a"), 2) + FrameOf(EchoRequest("b"), 3);
+  WriteFully(ctx, *end.stream, AsBytes(last)).value();
+  ctx.SleepFor(seconds(1)).value();
+  ASSERT_EQ(end.handler.requests, 1);
+
+  end.stream->Abort();
+  ctx.SleepFor(seconds(1)).value();
+  EXPECT_EQ(end.handler.requests, 3);
+  EXPECT_EQ(end.handler.closed, 1);
+}
+
 SIM_TEST(Connection, LargeBodiesArriveUnchanged) {
   Ends ends(ctx, sim);
   std::string body(10'000'000, '\0');

@@ -45,7 +45,15 @@ std::shared_ptr<StreamLine> StreamLine::Start(runtime::Executor& executor, State
 
 // The stream forgets its callbacks when it is destroyed, so they need no share of the line.
 void StreamLine::ArmRead() {
+  if (write_error_.has_value()) return ScheduleRead();
   state_.stream->WhenReadable([this] { Read(); });
+}
+
+// Through the run queue: the caller may be on a fiber's stack.
+void StreamLine::ScheduleRead() {
+  executor_.Defer([line = weak_from_this()] {
+    if (const auto keep = line.lock()) keep->Read();
+  });
 }
 
 void StreamLine::Read() {
@@ -65,7 +73,11 @@ bool StreamLine::ReadOnce() {
   const std::span<std::byte> into = room.empty() ? std::span<std::byte>(scratch) : room;
   const Result<size_t> read = state_.stream->TryRead(into);
   if (!read.has_value()) {
-    if (!WouldBlock(read.error())) owner_.Ended(read.error());
+    if (!WouldBlock(read.error())) {
+      owner_.Ended(read.error());
+    } else if (write_error_.has_value()) {
+      owner_.Ended(*write_error_);
+    }
     return false;
   }
   if (*read == 0) {
@@ -103,11 +115,7 @@ void StreamLine::Deliver(Bytes frame) {
 }
 
 void StreamLine::SetPaused(bool paused) {
-  if (!std::exchange(paused_, paused) || paused) return;
-  // Through the run queue: the caller may be on a fiber's stack.
-  executor_.Defer([line = weak_from_this()] {
-    if (const auto keep = line.lock()) keep->Read();
-  });
+  if (std::exchange(paused_, paused) && !paused) ScheduleRead();
 }
 
 // --- writing ---
@@ -129,19 +137,29 @@ void StreamLine::Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body
 
 // CONN-22. The owner is not called: it is in the middle of a Send.
 void StreamLine::WriteAhead() {
-  if (closed_ || write_blocked_) return;
-  const Result<size_t> written = WriteOnce();
-  if (!written.has_value() && !WouldBlock(written.error())) write_error_ = written.error();
+  if (!closed_ && !write_blocked_) WriteOnce();
 }
 
-Result<size_t> StreamLine::WriteOnce() {
-  if (write_error_.has_value()) return Fail(*write_error_);
-  std::array<Slice, kSlicesPerWrite> slices;
-  const size_t count = state_.outbound.Gather(slices);
-  RMQ_TRY(const size_t written, state_.stream->TryWrite(std::span(slices).first(count)));
-  state_.outbound.Drop(written);
-  last_activity_ = executor_.Now();
-  return written;
+// Returns how many bytes have left the queue: 0 if the stream has no room. After a failed write
+// all are dropped, and the line ends when it has read what has arrived (CONN-23).
+size_t StreamLine::WriteOnce() {
+  OutboundQueue& outbound = state_.outbound;
+  if (!write_error_.has_value()) {
+    std::array<Slice, kSlicesPerWrite> slices;
+    const size_t count = outbound.Gather(slices);
+    const Result<size_t> written = state_.stream->TryWrite(std::span(slices).first(count));
+    if (written.has_value()) {
+      outbound.Drop(*written);
+      last_activity_ = executor_.Now();
+      return *written;
+    }
+    if (WouldBlock(written.error())) return 0;
+    write_error_ = written.error();
+    ScheduleRead();
+  }
+  const size_t dropped = outbound.bytes();
+  outbound.Clear();
+  return dropped;
 }
 
 // CONN-7: everything that is ready runs before the flush, so that its answers leave in one write.
@@ -160,14 +178,13 @@ void StreamLine::Flush() {
   OutboundQueue& outbound = state_.outbound;
   size_t budget = kWrittenPerTurn;
   while (!outbound.empty()) {
-    const Result<size_t> written = WriteOnce();
-    if (!written.has_value() && !WouldBlock(written.error())) return owner_.Ended(written.error());
-    if (!written.has_value()) {
+    const size_t written = WriteOnce();
+    if (written == 0) {
       RMQ_REACHED("remoting: the peer reads more slowly than we write");
       ArmWrite();
       break;
     }
-    budget -= std::min(budget, *written);
+    budget -= std::min(budget, written);
     if (budget == 0 && !outbound.empty()) {
       RMQ_REACHED("remoting: a long write is interrupted for others");
       ArmWrite();

@@ -36,7 +36,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   size_t inbound_bytes() const override { return state_.reader.block_size(); }
   Tick last_received() const override { return last_received_; }
 
-  bool may_leave() const { return reads() && !ending_ && unread_.empty(); }
+  bool may_leave() const { return reads() && !ending_ && unread_.empty() && !write_error_; }
   bool encrypted() const { return state_.stream->encrypted(); }
   // Ends this line and returns its state, with a stream that has left its executor.
   // REQUIRES: may_leave(), and the owner is not being called.
@@ -47,6 +47,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
 
   bool reads() const { return !closed_ && !paused_; }
   void ArmRead();
+  void ScheduleRead();
   void Read();
   bool ReadOnce();
   void Take(Slice received);
@@ -54,7 +55,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
 
   void ScheduleFlush();
   void WriteAhead();
-  Result<size_t> WriteOnce();
+  size_t WriteOnce();
   void Flush();
   void ArmWrite();
   void ArmIdle();
@@ -65,7 +66,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   State state_;
   Bytes unread_;  // received while reading was paused
   size_t unflushed_requests_ = 0;
-  std::optional<Error> write_error_;  // of WriteAhead, for the next Flush
+  std::optional<Error> write_error_;
   bool paused_ = false;
   bool ending_ = false;
   bool closed_ = false;

@@ -325,5 +325,23 @@ SIM_TEST(TlsNetwork, AnHttpsUrlIsNeverPlainAndAlwaysChecked) {
       ErrorCode::kInvalidArgument);
 }
 
+// CONN-23.
+SIM_TEST(TlsStream, ReadsWhatHasArrivedBeforeAWriteFails) {
+  std::optional<EchoPort> port(std::in_place, ctx, sim, std::vector<std::string>{});
+  const auto stream = port->Dial(kTrusting).value();
+  WriteFully(ctx, *stream, AsBytes("hello")).value();
+  ctx.SleepFor(seconds(1)).value();
+  port.reset();
+  ctx.SleepFor(seconds(1)).value();
+
+  WriteFully(ctx, *stream, AsBytes("taken and lost")).value();
+  EXPECT_FALSE(WriteFully(ctx, *stream, AsBytes("refused")).has_value());
+  std::string echo(5, '\0');
+  const auto into = std::as_writable_bytes(std::span(echo));
+  EXPECT_TRUE(ReadFully(ctx, *stream, into).has_value());
+  EXPECT_EQ(echo, "hello");
+  EXPECT_EQ(ReadSome(ctx, *stream, into).error().code(), ErrorCode::kConnectionReset);
+}
+
 }  // namespace
 }  // namespace rmq::tls

@@ -83,6 +83,7 @@ class TlsStream final : public Stream {
   std::string received_;   // read from inner_ for a handshake, and not yet given to OpenSSL
   std::string unwritten_;  // records that inner_ has not taken yet
   std::optional<Error> failure_;
+  std::optional<Error> write_failure_;  // of inner_. Records that have arrived can still be read.
   bool established_ = false;
   bool drained_ = false;   // The last read of inner_ was short: another would find nothing.
   bool has_more_ = false;  // OpenSSL may hold bytes of which inner_ will not tell.
@@ -241,6 +242,7 @@ Result<size_t> TlsStream::TryRead(std::span<std::byte> into) {
 
 Result<size_t> TlsStream::TryWrite(std::span<const Slice> from) {
   if (failure_.has_value()) return Fail(*failure_);
+  if (write_failure_.has_value()) return Fail(*write_failure_);
   if (closes_ || (ended_ && !established())) return Fail(ErrorCode::kClosed);
   if (!unwritten_.empty() || !established()) return Fail(ErrorCode::kWouldBlock);
   // Each call of OpenSSL makes a record, so small slices are joined first.
@@ -266,7 +268,7 @@ void TlsStream::Flush() {
     const Slice rest = AsBytes(unwritten_).subspan(done);
     const Result<size_t> written = inner_->TryWrite({&rest, 1});
     if (!written.has_value() && written.error().code() == ErrorCode::kWouldBlock) break;
-    if (!written.has_value() && !failure_.has_value()) failure_ = written.error();
+    if (!written.has_value()) write_failure_ = written.error();
     done += written.value_or(rest.size());
   }
   unwritten_.erase(0, done);
@@ -283,7 +285,8 @@ void TlsStream::Flush() {
 
 void TlsStream::ArmWrite() {
   const auto may_write = [this] {
-    return closes_ || failure_.has_value() || (unwritten_.empty() && (established() || ended_));
+    return closes_ || failure_.has_value() || write_failure_.has_value() ||
+           (unwritten_.empty() && (established() || ended_));
   };
   if (unwritten_.empty() && !(writable_ && may_write())) return inner_->WhenWritable(nullptr);
   inner_->WhenWritable([this, may_write] {
