@@ -122,7 +122,25 @@ func (p *pair) receive(c *cluster, keys map[string]bool) (string, error) {
 	return fmt.Sprintf("%d and %d messages", first, second), nil
 }
 
-// stop shuts the members down, which hand in their offsets; nothing may have come twice by then.
+// commit has the members send their offsets until the broker holds `count` in all. Shutdown does not
+// promise that: it waits for no answer, and a member that gives up one queue because its twin has
+// left forgets the offsets of the others.
+func (p *pair) commit(c *cluster, topic, group string, count int) (string, error) {
+	type persister interface{ PersistConsumerOffset() error }
+	var committed int
+	var err error
+	return fmt.Sprintf("%d messages", count), eventually(c.deadline, func() bool {
+		for _, member := range p.members {
+			if err = member.(persister).PersistConsumerOffset(); err != nil {
+				return false
+			}
+		}
+		committed, err = c.committed(topic, group)
+		return err == nil && committed == count
+	}, func() string { return fmt.Sprintf("%d of %d are committed (%v)", committed, count, err) })
+}
+
+// stop shuts the members down; nothing may have come twice by then.
 func (p *pair) stop(keys map[string]bool) (string, error) {
 	for _, member := range p.members {
 		if err := member.Shutdown(); err != nil {

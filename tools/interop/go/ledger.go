@@ -61,18 +61,15 @@ func (l *ledger) expectExactly(keys map[string]bool, deadline time.Duration) err
 	if err != nil {
 		return err
 	}
-	if missing := l.missing(keys); len(missing) > 0 {
-		return fmt.Errorf("missing %v", missing)
-	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
 	for k, times := range l.times {
+		if !keys[k] {
+			return fmt.Errorf("%s was received and not expected", k)
+		}
 		if times > 1 {
 			return fmt.Errorf("%s was received %d times", k, times)
 		}
-	}
-	if l.total != len(keys) {
-		return fmt.Errorf("%d messages received instead of %d", l.total, len(keys))
 	}
 	if l.defect != "" {
 		return fmt.Errorf("%s", l.defect)

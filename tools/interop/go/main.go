@@ -84,6 +84,9 @@ func runAll(c *cluster, r *report) {
 	r.run("produce_oneway", p.oneWay)
 	r.run("produce_batch", p.batch)
 	r.run("consume_clustering", func() (string, error) { return members.receive(c, p.keys) })
+	r.run("consume_clustering_commits", func() (string, error) {
+		return members.commit(c, all, "cluster", len(p.keys))
+	})
 	r.run("consume_clustering_stops", func() (string, error) { return members.stop(p.keys) })
 	r.run("consume_resumed", func() (string, error) { return resume(c, p, "cluster") })
 	r.run("consume_broadcasting", func() (string, error) { return broadcast(c, all, p.keys) })

@@ -29,6 +29,8 @@ final class Member implements AutoCloseable {
     cluster.configure(consumer, group + number);
     consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
     consumer.setConsumeMessageBatchMaxSize(32);
+    // Else shutdown may commit before the offset of a listener that has just returned is noted.
+    consumer.setAwaitTerminationMillisWhenShutdown(10_000);
     consumer.subscribe(topic, tags);
   }
 
