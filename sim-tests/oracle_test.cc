@@ -814,6 +814,20 @@ TEST(OrderBook, ExcusesALossByAPowerCutButNoMessageWithoutACommit) {
             "I10: 'o' of b is visible and was not committed");
 }
 
+// ORACLE-36.
+TEST(OrderBook, ExcusesARepeatedSendOfAProxyButNoSecondCopyOfOneSend) {
+  Oracle oracle;
+  OrderBook book(oracle);
+  book.Add("repeated", {.broker = "b",
+                        .through_proxy = true,
+                        .origins = {CommitLogOffset{100}, CommitLogOffset{200}}});
+  book.Add("copied", {.broker = "b", .through_proxy = true, .origins = {CommitLogOffset{300}}});
+  const std::vector<WallTime> twice{{1}, {2}};
+  book.Check({{"repeated", twice}, {"copied", twice}});
+  ASSERT_EQ(oracle.violations().size(), 1U);
+  EXPECT_EQ(oracle.violations()[0].text, "'copied' of b came 2 times");
+}
+
 TEST(OrderBook, ExcusesNoOrderAndNoRecallWhoseRecordAPowerCutHasKept) {
   Oracle oracle;
   OrderBook book(oracle);

@@ -47,6 +47,7 @@ MessagePtr MakeMessage(const wire::StoredMessage& stored, const Bytes& records,
       wire::OffsetMessageId{stored.store_host, stored.physical_offset}.ToString();
   message->queue_offset = stored.queue_offset;
   message->commit_log_offset = stored.physical_offset;
+  message->prepared_transaction_offset = stored.prepared_transaction_offset;
   message->flag = stored.flag;
   message->sys_flag = stored.sys_flag;
   message->reconsume_times = stored.reconsume_times;

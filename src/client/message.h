@@ -52,6 +52,7 @@ struct MessageExt {
   QueueOffset min_offset;
   QueueOffset max_offset;
   CommitLogOffset commit_log_offset;
+  CommitLogOffset prepared_transaction_offset;  // of the half or timed message that this one copies
   int32_t flag = 0;
   int32_t sys_flag = 0;
   int32_t reconsume_times = 0;

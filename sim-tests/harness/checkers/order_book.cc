@@ -7,10 +7,11 @@
 namespace rmq::simtest {
 namespace {
 
-// PROXY-10. A proxy repeats a send after a pause, or on another connection.
-bool MayBeRepeated(const OrderBook::Order& order) {
+// PROXY-10. A proxy repeats a send after a pause, or on another connection. Each stored send has
+// one visible copy at most.
+bool MayBeRepeated(const OrderBook::Order& order, size_t copies) {
   constexpr milliseconds kPauseOfAProxy{40};
-  return order.through_proxy &&
+  return order.through_proxy && copies <= order.origins.size() &&
          (order.acked >= order.sent + kPauseOfAProxy || order.born_hosts.size() > 1);
 }
 
@@ -69,7 +70,7 @@ void OrderBook::Check(const Shown& shown) {
     const Order& order = orders_.at(id);
     if (order.fate == Fate::kRolledBack) Report(id, "is visible and was not committed");
     if (oracle_.IsDamaged(id)) continue;
-    if (times.size() > 1 && !MayBeRepeated(order)) {
+    if (times.size() > 1 && !MayBeRepeated(order, times.size())) {
       Report(id, fmt::format("came {} times", times.size()));
     }
     if (order.fate == Fate::kRecalled && !RecallIsExcused(order)) {

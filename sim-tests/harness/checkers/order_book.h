@@ -41,7 +41,8 @@ class OrderBook {
     bool may_be_due_at_recall = false;  // by a wrong clock
     bool through_proxy = false;
     Tick acked = kNever;
-    std::set<std::string> born_hosts;  // of its visible copies
+    std::set<std::string> born_hosts;   // of its visible copies
+    std::set<CommitLogOffset> origins;  // the waiting records from which those were made
   };
   // The store times of each order's copies in the queues that consumers read.
   using Shown = std::map<MessageId, std::vector<WallTime>>;

@@ -1,6 +1,8 @@
 // A SaleChannel sends the Shop's timed messages and transactions, and answers transaction checks:
 // over remoting, or over gRPC through proxies. Both are one producer group, so each answers for
 // the other's transactions.
+//
+// Called from fibers of the Shop's program. After an error the message may be stored all the same.
 #pragma once
 
 #include <memory>

@@ -278,6 +278,7 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
       const MessageId id = IdOf(message->body);
       shown[id].push_back(message->store_time);
       book_.at(id).born_hosts.insert(message->born_host.ToString());
+      book_.at(id).origins.insert(message->prepared_transaction_offset);
     }
   }
   return shown;
