@@ -68,7 +68,7 @@ Json MessageJson(const client::MessageExt& message, size_t most_body_bytes) {
 std::string OriginOf(const client::MessageExt& message) {
   const wire::Properties& properties = message.properties;
   std::string_view topic = DestinationOf(message);
-  if (!wire::IsRetryTopic(topic) && !wire::IsDlqTopic(topic)) return std::string(topic);
+  if (!wire::IsRetryOrDlqTopic(topic)) return std::string(topic);
   topic = properties.Find(wire::kPropertyDlqOriginTopic).value_or(topic);
   return std::string(properties.Find(wire::kPropertyRetryTopic).value_or(topic));
 }

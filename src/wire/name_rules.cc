@@ -67,7 +67,7 @@ bool IsBlank(std::string_view text) {
 
 Result<void> ValidateTopic(std::string_view topic) {
   RMQ_TRY(ValidateName("topic", topic));
-  if (IsRetryTopic(topic) || IsDlqTopic(topic)) {
+  if (IsRetryOrDlqTopic(topic)) {
     if (topic.size() <= kMaxRetryOrDlqTopicLength) return {};
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("The specified topic is DLQ or Retry topic: {}, and it's longer than "

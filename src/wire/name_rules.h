@@ -67,6 +67,9 @@ inline bool IsRetryTopic(std::string_view topic) {
 inline bool IsDlqTopic(std::string_view topic) {
   return topic.starts_with(kDlqTopicPrefix);
 }
+inline bool IsRetryOrDlqTopic(std::string_view topic) {
+  return IsRetryTopic(topic) || IsDlqTopic(topic);
+}
 inline bool IsLmq(std::string_view queue) {
   return queue.starts_with(kLmqPrefix);
 }

@@ -63,7 +63,7 @@ Result<ExportedMetadata> FetchUserMetadata(Context& ctx, Session& s, const std::
           wire::MakeRequest(wire::RequestCode::kGetSystemTopicListFromBroker), "system topics"));
   std::erase_if(topics.topic_config_table, [&](const auto& topic) {
     return system.topic_list.contains(topic.first) || wire::IsSystemTopic(topic.first) ||
-           (!s.args.Has("s") && IsTopicOfGroup(topic.first));
+           (!s.args.Has("s") && wire::IsRetryOrDlqTopic(topic.first));
   });
   std::erase_if(groups.subscription_group_table, [](const auto& group) {
     return wire::IsSystemGroup(group.first) ||

@@ -5,7 +5,6 @@
 #include "client/admin_call.h"
 #include "client/answer_error.h"
 #include "wire/config_description.h"
-#include "wire/name_rules.h"
 #include "wire/namesrv_headers.h"
 #include "wire/properties_text.h"
 
@@ -180,10 +179,6 @@ RunningInfos FetchRunningInfos(Context& ctx, Session& session, const Members& me
     }
   }
   return infos;
-}
-
-bool IsTopicOfGroup(const std::string& topic) {
-  return wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic);
 }
 
 Result<std::map<std::string, std::set<std::string>>> FetchReaders(

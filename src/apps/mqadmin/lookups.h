@@ -42,8 +42,6 @@ using RunningInfos = std::map<std::string, wire::ConsumerRunningInfo>;
 RunningInfos FetchRunningInfos(Context& ctx, Session& session, const Members& members,
                                const std::string& group, bool with_stacks);
 
-// Of retries or of dead letters.
-bool IsTopicOfGroup(const std::string& topic);
 // The groups that read each of those among `topics` that a broker has.
 Result<std::map<std::string, std::set<std::string>>> FetchReaders(
     Context& ctx, client::ClientInstance& client, const std::string& broker,

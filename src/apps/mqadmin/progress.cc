@@ -239,7 +239,7 @@ Result<void> StatsAll(Context& ctx, Session& s) {
   std::set<std::string> topics = {s.args.Text("t")};
   if (!s.args.Has("t")) {
     RMQ_TRY(topics, client::FetchTopicList(ctx, s.client()));
-    std::erase_if(topics, IsTopicOfGroup);
+    std::erase_if(topics, wire::IsRetryOrDlqTopic);
   }
   RMQ_TRY(const Brokers brokers, s.args.Has("t") ? s.OfTopic(ctx, s.args.Text("t"))
                                                  : s.OfCluster(ctx, "", Roles::kOneOfEachName));

@@ -220,7 +220,7 @@ Result<void> ListTopicsWithGroups(Context& ctx, Session& s, const std::set<std::
 Result<void> ListTopics(Context& ctx, Session& s) {
   RMQ_TRY(std::set<std::string> topics, client::FetchTopicList(ctx, s.client()));
   if (s.args.Has("c")) {
-    std::erase_if(topics, IsTopicOfGroup);
+    std::erase_if(topics, wire::IsRetryOrDlqTopic);
     return ListTopicsWithGroups(ctx, s, topics);
   }
   for (const std::string& topic : topics) {

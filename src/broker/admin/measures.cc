@@ -28,7 +28,7 @@ void CountMembers(const Members& members, const std::string& more,
 
 // METRICS-6: a message that comes again, or is given up, has been counted before.
 bool HasTraffic(const Topics& topics, std::string_view topic) {
-  return !wire::IsRetryTopic(topic) && !wire::IsDlqTopic(topic) && topics.Find(topic) != nullptr;
+  return !wire::IsRetryOrDlqTopic(topic) && topics.Find(topic) != nullptr;
 }
 
 }  // namespace

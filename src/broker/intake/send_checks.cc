@@ -168,7 +168,7 @@ MessageIntake::Verdict MessageIntake::CheckBatchRecord(std::string_view topic,
 MessageIntake::Verdict MessageIntake::CheckProperties(std::string_view topic,
                                                       std::string_view properties,
                                                       bool in_batch) const {
-  if (wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic)) return std::nullopt;
+  if (wire::IsRetryOrDlqTopic(topic)) return std::nullopt;
   for (const auto [name, value] : wire::PropertiesView(properties)) {
     if (name == wire::kPropertyLiteTopic) return Illegal("this broker has no lite topics");
     if (!in_batch) continue;

@@ -50,10 +50,6 @@ void WaitForTimer(store::MessageToStore& message, WallTime until) {
   message.properties = properties.ToString();
 }
 
-bool IsRetryOrDeadLetter(std::string_view topic) {
-  return wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic);
-}
-
 // Clients name a message by its uniq id, by its place, or not at all.
 bool MayBeNamed(const wire::StoredMessage& message, std::string_view id) {
   const auto place = wire::OffsetMessageId::Parse(id);
@@ -77,7 +73,7 @@ store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& or
                                                    int32_t delay_level) {
   wire::Properties properties = wire::Properties::Parse(original.properties);
   // BROKER-108: a message that was sent on may still have these from its retries in another topic.
-  if (!IsRetryOrDeadLetter(original.topic)) {
+  if (!wire::IsRetryOrDlqTopic(original.topic)) {
     properties.Remove(wire::kPropertyRetryTopic);
     properties.Remove(wire::kPropertyOriginMessageId);
   }
@@ -197,7 +193,7 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
   if (store::IsWritten(put->status) && put->status != store::PutStatus::kFlushDiskTimeout) {
     const wire::PropertiesView properties(original->properties);
     const std::string_view first_topic =
-        IsRetryOrDeadLetter(original->topic)
+        wire::IsRetryOrDlqTopic(original->topic)
             ? properties.Find(wire::kPropertyRetryTopic).value_or(original->topic)
             : original->topic;
     stats_.traffic.SentBack(header.group, first_topic);

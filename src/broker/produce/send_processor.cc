@@ -121,7 +121,7 @@ void SendProcessor::Take(Request& request) {
   if (auto refusal = intake_.CheckLoad()) return work->Fail(*std::move(refusal));
   const wire::TopicConfig* topic = CheckedTopic(*header, *work);
   if (topic == nullptr) return;
-  if (wire::IsRetryTopic(header->topic) || wire::IsDlqTopic(header->topic)) {
+  if (wire::IsRetryOrDlqTopic(header->topic)) {
     DropWhatRetriesDoNotHave(*header);
     sent = SentProperties(header->properties);
   }
@@ -338,8 +338,7 @@ void SendProcessor::Finish(Work& work, Result<store::PutResult>&& result) {
     return work.Fail(code, WhyRecordIsRefused(work.sizes, self_.config));
   }
   // BROKER-8: a consumer would commit the message of which this is the retry copy.
-  if (code == ResponseCode::kFlushDiskTimeout &&
-      (wire::IsRetryTopic(topic) || wire::IsDlqTopic(topic))) {
+  if (code == ResponseCode::kFlushDiskTimeout && wire::IsRetryOrDlqTopic(topic)) {
     return work.Fail(ResponseCode::kSystemError, "the message is not flushed, and may be lost");
   }
   const size_t count = std::max<size_t>(result->batch_offsets.size(), 1);
