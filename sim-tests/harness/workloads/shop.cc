@@ -278,7 +278,10 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
       const MessageId id = IdOf(message->body);
       shown[id].push_back(message->store_time);
       book_.at(id).born_hosts.insert(message->born_host.ToString());
-      book_.at(id).origins.insert(message->prepared_transaction_offset);
+      // A timer that is due when it arrives is stored in its queue at once.
+      const bool has_waited = message->prepared_transaction_offset != CommitLogOffset{};
+      book_.at(id).origins.insert(has_waited ? message->prepared_transaction_offset
+                                             : message->commit_log_offset);
     }
   }
   return shown;
