@@ -322,6 +322,57 @@ SIM_TEST(MasterSlave, AnEmptyMasterWaitsForTheNamedSlaveThoughAnotherAnswers) {
   EXPECT_EQ(trio.Read(0), acked);
 }
 
+// The master loses its disk, and has recovered a part of 100 messages when member 1 dies. Member 1
+// has `more` messages behind those. Member 2 has the 100 alone, and starts then. Returns all.
+std::vector<std::string> InterruptARecovery(ReplicaScenario& trio, int more) {
+  trio.Begin();
+  auto acked = trio.SendMany(0, "m", 100);
+  trio.SleepFor(seconds(20));
+  trio.group().Kill(2);
+  std::ranges::copy(trio.SendMany(0, "late", more), std::back_inserter(acked));
+  trio.SleepFor(seconds(5));
+  trio.group().LoseDisk(0);
+  trio.group().Start(0);
+  trio.SleepFor(seconds(2));
+  trio.group().Kill(1);
+  EXPECT_LT(trio.group().LogOf(0).size(), trio.group().LogOf(2).size());
+  trio.group().Start(2);
+  return acked;
+}
+
+GroupOptions SlowAsyncTrio() {
+  return {.mode = GroupMode::kAsyncMaster,
+          .size = 3,
+          .keys = {{"haFlowControlEnable", "true"}, {"maxHaTransferByteInSecond", "5000"}}};
+}
+
+// HA-21.
+SIM_TEST(MasterSlave, AnInterruptedRecoveryDoesNotSettleForAShorterLog) {
+  ReplicaScenario trio(ctx, sim, SlowAsyncTrio());
+  const auto acked = InterruptARecovery(trio, 5);
+  EXPECT_EQ(trio.AwaitMaster(), -1);
+
+  trio.group().Start(1);
+  ASSERT_EQ(trio.AwaitMaster(2), 0);
+  EXPECT_EQ(trio.Read(0), acked);
+}
+
+SIM_TEST(MasterSlave, AnInterruptedRecoveryGoesOnAtASlaveWithTheSameLog) {
+  ReplicaScenario trio(ctx, sim, SlowAsyncTrio());
+  const auto acked = InterruptARecovery(trio, 0);
+  ASSERT_EQ(trio.AwaitMaster(1), 0);
+  EXPECT_EQ(trio.Read(0), acked);
+}
+
+SIM_TEST(MasterSlave, AnInterruptedRecoverySettlesForAShorterLogIfNoSlaveHasMore) {
+  ReplicaScenario trio(ctx, sim, SlowAsyncTrio());
+  InterruptARecovery(trio, 5);
+  trio.group().LoseDisk(1);
+  trio.group().Start(1);
+  ASSERT_EQ(trio.AwaitMaster(1), 0);
+  EXPECT_EQ(trio.Read(0).size(), 100U);
+}
+
 // HA-15.
 SIM_TEST(MasterSlave, AReaderWaitsWhileARottenMessageIsFetchedFromTheSlave) {
   ReplicaScenario pair(ctx, sim, SyncPair());

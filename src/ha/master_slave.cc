@@ -21,10 +21,13 @@ constexpr int64_t kMostLostEpochs = 1'000'000;
 constexpr seconds kQueryInterval{3};
 constexpr milliseconds kIdCheckInterval{5000};
 
-std::string DescribeAny(const Roster& slaves) {
+Error WaitsForAny(const Roster& slaves) {
   std::string text;
   for (const RosterEntry& slave : slaves) text += (text.empty() ? "" : " or ") + slave.Describe();
-  return text.empty() ? "it" : "the slave " + text;
+  return Error(ErrorCode::kUnavailable,
+               fmt::format("this master may lack messages that a slave has, and waits for {}. "
+                           "Start that slave, or {}",
+                           text.empty() ? "it" : "the slave " + text, store::kAcceptDataLossHint));
 }
 
 }  // namespace
@@ -226,19 +229,7 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   std::vector<MemberStatus> found =
       has_group ? QueryMembers(stoppable) : std::vector<MemberStatus>();
   RMQ_TRY(stoppable.Check());
-  // Another slave may have less, and the named one would then cut its log.
-  const std::string& source = node_.options.recover_from;
-  const auto is_source = [&](const MemberStatus& other) {
-    return other.member.ha_address == source;
-  };
-  if (state.recover_until.has_value() && !source.empty() && !node_.log.has_messages() &&
-      std::ranges::none_of(found, is_source)) {
-    return Fail(
-        ErrorCode::kUnavailable,
-        fmt::format("this master has no messages, and waits for the slave at {}. Start that "
-                    "slave, or remove recoverFromSlave",
-                    source));
-  }
+  RMQ_TRY(CheckSources(found));
   std::ranges::stable_sort(found, [](const MemberStatus& a, const MemberStatus& b) {
     return a.described.log.IsAheadOf(b.described.log);
   });
@@ -256,11 +247,7 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   if (state.recover_until.has_value() &&
       (found.empty() || !awaited.empty() || node_.log.held().value < *state.recover_until)) {
     RMQ_REACHED("ha: a master waits for its slave");
-    return Fail(ErrorCode::kUnavailable,
-                fmt::format("this master may lack messages that a slave has, and waits for {}. "
-                            "Start that slave, or {}",
-                            DescribeAny(awaited.empty() ? ExpectedReplicas() : awaited),
-                            store::kAcceptDataLossHint));
+    return Fail(WaitsForAny(awaited.empty() ? ExpectedReplicas() : awaited));
   }
   if (state.promoted || state.recover_until.has_value()) {
     RMQ_TRY(node_.NoteLoss(ctx));  // before the state forgets it
@@ -283,28 +270,62 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   return {};
 }
 
-// HA-21: the slaves that have not answered, if they alone may have an acknowledged message.
-Roster MasterSlave::SlavesToWaitFor(const std::vector<MemberStatus>& found) const {
-  const Options& options = node_.options;
-  if (options.role != kSyncMaster || node_.state.promoted || accepts_loss_) return {};
+// HA-21: fails while the slave to recover from has not answered. Another slave may have less, and
+// that one would then truncate its log.
+Result<void> MasterSlave::CheckSources(const std::vector<MemberStatus>& found) const {
+  if (!node_.state.recover_until.has_value()) return {};
+  const std::string& source = node_.options.recover_from;
+  const auto is_source = [&](const MemberStatus& other) {
+    return other.member.ha_address == source;
+  };
+  if (!source.empty() && !node_.log.has_messages() && std::ranges::none_of(found, is_source)) {
+    return Fail(
+        ErrorCode::kUnavailable,
+        fmt::format("this master has no messages, and waits for the slave at {}. Start that "
+                    "slave, or remove recoverFromSlave",
+                    source));
+  }
+  const int64_t end = *node_.state.recover_until;
+  const auto has_end = [&](const MemberStatus& other) {
+    return !other.described.master && other.described.log.end >= end;
+  };
+  if (accepts_loss_ || node_.log.held().value >= end || std::ranges::any_of(found, has_end)) {
+    return {};
+  }
+  const Roster absent = AbsentSlaves(found);
+  if (absent.empty()) return {};
+  return Fail(WaitsForAny(absent));
+}
+
+// The expected slaves that are not among `found`.
+Roster MasterSlave::AbsentSlaves(const std::vector<MemberStatus>& found) const {
   Roster absent = ExpectedReplicas();
   // A Java slave can't answer, and a former master has not followed this one. Both have broker id
   // 0.
   std::erase_if(absent, [](const RosterEntry& slave) { return slave.broker_id == 0; });
-  size_t emptied = 0;  // These may have acknowledged a message, and lost it.
   for (const MemberStatus& other : found) {
     const std::optional<Sender>& sender = other.described.sender;
     if (!sender.has_value()) continue;
     const RosterEntry& member = sender->member;
-    const size_t answered = std::erase_if(absent, [&](const RosterEntry& slave) {
+    std::erase_if(absent, [&](const RosterEntry& slave) {
       return slave.id == member.id || slave.address == member.address;
     });
-    if (other.described.log.epochs.empty()) emptied += answered;
   }
+  return absent;
+}
+
+// HA-21: the slaves that have not answered, if they alone may have an acknowledged message.
+Roster MasterSlave::SlavesToWaitFor(const std::vector<MemberStatus>& found) const {
+  const Options& options = node_.options;
+  if (options.role != kSyncMaster || node_.state.promoted || accepts_loss_) return {};
+  // A slave with an emptied disk may have acknowledged a message, and lost it.
+  std::vector<MemberStatus> with_log = found;
+  std::erase_if(with_log,
+                [](const MemberStatus& other) { return other.described.log.epochs.empty(); });
   const int32_t copies =
       options.auto_in_sync_replicas ? options.min_in_sync_replicas : options.in_sync_replicas;
-  if (std::cmp_less(absent.size() + emptied + 1, copies)) return {};
-  return absent;
+  if (std::cmp_less(AbsentSlaves(with_log).size() + 1, copies)) return {};
+  return AbsentSlaves(found);
 }
 
 // HA-43. If this fails, consumers receive some messages again.

@@ -45,6 +45,8 @@ class MasterSlave final : public Protocol {
   Result<void> Recover(Context& ctx, const MemberStatus& found);
   void TakeOffsets(Context& ctx, const std::string& address);
   bool HasOnlyCopy(const Reply& described) const;
+  Result<void> CheckSources(const std::vector<MemberStatus>& found) const;
+  Roster AbsentSlaves(const std::vector<MemberStatus>& found) const;
   Roster SlavesToWaitFor(const std::vector<MemberStatus>& found) const;
   std::vector<MemberStatus> QueryMembers(Context& ctx);
   bool IsBlank() const;
