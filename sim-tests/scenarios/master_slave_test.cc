@@ -426,6 +426,41 @@ SIM_TEST(MasterSlave, ARottenTimerAtTheBeginOfTheLogIsNotDeliveredAgain) {
   EXPECT_EQ(DeliveriesAfterRot(ctx, sim, wire::kPropertyTimerDelaySec, /*of_the_copy=*/false), 1);
 }
 
+// A byte of a waiting timer rots at the master, `before_body` bytes in front of its body. A second
+// timer is due after it. Returns those that are delivered.
+std::vector<std::string> TimersAfterRot(Context& ctx, sim::Simulation& sim, size_t before_body,
+                                        bool slave_runs = true) {
+  ReplicaScenario pair(
+      ctx, sim,
+      {.mode = GroupMode::kAsyncMaster, .size = 2, .keys = {{"scrubBytesPerSecond", "0"}}});
+  pair.Begin();
+  pair.SendMany(0, "m", 3);
+  pair.Send(0, "rotten", OneProperty(wire::kPropertyTimerDelaySec, "30"));
+  pair.Send(0, "sound", OneProperty(wire::kPropertyTimerDelaySec, "32"));
+  pair.SendMany(0, "m", 100);
+  pair.SleepFor(seconds(5));
+  if (!slave_runs) pair.group().Kill(1);
+  pair.RotAt(0, pair.group().LogOf(0).find("rotten") - before_body, 'x');
+  pair.SleepFor(minutes(1));
+  std::vector<std::string> bodies = pair.Read(0);
+  std::erase_if(bodies, [](const std::string& body) { return body.starts_with("m-"); });
+  return bodies;
+}
+
+// HA-15.
+SIM_TEST(MasterSlave, ATimerWithACorruptBodyIsRepairedWhenItIsDue) {
+  EXPECT_THAT(TimersAfterRot(ctx, sim, 0), ElementsAre("rotten", "sound"));
+}
+
+SIM_TEST(MasterSlave, ATimerWithACorruptOffsetIsRepairedWhenItIsDue) {
+  constexpr size_t kFromOffsetToBody = 60;
+  EXPECT_THAT(TimersAfterRot(ctx, sim, kFromOffsetToBody), ElementsAre("rotten", "sound"));
+}
+
+SIM_TEST(MasterSlave, ATimerThatNoSlaveRepairsDoesNotBlockLaterOnes) {
+  EXPECT_THAT(TimersAfterRot(ctx, sim, 0, /*slave_runs=*/false), ElementsAre("sound"));
+}
+
 SIM_TEST(MasterSlave, ABadSectorIsWrittenAgainFromTheSlave) {
   ReplicaScenario pair(ctx, sim, SyncPair({{"mappedFileSizeCommitLog", "65536"}}));
   pair.Begin();

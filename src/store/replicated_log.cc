@@ -244,6 +244,12 @@ Result<void> ReplicatedLog::Check(Context& ctx, CommitLogOffset at) {
   return NoteDamageFrom(ctx, state_, at);
 }
 
+Result<void> ReplicatedLog::AwaitRepair(Context& ctx, CommitLogOffset at) {
+  if (state_.mending_time == nanoseconds(0) || at < begin()) return {};
+  if (state_.damage.Find(at) == nullptr) RMQ_TRY(Check(ctx, at));
+  return AwaitMending(ctx, state_);
+}
+
 Result<size_t> ReplicatedLog::Mend(Context& ctx, CommitLogOffset at, Slice bytes) {
   RMQ_TRY(const WholeRecords whole, SplitRecords(*state_.log, at, bytes));
   if (whole.size == 0) return 0;

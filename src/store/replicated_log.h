@@ -88,6 +88,9 @@ class ReplicatedLog {
   void SetMendingTime(nanoseconds time);
   // Notes the damage in some megabytes from `at` on, where a record begins.
   Result<void> Check(Context& ctx, CommitLogOffset at);
+  // A record is known to begin at `at`, and can't be read. Notes that, and waits for the repair as
+  // readers of queues do. The record may still be damaged then. Does nothing without replicas.
+  Result<void> AwaitRepair(Context& ctx, CommitLogOffset at);
   // Writes the whole records at the front of `bytes`, from a log that has them, at the begin of a
   // damaged range, and returns their size. Durable when it returns. Fails as Append.
   Result<size_t> Mend(Context& ctx, CommitLogOffset at, Slice bytes);

@@ -25,5 +25,7 @@ Result<bool> NoteEndOfScan(Context& ctx, StoreState& state, LogScanner& scanner,
 // Notes the damage in some megabytes from `at` on, where a record begins. Fails as
 // GoOnBehindUnreadable. REQUIRES: the Checkpointer's lock, so that the log is not cut meanwhile.
 Result<void> NoteDamageFrom(Context& ctx, StoreState& state, CommitLogOffset at);
+// Waits until replicas have repaired all noted damage, or their time for it is over (HA-15).
+Result<void> AwaitMending(Context& ctx, const StoreState& state);
 
 }  // namespace rmq::store

@@ -8,18 +8,6 @@
 #include "store/unreadable.h"
 
 namespace rmq::store {
-namespace {
-
-// HA-15.
-Result<void> AwaitMending(Context& ctx, const StoreState& state) {
-  constexpr milliseconds kPause{20};
-  while (!state.damage.ranges().empty() && ctx.Now() < state.damage_noted + state.mending_time) {
-    RMQ_TRY(ctx.SleepFor(kPause));
-  }
-  return {};
-}
-
-}  // namespace
 
 Result<void> VisitMessages(Context& ctx, StoreState& state, CommitLogOffset from,
                            const MessageStore::Visitor& visit) {

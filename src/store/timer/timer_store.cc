@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "store/replicated_log.h"
 #include "store/timer/timer_record.h"
 #include "wire/java_hash.h"
 #include "wire/message.h"
@@ -34,6 +35,11 @@ std::string KeyOf(const TimerRecord& record, std::string_view name, milliseconds
 // One that rolls is put into the timer topic again, as any other timer.
 bool IsRecallMark(uint32_t flags) {
   return (flags & (kRecallFlag | kRollFlag)) == kRecallFlag;
+}
+
+bool IsGoneOrDamaged(const Result<Bytes>& record) {
+  return !record.has_value() && (record.error().code() == ErrorCode::kNotFound ||
+                                 record.error().code() == ErrorCode::kCorruption);
 }
 
 }  // namespace
@@ -276,14 +282,15 @@ Result<void> TimerStore::ReadRecallMarks(Context& ctx, Opened& opened) {
   return {};
 }
 
-// Empty: the message is gone, or damaged.
+// Empty: the message is gone, or it is damaged and no replica has repaired it (HA-15).
 Result<std::optional<Bytes>> TimerStore::RecordAt(Context& ctx, CommitLogOffset at) {
   Result<Bytes> record = store_.MessageAt(ctx, at);
-  if (record.has_value()) return std::move(*record);
-  const ErrorCode code = record.error().code();
-  if (code != ErrorCode::kNotFound && code != ErrorCode::kCorruption) {
-    return Fail(std::move(record).error());
+  if (IsGoneOrDamaged(record)) {
+    RMQ_TRY(store_.log().AwaitRepair(ctx, at));
+    record = store_.MessageAt(ctx, at);
   }
+  if (record.has_value()) return std::move(*record);
+  if (!IsGoneOrDamaged(record)) return Fail(std::move(record).error());
   RMQ_REACHED("timers: a message is lost");
   // The checkpoint that has it in the wheel may be older than its delivery.
   Lose({.detail =
