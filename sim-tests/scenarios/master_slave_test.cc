@@ -870,6 +870,36 @@ SIM_TEST(MasterSlave, OfTwoSlavesPromotedIntoOneTermTheOneThatIsMadeASlaveFollow
   EXPECT_THAT(three.Read(2), ElementsAre("all", "at 1"));
 }
 
+// Where member 0 has stored a message of queue 0.
+int64_t LogOffsetOf(ReplicaScenario& pair, std::string_view topic, int64_t queue_offset) {
+  const wire::RemotingCommand pulled = pair.Pull(0, queue_offset, std::string(topic));
+  return wire::DecodeStoredMessage(pulled.body.view()).value().physical_offset.value;
+}
+
+wire::RemotingCommand CommitOfHalf(ReplicaScenario& pair, int64_t half) {
+  return wire::MakeRequest(
+      wire::RequestCode::kEndTransaction,
+      wire::EndTransactionRequestHeader{
+          .producer_group = "shop",
+          .tran_state_table_offset = half,
+          .commit_log_offset = LogOffsetOf(pair, wire::kTransHalfTopic, half),
+          .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit)});
+}
+
+// BROKER-78. A start reads the mark because an earlier transaction is open.
+SIM_TEST(MasterSlave, AMasterWaitsForTheRepairOfACorruptTransactionMark) {
+  ReplicaScenario pair(ctx, sim, SyncPair({{"scrubBytesPerSecond", "0"}}));
+  pair.Send(pair.Begin(), "open", OneProperty("TRAN_MSG", "true"));
+  pair.Send(0, "paid", OneProperty("TRAN_MSG", "true"));
+  ASSERT_EQ(pair.Ask(0, CommitOfHalf(pair, 1)).response_code(), ResponseCode::kSuccess);
+  pair.SleepFor(seconds(10));
+  pair.SendMany(0, "m", 100);
+  pair.SleepFor(seconds(5));
+  pair.RotAt(0, static_cast<size_t>(LogOffsetOf(pair, wire::kTransOpHalfTopic, 0)), 'x');
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
+}
+
 // HA-14. A slave takes a snapshot of the tables before it copies the log.
 SIM_TEST(MasterSlave, APromotedSlaveWhoseTablesAreAheadOfItsLogKeepsTransactionsOpen) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
@@ -878,14 +908,7 @@ SIM_TEST(MasterSlave, APromotedSlaveWhoseTablesAreAheadOfItsLogKeepsTransactions
   pair.Send(pair.Begin(), "paid", properties);
   ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
   pair.group().Kill(1);
-  const wire::RemotingCommand half = pair.Pull(0, 0, std::string(wire::kTransHalfTopic));
-  const auto commit = wire::MakeRequest(
-      wire::RequestCode::kEndTransaction,
-      wire::EndTransactionRequestHeader{
-          .producer_group = "shop",
-          .commit_log_offset =
-              wire::DecodeStoredMessage(half.body.view()).value().physical_offset.value,
-          .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit)});
+  const auto commit = CommitOfHalf(pair, 0);
   ASSERT_EQ(pair.Ask(0, commit).response_code(), ResponseCode::kSuccess);
   pair.SleepFor(seconds(30));
   pair.group().Kill(0);

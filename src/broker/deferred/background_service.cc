@@ -28,8 +28,10 @@ Result<void> BackgroundServices::Load(Context& ctx) {
     for (;;) {
       Result<void> loaded = service->Load(ctx);
       if (loaded.has_value()) break;
-      const bool may_pass =
-          loaded.error().code() == ErrorCode::kIoError && !store_.failure().has_value();
+      // kUnavailable: a corrupt record is being repaired from a replica.
+      const ErrorCode code = loaded.error().code();
+      const bool may_pass = (code == ErrorCode::kIoError || code == ErrorCode::kUnavailable) &&
+                            !store_.failure().has_value();
       if (!may_pass || ctx.Now() >= give_up) return loaded;
       RMQ_TRY(stoppable.SleepFor(kLoadRetryPause));
     }
