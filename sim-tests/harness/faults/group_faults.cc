@@ -8,6 +8,8 @@
 #include "broker/broker.h"
 #include "harness/retry.h"
 #include "sim/disk.h"
+#include "wire/message.h"
+#include "wire/name_rules.h"
 
 namespace rmq::simtest {
 namespace {
@@ -15,23 +17,34 @@ namespace {
 constexpr const char* kOldestLogFile = "store/commitlog/00000000000000000000";
 // A byte is corrupted only if all members have so much of the log.
 constexpr size_t kCommonBytes = 12'000;
+// The newest bytes are left alone: a start takes damage there for a torn write.
+constexpr size_t kNewestBytes = 5000;
 
-// The offset of a byte in the size, the magic or the body of one of the first records. No checksum
-// covers the other fields.
+bool IsReadByBroker(std::string_view topic) {
+  return topic == wire::kTimerTopic || topic == wire::kScheduleTopic ||
+         topic == wire::kTransHalfTopic || topic == wire::kTransOpHalfTopic;
+}
+
+// The offset of one of the first records, or of the last ones that the broker itself reads again.
+size_t RecordToCorrupt(std::string_view log, uint64_t choice) {
+  constexpr size_t kOfEachKind = 16;
+  std::vector<size_t> records;
+  for (size_t at = 0; const auto message = wire::DecodeStoredMessage(AsBytes(log.substr(at)));
+       at += message->total_size) {
+    if (records.size() < kOfEachKind || IsReadByBroker(message->topic)) records.push_back(at);
+    if (records.size() > 2 * kOfEachKind) records.erase(records.begin() + kOfEachKind);
+  }
+  return records.empty() ? 0 : records[choice % records.size()];
+}
+
+// The offset of a byte in the size, the magic or the body of a record. No checksum covers the other
+// fields.
 size_t ChecksummedByte(std::string_view log, uint64_t choice) {
   constexpr size_t kBodySizeAt = 84;
-  const auto number_at = [&](size_t at) -> size_t {
-    return LoadBigEndian<uint32_t>(AsBytes(log).data() + at);
-  };
-  size_t record = 0;
-  for (uint64_t left = choice % 16; left > 0; --left) {
-    const size_t next = record + number_at(record);
-    if (next + kBodySizeAt + 4 > log.size() || next + number_at(next) > log.size()) break;
-    record = next;
-  }
-  const size_t body_size = number_at(record + kBodySizeAt);
-  const uint64_t byte = choice / 32;
-  if (choice % 32 < 16 || body_size == 0) return record + byte % 8;
+  const size_t record = RecordToCorrupt(log, choice);
+  const size_t body_size = LoadBigEndian<uint32_t>(AsBytes(log).data() + record + kBodySizeAt);
+  const uint64_t byte = choice / 64;
+  if (choice % 64 < 32 || body_size == 0) return record + byte % 8;
   return record + kBodySizeAt + 4 + byte % body_size;
 }
 
@@ -206,13 +219,17 @@ class GroupFaultRun {
   }
 
   std::optional<std::string> CommonBeginOfLog() {
-    std::set<std::string> begins;
+    std::set<std::string> logs;
     for (int member = 0; member < group_.size(); ++member) {
       std::string log = group_.machine(member).disk().ReadFile(kOldestLogFile).value_or("");
-      if (log.find_first_not_of('\0', kCommonBytes) == std::string::npos) return std::nullopt;
-      begins.insert(log.substr(0, kCommonBytes));
+      log.resize(log.find_last_not_of('\0') + 1);
+      logs.insert(std::move(log));
     }
-    return begins.size() == 1 ? std::optional(*begins.begin()) : std::nullopt;
+    const std::string& first = *logs.begin();
+    const auto common =
+        static_cast<size_t>(std::ranges::mismatch(first, *logs.rbegin()).in1 - first.begin());
+    if (common < kCommonBytes) return std::nullopt;
+    return first.substr(0, common - kNewestBytes);
   }
 
   // Two bits of the choice say for each member whether it leaves, learns or votes. A member that
