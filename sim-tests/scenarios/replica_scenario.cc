@@ -1,7 +1,10 @@
 #include "scenarios/replica_scenario.h"
 
 #include "harness/cluster/broker_view.h"
+#include "wire/client_headers.h"
 #include "wire/message_properties.h"
+#include "wire/message_sys_flag.h"
+#include "wire/name_rules.h"
 #include "wire/offset_headers.h"
 #include "wire/send_headers.h"
 
@@ -18,6 +21,10 @@ GroupOptions WithSmallFiles(GroupOptions options) {
 }
 
 }  // namespace
+
+GroupOptions SyncPair(KeyValues keys) {
+  return {.mode = GroupMode::kSyncMaster, .size = 2, .keys = std::move(keys)};
+}
 
 std::string OneProperty(std::string_view name, std::string_view value) {
   std::string properties;
@@ -157,6 +164,21 @@ void ReplicaScenario::Isolate(int member) {
     if (i != member) others.push_back(&group_.machine(i));
   }
   name_servers_.sim().Partition({&group_.machine(member)}, others);
+}
+
+int64_t LogOffsetOf(ReplicaScenario& pair, std::string_view topic, int64_t queue_offset) {
+  const wire::RemotingCommand pulled = pair.Pull(0, queue_offset, std::string(topic));
+  return wire::DecodeStoredMessage(pulled.body.view()).value().physical_offset.value;
+}
+
+wire::RemotingCommand CommitOfHalf(ReplicaScenario& pair, int64_t half) {
+  return wire::MakeRequest(
+      wire::RequestCode::kEndTransaction,
+      wire::EndTransactionRequestHeader{
+          .producer_group = "shop",
+          .tran_state_table_offset = half,
+          .commit_log_offset = LogOffsetOf(pair, wire::kTransHalfTopic, half),
+          .commit_or_rollback = static_cast<int32_t>(wire::TransactionType::kCommit)});
 }
 
 }  // namespace rmq::simtest

@@ -15,6 +15,7 @@
 namespace rmq::simtest {
 
 std::string OneProperty(std::string_view name, std::string_view value);
+GroupOptions SyncPair(KeyValues keys = {});
 
 class ReplicaScenario {
  public:
@@ -73,5 +74,10 @@ class ReplicaScenario {
   ReplicaGroup group_;
   std::unique_ptr<client::ClientInstance> client_;
 };
+
+// Where member 0 has stored a message of queue 0.
+int64_t LogOffsetOf(ReplicaScenario& pair, std::string_view topic, int64_t queue_offset);
+// The request that commits the half message with this queue offset.
+wire::RemotingCommand CommitOfHalf(ReplicaScenario& pair, int64_t half);
 
 }  // namespace rmq::simtest
