@@ -52,8 +52,11 @@ final class ConsumeScenarios {
       return ledger.countOf(1) + " and " + ledger.countOf(2) + " messages";
     }
 
-    /** Members that leave hand in their offsets, and by then nothing has come a second time. */
+    /** The members commit their offsets and leave, and by then nothing has come a second time. */
     String leave(Set<String> keys) throws Exception {
+      // At shutdown, client 5 may unregister before its one-way commits are written. The other
+      // member would then take the queues over at older offsets, and commit those.
+      cluster.awaitCommitted(group, topic);
       close();
       cluster.awaitCommitted(group, topic);
       Check.equal(keys.size(), ledger.total(), "messages received in the end");
