@@ -43,9 +43,10 @@ def expect_success(address: str, code: int, header: Mapping[str, Any]) -> None:
                       f"{header.get('remark')}")
 
 
-def set_topic(address: str, topic: str, queues: int) -> None:
-    call(address, UPDATE_AND_CREATE_TOPIC, topic=topic, readQueueNums=queues,
-         writeQueueNums=queues, perm=6, topicFilterType="SINGLE_TAG", defaultTopic="TBW102")
+def set_topic(address: str, topic: str, queues: int, **fields: str) -> None:
+    call(address, UPDATE_AND_CREATE_TOPIC, b"", topic=topic, readQueueNums=queues,
+         writeQueueNums=queues, perm=6, topicFilterType="SINGLE_TAG", defaultTopic="TBW102",
+         **fields)
 
 
 def delete_topic(address: str, topic: str) -> None:

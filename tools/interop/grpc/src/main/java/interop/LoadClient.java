@@ -32,11 +32,11 @@ public final class LoadClient {
 
   private LoadClient() {}
 
-  /** Arguments: endpoints, topic, group. */
+  /** Arguments: endpoints, topic, group; for a DeferredLoad also its group and its two topics. */
   public static void main(String[] args) {
     int code = 1;
     try {
-      System.out.println(new LoadClient().run(args[0], args[1], args[2]));
+      System.out.println(new LoadClient().run(args));
       code = 0;
     } catch (Exception | AssertionError e) {
       System.out.println(e);
@@ -45,8 +45,12 @@ public final class LoadClient {
     Runtime.getRuntime().halt(code);
   }
 
-  private String run(String endpoints, String topic, String group) throws Exception {
-    var configuration = ClientConfiguration.newBuilder().setEndpoints(endpoints).build();
+  private String run(String[] args) throws Exception {
+    var configuration = ClientConfiguration.newBuilder().setEndpoints(args[0]).build();
+    String topic = args[1];
+    String group = args[2];
+    DeferredLoad deferred =
+        args.length > 3 ? new DeferredLoad(configuration, args[3], args[4], args[5]) : null;
     Producer producer = Trial.CLIENTS.newProducerBuilder().setClientConfiguration(configuration)
         .setTopics(topic).build();
     SimpleConsumer consumer = Trial.CLIENTS.newSimpleConsumerBuilder()
@@ -58,6 +62,7 @@ public final class LoadClient {
     System.in.readAllBytes();
     sending = false;
     sender.join();
+    if (deferred != null) System.out.println(deferred.finish(DRAIN_MILLIS));
 
     Check.eventually(DRAIN_MILLIS, () -> consumed.containsAll(sent),
         () -> sent.stream().filter(id -> !consumed.contains(id)).count() + " messages are lost");
