@@ -21,7 +21,8 @@ using access::Level;
 
 // Connections ask this to learn whether their peer lives (CONN-16).
 bool IsProbe(const wire::RemotingCommand& request) {
-  return request.request_code() == wire::RequestCode::kCheckClientConfig && request.body.empty();
+  return request.request_code() == wire::RequestCode::kCheckClientConfig &&
+         (request.body.empty() || request.body.text() == "{}");
 }
 
 // The offset of the message that the request names; -1 if its field can't be read.

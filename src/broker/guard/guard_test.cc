@@ -103,6 +103,14 @@ SIM_TEST(Guard, AnUnknownUserAndAWrongSecretGetOneAnswer) {
   EXPECT_EQ(b.CodeOf({"root", ""}, SendRequest({})), kRefused);
 }
 
+// CONN-16: a connection does not sign its probe.
+SIM_TEST(Guard, AnswersTheProbeOfAnIdleConsumer) {
+  ClosedBroker b(ctx, sim);
+  EXPECT_EQ(b.CodeOf(kNobody, RawRequest(RequestCode::kCheckClientConfig, {}, "{}")), kServed);
+  EXPECT_EQ(b.CodeOf(kNobody, RawRequest(RequestCode::kCheckClientConfig, {}, R"({"group":"G"})")),
+            kRefused);
+}
+
 // JSON-8.
 SIM_TEST(Guard, RefusesAUsernameThatWouldMakeTheTableUnreadable) {
   ClosedBroker b(ctx, sim);
