@@ -3,6 +3,7 @@
 #include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"
+#include "sim/sim_network.h"
 #include "wire/client_bodies.h"
 #include "wire/client_headers.h"
 #include "wire/heartbeat_data.h"
@@ -15,8 +16,9 @@ using testing::ElementsAre;
 using wire::RequestCode;
 using wire::ResponseCode;
 
-// The pull of a push consumer, which the broker may hold. The test's client waits 3 s.
-Result<wire::RemotingCommand> LongPoll(Context& ctx, ReplicaScenario& s, int member) {
+// The pull of a push consumer, which the broker may hold.
+Result<wire::RemotingCommand> LongPoll(Context& ctx, ReplicaScenario& s, int member,
+                                       seconds timeout = seconds(3)) {
   wire::PullMessageRequestHeader header;
   header.consumer_group = "billing";
   header.topic = ReplicaScenario::kTopic;
@@ -25,7 +27,7 @@ Result<wire::RemotingCommand> LongPoll(Context& ctx, ReplicaScenario& s, int mem
   header.subscription = "*";
   header.suspend_timeout_millis = 15'000;
   return s.client().Call(ctx, s.group().broker_at(member).address,
-                         wire::MakeRequest(RequestCode::kPullMessage, header));
+                         wire::MakeRequest(RequestCode::kPullMessage, header), timeout);
 }
 
 std::string SuggestedBroker(const wire::RemotingCommand& answer) {
@@ -97,6 +99,26 @@ SIM_TEST(Forwarding, AClientThatLeavesOneGroupStaysInItsOthers) {
   };
   EXPECT_TRUE(has_member("billing"));
   EXPECT_FALSE(has_member("audit"));
+}
+
+// HA-81.
+SIM_TEST(Forwarding, APullInASilentTunnelIsAnsweredAndTheNextOneGetsANewTunnel) {
+  constexpr uint64_t kNewestConnection = 720'719;  // n - 1 modulo each n up to 16
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const int follower = (leader + 1) % 3;
+  runtime::TaskGroup fault(ctx);
+  fault.Spawn("silence", [&](Context& own) {
+    own.SleepFor(seconds(1)).value();
+    EXPECT_EQ(sim.network().SilenceConnection(three.group().machine(follower), kNewestConnection),
+              &three.group().machine(leader));
+  });
+  const auto answer = LongPoll(ctx, three, follower, seconds(10));
+  fault.Wait();
+  ASSERT_TRUE(answer.has_value());
+  EXPECT_EQ(answer->response_code(), ResponseCode::kPullNotFound);
+  EXPECT_EQ(three.Send(leader, "m"), ResponseCode::kSuccess);
+  EXPECT_THAT(three.Read(follower), ElementsAre("m"));
 }
 
 // HA-82.

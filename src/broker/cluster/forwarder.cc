@@ -102,7 +102,8 @@ void Forwarder::Connect(Context& ctx, Tunnel& tunnel) {
   tunnel.connecting = false;
   if (!stream.has_value()) tunnel.paused_until = ctx.Now() + kPauseAfterReturn;
   if (!stream.has_value() || tunnel.close_at.has_value()) return;
-  tunnel.upstream = remoting::Connection::Start(runtime_, *std::move(stream), *this, {});
+  tunnel.upstream =
+      remoting::Connection::Start(runtime_, *std::move(stream), *this, {.close_when_silent = true});
   by_upstream_[tunnel.upstream->id()] = FindOpen(*tunnel.client);
   // If these can't be sent, the connection has ended, and the next request notices that.
   RemotingCommand first = wire::MakeRequest(RequestCode::kExchangeBrokerHaInfo);
