@@ -159,6 +159,12 @@ TEST_F(Daemons, WarnOfAnOpenProxyBesideABrokerOnLoopback) {
               HasSubstr("WARN proxy "));
 }
 
+// ACCESS-11. No machine has this address, so the program ends before it listens.
+TEST_F(Daemons, WarnOfAnOpenFilterServer) {
+  Write("f.conf", "bindAddress=203.0.113.1\nconnectWhichBroker=127.0.0.1:1\n");
+  EXPECT_THAT(OutputOf("mqfiltersrv -c f.conf"), HasSubstr("access control is off"));
+}
+
 // CONFIG-13, TLS-1. The flags make a program end at once that takes no notice of the variable.
 TEST_F(Daemons, DoNotStartWithAWrongOptionOfTls) {
   for (const std::string program :

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "access/refusal_log.h"
 #include "config/access_keys.h"
 #include "config/address_faults.h"
 #include "config/description.h"
@@ -96,6 +97,9 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
   FilterServerConfig config;
   config::Settings settings(runtime, "filtersrv");
   RMQ_TRY(ReadConfig(ctx, options, config, settings));
+  if (options.launch.warns_if_open && config.access.inner_user.empty()) {
+    access::WarnIfOpen(runtime.log(), "filtersrv", config.bind_address);
+  }
   if (config.ip.empty()) config.ip = runtime.network().LocalAddress().ToString();
   RMQ_TRY(const IpAddress bound, IpAddress::Parse(config.bind_address));
 

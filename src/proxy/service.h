@@ -39,10 +39,17 @@ class Service {
     ClientPtr client;        // Null until a command has passed its check.
   };
   struct Method {
-    std::string_view name;
-    void (Service::*take)(const Caller&, std::string_view);
+    using Handler = void (Service::*)(const Caller&, std::string_view);
     // Empty: the call is answered.
-    std::optional<access::Question> (Service::*needs)(http2::Call&, std::string_view);
+    using Rule = std::optional<access::Question> (Service::*)(http2::Call&, std::string_view);
+
+    // A row without its access rule does not compile.
+    constexpr Method(std::string_view call, Handler handler, Rule rule)
+        : name(call), take(handler), needs(rule) {}
+
+    std::string_view name;
+    Handler take;
+    Rule needs;
   };
   template <auto kHandler>
   static constexpr Method UnaryMethod(std::string_view name);
