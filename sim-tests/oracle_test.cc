@@ -7,6 +7,8 @@
 #include "harness/checkers/change_ledger.h"
 #include "harness/checkers/order_book.h"
 #include "harness/checkers/promptness.h"
+#include "harness/checkers/queue_reader.h"
+#include "wire/compression.h"
 
 namespace rmq::simtest {
 namespace {
@@ -656,6 +658,24 @@ TEST_F(AnsweredChanges, RejectsThatAShrunkTopicGrowsAgain) {
   EXPECT_EQ(history.Verdict(), "I14");
 }
 
+TEST_F(AnsweredChanges, AcceptsTheLossOfAChangeWhoseOnlyCopyIsDamaged) {
+  Acked(8, 1);
+  Acked(4, 2);
+  history.oracle.MetadataDamaged("broker-a", R"({"topicName":"t"})", At(3));
+  Seen(8, 4);
+  EXPECT_EQ(history.Verdict(), "");
+}
+
+TEST_F(AnsweredChanges, RejectsALossThatTheDamageCannotHaveCaused) {
+  Acked(8, 1);
+  history.oracle.MetadataDamaged("broker-a", R"({"topicName":"t"})", At(2));
+  Acked(4, 3);
+  history.oracle.MetadataDamaged("broker-a", R"({"topicName":"tt"})", At(4));
+  history.oracle.MetadataDamaged("broker-b", R"({"topicName":"t"})", At(4));
+  Seen(8, 5);
+  EXPECT_EQ(history.Verdict(), "I14");
+}
+
 TEST_F(AnsweredChanges, RejectsThatAnAckedTopicIsGone) {
   Acked(8, 1);
   Seen(std::nullopt, 2);
@@ -855,6 +875,19 @@ TEST(OrderBook, PostponesOnlyTheDeadlinesOfWaitingTimersWithTheClocks) {
   ASSERT_EQ(oracle.violations().size(), 2U);
   EXPECT_EQ(oracle.violations()[0].text, "'late' of b came 1 ms too late in a calm world");
   EXPECT_EQ(oracle.violations()[1].text, "'stuck' of b came 2 ms too late in a calm world");
+}
+
+// ORACLE-27.
+TEST(DamagedFlags, ExcuseACompressedBodyOnlyInTheDamagedRecord) {
+  const auto compressed = [](const MessageId& id) {
+    return Bytes::Copy(wire::Compress(wire::CompressionType::kZlib, AsBytes(BodyOf(id, 5000)),
+                                      wire::kDefaultCompressionLevel)
+                           .value());
+  };
+  History history;
+  history.oracle.LogDamaged("broker-a", 39, 40, {"damaged"});
+  EXPECT_EQ(IdOf(compressed("damaged"), history.oracle), "damaged");
+  EXPECT_NE(IdOf(compressed("intact"), history.oracle), "intact");
 }
 
 }  // namespace

@@ -13,12 +13,18 @@ void ChangeLedger::ChangeAcked(const Item& item, Interval request) {
   history.acked.push_back({*std::exchange(history.pending, std::nullopt), request});
 }
 
-// The last acknowledged value, or an earlier one if failovers may have undone all later ones.
+bool ChangeLedger::MayBeUndone(const Item& item, Interval request) const {
+  const std::string_view name = std::string_view(item.name).substr(item.name.rfind(' ') + 1);
+  return oracle_.MayBeUndone(item.broker, request) ||
+         oracle_.IsChangeDamaged(item.broker, name, request.from);
+}
+
+// The last acknowledged value, or an earlier one if failovers or damage may have undone the rest.
 bool ChangeLedger::IsPossible(const Item& item, const History& history, Value value) const {
   if (history.pending.has_value() && *history.pending == value) return true;
   for (auto change = history.acked.rbegin(); change != history.acked.rend(); ++change) {
     if (change->value == value) return true;
-    if (!oracle_.MayBeUndone(item.broker, change->request)) return false;
+    if (!MayBeUndone(item, change->request)) return false;
     if (item.is_offset && value.has_value() && value < change->value) return true;
   }
   return !value.has_value();

@@ -20,7 +20,7 @@ class ChangeLedger {
  public:
   struct Item {
     std::string broker;
-    std::string name;        // "topic op-1"
+    std::string name;        // "topic op-1": its last word is the topic or the group
     bool is_offset = false;  // A failover sets it back to the end of its queue (HA-25).
     auto operator<=>(const Item&) const = default;
   };
@@ -43,6 +43,7 @@ class ChangeLedger {
     std::vector<Acked> acked;
     std::optional<Value> pending;
   };
+  bool MayBeUndone(const Item& item, Interval request) const;
   bool IsPossible(const Item& item, const History& history, Value value) const;
 
   Oracle& oracle_;

@@ -72,6 +72,9 @@ void LogAuditor::Write(Tick at, std::string_view process, runtime::LogLevel leve
   }
   const int node = cluster_->NodeOn(MachineOf(process));
   if (node >= 0 && line.starts_with("the store has failed")) cluster_->ExpectEndOfBroker(node);
+  if (node >= 0 && line.starts_with("a majority may have lost")) {
+    cluster_->NoteElectionAfterLoss(cluster_->BrokerOf(node));
+  }
   const bool is_name_server = process.starts_with("ns-");
   if (node >= 0 ? HasCause(node, level, line)
                 : !is_name_server || level < runtime::LogLevel::kError) {

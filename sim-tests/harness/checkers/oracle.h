@@ -116,6 +116,10 @@ class Oracle {
   bool IsDamaged(const std::string& name) const { return damaged_.contains(name); }
   bool IsLogDamaged(const std::string& broker_name) const { return damage_.contains(broker_name); }
   bool IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const;
+  // ORACLE-16: a metadata record with this body was damaged `at`, and may have been the only copy.
+  void MetadataDamaged(const std::string& broker_name, std::string changes, Tick at);
+  // Whether such a record names this topic or group, and was damaged after `since`.
+  bool IsChangeDamaged(const std::string& broker_name, std::string_view name, Tick since) const;
   // Whether a group waits for a message that it has handed back.
   bool HasOpenRetries() const;
   // Of what groups have handed back, only the copies with these names are sure to be there.
@@ -290,6 +294,7 @@ class Oracle {
   // By broker, and by the number of the cut among all: the records that it has left.
   std::map<std::string, std::map<int, RecordNames>> kept_by_cuts_;
   RecordNames damaged_;
+  std::multimap<std::string, std::pair<std::string, Tick>> damaged_changes_;  // by broker
   // Of the records that have expired at a member.
   std::set<std::pair<MessageId, std::string>> expired_topics_;
   std::set<std::pair<MessageId, int64_t>> expired_offsets_;

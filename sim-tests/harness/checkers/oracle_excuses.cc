@@ -126,6 +126,21 @@ bool Oracle::IsLogDamaged(const std::string& broker_name, int64_t from, int64_t 
   });
 }
 
+void Oracle::MetadataDamaged(const std::string& broker_name, std::string changes, Tick at) {
+  damaged_changes_.emplace(broker_name, std::pair(std::move(changes), at));
+}
+
+bool Oracle::IsChangeDamaged(const std::string& broker_name, std::string_view name,
+                             Tick since) const {
+  const auto [first, last] = damaged_changes_.equal_range(broker_name);
+  return std::any_of(first, last, [&](const auto& damage) {
+    const auto& [changes, at] = damage.second;
+    // The key of an offset is topic@group.
+    return since <= at && (changes.contains(fmt::format("\"{}\"", name)) ||
+                           changes.contains(fmt::format("@{}\"", name)));
+  });
+}
+
 // --- retention ---
 
 void Oracle::LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin) {

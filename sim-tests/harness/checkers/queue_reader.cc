@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "harness/retry.h"
+#include "wire/compression.h"
 #include "wire/from_chars.h"
 #include "wire/name_rules.h"
 
@@ -14,6 +15,16 @@ std::string BodyOf(const MessageId& id, size_t padding) {
 
 MessageId IdOf(const Bytes& body) {
   return MessageId(body.text().substr(0, body.text().find(' ')));
+}
+
+MessageId IdOf(const Bytes& body, const Oracle& oracle) {
+  constexpr char kZlibHeader = 0x78;
+  constexpr size_t kLargestBody = 4 << 20;
+  if (!body.text().starts_with(kZlibHeader)) return IdOf(body);
+  const auto plain = wire::Decompress(wire::CompressionType::kZlib, body.view(), kLargestBody);
+  if (!plain.has_value()) return IdOf(body);
+  const MessageId id = IdOf(Bytes::Copy(*plain));
+  return oracle.IsDamaged(id) ? id : IdOf(body);
 }
 
 namespace {
@@ -45,7 +56,7 @@ Result<Oracle::QueueContents> ReadQueue(Context& ctx, client::PullConsumer& cons
   for (QueueOffset at = min; at < max;) {
     RMQ_TRY(const auto pulled, WithRetries(ctx, [&] { return consumer.Pull(ctx, queue, at); }));
     for (const client::MessagePtr& message : pulled.messages) {
-      const MessageId id = IdOf(message->body);
+      const MessageId id = IdOf(message->body, oracle);
       // Later ones are of sends whose producers have given them up.
       // A reader that was sent back sees some twice.
       if (message->queue_offset < max &&

@@ -11,6 +11,8 @@ namespace rmq::simtest {
 // A message's id is the first word of its body; the rest is padding.
 std::string BodyOf(const MessageId& id, size_t padding);
 MessageId IdOf(const Bytes& body);
+// The same. A message whose record is damaged may also arrive still compressed (ORACLE-27).
+MessageId IdOf(const Bytes& body, const Oracle& oracle);
 
 // From the first to the last offset that the queue has when this begins. The oracle is told of each
 // message, and I2 if an offset in between has none. Requests are tried again (retry.h).

@@ -13,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -94,6 +95,10 @@ class Cluster {
   }
   // A broker has lost power or had a broken disk: it may send readers back (BROKER-52).
   bool may_have_lost() const { return may_have_lost_; }
+  // A leader of this broker was elected with too few intact logs, and sends readers back
+  // (DLEDGER-15).
+  void NoteElectionAfterLoss(int broker) { elected_after_loss_.insert(broker); }
+  bool HadElectionAfterLoss(int broker) const { return elected_after_loss_.contains(broker); }
   // SWARM-16. Empty: there is nothing to damage yet. A broker that refuses its log is told at the
   // next start to go on without what is lost.
   std::string DamageDisk(int number, uint64_t place);
@@ -216,6 +221,7 @@ class Cluster {
     bool stopping = false;
     bool disk_broken = false;
     bool disk_has_failed = false;  // in this life of the broker
+    bool disk_has_ever_failed = false;
     bool disk_is_damaged = false;
     Tick lost_data_at{-1};
     Tick power_cut_at{-1};
@@ -253,6 +259,7 @@ class Cluster {
   int bad_log_sectors_ = 0;
   int copies_ = 0;
   bool may_have_lost_ = false;
+  std::set<int> elected_after_loss_;
 };
 
 }  // namespace rmq::simtest

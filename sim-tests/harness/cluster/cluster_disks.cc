@@ -132,7 +132,7 @@ void Cluster::CorruptByte(int number, int64_t offset) {
 
 void Cluster::BreakDisk(int number) {
   Node& node = brokers_[At(number)];
-  node.disk_broken = node.disk_has_failed = may_have_lost_ = true;
+  node.disk_broken = node.disk_has_failed = node.disk_has_ever_failed = may_have_lost_ = true;
 }
 
 void Cluster::RepairDisk(int number, bool kills) {
@@ -166,7 +166,12 @@ std::string Cluster::NoteDamage(int number, const std::vector<LogOnDisk::Record>
   if (damage->log_to > damage->log_from) {
     RecordNames names;
     for (const LogOnDisk::Record& record : records) {
-      if (record.offset < damage->log_to && damage->log_from < record.end) AddNames(record, names);
+      if (record.offset >= damage->log_to || damage->log_from >= record.end) continue;
+      AddNames(record, names);
+      // A disk that works has an answered change in its table's file too.
+      if (node.disk_has_ever_failed && !record.changes.empty()) {
+        oracle_.MetadataDamaged(BrokerName(number), record.changes, sim_.Now());
+      }
     }
     oracle_.LogDamaged(BrokerName(number), damage->log_from, damage->log_to, names);
     node.lost_data_at = sim_.Now();

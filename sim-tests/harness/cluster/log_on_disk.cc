@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "store/message_store.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -82,7 +83,8 @@ std::optional<LogOnDisk::Record> LogOnDisk::RecordAt(int64_t offset, Layer layer
                 .end = offset + message->total_size,
                 .id = std::string(id),
                 .topic = std::string(message->topic),
-                .role = RoleOf(*message, id)};
+                .role = RoleOf(*message, id),
+                .changes = std::string(message->topic == store::kMetadataTopic ? body : "")};
 }
 
 std::optional<LogOnDisk::Record> LogOnDisk::FirstRecordAfterDamage(int64_t offset) const {

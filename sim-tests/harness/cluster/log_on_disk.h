@@ -23,7 +23,8 @@ class LogOnDisk {
     int64_t end = 0;
     std::string id;
     std::string topic;
-    std::string role;  // its second name, if it has one
+    std::string role;     // its second name, if it has one
+    std::string changes;  // the body, if it is a metadata record
   };
 
   // `disk` outlives it.

@@ -357,7 +357,7 @@ void Workload::Subscribe(client::PushConsumer& consumer, const Client& self, siz
 client::ConsumeResult Workload::HandleInTurn(Context& ctx, runtime::Log& log, const Client& self,
                                              std::span<const client::MessagePtr> messages,
                                              const MessageQueue& queue) {
-  const MessageId message = IdOf(messages.front()->body);
+  const MessageId message = IdOf(messages.front()->body, oracle_);
   const auto [other, is_free] = in_hand_.try_emplace(queue, self.number, message, sim_.Now());
   if (!is_free && locks_are_good_) {
     const auto& [member, its_message, since] = other->second;
@@ -374,7 +374,7 @@ client::ConsumeResult Workload::HandleInTurn(Context& ctx, runtime::Log& log, co
 
 // An orderly group gets the message again where it is.
 void Workload::TellOfFailure(const Client& self, const client::MessageExt& message) {
-  const MessageId id = IdOf(message.body);
+  const MessageId id = IdOf(message.body, oracle_);
   if (options_.max_reconsume >= 0 && message.reconsume_times >= options_.max_reconsume) {
     oracle_.GivenUp(self.group(), id);
   } else if (!self.orderly()) {
@@ -388,7 +388,7 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
                                        std::span<const client::MessagePtr> messages,
                                        const MessageQueue& queue) {
   for (const client::MessagePtr& message : messages) {
-    const MessageId id = IdOf(message->body);
+    const MessageId id = IdOf(message->body, oracle_);
     // A broker judges by its wall clock how long a message has waited before its start (ORACLE-31).
     const int broker = Cluster::BrokerNamed(queue.broker_name);
     const bool may_use_clock = cluster_.group(broker) != nullptr || cluster_.LifeOf(broker) > 1;
@@ -403,10 +403,11 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
           {.broker = broker, .offset = message->commit_log_offset.value, .id = id});
     }
     const bool may_be_sent_back =
-        self.broadcasting() && (cluster_.may_have_lost() || oracle_.cuts() > 0);
+        self.broadcasting() &&
+        (cluster_.may_have_lost() || oracle_.cuts() > 0 || cluster_.HadElectionAfterLoss(broker));
     if (calm_ && !may_be_sent_back) promptness_.Handed(self.audience(), id, sim_.Now());
     if (id.contains('?')) deaf_.erase({queue.topic, self.audience()});
-    RMQ_LOG(log, kDebug, "swarm", "begins with {} from {} offset {}", IdOf(message->body),
+    RMQ_LOG(log, kDebug, "swarm", "begins with {} from {} offset {}", IdOf(message->body, oracle_),
             ToString(queue), message->queue_offset.value);
   }
   if (options_.handling.count() > 0 && !healed_) {
@@ -421,14 +422,14 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
                         static_cast<uint64_t>(options_.failing_one_in)) == 1) {
     for (const client::MessagePtr& message : messages) {
       TellOfFailure(self, *message);
-      RMQ_LOG(log, kDebug, "swarm", "fails with {}", IdOf(message->body));
+      RMQ_LOG(log, kDebug, "swarm", "fails with {}", IdOf(message->body, oracle_));
     }
     return client::ConsumeResult::kRetry;
   }
   for (const client::MessagePtr& message : messages) {
-    oracle_.Delivered(self.audience(), self.orderly(), IdOf(message->body), queue,
+    oracle_.Delivered(self.audience(), self.orderly(), IdOf(message->body, oracle_), queue,
                       message->queue_offset.value);
-    RMQ_LOG(log, kDebug, "swarm", "{} handled from {} offset {}", IdOf(message->body),
+    RMQ_LOG(log, kDebug, "swarm", "{} handled from {} offset {}", IdOf(message->body, oracle_),
             ToString(queue), message->queue_offset.value);
   }
   return client::ConsumeResult::kSuccess;
