@@ -254,5 +254,39 @@ SIM_TEST(ProxyBounds, RefuseRequestsBeyondTheBudgetAndServeAgainWhenItIsFree) {
   EXPECT_THAT(s.Take(*s.first).messages, SizeIs(1));
 }
 
+// PROXY-23, ACCESS-18. Machines have consecutive addresses, so each gets another thread.
+SIM_TEST(ProxyThreads, ShareTheLimitOnConnectionsAndDisplaceEachOthersStrangers) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) {
+    config.worker_count = 4;
+    config.max_connections = 2;
+  });
+  int open_strangers = 0;
+  const auto stay_silent = [&](Context& own, runtime::Runtime& runtime) {
+    Context limited = own.WithTimeout(minutes(1));
+    const auto stream = runtime::Dial(limited, runtime.network(), s.proxies->address(0)).value();
+    ++open_strangers;
+    std::array<std::byte, 1> byte{};
+    static_cast<void>(runtime::ReadSome(limited, *stream, byte));
+    --open_strangers;
+  };
+  int served = 0;
+  const auto send_and_stay = [&](Context& own, runtime::Runtime& runtime) {
+    Context limited = own.WithTimeout(seconds(20));
+    proxy::TestClient client(runtime, {.address = s.proxies->address(0)});
+    if (client.Send(limited, s.Order("a")).has_value()) ++served;
+    static_cast<void>(limited.SleepUntil(kNever));
+  };
+  sim::Machine& outside = sim.AddMachine("outside");
+  for (const char* name : {"one", "two"}) sim.Start(outside, name, stay_silent);
+  s.SleepFor(seconds(1));
+  for (int user = 1; user <= 3; ++user) {
+    sim.Start(sim.AddMachine(fmt::format("user-{}", user)), "user", send_and_stay);
+    s.SleepFor(seconds(2));
+    EXPECT_EQ(served, std::min(user, 2));
+    EXPECT_EQ(open_strangers, 2 - served);
+  }
+  s.SleepFor(seconds(20));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

@@ -10,6 +10,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -30,10 +31,10 @@ namespace rmq::http2 {
 
 class Session;
 
-// Counts the bytes of the requests and unread answers of all sessions that share it.
+// Counts the bytes of the requests and unread answers of all sessions that share it. Any thread.
 struct Budget {
   size_t limit = size_t{512} << 20;
-  size_t used = 0;
+  std::atomic<size_t> used = 0;
   [[nodiscard]] bool spent() const { return used > limit; }
 };
 

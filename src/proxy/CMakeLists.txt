@@ -29,5 +29,7 @@ rmq_library(NAME proxy
     watches.cc
     gatekeeper.cc
     needs.cc
+    thread.cc
+    worker.cc
   DEPS rmq::client rmq::http2 rmq::tls rmq_proxy_messages PRIVATE ZLIB::ZLIB)
 rmq_library(NAME proxy_client FOR_TESTS SRCS client_for_test.cc DEPS rmq::proxy)

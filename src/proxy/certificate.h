@@ -11,6 +11,12 @@
 
 namespace rmq::proxy {
 
+// What a new connection is offered. Any thread.
+struct TlsOffer {
+  std::optional<tls::EndpointContext> context;  // empty: TLS is disabled
+  bool is_enforced = false;                     // Plain text is refused.
+};
+
 class Certificate {
  public:
   Certificate(runtime::Runtime& runtime, const ProxyConfig& config)
@@ -21,12 +27,11 @@ class Certificate {
   // Takes changed files until `ctx` ends. A pair that can't be used leaves the old one in place.
   void Watch(Context& ctx);
 
-  // Null: TLS is disabled. REQUIRES: Load has succeeded.
-  [[nodiscard]] const tls::EndpointContext* context() const {
-    return credentials_.has_value() ? &*credentials_->context() : nullptr;
+  // REQUIRES: Load has succeeded.
+  [[nodiscard]] TlsOffer Offer() const {
+    if (!credentials_.has_value()) return {};
+    return {credentials_->context(), mode_ == tls::Mode::kEnforcing};
   }
-  // Whether plain text is refused.
-  [[nodiscard]] bool enforces() const { return mode_ == tls::Mode::kEnforcing; }
 
  private:
   runtime::Runtime& runtime_;

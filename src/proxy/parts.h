@@ -1,6 +1,8 @@
 // What the calls of the gRPC service work with. It belongs to the proxy's executor.
 #pragma once
 
+#include <atomic>
+
 #include "http2/session.h"
 #include "proxy/brokers.h"
 #include "proxy/catalog.h"
@@ -21,6 +23,7 @@ struct Parts {
   LeaseKeeper& leases;
   Traces& traces;
   Gatekeeper& gatekeeper;
+  std::atomic<size_t>& calls_in_fibers;  // of all workers: a process has room for few stacks
 };
 
 struct Caller {

@@ -5,7 +5,6 @@
 #include <cstring>
 
 #include "base/marks.h"
-#include "runtime/acceptor.h"
 #include "tls/tls_stream.h"
 
 namespace rmq::proxy {
@@ -78,12 +77,10 @@ class Rewound final : public runtime::Stream {
 
 }  // namespace
 
-Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, const Certificate& certificate,
-             Service& service, Relay& relay, runtime::ConnectionLimiter& limiter,
-             std::shared_ptr<http2::Budget> budget)
+Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, Service& service, Relay& relay,
+             runtime::ConnectionLimiter& limiter, std::shared_ptr<http2::Budget> budget)
     : runtime_(runtime),
       config_(config),
-      certificate_(certificate),
       service_(service),
       relay_(relay),
       limiter_(limiter),
@@ -92,19 +89,7 @@ Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, const Certifi
           .kept_headers = kKeptHeaders,
           .budget = std::move(budget)} {}
 
-Result<Endpoint> Ports::Listen(Context& ctx, Endpoint at) {
-  RMQ_TRY(auto made, runtime_.network().Listen(ctx, at));
-  runtime::Listener& listener = *listeners_.emplace_back(std::move(made));
-  runtime_.executor().Spawn(gate_, "proxy accept", [this, &listener](Context& own) {
-    runtime::AcceptAll(own, listener, runtime_.log(),
-                       {.area = "proxy", .admit = [this](std::unique_ptr<runtime::Stream> stream) {
-                          return Admit(std::move(stream));
-                        }});
-  });
-  return listener.local();
-}
-
-bool Ports::Admit(std::unique_ptr<runtime::Stream> stream) {
+bool Ports::Admit(std::unique_ptr<runtime::Stream> stream, TlsOffer tls) {
   SlotPtr slot = limiter_.Admit(stream->peer().ip);
   if (slot == nullptr) return false;
   // Connections that stay silent must not keep others out.
@@ -112,6 +97,7 @@ bool Ports::Admit(std::unique_ptr<runtime::Stream> stream) {
   const uint64_t number = runtime_.executor().NextNumber();
   Newcomer& newcomer = newcomers_[number];
   newcomer.slot = std::move(slot);
+  newcomer.tls = std::move(tls);
   newcomer.stream = std::move(stream);
   newcomer.stream->WhenReadable([this, number] { ReadFirstBytes(number); });
   limiter_.Watch(*newcomer.slot,
@@ -156,13 +142,13 @@ bool Ports::Identify(Newcomer& newcomer) {
   const std::string first = std::exchange(newcomer.first_bytes, {});
   auto stream = std::make_unique<Rewound>(executor, first, std::move(newcomer.stream));
   if (first.front() == tls::kHandshakeRecord) {
-    if (std::exchange(newcomer.secured, true) || certificate_.context() == nullptr) return false;
-    auto secured = tls::Secure(executor, *certificate_.context(), std::move(stream));
+    if (std::exchange(newcomer.secured, true) || !newcomer.tls.context.has_value()) return false;
+    auto secured = tls::Secure(executor, *newcomer.tls.context, std::move(stream));
     if (!secured.has_value()) return false;
     newcomer.stream = *std::move(secured);
     return true;
   }
-  if (!newcomer.secured && certificate_.enforces()) return false;
+  if (!newcomer.secured && newcomer.tls.is_enforced) return false;
   if (first == http2::kPrefaceStart) {
     StartSession(std::move(stream), std::move(newcomer.slot));
   } else {
@@ -194,9 +180,7 @@ void Ports::SessionEnded(http2::Session& session, const Error& why) {
   sessions_.erase(session.id());
 }
 
-void Ports::Drain(Context& ctx) {
-  gate_.Close(ctx);
-  listeners_.clear();
+void Ports::Drain() {
   newcomers_.clear();
   for (const auto& [id, connection] : sessions_) connection.session->Drain();
 }

@@ -1,4 +1,4 @@
-// Ports has the proxy's listeners and its gRPC connections.
+// Ports has a worker's new connections and its gRPC connections.
 //
 // Each port takes gRPC and remoting, plain or in TLS, and tells them apart by the first bytes
 // (PROXY-2). A connection that has not shown its protocol within ten seconds is closed.
@@ -8,7 +8,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "http2/session.h"
 #include "proxy/certificate.h"
@@ -19,14 +18,13 @@ namespace rmq::proxy {
 
 class Ports final : private http2::CallHandler {
  public:
-  Ports(runtime::Runtime& runtime, const ProxyConfig& config, const Certificate& certificate,
-        Service& service, Relay& relay, runtime::ConnectionLimiter& limiter,
-        std::shared_ptr<http2::Budget> budget);
+  Ports(runtime::Runtime& runtime, const ProxyConfig& config, Service& service, Relay& relay,
+        runtime::ConnectionLimiter& limiter, std::shared_ptr<http2::Budget> budget);
 
-  // Returns where it listens. kAlreadyExists: the port is taken.
-  Result<Endpoint> Listen(Context& ctx, Endpoint at);
-  // Stops listening, and tells gRPC clients to make no more calls.
-  void Drain(Context& ctx);
+  // False: there is no room, and it has dropped the stream.
+  bool Admit(std::unique_ptr<runtime::Stream> stream, TlsOffer tls);
+  // Tells gRPC clients to make no more calls.
+  void Drain();
   // Everything that was written for gRPC clients has left, and they have no calls.
   [[nodiscard]] bool is_idle() const;
   void Close();
@@ -37,6 +35,7 @@ class Ports final : private http2::CallHandler {
   struct Newcomer {
     SlotPtr slot;
     std::unique_ptr<runtime::Stream> stream;
+    TlsOffer tls;
     std::string first_bytes;
     bool had_preamble = false;
     bool secured = false;
@@ -46,7 +45,6 @@ class Ports final : private http2::CallHandler {
     SlotPtr slot;
   };
 
-  bool Admit(std::unique_ptr<runtime::Stream> stream);
   void ReadFirstBytes(uint64_t number);
   // False: the connection is no newcomer any more.
   bool Identify(Newcomer& newcomer);
@@ -62,15 +60,12 @@ class Ports final : private http2::CallHandler {
 
   runtime::Runtime& runtime_;
   const ProxyConfig& config_;
-  const Certificate& certificate_;
   Service& service_;
   Relay& relay_;
   runtime::ConnectionLimiter& limiter_;
   const http2::SessionOptions options_;
-  std::vector<std::unique_ptr<runtime::Listener>> listeners_;
   std::map<uint64_t, Newcomer> newcomers_;  // in the order of arrival
   std::map<uint64_t, GrpcConnection> sessions_;
-  runtime::Gate gate_;
 };
 
 }  // namespace rmq::proxy

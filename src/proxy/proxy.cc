@@ -1,105 +1,126 @@
 #include "proxy/proxy.h"
 
-#include "proxy/ports.h"
-#include "proxy/registrar.h"
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+
+#include "base/marks.h"
+#include "proxy/thread.h"
+#include "proxy/worker.h"
 
 namespace rmq::proxy {
 namespace {
 
-constexpr milliseconds kLookWhetherIdle{10};
+constexpr int64_t kMostDefaultWorkers = 8;
 
+void AwaitStop(Context& ctx, runtime::Runtime& runtime) {
+  Context serving = ctx.WithCancellation(runtime.stop());
+  static_cast<void>(serving.SleepUntil(kNever));
+}
+
+// Accepts connections, and deals them out to the workers. The first one shares its executor.
 class Proxy {
  public:
-  Proxy(runtime::Runtime& runtime, const ProxyConfig& config, std::vector<std::string> name_servers,
-        std::shared_ptr<http2::Budget> budget)
+  Proxy(runtime::Runtime& runtime, const WorkerOptions& options)
       : runtime_(runtime),
-        config_(config),
-        max_frame_size_(wire::FrameSizeFor(static_cast<int32_t>(config.max_body_bytes))),
-        brokers_(runtime, std::move(name_servers), max_frame_size_, config.inner_user),
-        gatekeeper_(config, brokers_),
-        catalog_(runtime, brokers_, config.cluster),
-        clients_(runtime.clock()),
-        leases_(runtime, brokers_, clients_, milliseconds(config.default_invisible_ms)),
-        registrar_(runtime, brokers_, clients_, max_frame_size_),
-        traces_(runtime.clock(), brokers_, config.trace),
-        parts_{runtime, config, brokers_, catalog_, clients_, leases_, traces_, gatekeeper_},
-        service_(parts_),
-        limiter_(runtime.executor(),
-                 {.total = static_cast<size_t>(config.max_connections),
-                  .per_address = static_cast<size_t>(config.max_connections_per_address)}),
-        relay_(runtime, config, brokers_, gatekeeper_, limiter_, budget),
-        certificate_(runtime, config),
-        ports_(runtime, config, certificate_, service_, relay_, limiter_, budget) {
-    clients_.WhenLeaving([this](Client& client) { registrar_.Unregister(client); });
-  }
+        options_(options),
+        certificate_(runtime, options.config),
+        first_worker_(runtime, options) {}
 
   // Returns the endpoint of the gRPC port. Stop it in any case.
   Result<Endpoint> Start(Context& ctx) {
-    const Result<IpAddress> ip = IpAddress::Parse(config_.bind_address);
+    const ProxyConfig& config = options_.config;
+    const Result<IpAddress> ip = IpAddress::Parse(config.bind_address);
     if (!ip.has_value()) return Fail(WithContext(ip.error(), "bindAddress"));
     RMQ_TRY(certificate_.Load(ctx));
-    RMQ_TRY(const Endpoint grpc, Listen(ctx, "grpcServerPort", *ip, config_.grpc_port));
-    if (config_.remoting_port != kNoPort) {
-      RMQ_TRY(Listen(ctx, "remotingListenPort", *ip, config_.remoting_port));
+    RMQ_TRY(Listen(ctx, "grpcServerPort", *ip, config.grpc_port));
+    if (config.remoting_port != kNoPort) {
+      RMQ_TRY(Listen(ctx, "remotingListenPort", *ip, config.remoting_port));
     }
-    runtime::Executor& executor = runtime_.executor();
-    executor.Spawn(gate_, "proxy routes", [this](Context& own) { brokers_.routes().Run(own); });
-    executor.Spawn(gate_, "proxy probes", [this](Context& own) { brokers_.Probe(own); });
-    executor.Spawn(gate_, "proxy leases", [this](Context& own) { leases_.Run(own); });
-    executor.Spawn(gate_, "proxy heartbeats", [this](Context& own) { registrar_.Run(own); });
-    if (gatekeeper_.is_on()) {
-      executor.Spawn(gate_, "proxy streams",
-                     [this](Context& own) { service_.RecheckStreams(own); });
+    const int64_t count =
+        config.worker_count > 0
+            ? config.worker_count
+            : std::min<int64_t>(runtime_.processor_count() / 2, kMostDefaultWorkers);
+    for (int64_t number = 1; number < count; ++number) RMQ_TRY(StartWorker(ctx, number));
+    for (const auto& listener : listeners_) {
+      runtime_.executor().Spawn(gate_, "proxy accept",
+                                [this, &listener](Context& own) { Accept(own, *listener); });
     }
-    executor.Spawn(gate_, "proxy traces", [this](Context& own) { traces_.Run(own); });
-    executor.Spawn(gate_, "proxy certificate", runtime::StackClass::kLarge,
-                   [this](Context& own) { certificate_.Watch(own); });
-    return grpc;
+    runtime_.executor().Spawn(gate_, "proxy certificate", runtime::StackClass::kLarge,
+                              [this](Context& own) { certificate_.Watch(own); });
+    return listeners_.front()->local();
   }
 
   void Stop(Context& ctx) {
-    ports_.Drain(ctx);
-    service_.Stop();
-    Context grace = ctx.WithTimeout(seconds(config_.shutdown_seconds));
-    while (!(service_.is_idle() && relay_.is_idle() && ports_.is_idle()) &&
-           grace.SleepFor(kLookWhetherIdle).has_value()) {
-    }
-    gate_.Cancel();
-    registrar_.Close(ctx);
-    ports_.Close();
-    relay_.Close(ctx);
-    // From here on every request to a broker fails at once, which ends the fibers that wait.
-    brokers_.Close(ctx);
-    catalog_.Close(ctx);
-    service_.Close(ctx);
     gate_.Close(ctx);
-    brokers_.Close(ctx);
+    listeners_.clear();
+    for (const auto& other : other_workers_) other->thread.RequestStop();
+    first_worker_.Stop(ctx);
+    for (const auto& other : other_workers_) other->thread.Join(ctx);
   }
 
  private:
-  Result<Endpoint> Listen(Context& ctx, std::string_view key, const IpAddress& ip, int64_t port) {
-    Result<Endpoint> local = ports_.Listen(ctx, {ip, static_cast<uint16_t>(port)});
-    if (!local.has_value()) return Fail(WithContext(local.error(), key));
-    RMQ_LOG(runtime_.log(), kInfo, "proxy", "{}: listening on {}", key, local->ToString());
-    return local;
+  struct WorkerThread {
+    WorkerThread(runtime::Runtime& runtime, int64_t number)
+        : thread(runtime, fmt::format("proxy-{}", number)) {}
+    Thread thread;
+    Worker* worker = nullptr;  // while it serves; belongs to the thread
+  };
+
+  Result<void> Listen(Context& ctx, std::string_view key, const IpAddress& ip, int64_t port) {
+    auto listener = runtime_.network().Listen(ctx, {ip, static_cast<uint16_t>(port)});
+    if (!listener.has_value()) return Fail(WithContext(listener.error(), key));
+    const Endpoint local = listeners_.emplace_back(*std::move(listener))->local();
+    RMQ_LOG(runtime_.log(), kInfo, "proxy", "{}: listening on {}", key, local.ToString());
+    return {};
+  }
+
+  Result<void> StartWorker(Context& ctx, int64_t number) {
+    WorkerThread& other =
+        *other_workers_.emplace_back(std::make_unique<WorkerThread>(runtime_, number));
+    const auto serve = [this, &other](Context& own, runtime::Runtime& runtime,
+                                      const Thread::Started& started) -> Result<void> {
+      const auto worker = std::make_unique<Worker>(runtime, options_);
+      other.worker = worker.get();
+      started();
+      AwaitStop(own, runtime);
+      std::exchange(other.worker, nullptr)->Stop(own);
+      return {};
+    };
+    return other.thread.Start(ctx, serve);
+  }
+
+  void Accept(Context& ctx, runtime::Listener& listener) {
+    const auto admit = [&](std::unique_ptr<runtime::Stream> stream) {
+      HandOver(listener.local().port, std::move(stream));
+      return true;
+    };
+    runtime::AcceptAll(ctx, listener, runtime_.log(), {.area = "proxy", .admit = admit});
+  }
+
+  // PROXY-23: the connections of a client should meet at one worker.
+  void HandOver(uint16_t port, std::unique_ptr<runtime::Stream> stream) {
+    const IpAddress address = stream->peer().ip;
+    const size_t number = std::accumulate(address.bytes.begin(), address.bytes.end(), size_t{0}) %
+                          (other_workers_.size() + 1);
+    stream->Leave();
+    if (number == 0) return first_worker_.Adopt(port, std::move(stream), certificate_.Offer());
+    RMQ_REACHED("proxy: a connection moves to another thread");
+    WorkerThread& other = *other_workers_[number - 1];
+    other.thread.executor().Post(
+        [&other, port, stream = std::move(stream), tls = certificate_.Offer()]() mutable {
+          RMQ_ASSERT(other.worker != nullptr);  // The request to stop is the last post.
+          other.worker->Adopt(port, std::move(stream), std::move(tls));
+        });
   }
 
   runtime::Runtime& runtime_;
-  const ProxyConfig& config_;
-  const uint32_t max_frame_size_;
-  Brokers brokers_;
-  Gatekeeper gatekeeper_;
-  Catalog catalog_;
-  Clients clients_;
-  LeaseKeeper leases_;
-  Registrar registrar_;
-  Traces traces_;
-  const Parts parts_;
-  Service service_;
-  runtime::ConnectionLimiter limiter_;  // of both ports
-  Relay relay_;
+  const WorkerOptions& options_;
   Certificate certificate_;
-  Ports ports_;
+  Worker first_worker_;
+  std::vector<std::unique_ptr<WorkerThread>> other_workers_;
+  std::vector<std::unique_ptr<runtime::Listener>> listeners_;
   runtime::Gate gate_;
 };
 
@@ -109,19 +130,20 @@ Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions opti
   auto name_servers = client::NameServers::Parse(options.config.name_servers);
   if (!name_servers.has_value()) return Fail(WithContext(name_servers.error(), "namesrvAddr"));
   RMQ_TRY(CheckAccessKeys(options.config));
-  const auto budget = std::make_shared<http2::Budget>(
-      http2::Budget{.limit = static_cast<size_t>(options.config.max_buffered_bytes)});
-  auto proxy = std::make_unique<Proxy>(runtime, options.config, *std::move(name_servers), budget);
+  const WorkerOptions shared{std::move(options.config), *std::move(name_servers)};
+  shared.budget->limit = static_cast<size_t>(shared.config.max_buffered_bytes);
+  auto proxy = std::make_unique<Proxy>(runtime, shared);
   const Result<Endpoint> grpc = proxy->Start(ctx);
   if (grpc.has_value()) {
     if (options.started) options.started(*grpc);
-    Context serving = ctx.WithCancellation(runtime.stop());
-    static_cast<void>(serving.SleepUntil(kNever));
+    AwaitStop(ctx, runtime);
   }
   Context stopping = ctx.WithoutEnd();
   proxy->Stop(stopping);
   proxy.reset();
-  RMQ_ASSERT(budget->used == 0);  // A proxy that miscounts would refuse everybody in the end.
+  // A proxy that miscounts would refuse everybody in the end.
+  RMQ_ASSERT(shared.budget->used == 0 && shared.counts->connections == 0 &&
+             *shared.calls_in_fibers == 0);
   if (!grpc.has_value()) return Fail(grpc.error());
   RMQ_LOG(runtime.log(), kInfo, "proxy", "stopped");
   return {};

@@ -17,7 +17,7 @@ struct ProxyOptions {
   UniqueFunction<void(const Endpoint& grpc)> started;
 };
 
-// Serves on runtime.executor() until runtime.stop() or `ctx` is cancelled, then leaves in order
+// Serves until runtime.stop() or `ctx` is cancelled, then leaves in order
 // (PROXY-7). Fails only at its start: kInvalidArgument names the key, kAlreadyExists the port.
 Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions options);
 

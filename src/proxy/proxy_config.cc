@@ -55,6 +55,10 @@ constexpr ProxyKey kProxyKeys[] = {
      {"The most memory for the data of calls in progress. Beyond it, calls are refused.", "bytes"},
      1 << 20,
      INT64_MAX},
+    {"grpcWorkerLoopNum", &ProxyConfig::worker_count,
+     "The number of threads that serve clients. One thread has all connections of an IP address. 0 "
+     "means half of the processors, at most 8.",
+     0, 256},
     {"grpcShutdownTimeSeconds",
      &ProxyConfig::shutdown_seconds,
      {"How long a stopping proxy waits for calls in progress.", "s"},

@@ -33,6 +33,7 @@ struct ProxyConfig {
   int64_t max_connections = 100'000;
   int64_t max_connections_per_address = INT32_MAX;
   int64_t max_buffered_bytes = 512 << 20;
+  int64_t worker_count = 0;  // 0: by the number of processors
   int64_t shutdown_seconds = 5;
 
   std::string tls_mode{kTlsPermissive};

@@ -221,15 +221,17 @@ void Service::RecheckStreams(Context& ctx) {
 }
 
 bool Service::Spawn(const Caller& caller, UniqueFunction<void(Context&)> body) {
-  if (gate_.fiber_count() >= kMostCallsInFibers) return false;
+  if (gate_.closed() || parts_.calls_in_fibers >= kMostCallsInFibers) return false;
+  ++parts_.calls_in_fibers;
   runtime::Executor& executor = parts_.runtime.executor();
   const nanoseconds left = caller.call->deadline() - executor.Now();
   const nanoseconds margin = std::min<nanoseconds>(left / 10, kTimeToAnswer);
   const Tick deadline = executor.Now() + std::min<nanoseconds>(left - margin, kLongestCall);
   return executor.Spawn(gate_, "grpc call",
-                        [deadline, body = std::move(body)](Context& ctx) mutable {
+                        [this, deadline, body = std::move(body)](Context& ctx) mutable {
                           Context limited = ctx.WithDeadline(deadline);
                           body(limited);
+                          --parts_.calls_in_fibers;
                         });
 }
 

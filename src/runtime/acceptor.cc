@@ -6,25 +6,25 @@
 
 namespace rmq::runtime {
 
-void AcceptAll(Context& ctx, Listener& listener, Log& log, AcceptOptions options) {
+void RefusalCounter::Note(uint16_t port, std::string_view why) {
   constexpr uint64_t kRefusalsPerLine = 1000;
-  uint64_t refused = 0;
-  const auto note_refusal = [&](std::string_view why) {
-    if (refused++ % kRefusalsPerLine != 0) return;
-    RMQ_LOG(log, kWarn, options.area, "port {}: {} connections refused so far: {}",
-            listener.local().port, refused, why);
-  };
+  if (count_++ % kRefusalsPerLine != 0) return;
+  RMQ_LOG(log_, kWarn, area_, "port {}: {} connections refused so far: {}", port, count_, why);
+}
+
+void AcceptAll(Context& ctx, Listener& listener, Log& log, AcceptOptions options) {
+  RefusalCounter refusals(log, options.area);
+  const uint16_t port = listener.local().port;
   // A flood of connections must leave the executor time for its other work.
   while (ctx.Yield().has_value()) {
     Result<std::unique_ptr<Stream>> stream = listener.Accept(ctx);
     if (stream.has_value()) {
-      if (!options.admit(*std::move(stream))) note_refusal("as many are open as there may be");
+      if (!options.admit(*std::move(stream))) refusals.NoteNoRoom(port);
     } else if (stream.error().code() == ErrorCode::kUnavailable) {
-      note_refusal(stream.error().message());
+      refusals.Note(port, stream.error().message());
     } else if (ctx.Check().has_value()) {
       RMQ_REACHED("runtime: accept fails");
-      RMQ_LOG(log, kWarn, options.area, "port {}: accept: {}", listener.local().port,
-              stream.error().ToString());
+      RMQ_LOG(log, kWarn, options.area, "port {}: accept: {}", port, stream.error().ToString());
       static_cast<void>(ctx.SleepFor(options.pause));
     }
   }

@@ -4,6 +4,7 @@
 // The server keeps a Slot for each open connection. One executor.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -16,9 +17,18 @@
 
 namespace rmq::runtime {
 
+// Lets limiters on several executors keep one total. Each address must belong to one of them.
+struct ConnectionCounts {
+  std::atomic<size_t> limiters = 0;
+  std::atomic<size_t> connections = 0;
+  std::atomic<size_t> strangers = 0;
+  std::atomic<size_t> stranger_bytes = 0;  // at the last sweeps
+};
+
 struct ConnectionLimits {
   size_t total = 100'000;
   size_t per_address = SIZE_MAX;
+  std::shared_ptr<ConnectionCounts> shared = nullptr;  // Null: the limiter counts alone.
 };
 
 enum class StrangerPolicy : uint8_t {
@@ -69,12 +79,15 @@ class ConnectionLimiter {
   static void Close(Slot& slot);
   bool MakeRoom();
   bool MakeRoomFor(const IpAddress& address);
+  size_t ByteAllowance(size_t own_bytes);
+  void CloseExcess(size_t own_strangers);
   void Sweep();
 
   Executor& executor_;
   const ConnectionLimits limits_;
   const std::shared_ptr<Counts> counts_;
   IntrusiveList<Slot> strangers_;  // the oldest first
+  size_t counted_bytes_ = 0;       // its part of stranger_bytes
   Timer sweep_;
 };
 
