@@ -11,13 +11,13 @@
 
 #include "base/text.h"
 #include "runtime/replace_file.h"
+#include "tls/keys.h"
 #include "wire/properties_text.h"
 #include "wire/saved_text.h"
 
 namespace rmq::tls {
 namespace {
 
-constexpr std::string_view kDefaultFile = "/etc/rocketmq/tls.properties";
 constexpr uint64_t kLargestSettingsFile = 1 << 20;
 
 // In the order of their enums.
@@ -72,6 +72,7 @@ class Given {
   }
 
   std::optional<Option> Take(const std::string& key) {
+    RMQ_ASSERT(std::ranges::count(kKeys, key, &Key::name) == 1);
     auto node = by_key_.extract(key);
     if (node.empty()) return std::nullopt;
     return std::move(node.mapped());

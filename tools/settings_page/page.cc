@@ -12,6 +12,7 @@
 #include "filtersrv/filter_server.h"
 #include "namesrv/name_server_config.h"
 #include "proxy/proxy_config.h"
+#include "tls/keys.h"
 
 namespace rmq::settings_page {
 namespace {
@@ -21,7 +22,7 @@ using wire::KeyDescription;
 constexpr std::string_view kIntroduction = R"(# Settings
 
 Every key of the [broker](#broker), the [NameServer](#nameserver), the [Filter Server](#filter-server) and the [proxy](#proxy).
-Apache's keys that do nothing here are listed [at the end](#keys-without-effect). The `tls.*` options are in [tls.md](tls.md).
+Apache's keys that do nothing here are listed [at the end](#keys-without-effect). The keys of [TLS](#tls) hold for all programs.
 
 `mqbroker -c FILE -p` prints the values that a broker would start with, with these explanations. So do `mqnamesrv -p` and `mqfiltersrv -p`.
 `mqadmin updateBrokerConfig`, `updateNamesrvConfig` and the Console change a running server and its file. The last column says when such a change takes effect.
@@ -34,6 +35,18 @@ std::vector<KeyDescription> WithProcessKeys(std::vector<KeyDescription> keys) {
   bool use_tls = false;
   config::AddProcessKeys(schema, {}, log, &use_tls);
   std::ranges::move(config::DescribeSchema(schema), std::back_inserter(keys));
+  return keys;
+}
+
+std::vector<KeyDescription> DescribeTlsKeys() {
+  std::vector<KeyDescription> keys;
+  for (const tls::Key& key : tls::kKeys) {
+    keys.push_back({.name = std::string(key.name),
+                    .type = "string",
+                    .default_value = std::string(key.default_value),
+                    .effect = "start"});
+    keys.back().Explain(key.help);
+  }
   return keys;
 }
 
@@ -134,6 +147,8 @@ std::vector<DaemonKeys> KeysOfAllDaemons() {
        WithProcessKeys(filtersrv::DescribeFilterServerKeys())},
       {"Proxy", "A JSON object: `mqproxy -pc rmq-proxy.json`. It is read at the start only.",
        proxy::DescribeProxyKeys()},
+      {"TLS", "A properties file, or options in `JAVA_OPT`: see [tls.md](tls.md#keys).",
+       DescribeTlsKeys()},
   };
 }
 
