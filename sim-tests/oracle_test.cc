@@ -532,15 +532,22 @@ TEST(Retention, AcceptsThatAGroupNeverSeesWhatHasExpired) {
 }
 
 // Its lock was lost while it held the message, and the new owner found the queue without it.
-TEST(Retention, AcceptsThatAListenerIsLateWithWhatHasExpired) {
-  History history;
-  history.oracle.LetMessagesExpire();
-  history.Acked("a", 0);
-  history.Acked("b", 1);
-  history.HandledInOrder("b", 1);
-  history.oracle.Committed("group", kQueue, 2);
-  history.HandledInOrder("a", 0);
-  EXPECT_EQ(history.Verdict(), "");
+TEST(Retention, ExcusesASkipAndALateListenerOnlyForWhatHasExpired) {
+  const auto violations_if_expired = [](const MessageId& id) {
+    History history;
+    history.oracle.LetMessagesExpire();
+    history.Acked("a", 0);
+    history.Acked("b", 1);
+    history.oracle.Expires(id, kQueue.topic);
+    history.HandledInOrder("b", 1);
+    history.oracle.Committed("group", kQueue, 2);
+    history.HandledInOrder("a", 0);
+    std::string checkers;
+    for (const Violation& one : history.oracle.violations()) checkers += one.checker;
+    return checkers;
+  };
+  EXPECT_EQ(violations_if_expired("a"), "");
+  EXPECT_EQ(violations_if_expired("other"), "I5I8");
 }
 
 // ORACLE-52. The group began at a leader that had "a" no more.
@@ -661,19 +668,37 @@ TEST_F(AnsweredChanges, RejectsThatAShrunkTopicGrowsAgain) {
 TEST_F(AnsweredChanges, AcceptsTheLossOfAChangeWhoseOnlyCopyIsDamaged) {
   Acked(8, 1);
   Acked(4, 2);
-  history.oracle.MetadataDamaged("broker-a", R"({"topicName":"t"})", At(3));
+  history.oracle.MetadataDamaged("broker-a",
+                                 {.changes = R"(topics {"topicName":"t"})", .at = At(3)});
   Seen(8, 4);
   EXPECT_EQ(history.Verdict(), "");
 }
 
 TEST_F(AnsweredChanges, RejectsALossThatTheDamageCannotHaveCaused) {
   Acked(8, 1);
-  history.oracle.MetadataDamaged("broker-a", R"({"topicName":"t"})", At(2));
+  history.oracle.MetadataDamaged("broker-a",
+                                 {.changes = R"(topics {"topicName":"t"})", .at = At(2)});
   Acked(4, 3);
-  history.oracle.MetadataDamaged("broker-a", R"({"topicName":"tt"})", At(4));
-  history.oracle.MetadataDamaged("broker-b", R"({"topicName":"t"})", At(4));
+  history.oracle.MetadataDamaged("broker-a",
+                                 {.changes = R"(topics {"topicName":"tt"})", .at = At(4)});
+  history.oracle.MetadataDamaged("broker-b",
+                                 {.changes = R"(topics {"topicName":"t"})", .at = At(4)});
   Seen(8, 5);
   EXPECT_EQ(history.Verdict(), "I14");
+}
+
+TEST(DamagedMetadata, ExcusesNoChangeThatALaterRecordOrATableFileHolds) {
+  const auto excuses = [](Oracle::DamagedMetadata record) {
+    Oracle oracle;
+    record.changes = R"(offsets {"t@g":1})";
+    oracle.MetadataDamaged("b", record);
+    EXPECT_TRUE(oracle.IsMetadataDamaged("b", "g"));
+    EXPECT_FALSE(oracle.IsMetadataDamaged("b", "other"));
+    return oracle.IsChangeDamaged("b", "g", Tick{});
+  };
+  EXPECT_TRUE(excuses({.later_changes = R"(groups {"groupName":"g"})"}));
+  EXPECT_FALSE(excuses({.later_changes = R"(offsets {"t@g":2})"}));
+  EXPECT_FALSE(excuses({.may_be_only_copy = false}));
 }
 
 TEST_F(AnsweredChanges, RejectsThatAnAckedTopicIsGone) {
@@ -846,6 +871,18 @@ TEST(OrderBook, ExcusesARepeatedSendOfAProxyButNoSecondCopyOfOneSend) {
   book.Check({{"repeated", twice}, {"copied", twice}});
   ASSERT_EQ(oracle.violations().size(), 1U);
   EXPECT_EQ(oracle.violations()[0].text, "'copied' of b came 2 times");
+}
+
+// ORACLE-36.
+TEST(OrderBook, ExcusesTheExpiryOfAVisibleCopyButNotOfATimerThatWaits) {
+  Oracle oracle;
+  OrderBook book(oracle);
+  for (const char* id : {"visible", "waiting"}) {
+    book.Add(id, {.broker = "b", .topic = "t", .timed = true, .fate = OrderBook::Fate::kOwed});
+    oracle.Expires(id, "rmq_sys_wheel_timer");
+  }
+  oracle.Expires("visible", "t");
+  EXPECT_EQ(book.Missing({}), std::vector<MessageId>{"waiting"});
 }
 
 TEST(OrderBook, ExcusesNoOrderAndNoRecallWhoseRecordAPowerCutHasKept) {

@@ -2,6 +2,7 @@
 // No broker runs here: the tests write the files and the frames.
 #include <gmock/gmock.h>
 
+#include "harness/checkers/lease_ledger.h"
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"
 #include "sim/sim_test.h"
@@ -157,6 +158,30 @@ SIM_TEST(Cluster, RemembersWhatHasExpiredOnADiskThatIsLost) {
   group.RemoveLogFile(1, 0);
   cluster.LoseDisk(1);
   EXPECT_THAT(cluster.NamesInLogs(), testing::IsEmpty());
+}
+
+// ORACLE-63.
+SIM_TEST(LeaseLedger, LetsAGroupPopPastAMessageOnlyOnceItsFileHasExpired) {
+  ThreeMembers group(sim);
+  group.oracle().LetMessagesExpire();
+  LeaseLedger ledger(group.cluster(), group.oracle(), 0, "t");
+  for (const char* id : {"a", "b"}) {
+    ledger.SendBegan(id, "g1", /*for_all=*/true);
+    ledger.SendAcked(id, ledger.Now());
+  }
+  const auto pop_second = [&](const std::string& name) {
+    ledger.Popped({.name = name, .in_order = true, .attempt_limit = 3}, {{.id = "b", .offset = 1}},
+                  ledger.Now(), seconds(1));
+    return group.News();
+  };
+  EXPECT_THAT(pop_second("early"), HasSubstr("before a is acknowledged"));
+
+  group.WriteMessage(0, "a");
+  LogAuditor auditor(group.oracle(), nullptr);
+  auditor.Watch(&group.cluster());
+  auditor.Write({}, group.cluster().broker_machine(0).name() + "/broker", runtime::LogLevel::kInfo,
+                "store", std::string(kLogFile) + " at 0 of the log removed, expired");
+  EXPECT_EQ(pop_second("late"), "");
 }
 
 SIM_TEST(Cluster, ExcusesNoRemovedLogFileInARunWithoutRetention) {

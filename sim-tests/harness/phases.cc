@@ -115,10 +115,6 @@ void Phases::Heal(Context& ctx) {
 void Phases::Verify(Context& ctx) {
   cluster_.HealAndWait(ctx, kConverge);
   inspector_.WaitForRoutes(ctx, kConverge);
-  if (oracle_.messages_expire()) {
-    tenant_.MayHaveExpired();
-    shop_.MayHaveExpired();
-  }
   inspector_.CheckContents(ctx);  // First: what was lost within the promise can't be delivered.
   workload_.CheckSending(ctx, kConverge);
   if (poppers_.has_value()) poppers_->CheckAll(ctx);
@@ -158,7 +154,11 @@ void Phases::Calm(Context& ctx) {
   workload_.BeginCalm(kQuiet);
   auditor_.WatchQuiet(ctx, kQuiet, workload_.groups());
   if (filters_.has_value()) auditor_.CheckFilterServers(ctx, *filters_);
-  if (cluster_.sim().clocks_are_good() && !shop_.has_far_timers()) auditor_.CheckNothingWaits(ctx);
+  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    // ORACLE-44: a clock that was set back holds timers and transactions for as long.
+    if (cluster_.ClockDoubt(broker, Tick{}) > kQuiet) continue;
+    auditor_.CheckNothingWaits(ctx, broker, shop_.HasFarTimerAt(broker));
+  }
   tenant_.Start();
   runtime::TaskGroup others(ctx);
   others.Spawn("auditor", [this](Context& own) { auditor_.CheckViews(own); });

@@ -178,6 +178,11 @@ void CountNoBytes(sim::NetworkOptions& network) {
   network.least_window = calm.least_window;
 }
 
+runtime::LogLevel LevelOfSink(const SwarmOptions& options) {
+  if (options.log_sink == nullptr) return runtime::LogLevel::kWarn;
+  return std::min(options.log_level, runtime::LogLevel::kWarn);
+}
+
 sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& auditor) {
   sim::SimulationOptions world;
   world.seed = options.seed;
@@ -187,9 +192,11 @@ sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& aud
   world.kill_mode = options.kill_mode;
   world.policy = options.policy;
   world.log_sink = &auditor;
-  world.log_level =
-      std::min(options.log_sink != nullptr ? options.log_level : runtime::LogLevel::kWarn,
-               runtime::LogLevel::kWarn);
+  // The auditor needs the lines about expired files. A record may decide otherwise than its seed.
+  const bool may_expire = options.replay != nullptr || options.suffix_key != nullptr ||
+                          TraitsOfSeed(options.seed).contains("retention");
+  world.log_level = std::min(LevelOfSink(options),
+                             may_expire ? runtime::LogLevel::kInfo : runtime::LogLevel::kWarn);
   world.trace_sink = options.trace_sink;
   world.record = options.record;
   world.replay = options.replay;
@@ -202,10 +209,14 @@ sim::SimulationOptions WorldOptions(const SwarmOptions& options, LogAuditor& aud
   return world;
 }
 
+bool DrawRetention(sim::Draws& draws) {
+  return draws.Draw("phase: messages expire", sim::kNoObject, 4) == 1;
+}
+
 void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
                SwarmReport& report, Twin twin) {
   sim::Draws& draws = sim.draws();
-  const bool expires = draws.Draw("phase: messages expire", sim::kNoObject, 4) == 1;
+  const bool expires = DrawRetention(draws);
   ClusterOptions servers = DrawCluster(draws);
   // A transaction that is given up expires like any message.
   servers.broker_keys.emplace_back(
@@ -295,7 +306,7 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   SwarmReport report;
   report.seed = options.seed;
   Oracle oracle;
-  LogAuditor auditor(oracle, options.log_sink);
+  LogAuditor auditor(oracle, options.log_sink, LevelOfSink(options));
   sim::Simulation sim(WorldOptions(options, auditor));
   if (options.watch) {
     sim.hash().Watch([&](const sim::TraceEvent& event) { options.watch(sim.Now(), event); });
@@ -334,6 +345,7 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   if (draws.Draw("cluster: closed", sim::kNoObject, 6) == 1) traits.insert("closed");
   if (HasTls(seed)) traits.insert("tls");
   if (DrawPopAndShop(draws).shop_uses_grpc) traits.insert("grpc");
+  if (DrawRetention(draws)) traits.insert("retention");
   if (is_alone) traits.insert("alone");
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");

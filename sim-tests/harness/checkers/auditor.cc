@@ -265,10 +265,11 @@ Result<void> Auditor::RowsAreZero(Context& ctx, Client& client,
   return {};
 }
 
-void Auditor::CheckNothingWaits(Context& ctx) {
+void Auditor::CheckNothingWaits(Context& ctx, int broker, bool has_far_timer) {
   Demand(ctx, "I16", minutes(2), [&](Client& client) -> Result<void> {
-    RMQ_TRY(RowsAreZero(ctx, client, Masters(), "transactionsOpen"));
-    return RowsAreZero(ctx, client, Masters(), "timerCongestNum");
+    RMQ_TRY(RowsAreZero(ctx, client, {cluster_.broker_at(broker)}, "transactionsOpen"));
+    if (has_far_timer) return {};
+    return RowsAreZero(ctx, client, {cluster_.broker_at(broker)}, "timerCongestNum");
   });
 }
 

@@ -29,7 +29,7 @@ class Auditor {
   void CheckViews(Context& ctx);
   void CheckFilterServers(Context& ctx, const FilterFleet& filters);
   // ORACLE-44: no timer and no transaction; nothing for clients; nothing of brokers.
-  void CheckNothingWaits(Context& ctx);
+  void CheckNothingWaits(Context& ctx, int broker, bool has_far_timer);
   void CheckBrokersAreUnused(Context& ctx, nanoseconds at_most);
   void CheckNameServersAreEmpty(Context& ctx, nanoseconds at_most);
 

@@ -19,13 +19,11 @@ void LeaseLedger::Report(const char* invariant, const Group& group, const Messag
 
 // --- excuses ---
 
-bool LeaseLedger::IsDiskDamaged() const {
-  return cluster_.group(broker_) == nullptr && cluster_.DiskIsDamaged(broker_);
-}
-
 // A log that has kept a message has kept all records that were answered before its send began.
-bool LeaseLedger::MayBeUndone(const Fact& fact) const {
-  if (IsDiskDamaged() || oracle_.MayBeUndone(name_, {fact.began.at, fact.answered})) return true;
+// A group that lacks one record of its leases loses them all (META-7).
+bool LeaseLedger::MayBeUndone(const Group& group, const Fact& fact) const {
+  if (oracle_.IsMetadataDamaged(name_, group.name)) return true;
+  if (oracle_.MayBeUndone(name_, {fact.began.at, fact.answered})) return true;
   if (!oracle_.WasCutSince(name_, fact.began.cuts)) return false;
   const auto later = std::ranges::find_if(sent_, [&](const Sent& sent) {
     return sent.acked.has_value() && sent.acked->began.at >= fact.answered;
@@ -63,8 +61,10 @@ void LeaseLedger::Popped(const Group& group, const std::vector<Delivery>& batch,
       Report("I6", group, delivery.id, "though its filter rejects it");
     }
     // A group whose settings a failover has undone is made again with the defaults.
-    const bool may_have_defaults = oracle_.WasCutSince(name_, 0) || IsDiskDamaged();
-    if (delivery.earlier_attempts >= group.attempt_limit && !may_have_defaults) {
+    const bool may_have_defaults =
+        oracle_.WasCutSince(name_, 0) || oracle_.IsMetadataDamaged(name_, group.name);
+    if (delivery.earlier_attempts >= group.attempt_limit && !may_have_defaults &&
+        !oracle_.IsDamaged(delivery.id)) {
       Report("I6", group, delivery.id, "though it has used up its attempts");
     }
     CheckAgain(group, delivery, began);
@@ -87,14 +87,16 @@ void LeaseLedger::CheckAgain(const Group& group, const Delivery& delivery, Momen
     return of_group.reset.has_value() && pop_began <= of_group.reset->until;
   };
   if (copy.acked.has_value() && copy.acked->answered <= began.at &&
-      !may_be_reset(copy.acked_pop_began) && !MayBeUndone(*copy.acked)) {
+      !may_be_reset(copy.acked_pop_began) && !MayBeUndone(group, *copy.acked)) {
     Report("I7", group, delivery.id, "after it was acknowledged");
   }
   for (const auto& [pop_time, lease] : copy.leases) {
     if (pop_time > delivery.pop_time || may_be_reset(lease.fact.began.at)) continue;
     const nanoseconds early = lease.not_before - cluster_.sim().Now();
-    const bool miscounts = delivery.earlier_attempts < lease.attempts;
-    if ((early <= kLeaseClockDrift && !miscounts) || MayBeUndone(lease.fact)) continue;
+    // The count in a record has no checksum.
+    const bool miscounts =
+        delivery.earlier_attempts < lease.attempts && !oracle_.IsDamaged(delivery.id);
+    if ((early <= kLeaseClockDrift && !miscounts) || MayBeUndone(group, lease.fact)) continue;
     Report("I7", group, delivery.id,
            early > kLeaseClockDrift
                ? fmt::format("{} ms before its lease ends", early / milliseconds(1))
@@ -105,7 +107,6 @@ void LeaseLedger::CheckAgain(const Group& group, const Delivery& delivery, Momen
 
 // ORACLE-63.
 void LeaseLedger::CheckOrder(const Group& group, size_t number) {
-  if (oracle_.messages_have_expired()) return;
   std::map<MessageId, Seen>& messages = groups_[group.name].messages;
   for (size_t i = 0; i < number; ++i) {
     const Sent& earlier = sent_[i];
@@ -113,6 +114,7 @@ void LeaseLedger::CheckOrder(const Group& group, size_t number) {
     const Seen& seen = messages[earlier.id];
     const bool is_in_this_batch = seen.last_delivered == cluster_.sim().Now();
     if (seen.ack_began || is_in_this_batch || MayBeLost(earlier)) continue;
+    if (oracle_.HasExpired(earlier.id, topic_)) continue;
     Report("I8", group, sent_[number].id, fmt::format("before {} is acknowledged", earlier.id));
     return;
   }
@@ -175,18 +177,12 @@ std::string LeaseLedger::Unfinished(const Group& group, const RecordNames& names
   static const OfGroup kNothing;
   const auto found = groups_.find(group.name);
   const OfGroup& of_group = found == groups_.end() ? kNothing : found->second;
-  const bool was_reset = of_group.reset_fact.has_value() && !MayBeUndone(*of_group.reset_fact);
+  const bool was_reset =
+      of_group.reset_fact.has_value() && !MayBeUndone(group, *of_group.reset_fact);
   const Tick owed_since = was_reset ? of_group.reset->from : Tick{};
   for (const Sent& sent : sent_) {
     if ((!sent.for_all && !group.in_order) || MayBeLost(sent)) continue;
-    // The dead letter of any group has the message's name, too.
-    const auto has_dead_letter = [&](const auto& any) {
-      return names.contains(DeadLetterName(sent.id, any.first));
-    };
-    if (oracle_.messages_have_expired() &&
-        (!names.contains(sent.id) || std::ranges::any_of(groups_, has_dead_letter))) {
-      continue;
-    }
+    if (oracle_.HasExpired(sent.id, topic_)) continue;
     if (names.contains(DeadLetterName(sent.id, group.name))) continue;
     const auto seen = of_group.messages.find(sent.id);
     if (seen == of_group.messages.end() || seen->second.last_delivered < owed_since) {

@@ -32,8 +32,11 @@ class LeaseLedger {
     bool through_proxy = false;
   };
 
-  LeaseLedger(Cluster& cluster, Oracle& oracle, int broker)
-      : cluster_(cluster), oracle_(oracle), broker_(broker), name_(Cluster::BrokerName(broker)) {}
+  LeaseLedger(Cluster& cluster, Oracle& oracle, int broker, std::string topic)
+      : cluster_(cluster),
+        oracle_(oracle),
+        name_(Cluster::BrokerName(broker)),
+        topic_(std::move(topic)) {}
 
   [[nodiscard]] Moment Now() const { return {cluster_.sim().Now(), oracle_.cuts()}; }
 
@@ -92,8 +95,7 @@ class LeaseLedger {
   };
 
   [[nodiscard]] Fact AnsweredNow(Moment began) const { return {began, cluster_.sim().Now()}; }
-  [[nodiscard]] bool IsDiskDamaged() const;
-  [[nodiscard]] bool MayBeUndone(const Fact& fact) const;
+  [[nodiscard]] bool MayBeUndone(const Group& group, const Fact& fact) const;
   [[nodiscard]] bool MayBeLost(const Sent& sent) const;
   Leased& LeaseOf(const Group& group, const Delivery& delivery);
   void CheckAgain(const Group& group, const Delivery& delivery, Moment began);
@@ -103,8 +105,8 @@ class LeaseLedger {
 
   Cluster& cluster_;
   Oracle& oracle_;
-  const int broker_;
   const std::string name_;
+  const std::string topic_;
   std::vector<Sent> sent_;
   std::map<MessageId, size_t> numbers_;
   std::map<std::string, OfGroup> groups_;

@@ -8,6 +8,7 @@
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/users.h"
 #include "harness/trace_relay.h"
+#include "store/file_name.h"
 
 namespace rmq::simtest {
 namespace {
@@ -26,6 +27,8 @@ enum class Cause : uint8_t {
   kRefusal,           // which a one-way send shares with all other sends
 };
 
+constexpr std::string_view kElectionAfterLoss = "a majority may have lost";
+
 struct Rule {
   std::string_view text;
   Cause cause;
@@ -43,7 +46,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"reason=undeliverable", Cause::kDamage},
     {"dropped: reason=", Cause::kNone},
     {"was promoted: this one is a slave", Cause::kFailover},
-    {"a majority may have lost", Cause::kLossAtAMember},
+    {kElectionAfterLoss, Cause::kLossAtAMember},
     {"log is copied anew", Cause::kRetention},
     {"topics, groups or offsets may lack changes", Cause::kDamage},
     {"the end is copied again", Cause::kDamage},
@@ -65,14 +68,18 @@ constexpr auto kRules = std::to_array<Rule>({
 
 void LogAuditor::Write(Tick at, std::string_view process, runtime::LogLevel level,
                        std::string_view area, std::string_view line) {
-  if (next_ != nullptr) next_->Write(at, process, level, area, line);
-  if (cluster_ == nullptr || level < runtime::LogLevel::kWarn || area == "oracle") return;
+  if (next_ != nullptr && level >= next_level_) next_->Write(at, process, level, area, line);
+  if (cluster_ == nullptr) return;
+  if (oracle_.messages_expire() && area == "store" && line.contains("of the log removed")) {
+    NoteExpiry(cluster_->NodeOn(MachineOf(process)), line);
+  }
+  if (level < runtime::LogLevel::kWarn || area == "oracle") return;
   if (IsRefusalOfUser(line)) {
     return oracle_.Report("I19", fmt::format("{} demands too much: {}", MachineOf(process), line));
   }
   const int node = cluster_->NodeOn(MachineOf(process));
   if (node >= 0 && line.starts_with("the store has failed")) cluster_->ExpectEndOfBroker(node);
-  if (node >= 0 && line.starts_with("a majority may have lost")) {
+  if (node >= 0 && line.starts_with(kElectionAfterLoss)) {
     cluster_->NoteElectionAfterLoss(cluster_->BrokerOf(node));
   }
   const bool is_name_server = process.starts_with("ns-");
@@ -81,6 +88,16 @@ void LogAuditor::Write(Tick at, std::string_view process, runtime::LogLevel leve
     return;
   }
   oracle_.Report("I21", fmt::format("{} logs without a cause: {}", MachineOf(process), line));
+}
+
+// ORACLE-26. The line begins with the path of a file that is still on the disk.
+void LogAuditor::NoteExpiry(int node, std::string_view line) {
+  const std::string_view path = line.substr(0, line.find(' '));
+  const auto begin = store::ParseOffsetFileName(path.substr(path.rfind('/') + 1));
+  RMQ_ASSERT(begin.has_value());
+  for (const LogOnDisk::Record& record : cluster_->LogOf(node).RecordsOfFile(*begin)) {
+    oracle_.Expires(record.id, record.topic);
+  }
 }
 
 bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view line) const {

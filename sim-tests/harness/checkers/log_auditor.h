@@ -1,7 +1,7 @@
 // LogAuditor reads what the servers of a run log. Each error, and each warning that something was
 // dropped or given up, must have a cause that the run gave it: ORACLE-57.
 //
-// It passes all lines on. It is made before the Simulation, and outlives it.
+// It also tells the Oracle which records expire. It is made before the Simulation, and outlives it.
 #pragma once
 
 #include <string_view>
@@ -13,8 +13,10 @@ namespace rmq::simtest {
 
 class LogAuditor final : public sim::LogSink {
  public:
-  // `next` may be null.
-  LogAuditor(Oracle& oracle, sim::LogSink* next) : oracle_(oracle), next_(next) {}
+  // `next` gets the lines from `next_level` on. It may be null.
+  LogAuditor(Oracle& oracle, sim::LogSink* next,
+             runtime::LogLevel next_level = runtime::LogLevel::kWarn)
+      : oracle_(oracle), next_(next), next_level_(next_level) {}
 
   // Null: lines are only passed on.
   void Watch(Cluster* cluster) { cluster_ = cluster; }
@@ -23,10 +25,12 @@ class LogAuditor final : public sim::LogSink {
              std::string_view line) override;
 
  private:
+  void NoteExpiry(int node, std::string_view line);
   bool HasCause(int node, runtime::LogLevel level, std::string_view line) const;
 
   Oracle& oracle_;
   sim::LogSink* const next_;
+  const runtime::LogLevel next_level_;
   Cluster* cluster_ = nullptr;
 };
 

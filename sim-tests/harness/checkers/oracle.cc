@@ -129,10 +129,10 @@ void Oracle::Delivered(const std::string& group, bool orderly, const MessageId& 
     Report("I6", fmt::format("group {} got '{}', which it has not subscribed to", group, id));
   }
   // A consumer may hand on what it had cached when its broker lost it.
-  if (!orderly || !first_time || !certain || messages_expire_) return;
+  if (!orderly || !first_time || !certain) return;
   const auto [last, is_new] = got.last_first_time.try_emplace(queue, queue_offset);
   if (is_new) return;
-  if (queue_offset < last->second) {
+  if (queue_offset < last->second && !HasExpired(id, queue.topic)) {
     Report("I8", fmt::format("group {} got {} offset {} ('{}') for the first time after offset {}",
                              group, ToString(queue), queue_offset, id, last->second));
   }
@@ -162,7 +162,6 @@ void Oracle::Read(const MessageId& id, const MessageQueue& queue, int64_t queue_
 
 // I5. What the watermark has passed is not looked at again before the next quiet point.
 void Oracle::Committed(const std::string& group, const MessageQueue& queue, int64_t offset) {
-  if (messages_expire_) return;
   int64_t& handled_to = groups_[group].handled_to[queue];
   CheckHandled(group, queue, handled_to, offset);
   handled_to = std::max(handled_to, offset);
@@ -180,7 +179,7 @@ void Oracle::CheckHandled(const std::string& group, const MessageQueue& queue, i
     const Slot& slot = slots[static_cast<size_t>(at - first)];
     if (slot.message == kNobody || !slot.promised || handled.IsDoneWith(slot.message) ||
         IsSet(handled.handed_back, slot.message) || sends_[slot.message].damaged ||
-        expired_topics_.contains({MessageId(names_[slot.message]), queue.topic})) {
+        HasExpired(MessageId(names_[slot.message]), queue.topic)) {
       continue;
     }
     Report("I5", fmt::format("group {} has committed offset {} of {} without having handled '{}' "

@@ -84,9 +84,7 @@ class Oracle {
   void QueueBeginsAt(const MessageQueue& queue, int64_t first) {
     QueueOf(queue).second.first = first;
   }
-  // Until the next quiet point retention takes messages, read or not. So long nobody can tell
-  // whether a group has skipped what it commits (I5), or whether what a listener still holds is
-  // late (I8).
+  // Until the next quiet point retention takes messages, read or not.
   void LetMessagesExpire() { messages_expire_ = messages_have_expired_ = true; }
   bool messages_expire() const { return messages_expire_; }
   bool messages_have_expired() const { return messages_have_expired_; }  // at any time of the run
@@ -116,9 +114,16 @@ class Oracle {
   bool IsDamaged(const std::string& name) const { return damaged_.contains(name); }
   bool IsLogDamaged(const std::string& broker_name) const { return damage_.contains(broker_name); }
   bool IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const;
-  // ORACLE-16: a metadata record with this body was damaged `at`, and may have been the only copy.
-  void MetadataDamaged(const std::string& broker_name, std::string changes, Tick at);
-  // Whether such a record names this topic or group, and was damaged after `since`.
+  struct DamagedMetadata {
+    std::string changes;        // the record's body
+    std::string later_changes;  // the bodies of the durable metadata records behind it
+    Tick at;
+    bool may_be_only_copy = true;  // The files of the tables may lack it.
+  };
+  void MetadataDamaged(const std::string& broker_name, DamagedMetadata record);
+  // Whether a damaged metadata record names this topic or group.
+  bool IsMetadataDamaged(const std::string& broker_name, std::string_view name) const;
+  // ORACLE-16: whether the only copy of its last change was damaged after `since`.
   bool IsChangeDamaged(const std::string& broker_name, std::string_view name, Tick since) const;
   // Whether a group waits for a message that it has handed back.
   bool HasOpenRetries() const;
@@ -130,10 +135,17 @@ class Oracle {
   void LogOfMemberBeginsAt(const std::string& broker_name, int64_t begin);
   // It has taken this record of the message from one member. Another member may still have it.
   void ExpiredAtMember(const MessageId& id, const std::string& topic, int64_t commit_log_offset) {
-    expired_topics_.emplace(id, topic);
+    Expires(id, topic);
     expired_offsets_.emplace(id, commit_log_offset);
   }
   bool HasExpiredAtMember(const std::string& broker_name, int64_t commit_log_offset) const;
+  // A node hides this record from readers. A crash may come before its file is removed.
+  void Expires(const MessageId& id, const std::string& topic) {
+    expired_topics_.emplace(id, topic);
+  }
+  bool HasExpired(const MessageId& id, std::string_view topic) const {
+    return expired_topics_.contains({id, std::string(topic)});
+  }
 
   // --- quiet points ---
   using WaitingMessage = std::pair<MessageId, MessageQueue>;  // and the queue where it belongs
@@ -294,7 +306,7 @@ class Oracle {
   // By broker, and by the number of the cut among all: the records that it has left.
   std::map<std::string, std::map<int, RecordNames>> kept_by_cuts_;
   RecordNames damaged_;
-  std::multimap<std::string, std::pair<std::string, Tick>> damaged_changes_;  // by broker
+  std::multimap<std::string, DamagedMetadata> damaged_metadata_;  // by broker
   // Of the records that have expired at a member.
   std::set<std::pair<MessageId, std::string>> expired_topics_;
   std::set<std::pair<MessageId, int64_t>> expired_offsets_;

@@ -1,9 +1,29 @@
 // What the Oracle excuses after a power cut, a failover, damage or retention, and how much that is.
 #include <algorithm>
 
+#include "base/text.h"
 #include "harness/checkers/oracle.h"
 
 namespace rmq::simtest {
+namespace {
+
+// Offsets and leases have the key topic@group.
+bool Mentions(std::string_view changes, std::string_view topic_or_group) {
+  return changes.contains(fmt::format("\"{}\"", topic_or_group)) ||
+         changes.contains(fmt::format("@{}\"", topic_or_group));
+}
+
+// Each line of `changes` begins with the name of its table.
+std::set<std::string_view> TablesThatMention(std::string_view changes, std::string_view name) {
+  std::set<std::string_view> tables;
+  while (!changes.empty()) {
+    std::string_view line = TakePart(changes, '\n');
+    if (Mentions(line, name)) tables.insert(TakePart(line, ' '));
+  }
+  return tables;
+}
+
+}  // namespace
 
 // --- power cuts and failovers ---
 
@@ -126,18 +146,24 @@ bool Oracle::IsLogDamaged(const std::string& broker_name, int64_t from, int64_t 
   });
 }
 
-void Oracle::MetadataDamaged(const std::string& broker_name, std::string changes, Tick at) {
-  damaged_changes_.emplace(broker_name, std::pair(std::move(changes), at));
+void Oracle::MetadataDamaged(const std::string& broker_name, DamagedMetadata record) {
+  damaged_metadata_.emplace(broker_name, std::move(record));
+}
+
+bool Oracle::IsMetadataDamaged(const std::string& broker_name, std::string_view name) const {
+  const auto [first, last] = damaged_metadata_.equal_range(broker_name);
+  return std::any_of(first, last,
+                     [&](const auto& entry) { return Mentions(entry.second.changes, name); });
 }
 
 bool Oracle::IsChangeDamaged(const std::string& broker_name, std::string_view name,
                              Tick since) const {
-  const auto [first, last] = damaged_changes_.equal_range(broker_name);
-  return std::any_of(first, last, [&](const auto& damage) {
-    const auto& [changes, at] = damage.second;
-    // The key of an offset is topic@group.
-    return since <= at && (changes.contains(fmt::format("\"{}\"", name)) ||
-                           changes.contains(fmt::format("@{}\"", name)));
+  const auto [first, last] = damaged_metadata_.equal_range(broker_name);
+  return std::any_of(first, last, [&](const auto& entry) {
+    const DamagedMetadata& record = entry.second;
+    return record.may_be_only_copy && since <= record.at &&
+           !std::ranges::includes(TablesThatMention(record.later_changes, name),
+                                  TablesThatMention(record.changes, name));
   });
 }
 

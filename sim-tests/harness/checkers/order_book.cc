@@ -37,9 +37,8 @@ void OrderBook::PostponeDeadlines(const Shown& shown, milliseconds step) {
 
 // While the record that waits is kept, its broker makes a lost copy again.
 bool OrderBook::IsExcused(const MessageId& id, const Order& order) const {
-  const Tick visible = order.hidden_until + -(order.timed ? order.doubt : nanoseconds(0));
   return oracle_.MayHaveLostSince(order.broker, order.cuts_before, id) ||
-         (expired_until_ != Tick{} && visible < expired_until_);
+         oracle_.HasExpired(id, order.topic);
 }
 
 bool OrderBook::RecallIsExcused(const Order& order) const {

@@ -25,10 +25,11 @@ class OrderBook {
   };
   struct Order {
     std::string broker;
+    std::string topic;
     bool timed = false;  // else of a transaction
     Fate fate = Fate::kOpen;
     WallTime not_before;            // by the broker's clock
-    Tick hidden_until;              // retention can't take it before
+    Tick hidden_until;              // a timer's time, or when its program knows the outcome
     int cuts_before = 0;            // set by Add
     WallTime not_after{INT64_MAX};  // by the broker's clock
     Tick immune_until;              // its producers are not asked before
@@ -54,8 +55,6 @@ class OrderBook {
   Order& at(const MessageId& id) { return orders_.at(id); }
   bool empty() const { return orders_.empty(); }
 
-  // Retention may have taken what was visible before `now`.
-  void MayHaveExpired(Tick now) { expired_until_ = now; }
   // Sets the doubt of each order that was added since the last call.
   void SetDoubts(const std::function<nanoseconds(const Order&)>& doubt_of);
   // The brokers' clocks were set ahead. So are the deadlines of the timers that are not `shown`.
@@ -74,7 +73,6 @@ class OrderBook {
 
   Oracle& oracle_;
   std::map<MessageId, Order> orders_;
-  Tick expired_until_;
   std::set<MessageId> without_doubt_;  // SetDoubts has not seen them
   std::set<MessageId> uncounted_;
 };

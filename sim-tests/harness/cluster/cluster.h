@@ -251,8 +251,8 @@ class Cluster {
   std::vector<std::unique_ptr<BrokerGroup>> groups_;  // by broker
   const int64_t log_file_size_;
   DiskWitness witness_;
-  // The topic of each record that retention has taken from a member, by broker, offset and id.
-  std::map<std::tuple<int, int64_t, MessageId>, std::string> expired_records_;
+  // Broker, offset and id of each record that retention has taken from a member.
+  std::set<std::tuple<int, int64_t, MessageId>> expired_records_;
   bool has_corrupt_byte_ = false;
   bool stops_all_ = false;
   bool disks_are_whole_ = true;

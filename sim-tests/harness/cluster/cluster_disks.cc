@@ -60,8 +60,9 @@ void Cluster::NoteRemovedLogFile(int number, std::string_view name) {
   const LogOnDisk log = LogOf(number);
   const std::vector<int64_t> files = log.Files();
   if (files.size() < 2 || files.front() != store::ParseOffsetFileName(name)) return;
-  for (LogOnDisk::Record& record : log.RecordsOfFile(files.front())) {
-    expired_records_[{BrokerOf(number), record.offset, record.id}] = std::move(record.topic);
+  for (const LogOnDisk::Record& record : log.RecordsOfFile(files.front())) {
+    expired_records_.emplace(BrokerOf(number), record.offset, record.id);
+    oracle_.ExpiredAtMember(record.id, record.topic, record.offset);
   }
 }
 
@@ -80,11 +81,6 @@ void Cluster::ReportLogBegins() {
       if (!oracle_.HasExpiredAtMember(broker, record.offset)) break;
       oracle_.ExpiredAtMember(record.id, record.topic, record.offset);
     }
-  }
-  for (const auto& [record, topic] : expired_records_) {
-    const auto& [broker, offset, id] = record;
-    if (oracle_.HasExpiredAtMember(BrokerName(broker), offset)) continue;
-    oracle_.ExpiredAtMember(id, topic, offset);
   }
 }
 
@@ -165,13 +161,22 @@ std::string Cluster::NoteDamage(int number, const std::vector<LogOnDisk::Record>
   disks_are_whole_ = false;
   if (damage->log_to > damage->log_from) {
     RecordNames names;
+    std::string later_changes;
+    const int64_t durable_end = LogOf(number).Kept(Layer::kDurable).end;
+    for (const LogOnDisk::Record& record : records) {
+      if (record.offset < damage->log_to || record.end > durable_end) continue;
+      if (oracle_.IsLogDamaged(BrokerName(number), record.offset, record.end)) continue;
+      later_changes += record.changes + '\n';
+    }
     for (const LogOnDisk::Record& record : records) {
       if (record.offset >= damage->log_to || damage->log_from >= record.end) continue;
       AddNames(record, names);
+      if (record.changes.empty()) continue;
       // A disk that works has an answered change in its table's file too.
-      if (node.disk_has_ever_failed && !record.changes.empty()) {
-        oracle_.MetadataDamaged(BrokerName(number), record.changes, sim_.Now());
-      }
+      oracle_.MetadataDamaged(BrokerName(number), {.changes = record.changes,
+                                                   .later_changes = later_changes,
+                                                   .at = sim_.Now(),
+                                                   .may_be_only_copy = node.disk_has_ever_failed});
     }
     oracle_.LogDamaged(BrokerName(number), damage->log_from, damage->log_to, names);
     node.lost_data_at = sim_.Now();

@@ -21,6 +21,8 @@ const std::array<LeaseLedger::Group, 2> kPopGroups = {{
 constexpr milliseconds kMeanTimeToPopSend{250};
 constexpr milliseconds kPauseAfterFailedPop{500};
 constexpr milliseconds kPopPoll{2000};
+constexpr int kMostGatheringPops = 3;
+constexpr microseconds kMeanPopWork{300};
 // With the queues that a proxy gives them (PROXY-9). The first is no group.
 constexpr std::array<std::pair<const char*, int32_t>, 4> kMessageGroups = {
     {{"", 0}, {"g1", 0}, {"g5", 1}, {"g4", 1}}};
@@ -40,13 +42,15 @@ Poppers::Poppers(Cluster& cluster, Oracle& oracle, int broker, bool with_proxies
       sim_(cluster.sim()),
       oracle_(oracle),
       broker_(broker),
-      ledger_(cluster, oracle, broker),
+      ledger_(cluster, oracle, broker, kPoppedTopic),
       person_(sim_, "poppers") {
   RMQ_ASSERT(kBuildHasProxies || !with_proxies);
   if constexpr (kBuildHasProxies) {
     if (!with_proxies) return;
     proxy::ProxyConfig config = SimulatedProxyConfig(cluster.name_server_list());
     config.default_invisible_ms = kProxyLease.count();
+    config.worker_count =
+        1 + static_cast<int64_t>(sim_.draws().Draw("knob: proxy threads", sim::kNoObject, 3));
     config.check_message_type = false;
     config.inner_user = cluster.credentials();
     proxies_.emplace(sim_, oracle, Proxies(config));
@@ -228,14 +232,38 @@ void Poppers::Consume(Context& ctx, Member member) {
       header.holder = fmt::format("{}-{}", member.number, member.pop_count);
       header.invisible_time = channel.holder_period().count();
     }
+    const bool has_threads = draws.Draw("pop: threads", member.number, 3) == 2 &&
+                             !member.group.in_order && header.holder.empty();
     const auto batch = Pop(ctx, member, header);
     has_failed = !batch.has_value();
     if (has_failed) {
       static_cast<void>(ctx.SleepFor(kPauseAfterFailedPop));
+    } else if (has_threads && !finishing_) {
+      HandleConcurrently(ctx, member, header, *batch);
     } else if (!batch->empty()) {
       HandleBatch(ctx, member, header, *batch);
     }
   }
+}
+
+// The member gathers more messages, so that acks arrive while the record of another is written.
+void Poppers::HandleConcurrently(Context& ctx, Member& member,
+                                 const wire::PopMessageRequestHeader& header,
+                                 std::vector<Popped> batch) {
+  for (int i = 0; i < kMostGatheringPops && !finishing_; ++i) {
+    const auto more = Pop(ctx, member, header);
+    if (!more.has_value() || more->empty()) break;
+    batch.insert(batch.end(), more->begin(), more->end());
+  }
+  runtime::TaskGroup threads(ctx);
+  for (const Popped& popped : batch) {
+    const nanoseconds work = DrawPause(sim_.draws(), "pop: work", member.number, kMeanPopWork);
+    threads.Spawn("handle", [&, work](Context& own) {
+      if (!own.SleepFor(work).has_value()) return;
+      Handle(own, member, popped, milliseconds(header.invisible_time));
+    });
+  }
+  threads.Wait();
 }
 
 void Poppers::HandleBatch(Context& ctx, Member& member, const wire::PopMessageRequestHeader& header,

@@ -66,6 +66,8 @@ class Poppers {
   void Consume(Context& ctx, Member member);
   Result<std::vector<Popped>> Pop(Context& ctx, Member& member,
                                   wire::PopMessageRequestHeader header);
+  void HandleConcurrently(Context& ctx, Member& member, const wire::PopMessageRequestHeader& header,
+                          std::vector<Popped> batch);
   void HandleBatch(Context& ctx, Member& member, const wire::PopMessageRequestHeader& header,
                    const std::vector<Popped>& batch);
   Outcome Handle(Context& ctx, Member& member, const Popped& popped, nanoseconds invisible);

@@ -160,6 +160,7 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
 
 OrderBook::Order& Shop::AddOrder(const Sale& sale, OrderBook::Order order) {
   order.broker = Cluster::BrokerName(sale.broker);
+  order.topic = kShopTopic;
   order.through_proxy = sale.through_proxy;
   order.sent = sim_.Now();
   order.sent_by_clock = TimeAt(sale.broker, {});
@@ -174,7 +175,10 @@ void Shop::Acknowledged(const Sale& sale, Tick began, const client::SendResult& 
 
 void Shop::SendTimed(Context& ctx, SaleChannel& channel, Sale& sale) {
   const bool is_far = has_far_timers_ && sale.work.count() % 16 == 1;
-  if (is_far) sale.wait += milliseconds(int64_t{1} << (sale.undone ? 31 : 32));
+  if (is_far) {
+    sale.wait += milliseconds(int64_t{1} << (sale.undone ? 31 : 32));
+    brokers_with_far_timer_.insert(sale.broker);
+  }
   OrderBook::Order& order = AddOrder(sale, {.timed = true,
                                             .not_before = TimeAt(sale.broker, sale.wait),
                                             .hidden_until = sim_.Now() + sale.wait});
@@ -230,10 +234,10 @@ TransactionState Shop::StateOf(const MessageId& id) {
   return order.fate == Fate::kOwed ? TransactionState::kCommit : TransactionState::kRollback;
 }
 
-// ORACLE-60. Retention gives a transaction up, too.
+// ORACLE-60.
 void Shop::CheckRightToGiveUp(int broker, const client::MessageExt& given_up) {
   const MessageId id = IdOf(given_up.body);
-  if (oracle_.messages_have_expired() || oracle_.IsDamaged(id)) return;
+  if (oracle_.IsDamaged(id)) return;
   const OrderBook::Order& order = book_.at(id);
   const milliseconds interval(cluster_.NumberOfKey("transactionCheckInterval", 30'000));
   const Tick last_question_from =

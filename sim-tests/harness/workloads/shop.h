@@ -38,11 +38,10 @@ class Shop {
   void LeaveProxies();
   // Some timers wait 2^31 or 2^32 ms longer: they must not come.
   void AddFarTimers() { has_far_timers_ = true; }
-  bool has_far_timers() const { return has_far_timers_; }
+  bool HasFarTimerAt(int broker) const { return brokers_with_far_timer_.contains(broker); }
   // From now on the program only answers the brokers' questions.
   void StopSelling() { sells_ = false; }
   void Kill() { program_.Kill(); }
-  void MayHaveExpired() { book_.MayHaveExpired(sim_.Now()); }
   // Waits for what is owed, in a healed world, and checks what has come. Meanwhile it resumes the
   // transactions that brokers have given up, and sets clocks forward that were set back.
   void CheckAll(Context& ctx, nanoseconds at_most);
@@ -79,6 +78,7 @@ class Shop {
   int sales_ = 0;
   std::vector<Interval> absences_;  // of the program
   std::set<int> brokers_with_topic_;
+  std::set<int> brokers_with_far_timer_;
   std::set<std::string> resumed_;  // offset ids in TRANS_CHECK_MAX_TIME_TOPIC
 };
 

@@ -125,22 +125,18 @@ void Tenant::CheckAll(Context& ctx) {
   client->Close(ctx);
 }
 
-void Tenant::MayHaveExpired() {
-  for (Room& room : rooms_) room.acked.clear();
-}
-
 void Tenant::Check(const Room& room, const std::set<MessageId>& found) {
   const std::string broker = Cluster::BrokerName(room.broker);
   for (const auto& [id, deletion] : room.deleted) {
     if (!found.contains(id) || oracle_.MayBeUndone(broker, deletion)) continue;
     oracle_.Report("I3", fmt::format("{} is there again, whose topic was deleted", id));
   }
-  // A power cut, or the disk, may have taken some.
+  // A power cut may have taken some.
   const bool waits_for_replicas = cluster_.shape(room.broker).mode != GroupMode::kAsyncMaster;
-  if (!(cluster_.options().sync_flush || waits_for_replicas) || oracle_.IsLogDamaged(broker))
-    return;
+  if (!cluster_.options().sync_flush && !waits_for_replicas) return;
   for (const auto& [id, send] : room.acked) {
     if (found.contains(id) || (!waits_for_replicas && oracle_.MayBeUndone(broker, send))) continue;
+    if (oracle_.IsDamaged(id) || oracle_.HasExpired(id, room.topic())) continue;
     oracle_.Report("I1", fmt::format("{} was acked since its topic was made and is not there", id));
   }
 }

@@ -33,8 +33,6 @@ class Tenant {
   // Reads all its topics, those that it has deleted too: they are made again for that. In a healed
   // world; I15 if one can't be read.
   void CheckAll(Context& ctx);
-  // Retention may have taken what it sent.
-  void MayHaveExpired();
 
  private:
   // One topic at a time on each broker. When nobody can tell whether it is deleted, it is left
