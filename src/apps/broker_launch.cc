@@ -24,6 +24,10 @@ Result<void> FollowBroker(Context& ctx, runtime::Runtime& runtime,
   RMQ_TRY(const access::Options access, broker::ReadAccessOptions(ctx, runtime, options));
   if (access.authentication_enabled && config.inner_user.empty())
     config.inner_user = access.inner_user;
+  // ACCESS-11. The proxy also opens a broker that listens on loopback.
+  if (!access.enforces() && !config.authentication_enabled) {
+    access::WarnIfOpen(runtime.log(), "proxy", config.bind_address);
+  }
   if (!config.name_servers.empty()) return {};
   return Fail(ErrorCode::kInvalidArgument, "a proxy needs a NameServer: name one with -n");
 }
@@ -73,8 +77,6 @@ void PrintProxyStarted(const Endpoint& grpc) {
 Result<void> RunBrokerWithProxy(Context& ctx, runtime::Runtime& runtime,
                                 broker::BrokerOptions options, proxy::ProxyConfig config) {
   RMQ_TRY(FollowBroker(ctx, runtime, options, config));
-  // ACCESS-11. The proxy also opens a broker that listens on loopback.
-  if (config.inner_user.empty()) access::WarnIfOpen(runtime.log(), "proxy", config.bind_address);
   PartRuntime broker_runtime(runtime);
   ProxyThread thread(runtime);
   bool broker_serves = false;

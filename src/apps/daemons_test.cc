@@ -165,6 +165,22 @@ TEST_F(Daemons, WarnOfAnOpenFilterServer) {
   EXPECT_THAT(OutputOf("mqfiltersrv -c f.conf"), HasSubstr("access control is off"));
 }
 
+// ACCESS-11. The programs end as above.
+TEST_F(Daemons, WarnThatAnInnerUserAloneClosesNothing) {
+  const std::string keys = R"(bindAddress=203.0.113.1
+connectWhichBroker=127.0.0.1:1
+innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"a long secret"}
+)";
+  const auto warns = HasSubstr("unless the brokers have it on");
+  Write("f.conf", keys);
+  EXPECT_THAT(OutputOf("mqfiltersrv -c f.conf"), warns);
+  Write("f.conf", keys + "authenticationEnabled=true\n");
+  EXPECT_THAT(OutputOf("mqfiltersrv -c f.conf"), testing::Not(warns));
+  Write("p.json", R"({"bindAddress": "203.0.113.1", "innerClientAuthenticationCredentials":
+      "{\"accessKey\":\"inner\",\"secretKey\":\"a long secret\"}"})");
+  EXPECT_THAT(OutputOf("mqproxy -n 127.0.0.1:1 -pc p.json"), warns);
+}
+
 // CONFIG-13, TLS-1. The flags make a program end at once that takes no notice of the variable.
 TEST_F(Daemons, DoNotStartWithAWrongOptionOfTls) {
   for (const std::string program :

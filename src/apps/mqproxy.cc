@@ -47,8 +47,11 @@ rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const F
   if (config.name_servers.empty()) {
     return rmq::Fail(rmq::ErrorCode::kInvalidArgument, "name a NameServer with -n");
   }
-  if (config.inner_user.empty())
+  if (config.inner_user.empty()) {
     rmq::access::WarnIfOpen(runtime.log(), "proxy", config.bind_address);
+  } else if (!config.authentication_enabled) {
+    rmq::access::WarnIfLeftToBrokers(runtime.log(), "proxy", config.bind_address);
+  }
   return rmq::proxy::RunProxy(
       ctx, runtime, {.config = std::move(config), .started = rmq::apps::PrintProxyStarted});
 }

@@ -99,6 +99,8 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
   RMQ_TRY(ReadConfig(ctx, options, config, settings));
   if (options.launch.warns_if_open && config.access.inner_user.empty()) {
     access::WarnIfOpen(runtime.log(), "filtersrv", config.bind_address);
+  } else if (options.launch.warns_if_open && !config.access.enforces()) {
+    access::WarnIfLeftToBrokers(runtime.log(), "filtersrv", config.bind_address);
   }
   if (config.ip.empty()) config.ip = runtime.network().LocalAddress().ToString();
   RMQ_TRY(const IpAddress bound, IpAddress::Parse(config.bind_address));
