@@ -237,7 +237,7 @@ SIM_TEST(FilterServer, ServesOurConsumersWhichGoOnWithoutIt) {
   market.SleepFor(milliseconds(100));
   for (const Member& member : members) EXPECT_THAT(member.got(), ElementsAre("red-1", "red-3"));
   EXPECT_THAT(members.front().consumer().SubscribeWhere("t", "a >").error().message(),
-              HasSubstr("the condition for t: at character 4"));
+              HasSubstr("the SQL filter for t: at character 4"));
 }
 
 }  // namespace

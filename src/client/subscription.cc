@@ -21,7 +21,7 @@ Result<Subscription> Subscription::Where(std::string topic, std::string_view con
   RMQ_TRY(Subscription made, ToTags(std::move(topic), filter::kSubscribeAll, now));
   const auto parsed = filter::SqlExpression::Parse(condition);
   if (!parsed.has_value())
-    return Fail(WithContext(parsed.error(), "the condition for " + made.topic));
+    return Fail(WithContext(parsed.error(), "the SQL filter for " + made.topic));
   made.type = filter::kSqlType;
   made.expression = condition;
   return made;

@@ -96,7 +96,7 @@ TEST(SqlExpression, SaysWhereAndWhyItRefuses) {
             "at character 9: only numbers and properties are greater or less than others");
   EXPECT_EQ(WhyRefused("price > 5 5"), "at character 11: '5' does not belong here");
   EXPECT_EQ(WhyRefused("price >"),
-            "at character 8: the condition ends where a property, a number or a text is missing");
+            "at character 8: the SQL filter ends where a property, a number or a text is missing");
   EXPECT_EQ(WhyRefused("region = 'EU"), "at character 10: a text without its closing quote");
   EXPECT_EQ(WhyRefused("region = \"EU\""),
             "at character 10: '\"' means nothing here: write a text in 'single quotes', and a name "
@@ -249,7 +249,7 @@ TEST(SqlLimits, ParenthesesMayBe64Deep) {
   EXPECT_TRUE(Matches(nested(64), "price=65"));
   EXPECT_FALSE(Matches(nested(64), "price=66"));
   EXPECT_EQ(WhyRefused(nested(65)),
-            "at character 65: the condition is too deep: write at most 64 levels of parentheses");
+            "at character 65: the SQL filter is too deep: write at most 64 levels of parentheses");
   EXPECT_TRUE(
       Matches(Repeated("a = 0 OR a = 1 AND NOT (", 64) + "a IN (1)" + Repeated(")", 64), "a=1"));
 }

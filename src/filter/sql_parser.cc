@@ -19,7 +19,7 @@ class SqlParser {
 
   Result<SqlExpression> Parse() && {
     RMQ_TRY(Advance());
-    if (token_.kind == SqlToken::Kind::kEnd) return SqlError(text_, 0, "the condition is empty");
+    if (token_.kind == SqlToken::Kind::kEnd) return SqlError(text_, 0, "the SQL filter is empty");
     for (Next next = Next::kOperand; next != Next::kNothing;) {
       RMQ_TRY(next, next == Next::kOperand ? ReadOperand() : ReadOperator());
     }
@@ -75,7 +75,7 @@ class SqlParser {
   std::unexpected<Error> Unexpected(std::string_view wanted) const {
     return SqlError(text_, token_.at,
                     token_.kind == SqlToken::Kind::kEnd
-                        ? fmt::format("the condition ends where {} is missing", wanted)
+                        ? fmt::format("the SQL filter ends where {} is missing", wanted)
                         : fmt::format("expected {}, not '{}'", wanted, token_.image));
   }
   bool Awaits(Kind kind) const { return !pending_.empty() && pending_.back().kind == kind; }
@@ -92,7 +92,7 @@ class SqlParser {
       if (++depth_ > SqlExpression::kMaxDepth) {
         return SqlError(
             text_, token_.at,
-            fmt::format("the condition is too deep: write at most {} levels of parentheses",
+            fmt::format("the SQL filter is too deep: write at most {} levels of parentheses",
                         SqlExpression::kMaxDepth));
       }
       return Push({.kind = Kind::kParenthesis, .operand_count = 1});
@@ -311,7 +311,7 @@ class SqlParser {
 Result<SqlExpression> SqlExpression::Parse(std::string_view text) {
   if (text.size() > kMaxLength) {
     return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("a condition of {} bytes is longer than the {} that are allowed",
+                fmt::format("an SQL filter of {} bytes is longer than the {} that are allowed",
                             text.size(), kMaxLength));
   }
   return SqlParser(text).Parse();

@@ -51,10 +51,9 @@ Answer FilterService::CheckCondition(Context&, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::RegisterMessageFilterClassRequestHeader>());
   const auto condition = filter::SqlExpression::Parse(header.class_name);
   if (condition.has_value()) return request.Ok();
-  return request.Refuse(
-      ResponseCode::kSubscriptionParseFailed,
-      "this Filter Server runs no classes, and className is no SQL92 condition: " +
-          condition.error().message());
+  return request.Refuse(ResponseCode::kSubscriptionParseFailed,
+                        "this Filter Server runs no classes, and className is no SQL filter: " +
+                            condition.error().message());
 }
 
 Answer FilterService::RefusalOf(Context& ctx, const Request& request, access::Actions actions) {

@@ -46,7 +46,7 @@ std::expected<filter::MessageSelector, Selectors::Refusal> Selectors::Select(
   if (!condition.has_value()) {
     RMQ_REACHED("broker: a condition makes no sense");
     return refuse(ResponseCode::kSubscriptionParseFailed,
-                  fmt::format("the condition \"{}\" can't be read: {}", BeginOf(expression),
+                  fmt::format("the SQL filter \"{}\" can't be read: {}", BeginOf(expression),
                               condition.error().message()));
   }
   if (conditions_.size() >= kMostKept) conditions_.clear();

@@ -298,10 +298,10 @@ TEST(Library, NamesWhatIsWrongWithACondition) {
   Client client = *Client::Create({.name_servers = "127.0.0.1:1"});
   LitePullConsumerOptions options{.group = "billing", .conditions = {{"orders", "price >"}}};
   EXPECT_THAT(LitePullConsumer::Start(client, options).error().ToString(),
-              HasSubstr("the condition for orders: at character 8"));
+              HasSubstr("the SQL filter for orders: at character 8"));
   options.subscriptions = {{"orders", "*"}};
   EXPECT_THAT(LitePullConsumer::Start(client, options).error().ToString(),
-              HasSubstr("both tags and a condition"));
+              HasSubstr("both tags and an SQL filter"));
 }
 
 // "No limit", as many programs write it.

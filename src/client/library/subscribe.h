@@ -26,7 +26,7 @@ rmq::Result<void> SubscribeAndStart(rmq::Context& ctx, Consumer& consumer, const
   for (const auto& [topic, condition] : options.conditions) {
     if (options.subscriptions.contains(topic)) {
       return rmq::Fail(rmq::ErrorCode::kInvalidArgument,
-                       "topic " + topic + " has both tags and a condition");
+                       "topic " + topic + " has both tags and an SQL filter");
     }
     RMQ_TRY(consumer.SubscribeWhere(topic, condition));
   }
