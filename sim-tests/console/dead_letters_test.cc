@@ -55,22 +55,63 @@ SIM_TEST(DeadLetters, AreResentOnceAlsoAfterARestartOfTheConsole) {
   EXPECT_EQ(desk.Get("topics/orders/messages?mark=open").status(), 400);
 }
 
+// A new member of billing pops once, and acknowledges nothing. Returns the topics of what it got.
+std::vector<std::string> PopAndFail(Scenario& s) {
+  const auto member = client::SimpleConsumer::Create(s.client(), {.group = "billing"}).value();
+  member->Subscribe(Scenario::kTopic, "*").value();
+  member->Start(s.ctx()).value();
+  const auto got =
+      member->Receive(s.ctx(), {.invisible_time = seconds(10), .wait = seconds(20)}).value();
+  member->Close(s.ctx());
+  std::vector<std::string> topics;
+  for (const auto& one : got) topics.push_back(one.message->topic);
+  return topics;
+}
+
+void MakeDeadLetterByPop(Scenario& s, Desk& desk) {
+  desk.Call("POST", "groups", R"({"name": "billing", "retryMaxTimes": 0})");
+  SendNumbered(s, 1);
+  PopAndFail(s);
+  PopAndFail(s);
+  desk.Watch(seconds(5));
+}
+
 // CONSOLE-13.
-SIM_TEST(DeadLetters, AreNotResentToAGroupThatPopsWhileItsMembersAreAway) {
+SIM_TEST(DeadLetters, AreResentToAGroupThatPopsAlsoWhileItsMembersAreAway) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();
   Desk desk(s);
-  desk.Call("POST", "groups", R"({"name": "billing", "retryMaxTimes": 0})");
-  SendNumbered(s, 1);
-  const auto member = client::SimpleConsumer::Create(s.client(), {.group = "billing"}).value();
-  member->Subscribe(Scenario::kTopic, "*").value();
-  member->Start(ctx).value();
-  for (int i = 0; i < 2; ++i) {
-    member->Receive(ctx, {.invisible_time = seconds(10), .wait = seconds(20)}).value();
-  }
-  member->Close(ctx);
-  desk.Watch(seconds(5));
+  MakeDeadLetterByPop(s, desk);
 
+  for (const int offset : {0, 1}) {
+    EXPECT_EQ(desk.Call("POST", "groups/billing/resend", DeadLetterAt(offset))["results.0.note"],
+              "");
+    s.cluster().KillBroker(0);
+    s.cluster().HealAndWait(ctx, minutes(1));
+    desk.Watch(seconds(5));
+    EXPECT_THAT(PopAndFail(s), ElementsAre(Scenario::kTopic));
+    EXPECT_THAT(PopAndFail(s), ElementsAre());
+    desk.Watch(seconds(5));
+  }
+  EXPECT_THAT(MarksOfBilling(desk), ElementsAre("resent", "resent", "open"));
+  EXPECT_EQ(desk.Get("topics/orders")["messages"], "1");
+  EXPECT_EQ(desk.Get("groups/billing_orders").status(), 404);
+
+  ASSERT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "true");
+  EXPECT_EQ(desk.Get("topics/%25RETRY%25billing_orders").status(), 404);
+}
+
+// CONSOLE-13.
+SIM_TEST(DeadLetters, AreNotResentWhereAnotherGroupOrNobodyWouldReadThem) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetterByPop(s, desk);
+
+  desk.Call("POST", "groups", R"({"name": "billing_orders"})");
+  EXPECT_THAT(desk.Call("POST", "groups/billing/resend", DeadLetterAt(0))["results.0.note"],
+              HasSubstr("also belongs to the group billing_orders"));
+  desk.Call("PATCH", "groups/billing", R"({"consumeMessageOrderly": true})");
   EXPECT_EQ(desk.Call("POST", "groups/billing/resend", DeadLetterAt(0)).status(), 409);
   EXPECT_THAT(MarksOfBilling(desk), ElementsAre("open"));
 }

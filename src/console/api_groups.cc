@@ -283,13 +283,20 @@ Reply DeleteGroup(Call& call) {
   }
   call.change.subject = name;
   call.change.before = SettingsOf(*group);
+  std::set<std::string> own_topics = {wire::RetryTopic(name), wire::DlqTopic(name)};
+  for (const QueueLag& queue : group->queues) {
+    if (wire::NormalTopic(queue.topic, name) != queue.topic &&
+        !OtherOwnerOfPopRetries(*call.state, queue.topic, name).has_value()) {
+      own_topics.emplace(queue.topic);
+    }
+  }
   std::vector<Outcome> outcomes =
       call.OnMasters(BrokersWith(*group), [&](Context& ctx, const BrokerState& broker) {
         return client::DeleteGroup(ctx, *call.client, broker.address, name, /*with_offsets=*/true);
       });
   // A group that remains needs its retries and dead letters.
   if (!AllSucceeded(outcomes)) return call.Results(outcomes);
-  for (const std::string& own : {wire::RetryTopic(name), wire::DlqTopic(name)}) {
+  for (const std::string& own : own_topics) {
     const TopicState* topic = call.state->FindTopic(own);
     if (topic == nullptr) continue;
     for (Outcome& outcome : DeleteEverywhere(call, *topic)) {

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
+#include "client/admin.h"
 #include "client/answer_error.h"
 #include "client/queue_choice.h"
 #include "client/send_request.h"
@@ -98,8 +99,34 @@ bool IsOfItsWay(std::string_view name) {
          name == wire::kPropertyDlqOriginMessageId;
 }
 
+// POP-17: a group pops this topic once it has an offset there. A reset is durable, unlike a commit.
+Checked<std::string> PreparePopRetryTopic(Call& call, const std::string& group,
+                                          const client::MessageExt& message) {
+  const MessageQueue queue{wire::PopRetryTopic(message.topic, group, /*version2=*/false),
+                           message.queue.broker_name, 0};
+  RMQ_TRY(const BrokerState* broker, call.Source(queue.broker_name));
+  if (!broker->native) {
+    return Refuse(409, "Apache's broker takes no resend for members that pop",
+                  "Copy the messages to their topic.");
+  }
+  if (const auto other = OtherOwnerOfPopRetries(*call.state, queue.topic, group)) {
+    return Refuse(409, fmt::format("{} also belongs to the group {}", queue.topic, *other),
+                  "Copy the messages to their topic.");
+  }
+  RMQ_TRY(const auto offset,
+          client::FetchConsumerOffset(call.ctx, *call.client, broker->address, group, queue));
+  if (offset.has_value()) return queue.topic;
+  RMQ_TRY(client::CreateTopic(
+      call.ctx, *call.client, broker->address,
+      {.read_queue_nums = 1, .topic_name = queue.topic, .write_queue_nums = 1}));
+  RMQ_TRY(const QueueOffset end,
+          client::FetchMaxOffset(call.ctx, *call.client, broker->address, queue));
+  RMQ_TRY(client::ResetQueueOffset(call.ctx, *call.client, broker->address, group, queue, end));
+  return queue.topic;
+}
+
 // CONSOLE-13: into the group's retry topic, at once and with all its retries before it.
-Checked<void> Resend(Call& call, const std::string& group, client::MessageExt message) {
+Checked<void> Resend(Call& call, const std::string& group, bool pops, client::MessageExt message) {
   message.topic = OriginOf(message);
   message.reconsume_times = -1;
   message.properties.Remove(wire::kPropertyReconsumeTime);
@@ -110,6 +137,9 @@ Checked<void> Resend(Call& call, const std::string& group, client::MessageExt me
   wire::Properties properties = wire::Properties::Parse(request.header.properties);
   properties.Remove(wire::kPropertyDelayTimeLevel);
   request.header.properties = properties.ToString();
+  if (pops) {
+    RMQ_TRY(request.header.topic, PreparePopRetryTopic(call, group, message));
+  }
   RMQ_TRY(
       SendTo(call, request, {request.header.topic, message.queue.broker_name, 0}, /*waits=*/false));
   return {};
@@ -242,14 +272,16 @@ Reply PostConsume(Call& call) {
 Reply PostResend(Call& call) {
   RMQ_TRY(const auto places, ReadPlaces(call.input));
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
-  if (IsPop(group->consume_type)) {
-    return Refuse(409, "members that pop don't read this group's retry topic",
+  const bool pops = IsPop(group->consume_type);
+  const auto is_orderly = [](const GroupState::Part& part) { return part.row->settings.orderly; };
+  if (pops && std::ranges::any_of(group->parts, is_orderly)) {
+    return Refuse(409, "members that pop in order read no retry topic",
                   "Copy the messages to their topic.");
   }
   RMQ_TRY(CheckRoomForMarks(call));
   return ChangeDeadLetters(call, places, [&](const client::MessageExt& message) -> Checked<bool> {
     if (call.dead_letters->Find(message) != DeadLetterMark::kOpen) return false;
-    RMQ_TRY(Resend(call, call.names[0], message));
+    RMQ_TRY(Resend(call, call.names[0], pops, message));
     call.dead_letters->Set(message, DeadLetterMark::kResent);
     return true;
   });

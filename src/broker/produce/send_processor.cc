@@ -191,6 +191,14 @@ const wire::TopicConfig* SendProcessor::CheckedTopic(wire::SendMessageRequestHea
 // refused, and answered.
 bool SendProcessor::RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work) {
   const std::string group = header.topic.substr(wire::kRetryTopicPrefix.size());
+  // POP-17: the name of such a retry topic is that of no group.
+  const auto pops_it = [&](const std::string& reader) {
+    return wire::NormalTopic(header.topic, reader) != header.topic;
+  };
+  if (metadata_.groups().Find(group) == nullptr &&
+      std::ranges::any_of(metadata_.offsets().GroupsOf(header.topic), pops_it)) {
+    return true;
+  }
   const wire::SubscriptionGroupConfig* config = metadata_.groups().FindOrCreate(group);
   if (config == nullptr) {
     work.Fail(ResponseCode::kSubscriptionGroupNotExist,

@@ -252,7 +252,10 @@ export default {
   "its body can't be decompressed": "消息体无法解压",
   "A copy would not be the same message.": "副本将与原消息不同。",
   "it is not among the dead letters of {0}": "它不是 {0} 的死信",
-  "members that pop don't read this group's retry topic": "POP 模式的成员不读取该组的重试主题",
+  "members that pop in order read no retry topic": "按顺序 POP 的成员不读取重试主题",
+  "Apache's broker takes no resend for members that pop":
+    "Apache 的 Broker 不支持向 POP 成员重新投递",
+  "{0} also belongs to the group {1}": "{0} 也属于消费者组 {1}",
   "Copy the messages to their topic.": "请将消息复制到其原主题。",
   "not tried, since a broker does not answer": "有 Broker 没有响应，未尝试",
   "only a master of ours tells which transactions are open":
@@ -339,11 +342,11 @@ export default {
   "It has no tag, and only * takes such a message.": "它没有 Tag，只有 * 能匹配这样的消息。",
   "no tag in subscription '{0}'": "订阅“{0}”中没有 Tag",
   "at character {0}": "第 {0} 个字符处",
-  "the condition is empty": "条件为空",
-  "the condition is too deep": "条件嵌套过深",
-  "the condition ends where a property, a number or a text is missing":
+  "the SQL filter is empty": "条件为空",
+  "the SQL filter is too deep": "条件嵌套过深",
+  "the SQL filter ends where a property, a number or a text is missing":
     "条件不完整，缺少属性、数字或文本",
-  "the condition ends where {0} is missing": "条件不完整，缺少 {0}",
+  "the SQL filter ends where {0} is missing": "条件不完整，缺少 {0}",
   "expected a property, a number or a text, not '{0}'": "应为属性、数字或文本，而不是“{0}”",
   "expected {0}, not '{1}'": "应为 {0}，而不是“{1}”",
   "'{0}' does not belong here": "“{0}”不应出现在这里",
