@@ -1,6 +1,7 @@
 #include "apps/bench.h"
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -68,10 +69,13 @@ Result<Measured> MeasureLoad(Context& ctx, const Load& load,
   Measured measured;
   measured.latencies_ns.reserve(static_cast<size_t>(load.count));
   const nanoseconds cpu = ProcessorTime(load.server_pids);
+  const std::vector<int64_t> self = {::getpid()};
+  const nanoseconds own_cpu = ProcessorTime(self);
   const Tick begin = ctx.Now();
   send(begin + load.at_most, measured);
   measured.time = ctx.Now() - begin;
   measured.server_cpu = ProcessorTime(load.server_pids) - cpu;
+  measured.client_cpu = ProcessorTime(self) - own_cpu;
   measured.messages = std::ssize(measured.latencies_ns) * load.batch;
   if (measured.messages == 0 && measured.first_failure.has_value()) {
     return Fail(WithContext(*measured.first_failure, "no message was taken"));

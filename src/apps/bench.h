@@ -35,7 +35,8 @@ struct Measured {
   std::optional<Error> first_failure;
   nanoseconds time{0};
   nanoseconds server_cpu{0};
-  std::vector<int64_t> latencies_ns;  // in order of size; of acknowledged sends
+  std::optional<nanoseconds> client_cpu;  // of this process, while it sends
+  std::vector<int64_t> latencies_ns;      // in order of size; of acknowledged sends
 
   void NoteFailure(const Error& error);
   // The latency that the share `part` of all sends did not exceed.

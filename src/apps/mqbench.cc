@@ -90,20 +90,27 @@ double Microseconds(rmq::nanoseconds time) {
 
 constexpr const char* kText =
     "{} window {}: {} messages in {:.3f} s, {:.0f} a second, {} failed; latency p50 {:.1f} "
-    "p99 {:.1f} p99.9 {:.1f} max {:.1f} µs; server CPU {:.2f} µs a message\n";
+    "p99 {:.1f} p99.9 {:.1f} max {:.1f} µs; server CPU {:.2f} µs a message{}\n";
 constexpr const char* kJson =
     "{{\"phase\":\"{}\",\"window\":{},\"messages\":{},\"seconds\":{:.3f},"
     "\"per_second\":{:.0f},\"failed\":{},\"p50_us\":{:.1f},\"p99_us\":{:.1f},"
-    "\"p999_us\":{:.1f},\"max_us\":{:.1f},\"server_cpu_us\":{:.2f}}}\n";
+    "\"p999_us\":{:.1f},\"max_us\":{:.1f},\"server_cpu_us\":{:.2f}{}}}\n";
 
 void Print(std::string_view phase, int64_t window, const Measured& measured, bool json) {
   const double time = std::chrono::duration<double>(measured.time).count();
   const auto messages = static_cast<double>(std::max<int64_t>(measured.messages, 1));
-  rmq::apps::Print(fmt::format(
-      fmt::runtime(json ? kJson : kText), phase, window, measured.messages, time, messages / time,
-      measured.failed, Microseconds(measured.Percentile(0.5)),
-      Microseconds(measured.Percentile(0.99)), Microseconds(measured.Percentile(0.999)),
-      Microseconds(measured.Percentile(1)), Microseconds(measured.server_cpu) / messages));
+  std::string client_cpu;
+  if (measured.client_cpu.has_value()) {
+    client_cpu =
+        fmt::format(fmt::runtime(json ? ",\"client_cpu_us\":{:.2f}" : "; own CPU {:.2f} µs"),
+                    Microseconds(*measured.client_cpu) / messages);
+  }
+  rmq::apps::Print(
+      fmt::format(fmt::runtime(json ? kJson : kText), phase, window, measured.messages, time,
+                  messages / time, measured.failed, Microseconds(measured.Percentile(0.5)),
+                  Microseconds(measured.Percentile(0.99)), Microseconds(measured.Percentile(0.999)),
+                  Microseconds(measured.Percentile(1)),
+                  Microseconds(measured.server_cpu) / messages, client_cpu));
   if (measured.first_failure.has_value() && !json) {
     rmq::apps::Print(fmt::format("first failure: {}\n", measured.first_failure->ToString()));
   }
