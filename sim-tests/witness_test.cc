@@ -184,6 +184,39 @@ SIM_TEST(LeaseLedger, LetsAGroupPopPastAMessageOnlyOnceItsFileHasExpired) {
   EXPECT_EQ(pop_second("late"), "");
 }
 
+// ORACLE-64.
+SIM_TEST(LeaseLedger, ExcusesAttemptsOnlyWhileAFailoverMayHaveUndoneTheSettings) {
+  ThreeMembers members(sim);
+  const std::string broker = Cluster::BrokerName(0);
+  const LeaseLedger::Group group{.name = "g", .attempt_limit = 3};
+  LeaseLedger ledger(members.cluster(), members.oracle(), 0, "t");
+  const auto pop_a_fourth_time = [&](const MessageId& id) {
+    ledger.SendBegan(id, "", /*for_all=*/true);
+    ledger.Popped(group, {{.id = id, .earlier_attempts = 3}}, ledger.Now(), seconds(1));
+    return members.News();
+  };
+  ledger.Configured(group, ledger.Now());
+  members.oracle().MayLoseSuffix(broker);
+  EXPECT_THAT(pop_a_fourth_time("a"), HasSubstr("used up its attempts"));
+
+  members.oracle().BeginFailover(broker, {}, Tick{});
+  members.oracle().EndFailover(broker, {}, sim.Now());
+  EXPECT_EQ(pop_a_fourth_time("b"), "");
+
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  ledger.Configured(group, ledger.Now());
+  EXPECT_THAT(pop_a_fourth_time("c"), HasSubstr("used up its attempts"));
+}
+
+// ORACLE-40.
+SIM_TEST(Cluster, LetsOnlyTheBrokerThatLostPowerSendReadersBack) {
+  Oracle oracle;
+  Cluster cluster(sim, oracle, {.brokers = 2});
+  cluster.PowerCutBroker(1);
+  EXPECT_FALSE(cluster.MaySendReadersBack(0));
+  EXPECT_TRUE(cluster.MaySendReadersBack(1));
+}
+
 SIM_TEST(Cluster, ExcusesNoRemovedLogFileInARunWithoutRetention) {
   ThreeMembers group(sim);
   group.WriteMessage(0, "a");

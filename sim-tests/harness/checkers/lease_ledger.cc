@@ -38,11 +38,27 @@ bool LeaseLedger::MayBeLost(const Sent& sent) const {
          oracle_.MayHaveLostSince(name_, sent.acked->began.cuts, sent.id);
 }
 
+// A group whose settings a failover has undone is made again with the defaults. Nobody pops before
+// the settings are first written.
+bool LeaseLedger::MayHaveDefaults(const Group& group, Tick since) const {
+  if (oracle_.IsMetadataDamaged(name_, group.name)) return true;
+  const std::vector<Interval>& configured = groups_.at(group.name).configured;
+  return std::ranges::none_of(configured, [&](const Interval& request) {
+    return request.until <= std::max(since, configured.front().until) &&
+           !oracle_.MayBeUndone(name_, request);
+  });
+}
+
 // --- what clients tell ---
+
+void LeaseLedger::Configured(const Group& group, Moment began) {
+  groups_[group.name].configured.push_back({began.at, cluster_.sim().Now()});
+}
 
 void LeaseLedger::SendBegan(const MessageId& id, const std::string& message_group, bool for_all) {
   numbers_[id] = sent_.size();
-  sent_.push_back({.id = id, .message_group = message_group, .for_all = for_all});
+  sent_.push_back(
+      {.id = id, .message_group = message_group, .for_all = for_all, .began = Now().at});
 }
 
 void LeaseLedger::SendAcked(const MessageId& id, Moment began) {
@@ -60,20 +76,18 @@ void LeaseLedger::Popped(const Group& group, const std::vector<Delivery>& batch,
     if (!group.in_order && !sent_[number->second].for_all) {
       Report("I6", group, delivery.id, "though its filter rejects it");
     }
-    // A group whose settings a failover has undone is made again with the defaults.
-    const bool may_have_defaults =
-        oracle_.WasCutSince(name_, 0) || oracle_.IsMetadataDamaged(name_, group.name);
-    if (delivery.earlier_attempts >= group.attempt_limit && !may_have_defaults &&
-        !oracle_.IsDamaged(delivery.id)) {
+    if (delivery.earlier_attempts >= group.attempt_limit && !oracle_.IsDamaged(delivery.id) &&
+        !MayHaveDefaults(group, sent_[number->second].began)) {
       Report("I6", group, delivery.id, "though it has used up its attempts");
     }
     CheckAgain(group, delivery, began);
-    // A proxy pops in order if the group's settings say so.
-    if (group.in_order && !(delivery.through_proxy && may_have_defaults)) {
+    // A proxy pops in order if the group's settings say so, and it keeps those that it has read.
+    if (group.in_order && !(delivery.through_proxy && MayHaveDefaults(group, Tick{}))) {
       CheckOrder(group, number->second);
     }
     Seen& seen = groups_[group.name].messages[delivery.id];
     seen.last_delivered = cluster_.sim().Now();
+    seen.cuts_before_last_pop = began.cuts;
     seen.copies[delivery.offset].leases[delivery.pop_time] = {
         AnsweredNow(began), began.at + invisible, delivery.earlier_attempts + 1};
   }
@@ -190,7 +204,7 @@ std::string LeaseLedger::Unfinished(const Group& group, const RecordNames& names
     }
     // The snapshot of the leases may have outlasted the dead letter.
     const bool dead_letter_may_be_lost =
-        !group.in_order && (oracle_.WasCutSince(name_, sent.acked->began.cuts) ||
+        !group.in_order && (oracle_.WasCutSince(name_, seen->second.cuts_before_last_pop) ||
                             oracle_.IsDamaged(DeadLetterName(sent.id, group.name)));
     if (!seen->second.ack_began && !dead_letter_may_be_lost) {
       return fmt::format(

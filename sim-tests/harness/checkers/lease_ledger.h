@@ -40,6 +40,8 @@ class LeaseLedger {
 
   [[nodiscard]] Moment Now() const { return {cluster_.sim().Now(), oracle_.cuts()}; }
 
+  // The group's settings were written.
+  void Configured(const Group& group, Moment began);
   // `for_all`: false if the filter of the groups that are not in order rejects it.
   void SendBegan(const MessageId& id, const std::string& message_group, bool for_all);
   void SendAcked(const MessageId& id, Moment began);
@@ -71,6 +73,7 @@ class LeaseLedger {
     MessageId id;
     std::string message_group;
     bool for_all = true;
+    Tick began;
     std::optional<Fact> acked;
   };
   struct Leased {
@@ -86,10 +89,12 @@ class LeaseLedger {
   struct Seen {
     std::map<int64_t, Copy> copies;  // by offset
     Tick last_delivered{-1};
+    int cuts_before_last_pop = 0;
     bool ack_began = false;
   };
   struct OfGroup {
     std::map<MessageId, Seen> messages;
+    std::vector<Interval> configured;
     std::optional<Interval> reset;  // It ends with kNever unless it was answered.
     std::optional<Fact> reset_fact;
   };
@@ -97,6 +102,7 @@ class LeaseLedger {
   [[nodiscard]] Fact AnsweredNow(Moment began) const { return {began, cluster_.sim().Now()}; }
   [[nodiscard]] bool MayBeUndone(const Group& group, const Fact& fact) const;
   [[nodiscard]] bool MayBeLost(const Sent& sent) const;
+  [[nodiscard]] bool MayHaveDefaults(const Group& group, Tick since) const;
   Leased& LeaseOf(const Group& group, const Delivery& delivery);
   void CheckAgain(const Group& group, const Delivery& delivery, Moment began);
   void CheckOrder(const Group& group, size_t number);

@@ -119,7 +119,7 @@ bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view li
     case Cause::kDamage:
       return cluster_->DiskIsDamaged(node);
     case Cause::kLossAtAMember:
-      return cluster_->may_have_lost() || cluster_->has_corrupt_byte() ||
+      return cluster_->MayHaveLost(broker) || cluster_->has_corrupt_byte() ||
              oracle_.messages_have_expired() || !cluster_->group(broker)->was_ever_intact();
     case Cause::kLostMessages:
       return oracle_.WasCutSince(Cluster::BrokerName(broker), 0) || cluster_->DiskIsDamaged(node) ||

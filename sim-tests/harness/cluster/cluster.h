@@ -93,12 +93,13 @@ class Cluster {
     brokers_[At(number)].serving = false;
     brokers_[At(number)].stopping = true;
   }
-  // A broker has lost power or had a broken disk: it may send readers back (BROKER-52).
-  bool may_have_lost() const { return may_have_lost_; }
+  // A member of this broker has lost power or had a broken disk.
+  bool MayHaveLost(int broker) const { return may_have_lost_.contains(broker); }
   // A leader of this broker was elected with too few intact logs, and sends readers back
   // (DLEDGER-15).
   void NoteElectionAfterLoss(int broker) { elected_after_loss_.insert(broker); }
-  bool HadElectionAfterLoss(int broker) const { return elected_after_loss_.contains(broker); }
+  // BROKER-52.
+  bool MaySendReadersBack(int broker) const;
   // SWARM-16. Empty: there is nothing to damage yet. A broker that refuses its log is told at the
   // next start to go on without what is lost.
   std::string DamageDisk(int number, uint64_t place);
@@ -258,7 +259,7 @@ class Cluster {
   bool disks_are_whole_ = true;
   int bad_log_sectors_ = 0;
   int copies_ = 0;
-  bool may_have_lost_ = false;
+  std::set<int> may_have_lost_;
   std::set<int> elected_after_loss_;
 };
 

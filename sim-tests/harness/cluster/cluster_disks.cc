@@ -96,7 +96,7 @@ void Cluster::PowerCutBroker(int number) {
 }
 
 void Cluster::PowerCutIdleBroker(int number) {
-  may_have_lost_ = true;
+  may_have_lost_.insert(BrokerOf(number));
   Forget(brokers_[At(number)]);
   brokers_[At(number)].power_cut_at = sim_.Now();
   sim_.PowerCut(*brokers_[At(number)].machine);
@@ -128,7 +128,13 @@ void Cluster::CorruptByte(int number, int64_t offset) {
 
 void Cluster::BreakDisk(int number) {
   Node& node = brokers_[At(number)];
-  node.disk_broken = node.disk_has_failed = node.disk_has_ever_failed = may_have_lost_ = true;
+  node.disk_broken = node.disk_has_failed = node.disk_has_ever_failed = true;
+  may_have_lost_.insert(node.broker);
+}
+
+bool Cluster::MaySendReadersBack(int broker) const {
+  return MayHaveLost(broker) || elected_after_loss_.contains(broker) ||
+         oracle_.WasCutSince(BrokerName(broker), 0);
 }
 
 void Cluster::RepairDisk(int number, bool kills) {

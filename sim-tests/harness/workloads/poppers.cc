@@ -115,7 +115,9 @@ Result<void> Poppers::SetUp(Context& ctx, client::ClientInstance& client) {
     config.group_name = group.name;
     config.retry_max_times = group.attempt_limit - 1;
     config.consume_message_orderly = group.in_order;
+    const LeaseLedger::Moment began = ledger_.Now();
     RMQ_TRY(client::CreateGroup(ctx, client, master.address, config));
+    ledger_.Configured(group, began);
   }
   wire::TopicConfig topic;
   topic.topic_name = kPoppedTopic;

@@ -68,10 +68,11 @@ Result<void> Tenant::Make(Context& ctx, client::ClientInstance& client, Room& ro
 void Tenant::Send(Context& ctx, client::Producer& producer, Room& room) {
   const MessageId id = fmt::format("{}/{}#{}", room.queue().broker_name, room.topic(), room.sent++);
   const Tick began = sim_.Now();
+  const int cuts = oracle_.cuts();
   const auto sent = producer.Send(ctx, {.topic = room.topic(), .body = Bytes::Copy(BodyOf(id, 50))},
                                   {.queue = room.queue(), .selector = {}, .timeout = {}});
   if (sent.has_value() && sent->status == client::SendStatus::kSendOk) {
-    room.acked[id] = {began, sim_.Now()};
+    room.acked[id] = {.send = {began, sim_.Now()}, .cuts = cuts};
   }
 }
 
@@ -131,12 +132,11 @@ void Tenant::Check(const Room& room, const std::set<MessageId>& found) {
     if (!found.contains(id) || oracle_.MayBeUndone(broker, deletion)) continue;
     oracle_.Report("I3", fmt::format("{} is there again, whose topic was deleted", id));
   }
-  // A power cut may have taken some.
   const bool waits_for_replicas = cluster_.shape(room.broker).mode != GroupMode::kAsyncMaster;
-  if (!cluster_.options().sync_flush && !waits_for_replicas) return;
-  for (const auto& [id, send] : room.acked) {
-    if (found.contains(id) || (!waits_for_replicas && oracle_.MayBeUndone(broker, send))) continue;
-    if (oracle_.IsDamaged(id) || oracle_.HasExpired(id, room.topic())) continue;
+  for (const auto& [id, acked] : room.acked) {
+    if (found.contains(id) || oracle_.HasExpired(id, room.topic())) continue;
+    if (oracle_.MayHaveLostSince(broker, acked.cuts, id)) continue;
+    if (!waits_for_replicas && oracle_.MayBeUndone(broker, acked.send)) continue;
     oracle_.Report("I1", fmt::format("{} was acked since its topic was made and is not there", id));
   }
 }

@@ -35,6 +35,10 @@ class Tenant {
   void CheckAll(Context& ctx);
 
  private:
+  struct Acked {
+    Interval send;
+    int cuts = 0;  // before the send
+  };
   // One topic at a time on each broker. When nobody can tell whether it is deleted, it is left
   // alone and another one follows.
   struct Room {
@@ -42,7 +46,7 @@ class Tenant {
     int topics = 0;  // so far
     bool exists = false;
     int sent = 0;
-    std::map<MessageId, Interval> acked;    // since it was made, each with its send
+    std::map<MessageId, Acked> acked;       // since it was made
     std::map<MessageId, Interval> deleted;  // each with its deletion
 
     // Others' topics begin with this name: what is deleted must not be theirs.

@@ -402,9 +402,7 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
       cluster_.witness().Delivered(
           {.broker = broker, .offset = message->commit_log_offset.value, .id = id});
     }
-    const bool may_be_sent_back =
-        self.broadcasting() &&
-        (cluster_.may_have_lost() || oracle_.cuts() > 0 || cluster_.HadElectionAfterLoss(broker));
+    const bool may_be_sent_back = self.broadcasting() && cluster_.MaySendReadersBack(broker);
     if (calm_ && !may_be_sent_back) promptness_.Handed(self.audience(), id, sim_.Now());
     if (id.contains('?')) deaf_.erase({queue.topic, self.audience()});
     RMQ_LOG(log, kDebug, "swarm", "begins with {} from {} offset {}", IdOf(message->body, oracle_),
