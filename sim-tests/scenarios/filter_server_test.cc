@@ -77,6 +77,25 @@ class Market : public Scenario {
     return std::stoi(row.substr(row.find('=') + 1));
   }
 
+  void CreateUser(const wire::UserInfo& user) {
+    RemotingCommand create =
+        wire::MakeRequest(RequestCode::kAuthCreateUser, wire::UserRequestHeader{user.username});
+    create.body = Bytes::Copy(wire::EncodeUserInfo(user));
+    EXPECT_EQ(Ask(broker().address, std::move(create)).remark, "");
+  }
+  ResponseCode PullAs(const access::Credentials& user, const std::string& group) {
+    remoting::Client other(cluster().sim().runtime(), nullptr);
+    other.SignWith(access::SignerFor(user));
+    const wire::PullMessageRequestHeader pull{.consumer_group = group,
+                                              .topic = kTopic,
+                                              .max_msg_nums = 32,
+                                              .sys_flag = wire::kPullAtFilterServerFlag};
+    const auto answer =
+        other.Call(ctx(), filters.address(0), wire::MakeRequest(RequestCode::kPullMessage, pull));
+    other.Close(ctx());
+    return answer.value().response_code();
+  }
+
   FilterFleet filters;
 
  private:
@@ -90,23 +109,25 @@ SIM_TEST(FilterServer, ServesThoseAloneWhomItsBrokerWouldServe) {
   market.Subscribe("reds", "TAGS = 'red'");
   market.Offer("red");
   EXPECT_EQ(market.Pull("reds", 0), "0 1 red-0");
-  wire::RemotingCommand create =
-      wire::MakeRequest(RequestCode::kAuthCreateUser, wire::UserRequestHeader{"alice"});
-  create.body = Bytes::Copy(wire::EncodeUserInfo({"alice", "secret"}));
-  ASSERT_EQ(market.Ask(market.broker().address, std::move(create)).code, 0);
+  market.CreateUser({"alice", "secret"});
   for (const access::Credentials& user :
        {access::Credentials(), {"inner", "guess"}, {"alice", "secret"}}) {
-    remoting::Client other(sim.runtime(), nullptr);
-    other.SignWith(access::SignerFor(user));
-    const wire::PullMessageRequestHeader pull{.consumer_group = "reds",
-                                              .topic = market.kTopic,
-                                              .max_msg_nums = 32,
-                                              .sys_flag = wire::kPullAtFilterServerFlag};
-    const auto answer = other.Call(ctx, market.filters.address(0),
-                                   wire::MakeRequest(RequestCode::kPullMessage, pull));
-    EXPECT_EQ(answer.value().response_code(), ResponseCode::kNoPermission) << user.name;
-    other.Close(ctx);
+    EXPECT_EQ(market.PullAs(user, "reds"), ResponseCode::kNoPermission) << user.name;
   }
+}
+
+// ACCESS-20.
+SIM_TEST(FilterServer, RefusesStrangersByItsOwnKeyInFrontOfAnOpenBroker) {
+  Market market(ctx, sim,
+                {{"authenticationEnabled", "true"},
+                 {"innerClientAuthenticationCredentials", access::InnerUserJson({"root", "top"})}});
+  market.CreateUser({"root", "top", "Super"});
+  market.CreateUser({"alice", "secret"});
+  market.Subscribe("reds", "TAGS = 'red'");
+  market.Offer("red");
+  EXPECT_EQ(market.PullAs({"alice", "secret"}, "reds"), ResponseCode::kSuccess);
+  EXPECT_EQ(market.PullAs({"alice", "guess"}, "reds"), ResponseCode::kNoPermission);
+  EXPECT_EQ(market.PullAs({}, "reds"), ResponseCode::kNoPermission);
 }
 
 // ACCESS-20.

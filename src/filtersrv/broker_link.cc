@@ -46,6 +46,7 @@ Result<access::Verdict> BrokerLink::CheckAccess(Context& ctx, const RemotingComm
   // Unsigned, it gets no more from the broker than its reader would.
   if (!signs_) return access::Verdict{.allowed = true};
   access::Question question = access::QuestionAbout(request, source);
+  question.level = static_cast<int32_t>(level_);
   *question.signed_text += request.body.text();  // The source of a filter class is signed too.
   size_t bytes = request.body.size() + request.remark.size();
   for (const auto& field : request.ext_fields) bytes += field.key.size() + field.value.size();

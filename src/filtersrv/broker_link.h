@@ -5,6 +5,7 @@
 #include <string>
 
 #include "access/delegation.h"
+#include "access/options.h"
 #include "remoting/client.h"
 #include "runtime/mutex.h"
 #include "wire/pull_headers.h"
@@ -13,12 +14,13 @@ namespace rmq::filtersrv {
 
 class BrokerLink final : private remoting::RequestHandler {
  public:
-  BrokerLink(runtime::Runtime& runtime, std::string broker, const access::Credentials& inner_user)
+  BrokerLink(runtime::Runtime& runtime, std::string broker, const access::Options& keys)
       : runtime_(runtime),
         broker_(std::move(broker)),
-        signs_(!inner_user.empty()),
+        signs_(!keys.inner_user.empty()),
+        level_(access::LevelOf(keys.enforces(), keys.authorization_enabled)),
         client_(runtime, this) {
-    client_.SignWith(access::SignerFor(inner_user));
+    client_.SignWith(access::SignerFor(keys.inner_user));
   }
 
   // Keeps this Filter Server known to the broker under `address`, until `ctx` ends.
@@ -47,6 +49,7 @@ class BrokerLink final : private remoting::RequestHandler {
   runtime::Runtime& runtime_;
   const std::string broker_;
   const bool signs_;
+  const access::Level level_;
   size_t unchecked_bytes_ = 0;  // of the requests whose check is under way
   runtime::Condition lost_;
   remoting::Client client_;

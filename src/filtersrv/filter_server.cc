@@ -105,7 +105,7 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
   if (config.ip.empty()) config.ip = runtime.network().LocalAddress().ToString();
   RMQ_TRY(const IpAddress bound, IpAddress::Parse(config.bind_address));
 
-  BrokerLink broker(runtime, config.broker, config.access.inner_user);
+  BrokerLink broker(runtime, config.broker, config.access);
   runtime::Gate gate;
   FilterService service(runtime, broker, gate, config.cache_bytes);
   remoting::ServerOptions limits{
