@@ -96,7 +96,7 @@ TEST(ProxyConfig, IsReadAsPeopleSaveItAndNamesWhatIsWrong) {
 }
 
 // PROXY-2.
-SIM_TEST(ProxyPorts, TakeTlsAndPlainTextAsTheModeSays) {
+SIM_TEST_OPTIONS(ProxyPorts, TakeTlsAndPlainTextAsTheModeSays, 1, sim::WithWarnings()) {
   ProxyScenario s(ctx, sim);
   EXPECT_TRUE(ServesWithTls(s, false));
   EXPECT_FALSE(ServesWithTls(s, true));
@@ -111,6 +111,7 @@ SIM_TEST(ProxyPorts, TakeTlsAndPlainTextAsTheModeSays) {
     EXPECT_TRUE(ServesWithTls(s, true)) << mode;
     EXPECT_EQ(ServesWithTls(s, false), mode == proxy::kTlsPermissive);
   }
+  EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("it speaks without TLS")));
 }
 
 // PROXY-2.

@@ -125,9 +125,8 @@ bool Ports::Identify(Newcomer& newcomer) {
     std::array<std::byte, kLongestPreamble> bytes;  // on the scheduler's stack
     const Result<size_t> read = newcomer.stream->TryRead(std::span(bytes).first(missing));
     if (!read.has_value() && read.error().code() == ErrorCode::kWouldBlock) return true;
-    if (!read.has_value()) {
-      RMQ_LOG(runtime_.log(), kDebug, "proxy", "{}: {}", newcomer.stream->peer().ToString(),
-              read.error().ToString());
+    if (!read.has_value() && newcomer.secured) {
+      refusals_.Note("a connection", newcomer.stream->peer().ip, read.error().ToString());
     }
     if (read.value_or(0) == 0) return false;
     newcomer.first_bytes += AsText(Slice(bytes).first(*read));
@@ -148,7 +147,11 @@ bool Ports::Identify(Newcomer& newcomer) {
     newcomer.stream = *std::move(secured);
     return true;
   }
-  if (!newcomer.secured && newcomer.tls.is_enforced) return false;
+  if (!newcomer.secured && newcomer.tls.is_enforced) {
+    refusals_.Note("a connection", stream->peer().ip,
+                   "it speaks without TLS, and the mode is enforcing");
+    return false;
+  }
   if (first == http2::kPrefaceStart) {
     StartSession(std::move(stream), std::move(newcomer.slot));
   } else {

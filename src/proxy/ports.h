@@ -9,6 +9,7 @@
 #include <memory>
 #include <string>
 
+#include "access/refusal_log.h"
 #include "http2/session.h"
 #include "proxy/certificate.h"
 #include "proxy/relay.h"
@@ -64,6 +65,7 @@ class Ports final : private http2::CallHandler {
   Relay& relay_;
   runtime::ConnectionLimiter& limiter_;
   const http2::SessionOptions options_;
+  access::RefusalLog refusals_{runtime_, "proxy", /*log_only=*/false};
   std::map<uint64_t, Newcomer> newcomers_;  // in the order of arrival
   std::map<uint64_t, GrpcConnection> sessions_;
 };
