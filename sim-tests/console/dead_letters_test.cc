@@ -56,12 +56,12 @@ SIM_TEST(DeadLetters, AreResentOnceAlsoAfterARestartOfTheConsole) {
 }
 
 // A new member of billing pops once, and acknowledges nothing. Returns the topics of what it got.
-std::vector<std::string> PopAndFail(Scenario& s) {
+std::vector<std::string> PopAndFail(Scenario& s, milliseconds invisible = seconds(10)) {
   const auto member = client::SimpleConsumer::Create(s.client(), {.group = "billing"}).value();
   member->Subscribe(Scenario::kTopic, "*").value();
   member->Start(s.ctx()).value();
   const auto got =
-      member->Receive(s.ctx(), {.invisible_time = seconds(10), .wait = seconds(20)}).value();
+      member->Receive(s.ctx(), {.invisible_time = invisible, .wait = 2 * invisible}).value();
   member->Close(s.ctx());
   std::vector<std::string> topics;
   for (const auto& one : got) topics.push_back(one.message->topic);
@@ -99,6 +99,20 @@ SIM_TEST(DeadLetters, AreResentToAGroupThatPopsAlsoWhileItsMembersAreAway) {
 
   ASSERT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "true");
   EXPECT_EQ(desk.Get("topics/%25RETRY%25billing_orders").status(), 404);
+}
+
+// CONSOLE-13.
+SIM_TEST(DeadLetters, AreResentToAGroupThatHasBegunToPopSinceTheLastPoll) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  SendNumbered(s, 1);
+  desk.Call("POST", "groups", R"({"name": "billing", "retryMaxTimes": 0})");
+  PopAndFail(s, milliseconds(300));
+  PopAndFail(s, milliseconds(300));
+
+  EXPECT_EQ(desk.Call("POST", "groups/billing/resend", DeadLetterAt(0))["results.0.ok"], "true");
+  EXPECT_THAT(PopAndFail(s), ElementsAre(Scenario::kTopic));
 }
 
 // CONSOLE-13.

@@ -271,6 +271,7 @@ Reply PostConsume(Call& call) {
 
 Reply PostResend(Call& call) {
   RMQ_TRY(const auto places, ReadPlaces(call.input));
+  call.Renew();  // The group may have begun to pop since the last poll.
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
   const bool pops = IsPop(group->consume_type);
   const auto is_orderly = [](const GroupState::Part& part) { return part.row->settings.orderly; };
