@@ -246,7 +246,7 @@ class Hunter {
     fmt::print("{} promises, {:.2f} % excused", promises_.total().given,
                promises_.total().excused_percent());
     for (size_t i = 0; i < kPromiseNames.size(); ++i) {
-      fmt::print("{} {} {:.1f} %", i == 0 ? ":" : ",", kPromiseNames[i],
+      fmt::print("{} {} {:.1f} %", i == 0 ? "; excused by kind:" : ",", kPromiseNames[i],
                  promises_.by_kind[i].excused_percent());
     }
     fmt::print("\n");

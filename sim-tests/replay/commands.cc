@@ -305,6 +305,7 @@ int Explain(const std::string& path, const std::string& page, const std::string&
   }
   if (!saved.has_value()) return Refuse(saved.error());
   fmt::print("{} events: open {}\n", timeline.events().size(), page);
+  if (!perfetto.empty()) fmt::print("open {} in Perfetto\n", perfetto);
   return 0;
 }
 

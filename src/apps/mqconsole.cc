@@ -82,7 +82,7 @@ Result<void> AddUser(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVal
   const std::string name(flags.Get("add-user"));
   RMQ_TRY(rmq::console::PutUser(ctx, runtime, file, name, rmq::apps::ReadSecret("Password: "),
                                 flags.Get("role")));
-  rmq::apps::Print(fmt::format("{} is in {}.\n", name, file));
+  rmq::apps::Print(fmt::format("Saved the user {} in {}.\n", name, file));
   return {};
 }
 
