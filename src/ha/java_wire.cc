@@ -153,6 +153,11 @@ Result<void> FollowJavaMaster(Context& ctx, Node& node, runtime::Cancellation& s
     body.resize(static_cast<size_t>(size));
     RMQ_TRY(link.Read(net, body));
     RMQ_TRY(assembler.Add(ctx, body));
+    if (!node.source.has_value()) {
+      node.WarnOnce({});
+      RMQ_LOG(node.runtime.log(), kInfo, "ha", "copying the log of Apache's master {}",
+              master.ha_address);
+    }
     node.source = {.address = master.ha_address, .end = node.log.written(), .heard = ctx.Now()};
     node.copy_rate.Record(ctx.Now(), node.log.written());
     RMQ_TRY(link.WriteOffset(net, node.log.held().value));

@@ -374,9 +374,7 @@ SIM_TEST_OPTIONS(LinkAuthenticator, AJavaSlaveIsAdmittedByItsAddress, 1, sim::Wi
   EXPECT_EQ(a.request_count, 0);
 }
 
-// Whether `slave` sends its first report to a Java master that a NameServer lists.
-bool CallsJavaMaster(Context& ctx, sim::Simulation& sim, TestMember& slave) {
-  const FakeServer java(ctx, sim);
+void ListAsJavaMaster(const FakeServer& java, TestMember& slave) {
   slave.options.role = kSlave;
   slave.node.state.was_slave = true;
   slave.node.StepDown();
@@ -384,6 +382,12 @@ bool CallsJavaMaster(Context& ctx, sim::Simulation& sim, TestMember& slave) {
                    .ha_address = java.address,
                    .java = true,
                    .java_log = {.end = 4096}}};
+}
+
+// Whether `slave` sends its first report to a Java master that a NameServer lists.
+bool CallsJavaMaster(Context& ctx, sim::Simulation& sim, TestMember& slave) {
+  const FakeServer java(ctx, sim);
+  ListAsJavaMaster(java, slave);
   MasterSlave protocol(slave.node, {});
   runtime::TaskGroup group(ctx);
   group.Spawn("slave", [&](Context& own) { protocol.Run(own); });
@@ -407,6 +411,29 @@ SIM_TEST(LinkAuthenticator, OnlyAListedJavaMasterReplacesOneOfOurs) {
 
   a.options.admits_java_broker = [](const IpAddress&) { return true; };
   EXPECT_TRUE(CallsJavaMaster(ctx, sim, a));
+}
+
+// HA-72: a broker that has a source reports no trouble.
+SIM_TEST(JavaMaster, IsNoSourceOnceItsConnectionHasEnded) {
+  TestMember slave(ctx, sim, "a", "s3cret", Enforcement::kRefuse);
+  const FakeServer java(ctx, sim);
+  ListAsJavaMaster(java, slave);
+  MasterSlave protocol(slave.node, {});
+  runtime::TaskGroup group(ctx);
+  group.Spawn("slave", [&](Context& own) { protocol.Run(own); });
+  {
+    Link link(java.listener->Accept(ctx).value(), kIdle);
+    std::string empty_frame;
+    AppendBigEndian(empty_frame, link.ReadOffset(ctx).value());
+    AppendBigEndian(empty_frame, int32_t{0});
+    link.Write(ctx, AsBytes(empty_frame)).value();
+    link.ReadOffset(ctx).value();
+    EXPECT_TRUE(slave.node.source.has_value());
+  }
+  ctx.SleepFor(seconds(1)).value();
+  EXPECT_FALSE(slave.node.source.has_value());
+  protocol.Stop();
+  group.Wait();
 }
 
 }  // namespace

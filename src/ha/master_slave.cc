@@ -159,6 +159,7 @@ Result<void> MasterSlave::Copy(Context& ctx, const Member& master, const Role& r
     ctx.executor().Spawn(tables, "ha tables",
                          [&](Context& own) { node_.host.FollowJavaTables(own, master); });
     const Result<void> copied = FollowJavaMaster(ctx, node_, *role_scope_, master);
+    node_.source.reset();
     tables.Close(ctx);
     return copied;
   }
