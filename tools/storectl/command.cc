@@ -107,7 +107,7 @@ int Verify(const StoreFiles& files, const ImageOptions& options, bool json, std:
         image.log_file_count(), image.log_begin(), image.log_end(), image.message_count(),
         image.queue_count(), image.unit_count(), image.index_file_count(),
         image.index_entry_count());
-    if (options.lenient) out += "not closed in order by this broker: what is behind is a note\n";
+    if (options.lenient) out += "left by a crash or by Apache's broker: queues may lag\n";
     for (const std::string& note : image.notes()) out += "note: " + note + "\n";
     for (const std::string& finding : findings) out += "FOUND: " + finding + "\n";
     out += fmt::format("{} findings, {} notes\n", findings.size(), image.notes().size());

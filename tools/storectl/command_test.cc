@@ -57,7 +57,7 @@ TEST_F(Storectl, FindsNothingInAGoodStore) {
             "log: 1 files, 0 to 220, 2 messages\n"
             "queues: 1, 2 units\n"
             "index: 1 files, 2 keys\n"
-            "not closed in order by this broker: what is behind is a note\n"
+            "left by a crash or by Apache's broker: queues may lag\n"
             "0 findings, 0 notes\n");
 }
 
