@@ -21,9 +21,13 @@ using wire::ResponseCode;
 // One broker with one queue and two Filter Servers, and consumers that talk as Java's do.
 class Market : public Scenario {
  public:
-  Market(Context& ctx, sim::Simulation& sim, KeyValues keys = {}, bool closed = false)
+  Market(Context& ctx, sim::Simulation& sim, KeyValues keys = {}, bool closed = false,
+         KeyValues broker_keys = QuietDisk())
       : Scenario(ctx, sim,
-                 {.name_servers = 1, .brokers = 1, .broker_keys = QuietDisk(), .closed = closed}),
+                 {.name_servers = 1,
+                  .brokers = 1,
+                  .broker_keys = std::move(broker_keys),
+                  .closed = closed}),
         filters(cluster(), oracle(), std::move(keys)) {
     Begin(/*queues=*/1);
     SleepFor(seconds(2));
@@ -118,10 +122,9 @@ SIM_TEST(FilterServer, ServesThoseAloneWhomItsBrokerWouldServe) {
 
 // ACCESS-20.
 SIM_TEST(FilterServer, RefusesStrangersByItsOwnKeyInFrontOfAnOpenBroker) {
-  Market market(ctx, sim,
-                {{"authenticationEnabled", "true"},
-                 {"innerClientAuthenticationCredentials", access::InnerUserJson({"root", "top"})}});
-  market.CreateUser({"root", "top", "Super"});
+  const KeyValues::value_type root = {"initAuthenticationUser",
+                                      R"({"username":"root","password":"top"})"};
+  Market market(ctx, sim, {root, {"authenticationEnabled", "true"}}, /*closed=*/false, {root});
   market.CreateUser({"alice", "secret"});
   market.Subscribe("reds", "TAGS = 'red'");
   market.Offer("red");
