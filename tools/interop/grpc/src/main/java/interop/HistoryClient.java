@@ -1,0 +1,149 @@
+package interop;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.HashSet;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.Executors;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Predicate;
+import org.apache.rocketmq.client.apis.ClientException;
+import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
+import org.apache.rocketmq.client.apis.consumer.FilterExpression;
+import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
+import org.apache.rocketmq.client.apis.message.MessageView;
+import org.apache.rocketmq.client.apis.producer.Producer;
+import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
+import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
+import org.apache.rocketmq.client.exception.MQClientException;
+import org.apache.rocketmq.client.java.message.MessageViewImpl;
+
+/** Java's loads for tools/failover_clients, which describes the output and the constants. */
+public final class HistoryClient {
+  private static final long PAUSE_MILLIS = 200;
+  private static final int REFUSE_EVERY = 10;
+  private static final int MESSAGE_GROUPS = 7;
+
+  private interface Step {
+    void run() throws ClientException;
+  }
+
+  private HistoryClient() {}
+
+  /** Arguments: the names of the loads. */
+  public static void main(String[] loads) {
+    try {
+      Producer producer = Trial.CLIENTS.newProducerBuilder()
+          .setClientConfiguration(Trial.defaults()).setTopics(loads).build();
+      for (String load : loads) {
+        switch (load) {
+          case "fifo_push" -> push(load, HistoryClient::accepts);
+          case "dead_push" -> push(load, view -> false);
+          case "fifo_simple" -> receiveInOrder(load);
+          case "dead_simple" -> receiveAndRefuse(load);
+          case "remoting_pop" -> pop(load);
+          default -> throw new IllegalArgumentException(load);
+        }
+      }
+      for (String load : loads) send(producer, load);
+    } catch (Exception e) {
+      e.printStackTrace();
+      Runtime.getRuntime().halt(1);
+    }
+  }
+
+  private static void repeat(Step step) {
+    Executors.newSingleThreadScheduledExecutor().scheduleWithFixedDelay(() -> {
+      try {
+        step.run();
+      } catch (ClientException | RuntimeException e) {
+        System.err.println(e);
+      }
+    }, 0, PAUSE_MILLIS, TimeUnit.MILLISECONDS);
+  }
+
+  private static void send(Producer producer, String load) {
+    AtomicInteger serial = new AtomicInteger();
+    repeat(() -> {
+      int number = serial.incrementAndGet();
+      String text = String.valueOf(number);
+      var message = Trial.CLIENTS.newMessageBuilder().setTopic(load).setKeys(text)
+          .addProperty("number", text).setBody(text.getBytes(StandardCharsets.UTF_8));
+      if (load.startsWith("fifo")) message.setMessageGroup("group" + number % MESSAGE_GROUPS);
+      producer.send(message.build());
+      System.out.println(load + " sent " + number);
+    });
+  }
+
+  private static void record(String load, String word, Delivery delivery) {
+    String handle = delivery.view() instanceof MessageViewImpl view
+        ? view.getReceiptHandle() : delivery.properties().get("POP_CK");
+    System.out.println(
+        "%s %s %d %d %s".formatted(load, word, delivery.number(), delivery.attempt(), handle));
+  }
+
+  private static boolean accepts(MessageView view) {
+    return view.getDeliveryAttempt() > 1 || Delivery.of(view).number() % REFUSE_EVERY != 0;
+  }
+
+  private static void push(String load, Predicate<MessageView> succeeds) throws ClientException {
+    Trial.CLIENTS.newPushConsumerBuilder().setClientConfiguration(Trial.defaults())
+        .setConsumerGroup(load).setSubscriptionExpressions(Map.of(load, FilterExpression.SUB_ALL))
+        .setMessageListener(view -> {
+          boolean success = succeeds.test(view);
+          record(load, success ? "consumed" : "refused", Delivery.of(view));
+          return success ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
+        }).build();
+  }
+
+  private static SimpleConsumer simpleConsumer(String load) throws ClientException {
+    return Trial.CLIENTS.newSimpleConsumerBuilder().setClientConfiguration(Trial.defaults())
+        .setConsumerGroup(load).setAwaitDuration(Trial.POLL)
+        .setSubscriptionExpressions(Map.of(load, FilterExpression.SUB_ALL)).build();
+  }
+
+  /** After a refusal, the rest of that message group in the batch is refused too. */
+  private static void receiveInOrder(String load) throws ClientException {
+    SimpleConsumer consumer = simpleConsumer(load);
+    repeat(() -> {
+      Set<Optional<String>> blocked = new HashSet<>();
+      for (MessageView view : consumer.receive(16, Trial.SHORT_LEASE)) {
+        if (!accepts(view)) blocked.add(view.getMessageGroup());
+        if (blocked.contains(view.getMessageGroup())) {
+          record(load, "refused", Delivery.of(view));
+        } else {
+          record(load, "consumed", Delivery.of(view));
+          consumer.ack(view);
+          record(load, "acked", Delivery.of(view));
+        }
+      }
+    });
+  }
+
+  private static void receiveAndRefuse(String load) throws ClientException {
+    SimpleConsumer consumer = simpleConsumer(load);
+    repeat(() -> {
+      for (MessageView view : consumer.receive(16, Trial.SHORT_LEASE)) {
+        record(load, "refused", Delivery.of(view));
+        consumer.changeInvisibleDuration(view, Duration.ofMillis(Trial.BACKOFF_MILLIS));
+      }
+    });
+  }
+
+  /** The client takes its NameServer from NAMESRV_ADDR. A pulled message is not recorded. */
+  private static void pop(String load) throws MQClientException {
+    var consumer = new DefaultMQPushConsumer(load);
+    consumer.setClientRebalance(false);
+    consumer.subscribe(load, "*");
+    consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+      Delivery delivery = Delivery.of(messages.get(0));
+      if (delivery.properties().containsKey("POP_CK")) record(load, "consumed", delivery);
+      return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+    });
+    consumer.start();
+  }
+}
