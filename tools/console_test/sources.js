@@ -25,14 +25,21 @@ export function withImports(...names) {
   return [...found];
 }
 
-// What a Chinese browser fetches before it shows its first page, if that is pages/NAME.js.
-export const firstLoad = (name) =>
+// What a browser fetches before it shows its first page, if that is pages/NAME.js.
+export const firstLoad = (name, ...translations) =>
   withImports(
     "index.html",
     "console.css",
     "icon.svg",
     "main.js",
     `pages/${name}.js`,
+    ...(name === "run" ? ["run/viewer.css"] : []),
+    ...translations,
+  );
+
+export const firstLoadInChinese = (name) =>
+  firstLoad(
+    name,
     "zh.js",
     "zh_findings.js",
     "zh_answers.js",

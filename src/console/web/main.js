@@ -20,14 +20,9 @@ import { badge, button, navigation } from "./components/parts.js";
 import { h, render } from "./dom.js";
 import { overview } from "./pages/overview.js";
 import { applyTheme } from "./preferences.js";
-import { go, href, route } from "./router.js";
+import { go, href, lazy, route } from "./router.js";
 import { language, learn, t } from "./words.js";
 
-// Calls a function of a module, which is loaded for that if it has to be.
-const lazy =
-  (file, name) =>
-  async (...values) =>
-    (await import(`./${file}.js`))[name](...values);
 const pageOf = (name, file = name) => lazy(`pages/${file}`, name);
 
 // A page whose texts are in a file of their own.

@@ -40,3 +40,9 @@ export function amend(changes) {
   history.replaceState(null, "", here(changes));
   redraw();
 }
+
+// Calls a function of a module, which is loaded for that if it has to be.
+export const lazy =
+  (file, name) =>
+  async (...values) =>
+    (await import(`./${file}.js`))[name](...values);

@@ -5,18 +5,20 @@ import { recorded } from "../components/slider.js";
 import { table } from "../components/table.js";
 import { h } from "../dom.js";
 import { percent } from "../format.js";
-import { amend, href, route } from "../router.js";
+import { amend, href, lazy, route } from "../router.js";
 import { Viewer } from "../run/viewer.js";
 import { t } from "../words.js";
-import { comparison, schedules } from "./run_compare.js";
 import { forkForm } from "./run_fork.js";
-import { lives } from "./run_life.js";
 import { atSecond, eventLink, loadRun, stateAt } from "./run_parts.js";
 
 await new Promise((done) => {
   const sheet = { rel: "stylesheet", href: "run/viewer.css", onload: done, onerror: done };
   document.head.append(Object.assign(document.createElement("link"), sheet));
 });
+
+const comparison = lazy("pages/run_compare", "comparison");
+const schedules = lazy("pages/run_compare", "schedules");
+const lives = lazy("pages/run_life", "lives");
 
 const viewers = new Map(); // by run
 
