@@ -405,5 +405,21 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheMinimumOfAQueueFromASnapshot) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-65, seed 78000467.
+SIM_TEST(QueueMender, AnExpiredUnitThatPointsIntoTheLogDoesNotLowerTheMinimum) {
+  RottingStore rotting(ctx, sim);
+  auto store = rotting.Open(ctx);
+  ExpireLogBefore(ctx, *store, rotting.puts[8].offset);
+  store->Close(ctx).value();
+  const sim::DiskImage image = sim.disk().Image();
+  for (int at = 0; at < 8; ++at) {
+    sim.disk().Restore(image);
+    rotting.PointUnitTo(at, rotting.puts[12].offset.value + 8);
+    store = rotting.Open(ctx);
+    EXPECT_EQ(store->MinOffset("T", 0).value().value, 8) << "unit " << at;
+    store->Close(ctx).value();
+  }
+}
+
 }  // namespace
 }  // namespace rmq::store

@@ -419,14 +419,15 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
   return UnitsMatchLog(ctx);
 }
 
-// A damaged unit that points in front of the log looks like that of an expired message (STORE-65).
+// A damaged unit can make a message look expired, or an expired one look present (STORE-65).
 bool Recovery::QueuesBeginAsPromised() const {
   const uint64_t sum = state_.queues->MinOffsetSum();
   const uint64_t promised = promises()->queue_min_sum.value_or(sum);
-  if (sum <= promised || PromisedBegin().value == 0) return true;
+  if (sum == promised || PromisedBegin().value == 0) return true;
+  RMQ_SOMETIMES("store: queues begin earlier than the checkpoint promises", sum < promised);
   RMQ_LOG(state_.runtime.log(), kWarn, "store",
-          "rebuilding all queues: they begin {} offsets later than the checkpoint expects",
-          sum - promised);
+          "rebuilding all queues: their minimum offsets add up to {}, the checkpoint expects {}",
+          sum, promised);
   return false;
 }
 
