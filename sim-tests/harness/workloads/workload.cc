@@ -387,10 +387,12 @@ void Workload::TellOfFailure(const Client& self, const client::MessageExt& messa
 client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Client& self,
                                        std::span<const client::MessagePtr> messages,
                                        const MessageQueue& queue) {
+  const int broker = Cluster::BrokerNamed(queue.broker_name);
+  // What a member reads again takes no time, so the messages of other brokers keep their deadline.
+  const bool is_timed = calm_ && !(self.broadcasting() && cluster_.MaySendReadersBack(broker));
   for (const client::MessagePtr& message : messages) {
     const MessageId id = IdOf(message->body, oracle_);
     // A broker judges by its wall clock how long a message has waited before its start (ORACLE-31).
-    const int broker = Cluster::BrokerNamed(queue.broker_name);
     const bool may_use_clock = cluster_.group(broker) != nullptr || cluster_.LifeOf(broker) > 1;
     if (!wire::IsRetryTopic(queue.topic)) {
       oracle_.HandlingBegan(id, sim_.Now(),
@@ -402,8 +404,7 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
       cluster_.witness().Delivered(
           {.broker = broker, .offset = message->commit_log_offset.value, .id = id});
     }
-    const bool may_be_sent_back = self.broadcasting() && cluster_.MaySendReadersBack(broker);
-    if (calm_ && !may_be_sent_back) promptness_.Handed(self.audience(), id, sim_.Now());
+    if (is_timed) promptness_.Handed(self.audience(), id, sim_.Now());
     if (id.contains('?')) deaf_.erase({queue.topic, self.audience()});
     RMQ_LOG(log, kDebug, "swarm", "begins with {} from {} offset {}", IdOf(message->body, oracle_),
             ToString(queue), message->queue_offset.value);
@@ -413,7 +414,7 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
         "workload: handling", static_cast<uint64_t>(self.number), options_.handling.count());
     if (!ctx.SleepFor(nanoseconds(time)).has_value()) return client::ConsumeResult::kRetry;
   }
-  if (calm_ && !ctx.SleepFor(kCalmHandling).has_value()) return client::ConsumeResult::kRetry;
+  if (is_timed && !ctx.SleepFor(kCalmHandling).has_value()) return client::ConsumeResult::kRetry;
   // What a broadcasting member fails with does not come again.
   if (options_.failing_one_in > 0 && !healed_ && !self.broadcasting() &&
       sim_.draws().Draw("workload: a listener fails", static_cast<uint64_t>(self.number),
