@@ -152,7 +152,7 @@ SIM_TEST(DeadLetters, KeepTheirMarksIfTheConsoleIsStoppedDuringAResend) {
   MakeDeadLetters(s, desk, 1);
   sim.Pause(s.cluster().broker(1), seconds(5));
   auto page = http::Client::Connect(ctx, sim.runtime(), desk.address()).value();
-  Context brief = ctx.WithTimeout(seconds(1));
+  Context brief = ctx.WithTimeout(seconds(2));  // The poll before a resend waits 1 s for broker-b.
   const std::string_view both =
       R"({"places": ["broker-a/%25DLQ%25billing/0/0", "broker-b/%25DLQ%25billing/0/0"]})";
   ASSERT_FALSE(page.Call(brief, "POST", "/api/v1/groups/billing/resend",
