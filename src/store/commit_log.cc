@@ -12,6 +12,7 @@
 #include "base/marks.h"
 #include "store/failed_sync.h"
 #include "store/file_name.h"
+#include "store/remove_if_exists.h"
 #include "store/store_options.h"
 
 namespace rmq::store {
@@ -315,8 +316,8 @@ void CommitLog::Expire(CommitLogOffset begin) {
 
 Result<void> CommitLog::RemoveExpired(Context& ctx) {
   while (found_begin_ < begin_) {
-    Result<void> removed = directory_->Remove(ctx, OffsetFileName(found_begin_.value));
-    if (!removed.has_value() && removed.error().code() != ErrorCode::kNotFound) {
+    Result<void> removed = RemoveIfExists(ctx, *directory_, OffsetFileName(found_begin_.value));
+    if (!removed.has_value()) {
       RMQ_REACHED("store: an expired log file can't be removed");
       return At(found_begin_, "remove", std::move(removed).error());
     }

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/marks.h"
 #include "store/consume_queue_store.h"
+#include "store/remove_if_exists.h"
 
 namespace rmq::store {
 namespace {
@@ -154,8 +155,8 @@ Result<void> ConsumeQueueStore::RemoveExpired(Context& ctx, const QueueRef& queu
     }
     open_files_.Forget(key);
     unsynced_.erase(key);
-    Result<void> removed = directory->Remove(ctx, FileName(key.number));
-    if (!removed.has_value() && removed.error().code() != ErrorCode::kNotFound) {
+    Result<void> removed = RemoveIfExists(ctx, *directory, FileName(key.number));
+    if (!removed.has_value()) {
       RMQ_REACHED("store: an expired file of a queue can't be removed");
       return Fail(
           WithContext(std::move(removed).error(),

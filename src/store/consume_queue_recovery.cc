@@ -14,6 +14,7 @@
 #include "store/consume_queue_store.h"
 #include "store/dispatch.h"
 #include "store/file_name.h"
+#include "store/remove_if_exists.h"
 
 namespace rmq::store {
 
@@ -411,7 +412,7 @@ Result<void> ConsumeQueueStore::CutQueue(Context& ctx, const Uncut& uncut) {
     const OpenFiles::Key key{.owner = queue->number(), .number = uncut.files[kept - 1]};
     open_files_.Forget(key);
     unsynced_.erase(key);
-    RMQ_TRY(directory->Remove(ctx, FileName(key.number)));
+    RMQ_TRY(RemoveIfExists(ctx, *directory, FileName(key.number)));
   }
   if (kept < uncut.files.size()) RMQ_TRY(Synced(directory->Sync(ctx)));
   const int64_t number = uncut.files[kept - 1];

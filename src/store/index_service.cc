@@ -8,6 +8,7 @@
 
 #include "base/marks.h"
 #include "store/index_keys.h"
+#include "store/remove_if_exists.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 
@@ -304,8 +305,8 @@ Result<void> IndexService::RemoveExpired(Context& ctx, CommitLogOffset log_begin
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   while (Expired(log_begin) > 0) {
     const std::string name = files_.front()->name();
-    Result<void> removed = directory_->Remove(ctx, name);
-    if (!removed.has_value() && removed.error().code() != ErrorCode::kNotFound) {
+    Result<void> removed = RemoveIfExists(ctx, *directory_, name);
+    if (!removed.has_value()) {
       RMQ_REACHED("store: an expired index file can't be removed");
       return Fail(WithContext(std::move(removed).error(), fmt::format("index {}: remove", name)));
     }

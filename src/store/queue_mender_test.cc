@@ -405,6 +405,28 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheMinimumOfAQueueFromASnapshot) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-65, seed 80017933.
+SIM_TEST(QueueMender, ARebuildGoesOnIfAFileIsLostJustBeforeItsRemoval) {
+  LosingStore losing(ctx, sim);
+  sim.disk().RemoveFile("store/queuesnapshot").value();
+  sim.disk().RemoveFile("store/consumequeue/T/1/00000000000000000000").value();
+  runtime::TaskGroup faults(ctx);
+  faults.Spawn("lose", [&](Context& own) {
+    const std::string queue = "store/consumequeue/T/0";
+    const size_t count = sim.disk().ListNames(queue).size();
+    Context timed = own.WithTimeout(seconds(5));
+    while (sim.disk().ListNames(queue).size() == count) {
+      ASSERT_TRUE(timed.SleepFor(microseconds(5)).has_value());
+    }
+    ASSERT_FALSE(sim.disk().ListNames(queue).empty());
+    sim.disk().RemoveFile(queue + "/" + sim.disk().ListNames(queue).back()).value();
+  });
+  const auto store = losing.Open(ctx);
+  faults.Wait();
+  EXPECT_EQ(BodiesOf(ctx, *store, "T", 0), losing.bodies);
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 // STORE-65, seed 78000467.
 SIM_TEST(QueueMender, AnExpiredUnitThatPointsIntoTheLogDoesNotLowerTheMinimum) {
   RottingStore rotting(ctx, sim);
