@@ -284,6 +284,29 @@ SIM_TEST_SEEDS(DLedger, ThePreferredLeaderTakesOverWhenItIsBack, 10) {
   EXPECT_EQ(three.Read(2), acked);
 }
 
+// DLEDGER-8, seed 80013106.
+SIM_TEST_OPTIONS(DLedger, ThePreferredLeaderWinsThoughItHearsOfTheTransferLate, 20,
+                 sim::WithWarnings()) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n2"}}});
+  three.Begin();
+  three.SleepFor(seconds(1));
+  three.group().Kill(2);
+  three.AwaitMaster(1);
+  three.group().Start(2);
+  std::vector<std::string>& warnings = sim::TheWarnings().lines;
+  warnings.clear();
+  const auto is_transfer = [](const std::string& line) {
+    return line.contains("transfers leadership");
+  };
+  Context timed = ctx.WithTimeout(seconds(30));
+  while (std::ranges::none_of(warnings, is_transfer)) {
+    ASSERT_TRUE(timed.SleepFor(milliseconds(5)).has_value());
+  }
+  sim.Pause(three.group().process(2), milliseconds(220));
+  three.SleepFor(seconds(3));
+  EXPECT_EQ(three.AwaitMaster(2), 2);
+}
+
 // META-8, HA-44. The followers may take the state id that a leader draws while it hands over.
 SIM_TEST_SEEDS(DLedger, ALeaderThatHasHandedOverDropsItsTimerWheel, 10) {
   ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n2"}}});

@@ -147,8 +147,8 @@ void DLedger::AwaitLeader(Context& ctx, bool has_just_led) {
   } else if (node_.options.preferred_leader_id == node_.identity.member) {
     timeout /= 5;
   }
-  // Waits longer after granting a vote, or after a failed campaign.
-  if (!std::exchange(leader_has_left_, false)) timeout *= 2;
+  // Waits longer after granting a vote, after a failed campaign, and for the preferred leader.
+  if (!std::exchange(campaigns_soon_, false)) timeout *= 2;
   Context stoppable = ctx.WithCancellation(*role_scope_);
   static_cast<void>(stoppable.SleepFor(timeout));
 }
@@ -374,7 +374,11 @@ Result<void> DLedger::Follow(Context& ctx) {
   const raft::Peer* peer = membership_.static_configuration().Find(leader);
   const std::string address = peer != nullptr ? peer->address : leader_address_;
   const Error error = Copy(ctx, address).error();
-  leader_has_left_ = true;
+  // DLEDGER-8: a leader that still answers may be transferring leadership to another member.
+  const std::string& preferred = node_.options.preferred_leader_id;
+  const bool may_be_transfer =
+      error.code() == ErrorCode::kRejected && !preferred.empty() && preferred != leader;
+  campaigns_soon_ = !may_be_transfer || preferred == node_.identity.member;
   return Fail(WithContext(
       error, fmt::format("can't follow the leader {}: {}", leader, ErrorCodeName(error.code()))));
 }

@@ -76,7 +76,7 @@ class DLedger final : public Protocol {
   std::string leader_address_;                             // as announced by the leader
   Tick leader_heard_;
   // Following the leader has just ended: the next campaign starts sooner.
-  bool leader_has_left_ = false;
+  bool campaigns_soon_ = false;
   // Of the last round of votes, by member.
   std::map<std::string, VoterReply> voter_replies_;
   std::map<std::string, std::string> refusals_;  // of the last round, by voter
