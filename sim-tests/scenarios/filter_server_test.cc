@@ -85,7 +85,7 @@ class Market : public Scenario {
     RemotingCommand create =
         wire::MakeRequest(RequestCode::kAuthCreateUser, wire::UserRequestHeader{user.username});
     create.body = Bytes::Copy(wire::EncodeUserInfo(user));
-    EXPECT_EQ(Ask(broker().address, std::move(create)).remark, "");
+    ASSERT_EQ(Ask(broker().address, std::move(create)).code, 0);
   }
   ResponseCode PullAs(const access::Credentials& user, const std::string& group) {
     remoting::Client other(cluster().sim().runtime(), nullptr);
