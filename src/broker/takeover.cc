@@ -5,6 +5,7 @@
 #include <string>
 
 #include "broker/apache_leftovers.h"
+#include "runtime/remove_file.h"
 #include "store/checkpoint.h"
 
 namespace rmq::broker {
@@ -75,10 +76,7 @@ Result<void> Takeover::Check(Context& ctx, store::MessageStore& store, Metadata&
     metadata.leases().Adopt(popped);
     RMQ_TRY(metadata.Save(ctx));
   }
-  const Result<void> removed = root->Remove(ctx, kTakeoverFile);
-  if (!removed.has_value() && removed.error().code() == ErrorCode::kNotFound) return {};
-  RMQ_TRY(removed);
-  return root->Sync(ctx);
+  return runtime::RemoveDurably(ctx, *root, kTakeoverFile);
 }
 
 }  // namespace rmq::broker

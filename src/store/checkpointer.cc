@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 
 namespace rmq::store {
 
@@ -156,7 +157,7 @@ Result<void> Checkpointer::SaveQueueSnapshot(Context& ctx,
 
 Result<void> Checkpointer::ForgetQueueSnapshot(Context& ctx) {
   if (!has_queue_snapshot_) return {};
-  RMQ_TRY(RemoveQueueSnapshot(ctx, *state_.directory, kAllQueues));
+  RMQ_TRY(runtime::RemoveDurably(ctx, *state_.directory, kAllQueues));
   has_queue_snapshot_ = false;
   return {};
 }
@@ -166,7 +167,7 @@ Result<void> Checkpointer::SaveUnwrittenQueues(Context& ctx) {
   const auto unwritten = state_.queues->UnwrittenQueues();
   if (unwritten.empty()) {
     if (has_unwritten_queues_) {
-      RMQ_TRY(RemoveQueueSnapshot(ctx, *state_.directory, kUnwrittenQueues));
+      RMQ_TRY(runtime::RemoveDurably(ctx, *state_.directory, kUnwrittenQueues));
     }
     has_unwritten_queues_ = false;
     return {};

@@ -10,9 +10,9 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/failed_sync.h"
 #include "store/file_name.h"
-#include "store/remove_if_exists.h"
 #include "store/store_options.h"
 
 namespace rmq::store {
@@ -316,7 +316,8 @@ void CommitLog::Expire(CommitLogOffset begin) {
 
 Result<void> CommitLog::RemoveExpired(Context& ctx) {
   while (found_begin_ < begin_) {
-    Result<void> removed = RemoveIfExists(ctx, *directory_, OffsetFileName(found_begin_.value));
+    Result<void> removed =
+        runtime::RemoveIfExists(ctx, *directory_, OffsetFileName(found_begin_.value));
     if (!removed.has_value()) {
       RMQ_REACHED("store: an expired log file can't be removed");
       return At(found_begin_, "remove", std::move(removed).error());

@@ -7,8 +7,8 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/consume_queue_store.h"
-#include "store/remove_if_exists.h"
 
 namespace rmq::store {
 namespace {
@@ -155,7 +155,7 @@ Result<void> ConsumeQueueStore::RemoveExpired(Context& ctx, const QueueRef& queu
     }
     open_files_.Forget(key);
     unsynced_.erase(key);
-    Result<void> removed = RemoveIfExists(ctx, *directory, FileName(key.number));
+    Result<void> removed = runtime::RemoveIfExists(ctx, *directory, FileName(key.number));
     if (!removed.has_value()) {
       RMQ_REACHED("store: an expired file of a queue can't be removed");
       return Fail(

@@ -10,11 +10,11 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/concurrently.h"
 #include "store/consume_queue_store.h"
 #include "store/dispatch.h"
 #include "store/file_name.h"
-#include "store/remove_if_exists.h"
 
 namespace rmq::store {
 
@@ -412,7 +412,7 @@ Result<void> ConsumeQueueStore::CutQueue(Context& ctx, const Uncut& uncut) {
     const OpenFiles::Key key{.owner = queue->number(), .number = uncut.files[kept - 1]};
     open_files_.Forget(key);
     unsynced_.erase(key);
-    RMQ_TRY(RemoveIfExists(ctx, *directory, FileName(key.number)));
+    RMQ_TRY(runtime::RemoveIfExists(ctx, *directory, FileName(key.number)));
   }
   if (kept < uncut.files.size()) RMQ_TRY(Synced(directory->Sync(ctx)));
   const int64_t number = uncut.files[kept - 1];

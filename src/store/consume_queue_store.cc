@@ -8,8 +8,8 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/file_name.h"
-#include "store/remove_if_exists.h"
 
 namespace rmq::store {
 
@@ -240,7 +240,7 @@ Result<void> ConsumeQueueStore::RemoveFiles(Context& ctx, const std::string& top
   bool removed = false;
   for (const DirectoryEntry& entry : entries) {
     if (entry.is_directory || !ParseOffsetFileName(entry.name).has_value()) continue;
-    RMQ_TRY(RemoveIfExists(ctx, **directory, entry.name));
+    RMQ_TRY(runtime::RemoveIfExists(ctx, **directory, entry.name));
     removed = true;
   }
   if (removed) RMQ_TRY(Synced((*directory)->Sync(ctx)));

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/index_keys.h"
-#include "store/remove_if_exists.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 
@@ -305,7 +305,7 @@ Result<void> IndexService::RemoveExpired(Context& ctx, CommitLogOffset log_begin
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   while (Expired(log_begin) > 0) {
     const std::string name = files_.front()->name();
-    Result<void> removed = RemoveIfExists(ctx, *directory_, name);
+    Result<void> removed = runtime::RemoveIfExists(ctx, *directory_, name);
     if (!removed.has_value()) {
       RMQ_REACHED("store: an expired index file can't be removed");
       return Fail(WithContext(std::move(removed).error(), fmt::format("index {}: remove", name)));

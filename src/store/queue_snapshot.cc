@@ -117,11 +117,4 @@ Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, Directory& 
   return Fail(bytes.error());
 }
 
-Result<void> RemoveQueueSnapshot(Context& ctx, Directory& directory, std::string_view name) {
-  Result<void> removed = directory.Remove(ctx, name);
-  if (!removed.has_value() && removed.error().code() == ErrorCode::kNotFound) return {};
-  if (removed.has_value()) removed = directory.Sync(ctx);
-  return removed;
-}
-
 }  // namespace rmq::store

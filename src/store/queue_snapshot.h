@@ -53,7 +53,5 @@ Result<void> WriteQueueSnapshot(Context& ctx, runtime::Directory& directory, std
 // Empty: there is none to be believed.
 Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, runtime::Directory& directory,
                                                        std::string_view name);
-Result<void> RemoveQueueSnapshot(Context& ctx, runtime::Directory& directory,
-                                 std::string_view name);
 
 }  // namespace rmq::store

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/truncation.h"
 #include "wire/message.h"
 #include "wire/name_rules.h"
@@ -33,7 +34,7 @@ Result<void> Recovery::Run(Context& ctx) {
   }
 
   // From here on files change.
-  if (!restored_) RMQ_TRY(RemoveQueueSnapshot(ctx, directory_, kAllQueues));
+  if (!restored_) RMQ_TRY(runtime::RemoveDurably(ctx, directory_, kAllQueues));
   RMQ_TRY(state_.log->RemoveExpired(ctx));
   Result<void> settled = Settle(ctx, loaded ? std::min(start, end_) : state_.log->min_offset());
   if (loaded && !settled.has_value() && settled.error().code() == ErrorCode::kIoError) {
@@ -593,7 +594,7 @@ CommitLogOffset Recovery::DurableUntil() const {
 
 Result<void> Recovery::RebuildQueues(Context& ctx, QueueReplay& replay) {
   RMQ_REACHED("store: all queues are rebuilt from the log");
-  RMQ_TRY(RemoveQueueSnapshot(ctx, directory_, kAllQueues));
+  RMQ_TRY(runtime::RemoveDurably(ctx, directory_, kAllQueues));
   const CommitLogOffset begin = state_.log->min_offset();
   state_.queues->Forget();
   RMQ_TRY(Truncation(state_).PromiseNoQueues(ctx));

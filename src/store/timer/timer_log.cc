@@ -9,6 +9,7 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/failed_sync.h"
 #include "store/file_name.h"
 #include "wire/checksum.h"
@@ -146,9 +147,7 @@ Result<void> TimerLog::MakeFile(Context& ctx, int64_t begin) {
 
 Result<void> TimerLog::RemoveFile(Context& ctx, int64_t begin) {
   open_files_.Forget({.number = begin});
-  Result<void> removed = directory_->Remove(ctx, OffsetFileName(begin));
-  if (!removed.has_value() && removed.error().code() == ErrorCode::kNotFound) return {};
-  return removed;
+  return runtime::RemoveIfExists(ctx, *directory_, OffsetFileName(begin));
 }
 
 std::unexpected<Error> TimerLog::At(int64_t position, std::string_view operation,

@@ -1,5 +1,6 @@
 #include "store/timer/timer_standby.h"
 
+#include "runtime/remove_file.h"
 #include "runtime/replace_file.h"
 #include "store/first_behind.h"
 #include "wire/name_rules.h"
@@ -31,9 +32,7 @@ Result<void> TimerStandby::WaitFrom(Context& ctx, CommitLogOffset oldest) {
 Result<void> TimerStandby::Replace(Context& ctx, std::string_view checkpoint) {
   saved_.reset();
   RMQ_TRY(const auto root, files_.OpenDirectory(ctx, options_.root, /*create=*/false));
-  const Result<void> removed = root->Remove(ctx, kTimerWheelFile);
-  if (!removed.has_value() && removed.error().code() != ErrorCode::kNotFound) return removed;
-  if (removed.has_value()) RMQ_TRY(root->Sync(ctx));
+  RMQ_TRY(runtime::RemoveDurably(ctx, *root, kTimerWheelFile));
   RMQ_TRY(const auto config, root->OpenDirectory(ctx, "config", /*create=*/true));
   return runtime::ReplaceFile(ctx, *config, kTimerCheckpointFile, checkpoint,
                               runtime::OldFile::kGoes);
