@@ -546,6 +546,37 @@ SIM_TEST(MasterSlave, ALogDoesNotExpireUnderASlaveThatCopiesIt) {
   EXPECT_EQ(pair.Read(1), sent);
 }
 
+// HA-7.
+SIM_TEST(MasterSlave, ASlaveThatLagsKeepsATimerUntilItHasTheDeliveredCopy) {
+  ReplicaScenario pair(ctx, sim,
+                       {.mode = GroupMode::kAsyncMaster,
+                        .size = 2,
+                        .keys = {{"mappedFileSizeCommitLog", "65536"},
+                                 {"haFlowControlEnable", "true"},
+                                 {"maxHaTransferByteInSecond", "2000"},
+                                 {"fileReservedTime", "0"},
+                                 {"deleteWhen", "00"},
+                                 {"cleanResourceInterval", "100"}}});
+  pair.Begin();
+  pair.Send(0, "timer", OneProperty(wire::kPropertyTimerDelaySec, "200"));
+  pair.Send(0, std::string(55'000, 'a'));
+  pair.Send(0, std::string(12'000, 'b'));  // begins the second file
+  pair.SleepFor(seconds(70));
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  pair.group().Stop(1);
+  ASSERT_EQ(pair.Send(0, std::string(45'000, 'c')), ResponseCode::kSuccess);
+  pair.SleepFor(seconds(160));
+  ASSERT_FALSE(pair.group().machine(0).disk().HasFile(ReplicaScenario::kFirstLogFile));
+
+  pair.group().Start(1);
+  pair.SleepFor(seconds(15));
+  pair.group().Kill(0);
+  EXPECT_TRUE(pair.group().machine(1).disk().HasFile(ReplicaScenario::kFirstLogFile));
+  pair.group().Start(0);
+  pair.SleepFor(seconds(120));
+  EXPECT_FALSE(pair.group().machine(1).disk().HasFile(ReplicaScenario::kFirstLogFile));
+}
+
 // HA-16.
 SIM_TEST(MasterSlave, ASlaveWhoseEndHasExpiredAtTheMasterCopiesTheLogAnew) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});

@@ -147,7 +147,7 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
   if (node_.log.begin().value > 0) RMQ_TRY(CopyExpiredQueues(ctx));
   node_.source = {
       .address = address_, .end = CommitLogOffset{described_.log.end}, .heard = ctx.Now()};
-  node_.source_begin = CommitLogOffset{described_.log.begin};
+  node_.source_begin = std::min(node_.source_begin, CommitLogOffset{described_.log.begin});
   node_.WarnOnce({});
   progress_logged_ = ctx.Now();
   RMQ_LOG(node_.runtime.log(), kInfo, "ha", "copying the log of {} from {} on; it ends at {}",
@@ -261,7 +261,6 @@ Result<void> LogCopier::Step(Context& ctx) {
   node_.source->end = CommitLogOffset{reply.log.end};
   node_.source->heard = ctx.Now();
   node_.copy_rate.Record(ctx.Now(), node_.log.written());
-  node_.source_begin = CommitLogOffset{reply.log.begin};
   RMQ_TRY(node_.SaveRoster(ctx));
   // Records must not be appended on top of another state. The dropped bytes are fetched again.
   if (node_.needs_snapshot || reply.state_id != node_.host.StateId()) return InstallSnapshot(ctx);
@@ -285,8 +284,18 @@ Result<void> LogCopier::Step(Context& ctx) {
   if (reply.sync) RMQ_TRY(node_.store.Sync(ctx));
   node_.log.Commit(CommitLogOffset{reply.committed});
   node_.host.Committed();
+  FollowExpiry(reply.log);
   LogProgress(ctx.Now());
   return {};
+}
+
+// HA-7. A file may have expired at the source because of a later record, such as the delivered copy
+// of a timer. The file stays here until that record is here, too.
+void LogCopier::FollowExpiry(const History& source) {
+  if (!awaited_log_.has_value()) awaited_log_ = source;
+  if (node_.log.written().value < awaited_log_->end) return;
+  node_.source_begin = CommitLogOffset{awaited_log_->begin};
+  awaited_log_.reset();
 }
 
 // META-8.

@@ -78,6 +78,7 @@ class LogCopier {
   Result<void> CopyExpiredQueues(Context& ctx);
   Result<void> AdoptEpochs(Context& ctx);
   Result<void> InstallSnapshot(Context& ctx);
+  void FollowExpiry(const History& source);
   void LogProgress(Tick now);
 
   Node& node_;
@@ -91,6 +92,8 @@ class LogCopier {
   size_t in_flight_ = 0;
   Reply described_;
   std::optional<size_t> adopted_;  // how many of the described epochs are saved
+  // The source's log as of an earlier reply, until this log has reached its end.
+  std::optional<History> awaited_log_;
   RecordAssembler assembler_;
   Tick progress_logged_;
 };
