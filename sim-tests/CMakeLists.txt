@@ -32,7 +32,8 @@ if(NOT RMQ_LIBCXX)  # kBuildHasProxies
   target_link_libraries(rmq_harness PUBLIC rmq::proxy_client)
 endif()
 
-rmq_test(NAME cluster_test SRCS first_message_test.cc swarm_test.cc witness_test.cc DEPS rmq::harness TIMEOUT 300)
+rmq_test(NAME cluster_test SRCS first_message_test.cc swarm_test.cc witness_test.cc
+  DEPS rmq::harness OpenSSL::Crypto TIMEOUT 300)
 
 # A store, crashed before and after each of its disk operations.
 add_library(rmq_crashpoints STATIC crashpoints/enumerate.cc crashpoints/ledger.cc

@@ -1,7 +1,11 @@
 // SWARM-1. A few seeds of the swarm in every test run; CI hunts with thousands (rmq-sim hunt).
 #include <gtest/gtest.h>
+#include <openssl/bio.h>
+#include <openssl/conf.h>
 
 #include <algorithm>
+#include <memory>
+#include <string>
 
 #include "harness/faults/added_faults.h"
 #include "harness/faults/log_watch.h"
@@ -112,8 +116,20 @@ class FirstBytes final : public sim::TraceSink {
   uint64_t operations_ = 0;
 };
 
+// What OpenSSL does at its start on a machine whose openssl.cnf chooses this curve.
+void LoadOpenSslConfig(const std::string& curve) {
+  const std::string text =
+      "openssl_conf = init\n[init]\nssl_conf = ssl\n[ssl]\nsystem_default = tls\n[tls]\nGroups = " +
+      curve;
+  const std::unique_ptr<BIO, decltype(&BIO_free)> source(BIO_new_mem_buf(text.c_str(), -1),
+                                                         BIO_free);
+  const std::unique_ptr<CONF, decltype(&NCONF_free)> config(NCONF_new(nullptr), NCONF_free);
+  ASSERT_EQ(NCONF_load_bio(config.get(), source.get(), nullptr), 1);
+  ASSERT_EQ(CONF_modules_load(config.get(), nullptr, 0), 1);
+}
+
 // SWARM-47. The hash covers each byte on the network.
-TEST(Swarm, ASeedWithTlsIsTheSameRunTwice) {
+TEST(Swarm, ASeedWithTlsIsTheSameRunWithAnotherOpenSslConfig) {
   const uint64_t seed = FirstSeedWith({"dledger", "tls"});
   FirstBytes first;
   const SwarmReport report =
@@ -123,6 +139,7 @@ TEST(Swarm, ASeedWithTlsIsTheSameRunTwice) {
   const int greetings = first.counts['\xff'];  // in the plain text, which the LinkWitness reads
   EXPECT_GT(greetings, 0);
   EXPECT_GE(first.counts['\x16'], greetings);  // handshakes
+  LoadOpenSslConfig("P-256");
   EXPECT_EQ(RunSwarmSeed({.seed = seed, .kill_mode = sim::KillMode::kAbandon}).run.hash,
             report.run.hash);
 }

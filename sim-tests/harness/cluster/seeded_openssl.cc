@@ -1,5 +1,6 @@
 #include "harness/cluster/seeded_openssl.h"
 
+#include <openssl/conf.h>
 #include <openssl/core_dispatch.h>
 #include <openssl/core_names.h>
 #include <openssl/params.h>
@@ -87,6 +88,7 @@ SeededOpenSsl::SeededOpenSsl(sim::Draws& draws)
     : former_library_(OSSL_LIB_CTX_set0_default(SeededLibrary())) {
   RMQ_ASSERT(openssl_draws == nullptr);
   openssl_draws = &draws;
+  CONF_modules_finish();  // openssl.cnf may choose other curves on each machine.
 }
 
 SeededOpenSsl::~SeededOpenSsl() {

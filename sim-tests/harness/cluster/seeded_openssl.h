@@ -1,5 +1,6 @@
 // While a SeededOpenSsl exists, OpenSSL takes this thread's random bytes from a simulation's draws
 // (SWARM-47). Its provider is linked into the simulator alone. One at a time on a thread.
+// From the first one on, the process ignores the TLS settings of openssl.cnf.
 #pragma once
 
 #include "sim/draws.h"
