@@ -247,6 +247,16 @@ SIM_TEST(TimerWheel, WritesSlotsAsJavaDoes) {
             "00000000");
 }
 
+TEST(TimerWheel, CountsTheSlotsRightBehindAnEmptyPage) {
+  constexpr int64_t kPage = TimerWheel::kPageSlots;
+  TimerWheel wheel(8 * kPage);
+  wheel.Link(10 * kPage, 0, 1);
+  wheel.Link(13 * kPage - 1, 52, 1);
+  wheel.Link(16 * kPage, 104, 1);
+  EXPECT_EQ(wheel.CountBetween(9 * kPage + 5, 16 * kPage), 2);
+  EXPECT_EQ(wheel.CountBetween(11 * kPage + 127, 16 * kPage + 1), 2);
+}
+
 TEST(TimerWheel, KnowsTheEarliestSlotAndTheFirstPosition) {
   TimerWheel wheel(kSlots);
   EXPECT_EQ(wheel.Earliest(), std::nullopt);

@@ -66,8 +66,11 @@ bool TimerWheel::Fits(int64_t number) const {
 int64_t TimerWheel::CountBetween(int64_t from, int64_t to) const {
   int64_t count = 0;
   for (int64_t number = from; number < to; ++number) {
-    const TimerSlot* const slot = Find(number);
-    if (slot != nullptr) count += slot->count;
+    if (SlotAt(number) == nullptr) {
+      number += kPageSlots - 1 - number % kPageSlots;  // Its page is empty.
+    } else if (const TimerSlot* const slot = Find(number)) {
+      count += slot->count;
+    }
   }
   return count;
 }
