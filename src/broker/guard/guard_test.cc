@@ -111,6 +111,15 @@ SIM_TEST(Guard, AnswersTheProbeOfAnIdleConsumer) {
             kRefused);
 }
 
+// ACCESS-8.
+SIM_TEST(Guard, AnswersTheCreationOfAnExistingUserAsApacheDoes) {
+  ClosedBroker b(ctx, sim);
+  const RemotingCommand answer =
+      b.Ask(kRoot, UserRequest(RequestCode::kAuthCreateUser, {kAlice.name, "another"}));
+  EXPECT_EQ(answer.response_code(), kRefused);
+  EXPECT_EQ(answer.remark, "The user is existed");
+}
+
 // JSON-8.
 SIM_TEST(Guard, RefusesAUsernameThatWouldMakeTheTableUnreadable) {
   ClosedBroker b(ctx, sim);
