@@ -25,6 +25,13 @@ bool IsProbe(const wire::RemotingCommand& request) {
          (request.body.empty() || request.body.text() == "{}");
 }
 
+// A reply is stored like any other message, in the topic that it names.
+bool IsSendRequest(wire::RequestCode code) {
+  using enum wire::RequestCode;
+  return code == kSendMessage || code == kSendMessageV2 || code == kSendBatchMessage ||
+         code == kSendReplyMessage || code == kSendReplyMessageV2;
+}
+
 // The offset of the message that the request names; -1 if its field can't be read.
 CommitLogOffset NamedOffset(const RequestRule& rule, const wire::ExtFields& fields) {
   if (!rule.id_field.empty()) {
@@ -167,11 +174,8 @@ std::optional<wire::RemotingCommand> Guard::Refusal(const wire::RemotingCommand&
 // ACCESS-19.
 std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingCommand& request,
                                                       const Caller& caller) {
-  using enum wire::RequestCode;
   const wire::RequestCode code = request.request_code();
-  if (rates_.empty() ||
-      (code != kSendMessage && code != kSendMessageV2 && code != kSendBatchMessage))
-    return std::nullopt;
+  if (rates_.empty() || !IsSendRequest(code)) return std::nullopt;
   const auto exceeded =
       rates_.Take(caller.user == nullptr ? std::string_view() : caller.user->record.name,
                   request.ext_fields.Find(FindRule(code)->topic_field).value_or(""), clock_.Now());

@@ -558,6 +558,16 @@ SIM_TEST(Guard, HoldsUsersAndTopicsToTheirRates) {
   }
 }
 
+// ACCESS-19.
+SIM_TEST(Guard, StoresNoReplyBeyondTheRateOfSends) {
+  ClosedBroker b(ctx, sim, {{"sendRateLimits", "User:alice=1"}});
+  b.Allow("Topic:T", {"Pub"});
+  ASSERT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({.body = "reply"}, RequestCode::kSendReplyMessageV2)),
+            ResponseCode::kSystemBusy);
+  EXPECT_THAT(BodiesOf(b.Ask(kRoot, PullRequestOf({}))), ElementsAre("in T", "hello"));
+}
+
 // ACCESS-10, ACCESS-15.
 SIM_TEST(Guard, AclEnableEnforcesThePlainFile) {
   TestBroker broker(sim);
