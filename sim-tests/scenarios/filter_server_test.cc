@@ -1,4 +1,5 @@
 // Filter Servers between our broker and its consumers: spec/filter/filter-server.md.
+#include "filtersrv/filter_server.h"
 #include "access/signature.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/filter_fleet.h"
@@ -131,6 +132,54 @@ SIM_TEST(FilterServer, RefusesStrangersByItsOwnKeyInFrontOfAnOpenBroker) {
   EXPECT_EQ(market.PullAs({"alice", "secret"}, "reds"), ResponseCode::kSuccess);
   EXPECT_EQ(market.PullAs({"alice", "guess"}, "reds"), ResponseCode::kNoPermission);
   EXPECT_EQ(market.PullAs({}, "reds"), ResponseCode::kNoPermission);
+}
+
+// ACCESS-10, ACCESS-20.
+SIM_TEST_OPTIONS(FilterServer, InLogOnlyModeLogsWhomItWouldRefuseInFrontOfAnOpenBroker, 1,
+                 sim::WithWarnings()) {
+  const KeyValues::value_type root = {"initAuthenticationUser",
+                                      R"({"username":"root","password":"top"})"};
+  Market market(ctx, sim, {root, {"authenticationEnabled", "true"}, {"accessLogOnly", "true"}},
+                /*closed=*/false, {root});
+  market.CreateUser({"alice", "secret"});
+  market.Subscribe("reds", "TAGS = 'red'");
+  market.Offer("red");
+  sim::TheWarnings().lines.clear();
+  EXPECT_EQ(market.PullAs({"alice", "secret"}, "reds"), ResponseCode::kSuccess);
+  EXPECT_THAT(sim::TheWarnings().lines, IsEmpty());
+  EXPECT_EQ(market.PullAs({}, "reds"), ResponseCode::kSuccess);
+  EXPECT_THAT(sim::TheWarnings().lines, testing::Contains(HasSubstr("would refuse PULL_MESSAGE")));
+}
+
+// ACCESS-20.
+SIM_TEST(FilterServer, InLogOnlyModeServesStrangersOfAnOpenBrokerThatLacksTheInnerUser) {
+  Market market(ctx, sim,
+                {{"initAuthenticationUser", R"({"username":"root","password":"top"})"},
+                 {"authenticationEnabled", "true"},
+                 {"accessLogOnly", "true"}});
+  market.Subscribe("reds", "TAGS = 'red'");
+  market.Offer("red");
+  EXPECT_EQ(market.PullAs({}, "reds"), ResponseCode::kSuccess);
+}
+
+// ACCESS-20.
+SIM_TEST(FilterServer, InLogOnlyModeStillRefusesThoseWhomItsBrokerRefuses) {
+  Market market(ctx, sim, {{"accessLogOnly", "true"}}, /*closed=*/true);
+  market.Subscribe("reds", "TAGS = 'red'");
+  market.Offer("red");
+  EXPECT_EQ(market.Pull("reds", 0), "0 1 red-0");
+  EXPECT_EQ(market.PullAs({}, "reds"), ResponseCode::kNoPermission);
+}
+
+// FILTERSRV-8.
+SIM_TEST_OPTIONS(FilterServer, WarnsOfNoKeyOfItsBroker, 1, sim::WithWarnings()) {
+  const filtersrv::FilterServerOptions options{.overrides = {{"brokerName", "a"},
+                                                             {"namesrvAddr", "ns:9876"},
+                                                             {"fsServerWorkerThreads", "8"}},
+                                               .keys_of_brokers = {"brokerName", "namesrvAddr"}};
+  ASSERT_TRUE(filtersrv::DescribeFilterServerConfig(ctx, sim.runtime(), options).has_value());
+  EXPECT_THAT(sim::TheWarnings().lines,
+              ElementsAre("keys without effect here: fsServerWorkerThreads"));
 }
 
 // ACCESS-20.

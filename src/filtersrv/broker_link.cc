@@ -58,10 +58,31 @@ Result<access::Verdict> BrokerLink::CheckAccess(Context& ctx, const RemotingComm
   question.Add(access::ResourceType::kTopic, request.ext_fields.Find("topic").value_or(""),
                actions);
   unchecked_bytes_ += bytes;
-  const Result<RemotingCommand> answer = Ask(ctx, access::MakeQuestionRequest(question));
+  Result<access::Verdict> verdict =
+      log_only_ ? VerdictIfLogOnly(ctx, std::move(question), request.request_code(), source)
+                : VerdictOn(ctx, question);
   unchecked_bytes_ -= bytes;
-  if (!answer.has_value()) return Fail(answer.error());
-  return wire::FromJson<access::Verdict>(answer->body);
+  return verdict;
+}
+
+Result<access::Verdict> BrokerLink::VerdictOn(Context& ctx, const access::Question& question) {
+  RMQ_TRY(const RemotingCommand answer, Ask(ctx, access::MakeQuestionRequest(question)));
+  return wire::FromJson<access::Verdict>(answer.body);
+}
+
+// What this server's keys would refuse is left to the broker's keys.
+Result<access::Verdict> BrokerLink::VerdictIfLogOnly(Context& ctx, access::Question question,
+                                                     RequestCode code, const IpAddress& source) {
+  Result<access::Verdict> strict = VerdictOn(ctx, question);
+  if (strict.has_value() ? strict->allowed : strict.error().code() != ErrorCode::kRejected)
+    return strict;
+  question.level = static_cast<int32_t>(access::Level::kOpen);
+  RMQ_TRY(access::Verdict verdict, VerdictOn(ctx, question));
+  if (verdict.allowed) {
+    refusals_.Note(wire::RequestCodeName(code), source,
+                   strict.has_value() ? strict->reason : strict.error().message());
+  }
+  return verdict;
 }
 
 // FILTERSRV-1.

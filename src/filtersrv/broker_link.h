@@ -6,6 +6,7 @@
 
 #include "access/delegation.h"
 #include "access/options.h"
+#include "access/refusal_log.h"
 #include "remoting/client.h"
 #include "runtime/mutex.h"
 #include "wire/pull_headers.h"
@@ -18,7 +19,9 @@ class BrokerLink final : private remoting::RequestHandler {
       : runtime_(runtime),
         broker_(std::move(broker)),
         signs_(!keys.inner_user.empty()),
-        level_(access::LevelOf(keys.enforces(), keys.authorization_enabled)),
+        level_(access::LevelOf(keys.authentication_enabled, keys.authorization_enabled)),
+        log_only_(keys.authentication_enabled && keys.log_only),
+        refusals_(runtime, "filtersrv", log_only_),
         client_(runtime, this) {
     client_.SignWith(access::SignerFor(keys.inner_user));
   }
@@ -39,6 +42,9 @@ class BrokerLink final : private remoting::RequestHandler {
 
  private:
   Result<wire::RemotingCommand> Ask(Context& ctx, wire::RemotingCommand request);
+  Result<access::Verdict> VerdictOn(Context& ctx, const access::Question& question);
+  Result<access::Verdict> VerdictIfLogOnly(Context& ctx, access::Question question,
+                                           wire::RequestCode code, const IpAddress& source);
 
   void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
                      wire::RemotingCommand request) override;
@@ -50,6 +56,8 @@ class BrokerLink final : private remoting::RequestHandler {
   const std::string broker_;
   const bool signs_;
   const access::Level level_;
+  const bool log_only_;
+  access::RefusalLog refusals_;
   size_t unchecked_bytes_ = 0;  // of the requests whose check is under way
   runtime::Condition lost_;
   remoting::Client client_;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <map>
+
 #include "access/refusal_log.h"
 #include "config/access_keys.h"
 #include "config/address_faults.h"
@@ -25,13 +27,15 @@ struct FilterServerConfig {
   int32_t max_connections = 100'000;
   int32_t max_connections_per_address = INT32_MAX;
   access::Options access;
+  std::map<std::string, std::string> values_of_broker;  // by key; never read
 };
 
 std::string FaultOfBroker(std::string_view text) {
   return text.empty() || config::IsHostAndPort(text) ? "" : "not host:port";
 }
 
-void AddFilterServerKeys(config::ConfigSchema& schema, FilterServerConfig& c) {
+void AddFilterServerKeys(config::ConfigSchema& schema, FilterServerConfig& c,
+                         const std::vector<std::string>& keys_of_brokers = {}) {
   constexpr auto kAtStart = config::ConfigEffect::kAtStart;
   schema.BeginSection("Addresses and memory");
   schema.Add("connectWhichBroker", c.broker, kAtStart,
@@ -65,21 +69,24 @@ void AddFilterServerKeys(config::ConfigSchema& schema, FilterServerConfig& c) {
   config::AddUnsupportedTransportKeys(schema);
   config::AddAccessKeys(schema, c.access);
   schema.MarkCritical({"bindAddress"});
+  // FILTERSRV-8. The start would warn of them if they were added as ignored.
+  schema.BeginSection("The broker's keys");
+  for (const std::string& key : keys_of_brokers) {
+    if (schema.Find(key) != nullptr) continue;
+    schema.Add(key, c.values_of_broker[key], kAtStart, "Only the broker reads it.");
+  }
   for (const std::string_view key :
        {"namesrvAddr", "rocketmqHome", "compressMsgBodyOverHowmuch", "zipCompressLevel",
         "clientUploadFilterClassEnable", "filterClassRepertoryUrl", "fsServerAsyncSemaphoreValue",
         "fsServerCallbackExecutorThreads", "fsServerWorkerThreads"}) {
-    schema.AddIgnored(key, config::ConfigType::kString, "");
+    if (schema.Find(key) == nullptr) schema.AddIgnored(key, config::ConfigType::kString, "");
   }
 }
 
 Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, FilterServerConfig& c,
                         config::Settings& settings) {
   config::ConfigSchema& schema = settings.schema();
-  AddFilterServerKeys(schema, c);
-  for (const std::string& key : options.keys_of_brokers) {
-    if (schema.Find(key) == nullptr) schema.AddIgnored(key, config::ConfigType::kString, "");
-  }
+  AddFilterServerKeys(schema, c, options.keys_of_brokers);
   RMQ_TRY(settings.Read(ctx, {.file = options.config_file, .command_line = options.overrides},
                         options.launch));
   RMQ_TRY(config::ResolveAccessKeys(schema, c.access));

@@ -21,7 +21,7 @@ struct FilterServerOptions {
   std::string config_file;  // a .properties file, which may be the broker's; empty: none
   // Keys and values that win over the file.
   std::vector<std::pair<std::string, std::string>> overrides;
-  // The keys that a broker's file may have: they are accepted without effect.
+  // The keys that a broker's file may have: they are accepted without effect or warning.
   std::vector<std::string> keys_of_brokers;
   config::Launch launch;
   // Called once, when the port is open, with what consumers are told; must not suspend.
