@@ -10,6 +10,7 @@
 #include "base/hash.h"
 #include "base/intrusive_list.h"
 #include "base/marks.h"
+#include "remoting/bad_frame_log.h"
 #include "remoting/network_executors.h"
 #include "remoting/stream_line.h"
 #include "runtime/mutex.h"
@@ -147,6 +148,7 @@ class Connection::Impl final : private Line::Owner {
   bool is_stranger_ = false;
   bool encrypted_ = false;
   Connection* self_ = nullptr;
+  BadFrameLog* shared_log_ = nullptr;
 
   std::shared_ptr<Line> line_;  // null some time after closed_
   // One of these is `line_`, until it closes.
@@ -228,8 +230,9 @@ void Connection::Impl::MoveToNetworkExecutor() {
 void Connection::Impl::Ended(const Error& why) {
   if (why.code() == ErrorCode::kCorruption) {
     RMQ_REACHED("remoting: the peer sends what is no frame");
-    RMQ_LOG(runtime_.log(), kWarn, "remoting", "connection {} to {} closed: {}", id_,
-            peer_.ToString(), why.message());
+    BadFrameLog own_log;
+    BadFrameLog& log = shared_log_ != nullptr ? *shared_log_ : own_log;
+    log.Note(runtime_, executor_.Now(), id_, peer_, why.message());
   } else if (why.code() == ErrorCode::kDeadlineExceeded) {
     RMQ_LOG(runtime_.log(), kInfo, "remoting", "connection {} to {} closed: idle for {} s", id_,
             peer_.ToString(), options_.idle_timeout.count());
@@ -552,6 +555,9 @@ void Connection::SetStranger(bool is_stranger) {
 }
 bool Connection::is_stranger() const {
   return impl_->is_stranger_;
+}
+void Connection::ShareBadFrameLog(BadFrameLog& log) {
+  impl_->shared_log_ = &log;
 }
 size_t Connection::buffered_bytes() const {
   return impl_->closed_ ? 0 : impl_->line_->inbound_bytes() + impl_->line_->outbound_bytes();

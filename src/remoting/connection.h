@@ -32,6 +32,7 @@
 
 namespace rmq::remoting {
 
+class BadFrameLog;
 class Connection;
 class NetworkExecutors;
 
@@ -110,6 +111,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // ACCESS-18: its peer has yet to show who it is. Until then it stays on its executor.
   void SetStranger(bool is_stranger);
   bool is_stranger() const;
+  // CONN-2: its warning of undecodable bytes goes through `log`, which outlives its open time.
+  void ShareBadFrameLog(BadFrameLog& log);
   // What it holds in both directions.
   size_t buffered_bytes() const;
   // Unique within the process; in order of creation on one executor. For tables and for logs.

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "remoting/bad_frame_log.h"
 #include "runtime/acceptor.h"
 #include "runtime/mutex.h"
 #include "runtime/secure_network.h"
@@ -62,6 +63,7 @@ class Server::Impl : public RequestHandler {
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;  // by id
   runtime::ConnectionLimiter limiter_;
   std::map<uint64_t, std::unique_ptr<runtime::ConnectionLimiter::Slot>> slots_;  // by id
+  BadFrameLog bad_frames_;
   runtime::Condition all_closed_;
   runtime::Gate gate_;
 };
@@ -78,6 +80,7 @@ bool Server::Impl::Admit(std::unique_ptr<runtime::Stream> stream) {
   if (slot == nullptr) return false;
   const auto connection =
       Connection::Start(runtime_, executor_, std::move(stream), *this, options_.connection);
+  connection->ShareBadFrameLog(bad_frames_);
   if (options_.strangers.has_value()) {
     connection->SetStranger(true);
     const auto held_bytes = [own = connection.get()] {

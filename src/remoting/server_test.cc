@@ -48,6 +48,24 @@ SIM_TEST(Server, NamesThePortThatIsTaken) {
   server->Close(ctx);
 }
 
+// CONN-2.
+SIM_TEST_OPTIONS(Server, WarnsOfUndecodableBytesOnceASecond, 1, sim::WithWarnings()) {
+  QuietHandler handler;
+  const auto server = Server::Listen(ctx, sim.runtime(), AnyPort(sim), handler).value();
+  const auto speak_http = [&] {
+    const auto stream = sim.runtime().network().Connect(ctx, server->local()).value();
+    WriteFully(ctx, *stream, AsBytes("GET / HTTP/1.1\r\n\r\n")).value();
+    EXPECT_FALSE(ReadFrame(ctx, *stream).has_value());
+  };
+  for (int i = 0; i < 10; ++i) speak_http();
+  ctx.SleepFor(seconds(1)).value();
+  speak_http();
+  EXPECT_THAT(sim::TheWarnings().lines,
+              testing::ElementsAre(testing::HasSubstr("closed: "),
+                                   testing::HasSubstr("(and 9 more since the last such line)")));
+  server->Close(ctx);
+}
+
 // CONN-10.
 SIM_TEST(Server, ClosesConnectionsBeyondItsLimit) {
   QuietHandler handler;
