@@ -1,6 +1,7 @@
-// Which of a machine's IPv4 addresses other machines most likely reach it by. As Java's broker
+// Which of a machine's addresses other machines most likely reach it by. As Java's broker
 // chooses the brokerIP1 that it announces: not one of a bridge (docker0) or a tunnel, and of a
-// private home network (192.168.x) only if there is no other.
+// private home network (192.168.x) only if there is no other. An IPv6 address is chosen only if
+// there is no IPv4 address (BROKER-66).
 #pragma once
 
 #include <span>

@@ -1067,6 +1067,16 @@ TEST(LocalAddress, IsNotThatOfABridgeOrTunnelIfThereIsAnother) {
   EXPECT_EQ(ChooseLocalAddress({}), IpAddress::Loopback());
 }
 
+// BROKER-66.
+TEST(LocalAddress, IsOfIpv6OnlyIfThereIsNoneOfIpv4) {
+  const InterfaceAddress link{.ip = IpAddress::Parse("fe80::1").value()};
+  const InterfaceAddress global{.ip = IpAddress::Parse("2001:db8::7").value()};
+  const InterfaceAddress home{.ip = IpAddress::V4(192, 168, 0, 7)};
+  EXPECT_EQ(ChooseLocalAddress(std::array{link, global}), global.ip);
+  EXPECT_EQ(ChooseLocalAddress(std::array{global, home}), home.ip);
+  EXPECT_EQ(ChooseLocalAddress(std::array{link}), IpAddress::Loopback());
+}
+
 TEST(LocalAddress, IsOneThatOtherMachinesReach) {
   for (const InterfaceAddress& each : ListAddresses()) EXPECT_NE(each.ip, IpAddress::Loopback());
 }
