@@ -90,14 +90,14 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
                             registration.broker_name, broker.address));
   }
 
-  // NS-5: the rival may have brought topics of its own.
-  if (id == kMasterId && IsDisplaced(broker) && HasAllTopics(registration)) {
-    DeleteMissingTopics(registration.broker_name, registration.topics.topic_config_table);
-  }
-
+  const bool was_displaced = id == kMasterId && IsDisplaced(broker);
   clusters_[broker.cluster].insert(registration.broker_name);
   BrokerData& group = groups_[registration.broker_name];
   std::string rival = RivalMaster(registration, group);
+  // NS-5: the rival may have brought topics of its own.
+  if ((was_displaced || !rival.empty()) && HasAllTopics(registration)) {
+    DeleteMissingTopics(registration.broker_name, registration.topics.topic_config_table);
+  }
   group.cluster = broker.cluster;
   group.broker_name = registration.broker_name;
   group.enable_acting_master = registration.enable_acting_master.value_or(false);

@@ -213,6 +213,21 @@ TEST_F(RouteTableTest, ASlaveThatBecomesTheMasterLeavesItsOldId) {
   EXPECT_THAT(Members(), ElementsAre(Pair(0, "10.0.0.2:10911")));
 }
 
+// NS-5: the rival has registered first, and stops before it registers again.
+TEST_F(RouteTableTest, AMasterThatDisplacesARivalRemovesItsTopics) {
+  Registration rival = Master("10.0.0.2:10911");
+  rival.topics.topic_config_table = {{"SELF_TEST_TOPIC", Topic("SELF_TEST_TOPIC")},
+                                     {"V", Topic("V")}};
+  Register(rival);
+  Registration master = Master();
+  master.connection_id = kConnection + 1;
+  master.topics.topic_config_table.emplace("SELF_TEST_TOPIC", Topic("SELF_TEST_TOPIC"));
+  Register(master);
+  table_.Remove(table_.DecideClosed(kConnection));
+  Register(master);
+  EXPECT_THAT(table_.AllTopics().topic_list, ElementsAre("SELF_TEST_TOPIC", "T", "U"));
+}
+
 // NS-5.
 TEST_F(RouteTableTest, TheLastMasterByStateVersionKeepsTheId) {
   Registration newer = Master("10.0.0.2:10911");
