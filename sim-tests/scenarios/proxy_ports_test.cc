@@ -1,11 +1,14 @@
 // The proxy's settings, ports, stop and bounds.
 #include <array>
+#include <list>
 
 #include "proxy/proxy.h"
+#include "runtime/connection_limiter.h"
 #include "runtime/dial.h"
 #include "scenarios/proxy_scenario.h"
 #include "sim/disk.h"
 #include "tls/endpoint_context.h"
+#include "tls/tls_stream.h"
 
 namespace rmq::simtest {
 namespace {
@@ -79,6 +82,39 @@ auto BeginMessage(ProxyScenario& s, size_t size, size_t written = 0) {
   return stream;
 }
 
+// Two limiters with one total, as two threads have them.
+class SharedLimiters {
+ public:
+  struct Connection {
+    std::unique_ptr<runtime::ConnectionLimiter::Slot> slot;  // null: it is closed
+    std::optional<size_t> held_bytes;
+  };
+
+  SharedLimiters(runtime::Executor& executor, size_t total)
+      : limits_{.total = total, .shared = std::make_shared<runtime::ConnectionCounts>()},
+        limiters_{{{executor, limits_}, {executor, limits_}}} {}
+
+  Connection& AddStranger(uint8_t limiter, size_t held_bytes = 0) {
+    Connection& added = connections_.emplace_back(
+        limiters_.at(limiter).Admit(IpAddress::V4(192, 0, 2, limiter)), held_bytes);
+    if (added.slot == nullptr) return added;
+    limiters_.at(limiter).Watch(*added.slot, {.held_bytes = [&added] { return added.held_bytes; },
+                                              .close = [&added] { added.slot.reset(); }});
+    return added;
+  }
+  // A letter for each connection, the oldest first: o is open, and x is closed.
+  [[nodiscard]] std::string States() const {
+    std::string states;
+    for (const Connection& each : connections_) states += each.slot == nullptr ? 'x' : 'o';
+    return states;
+  }
+
+ private:
+  const runtime::ConnectionLimits limits_;
+  std::array<runtime::ConnectionLimiter, 2> limiters_;
+  std::list<Connection> connections_;
+};
+
 // PROXY-1.
 TEST(ProxyConfig, IsReadAsPeopleSaveItAndNamesWhatIsWrong) {
   proxy::ProxyConfig config;
@@ -112,6 +148,41 @@ SIM_TEST_OPTIONS(ProxyPorts, TakeTlsAndPlainTextAsTheModeSays, 1, sim::WithWarni
     EXPECT_EQ(ServesWithTls(s, false), mode == proxy::kTlsPermissive);
   }
   EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("it speaks without TLS")));
+}
+
+// PROXY-2.
+SIM_TEST_OPTIONS(ProxyPorts, WarnOfFailedHandshakesAndNotOfProbes, 1, sim::WithWarnings()) {
+  ProxyScenario s(ctx, sim,
+                  [](proxy::ProxyConfig& config) { config.tls_mode = proxy::kTlsEnforcing; });
+  const auto dial = [&] {
+    return runtime::Dial(s.limited, sim.runtime().network(), s.proxies->address(0)).value();
+  };
+  const auto shake_hands = [&](const tls::EndpointContext& context) {
+    return tls::ShakeHands(s.limited, context, dial(),
+                           {.now = sim.runtime().clock().WallNow(), .host = "mq"});
+  };
+  const auto warnings = [&](seconds after) {
+    s.SleepFor(after);
+    std::vector<std::string> lines = std::exchange(sim::TheWarnings().lines, {});
+    std::erase_if(lines, [](const std::string& line) { return !line.contains("refused"); });
+    return lines;
+  };
+  dial()->Abort();
+  const auto probe = shake_hands(tls::EndpointContext::ForTrustingClient().value()).value();
+  s.SleepFor(seconds(1));
+  probe->Abort();
+  EXPECT_THAT(warnings(seconds(1)), testing::IsEmpty());
+
+  const tls::Identity other = tls::MakeIdentity("mq", sim.runtime().clock().WallNow()).value();
+  const auto distrusting =
+      tls::EndpointContext::Create({.checks_certificate = true}, {}, other.certificates).value();
+  for (int i = 0; i < 3; ++i) EXPECT_FALSE(shake_hands(distrusting).has_value());
+  EXPECT_THAT(warnings(seconds(11)), ElementsAre(HasSubstr("is refused: TLS: tlsv1 alert")));
+
+  const auto quitter = dial();
+  runtime::WriteFully(s.limited, *quitter, AsBytes("\x16\3\1\1"s)).value();
+  quitter->CloseWrite();
+  EXPECT_THAT(warnings(seconds(1)), ElementsAre(HasSubstr("gave up (4 refused so far)")));
 }
 
 // PROXY-2.
@@ -287,6 +358,76 @@ SIM_TEST(ProxyThreads, ShareTheLimitOnConnectionsAndDisplaceEachOthersStrangers)
     EXPECT_EQ(open_strangers, 2 - served);
   }
   s.SleepFor(seconds(20));
+}
+
+// PROXY-23.
+SIM_TEST(ProxyThreads, KeepTheLimitWhenAStrangerThatWasToMakeRoomAuthenticates) {
+  SharedLimiters limiters(ctx.executor(), 2);
+  auto& first = limiters.AddStranger(0);
+  auto& second = limiters.AddStranger(0);
+  auto& third = limiters.AddStranger(1);
+  third.slot->Trust();
+  first.held_bytes = second.held_bytes = std::nullopt;
+  ctx.SleepFor(milliseconds(150)).value();
+  ASSERT_EQ(limiters.States(), "oxo");
+
+  third.slot.reset();
+  limiters.AddStranger(0).slot->Trust();
+  limiters.AddStranger(1);
+  ctx.SleepFor(seconds(11)).value();
+  EXPECT_EQ(limiters.States(), "oxxox");
+}
+
+// PROXY-23. Without access control a connection is a stranger until it shows its protocol.
+SIM_TEST_SEEDS(ProxyThreads, KeepTheLimitWhenStrangersThatWereToMakeRoomShowTheirProtocol, 4) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) {
+    config.worker_count = 4;
+    config.max_connections = 2;
+  });
+  int open = 0;
+  const auto start = [&](sim::Machine& machine, const std::string& name, milliseconds dials,
+                         milliseconds speaks, const std::string& bytes) {
+    sim.Start(machine, name, [&, dials, speaks, bytes](Context& own, runtime::Runtime& runtime) {
+      Context limited = own.WithTimeout(seconds(20));
+      const Tick began = own.Now();
+      limited.SleepUntil(began + dials).value();
+      const auto stream = runtime::Dial(limited, runtime.network(), s.proxies->address(0)).value();
+      ++open;
+      limited.SleepUntil(began + speaks).value();
+      static_cast<void>(runtime::WriteFully(limited, *stream, AsBytes(bytes)));
+      std::array<std::byte, 256> buffer{};
+      while (runtime::ReadSome(limited, *stream, buffer).value_or(0) > 0) {
+      }
+      --open;
+    });
+  };
+  sim::Machine& slow = sim.AddMachine("slow");
+  sim::Machine& quick = sim.AddMachine("quick");
+  const std::string remoting = "\0\0\1\0"s;  // the length of a frame
+  start(slow, "grpc", milliseconds(0), milliseconds(1060), Preface());
+  start(slow, "remoting", milliseconds(0), milliseconds(1060), remoting);
+  for (const char* name : {"one", "two"}) {
+    start(quick, name, milliseconds(1030), milliseconds(1030), Preface());
+  }
+  s.SleepFor(seconds(2));
+  EXPECT_LE(open, 2);
+  EXPECT_GE(open, 1);
+  s.SleepFor(seconds(20));
+}
+
+// PROXY-23, ACCESS-18.
+SIM_TEST(ProxyThreads, LetStrangersHoldWhatOtherThreadsLeaveAndAnEvenShareInAnyCase) {
+  SharedLimiters limiters(ctx.executor(), 100);
+  const auto states_after = [&](uint8_t limiter, int strangers) {
+    for (int i = 0; i < strangers; ++i) limiters.AddStranger(limiter, 16 << 20);
+    ctx.SleepFor(milliseconds(350)).value();
+    return limiters.States();
+  };
+  EXPECT_EQ(states_after(0, 5), "xoooo");
+  EXPECT_EQ(states_after(1, 1), "xxoooo");
+  EXPECT_EQ(states_after(1, 2), "xxxooxoo");
+  ctx.SleepFor(seconds(11)).value();  // All are closed, and their bytes count no more.
+  EXPECT_EQ(states_after(1, 4), "xxxxxxxxoooo");
 }
 
 }  // namespace

@@ -125,10 +125,14 @@ bool Ports::Identify(Newcomer& newcomer) {
     std::array<std::byte, kLongestPreamble> bytes;  // on the scheduler's stack
     const Result<size_t> read = newcomer.stream->TryRead(std::span(bytes).first(missing));
     if (!read.has_value() && read.error().code() == ErrorCode::kWouldBlock) return true;
-    if (!read.has_value() && newcomer.secured) {
-      refusals_.Note("a connection", newcomer.stream->peer().ip, read.error().ToString());
+    if (read.value_or(0) == 0) {
+      // A load balancer's probe leaves before a handshake, or after it.
+      if (newcomer.secured && !newcomer.stream->encrypted()) {
+        refusals_.Note(runtime_, *newcomer.stream,
+                       read.has_value() ? "TLS: the peer gave up" : read.error().message());
+      }
+      return false;
     }
-    if (read.value_or(0) == 0) return false;
     newcomer.first_bytes += AsText(Slice(bytes).first(*read));
   }
   if (IsPreamble(newcomer.first_bytes)) {
@@ -148,8 +152,7 @@ bool Ports::Identify(Newcomer& newcomer) {
     return true;
   }
   if (!newcomer.secured && newcomer.tls.is_enforced) {
-    refusals_.Note("a connection", stream->peer().ip,
-                   "it speaks without TLS, and the mode is enforcing");
+    refusals_.Note(runtime_, *stream, tls::RefusalWarnings::kPlainText);
     return false;
   }
   if (first == http2::kPrefaceStart) {
@@ -163,17 +166,14 @@ bool Ports::Identify(Newcomer& newcomer) {
 void Ports::StartSession(std::unique_ptr<runtime::Stream> stream, SlotPtr slot) {
   const auto session = http2::Session::Start(runtime_.executor(), http2::Session::Role::kServer,
                                              std::move(stream), *this, options_);
-  if (config_.inner_user.empty()) {
-    slot->Trust();
-  } else {
-    const auto held_bytes = [own = session.get()] {
-      return own->is_authenticated() ? std::nullopt : std::optional(own->BufferedBytes());
-    };
-    const auto close = [session] {
-      session->Close(Error(ErrorCode::kResourceExhausted, "the peer has not authenticated"));
-    };
-    limiter_.Watch(*slot, {.held_bytes = held_bytes, .close = close});
-  }
+  const auto held_bytes = [own = session.get()] {
+    return own->is_authenticated() ? std::nullopt : std::optional(own->BufferedBytes());
+  };
+  const auto close = [session] {
+    session->Close(Error(ErrorCode::kResourceExhausted, "the peer is a stranger, or has no room"));
+  };
+  limiter_.Watch(*slot, {.held_bytes = held_bytes, .close = close});
+  if (config_.inner_user.empty()) slot->Trust();
   sessions_.emplace(session->id(), GrpcConnection{session, std::move(slot)});
 }
 

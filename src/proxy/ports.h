@@ -9,11 +9,11 @@
 #include <memory>
 #include <string>
 
-#include "access/refusal_log.h"
 #include "http2/session.h"
 #include "proxy/certificate.h"
 #include "proxy/relay.h"
 #include "proxy/service.h"
+#include "tls/accepted_stream.h"
 
 namespace rmq::proxy {
 
@@ -65,7 +65,7 @@ class Ports final : private http2::CallHandler {
   Relay& relay_;
   runtime::ConnectionLimiter& limiter_;
   const http2::SessionOptions options_;
-  access::RefusalLog refusals_{runtime_, "proxy", /*log_only=*/false};
+  tls::RefusalWarnings refusals_;
   std::map<uint64_t, Newcomer> newcomers_;  // in the order of arrival
   std::map<uint64_t, GrpcConnection> sessions_;
 };

@@ -123,7 +123,6 @@ void Relay::Add(std::unique_ptr<runtime::Stream> stream,
   const auto connection = remoting::Connection::Start(runtime_, std::move(stream), *this, {});
   const auto peer = std::make_shared<Peer>(Peer{.connection = connection, .slot = std::move(slot)});
   peers_.emplace(connection->id(), peer);
-  if (!gatekeeper_.is_on()) return peer->slot->Trust();
   const auto held_bytes = [own = peer.get()] {
     return std::optional(own->connection->buffered_bytes() + own->body_bytes_under_way);
   };
@@ -131,6 +130,7 @@ void Relay::Add(std::unique_ptr<runtime::Stream> stream,
   limiter_.Watch(*peer->slot, {.policy = runtime::StrangerPolicy::kMayStay,
                                .held_bytes = held_bytes,
                                .close = [connection] { connection->Close(); }});
+  if (!gatekeeper_.is_on()) peer->slot->Trust();
 }
 
 void Relay::ConnectionClosed(remoting::Connection& connection) {

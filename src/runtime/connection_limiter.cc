@@ -18,6 +18,7 @@ constexpr int kMostSearchedStrangers = 256;
 
 struct ConnectionLimiter::Counts {
   std::shared_ptr<ConnectionCounts> all;
+  size_t total = 0;
   std::map<IpAddress, size_t> by_address;
 };
 
@@ -29,14 +30,23 @@ ConnectionLimiter::Slot::Slot(std::shared_ptr<Counts> counts, const IpAddress& a
 
 ConnectionLimiter::Slot::~Slot() {
   if (is_stranger()) --counts_->all->strangers;
+  if (trusted_) --counts_->all->trusted;
   --counts_->all->connections;
   const auto count = counts_->by_address.find(address_);
   if (--count->second == 0) counts_->by_address.erase(count);
 }
 
 void ConnectionLimiter::Slot::Trust() {
+  if (!is_stranger()) return;
+  ConnectionCounts& all = *counts_->all;
+  if (++all.trusted > counts_->total) {
+    --all.trusted;
+    stranger_->held_bytes = [] { return std::optional<size_t>(); };
+    return;
+  }
+  trusted_ = true;
   Unlink();
-  if (is_stranger()) --counts_->all->strangers;
+  --all.strangers;
   stranger_.reset();
 }
 
@@ -46,6 +56,7 @@ ConnectionLimiter::ConnectionLimiter(Executor& executor, ConnectionLimits limits
       counts_(std::make_shared<Counts>()),
       sweep_(executor) {
   counts_->all = limits_.shared != nullptr ? limits_.shared : std::make_shared<ConnectionCounts>();
+  counts_->total = limits_.total;
   ++counts_->all->limiters;
 }
 
@@ -64,6 +75,7 @@ std::unique_ptr<ConnectionLimiter::Slot> ConnectionLimiter::Admit(const IpAddres
 }
 
 void ConnectionLimiter::Watch(Slot& slot, Stranger stranger) {
+  if (std::exchange(slot.trusted_, false)) --counts_->all->trusted;
   if (!slot.is_stranger()) ++counts_->all->strangers;
   slot.stranger_ = std::make_unique<Stranger>(std::move(stranger));
   if (slot.linked()) return;
@@ -80,11 +92,11 @@ void ConnectionLimiter::Close(Slot& slot) {
 
 bool ConnectionLimiter::MakeRoom() {
   while (Slot* oldest = strangers_.first()) {
-    if (oldest->stranger_->held_bytes().has_value()) {
+    if (!oldest->stranger_->held_bytes().has_value()) oldest->Trust();
+    if (oldest->is_stranger()) {
       Close(*oldest);
       return true;
     }
-    oldest->Trust();
   }
   return false;
 }
@@ -140,6 +152,7 @@ void ConnectionLimiter::Sweep() {
     if (slot.held_ == 0 && slot.stranger_->policy == StrangerPolicy::kMayStay) slot.since_ = now;
     if (!held.has_value()) {
       slot.Trust();
+      if (slot.is_stranger()) close_later(slot);
     } else if (now - slot.since_ > kStrangerTimeout + kStrangerSweepInterval) {
       close_later(slot);
     } else {

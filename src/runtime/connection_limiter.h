@@ -23,6 +23,7 @@ struct ConnectionCounts {
   std::atomic<size_t> connections = 0;
   std::atomic<size_t> strangers = 0;
   std::atomic<size_t> stranger_bytes = 0;  // at the last sweeps
+  std::atomic<size_t> trusted = 0;         // former strangers
 };
 
 struct ConnectionLimits {
@@ -55,7 +56,8 @@ class ConnectionLimiter {
     Slot(std::shared_ptr<Counts> counts, const IpAddress& address);
     ~Slot();
 
-    // The connection is no stranger.
+    // The connection is no stranger. If another limiter has given its place away, it stays one, and
+    // the next sweep closes it unless there is room by then.
     void Trust();
     [[nodiscard]] bool is_stranger() const { return stranger_ != nullptr; }
 
@@ -63,6 +65,7 @@ class ConnectionLimiter {
     friend class ConnectionLimiter;
     const std::shared_ptr<Counts> counts_;
     const IpAddress address_;
+    bool trusted_ = false;
     std::unique_ptr<Stranger> stranger_;
     Tick since_;       // for kMayStay: when it last held nothing
     size_t held_ = 0;  // at the last sweep

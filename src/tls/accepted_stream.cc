@@ -14,6 +14,15 @@ constexpr seconds kPauseBetweenWarnings{10};
 
 using runtime::Stream;
 
+void RefusalWarnings::Note(runtime::Runtime& runtime, const Stream& refused, std::string_view why) {
+  ++count_;
+  const Tick now = runtime.executor().Now();
+  if (warned_at_.has_value() && now < *warned_at_ + kPauseBetweenWarnings) return;
+  warned_at_ = now;
+  RMQ_LOG(runtime.log(), kWarn, "tls", "port {}: {} is refused: {} ({} refused so far)",
+          refused.local().port, refused.peer().ToString(), why, count_);
+}
+
 // --- Handshakes ---
 
 Result<uint64_t> Handshakes::Start(AcceptedStream& owner, std::unique_ptr<Stream> plain) {
@@ -51,15 +60,6 @@ Result<std::unique_ptr<Stream>> Handshakes::Run(Context& ctx, Job& job,
                     {.now = runtime_.clock().WallNow(),
                      .received = std::string(1, kHandshakeRecord),
                      .turns = &computing_});
-}
-
-void Handshakes::NoteRefusal(const Endpoint& peer, const Endpoint& local, const Error& why) {
-  ++refusals_;
-  const Tick now = runtime_.executor().Now();
-  if (warned_at_.has_value() && now < *warned_at_ + kPauseBetweenWarnings) return;
-  warned_at_ = now;
-  RMQ_LOG(runtime_.log(), kWarn, "tls", "port {}: {} is refused: {} ({} refused so far)",
-          local.port, peer.ToString(), why.message(), refusals_);
 }
 
 // --- AcceptedStream ---
@@ -106,7 +106,7 @@ void AcceptedStream::ReadFirstByte() {
     inner_->CloseWrite();
     End(Error(ErrorCode::kConnectionReset, "the peer has closed the connection"));
   } else {
-    Refuse(Error(ErrorCode::kConnectionReset, "it speaks without TLS, and the mode is enforcing"));
+    Refuse(Error(ErrorCode::kConnectionReset, std::string(RefusalWarnings::kPlainText)));
   }
 }
 
@@ -122,7 +122,7 @@ void AcceptedStream::HandshakeEnded(Result<std::unique_ptr<Stream>> secured) {
 }
 
 void AcceptedStream::Refuse(const Error& why) {
-  handshakes_.NoteRefusal(peer_, local_, why);
+  handshakes_.refusals_.Note(handshakes_.runtime_, *this, why.message());
   End(why);
 }
 

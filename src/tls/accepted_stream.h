@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "runtime/gate.h"
 #include "tls/credentials.h"
@@ -19,6 +20,19 @@ struct HandshakeLimits {
   seconds timeout{10};
   size_t most_open = 4096;    // Each has a fiber, and some 50 KB of buffers.
   size_t most_computing = 2;  // The others wait for their turn.
+};
+
+// Warns of connections that are refused for their TLS or its lack, once in 10 s (TLS-5). One
+// executor.
+class RefusalWarnings {
+ public:
+  static constexpr std::string_view kPlainText = "it speaks without TLS, and the mode is enforcing";
+
+  void Note(runtime::Runtime& runtime, const runtime::Stream& refused, std::string_view why);
+
+ private:
+  uint64_t count_ = 0;
+  std::optional<Tick> warned_at_;
 };
 
 class AcceptedStream;
@@ -48,7 +62,6 @@ class Handshakes {
   void Abandon(uint64_t number);
   Result<std::unique_ptr<runtime::Stream>> Run(Context& ctx, Job& job,
                                                std::unique_ptr<runtime::Stream> plain);
-  void NoteRefusal(const Endpoint& peer, const Endpoint& local, const Error& why);
 
   runtime::Runtime& runtime_;
   Credentials& credentials_;
@@ -56,8 +69,7 @@ class Handshakes {
   runtime::Semaphore computing_;
   std::map<uint64_t, std::shared_ptr<Job>> jobs_;  // the oldest first
   uint64_t last_number_ = 0;
-  uint64_t refusals_ = 0;
-  std::optional<Tick> warned_at_;
+  RefusalWarnings refusals_;
   runtime::Gate gate_;
 };
 

@@ -63,6 +63,7 @@ class TlsStream final : public Stream {
   }
   Endpoint local() const override { return inner_->local(); }
   Endpoint peer() const override { return inner_->peer(); }
+  bool encrypted() const override { return SSL_is_server(ssl_) == 1 && established(); }
 
  private:
   static const BIO_METHOD* Method();

@@ -34,7 +34,8 @@ Result<std::unique_ptr<runtime::Stream>> ShakeHands(Context& ctx, const Endpoint
 
 // Returns the stream at once. The handshake runs on `executor` inside the first reads, without a
 // fiber: the owner must read, and must give a silent peer a deadline. What is written before its
-// end waits for it. `inner` belongs to `executor`. kResourceExhausted: no memory.
+// end waits for it, and a server's stream is encrypted() after it. `inner` belongs to `executor`.
+// kResourceExhausted: no memory.
 // REQUIRES: `context` checks no host.
 Result<std::unique_ptr<runtime::Stream>> Secure(runtime::Executor& executor,
                                                 const EndpointContext& context,
