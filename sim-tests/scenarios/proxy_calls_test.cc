@@ -145,6 +145,62 @@ SIM_TEST(Proxy, MakesUpNoSettingsOfAGroupBeforeABrokerIsKnown) {
   EXPECT_TRUE(settings.subscription().fifo());
 }
 
+// PROXY-5. Rust's simple consumer names no topic in its settings.
+SIM_TEST(Proxy, ReadsAGroupFromAKnownBrokerIfNoTopicAndNoClusterLeadsToOne) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) { config.cluster = "DefaultCluster"; });
+  s.MakeOrderlyGroup();
+  s.Put(s.Order("it"));
+  for (const bool names_a_topic : {false, true}) {
+    v2::Settings settings;
+    v2::Subscription& subscription = *settings.mutable_subscription();
+    subscription.mutable_group()->set_name(kBilling);
+    if (names_a_topic) subscription.add_subscriptions()->mutable_topic()->set_name("deleted");
+    OpenTelemetry(s, *s.first, settings);
+    EXPECT_TRUE(settings.subscription().fifo()) << names_a_topic;
+    s.SleepFor(seconds(1));
+  }
+}
+
+// PROXY-5.
+SIM_TEST(Proxy, EndsTheStreamOfGosClientWhenItRefusesItsSettings) {
+  ProxyScenario s(ctx, sim);
+  const auto after_refusal = [&](const std::string& language) {
+    proxy::TestClient client(
+        sim.runtime(), {.address = s.proxies->address(0), .id = language, .language = language});
+    v2::TelemetryCommand command;
+    command.mutable_settings()->mutable_subscription()->mutable_group()->set_name("my.group");
+    const auto stream = client.Open(s.limited, "Telemetry").value();
+    stream->call().Write(proxy::Framed(command));
+    EXPECT_EQ(NextCommand(s, *stream).status().code(), v2::ILLEGAL_CONSUMER_GROUP);
+    Context soon = ctx.WithTimeout(seconds(5));
+    return stream->Next(soon).error();
+  };
+  EXPECT_THAT(after_refusal("GO").message(), testing::StartsWith("3: "));
+  EXPECT_EQ(after_refusal("JAVA").code(), ErrorCode::kDeadlineExceeded);
+}
+
+// PROXY-8, PROXY-9. The clients for Rust and C++ send several messages in one call.
+SIM_TEST(Proxy, StoresTheMessagesOfOneSendInOrder) {
+  ProxyScenario s(ctx, sim, {},
+                  {.brokers = 2, .broker_keys = {{"enableTopicMessageTypeCheck", "true"}}});
+  s.SetType("ledger", "FIFO");
+  v2::SendMessageRequest request;
+  for (const char* body : {"a", "b", "c"}) {
+    v2::Message& message = *request.add_messages() = proxy::MakeTestMessage("ledger", body, body);
+    message.mutable_system_properties()->set_message_group("customer-7");
+  }
+  const auto sent =
+      s.first->Call<v2::SendMessageResponse>(s.limited, "SendMessage", request).value();
+  ASSERT_EQ(sent.status().code(), v2::OK) << sent.status().message();
+  ASSERT_THAT(sent.entries(), SizeIs(3));
+  EXPECT_EQ(sent.entries(2).message_id(), "c");
+  EXPECT_EQ(sent.entries(2).offset(), 2);
+  const proxy::Received received = s.Take(*s.second, seconds(2), minutes(1), "ledger");
+  ASSERT_THAT(BodiesIn(received), ElementsAre("a", "b", "c"));
+  EXPECT_EQ(received.messages[2].system_properties().message_id(), "c");
+  EXPECT_EQ(received.messages[2].system_properties().message_group(), "customer-7");
+}
+
 // PROXY-8.
 SIM_TEST(Proxy, RefusesAMessageBeyondEachLimit) {
   ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) { config.max_body_bytes = 1000; });
@@ -299,6 +355,76 @@ SIM_TEST(Proxy, AsksAProducerAtAnotherProxyAboutATransactionAndTakesItsCommit) {
   EXPECT_THAT(BodiesIn(s.Take(*s.second)), ElementsAre("half"));
 }
 
+// PROXY-10, PROXY-12.
+SIM_TEST(Proxy, EndsATransactionAtTheBrokerThatHasTakenItInsteadOfAnother) {
+  ProxyScenario s(ctx, sim, {}, {.brokers = 2});
+  s.Put(s.Order("first"));
+  s.first->Ack(s.limited, kBilling, s.Take(*s.first, seconds(2)).messages.at(0)).value();
+  s.cluster().KillBroker(0);
+  std::vector<std::string> committed;
+  for (const MessageId& id : Numbered("half", 8)) {
+    v2::Message message = s.Order(id);
+    message.mutable_system_properties()->set_message_type(v2::TRANSACTION);
+    const v2::SendResultEntry sent = s.Put(message);
+    const bool commits = committed.size() < 5;
+    if (commits) committed.push_back(id);
+    auto request = AboutOrders<v2::EndTransactionRequest>();
+    request.set_message_id(sent.message_id());
+    request.set_transaction_id(sent.transaction_id());
+    request.set_resolution(commits ? v2::COMMIT : v2::ROLLBACK);
+    for (proxy::TestClient* client : {&*s.second, &*s.first}) {  // The repetition has no effect.
+      const auto ended = client->Call<v2::StatusResponse>(s.limited, "EndTransaction", request);
+      EXPECT_EQ(ended.value().status().code(), v2::OK);
+    }
+  }
+  EXPECT_THAT(BodiesIn(s.Take(*s.second, seconds(5))),
+              testing::UnorderedElementsAreArray(committed));
+}
+
+// PROXY-10, PROXY-12.
+SIM_TEST_SEEDS(Proxy, HoldsACommitThroughAnElectionAndPassesTheChecksOfTheNewLeaderOn, 3) {
+  ReplicaScenario s(ctx, sim, {});
+  const int leader = s.Begin();
+  Oracle oracle;
+  proxy::ProxyConfig config = SimulatedProxyConfig(s.name_servers().name_server_list());
+  config.check_message_type = false;
+  Fleet proxies(sim, oracle, Proxies(config));
+  proxy::TestClient client(sim.runtime(), {proxies.address(0)});
+  s.SleepFor(seconds(2));
+  Context limited = ctx.WithTimeout(minutes(2));
+  v2::TelemetryCommand command;
+  command.mutable_settings()->set_client_type(v2::PRODUCER);
+  const auto stream = client.Open(limited, "Telemetry").value();
+  stream->call().Write(proxy::Framed(command));
+  stream->Next(limited).value();
+  const auto begin = [&](std::string_view body) {
+    v2::Message message = ProxyScenario::Order(body);
+    message.mutable_system_properties()->set_message_type(v2::TRANSACTION);
+    return client.Send(limited, message).value().transaction_id();
+  };
+  const auto commit = [&](const std::string& message_id, const std::string& transaction_id) {
+    auto request = AboutOrders<v2::EndTransactionRequest>();
+    request.set_message_id(message_id);
+    request.set_transaction_id(transaction_id);
+    request.set_resolution(v2::COMMIT);
+    return client.Call<v2::StatusResponse>(limited, "EndTransaction", request)
+        .value()
+        .status()
+        .code();
+  };
+  const std::string told = begin("told");
+  begin("asked");
+  s.group().Kill(leader);
+  EXPECT_EQ(commit("id-told", told), v2::OK);
+  ASSERT_TRUE(command.ParseFromString(stream->Next(limited).value().value()));
+  const auto& check = command.recover_orphaned_transaction_command();
+  EXPECT_EQ(check.message().body(), "asked");
+  EXPECT_EQ(commit("id-asked", check.transaction_id()), v2::OK);
+  const auto received = client.Receive(limited, {.group = kBilling, .topic = Scenario::kTopic});
+  EXPECT_THAT(BodiesIn(received.value()), testing::UnorderedElementsAre("told", "asked"));
+  for (size_t i = 0; i < proxies.size(); ++i) proxies.Kill(i);
+}
+
 // PROXY-12. A load balancer may give a client's other calls to another proxy.
 SIM_TEST(Proxy, AsksAProducerThatHasOnlyItsStreamThere) {
   ProxyScenario s(ctx, sim);
@@ -444,6 +570,23 @@ SIM_TEST(Proxy, LetsASimpleConsumerWaitAtAllBrokers) {
   sender.Wait();
   EXPECT_THAT(received.value().messages, SizeIs(1));
   EXPECT_LT(ctx.Now() - began, seconds(4));
+}
+
+// PROXY-14.
+SIM_TEST(Proxy, EndsAPollForAnotherTopicUnlessItsProgramChoosesTheTopics) {
+  ProxyScenario s(ctx, sim);
+  s.SetType("refunds", "NORMAL");
+  const auto waits_beside_a_backlog = [&](const std::string& language) {
+    proxy::TestClient client(
+        sim.runtime(), {.address = s.proxies->address(0), .id = language, .language = language});
+    s.Take(client);
+    s.Put(s.Order(language));
+    const Tick began = ctx.Now();
+    EXPECT_THAT(s.Take(client, seconds(10), minutes(1), "refunds").messages, IsEmpty());
+    return ctx.Now() - began;
+  };
+  EXPECT_LT(waits_beside_a_backlog("JAVA"), seconds(1));
+  EXPECT_GT(waits_beside_a_backlog("RUST"), seconds(9));
 }
 
 // PROXY-15.

@@ -18,6 +18,7 @@ inline constexpr size_t kMessagePrefixSize = 5;
 // The values of grpc-status that we send.
 enum class GrpcStatus : uint8_t {
   kOk = 0,
+  kInvalidArgument = 3,
   kDeadlineExceeded = 4,
   kPermissionDenied = 7,
   kResourceExhausted = 8,

@@ -122,11 +122,14 @@ Outcome<GroupPtr> Catalog::Group(Context& ctx, const v2::Resource& group, const 
 // --- fetching ---
 
 // The body of the first success. kNotFound: all have answered `not_found`.
-Result<Bytes> Catalog::AskAnyBroker(Context& ctx, const client::TopicRoute& route,
+// Without a route it asks all brokers that it knows.
+Result<Bytes> Catalog::AskAnyBroker(Context& ctx, const client::TopicRoute* route,
                                     const wire::RemotingCommand& request,
                                     wire::ResponseCode not_found) {
   std::vector<std::string> names;
-  for (const auto& [name, addresses] : route.brokers()) names.push_back(name);
+  const auto& known = route == nullptr ? brokers_.routes().brokers() : route->brokers();
+  for (const auto& [name, addresses] : known) names.push_back(name);
+  const std::string topic = route == nullptr ? std::string() : route->topic();
   std::ranges::stable_sort(names, {},
                            [this](const auto& name) { return brokers_.IsFailing(name); });
   std::optional<Error> failure;
@@ -136,8 +139,7 @@ Result<Bytes> Catalog::AskAnyBroker(Context& ctx, const client::TopicRoute& rout
     if (is_denied && brokers_.IsFailing(names[i])) continue;
     const Tick deadline = ctx.Now() + client::FairShare(ctx, names.size() - i);
     const Result<wire::RemotingCommand> answer = brokers_.Call(
-        ctx,
-        {.broker = names[i], .topic = route.topic(), .command = request, .deadline = deadline});
+        ctx, {.broker = names[i], .topic = topic, .command = request, .deadline = deadline});
     if (answer.has_value() && client::Succeeded(*answer)) return answer->body;
     if (answer.has_value() && answer->response_code() == not_found) {
       is_denied = true;
@@ -158,7 +160,7 @@ Result<TopicPtr> Catalog::LoadTopic(Context& ctx, const std::string& topic) {
   const auto request = wire::MakeRequest(wire::RequestCode::kGetTopicConfig,
                                          wire::GetTopicConfigRequestHeader{.topic = topic});
   RMQ_TRY(const Bytes body,
-          AskAnyBroker(ctx, **route, request, wire::ResponseCode::kTopicNotExist));
+          AskAnyBroker(ctx, route->get(), request, wire::ResponseCode::kTopicNotExist));
   RMQ_TRY(auto config, wire::FromJson<wire::TopicConfig>(body));
   auto info = std::make_shared<TopicInfo>();
   info->cluster = (*route)->data().broker_datas.front().cluster;
@@ -187,10 +189,10 @@ Result<GroupPtr> Catalog::LoadGroup(Context& ctx, const std::string& group,
   }
   const auto request = wire::MakeRequest(wire::RequestCode::kGetSubscriptionGroupConfig,
                                          wire::GetSubscriptionGroupConfigRequestHeader{group});
-  const Result<Bytes> body =
-      route.has_value()
-          ? AskAnyBroker(ctx, **route, request, wire::ResponseCode::kSubscriptionGroupNotExist)
-          : Fail(route.error());
+  if (!route.has_value() && route.error().code() != ErrorCode::kNotFound)
+    return Fail(route.error());
+  const Result<Bytes> body = AskAnyBroker(ctx, route.has_value() ? route->get() : nullptr, request,
+                                          wire::ResponseCode::kSubscriptionGroupNotExist);
   if (!body.has_value() && body.error().code() != ErrorCode::kNotFound) return Fail(body.error());
   auto config = std::make_shared<wire::SubscriptionGroupConfig>();
   if (body.has_value()) {

@@ -82,7 +82,7 @@ class Catalog {
   static Result<Value> Await(Context& ctx, Entry<Value> entry, Freshness freshness);
   Result<TopicPtr> LoadTopic(Context& ctx, const std::string& topic);
   Result<GroupPtr> LoadGroup(Context& ctx, const std::string& group, const std::string& topic);
-  Result<Bytes> AskAnyBroker(Context& ctx, const client::TopicRoute& route,
+  Result<Bytes> AskAnyBroker(Context& ctx, const client::TopicRoute* route,
                              const wire::RemotingCommand& request, wire::ResponseCode not_found);
 
   runtime::Runtime& runtime_;

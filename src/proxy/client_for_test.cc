@@ -78,7 +78,9 @@ Result<std::shared_ptr<TestClient::Stream>> TestClient::Open(Context& ctx,
     if (sessions_.empty()) return Fail(ErrorCode::kClosed);
     const std::string timeout = fmt::format("{}m", (ctx.deadline() - ctx.Now()) / milliseconds(1));
     std::vector<std::pair<std::string_view, std::string_view>> headers = {
-        {kClientIdHeader, options_.id}, {kLanguageHeader, "CPP"}, {"grpc-timeout", timeout}};
+        {kClientIdHeader, options_.id},
+        {kLanguageHeader, options_.language},
+        {"grpc-timeout", timeout}};
     std::string authorization;
     if (!options_.credentials.empty()) {
       constexpr std::string_view kTime = "20260101T000000Z";

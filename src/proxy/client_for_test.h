@@ -24,6 +24,7 @@ struct TestClientOptions {
   std::string id = "client";
   bool tls = false;
   access::Credentials credentials;  // Empty: it signs nothing.
+  std::string language = "CPP";
 };
 
 struct ReceiveOptions {

@@ -173,9 +173,12 @@ void Polls::ChooseWatches(Poll& poll, const TopicInfo& topic) {
   };
   add(poll.pop.topic, topic);
   const Client& client = *poll.caller.client;
+  // With Rust's client the program names the topic of each poll, and may name the same one again.
+  const bool rotates =
+      client.group == poll.pop.consumer_group && client.language != wire::LanguageCode::kRust;
   size_t looked_up = 0;
   for (const auto& [name, filter] : client.subscriptions) {
-    if (client.group != poll.pop.consumer_group || ++looked_up > kMostWatchesOfAPoll) break;
+    if (!rotates || ++looked_up > kMostWatchesOfAPoll) break;
     if (name == poll.pop.topic) continue;
     if (const TopicPtr other = parts_.catalog.KnownTopic(name)) add(name, *other);
   }

@@ -103,6 +103,10 @@ void EchoSettings(Context& ctx, const Parts& parts, const Caller& caller, v2::Se
   SetStatus(*echo.mutable_status(), completed);
   if (completed.has_value()) echo.mutable_settings()->Swap(&settings);
   caller.call->Write(Framed(echo));
+  // Go's client ignores the status, and its start waits until the stream ends.
+  if (!completed.has_value() && caller.client->language == wire::LanguageCode::kGo) {
+    caller.call->Finish(http2::GrpcStatus::kInvalidArgument, completed.error().message);
+  }
 }
 
 }  // namespace rmq::proxy
