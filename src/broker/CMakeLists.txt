@@ -83,8 +83,8 @@ rmq_library(NAME broker
     config/access_config.cc
     guard/accounts.cc
     guard/guard.cc
+    guard/request_rates.cc
     guard/rights.cc
-    guard/send_rates.cc
     admin/user_admin.cc
     admin/resource_use.cc
     produce/prepared_send.cc

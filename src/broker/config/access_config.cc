@@ -51,9 +51,18 @@ Result<void> ReadPlainAcl(Context& ctx, runtime::Runtime& runtime, const std::st
   return {};
 }
 
+std::string FaultOfSendRateLimits(std::string_view list) {
+  const Result<RatesByName> rates = ParseRateLimits(list);
+  if (!rates.has_value()) return rates.error().message();
+  const auto is_of_group = [](const auto& rate) { return rate.first.starts_with("Group:"); };
+  return std::ranges::any_of(*rates, is_of_group) ? "a Group has limits in pullRateLimits alone"
+                                                  : "";
+}
+
 }  // namespace
 
-Result<RatesByName> ParseSendRateLimits(std::string_view list) {
+Result<RatesByName> ParseRateLimits(std::string_view list) {
+  constexpr std::array<std::string_view, 3> kTypes = {"User", "Topic", "Group"};
   RatesByName rates;
   while (!list.empty()) {
     const std::string_view part = Trim(TakePart(list, ",;"), " \t");
@@ -62,16 +71,17 @@ Result<RatesByName> ParseSendRateLimits(std::string_view list) {
     const std::string_view type = Trim(TakePart(rest, ':'), " \t");
     const std::string_view name = Trim(TakePart(rest, '='), " \t");
     const std::string_view digits = Trim(rest, " \t");
-    const bool is_user = SameIgnoringCase(type, "User");
+    const auto* const known = std::ranges::find_if(
+        kTypes, [&](std::string_view each) { return SameIgnoringCase(each, type); });
     int32_t rate = 0;
     const char* const end = digits.data() + digits.size();
     if (std::from_chars(digits.data(), end, rate).ptr != end || rate < 1 || name.empty() ||
-        (name != "*" && name.contains('*')) || (!is_user && !SameIgnoringCase(type, "Topic"))) {
+        (name != "*" && name.contains('*')) || known == kTypes.end()) {
       return Fail(
           ErrorCode::kInvalidArgument,
           fmt::format("'{}' is not like Topic:orders=1000, User:alice=200 or User:*=200", part));
     }
-    rates[fmt::format("{}:{}", is_user ? "User" : "Topic", name)] = rate;
+    rates[fmt::format("{}:{}", *known, name)] = rate;
   }
   return rates;
 }
@@ -90,7 +100,11 @@ void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
   schema.Add("sendRateLimits", config.send_rate_limits, config::ConfigEffect::kLive,
              "The most send requests per second for single users or topics. Further ones get "
              "SYSTEM_BUSY. docs/security.md has the format.",
-             {.fault = FaultOfList<ParseSendRateLimits>});
+             {.fault = FaultOfSendRateLimits});
+  schema.Add("pullRateLimits", config.pull_rate_limits, config::ConfigEffect::kLive,
+             "The most pulls and pops per second for single users, topics or groups. Further ones "
+             "are refused. docs/security.md has the format.",
+             {.fault = FaultOfList<ParseRateLimits>});
   schema.Add("aclEnable", config.acl_enable, kAtStart,
              "Reads users and rights from plain_acl.yml (ACL 1.0), and turns on authentication and "
              "authorization.",

@@ -20,6 +20,7 @@ struct AccessConfig : access::Options {
 
   int32_t max_connections_per_address = INT32_MAX;
   std::string send_rate_limits;  // ACCESS-19
+  std::string pull_rate_limits;  // ACCESS-23
 
   // The users of ACL 1.0 (ACCESS-15).
   bool acl_enable = false;
@@ -28,10 +29,11 @@ struct AccessConfig : access::Options {
   std::vector<config::PlainAccount> plain_accounts;
 };
 
-// Sends a second, by "Topic:name" or "User:name". The name * stands for each other one.
+// Requests a second, by "Topic:name", "User:name" or "Group:name". The name * stands for each other
+// one.
 using RatesByName = std::map<std::string, int64_t, std::less<>>;
 // Reads "Topic:orders=1000,User:*=200". kInvalidArgument names the part that is wrong.
-Result<RatesByName> ParseSendRateLimits(std::string_view list);
+Result<RatesByName> ParseRateLimits(std::string_view list);
 
 void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config);
 // Completes `config` once the keys are read. plain_acl.yml is looked for in `conf_directory`.

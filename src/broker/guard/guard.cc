@@ -64,7 +64,8 @@ Guard::Guard(runtime::Runtime& runtime, const BrokerConfig& config, Users& table
       store_(store),
       accounts_(runtime, config.access, table),
       log_(runtime, "broker", config.access.log_only),
-      rates_(config.access.send_rate_limits) {
+      send_rates_(config.access.send_rate_limits, "send"),
+      pull_rates_(config.access.pull_rate_limits, "pull") {
   if (!config.access.inner_user.empty()) spare_key_.emplace(config.access.former_inner_secret);
   table.WhenChanged([this] {
     accounts_.TableChanged();
@@ -171,24 +172,31 @@ std::optional<wire::RemotingCommand> Guard::Refusal(const wire::RemotingCommand&
   return wire::MakeResponse(request, wire::ResponseCode::kNoPermission, denial.remark);
 }
 
-// ACCESS-19.
+// ACCESS-19, ACCESS-23.
 std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingCommand& request,
                                                       const Caller& caller) {
+  using enum wire::RequestCode;
   const wire::RequestCode code = request.request_code();
-  if (rates_.empty() || !IsSendRequest(code)) return std::nullopt;
+  const bool is_pull = code == kPullMessage || code == kLitePullMessage;
+  const bool reads = is_pull || code == kPopMessage || code == kPeekMessage;
+  RequestRates& rates = reads ? pull_rates_ : send_rates_;
+  if (rates.empty() || (!reads && !IsSendRequest(code))) return std::nullopt;
+  const RequestRule& rule = *FindRule(code);
   const auto exceeded =
-      rates_.Take(caller.user == nullptr ? std::string_view() : caller.user->record.name,
-                  request.ext_fields.Find(FindRule(code)->topic_field).value_or(""), clock_.Now());
+      rates.Take({.user = caller.user == nullptr ? std::string_view() : caller.user->record.name,
+                  .topic = request.ext_fields.Find(rule.topic_field).value_or(""),
+                  .group = reads ? request.ext_fields.Find(rule.group_field).value_or("") : ""},
+                 clock_.Now());
   if (!exceeded.has_value()) return std::nullopt;
   return wire::MakeResponse(
-      request, wire::ResponseCode::kSystemBusy,
-      fmt::format("[RATE_LIMIT]{} (sendRateLimits)", access::Printable(*exceeded)));
+      request, is_pull ? wire::ResponseCode::kFlowControl : wire::ResponseCode::kSystemBusy,
+      "[RATE_LIMIT]" + access::Printable(*exceeded));
 }
 
 bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand& request) {
   const bool is_open = !config_.access.authentication_enabled &&
                        !request.ext_fields.Find(access::kProxiedField).has_value();
-  if (is_open && rates_.empty()) return true;
+  if (is_open && send_rates_.empty() && pull_rates_.empty()) return true;
   Caller caller = CallerAt(connection.peer().ip);
   std::optional<Denial> denial = Identify(request, caller);
   if (caller.user != nullptr) connection.SetStranger(false);

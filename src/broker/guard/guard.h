@@ -11,8 +11,8 @@
 #include "access/refusal_log.h"
 #include "broker/config/broker_config.h"
 #include "broker/guard/accounts.h"
+#include "broker/guard/request_rates.h"
 #include "broker/guard/request_rules.h"
-#include "broker/guard/send_rates.h"
 #include "remoting/dispatcher.h"
 #include "store/message_store.h"
 
@@ -78,7 +78,8 @@ class Guard {
   store::MessageStore& store_;
   Accounts accounts_;
   access::RefusalLog log_;
-  SendRates rates_;
+  RequestRates send_rates_;
+  RequestRates pull_rates_;
   // The inner user's former one. Without that, a signature takes the same time for unknown users.
   std::optional<access::SigningKey> spare_key_;
   std::function<void()> changed_;

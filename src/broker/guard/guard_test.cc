@@ -568,6 +568,34 @@ SIM_TEST(Guard, StoresNoReplyBeyondTheRateOfSends) {
   EXPECT_THAT(BodiesOf(b.Ask(kRoot, PullRequestOf({}))), ElementsAre("in T", "hello"));
 }
 
+// ACCESS-23.
+SIM_TEST(Guard, HoldsPullsAndPopsOfAGroupToTheirRate) {
+  ClosedBroker b(ctx, sim);
+  EXPECT_THAT(b.Ask(kRoot, ConfigRequest("sendRateLimits=Group:G=2")).remark,
+              HasSubstr("in pullRateLimits"));
+  ASSERT_EQ(b.CodeOf(kRoot, ConfigRequest("pullRateLimits=Group:G=2")), kServed);
+  EXPECT_EQ(b.CodeOf(kRoot, PullRequestOf({})), kServed);
+  EXPECT_EQ(b.CodeOf(kRoot, PopRequestOf({.consumer_group = "G"})), kServed);
+  const RemotingCommand third = b.Ask(kRoot, PullRequestOf({}));
+  EXPECT_EQ(third.response_code(), ResponseCode::kFlowControl);
+  EXPECT_EQ(third.remark, "[RATE_LIMIT]Group:G may pull 2 times a second (pullRateLimits)");
+  EXPECT_EQ(b.CodeOf(kRoot, PopRequestOf({.consumer_group = "G"})), ResponseCode::kSystemBusy);
+  EXPECT_EQ(b.CodeOf(kRoot, PopRequestOf({.consumer_group = "H"})), kServed);
+  EXPECT_EQ(b.CodeOf(kRoot, SendRequest({})), kServed);
+  ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  EXPECT_EQ(b.CodeOf(kRoot, PullRequestOf({})), kServed);
+}
+
+// ACCESS-23.
+SIM_TEST(Guard, HoldsPullsToTheRateOfTheirTopicWithoutAccessControl) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"pullRateLimits", "Topic:*=1"}}));
+  ASSERT_EQ(client.CodeOf(broker, CreateTopicRequest("T", 1)), kServed);
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({})), ResponseCode::kPullNotFound);
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({})), ResponseCode::kFlowControl);
+}
+
 // ACCESS-10, ACCESS-15.
 SIM_TEST(Guard, AclEnableEnforcesThePlainFile) {
   TestBroker broker(sim);
