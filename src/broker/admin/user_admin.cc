@@ -93,7 +93,8 @@ remoting::Answer UserAdmin::SetUser(Context& ctx, remoting::Request& request) {
                                old->password == wanted.password &&
                                old->record.is_super == SameIgnoringCase(wanted.user_type, "Super");
       if (is_repeated) return old->record;
-      return Rejected("The user is existed");  // ACCESS-8: scripts look for this text.
+      // ACCESS-8: scripts look for Apache's words.
+      return Rejected(fmt::format("The user is existed: {}", wanted.username));
     }
     if (old == nullptr && !creates) return NoSuchUser(wanted.username);
     return EditedUser(old, wanted);

@@ -117,7 +117,7 @@ SIM_TEST(Guard, AnswersTheCreationOfAnExistingUserAsApacheDoes) {
   const RemotingCommand answer =
       b.Ask(kRoot, UserRequest(RequestCode::kAuthCreateUser, {kAlice.name, "another"}));
   EXPECT_EQ(answer.response_code(), kRefused);
-  EXPECT_EQ(answer.remark, "The user is existed");
+  EXPECT_EQ(answer.remark, "The user is existed: " + kAlice.name);
 }
 
 // JSON-8.
