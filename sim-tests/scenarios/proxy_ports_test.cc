@@ -150,6 +150,20 @@ SIM_TEST_OPTIONS(ProxyPorts, TakeTlsAndPlainTextAsTheModeSays, 1, sim::WithWarni
   EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("it speaks without TLS")));
 }
 
+// CONN-2.
+SIM_TEST_OPTIONS(ProxyPorts, WarnOfUndecodableBytesOnceASecond, 1, sim::WithWarnings()) {
+  ProxyScenario s(ctx, sim);
+  std::vector<std::string>& warnings = sim::TheWarnings().lines;
+  warnings.clear();
+  for (int i = 0; i < 5; ++i) {
+    const auto stream =
+        runtime::Dial(s.limited, sim.runtime().network(), s.proxies->address(0)).value();
+    runtime::WriteFully(s.limited, *stream, AsBytes("GET / HTTP/1.1\r\n\r\n"s)).value();
+    s.SleepFor(milliseconds(100));
+  }
+  EXPECT_THAT(warnings, ElementsAre(HasSubstr("closed: ")));
+}
+
 // PROXY-2.
 SIM_TEST_OPTIONS(ProxyPorts, WarnOfFailedHandshakesAndNotOfProbes, 1, sim::WithWarnings()) {
   ProxyScenario s(ctx, sim,

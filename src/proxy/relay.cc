@@ -121,6 +121,7 @@ uint32_t Relay::MaxFrameSize() const {
 void Relay::Add(std::unique_ptr<runtime::Stream> stream,
                 std::unique_ptr<runtime::ConnectionLimiter::Slot> slot) {
   const auto connection = remoting::Connection::Start(runtime_, std::move(stream), *this, {});
+  connection->ShareBadFrameLog(bad_frames_);
   const auto peer = std::make_shared<Peer>(Peer{.connection = connection, .slot = std::move(slot)});
   peers_.emplace(connection->id(), peer);
   const auto held_bytes = [own = peer.get()] {

@@ -14,6 +14,7 @@
 #include "proxy/brokers.h"
 #include "proxy/gatekeeper.h"
 #include "proxy/proxy_config.h"
+#include "remoting/bad_frame_log.h"
 #include "runtime/connection_limiter.h"
 
 namespace rmq::proxy {
@@ -67,6 +68,7 @@ class Relay final : private remoting::RequestHandler {
   runtime::ConnectionLimiter& limiter_;
   const std::shared_ptr<http2::Budget> budget_;
   std::map<uint64_t, PeerPtr> peers_;  // by the connection's id
+  remoting::BadFrameLog bad_frames_;
   size_t lookups_ = 0;
   size_t sends_ = 0;
   runtime::Gate gate_;
