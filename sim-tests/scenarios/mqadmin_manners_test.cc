@@ -41,6 +41,7 @@ SIM_TEST(MqadminUsage, NamesWhatIsWrong) {
       {"updateTopic -t a -b b:1 -a x=y", "attribute 'x=y'"},
       {"updateTopic -t a/b -b b:1", "a/b"},
       {"updateTopic -t a -b b:1 -o true", "give -n"},
+      {R"(updateSubGroup -g a -b b:1 -p {"type":"LINEAR"})", "or CUSTOMIZED, not 'LINEAR'"},
       {"sendMessage -t a -p hello world", "'world' belongs to no flag"},
       {"printMsg -n a:1 -t a -c Klingon", "there is no charset Klingon"},
       {"resetOffsetByTime -g g -t a -s 2025-02-30#10:00:00:000", "-s (--timestamp) takes now, "},

@@ -55,6 +55,19 @@ std::vector<std::pair<std::string_view, std::string>> JavaGroupFields(const Grou
           {"attributes", JavaMap(group.attributes)}};
 }
 
+// FromJson alone would take a misspelled type for the default.
+Result<wire::GroupRetryPolicy> ParseRetryPolicy(const std::string& text) {
+  RMQ_TRY(auto policy, wire::FromJson<wire::GroupRetryPolicy>(text));
+  RMQ_TRY(const wire::JsonDocument json, wire::ParseJson(text));
+  const wire::JsonValue* type = json.root().Find("type");
+  if (type == nullptr || type->is_null() || type->text() == EnumName(policy.type) ||
+      type->AsInt() == static_cast<int64_t>(policy.type)) {
+    return policy;
+  }
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("type takes EXPONENTIAL or CUSTOMIZED, not '{}'", type->text()));
+}
+
 Result<void> UpdateSubGroup(Context& ctx, Session& s) {
   GroupConfig group{.broker_id = s.args.Number("i"),
                     .consume_broadcast_enable = s.args.Bool("d"),
@@ -69,7 +82,7 @@ Result<void> UpdateSubGroup(Context& ctx, Session& s) {
       s.args.Number("w", group.which_broker_when_consume_slowly);
   RMQ_TRY(wire::ValidateGroup(group.group_name));
   RMQ_TRY(group.attributes, ParseAttributes(s.args.Text("attributes")));
-  const auto policy = wire::FromJson<wire::GroupRetryPolicy>(s.args.Text("p", "{}"));
+  const auto policy = ParseRetryPolicy(s.args.Text("p", "{}"));
   if (!policy.has_value()) {
     return Fail(ErrorCode::kInvalidArgument,
                 "-p (--groupRetryPolicy): " + policy.error().message());
