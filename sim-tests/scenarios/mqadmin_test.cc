@@ -1,7 +1,9 @@
 // Each subcommand of mqadmin does what it says and prints Apache's lines (MQADMIN-1).
+#include "client/send_request.h"
 #include "client/simple_consumer.h"
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/replica_scenario.h"
+#include "wire/message_sys_flag.h"
 
 namespace rmq::simtest {
 namespace {
@@ -452,6 +454,20 @@ SIM_TEST(MqadminMessages, HandsOneOverOrSendsItAgain) {
   EXPECT_THAT(desk.Ok(query + " -s true"), HasSubstr("SendResult [sendStatus=SEND_OK"));
   desk.SleepFor(seconds(1));
   EXPECT_THAT(desk.consumed, ElementsAre("one", "one", "one"));
+}
+
+SIM_TEST(MqadminMessages, SendsNoCopyOfABodyThatItCannotDecompress) {
+  Desk desk(ctx, sim);
+  auto request =
+      client::MakeSendRequest(ctx, sim.runtime(), desk.client().uniq_ids(), {.group = "senders"},
+                              {.topic = Desk::kTopic, .body = Bytes::Copy("no zlib")})
+          .value();
+  request.header.sys_flag |= wire::kCompressedFlag;
+  desk.client().Call(ctx, desk.With("$A"), request.For(Desk::Queue())).value();
+  desk.SleepFor(seconds(1));
+
+  EXPECT_THAT(desk.Refused(1, "queryMsgById -t orders -s true -i " + request.msg_id),
+              HasSubstr("can't be decompressed"));
 }
 
 SIM_TEST(MqadminMessages, SendsOneAndShowsItsTrace) {

@@ -3,6 +3,7 @@
 #include "apps/mqadmin/messages.h"
 #include "client/admin_call.h"
 #include "wire/admin_headers.h"
+#include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
 
 namespace rmq::mqadmin {
@@ -122,6 +123,11 @@ Result<void> HandToMember(Context& ctx, Session& s, const BrokerNode& broker,
 
 // The copy has what the program set, and an id of its own.
 Result<void> SendAgain(Context& ctx, Session& s, const MessageExt& original) {
+  if ((original.sys_flag & wire::kCompressedFlag) != 0) {
+    return Fail(ErrorCode::kCorruption,
+                fmt::format("message {} is not sent again: its body can't be decompressed",
+                            original.msg_id));
+  }
   client::Message copy{.topic = original.topic,
                        .body = original.body,
                        .tags = std::string(original.tags()),
