@@ -380,6 +380,39 @@ SIM_TEST(MqadminOffsets, ACloneRightAfterAResetTakesEffect) {
   EXPECT_EQ(desk.Committed("copy"), 1);
 }
 
+// MQADMIN-11.
+SIM_TEST(MqadminOffsets, ACloneFailsAtABrokerWithoutAMaster) {
+  Scenario s(ctx, sim, {.shapes = {{.size = 2}}});
+  s.Begin();
+  const auto run = [&](const std::string& line) {
+    return RunMqadmin(ctx, sim, s.cluster().name_server_list(), line);
+  };
+  for (const std::string group : {"billing", "copy"}) run("updateSubGroup -c sim -g " + group);
+  ASSERT_TRUE(s.Send("a"));
+  ASSERT_EQ(run("skipAccumulatedMessage -g billing -t orders").code, 0);
+  s.SleepFor(seconds(30));
+  ASSERT_TRUE(s.StopBroker(0));
+
+  const MqadminRun clone = run("cloneGroupOffset -s billing -d copy -t orders");
+
+  EXPECT_EQ(clone.out, "");
+  EXPECT_THAT(clone.err, HasSubstr("broker-a: it has no master"));
+}
+
+// MQADMIN-11.
+SIM_TEST(MqadminOffsets, AResetLeavesOutQueuesThatAreOnlyWritten) {
+  Desk desk(ctx, sim);
+  desk.Put("a", 0);
+  desk.Put("b", 1);
+  desk.Commit(0);
+  desk.Ok("skipAccumulatedMessage -g billing -t orders");
+  desk.Ok("updateTopic -b $A -t orders -r 1 -w 2");
+  const std::string reset = "resetOffsetByTime -g billing -t orders -s 0 -b $A ";
+
+  EXPECT_THAT(desk.Ok(reset + "--preview"), testing::EndsWith("#diff\nbroker-a 0 1 0 1\n"));
+  EXPECT_THAT(desk.Ok(reset + "-f false"), testing::EndsWith("#offset\nbroker-a 0 0\n"));
+}
+
 // MQADMIN-9.
 SIM_TEST(MqadminOffsets, SecondsMoveNoGroupAndTheDateThatWasUnderstoodIsShown) {
   Desk desk(ctx, sim);

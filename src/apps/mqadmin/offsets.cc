@@ -28,6 +28,12 @@ Result<std::vector<OffsetMove>> ResetAtBroker(Context& ctx, Session& s, const Br
   const std::string group = s.args.Text("g");
   const std::string topic = s.args.Text("t");
   RMQ_TRY(auto moves, client::PreviewReset(ctx, s.client(), master.address, group, topic, time));
+  if (only_back || s.args.Has("preview")) {  // A broker resets only the read queues.
+    RMQ_TRY(const auto config, client::FetchTopicConfig(ctx, s.client(), master.address, topic));
+    std::erase_if(moves, [&](const OffsetMove& move) {
+      return move.queue.queue_id >= config.read_queue_nums;
+    });
+  }
   for (OffsetMove& move : moves) {
     if (!only_back || !LimitToRewind(move) || s.args.Has("preview")) continue;
     RMQ_TRY(client::ResetQueueOffset(ctx, s.client(), master.address, group, move.queue, move.to));
@@ -128,6 +134,7 @@ Result<void> SkipAccumulated(Context& ctx, Session& s) {
 
 // Returns the queues in which the source has an offset.
 Result<std::vector<OffsetMove>> CloneAtBroker(Context& ctx, Session& s, const BrokerNode& broker) {
+  if (broker.id != wire::kMasterId) return Fail(ErrorCode::kUnavailable, "it has no master");
   const std::string target = s.args.Text("d");
   RMQ_TRY(const auto queues, client::PreviewReset(ctx, s.client(), broker.address, target,
                                                   s.args.Text("t"), client::kEndOfQueue));
