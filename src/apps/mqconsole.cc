@@ -130,9 +130,14 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   options.started = [&runtime](const rmq::Endpoint& at, const std::string& token) {
     if (!token.empty())
       rmq::apps::Print(fmt::format("Token for the login, shown only now: {}\n", token));
+    rmq::Endpoint link = at;
+    if (at.ip.bytes == rmq::IpAddress::Any().bytes) {  // CONSOLE-19
+      rmq::apps::Print("The Console listens on all addresses, and asks for a login.\n");
+      link.ip = rmq::IpAddress::Loopback();
+    }
     rmq::apps::PrintStartLine(fmt::format("The Console boot success, {}://{}/",
                                           rmq::runtime::HttpScheme(runtime.network()),
-                                          at.ToString()));
+                                          link.ToString()));
   };
   return rmq::console::RunConsole(ctx, runtime, std::move(options));
 }

@@ -51,6 +51,15 @@ test("the users file and the token's hash can be read by their owner alone", asy
     assert.equal((statSync(file).mode & 0o777).toString(8), "600", file);
 });
 
+// CONSOLE-19.
+test("a Console on all addresses prints a URL on loopback", async () => {
+  const port = cluster.nextPort();
+  const child = cluster.run("mqconsole", "-n", cluster.nameServer, "-l", `0.0.0.0:${port}`);
+  await cluster.ready(child, () => child.output().includes("boot success"));
+  await child.end();
+  assert.match(child.output(), new RegExp(`boot success, http://127.0.0.1:${port}/`));
+});
+
 test("the start warns of a file of masks that has none", async () => {
   const warned = await cluster.startConsole("--masks", cluster.file("no-masks", "# none\n"));
   assert.match(warned.process.output(), /no-masks has no mask/);
