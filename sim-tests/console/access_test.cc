@@ -274,6 +274,23 @@ SIM_TEST(Access, OfManyWrongPasswordsAtOnceOnlyFiveAreTried) {
   EXPECT_EQ(std::ranges::count(statuses, 429), 95);
 }
 
+// CONSOLE-61.
+SIM_TEST(Access, ManyConnectionsFromOneAddressLeaveThoseOfAnotherOpen) {
+  Scenario s(ctx, sim, {.brokers = 0});
+  const Desk desk(s, {.listen = kEverywhere});
+  const Endpoint loopback{IpAddress::Loopback(), kEverywhere.port};
+  auto other = http::Client::Connect(ctx, sim.runtime(), loopback).value();
+  ASSERT_TRUE(other.Get(ctx, "/livez").has_value());
+
+  std::vector<http::Client> many;
+  for (int i = 0; i < 300; ++i) {
+    many.push_back(http::Client::Connect(ctx, sim.runtime(), desk.address()).value());
+    ASSERT_EQ(many.back().Get(ctx, "/livez").value().status, 200);
+  }
+
+  EXPECT_TRUE(other.Get(ctx, "/livez").has_value());
+}
+
 // CONSOLE-48.
 SIM_TEST(Access, LivezNeedsNeitherALoginNorACluster) {
   Scenario s(ctx, sim, {.brokers = 0});

@@ -20,6 +20,8 @@ constexpr size_t kMostRequestBytes = 8 << 20;
 constexpr size_t kMostLoginBytes = 4 << 10;
 constexpr size_t kMostCallsToCluster = 32;
 constexpr size_t kMostStreams = 128;
+// CONSOLE-61. Behind a proxy, all streams and calls come from one address.
+constexpr size_t kMostConnectionsOfAddress = kMostStreams + 2 * kMostCallsToCluster;
 constexpr seconds kTimeOfCall{20};
 constexpr seconds kStreamsLoginIsCheckedAfter{5};
 
@@ -125,7 +127,8 @@ class Console {
     const http::ServerOptions bounds{
         .limits = {.body_bytes = kMostRequestBytes},
         .screen = [this](Context& own, const http::Request& head) { return Screen(own, head); },
-        .unscreened_bytes = kMostLoginBytes};
+        .unscreened_bytes = kMostLoginBytes,
+        .max_connections_per_address = kMostConnectionsOfAddress};
     RMQ_TRY(const auto server,
             http::Server::Listen(ctx, runtime_, options_.listen, handle, bounds));
     const Result<std::string> token = access_.Open(ctx);
