@@ -130,6 +130,43 @@ SIM_TEST(DeadLetters, AreNotResentWhereAnotherGroupOrNobodyWouldReadThem) {
   EXPECT_THAT(MarksOfBilling(desk), ElementsAre("open"));
 }
 
+// CONSOLE-13.
+SIM_TEST(DeadLetters, AreNotResentWhileAllMembersPopInOrder) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetterByPop(s, desk);
+
+  for (const bool orderly : {true, false}) {
+    const auto member =
+        client::SimpleConsumer::Create(s.client(), {.group = "billing", .orderly = orderly})
+            .value();
+    member->Subscribe(Scenario::kTopic, "*").value();
+    member->Start(ctx).value();
+    desk.Watch(seconds(5));
+    EXPECT_EQ(desk.Call("POST", "groups/billing/resend", DeadLetterAt(0)).status(),
+              orderly ? 409 : 200);
+    EXPECT_EQ(member->Receive(ctx, {.wait = seconds(5)}).value().size(), orderly ? 0U : 1U);
+    EXPECT_THAT(MarksOfBilling(desk), ElementsAre(orderly ? "open" : "resent"));
+    member->Close(ctx);
+  }
+}
+
+// CONSOLE-58.
+SIM_TEST(DeadLetters, StayOpenIfTheirCopyIsNotReplicated) {
+  Scenario s(ctx, sim, {.brokers = 1, .shapes = {{.mode = GroupMode::kSyncMaster, .size = 2}}});
+  s.Begin();
+  Desk desk(s);
+  MakeDeadLetters(s, desk, 1);
+  s.cluster().KillBroker(1);
+  desk.Watch(seconds(5));
+
+  const Answer resent = desk.Call("POST", "groups/billing/resend", DeadLetterAt(0));
+
+  EXPECT_THAT(resent["results.0.note"], HasSubstr("may be lost (SLAVE_NOT_AVAILABLE)"));
+  EXPECT_THAT(MarksOfBilling(desk), ElementsAre("open"));
+}
+
 SIM_TEST(DeadLetters, OfATopicThatWasCreatedAgainAreOpen) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();

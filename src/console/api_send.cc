@@ -18,16 +18,22 @@ namespace {
 constexpr int64_t kMostCopies = 1000;
 constexpr size_t kMostResent = 500;
 constexpr size_t kMostMarkRanges = 100'000;
+constexpr seconds kTimeToAskMembers{1};
 
 client::ProducerOptions ConsoleProducer() {
   // The broker's maxMessageSize decides.
   return {.group = "CONSOLE_PRODUCER", .max_message_size = wire::kMaxFrameSize};
 }
 
+struct StoredCopy {
+  wire::ResponseCode code = wire::ResponseCode::kSuccess;  // Any other: stored, but not yet safe.
+  Json row;
+};
+
 // Straight to the broker: a Producer's route may be half a minute old, and it would make a topic
 // that it does not find.
-Result<Json> SendTo(Call& call, const client::SendRequest& request, const MessageQueue& queue,
-                    bool waits) {
+Result<StoredCopy> SendTo(Call& call, const client::SendRequest& request, const MessageQueue& queue,
+                          bool waits) {
   const std::string& address = call.state->FindSource(queue.broker_name)->address;
   RMQ_TRY(const auto answer, call.client->Call(call.ctx, address, request.For(queue)));
   using Code = wire::ResponseCode;
@@ -38,11 +44,12 @@ Result<Json> SendTo(Call& call, const client::SendRequest& request, const Messag
   }
   RMQ_TRY(const auto stored, wire::DecodeHeader<wire::SendMessageResponseHeader>(answer));
   const MessageQueue at{queue.topic, queue.broker_name, stored.queue_id};
-  return Json::Object(
-      {{"id", request.msg_id},
-       {"offsetId", stored.msg_id},
-       {"place", waits ? Json() : Json(PlaceOf(at, {stored.queue_offset}))},
-       {"status", code == Code::kSuccess ? "SEND_OK" : wire::ResponseCodeName(code)}});
+  return StoredCopy{
+      code, Json::Object(
+                {{"id", request.msg_id},
+                 {"offsetId", stored.msg_id},
+                 {"place", waits ? Json() : Json(PlaceOf(at, {stored.queue_offset}))},
+                 {"status", code == Code::kSuccess ? "SEND_OK" : wire::ResponseCodeName(code)}})};
 }
 
 Reply SendCopies(Call& call, const client::Message& message, int64_t count) {
@@ -73,12 +80,12 @@ Reply SendCopies(Call& call, const client::Message& message, int64_t count) {
     const MessageQueue& queue = message.sharding_key.empty()
                                     ? queues[turn++ % queues.size()]
                                     : client::QueueForKey(queues, message.sharding_key);
-    const Result<Json> row = SendTo(call, request, queue, waits);
-    if (!row.has_value()) {
-      return Fail(done == 0 ? row.error()
-                            : WithContext(row.error(), fmt::format("after {} messages", done)));
+    const Result<StoredCopy> copy = SendTo(call, request, queue, waits);
+    if (!copy.has_value()) {
+      return Fail(done == 0 ? copy.error()
+                            : WithContext(copy.error(), fmt::format("after {} messages", done)));
     }
-    sent.Push(*row);
+    sent.Push(copy->row);
   }
   return Json::Object({{"sent", sent}});
 }
@@ -141,8 +148,30 @@ Checked<void> Resend(Call& call, const std::string& group, bool pops, client::Me
     RMQ_TRY(request.header.topic, PreparePopRetryTopic(call, group, message));
   }
   RMQ_TRY(
+      const StoredCopy copy,
       SendTo(call, request, {request.header.topic, message.queue.broker_name, 0}, /*waits=*/false));
-  return {};
+  if (copy.code == wire::ResponseCode::kSuccess) return {};
+  return Refuse(502,
+                fmt::format("its copy is stored but may be lost ({}), so it stays open",
+                            wire::ResponseCodeName(copy.code)),
+                "");
+}
+
+// POP-9: a member may pop in order although its group is not orderly. Only the member can tell.
+bool PopsInOrder(Call& call, const GroupState& group) {
+  const auto is_orderly = [](const GroupState::Part& part) { return part.row->settings.orderly; };
+  if (std::ranges::any_of(group.parts, is_orderly)) return true;
+  Context brief = call.ctx.WithTimeout(kTimeToAskMembers);
+  const auto pops_in_order = [&](const wire::SurveyedMember* member) {
+    std::string client_id = member->client_id;
+    const Checked<const BrokerState*> broker = BrokerOfMember(group, client_id);
+    if (!broker.has_value()) return false;
+    auto info =
+        client::FetchConsumerRunningInfo(brief, *call.client, (*broker)->address,
+                                         std::string(group.name), client_id, /*with_stacks=*/false);
+    return info.has_value() && info->properties["PROP_CONSUMEORDERLY"] == "true";
+  };
+  return !group.members.empty() && std::ranges::all_of(group.members, pops_in_order);
 }
 
 // Whether the dead letter was changed; false if it is skipped.
@@ -274,8 +303,7 @@ Reply PostResend(Call& call) {
   call.Renew();  // The group may have begun to pop since the last poll.
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
   const bool pops = IsPop(group->consume_type);
-  const auto is_orderly = [](const GroupState::Part& part) { return part.row->settings.orderly; };
-  if (pops && std::ranges::any_of(group->parts, is_orderly)) {
+  if (pops && PopsInOrder(call, *group)) {
     return Refuse(409, "members that pop in order read no retry topic",
                   "Copy the messages to their topic.");
   }

@@ -257,6 +257,8 @@ export default {
     "Apache 的 Broker 不支持向 POP 成员重新投递",
   "{0} also belongs to the group {1}": "{0} 也属于消费者组 {1}",
   "Copy the messages to their topic.": "请将消息复制到其原主题。",
+  "its copy is stored but may be lost ({0}), so it stays open":
+    "副本已存储但可能丢失（{0}），因此仍为待处理",
   "not tried, since a broker does not answer": "有 Broker 没有响应，未尝试",
   "only a master of ours tells which transactions are open":
     "只有 rocketmq-cpp 的主节点能列出未结束的事务",
