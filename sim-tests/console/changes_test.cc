@@ -212,6 +212,22 @@ SIM_TEST(Topics, AreMadeChangedAndDeleted) {
   EXPECT_EQ(desk.Call("DELETE", "topics/TBW102").status(), 409);
 }
 
+// CONSOLE-22.
+SIM_TEST(Topics, OfWhichOnlyARouteIsLeftAreDeletedAgain) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  const std::string broker = s.cluster().broker_address(0);
+  client::DeleteTopicInBroker(ctx, s.client(), broker, "orders").value();
+  s.SleepFor(seconds(1));
+  ASSERT_TRUE(client::LookUpTopicRoute(ctx, s.client(), "orders").has_value());
+
+  EXPECT_EQ(desk.Call("DELETE", "topics/orders")["ok"], "true");
+
+  EXPECT_FALSE(client::LookUpTopicRoute(ctx, s.client(), "orders").has_value());
+  EXPECT_EQ(desk.Call("DELETE", "topics/orders").status(), 404);
+}
+
 SIM_TEST(Topics, AreListedInPagesInEitherOrder) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();
@@ -266,6 +282,55 @@ SIM_TEST(Groups, KeepTheirDeadLettersUntilEachBrokerHasDeletedThem) {
   desk.Watch(seconds(10));
   EXPECT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "true");
   EXPECT_FALSE(client::FetchTopicConfig(ctx, s.client(), first, "%DLQ%billing").has_value());
+}
+
+// CONSOLE-62.
+SIM_TEST(Changes, FailAtABrokerThatTheConsoleHasNeverReached) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  for (const int number : {0, 1}) {
+    client::CreateGroup(ctx, s.client(), s.cluster().broker_address(number),
+                        {.group_name = "billing"})
+        .value();
+  }
+  sim.Partition({&sim.test_machine()}, {&s.machine(1)});
+  Desk desk(s);
+
+  EXPECT_THAT(desk.Call("POST", "groups/billing/reset", R"({"topic": "orders", "to": "latest"})")
+                  .Each("missing", "server"),
+              ElementsAre("broker-b"));
+  for (const char* path : {"topics/orders/messages", "search?q=key"})
+    EXPECT_THAT(desk.Get(path).Each("missing", "server"), ElementsAre("broker-b")) << path;
+  EXPECT_EQ(desk.Call("PATCH", "topics/orders", R"({"perm": "R"})")["ok"], "false");
+  EXPECT_EQ(desk.Call("PATCH", "groups/billing", R"({"consumeEnable": false})")["ok"], "false");
+  EXPECT_EQ(desk.Call("PUT", "groups/billing/retries", R"({"type": "LEVELS"})")["ok"], "false");
+  EXPECT_EQ(desk.Call("DELETE", "groups/billing")["ok"], "false");
+  EXPECT_EQ(desk.Call("DELETE", "topics/orders")["ok"], "false");
+  EXPECT_TRUE(client::LookUpTopicRoute(ctx, s.client(), "orders").has_value());
+  sim.Heal();
+}
+
+// CONSOLE-62.
+SIM_TEST(Changes, ReachABrokerThatHasGotTheTopicOrGroupSinceTheLastPoll) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+  const std::string second = s.cluster().broker_address(1);
+  const std::array<std::string, 4> changes[] = {{"PATCH", "topics", "a", R"({"perm": "R"})"},
+                                                {"DELETE", "topics", "b", "{}"},
+                                                {"PATCH", "groups", "c", R"({"retryMaxTimes": 1})"},
+                                                {"PUT", "groups", "d", R"({"type": "LEVELS"})"}};
+
+  for (const auto& [method, kind, name, body] : changes) {
+    desk.Call("POST", kind, fmt::format(R"({{"name": "{}", "brokers": ["broker-a"]}})", name));
+    client::CreateTopic(ctx, s.client(), second, {.topic_name = name}).value();
+    client::CreateGroup(ctx, s.client(), second, {.group_name = name}).value();
+    s.SleepFor(milliseconds(300));
+    const std::string path = fmt::format("{}/{}{}", kind, name, method == "PUT" ? "/retries" : "");
+    EXPECT_THAT(desk.Call(method, path, body).Each("results", "server"),
+                testing::Contains("broker-b"))
+        << path;
+  }
 }
 
 std::string RowsOfPreview(const Answer& preview, std::string_view more = "") {

@@ -201,7 +201,7 @@ Reply GetMessages(Call& call) {
     RMQ_TRY(call.dead_letters->Lock(call.ctx, *call.state, topic->name));  // Drops outdated marks.
     request.row_of = MarkedRows(request.row_of, *call.dead_letters, MarkNamed(mark.value_or("")));
   }
-  Missing missing;
+  Missing missing = Missing::Unseen(*call.state);
   RMQ_TRY(const BrowsedPage page, Browse(call.ctx, *call.client, request, missing));
   return Json::Object({{"missing", missing.ToJson()},
                        {"items", page.items},
@@ -258,7 +258,7 @@ Reply GetSearch(Call& call) {
   if (only.has_value()) {
     RMQ_TRY(topic, call.Topic(*only));
   }
-  Missing missing;
+  Missing missing = Missing::Unseen(*call.state);
   const auto time = text.contains(':') ? ParseTime(text) : std::nullopt;
   if (time.has_value() && topic != nullptr) return FindByTime(call, *time, topic, missing);
   const Found found = FindByText(call, text, topic, missing);  // A key may look like a time.

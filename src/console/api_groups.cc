@@ -250,9 +250,10 @@ Reply PatchGroup(Call& call) {
   Changed(call.input, {});
   const auto named = call.input.Texts("brokers", kMostBrokersOfGroup);
   RMQ_TRY(call.input.Check());
+  call.Renew();
   const std::string& name = call.names[0];
   RMQ_TRY(const GroupState* group, call.Group(name));
-  const auto having = BrokersWith(*group);
+  const auto having = WithUnseenBrokers(*call.state, BrokersWith(*group));
   RMQ_TRY(const auto brokers, call.Sources(named, having));
   call.change.subject = name;
   call.change.before = SettingsOf(*group);
@@ -290,8 +291,9 @@ Reply DeleteGroup(Call& call) {
       own_topics.emplace(queue.topic);
     }
   }
+  const auto brokers = WithUnseenBrokers(*call.state, BrokersWith(*group));
   std::vector<Outcome> outcomes =
-      call.OnMasters(BrokersWith(*group), [&](Context& ctx, const BrokerState& broker) {
+      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) {
         return client::DeleteGroup(ctx, *call.client, broker.address, name, /*with_offsets=*/true);
       });
   // A group that remains needs its retries and dead letters.

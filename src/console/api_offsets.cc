@@ -53,7 +53,7 @@ Reply PostResetPreview(Call& call) {
   if (topics.empty()) {
     return Refuse(409, fmt::format("group {} has not consumed any topic", name), "Name the topic.");
   }
-  Missing missing;
+  Missing missing = Missing::Unseen(*call.state);
   std::vector<std::pair<TopicState::Part, std::string>> parts;
   for (const std::string& topic : topics) {
     const TopicState* found = call.state->FindTopic(topic);

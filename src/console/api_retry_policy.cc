@@ -61,10 +61,12 @@ Reply GetRetryPolicy(Call& call) {
 
 Reply PutRetryPolicy(Call& call) {
   RMQ_TRY(const wire::GroupRetryPolicy policy, ReadPolicy(call.input));
+  call.Renew();
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
   call.change = {.subject = call.names[0], .before = Json::Object({})};
-  return call.Results(call.OnMasters(
-      BrokersWith(*group), [&](Context& ctx, const BrokerState& broker) -> Result<void> {
+  const auto brokers = WithUnseenBrokers(*call.state, BrokersWith(*group));
+  return call.Results(
+      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
         RMQ_TRY(auto config,
                 client::FetchGroupConfig(ctx, *call.client, broker.address, call.names[0]));
         call.change.before.Set(broker.name, PolicyRow(config.group_retry_policy));

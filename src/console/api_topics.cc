@@ -1,9 +1,11 @@
 #include <fmt/format.h>
 
 #include "client/admin.h"
+#include "client/admin_call.h"
 #include "console/findings.h"
 #include "console/handlers.h"
 #include "wire/name_rules.h"
+#include "wire/namesrv_headers.h"
 
 namespace rmq::console {
 namespace {
@@ -126,10 +128,40 @@ Json ConsumersOf(const TopicState& topic, const State& state) {
   return consumers;
 }
 
-std::vector<const BrokerState*> BrokersWith(const TopicState& topic) {
+std::vector<const BrokerState*> BrokersThatMayHave(const State& state, const TopicState& topic) {
   std::vector<const BrokerState*> brokers;
   for (const TopicState::Part& part : topic.parts) brokers.push_back(part.broker);
-  return brokers;
+  return WithUnseenBrokers(state, std::move(brokers));
+}
+
+std::vector<Outcome> DeleteWithRoute(Call& call, const std::string& name,
+                                     const std::vector<const BrokerState*>& brokers) {
+  std::vector<Outcome> outcomes =
+      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) {
+        return client::DeleteTopicInBroker(ctx, *call.client, broker.address, name);
+      });
+  // Clients must go on finding a broker that still has it.
+  if (!AllSucceeded(outcomes)) return outcomes;
+  const std::vector<std::string>& addresses = call.client->name_servers().addresses();
+  const auto results =
+      client::AskEach(call.ctx, addresses, [&](Context& ctx, const std::string& at) {
+        return client::DeleteTopicInNameServer(ctx, *call.client, at, name, "");
+      });
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    outcomes.push_back({"NameServer", addresses[i]});
+    if (!results[i].has_value()) outcomes.back().note = Fail(results[i].error());
+  }
+  return outcomes;
+}
+
+bool AnyNameServerHasRoute(Call& call, const std::string& topic) {
+  const auto request = wire::MakeRequest(wire::RequestCode::kGetRouteInfoByTopic,
+                                         wire::GetRouteInfoRequestHeader{.topic = topic});
+  const auto answers = client::AskEach(
+      call.ctx, call.client->name_servers().addresses(), [&](Context& ctx, const std::string& at) {
+        return client::TellServer(ctx, *call.client, at, request, "route");
+      });
+  return std::ranges::any_of(answers, [](const Result<void>& one) { return one.has_value(); });
 }
 
 // What a request wants changed.
@@ -231,9 +263,10 @@ Reply PostTopic(Call& call) {
 Reply PatchTopic(Call& call) {
   const TopicWish wish(call.input);
   RMQ_TRY(call.input.Check());
+  call.Renew();
   const std::string& name = call.names[0];
   RMQ_TRY(const TopicState* topic, call.Topic(name));
-  const auto having = BrokersWith(*topic);
+  const auto having = BrokersThatMayHave(*call.state, *topic);
   RMQ_TRY(const auto brokers, call.Sources(wish.brokers, having));
   call.change.subject = name;
   call.change.before = ConfigsOf(*topic);
@@ -249,28 +282,20 @@ Reply PatchTopic(Call& call) {
 }
 
 std::vector<Outcome> DeleteEverywhere(Call& call, const TopicState& topic) {
-  const std::string name(topic.name);
-  std::vector<Outcome> outcomes =
-      call.OnMasters(BrokersWith(topic), [&](Context& ctx, const BrokerState& broker) {
-        return client::DeleteTopicInBroker(ctx, *call.client, broker.address, name);
-      });
-  // Clients must go on finding a broker that still has it.
-  if (!AllSucceeded(outcomes)) return outcomes;
-  const std::vector<std::string>& addresses = call.client->name_servers().addresses();
-  const auto results =
-      client::AskEach(call.ctx, addresses, [&](Context& ctx, const std::string& at) {
-        return client::DeleteTopicInNameServer(ctx, *call.client, at, name, "");
-      });
-  for (size_t i = 0; i < addresses.size(); ++i) {
-    outcomes.push_back({"NameServer", addresses[i]});
-    if (!results[i].has_value()) outcomes.back().note = Fail(results[i].error());
-  }
-  return outcomes;
+  return DeleteWithRoute(call, std::string(topic.name), BrokersThatMayHave(*call.state, topic));
 }
 
 Reply DeleteTopic(Call& call) {
   RMQ_TRY(call.input.Check());
-  RMQ_TRY(const TopicState* topic, call.Topic(call.names[0]));
+  call.Renew();
+  const std::string& name = call.names[0];
+  // A deletion that has failed half way may have left only the route.
+  if (call.state->FindTopic(name) == nullptr && AnyNameServerHasRoute(call, name)) {
+    RMQ_TRY(const auto brokers, call.Sources(std::nullopt, call.state->Sources()));
+    call.change.subject = name;
+    return call.Results(DeleteWithRoute(call, name, brokers));
+  }
+  RMQ_TRY(const TopicState* topic, call.Topic(name));
   if (topic->kind == TopicKind::kSystem) {
     return Refuse(409, fmt::format("{} is a topic of the system", topic->name), "Brokers need it.");
   }

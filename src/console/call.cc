@@ -147,6 +147,14 @@ bool AllSucceeded(const std::vector<Outcome>& outcomes) {
   return std::ranges::all_of(outcomes, [](const Outcome& one) { return one.note.has_value(); });
 }
 
+std::vector<const BrokerState*> WithUnseenBrokers(const State& state,
+                                                  std::vector<const BrokerState*> brokers) {
+  for (const BrokerState* broker : state.Sources()) {
+    if (broker->seen == 0) brokers.push_back(broker);
+  }
+  return brokers;
+}
+
 std::vector<Outcome> Call::OnMasters(
     const std::vector<const BrokerState*>& brokers,
     const std::function<Result<void>(Context&, const BrokerState&)>& apply) {
@@ -185,6 +193,12 @@ Missing::Missing(const State& state) {
   if (std::ranges::any_of(state.name_servers, [](const auto& one) { return one.why.empty(); }))
     return;
   for (const NameServerState& one : state.name_servers) Add("NameServer", one.address, one.why);
+}
+
+Missing Missing::Unseen(const State& state) {
+  Missing missing;
+  for (const BrokerState* broker : WithUnseenBrokers(state, {})) missing.Answers(*broker);
+  return missing;
 }
 
 bool Missing::Answers(const BrokerState& broker) {

@@ -63,6 +63,10 @@ struct Outcome {
 
 bool AllSucceeded(const std::vector<Outcome>& outcomes);
 
+// Appends the sources that have never answered. These may have any topic or group (CONSOLE-62).
+std::vector<const BrokerState*> WithUnseenBrokers(const State& state,
+                                                  std::vector<const BrokerState*> brokers);
+
 struct Call {
   Context& ctx;
   Input input;
@@ -108,6 +112,8 @@ class Missing {
   Missing() = default;
   // Those whose part of `state` is old.
   explicit Missing(const State& state);
+  // The sources that have never answered (CONSOLE-62).
+  static Missing Unseen(const State& state);
 
   // False, and it is noted, if the broker is known not to answer.
   bool Answers(const BrokerState& broker);
