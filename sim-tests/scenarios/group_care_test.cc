@@ -90,6 +90,57 @@ SIM_TEST(GroupIdentity, ACopyOfASlavesStoreThatIsStartedAsAMasterElsewhereDepose
   EXPECT_TRUE(StatusOfMember(ctx, s, 0).master);
 }
 
+// Starts copies of the stores of n0, n1, ... on the machines from 3 on. They list only each other.
+// Returns that list.
+std::string StartCopiesOfMembers(ReplicaScenario& s, int count) {
+  std::string peers;
+  for (int i = 0; i < count; ++i) peers += fmt::format("n{}-{};", i, s.group().ha_address(3 + i));
+  for (int i = 0; i < count; ++i) {
+    s.group().machine(3 + i).disk().Restore(s.group().machine(i).disk().Image());
+    s.group().Start(
+        3 + i,
+        {{"dLegerPeers", peers}, {"dLegerSelfId", fmt::format("n{}", i)}, {"namesrvAddr", ""}});
+  }
+  return peers;
+}
+
+// HA-61.
+SIM_TEST(GroupIdentity, CopiesOfTwoMembersThatElectALeaderDeposeNoBroker) {
+  ReplicaScenario s(ctx, sim, {.size = 5, .founders = 3, .sync_flush = true});
+  s.SendMany(s.Begin(), "m", 3);
+  s.SleepFor(seconds(5));
+  const int64_t term = s.group().NoteOf(2).term;
+  const std::string peers = StartCopiesOfMembers(s, 2);
+  s.SleepFor(seconds(10));
+  ASSERT_EQ(s.group().NoteOf(2).term, term);
+
+  // The log gets their own addresses, and still has n2 while that is being removed.
+  const int leader = StatusOfMember(ctx, s, 3).master ? 3 : 4;
+  s.group().SetPeers(ctx, s.client(), leader, peers).value();
+  s.group().Kill(leader);
+  s.group().Start(leader, {{"dLegerPeers", peers},
+                           {"dLegerSelfId", fmt::format("n{}", leader - 3)},
+                           {"namesrvAddr", ""}});
+  s.SleepFor(seconds(10));
+  EXPECT_TRUE(StatusOfMember(ctx, s, 3).master || StatusOfMember(ctx, s, 4).master);
+  EXPECT_EQ(s.group().NoteOf(2).term, term);
+}
+
+// HA-61.
+SIM_TEST(GroupIdentity, ACopyOfOneMemberGetsNoVoteWhileTheGroupHasNoLeader) {
+  ReplicaScenario s(ctx, sim, {.size = 4, .founders = 3, .sync_flush = true});
+  s.SendMany(s.Begin(), "m", 3);
+  s.SleepFor(seconds(5));
+  const int64_t term = s.group().NoteOf(2).term;
+  s.group().Kill(0);
+  s.group().Kill(1);
+  StartCopiesOfMembers(s, 1);
+  s.SleepFor(seconds(10));
+  EXPECT_EQ(s.group().NoteOf(2).term, term);
+  EXPECT_THAT(StatusOfMember(ctx, s, 3).waiting.value_or(""),
+              HasSubstr("n2 (add it to this member's dLegerPeers)"));
+}
+
 // HA-62.
 SIM_TEST(GroupIdentity, ASlaveOfAnotherClusterDoesNotCountForAnAcknowledgement) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kSyncMaster, .size = 2});

@@ -39,7 +39,9 @@ void DLedger::Stop() {
 
 std::vector<std::string> DLedger::Others() const {
   std::vector<std::string> addresses;
-  for (const raft::Peer& peer : membership_.Others()) addresses.push_back(peer.address);
+  for (const raft::Peer& peer : membership_.Others()) {
+    if (!peer.address.empty()) addresses.push_back(peer.address);
+  }
   return addresses;
 }
 
@@ -202,7 +204,9 @@ std::string DLedger::WhyNoLeader() const {
     if (!peer.is_voter) continue;
     const auto reply = voter_replies_.find(peer.id);
     if (reply == voter_replies_.end()) {
-      silent.push_back(fmt::format("{} at {}", peer.id, peer.address));
+      silent.push_back(peer.address.empty()
+                           ? fmt::format("{} (add it to this member's dLegerPeers)", peer.id)
+                           : fmt::format("{} at {}", peer.id, peer.address));
     } else if (!reply->second.log_intact) {
       not_intact.push_back(peer.id);
     }
@@ -241,7 +245,7 @@ void DLedger::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request) 
   Context open = ctx.WithCancellation(decided);
   runtime::TaskGroup group(open);
   for (const raft::Peer& peer : membership_.Others()) {
-    if (!voters.contains(peer.id)) continue;
+    if (!voters.contains(peer.id) || peer.address.empty()) continue;
     request.recipient = peer.id;
     group.Spawn("dledger canvass", [&, peer, request](Context& own) {
       const Result<Reply> reply = node_.CallOnce(own, peer.address, request, kLeaderLease);
@@ -345,8 +349,9 @@ Result<void> DLedger::LearnTerm(Context& ctx, const raft::Configuration& configu
     runtime::Cancellation enough;
     Context open = stoppable.WithCancellation(enough);
     runtime::TaskGroup group(open);
-    for (const raft::Peer& peer : membership_.WithStaticAddresses(configuration).peers) {
+    for (const raft::Peer& peer : membership_.WithCallableAddresses(configuration).peers) {
       if (peer.id == node_.identity.member || (!peer.is_voter && !peer.was_voter)) continue;
+      if (peer.address.empty()) continue;
       group.Spawn("dledger term", [&, peer](Context& own) {
         Request request = node_.MakeRequest(RequestType::kDescribe);
         request.recipient = peer.id;

@@ -93,10 +93,17 @@ void Leadership::AnnounceToNewMembers(Context& ctx) {
 // Announces this leader to `id` whenever `id` is not fetching. Ends when `id` leaves the group.
 void Leadership::Announce(Context& ctx, const std::string& id) {
   do {
-    const std::string address = membership_.AddressOf(id);
-    if (address.empty() || !node_.leads) break;
+    if (membership_.configuration().Find(id) == nullptr || !node_.leads) break;
     const auto replica = node_.replicas.all().find(id);
     if (replica != node_.replicas.all().end() && ctx.Now() - replica->second.heard < kLeaderLease) {
+      continue;
+    }
+    const std::string address = membership_.AddressOf(id);
+    if (address.empty()) {
+      node_.WarnOfPeer(fmt::format(
+          "{} is not called: dLegerPeers does not list it, and this store may be a copy. Set "
+          "dLegerPeers to the members that the group should have",
+          id));
       continue;
     }
     Request request = node_.MakeRequest(RequestType::kLead);
@@ -123,9 +130,11 @@ Result<void> Leadership::ConfigurationLoop(Context& ctx) {
     RMQ_TRY(ctx.SleepFor(kMaxFetchWait));
     if (!established()) continue;
     const raft::Configuration& configuration = membership_.configuration();
-    std::optional<raft::Configuration> next = pending_target_.has_value()
-                                                  ? configuration.WithTarget(*pending_target_)
-                                                  : configuration.NextStep(Progress(ctx.Now()));
+    // HA-61: a target makes the log's addresses count again, so those of another group must go.
+    std::optional<raft::Configuration> next =
+        pending_target_.has_value()
+            ? membership_.WithCallableAddresses(configuration).WithTarget(*pending_target_)
+            : configuration.NextStep(Progress(ctx.Now()));
     if (next.has_value() && *next != configuration) {
       RMQ_TRY(AppendConfiguration(ctx, *std::move(next)));
     } else {

@@ -18,17 +18,25 @@ raft::Configuration Membership::WithStaticAddresses(raft::Configuration configur
   return configuration;
 }
 
+raft::Configuration Membership::WithCallableAddresses(raft::Configuration configuration) const {
+  const raft::Peer* logged = configuration.Find(node_.identity.member);
+  const raft::Peer* own = static_configuration_.Find(node_.identity.member);
+  if (logged == nullptr || own == nullptr || logged->address != own->address) {
+    for (raft::Peer& peer : configuration.peers) peer.address.clear();
+  }
+  return WithStaticAddresses(std::move(configuration));
+}
+
 std::vector<raft::Peer> Membership::Others() const {
-  std::vector<raft::Peer> others = WithStaticAddresses(configuration()).peers;
+  std::vector<raft::Peer> others = WithCallableAddresses(configuration()).peers;
   std::erase_if(others, [&](const raft::Peer& peer) { return peer.id == node_.identity.member; });
   return others;
 }
 
 std::string Membership::AddressOf(const std::string& id) const {
-  const raft::Peer* peer = configuration().Find(id);
-  if (peer == nullptr) return {};
-  const raft::Peer* static_peer = static_configuration_.Find(id);
-  return (static_peer != nullptr ? static_peer : peer)->address;
+  const raft::Configuration callable = WithCallableAddresses(configuration());
+  const raft::Peer* peer = callable.Find(id);
+  return peer != nullptr ? peer->address : std::string();
 }
 
 bool HaveSameTarget(const raft::Configuration& a, const raft::Configuration& b) {

@@ -28,9 +28,13 @@ class Membership {
   const raft::Configuration& static_configuration() const { return static_configuration_; }
   // Returns `configuration` with the address from dLegerPeers for each peer listed there.
   raft::Configuration WithStaticAddresses(raft::Configuration configuration) const;
-  // All peers except this node, with addresses as in WithStaticAddresses.
+  // The same, with only the addresses that this node may call; the others are empty. If
+  // `configuration` does not have this node at its own address, the store may be a copy, and only
+  // dLegerPeers counts (HA-61).
+  raft::Configuration WithCallableAddresses(raft::Configuration configuration) const;
+  // All peers except this node, with addresses as in WithCallableAddresses.
   std::vector<raft::Peer> Others() const;
-  // Empty if `id` is not a member.
+  // Empty if `id` is not a member, or may not be called.
   std::string AddressOf(const std::string& id) const;
 
  private:
