@@ -307,6 +307,58 @@ SIM_TEST_OPTIONS(DLedger, ThePreferredLeaderWinsThoughItHearsOfTheTransferLate, 
   EXPECT_EQ(three.AwaitMaster(2), 2);
 }
 
+// Sets preferredLeaderId on each member. `preferred` is paused before the leader learns of it.
+void Prefer(Context& ctx, ReplicaScenario& s, int preferred, int leader, nanoseconds pause) {
+  const std::string line = fmt::format("preferredLeaderId=n{}", preferred);
+  for (int i = 1; i <= s.group().size(); ++i) {
+    const int member = (leader + i) % s.group().size();
+    if (member == leader) s.name_servers().sim().Pause(s.group().process(preferred), pause);
+    UpdateBrokerConfig(ctx, s.client(), s.group().broker_at(member), line).value();
+  }
+}
+
+// DLEDGER-17. With five members it needs the pre-vote of a follower, too.
+SIM_TEST_SEEDS(DLedger, NoOtherMemberCampaignsWhileTheSuccessorIsSlow, 10) {
+  ReplicaScenario five(ctx, sim, {.size = 5});
+  const int leader = five.Begin();
+  const auto acked = five.SendMany(leader, "m", 5);
+  five.SleepFor(seconds(11));
+  const int64_t term = five.group().NoteOf(leader).term;
+  const int successor = (leader + 1) % 5;
+  Prefer(ctx, five, successor, leader, milliseconds(700));
+  five.SleepFor(seconds(3));
+  ASSERT_EQ(five.AwaitMaster(4), successor);
+  EXPECT_EQ(five.group().NoteOf(successor).term, term + 1);
+  EXPECT_EQ(five.Read(successor), acked);
+}
+
+// DLEDGER-17.
+SIM_TEST_SEEDS(DLedger, AnotherMemberLeadsIfTheSuccessorDoesNotAnswer, 5) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  three.SleepFor(seconds(11));
+  const int64_t term = three.group().NoteOf(leader).term;
+  Prefer(ctx, three, (leader + 1) % 3, leader, seconds(10));
+  EXPECT_TRUE(WaitUntil(ctx, seconds(3), [&] { return three.group().LeaderAfter(term) >= 0; }));
+  EXPECT_EQ(three.Send(three.AwaitMaster(1), "m"), ResponseCode::kSuccess);
+}
+
+// DLEDGER-8, DLEDGER-17.
+SIM_TEST_SEEDS(DLedger, ALeaderThatStopsHasASuccessorWhenItExits, 10) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const auto acked = three.SendMany(leader, "m", 5);
+  three.SleepFor(seconds(1));
+  const int64_t term = three.group().NoteOf(leader).term;
+  three.group().Stop(leader);
+  ASSERT_TRUE(WaitUntil(ctx, seconds(30), [&] { return !three.group().Runs(leader); }));
+  const ha::ReplicaState last = three.group().NoteOf(leader);
+  const int successor = three.AwaitMaster(1);
+  EXPECT_EQ(last.term, term + 1);
+  EXPECT_EQ(last.voted_for, fmt::format("n{}", successor));
+  EXPECT_EQ(three.Read(successor), acked);
+}
+
 // META-8, HA-44. The followers may take the state id that a leader draws while it hands over.
 SIM_TEST_SEEDS(DLedger, ALeaderThatHasHandedOverDropsItsTimerWheel, 10) {
   ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n2"}}});

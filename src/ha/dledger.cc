@@ -96,14 +96,17 @@ void DLedger::Run(Context& ctx) {
     scope_term_and_leader_ = {election_.term(), election_.leader()};
     if (!election_.leads()) node_.role_sessions.Assign(FollowerRole());
     const bool has_just_led = std::exchange(led, election_.leads());
+    const bool is_transfer = std::exchange(transferred_term_, std::nullopt) == election_.term();
     Result<void> ended;
     if (election_.leads()) {
       ended = Lead(ctx);
     } else if (!election_.leader().empty()) {
       ended = Follow(ctx);
+    } else if (is_transfer) {
+      ended = Campaign(ctx, /*is_transfer=*/true);
     } else {
       AwaitLeader(ctx, has_just_led);
-      if (!role_scope_->cancelled()) ended = Campaign(ctx);
+      if (!role_scope_->cancelled()) ended = Campaign(ctx, /*is_transfer=*/false);
     }
     if (ended.has_value() || role_scope_->cancelled()) continue;
     node_.WarnOnce(ended.error().message());
@@ -149,13 +152,13 @@ void DLedger::AwaitLeader(Context& ctx, bool has_just_led) {
   } else if (node_.options.preferred_leader_id == node_.identity.member) {
     timeout /= 5;
   }
-  // Waits longer after granting a vote, after a failed campaign, and for the preferred leader.
-  if (!std::exchange(campaigns_soon_, false)) timeout *= 2;
+  // Waits longer after granting a vote, or after a failed campaign.
+  if (!std::exchange(leader_has_left_, false)) timeout *= 2;
   Context stoppable = ctx.WithCancellation(*role_scope_);
   static_cast<void>(stoppable.SleepFor(timeout));
 }
 
-Result<void> DLedger::Campaign(Context& ctx) {
+Result<void> DLedger::Campaign(Context& ctx, bool is_transfer) {
   const bool was_intact = election_.hard_state().log_intact;
   voter_replies_.clear();
   election_.Campaign(OwnLogEnd(), membership_.configuration());
@@ -165,7 +168,7 @@ Result<void> DLedger::Campaign(Context& ctx) {
     sent = election_.vote_request();
     ApplyElectionState();
     RMQ_TRY(node_.Save(ctx));
-    RequestVotes(ctx, *sent);
+    RequestVotes(ctx, *sent, is_transfer);
   }
   ApplyElectionState();
   if (election_.leads() && membership_.bootstrapped() && !VotersHaveAllCommitted(was_intact)) {
@@ -230,13 +233,14 @@ std::string DLedger::WhyNoLeader() const {
 }
 
 // Returns when the round is decided, or when every peer has replied or timed out.
-void DLedger::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request) {
+void DLedger::RequestVotes(Context& ctx, const raft::VoteRequest& vote_request, bool is_transfer) {
   Request request = node_.MakeRequest(RequestType::kVote);
   request.term = vote_request.term;
   request.last_term = vote_request.log.term;
   request.last_number = vote_request.log.epoch;
   request.end = vote_request.log.offset;
   request.pre_vote = vote_request.pre_vote;
+  request.transfer = is_transfer;
   if (!membership_.bootstrapped()) request.initial_voters = membership_.configuration().Voters();
   const raft::Ids voters = membership_.configuration().RequiredForUnanimity();
   voter_replies_.clear();
@@ -276,10 +280,16 @@ Result<void> DLedger::OnRequest(Context& ctx, const Request& request, Reply& rep
   if (node_.leads && !leadership_->CheckQuorum(ctx.Now()).has_value()) election_.ForgetLeader();
   if (request.type == RequestType::kVote) return OnVoteRequest(ctx, request, reply);
   if (request.type == RequestType::kLead) {
+    if (request.transfer && stop_.cancelled()) return Fail(ErrorCode::kUnavailable, "it stops");
     election_.OnLeader(request.term, request.member);
     if (request.term == election_.term()) {
       leader_heard_ = ctx.Now();
       leader_address_ = request.address;
+      if (request.transfer) {
+        transferred_term_ = request.term;
+        election_.ForgetLeader();
+        role_scope_->Cancel();
+      }
     }
   }
   OnTerm(request.term);
@@ -308,7 +318,7 @@ Result<void> DLedger::OnVoteRequest(Context& ctx, const Request& request, Reply&
                                                            .term = request.term,
                                                            .log = theirs,
                                                            .pre_vote = request.pre_vote},
-                                                          own, hears_leader);
+                                                          own, hears_leader && !request.transfer);
   reply.term = vote.term;
   reply.granted = vote.granted;
   reply.log_intact = vote.log_intact;
@@ -379,11 +389,7 @@ Result<void> DLedger::Follow(Context& ctx) {
   const raft::Peer* peer = membership_.static_configuration().Find(leader);
   const std::string address = peer != nullptr ? peer->address : leader_address_;
   const Error error = Copy(ctx, address).error();
-  // DLEDGER-8: a leader that still answers may be transferring leadership to another member.
-  const std::string& preferred = node_.options.preferred_leader_id;
-  const bool may_be_transfer =
-      error.code() == ErrorCode::kRejected && !preferred.empty() && preferred != leader;
-  campaigns_soon_ = !may_be_transfer || preferred == node_.identity.member;
+  leader_has_left_ = !role_scope_->cancelled();  // Otherwise an election has begun already.
   return Fail(WithContext(
       error, fmt::format("can't follow the leader {}: {}", leader, ErrorCodeName(error.code()))));
 }
@@ -448,8 +454,9 @@ Result<void> DLedger::Lead(Context& ctx) {
   if (stop_.cancelled()) return ended;
   RMQ_REACHED("ha: a leader steps down");
   RMQ_LOG(node_.runtime.log(), kWarn, "ha", "this member is no longer the leader: {}",
-          role_scope_->cancelled() ? "it lost its quorum, or there is a later term"
-                                   : ended.error().message());
+          ended.error().code() == ErrorCode::kCancelled
+              ? "it lost its quorum, or there is a later term"
+              : ended.error().message());
   if (election_.leads()) election_.ForgetLeader();
   // The master's role session must end before the next role may change the log.
   Context stoppable = ctx.WithCancellation(stop_);

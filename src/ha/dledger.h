@@ -55,10 +55,10 @@ class DLedger final : public Protocol {
   void ApplyElectionState();
 
   void AwaitLeader(Context& ctx, bool has_just_led);
-  Result<void> Campaign(Context& ctx);
+  Result<void> Campaign(Context& ctx, bool is_transfer);
   bool VotersHaveAllCommitted(bool own_log_intact) const;
   std::string WhyNoLeader() const;
-  void RequestVotes(Context& ctx, const raft::VoteRequest& vote_request);
+  void RequestVotes(Context& ctx, const raft::VoteRequest& vote_request, bool is_transfer);
   Result<void> OnVoteRequest(Context& ctx, const Request& request, Reply& reply);
   Result<void> OnFollowerRequest(Context& ctx, const Request& request);
   Result<void> LearnTerm(Context& ctx, const raft::Configuration& configuration);
@@ -75,8 +75,10 @@ class DLedger final : public Protocol {
   std::pair<int64_t, std::string> scope_term_and_leader_;  // when `role_scope_` began
   std::string leader_address_;                             // as announced by the leader
   Tick leader_heard_;
-  // Following the leader has just ended: the next campaign starts sooner.
-  bool campaigns_soon_ = false;
+  // Following the leader has just failed: the next campaign starts sooner.
+  bool leader_has_left_ = false;
+  // The term whose leader has told this member to campaign at once (DLEDGER-17).
+  std::optional<int64_t> transferred_term_;
   // Of the last round of votes, by member.
   std::map<std::string, VoterReply> voter_replies_;
   std::map<std::string, std::string> refusals_;  // of the last round, by voter

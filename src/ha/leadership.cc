@@ -11,10 +11,11 @@
 namespace rmq::ha {
 namespace {
 
-// DLEDGER-7, DLEDGER-8.
+// DLEDGER-7, DLEDGER-8, DLEDGER-17.
 constexpr seconds kQuorumTimeout{3};
 constexpr seconds kCommitTimeout{5};
 constexpr seconds kMinTimeBeforeTransfer{10};
+constexpr seconds kTransferTimeout{1};
 constexpr int64_t kMaxReadyLagBytes = 1 << 20;
 
 }  // namespace
@@ -34,6 +35,7 @@ Result<void> Leadership::Run(Context& ctx, runtime::Cancellation& stop) {
   });
   Context stoppable = ctx.WithCancellation(stop);
   const Result<void> ended = LeaderLoop(stoppable);
+  if (stop.cancelled() && TransfersAtStop(ctx.Now())) static_cast<void>(TransferLeadership(ctx));
   node_.StepDown();
   helpers_.Close(ctx);
   return ended;
@@ -58,11 +60,61 @@ Result<void> Leadership::LeaderLoop(Context& ctx) {
     AnnounceToNewMembers(ctx);
     reason = ReasonToTransferLeadership(ctx.Now());
   }
-  // Lets the sends in flight finish and reach the next leader.
+  // Lets the sends in flight finish.
   Context timed = ctx.WithTimeout(kLeaderLease);
   RMQ_TRY(node_.role_sessions.Revoke(timed));
-  RMQ_TRY(ctx.SleepFor(kPollInterval));
+  static_cast<void>(TransferLeadership(ctx));
   return Fail(ErrorCode::kUnavailable, std::move(reason));
+}
+
+// DLEDGER-8. A later term ends `leads` before it cancels the leadership.
+bool Leadership::TransfersAtStop(Tick now) const {
+  if (!node_.leads || !successor_.empty() || node_.store.failure().has_value()) return false;
+  raft::Ids others = Progress(now).ready;
+  others.erase(node_.identity.member);
+  return membership_.configuration().IsMajority(others);
+}
+
+// DLEDGER-17: returns when a later term has ended this leadership. Until then the other followers
+// still fetch, so none of them campaigns. After an error there is an ordinary election.
+Result<void> Leadership::TransferLeadership(Context& ctx) {
+  successor_ = ChooseSuccessor(ctx.Now());
+  if (successor_.empty()) return Fail(ErrorCode::kUnavailable, "no member is ready");
+  node_.replicas.Close();
+  Context timed = ctx.WithTimeout(kTransferTimeout);
+  for (;;) {
+    const auto replica = node_.replicas.all().find(successor_);
+    if (replica == node_.replicas.all().end()) return Fail(ErrorCode::kUnavailable, "it has left");
+    if (replica->second.end >= node_.log.offered()) break;
+    RMQ_TRY(timed.SleepFor(kPollInterval));
+  }
+  RMQ_REACHED("ha: a leader tells its successor to campaign");
+  Request request = MakeAnnouncement(successor_);
+  request.transfer = true;
+  RMQ_TRY(const Reply reply,
+          node_.CallOnce(timed, membership_.AddressOf(successor_), request, kLeaderLease));
+  on_term_(reply.term);
+  while (node_.leads) RMQ_TRY(timed.SleepFor(kPollInterval));
+  return {};
+}
+
+// The preferred leader if it is ready, or else the ready voter with the longest log. Empty: none.
+std::string Leadership::ChooseSuccessor(Tick now) const {
+  const raft::Ids ready = Progress(now).ready;
+  std::string successor;
+  CommitLogOffset longest;
+  for (const raft::Peer& peer : membership_.Others()) {
+    if (!peer.is_voter || peer.target_role != raft::TargetRole::kVoter ||
+        !ready.contains(peer.id) || peer.address.empty()) {
+      continue;
+    }
+    if (peer.id == node_.options.preferred_leader_id) return peer.id;
+    const CommitLogOffset end = node_.replicas.all().at(peer.id).end;
+    if (!successor.empty() && end <= longest) continue;
+    successor = peer.id;
+    longest = end;
+  }
+  return successor;
 }
 
 // Empty if this member should stay the leader.
@@ -81,6 +133,13 @@ std::string Leadership::ReasonToTransferLeadership(Tick now) const {
   return due ? "it transfers leadership to preferredLeaderId" : "";
 }
 
+Request Leadership::MakeAnnouncement(const std::string& id) const {
+  Request request = node_.MakeRequest(RequestType::kLead);
+  request.recipient = id;
+  request.address = membership_.AddressOf(node_.identity.member);
+  return request;
+}
+
 void Leadership::AnnounceToNewMembers(Context& ctx) {
   for (const raft::Peer& peer : membership_.Others()) {
     if (!announced_.insert(peer.id).second) continue;
@@ -94,6 +153,7 @@ void Leadership::AnnounceToNewMembers(Context& ctx) {
 void Leadership::Announce(Context& ctx, const std::string& id) {
   do {
     if (membership_.configuration().Find(id) == nullptr || !node_.leads) break;
+    if (id == successor_) continue;  // An announcement would end its campaign.
     const auto replica = node_.replicas.all().find(id);
     if (replica != node_.replicas.all().end() && ctx.Now() - replica->second.heard < kLeaderLease) {
       continue;
@@ -106,10 +166,7 @@ void Leadership::Announce(Context& ctx, const std::string& id) {
           id));
       continue;
     }
-    Request request = node_.MakeRequest(RequestType::kLead);
-    request.recipient = id;
-    request.address = membership_.AddressOf(node_.identity.member);
-    const Result<Reply> reply = node_.CallOnce(ctx, address, request, kLeaderLease);
+    const Result<Reply> reply = node_.CallOnce(ctx, address, MakeAnnouncement(id), kLeaderLease);
     if (reply.has_value()) {
       on_term_(reply->term);
     } else if (reply.error().code() == ErrorCode::kRejected) {
@@ -128,7 +185,7 @@ Result<void> Leadership::ConfigurationLoop(Context& ctx) {
   node_.role_sessions.Assign({.term = node_.state.term});
   for (;;) {
     RMQ_TRY(ctx.SleepFor(kMaxFetchWait));
-    if (!established()) continue;
+    if (!established() || !successor_.empty()) continue;
     const raft::Configuration& configuration = membership_.configuration();
     // HA-61: a target makes the log's addresses count again, so those of another group must go.
     std::optional<raft::Configuration> next =

@@ -1,6 +1,6 @@
 // Leadership is one term of a DLedger leader. It announces the leader to the members, starts
 // serving once a majority has the leader's epoch, moves the configuration towards its target, and
-// checks whether the leader must step down.
+// checks whether the leader must step down or transfer leadership.
 //
 // DLedger creates one for each election that it wins. Used on one executor. Rules:
 // spec/ha/dledger.md.
@@ -27,7 +27,8 @@ class Leadership {
       : node_(node), membership_(membership), on_term_(std::move(on_term)) {}
 
   // Leads until `stop` is cancelled or another member should lead. Always steps down and returns
-  // the reason as an error. REQUIRES: the node has begun an epoch in this term.
+  // the reason as an error. If `stop` is cancelled while the node still leads, it may transfer
+  // leadership first. REQUIRES: the node has begun an epoch in this term.
   Result<void> Run(Context& ctx, runtime::Cancellation& stop);
 
   void OnFetch(const std::string& member, Tick now) { last_heard_[member] = now; }
@@ -45,6 +46,10 @@ class Leadership {
  private:
   Result<void> LeaderLoop(Context& ctx);
   std::string ReasonToTransferLeadership(Tick now) const;
+  bool TransfersAtStop(Tick now) const;
+  std::string ChooseSuccessor(Tick now) const;
+  Result<void> TransferLeadership(Context& ctx);
+  Request MakeAnnouncement(const std::string& id) const;
   void AnnounceToNewMembers(Context& ctx);
   void Announce(Context& ctx, const std::string& id);
   Result<void> ConfigurationLoop(Context& ctx);
@@ -60,6 +65,7 @@ class Leadership {
   raft::Ids announced_;  // Each has an announcing fiber in `helpers_`.
   std::optional<std::vector<raft::Peer>> pending_target_;
   Result<void> configuration_result_;  // the error that ended ConfigurationLoop
+  std::string successor_;              // Set when a transfer begins.
   runtime::Gate helpers_;
 };
 

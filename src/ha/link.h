@@ -80,12 +80,14 @@ struct Request {
   int64_t end = 0;
   int64_t last_term = 0;
   int64_t last_number = 0;
-  bool in_epoch = false;     // kFetch: the sender's log has the last epoch.
-  bool log_intact = false;   // kFetch: the sender has lost nothing that it once acknowledged.
-  bool pipelined = false;    // kFetch: continue after the bytes of the replies in flight (HA-34).
-  bool pre_vote = false;     // kVote
-  raft::Ids initial_voters;  // kVote: set if the group has never had a leader
-  std::string address;       // kLead: the leader's
+  bool in_epoch = false;    // kFetch: the sender's log has the last epoch.
+  bool log_intact = false;  // kFetch: the sender has lost nothing that it once acknowledged.
+  bool pipelined = false;   // kFetch: continue after the bytes of the replies in flight (HA-34).
+  bool pre_vote = false;    // kVote
+  // DLEDGER-17. kLead: the recipient is to campaign at once. kVote: the sender was told so.
+  bool transfer = false;
+  raft::Ids initial_voters;                 // kVote: set if the group has never had a leader
+  std::string address;                      // kLead: the leader's
   std::optional<std::string> nonce;         // kChallenge
   std::optional<std::string> proof;         // kProof
   std::optional<std::string> former_proof;  // kProof: made with Options::former_secret
@@ -112,6 +114,7 @@ struct Request {
     v.Field("proof", proof);
     v.Field("sender", sender);
     v.Field("term", term);
+    v.Field("transfer", transfer);
     v.Field("until", until);
     v.Field("version", version);
     v.Field("whole", log_intact);
