@@ -18,7 +18,8 @@ using wire::ResponseCode;
 
 // The pull of a push consumer, which the broker may hold.
 Result<wire::RemotingCommand> LongPoll(Context& ctx, ReplicaScenario& s, int member,
-                                       seconds timeout = seconds(3)) {
+                                       seconds timeout = seconds(3),
+                                       RequestCode code = RequestCode::kPullMessage) {
   wire::PullMessageRequestHeader header;
   header.consumer_group = "billing";
   header.topic = ReplicaScenario::kTopic;
@@ -26,8 +27,8 @@ Result<wire::RemotingCommand> LongPoll(Context& ctx, ReplicaScenario& s, int mem
   header.sys_flag = wire::kPullHasSubscriptionFlag | wire::kPullSuspendsFlag;
   header.subscription = "*";
   header.suspend_timeout_millis = 15'000;
-  return s.client().Call(ctx, s.group().broker_at(member).address,
-                         wire::MakeRequest(RequestCode::kPullMessage, header), timeout);
+  return s.client().Call(ctx, s.group().broker_at(member).address, wire::MakeRequest(code, header),
+                         timeout);
 }
 
 std::string SuggestedBroker(const wire::RemotingCommand& answer) {
@@ -119,6 +120,24 @@ SIM_TEST(Forwarding, APullInASilentTunnelIsAnsweredAndTheNextOneGetsANewTunnel) 
   EXPECT_EQ(answer->response_code(), ResponseCode::kPullNotFound);
   EXPECT_EQ(three.Send(leader, "m"), ResponseCode::kSuccess);
   EXPECT_THAT(three.Read(follower), ElementsAre("m"));
+}
+
+// HA-81. No probe is sent for a lite pull.
+SIM_TEST_SEEDS(Forwarding, ATunnelIsClosedWhenItsLeaderLosesPowerAndLeadsAgain, 10) {
+  ReplicaScenario three(ctx, sim, {.sync_flush = true, .keys = {{"preferredLeaderId", "n0"}}});
+  three.Begin();
+  three.SleepFor(seconds(15));
+  ASSERT_EQ(three.AwaitMaster(2), 0);
+  runtime::TaskGroup fault(ctx);
+  fault.Spawn("power cut", [&](Context& own) {
+    own.SleepFor(seconds(1)).value();
+    three.group().PowerCut(0);
+    three.group().Start(0);
+  });
+  const auto answer = LongPoll(ctx, three, 1, seconds(10), RequestCode::kLitePullMessage);
+  fault.Wait();
+  ASSERT_TRUE(answer.has_value());
+  EXPECT_EQ(answer->response_code(), ResponseCode::kPullNotFound);
 }
 
 // HA-82.

@@ -151,7 +151,9 @@ bool Frontend::Route(PendingRequest& request) {
     return true;
   }
   const std::string master = replication.master_address();
-  if (serving_ && !master.empty() && forwarder_.Forward(request, master)) return true;
+  if (serving_ && !master.empty() && forwarder_.Forward(request, master, replication.term())) {
+    return true;
+  }
   if (MayWait(request)) {
     if (IsPull(request.command) && core_.config.ha.dledger && master.empty() &&
         replication.master_lost_at().has_value() && !request.connection->forwarded()) {
@@ -213,7 +215,7 @@ void Frontend::Run(Context& ctx) {
       static_cast<void>(held_added_.Wait(idle));
     }
     if (!held_.empty() && ctx.SleepFor(kHeldRetryInterval).has_value()) RouteHeld();
-    forwarder_.Sweep(core_.replication->master_address());
+    forwarder_.Sweep(core_.replication->master_address(), core_.replication->term());
   }
 }
 

@@ -62,14 +62,15 @@ Forwarder::TunnelPtr Forwarder::FindOpen(const remoting::Connection& client) con
   return open == last ? nullptr : open->second;
 }
 
-bool Forwarder::Forward(PendingRequest& request, const std::string& master) {
+bool Forwarder::Forward(PendingRequest& request, const std::string& master, int64_t term) {
   const Tick now = runtime_.clock().Now();
   TunnelPtr tunnel = FindOpen(*request.connection);
-  if (tunnel != nullptr && tunnel->master != master) {
+  if (tunnel != nullptr && (tunnel->master != master || tunnel->term != term)) {
     std::exchange(tunnel, nullptr)->close_at = now + kTunnelCloseDelay;
   }
   if (tunnel == nullptr) {
-    tunnel = std::make_shared<Tunnel>(Tunnel{.client = request.connection, .master = master});
+    tunnel = std::make_shared<Tunnel>(
+        Tunnel{.client = request.connection, .master = master, .term = term});
     tunnels_.emplace(request.connection->id(), tunnel);
   }
   tunnel->last_used = now;
@@ -230,7 +231,7 @@ void Forwarder::ClientClosed(const remoting::Connection& client) {
   memberships_.erase(client.id());
 }
 
-void Forwarder::Sweep(const std::string& master) {
+void Forwarder::Sweep(const std::string& master, int64_t term) {
   const Tick now = runtime_.clock().Now();
   for (auto entry = tunnels_.begin(); entry != tunnels_.end();) {
     Tunnel& tunnel = *entry->second;
@@ -240,7 +241,8 @@ void Forwarder::Sweep(const std::string& master) {
     const bool has_calls = tunnel.upstream != nullptr && tunnel.upstream->pending_calls() > 0;
     const bool is_idle =
         now - tunnel.last_used > idle_timeout && (!has_calls || tunnel.client->closed());
-    if (!tunnel.close_at.has_value() && (is_idle || tunnel.master != master)) {
+    if (!tunnel.close_at.has_value() &&
+        (is_idle || tunnel.master != master || tunnel.term != term)) {
       tunnel.close_at = is_idle ? now : now + kTunnelCloseDelay;
     }
     if (tunnel.close_at.value_or(kNever) > now) {

@@ -50,13 +50,13 @@ class Forwarder final : private remoting::RequestHandler {
         returned_(std::move(returned)) {}
 
   // False, and `request` unchanged: its tunnel to `master` is not open yet; try again.
-  bool Forward(PendingRequest& request, const std::string& master);
+  bool Forward(PendingRequest& request, const std::string& master, int64_t term);
   // For a heartbeat or an UNREGISTER_CLIENT that the replica serves itself: the master gets a copy.
   void Copy(const PendingRequest& request);
   void ClientClosed(const remoting::Connection& client);
-  // Closes the tunnels that are idle, or lead elsewhere than to `master`. Call it periodically
-  // while there are tunnels.
-  void Sweep(const std::string& master);
+  // Closes the tunnels that are idle, lead elsewhere than to `master`, or are of another term. Call
+  // it periodically while there are tunnels.
+  void Sweep(const std::string& master, int64_t term);
   [[nodiscard]] bool has_tunnels() const { return !tunnels_.empty(); }
   // Waits for the answers to all but pulls, at most until the deadline of `ctx`, and closes all
   // tunnels. No callback comes after it returns.
@@ -66,6 +66,7 @@ class Forwarder final : private remoting::RequestHandler {
   struct Tunnel {
     std::shared_ptr<remoting::Connection> client;
     std::string master;
+    int64_t term = 0;
     std::shared_ptr<remoting::Connection> upstream;  // null until it is connected
     bool connecting = false;
     Tick last_used;

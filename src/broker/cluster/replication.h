@@ -59,6 +59,7 @@ class Replication final : private ha::Host {
   std::string master_address() const { return node_.master ? node_.master->address : ""; }
   // When this broker last lost its master, or stepped down. Empty: neither has happened yet.
   std::optional<Tick> master_lost_at() const { return node_.master_lost_at; }
+  int64_t term() const { return node_.state.term; }
   bool leads() const { return node_.leads; }
   // The id that routes have for this broker while it is a replica.
   int64_t replica_broker_id() const { return node_.identity.broker_id; }
