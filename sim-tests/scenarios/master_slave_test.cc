@@ -577,9 +577,8 @@ SIM_TEST(MasterSlave, ASlaveThatLagsKeepsATimerUntilItHasTheDeliveredCopy) {
   EXPECT_FALSE(pair.group().machine(1).disk().HasFile(ReplicaScenario::kFirstLogFile));
 }
 
-// HA-16.
-SIM_TEST(MasterSlave, ASlaveWhoseEndHasExpiredAtTheMasterCopiesTheLogAnew) {
-  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+// Member 1 is down, and the end of its log expires at the master.
+void ExpireTheEndOfTheSlave(Context& ctx, ReplicaScenario& pair) {
   pair.Begin();
   pair.SendMany(0, "old", 3);
   ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
@@ -589,9 +588,38 @@ SIM_TEST(MasterSlave, ASlaveWhoseEndHasExpiredAtTheMasterCopiesTheLogAnew) {
   ExpireMessages(ctx, pair.client(), pair.group().broker_at(0)).value();
   pair.SleepFor(seconds(20));
   ASSERT_FALSE(pair.group().machine(0).disk().HasFile(ReplicaScenario::kFirstLogFile));
+}
 
+// HA-16.
+SIM_TEST(MasterSlave, ASlaveWhoseEndHasExpiredAtTheMasterCopiesTheLogAnew) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  ExpireTheEndOfTheSlave(ctx, pair);
   pair.group().Start(1);
   EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
+}
+
+// HA-16, HA-21.
+SIM_TEST(MasterSlave, AMasterThatHasDroppedItsLogToRecoverAnotherDoesNotServeWithoutIt) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  ExpireTheEndOfTheSlave(ctx, pair);
+  pair.group().Kill(0);
+  pair.group().Designate(1);
+  pair.group().Start(0);
+  pair.SleepFor(seconds(2));
+  sim::Disk& disk = pair.group().machine(1).disk();
+  disk.SetThrottle(/*operations_per_second=*/10, /*bytes_per_second=*/0);
+  pair.group().Start(1);
+  ASSERT_TRUE(
+      WaitUntil(ctx, seconds(60), [&] { return !pair.group().LogOf(1).contains("old-0"); }));
+  pair.group().Kill(0);
+  pair.group().Kill(1);
+  disk.SetThrottle(0, 0);
+  pair.group().Start(1);
+  EXPECT_EQ(pair.AwaitMaster(), -1);
+
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 1);
+  EXPECT_THAT(pair.group().LogOf(1), testing::HasSubstr("missed-599"));
 }
 
 // HA-17.

@@ -206,6 +206,11 @@ Result<void> LogCopier::Truncate(Context& ctx, const CommonPrefix& common) {
     Context stoppable = ctx.WithCancellation(stop_);
     RMQ_TRY(node_.role_sessions.Revoke(stoppable));
   }
+  if (purpose_ == Purpose::kRecover) {
+    // HA-21: if the recovery is interrupted, the master must not serve the truncated log.
+    node_.state.recover_until = described_.log.end;
+    RMQ_TRY(node_.Save(ctx));
+  }
   RMQ_TRY(node_.host.LogWillBeCut(ctx));
   RMQ_ASSERT(!node_.leads);  // A master only appends to its log.
   RMQ_ASSERT(node_.truncation_count % 2 == 0);
