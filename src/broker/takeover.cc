@@ -71,8 +71,11 @@ Result<void> Takeover::Check(Context& ctx, store::MessageStore& store, Metadata&
   }
   RMQ_TRY(const std::vector<QueueChange> popped,
           FindPoppedMessages(ctx, *root, store, metadata.offsets()));
-  // Leases from an earlier time with this broker are older than Apache's offsets.
-  if (!popped.empty() || !metadata.leases().all().empty()) {
+  // Leases from an earlier time with this broker are older than Apache's offsets. Beside our own
+  // offsets they are current: a damaged checkpoint of ours looks like Apache's.
+  const bool has_stale_leases = !metadata.leases().all().empty() &&
+                                metadata.offsets().origin() != StateMachine::Origin::kFile;
+  if (!popped.empty() || has_stale_leases) {
     metadata.leases().Adopt(popped);
     RMQ_TRY(metadata.Save(ctx));
   }

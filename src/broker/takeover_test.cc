@@ -110,6 +110,26 @@ SIM_TEST(Takeover, DeliversNothingAgainThatWasAcknowledged) {
   EXPECT_THAT(store.PopBodies(), ElementsAre("11"));
 }
 
+SIM_TEST(Takeover, KeepsTheLeasesOfOurOwnStoreWithADamagedCheckpoint) {
+  ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
+  ASSERT_THAT(store.PopBodies(), ElementsAre("11"));
+  store.HandOver();  // consumerOffset.json stays ours.
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_THAT(store.PopBodies(), IsEmpty());
+}
+
+SIM_TEST(Takeover, DropsLeasesThatAreOlderThanApachesOffsets) {
+  ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
+  ASSERT_THAT(store.PopBodies(), ElementsAre("11"));
+  store.HandOver();
+  store.broker.disk().WriteFile("/store/config/consumerOffset.json",
+                                R"({"offsetTable":{"T@G":{0:10}}})");
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_THAT(store.PopBodies(), ElementsAre("10", "11"));
+}
+
 SIM_TEST(Takeover, PopsTheRetryTopicOfAGroupToItsEnd) {
   ApachesStore store(ctx, sim);
   store.client.Ask(store.broker, CreateTopicRequest("T"));
