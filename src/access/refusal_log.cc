@@ -1,14 +1,8 @@
 #include "access/refusal_log.h"
 
-#include <fmt/format.h>
-
-#include <utility>
-
 namespace rmq::access {
 namespace {
 
-constexpr seconds kRefusalPeriod{10};
-constexpr int kMostRefusalLines = 20;  // in a period
 constexpr size_t kLongestPrintable = 500;
 
 bool IsBeyondLoopback(std::string_view bind_address) {
@@ -28,20 +22,10 @@ std::string Printable(std::string_view text) {
 
 void RefusalLog::Note(std::string_view request, const IpAddress& source, std::string_view why) {
   ++count_;
-  const Tick now = runtime_.clock().Now();
-  if (now >= period_end_) {
-    period_end_ = now + kRefusalPeriod;
-    lines_in_period_ = 0;
-  }
-  if (lines_in_period_ == kMostRefusalLines) {
-    ++unlogged_;
-    return;
-  }
-  ++lines_in_period_;
-  const int64_t unlogged = std::exchange(unlogged_, 0);
+  if (!throttle_.Admit(runtime_.clock().Now())) return;
   RMQ_LOG(runtime_.log(), kWarn, area_, "{} {} from {}: {}{}",
           log_only_ ? "would refuse" : "refused", request, source.ToString(), Printable(why),
-          unlogged == 0 ? "" : fmt::format(" (and {} more since the last such line)", unlogged));
+          throttle_.TakeSuffix());
 }
 
 void WarnIfOpen(runtime::Log& log, std::string_view area, std::string_view bind_address) {

@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "base/endpoint.h"
+#include "runtime/log_throttle.h"
 #include "runtime/runtime.h"
 
 namespace rmq::access {
@@ -26,9 +27,7 @@ class RefusalLog {
   runtime::Runtime& runtime_;
   const std::string_view area_;
   const bool log_only_;
-  Tick period_end_;
-  int lines_in_period_ = 0;
-  int64_t unlogged_ = 0;
+  runtime::LogThrottle throttle_{/*most_lines=*/20, seconds(10)};
   int64_t count_ = 0;
 };
 

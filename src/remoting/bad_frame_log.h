@@ -2,13 +2,11 @@
 // raise (CONN-2). The connections of one port share it. One executor.
 #pragma once
 
-#include <fmt/format.h>
-
 #include <cstdint>
 #include <string_view>
-#include <utility>
 
 #include "base/endpoint.h"
+#include "runtime/log_throttle.h"
 #include "runtime/runtime.h"
 
 namespace rmq::remoting {
@@ -17,20 +15,13 @@ class BadFrameLog {
  public:
   void Note(runtime::Runtime& runtime, Tick now, uint64_t connection_id, const Endpoint& peer,
             std::string_view why) {
-    if (now < quiet_until_) {
-      ++unlogged_;
-      return;
-    }
-    quiet_until_ = now + seconds(1);
-    const int64_t unlogged = std::exchange(unlogged_, 0);
+    if (!throttle_.Admit(now)) return;
     RMQ_LOG(runtime.log(), kWarn, "remoting", "connection {} to {} closed: {}{}", connection_id,
-            peer.ToString(), why,
-            unlogged == 0 ? "" : fmt::format(" (and {} more since the last such line)", unlogged));
+            peer.ToString(), why, throttle_.TakeSuffix());
   }
 
  private:
-  Tick quiet_until_;
-  int64_t unlogged_ = 0;
+  runtime::LogThrottle throttle_{/*most_lines=*/1, seconds(1)};
 };
 
 }  // namespace rmq::remoting

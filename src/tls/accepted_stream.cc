@@ -6,19 +6,12 @@
 #include "tls/tls_stream.h"
 
 namespace rmq::tls {
-namespace {
-
-constexpr seconds kPauseBetweenWarnings{10};
-
-}  // namespace
 
 using runtime::Stream;
 
 void RefusalWarnings::Note(runtime::Runtime& runtime, const Stream& refused, std::string_view why) {
   ++count_;
-  const Tick now = runtime.executor().Now();
-  if (warned_at_.has_value() && now < *warned_at_ + kPauseBetweenWarnings) return;
-  warned_at_ = now;
+  if (!throttle_.Admit(runtime.executor().Now())) return;
   RMQ_LOG(runtime.log(), kWarn, "tls", "port {}: {} is refused: {} ({} refused so far)",
           refused.local().port, refused.peer().ToString(), why, count_);
 }

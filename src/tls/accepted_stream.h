@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "runtime/gate.h"
+#include "runtime/log_throttle.h"
 #include "tls/credentials.h"
 
 namespace rmq::tls {
@@ -32,7 +33,7 @@ class RefusalWarnings {
 
  private:
   uint64_t count_ = 0;
-  std::optional<Tick> warned_at_;
+  runtime::LogThrottle throttle_{/*most_lines=*/1, seconds(10)};
 };
 
 class AcceptedStream;
