@@ -151,6 +151,15 @@ SIM_TEST_SEEDS(Forwarding, ASendToAKilledLeaderThatIsBackAtOnceWaitsForTheElecti
   EXPECT_THAT(three.Read(old), ElementsAre("old route"));
 }
 
+// ACCESS-19. In some seeds the follower that holds the send wins the election.
+SIM_TEST_SEEDS(Forwarding, ASendThatWaitsForTheElectionCountsOnceAgainstItsRate, 8) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"sendRateLimits", "Topic:orders=1"}}});
+  const int old = three.Begin();
+  three.group().Kill(old);
+  three.SleepFor(milliseconds(10));
+  EXPECT_EQ(three.Send((old + 1) % 3, "held"), ResponseCode::kSuccess);
+}
+
 SIM_TEST(Forwarding, WithoutAMajorityRequestsAreRefusedAtOnceAfterThreeSeconds) {
   ReplicaScenario three(ctx, sim, {});
   const int leader = three.Begin();

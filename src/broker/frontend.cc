@@ -136,7 +136,10 @@ bool Frontend::Route(PendingRequest& request) {
   const Replication& replication = *core_.replication;
   if (serving_ && !IsForMaster(request)) {
     // A new master may have learnt of a deleted user while the request waited.
-    if (request.was_held && !core_.guard.Admit(*request.connection, request.command)) return true;
+    if (request.was_held &&
+        !core_.guard.Admit(*request.connection, request.command, Guard::Rates::kAlreadyCharged)) {
+      return true;
+    }
     service_->HandleRequest(request.connection, std::move(request.command));
     return true;
   }

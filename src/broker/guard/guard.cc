@@ -193,7 +193,8 @@ std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingComman
       "[RATE_LIMIT]" + access::Printable(*exceeded));
 }
 
-bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand& request) {
+bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
+                  Rates rates) {
   const bool is_open = !config_.access.authentication_enabled &&
                        !request.ext_fields.Find(access::kProxiedField).has_value();
   if (is_open && send_rates_.empty() && pull_rates_.empty()) return true;
@@ -204,7 +205,7 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
   if (!denial.has_value()) denial = Authorize(request, caller);
   std::optional<wire::RemotingCommand> refusal;
   if (denial.has_value()) refusal = Refusal(request, caller, *denial);
-  if (!refusal.has_value()) refusal = CheckRate(request, caller);
+  if (!refusal.has_value() && rates == Rates::kCharge) refusal = CheckRate(request, caller);
   if (!refusal.has_value()) return true;
   connection.Reply(request, *std::move(refusal));
   return false;

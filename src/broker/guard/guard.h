@@ -24,8 +24,10 @@ class Guard {
   Guard(runtime::Runtime& runtime, const BrokerConfig& config, Users& table,
         store::MessageStore& store);
 
+  enum class Rates : uint8_t { kCharge, kAlreadyCharged };
   // False: the request is refused, and answered.
-  bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request);
+  bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
+             Rates rates = Rates::kCharge);
   // ACCESS-7: `handler`, behind a check of the message that the request names by its offset.
   remoting::Handler WithMessageCheck(const RequestRule& rule, remoting::Handler handler);
   // The refusal, if the sender lacks the request's right on a topic that its handler has found.
