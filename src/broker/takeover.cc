@@ -36,11 +36,10 @@ Takeover Takeover::Begin(Context& ctx, runtime::Runtime& runtime, const BrokerCo
 
 Result<void> Takeover::Check(Context& ctx, store::MessageStore& store, Metadata& metadata,
                              DroppedMessages& dropped) const {
-  // Killed within seconds of its first message, Apache's broker leaves the checkpoint as it was.
   const bool has_apaches_offsets =
-      store.was_aborted() &&
       metadata.offsets().origin() == StateMachine::Origin::kFileWithoutOffset;
-  if (!pending_ && !has_apaches_offsets) return {};
+  // Killed within seconds of its first message, Apache's broker leaves the checkpoint as it was.
+  if (!pending_ && !(has_apaches_offsets && store.was_aborted())) return {};
   RMQ_TRY(const auto root,
           runtime_.files().OpenDirectory(ctx, config_.store_root, /*create=*/false));
   if (!pending_) RMQ_TRY(root->Open(ctx, kTakeoverFile, runtime::OpenMode::kCreate));
@@ -71,14 +70,10 @@ Result<void> Takeover::Check(Context& ctx, store::MessageStore& store, Metadata&
   }
   RMQ_TRY(const std::vector<QueueChange> popped,
           FindPoppedMessages(ctx, *root, store, metadata.offsets()));
-  // Leases from an earlier time with this broker are older than Apache's offsets. Beside our own
-  // offsets they are current: a damaged checkpoint of ours looks like Apache's.
-  const bool has_stale_leases = !metadata.leases().all().empty() &&
-                                metadata.offsets().origin() != StateMachine::Origin::kFile;
-  if (!popped.empty() || has_stale_leases) {
-    metadata.leases().Adopt(popped);
-    RMQ_TRY(metadata.Save(ctx));
-  }
+  // Leases from an earlier time with this broker are older than Apache's offsets. The checkpoint
+  // does not prove that they are stale: a torn one of ours looks like Apache's (STORE-53).
+  const bool has_stale_leases = has_apaches_offsets && !metadata.leases().all().empty();
+  if (!popped.empty() || has_stale_leases) RMQ_TRY(metadata.ReplaceLeases(ctx, popped));
   return runtime::RemoveDurably(ctx, *root, kTakeoverFile);
 }
 

@@ -41,6 +41,9 @@ struct ApachesStore {
   // Apache's broker leaves a checkpoint without our positions.
   void HandOver() {
     EXPECT_TRUE(broker.StopAndWait(ctx));
+    ErasePositions();
+  }
+  void ErasePositions() {
     std::string checkpoint = broker.disk().ReadFile("/store/checkpoint").value();
     checkpoint.replace(48, 92, 92, '\0');
     broker.disk().WriteFile("/store/checkpoint", checkpoint);
@@ -119,15 +122,42 @@ SIM_TEST(Takeover, KeepsTheLeasesOfOurOwnStoreWithADamagedCheckpoint) {
   EXPECT_THAT(store.PopBodies(), IsEmpty());
 }
 
-SIM_TEST(Takeover, DropsLeasesThatAreOlderThanApachesOffsets) {
+SIM_TEST(Takeover, KeepsTheLeasesOfOurOwnStoreThatHasNotSavedItsOffsetsYet) {
   ApachesStore store(ctx, sim);
   store.AddPoppedTopic();
   ASSERT_THAT(store.PopBodies(), ElementsAre("11"));
-  store.HandOver();
-  store.broker.disk().WriteFile("/store/config/consumerOffset.json",
-                                R"({"offsetTable":{"T@G":{0:10}}})");
+  store.broker.Kill();
+  ASSERT_FALSE(store.broker.disk().ReadFile("/store/config/consumerOffset.json").has_value());
+  store.ErasePositions();
   ASSERT_THAT(store.Start(), IsEmpty());
-  EXPECT_THAT(store.PopBodies(), ElementsAre("10", "11"));
+  EXPECT_THAT(store.PopBodies(), IsEmpty());
+}
+
+// The first start is killed before each of its disk operations in turn, until it has begun to
+// serve.
+SIM_TEST(Takeover, DropsLeasesThatAreOlderThanApachesOffsetsWhereverItIsKilled) {
+  ApachesStore store(ctx, sim);
+  sim::Disk& disk = store.broker.disk();
+  store.AddPoppedTopic();
+  ASSERT_THAT(store.PopBodies(), ElementsAre("11"));
+  store.HandOver();
+  disk.WriteFile("/store/config/consumerOffset.json", R"({"offsetTable":{"T@G":{0:10}}})");
+  disk.SyncEverything();
+  const sim::DiskImage handed_over = disk.Image();
+  for (uint64_t nth = 1;; ++nth) {
+    disk.CrashBefore(nth);
+    store.broker.Start();
+    ctx.SleepFor(seconds(1)).value();
+    const bool has_started = store.broker.serving();
+    store.broker.Kill();
+    disk.Thaw();
+    disk.CrashBefore(0);
+    ASSERT_THAT(store.Start(), IsEmpty()) << nth;
+    ASSERT_THAT(store.PopBodies(), ElementsAre("10", "11")) << nth;
+    if (has_started) break;
+    store.broker.Kill();
+    disk.Restore(handed_over);
+  }
 }
 
 SIM_TEST(Takeover, PopsTheRetryTopicOfAGroupToItsEnd) {

@@ -110,6 +110,13 @@ void Metadata::AdoptStoredTopics(const std::function<bool(const std::string&)>& 
   }
 }
 
+// POP-17. The leases are saved first: saving the offsets removes the sign that leases are stale.
+Result<void> Metadata::ReplaceLeases(Context& ctx, const std::vector<QueueChange>& queues) {
+  leases_.Adopt(queues);
+  RMQ_TRY(leases_.Save(ctx, *directory_));
+  return Save(ctx);
+}
+
 // On a full disk retention makes space (RETAIN-6).
 Result<void> Metadata::SaveBeforeServing(Context& ctx) {
   Context stoppable = ctx.WithCancellation(runtime_.stop());

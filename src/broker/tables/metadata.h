@@ -36,6 +36,8 @@ class Metadata {
   Result<void> CatchUp(Context& ctx);
   // BROKER-50. After CatchUp.
   void AdoptStoredTopics(const std::function<bool(const std::string& topic)>& was_deleted);
+  // Replaces all leases of POP, durably. REQUIRES: Start has not been called.
+  Result<void> ReplaceLeases(Context& ctx, const std::vector<QueueChange>& queues);
   // Saves before anybody is served. On a full disk it waits for space, if the files have to be
   // written.
   Result<void> SaveBeforeServing(Context& ctx);
