@@ -20,9 +20,25 @@ constexpr size_t kJavaTimerCheckSize = 56;
 constexpr uint64_t kCheckpointMagic = 0x726d712d74632d31;  // "rmq-tc-1"
 
 // All of it lies in the first sector, which disks write as a whole.
-//   0 Apache's numbers, 56 magic, 64 five numbers, 104 CRC of 0..103
+//   0 Apache's numbers, 56 magic, 64 five numbers, 104 CRC of 0..103, 108 a copy of 0..31
 constexpr size_t kOwnAt = kJavaTimerCheckSize + sizeof kCheckpointMagic;
 constexpr size_t kTimerCheckCrcAt = 104;
+constexpr size_t kCopyAt = 108;
+
+// TIMER-21. The bytes in front of the checksum as this broker wrote them. Empty if they don't match
+// the checksum, not even with the copy of the first four numbers.
+std::optional<std::string> VerifiedHead(Slice page) {
+  if (page.size() < kTimerCheckSize ||
+      LoadBigEndian<uint64_t>(page.data() + kJavaTimerCheckSize) != kCheckpointMagic) {
+    return std::nullopt;
+  }
+  const auto crc = LoadBigEndian<uint32_t>(page.data() + kTimerCheckCrcAt);
+  std::string head(AsText(page.first(kTimerCheckCrcAt)));
+  if (wire::Crc32(AsBytes(head)) == crc) return head;
+  head.replace(0, kShortSize, AsText(page.subspan(kCopyAt, kShortSize)));
+  if (wire::Crc32(AsBytes(head)) == crc) return head;
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -47,6 +63,7 @@ std::string EncodeTimerCheckpoint(const TimerCheckpoint& checkpoint) {
     AppendBigEndian(page, checkpoint.own->done.next.value);
     AppendBigEndian(page, checkpoint.own->done.slot);
     AppendBigEndian(page, wire::Crc32(AsBytes(page)));
+    page += page.substr(0, kShortSize);
   }
   page.resize(kTimerCheckSize);
   return page;
@@ -55,6 +72,8 @@ std::string EncodeTimerCheckpoint(const TimerCheckpoint& checkpoint) {
 std::optional<TimerCheckpoint> DecodeTimerCheckpoint(Slice page) {
   if (page.size() < kShortSize) return std::nullopt;
   if (std::ranges::all_of(page, [](std::byte b) { return b == std::byte{0}; })) return std::nullopt;
+  const std::optional<std::string> verified = VerifiedHead(page);
+  if (verified.has_value()) page = AsBytes(*verified);
   const auto number = [&](size_t at) {
     return at + sizeof(int64_t) <= page.size() ? LoadBigEndian<int64_t>(page.data() + at) : 0;
   };
@@ -65,12 +84,7 @@ std::optional<TimerCheckpoint> DecodeTimerCheckpoint(Slice page) {
       .master_queue_offset = {number(24)},
       .version = {.state_version = number(32), .counter = number(48), .timestamp = number(40)},
       .own = {}};
-  if (page.size() < kTimerCheckSize ||
-      static_cast<uint64_t>(number(kJavaTimerCheckSize)) != kCheckpointMagic ||
-      LoadBigEndian<uint32_t>(page.data() + kTimerCheckCrcAt) !=
-          wire::Crc32(page.first(kTimerCheckCrcAt))) {
-    return checkpoint;
-  }
+  if (!verified.has_value()) return checkpoint;
   checkpoint.own =
       TimerCheckpoint::Own{.delivered_from = {number(kOwnAt)},
                            .log_durable = {number(kOwnAt + 8)},

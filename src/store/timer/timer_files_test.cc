@@ -388,11 +388,34 @@ TEST(TimerCheckpoint, BeginsWithTheNumbersOfJava) {
 TEST(TimerCheckpoint, TellsWhenJavaHasWrittenItSince) {
   std::string page = EncodeTimerCheckpoint(kCheckpoint);
   page[23] = 101;  // lastTimerQueueOffset
+  ++page[55];      // the counter of its version
   const auto checkpoint = DecodeTimerCheckpoint(AsBytes(page));
   EXPECT_EQ(checkpoint->queue_offset, QueueOffset{101});
   EXPECT_EQ(checkpoint->own, std::nullopt);
   EXPECT_EQ(DecodeTimerCheckpoint(AsBytes(std::string(4096, '\0'))), std::nullopt);
   EXPECT_EQ(DecodeTimerCheckpoint(AsBytes("")), std::nullopt);
+}
+
+// TIMER-21. The high bytes of the new time and the low ones of the old would be later than both.
+TEST(TimerCheckpoint, HasTheOldTimeOrTheNewOneAfterAShortWrite) {
+  TimerCheckpoint next = kCheckpoint;
+  next.read_until.ms += 39'000;
+  ++next.version.counter;
+  const std::string old_page = EncodeTimerCheckpoint(kCheckpoint);
+  const std::string new_page = EncodeTimerCheckpoint(next);
+  for (size_t written = 0; written <= 140; ++written) {
+    const std::string torn = new_page.substr(0, written) + old_page.substr(written);
+    EXPECT_THAT(DecodeTimerCheckpoint(AsBytes(torn))->read_until,
+                testing::AnyOf(kCheckpoint.read_until, next.read_until))
+        << written;
+  }
+}
+
+// TIMER-21.
+TEST(TimerCheckpoint, IsOursWithoutTheCopyThatEarlierVersionsLack) {
+  std::string page = EncodeTimerCheckpoint(kCheckpoint);
+  page.replace(108, 32, 32, '\0');
+  EXPECT_EQ(DecodeTimerCheckpoint(AsBytes(page)), kCheckpoint);
 }
 
 SIM_TEST_SEEDS(TimerCheckpoint, IsTheOldOneOrTheNewOneAfterAPowerCut, /*seeds=*/50) {

@@ -462,6 +462,18 @@ SIM_TEST(TimerStore, LosesNoTimerWhoseUnitHasAFlippedBit) {
   }
 }
 
+// TIMER-21.
+SIM_TEST(TimerStore, LosesNoTimerWhicheverByteOfTheCheckpointHasAFlippedBit) {
+  for (unsigned at = 0; at < 140; ++at) {
+    SCOPED_TRACE(at);
+    sim.EmptyDisk();
+    RunForAWhile(ctx, sim);
+    sim.disk().RotBit("store/config/timercheck", at, at % 7).value();
+    sim.disk().DropCache();
+    ExpectTheRest(ctx, sim);
+  }
+}
+
 // TIMER-43.
 SIM_TEST(TimerStore, LosesNoSlotWhoseLastPositionBecomesNegative) {
   RunForAWhile(ctx, sim);
