@@ -1,6 +1,7 @@
 """Judges the proxy at INTEROP_GRPC with Apache's gRPC client for Python. See ../README.md."""
 
 import argparse
+import asyncio
 import logging
 import logging.handlers
 import os
@@ -329,7 +330,10 @@ def main() -> None:
 
     cases = [(case, message_type) for message_type, some in CASES_BY_MESSAGE_TYPE.items()
              for case in some if re.search(os.environ.get("INTEROP_CASES", ""), case.__name__)]
-    pool = ThreadPoolExecutor(CASES_AT_A_TIME)
+    # A client whose route arrives very soon opens its Telemetry stream on the thread that starts
+    # it. That fails without an event loop.
+    pool = ThreadPoolExecutor(CASES_AT_A_TIME,
+                              initializer=lambda: asyncio.set_event_loop(asyncio.new_event_loop()))
     results = list(pool.map(lambda one: passes(one[0].__name__, lambda: run(*one)), cases))
     if passed:
         results.append(passes("nothing_comes_once_more", nothing_comes_once_more))
