@@ -130,6 +130,45 @@ SIM_TEST_SEEDS(ReplicatedMetadata, AQueueHasOneHolderAtAllMembers, 5) {
   EXPECT_TRUE(TakesLock(three, leader, "one"));
 }
 
+// HA-80.
+SIM_TEST(ReplicatedMetadata, EachMemberTakesTheDeletionOfATopic) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const auto deletion = RequestWith(RequestCode::kDeleteTopicInBroker, {{"topic", "orders"}});
+  for (const int member : {(leader + 1) % 3, leader, (leader + 2) % 3}) {
+    EXPECT_EQ(three.Ask(member, deletion).response_code(), ResponseCode::kSuccess);
+    EXPECT_FALSE(three.HasTopic(leader, "orders"));
+  }
+}
+
+// HA-80, BROKER-ADMIN-14.
+SIM_TEST(ReplicatedMetadata, AQueueThatWasCleanedThroughTheSlaveRestartsAtZeroOnBoth) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  pair.Begin();
+  const auto send_to_second_queue = [&](int member) {
+    return SendToQueue(ctx, pair.client(), pair.group().broker_at(member), "cut", 1, "m")
+        .value()
+        .queue_offset;
+  };
+  pair.Ask(0, TopicWithQueues("cut", 2));
+  for (int i = 0; i < 3; ++i) send_to_second_queue(0);
+  pair.Ask(0, TopicWithQueues("cut", 1));
+  pair.SendMany(0, "filler", 600);
+  pair.SleepFor(seconds(70));
+  ExpireMessages(ctx, pair.client(), pair.group().broker_at(0)).value();
+  pair.SleepFor(seconds(20));
+
+  for (const RequestCode code :
+       {RequestCode::kCleanExpiredConsumeQueue, RequestCode::kCleanUnusedTopic}) {
+    EXPECT_EQ(pair.Ask(1, wire::MakeRequest(code)).response_code(), ResponseCode::kSuccess);
+  }
+  pair.Ask(0, TopicWithQueues("cut", 2));
+  EXPECT_EQ(send_to_second_queue(0), 0);
+  const auto end = RequestWith(RequestCode::kGetMaxOffset, {{"topic", "cut"}, {"queueId", "1"}});
+  EXPECT_TRUE(WaitUntil(ctx, seconds(5),
+                        [&] { return pair.Ask(1, end).ext_fields.Find("offset") == "1"; }));
+}
+
 // META-3.
 SIM_TEST(ReplicatedMetadata, ALeaderShowsNoChangeThatNoMajorityHas) {
   ReplicaScenario three(ctx, sim, {});

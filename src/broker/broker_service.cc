@@ -276,10 +276,12 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
   if (self_.role.master()) return entries;
   if (!self_.role.serves_consumers)
     for_master_.insert({RequestCode::kQueryAssignment, RequestCode::kAuthGetAcl});
-  // ACCESS-8.
-  for_master_.insert({RequestCode::kAuthCreateUser, RequestCode::kAuthUpdateUser,
-                      RequestCode::kAuthDeleteUser, RequestCode::kAuthCreateAcl,
-                      RequestCode::kAuthUpdateAcl, RequestCode::kAuthDeleteAcl});
+  // HA-80, ACCESS-8: Apache's admin client sends these to each member, and stops at a refusal.
+  for_master_.insert({RequestCode::kDeleteTopicInBroker, RequestCode::kCleanExpiredConsumeQueue,
+                      RequestCode::kCleanUnusedTopic, RequestCode::kAuthCreateUser,
+                      RequestCode::kAuthUpdateUser, RequestCode::kAuthDeleteUser,
+                      RequestCode::kAuthCreateAcl, RequestCode::kAuthUpdateAcl,
+                      RequestCode::kAuthDeleteAcl});
   constexpr std::array kOfEveryRole = {RequestCode::kUpdateBrokerConfig,
                                        RequestCode::kDeleteExpiredCommitLog,
                                        RequestCode::kConsumeMessageDirectly};
