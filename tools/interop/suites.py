@@ -110,10 +110,11 @@ MATCHING, FILTERED = "interop.MatchingClient", "interop.FilterServerClient"
 EAGER = ["-Drocketmq.client.rebalance.waitInterval=500",
          "-Drocketmq.client.rebalance.minInterval=500",
          "-Dcom.rocketmq.remoting.client.closeSocketIfTimeout=false"]
+GO = GoSuite("go")
 SUITES = {suite.name: suite for suite in (
     MavenSuite("java55", "java", CLIENT, ["rocketmq.version=5.5.0"]),
     MavenSuite("java49", "java", CLIENT, ["rocketmq.version=4.9.8"]),
-    GoSuite("go"),
+    GO,
     MavenSuite("admin", "admin", ADMIN, jvm=[f"-Dinterop.expected={HERE / 'admin'}"]),
     MavenSuite("mqadmin", "admin", "interop.SideBySide"),
     # The client's requests in the binary header instead of JSON.

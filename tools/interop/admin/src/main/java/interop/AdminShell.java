@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 /**
  * AdminShell NAMESRV runs each line of its input as a command of mqadmin, which signs with the user
  * in $ROCKETMQ_HOME/conf/tools.yml. An answer ends with the line "done", or with "failed" and the
- * reason. For tools/interop/access.
+ * reason. For tools/interop/java_programs.py.
  */
 public final class AdminShell {
   private AdminShell() {}

@@ -10,6 +10,7 @@ import org.apache.rocketmq.client.ClientConfig;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.impl.MQClientAPIImpl;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageDecoder;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageRequestMode;
@@ -19,6 +20,7 @@ import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 final class Cluster {
   static final int QUEUES = 4;
   static final int TIMEOUT_MILLIS = 30_000;
+  private static final int SEND = 10;
   private static final int PULL = 11;
   private static final int UPDATE_TOPIC = 17;
   private static final int GET_MAX_OFFSET = 30;
@@ -28,7 +30,7 @@ final class Cluster {
 
   final Settings settings;
   final DefaultMQProducer producer;
-  private final String brokerAddress;
+  final String brokerAddress;
   private final Remote broker;
   private final Remote nameServer;
 
@@ -91,9 +93,22 @@ final class Cluster {
         brokerAddress, topic, group, MessageRequestMode.POP, 0, TIMEOUT_MILLIS);
   }
 
+  /** One attempt at queue 0, whatever the route says. */
+  void sendToBroker(Message message) throws Exception {
+    expectSuccess(broker.ask(SEND, Map.of(
+        "producerGroup", producer.getProducerGroup(), "topic", message.getTopic(), "queueId", 0,
+        "defaultTopic", "TBW102", "defaultTopicQueueNums", QUEUES, "sysFlag", 0, "flag", 0,
+        "bornTimestamp", 0, "properties",
+        MessageDecoder.messageProperties2String(message.getProperties())), message.getBody()));
+  }
+
   /** How many messages of the topic the group has not acknowledged. */
   long lag(String topic, String group) throws Exception {
-    var stats = api().getConsumeStats(brokerAddress, group, topic, TIMEOUT_MILLIS);
+    return lagAt(brokerAddress, topic, group);
+  }
+
+  long lagAt(String address, String topic, String group) throws Exception {
+    var stats = api().getConsumeStats(address, group, topic, TIMEOUT_MILLIS);
     Check.equal(QUEUES, stats.getOffsetTable().size(), "queues in the progress of " + group);
     return stats.computeTotalDiff();
   }
@@ -132,7 +147,7 @@ final class Cluster {
     return MessageDecoder.decodes(ByteBuffer.wrap(answer.getBody())).get(0);
   }
 
-  private static void expectSuccess(RemotingCommand answer) {
+  static void expectSuccess(RemotingCommand answer) {
     Check.that(answer.getCode() == 0, "code %d: %s", answer.getCode(), answer.getRemark());
   }
 }

@@ -51,6 +51,16 @@ final class Inbox {
     return got;
   }
 
+  /** The same for ascending numbers, each of which may come more than once. */
+  void awaitAtLeastOnce(List<Integer> numbers) throws Exception {
+    Check.retry(trial.deadlineMillis, () -> {
+      List<Delivery> got = all();
+      Check.equal(
+          numbers, got.stream().map(Delivery::number).distinct().sorted().toList(), "messages");
+      return got;
+    }).forEach(trial::expectIntact);
+  }
+
   /** Waits for the messages 0 to `count` - 1. */
   List<Delivery> awaitAll(int count) throws Exception {
     return awaitExactly(IntStream.range(0, count).toArray());

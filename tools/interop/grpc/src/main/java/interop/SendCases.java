@@ -207,7 +207,7 @@ final class SendCases {
   }
 
   /** The texts of the exception that `call` throws, and of its causes. */
-  private static String refusal(Callable<?> call) {
+  static String refusal(Callable<?> call) {
     try {
       call.call();
     } catch (Exception e) {
@@ -218,7 +218,7 @@ final class SendCases {
     throw new Check.Failed("it was not refused");
   }
 
-  private static void expectWords(String text, String... words) {
+  static void expectWords(String text, String... words) {
     for (String word : words) Check.that(text.contains(word), "no '%s' in: %s", word, text);
   }
 }
