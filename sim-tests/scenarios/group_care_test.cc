@@ -164,6 +164,43 @@ SIM_TEST_OPTIONS(GroupIdentity, TwoMastersOfOneTermSaySo, 1, sim::WithWarnings()
   EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("is a master of broker-a, too")));
 }
 
+// Members 1 and 2 are promoted to one term, and meet after `apart`. Returns member 1's messages.
+std::vector<std::string> PromoteTwoSlavesApart(Context& ctx, ReplicaScenario& three,
+                                               seconds apart) {
+  three.SendMany(three.Begin(), "all", 2);
+  three.SleepFor(seconds(5));
+  three.Isolate(2);
+  three.group().Kill(0);
+  three.group().Promote(ctx, three.client(), 1).value();
+  EXPECT_EQ(three.AwaitMaster(), 1);
+  three.SendMany(1, "first", 50);
+  std::vector<std::string> messages = three.Read(1);
+  three.group().Promote(ctx, three.client(), 2).value();
+  three.SleepFor(apart);
+  three.SendMany(2, "second", 1);
+  three.name_servers().sim().Heal();
+  three.SleepFor(seconds(40));
+  return messages;
+}
+
+// HA-27.
+SIM_TEST(GroupIdentity, ASlaveThatMissedAPromotionTakesOverTheOtherMastersLog) {
+  ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
+  const auto messages = PromoteTwoSlavesApart(ctx, three, seconds(15));
+  ASSERT_EQ(three.AwaitMaster(1), 2);
+  EXPECT_EQ(three.Read(2), messages);
+  EXPECT_TRUE(three.AwaitEqualLogs(1, 2));
+}
+
+// HA-27.
+SIM_TEST_OPTIONS(GroupIdentity, MastersThatWereLongApartKeepTheirLogs, 1, sim::WithWarnings()) {
+  ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
+  const auto messages = PromoteTwoSlavesApart(ctx, three, seconds(70));
+  EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("their logs diverge")));
+  EXPECT_EQ(three.Read(1), messages);
+  EXPECT_THAT(three.Read(2), Contains("second-0"));
+}
+
 // HA-62, HA-72.
 SIM_TEST_OPTIONS(GroupIdentity, AMemberThatTheOthersRefuseSaysWhyOnce, 1, sim::WithWarnings()) {
   ReplicaScenario three(ctx, sim, {});

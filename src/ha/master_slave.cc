@@ -19,6 +19,7 @@ constexpr seconds kMemberTimeout{3};
 constexpr milliseconds kRetryDelay{500};
 constexpr int64_t kMostLostEpochs = 1'000'000;
 constexpr seconds kQueryInterval{3};
+constexpr seconds kRepeatPromotionWithin{60};
 constexpr milliseconds kIdCheckInterval{5000};
 
 Error WaitsForAny(const Roster& slaves) {
@@ -194,7 +195,16 @@ Result<void> MasterSlave::Lead(Context& ctx) {
       RMQ_TRY(BecomeMaster(ctx));
     }
     for (const MemberStatus& other : found) {
-      if (!other.described.master || other.described.term != node_.state.term) continue;
+      if (!IsRival(other.described)) continue;
+      if (MayRepeatPromotion(other.described)) {
+        RMQ_LOG(node_.runtime.log(), kWarn, "ha",
+                "the broker at {} was promoted in term {}, too: this one takes over its log",
+                other.member.ha_address, node_.state.term);
+        node_.StepDown();
+        RaiseTerm();
+        RMQ_TRY(BecomeMaster(ctx));
+        break;
+      }
       node_.WarnOfPeer(
           fmt::format("the broker at {} is a master of {}, too: their logs diverge. Set "
                       "brokerRole=SLAVE at one of them",
@@ -207,14 +217,30 @@ Result<void> MasterSlave::Lead(Context& ctx) {
   }
 }
 
+bool MasterSlave::IsRival(const Reply& described) const {
+  return described.master && described.term == node_.state.term;
+}
+
+// HA-27.
+bool MasterSlave::MayRepeatPromotion(const Reply& rival) const {
+  return promoted_at_.has_value() &&
+         node_.runtime.clock().Now() - *promoted_at_ < kRepeatPromotionWithin &&
+         !node_.IsForeign(GroupIdOf(rival.log.epochs)) && rival.log.IsAheadOf(node_.history());
+}
+
+void MasterSlave::RaiseTerm() {
+  node_.state.promoted = true;
+  ++node_.state.term;
+}
+
 Result<void> MasterSlave::BecomeMaster(Context& ctx) {
   Context stoppable = ctx.WithCancellation(*role_scope_);
   ReplicaState& state = node_.state;
   if (state.was_slave) {  // HA-23
     RMQ_REACHED("ha: a slave is promoted");
     state.was_slave = state.fenced = false;
-    state.promoted = true;
-    ++state.term;
+    promoted_at_ = node_.runtime.clock().Now();
+    RaiseTerm();
     const auto former = std::ranges::find(state.roster, kMasterMemberId, &RosterEntry::id);
     if (former != state.roster.end()) {
       AddToRoster(state.roster, {.id = std::string(kFormerMasterId), .address = former->address});

@@ -41,6 +41,9 @@ class MasterSlave final : public Protocol {
   void WatchChosenId(Context& ctx);
   Result<void> Copy(Context& ctx, const Member& master, const Role& role);
   Result<void> Lead(Context& ctx);
+  bool IsRival(const Reply& described) const;
+  bool MayRepeatPromotion(const Reply& rival) const;
+  void RaiseTerm();
   Result<void> BecomeMaster(Context& ctx);
   Result<void> Recover(Context& ctx, const MemberStatus& found);
   void TakeOffsets(Context& ctx, const std::string& address);
@@ -58,6 +61,7 @@ class MasterSlave final : public Protocol {
   bool accepts_loss_ = false;  // acceptDataLoss
   bool stopping_ = false;
   bool may_lack_messages_ = false;
+  std::optional<Tick> promoted_at_;  // by an operator, since this process started
   runtime::Mutex first_epoch_;
   runtime::Condition first_slave_;
 };
