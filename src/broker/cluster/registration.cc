@@ -22,6 +22,8 @@ constexpr seconds kRetryAfterFailure{1};
 constexpr seconds kFarewellTimeout{3};
 constexpr seconds kQuestionPeriod{5};
 constexpr seconds kQuestionTimeout{3};
+// BROKER-102: a question waits behind a registration, which is given time to travel at 100 kB/s.
+constexpr size_t kSlowestBytesPerMillisecond = 100;
 // BROKER-90: three questions in a row have failed by then.
 constexpr milliseconds kSilenceOfReplicatedBroker{15'000};
 // DLEDGER-16: as long as requests wait for a new leader (HA-82).
@@ -257,7 +259,14 @@ Result<void> Registration::RegisterOnce(Context& ctx, const std::string& name_se
   RMQ_TRY(const Encoded topics, EncodedTopics(timed));
   // Sent first, so that a long registration does not delay its answer.
   if (client_.Connected(name_server)) TryConnection(name_server);
-  RMQ_TRY(const auto response, client_.Call(timed, name_server, RegisterRequest(topics)));
+  runtime::Gate asking;
+  ctx.executor().Spawn(asking, "registration probe", [&](Context& own) {
+    const milliseconds transfer(topics.body.size() / kSlowestBytesPerMillisecond);
+    while (own.SleepFor(kQuestionPeriod + transfer).has_value()) TryConnection(name_server);
+  });
+  auto answer = client_.Call(timed, name_server, RegisterRequest(topics));
+  asking.Close(ctx);
+  RMQ_TRY(const auto response, std::move(answer));
   if (response.response_code() != wire::ResponseCode::kSuccess) {
     return Fail(ErrorCode::kRejected, fmt::format("{}: {}", response.code, response.remark));
   }

@@ -503,6 +503,18 @@ SIM_TEST(Registration, ASilentNameServerDelaysNoOther) {
   EXPECT_TRUE(TopicsOf(good).contains("T"));
 }
 
+// BROKER-102. A registration itself waits for 24 s.
+SIM_TEST(Registration, IsRepeatedSoonIfItsConnectionFallsSilentMeanwhile) {
+  FakeNameServer server(ctx, sim, 9876);
+  server.silent = true;
+  TestBroker broker(sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"namesrvAddr", server.address()}}));
+  ctx.SleepFor(seconds(6)).value();
+  EXPECT_EQ(server.times.size(), 1U);
+  ctx.SleepFor(seconds(4)).value();
+  EXPECT_EQ(server.times.size(), 2U);
+}
+
 // BROKER-42.
 SIM_TEST(Registration, NarrowsThePermissionsOfTopicsByTheBrokersOwn) {
   FakeNameServer server(ctx, sim, 9876);
