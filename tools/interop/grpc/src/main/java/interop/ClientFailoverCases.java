@@ -60,7 +60,7 @@ final class ClientFailoverCases {
     for (int number = 0; number < count; number++) {
       producer.send(trial.message(number).setPriority(number % Cluster.QUEUES).build());
     }
-    SimpleConsumer consumer = simpleConsumer(trial);
+    SimpleConsumer consumer = Trial.defaultSimpleConsumer(trial.topic, trial.group);
     List<Integer> priorities = new ArrayList<>();
     return (round, leader) -> {
       for (int i = 0; i < PER_ROUND; i++) {
@@ -76,7 +76,7 @@ final class ClientFailoverCases {
   private static Round changedLease(Trial trial) throws Exception {
     trial.cluster.createGroup(trial.group, false, FailoverCases.ROUNDS, Trial.BACKOFF_MILLIS);
     trial.sendOverRemoting(1);
-    SimpleConsumer consumer = simpleConsumer(trial);
+    SimpleConsumer consumer = Trial.defaultSimpleConsumer(trial.topic, trial.group);
     List<MessageView> views = new ArrayList<>(List.of(receiveOne(trial, consumer)));
     return (round, leader) -> {
       retry(trial,
@@ -114,8 +114,13 @@ final class ClientFailoverCases {
     consumer.setNamesrvAddr(namesrv);
     consumer.setClientRebalance(!pop);
     consumer.subscribe(trial.topic, "*");
-    Inbox inbox = Trial.listen(consumer, trial.inbox(), 0,
-        delivery -> delivery.properties().containsKey("POP_CK") == pop);
+    Inbox inbox = trial.inbox();
+    Trial.listen(consumer, inbox, 0, delivery -> {
+      if (delivery.properties().containsKey("POP_CK") != pop) {
+        inbox.fail(new Check.Failed(delivery.keys() + (pop ? " was pulled" : " was popped")));
+      }
+      return true;
+    });
     return flow(trial, sender, inbox, ALL);
   }
 
@@ -210,12 +215,6 @@ final class ClientFailoverCases {
           return ConsumeResult.SUCCESS;
         }).build();
     return inbox;
-  }
-
-  private static SimpleConsumer simpleConsumer(Trial trial) throws ClientException {
-    return Trial.CLIENTS.newSimpleConsumerBuilder().setClientConfiguration(Trial.defaults())
-        .setConsumerGroup(trial.group).setAwaitDuration(Trial.POLL)
-        .setSubscriptionExpressions(Map.of(trial.topic, FilterExpression.SUB_ALL)).build();
   }
 
   private static MessageView receiveOne(Trial trial, SimpleConsumer consumer) throws Exception {

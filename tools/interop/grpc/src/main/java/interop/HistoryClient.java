@@ -100,15 +100,9 @@ public final class HistoryClient {
         }).build();
   }
 
-  private static SimpleConsumer simpleConsumer(String load) throws ClientException {
-    return Trial.CLIENTS.newSimpleConsumerBuilder().setClientConfiguration(Trial.defaults())
-        .setConsumerGroup(load).setAwaitDuration(Trial.POLL)
-        .setSubscriptionExpressions(Map.of(load, FilterExpression.SUB_ALL)).build();
-  }
-
   /** After a refusal, the rest of that message group in the batch is refused too. */
   private static void receiveInOrder(String load) throws ClientException {
-    SimpleConsumer consumer = simpleConsumer(load);
+    SimpleConsumer consumer = Trial.defaultSimpleConsumer(load, load);
     repeat(() -> {
       Set<Optional<String>> blocked = new HashSet<>();
       for (MessageView view : consumer.receive(16, Trial.SHORT_LEASE)) {
@@ -125,7 +119,7 @@ public final class HistoryClient {
   }
 
   private static void receiveAndRefuse(String load) throws ClientException {
-    SimpleConsumer consumer = simpleConsumer(load);
+    SimpleConsumer consumer = Trial.defaultSimpleConsumer(load, load);
     repeat(() -> {
       for (MessageView view : consumer.receive(16, Trial.SHORT_LEASE)) {
         record(load, "refused", Delivery.of(view));

@@ -162,6 +162,12 @@ final class Trial {
         .setSubscriptionExpressions(Map.of(topic, filter)).build();
   }
 
+  static SimpleConsumer defaultSimpleConsumer(String topic, String group) throws ClientException {
+    return CLIENTS.newSimpleConsumerBuilder().setClientConfiguration(defaults())
+        .setConsumerGroup(group).setAwaitDuration(POLL)
+        .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL)).build();
+  }
+
   /** Starts a simple consumer that acknowledges everything. */
   Inbox receive() throws ClientException {
     return receive(FilterExpression.SUB_ALL, 16, LONG_LEASE, ACK);
