@@ -66,10 +66,10 @@ class ThreeMembers {
     const uint64_t pipe = 2 * ++connections_;
     Write(from, to, pipe, std::string(8, '\xff'));
     Write(to, from, pipe + 1, std::string(8, '\xff'));
-    Write(from, to, pipe, Frame(wire::ToJson(request)));
-    Write(to, from, pipe + 1, Frame(wire::ToJson(reply)));
+    Write(from, to, pipe, Frame(wire::ToJson(request), "body"));
+    Write(to, from, pipe + 1, Frame(wire::ToJson(reply), reply.body.text()));
   }
-  void Fetch(int from, int64_t end, int64_t committed = 0) {
+  void Fetch(int from, int64_t end, int64_t committed = 0, std::string_view sent = "body") {
     Call(from, 0,
          {.type = ha::RequestType::kFetch,
           .term = 1,
@@ -77,7 +77,7 @@ class ThreeMembers {
           .epoch_id = 1,
           .end = end,
           .in_epoch = true},
-         {.committed = committed});
+         {.committed = committed, .body = Bytes::Copy(sent)});
   }
   void Vote(int voter, int candidate, int64_t end = 0) {
     WriteState(candidate, 2, MemberId(candidate));
@@ -96,11 +96,11 @@ class ThreeMembers {
   Cluster& cluster() { return cluster_; }
 
  private:
-  static std::string Frame(const std::string& header) {
+  static std::string Frame(const std::string& header, std::string_view body) {
     std::string frame;
     AppendBigEndian(frame, static_cast<uint32_t>(header.size()));
-    AppendBigEndian(frame, uint32_t{4});
-    return frame + header + "body";
+    AppendBigEndian(frame, static_cast<uint32_t>(body.size()));
+    return frame + header + std::string(body);
   }
   void Write(int from, int to, uint64_t pipe, std::string_view bytes) {
     for (size_t i = 0; i < bytes.size(); ++i) {
@@ -276,15 +276,15 @@ SIM_TEST(LinkWitness, DemandsWhatAFetchAcknowledgesAndAReplyCommits) {
   EXPECT_EQ(group.News(), "");
 }
 
-// ORACLE-54, HA-5.
-SIM_TEST(LinkWitness, AcceptsAFetchBeyondWhatAPowerCutHasLeftToTheLeader) {
+// ORACLE-54, HA-37.
+SIM_TEST(LinkWitness, AcceptsAFetchOfWhatTheLeaderHasSentAndNotWritten) {
   ThreeMembers group(sim);
   group.WriteMessage(0, "torn");
   const int64_t end = group.WriteMessage(1, "sent");
   group.WriteState(1, 1, "n0");
   group.Fetch(1, end);
   EXPECT_THAT(group.News(), HasSubstr("bytes that its disk does not hold"));
-  group.cluster().PowerCutIdleBroker(0);
+  group.Fetch(1, 0, 0, group.cluster().LogOf(1).BytesBefore(end, LogOnDisk::Layer::kCache));
   group.Fetch(1, end);
   EXPECT_EQ(group.News(), "");
 }

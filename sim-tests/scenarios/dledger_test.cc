@@ -61,6 +61,48 @@ SIM_TEST(DLedger, ALeaderThatIsCutOffAcknowledgesAndShowsNothing) {
   EXPECT_THAT(three.Read(leader), ElementsAre("before", "after"));
 }
 
+bool LogFileHas(ReplicaScenario& group, int member, std::string_view body) {
+  const auto bytes = group.group().machine(member).disk().ReadFile(ReplicaScenario::kFirstLogFile);
+  return bytes.value_or("").contains(body);
+}
+
+// HA-37.
+SIM_TEST(DLedger, FollowersGetABatchWhileTheLeaderWritesIt) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  three.Send(leader, "before");
+  three.group().machine(leader).disk().StallFor(seconds(1));
+  std::optional<ResponseCode> answer;
+  runtime::TaskGroup sender(ctx);
+  sender.Spawn("send", [&](Context& own) { answer = three.Send(own, leader, "in flight"); });
+  three.SleepFor(milliseconds(900));
+  EXPECT_TRUE(LogFileHas(three, (leader + 1) % 3, "in flight"));
+  EXPECT_EQ(answer, std::nullopt);
+
+  // The acknowledgements that came during the write count.
+  three.Isolate(leader);
+  sender.Wait();
+  EXPECT_EQ(answer, ResponseCode::kSuccess);
+}
+
+// HA-37.
+SIM_TEST_SEEDS(DLedger, ALeaderStepsDownIfItCannotWriteWhatItHasSent, 5) {
+  ReplicaScenario three(ctx, sim, {});
+  const int old = three.Begin();
+  three.Send(old, "before");
+  sim::Disk& disk = three.group().machine(old).disk();
+  three.SleepFor(seconds(2));  // A failed sync would stop the broker.
+  disk.SetReadOnly(true);
+  EXPECT_EQ(static_cast<int>(three.Send(old, "sent alone")), -1);
+  disk.SetReadOnly(false);
+
+  const int leader = three.AwaitMaster(2);
+  ASSERT_NE(leader, old);
+  EXPECT_EQ(three.Send(leader, "after"), ResponseCode::kSuccess);
+  EXPECT_THAT(three.Read(leader), ElementsAre("before", "sent alone", "after"));
+  EXPECT_TRUE(three.AwaitEqualLogs(old, leader));
+}
+
 // DLEDGER-5, M22: what an earlier term has left is not confirmed by an election.
 SIM_TEST(DLedger, ALeaderShowsNothingBeforeAMajorityHasItsEpoch) {
   ReplicaScenario three(ctx, sim, {});

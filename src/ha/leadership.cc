@@ -29,16 +29,23 @@ Result<void> Leadership::Run(Context& ctx, runtime::Cancellation& stop) {
   node_.leads = true;
   node_.replicas.BeginEpoch(membership_.configuration().Voters());
   AnnounceToNewMembers(ctx);
-  ctx.executor().Spawn(helpers_, "dledger govern", [this](Context& own) {
-    configuration_result_ = ConfigurationLoop(own);
-    node_.StepDown();
+  ctx.executor().Spawn(helpers_, "dledger govern",
+                       [this](Context& own) { StepDownFor(ConfigurationLoop(own).error()); });
+  node_.log.OfferUnwritten([this](const Error& error) {
+    StepDownFor(WithContext(error, "it can't write what it has sent to its followers"));
   });
   Context stoppable = ctx.WithCancellation(stop);
   const Result<void> ended = LeaderLoop(stoppable);
   if (stop.cancelled() && TransfersAtStop(ctx.Now())) static_cast<void>(TransferLeadership(ctx));
   node_.StepDown();
+  node_.log.OfferUnwritten(nullptr);
   helpers_.Close(ctx);
   return ended;
+}
+
+void Leadership::StepDownFor(Error error) {
+  if (failure_.has_value()) failure_ = Fail(std::move(error));
+  node_.StepDown();
 }
 
 // Always returns an error.
@@ -50,7 +57,7 @@ Result<void> Leadership::LeaderLoop(Context& ctx) {
     RMQ_TRY(ctx.SleepFor(kMaxFetchWait));
     RMQ_ASSERT(!node_.leads || node_.state.term == term);  // A later term ends the leadership.
     RMQ_ASSERT(node_.log.committed() >= committed);
-    RMQ_TRY(configuration_result_);
+    RMQ_TRY(failure_);
     RMQ_TRY(CheckQuorum(ctx.Now()));
     const nanoseconds reconfiguring = ctx.Now() - node_.reconfiguring_since.value_or(ctx.Now());
     if (std::max(node_.log.UnconfirmedFor(), reconfiguring) > kCommitTimeout) {

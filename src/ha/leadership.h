@@ -45,6 +45,7 @@ class Leadership {
 
  private:
   Result<void> LeaderLoop(Context& ctx);
+  void StepDownFor(Error error);
   std::string ReasonToTransferLeadership(Tick now) const;
   bool TransfersAtStop(Tick now) const;
   std::string ChooseSuccessor(Tick now) const;
@@ -64,8 +65,8 @@ class Leadership {
   std::map<std::string, Tick> last_heard_;
   raft::Ids announced_;  // Each has an announcing fiber in `helpers_`.
   std::optional<std::vector<raft::Peer>> pending_target_;
-  Result<void> configuration_result_;  // the error that ended ConfigurationLoop
-  std::string successor_;              // Set when a transfer begins.
+  Result<void> failure_;   // why another fiber than LeaderLoop has stepped down
+  std::string successor_;  // Set when a transfer begins.
   runtime::Gate helpers_;
 };
 

@@ -102,6 +102,7 @@ Result<void> Node::BeginEpoch(Context& ctx, std::optional<raft::Configuration> c
                     .after_loss = after_loss,
                     .configuration = std::move(configuration)};
   RMQ_ASSERT(epoch.begin >= history().last().begin);
+  RMQ_TRY(log.AwaitOfferedWritten(ctx));
   RMQ_TRY(store.Sync(ctx));
   DropEpochsBefore(state.epochs, log.begin().value);
   state.epochs.push_back(epoch);

@@ -457,7 +457,29 @@ void Appender::EndFile() {
   state_.hot.SkipTo(at + left);
 }
 
+// HA-37. The blank at the end of a file is not in memory, so its batch is written first.
+void Appender::OfferToFollowers(Context& ctx, const Batch& batch) {
+  const bool ends_file = state_.log->FileBegin(batch.end) == batch.end;
+  if (writing() != Writing::kWithQuorum || !withdrawn_ || ends_file) return;
+  if (batch.needs_sync) sync_wanted_ = batch.end;
+  state_.positions.OfferUnwritten(batch.end);
+  state_.offered_moved.NotifyAll();
+  // A small write does not suspend, so the waiting fetches run first.
+  static_cast<void>(ctx.Yield());
+}
+
+// Followers may have the batch. No other bytes may get its offsets in this term.
+void Appender::WithdrawFromFollowers(Batch& batch, const Error& error) {
+  RMQ_REACHED("store: a leader can't write a batch that it has offered");
+  state_.positions.WithdrawUnwritten();
+  sync_wanted_ = std::min(sync_wanted_, batch.begin);
+  if (withdrawn_) withdrawn_(error);
+  RMQ_ASSERT(writing() == Writing::kRefused);
+  commits_.AnswerUnconfirmed(batch);
+}
+
 Result<void> Appender::Write(Context& ctx, const Batch& batch) {
+  OfferToFollowers(ctx, batch);
   slices_.clear();
   state_.hot.Gather(batch.begin, slices_);
   if (mode_ == FlushMode::kSyncFlush) AddZeros(batch);
@@ -483,6 +505,7 @@ void Appender::TakeBack(Batch& batch, const Error& error) {
     const Entry& entry = batch.entries[i - 1];
     if (entry.queue != nullptr) entry.queue->TakeBackOffset(entry.queue_offset);
   }
+  if (state_.positions.offered() > batch.begin) WithdrawFromFollowers(batch, error);
 }
 
 void Appender::Written(Batch batch) {
@@ -491,6 +514,7 @@ void Appender::Written(Batch batch) {
     commits_.AnswerUnsynced(batch);
     return TakeBack(batch, *state_.failure);
   }
+  const CommitLogOffset offered = state_.positions.offered();
   state_.positions.MarkWritten(batch.end);
   if (!batch.entries.empty()) state_.written_time = batch.store_time;
   batch.written_at = state_.runtime.clock().Now();
@@ -507,7 +531,7 @@ void Appender::Written(Batch batch) {
   } else {
     state_.positions.MarkHeld(batch.end);
   }
-  if (state_.positions.offered() == batch.end) state_.offered_moved.NotifyAll();
+  if (state_.positions.offered() > offered) state_.offered_moved.NotifyAll();
   // With unsynced bytes in front of this batch, the sync fiber is at work or has set its timer.
   const bool wakes_sync_fiber =
       batch.needs_sync || IsMuchUnsynced() || state_.positions.synced() == batch.begin;

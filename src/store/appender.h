@@ -72,6 +72,9 @@ class Appender {
   void SetWriting(Writing writing, nanoseconds replica_timeout);
   Writing writing() const { return commits_.writing(); }
   void Confirm(CommitLogOffset until) { commits_.Confirm(until); }
+  void OnWithdrawal(UniqueFunction<void(const Error&)> withdrawn) {
+    withdrawn_ = std::move(withdrawn);
+  }
   CommitLogOffset sync_wanted() const { return sync_wanted_; }
   nanoseconds UnconfirmedFor() const;
   Result<void> Settle(Context& ctx);
@@ -127,6 +130,8 @@ class Appender {
   void EncodeOne(wire::MessageToStore encoded, const std::optional<MessageDigest>& digest,
                  const ConsumeQueueStore::QueueRef& queue, Batch& batch);
   void EndFile();
+  void OfferToFollowers(Context& ctx, const Batch& batch);
+  void WithdrawFromFollowers(Batch& batch, const Error& error);
   Result<void> Write(Context& ctx, const Batch& batch);
   void AddZeros(const Batch& batch);
   void TakeBack(Batch& batch, const Error& error);
@@ -139,6 +144,7 @@ class Appender {
 
   StoreState& state_;
   CommitQueue commits_;
+  UniqueFunction<void(const Error&)> withdrawn_;
   FlushMode mode_;
   nanoseconds longest_wait_ = nanoseconds::max();
   runtime::Gate* gate_ = nullptr;

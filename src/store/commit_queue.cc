@@ -11,10 +11,6 @@ namespace {
 constexpr milliseconds kDispatchDelay{10};
 constexpr int64_t kMostDeferredBytes = 4 << 20;
 
-Error Unconfirmed() {
-  return {ErrorCode::kCancelled, "this broker is no master any more; the next one may have it"};
-}
-
 }  // namespace
 
 CommitQueue::CommitQueue(StoreState& state, Dispatcher::Arrived arrived,
@@ -35,11 +31,12 @@ void CommitQueue::Add(WriteBatch batch, bool is_copy) {
   }
   if (defers()) ReleaseCommitted();
   DecideOnReplicas(batch, is_copy);
-  const bool waits = batch.needs_sync || batch.needs_replicas;
+  bool waits = batch.needs_sync || batch.needs_replicas;
   if (!waits && batches_.empty()) {
     Release(batch);
     return;
   }
+  waits |= writing_ == Writing::kWithQuorum;  // A leader answers only what is committed.
   RMQ_SOMETIMES("store: a batch waits for the sync of an earlier one", !waits);
   for (WriteBatch::Answer& answer : batch.answers) {
     if (!answer.done || (waits && answer.waits_for_sync)) continue;
@@ -87,11 +84,15 @@ std::optional<Tick> CommitQueue::waiting_since() const {
 
 void CommitQueue::DecideOnReplicas(WriteBatch& batch, bool is_copy) {
   batch.needs_replicas = writing_ == Writing::kWithReplicas || writing_ == Writing::kWithQuorum;
+  if (writing_ == Writing::kWithQuorum && batch.end <= confirmed_) {
+    RMQ_REACHED("store: followers confirm a batch before the leader has written it");
+    batch.needs_replicas = false;
+  }
   if (writing_ == Writing::kAlone) return;
   if (writing_ == Writing::kRefused && !is_copy) {
     RMQ_REACHED("store: a batch is written when its broker is no master any more");
     batch.needs_replicas = true;
-    AnswerFailed(batch, Unconfirmed());
+    AnswerUnconfirmed(batch);
     return;
   }
   for (WriteBatch::Answer& answer : batch.answers) {
@@ -107,6 +108,7 @@ void CommitQueue::SetWriting(Writing writing, nanoseconds replica_timeout) {
   replica_timeout_ = replica_timeout;
   const Writing before = std::exchange(writing_, writing);
   if (before == writing) return;
+  confirmed_ = {};
   // A leader takes puts once a majority has all of its log (DLEDGER-5).
   if (before == Writing::kRefused) state_.positions.MarkCommitted(state_.positions.readable());
   if (writing == Writing::kAlone) GoOnWithoutReplicas(PutStatus::kPutOk, kNever);
@@ -116,12 +118,13 @@ void CommitQueue::SetWriting(Writing writing, nanoseconds replica_timeout) {
   if (writing != Writing::kRefused) return;
   for (WriteBatch& batch : batches_) {
     batch.needs_replicas = true;
-    AnswerFailed(batch, Unconfirmed());
+    AnswerUnconfirmed(batch);
   }
 }
 
 void CommitQueue::Confirm(CommitLogOffset until) {
   if (writing_ == Writing::kRefused) return;
+  confirmed_ = until;
   for (WriteBatch& batch : batches_) {
     if (batch.end > until) break;
     batch.needs_replicas = false;
@@ -194,7 +197,7 @@ void CommitQueue::Abandon() {
 
 void CommitQueue::AnswerUnsynced(WriteBatch& batch) {
   if (writing_ == Writing::kWithQuorum) {
-    AnswerFailed(batch, Unconfirmed());
+    AnswerUnconfirmed(batch);
     return;
   }
   for (WriteBatch::Answer& answer : batch.answers) {
@@ -204,10 +207,16 @@ void CommitQueue::AnswerUnsynced(WriteBatch& batch) {
   }
 }
 
+void CommitQueue::AnswerUnconfirmed(WriteBatch& batch) {
+  AnswerFailed(batch, {ErrorCode::kCancelled,
+                       "this broker is no master any more; the next one may have it"});
+}
+
 void CommitQueue::AnswerFailed(WriteBatch& batch, const Error& error) {
-  state_.counters.put_failed_count += batch.answers.size();
   for (WriteBatch::Answer& answer : batch.answers) {
-    if (answer.done) std::exchange(answer.done, nullptr)(Fail(error));
+    if (!answer.done) continue;
+    ++state_.counters.put_failed_count;
+    std::exchange(answer.done, nullptr)(Fail(error));
   }
 }
 

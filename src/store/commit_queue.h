@@ -44,6 +44,8 @@ class CommitQueue {
   // The store has failed: the next run may find these batches or not.
   void Abandon();
   void AnswerUnsynced(WriteBatch& batch);
+  // The next leader may have the batch or not.
+  void AnswerUnconfirmed(WriteBatch& batch);
   void AnswerFailed(WriteBatch& batch, const Error& error);
 
  private:
@@ -59,6 +61,7 @@ class CommitQueue {
   Dispatcher dispatcher_;
   UniqueFunction<void()> released_;
   Writing writing_ = Writing::kAlone;
+  CommitLogOffset confirmed_;  // It may lie in the batch that is being written.
   nanoseconds replica_timeout_{};
   runtime::Timer replicas_late_;
   runtime::Timer dispatch_due_;

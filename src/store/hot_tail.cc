@@ -43,6 +43,7 @@ void HotTail::AddSegment(size_t size) {
 
 std::span<std::byte> HotTail::Extend(size_t size) {
   const bool fits = !segments_.empty() && segments_.back().end() == end_ &&
+                    !segments_.back().was_cut &&
                     segments_.back().block.size() - segments_.back().used >= size;
   if (!fits) AddSegment(std::max(size, segment_size_));
   Segment& last = segments_.back();
@@ -65,6 +66,7 @@ void HotTail::CutTo(CommitLogOffset at) {
   }
   if (!segments_.empty() && segments_.back().end() > at) {
     segments_.back().used = static_cast<size_t>(at - segments_.back().begin);
+    segments_.back().was_cut = true;
   }
   end_ = at;
 }

@@ -44,7 +44,7 @@ class HotTail {
   std::span<std::byte> Extend(size_t size);
   // The next record goes to `at`: the rest of a file is skipped. REQUIRES: at >= end().
   void SkipTo(CommitLogOffset at);
-  // Takes back everything from `at` on. REQUIRES: nobody has a view of it.
+  // Takes back everything from `at` on. Views of it keep their bytes.
   void CutTo(CommitLogOffset at);
   // Drops the oldest segments, except what lies at or behind `keep_from`.
   void Trim(CommitLogOffset keep_from);
@@ -68,6 +68,7 @@ class HotTail {
     Bytes block;
     std::byte* memory;
     size_t used;
+    bool was_cut = false;  // Views may reach beyond `used`.
     CommitLogOffset end() const { return begin + static_cast<int64_t>(used); }
   };
   const Segment* Find(CommitLogOffset at) const;

@@ -95,10 +95,13 @@ TEST(HotTail, CutTakesBackWholeAndPartialSegments) {
   tail.Reset({});
   for (const auto* text : {"aaaa", "bbbb", "cccc"}) Append(tail, text);
   tail.SkipTo(CommitLogOffset{50});
+  const Bytes view = tail.Read(CommitLogOffset{4}, 4).value_or(Bytes());
   tail.CutTo(CommitLogOffset{4});
   EXPECT_EQ(Read(tail, 4, 1), "none");
   Append(tail, "dddd");
-  EXPECT_EQ(Read(tail, 0, 8), "aaaadddd");
+  EXPECT_EQ(Read(tail, 0, 4), "aaaa");
+  EXPECT_EQ(Read(tail, 4, 4), "dddd");
+  EXPECT_EQ(view.text(), "bbbb");
 }
 
 TEST(HotTail, GivesARecordLargerThanASegmentASegmentOfItsOwn) {

@@ -2,7 +2,7 @@
 //
 //   committed ≤ readable ≤ held ≤ written          synced ≤ held
 //
-// Each position only grows, until the log is cut.
+// Each of these only grows, until the log is cut.
 #pragma once
 
 #include <algorithm>
@@ -20,8 +20,8 @@ class LogPositions {
   CommitLogOffset synced() const { return synced_; }
   // The end of what is written or synced, as its flush mode promises.
   CommitLogOffset held() const { return held_; }
-  // The end of what replicas may copy (HA-5).
-  CommitLogOffset offered() const { return needs_quorum_ ? written_ : held_; }
+  // The end of what replicas may copy (HA-5). It includes the batch that a leader is writing.
+  CommitLogOffset offered() const { return needs_quorum_ ? std::max(written_, writing_) : held_; }
   // The end of what is dispatched to the ConsumeQueues.
   CommitLogOffset readable() const { return readable_; }
   // The end of what no election takes back. It is readable(), except at a DLedger follower.
@@ -29,6 +29,13 @@ class LogPositions {
 
   bool needs_quorum() const { return needs_quorum_; }
 
+  // The bytes from written() to `end` are in the hot tail, and their write begins (HA-37).
+  void OfferUnwritten(CommitLogOffset end) {
+    RMQ_ASSERT(needs_quorum_ && written_ < end);
+    writing_ = end;
+  }
+  // Their write has failed.
+  void WithdrawUnwritten() { writing_ = written_; }
   void MarkWritten(CommitLogOffset end) { Advance(written_, end); }
   void MarkHeld(CommitLogOffset end) { Advance(held_, end); }
   void MarkSynced(CommitLogOffset end) {
@@ -57,7 +64,7 @@ class LogPositions {
   }
   // The log was recovered, cut or begun, and ends at `end`, durably.
   void ResetTo(CommitLogOffset end) {
-    written_ = synced_ = held_ = readable_ = end;
+    writing_ = written_ = synced_ = held_ = readable_ = end;
     committed_ = needs_quorum_ ? std::min(committed_, end) : end;
   }
 
@@ -69,6 +76,7 @@ class LogPositions {
     RMQ_ASSERT(synced_ <= held_);
   }
 
+  CommitLogOffset writing_;
   CommitLogOffset written_;
   CommitLogOffset synced_;
   CommitLogOffset held_;

@@ -100,11 +100,23 @@ Writing ReplicatedLog::writing() const {
 void ReplicatedLog::Confirm(CommitLogOffset until) {
   appender_.Confirm(until);
 }
+void ReplicatedLog::OfferUnwritten(UniqueFunction<void(const Error&)> withdrawn) {
+  appender_.OnWithdrawal(std::move(withdrawn));
+}
 nanoseconds ReplicatedLog::UnconfirmedFor() const {
   return appender_.UnconfirmedFor();
 }
 Result<void> ReplicatedLog::Settle(Context& ctx) {
   return appender_.Settle(ctx);
+}
+
+Result<void> ReplicatedLog::AwaitOfferedWritten(Context& ctx) const {
+  const CommitLogOffset end = offered();
+  while (written() < end) {
+    if (offered() < end) return Fail(ErrorCode::kUnavailable, "a write to the log has failed");
+    RMQ_TRY(ctx.SleepFor(milliseconds(1)));
+  }
+  return {};
 }
 
 Result<void> ReplicatedLog::WaitBeyond(Context& ctx, CommitLogOffset end) {
@@ -133,7 +145,9 @@ Result<Bytes> ReplicatedLog::Read(Context& ctx, CommitLogOffset from, int64_t mo
     return *state_.hot.Read(from, std::min(size, hot.size()));
   }
   std::span<std::byte> memory;
-  Bytes bytes = Bytes::Make(size, [&](std::span<std::byte> into) { memory = into; });
+  RMQ_ASSERT(from < written());
+  const size_t in_file = std::min(size, static_cast<size_t>(written() - from));
+  Bytes bytes = Bytes::Make(in_file, [&](std::span<std::byte> into) { memory = into; });
   RMQ_TRY(state_.log->Read(ctx, from, memory));
   return bytes;
 }

@@ -1,6 +1,6 @@
 // ReplicatedLog is the CommitLog of a MessageStore as replication sees it: bytes at positions.
 //
-//   committed ≤ held ≤ offered ≤ written
+//   committed ≤ held ≤ written          held ≤ offered
 //
 // A master reads bytes up to `offered` for its replicas, and says how far they have them; then
 // senders are answered and the messages become readable. A replica appends these bytes, and derives
@@ -18,6 +18,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "base/time.h"
+#include "base/unique_function.h"
 #include "runtime/context.h"
 #include "store/log_damage.h"
 #include "wire/message.h"
@@ -101,6 +102,12 @@ class ReplicatedLog {
   Writing writing() const;
   // Enough replicas have the log up to `until`.
   void Confirm(CommitLogOffset until);
+  // HA-37: while `withdrawn` is set, a leader offers each batch before it writes it. If that write
+  // fails, `withdrawn` must set Writing::kRefused. Null ends this; the writing must be kRefused
+  // then.
+  void OfferUnwritten(UniqueFunction<void(const Error&)> withdrawn);
+  // Returns when all that is offered now is written. kUnavailable: its write has failed.
+  Result<void> AwaitOfferedWritten(Context& ctx) const;
   // How long the oldest put has waited for the disk or for Confirm.
   nanoseconds UnconfirmedFor() const;
 

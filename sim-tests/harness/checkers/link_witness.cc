@@ -42,6 +42,7 @@ void LinkWitness::BytesWritten(Tick at, std::string_view process, std::string_vi
   if (own.from < 0 || own.to < 0) return;
   const size_t skipped = std::min(own.body_left, bytes.size());
   own.body_left -= skipped;
+  OnBody(own, AsText(bytes.first(skipped)));
   own.unread += AsText(bytes.subspan(skipped));
   ReadFrames(pipe, own);
 }
@@ -67,8 +68,24 @@ void LinkWitness::ReadFrames(uint64_t number, Pipe& pipe) {
     }
     const size_t size = kSizesOfAFrame + header_size + body_size;
     pipe.body_left = size - std::min(size, pipe.unread.size());
+    OnBody(pipe, std::string_view(pipe.unread).substr(size - body_size, body_size));
     pipe.unread.erase(0, size);
   }
+}
+
+void LinkWitness::OnBody(const Pipe& pipe, std::string_view bytes) {
+  if (bytes.empty() || !cluster_.shape(cluster_.BrokerOf(pipe.from)).is_dledger()) return;
+  members_[pipe.to].received[pipe.from] += bytes;
+}
+
+// Zeros prove nothing: a log has them where nothing was written.
+bool LinkWitness::LeaderHasSent(const Pipe& asking, std::string_view bytes) {
+  if (bytes.find_first_not_of('\0') == std::string_view::npos) return false;
+  std::string& received = members_[asking.from].received[asking.to];
+  const size_t at = received.find(bytes);
+  if (at == std::string::npos) return false;
+  received.erase(0, at);
+  return true;
 }
 
 void LinkWitness::OnRequest(Pipe& pipe, std::string_view header) {
@@ -113,12 +130,10 @@ void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
   if (std::exchange(pipe.checked_end, end) == end) return;
   const LogOnDisk log = cluster_.LogOf(pipe.from);
   if (end % log.file_size() == 0) return;  // The log may begin there.
-  // HA-5: a power cut may take from a leader what it has sent.
-  const bool leader_was_cut = cluster_.shape(cluster_.BrokerOf(pipe.to)).is_dledger() &&
-                              cluster_.PowerCutSince(pipe.to, pipe.opened);
-  const std::string masters =
-      cluster_.LogOf(leader_was_cut ? pipe.from : pipe.to).BytesBefore(end, Layer::kCache);
-  if (masters.empty() || log.BytesBefore(end, cluster_.promised_layer()) == masters) return;
+  const std::string held = log.BytesBefore(end, cluster_.promised_layer());
+  if (LeaderHasSent(pipe, held)) return;  // HA-37: they may never reach the leader's disk.
+  const std::string masters = cluster_.LogOf(pipe.to).BytesBefore(end, Layer::kCache);
+  if (masters.empty() || held == masters) return;
   const ha::ReplicaState master = ReadReplicaFile(cluster_.broker_machine(pipe.to));
   if (cluster_.LostDataSince(pipe.to, pipe.opened) || master.was_slave ||
       master.term > NumberIn(header, R"("term":)")) {

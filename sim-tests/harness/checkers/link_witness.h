@@ -52,11 +52,14 @@ class LinkWitness final : public TraceRelay {
   struct Member {
     std::optional<LogEnd> acknowledged;
     Tick acknowledged_at;
+    std::map<int, std::string> received;  // by leader: from the last acknowledged bytes on
     std::map<int64_t, std::pair<std::string, Tick>> votes;  // by term
     std::map<int64_t, Campaign> campaigns;                  // by term
   };
 
   void ReadFrames(uint64_t number, Pipe& pipe);
+  void OnBody(const Pipe& pipe, std::string_view bytes);
+  bool LeaderHasSent(const Pipe& asking, std::string_view bytes);
   void OnRequest(Pipe& pipe, std::string_view header);
   void OnFetch(Pipe& pipe, std::string_view header);
   void OnCommitPosition(int leader, int64_t end);

@@ -125,9 +125,6 @@ class Cluster {
   bool LostDataSince(int number, Tick since) const {
     return brokers_[At(number)].lost_data_at >= since;
   }
-  bool PowerCutSince(int number, Tick since) const {
-    return brokers_[At(number)].power_cut_at >= since;
-  }
   bool StoreReplacedSince(int number, Tick since) const {
     return brokers_[At(number)].store_replaced_at >= since;
   }
@@ -225,7 +222,6 @@ class Cluster {
     bool disk_has_ever_failed = false;
     bool disk_is_damaged = false;
     Tick lost_data_at{-1};
-    Tick power_cut_at{-1};
     Tick store_replaced_at{-1};
     bool files_damaged = false;  // those made from the log: what nobody has read may be wrong
     bool index_damaged = false;

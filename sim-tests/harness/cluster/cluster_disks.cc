@@ -98,7 +98,6 @@ void Cluster::PowerCutBroker(int number) {
 void Cluster::PowerCutIdleBroker(int number) {
   may_have_lost_.insert(BrokerOf(number));
   Forget(brokers_[At(number)]);
-  brokers_[At(number)].power_cut_at = sim_.Now();
   sim_.PowerCut(*brokers_[At(number)].machine);
 }
 
