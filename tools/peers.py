@@ -24,6 +24,8 @@ UNFAIR = """\
   reads 4 queues, as it has one pull at a time for each; the peers read one stream or partition.
 - Each has its own client (C++ for ours, Go for the peers), on the same processors as the server.
   A rate may be the client's limit; the server's CPU is not.
+- Our single sends come from mqbench --raw, which encodes a request once, except in the rows of the
+  C++ producer. The peers' loads always go through their client libraries.
 - Kafka is also its controller; our NameServer is counted with our broker. Kafka's heap is 1 GiB,
   as its start script has it, and its compiler may still be at work after the warm-up.
 - Without a sync, all three answer once the message is in the page cache. NATS can answer earlier

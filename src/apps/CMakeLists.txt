@@ -17,9 +17,10 @@ endif()
 rmq_program(NAME mqstandalone SRCS mqstandalone.cc standalone.cc demo.cc example_topics.cc
             DEPS rmq::broker_launch rmq::namesrv rmq::filtersrv rmq::console)
 rmq_program(NAME mqconsole SRCS mqconsole.cc child_process.cc DEPS rmq::apps rmq::console)
-rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_delivery.cc bench_features.cc DEPS rmq::apps rmq::client)
+rmq_program(NAME mqbench SRCS mqbench.cc bench.cc bench_delivery.cc bench_features.cc bench_frames.cc
+            DEPS rmq::apps rmq::client)
 rmq_test(NAME daemons_test SRCS daemons_test.cc DEPS rmq::real rmq::remoting rmq::http_for_test rmq::tls)
 if(RMQ_TESTS)
-  add_dependencies(daemons_test mqbroker mqconsole mqfiltersrv mqnamesrv mqproxy mqstandalone mqadmin)  # They are run.
+  add_dependencies(daemons_test mqbench mqbroker mqconsole mqfiltersrv mqnamesrv mqproxy mqstandalone mqadmin)  # They are run.
 endif()
 rmq_test(NAME network_threads_test SRCS network_threads_test.cc DEPS rmq::remoting rmq::real)

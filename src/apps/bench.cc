@@ -63,7 +63,8 @@ void SendAsyncUntilDone(Context& ctx, client::Producer& producer, const Load& lo
   while (in_flight > 0) (void)ended.Wait(patient);
 }
 
-// `send` puts the load on until `end` at the latest, and notes its latencies and failures.
+}  // namespace
+
 Result<Measured> MeasureLoad(Context& ctx, const Load& load,
                              const std::function<void(Tick end, Measured&)>& send) {
   Measured measured;
@@ -83,8 +84,6 @@ Result<Measured> MeasureLoad(Context& ctx, const Load& load,
   std::sort(measured.latencies_ns.begin(), measured.latencies_ns.end());
   return measured;
 }
-
-}  // namespace
 
 void Measured::NoteFailure(const Error& error) {
   ++failed;

@@ -48,6 +48,10 @@ client::Message MessageOf(client::ClientInstance& client, const Load& load);
 // Of a new group, which begins at the first message.
 client::PushConsumerOptions ConsumerOptionsOf(client::ClientInstance& client, const Load& load);
 
+// `send` puts the load on until `end` at the latest, and notes its latencies and failures.
+Result<Measured> MeasureLoad(Context& ctx, const Load& load,
+                             const std::function<void(Tick end, Measured&)>& send);
+
 using SendOne = std::function<Result<client::SendResult>(Context& ctx, int64_t number)>;
 // Sends `count` messages, or fewer when the time is over, `window` of them at a time. Each call of
 // `send` counts as `batch` messages.

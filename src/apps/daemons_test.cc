@@ -10,6 +10,7 @@
 #include <filesystem>
 #include <fstream>
 #include <regex>
+#include <set>
 
 #include "base/text.h"
 #include "base/version.h"
@@ -141,6 +142,22 @@ TEST_F(Daemons, StandaloneServesThoughItsBrokerRefusesTheDemonstration) {
     Command cluster(
         home_, "mqstandalone --no-proxy --bind-address 127.0.0.1 " + FreePortFlags(ctx, runtime));
     EXPECT_THAT(cluster.ReadUntil("Ctrl-C"), HasSubstr("Ctrl-C stops it."));
+  });
+}
+
+TEST_F(Daemons, MqbenchStoresEachRawSendUnderAnIdOfItsOwn) {
+  real::RealRuntime::Create({}).value()->Run([&](Context& ctx, runtime::Runtime& runtime) {
+    Command cluster(home_, "mqstandalone --no-proxy --demo 0 --bind-address 127.0.0.1 " +
+                               FreePortFlags(ctx, runtime));
+    const std::string at = " -n " + Captured(cluster.ReadUntil("Ctrl-C"), R"(NameServer (\S+))");
+    EXPECT_THAT(OutputOf("mqbench --raw --topic t --windows 40 --count 100 --warmup 0" + at),
+                ContainsRegex("^exit 0: send window 40: 100 messages .* 0 failed"));
+
+    const std::string stored = OutputOf("mqadmin printMsg -t t -d false" + at);
+    const std::regex id("UNIQ_KEY=[0-9A-F]+");
+    const std::set<std::string> ids(std::sregex_token_iterator(stored.begin(), stored.end(), id),
+                                    {});
+    EXPECT_EQ(ids.size(), 101U);  // One more has found the queue.
   });
 }
 

@@ -11,6 +11,7 @@
 #include "apps/bench.h"
 #include "apps/bench_delivery.h"
 #include "apps/bench_features.h"
+#include "apps/bench_frames.h"
 #include "apps/java_options.h"
 #include "apps/program.h"
 #include "base/text.h"
@@ -41,6 +42,8 @@ constexpr Flag kFlags[] = {
     {.long_name = "size", .takes_value = true, .help = "Body size in bytes (default: 1024)"},
     {.long_name = "batch", .takes_value = true, .help = "Messages per send (default: 1)"},
     {.long_name = "async", .help = "Send asynchronously, one message per request"},
+    {.long_name = "raw",
+     .help = "Send one encoded request again and again, unsigned, to one queue: the cheapest load"},
     {.long_name = "auto-batch",
      .help = "Send asynchronously, and let the producer batch the messages"},
     {.long_name = "pull-batch", .takes_value = true, .help = "Messages per pull (default: 32)"},
@@ -66,6 +69,7 @@ constexpr Flag kFlags[] = {
     {.long_name = "json", .help = "Print one JSON object per line"},
 };
 
+constexpr int64_t kMaxWindow = 100'000'000;  // as --count
 constexpr rmq::seconds kWarmupTime{30};
 constexpr rmq::seconds kConsumeTime{60};
 
@@ -123,6 +127,10 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
   RMQ_TRY(const int64_t time, NumberFlag(flags, "seconds", 10, 1, 3600));
   RMQ_TRY(const int64_t batch, NumberFlag(flags, "batch", 1, 1, std::min<int64_t>(count, 10'000)));
   for (const int64_t window : windows) {
+    if (window > kMaxWindow) {
+      return rmq::Fail(ErrorCode::kInvalidArgument,
+                       fmt::format("--windows: {} is more than {}", window, kMaxWindow));
+    }
     if (window % batch == 0) continue;
     return rmq::Fail(ErrorCode::kInvalidArgument,
                      fmt::format("--windows: {} is no multiple of --batch {}", window, batch));
@@ -133,6 +141,12 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
     return rmq::Fail(ErrorCode::kInvalidArgument,
                      fmt::format("--{} and --batch exclude each other",
                                  load.auto_batch ? "auto-batch" : "async"));
+  }
+  const bool raw = flags.Has("raw");
+  for (const char* other : {"auto-batch", "batch", "deferred", "groups", "rate"}) {
+    if (!raw || !flags.Has(other)) continue;
+    return rmq::Fail(ErrorCode::kInvalidArgument,
+                     fmt::format("--raw and --{} exclude each other", other));
   }
   const bool json = flags.Has("json");
   const auto consume = [&](int64_t messages) -> Result<void> {
@@ -174,7 +188,8 @@ Result<void> Measure(Context& ctx, rmq::client::ClientInstance& client, const Fl
   load.batch = static_cast<int>(batch);
   for (const int64_t window : windows) {
     load.window = static_cast<int>(window);
-    RMQ_TRY(const Measured measured, MeasureSending(ctx, client, load, messages));
+    RMQ_TRY(const Measured measured, raw ? MeasureRawSends(ctx, client, load, messages.front())
+                                         : MeasureSending(ctx, client, load, messages));
     Print("send", window, measured, json);
     sent += measured.messages;
   }

@@ -1,0 +1,158 @@
+#include "apps/bench_frames.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <numeric>
+
+#include "base/assert.h"
+#include "client/send_request.h"
+#include "remoting/frame_reader.h"
+#include "runtime/gate.h"
+#include "runtime/mutex.h"
+#include "runtime/secure_network.h"
+
+namespace rmq::apps {
+namespace {
+
+constexpr int32_t kFirstOpaque = 1'000'000'000;  // All opaques have ten digits.
+constexpr size_t kFramesPerWrite = 32;
+constexpr size_t kReadBytes = 64 << 10;
+constexpr seconds kAnswerTimeout{10};
+
+class FrameTemplate {
+ public:
+  FrameTemplate(const client::SendRequest& request, const MessageQueue& queue) {
+    wire::RemotingCommand command = request.For(queue);
+    command.opaque = kFirstOpaque;
+    frame_ = wire::EncodeFrame(command);
+    constexpr std::string_view kOpaqueKey = R"("opaque":)";
+    RMQ_ASSERT(frame_.contains(kOpaqueKey) && frame_.contains(request.msg_id));
+    opaque_at_ = frame_.find(kOpaqueKey) + kOpaqueKey.size();
+    id_at_ = frame_.find(request.msg_id);
+  }
+
+  void AppendTo(std::string& frames, int32_t opaque, std::string_view id) {
+    fmt::format_to(&frame_[opaque_at_], "{}", opaque);
+    std::ranges::copy(id, &frame_[id_at_]);
+    frames += frame_;
+  }
+
+ private:
+  std::string frame_;
+  size_t opaque_at_ = 0;
+  size_t id_at_ = 0;
+};
+
+// Each send in flight has a slot, whose number is in its opaque.
+class RawSender {
+ public:
+  RawSender(runtime::Stream& stream, int window, Measured& measured)
+      : stream_(stream), measured_(measured), sent_at_(window, kNever), free_slots_(window) {
+    std::iota(free_slots_.begin(), free_slots_.end(), 0);
+  }
+
+  // Returns when all sends are answered.
+  Result<void> Send(Context& ctx, FrameTemplate& frame, client::UniqIdSource& ids, int64_t count,
+                    Tick end) {
+    std::string frames;
+    while (count > 0 && ctx.Now() < end) {
+      while (free_slots_.empty()) RMQ_TRY(answered_.Wait(ctx));
+      frames.clear();
+      for (size_t i = 0; i < kFramesPerWrite && count > 0 && !free_slots_.empty(); ++i, --count) {
+        sent_at_[free_slots_.back()] = ctx.Now();
+        frame.AppendTo(frames, kFirstOpaque + free_slots_.back(), ids.Next());
+        free_slots_.pop_back();
+      }
+      RMQ_TRY(runtime::WriteFully(ctx, stream_, AsBytes(frames)));
+    }
+    while (free_slots_.size() < sent_at_.size()) RMQ_TRY(answered_.Wait(ctx));
+    return {};
+  }
+
+  // Always returns an error.
+  Result<void> ReadAnswers(Context& ctx) {
+    std::vector<std::byte> buffer(kReadBytes);
+    remoting::FrameReader reader;
+    for (;;) {
+      RMQ_TRY(const size_t size, runtime::ReadSome(ctx, stream_, buffer));
+      if (size == 0) return Fail(ErrorCode::kClosed, "the broker has closed the connection");
+      for (Slice rest(buffer.data(), size); !rest.empty();) {
+        RMQ_TRY(Bytes frame, reader.Next(rest));
+        if (frame.empty()) break;
+        RMQ_TRY(const wire::RemotingCommand answer, wire::DecodeFrame(std::move(frame)));
+        RMQ_TRY(Count(answer, ctx.Now()));
+      }
+      answered_.NotifyAll();
+      RMQ_TRY(ctx.Yield());
+    }
+  }
+
+ private:
+  Result<void> Count(const wire::RemotingCommand& answer, Tick now) {
+    const int64_t slot = int64_t{answer.opaque} - kFirstOpaque;
+    if (slot < 0 || slot >= std::ssize(sent_at_) || sent_at_[slot] == kNever) {
+      return Fail(ErrorCode::kCorruption, fmt::format("no send has opaque {}", answer.opaque));
+    }
+    const nanoseconds latency = now - std::exchange(sent_at_[slot], kNever);
+    free_slots_.push_back(static_cast<int32_t>(slot));
+    if (answer.response_code() == wire::ResponseCode::kSuccess) {
+      measured_.latencies_ns.push_back(latency.count());
+    } else {
+      measured_.NoteFailure(
+          {ErrorCode::kRejected, fmt::format("code {}: {}", answer.code, answer.remark)});
+    }
+    return {};
+  }
+
+  runtime::Stream& stream_;
+  Measured& measured_;
+  std::vector<Tick> sent_at_;  // kNever: the slot is free
+  std::vector<int32_t> free_slots_;
+  runtime::Condition answered_;
+};
+
+Result<MessageQueue> FindQueue(Context& ctx, client::ClientInstance& client,
+                               const client::ProducerOptions& options,
+                               const client::Message& message) {
+  RMQ_TRY(const auto producer, client::Producer::Create(client, options));
+  const Result<client::SendResult> sent = producer->Send(ctx, message);
+  producer->Close(ctx);
+  if (!sent.has_value()) return Fail(sent.error());
+  return sent->queue;
+}
+
+}  // namespace
+
+Result<Measured> MeasureRawSends(Context& ctx, client::ClientInstance& client, const Load& load,
+                                 const client::Message& message) {
+  const client::ProducerOptions options{.group = "bench", .default_topic_queue_nums = load.queues};
+  RMQ_TRY(const MessageQueue queue, FindQueue(ctx, client, options, message));
+  RMQ_TRY(const client::SendRequest request,
+          client::MakeUncompressedRequest(client.runtime(), client.uniq_ids(), options, message));
+  FrameTemplate frame(request, queue);
+
+  runtime::Cancellation ended;
+  Context timed = ctx.WithTimeout(load.at_most + kAnswerTimeout);
+  Context running = timed.WithCancellation(ended);
+  RMQ_TRY(const std::string address,
+          client.BrokerAddress(running, queue.topic, queue.broker_name, 0, /*only_this=*/true));
+  RMQ_TRY(const auto stream, runtime::DialFor(running, client.runtime().network(),
+                                              runtime::Protocol::kRemoting, address));
+  Result<void> outcome;
+  const auto end_with = [&](Result<void> result) {
+    if (!ended.cancelled()) outcome = std::move(result);
+    ended.Cancel();
+  };
+  Result<Measured> result = MeasureLoad(ctx, load, [&](Tick end, Measured& measured) {
+    RawSender sender(*stream, load.window, measured);
+    runtime::TaskGroup reader(running);
+    reader.Spawn("bench answers", [&](Context& own) { end_with(sender.ReadAnswers(own)); });
+    end_with(sender.Send(running, frame, client.uniq_ids(), load.count, end));
+    reader.Wait();
+  });
+  if (!outcome.has_value()) return Fail(WithContext(outcome.error(), address));
+  return result;
+}
+
+}  // namespace rmq::apps
