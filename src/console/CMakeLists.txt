@@ -1,9 +1,14 @@
 find_library(RMQ_CRYPT crypt REQUIRED)
 
 # The pages are a part of the program.
+find_program(RMQ_ESBUILD esbuild)
+if(NOT RMQ_ESBUILD AND NOT RMQ_CLIENT_ONLY)
+  message(STATUS "esbuild is missing (tools/setup): the Console's pages are not minified")
+endif()
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS web/*)
 add_custom_command(OUTPUT embedded_pages.cc DEPENDS ${pages} embed_pages.cmake
   COMMAND ${CMAKE_COMMAND} -DFROM=${CMAKE_CURRENT_SOURCE_DIR}/web -DTO=embedded_pages.cc
+          -DSERVED=${CMAKE_CURRENT_BINARY_DIR}/served -DESBUILD=${RMQ_ESBUILD}
           -P ${CMAKE_CURRENT_SOURCE_DIR}/embed_pages.cmake)
 set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 

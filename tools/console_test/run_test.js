@@ -263,6 +263,15 @@ journey(
   },
 );
 
+journey("row 54: a run in Chinese loads no translations of answers", async (open) => {
+  const page = await open(green, "run", { locale: "zh-CN" });
+  await sees(page, "调试日志");
+  const fetched = await page.evaluate(() =>
+    performance.getEntriesByType("resource").flatMap(({ name }) => name.match(/zh\w*\.js/) ?? []),
+  );
+  assert.deepEqual(fetched.sort(), ["zh.js", "zh_findings.js", "zh_run.js"]);
+});
+
 const PAGES = {
   timeline: "run",
   why: "run?why=yes",

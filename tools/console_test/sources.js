@@ -2,6 +2,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 
 export const PAGES = fileURLToPath(new URL("../../src/console/web", import.meta.url));
 
@@ -25,6 +26,14 @@ export function withImports(...names) {
   return [...found];
 }
 
+const isOfRun = (name) => name.startsWith("run");
+
+// The size of a file as the Console of this build sends it. It compresses all but HTML.
+export function sizeSent(file) {
+  const bytes = readFileSync(file.replace(PAGES, `${process.env.BIN}/../src/console/served`));
+  return (file.endsWith(".html") ? bytes : gzipSync(bytes)).length;
+}
+
 // What a browser fetches before it shows its first page, if that is pages/NAME.js.
 export const firstLoad = (name, ...translations) =>
   withImports(
@@ -33,7 +42,7 @@ export const firstLoad = (name, ...translations) =>
     "icon.svg",
     "main.js",
     `pages/${name}.js`,
-    ...(name === "run" ? ["run/viewer.css"] : []),
+    ...(isOfRun(name) ? ["pages/run.js", "run/viewer.css"] : []),
     ...translations,
   );
 
@@ -42,7 +51,7 @@ export const firstLoadInChinese = (name) =>
     name,
     "zh.js",
     "zh_findings.js",
-    "zh_answers.js",
+    ...(isOfRun(name) ? [] : ["zh_answers.js"]),
     translationsOf(`${PAGES}/pages/${name}.js`),
   );
 

@@ -2,29 +2,28 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { gzipSync } from "node:zlib";
 import {
   files,
   firstLoad,
   firstLoadInChinese,
   PAGES,
+  sizeSent,
   texts,
   translationsOf,
   withImports,
 } from "./sources.js";
 
 const pages = readdirSync(`${PAGES}/pages`).map((file) => file.replace(".js", ""));
-const LARGER_IN_CHINESE = { message: 70_000, run: 90_000, run_life: 70_000 };
 
 for (const [what, some, most, fewest = 21] of [
   ...pages.flatMap((name) => [
     [`the first load of ${name}`, firstLoad(name), 60_000, 18],
-    [`the Chinese load of ${name}`, firstLoadInChinese(name), LARGER_IN_CHINESE[name] ?? 60_000],
+    [`the Chinese load of ${name}`, firstLoadInChinese(name), 60_000],
   ]),
   ["all pages", files, 250_000],
 ]) {
-  test(`row 54: ${what}, each file gzipped by itself, has ${most} bytes at most`, (t) => {
-    const size = some.reduce((sum, file) => sum + gzipSync(readFileSync(file)).length, 0);
+  test(`row 54: ${what}, as it is sent, has ${most} bytes at most`, (t) => {
+    const size = some.reduce((sum, file) => sum + sizeSent(file), 0);
     t.diagnostic(`${size} bytes in ${some.length} files`);
     assert.ok(some.length >= fewest && size <= most, `${size} bytes`);
   });

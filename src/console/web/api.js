@@ -1,7 +1,7 @@
 // The Console's API (spec/console/api.md). A failed call throws {code, cause, remedy}.
 import { preference } from "./preferences.js";
 import { address, moment, redraw } from "./router.js";
-import { t } from "./words.js";
+import { learnAnswers, t } from "./words.js";
 
 export const session = {};
 export const mayChange = () => /operator|admin/.test(session.role) && !preference("mode");
@@ -12,7 +12,11 @@ export const cluster = () => new URLSearchParams(location.search).get("cluster")
 
 export const url = (path, query) => `api/v1/${address(path, { cluster: cluster(), ...query })}`;
 
+// Unless they fail, these answers have no sentence to translate.
+const WITHOUT_SENTENCES = /v1\/(session|recording(\/timeline)?)(\?|$)/;
+
 export async function call(method, target, body) {
+  const learning = WITHOUT_SENTENCES.test(target) ? null : learnAnswers();
   let response, answer;
   try {
     response = await fetch(target, {
@@ -29,6 +33,7 @@ export async function call(method, target, body) {
       remedy: t`Check that it runs.` + ` (${response?.status ?? error.message})`,
     };
   }
+  await (response.ok ? learning : learnAnswers());
   if (!response.ok) throw answer.error;
   return answer;
 }

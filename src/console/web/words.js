@@ -11,11 +11,14 @@ export const learn = async (file) => Object.assign(translations, await read(file
 
 const formatsOf = (texts) =>
   Object.entries(texts).map(([format, translation]) => [format.split(/{\d}/), translation]);
-const [findings, answers] = await Promise.all([
-  read("./zh_findings.js").then(formatsOf),
-  read("./zh_answers.js").then(formatsOf),
-  learn("./zh.js"),
-]);
+const [findings] = await Promise.all([read("./zh_findings.js").then(formatsOf), learn("./zh.js")]);
+
+let answers = [];
+
+// Loads the sentences that `told` translates. If that fails, they stay in English.
+export async function learnAnswers() {
+  if (!answers.length) answers = await read("./zh_answers.js").then(formatsOf, () => []);
+}
 
 // What stands in `text` between the parts of a format; nothing if it has another form.
 function valuesIn(text, [first, ...others]) {

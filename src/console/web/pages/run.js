@@ -1,56 +1,24 @@
-// A simulated run, event by event. It is loaded when it is opened, and so is all of ../run.
+// A simulated run, event by event. Each tab is loaded when it is opened.
 import { bar } from "../components/chart.js";
 import { badge, button, card, heading, link, tabs } from "../components/parts.js";
 import { recorded } from "../components/slider.js";
 import { table } from "../components/table.js";
 import { h } from "../dom.js";
 import { percent } from "../format.js";
-import { amend, href, lazy, route } from "../router.js";
-import { Viewer } from "../run/viewer.js";
+import { lazy } from "../router.js";
 import { t } from "../words.js";
-import { forkForm } from "./run_fork.js";
-import { atSecond, eventLink, loadRun, stateAt } from "./run_parts.js";
+import { atSecond, eventLink, loadRun } from "./run_parts.js";
 
 await new Promise((done) => {
   const sheet = { rel: "stylesheet", href: "run/viewer.css", onload: done, onerror: done };
   document.head.append(Object.assign(document.createElement("link"), sheet));
 });
 
+const timeline = lazy("pages/run_timeline", "timeline");
+const forkForm = lazy("pages/run_fork", "forkForm");
 const comparison = lazy("pages/run_compare", "comparison");
 const schedules = lazy("pages/run_compare", "schedules");
 const lives = lazy("pages/run_life", "lives");
-
-const viewers = new Map(); // by run
-
-// The slider follows the event that is chosen, and a line in the picture follows the slider.
-async function timeline(run, recording) {
-  if (!viewers.has(run)) viewers.set(run, newViewer(run, recording));
-  const viewer = viewers.get(run);
-  const { query } = route();
-  const isMoved = viewer.root.isConnected && query.at !== viewer.at;
-  viewer.at = query.at;
-  viewer.follow(query);
-  viewer.showMoment(query.at && (query.at - recording.begin) * 1e6, query.at && isMoved);
-  return viewer.root;
-}
-
-function newViewer(run, recording) {
-  let followed = null;
-  const viewer = new Viewer(run, {
-    write(address, chosen) {
-      if (chosen && chosen !== followed) viewer.at = `${stateAt(recording, chosen.t)}`;
-      followed = chosen;
-      amend({ ...address, at: viewer.at });
-    },
-    linksOf: (event, messages) => [
-      [t`The cluster then`, href([""], { at: stateAt(recording, event.t) })],
-      ...messages
-        .slice(0, 3)
-        .map((name) => [t`Trace of ${name}`, href(["run", "messages"], { q: name, at: null })]),
-    ],
-  });
-  return viewer;
-}
 
 // spec/sim/oracle.md. A last element of true: only runs with replicas check it.
 // Few runs check I18 and I19, which are listed only when they are broken.
