@@ -68,6 +68,15 @@ if(RMQ_MOLD AND PROJECT_IS_TOP_LEVEL)
   target_link_options(rmq_options INTERFACE -fuse-ld=mold)
 endif()
 
+# rmq_base is the first target. The others reuse its precompiled header.
+function(rmq_precompile target)
+  if(RMQ_PRECOMPILE AND target STREQUAL "rmq_base")
+    target_precompile_headers(rmq_base PRIVATE ${PROJECT_SOURCE_DIR}/cmake/precompiled.h)
+  elseif(RMQ_PRECOMPILE)
+    target_precompile_headers(${target} REUSE_FROM rmq_base)
+  endif()
+endfunction()
+
 # rmq_library(NAME store SRCS a.cc DEPS rmq::wire): the static library rmq_store, alias rmq::store.
 # DEPS are what its headers need and must agree with the layer table (tools/check layers);
 # PRIVATE are third-party libraries its sources need.
@@ -79,6 +88,7 @@ function(rmq_library)
   add_library(rmq_${ARG_NAME} STATIC ${ARG_SRCS})
   add_library(rmq::${ARG_NAME} ALIAS rmq_${ARG_NAME})
   target_link_libraries(rmq_${ARG_NAME} PUBLIC rmq_options ${RMQ_FMT} ${ARG_DEPS} PRIVATE ${ARG_PRIVATE})
+  rmq_precompile(rmq_${ARG_NAME})
   # With sanitizers, optimizing more than doubles the time to compile. It pays where tests spend their time.
   if(RMQ_SANITIZE AND ARG_NAME MATCHES "^(base|runtime|sim|store|wire)$")
     target_compile_options(rmq_${ARG_NAME} PRIVATE -O1)
@@ -120,6 +130,7 @@ function(rmq_program)
   cmake_parse_arguments(ARG "" "NAME" "SRCS;DEPS" ${ARGN})
   add_executable(${ARG_NAME} ${ARG_SRCS})
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})
+  rmq_precompile(${ARG_NAME})
   if(NOT RMQ_SANITIZE AND NOT RMQ_FUZZ AND NOT RMQ_COVERAGE)
     target_link_libraries(${ARG_NAME} PRIVATE jemalloc)
   endif()

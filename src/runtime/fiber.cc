@@ -53,8 +53,8 @@ constexpr size_t kStacksPerSlab = 32;  // of unguarded stacks
 }  // namespace
 
 size_t StackSize(StackClass stack_class) {
-#if defined(RMQ_ASAN) || defined(RMQ_TSAN)
-  constexpr size_t kScale = 4;  // Instrumented frames are several times larger.
+#if defined(RMQ_ASAN) || defined(RMQ_TSAN) || !defined(__OPTIMIZE__)
+  constexpr size_t kScale = 4;  // Instrumented or unoptimized frames are several times larger.
 #else
   constexpr size_t kScale = 1;
 #endif
