@@ -71,7 +71,9 @@ endif()
 # rmq_base is the first target. The others reuse its precompiled header.
 function(rmq_precompile target)
   if(RMQ_PRECOMPILE AND target STREQUAL "rmq_base")
-    target_precompile_headers(rmq_base PRIVATE ${PROJECT_SOURCE_DIR}/cmake/precompiled.h)
+    target_precompile_headers(rmq_base PRIVATE
+      <algorithm> <deque> <functional> <map> <ranges> <set> <unordered_map> <variant>
+      <fmt/format.h> <fmt/ranges.h> <runtime/gate.h> <runtime/runtime.h>)
   elseif(RMQ_PRECOMPILE)
     target_precompile_headers(${target} REUSE_FROM rmq_base)
   endif()
