@@ -343,6 +343,28 @@ SIM_TEST(ReplicatedLog, ALeaderOffersWhatItHasNotSyncedAndDoesNotCommitIt) {
   EXPECT_EQ(log.committed(), log.written());
 }
 
+// HA-37.
+SIM_TEST(ReplicatedLog, AWaitForAnOfferedBatchEndsWithItsWrite) {
+  TwoStores two(ctx, sim);
+  ReplicatedLog& log = two.master->log();
+  two.Put("t", 1);
+  log.RequireQuorum();
+  log.SetWriting(Writing::kWithQuorum);
+  log.OfferUnwritten([&](const Error&) { log.SetWriting(Writing::kRefused); });
+  std::optional<Result<PutResult>> answer;
+  for (const bool fails : {false, true}) {
+    two.master->Sync(ctx).value();
+    sim.disk().SetReadOnly(fails);
+    two.master->PutAsync(TestMessage("t", 0, "m"), [&](Result<PutResult> put) { answer = put; });
+    log.WaitBeyond(ctx, log.written()).value();
+    EXPECT_GT(log.offered(), log.written());
+    EXPECT_EQ(log.AwaitOfferedWritten(ctx).has_value(), !fails);
+    EXPECT_EQ(log.offered(), log.written());
+  }
+  EXPECT_EQ(answer.value().error().code(), ErrorCode::kCancelled);
+  sim.disk().SetReadOnly(false);
+}
+
 // HA-36.
 SIM_TEST(ReplicatedLog, AFollowerOnlyAppendsUntilItMustDispatch) {
   TwoStores two(ctx, sim);
