@@ -94,8 +94,11 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   clusters_[broker.cluster].insert(registration.broker_name);
   BrokerData& group = groups_[registration.broker_name];
   std::string rival = RivalMaster(registration, group);
-  // NS-5: the rival may have brought topics of its own.
-  if ((was_displaced || !rival.empty()) && HasAllTopics(registration)) {
+  const bool first = !id_is_known || group.broker_addrs[id] != broker.address;
+  const bool is_successor =
+      id == kMasterId && first && registration.topics.data_version.state_version > 0;
+  // NS-5, NS-30: a rival or a former master may have brought topics of its own.
+  if ((was_displaced || !rival.empty() || is_successor) && HasAllTopics(registration)) {
     DeleteMissingTopics(registration.broker_name, registration.topics.topic_config_table);
   }
   group.cluster = broker.cluster;
@@ -108,7 +111,6 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
   std::erase_if(group.broker_addrs, [&](const auto& member) {
     return member.first != id && member.second == broker.address;
   });
-  const bool first = !id_is_known || group.broker_addrs[id] != broker.address;
   group.broker_addrs[id] = broker.address;
   // NS-7.
   const bool stands_in =

@@ -179,6 +179,23 @@ Registration WholeTable(int64_t version, bool with_deleted) {
   return master;
 }
 
+// NS-30, seed 95011481.
+TEST_F(RouteTableTest, ANewLeaderRemovesTheTopicsThatOnlyAFormerOneHasBrought) {
+  Registration former = WholeTable(1, true);
+  former.topics.data_version.state_version = 1;
+  Register(former);
+  former.broker_id = 3;
+  Register(former);
+  ASSERT_TRUE(table_.FindRoute("deleted").has_value());
+
+  Registration leader = WholeTable(2, false);
+  leader.broker.address = "10.0.0.2:10911";
+  leader.topics.data_version.state_version = 4;
+  Register(leader);
+  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
+  EXPECT_TRUE(table_.FindRoute("T").has_value());
+}
+
 // NS-29.
 TEST_F(RouteTableTest, ADeletedTopicThatALateRegistrationBringsBackGoesWithTheNextOne) {
   Register(WholeTable(1, true));
