@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <numeric>
+#include <deque>
 
 #include "base/assert.h"
 #include "client/send_request.h"
@@ -44,12 +44,13 @@ class FrameTemplate {
   size_t id_at_ = 0;
 };
 
-// Each send in flight has a slot, whose number is in its opaque.
+// Each send in flight has a slot, whose number is in its opaque. A send begins when its slot
+// becomes free, so its latency includes the wait for the socket.
 class RawSender {
  public:
-  RawSender(runtime::Stream& stream, int window, Measured& measured)
-      : stream_(stream), measured_(measured), sent_at_(window, kNever), free_slots_(window) {
-    std::iota(free_slots_.begin(), free_slots_.end(), 0);
+  RawSender(runtime::Stream& stream, int window, Tick now, Measured& measured)
+      : stream_(stream), measured_(measured), sent_at_(window, kNever) {
+    for (int32_t slot = 0; slot < window; ++slot) free_slots_.push_back({slot, now});
   }
 
   // Returns when all sends are answered.
@@ -60,9 +61,10 @@ class RawSender {
       while (free_slots_.empty()) RMQ_TRY(answered_.Wait(ctx));
       frames.clear();
       for (size_t i = 0; i < kFramesPerWrite && count > 0 && !free_slots_.empty(); ++i, --count) {
-        sent_at_[free_slots_.back()] = ctx.Now();
-        frame.AppendTo(frames, kFirstOpaque + free_slots_.back(), ids.Next());
-        free_slots_.pop_back();
+        const FreeSlot slot = free_slots_.front();
+        free_slots_.pop_front();
+        sent_at_[slot.number] = slot.since;
+        frame.AppendTo(frames, kFirstOpaque + slot.number, ids.Next());
       }
       RMQ_TRY(runtime::WriteFully(ctx, stream_, AsBytes(frames)));
     }
@@ -89,13 +91,18 @@ class RawSender {
   }
 
  private:
+  struct FreeSlot {
+    int32_t number;
+    Tick since;
+  };
+
   Result<void> Count(const wire::RemotingCommand& answer, Tick now) {
     const int64_t slot = int64_t{answer.opaque} - kFirstOpaque;
     if (slot < 0 || slot >= std::ssize(sent_at_) || sent_at_[slot] == kNever) {
       return Fail(ErrorCode::kCorruption, fmt::format("no send has opaque {}", answer.opaque));
     }
     const nanoseconds latency = now - std::exchange(sent_at_[slot], kNever);
-    free_slots_.push_back(static_cast<int32_t>(slot));
+    free_slots_.push_back({static_cast<int32_t>(slot), now});
     if (answer.response_code() == wire::ResponseCode::kSuccess) {
       measured_.latencies_ns.push_back(latency.count());
     } else {
@@ -108,7 +115,7 @@ class RawSender {
   runtime::Stream& stream_;
   Measured& measured_;
   std::vector<Tick> sent_at_;  // kNever: the slot is free
-  std::vector<int32_t> free_slots_;
+  std::deque<FreeSlot> free_slots_;
   runtime::Condition answered_;
 };
 
@@ -145,7 +152,7 @@ Result<Measured> MeasureRawSends(Context& ctx, client::ClientInstance& client, c
     ended.Cancel();
   };
   Result<Measured> result = MeasureLoad(ctx, load, [&](Tick end, Measured& measured) {
-    RawSender sender(*stream, load.window, measured);
+    RawSender sender(*stream, load.window, ctx.Now(), measured);
     runtime::TaskGroup reader(running);
     reader.Spawn("bench answers", [&](Context& own) { end_with(sender.ReadAnswers(own)); });
     end_with(sender.Send(running, frame, client.uniq_ids(), load.count, end));
