@@ -75,6 +75,7 @@ class ThreeMembers {
           .term = 1,
           .from_replica = true,
           .epoch_id = 1,
+          .from = end,
           .end = end,
           .in_epoch = true},
          {.committed = committed, .body = Bytes::Copy(sent)});
@@ -284,7 +285,12 @@ SIM_TEST(LinkWitness, AcceptsAFetchOfWhatTheLeaderHasSentAndNotWritten) {
   group.WriteState(1, 1, "n0");
   group.Fetch(1, end);
   EXPECT_THAT(group.News(), HasSubstr("bytes that its disk does not hold"));
-  group.Fetch(1, 0, 0, group.cluster().LogOf(1).BytesBefore(end, LogOnDisk::Layer::kCache));
+  const std::string tail = group.cluster().LogOf(1).BytesBefore(end, LogOnDisk::Layer::kCache);
+  const std::string head(end - tail.size(), 'x');
+  group.Fetch(1, 0, 0, tail + head);  // The same bytes at another offset.
+  group.Fetch(1, end);
+  EXPECT_THAT(group.News(), HasSubstr("bytes that its disk does not hold"));
+  group.Fetch(1, 0, 0, head + tail);
   group.Fetch(1, end);
   EXPECT_EQ(group.News(), "");
 }

@@ -58,8 +58,10 @@ void LinkWitness::ReadFrames(uint64_t number, Pipe& pipe) {
     const size_t body_size = LoadBigEndian<uint32_t>(AsBytes(pipe.unread).data() + 4);
     if (pipe.unread.size() < kSizesOfAFrame + header_size) return;
     const auto header = std::string_view(pipe.unread).substr(kSizesOfAFrame, header_size);
-    const Pipe& back = pipes_.at(number ^ 1);
-    if (header.contains(R"("ask":)")) {
+    Pipe& back = pipes_.at(number ^ 1);
+    const bool is_request = header.contains(R"("ask":)");
+    if (!is_request) pipe.body_offset = OffsetOfReply(back, body_size);
+    if (is_request) {
       OnRequest(pipe, header);
     } else if (back.vote.has_value()) {
       OnVote(back, wire::FromJson<ha::Reply>(header).value());
@@ -73,24 +75,50 @@ void LinkWitness::ReadFrames(uint64_t number, Pipe& pipe) {
   }
 }
 
-void LinkWitness::OnBody(const Pipe& pipe, std::string_view bytes) {
-  if (bytes.empty() || !cluster_.shape(cluster_.BrokerOf(pipe.from)).is_dledger()) return;
-  members_[pipe.to].received[pipe.from] += bytes;
+// HA-34: a pipelined fetch continues after the reply before it.
+std::optional<int64_t> LinkWitness::OffsetOfReply(Pipe& asking, size_t body_size) {
+  if (asking.open_requests.empty()) return std::nullopt;
+  const OpenRequest request = asking.open_requests.front();
+  asking.open_requests.pop_front();
+  if (!request.pipelined || !request.fetch_from.has_value()) {
+    asking.pipelined_until = 0;
+    return request.fetch_from;
+  }
+  const int64_t offset = std::max(*request.fetch_from, asking.pipelined_until);
+  asking.pipelined_until = offset + static_cast<int64_t>(body_size);
+  return offset;
 }
 
-// Zeros prove nothing: a log has them where nothing was written.
-bool LinkWitness::LeaderHasSent(const Pipe& asking, std::string_view bytes) {
-  if (bytes.find_first_not_of('\0') == std::string_view::npos) return false;
-  std::string& received = members_[asking.from].received[asking.to];
-  const size_t at = received.find(bytes);
-  if (at == std::string::npos) return false;
-  received.erase(0, at);
-  return true;
+void LinkWitness::OnBody(Pipe& pipe, std::string_view bytes) {
+  if (bytes.empty() || !pipe.body_offset.has_value() ||
+      !cluster_.shape(cluster_.BrokerOf(pipe.from)).is_dledger()) {
+    return;
+  }
+  members_[pipe.to].received[pipe.from].push_back({*pipe.body_offset, std::string(bytes)});
+  *pipe.body_offset += std::ssize(bytes);
+}
+
+bool LinkWitness::LeaderHasSent(const Pipe& asking, const LogBytes& held) {
+  std::vector<LogBytes>& received = members_[asking.from].received[asking.to];
+  std::erase_if(received, [&](const LogBytes& sent) { return sent.end() <= held.begin; });
+  int64_t matched_until = held.begin;
+  for (const LogBytes& sent : received) {
+    const int64_t size = std::min(sent.end(), held.end()) - matched_until;
+    if (sent.begin <= matched_until && size > 0 &&
+        sent.bytes.compare(matched_until - sent.begin, size, held.bytes, matched_until - held.begin,
+                           size) == 0) {
+      matched_until += size;
+    }
+  }
+  return !held.bytes.empty() && matched_until == held.end();
 }
 
 void LinkWitness::OnRequest(Pipe& pipe, std::string_view header) {
   const bool follows = header.contains(R"("follows":true)");
+  OpenRequest& open = pipe.open_requests.emplace_back();
   if (header.contains(R"("ask":"FETCH")")) {
+    open = {.fetch_from = NumberIn(header, R"("from":)"),
+            .pipelined = header.contains(R"("ahead":true)")};
     if (follows) OnFetch(pipe, header);
     return;
   }
@@ -131,7 +159,8 @@ void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
   const LogOnDisk log = cluster_.LogOf(pipe.from);
   if (end % log.file_size() == 0) return;  // The log may begin there.
   const std::string held = log.BytesBefore(end, cluster_.promised_layer());
-  if (LeaderHasSent(pipe, held)) return;  // HA-37: they may never reach the leader's disk.
+  // HA-37: they may never reach the leader's disk.
+  if (LeaderHasSent(pipe, {end - std::ssize(held), held})) return;
   const std::string masters = cluster_.LogOf(pipe.to).BytesBefore(end, Layer::kCache);
   if (masters.empty() || held == masters) return;
   const ha::ReplicaState master = ReadReplicaFile(cluster_.broker_machine(pipe.to));

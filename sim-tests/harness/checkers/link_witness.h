@@ -3,12 +3,14 @@
 // at the moment when its last byte is sent: ORACLE-54 and ORACLE-55.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
 #include <tuple>
 #include <unordered_map>
 #include <utility>
+#include <vector>
 
 #include "ha/link.h"
 #include "harness/cluster/cluster.h"
@@ -25,6 +27,15 @@ class LinkWitness final : public TraceRelay {
                     Slice bytes) override;
 
  private:
+  struct OpenRequest {
+    std::optional<int64_t> fetch_from;
+    bool pipelined = false;
+  };
+  struct LogBytes {
+    int64_t begin = 0;
+    std::string bytes;
+    int64_t end() const { return begin + std::ssize(bytes); }
+  };
   // One direction of a connection between two brokers.
   struct Pipe {
     int from = -1;  // -1: it is no Link
@@ -33,7 +44,10 @@ class LinkWitness final : public TraceRelay {
     bool greeted = false;
     std::string unread;
     size_t body_left = 0;
+    std::optional<int64_t> body_offset;  // in the log, of the next byte of a reply to a fetch
     // Of the side that asks.
+    std::deque<OpenRequest> open_requests;
+    int64_t pipelined_until = 0;
     std::optional<ha::Request> vote;
     int64_t checked_end = -1;
     std::optional<ha::Epoch> checked_epoch;
@@ -52,14 +66,15 @@ class LinkWitness final : public TraceRelay {
   struct Member {
     std::optional<LogEnd> acknowledged;
     Tick acknowledged_at;
-    std::map<int, std::string> received;  // by leader: from the last acknowledged bytes on
+    std::map<int, std::vector<LogBytes>> received;          // by leader, until acknowledged
     std::map<int64_t, std::pair<std::string, Tick>> votes;  // by term
     std::map<int64_t, Campaign> campaigns;                  // by term
   };
 
   void ReadFrames(uint64_t number, Pipe& pipe);
-  void OnBody(const Pipe& pipe, std::string_view bytes);
-  bool LeaderHasSent(const Pipe& asking, std::string_view bytes);
+  static std::optional<int64_t> OffsetOfReply(Pipe& asking, size_t body_size);
+  void OnBody(Pipe& pipe, std::string_view bytes);
+  bool LeaderHasSent(const Pipe& asking, const LogBytes& held);
   void OnRequest(Pipe& pipe, std::string_view header);
   void OnFetch(Pipe& pipe, std::string_view header);
   void OnCommitPosition(int leader, int64_t end);
