@@ -72,7 +72,7 @@ class Appender {
   void SetWriting(Writing writing, nanoseconds replica_timeout);
   Writing writing() const { return commits_.writing(); }
   void Confirm(CommitLogOffset until) { commits_.Confirm(until); }
-  void OnWithdrawal(UniqueFunction<void(const Error&)> withdrawn) {
+  void OfferUnwritten(UniqueFunction<void(const Error&)> withdrawn) {
     withdrawn_ = std::move(withdrawn);
   }
   CommitLogOffset sync_wanted() const { return sync_wanted_; }

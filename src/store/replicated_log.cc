@@ -101,7 +101,7 @@ void ReplicatedLog::Confirm(CommitLogOffset until) {
   appender_.Confirm(until);
 }
 void ReplicatedLog::OfferUnwritten(UniqueFunction<void(const Error&)> withdrawn) {
-  appender_.OnWithdrawal(std::move(withdrawn));
+  appender_.OfferUnwritten(std::move(withdrawn));
 }
 nanoseconds ReplicatedLog::UnconfirmedFor() const {
   return appender_.UnconfirmedFor();

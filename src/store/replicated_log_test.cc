@@ -365,6 +365,24 @@ SIM_TEST(ReplicatedLog, AWaitForAnOfferedBatchEndsWithItsWrite) {
   sim.disk().SetReadOnly(false);
 }
 
+// HA-37.
+SIM_TEST(ReplicatedLog, AReadFromTheFileStopsInFrontOfAnUnwrittenBatch) {
+  TwoStores two(ctx, sim);
+  two.Put("t", 1);
+  two.master->Close(ctx).value();
+  two.master.reset();
+  two.master = OpenStore(ctx, sim.runtime());  // Its hot tail is empty.
+  ReplicatedLog& log = two.master->log();
+  log.RequireQuorum();
+  log.SetWriting(Writing::kWithQuorum);
+  log.OfferUnwritten([](const Error& error) { FAIL() << error.ToString(); });
+  const CommitLogOffset written = log.written();
+  two.master->PutAsync(TestMessage("t", 0, "m"), [](const Result<PutResult>&) {});
+  log.WaitBeyond(ctx, written).value();
+  ASSERT_EQ(log.written(), written);
+  EXPECT_EQ(std::ssize(log.Read(ctx, {}, 1 << 20).value().view()), written.value);
+}
+
 // HA-36.
 SIM_TEST(ReplicatedLog, AFollowerOnlyAppendsUntilItMustDispatch) {
   TwoStores two(ctx, sim);
