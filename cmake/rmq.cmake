@@ -68,16 +68,10 @@ if(RMQ_MOLD AND PROJECT_IS_TOP_LEVEL)
   target_link_options(rmq_options INTERFACE -fuse-ld=mold)
 endif()
 
-# rmq_base is the first target. The others reuse its precompiled header.
-function(rmq_precompile target)
-  if(RMQ_PRECOMPILE AND target STREQUAL "rmq_base")
-    target_precompile_headers(rmq_base PRIVATE
-      <algorithm> <deque> <functional> <map> <ranges> <set> <unordered_map> <variant>
-      <fmt/format.h> <fmt/ranges.h> <runtime/gate.h> <runtime/runtime.h>)
-  elseif(RMQ_PRECOMPILE)
-    target_precompile_headers(${target} REUSE_FROM rmq_base)
-  endif()
-endfunction()
+# Optimizing a test takes longer than the test.
+set(RMQ_TEST_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O0>)
+
+include(${CMAKE_CURRENT_LIST_DIR}/precompile.cmake)
 
 # rmq_library(NAME store SRCS a.cc DEPS rmq::wire): the static library rmq_store, alias rmq::store.
 # DEPS are what its headers need and must agree with the layer table (tools/check layers);
@@ -90,16 +84,16 @@ function(rmq_library)
   add_library(rmq_${ARG_NAME} STATIC ${ARG_SRCS})
   add_library(rmq::${ARG_NAME} ALIAS rmq_${ARG_NAME})
   target_link_libraries(rmq_${ARG_NAME} PUBLIC rmq_options ${RMQ_FMT} ${ARG_DEPS} PRIVATE ${ARG_PRIVATE})
-  rmq_precompile(rmq_${ARG_NAME})
+  rmq_precompile(rmq_${ARG_NAME} product)
   # With sanitizers, optimizing more than doubles the time to compile. It pays where tests spend their time.
   if(RMQ_SANITIZE AND ARG_NAME MATCHES "^(base|runtime|sim|store|wire)$")
     target_compile_options(rmq_${ARG_NAME} PRIVATE -O1)
   endif()
 endfunction()
 
-# Optimizing a test takes longer than the test, and so does reading GoogleTest's headers twice.
 function(rmq_compile_as_test target)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)
+  target_compile_options(${target} PRIVATE ${RMQ_TEST_OPTIONS})
+  rmq_precompile(${target} test)
   set_target_properties(${target} PROPERTIES RMQ_IS_TEST ON UNITY_BUILD_BATCH_SIZE 16)
 endfunction()
 
@@ -132,7 +126,7 @@ function(rmq_program)
   cmake_parse_arguments(ARG "" "NAME" "SRCS;DEPS" ${ARGN})
   add_executable(${ARG_NAME} ${ARG_SRCS})
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})
-  rmq_precompile(${ARG_NAME})
+  rmq_precompile(${ARG_NAME} product)
   if(NOT RMQ_SANITIZE AND NOT RMQ_FUZZ AND NOT RMQ_COVERAGE)
     target_link_libraries(${ARG_NAME} PRIVATE jemalloc)
   endif()
@@ -148,7 +142,8 @@ function(rmq_fuzz)
     target_link_options(${ARG_NAME} PRIVATE -fsanitize=fuzzer)
   else()
     add_executable(${ARG_NAME} ${ARG_SRCS} ${PROJECT_SOURCE_DIR}/fuzz/replay_main.cc)
-    target_compile_options(${ARG_NAME} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O0>)  # as a test
+    target_compile_options(${ARG_NAME} PRIVATE ${RMQ_TEST_OPTIONS})
+    rmq_precompile(${ARG_NAME} fuzz)
     add_test(NAME ${ARG_NAME} COMMAND ${ARG_NAME} ${PROJECT_SOURCE_DIR}/fuzz/corpus/${ARG_NAME})
   endif()
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})

@@ -2,7 +2,7 @@ find_library(RMQ_CRYPT crypt REQUIRED)
 
 # The pages are a part of the program.
 find_program(RMQ_ESBUILD esbuild)
-if(NOT RMQ_ESBUILD AND NOT RMQ_CLIENT_ONLY)
+if(NOT RMQ_ESBUILD)
   message(STATUS "esbuild is missing (tools/setup): the Console's pages are not minified")
 endif()
 file(GLOB_RECURSE pages CONFIGURE_DEPENDS web/*)
