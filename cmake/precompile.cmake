@@ -44,7 +44,9 @@ function(rmq_precompile target kind)
   if(TARGET precompiled_${kind})
     set_target_properties(${target} PROPERTIES RMQ_KIND ${kind})
     target_include_directories(${target} PRIVATE ${RMQ_PRECOMPILED_DIR})
-    target_compile_options(${target} PRIVATE "SHELL:-include precompiled_$<TARGET_PROPERTY:RMQ_KIND>.h")
+    set(enabled $<NOT:$<BOOL:$<TARGET_PROPERTY:DISABLE_PRECOMPILE_HEADERS>>>)
+    target_compile_options(${target} PRIVATE
+      "$<${enabled}:SHELL:-include precompiled_$<TARGET_PROPERTY:RMQ_KIND>.h>")
     add_dependencies(${target} precompiled_${kind})
   elseif(RMQ_PRECOMPILE AND target STREQUAL "rmq_base")  # the first target
     target_precompile_headers(rmq_base PRIVATE ${RMQ_COMMON_HEADERS})

@@ -49,7 +49,10 @@ if(RMQ_LIBCXX)
   set(RMQ_FMT fmt::fmt-header-only)  # The library speaks of the other strings.
 endif()
 if(RMQ_COVERAGE)
-  target_compile_options(rmq_options INTERFACE --coverage -fprofile-update=atomic)
+  target_compile_options(rmq_options INTERFACE --coverage -fprofile-update=atomic
+    # Counters in libraries only cost time.
+    # A function that is inlined before it has counters would seem never to run.
+    -fprofile-exclude-files=^/usr/ -fno-early-inlining)
   target_link_options(rmq_options INTERFACE --coverage)
 endif()
 if(RMQ_PROFILE STREQUAL "write")

@@ -109,4 +109,4 @@ set_target_properties(
   sync_producer async_producer delayed_producer transaction_producer push_consumer orderly_consumer
   retrying_consumer pull_consumer lite_pull_consumer condition_consumer request_reply traced_producer
   simple_consumer
-  PROPERTIES CXX_STANDARD 20)
+  PROPERTIES CXX_STANDARD 20 DISABLE_PRECOMPILE_HEADERS ON)
