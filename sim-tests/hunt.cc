@@ -37,20 +37,16 @@ struct Line {
   char cause[200] = {};  // of a red one; ends with 0. A pipe takes up to 4096 bytes as a whole.
 };
 
-void PrintNext(uint64_t seed) {
-  fmt::print("next: {} shrink --seed {}\n", program_invocation_name, seed);
-}
-
 void Tell(int pipe, const Line& line) {
   if (::write(pipe, &line, sizeof line) != sizeof line) ::_exit(0);
 }
 
-void RunSeed(int pipe, const World& world, const SwarmOptions& options) {
-  const uint64_t seed = options.seed;
+void RunSeed(int pipe, const HuntOptions& hunt, uint64_t seed) {
   Tell(pipe, {.seed = seed});
   const int64_t began = CpuMicroseconds();
-  const SwarmReport report = world(options);
+  const SwarmReport report = hunt.world({.seed = seed, .policy = hunt.policy});
   PrintViolations(report);
+  if (!report.ok() && hunt.can_shrink) PrintShrinkCommand(seed);
   std::fflush(stdout);
   Line line{.seed = seed,
             .done = true,
@@ -119,7 +115,7 @@ class Hunter {
       ::close(ends[0]);
       for (uint64_t i = from; i < options_.seeds && !TimeIsUp(); i += jobs_) {
         marks_.BeginRun();
-        RunSeed(ends[1], options_.world, {.seed = SeedOf(i), .policy = options_.policy});
+        RunSeed(ends[1], options_, SeedOf(i));
       }
       ::_exit(0);
     }
@@ -196,7 +192,7 @@ class Hunter {
     fmt::print("seed {}: crash: the process ended with {} {}\n", seed,
                WIFSIGNALED(status) ? "signal" : "code",
                WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
-    PrintNext(seed);
+    if (options_.can_shrink) PrintShrinkCommand(seed);
     ++finished_;
     FoundBy(seed, "crash");
     if (!options_.stop_at_first) worker = StartWorker(worker.next + jobs_);
@@ -301,7 +297,10 @@ void PrintViolations(const SwarmReport& report) {
   for (const Violation& violation : report.violations) {
     fmt::print("seed {}: {}: {}\n", report.seed, violation.checker, violation.text);
   }
-  if (!report.ok()) PrintNext(report.seed);
+}
+
+void PrintShrinkCommand(uint64_t seed) {
+  fmt::print("next: {} shrink --seed {}\n", program_invocation_name, seed);
 }
 
 bool Hunt(const HuntOptions& options, Results& results) {

@@ -14,11 +14,12 @@
 
 namespace rmq::simtest {
 
-// A line for each violation, and the command that runs the seed again.
 void PrintViolations(const SwarmReport& report);
+void PrintShrinkCommand(uint64_t seed);
 
 struct HuntOptions {
   World world = RunSwarmSeed;  // what each seed is
+  bool can_shrink = true;      // `shrink --seed` runs the same world
   uint64_t first = 1;
   uint64_t seeds = 100;
   uint64_t step = 1;                  // from one seed to the next

@@ -185,6 +185,7 @@ int RunOne(Arguments& arguments, Results& results) {
   const SwarmReport report = RunSwarmSeed(options);
   fmt::print("{}\n{}\n", report.Verdict(), report.Summary());
   PrintViolations(report);
+  if (!report.ok()) PrintShrinkCommand(report.seed);
   report.PutInto(results);
   return report.ok() ? 0 : 1;
 }
@@ -287,8 +288,7 @@ int ShrinkFile(Arguments& arguments, Results& results) {
   return ShrinkRecord(*file, out, options, results);
 }
 
-int HuntIn(World world, Arguments& arguments, Results& results) {
-  HuntOptions options{.world = std::move(world)};
+int HuntIn(HuntOptions options, Arguments& arguments, Results& results) {
   options.minutes = static_cast<int>(arguments.TakeNumber("minutes", 0));
   options.seeds = arguments.TakeNumber("seeds", options.minutes > 0 ? INT64_MAX : options.seeds);
   options.first = arguments.TakeNumber("first", options.first);
@@ -312,7 +312,7 @@ int HuntIn(World world, Arguments& arguments, Results& results) {
 }
 
 int HuntMany(Arguments& arguments, Results& results) {
-  return HuntIn(RunSwarmSeed, arguments, results);
+  return HuntIn({}, arguments, results);
 }
 
 int CompareTwins(Arguments& arguments, Results& results) {
@@ -320,7 +320,7 @@ int CompareTwins(Arguments& arguments, Results& results) {
   const auto run_twins = [](const SwarmOptions& options) {
     return RunTwins(RunSwarmSeed, options);
   };
-  return HuntIn(run_twins, arguments, results);
+  return HuntIn({.world = run_twins, .can_shrink = false}, arguments, results);
 }
 
 int ExploreSwarm(Arguments& arguments, Results& results) {

@@ -131,7 +131,7 @@ void Phases::Verify(Context& ctx) {
     if (!fault.empty()) oracle_.Report("I6", fault);
   }
   if (sends_wrong_requests_) CheckWrongRequestsAreRefused(ctx, cluster_, oracle_);
-  if (searches_) finder_.Check(ctx, inspector_.contents());
+  if (checks_timestamps_) finder_.Check(ctx, inspector_.contents());
   CheckMetadata(ctx);
   tenant_.CheckAll(ctx);
   stranger_.CheckAll(ctx);
@@ -156,7 +156,7 @@ void Phases::Calm(Context& ctx) {
   if (filters_.has_value()) auditor_.CheckFilterServers(ctx, *filters_);
   for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
     // ORACLE-44: a clock that was set back holds timers and transactions for as long.
-    if (cluster_.ClockDoubt(broker, Tick{}) > kQuiet) continue;
+    if (!checks_timestamps_ || cluster_.ClockDoubt(broker, Tick{}) > kQuiet) continue;
     auditor_.CheckNothingWaits(ctx, broker, shop_.HasFarTimerAt(broker));
   }
   tenant_.Start();

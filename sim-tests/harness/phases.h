@@ -36,8 +36,8 @@ class Phases {
  public:
   Phases(Cluster& cluster, Workload& workload, Oracle& oracle);
 
-  // Verify leaves out looking for messages by their keys and times.
-  void SearchNothing() { searches_ = false; }
+  // TWIN-3: no check searches by keys or times, or counts the timers that wait.
+  void IgnoreTimestamps() { checks_timestamps_ = false; }
   // Storm leaves out the operator, the stranger and the tenant.
   void OnlyClients() { only_clients_ = true; }
   // Storm has Filter Servers with these keys, or requests and replies.
@@ -102,7 +102,7 @@ class Phases {
   std::optional<Poppers> poppers_;
   Shop shop_;
   milliseconds shop_wait_{0};
-  bool searches_ = true;
+  bool checks_timestamps_ = true;
   bool sends_wrong_requests_ = false;
   bool only_clients_ = false;
 };

@@ -259,7 +259,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     if (!expires) phases.AddFarTimers();
   }
   if (twin != Twin::kNone) {
-    phases.SearchNothing();
+    phases.IgnoreTimestamps();
   } else {
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
     phases.AddMetadataProbes();

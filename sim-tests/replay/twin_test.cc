@@ -71,5 +71,10 @@ TEST(Twins, OfTheSwarmDoTheSame) {
   }
 }
 
+// TWIN-3. A broker's clock is minutes off in the calm phase.
+TEST(Twins, GetTheSameChecksHoweverWrongAClockIs) {
+  EXPECT_TRUE(RunTwins(RunSwarmSeed, {.seed = 79}).ok());
+}
+
 }  // namespace
 }  // namespace rmq::simtest
