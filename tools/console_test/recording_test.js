@@ -135,6 +135,11 @@ journey(
     await sees(tile(page, "Protocol"), "V5_4_0");
     await row(page, "brand_new", "1").waitFor();
     await sees(row(page, "transaction_given_up", "3"), "TRANS_CHECK_MAX_TIME_TOPIC");
+    const reasons = card(page, "Dropped since the broker's start").locator("code");
+    assert.deepEqual((await reasons.allTextContents()).sort(), [
+      "brand_new",
+      "transaction_given_up",
+    ]);
     await inspectInAllLooks(page, "dropped_broker");
     await sees(await open(madeUp, "", { locale: "zh-CN" }), "在最近 10 分钟内丢弃了 3 条消息");
   },

@@ -68,11 +68,15 @@ function status(rows) {
 const dropped = ({ reasons }) =>
   card(
     t`Dropped since the broker's start`,
-    table(t`Dropped messages`, reasons, [
-      [t`Reason`, (row) => h("code", row.reason)],
-      figure(t`Messages`, "count"),
-      [t`Meaning`, (row) => told(row.meaning), "prose dim"],
-    ]),
+    table(
+      t`Dropped messages`,
+      reasons.filter((row) => row.count > 0),
+      [
+        [t`Reason`, (row) => h("code", row.reason)],
+        figure(t`Messages`, "count"),
+        [t`Meaning`, (row) => told(row.meaning), "prose dim"],
+      ],
+    ),
   );
 
 // Apache's brokers and recordings lack some of the series.
