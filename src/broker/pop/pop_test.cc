@@ -113,6 +113,26 @@ SIM_TEST(Pop, GoesOnAtTheConsumerOffsetWithoutItsFile) {
   EXPECT_THAT(desk.PopBodies(), ElementsAre("b", "c"));
 }
 
+// META-13, seed 96033917. Each disk operation of a start fails once.
+SIM_TEST(Pop, AcksAndLeasesOutlastAnIoErrorAtAStart) {
+  PopDesk desk(ctx, sim);
+  for (const char* body : {"leased", "acknowledged"}) desk.Put(body);
+  ASSERT_EQ(desk.Ack(desk.Pop({.invisible_time = 3'600'000}).at(1)), kDone);
+  sim::Disk& disk = desk.broker.disk();
+  for (uint64_t nth = 1;; ++nth) {
+    SCOPED_TRACE(nth);
+    ASSERT_TRUE(desk.broker.StopAndWait(ctx));
+    desk.client.Disconnect(desk.broker);
+    const uint64_t before = disk.operation_count();
+    disk.FailNthOperation(nth);
+    const bool has_started = desk.broker.StartAndWait(ctx);
+    disk.CancelPlannedFailures();
+    if (disk.operation_count() - before < nth) break;
+    if (!has_started) desk.KillAndStart();
+    ASSERT_THAT(desk.PopBodies(), IsEmpty());
+  }
+}
+
 // POP-4.
 SIM_TEST(Pop, RefusesWhatMakesNoSense) {
   PopDesk desk(ctx, sim);

@@ -45,7 +45,10 @@ Result<void> StateMachine::Load(Context& ctx, runtime::Log& log, runtime::Direct
   };
   Result<std::string> taken = runtime::LoadReplacedFile(ctx, log, config, file, parse);
   if (!taken.has_value()) {
-    if (on_damage_ == OnDamage::kFail || !ctx.Check().has_value()) return Fail(taken.error());
+    // META-13: after any other error the file may be intact.
+    const ErrorCode code = taken.error().code();
+    const bool is_damaged = code == ErrorCode::kCorruption || code == ErrorCode::kResourceExhausted;
+    if (on_damage_ == OnDamage::kFail || !is_damaged) return Fail(taken.error());
     RMQ_LOG(log, kWarn, "broker", "{}; going on without", taken.error().ToString());
     taken = std::string();
   }
