@@ -59,9 +59,8 @@ Result<std::string> ReadWholeFile(Context& ctx, Directory& directory, std::strin
   RMQ_TRY(const auto file, directory.Open(ctx, name, OpenMode::kRead));
   RMQ_TRY(const uint64_t size, file->Size(ctx));
   if (size > max_bytes) {
-    return Fail(
-        ErrorCode::kResourceExhausted,
-        fmt::format("{}/{}: {} bytes, more than {}", directory.path(), name, size, max_bytes));
+    return Fail(ErrorCode::kCorruption, fmt::format("{}/{}: {} bytes, more than {}",
+                                                    directory.path(), name, size, max_bytes));
   }
   std::string contents(size, '\0');
   RMQ_TRY(ReadFully(ctx, *file, 0, std::as_writable_bytes(std::span(contents))));
@@ -125,10 +124,7 @@ Result<void> LoadDispensableFile(Context& ctx, Log& log, Directory& directory,
                                  UniqueFunction<Result<void>(std::string_view)> parse) {
   const Result<std::string> loaded = LoadReplacedFile(ctx, log, directory, name, std::move(parse));
   if (loaded.has_value()) return {};
-  const ErrorCode code = loaded.error().code();
-  if (code != ErrorCode::kCorruption && code != ErrorCode::kResourceExhausted) {
-    return Fail(loaded.error());
-  }
+  if (loaded.error().code() != ErrorCode::kCorruption) return Fail(loaded.error());
   RMQ_LOG(log, kWarn, "runtime", "{}: it is left out", loaded.error().message());
   return {};
 }

@@ -45,7 +45,7 @@ Result<void> LoadDispensableFile(Context& ctx, Log& log, Directory& directory,
                                  std::string_view name,
                                  UniqueFunction<Result<void>(std::string_view)> parse);
 
-// kResourceExhausted above `max_bytes`.
+// kCorruption above `max_bytes`. After any other error the file may be intact.
 Result<std::string> ReadWholeFile(Context& ctx, Directory& directory, std::string_view name,
                                   uint64_t max_bytes = 256 * 1024 * 1024);
 // The same by its path, absolute or below the current directory.

@@ -142,6 +142,25 @@ SIM_TEST(SimFileSystem, OnlyADamagedFileIsDispensable) {
             ErrorCode::kIoError);
 }
 
+// META-13.
+SIM_TEST(SimFileSystem, AFileIsNotDispensableForLackOfDescriptors) {
+  SimFileSystem files("small", sim.disk(), sim.test_process(), sim.draws(), {.max_open = 1});
+  auto store = OpenStore(ctx, files);
+  sim.disk().WriteFile("store/notes", "intact");
+  const auto parse = [](std::string_view) { return Result<void>(); };
+  const auto loaded =
+      runtime::LoadDispensableFile(ctx, sim.runtime().log(), *store, "notes", parse);
+  ASSERT_FALSE(loaded.has_value());
+  EXPECT_EQ(loaded.error().code(), ErrorCode::kResourceExhausted);
+}
+
+SIM_TEST(SimFileSystem, AFileAboveItsLimitIsCorrupt) {
+  sim.disk().WriteFile("store/notes", "12345");
+  EXPECT_EQ(runtime::ReadWholeFile(ctx, sim.files(), "/store/notes", 5), "12345");
+  EXPECT_EQ(runtime::ReadWholeFile(ctx, sim.files(), "/store/notes", 4).error().code(),
+            ErrorCode::kCorruption);
+}
+
 // The older file would take back what was answered since.
 SIM_TEST(SimFileSystem, AReplacedFileThatCantBeReadIsNotMissing) {
   auto store = OpenStore(ctx, sim.files());

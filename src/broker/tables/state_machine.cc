@@ -46,9 +46,8 @@ Result<void> StateMachine::Load(Context& ctx, runtime::Log& log, runtime::Direct
   Result<std::string> taken = runtime::LoadReplacedFile(ctx, log, config, file, parse);
   if (!taken.has_value()) {
     // META-13: after any other error the file may be intact.
-    const ErrorCode code = taken.error().code();
-    const bool is_damaged = code == ErrorCode::kCorruption || code == ErrorCode::kResourceExhausted;
-    if (on_damage_ == OnDamage::kFail || !is_damaged) return Fail(taken.error());
+    const bool is_corrupt = taken.error().code() == ErrorCode::kCorruption;
+    if (on_damage_ == OnDamage::kFail || !is_corrupt) return Fail(taken.error());
     RMQ_LOG(log, kWarn, "broker", "{}; going on without", taken.error().ToString());
     taken = std::string();
   }

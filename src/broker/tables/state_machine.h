@@ -61,7 +61,7 @@ class StateMachine {
  public:
   // A copy of the table that becomes JSON on any thread.
   using Snapshot = std::function<std::string(wire::JsonStyle)>;
-  // What a start does if neither the file nor its backup can be read.
+  // What a start does if the file and its backup are corrupt.
   enum class OnDamage : uint8_t { kFail, kBeginEmpty };
   // Where a start has found the table.
   enum class Origin : uint8_t { kNoFile, kFileWithoutOffset, kFile, kBackup };
