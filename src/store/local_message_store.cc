@@ -11,6 +11,7 @@
 #include "runtime/replace_file.h"
 #include "store/concurrently.h"
 #include "store/log_scanner.h"
+#include "store/queue_snapshot.h"
 #include "store/recovery.h"
 #include "store/truncation.h"
 #include "store/visit_messages.h"
@@ -24,7 +25,7 @@ namespace {
 constexpr std::string_view kAbortFile = "abort";
 constexpr std::string_view kLockFile = "lock";
 // Small files that a start reads, and could go on without.
-constexpr std::string_view kNotes[] = {"checkpoint", "damage", "deletions"};
+constexpr std::string_view kNotes[] = {"checkpoint", "damage", "deletions", kUnwrittenQueues};
 constexpr seconds kMostIndexingAtTheEnd{5};
 constexpr int64_t kMostBytesScannedAtCut = 64 << 20;
 

@@ -110,10 +110,7 @@ Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, Directory& 
   const Result<std::string> bytes = runtime::ReadWholeFile(ctx, directory, name, kMostBytes);
   if (bytes.has_value()) return DecodeQueueSnapshot(AsBytes(*bytes));
   const ErrorCode code = bytes.error().code();
-  if (code == ErrorCode::kNotFound || code == ErrorCode::kResourceExhausted ||
-      code == ErrorCode::kIoError) {
-    return std::nullopt;
-  }
+  if (code == ErrorCode::kNotFound || code == ErrorCode::kCorruption) return std::nullopt;
   return Fail(bytes.error());
 }
 

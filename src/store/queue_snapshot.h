@@ -50,7 +50,7 @@ inline constexpr std::string_view kUnwrittenQueues = "unwrittenqueues";
 // Replaces the one there is. Durable when it returns.
 Result<void> WriteQueueSnapshot(Context& ctx, runtime::Directory& directory, std::string_view name,
                                 const QueueSnapshot& snapshot);
-// Empty: there is none to be believed.
+// Empty: the file is missing or corrupt.
 Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, runtime::Directory& directory,
                                                        std::string_view name);
 

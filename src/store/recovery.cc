@@ -376,7 +376,9 @@ Result<bool> Recovery::LoadFromSnapshot(Context& ctx, CommitLogOffset start) {
   if (promises() == nullptr || start != promises()->queues_durable) return false;
   const auto& lost = state_.damage.ranges();
   if (!lost.empty() && lost.back().to > start) return false;
-  RMQ_TRY(const auto snapshot, ReadQueueSnapshot(ctx, directory_, kAllQueues));
+  auto read = ReadQueueSnapshot(ctx, directory_, kAllQueues);
+  if (!read.has_value() && read.error().code() == ErrorCode::kIoError) return false;
+  RMQ_TRY(const auto snapshot, std::move(read));
   if (!snapshot.has_value() || snapshot->position != start ||
       snapshot->file_units != state_.options.consume_queue_file_units) {
     return false;

@@ -190,6 +190,30 @@ SIM_TEST(Retention, WritesAQueueAgainThatCouldNotBeWritten) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// STORE-94: only the note says where the queue ends. Each disk operation of a start fails once.
+SIM_TEST(Retention, GivesNoOffsetTwiceOfAnUnwrittenQueueAfterAnIoErrorAtAStart) {
+  sim.disk().WriteFile("store/consumequeue/A", "in the way");
+  auto store = OpenStore(ctx, sim.runtime());
+  store->SetRetention(Never());
+  store->Put(ctx, TestMessage("A", 0, "expires")).value();
+  Fill(ctx, *store, 0, kMessages);
+  ASSERT_TRUE(ctx.SleepFor(hours(100)).has_value());
+  store->DeleteExpired();
+  ASSERT_TRUE(ctx.SleepFor(minutes(5)).has_value());
+  ASSERT_EQ(store->MinOffset("A", 0), QueueOffset{1});
+  ASSERT_TRUE(store->Close(ctx).has_value());
+  ASSERT_TRUE(sim.disk().RemoveFile("store/consumequeue/A").has_value());
+
+  FailOperationsOfOpen(ctx, sim, 1, [&](uint64_t nth, const auto& opened) {
+    if (opened.has_value()) static_cast<void>((*opened)->Close(ctx));
+    store = OpenStore(ctx, sim.runtime());
+    EXPECT_GE(store->Put(ctx, TestMessage("A", 0, "next")).value().queue_offset.value, 1)
+        << "operation " << nth;
+    EXPECT_TRUE(store->Close(ctx).has_value());
+    return !testing::Test::HasFailure();
+  });
+}
+
 class NoteComesFirst final : public sim::DiskObserver {
  public:
   explicit NoteComesFirst(const sim::Disk& disk) : disk_(disk) {}

@@ -14,6 +14,7 @@
 #include "store/consume_queue.h"
 #include "store/log_damage.h"
 #include "store/log_scanner.h"
+#include "store/queue_snapshot.h"
 #include "store/store_for_test.h"
 #include "storectl/store_image.h"
 
@@ -819,9 +820,10 @@ SIM_TEST(LogDamage, OfASmallFileKeepsNoStoreClosedThatAcceptsIt) {
   ASSERT_TRUE(store->DeleteTopic(ctx, "gone").has_value());
   ASSERT_TRUE(store->Close(ctx).has_value());
   sim.disk().WriteFile("store/damage", EncodeLogDamage({{stored[1].at, stored[2].at, "test"}}));
+  sim.disk().WriteFile("store/unwrittenqueues", EncodeQueueSnapshot({}));
   sim.disk().SyncEverything();
   const sim::DiskImage image = sim.disk().Image();
-  for (const std::string name : {"lock", "checkpoint", "damage", "deletions"}) {
+  for (const std::string name : {"lock", "checkpoint", "damage", "deletions", "unwrittenqueues"}) {
     SCOPED_TRACE(name);
     sim.disk().Restore(image);
     ASSERT_TRUE(sim.disk().BreakSector("store/" + name, 0).has_value());
