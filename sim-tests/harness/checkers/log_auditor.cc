@@ -17,7 +17,6 @@ enum class Cause : uint8_t {
   kNone,  // that a run of the swarm gives
   kFailingDisk,
   kDamage,
-  kUnreadableFile,
   kLossAtAMember,
   kLostMessages,
   kFailover,
@@ -50,8 +49,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"log is copied anew", Cause::kRetention},
     {"topics, groups or offsets may lack changes", Cause::kDamage},
     {"the end is copied again", Cause::kDamage},
-    {"queueLocks.json", Cause::kFailingDisk},
-    {"going on without", Cause::kUnreadableFile},
+    {"going on without", Cause::kDamage},
     {"is corrected", Cause::kDamage},
     {"is given up", Cause::kDamage},
     {"are damaged", Cause::kDamage},
@@ -113,9 +111,6 @@ bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view li
     case Cause::kFailingDisk:
       return level < runtime::LogLevel::kError || cluster_->DiskHasFailed(node) ||
              cluster_->DiskIsDamaged(node);
-    case Cause::kUnreadableFile:
-      return cluster_->DiskIsDamaged(node) ||
-             (cluster_->DiskHasFailed(node) && line.contains("IoError"));
     case Cause::kDamage:
       return cluster_->DiskIsDamaged(node);
     case Cause::kLossAtAMember:
