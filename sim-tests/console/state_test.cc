@@ -35,6 +35,7 @@ int StatusRequests(Scenario& s) {
 SIM_TEST(Survey, HoldsWhatHasChangedSinceTheLast) {
   Scenario s(ctx, sim, {.brokers = 1});
   s.Begin();
+  s.SleepFor(seconds(1));  // The first heartbeat of "readers" creates its group and retry topic.
   const wire::BrokerSurvey first = SurveyOf(s, "none");
   const wire::BrokerSurvey idle = SurveyOf(s, first.version);
   SendNumbered(s, 3);
