@@ -160,10 +160,7 @@ bool IsOpen(RemotingPort::Kind kind, RequestCode code, const Credentials& user) 
                      kGetUnitTopicList, kGetHasUnitSubTopicList, kGetHasUnitSubUnunitTopicList,
                      kGetKvConfig, kGetKvListByNamespace});
   }
-  // The proxy answers the last two itself, whatever the brokers say.
-  if (kind == RemotingPort::kProxy &&
-      is_among({kGetRouteInfoByTopic, kHeartBeat, kUnregisterClient}))
-    return true;
+  if (kind == RemotingPort::kProxy && code == kGetRouteInfoByTopic) return true;
   return code == kCheckClientConfig && user.name == kGuest.name;
 }
 

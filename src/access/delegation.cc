@@ -2,11 +2,16 @@
 
 #include <fmt/format.h>
 
+#include "base/assert.h"
 #include "base/text.h"
-#include "wire/base64.h"
 #include "wire/json_bean.h"
 
 namespace rmq::access {
+namespace {
+
+constexpr std::string_view kDenialField = "accessDenied";
+
+}  // namespace
 
 std::string Proxied::SignedText() const {
   return fmt::format("proxied {} {}", source.ToString(), static_cast<int>(level));
@@ -28,12 +33,29 @@ std::optional<Proxied> Proxied::Parse(std::string_view text) {
                  .signature = std::string(signature)};
 }
 
+wire::RemotingCommand MakeDenial(const wire::RemotingCommand& request, std::string remark) {
+  wire::RemotingCommand denial =
+      wire::MakeResponse(request, wire::ResponseCode::kNoPermission, std::move(remark));
+  if (request.ext_fields.Find(kProxiedField).has_value()) denial.ext_fields.Set(kDenialField, true);
+  return denial;
+}
+
+bool IsDenial(const wire::RemotingCommand& answer) {
+  return answer.ext_fields.Find(kDenialField).has_value();
+}
+
+Question QuestionAbout(const Principal& client, Level level) {
+  RMQ_ASSERT(!client.is_server());
+  Proof proof = client.proof() == nullptr ? Proof() : *client.proof();
+  return {.level = static_cast<int32_t>(level),
+          .signature = std::move(proof.signature),
+          .signed_text = std::move(proof.signed_text),
+          .source = client.source().ToString(),
+          .user = std::move(proof.user)};
+}
+
 Question QuestionAbout(const wire::RemotingCommand& request, const IpAddress& source) {
-  const std::string_view signature = request.ext_fields.Find(kSignatureField).value_or("");
-  return {.signature = UpperHexOf(wire::FromBase64(signature).value_or("")),
-          .signed_text = SignedValuesOf(request),
-          .source = source.ToString(),
-          .user = std::string(request.ext_fields.Find(kUserField).value_or(""))};
+  return QuestionAbout(Principal::Client(source, Proof::Of(request)), Level::kOpen);
 }
 
 wire::RemotingCommand MakeQuestionRequest(const Question& question) {

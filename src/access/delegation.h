@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "access/policy.h"
+#include "access/principal.h"
 #include "access/signature.h"
 
 namespace rmq::access {
@@ -35,6 +36,10 @@ struct Proxied {
 
 // In a request of a Super user: it is checked as a request of this user.
 inline constexpr std::string_view kOnBehalfOfField = "onBehalfOf";
+
+// NO_PERMISSION for the sender of `request`. A proxy can tell it from that of a read-only topic.
+wire::RemotingCommand MakeDenial(const wire::RemotingCommand& request, std::string remark);
+bool IsDenial(const wire::RemotingCommand& answer);
 
 // With this field, AUTH_GET_ACL has a Question as its body and a Verdict as its answer.
 inline constexpr std::string_view kQuestionField = "checkAccess";
@@ -78,15 +83,19 @@ struct Question {
 struct Verdict {
   bool allowed = false;
   std::string reason;
+  bool unchecked = false;  // The broker would allow any client.
 
   template <typename V>
   void Fields(V& v) {
     v.Field("allowed", allowed);
     v.Field("reason", reason);
+    v.Field("unchecked", unchecked);
   }
 };
 
-// Whether `request`, which has no body, is signed by its user. The needs are left to the caller.
+// Whether the signature is that of its user. The needs are left to the caller.
+Question QuestionAbout(const Principal& client, Level level);
+// The same for a request without a body.
 Question QuestionAbout(const wire::RemotingCommand& request, const IpAddress& source);
 wire::RemotingCommand MakeQuestionRequest(const Question& question);
 

@@ -22,10 +22,9 @@ Result<void> FollowBroker(Context& ctx, runtime::Runtime& runtime,
     if (key.key == "namesrvAddr" && config.name_servers.empty()) config.name_servers = key.value;
   }
   RMQ_TRY(const access::Options access, broker::ReadAccessOptions(ctx, runtime, options));
-  if (access.authentication_enabled && config.inner_user.empty())
-    config.inner_user = access.inner_user;
+  config.AdoptAccess(access);
   // ACCESS-11. The proxy also opens a broker that listens on loopback.
-  if (!access.enforces() && !config.authentication_enabled) {
+  if (!config.authentication_enabled) {
     access::WarnIfOpen(runtime.log(), "proxy", config.bind_address);
   }
   if (!config.name_servers.empty()) return {};

@@ -247,7 +247,7 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
   std::string grpc;
   if (proxy_config.has_value()) {
     proxy_config->name_servers = cluster.name_server();
-    if (proxy_config->inner_user.empty()) proxy_config->inner_user = cluster.inner_user();
+    proxy_config->AdoptAccess(cluster.access_options());
     RMQ_TRY(const rmq::Endpoint at, StartProxy(ctx, proxy, flags, *std::move(proxy_config)));
     grpc = rmq::Endpoint{ReachableAddress(at.ip), at.port}.ToString();
   }

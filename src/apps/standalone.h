@@ -63,6 +63,7 @@ class Standalone {
   std::string broker() const;
   // The broker's inner user, with which the other parts sign. Empty without access control.
   const access::Credentials& inner_user() const { return access_.inner_user; }
+  const access::Options& access_options() const { return access_; }
   // Empty unless it serves.
   const std::optional<Endpoint>& console() const { return console_at_; }
   // Empty unless this start has made it.

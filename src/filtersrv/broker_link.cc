@@ -34,9 +34,27 @@ void BrokerLink::HandleRequest(const std::shared_ptr<remoting::Connection>& conn
   connection->Reply(request, wire::MakeResponse(request, ResponseCode::kRequestCodeNotSupported));
 }
 
+Result<RemotingCommand> BrokerLink::Call(Context& ctx, const access::Principal& principal,
+                                         RemotingCommand request, nanoseconds timeout) {
+  // The call goes on if the fiber is cancelled.
+  struct Pending {
+    Result<RemotingCommand> answer;
+    runtime::Condition answered;
+  };
+  RMQ_TRY(ctx.Check());
+  const auto pending = std::make_shared<Pending>();
+  delegate_.Call(broker_, principal, std::move(request), timeout,
+                 [pending](Result<RemotingCommand> answer) {
+                   pending->answer = std::move(answer);
+                   pending->answered.NotifyAll();
+                 });
+  RMQ_TRY(pending->answered.Wait(ctx));
+  return std::move(pending->answer);
+}
+
 Result<RemotingCommand> BrokerLink::Ask(Context& ctx, RemotingCommand request) {
-  Context timed = ctx.WithTimeout(kAnswerTimeout);
-  RMQ_TRY(RemotingCommand answer, client_.Call(timed, broker_, std::move(request)));
+  RMQ_TRY(RemotingCommand answer,
+          Call(ctx, access::Principal::Server(), std::move(request), kAnswerTimeout));
   if (answer.response_code() == ResponseCode::kSuccess) return answer;
   return Fail(ErrorCode::kRejected, fmt::format("{}: {}", answer.code, answer.remark));
 }
@@ -106,8 +124,8 @@ void BrokerLink::KeepRegistered(Context& ctx, const std::string& address) {
   } while (ctx.SleepFor(kRegistrationPause).has_value());
 }
 
-Result<RemotingCommand> BrokerLink::Pull(Context& ctx, wire::PullMessageRequestHeader pull,
-                                         milliseconds hold) {
+Result<RemotingCommand> BrokerLink::Pull(Context& ctx, const access::Principal& principal,
+                                         wire::PullMessageRequestHeader pull, milliseconds hold) {
   pull.sys_flag &= wire::kPullHasSubscriptionFlag;
   pull.sys_flag |= wire::kPullAtFilterServerFlag;
   if (hold > milliseconds(0)) pull.sys_flag |= wire::kPullSuspendsFlag;
@@ -115,8 +133,7 @@ Result<RemotingCommand> BrokerLink::Pull(Context& ctx, wire::PullMessageRequestH
   pull.proxy_froward_client_id = "filtersrv";  // FILTERSRV-3
   RemotingCommand request = wire::MakeRequest(RequestCode::kPullMessage, pull);
   request.header_type = wire::HeaderType::kRocketmq;
-  Context timed = ctx.WithTimeout(hold + kAnswerTimeout);
-  return client_.Call(timed, broker_, std::move(request));
+  return Call(ctx, principal, std::move(request), hold + kAnswerTimeout);
 }
 
 Result<std::string> BrokerLink::ConditionOf(Context& ctx,

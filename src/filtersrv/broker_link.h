@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "access/delegation.h"
+#include "access/delegate.h"
 #include "access/options.h"
 #include "access/refusal_log.h"
 #include "remoting/client.h"
@@ -22,16 +22,16 @@ class BrokerLink final : private remoting::RequestHandler {
         level_(access::LevelOf(keys.authentication_enabled, keys.authorization_enabled)),
         log_only_(keys.authentication_enabled && keys.log_only),
         refusals_(runtime, "filtersrv", log_only_),
-        client_(runtime, this) {
-    client_.SignWith(access::SignerFor(keys.inner_user));
-  }
+        client_(runtime, this),
+        delegate_(runtime.clock(), std::bind_front(&remoting::Client::CallAsync, &client_),
+                  keys.inner_user, log_only_ ? access::Level::kOpen : level_) {}
 
   // Keeps this Filter Server known to the broker under `address`, until `ctx` ends.
   void KeepRegistered(Context& ctx, const std::string& address);
   // The broker's answer to `pull`, whatever its code. The pull commits nothing, and the broker
   // holds it for `hold` at most.
-  Result<wire::RemotingCommand> Pull(Context& ctx, wire::PullMessageRequestHeader pull,
-                                     milliseconds hold);
+  Result<wire::RemotingCommand> Pull(Context& ctx, const access::Principal& principal,
+                                     wire::PullMessageRequestHeader pull, milliseconds hold);
   // The condition that `pull` brings, or that the heartbeats of its group have brought.
   Result<std::string> ConditionOf(Context& ctx, const wire::PullMessageRequestHeader& pull);
   // ACCESS-20: whether the sender of `request` has `actions` on the topic and the group that it
@@ -41,6 +41,8 @@ class BrokerLink final : private remoting::RequestHandler {
   void Close(Context& ctx) { client_.Close(ctx); }
 
  private:
+  Result<wire::RemotingCommand> Call(Context& ctx, const access::Principal& principal,
+                                     wire::RemotingCommand request, nanoseconds timeout);
   Result<wire::RemotingCommand> Ask(Context& ctx, wire::RemotingCommand request);
   Result<access::Verdict> VerdictOn(Context& ctx, const access::Question& question);
   Result<access::Verdict> VerdictIfLogOnly(Context& ctx, access::Question question,
@@ -61,6 +63,7 @@ class BrokerLink final : private remoting::RequestHandler {
   size_t unchecked_bytes_ = 0;  // of the requests whose check is under way
   runtime::Condition lost_;
   remoting::Client client_;
+  access::Delegate delegate_;
 };
 
 // Whether the answer to a pull says that its reader may go on at nextBeginOffset.

@@ -80,7 +80,9 @@ Answer FilterService::Pull(Context& ctx, Request& request) {
       copy->Serves(QueueOffset{pull.queue_offset})) {
     return Serve(ctx, request, pull, copy, *admission);
   }
-  RMQ_TRY(wire::RemotingCommand answer, broker_.Pull(ctx, pull, milliseconds(0)));
+  const auto principal = access::Principal::Client(request.connection()->peer().ip,
+                                                   access::Proof::Of(request.command()));
+  RMQ_TRY(wire::RemotingCommand answer, broker_.Pull(ctx, principal, pull, milliseconds(0)));
   if (!LeadsOn(answer)) {
     RMQ_REACHED("filtersrv: the broker does not admit a reader");
     admissions_.erase(reader);

@@ -59,7 +59,8 @@ Result<void> QueueCopies::Fetch(Context& ctx, QueueCopy& copy) {
                                             .max_msg_nums = kFetchCount,
                                             .sys_flag = wire::kPullHasSubscriptionFlag,
                                             .subscription = "*"};
-  RMQ_TRY(const wire::RemotingCommand answer, broker_.Pull(ctx, pull, kFetchHold));
+  RMQ_TRY(const wire::RemotingCommand answer,
+          broker_.Pull(ctx, access::Principal::Server(), pull, kFetchHold));
   if (copy.dropped.has_value() || copy.window.end() != from) return {};
   if (!LeadsOn(answer)) {
     return Fail(ErrorCode::kRejected, fmt::format("the broker refuses {} at offset {}: {}",

@@ -35,6 +35,7 @@ BrokerRequest ForHandle(Context& ctx, const Caller& caller, const v2::Resource& 
                         const wire::ReceiptHandle& handle, wire::RemotingCommand command) {
   return {.broker = handle.broker_name,
           .topic = topic.name(),
+          .principal = caller.principal,
           .command = std::move(command),
           .deadline = ctx.deadline(),
           .try_again = [&caller] { return !caller.call->finished(); }};
@@ -135,8 +136,7 @@ Outcome<void> ForwardToDeadLetters(Context& ctx, const Parts& parts, const Calle
                                                       .delay_level = -1,
                                                       .origin_msg_id = request.message_id(),
                                                       .origin_topic = topic};
-  RMQ_TRY(ask(parts.gatekeeper.OnBehalfOf(
-      *caller.call, wire::MakeRequest(wire::RequestCode::kConsumerSendMsgBack, header))));
+  RMQ_TRY(ask(wire::MakeRequest(wire::RequestCode::kConsumerSendMsgBack, header)));
   RMQ_TRY(ask(client::MakeAck(group, topic, handle)));
   parts.traces.Consumed(group, request.message_id(), handle, /*success=*/false);
   return {};

@@ -42,15 +42,23 @@ void Brokers::Listener::HandleRequest(const std::shared_ptr<remoting::Connection
 }
 
 Brokers::Brokers(runtime::Runtime& runtime, std::vector<std::string> name_servers,
-                 uint32_t max_frame_size, const access::Credentials& inner_user)
+                 uint32_t max_frame_size, const ProxyConfig& config)
     : executor_(runtime.executor()),
-      signer_(access::SignerFor(inner_user)),
+      clock_(runtime.clock()),
+      config_(config),
       listener_(max_frame_size),
       client_(runtime, &listener_, kBrokerClientOptions),
-      name_servers_(client_, std::move(name_servers), 0),
+      delegate_(DelegateOver(client_)),
+      name_server_client_(runtime, &listener_, kBrokerClientOptions),
+      name_servers_(name_server_client_, std::move(name_servers), 0),
       routes_(runtime, name_servers_, route_options_, [](const std::string&) {}),
       resume_(executor_) {
-  client_.SignWith(signer_);
+  name_server_client_.SignWith(access::SignerFor(config.inner_user));
+}
+
+access::Delegate Brokers::DelegateOver(remoting::Client& client) const {
+  return {clock_, std::bind_front(&remoting::Client::CallAsync, &client), config_.inner_user,
+          config_.access_level()};
 }
 
 // --- which member ---
@@ -96,14 +104,15 @@ void Brokers::Probe(Context& ctx) {
 }
 
 void Brokers::ProbeMember(const std::string& broker, const std::string& address) {
-  client_.CallAsync(address, wire::MakeRequest(wire::RequestCode::kCheckClientConfig),
-                    kProbeTimeout, [this, broker, address](Result<wire::RemotingCommand> answer) {
-                      if (IsPassingFailure(answer)) return NoteFailure(broker, address, {});
-                      const auto choice = choices_.find(broker);
-                      if (choice == choices_.end() || choice->second.master != address) return;
-                      choice->second.current = address;
-                      choice->second.failing = false;
-                    });
+  delegate_.Call(address, access::Principal::Server(),
+                 wire::MakeRequest(wire::RequestCode::kCheckClientConfig), kProbeTimeout,
+                 [this, broker, address](Result<wire::RemotingCommand> answer) {
+                   if (IsPassingFailure(answer)) return NoteFailure(broker, address, {});
+                   const auto choice = choices_.find(broker);
+                   if (choice == choices_.end() || choice->second.master != address) return;
+                   choice->second.current = address;
+                   choice->second.failing = false;
+                 });
 }
 
 // --- requests ---
@@ -129,10 +138,10 @@ void Brokers::Attempt(std::unique_ptr<Errand> errand) {
   }
   errand->address = *address;
   wire::RemotingCommand command = request.command;
-  client_.CallAsync(*address, std::move(command), timeout,
-                    [this, errand = std::move(errand)](Result<wire::RemotingCommand> got) mutable {
-                      Conclude(std::move(errand), std::move(got));
-                    });
+  delegate_.Call(*address, request.principal, std::move(command), timeout,
+                 [this, errand = std::move(errand)](Result<wire::RemotingCommand> got) mutable {
+                   Conclude(std::move(errand), std::move(got));
+                 });
 }
 
 void Brokers::Conclude(std::unique_ptr<Errand> errand, Result<wire::RemotingCommand> answer) {
@@ -188,6 +197,7 @@ std::vector<Result<wire::RemotingCommand>> Brokers::CallAll(Context& ctx,
 void Brokers::Close(Context& ctx) {
   closed_ = true;
   routes_.Close(ctx);
+  name_server_client_.Close(ctx);
   client_.Close(ctx);
   resume_.Disarm();
   Resume();

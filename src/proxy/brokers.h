@@ -12,8 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "access/signature.h"
+#include "access/delegate.h"
 #include "client/route_cache.h"
+#include "proxy/proxy_config.h"
 #include "remoting/client.h"
 
 namespace rmq::proxy {
@@ -21,6 +22,7 @@ namespace rmq::proxy {
 struct BrokerRequest {
   std::string broker;
   std::string topic;  // Its route is fetched again after a failure. May be empty.
+  access::Principal principal;
   wire::RemotingCommand command;
   Tick deadline;
   // Asked after each failure: false ends the attempts. Empty: they go on.
@@ -36,12 +38,14 @@ class Brokers {
  public:
   using Done = UniqueFunction<void(Result<wire::RemotingCommand>)>;
 
-  // `max_frame_size`: of requests and answers. REQUIRES: `name_servers` is not empty.
+  // `max_frame_size`: of requests and answers. `config` outlives it.
+  // REQUIRES: `name_servers` is not empty.
   Brokers(runtime::Runtime& runtime, std::vector<std::string> name_servers, uint32_t max_frame_size,
-          const access::Credentials& inner_user);
+          const ProxyConfig& config);
 
-  // For other connections on which the proxy asks in its own name. May be empty.
-  [[nodiscard]] const access::Signer& signer() const { return signer_; }
+  // For other connections to brokers. `client` signs nothing itself.
+  [[nodiscard]] access::Delegate DelegateOver(remoting::Client& client) const;
+  access::Delegate& delegate() { return delegate_; }
   client::RouteCache& routes() { return routes_; }
   [[nodiscard]] const std::string& name_server() const { return name_servers_.current(); }
 
@@ -93,10 +97,13 @@ class Brokers {
   void ProbeMember(const std::string& broker, const std::string& address);
 
   runtime::Executor& executor_;
+  runtime::Clock& clock_;
+  const ProxyConfig& config_;
   const client::ClientOptions route_options_;
-  const access::Signer signer_;
   Listener listener_;
   remoting::Client client_;
+  access::Delegate delegate_;
+  remoting::Client name_server_client_;  // It signs as the inner user.
   client::NameServers name_servers_;
   client::RouteCache routes_;
   std::map<std::string, Choice> choices_;  // by the broker's name

@@ -138,8 +138,12 @@ Result<Bytes> Catalog::AskAnyBroker(Context& ctx, const client::TopicRoute* rout
     // One that is down need not confirm what another has denied.
     if (is_denied && brokers_.IsFailing(names[i])) continue;
     const Tick deadline = ctx.Now() + client::FairShare(ctx, names.size() - i);
-    const Result<wire::RemotingCommand> answer = brokers_.Call(
-        ctx, {.broker = names[i], .topic = topic, .command = request, .deadline = deadline});
+    const Result<wire::RemotingCommand> answer =
+        brokers_.Call(ctx, {.broker = names[i],
+                            .topic = topic,
+                            .principal = access::Principal::Server(),
+                            .command = request,
+                            .deadline = deadline});
     if (answer.has_value() && client::Succeeded(*answer)) return answer->body;
     if (answer.has_value() && answer->response_code() == not_found) {
       is_denied = true;

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "access/principal.h"
 #include "http2/session.h"
 #include "proxy/protocol.h"
 #include "runtime/clock.h"
@@ -33,6 +34,9 @@ struct Client {
   std::map<std::string, v2::FilterExpression> subscriptions;  // by topic
   int64_t subscriptions_version = 0;
   size_t charged_bytes = 0;  // for these
+
+  // Of its last admitted call. The proxy renews and registers the client with this proof.
+  access::Principal principal = access::Principal::Anonymous();
 
   // LeaseKeeper's.
   uint64_t number = 0;

@@ -35,15 +35,19 @@ std::string LeaseKeeper::Holder(const Client& client, uint64_t generation) const
   return fmt::format("{:x}-{}-{}", nonce_, client.number, generation);
 }
 
-void LeaseKeeper::Renew(const std::string& broker, std::string holders, milliseconds lease) {
+// The broker checks the right of `client` on its group.
+void LeaseKeeper::Renew(const Client& client, const std::string& broker, std::string holders,
+                        milliseconds lease) {
   holders.pop_back();  // The last blank.
   const wire::RenewLeasesRequestHeader header{std::move(holders), lease.count()};
+  auto command = wire::MakeRequest(wire::RequestCode::kChangeMessageInvisibleTime, header);
+  command.ext_fields.Set("consumerGroup", client.group);
   // After a failure the next round tries again, or the leases lapse.
-  brokers_.Send(
-      {.broker = broker,
-       .command = wire::MakeRequest(wire::RequestCode::kChangeMessageInvisibleTime, header),
-       .deadline = executor_.Now() + lease_ / kRenewalsInALease},
-      [](Result<wire::RemotingCommand>) {});
+  brokers_.Send({.broker = broker,
+                 .principal = client.principal,
+                 .command = std::move(command),
+                 .deadline = executor_.Now() + lease_ / kRenewalsInALease},
+                [](Result<wire::RemotingCommand>) {});
 }
 
 void LeaseKeeper::EndLeases(const Client& client) {
@@ -52,23 +56,31 @@ void LeaseKeeper::EndLeases(const Client& client) {
   for (uint64_t each = last - std::min(last, kMostFormerHolders); each <= last; ++each) {
     holders += Holder(client, each) + ' ';
   }
-  for (const std::string& broker : client.leasing_brokers) Renew(broker, holders, milliseconds(0));
+  for (const std::string& broker : client.leasing_brokers)
+    Renew(client, broker, holders, milliseconds(0));
 }
 
 void LeaseKeeper::Run(Context& ctx) {
   Tick last_round = ctx.Now();
   while (ctx.SleepFor(lease_ / kRenewalsInALease).has_value()) {
-    std::map<std::string, std::string> holders;  // by broker
+    // By broker. Clients without a proof share their requests, for no broker tells them apart.
+    std::map<std::string, std::string> holders;
+    const Client anonymous{};
     for (const auto& [id, client] : clients_.all()) {
       if (client->last_call < last_round) continue;
       for (const std::string& broker : client->leasing_brokers) {
+        if (client->principal.proof() != nullptr) {
+          Renew(*client, broker, HolderOf(*client) + ' ', lease_);
+          continue;
+        }
         std::string& list = holders[broker];
         list += HolderOf(*client) + ' ';
-        if (list.size() >= kMostHolderBytes) Renew(broker, std::exchange(list, {}), lease_);
+        if (list.size() >= kMostHolderBytes)
+          Renew(anonymous, broker, std::exchange(list, {}), lease_);
       }
     }
     for (auto& [broker, list] : holders) {
-      if (!list.empty()) Renew(broker, std::move(list), lease_);
+      if (!list.empty()) Renew(anonymous, broker, std::move(list), lease_);
     }
     last_round = ctx.Now();
   }

@@ -29,7 +29,8 @@ class LeaseKeeper {
 
  private:
   [[nodiscard]] std::string Holder(const Client& client, uint64_t generation) const;
-  void Renew(const std::string& broker, std::string holders, milliseconds lease);
+  void Renew(const Client& client, const std::string& broker, std::string holders,
+             milliseconds lease);
 
   runtime::Executor& executor_;
   Brokers& brokers_;

@@ -29,6 +29,7 @@ struct Parts {
 struct Caller {
   http2::CallPtr call;
   ClientPtr client;
+  access::Principal principal = access::Principal::Anonymous();  // of this call
 };
 
 }  // namespace rmq::proxy

@@ -212,8 +212,8 @@ void Polls::Pop(const PollPtr& poll) {
   parts_.brokers.Send(
       {.broker = poll->broker,
        .topic = poll->pop.topic,
-       .command = parts_.gatekeeper.OnBehalfOf(
-           *poll->caller.call, wire::MakeRequest(wire::RequestCode::kPopMessage, poll->pop)),
+       .principal = poll->caller.principal,
+       .command = wire::MakeRequest(wire::RequestCode::kPopMessage, poll->pop),
        .deadline = now + hold + kPopSlack,
        .try_again = [] { return false; }},
       [this, poll, generation = client.holder_generation](Result<wire::RemotingCommand> answer) {
@@ -248,6 +248,7 @@ void Polls::Popped(const PollPtr& poll, uint64_t holder_generation,
   poll->last_attempt = is_busy ? Outcome<void>() : outcome;
   if (outcome.has_value() || is_busy || is_passing) return GoOn(poll);
   Refusal& refusal = poll->last_attempt.error();
+  if (refusal.code == v2::UNAUTHORIZED && LeaveBroker(*poll)) return Pop(poll);
   if (refusal.code == v2::TOPIC_NOT_FOUND) refusal = parts_.catalog.NoSuchTopic(poll->pop.topic);
   if (refusal.code == v2::CONSUMER_GROUP_NOT_FOUND) {
     refusal.message =
@@ -255,6 +256,15 @@ void Polls::Popped(const PollPtr& poll, uint64_t holder_generation,
                     parts_.catalog.Command("updateSubGroup", {}, "-g " + poll->pop.consumer_group));
   }
   AnswerEmpty(*poll);
+}
+
+// False: the poll watches no other broker of its topic.
+bool Polls::LeaveBroker(Poll& poll) {
+  std::erase_if(poll.watched, [&](const Watches::Key& key) { return key.broker == poll.broker; });
+  const auto other = std::ranges::find(poll.watched, poll.pop.topic, &Watches::Key::topic);
+  if (other == poll.watched.end()) return false;
+  poll.broker = other->broker;
+  return true;
 }
 
 // The last pop has brought nothing for the client.
@@ -275,6 +285,7 @@ void Polls::GoOn(const PollPtr& poll) {
     const bool is_own_topic = key.topic == poll->pop.topic;
     if (is_own_topic && key.broker == poll->broker) watches_.Pause(key);
     Watches::Ticket& ticket = poll->tickets.emplace_back();
+    ticket.principal = poll->caller.principal;
     ticket.wake = [this, shared, &key, is_own_topic] {
       const PollPtr woken = shared();
       woken->last_attempt = {};
@@ -411,6 +422,7 @@ void Polls::SendBack(const Poll& poll, const wire::ReceiptHandle& handle,
   ++returning_;
   parts_.brokers.Send({.broker = handle.broker_name,
                        .topic = poll.pop.topic,
+                       .principal = poll.caller.principal,
                        .command = std::move(command),
                        .deadline = executor_.Now() + kReturnTimeout},
                       [this, client](Result<wire::RemotingCommand> answer) {

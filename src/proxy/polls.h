@@ -68,6 +68,7 @@ class Polls {
   void Pop(const PollPtr& poll);
   void Popped(const PollPtr& poll, uint64_t holder_generation,
               Result<wire::RemotingCommand> answer);
+  static bool LeaveBroker(Poll& poll);
   void GoOn(const PollPtr& poll);
   Outcome<void> Deliver(const PollPtr& poll, const wire::RemotingCommand& answer);
   void Finish(Poll& poll);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "access/delegation.h"
 #include "http2/grpc.h"
 #include "wire/name_rules.h"
 #include "wire/unicode_escape.h"
@@ -71,6 +72,7 @@ Refusal RefusalOf(const Error& error) {
 Outcome<wire::RemotingCommand> Accepted(Result<wire::RemotingCommand> answer) {
   if (!answer.has_value()) return std::unexpected(RefusalOf(answer.error()));
   if (answer->response_code() == wire::ResponseCode::kSuccess) return *std::move(answer);
+  if (access::IsDenial(*answer)) return Refuse(v2::UNAUTHORIZED, answer->remark);
   return Refuse(CodeOf(answer->response_code()),
                 fmt::format("{}: {}", wire::ResponseCodeName(answer->code), answer->remark));
 }

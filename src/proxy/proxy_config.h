@@ -6,7 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "access/credentials.h"
+#include "access/delegation.h"
+#include "access/options.h"
 #include "base/result.h"
 #include "wire/config_description.h"
 
@@ -65,6 +66,16 @@ struct ProxyConfig {
   bool authentication_enabled = false;
   bool authorization_enabled = false;
   bool route_authentication_enabled = false;  // ACCESS-21
+
+  [[nodiscard]] access::Level access_level() const {
+    return access::LevelOf(authentication_enabled, authorization_enabled);
+  }
+  // For a proxy inside a broker: it is at least as closed as that broker.
+  void AdoptAccess(const access::Options& broker) {
+    if (inner_user.empty()) inner_user = broker.inner_user;
+    authentication_enabled |= broker.enforces();
+    authorization_enabled |= broker.enforces() && broker.authorization_enabled;
+  }
 };
 
 // Sets what `json` names, and returns its keys that have no effect. kInvalidArgument names the key.

@@ -22,6 +22,8 @@ constexpr size_t kMostHeartbeatsInARound = 1000;
 // Clients may name topics that don't exist. Those must not delay the routes that are in use.
 constexpr int kMostLookupsInARound = 8;
 constexpr size_t kMostUnknownTopics = 10'000;
+constexpr size_t kMostOfferedBytes = 64 << 20;
+constexpr seconds kOfferTimeout{10};
 
 wire::SubscriptionData SubscriptionOf(const std::string& topic, const v2::FilterExpression& filter,
                                       int64_t version) {
@@ -38,14 +40,14 @@ wire::SubscriptionData SubscriptionOf(const std::string& topic, const v2::Filter
 
 }  // namespace
 
-void Registrar::Link::SendToMembers(const wire::RemotingCommand& request) {
+void Registrar::Link::SendToMembers(const Client& client, const wire::RemotingCommand& request) {
   const auto members = owner_.brokers_.routes().brokers().find(broker_);
   if (members == owner_.brokers_.routes().brokers().end()) return;
   for (const auto& [id, address] : members->second) {
-    client_.CallAsync(address, request, kHeartbeatTimeout,
-                      [this](Result<wire::RemotingCommand> answer) {
-                        if (IsPassingFailure(answer)) owner_.RegisterAgain();
-                      });
+    delegate_.Call(address, client.principal, request, kHeartbeatTimeout,
+                   [this](Result<wire::RemotingCommand> answer) {
+                     if (IsPassingFailure(answer)) owner_.RegisterAgain();
+                   });
   }
 }
 
@@ -144,13 +146,15 @@ void Registrar::Register(Client& client) {
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
   request.language = client.language;
   request.body = Bytes::Copy(wire::ToJson(heartbeat));
-  for (const std::string& broker : client.registered_brokers) LinkTo(broker).SendToMembers(request);
+  for (const std::string& broker : client.registered_brokers)
+    LinkTo(broker).SendToMembers(client, request);
 }
 
 void Registrar::Leave(const Client& client, wire::UnregisterClientRequestHeader header) {
   header.client_id = ValidUtf8(client.id);
   const auto request = wire::MakeRequest(wire::RequestCode::kUnregisterClient, header);
-  for (const std::string& broker : client.registered_brokers) LinkTo(broker).SendToMembers(request);
+  for (const std::string& broker : client.registered_brokers)
+    LinkTo(broker).SendToMembers(client, request);
 }
 
 void Registrar::Unregister(Client& client) {
@@ -169,11 +173,11 @@ void Registrar::AskProducer(const std::string& broker, const wire::RemotingComma
   const auto half = wire::DecodeStoredMessage(check.body.view());
   if (!header.has_value() || !half.has_value()) return;
   const std::string topic(half->topic);
-  std::vector<const Client*> producers;
+  std::vector<http2::CallPtr> producers;
   for (const auto& [id, client] : clients_.all()) {
     if (client->has_telemetry() && client->telemetry->has_room() &&
         client->published_topics.contains(topic)) {
-      producers.push_back(client.get());
+      producers.push_back(client->telemetry);
     }
   }
   if (producers.empty()) return;
@@ -184,7 +188,33 @@ void Registrar::AskProducer(const std::string& broker, const wire::RemotingComma
   FillMessage(*half, topic, *recover.mutable_message());
   recover.set_transaction_id(
       TransactionId{broker, header->tran_state_table_offset, header->commit_log_offset}.ToString());
-  producers[checks_++ % producers.size()]->telemetry->Write(Framed(command));
+  std::swap(producers[checks_++ % producers.size()], producers.back());
+  if (!gatekeeper_.is_on()) return producers.back()->Write(Framed(command));
+  OfferCheck(std::make_unique<TransactionCheck>(broker, topic, Framed(command),
+                                                std::move(producers),
+                                                runtime_.executor().Now() + kOfferTimeout));
+}
+
+// The clients of a proxy share its connection, so the broker's choice of a producer is lost. The
+// broker is asked about the stream that is to get the message.
+void Registrar::OfferCheck(std::unique_ptr<TransactionCheck> check) {
+  const TransactionCheck& offered = *check;
+  const size_t bytes = offered.framed.size() + offered.streams.size() * sizeof(http2::CallPtr);
+  if (closed_ || offered.streams.empty() || offered_bytes_ + bytes > kMostOfferedBytes ||
+      runtime_.executor().Now() >= offered.deadline) {
+    return;
+  }
+  offered_bytes_ += bytes;
+  gatekeeper_.CheckProducer(offered.broker, *offered.streams.back(), offered.topic,
+                            offered.deadline,
+                            [this, bytes, check = std::move(check)](bool allowed) mutable {
+                              offered_bytes_ -= bytes;
+                              http2::Call& stream = *check->streams.back();
+                              if (allowed && !stream.finished() && stream.has_room())
+                                return stream.Write(std::move(check->framed));
+                              check->streams.pop_back();
+                              OfferCheck(std::move(check));
+                            });
 }
 
 void Registrar::Close(Context& ctx) {

@@ -9,17 +9,24 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "proxy/brokers.h"
 #include "proxy/clients.h"
+#include "proxy/gatekeeper.h"
 #include "wire/client_headers.h"
 
 namespace rmq::proxy {
 
 class Registrar {
  public:
-  Registrar(runtime::Runtime& runtime, Brokers& brokers, Clients& clients, uint32_t max_frame_size)
-      : runtime_(runtime), brokers_(brokers), clients_(clients), max_frame_size_(max_frame_size) {}
+  Registrar(runtime::Runtime& runtime, Brokers& brokers, Gatekeeper& gatekeeper, Clients& clients,
+            uint32_t max_frame_size)
+      : runtime_(runtime),
+        brokers_(brokers),
+        gatekeeper_(gatekeeper),
+        clients_(clients),
+        max_frame_size_(max_frame_size) {}
 
   void Unregister(Client& client);
   // Sends heartbeats, and removes silent clients, until `ctx` ends.
@@ -31,10 +38,11 @@ class Registrar {
   class Link final : public remoting::RequestHandler {
    public:
     Link(Registrar& owner, std::string broker)
-        : owner_(owner), broker_(std::move(broker)), client_(owner.runtime_, this) {
-      client_.SignWith(owner.brokers_.signer());
-    }
-    void SendToMembers(const wire::RemotingCommand& request);
+        : owner_(owner),
+          broker_(std::move(broker)),
+          client_(owner.runtime_, this),
+          delegate_(owner.brokers_.DelegateOver(client_)) {}
+    void SendToMembers(const Client& client, const wire::RemotingCommand& request);
     void Close(Context& ctx) { client_.Close(ctx); }
 
     void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
@@ -46,6 +54,15 @@ class Registrar {
     Registrar& owner_;
     const std::string broker_;
     remoting::Client client_;
+    access::Delegate delegate_;
+  };
+  // A broker's check of a transaction, which has the half message.
+  struct TransactionCheck {
+    std::string broker;
+    std::string topic;
+    std::string framed;
+    std::vector<http2::CallPtr> streams;  // of producers; the last is tried first
+    Tick deadline;
   };
 
   void Register(Client& client);
@@ -53,10 +70,12 @@ class Registrar {
   void LookUpTopics();
   void Leave(const Client& client, wire::UnregisterClientRequestHeader header);
   void AskProducer(const std::string& broker, const wire::RemotingCommand& check);
+  void OfferCheck(std::unique_ptr<TransactionCheck> check);
   Link& LinkTo(const std::string& broker);
 
   runtime::Runtime& runtime_;
   Brokers& brokers_;
+  Gatekeeper& gatekeeper_;
   Clients& clients_;
   const uint32_t max_frame_size_;
   std::map<std::string, std::unique_ptr<Link>> links_;  // by the broker's name
@@ -64,6 +83,7 @@ class Registrar {
   std::string last_looked_up_;
   Tick all_due_ = kNever;
   uint64_t checks_ = 0;
+  size_t offered_bytes_ = 0;  // of the checks that wait for a verdict
   bool closed_ = false;
 };
 

@@ -152,21 +152,23 @@ void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connectio
                           RemotingCommand request) {
   const PeerPtr peer = peers_.at(connection->id());
   const RequestCode code = request.request_code();
-  gatekeeper_.MarkRelayed(connection->peer().ip, request);
+  brokers_.delegate().MarkRelayed(connection->peer().ip, request);
   if (peer->under_way >= kMostRelayedOfAPeer || lookups_ >= kMostRelayLookups || budget_->spent()) {
     return ReplyWith(*connection, request, ResponseCode::kSystemBusy,
                      "[OVERLOAD]system busy, too many requests are under way at this proxy");
   }
-  if (code == RequestCode::kHeartBeat || code == RequestCode::kUnregisterClient) {
+  const bool is_for_all = code == RequestCode::kHeartBeat || code == RequestCode::kUnregisterClient;
+  // With access control some broker has to judge it.
+  if (is_for_all && (!gatekeeper_.is_on() || !brokers_.routes().brokers().empty())) {
     return TellAllBrokers(peer, request);
   }
-  if (!IsAmong(kStoringCodes, request) && !IsAmong(kGroupCodes, request) &&
+  if (!is_for_all && !IsAmong(kStoringCodes, request) && !IsAmong(kGroupCodes, request) &&
       !IsAmong(kOtherClientCodes, request)) {
     return ReplyWith(*connection, request, ResponseCode::kRequestCodeNotSupported,
                      fmt::format("a proxy does not serve request type {}", request.code));
   }
   const bool wants_route = code == RequestCode::kGetRouteInfoByTopic;
-  const std::optional<std::string> broker = wants_route ? std::nullopt : BrokerOf(request);
+  const std::optional<std::string> broker = wants_route ? std::nullopt : BrokerOf(*peer, request);
   if (broker.has_value() && brokers_.AddressOf(*broker).has_value()) return Forward(peer, request);
   // The client may have its route from another proxy, or from an earlier run of this one.
   const size_t bytes = request.body.size();
@@ -181,7 +183,7 @@ void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connectio
           const std::string topic = FieldOf(request, "topic", "b");
           static_cast<void>(
               brokers_.routes().Get(limited, topic.empty() ? config_.cluster : topic));
-          Forward(peer, request);
+          is_for_all ? TellAllBrokers(peer, request) : Forward(peer, request);
         }
         --lookups_;
         budget_->used -= bytes;
@@ -226,19 +228,34 @@ void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& r
 }
 
 // These name no broker. The answer waits for all, and has nothing of heartbeat V2: the client then
-// names its subscriptions each time.
+// names its subscriptions each time. It is a refusal if a broker refuses, and none accepts.
 void Relay::TellAllBrokers(const PeerPtr& peer, const RemotingCommand& request) {
   peer->heartbeat.reset();
   std::vector<std::string> names;
   for (const auto& [name, addresses] : brokers_.routes().brokers()) names.push_back(name);
   if (names.empty()) ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
-  const auto awaited = std::make_shared<size_t>(names.size());
+  struct Tally {
+    size_t awaited = 0;
+    bool is_accepted = false;
+    std::optional<std::string> refusal;
+  };
+  const auto tally = std::make_shared<Tally>(names.size());
   for (const std::string& name : names) {
-    Send(peer, name, request, [peer, request, awaited](Result<RemotingCommand> answer) {
+    Send(peer, name, request, [peer, name, request, tally](Result<RemotingCommand> answer) {
+      if (IsRefusal(answer)) {
+        tally->refusal = answer->remark;
+        peer->refused_by.insert(name);
+      } else if (!IsPassingFailure(answer) && answer.has_value()) {
+        tally->is_accepted = true;
+        peer->refused_by.erase(name);
+      }
+      if (--tally->awaited > 0) return;
+      if (tally->is_accepted || !tally->refusal.has_value()) {
+        return ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
+      }
       // A stranger's heartbeat is not kept.
-      if (IsRefusal(answer) && peer->slot != nullptr && peer->slot->is_stranger())
-        peer->heartbeat.reset();
-      if (--*awaited == 0) ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
+      if (peer->slot != nullptr && peer->slot->is_stranger()) peer->heartbeat.reset();
+      ReplyWith(*peer->connection, request, ResponseCode::kNoPermission, *tally->refusal);
     });
   }
   if (request.request_code() == RequestCode::kHeartBeat &&
@@ -247,7 +264,7 @@ void Relay::TellAllBrokers(const PeerPtr& peer, const RemotingCommand& request) 
   }
 }
 
-std::optional<std::string> Relay::BrokerOf(const RemotingCommand& request) const {
+std::optional<std::string> Relay::BrokerOf(const Peer& peer, const RemotingCommand& request) const {
   if (std::string named = FieldOf(request, kBrokerField, "n"); !named.empty()) return named;
   if (request.request_code() == RequestCode::kLockBatchMq ||
       request.request_code() == RequestCode::kUnlockBatchMq) {
@@ -261,13 +278,13 @@ std::optional<std::string> Relay::BrokerOf(const RemotingCommand& request) const
       IsAmong(kGroupCodes, request) || request.request_code() == RequestCode::kQueryAssignment;
   if (candidates.size() != 1 && !any_will_do) return std::nullopt;
   for (const auto& [name, addresses] : candidates) {
-    if (!brokers_.IsFailing(name)) return name;
+    if (!brokers_.IsFailing(name) && !peer.refused_by.contains(name)) return name;
   }
   return candidates.empty() ? std::nullopt : std::optional(candidates.begin()->first);
 }
 
 void Relay::Forward(const PeerPtr& peer, const RemotingCommand& request) {
-  const std::optional<std::string> broker = BrokerOf(request);
+  const std::optional<std::string> broker = BrokerOf(*peer, request);
   if (!broker.has_value()) {
     return ReplyWith(*peer->connection, request, ResponseCode::kVersionNotSupported,
                      "the request does not name its broker in the field bname");

@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "http2/session.h"
@@ -43,6 +44,7 @@ class Relay final : private remoting::RequestHandler {
     std::shared_ptr<remoting::Connection> connection;
     std::map<std::string, std::shared_ptr<Tunnel>> tunnels;  // by the broker's name
     std::optional<wire::RemotingCommand> heartbeat;          // for a tunnel's new connection
+    std::set<std::string> refused_by;  // the brokers that have refused its last heartbeat
     size_t under_way = 0;
     size_t body_bytes_under_way = 0;
     std::unique_ptr<runtime::ConnectionLimiter::Slot> slot;  // null once it is closed
@@ -56,7 +58,8 @@ class Relay final : private remoting::RequestHandler {
 
   void AnswerRoute(Context& ctx, const Peer& peer, const wire::RemotingCommand& request);
   void TellAllBrokers(const PeerPtr& peer, const wire::RemotingCommand& request);
-  [[nodiscard]] std::optional<std::string> BrokerOf(const wire::RemotingCommand& request) const;
+  [[nodiscard]] std::optional<std::string> BrokerOf(const Peer& peer,
+                                                    const wire::RemotingCommand& request) const;
   void Forward(const PeerPtr& peer, const wire::RemotingCommand& request);
   void Send(const PeerPtr& peer, const std::string& broker, wire::RemotingCommand request,
             Brokers::Done done);

@@ -130,12 +130,12 @@ Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
                  : TargetAt(topic, QueueOfMessageGroup(message_group, topic.write_queue_count));
     const bool is_last = attempt + 1 == topic.brokers.size();
     answer = parts.brokers.Call(
-        ctx,
-        {.broker = target.broker->broker_name,
-         .topic = name,
-         .command = parts.gatekeeper.OnBehalfOf(*caller.call, MakeSend(name, run, target.queue_id)),
-         .deadline = ctx.deadline(),
-         .try_again = [&] { return is_last ? !caller.call->finished() : stays(); }});
+        ctx, {.broker = target.broker->broker_name,
+              .topic = name,
+              .principal = caller.principal,
+              .command = MakeSend(name, run, target.queue_id),
+              .deadline = ctx.deadline(),
+              .try_again = [&] { return is_last ? !caller.call->finished() : stays(); }});
     if (IsDeclined(answer)) {
       declined.push_back(target.broker);
     } else if (!IsPassingFailure(answer)) {
@@ -214,12 +214,13 @@ Outcome<std::vector<CheckedMessage>> TakeMessages(const Parts& parts, const Call
 }
 
 // For a broker that a handle of the client names.
-Outcome<wire::RemotingCommand> AskBrokerOf(Context& ctx, const Parts& parts,
+Outcome<wire::RemotingCommand> AskBrokerOf(Context& ctx, const Parts& parts, const Caller& caller,
                                            const v2::Resource& topic, const std::string& broker,
                                            wire::RemotingCommand command) {
   RMQ_TRY(parts.catalog.Topic(ctx, topic, Freshness::kCached));
   return Accepted(parts.brokers.Call(ctx, {.broker = broker,
                                            .topic = topic.name(),
+                                           .principal = caller.principal,
                                            .command = std::move(command),
                                            .deadline = ctx.deadline()}));
 }
@@ -278,14 +279,12 @@ Outcome<void> EndTransaction(Context& ctx, const Parts& parts, const Caller& cal
       .from_transaction_check = request.source() == v2::SOURCE_SERVER_CHECK,
       .msg_id = request.message_id(),
       .transaction_id = request.message_id()};
-  RMQ_TRY(AskBrokerOf(
-      ctx, parts, request.topic(), id->broker,
-      parts.gatekeeper.OnBehalfOf(*caller.call,
-                                  wire::MakeRequest(wire::RequestCode::kEndTransaction, header))));
+  RMQ_TRY(AskBrokerOf(ctx, parts, caller, request.topic(), id->broker,
+                      wire::MakeRequest(wire::RequestCode::kEndTransaction, header)));
   return {};
 }
 
-Outcome<void> RecallMessage(Context& ctx, const Parts& parts, const Caller&,
+Outcome<void> RecallMessage(Context& ctx, const Parts& parts, const Caller& caller,
                             v2::RecallMessageRequest& request,
                             v2::RecallMessageResponse& response) {
   const Result<wire::RecallHandle> handle = wire::RecallHandle::Parse(request.recall_handle());
@@ -293,7 +292,7 @@ Outcome<void> RecallMessage(Context& ctx, const Parts& parts, const Caller&,
   const wire::RecallMessageRequestHeader header{.producer_group = request.topic().name(),
                                                 .topic = request.topic().name(),
                                                 .recall_handle = request.recall_handle()};
-  RMQ_TRY(AskBrokerOf(ctx, parts, request.topic(), handle->broker_name,
+  RMQ_TRY(AskBrokerOf(ctx, parts, caller, request.topic(), handle->broker_name,
                       wire::MakeRequest(wire::RequestCode::kRecallMessage, header)));
   response.set_message_id(ValidUtf8(handle->uniq_id));
   return {};

@@ -21,6 +21,7 @@ constexpr seconds kLongestCall{30};
 constexpr seconds kStreamCheckInterval{10};
 constexpr milliseconds kTimeToAnswer{100};
 constexpr std::string_view kTelemetryName = "Telemetry";
+constexpr std::string_view kChangeName = "ChangeInvisibleDuration";
 
 template <typename Handler>
 struct Signature;
@@ -44,12 +45,20 @@ void AnswerWith(http2::Call& call, Response& response, const Outcome<void>& outc
 }
 
 // Each answer has its status in the same field.
-void RefuseCall(http2::Call& call, const Refusal& refusal) {
+void RefuseCall(http2::Call& call, std::string_view request, const Refusal& refusal) {
   if (call.path().ends_with(kTelemetryName)) {
     const bool is_final = refusal.code == v2::UNAUTHORIZED;
     return call.Finish(
         is_final ? http2::GrpcStatus::kPermissionDenied : http2::GrpcStatus::kUnavailable,
         refusal.message);
+  }
+  // Java's client takes the handle of the answer before it reads the status.
+  if (call.path().ends_with(kChangeName)) {
+    v2::ChangeInvisibleDurationRequest change;
+    change.ParseFromArray(request.data(), static_cast<int>(request.size()));
+    v2::ChangeInvisibleDurationResponse response;
+    response.set_receipt_handle(change.receipt_handle());
+    return AnswerWith(call, response, std::unexpected(refusal));
   }
   v2::StatusResponse response;
   AnswerWith(call, response, std::unexpected(refusal));
@@ -63,26 +72,27 @@ void AnswerOk(http2::Call& call) {
 }  // namespace
 
 template <auto kHandler>
-constexpr Service::Method Service::UnaryMethod(std::string_view name) {
+constexpr Service::Method Service::UnaryMethod(std::string_view name, ServedBy served_by) {
   return {name, &Service::Unary<kHandler>,
-          &Service::NeedsOf<typename Signature<decltype(kHandler)>::Request>};
+          &Service::NeedsOf<typename Signature<decltype(kHandler)>::Request>, served_by};
 }
 
 const Service::Method* Service::FindMethod(std::string_view path) {
+  using enum ServedBy;
   static constexpr Method kMethods[] = {
-      UnaryMethod<SendMessage>("SendMessage"),
-      UnaryMethod<AckMessage>("AckMessage"),
-      {"ReceiveMessage", &Service::Receive, &Service::NeedsOf<v2::ReceiveMessageRequest>},
-      UnaryMethod<ChangeInvisibleDuration>("ChangeInvisibleDuration"),
-      UnaryMethod<EndTransaction>("EndTransaction"),
-      {"Heartbeat", &Service::Heartbeat, &Service::NeedsOf<v2::HeartbeatRequest>},
-      UnaryMethod<QueryAssignment>("QueryAssignment"),
-      UnaryMethod<QueryRoute>("QueryRoute"),
-      {kTelemetryName, &Service::Telemetry, &Service::NeedsOf<v2::TelemetryCommand>},
-      UnaryMethod<ForwardToDeadLetters>("ForwardMessageToDeadLetterQueue"),
-      UnaryMethod<RecallMessage>("RecallMessage"),
+      UnaryMethod<SendMessage>("SendMessage", kBroker),
+      UnaryMethod<AckMessage>("AckMessage", kBroker),
+      {"ReceiveMessage", &Service::Receive, &Service::NeedsOf<v2::ReceiveMessageRequest>, kBroker},
+      UnaryMethod<ChangeInvisibleDuration>(kChangeName, kBroker),
+      UnaryMethod<EndTransaction>("EndTransaction", kBroker),
+      {"Heartbeat", &Service::Heartbeat, &Service::NeedsOf<v2::HeartbeatRequest>, kProxy},
+      UnaryMethod<QueryAssignment>("QueryAssignment", kProxy),
+      UnaryMethod<QueryRoute>("QueryRoute", kProxy),
+      {kTelemetryName, &Service::Telemetry, &Service::NeedsOf<v2::TelemetryCommand>, kProxy},
+      UnaryMethod<ForwardToDeadLetters>("ForwardMessageToDeadLetterQueue", kBroker),
+      UnaryMethod<RecallMessage>("RecallMessage", kBroker),
       {"NotifyClientTermination", &Service::Terminate,
-       &Service::NeedsOf<v2::NotifyClientTerminationRequest>},
+       &Service::NeedsOf<v2::NotifyClientTerminationRequest>, kProxy},
   };
   if (!path.starts_with(kServicePath)) return nullptr;
   const Method* method =
@@ -166,27 +176,45 @@ std::optional<access::Question> Service::NeedsOf(http2::Call& call, std::string_
   return question;
 }
 
-// ACCESS-13. Before its check a call leaves no trace among the clients.
+Caller Service::Enter(const http2::CallPtr& call, access::Principal principal,
+                      const Admission& admission) {
+  ClientPtr client = parts_.clients.Enter(*call, admission.user);
+  client->principal = admission.principal;
+  return {call, std::move(client), std::move(principal)};
+}
+
+// ACCESS-24. Before its admission a call leaves no trace among the clients.
 void Service::TakeIfAllowed(const Method& method, const http2::CallPtr& call,
                             std::string_view message) {
   std::optional<access::Question> question = (this->*method.needs)(*call, message);
   if (!question.has_value()) return;
+  const access::Principal principal = parts_.gatekeeper.PrincipalOf(*call);
+  if (method.served_by == ServedBy::kBroker) {
+    if (const Admission* known = parts_.gatekeeper.Recall(*call, principal, question->needs))
+      return (this->*method.take)(Enter(call, principal, *known), message);
+  }
   // The session counts a stream's messages only until they are handed over.
   if (unchecked_bytes_ + message.size() > static_cast<size_t>(parts_.config.max_buffered_bytes)) {
-    return RefuseCall(*call, Overloaded());
+    return RefuseCall(*call, message, Overloaded());
   }
-  const bool began = Spawn({call, nullptr}, [this, &method, call, question = *std::move(question),
-                                             copy = std::string(message)](Context& ctx) mutable {
-    const Outcome<void> allowed = parts_.gatekeeper.Check(ctx, *call, question);
-    unchecked_bytes_ -= copy.size();
-    if (call->finished()) return;
-    if (!allowed.has_value()) return RefuseCall(*call, allowed.error());
-    call->MarkAuthenticated();
-    const Caller caller{call, parts_.clients.Enter(*call, UserOf(*call))};
-    if (method.name == kTelemetryName) NoteNeeds(caller, question);
-    (this->*method.take)(caller, copy);
-  });
-  if (!began) return RefuseCall(*call, Overloaded());
+  const bool began =
+      Spawn({call, nullptr}, [this, &method, call, principal, question = *std::move(question),
+                              copy = std::string(message)](Context& ctx) mutable {
+        using enum Gatekeeper::IfDown;
+        // One topic that is down must not end the stream of a client with several.
+        const Outcome<Admission> admitted = parts_.gatekeeper.Admit(
+            ctx, principal, question.needs, method.name == kTelemetryName ? kAskOthers : kWait);
+        unchecked_bytes_ -= copy.size();
+        if (call->finished()) return;
+        if (!admitted.has_value()) return RefuseCall(*call, copy, admitted.error());
+        call->MarkAuthenticated();
+        if (method.served_by == ServedBy::kBroker)
+          parts_.gatekeeper.Remember(*call, question.needs, *admitted);
+        const Caller caller = Enter(call, principal, *admitted);
+        if (method.name == kTelemetryName) NoteNeeds(caller, question);
+        (this->*method.take)(caller, copy);
+      });
+  if (!began) return RefuseCall(*call, message, Overloaded());
   unchecked_bytes_ += message.size();
 }
 
@@ -212,9 +240,11 @@ void Service::RecheckStreams(Context& ctx) {
         }
       }
       Context timed = ctx.WithTimeout(kStreamCheckInterval);
-      const Outcome<void> allowed = parts_.gatekeeper.Check(timed, *stream.call, stream.needs);
+      const Outcome<Admission> allowed =
+          parts_.gatekeeper.Admit(timed, parts_.gatekeeper.PrincipalOf(*stream.call),
+                                  stream.needs.needs, Gatekeeper::IfDown::kAskOthers);
       if (!allowed.has_value() && allowed.error().code == v2::UNAUTHORIZED)
-        RefuseCall(*stream.call, allowed.error());
+        RefuseCall(*stream.call, {}, allowed.error());
       entry = streams_.upper_bound(key);
     }
   }
@@ -240,15 +270,11 @@ void Service::Unary(const Caller& caller, std::string_view message) {
   using Response = typename Signature<decltype(kHandler)>::Response;
   auto request = Parse<typename Signature<decltype(kHandler)>::Request>(*caller.call, message);
   if (request == nullptr) return;
-  Response refusal;
-  if constexpr (std::is_same_v<Response, v2::ChangeInvisibleDurationResponse>) {
-    refusal.set_receipt_handle(request->receipt_handle());
-  }
   const bool began = Spawn(caller, [this, caller, request = std::move(request)](Context& ctx) {
     Response response;
     AnswerWith(*caller.call, response, kHandler(ctx, parts_, caller, *request, response));
   });
-  if (!began) AnswerWith(*caller.call, refusal, std::unexpected(Overloaded()));
+  if (!began) RefuseCall(*caller.call, message, Overloaded());
 }
 
 // --- the calls that are not Unary ---

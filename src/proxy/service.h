@@ -38,21 +38,23 @@ class Service {
     access::Question needs;  // of its last settings
     ClientPtr client;        // Null until a command has passed its check.
   };
+  enum class ServedBy : uint8_t { kProxy, kBroker };
   struct Method {
     using Handler = void (Service::*)(const Caller&, std::string_view);
     // Empty: the call is answered.
     using Rule = std::optional<access::Question> (Service::*)(http2::Call&, std::string_view);
 
     // A row without its access rule does not compile.
-    constexpr Method(std::string_view call, Handler handler, Rule rule)
-        : name(call), take(handler), needs(rule) {}
+    constexpr Method(std::string_view call, Handler handler, Rule rule, ServedBy by)
+        : name(call), take(handler), needs(rule), served_by(by) {}
 
     std::string_view name;
     Handler take;
     Rule needs;
+    ServedBy served_by;
   };
   template <auto kHandler>
-  static constexpr Method UnaryMethod(std::string_view name);
+  static constexpr Method UnaryMethod(std::string_view name, ServedBy served_by);
   static const Method* FindMethod(std::string_view path);
 
   template <typename Request>
@@ -60,6 +62,7 @@ class Service {
   template <typename Request>
   std::optional<access::Question> NeedsOf(http2::Call& call, std::string_view message);
   void TakeIfAllowed(const Method& method, const http2::CallPtr& call, std::string_view message);
+  Caller Enter(const http2::CallPtr& call, access::Principal principal, const Admission& admission);
   void NoteNeeds(const Caller& caller, const access::Question& needs);
   // False: too many calls are under way.
   bool Spawn(const Caller& caller, UniqueFunction<void(Context&)> body);

@@ -102,6 +102,7 @@ void Traces::SendSome(Context& ctx) {
   command.body = Bytes::Copy(body);
   static_cast<void>(brokers_.Call(ctx, {.broker = queue.broker_name,
                                         .topic = topic,
+                                        .principal = access::Principal::Server(),
                                         .command = std::move(command),
                                         .deadline = limited.deadline()}));
 }

@@ -18,6 +18,7 @@ constexpr milliseconds kPauseAfterFailure{250};
 void Watches::Add(const Key& key, Ticket& ticket) {
   if (watches_.size() >= kMostWatches && !watches_.contains(key)) return;
   const auto [watch, is_new] = watches_.try_emplace(key, executor_);
+  ticket.number = ++last_ticket_;
   watch->second.tickets.PushBack(ticket);
   if (is_new) Ask(watch);
 }
@@ -40,8 +41,11 @@ void Watches::Ask(Table::iterator watch) {
                                                .topic = key.topic,
                                                .poll_time = milliseconds(kNotificationHold).count(),
                                                .order = key.orderly};
+  const Ticket& first = watch->second.tickets.front();
+  watch->second.asked_for = first.number;
   brokers_.Send({.broker = key.broker,
                  .topic = key.topic,
+                 .principal = first.principal,
                  .command = wire::MakeRequest(wire::RequestCode::kNotification, header),
                  .deadline = executor_.Now() + kNotificationHold + kNotificationSlack,
                  .try_again = [] { return false; }},
@@ -53,7 +57,10 @@ void Watches::Answered(Table::iterator watch, const Result<wire::RemotingCommand
   const bool succeeded = answer.has_value() && client::Succeeded(*answer);
   const auto header = succeeded ? wire::DecodeHeader<wire::NotificationResponseHeader>(*answer)
                                 : Fail(ErrorCode::kUnavailable);
-  if (!header.has_value() || header->polling_full) {
+  if (answer.has_value() && access::IsDenial(*answer)) {
+    if (!state.tickets.empty() && state.tickets.front().number == state.asked_for)
+      state.tickets.PopFront();
+  } else if (!header.has_value() || header->polling_full) {
     state.paused_until = executor_.Now() + kPauseAfterFailure;
   } else if (!header->has_msg) {
     state.paused_until = executor_.Now() + kPauseAfterNothing;

@@ -1,7 +1,8 @@
 // Watches tells waiting polls that a broker has messages for their group (PROXY-14).
 //
 // All polls that wait for one group, topic and broker share one NOTIFICATION. Each answer wakes one
-// of them, so that a message does not make thousands of consumers pop. One executor.
+// of them, so that a message does not make thousands of consumers pop. It is sent for the first of
+// them, and a poll that the broker refuses is not woken. One executor.
 #pragma once
 
 #include <map>
@@ -22,6 +23,8 @@ class Watches {
   };
   // Destroying it ends its wait. `wake` may do that.
   struct Ticket : ListNode {
+    uint64_t number = 0;  // Add sets it.
+    access::Principal principal = access::Principal::Anonymous();
     UniqueFunction<void()> wake;
   };
 
@@ -39,6 +42,7 @@ class Watches {
     IntrusiveList<Ticket> tickets;
     runtime::Timer pause;
     Tick paused_until;
+    uint64_t asked_for = 0;  // a ticket's number
   };
   using Table = std::map<Key, Watch>;
 
@@ -47,6 +51,7 @@ class Watches {
 
   runtime::Executor& executor_;
   Brokers& brokers_;
+  uint64_t last_ticket_ = 0;
   Table watches_;  // Each has a request under way, or its timer armed.
 };
 

@@ -69,7 +69,9 @@ Result<void> DecodeFields(const Bytes& frame, ExtFields::Piece all, ExtFields& f
     if (reader.broken()) return Fail(ErrorCode::kCorruption, "binary header: cut off field");
     if (count == kMaxExtFields) return Fail(ErrorCode::kCorruption, "binary header: many fields");
     // An empty string stands for null here, and a null field is an absent one. WIRE-5.
-    if (key.size > 0 && value.size > 0) fields.Add(key, value);
+    // Without an empty onBehalfOf, a proxy's request for a stranger would be the proxy's own.
+    const bool is_null = value.size == 0 && frame.text().substr(key.at, key.size) != "onBehalfOf";
+    if (key.size > 0 && !is_null) fields.Add(key, value);
   }
   return {};
 }

@@ -118,15 +118,28 @@ bool Guard::IsOfSuperUser(const wire::RemotingCommand& request) {
   return signer.has_value() && (*signer)->record.is_super;
 }
 
+// The user whose proof a proxy has passed on.
+Guard::Found Guard::ClientOf(const wire::RemotingCommand& request) {
+  const auto proof =
+      access::Proof::Parse(request.ext_fields.Find(access::kProofField).value_or(""));
+  if (!proof.has_value()) return std::unexpected(Denial{"clientProof is malformed"});
+  return Authenticate(proof->user, [&](access::SigningKey& key) {
+    return key.HasSignedText(proof->signed_text, proof->signature);
+  });
+}
+
 // ACCESS-13.
 std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& request, Caller& caller) {
+  bool has_proof = false;
   if (const auto text = request.ext_fields.Find(access::kProxiedField)) {
     const access::Proxied proxied = access::Proxied::Parse(*text).value_or(access::Proxied());
     caller.is_enforced |= proxied.level != Level::kOpen;
     caller.level = std::max(caller.level, proxied.level);
     if (caller.level == Level::kOpen) return std::nullopt;
+    has_proof = request.ext_fields.Find(access::kProofField).has_value();
     const Found proxy = Authenticate(proxied.proxy_user, [&](access::SigningKey& key) {
-      return key.HasSignedText(proxied.SignedText(), proxied.signature);
+      return key.HasSignedText(proxied.SignedText(), proxied.signature) &&
+             (!has_proof || key.HasSigned(request));
     });
     if (!proxy.has_value() || !(*proxy)->record.is_super) {
       return Denial{
@@ -135,7 +148,7 @@ std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& reques
     caller.source = proxied.source;
   }
   if (caller.level == Level::kOpen) return std::nullopt;
-  Found user = SignerOf(request);
+  Found user = has_proof ? ClientOf(request) : SignerOf(request);
   const auto other = request.ext_fields.Find(access::kOnBehalfOfField);
   if (user.has_value() && other.has_value()) {
     if (!(*user)->record.is_super) return Denial{"only a Super user may ask on behalf of another"};
@@ -204,7 +217,8 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
   if (IsProbe(request)) return true;
   if (!denial.has_value()) denial = Authorize(request, caller);
   std::optional<wire::RemotingCommand> refusal;
-  if (denial.has_value()) refusal = Refusal(request, caller, *denial);
+  if (denial.has_value() && Refusal(request, caller, *denial).has_value())
+    refusal = access::MakeDenial(request, denial->remark);
   if (!refusal.has_value() && rates == Rates::kCharge) refusal = CheckRate(request, caller);
   if (!refusal.has_value()) return true;
   connection.Reply(request, *std::move(refusal));
@@ -267,14 +281,16 @@ access::Verdict Guard::Judge(const access::Question& question) {
       std::clamp(question.level, 0, static_cast<int32_t>(Level::kAuthorization)));
   caller.is_enforced |= asked != Level::kOpen;
   caller.level = std::max(caller.level, asked);
-  if (caller.level == Level::kOpen) return {.allowed = true, .reason = "access control is off"};
+  if (caller.level == Level::kOpen)
+    return {.allowed = true, .reason = "access control is off", .unchecked = true};
 
   const auto refuse = [&](const Denial& denial) -> access::Verdict {
     if (question.signed_text.has_value()) {
       log_.Note("a call at another server", caller.source,
                 denial.logged.empty() ? denial.remark : denial.logged);
     }
-    return {.allowed = !caller.is_enforced, .reason = denial.remark};
+    return {
+        .allowed = !caller.is_enforced, .reason = denial.remark, .unchecked = !caller.is_enforced};
   };
   const auto has_signed = [&](access::SigningKey& key) {
     return key.HasSignedText(*question.signed_text, question.signature);
@@ -286,7 +302,8 @@ access::Verdict Guard::Judge(const access::Question& question) {
   if (!caller.needs_policies()) {
     return {.allowed = true,
             .reason = caller.user->record.is_super ? "a Super user may do anything"
-                                                   : "authorization is off"};
+                                                   : "authorization is off",
+            .unchecked = !caller.is_enforced};
   }
   Rights rights(config_, *caller.user, caller.source);
   for (const access::Question::Item& item : question.needs) {
@@ -299,7 +316,8 @@ access::Verdict Guard::Judge(const access::Question& question) {
   const access::PolicyEntry* entry = rights.last_entry();
   return {
       .allowed = true,
-      .reason = entry == nullptr ? "each user may do that" : "the policy is " + entry->ToString()};
+      .reason = entry == nullptr ? "each user may do that" : "the policy is " + entry->ToString(),
+      .unchecked = !caller.is_enforced};
 }
 
 }  // namespace rmq::broker

@@ -64,6 +64,7 @@ class Guard {
   template <typename HasSigned>
   Found Authenticate(std::string_view name, HasSigned has_signed);
   Found SignerOf(const wire::RemotingCommand& request);
+  Found ClientOf(const wire::RemotingCommand& request);
   Found FindEnabled(std::string_view name);
   std::optional<Denial> Identify(const wire::RemotingCommand& request, Caller& caller);
   [[nodiscard]] std::optional<Denial> Authorize(const wire::RemotingCommand& request,
