@@ -20,7 +20,8 @@ add_library(rmq_harness STATIC
   harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc
   harness/cluster/fleet.cc harness/workloads/intruder.cc
   harness/workloads/remoting_pop_channel.cc harness/workloads/remoting_sale_channel.cc
-  harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc)
+  harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc
+  harness/checkers/message_contents.cc harness/checkers/same_message.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
@@ -109,7 +110,8 @@ set_tests_properties(load_counts_no_idle_hours PROPERTIES
 rmq_program(NAME record_history SRCS record_history.cc history.cc DEPS rmq::apps rmq::harness)
 rmq_program(NAME judge_history SRCS judge_history.cc history.cc DEPS rmq::apps rmq::harness)
 rmq_test(NAME history_test SRCS history_test.cc history.cc DEPS rmq::harness)
-rmq_test(NAME oracle_test SRCS message_names_test.cc oracle_test.cc DEPS rmq::harness)
+rmq_test(NAME oracle_test SRCS message_names_test.cc oracle_test.cc same_message_test.cc
+  DEPS rmq::harness)
 
 # The museum: bugs of Apache RocketMQ that must not come to life here, each with its moment.
 rmq_test(NAME scenarios_test SRCS scenarios/clock_test.cc scenarios/config_test.cc

@@ -129,6 +129,7 @@ void Phases::Verify(Context& ctx) {
         ctx, kConverge, [&] { return oracle_.DeadLetterFault(cluster_.NamesInLogs()); },
         seconds(10));
     if (!fault.empty()) oracle_.Report("I6", fault);
+    inspector_.CheckDeadLetters(ctx);
   }
   if (sends_wrong_requests_) CheckWrongRequestsAreRefused(ctx, cluster_, oracle_);
   if (checks_timestamps_) finder_.Check(ctx, inspector_.contents());

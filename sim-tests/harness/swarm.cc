@@ -142,6 +142,7 @@ WorkloadOptions DrawWorkload(sim::Draws& draws) {
   }
   options.all_ways_of_sending = true;
   options.some_delayed = true;
+  options.some_large = true;
   options.send_pause = milliseconds(Pick(draws, "workload: pause", {40, 15, 100}));
   options.max_body_bytes = Pick(draws, "workload: body", {200, 2000, 5000});
   options.handling = milliseconds(Pick(draws, "workload: handling", {0, 2, 20, 300}));

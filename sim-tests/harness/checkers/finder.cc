@@ -32,10 +32,11 @@ Result<client::MessagePtr> ReadAt(Context& ctx, client::PullConsumer& reader,
 
 // A broker that can't be reached right now is left out of a query, so nothing found is tried again.
 bool FindsByKey(Context& ctx, client::ClientInstance& client, const client::MessageExt& message,
-                client::MessageQuery query) {
+                client::MessageQuery query, Oracle& oracle) {
   query.topic = message.topic;
   const auto find = [&]() -> Result<void> {
     RMQ_TRY(const auto found, client::QueryMessages(ctx, client, query));
+    for (const client::MessagePtr& one : found) CheckSameMessage(*one, "found by a key", oracle);
     const bool is_there = std::ranges::any_of(
         found, [&](const client::MessagePtr& one) { return IsSame(*one, message); });
     return is_there ? Result<void>() : Fail(ErrorCode::kNotFound);
@@ -80,8 +81,8 @@ void Finder::FindAllWays(Context& ctx, client::ClientInstance& client, client::P
     by_key.begin = by_key.end = by_id.begin = by_id.end = message.store_time;
   }
   if (!cluster_.IndexIsDamaged(queue.broker_name)) {
-    if (!FindsByKey(ctx, client, message, by_key)) Report(message, "its key");
-    if (!FindsByKey(ctx, client, message, by_id)) {
+    if (!FindsByKey(ctx, client, message, by_key, oracle_)) Report(message, "its key");
+    if (!FindsByKey(ctx, client, message, by_id, oracle_)) {
       Report(message, fmt::format("its id {}", message.msg_id));
     }
   }
@@ -89,6 +90,7 @@ void Finder::FindAllWays(Context& ctx, client::ClientInstance& client, client::P
   if (!oracle_.HasExpiredAtMember(queue.broker_name, message.commit_log_offset.value)) {
     const auto viewed = WithRetries(
         ctx, [&] { return client::ViewMessage(ctx, client, queue.topic, message.offset_msg_id); });
+    if (viewed.has_value()) CheckSameMessage(**viewed, "found by its offset id", oracle_);
     if (!viewed.has_value() || IdOf((*viewed)->body) != IdOf(message.body)) {
       Report(message, fmt::format("its place {}", message.offset_msg_id));
     }

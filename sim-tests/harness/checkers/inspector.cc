@@ -132,6 +132,15 @@ void Inspector::CheckContents(Context& ctx) {
   oracle_.CheckDurable(contents_);
 }
 
+void Inspector::CheckDeadLetters(Context& ctx) {
+  WithClient(ctx, sim_, cluster_.name_server_list(), "verifier",
+             [&](client::ClientInstance& client) {
+               for (const std::string& group : groups_) {
+                 CompareDeadLetters(ctx, client, group, oracle_);
+               }
+             });
+}
+
 Oracle::CommittedOffsets Inspector::FetchAllCommitted(Context& ctx,
                                                       client::ClientInstance& client) {
   Oracle::CommittedOffsets all;

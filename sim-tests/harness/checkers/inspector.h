@@ -27,6 +27,8 @@ class Inspector {
   void CheckContents(Context& ctx);
   // What CheckContents has found last.
   const std::map<MessageQueue, Oracle::QueueContents>& contents() const { return contents_; }
+  // Reads the dead letters of the groups, and compares them with what was sent: I2.
+  void CheckDeadLetters(Context& ctx);
   // Waits until the groups have committed all that CheckContents has found: I5, or I15 if some
   // offset does not get there. ORACLE-13.
   void WaitForCommits(Context& ctx, nanoseconds at_most);

@@ -25,6 +25,7 @@
 
 #include "base/ids.h"
 #include "base/time.h"
+#include "harness/checkers/message_contents.h"
 #include "harness/checkers/message_names.h"
 #include "harness/checkers/promises.h"
 #include "harness/checkers/record_names.h"
@@ -47,6 +48,9 @@ struct Interval {
 
 class Oracle {
  public:
+  // Senders make their messages here, and CheckSameMessage compares what is received.
+  MessageContents& messages() { return messages_; }
+
   // --- what clients tell ---
   // No listener may get it before `not_before`.
   void SendBegan(const MessageId& id, Tick not_before = Tick{});
@@ -291,6 +295,7 @@ class Oracle {
   bool IsOwed(const Send& send) const;
   bool IsOfThisLife(const Send& send, const std::string& broker_name) const;
 
+  MessageContents messages_;
   MessageNames names_;
   std::vector<Send> sends_;  // by number
   std::map<MessageQueue, Queue> queues_;

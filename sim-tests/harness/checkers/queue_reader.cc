@@ -3,30 +3,10 @@
 #include <fmt/format.h>
 
 #include "harness/retry.h"
-#include "wire/compression.h"
 #include "wire/from_chars.h"
 #include "wire/name_rules.h"
 
 namespace rmq::simtest {
-
-std::string BodyOf(const MessageId& id, size_t padding) {
-  return id + " " + std::string(padding, 'x');
-}
-
-MessageId IdOf(const Bytes& body) {
-  return MessageId(body.text().substr(0, body.text().find(' ')));
-}
-
-MessageId IdOf(const Bytes& body, const Oracle& oracle) {
-  constexpr char kZlibHeader = 0x78;
-  constexpr size_t kLargestBody = 4 << 20;
-  if (!body.text().starts_with(kZlibHeader)) return IdOf(body);
-  const auto plain = wire::Decompress(wire::CompressionType::kZlib, body.view(), kLargestBody);
-  if (!plain.has_value()) return IdOf(body);
-  const MessageId id = IdOf(Bytes::Copy(*plain));
-  return oracle.IsDamaged(id) ? id : IdOf(body);
-}
-
 namespace {
 
 // Where a message belongs that waits at its broker, or did so before it came to its queue.
@@ -56,7 +36,7 @@ Result<Oracle::QueueContents> ReadQueue(Context& ctx, client::PullConsumer& cons
   for (QueueOffset at = min; at < max;) {
     RMQ_TRY(const auto pulled, WithRetries(ctx, [&] { return consumer.Pull(ctx, queue, at); }));
     for (const client::MessagePtr& message : pulled.messages) {
-      const MessageId id = IdOf(message->body, oracle);
+      const MessageId id = CheckSameMessage(*message, "pulled", oracle);
       // Later ones are of sends whose producers have given them up.
       // A reader that was sent back sees some twice.
       if (message->queue_offset < max &&
@@ -97,6 +77,21 @@ Result<std::vector<client::MessagePtr>> ReadMessages(Context& ctx, client::PullC
     at = pulled.next_begin_offset;
   }
   return found;
+}
+
+void CompareDeadLetters(Context& ctx, client::ClientInstance& client, const std::string& group,
+                        Oracle& oracle) {
+  const auto reader = client::PullConsumer::Create(client, {.group = "inspector"}).value();
+  Context limited = ctx.WithTimeout(seconds(30));
+  const auto queues = reader->FetchQueues(limited, wire::DlqTopic(group));
+  for (const MessageQueue& queue : queues.value_or(std::vector<MessageQueue>())) {
+    const auto letters = ReadMessages(limited, *reader, queue);
+    if (!letters.has_value()) continue;
+    for (const client::MessagePtr& letter : *letters) {
+      CheckSameMessage(*letter, "a dead letter", oracle);
+    }
+  }
+  reader->Close(ctx);
 }
 
 }  // namespace rmq::simtest

@@ -4,6 +4,7 @@
 
 #include "client/admin.h"
 #include "client/answer_error.h"
+#include "client/send_request.h"
 #include "harness/retry.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
@@ -120,6 +121,18 @@ Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::Client
   wire::EncodeSendMessageHeader(header, request.ext_fields);
   request.body = Bytes::Copy(body);
   RMQ_TRY(const auto answer, Call(ctx, client, broker, std::move(request)));
+  return wire::DecodeHeader<wire::SendMessageResponseHeader>(answer);
+}
+
+Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::ClientInstance& client,
+                                                    const BrokerAt& broker, int32_t queue_id,
+                                                    const client::Message& message) {
+  RMQ_TRY(client::SendRequest request,
+          client::MakeSendRequest(ctx, client.runtime(), client.uniq_ids(), {.group = "probers"},
+                                  message));
+  request.header.default_topic = "none";
+  const MessageQueue queue{message.topic, broker.name, queue_id};
+  RMQ_TRY(const auto answer, Call(ctx, client, broker, request.For(queue)));
   return wire::DecodeHeader<wire::SendMessageResponseHeader>(answer);
 }
 

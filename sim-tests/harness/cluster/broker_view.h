@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/client_instance.h"
+#include "client/message.h"
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/cluster.h"
 #include "wire/header_codec.h"
@@ -100,6 +101,10 @@ Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::Client
                                                     const std::string& topic, int32_t queue_id,
                                                     const std::string& body,
                                                     const std::string& properties = {});
+// The same for a message, which is encoded and compressed as by a Producer.
+Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::ClientInstance& client,
+                                                    const BrokerAt& broker, int32_t queue_id,
+                                                    const client::Message& message);
 
 // Of all groups and queues.
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,

@@ -76,9 +76,9 @@ std::optional<LogOnDisk::Record> LogOnDisk::RecordAt(int64_t offset, Layer layer
   if (message->properties.ends_with('\0')) return std::nullopt;
   // The body may be compressed.
   const std::string_view body = AsText(message->body);
-  const std::string_view id = wire::PropertiesView(message->properties)
-                                  .Find(wire::kPropertyKeys)
-                                  .value_or(body.substr(0, body.find(' ')));
+  const std::string_view words =
+      wire::PropertiesView(message->properties).Find(wire::kPropertyKeys).value_or(body);
+  const std::string_view id = words.substr(0, words.find(' '));
   return Record{.offset = offset,
                 .end = offset + message->total_size,
                 .id = std::string(id),

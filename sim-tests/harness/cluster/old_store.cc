@@ -1,8 +1,8 @@
 #include "harness/cluster/old_store.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
-#include "harness/checkers/queue_reader.h"
 #include "sim/machine.h"
 #include "store/checkpoint.h"
 #include "wire/checksum.h"
@@ -19,12 +19,14 @@ constexpr int64_t kBelowTheLimit = 12;  // where queues begin
 
 void AppendOldMessage(Cluster& cluster, const MessageId& id, const MessageQueue& queue,
                       int64_t queue_offset, int64_t log_offset, std::vector<std::byte>& file) {
-  const std::string body = BodyOf(id, 20);
-  wire::Properties properties;
-  properties.Set(wire::kPropertyKeys, id);
+  const client::Message sent = cluster.oracle().messages().Make(
+      id, queue.topic, {.padding = 20, .may_be_large = false, .tag = ""});
+  wire::Properties properties = sent.properties;
+  properties.Set(wire::kPropertyKeys, fmt::format("{}", fmt::join(sent.keys, " ")));
   properties.Set(wire::kPropertyUniqKey, fmt::format("{:032X}", log_offset));
   const std::string text = properties.ToString();
-  wire::MessageToStore message{.topic = queue.topic, .body = AsBytes(body), .properties = text};
+  wire::MessageToStore message{.topic = queue.topic, .body = sent.body.view(), .properties = text};
+  message.flag = sent.flag;
   message.body_crc = wire::MessageBodyCrc(message.body);
   message.queue_id = queue.queue_id;
   message.queue_offset = QueueOffset{queue_offset};

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "harness/checkers/message_contents.h"
 
 namespace rmq::simtest {
 namespace {
@@ -19,7 +20,6 @@ constexpr std::string_view kIndex = "store/index/";
 constexpr size_t kLogDurableAt = 56;
 constexpr int64_t kPage = 4096;
 constexpr size_t kLargestDamagedFile = 40 << 20;
-constexpr int64_t kLargestMessage = 6000;
 
 uint64_t Take(uint64_t& number, uint64_t n) {
   const uint64_t taken = number % n;
@@ -52,7 +52,7 @@ std::optional<Place> PlaceInLog(const sim::Disk& disk, uint64_t place) {
     return std::nullopt;
   }
   const auto promised = LoadBigEndian<int64_t>(AsBytes(*checkpoint).data() + kLogDurableAt);
-  const int64_t end = promised - kPage - kLargestMessage;
+  const int64_t end = promised - kPage - kLargestRecordBytes;
   const int64_t begin = NumberIn(files.front());
   if (end <= begin) return std::nullopt;
   const int64_t at = begin + static_cast<int64_t>(place % static_cast<uint64_t>(end - begin));

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/push_consumer.h"
+#include "harness/checkers/same_message.h"
 #include "harness/occasions.h"
 
 namespace rmq::simtest {
@@ -12,6 +13,10 @@ constexpr const char* kCallTopic = "calls";
 constexpr milliseconds kMeanTimeToCall{400};
 constexpr seconds kCallTimeout{2};
 constexpr int kRepliesInARow = 4;
+
+MessageId IdOfReplyTo(const MessageId& request) {
+  return "reply-to-" + request;
+}
 
 }  // namespace
 
@@ -46,14 +51,15 @@ void Caller::Ask(Context& ctx, runtime::Runtime& runtime) {
 void Caller::AskOnce(Context& ctx, client::Producer& producer) {
   const std::string id = fmt::format("call#{}", requests_++);
   const Tick began = ctx.Now();
-  const auto reply = producer.Request(ctx, {.topic = kCallTopic, .body = Bytes::Copy(id)},
-                                      {.timeout = kCallTimeout});
+  const auto reply =
+      producer.Request(ctx, oracle_.messages().Make(id, kCallTopic), {.timeout = kCallTimeout});
   if (ctx.Now() - began > kCallTimeout + seconds(1)) {
     oracle_.Report("I15", fmt::format("'{}' has ended long after its time limit", id));
   }
   replies_in_a_row_ = reply.has_value() ? replies_in_a_row_ + 1 : 0;
-  if (!reply.has_value() || (*reply)->body.text() == id) return;
-  oracle_.Report("I2", fmt::format("'{}' got the reply to '{}'", id, (*reply)->body.text()));
+  if (!reply.has_value()) return;
+  const MessageId got = CheckSameMessage(**reply, "a reply", oracle_);
+  if (got != IdOfReplyTo(id)) oracle_.Report("I2", fmt::format("'{}' got '{}'", id, got));
 }
 
 void Caller::Reply(Context& ctx, runtime::Runtime& runtime) {
@@ -62,13 +68,15 @@ void Caller::Reply(Context& ctx, runtime::Runtime& runtime) {
                                                .credentials = cluster_.CredentialsOf("service")})
           .value();
   const auto producer = client::Producer::Create(*client, {.group = "service"}).value();
-  const auto echo = [&](Context& own, std::span<const client::MessagePtr> requests,
-                        client::ConsumeContext&) {
-    for (const client::MessagePtr& request : requests)
-      (void)producer->Reply(own, *request, {.body = request->body});
+  const auto answer = [&](Context& own, std::span<const client::MessagePtr> requests,
+                          client::ConsumeContext&) {
+    for (const client::MessagePtr& request : requests) {
+      const MessageId id = IdOfReplyTo(CheckSameMessage(*request, "a request", oracle_));
+      (void)producer->Reply(own, *request, oracle_.messages().Make(id, /*topic=*/{}));
+    }
     return client::ConsumeResult::kSuccess;
   };
-  const auto consumer = client::PushConsumer::Create(*client, {.group = "service"}, echo).value();
+  const auto consumer = client::PushConsumer::Create(*client, {.group = "service"}, answer).value();
   consumer->Subscribe(kCallTopic, "*").value();
   (void)consumer->Start(ctx);
   (void)ctx.SleepUntil(kNever);

@@ -24,12 +24,9 @@ class GrpcChannel final : public PopChannel {
     StartClient();
   }
 
-  Result<void> Send(Context& ctx, const Outgoing& outgoing) override {
-    v2::Message message = proxy::MakeTestMessage(kPoppedTopic, outgoing.body, outgoing.body);
-    message.mutable_system_properties()->set_tag(outgoing.tag);
-    message.mutable_system_properties()->set_message_group(outgoing.message_group);
+  Result<void> Send(Context& ctx, const client::Message& message, int32_t) override {
     Context limited = ctx.WithTimeout(kGrpcCallTimeout);
-    RMQ_TRY(const v2::SendResultEntry sent, client_->Send(limited, message));
+    RMQ_TRY(const v2::SendResultEntry sent, client_->Send(limited, ToGrpc(message)));
     return IsOk(sent.status().code());
   }
 
@@ -48,9 +45,8 @@ class GrpcChannel final : public PopChannel {
     if (received->status.code() != v2::MESSAGE_NOT_FOUND) RMQ_TRY(IsOk(received->status.code()));
     std::vector<Incoming> batch;
     for (const v2::Message& message : received->messages) {
-      const v2::SystemProperties& system = message.system_properties();
-      batch.push_back({message.body(), system.delivery_attempt() - 1,
-                       wire::ReceiptHandle::Parse(system.receipt_handle()).value()});
+      const std::string& handle = message.system_properties().receipt_handle();
+      batch.push_back({FromGrpc(message), wire::ReceiptHandle::Parse(handle).value()});
     }
     return batch;
   }

@@ -1,5 +1,3 @@
-#include <fmt/format.h>
-
 #include "harness/workloads/grpc_calls.h"
 #include "harness/workloads/sale_channel.h"
 #include "runtime/gate.h"
@@ -10,21 +8,6 @@ namespace {
 constexpr seconds kSellerHeartbeatInterval{10};
 constexpr milliseconds kPauseBeforeNextProxy{300};
 constexpr hours kTelemetryTimeout{24};
-
-v2::Message GrpcMessageOf(const client::Message& message) {
-  const std::string_view body = AsText(message.body.view());
-  v2::Message made =
-      proxy::MakeTestMessage(message.topic, fmt::format("{:032X}", StableHash(body)), body);
-  v2::SystemProperties& system = *made.mutable_system_properties();
-  if (message.deliver_time.has_value()) {
-    proxy::SetTime(*system.mutable_delivery_timestamp(), *message.deliver_time);
-  }
-  if (const auto immunity = message.properties.Find(wire::kPropertyCheckImmunityTimeInSeconds)) {
-    system.mutable_orphaned_transaction_recovery_duration()->set_seconds(
-        std::stoi(std::string(*immunity)));
-  }
-  return made;
-}
 
 class GrpcSaleChannel final : public SaleChannel {
  public:
@@ -46,7 +29,7 @@ class GrpcSaleChannel final : public SaleChannel {
 
   Result<client::SendResult> SendTimed(Context& ctx, const client::Message& message,
                                        const MessageQueue&) override {
-    RMQ_TRY(const v2::SendResultEntry sent, Send(ctx, GrpcMessageOf(message)));
+    RMQ_TRY(const v2::SendResultEntry sent, Send(ctx, ToGrpc(message)));
     return client::SendResult{.msg_id = sent.message_id(), .recall_handle = sent.recall_handle()};
   }
 
@@ -62,7 +45,7 @@ class GrpcSaleChannel final : public SaleChannel {
 
   void SendInTransaction(Context& ctx, const client::Message& message, const MessageQueue&,
                          const client::LocalTransaction& work) override {
-    v2::Message half = GrpcMessageOf(message);
+    v2::Message half = ToGrpc(message);
     half.mutable_system_properties()->set_message_type(v2::TRANSACTION);
     const Result<v2::SendResultEntry> sent = Send(ctx, half);
     if (!sent.has_value()) return;
@@ -116,8 +99,7 @@ class GrpcSaleChannel final : public SaleChannel {
       RMQ_ASSERT(command.ParseFromString(*encoded));
       if (!command.has_recover_orphaned_transaction_command()) continue;
       const auto& check = command.recover_orphaned_transaction_command();
-      client::MessageExt half;
-      half.body = Bytes::Copy(check.message().body());
+      const client::MessageExt half = FromGrpc(check.message());
       EndTransaction(ctx, check.message(), check.transaction_id(), check_(ctx, half),
                      v2::SOURCE_SERVER_CHECK);
     }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/admin_messages.h"
+#include "harness/checkers/same_message.h"
 #include "harness/occasions.h"
 #include "runtime/gate.h"
 #include "wire/message_id.h"
@@ -48,10 +49,12 @@ Result<void> IdProber::RunRound(Context& ctx, client::ClientInstance& client, in
 Result<void> IdProber::SendAndView(Context& ctx, client::ClientInstance& client,
                                    const Tenure& tenure) {
   const BrokerAt master = cluster_.node_at(tenure.node);
-  const std::string body = fmt::format("view {}", round_count_);
-  RMQ_TRY(const auto sent, SendToQueue(ctx, client, master, kViewedTopic, 0, body));
+  const MessageId id = fmt::format("view#{}", round_count_);
+  RMQ_TRY(const auto sent,
+          SendToQueue(ctx, client, master, 0, oracle_.messages().Make(id, kViewedTopic)));
   const int64_t offset = wire::OffsetMessageId::Parse(sent.msg_id).value().physical_offset.value;
   const auto first = client::ViewMessage(ctx, client, kViewedTopic, sent.msg_id);
+  if (first.has_value()) CheckSameMessage(**first, "found by its offset id", oracle_);
   // If the disk has failed, its error follows the offset (BROKER-25).
   const std::string unknown = fmt::format("can not find message by the offset, {}", offset);
   if (first.has_value() || !first.error().message().ends_with(unknown)) return {};
@@ -60,7 +63,7 @@ Result<void> IdProber::SendAndView(Context& ctx, client::ClientInstance& client,
   RMQ_TRY(ctx.SleepFor(kSecondViewAfter));
   RMQ_TRY(const auto second, client::ViewMessage(ctx, client, kViewedTopic, sent.msg_id));
   RMQ_TRY(ConfirmTenure(ctx, client, cluster_, tenure));
-  if (AsText(second->body.view()) != body) return {};
+  if (IdOf(second->body) != id) return {};
   oracle_.Report("I3", fmt::format("{} has acked a message with id {}, and finds it only later",
                                    master.name, sent.msg_id));
   return {};

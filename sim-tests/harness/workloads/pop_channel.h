@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/client_instance.h"
+#include "client/message.h"
 #include "harness/cluster/cluster.h"
 #include "wire/pop_headers.h"
 #include "wire/receipt_handle.h"
@@ -21,21 +22,15 @@ inline constexpr milliseconds kProxyLease{7500};
 
 class PopChannel {
  public:
-  struct Outgoing {
-    std::string body;
-    std::string tag;
-    std::string message_group;
-    int32_t queue_id = 0;  // A proxy derives it from the message group.
-  };
   struct Incoming {
-    std::string body;
-    int32_t earlier_attempts = 0;
+    client::MessageExt message;
     wire::ReceiptHandle handle;
   };
 
   virtual ~PopChannel() = default;
 
-  virtual Result<void> Send(Context& ctx, const Outgoing& message) = 0;
+  // A proxy derives the queue from the message group.
+  virtual Result<void> Send(Context& ctx, const client::Message& message, int32_t queue_id) = 0;
   // With a holder, `pop.invisible_time` must be holder_period().
   virtual Result<std::vector<Incoming>> Pop(Context& ctx,
                                             const wire::PopMessageRequestHeader& pop) = 0;
@@ -50,6 +45,9 @@ class PopChannel {
 
   [[nodiscard]] virtual milliseconds holder_period() const = 0;
   [[nodiscard]] virtual bool is_grpc() const = 0;
+  [[nodiscard]] ClientProtocol protocol() const {
+    return is_grpc() ? ClientProtocol::kGrpc : ClientProtocol::kRemoting;
+  }
 };
 
 // `node` is asked for each request. `admin` renews holders: only a proxy's Super user does that.

@@ -6,6 +6,7 @@
 
 #include "client/admin.h"
 #include "client/pop_call.h"
+#include "harness/checkers/queue_reader.h"
 #include "harness/cluster/proxies.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
@@ -140,12 +141,15 @@ void Poppers::Send(Context& ctx, client::ClientInstance& client, Channels channe
     // A failover may have undone topic and groups.
     if (!happens || finishing_ || (!is_set_up_ && !SetUp(ctx, client).has_value())) continue;
     const MessageId id = fmt::format("pop#{}", number);
-    const PopChannel::Outgoing message{id, for_all ? "A" : "B", message_group, queue_id};
     // A proxy would spread the messages without a group over the queues.
-    PopChannel& channel = *channels[message.message_group.empty() ? 0 : drawn];
+    PopChannel& channel = *channels[std::string_view(message_group).empty() ? 0 : drawn];
+    const client::Message message = oracle_.messages().Make(id, kPoppedTopic,
+                                                            {.tag = for_all ? "A" : "B",
+                                                             .message_group = message_group,
+                                                             .sent_by = channel.protocol()});
     const LeaseLedger::Moment began = ledger_.Now();
     ledger_.SendBegan(id, message_group, for_all);
-    is_set_up_ = channel.Send(ctx, message).has_value();
+    is_set_up_ = channel.Send(ctx, message, queue_id).has_value();
     if (is_set_up_) ledger_.SendAcked(id, began);
   }
 }
@@ -199,8 +203,11 @@ Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member,
   member.attempt_id.clear();
   std::vector<Popped> batch;
   std::vector<LeaseLedger::Delivery> deliveries;
-  for (const auto& [body, earlier_attempts, handle] : messages) {
-    deliveries.push_back({.id = body,
+  for (const auto& [message, handle] : messages) {
+    const MessageId id = CheckSameMessage(message, channel.is_grpc() ? "popped by gRPC" : "popped",
+                                          oracle_, channel.protocol());
+    const int32_t earlier_attempts = message.reconsume_times;
+    deliveries.push_back({.id = id,
                           .offset = handle.offset,
                           .pop_time = handle.pop_time,
                           .earlier_attempts = earlier_attempts,
@@ -208,7 +215,7 @@ Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member,
     batch.push_back({deliveries.back(), handle});
     popped_groups_.insert(member.group.name);
     RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {} pops {} on channel {} as attempt {}: {}",
-            member.group.name, member.number, body, member.channel, earlier_attempts + 1,
+            member.group.name, member.number, id, member.channel, earlier_attempts + 1,
             handle.ToString());
   }
   ledger_.Popped(member.group, deliveries, began, milliseconds(header.invisible_time));
@@ -446,6 +453,7 @@ void Poppers::CheckAll(Context& ctx) {
     const std::string fault = WaitUntilFine(ctx, kPoppersAreDone, unfinished, seconds(3));
     if (!fault.empty()) oracle_.Report("I6", fault);
     person_.Kill();
+    CompareDeadLetters(ctx, client, kPopGroups[0].name, oracle_);
     if (proxies_.has_value()) CheckGrpcMembersLeave(ctx, client);
     if (!cluster_.disks_are_whole()) return;
     int round = 0;

@@ -1,7 +1,6 @@
 #include "client/pop_call.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/workloads/pop_channel.h"
-#include "wire/message_properties.h"
 
 namespace rmq::simtest {
 namespace {
@@ -12,12 +11,8 @@ class RemotingChannel final : public PopChannel {
                   std::function<BrokerAt()> node)
       : client_(client), admin_(admin), node_(std::move(node)) {}
 
-  Result<void> Send(Context& ctx, const Outgoing& message) override {
-    wire::Properties properties;
-    properties.Set(wire::kPropertyTags, message.tag);
-    properties.Set(wire::kPropertyShardingKey, message.message_group);
-    RMQ_TRY(SendToQueue(ctx, client_, node_(), kPoppedTopic, message.queue_id, message.body,
-                        properties.ToString()));
+  Result<void> Send(Context& ctx, const client::Message& message, int32_t queue_id) override {
+    RMQ_TRY(SendToQueue(ctx, client_, node_(), queue_id, message));
     return {};
   }
 
@@ -29,9 +24,7 @@ class RemotingChannel final : public PopChannel {
                          milliseconds(pop.poll_time) + seconds(3)));
     RMQ_TRY(const auto messages, client::ReadPopAnswer(pop, at.name, answer));
     std::vector<Incoming> batch;
-    for (const auto& [message, handle] : messages) {
-      batch.push_back({std::string(message->body.text()), message->reconsume_times, handle});
-    }
+    for (const auto& [message, handle] : messages) batch.push_back({*message, handle});
     return batch;
   }
 

@@ -102,17 +102,21 @@ WallTime Shop::TimeAt(int broker, milliseconds from_now) {
 
 std::unique_ptr<SaleChannel> Shop::MakeChannel(runtime::Runtime& runtime,
                                                client::ClientInstance& seller) {
-  const auto check = [this](Context&, const client::MessageExt& half) {
-    OrderBook::Order& order = book_.at(IdOf(half.body));
-    order.first_check = std::min(order.first_check, sim_.Now());
-    return StateOf(IdOf(half.body));
+  const auto check_by = [this](ClientProtocol protocol) {
+    return [this, protocol](Context&, const client::MessageExt& half) {
+      const MessageId id = CheckSameMessage(half, "in a transaction check", oracle_, protocol);
+      OrderBook::Order& order = book_.at(id);
+      order.first_check = std::min(order.first_check, sim_.Now());
+      return StateOf(id);
+    };
   };
   if constexpr (kBuildHasProxies) {
     if (proxies_ != nullptr && sim_.draws().Draw("shop: uses gRPC", sim::kNoObject, 4) > 0) {
-      return MakeGrpcSaleChannel(runtime, *proxies_, cluster_.CredentialsOf(kShopGroup), check);
+      return MakeGrpcSaleChannel(runtime, *proxies_, cluster_.CredentialsOf(kShopGroup),
+                                 check_by(ClientProtocol::kGrpc));
     }
   }
-  return MakeRemotingSaleChannel(seller, check);
+  return MakeRemotingSaleChannel(seller, check_by(ClientProtocol::kRemoting));
 }
 
 void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
@@ -143,7 +147,10 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
       brokers_with_topic_.insert(sale.broker);
     }
     sale.id = fmt::format("{}#{}", sale.timed ? "timer" : "order", sales_++);
-    sale.message = {.topic = kShopTopic, .body = Bytes::Copy(BodyOf(sale.id, 20))};
+    sale.message = oracle_.messages().Make(
+        sale.id, kShopTopic,
+        {.may_be_large = !has_far_timers_,  // A far timer is copied each time that it rolls.
+         .sent_by = sale.through_proxy ? ClientProtocol::kGrpc : ClientProtocol::kRemoting});
     sales.Spawn("sale", [&, sale](Context& own) mutable {
       RMQ_LOG(runtime.log(), kInfo, "swarm", "sends {} to {}{}{}", sale.id,
               Cluster::BrokerName(sale.broker), sale.through_proxy ? " by gRPC" : "",
@@ -236,7 +243,7 @@ TransactionState Shop::StateOf(const MessageId& id) {
 
 // ORACLE-60.
 void Shop::CheckRightToGiveUp(int broker, const client::MessageExt& given_up) {
-  const MessageId id = IdOf(given_up.body);
+  const MessageId id = CheckSameMessage(given_up, "given up", oracle_);
   if (oracle_.IsDamaged(id)) return;
   const OrderBook::Order& order = book_.at(id);
   const milliseconds interval(cluster_.NumberOfKey("transactionCheckInterval", 30'000));
@@ -279,7 +286,7 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
     RMQ_TRY(ResumeGivenUp(ctx, client, reader, broker));
     RMQ_TRY(const auto messages, ReadMessages(ctx, reader, FirstQueue(kShopTopic, broker)));
     for (const client::MessagePtr& message : messages) {
-      const MessageId id = IdOf(message->body);
+      const MessageId id = CheckSameMessage(*message, "due or committed", oracle_);
       shown[id].push_back(message->store_time);
       book_.at(id).born_hosts.insert(message->born_host.ToString());
       // A timer that is due when it arrives is stored in its queue at once.

@@ -69,7 +69,7 @@ void Tenant::Send(Context& ctx, client::Producer& producer, Room& room) {
   const MessageId id = fmt::format("{}/{}#{}", room.queue().broker_name, room.topic(), room.sent++);
   const Tick began = sim_.Now();
   const int cuts = oracle_.cuts();
-  const auto sent = producer.Send(ctx, {.topic = room.topic(), .body = Bytes::Copy(BodyOf(id, 50))},
+  const auto sent = producer.Send(ctx, oracle_.messages().Make(id, room.topic()),
                                   {.queue = room.queue(), .selector = {}, .timeout = {}});
   if (sent.has_value() && sent->status == client::SendStatus::kSendOk) {
     room.acked[id] = {.send = {began, sim_.Now()}, .cuts = cuts};
@@ -112,7 +112,9 @@ void Tenant::CheckAll(Context& ctx) {
       if (!room.exists || may_be_lost) RMQ_TRY(Make(ctx, *client, room));
       RMQ_TRY(const auto messages, ReadMessages(ctx, **reader, room.queue()));
       std::set<MessageId> ids;
-      for (const client::MessagePtr& message : messages) ids.insert(IdOf(message->body));
+      for (const client::MessagePtr& message : messages) {
+        ids.insert(CheckSameMessage(*message, "pulled", oracle_));
+      }
       return ids;
     });
     if (found.has_value()) {

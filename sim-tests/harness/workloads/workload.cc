@@ -8,7 +8,7 @@
 #include "client/client_instance.h"
 #include "client/producer.h"
 #include "client/push_consumer.h"
-#include "harness/checkers/queue_reader.h"
+#include "harness/checkers/same_message.h"
 #include "harness/occasions.h"
 #include "sim/machine.h"
 #include "sim/process.h"
@@ -215,15 +215,16 @@ Workload::Operation Workload::DrawOperation(const Client& self, int& next) {
   }
   for (uint64_t i = 0; i < count; ++i) {
     const MessageId id = fmt::format("p{}/{}#{}", self.number, self.life, next++);
-    client::Message message;
-    message.topic = options_.topics[topic];
-    message.body = Bytes::Copy(BodyOf(id, padding / (i + 1)));
-    message.keys = {id};
+    // A batch has to fit into a CommitLog file. A shrunk run keeps its bodies small.
+    const bool may_be_large =
+        options_.some_large && operation.way != Operation::kBatch && count == 1 && padding > 0;
+    client::Message message = oracle_.messages().Make(
+        id, options_.topics[topic],
+        {.padding = padding / (i + 1),
+         .may_be_large = may_be_large,
+         .tag = (tag + i) % 2 == 1 ? kTag : "",
+         .price = options_.conditions.empty() ? 0 : static_cast<int>((padding + i) % kPrices)});
     message.delay_level = operation.delay_level;
-    if ((tag + i) % 2 == 1) message.tags = kTag;
-    if (const uint64_t price = (padding + i) % kPrices; price > 0 && !options_.conditions.empty()) {
-      message.properties.Set("price", fmt::to_string(price));
-    }
     operation.ids.push_back(id);
     operation.messages.push_back(std::move(message));
   }
@@ -391,10 +392,11 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
   // What a member reads again takes no time, so the messages of other brokers keep their deadline.
   const bool is_timed = calm_ && !(self.broadcasting() && cluster_.MaySendReadersBack(broker));
   for (const client::MessagePtr& message : messages) {
-    const MessageId id = IdOf(message->body, oracle_);
+    const bool is_retry = wire::IsRetryTopic(queue.topic);
+    const MessageId id = CheckSameMessage(*message, is_retry ? "retried" : "consumed", oracle_);
     // A broker judges by its wall clock how long a message has waited before its start (ORACLE-31).
     const bool may_use_clock = cluster_.group(broker) != nullptr || cluster_.LifeOf(broker) > 1;
-    if (!wire::IsRetryTopic(queue.topic)) {
+    if (!is_retry) {
       oracle_.HandlingBegan(id, sim_.Now(),
                             may_use_clock
                                 ? cluster_.ClockDoubt(broker, sim_.Now() + -cluster_.LongestDelay())

@@ -38,6 +38,7 @@ struct WorkloadOptions {
   nanoseconds send_pause{milliseconds(20)};  // mean, between two of them
   bool some_delayed = false;                 // by a delay level of the brokers
   int max_body_bytes = 300;
+  bool some_large = false;            // some single messages have more (SWARM-49)
   int concurrent_members = 2;         // of the group "concurrent"
   int orderly_members = 2;            // of the group "orderly"
   int broadcasting_members = 0;       // of the group "broadcasting"

@@ -4,7 +4,6 @@
 
 #include "client/client_instance.h"
 #include "client/producer.h"
-#include "harness/checkers/queue_reader.h"
 #include "harness/workloads/workload.h"
 #include "sim/machine.h"
 #include "sim/process.h"
@@ -20,17 +19,14 @@ constexpr milliseconds kProbePause{100};
 // Each probe matches the tag, and one of the conditions in turn.
 Workload::Operation Workload::MakeProbe(const std::string& sender, const std::string& topic) {
   const MessageId id = fmt::format("{}?{}", sender, probe_count_++);
-  client::Message message{.topic = topic, .body = Bytes::Copy(BodyOf(id, 0))};
-  message.keys = {id};
-  message.tags = kTag;
+  MessageChoices choices{.padding = 0, .may_be_large = false, .tag = kTag};
   if (!options_.conditions.empty()) {
     const Condition& wanted =
         options_.conditions[MixBits(probe_count_) % options_.conditions.size()];
-    int price = kPrices - 1;
-    while (!wanted.holds(price, /*tagged=*/true)) --price;
-    message.properties.Set("price", fmt::to_string(price));
+    choices.price = kPrices - 1;
+    while (!wanted.holds(choices.price, /*tagged=*/true)) --choices.price;
   }
-  return {.ids = {id}, .messages = {std::move(message)}};
+  return {.ids = {id}, .messages = {oracle_.messages().Make(id, topic, choices)}};
 }
 
 // These probes are asynchronous: they need one of the producer's permits, too.
