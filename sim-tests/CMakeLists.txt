@@ -21,7 +21,8 @@ add_library(rmq_harness STATIC
   harness/cluster/fleet.cc harness/workloads/intruder.cc
   harness/workloads/remoting_pop_channel.cc harness/workloads/remoting_sale_channel.cc
   harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc
-  harness/checkers/message_contents.cc harness/checkers/same_message.cc)
+  harness/checkers/message_contents.cc harness/checkers/same_message.cc
+  harness/workloads/theft.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
@@ -29,7 +30,8 @@ find_package(OpenSSL 3.0 REQUIRED)
 target_link_libraries(rmq_harness PUBLIC rmq::tls PRIVATE OpenSSL::SSL)
 if(NOT RMQ_LIBCXX)  # kBuildHasProxies
   target_sources(rmq_harness PRIVATE harness/cluster/proxies.cc
-    harness/workloads/grpc_pop_channel.cc harness/workloads/grpc_sale_channel.cc)
+    harness/workloads/grpc_pop_channel.cc harness/workloads/grpc_sale_channel.cc
+    harness/workloads/grpc_theft.cc)
   target_link_libraries(rmq_harness PUBLIC rmq::proxy_client)
 endif()
 

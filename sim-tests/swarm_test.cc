@@ -93,6 +93,11 @@ uint64_t FirstSeedWith(const std::set<std::string_view>& traits) {
   return seed;
 }
 
+// SWARM-50, SWARM-51, ORACLE-71.
+TEST(Swarm, TheIntruderGetsNothingOfAClosedBrokerBesideAnOpenOne) {
+  ExpectClean(FirstSeedWith({"mixed", "grpc"}));
+}
+
 // Counts the connections of brokers to brokers by their first byte.
 class FirstBytes final : public sim::TraceSink {
  public:

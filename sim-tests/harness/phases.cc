@@ -64,7 +64,9 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     probes_->locks.Start();
     probes_->ids.Start();
   }
-  if (cluster_.options().closed) intruder_.emplace(cluster_, oracle_).Start();
+  if (cluster_.options().closed) {
+    intruder_.emplace(cluster_, oracle_, poppers_ ? poppers_->proxies() : nullptr).Start();
+  }
   runtime::Gate storm;
   if (shop_wait_ > milliseconds(0)) {
     ctx.executor().Spawn(storm, "shop", [this](Context& own) { shop_.Run(own, shop_wait_); });

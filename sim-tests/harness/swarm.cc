@@ -125,6 +125,14 @@ std::vector<GroupShape> DrawShapes(sim::Draws& draws) {
   return shapes;
 }
 
+// SWARM-46, SWARM-51.
+void DrawAccess(sim::Draws& draws, ClusterOptions& options) {
+  options.closed = draws.Draw("cluster: closed", sim::kNoObject, 6) == 1;
+  if (!options.closed) return;
+  const auto drawn = static_cast<int>(draws.Draw("cluster: open broker", sim::kNoObject, 6));
+  if (drawn >= 2) options.open_broker = OpenBroker{.broker = drawn % 2, .logs_only = drawn >= 4};
+}
+
 // SWARM-4.
 WorkloadOptions DrawWorkload(sim::Draws& draws) {
   WorkloadOptions options;
@@ -226,7 +234,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   // SWARM-20.
   const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
   if (twin == Twin::kNone) servers.shapes = DrawShapes(draws);
-  servers.closed = twin == Twin::kNone && draws.Draw("cluster: closed", sim::kNoObject, 6) == 1;
+  if (twin == Twin::kNone) DrawAccess(draws, servers);
   const auto is_single = [&](size_t broker) {
     return broker >= servers.shapes.size() || servers.shapes[broker].size == 1;
   };
@@ -343,7 +351,10 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
     if (shape.size > 1) traits.insert(shape.is_dledger() ? "dledger" : "pair");
   }
   const bool is_alone = traits.empty();
-  if (draws.Draw("cluster: closed", sim::kNoObject, 6) == 1) traits.insert("closed");
+  ClusterOptions servers;
+  DrawAccess(draws, servers);
+  if (servers.closed) traits.insert("closed");
+  if (servers.open_broker.has_value()) traits.insert("mixed");
   if (HasTls(seed)) traits.insert("tls");
   if (DrawPopAndShop(draws).shop_uses_grpc) traits.insert("grpc");
   if (DrawRetention(draws)) traits.insert("retention");

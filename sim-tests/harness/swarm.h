@@ -69,9 +69,10 @@ void PutViolations(const std::vector<Violation>& violations, Results& results);
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group;
-// and whether it has network executors, access control, TLS, a shop that uses gRPC, and retention.
-inline constexpr std::array<std::string_view, 8> kSeedTraits = {
-    "alone", "pair", "dledger", "threads", "closed", "tls", "grpc", "retention"};
+// and whether it has network executors, access control, an open broker beside a closed one, TLS, a
+// shop that uses gRPC, and retention.
+inline constexpr std::array<std::string_view, 9> kSeedTraits = {
+    "alone", "pair", "dledger", "threads", "closed", "mixed", "tls", "grpc", "retention"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

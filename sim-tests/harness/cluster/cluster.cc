@@ -10,6 +10,7 @@
 #include "harness/checkers/store_reader.h"
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/loot.h"
 #include "harness/cluster/users.h"
 #include "namesrv/name_server.h"
 #include "runtime/gate.h"
@@ -74,6 +75,7 @@ Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
   for (int i = 0; i < options_.brokers; ++i) {
     const std::string name = BrokerName(i) + (shape(i).size > 1 ? "-0" : "");
     brokers_.push_back({.machine = &sim.AddMachine(name, options_.disk), .broker = i});
+    loot_.push_back(IsClosed(i) ? std::make_unique<Loot>() : nullptr);
   }
   for (int i = 0; i < options_.brokers; ++i) {
     for (int member = 1; member < shape(i).size; ++member) {
@@ -233,6 +235,17 @@ KeyValues Cluster::AccessKeys() const {
           {"innerClientAuthenticationCredentials", access::InnerUserJson(credentials())}};
 }
 
+KeyValues Cluster::AccessKeysOf(int broker) const {
+  KeyValues keys = AccessKeys();
+  if (!options_.closed || IsClosed(broker)) return keys;
+  if (options_.open_broker->logs_only) {
+    keys.emplace_back("accessLogOnly", "true");
+  } else {
+    std::erase_if(keys, [](const auto& key) { return key.first.ends_with("Enabled"); });
+  }
+  return keys;
+}
+
 KeyValues Cluster::BrokerKeys(int number) const {
   KeyValues keys = {{"brokerName", BrokerName(BrokerOf(number))},
                     {"brokerClusterName", "sim"},
@@ -241,8 +254,8 @@ KeyValues Cluster::BrokerKeys(int number) const {
                     {"storePathRootDir", kStoreRoot},
                     {"flushDiskType", options_.sync_flush ? "SYNC_FLUSH" : "ASYNC_FLUSH"},
                     {"defaultTopicQueueNums", "4"}};
-  std::ranges::move(AccessKeys(), std::back_inserter(keys));
-  if (options_.closed) {
+  std::ranges::move(AccessKeysOf(BrokerOf(number)), std::back_inserter(keys));
+  if (IsClosed(BrokerOf(number)) || (options_.open_broker && options_.open_broker->logs_only)) {
     keys.insert(keys.end(),
                 {{"migrateAuthFromV1Enabled", "true"}, {"plainAclPath", kPlainAclFile}});
   }

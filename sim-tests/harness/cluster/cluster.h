@@ -31,6 +31,7 @@ namespace rmq::simtest {
 
 class BrokerGroup;
 struct DiskDamage;
+struct Loot;
 
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
 
@@ -44,6 +45,12 @@ inline access::Credentials SimulatedInnerUser() {
   return {"inner", "inner-secret"};
 }
 
+// SWARM-51: a broker of a closed cluster that refuses nobody. It has the inner user.
+struct OpenBroker {
+  int broker = 0;
+  bool logs_only = false;  // It has the users and accessLogOnly. Else its switches are off.
+};
+
 struct ClusterOptions {
   int name_servers = 2;
   int brokers = 2;
@@ -53,6 +60,7 @@ struct ClusterOptions {
   bool large_files = false;  // too large to be read whole: they are neither damaged nor compared
   std::vector<GroupShape> shapes;  // by broker; those behind its end are single
   bool closed = false;             // SWARM-46: access control is on
+  std::optional<OpenBroker> open_broker;
 };
 
 class Cluster {
@@ -149,6 +157,13 @@ class Cluster {
   // With which the members of a ProducerGroup or a ConsumerGroup sign (users.h).
   access::Credentials CredentialsOf(std::string_view group) const;
   KeyValues AccessKeys() const;
+  // Those of a broker's members and of its Filter Servers.
+  KeyValues AccessKeysOf(int broker) const;
+  bool IsClosed(int broker) const {
+    return options_.closed && (!options_.open_broker || options_.open_broker->broker != broker);
+  }
+  // Null unless that broker is closed.
+  Loot* LootAt(int broker) const { return loot_[At(broker)].get(); }
 
   // "10.0.0.2:9876;10.0.0.3:9876"
   std::string name_server_list() const;
@@ -246,6 +261,7 @@ class Cluster {
   std::vector<Node> name_servers_;
   std::vector<Node> brokers_;                         // by node
   std::vector<std::unique_ptr<BrokerGroup>> groups_;  // by broker
+  std::vector<std::unique_ptr<Loot>> loot_;           // by broker
   const int64_t log_file_size_;
   DiskWitness witness_;
   // Broker, offset and id of each record that retention has taken from a member.

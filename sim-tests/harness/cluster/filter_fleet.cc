@@ -17,11 +17,11 @@ int NodeOfFilterServer(const Cluster& cluster, size_t number) {
 
 FleetOptions FilterServers(const Cluster& cluster, KeyValues keys) {
   keys.emplace_back("filterServerPort", std::to_string(kFilterServerPort));
-  std::ranges::move(cluster.AccessKeys(), std::back_inserter(keys));
   const auto run = [&cluster, keys](Context& ctx, runtime::Runtime& runtime, size_t number) {
     KeyValues own = keys;
-    own.emplace_back("connectWhichBroker",
-                     cluster.broker_address(NodeOfFilterServer(cluster, number)));
+    const int node = NodeOfFilterServer(cluster, number);
+    std::ranges::move(cluster.AccessKeysOf(cluster.BrokerOf(node)), std::back_inserter(own));
+    own.emplace_back("connectWhichBroker", cluster.broker_address(node));
     return filtersrv::RunFilterServer(ctx, runtime, {.overrides = own});
   };
   return {.machine = "filter",

@@ -1,5 +1,6 @@
 #include "harness/workloads/grpc_calls.h"
 #include "harness/workloads/sale_channel.h"
+#include "proxy/transaction_id.h"
 #include "runtime/gate.h"
 
 namespace rmq::simtest {
@@ -43,14 +44,22 @@ class GrpcSaleChannel final : public SaleChannel {
     return IsOk(answer.status().code());
   }
 
-  void SendInTransaction(Context& ctx, const client::Message& message, const MessageQueue&,
-                         const client::LocalTransaction& work) override {
+  Result<client::HalfMessage> SendInTransaction(Context& ctx, const client::Message& message,
+                                                const MessageQueue&,
+                                                const client::LocalTransaction& work) override {
     v2::Message half = ToGrpc(message);
     half.mutable_system_properties()->set_message_type(v2::TRANSACTION);
-    const Result<v2::SendResultEntry> sent = Send(ctx, half);
-    if (!sent.has_value()) return;
-    const client::TransactionState state = work(ctx, message, sent->message_id());
-    EndTransaction(ctx, half, sent->transaction_id(), state, v2::SOURCE_CLIENT);
+    RMQ_TRY(const v2::SendResultEntry sent, Send(ctx, half));
+    const client::TransactionState state = work(ctx, message, sent.message_id());
+    EndTransaction(ctx, half, sent.transaction_id(), state, v2::SOURCE_CLIENT);
+    const proxy::TransactionId id = proxy::TransactionId::Parse(sent.transaction_id()).value();
+    return client::HalfMessage{.group = kShopGroup,
+                               .topic = message.topic,
+                               .broker_name = id.broker,
+                               .queue_offset = QueueOffset{id.queue_offset},
+                               .commit_log_offset = CommitLogOffset{id.commit_log_offset},
+                               .msg_id = sent.message_id(),
+                               .transaction_id = sent.message_id()};
   }
 
   void Close(Context& ctx) override { gate_.Close(ctx); }

@@ -5,7 +5,9 @@
 #include "access/signature.h"
 #include "base/marks.h"
 #include "broker/guard/request_rules.h"
+#include "harness/cluster/proxies.h"
 #include "harness/occasions.h"
+#include "runtime/gate.h"
 #include "wire/access_bodies.h"
 #include "wire/client_bodies.h"
 
@@ -14,6 +16,7 @@ namespace {
 
 constexpr milliseconds kMeanTimeToIntrude{150};
 constexpr seconds kIntrusionTimeout{3};
+constexpr const char* kIntruderSecret = "intruder-secret";
 
 wire::RemotingCommand GuestRequest(wire::RequestCode code, const wire::UserInfo& user) {
   wire::RemotingCommand request = wire::MakeRequest(code, wire::UserRequestHeader{user.username});
@@ -29,14 +32,29 @@ wire::RemotingCommand GuestPolicyRequest(const std::string& name, const std::str
   return request;
 }
 
+wire::RemotingCommand IntruderPolicyRequest() {
+  const std::string name = kIntruderName;
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kAuthUpdateAcl);
+  request.body = Bytes::Copy(wire::EncodeAclInfo(
+      {"User:" + name,
+       {{"",
+         {{"Topic:" + name, {"All"}, {}, "Allow"}, {"Group:" + name, {"All"}, {}, "Allow"}}}}}));
+  return request;
+}
+
 }  // namespace
 
-Intruder::Intruder(Cluster& cluster, Oracle& oracle)
+Intruder::Intruder(Cluster& cluster, Oracle& oracle, const Fleet* proxies)
     : cluster_(cluster),
       sim_(cluster.sim()),
       oracle_(oracle),
+      proxies_(proxies),
       person_(sim_, "intruder"),
-      guests_(cluster.broker_count()) {}
+      guests_(cluster.broker_count()) {
+  for (int node = 0; node < cluster.node_count(); ++node) {
+    if (cluster.IsClosed(cluster.BrokerOf(node))) closed_nodes_.push_back(node);
+  }
+}
 
 void Intruder::Start() {
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) { Work(ctx, runtime); });
@@ -45,11 +63,23 @@ void Intruder::Start() {
 void Intruder::Work(Context& ctx, runtime::Runtime& runtime) {
   const auto admin = MakeAdminClient(cluster_, runtime);
   remoting::Client client(runtime, nullptr);
+  runtime::TaskGroup both(ctx);
+  both.Spawn("intrude", [&](Context& own) { Intrude(own, *admin, client); });
+  both.Spawn("steal", [&](Context& own) { Steal(own, *admin, client); });
+  both.Wait();
+  client.Close(ctx);
+  admin->Close(ctx);
+}
+
+int Intruder::DrawClosedNode(runtime::Site site) {
+  return closed_nodes_[sim_.draws().Draw(site, sim::kNoObject, closed_nodes_.size())];
+}
+
+void Intruder::Intrude(Context& ctx, client::ClientInstance& admin, remoting::Client& client) {
   sim::Draws& draws = sim_.draws();
   while (ctx.SleepFor(DrawPause(draws, "intruder: pause", sim::kNoObject, kMeanTimeToIntrude))
              .has_value()) {
-    const auto node =
-        static_cast<int>(draws.Draw("intruder: node", sim::kNoObject, cluster_.node_count()));
+    const int node = DrawClosedNode("intruder: node");
     const uint64_t action = draws.Draw("intruder: action", sim::kNoObject, 8);
     if (!DrawHappens(draws, "intruder: happens")) continue;
     Context timed = ctx.WithTimeout(kIntrusionTimeout);
@@ -58,11 +88,9 @@ void Intruder::Work(Context& ctx, runtime::Runtime& runtime) {
     } else if (action < 7) {
       TryToLock(timed, client, node, /*as_former=*/action < 6);
     } else {
-      ChangeUsers(timed, *admin, cluster_.BrokerOf(node));
+      ChangeUsers(timed, admin, cluster_.BrokerOf(node));
     }
   }
-  client.Close(ctx);
-  admin->Close(ctx);
 }
 
 // A user whose change has failed is not used again.
@@ -145,6 +173,84 @@ void Intruder::TryToLock(Context& ctx, remoting::Client& client, int node, bool 
   if (!is_granted || !as_former || oracle_.MayBeUndone(broker.name, guests.revocation)) return;
   oracle_.Report("I19", fmt::format("{} grants a lock to {}, who has lost the right",
                                     cluster_.broker_machine(node).name(), user->name));
+}
+
+// --- other users' messages ---
+
+void Intruder::Steal(Context& ctx, client::ClientInstance& admin, remoting::Client& client) {
+  sim::Draws& draws = sim_.draws();
+  while (ctx.SleepFor(DrawPause(draws, "theft: pause", sim::kNoObject, kMeanTimeToIntrude))
+             .has_value()) {
+    const int node = DrawClosedNode("theft: node");
+    const Theft theft = DrawTheft(cluster_.BrokerOf(node));
+    const uint64_t way = draws.Draw("theft: way", sim::kNoObject, 8);
+    if (!DrawHappens(draws, "theft: happens")) continue;
+    MakeOwnUserAndTopic(ctx, admin);
+    Context timed = ctx.WithTimeout(kIntrusionTimeout);
+    TryTheft(timed, admin.runtime(), client, node, way, theft);
+  }
+}
+
+// An open broker has the topic, too. So a proxy admits any call for it, and leaves the check to the
+// broker that a handle names.
+void Intruder::MakeOwnUserAndTopic(Context& ctx, client::ClientInstance& admin) {
+  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    if (prepared_brokers_.contains(broker)) continue;
+    const BrokerAt master = cluster_.broker_at(broker);
+    if (!SetTopicVersion(ctx, admin, master, kIntruderName, 1).has_value()) continue;
+    if (cluster_.IsClosed(broker)) {
+      // An earlier attempt may have made the user.
+      static_cast<void>(
+          Tell(ctx, admin, master,
+               GuestRequest(wire::RequestCode::kAuthCreateUser, {kIntruderName, kIntruderSecret})));
+      if (!Tell(ctx, admin, master, IntruderPolicyRequest()).has_value()) continue;
+    }
+    prepared_brokers_.insert(broker);
+  }
+}
+
+Theft Intruder::DrawTheft(int broker) {
+  const auto draw = [this](runtime::Site site, uint64_t below) {
+    return sim_.draws().Draw(site, sim::kNoObject, below);
+  };
+  const access::Credentials own{kIntruderName, kIntruderSecret};
+  const access::Credentials users[] = {own, own, {}, {cluster_.credentials().name, "a guess"}};
+  Theft theft{.loot = *cluster_.LootAt(broker)};
+  theft.target = static_cast<Theft::Target>(draw("theft: target", 4));
+  theft.variant = draw("theft: variant", 28);
+  theft.user = users[draw("theft: user", std::size(users))];
+  theft.names_own_topic = draw("theft: topic", 2) == 0;
+  theft.names_own_group = draw("theft: group", 2) == 0;
+  return theft;
+}
+
+// With proxies, `way` sends half of the requests by gRPC and a quarter through a proxy's relay.
+void Intruder::TryTheft(Context& ctx, runtime::Runtime& runtime, remoting::Client& client, int node,
+                        uint64_t way, const Theft& theft) {
+  std::optional<wire::RemotingCommand> request = RemotingRequestOf(theft);
+  if (!request.has_value()) return;
+  const BrokerAt broker = cluster_.node_at(node);
+  const bool through_proxy = proxies_ != nullptr && way >= 2;
+  const std::string address = through_proxy ? proxies_->address(way % 2) : broker.address;
+  std::string served;
+  if (through_proxy && way >= 4 && theft.target != Theft::Target::kConsumed) {
+    if constexpr (kBuildHasProxies) served = TryByGrpc(ctx, runtime, address, theft);
+  } else {
+    request->ext_fields.Set("bname", broker.name);
+    if (!theft.user.empty()) access::SignerFor(theft.user)(*request);
+    const auto answer = client.Call(ctx, address, *request);
+    if (answer.has_value() && answer->response_code() == wire::ResponseCode::kSuccess) {
+      served = wire::RequestCodeName(request->request_code());
+    }
+  }
+  if (served.empty()) return;
+  if (theft.forges_handle() && theft.user.name == kIntruderName) {
+    RMQ_REACHED("swarm: the intruder recalls another user's timer in its own topic");
+    return;
+  }
+  oracle_.Report(
+      "I19", fmt::format("{} serves {} of '{}'{}, which names another user's message", broker.name,
+                         served, theft.user.name, through_proxy ? " through a proxy" : ""));
 }
 
 }  // namespace rmq::simtest

@@ -1,21 +1,26 @@
-// Intruder tries the requests of a closed cluster without the right to them, while its users come
-// and go (I19, ORACLE-67).
+// Intruder tries the requests of closed brokers without the right to them, while their users come
+// and go (I19, ORACLE-67). It also names other users' messages, as a user with a topic and a group
+// of its own (ORACLE-71). It leaves an open broker's messages alone.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "harness/cluster/broker_view.h"
+#include "harness/cluster/fleet.h"
 #include "harness/workloads/bystander.h"
+#include "harness/workloads/theft.h"
 
 namespace rmq::simtest {
 
 class Intruder {
  public:
-  Intruder(Cluster& cluster, Oracle& oracle);
+  // `proxies` may be null.
+  Intruder(Cluster& cluster, Oracle& oracle, const Fleet* proxies);
 
   void Start();
   void Kill() { person_.Kill(); }
@@ -29,15 +34,25 @@ class Intruder {
   };
 
   void Work(Context& ctx, runtime::Runtime& runtime);
+  int DrawClosedNode(runtime::Site site);
+  void Intrude(Context& ctx, client::ClientInstance& admin, remoting::Client& client);
   void ChangeUsers(Context& ctx, client::ClientInstance& admin, int broker);
   void TryAnyRequest(Context& ctx, remoting::Client& client, int node);
   void TryToLock(Context& ctx, remoting::Client& client, int node, bool as_former);
+  void Steal(Context& ctx, client::ClientInstance& admin, remoting::Client& client);
+  void MakeOwnUserAndTopic(Context& ctx, client::ClientInstance& admin);
+  Theft DrawTheft(int broker);
+  void TryTheft(Context& ctx, runtime::Runtime& runtime, remoting::Client& client, int node,
+                uint64_t way, const Theft& theft);
 
   Cluster& cluster_;
   sim::Simulation& sim_;
   Oracle& oracle_;
+  const Fleet* const proxies_;
   Bystander person_;
-  std::vector<Guests> guests_;  // by broker
+  std::vector<int> closed_nodes_;
+  std::set<int> prepared_brokers_;  // They have its topic, and its user if they are closed.
+  std::vector<Guests> guests_;      // by broker
   int guest_count_ = 0;
 };
 

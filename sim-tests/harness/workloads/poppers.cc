@@ -7,6 +7,7 @@
 #include "client/admin.h"
 #include "client/pop_call.h"
 #include "harness/checkers/queue_reader.h"
+#include "harness/cluster/loot.h"
 #include "harness/cluster/proxies.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
@@ -214,6 +215,9 @@ Result<std::vector<Poppers::Popped>> Poppers::Pop(Context& ctx, Member& member,
                           .through_proxy = channel.is_grpc()});
     batch.push_back({deliveries.back(), handle});
     popped_groups_.insert(member.group.name);
+    if (Loot* loot = cluster_.LootAt(broker_)) {
+      loot->popped = Loot::Popped{member.group.name, kPoppedTopic, handle};
+    }
     RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "{} {} pops {} on channel {} as attempt {}: {}",
             member.group.name, member.number, id, member.channel, earlier_attempts + 1,
             handle.ToString());

@@ -1,4 +1,5 @@
 #include "harness/workloads/sale_channel.h"
+#include "wire/message_id.h"
 
 namespace rmq::simtest {
 namespace {
@@ -21,9 +22,19 @@ class RemotingSaleChannel final : public SaleChannel {
     return {};
   }
 
-  void SendInTransaction(Context& ctx, const client::Message& message, const MessageQueue& queue,
-                         const client::LocalTransaction& work) override {
-    static_cast<void>(transactions_->Send(ctx, message, work, {.queue = queue}));
+  Result<client::HalfMessage> SendInTransaction(Context& ctx, const client::Message& message,
+                                                const MessageQueue& queue,
+                                                const client::LocalTransaction& work) override {
+    RMQ_TRY(const auto ended, transactions_->Send(ctx, message, work, {.queue = queue}));
+    if (ended.sent.status != client::SendStatus::kSendOk) return Fail(ErrorCode::kUnavailable);
+    RMQ_TRY(const auto place, wire::OffsetMessageId::Parse(ended.sent.offset_msg_id));
+    return client::HalfMessage{.group = kShopGroup,
+                               .topic = message.topic,
+                               .broker_name = queue.broker_name,
+                               .queue_offset = ended.sent.queue_offset,
+                               .commit_log_offset = place.physical_offset,
+                               .msg_id = ended.sent.msg_id,
+                               .transaction_id = ended.sent.transaction_id};
   }
 
   void Close(Context& ctx) override {

@@ -24,10 +24,11 @@ class SaleChannel {
   virtual Result<client::SendResult> SendTimed(Context& ctx, const client::Message& message,
                                                const MessageQueue& queue) = 0;
   virtual Result<void> Recall(Context& ctx, const std::string& handle) = 0;
-  // Runs `work` only if the half message is acknowledged.
-  virtual void SendInTransaction(Context& ctx, const client::Message& message,
-                                 const MessageQueue& queue,
-                                 const client::LocalTransaction& work) = 0;
+  // Runs `work` only if the half message is acknowledged, and returns that message.
+  virtual Result<client::HalfMessage> SendInTransaction(Context& ctx,
+                                                        const client::Message& message,
+                                                        const MessageQueue& queue,
+                                                        const client::LocalTransaction& work) = 0;
   virtual void Close(Context& ctx) = 0;
 
   [[nodiscard]] virtual bool is_grpc() const = 0;

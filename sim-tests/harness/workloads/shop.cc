@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "harness/checkers/queue_reader.h"
+#include "harness/cluster/loot.h"
 #include "harness/cluster/proxies.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
@@ -200,6 +201,10 @@ void Shop::SendTimed(Context& ctx, SaleChannel& channel, Sale& sale) {
   order.acked = sim_.Now();
   if (!sale.through_proxy) Acknowledged(sale, order.sent, *sent);
   order.fate = Fate::kOwed;
+  // A timer that is due when it arrives has no handle.
+  const auto handle = wire::RecallHandle::Parse(sent->recall_handle);
+  Loot* loot = cluster_.LootAt(sale.broker);
+  if (loot != nullptr && handle.has_value() && !sale.undone) loot->timer = *handle;
   if (!sale.undone || !ctx.SleepFor(sale.work).has_value()) return;
   order.fate = Fate::kOpen;
   order.recall_name = RecallName(sent->msg_id);
@@ -232,7 +237,9 @@ void Shop::SendInTransaction(Context& ctx, SaleChannel& channel, const Sale& sal
     message.properties.Set(wire::kPropertyCheckImmunityTimeInSeconds,
                            fmt::to_string(kImmunity.count()));
   }
-  channel.SendInTransaction(ctx, message, sale.queue(), work);
+  const auto half = channel.SendInTransaction(ctx, message, sale.queue(), work);
+  Loot* loot = cluster_.LootAt(sale.broker);
+  if (loot != nullptr && half.has_value()) loot->half = *half;
 }
 
 TransactionState Shop::StateOf(const MessageId& id) {

@@ -9,6 +9,7 @@
 #include "client/producer.h"
 #include "client/push_consumer.h"
 #include "harness/checkers/same_message.h"
+#include "harness/cluster/loot.h"
 #include "harness/occasions.h"
 #include "sim/machine.h"
 #include "sim/process.h"
@@ -405,6 +406,15 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
     if (self.kind == Client::Kind::kConcurrent) {
       cluster_.witness().Delivered(
           {.broker = broker, .offset = message->commit_log_offset.value, .id = id});
+    }
+    if (Loot* loot = cluster_.LootAt(broker)) {
+      loot->consumed = Loot::Consumed{.group = self.group(),
+                                      .queue = queue,
+                                      .queue_offset = message->queue_offset,
+                                      .commit_log_offset = message->commit_log_offset,
+                                      .key = id,
+                                      .msg_id = message->msg_id,
+                                      .offset_msg_id = message->offset_msg_id};
     }
     if (is_timed) promptness_.Handed(self.audience(), id, sim_.Now());
     if (id.contains('?')) deaf_.erase({queue.topic, self.audience()});
