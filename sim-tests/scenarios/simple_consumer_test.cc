@@ -345,5 +345,21 @@ SIM_TEST(SimpleConsumer, TheConsoleFindsAGroupThatFallsBehind) {
   EXPECT_EQ(group["findings.0.remedy"], "Add members, or make them faster.");
 }
 
+// BROKER-117.
+SIM_TEST(SimpleConsumer, TheConsoleNamesTheUnreadMessagesOfARemovedQueue) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  SimpleMember member(ctx, s.client());
+  PutOrder(s, "pending", {}, Scenario::Queue(1));
+  ASSERT_THAT(member.Receive(), SizeIs(1));
+  AdminSays(s, "updateTopic -c sim -t orders -r 1 -w 1");
+  desk.Watch(seconds(20));
+
+  const Answer group = desk.Get("groups/billing");
+  EXPECT_EQ(group["lag"], "1");
+  EXPECT_THAT(group.Each("findings", "code"), ElementsAre("unreadable"));
+}
+
 }  // namespace
 }  // namespace rmq::simtest

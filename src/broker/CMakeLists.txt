@@ -89,6 +89,9 @@ rmq_library(NAME broker
     admin/resource_use.cc
     produce/prepared_send.cc
     common/wait_until_readable.cc
+    admin/lag_scope.cc
+    pop/pop_target.cc
+    pop/retry_mover.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test

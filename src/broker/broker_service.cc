@@ -44,9 +44,10 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       clients_(self, core.metadata, changes_, filter_servers_, dispatcher_),
       assignments_(self, core.metadata, changes_, peers),
       pops_(self, *core.store, core.metadata, retries_, core.stats.traffic),
-      acks_(core.metadata.leases(), pops_),
+      acks_(core.metadata.leases(), pops_, core.stats.traffic),
+      retry_mover_(*core.store, core.metadata, retries_),
       query_(self, *core.store),
-      topic_admin_(self, *core.store, core.metadata.topics(), changes_, core.stats.traffic),
+      topic_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
       group_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
       store_admin_(self, *core.store, core.metadata, changes_, *core.replication),
       config_admin_(self, core.settings, *core.store, core.metadata.topics(), core.stats,
@@ -80,6 +81,7 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
   if (core_.recovered_ends.loss_is_recent(executor.Now())) pops_.holders().ReleaseAfterLoss();
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
+  executor.Spawn(gate, "move retries", [this](Context& ctx) { retry_mover_.Run(ctx); });
   if (!core_.metadata.users().all().empty()) {
     executor.Spawn(gate, "reseal passwords", [this](Context& ctx) { user_admin_.Reseal(ctx); });
   }
@@ -414,6 +416,7 @@ Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
   core_.stats.dropped.Measure(page);
   if (self_.role.master()) RMQ_TRY(background_.Measure(ctx, reading, page));
   if (wanted.lag) RMQ_TRY(measures_.MeasureDeadLetters(ctx, page));
+  if (wanted.lag) RMQ_TRY(measures_.MeasureLateAcks(ctx, page));
   if (wanted.lag && self_.role.master()) RMQ_TRY(lag_.Measure(ctx, reading, page));
   return ctx.Check();
 }

@@ -24,6 +24,7 @@
 #include "broker/intake/message_intake.h"
 #include "broker/pop/ack_processor.h"
 #include "broker/pop/pop_processor.h"
+#include "broker/pop/retry_mover.h"
 #include "broker/produce/reply_processor.h"
 #include "broker/produce/retry_processor.h"
 #include "broker/produce/send_processor.h"
@@ -113,6 +114,7 @@ class BrokerService {
   Assignments assignments_;
   PopProcessor pops_;
   AckProcessor acks_;
+  RetryMover retry_mover_;
 
   QueryProcessor query_;
   TopicAdmin topic_admin_;

@@ -112,7 +112,23 @@ void FindSharedClientId(const GroupState& group, Findings& findings) {
   }
 }
 
-// True: nothing can be consumed, whatever the members do.
+// BROKER-117.
+void FindLagBeyondReadQueues(const GroupState& group, const TopicState& topic, Findings& findings) {
+  for (const TopicState::Part& part : topic.parts) {
+    int64_t lag = 0;
+    for (const QueueLag& queue : group.queues) {
+      if (queue.queue < part.row->read_queues || queue.broker != part.broker) continue;
+      if (queue.topic == topic.name) lag += queue.lag;
+    }
+    if (lag == 0) continue;
+    findings.push_back({"unreadable", Level::kError,
+                        fmt::format("{} has {} beyond its read queues on {}.", topic.name,
+                                    Counted(lag, "message"), part.broker->name),
+                        "Raise its number of read queues until the group has consumed them."});
+  }
+}
+
+// True: messages can't be consumed, whatever the members do.
 bool FindObstacles(const GroupState& group, const State& state, Findings& findings) {
   const size_t before = findings.size();
   std::vector<std::string_view> off;
@@ -125,6 +141,7 @@ bool FindObstacles(const GroupState& group, const State& state, Findings& findin
                         "Switch consumeEnable on in the group's settings."});
   }
   for (const std::string_view name : group.topics) {
+    FindLagBeyondReadQueues(group, *state.FindTopic(name), findings);
     for (const TopicState::Part& part : state.FindTopic(name)->parts) {
       const bool of_topic = (part.row->perm & wire::kPermRead) == 0;
       if (!of_topic && (part.broker->permission & wire::kPermRead) != 0) continue;

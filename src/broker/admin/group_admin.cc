@@ -3,11 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <numeric>
 #include <utility>
 
 #include "access/delegation.h"
 #include "base/marks.h"
 #include "base/text.h"
+#include "broker/admin/lag_scope.h"
 #include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
 #include "broker/common/wait_until_readable.h"
@@ -184,13 +186,9 @@ Answer GroupAdmin::ListAllProducers(Context& ctx, Request& request) {
 
 namespace {
 
-// Without topics that the members no longer subscribe to: those would show a lag that nobody works
-// off.
 std::set<std::string> StillConsumed(const ClientTable& clients, const std::string& group,
                                     std::set<std::string> topics) {
-  const ConsumerGroup* online = clients.FindConsumers(group);
-  if (online == nullptr || online->subscriptions.empty()) return topics;
-  std::erase_if(topics, [&](const auto& topic) { return !online->subscriptions.contains(topic); });
+  std::erase_if(topics, [&](const auto& topic) { return !IsStillConsumed(clients, group, topic); });
   return topics;
 }
 
@@ -202,8 +200,13 @@ Result<void> GroupAdmin::AddConsumption(Context& ctx, const std::string& group,
   const wire::TopicConfig* config = metadata_.topics().Find(topic);
   if (config == nullptr) return {};
   stats.consume_tps += traffic_.ReadPerSecond(group, topic);
-  const int32_t queues = config->read_queue_nums;  // The topic may be deleted meanwhile.
-  for (int32_t queue_id = 0; queue_id < queues; ++queue_id) {
+  // The topic may be deleted during the reads.
+  std::vector<int32_t> queue_ids(static_cast<size_t>(std::max(config->read_queue_nums, 0)));
+  std::iota(queue_ids.begin(), queue_ids.end(), 0);
+  for (const auto& [id, count] : UnreadBeyondReadQueues(store_, metadata_, group, *config)) {
+    queue_ids.push_back(id);
+  }
+  for (const int32_t queue_id : queue_ids) {
     RMQ_TRY(const QueueOffset max, store::CommittedEnd(ctx, store_, topic, queue_id));
     const QueueOffset consumed =
         metadata_.offsets().Find(group, topic, queue_id).value_or(QueueOffset{});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "broker/admin/lag_scope.h"
 #include "broker/admin/measures.h"
 #include "wire/message.h"
 
@@ -48,21 +49,19 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
       });
 }
 
-// Members that have subscribed to other topics since will never work that lag off.
 bool LagMeter::IsConsumed(const std::string& group, const std::string& topic) const {
-  if (group == wire::kTransGroup || metadata_.topics().Find(topic) == nullptr) return false;
-  const ConsumerGroup* online = metadata_.clients().FindConsumers(group);
-  return online == nullptr || online->subscriptions.empty() ||
-         online->subscriptions.contains(topic);
+  return group != wire::kTransGroup && metadata_.topics().Find(topic) != nullptr &&
+         IsStillConsumed(metadata_.clients(), group, topic);
 }
 
 std::pair<LagMeter::Backlog, LagMeter::Backlog> LagMeter::BacklogsOf(
     const std::string& group, const std::string& topic, const QueueOffsets& offsets) const {
-  const int32_t readable_queues = metadata_.topics().Find(topic)->read_queue_nums;
+  const wire::TopicConfig& config = *metadata_.topics().Find(topic);
+  const auto beyond = UnreadBeyondReadQueues(store_, metadata_, group, config);
   const bool online = metadata_.clients().FindConsumers(group) != nullptr;
   std::pair<Backlog, Backlog> backlogs;
   for (const store::QueueInfo& queue : store_.Queues(topic)) {
-    if (queue.queue_id >= readable_queues) continue;
+    if (queue.queue_id >= config.read_queue_nums && !beyond.contains(queue.queue_id)) continue;
     const auto add = [&](Backlog& backlog, QueueOffset first) {
       if (first >= queue.max) return;
       backlog.count += queue.max - first;

@@ -145,4 +145,13 @@ Result<void> Measures::MeasureDeadLetters(Context& ctx, metrics::Page& page) {
   });
 }
 
+Result<void> Measures::MeasureLateAcks(Context& ctx, metrics::Page& page) {
+  Family& late = page.Counter("rocketmq_pop_late_acks_total",
+                              "Acks that came after their message was handed out again.");
+  return ForEachReader(ctx, [&](const auto& topic, auto& read, const std::string& labels) {
+    if (read.late_acks > 0 || HasTraffic(metadata_.topics(), topic))
+      late.Add(read.late_acks, labels);
+  });
+}
+
 }  // namespace rmq::broker

@@ -24,6 +24,7 @@ class Measures {
   Result<void> MeasureClients(Context& ctx, metrics::Page& page);
   Result<void> MeasureMessages(Context& ctx, metrics::Page& page);
   Result<void> MeasureDeadLetters(Context& ctx, metrics::Page& page);
+  Result<void> MeasureLateAcks(Context& ctx, metrics::Page& page);
 
  private:
   template <typename Visit>

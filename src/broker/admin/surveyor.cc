@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "broker/admin/lag_scope.h"
 #include "broker/admin/store_times.h"
 #include "wire/from_chars.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
@@ -157,7 +159,7 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
   const auto add = [&](const std::string& topic) {
     const wire::TopicConfig* config = metadata_.topics().Find(topic);
     if (config == nullptr || row.progress.contains(topic)) return;
-    row.progress.emplace(topic, ProgressOf(name, topic, config->read_queue_nums, online));
+    row.progress.emplace(topic, ProgressOf(name, *config, online));
     work_ += kWorkOfRow + config->read_queue_nums;
   };
   for (const std::string& topic : with_offsets) add(topic);
@@ -171,6 +173,8 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
   }
   // Java's push consumer says CONSUME_PASSIVELY in POP mode, too.
   const auto is_popped = [&](const std::string& topic) {
+    if (wire::IsRetryTopic(topic))
+      return false;  // Its leases may stay in use after a change to pull.
     if (!metadata_.leases().all().contains(OffsetKey(topic, name))) return false;
     if (online != nullptr && online->pulls.contains(topic)) return false;
     return std::ranges::any_of(*metadata_.offsets().FindAll(name, topic), [&](const auto& queue) {
@@ -189,9 +193,11 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
 
 // CONSOLE-2.
 std::vector<wire::SurveyedProgress> Surveyor::ProgressOf(const std::string& group,
-                                                         const std::string& topic,
-                                                         int32_t queue_count,
+                                                         const wire::TopicConfig& config,
                                                          const ConsumerGroup* online) {
+  const std::string& topic = config.topic_name;
+  const auto beyond = UnreadBeyondReadQueues(store_, metadata_, group, config);
+  const int32_t queue_count = beyond.empty() ? config.read_queue_nums : beyond.rbegin()->first + 1;
   std::vector<wire::SurveyedProgress> queues(static_cast<size_t>(queue_count));
   for (int32_t id = 0; id < queue_count; ++id) queues[id].queue = id;
   if (const QueueOffsets* offsets = metadata_.offsets().FindAll(group, topic)) {
@@ -200,6 +206,11 @@ std::vector<wire::SurveyedProgress> Surveyor::ProgressOf(const std::string& grou
       const PopQueue* popped = metadata_.leases().InUse(group, topic, id);  // POP-14
       queues[id].committed = popped == nullptr ? offset : popped->next() - popped->pending_count();
     }
+  }
+  // The list has no gaps, so a queue that does not count is shown as consumed.
+  for (int32_t id = config.read_queue_nums; id < queue_count; ++id) {
+    if (beyond.contains(id)) continue;
+    queues[id].committed = store_.MaxOffset(topic, id).value_or(QueueOffset{}).value;
   }
   if (online == nullptr || !online->pulls.contains(topic)) return queues;
   std::map<uint64_t, std::string_view> members;  // by connection

@@ -54,8 +54,9 @@ class Surveyor {
                    Known<wire::SurveyedTopic>& known);
   void LookAtGroup(const std::string& name, const std::set<std::string>& with_offsets,
                    Known<wire::SurveyedGroup>& known);
-  std::vector<wire::SurveyedProgress> ProgressOf(const std::string& group, const std::string& topic,
-                                                 int32_t queue_count, const ConsumerGroup* online);
+  std::vector<wire::SurveyedProgress> ProgressOf(const std::string& group,
+                                                 const wire::TopicConfig& config,
+                                                 const ConsumerGroup* online);
   void WantOldest(const std::string& name, const wire::SurveyedGroup& group);
   void ReadTimes(Context& ctx, const std::vector<Wanted>& wanted, Tick until);
   void NoteTime(const Wanted& wanted, int64_t time);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "broker/admin/lag_scope.h"
 #include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
 #include "broker/config/attributes.h"
@@ -87,6 +88,32 @@ Answer InvalidParameter(Request& request, const Error& error) {
 
 }  // namespace
 
+// BROKER-117.
+Result<void> TopicAdmin::PutTopics(Context& ctx, OperatorChange& change,
+                                   std::vector<wire::TopicConfig> topics) {
+  std::vector<wire::TopicConfig> shrunk;
+  for (const wire::TopicConfig& topic : topics) {
+    const wire::TopicConfig* before = topics_.Find(topic.topic_name);
+    if (before != nullptr && topic.read_queue_nums < before->read_queue_nums)
+      shrunk.push_back(topic);
+  }
+  RMQ_TRY(change.Commit(ctx, {topics_.Encode({.put = std::move(topics)})}));
+  for (const wire::TopicConfig& topic : shrunk) {
+    for (const std::string& group : metadata_.offsets().GroupsOf(topic.topic_name)) {
+      int64_t unread = 0;
+      for (const auto& [id, count] : UnreadBeyondReadQueues(store_, metadata_, group, topic)) {
+        unread += count;
+      }
+      if (unread == 0) continue;
+      RMQ_LOG(self_.runtime.log(), kWarn, "broker",
+              "topic {} now has {} read queues, and group {} has {} unread messages in its other "
+              "queues. Raise readQueueNums to read them",
+              topic.topic_name, topic.read_queue_nums, group, unread);
+    }
+  }
+  return {};
+}
+
 Answer TopicAdmin::UpdateTopic(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::CreateTopicRequestHeader>());
   wire::TopicConfig topic;
@@ -107,7 +134,7 @@ Answer TopicAdmin::UpdateTopic(Context& ctx, Request& request) {
           ChangedAttributes(kTopicAttributes, topics_.Find(header.topic), changes));
   const Result<void> creatable = CheckCreatable(topics_, topic);
   if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
-  RMQ_TRY(change.Commit(ctx, {topics_.Encode({.put = {std::move(topic)}})}));
+  RMQ_TRY(PutTopics(ctx, change, {std::move(topic)}));
   return request.Ok();
 }
 
@@ -122,7 +149,7 @@ Answer TopicAdmin::UpdateTopicList(Context& ctx, Request& request) {
     const Result<void> creatable = CheckCreatable(topics_, topic);
     if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
   }
-  RMQ_TRY(change.Commit(ctx, {topics_.Encode({.put = std::move(body.topic_config_list)})}));
+  RMQ_TRY(PutTopics(ctx, change, std::move(body.topic_config_list)));
   return request.Ok();
 }
 

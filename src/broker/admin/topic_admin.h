@@ -2,20 +2,27 @@
 // spec/wire/broker-admin.md.
 #pragma once
 
+#include <vector>
+
 #include "broker/cluster/table_changes.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/stats/traffic_stats.h"
-#include "broker/tables/topics.h"
+#include "broker/tables/metadata.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
 
 class TopicAdmin {
  public:
-  TopicAdmin(const LocalBroker& self, store::MessageStore& store, Topics& topics,
+  TopicAdmin(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
              TableChanges& changes, TrafficStats& traffic)
-      : self_(self), store_(store), topics_(topics), changes_(changes), traffic_(traffic) {}
+      : self_(self),
+        store_(store),
+        metadata_(metadata),
+        topics_(metadata.topics()),
+        changes_(changes),
+        traffic_(traffic) {}
 
   Answer UpdateTopic(Context& ctx, Request& request);      // 17
   Answer UpdateTopicList(Context& ctx, Request& request);  // 18
@@ -26,8 +33,12 @@ class TopicAdmin {
   Answer ListSystemTopics(Request& request);               // 305
 
  private:
+  Result<void> PutTopics(Context& ctx, OperatorChange& change,
+                         std::vector<wire::TopicConfig> topics);
+
   const LocalBroker& self_;
   store::MessageStore& store_;
+  Metadata& metadata_;
   Topics& topics_;
   TableChanges& changes_;
   TrafficStats& traffic_;

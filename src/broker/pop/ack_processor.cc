@@ -8,6 +8,8 @@
 #include "base/marks.h"
 #include "base/text.h"
 #include "wire/base64.h"
+#include "wire/late_ack.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 
@@ -16,6 +18,7 @@ using wire::ResponseCode;
 namespace {
 
 constexpr size_t kMostAcksOfOneBatch = 10'000;
+constexpr size_t kMostEndedByLateAck = 100'000;
 
 wire::RemotingCommand RefuseHandle(const Request& request, const Error& error) {
   if (error.code() != ErrorCode::kNotFound) return RefuseFor(request, error);
@@ -34,9 +37,9 @@ Result<const Lease*> AckProcessor::Find(const Receipt& receipt) {
   RMQ_TRY(pops_.answers().CheckRoom());
   const auto invalid = [&](std::string_view why) {
     return Fail(ErrorCode::kNotFound, fmt::format("offset {} of queue {} of {}: {}", receipt.offset,
-                                                  receipt.queue_id, receipt.key, why));
+                                                  receipt.queue.queue_id, receipt.queue.key, why));
   };
-  const PopQueue* queue = leases_.Find(receipt.key, receipt.queue_id);
+  const PopQueue* queue = leases_.Find(receipt.queue.key, receipt.queue.queue_id);
   if (queue == nullptr || receipt.pop_time < queue->begun()) {
     return invalid("the handle is from before a reset or a deletion, or of another group");
   }
@@ -54,15 +57,26 @@ Result<void> AckProcessor::Acknowledge(const Receipt& receipt) {
   RMQ_TRY(const Lease* lease, Find(receipt));
   const bool is_late = lease != nullptr && lease->pop_time != receipt.pop_time;
   RMQ_SOMETIMES("broker: an ack comes after the next delivery", is_late);
-  if (is_late && receipt.in_order) {
-    return Fail(ErrorCode::kNotFound, "the message was handed out again, and its group is orderly");
+  if (is_late) {
+    const std::string_view group = GroupOfKey(receipt.queue.key);
+    traffic_.AckedLate(group, wire::NormalTopic(TopicOfKey(receipt.queue.key), group));
+    if (receipt.in_order) {
+      return Fail(ErrorCode::kNotFound,
+                  "the message was handed out again, and its group is orderly");
+    }
+    if (ended_by_late_ack_.size() == kMostEndedByLateAck) {
+      ended_by_late_ack_.erase(ended_by_late_ack_.begin());
+    }
+    ended_by_late_ack_.insert(KeyOf(receipt, lease->pop_time));
+  } else if (lease == nullptr) {
+    ended_by_late_ack_.erase(KeyOf(receipt, receipt.pop_time));
   }
   // A second ack has a record, too: that of the first may have failed.
-  leases_.Submit({.key = receipt.key,
-                  .queue_id = receipt.queue_id,
-                  .begun = leases_.Find(receipt.key, receipt.queue_id)->begun(),
+  leases_.Submit({.key = receipt.queue.key,
+                  .queue_id = receipt.queue.queue_id,
+                  .begun = leases_.Find(receipt.queue.key, receipt.queue.queue_id)->begun(),
                   .done = std::vector{receipt.offset}});
-  if (receipt.in_order) pops_.Wake(receipt.key);
+  if (receipt.in_order) pops_.Wake(receipt.queue.key);
   return {};
 }
 
@@ -75,11 +89,11 @@ Answer AckProcessor::Ack(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::AckMessageRequestHeader>());
   const Result<void> acked = [&]() -> Result<void> {
     RMQ_TRY(const wire::ReceiptHandle handle, HandleOf(header));
-    return Acknowledge({.key = OffsetKey(header.topic, header.consumer_group),
-                        .queue_id = header.queue_id,
-                        .offset = header.offset,
-                        .pop_time = handle.pop_time,
-                        .in_order = handle.revive_qid == wire::kOrderlyReviveQid});
+    return Acknowledge(
+        {.queue = QueueOfHandle(header.topic, header.consumer_group, header.queue_id),
+         .offset = header.offset,
+         .pop_time = handle.pop_time,
+         .in_order = handle.revive_qid == wire::kOrderlyReviveQid});
   }();
   if (!acked.has_value()) return RefuseHandle(request, acked.error());
   return AnswerAtCommit(request, request.Ok());
@@ -95,16 +109,16 @@ Answer AckProcessor::AckBatch(Request& request) {
     if (!source.has_value() || !bits.has_value() || ack.start_offset > INT64_MAX / 2) {
       return request.Refuse(ResponseCode::kNoMessage, "an ack of the batch is malformed");
     }
-    const std::string key =
-        OffsetKey(wire::TopicOfSource(*source, ack.topic, ack.consumer_group), ack.consumer_group);
+    const LeasedQueue queue =
+        QueueOfHandle(wire::TopicOfSource(*source, ack.topic, ack.consumer_group),
+                      ack.consumer_group, ack.queue_id);
     for (size_t i = 0; i < bits->size() * 8; ++i) {
       if (((static_cast<unsigned char>((*bits)[i / 8]) >> (i % 8)) & 1U) == 0) continue;
       if (receipts.size() == kMostAcksOfOneBatch) {
         return request.Refuse(ResponseCode::kInvalidParameter,
                               fmt::format("a batch has at most {} acks", kMostAcksOfOneBatch));
       }
-      receipts.push_back({.key = key,
-                          .queue_id = ack.queue_id,
+      receipts.push_back({.queue = queue,
                           .offset = ack.start_offset + static_cast<int64_t>(i),
                           .pop_time = ack.pop_time,
                           .in_order = ack.revive_qid == wire::kOrderlyReviveQid});
@@ -120,9 +134,11 @@ Answer AckProcessor::AckBatch(Request& request) {
   return AnswerAtCommit(request, std::move(response));
 }
 
-Result<void> AckProcessor::Change(const Receipt& receipt,
+Result<bool> AckProcessor::Change(const Receipt& receipt,
                                   const wire::ChangeInvisibleTimeRequestHeader& change) {
   RMQ_TRY(const Lease* found, Find(receipt));
+  if (found == nullptr && ended_by_late_ack_.contains(KeyOf(receipt, receipt.pop_time)))
+    return false;
   if (found == nullptr || found->pop_time != receipt.pop_time) {
     return Fail(ErrorCode::kNotFound, "the message is acknowledged, or was handed out again");
   }
@@ -130,9 +146,9 @@ Result<void> AckProcessor::Change(const Receipt& receipt,
   lease.due = leases_.now() + change.invisible_time + (change.invisible_time > 0 ? 1 : 0);
   lease.holder = lease.attempt_id = 0;
   if (change.suspend.value_or(false) && lease.deliveries > 0) lease.suspended = 1;
-  leases_.Replace(receipt.key, receipt.queue_id, {lease});
-  pops_.Wake(receipt.key);
-  return {};
+  leases_.Replace(receipt.queue.key, receipt.queue.queue_id, {lease});
+  pops_.Wake(receipt.queue.key);
+  return true;
 }
 
 Answer AckProcessor::ChangeInvisibleTime(Request& request) {
@@ -140,7 +156,7 @@ Answer AckProcessor::ChangeInvisibleTime(Request& request) {
   if (field.has_value()) return Renew(request);
   RMQ_TRY(const auto header, request.Decode<wire::ChangeInvisibleTimeRequestHeader>());
   wire::ChangeInvisibleTimeResponseHeader answer;
-  const Result<void> changed = [&]() -> Result<void> {
+  const Result<bool> changed = [&]() -> Result<bool> {
     if (header.invisible_time < 0 || header.invisible_time > wire::kMaxInvisibleTimeMs) {
       return Fail(ErrorCode::kInvalidArgument,
                   fmt::format("invisibleTime {}: must be 0 to {} ms", header.invisible_time,
@@ -148,19 +164,21 @@ Answer AckProcessor::ChangeInvisibleTime(Request& request) {
     }
     RMQ_TRY(const wire::ReceiptHandle handle, HandleOf(header.message));
     answer = {handle.pop_time, handle.invisible_time, handle.revive_qid};
-    RMQ_TRY(Change({.key = OffsetKey(header.message.topic, header.message.consumer_group),
-                    .queue_id = header.message.queue_id,
-                    .offset = header.message.offset,
+    const wire::AckMessageRequestHeader& message = header.message;
+    RMQ_TRY(const bool is_pending,
+            Change({.queue = QueueOfHandle(message.topic, message.consumer_group, message.queue_id),
+                    .offset = message.offset,
                     .pop_time = handle.pop_time},
                    header));
     // Apache's clients and proxy add the two, and take the handle for expired behind that.
     answer.invisible_time = leases_.PopTime() - handle.pop_time + header.invisible_time;
-    return {};
+    return is_pending;
   }();
   wire::RemotingCommand response =
       changed.has_value() ? request.Ok() : RefuseHandle(request, changed.error());
   wire::EncodeHeader(answer, response.ext_fields);
   if (!changed.has_value()) return response;
+  if (!*changed) response.ext_fields.Set(wire::kAcknowledgedField, true);
   return AnswerAtCommit(request, std::move(response));
 }
 

@@ -35,7 +35,7 @@ Bytes DeliveredCopy(const wire::StoredMessage& message, std::string_view topic, 
       .body = message.body,
       .properties = text,
       .body_crc = message.body_crc,
-      .queue_id = message.queue_id,
+      .queue_id = handle.queue_id,
       .flag = message.flag,
       .sys_flag = message.sys_flag,
       .reconsume_times = static_cast<int32_t>(std::min<int64_t>(times, INT32_MAX)),
@@ -69,12 +69,13 @@ bool PopBatch::MakeRoomFor(size_t size) {
   return room() > 0;
 }
 
-void PopBatch::Add(wire::PopSource source, const Bytes& record, const wire::StoredMessage& message,
+void PopBatch::Add(const PopTarget& from, const Bytes& record, const wire::StoredMessage& message,
                    const Lease& lease, bool is_repeated) {
-  items_.push_back({source, message.queue_id, lease.offset, lease.pop_time, is_repeated});
+  items_.push_back(
+      {from.source, from.queue_id_in_handle(), lease.offset, lease.pop_time, is_repeated});
   size_bytes_ += std::ssize(record.view());
   // A consumer that sends a popped message on leaves its handle in it.
-  if (source == wire::PopSource::kTopic && lease.deliveries == 1 && lease.pop_time == pop_time_ &&
+  if (!from.has_retries() && lease.deliveries == 1 && lease.pop_time == pop_time_ &&
       !message.properties.contains(wire::kPropertyPopCk)) {
     messages_.push_back(record);
     return;
@@ -84,9 +85,9 @@ void PopBatch::Add(wire::PopSource source, const Bytes& record, const wire::Stor
                                      .pop_time = lease.pop_time,
                                      .invisible_time = request_.invisible_time,
                                      .revive_qid = revive_qid(),
-                                     .retry = source,
+                                     .retry = from.source,
                                      .broker_name = std::string(broker_name_),
-                                     .queue_id = message.queue_id,
+                                     .queue_id = from.queue_id_in_handle(),
                                      .offset = lease.offset}));
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "broker/pop/pop_target.h"
 #include "broker/tables/pop_queue.h"
 #include "wire/message.h"
 #include "wire/pop_headers.h"
@@ -19,7 +20,7 @@ class PopBatch {
  public:
   struct Item {
     wire::PopSource source = wire::PopSource::kTopic;
-    int32_t queue_id = 0;
+    int32_t queue_id = 0;  // as the handle has it
     int64_t offset = 0;
     int64_t pop_time = 0;
     bool is_repeated = false;  // An earlier answer to the same attempt had it, too.
@@ -39,7 +40,7 @@ class PopBatch {
   bool MakeRoomFor(size_t size);
 
   // `message` is decoded from `record`; `lease` is that of this delivery.
-  void Add(wire::PopSource source, const Bytes& record, const wire::StoredMessage& message,
+  void Add(const PopTarget& from, const Bytes& record, const wire::StoredMessage& message,
            const Lease& lease, bool is_repeated = false);
 
   // `rest_count`: messages that were never handed out.

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/hash.h"
+
 namespace rmq::broker {
 namespace {
 
@@ -34,6 +36,10 @@ void PopHold::Wake(std::string_view topic, std::string_view group) {
   const auto lines = topics_.find(topic);
   if (lines == topics_.end()) return;
   if (const auto line = lines->second.find(group); line != lines->second.end()) Wake(line->second);
+}
+
+void PopHold::WakeGroup(std::string_view group) {
+  for (const auto& [topic, lines] : topics_) Wake(topic, group);
 }
 
 void PopHold::WakeAll() {
@@ -88,7 +94,7 @@ bool PopHold::TryFirst(Context& ctx, Line& line, Lane& from) {
   }
   const wire::PopMessageRequestHeader& header = held->pop.header;
   Lane& lane = line.lanes[{request.code() == wire::RequestCode::kNotification, header.queue_id,
-                           header.order.value_or(false)}];
+                           header.order.value_or(false), StableHash(header.exp)}];
   lane.splice(has_waited ? lane.begin() : lane.end(), trying, held);
   ExpireAt(held->deadline, line, lane, held);
   return false;

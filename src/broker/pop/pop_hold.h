@@ -2,8 +2,8 @@
 // nothing (long polling, POP-5). One fiber serves a line while there is work; a request that waits
 // has a timer and no fiber.
 //
-// Waiting requests that ask for the same queues form a lane. A wake-up tries the first of each
-// lane, and the next one only if that has found something. One executor.
+// Waiting requests that ask for the same queues with the same filter form a lane. A wake-up tries
+// the first of each lane, and the next one only if that has found something. One executor.
 #pragma once
 
 #include <cstdint>
@@ -45,6 +45,7 @@ class PopHold {
   void Add(PopRequest pop, Tick deadline);
   void WakeTopic(std::string_view topic);
   void Wake(std::string_view topic, std::string_view group);
+  void WakeGroup(std::string_view group);
   void WakeAll();
   // Answers all requests that are not being tried.
   void ReleaseAll();
@@ -62,7 +63,8 @@ class PopHold {
     runtime::Timer timer;
   };
   using Lane = std::list<Held>;
-  using LaneKey = std::tuple<bool, int32_t, bool>;  // is a notification, queue id, order
+  // Is a notification, queue id, order, hash of the filter.
+  using LaneKey = std::tuple<bool, int32_t, bool, uint64_t>;
   struct Line {
     Line(std::string_view of_topic, std::string_view of_group, runtime::Executor& executor)
         : topic(of_topic), group(of_group), retry(executor) {}

@@ -1,6 +1,7 @@
 #include "broker/pop/pop_picker.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/hash.h"
@@ -20,15 +21,37 @@ constexpr int kMostReadsOfOneQueue = 8;
 constexpr int64_t kPauseAtPendingLimitMs = 200;
 constexpr int64_t kPauseAfterFailedDeadLetterMs = 5000;
 constexpr seconds kPauseBetweenLeaseSweeps{5};
+constexpr minutes kPauseBetweenFilterWarnings{1};
 constexpr size_t kBeginJsonSize = 100;
 
 bool IsInOrder(const wire::PopMessageRequestHeader& pop) {
   return pop.order.value_or(false);
 }
 
+// What lies in a retry topic has lost its place in the order.
+bool IsInOrder(const wire::PopMessageRequestHeader& pop, const PopTarget& target) {
+  return IsInOrder(pop) && !target.has_retries();
+}
+
+PopFilter FilterOf(const wire::PopMessageRequestHeader& pop) {
+  return {.topic = NameHash(pop.topic), .expression = NameHash(pop.exp)};
+}
+
 // POP-9: the answer that had this lease was lost.
 bool IsOfSameAttempt(const wire::PopMessageRequestHeader& pop, const Lease& lease) {
   return IsInOrder(pop) && lease.attempt_id != 0 && lease.attempt_id == NameHash(pop.attempt_id);
+}
+
+uint32_t EarlierAttempts(const wire::PopMessageRequestHeader& pop, const Lease& lease) {
+  return IsOfSameAttempt(pop, lease) ? lease.deliveries - 1 : lease.attempts();
+}
+
+// POP-20: the pull retries of all topics lie together.
+bool IsOfTopic(const wire::PopMessageRequestHeader& pop, const PopTarget& target,
+               const wire::StoredMessage& message) {
+  if (!target.has_pull_retries) return true;
+  const wire::PropertiesView properties(message.properties);
+  return properties.Find(wire::kPropertyRetryTopic).value_or(pop.topic) == pop.topic;
 }
 
 bool Selects(const filter::MessageSelector& selector, const wire::StoredMessage& message) {
@@ -42,14 +65,10 @@ bool Selects(const filter::MessageSelector& selector, const wire::StoredMessage&
 std::vector<PopTarget> PopPicker::Targets(const Header& pop) {
   const wire::TopicConfig& topic = *metadata_.topics().Find(pop.topic);
   std::vector<PopTarget> targets;
-  const auto add = [&](wire::PopSource source, const std::string& name, int32_t from, int32_t to) {
-    const std::string key = OffsetKey(name, pop.consumer_group);
-    for (int32_t id = from; id < to; ++id) targets.push_back({source, name, key, id});
-  };
-  if (pop.queue_id < 0) {
-    add(wire::PopSource::kTopic, pop.topic, 0, topic.read_queue_nums);
-  } else {
-    add(wire::PopSource::kTopic, pop.topic, pop.queue_id, pop.queue_id + 1);
+  const std::string key = OffsetKey(pop.topic, pop.consumer_group);
+  const int32_t end = pop.queue_id < 0 ? topic.read_queue_nums : pop.queue_id + 1;
+  for (int32_t id = std::max(pop.queue_id, 0); id < end; ++id) {
+    targets.push_back({.topic = pop.topic, .key = key, .queue_id = id});
   }
   const auto type = topic.attributes.find("message.type");
   if (type != topic.attributes.end() && type->second == "PRIORITY") {
@@ -59,17 +78,11 @@ std::vector<PopTarget> PopPicker::Targets(const Header& pop) {
     const auto first = static_cast<ptrdiff_t>(MixBits(++turn_) % targets.size());
     std::ranges::rotate(targets, targets.begin() + first);
   }
-  if (IsInOrder(pop)) return targets;
-  for (const auto source : {wire::PopSource::kRetryV1, wire::PopSource::kRetryV2}) {  // POP-17
-    const std::string name = wire::TopicOfSource(source, pop.topic, pop.consumer_group);
-    const wire::TopicConfig* retries = metadata_.topics().Find(name);
-    // The first form may also be the retry topic of another group. Apache's broker commits an
-    // offset when it makes one.
-    if (retries == nullptr || metadata_.offsets().FindAll(pop.consumer_group, name) == nullptr) {
-      continue;
-    }
-    add(source, name, 0, retries->read_queue_nums);
-  }
+  if (wire::IsRetryTopic(pop.topic)) return targets;
+  std::ranges::move(PopRetryQueues(metadata_, pop.topic, pop.consumer_group),
+                    std::back_inserter(targets));
+  std::ranges::move(PullRetryQueues(metadata_, store_, pop.consumer_group),
+                    std::back_inserter(targets));
   return targets;
 }
 
@@ -177,23 +190,27 @@ int64_t PopPicker::RoomForNew(const Header& pop, const PopTarget& target,
   const int64_t room =
       std::min(self_.config.pop_max_pending - leases_.pending_count(),
                self_.config.pop_max_pending_per_group - leases_.PendingCountOf(target.key));
-  return IsInOrder(pop) ? std::min(room, kOrderLookAhead - queue.pending_count()) : room;
+  return IsInOrder(pop, target) ? std::min(room, kOrderLookAhead - queue.pending_count()) : room;
 }
 
 // POP-9.
 PopPicker::Order PopPicker::OrderOf(const Header& pop, const PopQueue& queue) const {
   const int64_t now = leases_.now();
+  const PopFilter filter = FilterOf(pop);
   Order order;
+  std::set<uint32_t> rejected;  // message groups, each from its first rejected message on
   for (const Lease& lease : queue.pending() | std::views::take(kOrderLookAhead)) {
-    if (lease.due <= now || IsOfSameAttempt(pop, lease)) {
-      order.ready.push_back(lease);
-    } else {
+    if (queue.IsRejected(lease.offset, filter)) rejected.insert(lease.message_group);
+    if (lease.due > now && !IsOfSameAttempt(pop, lease)) {
       order.blocked.insert(lease.message_group);
       order.retry_at = std::min(order.retry_at, lease.due);
+    } else if (!rejected.contains(lease.message_group)) {
+      order.ready.push_back(lease);
     }
   }
   std::erase_if(order.ready,
                 [&](const Lease& lease) { return order.blocked.contains(lease.message_group); });
+  order.blocked.merge(rejected);
   return order;
 }
 
@@ -207,12 +224,12 @@ PopPicker::Outlook PopPicker::Look(const Header& pop, const std::vector<PopTarge
     PopQueue* const queue = leases_.Find(target.key, target.queue_id);
     bool has_new = rest > 0;
     int64_t due = INT64_MAX;
-    if (queue != nullptr && IsInOrder(pop)) {
+    if (queue != nullptr && IsInOrder(pop, target)) {
       const Order order = OrderOf(pop, *queue);
       has_new &= !order.blocked.contains(0);
       due = order.ready.empty() ? order.retry_at : now;
     } else if (queue != nullptr) {
-      due = queue->EarliestDue().value_or(INT64_MAX);
+      due = queue->EarliestDue(FilterOf(pop)).value_or(INT64_MAX);
     }
     if (has_new && queue != nullptr && RoomForNew(pop, target, *queue) <= 0) {
       has_new = false;
@@ -238,22 +255,21 @@ Result<void> PopPicker::Pick(Context& ctx, const Header& pop,
 
   // A queue that can't be read does not stop the others.
   Result<void> outcome;
-  const auto for_each_queue = [&](const auto& pick) {
+  const auto for_each_queue = [&](bool in_order, const auto& pick) {
     for (const PopTarget& target : targets) {
       if (batch.room() <= 0) return;
+      if (IsInOrder(pop, target) != in_order) continue;
       if (Result<void> picked = pick(target); !picked.has_value()) outcome = std::move(picked);
     }
   };
-  if (IsInOrder(pop)) {
-    for_each_queue([&](const PopTarget& target) { return PickInOrder(picking, target); });
-    return outcome;
-  }
   const int32_t share_of_new = pop.max_msg_nums / 2;  // POP-6
-  for_each_queue([&](const PopTarget& target) {
+  for_each_queue(false, [&](const PopTarget& target) {
     return PickDue(picking, target, batch.room() - share_of_new);
   });
-  for_each_queue([&](const PopTarget& target) { return PickNew(picking, target, {}); });
-  for_each_queue([&](const PopTarget& target) { return PickDue(picking, target, batch.room()); });
+  for_each_queue(false, [&](const PopTarget& target) { return PickNew(picking, target, {}); });
+  for_each_queue(true, [&](const PopTarget& target) { return PickInOrder(picking, target); });
+  for_each_queue(false,
+                 [&](const PopTarget& target) { return PickDue(picking, target, batch.room()); });
   return outcome;
 }
 
@@ -261,23 +277,33 @@ Result<void> PopPicker::PickInOrder(Picking& picking, const PopTarget& target) {
   const PopQueue* queue = leases_.Find(target.key, target.queue_id);
   if (queue == nullptr) return {};
   const int64_t begun = queue->begun();
-  const Order order = OrderOf(picking.pop, *queue);
+  Order order = OrderOf(picking.pop, *queue);
+  std::set<uint32_t> failed;  // POP-18: message groups of which the batch has a failed message
   for (const Lease& lease : order.ready) {
-    RMQ_TRY(const bool is_settled, Redeliver(picking, target, lease));
-    if (!is_settled) return {};
+    const bool has_failed = EarlierAttempts(picking.pop, lease) > 0;
+    if (!has_failed && failed.contains(lease.message_group)) {
+      order.blocked.insert(lease.message_group);
+    }
+    if (order.blocked.contains(lease.message_group)) continue;
+    RMQ_TRY(const Redelivery outcome, Redeliver(picking, target, lease));
+    if (outcome == Redelivery::kNotNow) return {};
+    if (outcome == Redelivery::kRejected) order.blocked.insert(lease.message_group);
+    if (outcome == Redelivery::kInBatch && has_failed) failed.insert(lease.message_group);
   }
   queue = leases_.Find(target.key, target.queue_id);
   if (queue == nullptr || queue->begun() != begun) return {};
+  order.blocked.merge(failed);
   return PickNew(picking, target, order.blocked);
 }
 
 Result<void> PopPicker::PickDue(Picking& picking, const PopTarget& target, int32_t count) {
   PopQueue* const queue = leases_.Find(target.key, target.queue_id);
   if (queue == nullptr || count <= 0) return {};
-  for (const Lease& lease : queue->Due(leases_.now(), static_cast<size_t>(count))) {
+  const PopFilter filter = FilterOf(picking.pop);
+  for (const Lease& lease : queue->Due(leases_.now(), static_cast<size_t>(count), filter)) {
     // A lease of this very pop may be over after a slow read.
     const auto is_in_batch = [&](const PopBatch::Item& item) {
-      return item.offset == lease.offset && item.queue_id == target.queue_id &&
+      return item.offset == lease.offset && item.queue_id == target.queue_id_in_handle() &&
              item.source == target.source;
     };
     if (std::ranges::none_of(picking.batch.items(), is_in_batch)) {
@@ -290,8 +316,7 @@ Result<void> PopPicker::PickDue(Picking& picking, const PopTarget& target, int32
 Lease PopPicker::Delivery(const Picking& picking, Lease lease) const {
   const Header& pop = picking.pop;
   constexpr uint32_t kMostDeliveries = (1U << 30) - 1;
-  const uint32_t earlier = IsOfSameAttempt(pop, lease) ? lease.deliveries - 1 : lease.attempts();
-  lease.deliveries = std::min(earlier + 1, kMostDeliveries) & kMostDeliveries;
+  lease.deliveries = std::min(EarlierAttempts(pop, lease) + 1, kMostDeliveries) & kMostDeliveries;
   lease.suspended = 0;
   lease.pop_time = std::max(picking.batch.pop_time(), lease.pop_time + 1);
   if (lease.first_pop_time == 0) lease.first_pop_time = lease.pop_time;
@@ -302,58 +327,92 @@ Lease PopPicker::Delivery(const Picking& picking, Lease lease) const {
   return lease;
 }
 
-// True: the message is in the batch, or is done. False: it stays pending as it is.
-Result<bool> PopPicker::Redeliver(Picking& picking, const PopTarget& target, const Lease& lease) {
-  if (picking.batch.room() <= 0) return false;
-  const auto current = [&]() -> const Lease* {
-    const PopQueue* queue = leases_.Find(target.key, target.queue_id);
-    return queue == nullptr ? nullptr : queue->Find(lease.offset);
-  };
-  const auto finish = [&] {
-    const int64_t begun = leases_.Find(target.key, target.queue_id)->begun();
-    leases_.Submit({.key = target.key,
-                    .queue_id = target.queue_id,
-                    .begun = begun,
-                    .done = std::vector{lease.offset}});
-    return true;
-  };
+const Lease* PopPicker::FindLease(const PopTarget& target, int64_t offset) const {
+  const PopQueue* queue = leases_.Find(target.key, target.queue_id);
+  return queue == nullptr ? nullptr : queue->Find(offset);
+}
+
+PopPicker::Redelivery PopPicker::Finish(const PopTarget& target, int64_t offset) {
+  leases_.Submit({.key = target.key,
+                  .queue_id = target.queue_id,
+                  .begun = leases_.Find(target.key, target.queue_id)->begun(),
+                  .done = std::vector{offset}});
+  return Redelivery::kDone;
+}
+
+// POP-19.
+PopPicker::Redelivery PopPicker::Reject(const Picking& picking, const PopTarget& target,
+                                        const wire::StoredMessage& message) {
+  const Header& pop = picking.pop;
+  const int64_t offset = message.queue_offset.value;
+  leases_.Find(target.key, target.queue_id)->NoteRejection(offset, FilterOf(pop));
+  if (IsOfTopic(pop, target, message) && picking.ctx.Now() >= next_warning_) {
+    next_warning_ = picking.ctx.Now() + kPauseBetweenFilterWarnings;
+    RMQ_LOG(self_.runtime.log(), kWarn, "broker",
+            "group {} has not acknowledged offset {} of {} queue {}, and now pops with a filter "
+            "that rejects it. The message waits for a member whose filter selects it, or a reset",
+            pop.consumer_group, offset, target.topic, target.queue_id);
+  }
+  return Redelivery::kRejected;
+}
+
+// POP-8.
+Result<PopPicker::Redelivery> PopPicker::DeadLetter(Picking& picking, const PopTarget& target,
+                                                    wire::StoredMessage message,
+                                                    uint32_t attempts) {
+  RMQ_REACHED("broker: a popped message has used up its attempts");
+  const int64_t offset = message.queue_offset.value;
+  message.topic = picking.pop.topic;
+  const Result<void> stored =
+      retries_.DeadLetter(picking.ctx, picking.pop.consumer_group, message, attempts);
+  RMQ_TRY(answers_.CheckRoom());
+  const Lease* current = FindLease(target, offset);
+  if (current == nullptr) return Redelivery::kDone;
+  if (stored.has_value()) return Finish(target, offset);
+  Lease later = *current;
+  later.due = std::max(later.due, leases_.now() + kPauseAfterFailedDeadLetterMs);
+  leases_.Replace(target.key, target.queue_id, {later});
+  return Redelivery::kNotNow;
+}
+
+Result<PopPicker::Redelivery> PopPicker::Redeliver(Picking& picking, const PopTarget& target,
+                                                   const Lease& lease) {
+  if (picking.batch.room() <= 0) return Redelivery::kNotNow;
   RMQ_TRY(const store::GetResult got, store_.Get(picking.ctx, {.topic = target.topic,
                                                                .queue_id = target.queue_id,
                                                                .from = QueueOffset{lease.offset},
                                                                .max_count = 1}));
   RMQ_TRY(answers_.CheckRoom());
-  if (current() == nullptr) return true;
-  if (*current() != lease) return false;
+  const Lease* current = FindLease(target, lease.offset);
+  if (current == nullptr) return Redelivery::kDone;
+  if (*current != lease) return Redelivery::kNotNow;
   if (got.next_begin.value <= lease.offset) {
     return Fail(ErrorCode::kUnavailable, "the queue of a pending message has changed");
   }
-  if (got.messages.empty()) return finish();  // It has expired, or is damaged.
+  if (got.messages.empty()) return Finish(target, lease.offset);  // It has expired, or is damaged.
   RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(got.messages[0].view()));
-  if (message.queue_offset.value != lease.offset || !Selects(picking.selector, message)) {
-    return finish();
+  if (message.queue_offset.value != lease.offset) return Finish(target, lease.offset);
+  if (!IsOfTopic(picking.pop, target, message)) return Reject(picking, target, message);
+  const bool is_repeated = IsOfSameAttempt(picking.pop, lease);
+  const int32_t before_pop = target.has_retries() ? std::max(message.reconsume_times, 0) : 0;
+  const int64_t attempts = std::min<int64_t>(int64_t{before_pop} + lease.attempts(), INT32_MAX);
+  if (lease.attempts() > 0 && attempts >= picking.attempt_limit && !is_repeated) {
+    return DeadLetter(picking, target, message, static_cast<uint32_t>(attempts));
   }
-  if (lease.attempts() >= picking.attempt_limit && !IsOfSameAttempt(picking.pop, lease)) {  // POP-8
-    RMQ_REACHED("broker: a popped message has used up its attempts");
-    const Result<void> stored =
-        retries_.DeadLetter(picking.ctx, picking.pop.consumer_group, message, lease.attempts());
-    RMQ_TRY(answers_.CheckRoom());
-    if (current() == nullptr) return true;
-    if (stored.has_value()) return finish();
-    Lease later = *current();
-    later.due = std::max(later.due, leases_.now() + kPauseAfterFailedDeadLetterMs);
-    leases_.Replace(target.key, target.queue_id, {later});
-    return false;
+  if (!Selects(picking.selector, message)) {
+    const bool is_owed = lease.deliveries > 0 || target.has_retries();
+    return is_owed ? Reject(picking, target, message) : Finish(target, lease.offset);
   }
-  if (!picking.batch.MakeRoomFor(got.messages[0].size())) return false;
+  if (!picking.batch.MakeRoomFor(got.messages[0].size())) return Redelivery::kNotNow;
   RMQ_SOMETIMES("broker: a popped message comes again", lease.deliveries > 0);
   const Lease delivery = Delivery(picking, lease);
   leases_.Replace(target.key, target.queue_id, {delivery});
-  picking.batch.Add(target.source, got.messages[0], message, delivery,
-                    IsOfSameAttempt(picking.pop, lease));
-  return true;
+  picking.batch.Add(target, got.messages[0], message, delivery, is_repeated);
+  return Redelivery::kInBatch;
 }
 
-// Messages of `blocked` groups become pending without a delivery.
+// Messages of `blocked` groups become pending without a delivery. So do retries that are not for
+// this pop.
 Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
                                 const std::set<uint32_t>& blocked) {
   const SelectorFilter filter(picking.selector);
@@ -373,10 +432,11 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
                                      .from = from,
                                      .max_count = static_cast<int32_t>(count),
                                      .max_bytes = batch.room_bytes(),
-                                     .filter = &filter}));
+                                     .filter = target.has_retries() ? nullptr : &filter}));
     RMQ_TRY(answers_.CheckRoom());
     queue = leases_.Find(target.key, target.queue_id);
     if (queue == nullptr || queue->begun() != begun || got.next_begin <= from) break;
+    if (queue->next() != from.value) continue;  // A pop of another topic has taken these retries.
 
     std::vector<wire::StoredMessage> messages;
     for (const Bytes& record : got.messages) {
@@ -386,7 +446,7 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
     LeaseWriter writer;
     for (size_t i = 0; i < messages.size(); ++i) {
       Lease lease{.offset = messages[i].queue_offset.value};
-      if (IsInOrder(picking.pop)) {
+      if (IsInOrder(picking.pop, target)) {
         const wire::PropertiesView properties(messages[i].properties);
         lease.message_group = NameHash(properties.Find(wire::kPropertyShardingKey).value_or(""));
       }
@@ -396,9 +456,12 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
         break;
       }
       RMQ_SOMETIMES("broker: a message waits behind its message group", waits);
-      if (!waits) {
+      const bool is_for_this_pop =
+          !target.has_retries() ||
+          (IsOfTopic(picking.pop, target, messages[i]) && Selects(picking.selector, messages[i]));
+      if (!waits && is_for_this_pop) {
         lease = Delivery(picking, lease);
-        batch.Add(target.source, got.messages[i], messages[i], lease);
+        batch.Add(target, got.messages[i], messages[i], lease);
       }
       writer.Add(lease);
     }

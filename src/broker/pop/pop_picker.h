@@ -1,6 +1,7 @@
 // PopPicker chooses the messages of one pop, and leases them: due ones and new ones, in order if
-// the pop asks for that. Only one pop of a group and a topic is picked at a time. Acks and
-// operators' changes may come during its reads. One executor. Rules: POP-4 to POP-10.
+// the pop asks for that. Only one pop of a group and a topic is picked at a time. Acks,
+// operators' changes and pops of the group's other topics may come during its reads. One executor.
+// Rules: POP-4 to POP-10, POP-18 to POP-20.
 #pragma once
 
 #include <cstdint>
@@ -11,20 +12,13 @@
 #include "broker/common/local_broker.h"
 #include "broker/pop/lease_answers.h"
 #include "broker/pop/pop_batch.h"
+#include "broker/pop/pop_target.h"
 #include "broker/produce/retry_processor.h"
 #include "broker/tables/metadata.h"
 #include "filter/message_selector.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
-
-// One queue that a pop reads.
-struct PopTarget {
-  wire::PopSource source = wire::PopSource::kTopic;
-  std::string topic;
-  std::string key;  // "topic@group"
-  int32_t queue_id = 0;
-};
 
 class PopPicker {
  public:
@@ -53,7 +47,7 @@ class PopPicker {
   // Fills `batch`. After an error it may have messages all the same.
   Result<void> Pick(Context& ctx, const Header& pop, const filter::MessageSelector& selector,
                     const std::vector<PopTarget>& targets, PopBatch& batch);
-  // Reads no message, and so applies no filter.
+  // Reads no message. It applies a filter only as far as earlier pops have noted its verdict.
   Outlook Look(const Header& pop, const std::vector<PopTarget>& targets);
   // Where the group's next new message is.
   [[nodiscard]] QueueOffset NextOf(const Header& pop, const PopTarget& target) const;
@@ -73,6 +67,13 @@ class PopPicker {
     int64_t retry_at = INT64_MAX;
   };
 
+  enum class Redelivery : uint8_t {
+    kInBatch,
+    kDone,
+    kRejected,  // It stays pending for a pop with another filter.
+    kNotNow,
+  };
+
   Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target);
   void FollowOffsets(const std::string& key, int32_t queue_id);
   void SweepAtLimit(const std::string& popped_key, Tick now);
@@ -81,7 +82,13 @@ class PopPicker {
                                    const PopQueue& queue) const;
   Result<void> PickInOrder(Picking& picking, const PopTarget& target);
   Result<void> PickDue(Picking& picking, const PopTarget& target, int32_t count);
-  Result<bool> Redeliver(Picking& picking, const PopTarget& target, const Lease& lease);
+  Result<Redelivery> Redeliver(Picking& picking, const PopTarget& target, const Lease& lease);
+  Result<Redelivery> DeadLetter(Picking& picking, const PopTarget& target,
+                                wire::StoredMessage message, uint32_t attempts);
+  Redelivery Finish(const PopTarget& target, int64_t offset);
+  Redelivery Reject(const Picking& picking, const PopTarget& target,
+                    const wire::StoredMessage& message);
+  [[nodiscard]] const Lease* FindLease(const PopTarget& target, int64_t offset) const;
   Result<void> PickNew(Picking& picking, const PopTarget& target,
                        const std::set<uint32_t>& blocked);
   [[nodiscard]] Lease Delivery(const Picking& picking, Lease lease) const;
@@ -94,6 +101,7 @@ class PopPicker {
   RetryProcessor& retries_;
   uint64_t turn_ = 0;
   Tick next_sweep_;
+  Tick next_warning_;
 };
 
 }  // namespace rmq::broker

@@ -61,8 +61,15 @@ PopProcessor::~PopProcessor() {
   leases_.Listen({});
 }
 
+void PopProcessor::Arrived(const store::MessageArrival& arrival) {
+  const std::string_view topic = arrival.topic;
+  hold_.WakeTopic(topic);
+  if (wire::IsRetryTopic(topic)) hold_.WakeGroup(topic.substr(wire::kRetryTopicPrefix.size()));
+}
+
 void PopProcessor::Wake(std::string_view key) {
-  hold_.Wake(wire::NormalTopic(TopicOfKey(key), GroupOfKey(key)), GroupOfKey(key));
+  if (wire::IsRetryTopic(key)) return hold_.WakeGroup(GroupOfKey(key));
+  hold_.Wake(TopicOfKey(key), GroupOfKey(key));
 }
 
 // POP-4.
@@ -112,8 +119,11 @@ Answer PopProcessor::Pop(Request& request) {
                           fmt::format("invisibleTime {}: must be 1 to {} ms", header.invisible_time,
                                       wire::kMaxInvisibleTimeMs));
   }
-  auto selector = selectors_.Select(self_.config, header.exp.empty() ? "" : header.exp_type,
-                                    header.exp.empty() ? filter::kSubscribeAll : header.exp);
+  if (header.exp.empty()) {
+    header.exp_type.clear();
+    header.exp = filter::kSubscribeAll;
+  }
+  auto selector = selectors_.Select(self_.config, header.exp_type, header.exp);
   if (!selector.has_value()) {
     return request.Refuse(selector.error().code, std::move(selector.error().remark));
   }
@@ -221,15 +231,16 @@ void PopProcessor::GiveBack(const std::string& topic, const std::string& group,
   RMQ_REACHED("broker: the messages of a pop are given back");
   for (const PopBatch::Item& item : items) {
     if (item.is_repeated) continue;  // The earlier answer may have arrived.
-    const std::string key = OffsetKey(wire::TopicOfSource(item.source, topic, group), group);
-    const PopQueue* queue = leases_.Find(key, item.queue_id);
+    const auto [key, queue_id] =
+        QueueOfHandle(wire::TopicOfSource(item.source, topic, group), group, item.queue_id);
+    const PopQueue* queue = leases_.Find(key, queue_id);
     const Lease* found = queue == nullptr ? nullptr : queue->Find(item.offset);
     if (found == nullptr || found->pop_time != item.pop_time) continue;
     Lease lease = *found;
     lease.due = leases_.now();
     lease.holder = lease.attempt_id = 0;
     lease.suspended = 1;
-    leases_.Replace(key, item.queue_id, {lease});
+    leases_.Replace(key, queue_id, {lease});
   }
   hold_.Wake(topic, group);
 }
@@ -243,7 +254,9 @@ Answer PopProcessor::Peek(Context& ctx, Request& request) {
                    .max_msg_nums = std::min(asked.max_msg_nums, wire::kMaxPopCount)};
   metadata_.groups().FindOrCreate(pop.consumer_group);
   if (auto refusal = RefusalOf(request, pop)) return refusal;
-  const std::vector<PopTarget> targets = picker_.Targets(pop);
+  std::vector<PopTarget> targets = picker_.Targets(pop);
+  // They may be of other topics.
+  std::erase_if(targets, [](const PopTarget& target) { return target.has_pull_retries; });
   std::vector<Bytes> messages;
   int64_t room_bytes = 1 << 20;
   for (const PopTarget& target : targets) {

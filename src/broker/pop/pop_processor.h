@@ -28,7 +28,7 @@ class PopProcessor {
   Answer CountPolls(Request& request);
 
   // From MessageStore::OnArrival.
-  void Arrived(const store::MessageArrival& arrival) { hold_.WakeTopic(arrival.topic); }
+  void Arrived(const store::MessageArrival& arrival);
   // Messages of "topic@group" may have become due, or free of their message group.
   void Wake(std::string_view key);
   // Answers the requests that wait.

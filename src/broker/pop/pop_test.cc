@@ -7,6 +7,7 @@
 #include "broker/pop/pop_for_test.h"
 #include "broker/tables/metadata.h"
 #include "broker/tables/pop_queue.h"
+#include "metrics/scrape_for_test.h"
 #include "wire/base64.h"
 #include "wire/offset_bodies.h"
 #include "wire/offset_headers.h"
@@ -29,6 +30,47 @@ constexpr ResponseCode kBadHandle = ResponseCode::kNoMessage;
 
 std::string InGroup(std::string_view message_group) {
   return Property("__SHARDINGKEY", message_group);
+}
+
+const KeyValues kWithPopMetrics = {{"metricsExporterType", "PROM"}};
+
+std::optional<double> MetricOfG(PopDesk& desk, sim::Simulation& sim, std::string_view name) {
+  return metrics::Scrape(desk.ctx, sim.runtime(), {desk.broker.machine().ip(), 5557})
+      .Sum(name, {R"(consumer_group="G")"});
+}
+
+// What GET_CONSUME_STATS and the metrics agree on.
+int64_t LagOfG(PopDesk& desk, sim::Simulation& sim) {
+  const auto stats = wire::FromJson<wire::ConsumeStats>(
+      desk.Ask(RawRequest(RequestCode::kGetConsumeStats, {{"consumerGroup", "G"}})).body);
+  int64_t lag = 0;
+  for (const auto& [queue, offsets] : stats.value().offset_table) {
+    lag += offsets.broker_offset - offsets.consumer_offset;
+  }
+  EXPECT_EQ(MetricOfG(desk, sim, "rocketmq_consumer_lag_messages"), static_cast<double>(lag));
+  return lag;
+}
+
+// A member of G pulls a new message of `topic`, and sends it back. It comes again after 10 s.
+void FailInPullMode(PopDesk& desk, const std::string& topic, const std::string& body) {
+  const int64_t offset = Send(desk.client, desk.broker, {.topic = topic, .body = body});
+  const RemotingCommand pulled = desk.Ask(PullRequestOf({.topic = topic, .offset = offset}));
+  const wire::ConsumerSendMsgBackRequestHeader header{
+      .offset = FirstPulled(pulled).physical_offset.value, .group = "G"};
+  EXPECT_EQ(desk.Ask(wire::MakeRequest(RequestCode::kConsumerSendMsgBack, header)).response_code(),
+            kDone);
+  desk.Ask(CommitRequest("G", topic, 0, offset + 1));
+  if (Committed(desk.client, desk.broker, "G", "%RETRY%G", 0) <= 0) {
+    desk.Ask(CommitRequest("G", "%RETRY%G", 0, 0));
+  }
+}
+
+// As a remoting push consumer of T, which also subscribes to its retry topic.
+void JoinAsPushConsumer(PopDesk& desk) {
+  wire::HeartbeatData heartbeat = ConsumerHeartbeat("pusher", "G", "T");
+  heartbeat.consumer_data_set[0].subscription_data_set.push_back(
+      {.sub_string = "*", .topic = "%RETRY%G"});
+  desk.Ask(HeartbeatRequest(heartbeat));
 }
 
 // POP-1, POP-6.
@@ -268,6 +310,159 @@ SIM_TEST(Pop, InOrderAMessageWaitsForItsOwnMessageGroupAlone) {
   EXPECT_EQ(DeliveriesOf(*held)[0].reconsume_times, 0);
 }
 
+// POP-18.
+SIM_TEST(Pop, InOrderNothingNewOfItsMessageGroupComesWithAFailedMessage) {
+  PopDesk desk(ctx, sim);
+  for (const int32_t queue_id : {0, 1}) {
+    SCOPED_TRACE(queue_id);
+    const wire::PopMessageRequestHeader three{
+        .queue_id = queue_id, .max_msg_nums = 3, .order = true};
+    const std::string message_group = queue_id == 0 ? InGroup("a") : "";
+    for (int i = 0; i < 5; ++i) desk.Put(std::to_string(i), message_group, queue_id);
+    auto popped = desk.Pop(three);
+    desk.Ack(popped.at(2));
+    desk.Wait(seconds(11));
+    popped = desk.Pop(three);
+    ASSERT_THAT(popped, SizeIs(2));
+    desk.Ack(popped[1]);
+    desk.Wait(seconds(11));
+    popped = desk.Pop(three);
+    ASSERT_THAT(popped, SizeIs(1));
+    EXPECT_EQ(popped[0].body, "0");
+    desk.Ack(popped[0]);
+    EXPECT_THAT(desk.PopBodies(three), ElementsAre("3", "4"));
+  }
+}
+
+// POP-18.
+SIM_TEST(Pop, InOrderAFailedMessageHoldsBackThoseThatWaitButNoOtherMessageGroup) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a1", InGroup("a"));
+  const TestDelivery a1 = desk.Pop({.order = true}).at(0);
+  desk.Put("a2", InGroup("a"));
+  ASSERT_THAT(desk.Pop({.order = true}), IsEmpty());
+  desk.Put("b1", InGroup("b"));
+  desk.Change(a1, seconds(0));
+  EXPECT_THAT(desk.PopBodies({.order = true}), ElementsAre("a1", "b1"));
+}
+
+// POP-19.
+SIM_TEST(Pop, AFailedMessageWaitsForAPopWhoseFilterSelectsIt) {
+  PopDesk desk(ctx, sim, kWithPopMetrics);
+  desk.Put("a", Property("TAGS", "A"));
+  ASSERT_THAT(desk.Pop({.exp = "A"}), SizeIs(1));
+  std::optional<RemotingCommand> other;
+  std::optional<RemotingCommand> same;
+  desk.client.AskAsync(desk.broker, PopRequestOf({.poll_time = 30'000, .exp = "B"}), other);
+  desk.client.AskAsync(desk.broker, PopRequestOf({.poll_time = 30'000, .exp = "A"}), same);
+  desk.Wait(seconds(11));
+  ASSERT_TRUE(same.has_value());
+  EXPECT_THAT(BodiesOf(*same), ElementsAre("a"));
+
+  desk.Wait(seconds(20));
+  EXPECT_THAT(BodiesOf(other.value()), IsEmpty());
+  EXPECT_EQ(LagOfG(desk, sim), 1);
+  const wire::NotificationRequestHeader notification{.consumer_group = "G", .topic = "T"};
+  EXPECT_EQ(desk.Ask(wire::MakeRequest(RequestCode::kNotification, notification))
+                .ext_fields.Find("hasMsg"),
+            "false");
+  EXPECT_EQ(desk.Pop({.exp = "A || C"}).at(0).reconsume_times, 2);
+}
+
+// POP-19.
+SIM_TEST(Pop, InOrderAFailedMessageThatTheFilterRejectsHoldsBackItsMessageGroup) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a1", InGroup("a") + Property("TAGS", "A"));
+  desk.Change(desk.Pop({.exp = "A", .order = true}).at(0), seconds(0));
+  desk.Put("a2", InGroup("a") + Property("TAGS", "B"));
+  desk.Put("b1", InGroup("b") + Property("TAGS", "B"));
+  EXPECT_THAT(desk.PopBodies({.exp = "B", .order = true}), ElementsAre("b1"));
+  EXPECT_THAT(desk.PopBodies({.exp = "B", .order = true}), IsEmpty());
+  EXPECT_THAT(desk.PopBodies({.order = true}), ElementsAre("a1"));
+}
+
+// POP-20, POP-22.
+SIM_TEST(Pop, GetsTheRetriesThatItsGroupHasLeftInPullMode) {
+  PopDesk desk(ctx, sim, kWithPopMetrics);
+  desk.Ask(CreateTopicRequest("U", 1));
+  FailInPullMode(desk, "U", "of U");
+  FailInPullMode(desk, "T", "of T");
+  desk.Ask(HeartbeatRequest(ConsumerHeartbeat("popper", "G", "T")));
+
+  const Tick began = ctx.Now();
+  const RemotingCommand answer = desk.Ask(PopRequestOf({.poll_time = 30'000}));
+  ASSERT_THAT(BodiesOf(answer), ElementsAre("of T"));
+  EXPECT_LT(ctx.Now() - began, seconds(12));
+  EXPECT_EQ(FirstPulled(answer).topic, "T");
+  const TestDelivery first = DeliveriesOf(answer).at(0);
+  EXPECT_EQ(first.reconsume_times, 1);
+  EXPECT_EQ(LagOfG(desk, sim), 2);
+  EXPECT_EQ(desk.Change(first, seconds(0)), kDone);
+  EXPECT_EQ(desk.Ack(desk.Pop().at(0)), kDone);
+  EXPECT_EQ(LagOfG(desk, sim), 1);
+
+  desk.KillAndStart();
+  EXPECT_THAT(desk.Pop({.poll_time = 11'000}), IsEmpty());
+  EXPECT_THAT(desk.PopBodies({.topic = "U", .order = true}), ElementsAre("of U"));
+}
+
+// POP-20.
+SIM_TEST(Pop, ARetryFromPullModeKeepsItsAttemptsAndIsLeftToAPushConsumer) {
+  PopDesk desk(ctx, sim);
+  RemotingCommand group = wire::MakeRequest(RequestCode::kUpdateAndCreateSubscriptionGroup);
+  group.body = Bytes::Copy(
+      wire::ToJson(wire::SubscriptionGroupConfig{.group_name = "G", .retry_max_times = 1}));
+  desk.Ask(group);
+  JoinAsPushConsumer(desk);
+  FailInPullMode(desk, "T", "a");
+  EXPECT_THAT(desk.Pop({.poll_time = 15'000}), IsEmpty());
+
+  desk.client.Disconnect(desk.broker);
+  desk.Wait(seconds(1));
+  ASSERT_THAT(desk.PopBodies(), ElementsAre("a"));
+  EXPECT_THAT(desk.Pop({.poll_time = 15'000}), IsEmpty());
+  EXPECT_THAT(VisibleBodies(desk.client, desk.broker, "%DLQ%G"), ElementsAre("a"));
+  EXPECT_EQ(Committed(desk.client, desk.broker, "G", "%RETRY%G", 0), 1);
+}
+
+// POP-21, POP-22.
+SIM_TEST(Pop, ItsRetryTopicGoesToAGroupThatPullsAgain) {
+  PopDesk desk(ctx, sim, kWithPopMetrics);
+  MakeGroup(desk.client, desk.broker, "G");
+  desk.Ask(CreateTopicRequest("%RETRY%G_T", 1));
+  desk.Ask(CommitRequest("G", "%RETRY%G_T", 0, 0));
+  for (const char* body : {"pending", "acknowledged", "new"}) {
+    Send(desk.client, desk.broker, {.topic = "%RETRY%G_T", .body = body, .reconsume_times = 3});
+  }
+  desk.Ack(desk.Pop({.max_msg_nums = 2}).at(1));
+  JoinAsPushConsumer(desk);
+  desk.Wait(seconds(20));
+  EXPECT_EQ(LagOfG(desk, sim), 2);
+  const PullSpec retries{.topic = "%RETRY%G"};
+  EXPECT_THAT(BodiesOf(desk.Ask(PullRequestOf(retries))), IsEmpty());
+
+  desk.Ask(PullRequestOf({}));
+  desk.Wait(seconds(20));
+  const RemotingCommand pulled = desk.Ask(PullRequestOf(retries));
+  ASSERT_THAT(BodiesOf(pulled), ElementsAre("pending", "new"));
+  EXPECT_EQ(FirstPulled(pulled).reconsume_times, 3);
+  EXPECT_EQ(wire::PropertiesView(FirstPulled(pulled).properties).Find("RETRY_TOPIC"), "T");
+  desk.Ask(CommitRequest("G", "%RETRY%G", 0, 2));
+  EXPECT_EQ(LagOfG(desk, sim), 0);
+}
+
+// BROKER-117.
+SIM_TEST_OPTIONS(Pop, UnreadMessagesOfRemovedQueuesAreLoggedAndStayInTheLag, 1, WithWarnings()) {
+  PopDesk desk(ctx, sim, kWithPopMetrics);
+  desk.Ask(CreateTopicRequest("T", 4));
+  desk.Put("read", {}, 2);
+  desk.Ack(desk.Pop().at(0));
+  for (const int32_t queue_id : {0, 1, 3, 3}) desk.Put("unread", {}, queue_id);
+  desk.Ask(CreateTopicRequest("T", 1));
+  EXPECT_EQ(LagOfG(desk, sim), 4);
+  EXPECT_THAT(TheWarnings().lines, testing::Contains(HasSubstr("group G has 3 unread messages")));
+}
+
 // POP-9, POP-11.
 SIM_TEST(Pop, InOrderTheSameAttemptGetsItsMessagesAgainAndALateAckIsRefused) {
   PopDesk desk(ctx, sim);
@@ -365,6 +560,23 @@ SIM_TEST(Pop, ALateAckAndASecondOneCountButALateChangeDoesNot) {
   EXPECT_EQ(desk.Ack(second), kDone);
   desk.Wait(seconds(11));
   EXPECT_THAT(desk.Pop(), IsEmpty());
+}
+
+// POP-23.
+SIM_TEST(Pop, ALateAckIsCountedAndTheHolderGetsNoError) {
+  PopDesk desk(ctx, sim, kWithPopMetrics);
+  desk.Put("a");
+  const TestDelivery late = desk.Pop().at(0);
+  EXPECT_EQ(MetricOfG(desk, sim, "rocketmq_pop_late_acks_total"), 0);
+  const TestDelivery held = desk.Pop({.poll_time = 11'000}).at(0);
+  EXPECT_EQ(desk.Ack(late), kDone);
+  EXPECT_EQ(desk.Change(held, seconds(30)), kDone);
+  EXPECT_EQ(desk.Change(held, seconds(0)), kDone);
+  EXPECT_THAT(desk.Pop(), IsEmpty());
+  EXPECT_EQ(desk.Change(late, seconds(30)), kBadHandle);
+  EXPECT_EQ(desk.Ack(held), kDone);
+  EXPECT_EQ(desk.Change(held, seconds(30)), kBadHandle);
+  EXPECT_EQ(MetricOfG(desk, sim, "rocketmq_pop_late_acks_total"), 1);
 }
 
 // POP-11.

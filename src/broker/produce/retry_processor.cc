@@ -111,18 +111,30 @@ store::MessageToStore RetryProcessor::CopyForRetry(const wire::StoredMessage& or
   return message;
 }
 
+Result<void> RetryProcessor::PutCopy(Context& ctx, const wire::StoredMessage& original,
+                                     const std::string& topic) {
+  const wire::TopicConfig& config =
+      metadata_.topics().CreateForGroup(topic, 1, /*unit_mode=*/false);
+  RMQ_TRY(const store::PutResult put, intake_.Put(ctx, CopyForRetry(original, config, 0)));
+  if (!store::IsWritten(put.status) || put.status == store::PutStatus::kFlushDiskTimeout) {
+    return Fail(ErrorCode::kUnavailable, "the message could not be stored in " + topic);
+  }
+  return {};
+}
+
 Result<void> RetryProcessor::DeadLetter(Context& ctx, const std::string& group,
                                         wire::StoredMessage original, uint32_t attempts) {
   original.reconsume_times = static_cast<int32_t>(attempts) - 1;
-  original.topic = wire::NormalTopic(original.topic, group);
-  const wire::TopicConfig& topic =
-      metadata_.topics().CreateForGroup(wire::DlqTopic(group), 1, /*unit_mode=*/false);
-  RMQ_TRY(const store::PutResult put, intake_.Put(ctx, CopyForRetry(original, topic, 0)));
-  if (!store::IsWritten(put.status) || put.status == store::PutStatus::kFlushDiskTimeout) {
-    return Fail(ErrorCode::kUnavailable, "the dead letter could not be stored");
-  }
+  RMQ_TRY(PutCopy(ctx, original, wire::DlqTopic(group)));
   ReportDeadLetter(stats_, group, original.topic, original.properties);
   return {};
+}
+
+Result<void> RetryProcessor::Retry(Context& ctx, const std::string& group,
+                                   wire::StoredMessage original) {
+  original.reconsume_times = std::max(original.reconsume_times, 0) - 1;  // The copy has one more.
+  original.topic = wire::NormalTopic(original.topic, group);
+  return PutCopy(ctx, original, wire::RetryTopic(group));
 }
 
 Answer RetryProcessor::SendBack(Context& ctx, Request& request) {

@@ -33,8 +33,11 @@ class RetryProcessor {
   // POP-8: stores a popped message among the dead letters of `group`.
   Result<void> DeadLetter(Context& ctx, const std::string& group, wire::StoredMessage original,
                           uint32_t attempts);
+  // POP-21: stores a message of a pop retry topic in the retry topic of `group`, without a delay.
+  Result<void> Retry(Context& ctx, const std::string& group, wire::StoredMessage original);
 
  private:
+  Result<void> PutCopy(Context& ctx, const wire::StoredMessage& original, const std::string& topic);
   store::MessageToStore CopyForRetry(const wire::StoredMessage& original,
                                      const wire::TopicConfig& topic, int32_t delay_level);
 

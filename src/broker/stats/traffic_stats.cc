@@ -84,6 +84,10 @@ void TrafficStats::GaveUp(std::string_view group, std::string_view topic) {
   ++FindOrMake(group, topic).dead_letters;
 }
 
+void TrafficStats::AckedLate(std::string_view group, std::string_view topic) {
+  ++FindOrMake(group, topic).late_acks;
+}
+
 void TrafficStats::TimerSet(std::string_view topic, seconds delay) {
   TimedTopic& timed = FindOrMakeIn(timed_, topic);
   timed.delay_seconds.Add(delay.count());

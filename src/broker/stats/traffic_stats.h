@@ -32,6 +32,8 @@ class TrafficStats {
   // A member of `group` gave a message of `topic` back.
   void SentBack(std::string_view group, std::string_view topic);
   void GaveUp(std::string_view group, std::string_view topic);
+  // POP-23.
+  void AckedLate(std::string_view group, std::string_view topic);
   void TimerSet(std::string_view topic, seconds delay);
   void TimerDelivered(std::string_view topic);
   void TransactionEnded(std::string_view topic, bool committed, seconds took);
@@ -88,6 +90,7 @@ class TrafficStats {
     Traffic traffic;
     std::optional<Rate> sent_back;
     int64_t dead_letters = 0;
+    int64_t late_acks = 0;
   };
   // The bounds of all histograms are Apache's.
   struct StoredTopic {

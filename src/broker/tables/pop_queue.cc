@@ -6,6 +6,7 @@
 #include <array>
 #include <iterator>
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "base/text.h"
 #include "wire/from_chars.h"
@@ -16,6 +17,14 @@ namespace {
 constexpr int64_t kLongestLeaseRun = 4096;
 // So many entries of done messages are not worth a compaction.
 constexpr int64_t kFewDoneLeases = 32;
+constexpr size_t kMostRejectionsOfALease = 64;
+
+bool IsAmong(const std::vector<PopFilter>& filters, PopFilter filter) {
+  return std::ranges::any_of(filters, [&](const PopFilter& other) {
+    return other.topic == filter.topic &&
+           (filter.expression == 0 || other.expression == filter.expression);
+  });
+}
 
 }  // namespace
 
@@ -93,20 +102,29 @@ const Lease* PopQueue::Find(int64_t offset) const {
   return lease.offset == offset && lease.done == 0 ? &lease : nullptr;
 }
 
-std::optional<int64_t> PopQueue::EarliestDue() {
+std::optional<int64_t> PopQueue::FirstDeadline() {
   while (!deadlines_.empty()) {
     const auto [due, offset] = deadlines_.front();
     const Lease* lease = Find(offset);
-    if (lease != nullptr && lease->due == due) return due;
+    if (lease != nullptr && lease->due == due && !rejections_.contains(offset)) return due;
     std::ranges::pop_heap(deadlines_, std::greater());
     deadlines_.pop_back();
   }
   return std::nullopt;
 }
 
-std::vector<Lease> PopQueue::Due(int64_t now, size_t count) {
+std::optional<int64_t> PopQueue::EarliestDue(PopFilter filter) {
+  std::optional<int64_t> earliest = FirstDeadline();
+  for (const auto& [offset, filters] : rejections_) {
+    if (IsAmong(filters, filter)) continue;
+    earliest = std::min(earliest.value_or(INT64_MAX), Find(offset)->due);
+  }
+  return earliest;
+}
+
+std::vector<Lease> PopQueue::Due(int64_t now, size_t count, PopFilter filter) {
   std::vector<Lease> due;
-  while (due.size() < count && EarliestDue().value_or(INT64_MAX) <= now) {
+  while (due.size() < count && FirstDeadline().value_or(INT64_MAX) <= now) {
     const int64_t offset = deadlines_.front().second;
     if (due.empty() || due.back().offset != offset) due.push_back(*Find(offset));
     std::ranges::pop_heap(deadlines_, std::greater());
@@ -116,7 +134,23 @@ std::vector<Lease> PopQueue::Due(int64_t now, size_t count) {
     deadlines_.emplace_back(lease.due, lease.offset);
     std::ranges::push_heap(deadlines_, std::greater());
   }
+  for (const auto& [offset, filters] : rejections_) {
+    if (due.size() == count) break;
+    if (!IsAmong(filters, filter) && Find(offset)->due <= now) due.push_back(*Find(offset));
+  }
   return due;
+}
+
+void PopQueue::NoteRejection(int64_t offset, PopFilter filter) {
+  RMQ_ASSERT(Find(offset) != nullptr);
+  std::vector<PopFilter>& filters = rejections_[offset];
+  if (filters.size() == kMostRejectionsOfALease) filters.erase(filters.begin());
+  filters.push_back(filter);
+}
+
+bool PopQueue::IsRejected(int64_t offset, PopFilter filter) const {
+  const auto found = rejections_.find(offset);
+  return found != rejections_.end() && IsAmong(found->second, filter);
 }
 
 void PopQueue::Advance(int64_t next) {
@@ -125,6 +159,7 @@ void PopQueue::Advance(int64_t next) {
 
 void PopQueue::Put(const Lease& lease) {
   if (lease.offset >= next_) return;
+  rejections_.erase(lease.offset);
   const size_t index = IndexOf(lease.offset);
   if (index == leases_.size() || leases_[index].offset != lease.offset) {
     leases_.insert(leases_.begin() + static_cast<ptrdiff_t>(index), lease);
@@ -141,6 +176,7 @@ void PopQueue::Put(const Lease& lease) {
 void PopQueue::Remove(int64_t offset) {
   if (Find(offset) == nullptr) return;
   leases_[IndexOf(offset)].done = 1;
+  rejections_.erase(offset);
   --pending_count_;
   Compact();
 }
@@ -153,6 +189,7 @@ void PopQueue::SkipTo(int64_t offset) {
 bool PopQueue::ClampTo(int64_t end) {
   if (next_ <= end) return false;
   next_ = end;
+  rejections_.erase(rejections_.lower_bound(end), rejections_.end());
   for (; !leases_.empty() && leases_.back().offset >= end; leases_.pop_back()) {
     pending_count_ -= 1 - leases_.back().done;
   }

@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
+#include <map>
 #include <optional>
 #include <ranges>
 #include <string>
@@ -40,6 +41,12 @@ struct Lease {
 
 // 0 for the empty name, and for no other.
 uint32_t NameHash(std::string_view name);
+
+// What a pop asks for, as NameHash values. A notification has no expression.
+struct PopFilter {
+  uint32_t topic = 0;
+  uint32_t expression = 0;
+};
 
 // Leases as text, for records and snapshots. Neighbours that are alike are one run of nine numbers.
 class LeaseWriter {
@@ -74,10 +81,16 @@ class PopQueue {
   }
   // Null: not pending. Valid until the next change.
   [[nodiscard]] const Lease* Find(int64_t offset) const;
-  // At most `count` of the leases that are over at `now`, the earliest first.
-  std::vector<Lease> Due(int64_t now, size_t count);
-  // Empty: nothing is pending.
-  std::optional<int64_t> EarliestDue();
+  // At most `count` of the leases that are over at `now`, without those that `filter` has rejected.
+  std::vector<Lease> Due(int64_t now, size_t count, PopFilter filter);
+  // Of the leases that `filter` has not rejected. Empty: there is none.
+  std::optional<int64_t> EarliestDue(PopFilter filter);
+
+  // POP-19: saves later pops with `filter` the read. It is in no record, and ends with the next
+  // change of the lease. REQUIRES: the message is pending.
+  void NoteRejection(int64_t offset, PopFilter filter);
+  // For a filter without an expression: whether any pop of its topic has rejected the message.
+  [[nodiscard]] bool IsRejected(int64_t offset, PopFilter filter) const;
 
   // Never moves `next` back.
   void Advance(int64_t next);
@@ -93,6 +106,7 @@ class PopQueue {
   using Deadline = std::pair<int64_t, int64_t>;  // due and offset
 
   [[nodiscard]] size_t IndexOf(int64_t offset) const;
+  std::optional<int64_t> FirstDeadline();
   void Compact();
 
   int64_t begun_;
@@ -100,6 +114,7 @@ class PopQueue {
   std::deque<Lease> leases_;  // by offset; the first is pending
   int64_t pending_count_ = 0;
   std::vector<Deadline> deadlines_;  // a heap, with entries of leases that have changed since
+  std::map<int64_t, std::vector<PopFilter>> rejections_;  // by offset; the heap passes over these
 };
 
 }  // namespace rmq::broker

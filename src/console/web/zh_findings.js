@@ -12,6 +12,9 @@ export default {
   "Consumption is switched off on {0}.": "{0} 上的消费已关闭。",
   "Switch consumeEnable on in the group's settings.": "在消费组的设置中开启 consumeEnable。",
   "{0} may not be read on {1}.": "{0} 在 {1} 上不可读。",
+  "{0} has {1} beyond its read queues on {2}.": "{0} 在 {2} 上有 {1}位于读队列之外。",
+  "Raise its number of read queues until the group has consumed them.":
+    "请调大读队列数，直到该组消费完这些消息。",
   "Give the topic the permission RW.": "将主题的权限设为 RW。",
   "Set brokerPermission to 6.": "将 brokerPermission 设为 6。",
   "No consumer is connected, with {0} waiting.": "没有消费者连接，{0}在等待。",

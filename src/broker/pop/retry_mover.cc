@@ -1,0 +1,76 @@
+#include "broker/pop/retry_mover.h"
+
+#include <algorithm>
+#include <iterator>
+#include <string>
+
+#include "wire/message.h"
+#include "wire/name_rules.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr seconds kRetryMovePeriod{10};
+// A member that waits for messages asks again within 30 s.
+constexpr seconds kPullIsRecentFor{60};
+
+}  // namespace
+
+void RetryMover::Run(Context& ctx) {
+  while (ctx.SleepFor(kRetryMovePeriod).has_value()) {
+    for (const PopTarget& queue : QueuesLeftBehind(ctx.Now())) {
+      Context limited = ctx.WithTimeout(kRetryMovePeriod);
+      static_cast<void>(Move(limited, queue));  // The next round goes on where this one has failed.
+    }
+  }
+}
+
+std::vector<PopTarget> RetryMover::QueuesLeftBehind(Tick now) {
+  const auto is_recent = [&](const auto& pull) { return now - pull.second.at <= kPullIsRecentFor; };
+  std::vector<PopTarget> queues;
+  for (const auto& [name, group] : metadata_.clients().consumers()) {
+    if (!group.subscriptions.contains(wire::RetryTopic(name))) continue;
+    for (const auto& [topic, pulls] : group.pulls) {
+      if (wire::IsRetryTopic(topic) || std::ranges::none_of(pulls, is_recent)) continue;
+      std::ranges::move(PopRetryQueues(metadata_, topic, name), std::back_inserter(queues));
+    }
+  }
+  return queues;
+}
+
+Result<void> RetryMover::Move(Context& ctx, const PopTarget& queue) {
+  const std::string group(GroupOfKey(queue.key));
+  PopLeases& leases = metadata_.leases();
+  const auto committed = [&] {
+    return metadata_.offsets().Find(group, queue.topic, queue.queue_id);
+  };
+  while (true) {
+    RMQ_TRY(ctx.Check());
+    const auto before = committed();
+    const QueueOffset from = before.value_or(QueueOffset{});
+    if (store_.MaxOffset(queue.topic, queue.queue_id) <= from) return {};
+    RMQ_TRY(
+        const store::GetResult got,
+        store_.Get(
+            ctx, {.topic = queue.topic, .queue_id = queue.queue_id, .from = from, .max_count = 1}));
+    if (got.next_begin <= from) return {};
+    for (const Bytes& record : got.messages) {
+      RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(record.view()));
+      const int64_t offset = message.queue_offset.value;
+      const PopQueue* popped = leases.Find(queue.key, queue.queue_id);
+      if (popped != nullptr && offset < popped->next() && popped->Find(offset) == nullptr) continue;
+      RMQ_TRY(retries_.Retry(ctx, group, message));
+    }
+    RMQ_TRY(leases.CheckRoom());
+    if (committed() != before) return {};  // An ack, a reset or a deletion has come.
+    metadata_.offsets().Commit(group, queue.topic, queue.queue_id, got.next_begin);
+    if (const PopQueue* popped = leases.Find(queue.key, queue.queue_id)) {
+      leases.Submit({.key = queue.key,
+                     .queue_id = queue.queue_id,
+                     .begun = popped->begun(),
+                     .skip_to = got.next_begin.value});
+    }
+  }
+}
+
+}  // namespace rmq::broker
