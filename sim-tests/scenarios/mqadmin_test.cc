@@ -198,6 +198,64 @@ SIM_TEST(MqadminTopics, MakesChangesAndDeletesOne) {
               HasSubstr("topic bills does not exist"));
 }
 
+// MQADMIN-12, MQADMIN-13.
+SIM_TEST(MqadminTopics, AnUpdateNamesWhatItHasResetAndTheUnreadMessagesOfRemovedQueues) {
+  Desk desk(ctx, sim);
+  desk.Put("one", 1);
+  desk.Put("two", 1);
+  EXPECT_THAT(desk.Run("updateTopic -b $A -t orders -r 1 -w 2").err,
+              HasSubstr("they hold 2 messages"));
+  EXPECT_EQ(desk.Run("updateTopic -b $A -t orders -r 16 -w 16 -p 4").err, "");
+  desk.Commit(0);
+  client::UpdateConsumerOffset(ctx, desk.client(), desk.With("$A"), "billing", Desk::Queue(1), {1})
+      .value();
+
+  const MqadminRun run = desk.Run("updateTopic -b $A -t orders -r 1");
+  EXPECT_EQ(run.code, 0);
+  EXPECT_EQ(run.err,
+            desk.With("mqadmin updateTopic: $A: settings that were left out are reset: "
+                      "writeQueueNums from 16 to 8, perm from 4 to 6. --keep keeps them\n"
+                      "mqadmin updateTopic: $A: queues 1 to 15 of orders are no longer read, and "
+                      "group billing has 1 unread messages in them. To read them: mqadmin "
+                      "updateTopic -b $A -t orders -r 16 --keep\n"));
+  EXPECT_THAT(desk.Ok("consumerProgress -g billing"), HasSubstr("Diff Total: 1\n"));
+}
+
+// MQADMIN-14.
+SIM_TEST(MqadminTopics, WithKeepAnUpdateChangesOnlyWhatItNames) {
+  Desk desk(ctx, sim);
+  const auto at = [&](const char* broker) {
+    return client::FetchTopicConfig(ctx, desk.client(), desk.With(broker), "bills");
+  };
+  desk.Ok("updateTopic -b $B -t bills -r 16 -w 12 -p 4 -o true -u true --keep");
+  wire::TopicConfig expected = at("$B").value();
+  EXPECT_EQ(desk.Run("updateTopic -c sim -t bills -a +message.type=FIFO --keep").err, "");
+  expected.attributes["message.type"] = "FIFO";
+  EXPECT_EQ(wire::ToJson(at("$B").value()), wire::ToJson(expected));
+  EXPECT_FALSE(at("$A").has_value());
+
+  desk.Ok("updateTopic -c sim -t bills -w 5 --keep");
+  EXPECT_THAT(desk.Ok("updateOrderConf -t bills -m get"), HasSubstr("[broker-b:5]"));
+}
+
+// MQADMIN-12, MQADMIN-14.
+SIM_TEST(MqadminGroups, AnUpdateNamesWhatItHasResetOrKeepsIt) {
+  Desk desk(ctx, sim);
+  const auto at = [&](const char* broker) {
+    return client::FetchGroupConfig(ctx, desk.client(), desk.With(broker), "billing").value();
+  };
+  EXPECT_EQ(desk.Run(R"(updateSubGroup -b $B -g billing -r 3 -p {"type":"EXPONENTIAL"})").err, "");
+  wire::SubscriptionGroupConfig expected = at("$B");
+  EXPECT_EQ(desk.Run("updateSubGroup -c sim -g billing -o true --keep").err, "");
+  expected.consume_message_orderly = true;
+  EXPECT_EQ(wire::ToJson(at("$A")), wire::ToJson(expected));
+  EXPECT_EQ(wire::ToJson(at("$B")), wire::ToJson(expected));
+
+  EXPECT_THAT(desk.Run("updateSubGroup -b $A -g billing -q 2").err,
+              HasSubstr("are reset: consumeMessageOrderly from true to false, retryMaxTimes from 3 "
+                        "to 16, groupRetryPolicy from GroupRetryPolicy{type=EXPONENTIAL,"));
+}
+
 SIM_TEST(MqadminTopics, ShowsQueuesAndTheirReaders) {
   Desk desk(ctx, sim);
   desk.Put("one", 1);

@@ -22,6 +22,7 @@ rmq_library(NAME mqadmin_commands
     times.cc
     topics.cc
     access.cc
+    updates.cc
   DEPS rmq::apps rmq::client rmq::config)
 rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)
 rmq_test(NAME mqadmin_access_test SRCS access_test.cc DEPS rmq::mqadmin_commands rmq::sim)

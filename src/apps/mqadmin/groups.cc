@@ -1,6 +1,9 @@
 #include <fmt/ranges.h>
 
+#include <map>
+
 #include "apps/mqadmin/lookups.h"
+#include "apps/mqadmin/updates.h"
 #include "client/admin_call.h"
 #include "wire/name_rules.h"
 
@@ -25,8 +28,7 @@ std::string JavaRetryPolicy(const wire::GroupRetryPolicy& policy) {
 }
 
 // In Java's order and words; `absent` stands for what the group lacks.
-std::vector<std::pair<std::string_view, std::string>> JavaGroupFields(const GroupConfig& group,
-                                                                      std::string_view absent) {
+SettingTexts JavaGroupFields(const GroupConfig& group, std::string_view absent) {
   std::string subscriptions(absent);
   if (group.subscription_data_set.has_value()) {
     std::vector<std::string> each;
@@ -68,36 +70,67 @@ Result<wire::GroupRetryPolicy> ParseRetryPolicy(const std::string& text) {
               fmt::format("type takes EXPONENTIAL or CUSTOMIZED, not '{}'", type->text()));
 }
 
-Result<void> UpdateSubGroup(Context& ctx, Session& s) {
-  GroupConfig group{.broker_id = s.args.Number("i"),
-                    .consume_broadcast_enable = s.args.Bool("d"),
-                    .consume_enable = s.args.Bool("s", true),
-                    .consume_from_min_enable = s.args.Bool("m"),
-                    .consume_message_orderly = s.args.Bool("o"),
-                    .group_name = s.args.Text("g"),
-                    .notify_consumer_ids_changed_enable = s.args.Bool("a", true)};
-  group.retry_max_times = s.args.Count("r", group.retry_max_times);
-  group.retry_queue_nums = s.args.Count("q", group.retry_queue_nums);
-  group.which_broker_when_consume_slowly =
-      s.args.Number("w", group.which_broker_when_consume_slowly);
+// `group` with the settings that the flags name. Its attributes are the changes to them.
+Result<GroupConfig> GroupWithFlags(const Arguments& args, GroupConfig group) {
+  group.group_name = args.Text("g");
+  group.broker_id = args.Number("i", group.broker_id);
+  group.consume_broadcast_enable = args.Bool("d", group.consume_broadcast_enable);
+  group.consume_enable = args.Bool("s", group.consume_enable);
+  group.consume_from_min_enable = args.Bool("m", group.consume_from_min_enable);
+  group.consume_message_orderly = args.Bool("o", group.consume_message_orderly);
+  group.notify_consumer_ids_changed_enable =
+      args.Bool("a", group.notify_consumer_ids_changed_enable);
+  group.retry_max_times = args.Count("r", group.retry_max_times);
+  group.retry_queue_nums = args.Count("q", group.retry_queue_nums);
+  group.which_broker_when_consume_slowly = args.Number("w", group.which_broker_when_consume_slowly);
   RMQ_TRY(wire::ValidateGroup(group.group_name));
-  RMQ_TRY(group.attributes, ParseAttributes(s.args.Text("attributes")));
-  const auto policy = ParseRetryPolicy(s.args.Text("p", "{}"));
+  RMQ_TRY(group.attributes, ParseAttributes(args.Text("attributes")));
+  if (!args.Has("p")) return group;
+  const auto policy = ParseRetryPolicy(args.Text("p"));
   if (!policy.has_value()) {
     return Fail(ErrorCode::kInvalidArgument,
                 "-p (--groupRetryPolicy): " + policy.error().message());
   }
   group.group_retry_policy = *policy;
+  return group;
+}
+
+Result<void> UpdateSubGroup(Context& ctx, Session& s) {
+  RMQ_TRY(const GroupConfig fresh, GroupWithFlags(s.args, {.consume_broadcast_enable = false,
+                                                           .consume_from_min_enable = false}));
   RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
-  const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
-    return client::CreateGroup(own, s.client(), master.address, group);
+  const auto present = FetchPresentSettings<GroupConfig>(
+      ctx, s, masters, [&](Context& own, const std::string& address) {
+        return client::FetchGroupConfig(own, s.client(), address, fresh.group_name);
+      });
+  std::map<std::string, GroupConfig> kept;  // by address
+  Brokers targets;
+  for (const auto& [master, group] : present) {
+    targets.push_back(master);
+    if (!group.has_value()) continue;
+    RMQ_TRY(kept[master.address], GroupWithFlags(s.args, *group));
+  }
+  const bool keeps = s.args.Has("keep");
+  if (keeps && kept.empty() && s.out.failed())
+    return {};  // The broker that has failed may have it.
+  // A broker that lacks the group gets the settings of another.
+  const auto settings_at = [&](const BrokerNode& master) -> const GroupConfig& {
+    if (!keeps || kept.empty()) return fresh;
+    return kept.contains(master.address) ? kept.at(master.address) : kept.begin()->second;
+  };
+  const Brokers done = s.Each(ctx, targets, [&](Context& own, const BrokerNode& master) {
+    return client::CreateGroup(own, s.client(), master.address, settings_at(master));
   });
   for (const BrokerNode& master : done) {
     s.out.Print("create subscription group to {} success.\n", master.address);
-    s.out.Row({{"address", master.address}, {"group", group}});
+    s.out.Row({{"address", master.address}, {"group", settings_at(master)}});
+    if (!kept.contains(master.address)) continue;
+    NoteResets(s, master, JavaGroupFields(kept.at(master.address), "null"),
+               JavaGroupFields(settings_at(master), "null"));
   }
-  if (!done.empty())
-    s.out.Print("SubscriptionGroupConfig{}\n", JavaMap(JavaGroupFields(group, "null")));
+  if (done.empty()) return {};
+  s.out.Print("SubscriptionGroupConfig{}\n",
+              JavaMap(JavaGroupFields(settings_at(done.front()), "null")));
   return {};
 }
 
@@ -211,7 +244,8 @@ Subject GroupSubject() {
          {"i", "brokerId", kNumber, "the replica that it reads from (0)"},
          {"w", "whichBrokerWhenConsumeSlowly", kNumber, "the same when it is far behind (1)"},
          {"a", "notifyConsumerIdsChanged", kBool, "members are told who comes and goes (true)"},
-         {"", "attributes", kAnyText, "changes, as +a=b,-c"}}},
+         {"", "attributes", kAnyText, "changes, as +a=b,-c"},
+         kKeepFlag}},
        {"updateSubGroupList",
         "Make or change the groups of a file",
         UpdateSubGroupList,

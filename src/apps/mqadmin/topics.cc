@@ -1,8 +1,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <functional>
+#include <map>
 
 #include "apps/mqadmin/lookups.h"
+#include "apps/mqadmin/updates.h"
 #include "client/admin_call.h"
 #include "wire/assignment.h"
 #include "wire/name_rules.h"
@@ -32,13 +35,19 @@ Result<int32_t> PermOf(const Session& s) {
 }
 
 // An ordered topic's queues are fixed in the NameServers: "broker-a:8;broker-b:8".
-Result<void> FixOrderedQueues(Context& ctx, Session& s, const wire::TopicConfig& topic) {
+// `topic_at` returns null for a broker whose part stays as it is.
+Result<void> FixOrderedQueues(
+    Context& ctx, Session& s,
+    const std::function<const wire::TopicConfig*(const BrokerNode&)>& topic_at) {
+  const std::string topic_name = s.args.Text("t");
   const bool one_broker = s.args.Has("b");
   RMQ_TRY(const Brokers brokers, s.OfCluster(ctx, one_broker ? "" : s.args.Text("c"), Roles::kAll));
   std::map<std::string, std::string> parts;
   for (const BrokerNode& broker : brokers) {
     if (one_broker && broker.address != s.args.Text("b")) continue;
-    parts[broker.name] = fmt::format("{}:{}", broker.name, topic.write_queue_nums);
+    if (const wire::TopicConfig* topic = topic_at(broker)) {
+      parts[broker.name] = fmt::format("{}:{}", broker.name, topic->write_queue_nums);
+    }
   }
   if (parts.empty()) {
     return Fail(ErrorCode::kNotFound, "the NameServer knows no broker at " + s.args.Text("b"));
@@ -49,43 +58,151 @@ Result<void> FixOrderedQueues(Context& ctx, Session& s, const wire::TopicConfig&
     return text;
   };
   const std::string added = joined();
-  if (one_broker) {
+  if (one_broker || s.args.Has("keep")) {
     RMQ_TRY(const std::string before,
-            OrEmpty(client::FetchKvConfig(ctx, s.client(), kOrderTopics, topic.topic_name)));
+            OrEmpty(client::FetchKvConfig(ctx, s.client(), kOrderTopics, topic_name)));
     for (const std::string& part : SplitList(before, ';')) {
       parts.emplace(part.substr(0, part.find(':')), part);
     }
   }
-  if (SetKeyEverywhere(ctx, s, kOrderTopics, topic.topic_name, joined())) {
+  if (SetKeyEverywhere(ctx, s, kOrderTopics, topic_name, joined())) {
     s.out.Print("set {} orderConf. isOrder=true, orderConf=[{}]\n",
                 one_broker ? "broker" : "cluster", added);
   }
   return {};
 }
 
-Result<void> UpdateTopic(Context& ctx, Session& s) {
-  wire::TopicConfig topic{.order = s.args.Bool("o"),
-                          .read_queue_nums = s.args.Count("r", kDefaultQueues),
-                          .topic_name = s.args.Text("t"),
-                          .topic_sys_flag = (s.args.Bool("u") ? wire::kTopicFlagUnit : 0) |
-                                            (s.args.Bool("s") ? wire::kTopicFlagUnitSub : 0),
-                          .write_queue_nums = s.args.Count("w", kDefaultQueues)};
+SettingTexts TopicSettingTexts(const wire::TopicConfig& topic) {
+  return {{"readQueueNums", fmt::to_string(topic.read_queue_nums)},
+          {"writeQueueNums", fmt::to_string(topic.write_queue_nums)},
+          {"perm", fmt::to_string(topic.perm)},
+          {"topicFilterType", std::string(EnumName(topic.topic_filter_type))},
+          {"topicSysFlag", fmt::to_string(topic.topic_sys_flag)},
+          {"order", fmt::to_string(topic.order)}};
+}
+
+// `topic` with the settings that the flags name. Its attributes are the changes to them.
+Result<wire::TopicConfig> TopicWithFlags(const Session& s, wire::TopicConfig topic) {
+  const auto set_bit = [&](std::string_view flag, int32_t bit) {
+    if (!s.args.Has(flag)) return;
+    topic.topic_sys_flag = (topic.topic_sys_flag & ~bit) | (s.args.Bool(flag) ? bit : 0);
+  };
+  topic.topic_name = s.args.Text("t");
+  topic.order = s.args.Bool("o", topic.order);
+  topic.read_queue_nums = s.args.Count("r", topic.read_queue_nums);
+  topic.write_queue_nums = s.args.Count("w", topic.write_queue_nums);
+  set_bit("u", wire::kTopicFlagUnit);
+  set_bit("s", wire::kTopicFlagUnitSub);
   RMQ_TRY(wire::ValidateTopic(topic.topic_name));
-  RMQ_TRY(topic.perm, PermOf(s));
+  if (s.args.Has("p")) {
+    RMQ_TRY(topic.perm, PermOf(s));
+  }
   RMQ_TRY(topic.attributes, ParseAttributes(s.args.Text("a")));
-  if (topic.order) RMQ_TRY(s.NeedNameServer());
-  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
-  const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
-    return client::CreateTopic(own, s.client(), master.address, topic);
+  return topic;
+}
+
+// MQADMIN-13: what the queues from `first_id` on hold, as parts of a sentence.
+Result<std::vector<std::string>> DescribeUnread(Context& ctx, Session& s, const std::string& broker,
+                                                const std::string& topic, int32_t first_id) {
+  RMQ_TRY(auto queues, client::FetchTopicStats(ctx, s.client(), broker, topic));
+  std::erase_if(queues.offset_table,
+                [&](const auto& row) { return row.first.queue_id < first_id; });
+  int64_t stored = 0;
+  for (const auto& [queue, ends] : queues.offset_table) stored += ends.max_offset - ends.min_offset;
+  std::vector<std::string> parts;
+  if (stored == 0) return parts;
+  RMQ_TRY(const auto groups, client::FetchGroupsOfTopic(ctx, s.client(), broker, topic));
+  bool is_known = !groups.empty();
+  for (const std::string& group : groups) {
+    const auto progress = client::FetchConsumeStats(ctx, s.client(), broker, group, topic);
+    if (!progress.has_value()) {
+      is_known = false;
+      break;
+    }
+    int64_t unread = 0;
+    for (const auto& [queue, offsets] : progress->offset_table) {
+      const auto ends = queues.offset_table.find(queue);
+      if (ends == queues.offset_table.end()) continue;
+      unread += offsets.broker_offset - std::max(offsets.consumer_offset, ends->second.min_offset);
+    }
+    if (unread > 0)
+      parts.push_back(fmt::format("group {} has {} unread messages in them", group, unread));
+  }
+  if (!is_known) parts.push_back(fmt::format("they hold {} messages", stored));
+  return parts;
+}
+
+// Writes `topic`, and returns the warnings about the read queues that this has removed.
+Result<std::vector<std::string>> WriteTopic(Context& ctx, Session& s, const std::string& broker,
+                                            const wire::TopicConfig& topic,
+                                            int32_t read_queues_before) {
+  std::vector<std::string> warnings;
+  if (topic.read_queue_nums < read_queues_before) {
+    // Afterwards a broker may not tell of these queues any more.
+    warnings = DescribeUnread(ctx, s, broker, topic.topic_name, topic.read_queue_nums)
+                   .value_or(std::vector<std::string>{"they may hold unread messages"});
+  }
+  RMQ_TRY(client::CreateTopic(ctx, s.client(), broker, topic));
+  for (std::string& warning : warnings) {
+    warning = fmt::format(
+        "queues {0} to {1} of {2} are no longer read, and {3}. To read them: mqadmin updateTopic "
+        "-b {4} -t {2} -r {5} --keep",
+        topic.read_queue_nums, read_queues_before - 1, topic.topic_name, warning, broker,
+        read_queues_before);
+  }
+  return warnings;
+}
+
+Result<void> UpdateTopic(Context& ctx, Session& s) {
+  RMQ_TRY(const wire::TopicConfig fresh,
+          TopicWithFlags(s, {.perm = wire::kPermRead | wire::kPermWrite,
+                             .read_queue_nums = kDefaultQueues,
+                             .write_queue_nums = kDefaultQueues}));
+  if (fresh.order) RMQ_TRY(s.NeedNameServer());
+  RMQ_TRY(Brokers masters, s.Targets(ctx, Roles::kMasters));
+  const auto present = FetchPresentSettings<wire::TopicConfig>(
+      ctx, s, masters, [&](Context& own, const std::string& address) {
+        return client::FetchTopicConfig(own, s.client(), address, fresh.topic_name);
+      });
+  std::map<std::string, wire::TopicConfig> kept;  // these two by address
+  std::map<std::string, int32_t> read_queues_before;
+  for (const auto& [master, topic] : present) {
+    read_queues_before[master.address] = topic.has_value() ? topic->read_queue_nums : 0;
+    if (!topic.has_value()) continue;
+    RMQ_TRY(kept[master.address], TopicWithFlags(s, *topic));
+  }
+  // With --keep the topic stays on its brokers. One that has failed may be among them.
+  const bool keeps = s.args.Has("keep") && (!kept.empty() || s.out.failed());
+  const auto topic_at = [&](const BrokerNode& master) -> const wire::TopicConfig* {
+    if (!keeps) return &fresh;
+    return kept.contains(master.address) ? &kept.at(master.address) : nullptr;
+  };
+  std::erase_if(masters, [&](const BrokerNode& master) {
+    return !read_queues_before.contains(master.address) || topic_at(master) == nullptr;
+  });
+  if (masters.empty()) return {};
+  const bool fixes_queues = fresh.order || (s.args.Has("w") && topic_at(masters.front())->order);
+  if (fixes_queues) RMQ_TRY(s.NeedNameServer());
+
+  const auto done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
+    return WriteTopic(own, s, master.address, *topic_at(master),
+                      read_queues_before.at(master.address));
   });
   if (done.empty()) return {};
-  if (topic.order && s.args.Has("b")) RMQ_TRY(FixOrderedQueues(ctx, s, topic));
-  for (const BrokerNode& master : done) {
-    s.out.Print("create topic to {} success.\n", master.address);
-    s.out.Row({{"address", master.address}, {"topic", topic}});
+  for (const auto& [master, warnings] : done) {
+    if (kept.contains(master.address)) {
+      NoteResets(s, master, TopicSettingTexts(kept.at(master.address)),
+                 TopicSettingTexts(*topic_at(master)));
+    }
+    for (const std::string& warning : warnings) NoteAbout(s, master, warning);
   }
-  if (topic.order && !s.args.Has("b")) RMQ_TRY(FixOrderedQueues(ctx, s, topic));
-  s.out.Print("{}\n", JavaTopic(topic));
+  if (fixes_queues && s.args.Has("b")) RMQ_TRY(FixOrderedQueues(ctx, s, topic_at));
+  for (const auto& [master, warnings] : done) {
+    s.out.Print("create topic to {} success.\n", master.address);
+    s.out.Row({{"address", master.address}, {"topic", *topic_at(master)}});
+  }
+  if (fixes_queues && !s.args.Has("b")) RMQ_TRY(FixOrderedQueues(ctx, s, topic_at));
+  s.out.Print("{}\n", JavaTopic(*topic_at(done.front().first)));
   return {};
 }
 
@@ -339,7 +456,8 @@ Subject TopicSubject() {
          {"a", "attributes", kAnyText, "changes, as +message.type=FIFO,-reserve.time"},
          {"o", "order", kBool, "fix its queues in the NameServers (false)"},
          {"u", "unit", kBool, "it is a unit topic (false)"},
-         {"s", "hasUnitSub", kBool, "it has a unit subscription (false)"}}},
+         {"s", "hasUnitSub", kBool, "it has a unit subscription (false)"},
+         kKeepFlag}},
        {"updateTopicList",
         "Make or change the topics of a file",
         UpdateTopicList,

@@ -1,0 +1,29 @@
+#include "apps/mqadmin/updates.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/assert.h"
+
+namespace rmq::mqadmin {
+
+void NoteAbout(Session& session, const BrokerNode& broker, std::string_view text) {
+  session.out.Note(fmt::format("{}: {}", broker.name.empty() ? broker.address : broker.name, text));
+}
+
+void NoteResets(Session& session, const BrokerNode& broker, const SettingTexts& kept,
+                const SettingTexts& written) {
+  RMQ_ASSERT(kept.size() == written.size());
+  std::vector<std::string> resets;
+  for (size_t i = 0; i < kept.size(); ++i) {
+    if (kept[i].second == written[i].second) continue;
+    resets.push_back(
+        fmt::format("{} from {} to {}", kept[i].first, kept[i].second, written[i].second));
+  }
+  if (resets.empty()) return;
+  NoteAbout(session, broker,
+            fmt::format("settings that were left out are reset: {}. --keep keeps them",
+                        fmt::join(resets, ", ")));
+}
+
+}  // namespace rmq::mqadmin

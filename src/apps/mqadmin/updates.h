@@ -1,0 +1,42 @@
+// What updateTopic and updateSubGroup share. Brokers replace all settings of a topic or a group, so
+// both read the present ones first: to keep them, or to say what is reset (MQADMIN-12, MQADMIN-14).
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "apps/mqadmin/session.h"
+
+namespace rmq::mqadmin {
+
+inline constexpr Option kKeepFlag = {"", "keep", kNothing,
+                                     "settings that are left out keep their values"};
+
+// Each broker with the settings that `fetch(ctx, address)` finds there, if any. Without --keep a
+// refusal counts as none: a user may have the right to change them, and not that to read them.
+template <typename Config, typename Fetch>
+auto FetchPresentSettings(Context& ctx, Session& session, const Brokers& brokers, Fetch fetch) {
+  using Found = std::optional<Config>;
+  return session.Each(ctx, brokers, [&](Context& own, const BrokerNode& broker) -> Result<Found> {
+    Result<Config> config = fetch(own, broker.address);
+    if (config.has_value()) return Found(*std::move(config));
+    const ErrorCode code = config.error().code();
+    const bool is_refused = code == ErrorCode::kRejected && !session.args.Has("keep");
+    if (code == ErrorCode::kNotFound || is_refused) return Found();
+    return Fail(config.error());
+  });
+}
+
+// One line on stderr about `broker`.
+void NoteAbout(Session& session, const BrokerNode& broker, std::string_view text);
+
+// Names and values.
+using SettingTexts = std::vector<std::pair<std::string_view, std::string>>;
+// Names the settings in which the two differ. `kept` is what --keep would have written.
+void NoteResets(Session& session, const BrokerNode& broker, const SettingTexts& kept,
+                const SettingTexts& written);
+
+}  // namespace rmq::mqadmin
