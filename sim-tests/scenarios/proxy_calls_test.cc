@@ -94,7 +94,7 @@ SIM_TEST(Proxy, NamesTheCommandForAMissingTopicAndForAWrongTypeAndFollowsItAtOnc
               AllOf(HasSubstr("mqadmin updateTopic -n "), HasSubstr("-c sim -t refunds")));
   s.SetType("refunds", "NORMAL");
   EXPECT_THAT(s.Put(message).status().message(),
-              HasSubstr("-t refunds -r 2 -w 2 -a +message.type=FIFO"));
+              HasSubstr("-t refunds -a +message.type=FIFO --keep"));
   s.SetType("refunds", "FIFO");
   EXPECT_EQ(s.Put(message).status().code(), v2::OK);
 }
@@ -640,6 +640,59 @@ SIM_TEST(Proxy, TakesTheFirstHandleAfterAChangeAndFromAProxyThatIsGone) {
             v2::INVALID_RECEIPT_HANDLE);
   message.mutable_system_properties()->set_receipt_handle("nonsense");
   EXPECT_EQ(s.second->Ack(s.limited, kBilling, message), v2::INVALID_RECEIPT_HANDLE);
+}
+
+// POP-24.
+SIM_TEST(Proxy, AnswersADeadHandleWithWhatMakesThatClientStop) {
+  ProxyScenario s(ctx, sim);
+  s.Put(s.Order("it"));
+  const auto codes_for = [&](const std::string& language, std::optional<milliseconds> invisible) {
+    proxy::TestClient consumer(sim.runtime(), {.address = s.proxies->address(0),
+                                               .id = language + (invisible ? "-simple" : "-push"),
+                                               .language = language});
+    const v2::Message message = s.Take(consumer, seconds(1), invisible).messages.at(0);
+    client::ResetOffsetsByTime(ctx, s.client(), s.cluster().broker_address(0), kBilling,
+                               Scenario::kTopic, WallTime{0})
+        .value();
+    return std::vector{consumer.ChangeInvisible(s.limited, kBilling, message, seconds(1)).value(),
+                       consumer.Ack(s.limited, kBilling, message).value()};
+  };
+  for (const char* language : {"GO", "RUST", "PYTHON"}) {
+    EXPECT_THAT(codes_for(language, kRenewed), testing::Each(v2::OK)) << language;
+  }
+  EXPECT_THAT(codes_for("GO", minutes(1)), testing::Each(v2::INVALID_RECEIPT_HANDLE));
+  EXPECT_THAT(codes_for("JAVA", kRenewed), testing::Each(v2::INVALID_RECEIPT_HANDLE));
+}
+
+// POP-23.
+SIM_TEST(Proxy, AfterALateAckTheHolderGetsNoErrorAndMakesNoDeadLetter) {
+  ProxyScenario s(ctx, sim);
+  s.Put(s.Order("it"));
+  const v2::Message late = s.Take(*s.first, seconds(1), seconds(10)).messages.at(0);
+  const v2::Message held = s.Take(*s.second, seconds(15)).messages.at(0);
+  EXPECT_EQ(s.first->Ack(s.limited, kBilling, late), v2::OK);
+  EXPECT_EQ(s.second->ChangeInvisible(s.limited, kBilling, held, seconds(30)), v2::OK);
+
+  auto request = AboutOrders<v2::ForwardMessageToDeadLetterQueueRequest>();
+  request.mutable_group()->set_name(kBilling);
+  request.set_receipt_handle(held.system_properties().receipt_handle());
+  const auto answer =
+      s.second->Call<v2::StatusResponse>(s.limited, "ForwardMessageToDeadLetterQueue", request);
+  EXPECT_EQ(answer.value().status().code(), v2::OK);
+  s.SleepFor(seconds(5));
+  EXPECT_THAT(s.Take(*s.first, seconds(1), minutes(1), "%DLQ%billing").messages, IsEmpty());
+}
+
+// POP-20.
+SIM_TEST(Proxy, DeliversTheRetriesOfAGroupThatHasPulled) {
+  ProxyScenario s(ctx, sim);
+  const client::Message failed{.topic = wire::RetryTopic(kBilling), .body = Bytes::Copy("it")};
+  s.SetType(failed.topic, "NORMAL");
+  s.producer().Send(ctx, failed).value();
+  const proxy::Received received = s.Take(*s.first, seconds(1), seconds(10));
+  ASSERT_THAT(BodiesIn(received), ElementsAre("it"));
+  EXPECT_EQ(s.second->Ack(s.limited, kBilling, received.messages[0]), v2::OK);
+  EXPECT_THAT(s.Take(*s.first, seconds(15)).messages, IsEmpty());
 }
 
 // PROXY-17.

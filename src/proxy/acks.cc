@@ -4,6 +4,7 @@
 
 #include "client/pop_call.h"
 #include "wire/header_codec.h"
+#include "wire/late_ack.h"
 #include "wire/send_headers.h"
 
 namespace rmq::proxy {
@@ -41,13 +42,25 @@ BrokerRequest ForHandle(Context& ctx, const Caller& caller, const v2::Resource& 
           .try_again = [&caller] { return !caller.call->finished(); }};
 }
 
-// Push consumers repeat a call for ever unless it gets INVALID_RECEIPT_HANDLE.
+// A handle of a deleted topic will never be good.
 Outcome<wire::RemotingCommand> AcceptedHandle(Result<wire::RemotingCommand> answer) {
   Outcome<wire::RemotingCommand> accepted = Accepted(std::move(answer));
   if (!accepted.has_value() && accepted.error().code == v2::TOPIC_NOT_FOUND) {
     accepted.error().code = v2::INVALID_RECEIPT_HANDLE;
   }
   return accepted;
+}
+
+// POP-24. At INVALID_RECEIPT_HANDLE the push consumers for Go and Rust repeat the call for ever,
+// and that for Python keeps the message in its cache.
+Outcome<void> RefuseOrEndRepeats(const Caller& caller, Refusal refusal) {
+  using enum wire::LanguageCode;
+  const Client& client = *caller.client;
+  const bool needs_ok =
+      client.language == kGo || client.language == kRust || client.language == kPython;
+  if (refusal.code == v2::INVALID_RECEIPT_HANDLE && needs_ok && !client.is_simple_consumer)
+    return {};
+  return std::unexpected(std::move(refusal));
 }
 
 }  // namespace
@@ -78,7 +91,9 @@ Outcome<void> AckMessage(Context& ctx, const Parts& parts, const Caller& caller,
       return {};
     };
     v2::AckMessageResultEntry& result = *response.add_entries();
-    SetStatus(*result.mutable_status(), outcome());
+    const Outcome<void> acked = outcome();
+    SetStatus(*result.mutable_status(),
+              acked.has_value() ? acked : RefuseOrEndRepeats(caller, acked.error()));
     result.set_message_id(std::move(*entry.mutable_message_id()));
     result.set_receipt_handle(std::move(*entry.mutable_receipt_handle()));
   }
@@ -99,10 +114,10 @@ Outcome<void> ChangeInvisibleDuration(Context& ctx, const Parts& parts, const Ca
   RMQ_TRY(PrepareForHandles(ctx, parts, request.group(), request.topic()));
   wire::RemotingCommand change = client::MakeChangeInvisibleTime(
       request.group().name(), request.topic().name(), handle, duration, request.suspend());
-  RMQ_TRY(const wire::RemotingCommand answer,
-          AcceptedHandle(parts.brokers.Call(
-              ctx, ForHandle(ctx, caller, request.topic(), handle, std::move(change)))));
-  const auto changed = wire::DecodeHeader<wire::ChangeInvisibleTimeResponseHeader>(answer);
+  const Outcome<wire::RemotingCommand> answer = AcceptedHandle(
+      parts.brokers.Call(ctx, ForHandle(ctx, caller, request.topic(), handle, std::move(change))));
+  if (!answer.has_value()) return RefuseOrEndRepeats(caller, answer.error());
+  const auto changed = wire::DecodeHeader<wire::ChangeInvisibleTimeResponseHeader>(*answer);
   if (!changed.has_value()) return std::unexpected(RefusalOf(changed.error()));
   handle.pop_time = changed->pop_time;
   handle.invisible_time = changed->invisible_time;
@@ -131,6 +146,7 @@ Outcome<void> ForwardToDeadLetters(Context& ctx, const Parts& parts, const Calle
       group, topic, handle, milliseconds(parts.config.default_invisible_ms), /*suspend=*/false));
   if (!held.has_value() && held.error().code == v2::INVALID_RECEIPT_HANDLE) return {};
   if (!held.has_value()) return std::unexpected(held.error());
+  if (held->ext_fields.Find(wire::kAcknowledgedField).has_value()) return {};
   const wire::ConsumerSendMsgBackRequestHeader header{.offset = *handle.commit_log_offset,
                                                       .group = group,
                                                       .delay_level = -1,

@@ -25,6 +25,7 @@ struct Client {
   wire::LanguageCode language = wire::LanguageCode::kOther;
   Tick last_call;
   milliseconds request_timeout{3000};
+  bool is_simple_consumer = false;  // as its last poll at this proxy has shown
   http2::CallPtr telemetry;
   std::set<uint64_t> sessions;
   bool gone = false;  // It is in the table no more.

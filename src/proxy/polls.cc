@@ -126,6 +126,7 @@ Outcome<Polls::PollPtr> Polls::Plan(Context& ctx, const Caller& caller,
   poll->number = ++last_number_;
   poll->name_space = queue.topic().resource_namespace().substr(0, kLongestAttemptId);
   poll->renews = request.auto_renew();
+  caller.client->is_simple_consumer = !poll->renews;
   const bool goes_elsewhere =
       !poll->renews && (named == topic->brokers.end() || ReadableQueueCount(*named) == 0);
   poll->broker = goes_elsewhere || queue.broker().name().empty() ? readable->broker_name
@@ -192,7 +193,7 @@ void Polls::WarnOfDisorder(const wire::PopMessageRequestHeader& pop, const Topic
           "group {} is not orderly, and gets the FIFO topic {} out of order. To change that: {}",
           pop.consumer_group, pop.topic,
           parts_.catalog.Command("updateSubGroup", topic.cluster,
-                                 fmt::format("-g {} -o true", pop.consumer_group)));
+                                 fmt::format("-g {} -o true --keep", pop.consumer_group)));
 }
 
 // --- popping ---
@@ -251,9 +252,9 @@ void Polls::Popped(const PollPtr& poll, uint64_t holder_generation,
   if (refusal.code == v2::UNAUTHORIZED && LeaveBroker(*poll)) return Pop(poll);
   if (refusal.code == v2::TOPIC_NOT_FOUND) refusal = parts_.catalog.NoSuchTopic(poll->pop.topic);
   if (refusal.code == v2::CONSUMER_GROUP_NOT_FOUND) {
-    refusal.message =
-        fmt::format("group {} does not exist. Make it: {}", poll->pop.consumer_group,
-                    parts_.catalog.Command("updateSubGroup", {}, "-g " + poll->pop.consumer_group));
+    refusal.message = fmt::format(
+        "group {} does not exist. Make it: {}", poll->pop.consumer_group,
+        parts_.catalog.Command("updateSubGroup", {}, "-g " + poll->pop.consumer_group + " --keep"));
   }
   AnswerEmpty(*poll);
 }

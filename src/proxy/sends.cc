@@ -176,10 +176,7 @@ Outcome<void> CheckTopicTakes(const Parts& parts, const std::string& name, const
   for (const CheckedMessage& message : messages) {
     if (message.type == accepted) continue;
     const std::string& type = v2::MessageType_Name(message.type);
-    // The command would reset the number of queues unless it names them.
-    const std::string arguments = fmt::format("-t {} -r {} -w {} -a +message.type={}", name,
-                                              topic.brokers.front().read_queue_nums,
-                                              topic.brokers.front().write_queue_nums, type);
+    const std::string arguments = fmt::format("-t {} -a +message.type={} --keep", name, type);
     return Refuse(v2::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
                   fmt::format("topic {} takes {} messages, and this one is {}. Use another topic, "
                               "or change its type: {}",
