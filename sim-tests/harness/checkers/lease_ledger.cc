@@ -83,10 +83,11 @@ void LeaseLedger::Popped(const Group& group, const std::vector<Delivery>& batch,
     CheckAgain(group, delivery, began);
     // A proxy pops in order if the group's settings say so, and it keeps those that it has read.
     if (group.in_order && !(delivery.through_proxy && MayHaveDefaults(group, Tick{}))) {
-      CheckOrder(group, number->second);
+      CheckOrder(group, number->second, delivery.earlier_attempts == 0);
     }
     Seen& seen = groups_[group.name].messages[delivery.id];
     seen.last_delivered = cluster_.sim().Now();
+    seen.attempts_before_last = delivery.earlier_attempts;
     seen.cuts_before_last_pop = began.cuts;
     seen.copies[delivery.offset].leases[delivery.pop_time] = {
         AnsweredNow(began), began.at + invisible, delivery.earlier_attempts + 1};
@@ -120,14 +121,17 @@ void LeaseLedger::CheckAgain(const Group& group, const Delivery& delivery, Momen
 }
 
 // ORACLE-63.
-void LeaseLedger::CheckOrder(const Group& group, size_t number) {
+void LeaseLedger::CheckOrder(const Group& group, size_t number, bool is_first_attempt) {
   std::map<MessageId, Seen>& messages = groups_[group.name].messages;
   for (size_t i = 0; i < number; ++i) {
     const Sent& earlier = sent_[i];
     if (earlier.message_group != sent_[number].message_group) continue;
     const Seen& seen = messages[earlier.id];
     const bool is_in_this_batch = seen.last_delivered == cluster_.sim().Now();
-    if (seen.ack_began || is_in_this_batch || MayBeLost(earlier)) continue;
+    // The count in a record has no checksum.
+    const bool has_failed = seen.attempts_before_last > 0 && !oracle_.IsDamaged(earlier.id);
+    const bool may_come_together = is_in_this_batch && !(has_failed && is_first_attempt);
+    if (seen.ack_began || may_come_together || MayBeLost(earlier)) continue;
     if (oracle_.HasExpired(earlier.id, topic_)) continue;
     Report("I8", group, sent_[number].id, fmt::format("before {} is acknowledged", earlier.id));
     return;

@@ -89,6 +89,7 @@ class LeaseLedger {
   struct Seen {
     std::map<int64_t, Copy> copies;  // by offset
     Tick last_delivered{-1};
+    int32_t attempts_before_last = 0;
     int cuts_before_last_pop = 0;
     bool ack_began = false;
   };
@@ -105,7 +106,7 @@ class LeaseLedger {
   [[nodiscard]] bool MayHaveDefaults(const Group& group, Tick since) const;
   Leased& LeaseOf(const Group& group, const Delivery& delivery);
   void CheckAgain(const Group& group, const Delivery& delivery, Moment began);
-  void CheckOrder(const Group& group, size_t number);
+  void CheckOrder(const Group& group, size_t number, bool is_first_attempt);
   void Report(const char* invariant, const Group& group, const MessageId& id,
               const std::string& what);
 
