@@ -83,6 +83,8 @@ TEST(Network, ContainsTheAddressesOfItsPrefix) {
   EXPECT_FALSE(network.Contains(Ip("10.1.32.0")));
   EXPECT_FALSE(network.Contains(Ip("a01:1000::")));
   EXPECT_TRUE(Network::Parse("fd00::/8").value().Contains(Ip("fd12::1")));
+  EXPECT_TRUE(Network::Parse("::ffff:10.1.0.0/112").value().Contains(Ip("10.1.2.3")));
+  EXPECT_FALSE(Network::Parse("::ffff:10.1.0.0/112").value().Contains(Ip("10.2.2.3")));
   EXPECT_FALSE(Network::Parse("10.0.0.1").value().Contains(Ip("10.0.0.2")));
   for (const char* text : {"10.0.0.0/33", "10.0.0.0/", "10.0.*.*", "host"}) {
     EXPECT_THAT(Network::Parse(text).error().message(), HasSubstr(text));
@@ -105,7 +107,7 @@ TEST(Policies, TheMostSpecificEntryDecidesAndDenyWinsBetweenEquals) {
   };
   EXPECT_TRUE(allows("ax", kPub));
   EXPECT_FALSE(allows("abx", kPub));
-  EXPECT_TRUE(allows("abx", kPub | kSub));
+  EXPECT_FALSE(allows("abx", kPub | kSub));
   EXPECT_TRUE(allows("abc", kPub));
   EXPECT_FALSE(allows("abc", kPub, "10.9.1.1"));
   EXPECT_FALSE(allows("abd", kPub));
@@ -115,6 +117,31 @@ TEST(Policies, TheMostSpecificEntryDecidesAndDenyWinsBetweenEquals) {
   EXPECT_FALSE(allows(kEveryName, kSub));
   EXPECT_TRUE(policies.Decide({ResourceType::kGroup, "x", kGet}, Ip("10.0.0.1")).allowed);
   EXPECT_FALSE(policies.Decide({ResourceType::kGroup, "ax", kSub}, Ip("10.0.0.1")).allowed);
+}
+
+// ACCESS-5. plain_acl.yml gives one resource an Allow and a Deny.
+TEST(Policies, AnEqualDenyWinsOnlyIfItSharesAnActionWithTheAllow) {
+  const auto allows_lookup = [](const char* allowed, const char* denied) {
+    return Policies::From(
+               {{"", {{"Topic:a", {allowed}, {}, "Allow"}, {"Topic:a", {denied}, {}, "Deny"}}}})
+        .value()
+        .Decide({ResourceType::kTopic, "a", kSub | kGet}, Ip("10.0.0.1"))
+        .allowed;
+  };
+  EXPECT_TRUE(allows_lookup("Get", "Sub"));
+  EXPECT_FALSE(allows_lookup("All", "Sub"));
+}
+
+// ACCESS-25. Release 0.2 has stored such entries.
+TEST(Policies, IgnoreBlanksAroundANameAndLoadNamesThatMatchNothing) {
+  const Policies policies = Policies::From({{"Custom",
+                                             {{"*", {"All"}, {}, "Allow"},
+                                              {"Topic: pay", {"Pub"}, {}, "Deny"},
+                                              {"Topic:a b", {"Pub"}, {}, "Deny"},
+                                              {"Namespace:n", {"Pub"}, {}, "Deny"}}}})
+                                .value();
+  EXPECT_FALSE(policies.Decide({ResourceType::kTopic, "pay", kPub}, Ip("10.0.0.1")).allowed);
+  EXPECT_EQ(policies.entries().at(1).resource.ToString(), "Topic:pay");
 }
 
 // ACCESS-4.

@@ -63,7 +63,7 @@ struct Question {
   // In hex digits. Without a text the user counts as authenticated.
   std::string signature;
   std::optional<std::string> signed_text;
-  std::string source;
+  std::string source;  // empty: no client has asked, so a refusal is not logged
   std::string user;
 
   void Add(ResourceType type, std::string_view name, Actions actions) {
@@ -84,12 +84,15 @@ struct Verdict {
   bool allowed = false;
   std::string reason;
   bool unchecked = false;  // The broker would allow any client.
+  // Of a question with a signature: the broker has no such user, and no record of its deletion.
+  bool unknown_user = false;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("allowed", allowed);
     v.Field("reason", reason);
     v.Field("unchecked", unchecked);
+    v.Field("unknownUser", unknown_user);
   }
 };
 

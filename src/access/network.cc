@@ -36,6 +36,12 @@ Result<Network> Network::Parse(std::string_view text) {
   const char* const end = text.data() + text.size();
   const auto [rest, error] = std::from_chars(text.data() + slash + 1, end, network.prefix_bits_);
   if (error != std::errc{} || rest != end || network.prefix_bits_ > all_bits) return refuse();
+  // Contains compares ::ffff:10.0.0.7 as 10.0.0.7.
+  const IpAddress unmapped = Unmapped(*address);
+  if (const size_t dropped = all_bits - 8 * unmapped.size(); network.prefix_bits_ >= dropped) {
+    network.address_ = unmapped;
+    network.prefix_bits_ -= dropped;
+  }
   return network;
 }
 

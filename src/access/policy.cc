@@ -7,8 +7,10 @@
 #include <array>
 #include <tuple>
 
+#include "base/assert.h"
 #include "base/text.h"
 #include "base/trim.h"
+#include "wire/name_rules.h"
 
 namespace rmq::access {
 namespace {
@@ -57,7 +59,22 @@ bool Covers(const Resource& resource, const Need& need) {
 auto Rank(const PolicyEntry& entry) {
   const Resource& resource = entry.resource;
   return std::tuple(!entry.is_default, resource.type != ResourceType::kAny, !resource.is_prefix,
-                    resource.name.size(), !entry.allows);
+                    resource.name.size());
+}
+
+// Empty if a request can match it.
+std::string_view WhyNothingMatches(const PolicyEntry& entry) {
+  using enum ResourceType;
+  const auto& [type, name, is_prefix] = entry.resource;
+  if (type == kNamespace) return "no request names a namespace. Name its topics, as in Topic:ns%*";
+  if (type == kCluster && (entry.actions & ~(kPub | kSub)) == 0)
+    return "Pub and Sub apply to topics and groups";
+  if (type == kGroup && wire::IsRetryTopic(name)) return "name the group without %RETRY%";
+  if ((type != kTopic && type != kGroup) || name.empty()) return {};
+  std::string plain = name;
+  if (wire::IsRetryTopic(name)) std::ranges::replace(plain, '+', '_');  // MSG-64
+  if (wire::ValidateTopic(plain).has_value()) return {};
+  return "a name has at most 127 letters, digits and the characters % | _ -";
 }
 
 }  // namespace
@@ -89,6 +106,7 @@ Result<Resource> Resource::Parse(std::string_view text) {
   std::string_view name = Trim(text, " \t");
   if (name == "*") return Resource{};
   const size_t type = IndexOf(kTypeWords, TakePart(name, ':')).value_or(0);
+  name = Trim(name, " \t");
   const bool is_prefix = name.ends_with('*');
   if (is_prefix) name.remove_suffix(1);
   if (type == 0 || (name.empty() && !is_prefix) || name.contains('*')) {
@@ -160,22 +178,56 @@ bool Policies::Remove(bool is_default, const Resource& resource) {
          }) > 0;
 }
 
-Decision Policies::Decide(const Need& need, const IpAddress& source) const {
-  Decision denial;
-  for (unsigned action = 1; action <= need.actions; action <<= 1) {
-    if ((need.actions & action) == 0) continue;
-    const PolicyEntry* best = nullptr;
-    for (const PolicyEntry& entry : entries_) {
-      if ((entry.actions & action) != 0 && Covers(entry.resource, need) &&
-          (entry.sources.empty() || AnyContains(entry.sources, source)) &&
-          (best == nullptr || Rank(entry) > Rank(*best))) {
-        best = &entry;
-      }
-    }
-    if (best != nullptr && best->allows) return {.allowed = true, .entry = best};
-    if (best != nullptr) denial.entry = best;
+Result<void> Policies::CheckDenials() const {
+  for (const PolicyEntry& entry : entries_) {
+    const std::string_view why = entry.allows ? std::string_view() : WhyNothingMatches(entry);
+    if (why.empty()) continue;
+    return Fail(ErrorCode::kInvalidArgument, fmt::format("a Deny on '{}' would have no effect: {}",
+                                                         entry.resource.ToString(), why));
   }
-  return denial;
+  return {};
+}
+
+Decision Policies::Decide(const Need& need, const IpAddress& source) const {
+  const auto matches = [&](const PolicyEntry& entry) {
+    return (entry.actions & need.actions) != 0 && Covers(entry.resource, need) &&
+           (entry.sources.empty() || AnyContains(entry.sources, source));
+  };
+  const PolicyEntry* best = nullptr;  // A Deny, if one has the greatest rank.
+  Actions denied = 0;                 // by the entries of that rank
+  for (const PolicyEntry& entry : entries_) {
+    if (!matches(entry) || (best != nullptr && Rank(entry) < Rank(*best))) continue;
+    if (best == nullptr || Rank(entry) > Rank(*best)) {
+      best = &entry;
+      denied = 0;
+    }
+    if (entry.allows) continue;
+    best = &entry;
+    denied |= entry.actions;
+  }
+  if (best == nullptr) return {};
+  if (best->allows) return {.allowed = true, .entry = best};
+  // plain_acl.yml writes PUB as an Allow of Pub beside a Deny of Sub.
+  for (const PolicyEntry& entry : entries_) {
+    if (matches(entry) && Rank(entry) == Rank(*best) &&
+        (entry.actions & need.actions & denied) == 0) {
+      RMQ_ASSERT(entry.allows);
+      return {.allowed = true, .entry = &entry};
+    }
+  }
+  return {.entry = best};
+}
+
+Decision Policies::DecideForEachTopic(Actions actions, const IpAddress& source) const {
+  for (const PolicyEntry& entry : entries_) {
+    if (entry.allows || entry.resource.type != ResourceType::kTopic) continue;
+    // Behind a prefix, kEveryName stands for the names that no longer entry covers.
+    std::string name = entry.resource.name;
+    if (entry.resource.is_prefix) name += kEveryName;
+    const Decision decision = Decide({ResourceType::kTopic, name, actions}, source);
+    if (!decision.allowed) return decision;
+  }
+  return Decide({ResourceType::kTopic, kEveryName, actions}, source);
 }
 
 }  // namespace rmq::access

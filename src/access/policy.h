@@ -82,7 +82,12 @@ class Policies {
   // False: there is no such entry.
   bool Remove(bool is_default, const Resource& resource);
 
+  // ACCESS-25. kInvalidArgument names a Deny that no request can match.
+  [[nodiscard]] Result<void> CheckDenials() const;
+
   [[nodiscard]] Decision Decide(const Need& need, const IpAddress& source) const;
+  // Allowed only if Decide allows `actions` on a topic of any name.
+  [[nodiscard]] Decision DecideForEachTopic(Actions actions, const IpAddress& source) const;
 
  private:
   std::vector<PolicyEntry> entries_;

@@ -51,7 +51,7 @@ BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
                 NotifyMembers(runtime, config, metadata.groups(), name, group);
               }),
       metadata(runtime, config, *store, clients),
-      guard(runtime, config, metadata.users(), *store),
+      guard(runtime, config, metadata, *store),
       stats(runtime) {}
 
 }  // namespace rmq::broker

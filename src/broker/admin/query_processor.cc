@@ -40,6 +40,7 @@ Answer QueryProcessor::QueryMessage(Context& ctx, Request& request) {
     RMQ_REACHED("broker: a query fails");
     return RefuseFor(request, found.error());
   }
+  if (auto refusal = guard_.KeepReadable(request, found->messages)) return refusal;
   KeepWhatFits(found->messages);
   const bool none = found->messages.empty();
   RMQ_SOMETIMES("broker: a query finds nothing", none);

@@ -201,6 +201,7 @@ remoting::Answer UserAdmin::UpdatePolicies(Context& ctx, remoting::Request& requ
     if (old == nullptr) return NoSuchUser(name);
     RMQ_TRY(const access::Policies added, access::Policies::From(acl.policies));
     if (added.entries().empty()) return Rejected("the request has no policies");
+    RMQ_TRY(added.CheckDenials());
     access::Policies policies = old->policies;
     policies.Update(added);
     UserRecord record = old->record;

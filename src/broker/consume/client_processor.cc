@@ -45,11 +45,11 @@ Answer ClientProcessor::Heartbeat(Request& request) {
     RMQ_REACHED("broker: a heartbeat can't be read");
     return request.Refuse(ResponseCode::kSystemError, heartbeat.error().ToString());
   }
-  const ClientChannel channel{.connection = request.connection(),
-                              .client_id = heartbeat->client_id,
-                              .language = request.command().language,
-                              .version = request.command().version,
-                              .last_heartbeat = self_.runtime.clock().Now()};
+  ClientChannel channel{.connection = request.connection(),
+                        .client_id = heartbeat->client_id,
+                        .language = request.command().language,
+                        .version = request.command().version,
+                        .last_heartbeat = self_.runtime.clock().Now()};
   bool subscriptions_changed = false;
   std::vector<std::string> new_groups;
   for (const wire::ConsumerData& consumer : heartbeat->consumer_data_set) {
@@ -58,6 +58,7 @@ Answer ClientProcessor::Heartbeat(Request& request) {
     }
   }
   if (subscriptions_changed && WantsFilterServers(*heartbeat)) filter_servers_.Update();
+  if (!heartbeat->producer_data_set.empty()) channel.identity = guard_.IdentityOf(request);
   for (const wire::ProducerData& producer : heartbeat->producer_data_set) {
     metadata_.clients().RegisterProducer(channel, producer.group_name);
   }
@@ -113,7 +114,7 @@ Answer ClientProcessor::Unregister(Request& request) {
   if (!header.has_value()) return request.Ok();
   if (!header->producer_group.empty()) {
     metadata_.clients().UnregisterProducer(header->producer_group, header->client_id,
-                                           *request.connection());
+                                           *request.connection(), guard_.IdentityOf(request).user);
   }
   if (!header->consumer_group.empty()) {
     metadata_.clients().UnregisterConsumer(header->consumer_group, header->client_id,

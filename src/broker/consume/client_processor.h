@@ -9,6 +9,7 @@
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/consume/selectors.h"
+#include "broker/guard/guard.h"
 #include "broker/tables/metadata.h"
 #include "remoting/dispatcher.h"
 
@@ -17,11 +18,12 @@ namespace rmq::broker {
 class ClientProcessor {
  public:
   ClientProcessor(const LocalBroker& self, Metadata& metadata, TableChanges& changes,
-                  FilterServers& filter_servers, remoting::Dispatcher& dispatcher)
+                  FilterServers& filter_servers, Guard& guard, remoting::Dispatcher& dispatcher)
       : self_(self),
         metadata_(metadata),
         changes_(changes),
         filter_servers_(filter_servers),
+        guard_(guard),
         dispatcher_(dispatcher) {}
 
   Answer Heartbeat(Request& request);
@@ -41,6 +43,7 @@ class ClientProcessor {
   Metadata& metadata_;
   TableChanges& changes_;
   FilterServers& filter_servers_;
+  Guard& guard_;
   remoting::Dispatcher& dispatcher_;
   Selectors selectors_;
 };

@@ -455,7 +455,8 @@ Answer Transactions::CheckNow(const Request& request, const wire::StoredMessage&
     return request.Refuse(ResponseCode::kSystemError, "its transaction has ended");
   }
   if (AskProducer(half, open->second.asked + 1)) return request.Ok();
-  return request.Refuse(ResponseCode::kSystemError, "no producer of its group is connected");
+  return request.Refuse(ResponseCode::kSystemError,
+                        "no producer of its group is connected and may send to its topic");
 }
 
 Answer Transactions::Inspect(Request& request) const {
@@ -471,15 +472,23 @@ Answer Transactions::Inspect(Request& request) const {
   return response;
 }
 
-// False: none of the group is there. REQUIRES: it is open.
+// False: no producer of the group is there that may send to its topic. REQUIRES: it is open.
 bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) {
   wire::Properties properties = wire::Properties::Parse(half.properties);
   properties.Set(wire::kPropertyTransactionCheckTimes, fmt::to_string(number));
   const auto group = properties.Find(wire::kPropertyProducerGroup).value_or("");
   const auto producers = clients_.producers().find(group);
-  if (producers == clients_.producers().end() || producers->second.empty()) return false;
+  if (producers == clients_.producers().end()) return false;
   const Result<store::MessageToStore> message = Revealed(half, self_.store_host);
   if (!message.has_value()) return false;
+  const int64_t offset = half.queue_offset.value;
+  std::vector<const ClientChannel*> entitled;
+  for (const auto& [client_id, member] : producers->second) {
+    if (guard_.MayBeAskedAbout(member.identity, message->topic)) entitled.push_back(&member);
+  }
+  if (entitled.empty()) return false;
+  const ClientChannel& chosen =
+      *entitled[static_cast<size_t>(offset + open_.at(offset).turn++) % entitled.size()];
   const std::string id(properties.Find(wire::kPropertyUniqKey).value_or(""));
   wire::RemotingCommand question = wire::MakeRequest(
       wire::RequestCode::kCheckTransactionState,
@@ -510,10 +519,7 @@ bool Transactions::AskProducer(const wire::StoredMessage& half, int32_t number) 
   std::string body(wire::StoredMessageSize(as_sent), '\0');
   wire::EncodeStoredMessage(as_sent, std::as_writable_bytes(std::span(body)));
   question.body = Bytes::Copy(body);
-  auto chosen = producers->second.begin();
-  const int64_t offset = half.queue_offset.value;
-  std::advance(chosen, (offset + open_.at(offset).turn++) % std::ssize(producers->second));
-  return chosen->second.connection->SendOneway(std::move(question)).has_value();
+  return chosen.connection->SendOneway(std::move(question)).has_value();
 }
 
 // --- what the next start reads ---

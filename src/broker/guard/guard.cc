@@ -5,14 +5,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/assert.h"
 #include "broker/common/answers.h"
 #include "broker/common/wait_until_readable.h"
 #include "broker/guard/rights.h"
 #include "wire/from_chars.h"
 #include "wire/message.h"
 #include "wire/message_id.h"
-#include "wire/message_properties.h"
-#include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
@@ -45,29 +44,23 @@ CommitLogOffset NamedOffset(const RequestRule& rule, const wire::ExtFields& fiel
   return CommitLogOffset{is_number ? offset : -1};
 }
 
-// The topic that its producer has named, also while the message waits in one of the system's.
-std::string_view OwnTopicOf(const wire::StoredMessage& message) {
-  const bool waits = message.topic == wire::kScheduleTopic || message.topic == wire::kTimerTopic ||
-                     message.topic == wire::kTransHalfTopic;
-  if (!waits) return message.topic;
-  return wire::PropertiesView(message.properties)
-      .Find(wire::kPropertyRealTopic)
-      .value_or(message.topic);
-}
+// Its signature is a ClientIdentity's password_tag.
+constexpr std::string_view kTaggedText = "password tag";
 
 }  // namespace
 
-Guard::Guard(runtime::Runtime& runtime, const BrokerConfig& config, Users& table,
+Guard::Guard(runtime::Runtime& runtime, const BrokerConfig& config, Metadata& tables,
              store::MessageStore& store)
     : clock_(runtime.clock()),
       config_(config),
+      tables_(tables),
       store_(store),
-      accounts_(runtime, config.access, table),
+      accounts_(runtime, config.access, tables.users()),
       log_(runtime, "broker", config.access.log_only),
       send_rates_(config.access.send_rate_limits, "send"),
       pull_rates_(config.access.pull_rate_limits, "pull") {
   if (!config.access.inner_user.empty()) spare_key_.emplace(config.access.former_inner_secret);
-  table.WhenChanged([this] {
+  tables.users().WhenChanged([this] {
     accounts_.TableChanged();
     if (changed_) changed_();
   });
@@ -159,7 +152,23 @@ std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& reques
   return std::nullopt;
 }
 
+ClientIdentity Guard::IdentityOf(const remoting::Request& request) {
+  Caller caller = CallerAt(request.connection()->peer().ip);
+  static_cast<void>(Identify(request.command(), caller));
+  ClientIdentity identity{
+      .source = caller.source, .level = caller.level, .is_enforced = caller.is_enforced};
+  if (caller.user == nullptr) return identity;
+  identity.user = caller.user->record.name;
+  if (caller.user->key.has_value()) identity.password_tag = caller.user->key->SignText(kTaggedText);
+  return identity;
+}
+
 // --- what ---
+
+Rights Guard::RightsOf(const Caller& caller) const {
+  RMQ_ASSERT(caller.user != nullptr);
+  return {config_, tables_, *caller.user, caller.source};
+}
 
 std::optional<Guard::Denial> Guard::Authorize(const wire::RemotingCommand& request,
                                               const Caller& caller) const {
@@ -172,7 +181,7 @@ std::optional<Guard::Denial> Guard::Authorize(const wire::RemotingCommand& reque
         access::Printable(fmt::format("User:{} is no Super user", caller.user->record.name))};
   }
   if (!caller.needs_policies()) return std::nullopt;
-  Rights rights(config_, *caller.user, caller.source);
+  Rights rights = RightsOf(caller);
   rights.RequireFor(*rule, request);
   return rights.suffice() ? std::nullopt : std::optional(Denial{rights.lack()});
 }
@@ -237,6 +246,22 @@ remoting::Handler Guard::WithMessageCheck(const RequestRule& rule, remoting::Han
   });
 }
 
+// `check` gets a caller whose policies decide, and returns what that caller lacks, or nothing.
+template <typename Check>
+std::optional<wire::RemotingCommand> Guard::CheckAgain(const remoting::Request& request,
+                                                       Check check) {
+  if (config_.access.inner_user.empty()) return std::nullopt;
+  const wire::RemotingCommand& command = request.command();
+  Caller caller = CallerAt(request.connection()->peer().ip);
+  // The users may have changed since Admit.
+  if (const auto denial = Identify(command, caller)) {
+    return caller.is_enforced ? Refusal(command, caller, *denial) : std::nullopt;
+  }
+  if (!caller.needs_policies()) return std::nullopt;
+  const std::string lack = check(caller);
+  return lack.empty() ? std::nullopt : Refusal(command, caller, Denial{lack});
+}
+
 std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const RequestRule& rule,
                                                          const remoting::Request& request) {
   const wire::RemotingCommand& command = request.command();
@@ -255,22 +280,58 @@ std::optional<wire::RemotingCommand> Guard::CheckMessage(Context& ctx, const Req
     return RefuseWithoutMessage(request, offset,
                                 record.has_value() ? message.error() : record.error());
   }
-  return CheckTopic(request, OwnTopicOf(*message));
+  const std::string_view group =
+      rule.group_field.empty() ? "" : command.ext_fields.Find(rule.group_field).value_or("");
+  return CheckAgain(request, [&](const Caller& now) {
+    Rights rights = RightsOf(now);
+    rights.RequireOnMessage(*message, rule.actions, group);
+    return rights.lack();
+  });
 }
 
 std::optional<wire::RemotingCommand> Guard::CheckTopic(const remoting::Request& request,
                                                        std::string_view topic) {
-  if (config_.access.inner_user.empty()) return std::nullopt;
-  const wire::RemotingCommand& command = request.command();
-  Caller caller = CallerAt(request.connection()->peer().ip);
-  // The users may have changed since Admit.
-  if (const auto denial = Identify(command, caller)) {
-    return caller.is_enforced ? Refusal(command, caller, *denial) : std::nullopt;
+  return CheckAgain(request, [&](const Caller& caller) {
+    Rights rights = RightsOf(caller);
+    rights.Require({access::ResourceType::kTopic, topic, FindRule(request.code())->actions});
+    return rights.lack();
+  });
+}
+
+std::optional<wire::RemotingCommand> Guard::KeepReadable(const remoting::Request& request,
+                                                         std::vector<Bytes>& records) {
+  return CheckAgain(request, [&](const Caller& caller) {
+    std::string lack;
+    std::erase_if(records, [&](const Bytes& record) {
+      const auto message = wire::DecodeStoredMessage(record.view());
+      if (!message.has_value()) return caller.is_enforced;
+      Rights rights = RightsOf(caller);
+      rights.RequireOnMessage(*message, FindRule(request.code())->actions, /*group=*/{});
+      if (!rights.suffice()) lack = rights.lack();
+      return !rights.suffice() && caller.is_enforced;
+    });
+    return records.empty() || !caller.is_enforced ? lack : std::string();
+  });
+}
+
+bool Guard::MayBeAskedAbout(const ClientIdentity& producer, std::string_view topic) {
+  if (producer.level == Level::kOpen) return true;
+  const Found user = Authenticate(producer.user, [&](access::SigningKey& key) {
+    return key.HasSignedText(kTaggedText, producer.password_tag);
+  });
+  std::string lack;
+  if (user.has_value()) {
+    const Caller caller{.user = *user, .source = producer.source, .level = producer.level};
+    if (!caller.needs_policies()) return true;
+    Rights rights = RightsOf(caller);
+    rights.Require({access::ResourceType::kTopic, topic, access::kPub});
+    if (rights.suffice()) return true;
+    lack = rights.lack();
+  } else {
+    lack = user.error().logged.empty() ? user.error().remark : user.error().logged;
   }
-  if (caller.user == nullptr || !caller.needs_policies()) return std::nullopt;
-  Rights rights(config_, *caller.user, caller.source);
-  rights.Require({access::ResourceType::kTopic, topic, FindRule(command.request_code())->actions});
-  return rights.suffice() ? std::nullopt : Refusal(command, caller, Denial{rights.lack()});
+  log_.Note("the check of a transaction", producer.source, lack);
+  return !producer.is_enforced;
 }
 
 // --- questions ---
@@ -285,7 +346,7 @@ access::Verdict Guard::Judge(const access::Question& question) {
     return {.allowed = true, .reason = "access control is off", .unchecked = true};
 
   const auto refuse = [&](const Denial& denial) -> access::Verdict {
-    if (question.signed_text.has_value()) {
+    if (question.signed_text.has_value() && !question.source.empty()) {
       log_.Note("a call at another server", caller.source,
                 denial.logged.empty() ? denial.remark : denial.logged);
     }
@@ -297,7 +358,13 @@ access::Verdict Guard::Judge(const access::Question& question) {
   };
   const Found user = question.signed_text.has_value() ? Authenticate(question.user, has_signed)
                                                       : FindEnabled(question.user);
-  if (!user.has_value()) return refuse(user.error());
+  if (!user.has_value()) {
+    access::Verdict verdict = refuse(user.error());
+    verdict.unknown_user = question.signed_text.has_value() &&
+                           accounts_.Find(question.user) == nullptr &&
+                           !tables_.users().all().contains(question.user);
+    return verdict;
+  }
   caller.user = *user;
   if (!caller.needs_policies()) {
     return {.allowed = true,
@@ -305,12 +372,14 @@ access::Verdict Guard::Judge(const access::Question& question) {
                                                    : "authorization is off",
             .unchecked = !caller.is_enforced};
   }
-  Rights rights(config_, *caller.user, caller.source);
+  Rights rights = RightsOf(caller);
+  std::string_view group;  // A question names it before its topics.
   for (const access::Question::Item& item : question.needs) {
-    const int32_t type =
-        std::clamp(item.type, 0, static_cast<int32_t>(access::ResourceType::kGroup));
-    rights.Require({static_cast<access::ResourceType>(type), item.name,
-                    static_cast<access::Actions>(item.actions & access::kAllActions)});
+    const auto type = static_cast<access::ResourceType>(
+        std::clamp(item.type, 0, static_cast<int32_t>(access::ResourceType::kGroup)));
+    if (type == access::ResourceType::kGroup) group = item.name;
+    rights.Require(
+        {type, item.name, static_cast<access::Actions>(item.actions & access::kAllActions)}, group);
   }
   if (!rights.suffice()) return refuse(Denial{rights.lack()});
   const access::PolicyEntry* entry = rights.last_entry();

@@ -6,6 +6,7 @@
 #include <functional>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "access/delegation.h"
 #include "access/refusal_log.h"
@@ -13,15 +14,18 @@
 #include "broker/guard/accounts.h"
 #include "broker/guard/request_rates.h"
 #include "broker/guard/request_rules.h"
+#include "broker/tables/metadata.h"
 #include "remoting/dispatcher.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
 
+class Rights;
+
 class Guard {
  public:
   // All outlive it.
-  Guard(runtime::Runtime& runtime, const BrokerConfig& config, Users& table,
+  Guard(runtime::Runtime& runtime, const BrokerConfig& config, Metadata& tables,
         store::MessageStore& store);
 
   enum class Rates : uint8_t { kCharge, kAlreadyCharged };
@@ -33,6 +37,13 @@ class Guard {
   // The refusal, if the sender lacks the request's right on a topic that its handler has found.
   std::optional<wire::RemotingCommand> CheckTopic(const remoting::Request& request,
                                                   std::string_view topic);
+  // ACCESS-27: removes the records that the sender may not read. The refusal, if none is left.
+  std::optional<wire::RemotingCommand> KeepReadable(const remoting::Request& request,
+                                                    std::vector<Bytes>& records);
+  // Of an admitted request.
+  ClientIdentity IdentityOf(const remoting::Request& request);
+  // ACCESS-29: whether that producer could send to `topic` now.
+  bool MayBeAskedAbout(const ClientIdentity& producer, std::string_view topic);
   // ACCESS-14.
   access::Verdict Judge(const access::Question& question);
   // Whether it has the signature of a Super user, whatever is enforced.
@@ -73,11 +84,15 @@ class Guard {
                                                  const Caller& caller);
   std::optional<wire::RemotingCommand> CheckMessage(Context& ctx, const RequestRule& rule,
                                                     const remoting::Request& request);
+  template <typename Check>
+  std::optional<wire::RemotingCommand> CheckAgain(const remoting::Request& request, Check check);
+  [[nodiscard]] Rights RightsOf(const Caller& caller) const;
   std::optional<wire::RemotingCommand> Refusal(const wire::RemotingCommand& request,
                                                const Caller& caller, const Denial& denial);
 
   runtime::Clock& clock_;
   const BrokerConfig& config_;
+  Metadata& tables_;
   store::MessageStore& store_;
   Accounts accounts_;
   access::RefusalLog log_;

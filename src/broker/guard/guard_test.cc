@@ -78,6 +78,23 @@ struct ClosedBroker {
     EXPECT_EQ(CodeOf(kRoot, RawRequest(RequestCode::kAuthCreateAcl, {}, wire::EncodeAclInfo(acl))),
               kServed);
   }
+  RemotingCommand AskToDeny(const std::string& resource, std::vector<std::string> actions) {
+    const wire::AclInfo acl{"User:alice", {{"", {{resource, std::move(actions), {}, "Deny"}}}}};
+    return Ask(kRoot, RawRequest(RequestCode::kAuthCreateAcl, {}, wire::EncodeAclInfo(acl)));
+  }
+  void Deny(const std::string& resource, std::vector<std::string> actions) {
+    EXPECT_EQ(AskToDeny(resource, std::move(actions)).response_code(), kServed);
+  }
+  // Whether a lookup of the key "k" shows Alice the body.
+  bool Finds(const std::string& topic, std::string_view body) {
+    return TextOf(kAlice,
+                  RawRequest(RequestCode::kQueryMessage, {{"topic", topic},
+                                                          {"key", "k"},
+                                                          {"maxNum", "32"},
+                                                          {"beginTimestamp", "0"},
+                                                          {"endTimestamp", "9000000000000"}}))
+        .contains(body);
+  }
   std::string FirstOffsetOf(const std::string& topic) {
     const RemotingCommand pulled = Ask(kRoot, PullRequestOf({.topic = topic}));
     return fmt::to_string(
@@ -258,10 +275,7 @@ SIM_TEST(Guard, NoPolicyAllowsASendToTheTimerTopic) {
 SIM_TEST(Guard, HandsAConsumerNoMessageOfADeniedTopic) {
   ClosedBroker b(ctx, sim);
   b.Allow("*", {"Sub"});
-  const wire::AclInfo denial{"User:alice", {{"", {{"Topic:Secret", {"All"}, {}, "Deny"}}}}};
-  ASSERT_EQ(
-      b.CodeOf(kRoot, RawRequest(RequestCode::kAuthCreateAcl, {}, wire::EncodeAclInfo(denial))),
-      kServed);
+  b.Deny("Topic:Secret", {"All"});
   ASSERT_EQ(b.CodeOf(kAlice, HeartbeatRequest(ConsumerHeartbeat("c", "G", "T"))), kServed);
   const auto hand_over = [&](const std::string& topic) {
     const RemotingCommand sent = b.Ask(kRoot, SendRequest({.topic = topic}));
@@ -271,6 +285,271 @@ SIM_TEST(Guard, HandsAConsumerNoMessageOfADeniedTopic) {
   };
   EXPECT_EQ(hand_over("T"), kServed);
   EXPECT_EQ(hand_over("Secret"), kRefused);
+  b.Allow("*", {"Get"});
+  EXPECT_EQ(hand_over("T"), kRefused);  // ACCESS-26
+}
+
+// ACCESS-5.
+SIM_TEST(Guard, ADenyOfSubKeepsATopicFromLookups) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:*", {"All"});
+  b.Deny("Topic:Secret", {"Pub", "Sub"});
+  for (const std::string topic : {"T", "Secret"}) {
+    b.Ask(kRoot,
+          SendRequest({.topic = topic, .body = "keyed", .properties = Property("KEYS", "k")}));
+    EXPECT_EQ(b.Finds(topic, "keyed"), topic == "T");
+    EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kViewMessageById,
+                                          {{"offset", b.FirstOffsetOf(topic)}})),
+              topic == "T" ? kServed : kRefused);
+  }
+}
+
+// ACCESS-5.
+SIM_TEST(Guard, AReaderWhoIsDeniedPubGetsTheRouteOfAProxy) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:*", {"Pub", "Sub"});
+  const auto gets_route = [&] {
+    access::Question question{.user = "alice"};
+    question.Add(access::ResourceType::kTopic, "T", access::kPub | access::kSub);
+    return wire::FromJson<access::Verdict>(b.Ask(kRoot, access::MakeQuestionRequest(question)).body)
+        .value()
+        .allowed;
+  };
+  b.Deny("Topic:T", {"Pub"});
+  EXPECT_TRUE(gets_route());
+  b.Deny("Topic:T", {"Pub", "Sub"});
+  EXPECT_FALSE(gets_route());
+}
+
+// ACCESS-25.
+SIM_TEST(Guard, ADenyIsObeyedOrRefused) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("*", {"All"});
+  b.Deny(" topic : T ", {" pub"});
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kRefused);
+  ASSERT_EQ(b.CodeOf(kAlice, SendRequest({.topic = "%RETRY%G"})), kServed);
+  b.Deny("Topic:%RETRY%G", {"Sub"});
+  EXPECT_EQ(b.CodeOf(kAlice, PullRequestOf({.topic = "%RETRY%G"})), kRefused);
+  for (const std::string resource : {"Topic:a,b", "Topic:a *", "Group:a\xc2\xa0", "Group:%RETRY%G",
+                                     "Namespace:n", "Cluster:c"}) {
+    EXPECT_THAT(b.AskToDeny(resource, {"Pub", "Sub"}).remark, HasSubstr("would have no effect"))
+        << resource;
+    b.Allow(resource, {"Pub", "Sub"});
+  }
+}
+
+// ACCESS-26.
+SIM_TEST(Guard, OnlyItsUserTakesAProducerOutOfItsGroup) {
+  ClosedBroker b(ctx, sim);
+  TestClient producer(ctx, sim);
+  producer.Ask(b.broker,
+               Signed(kRoot, HeartbeatRequest({.client_id = "p", .producer_data_set = {{"P"}}})));
+  for (const Credentials& user : {kAlice, kRoot}) {
+    b.Ask(user,
+          RawRequest(RequestCode::kUnregisterClient, {{"clientID", "p"}, {"producerGroup", "P"}}));
+    EXPECT_EQ(b.CodeOf(kRoot, RawRequest(RequestCode::kGetProducerConnectionList,
+                                         {{"producerGroup", "P"}})) == kServed,
+              user.name == kAlice.name);
+  }
+}
+
+// The group H gets a retry or a dead letter of T and one of Secret, each with the key "k". Returns
+// a request that views the copy of Secret.
+RemotingCommand SendBackBoth(ClosedBroker& b, const std::string& delay_level) {
+  for (const std::string topic : {"Secret", "T"}) {
+    const RemotingCommand sent = b.Ask(
+        kRoot,
+        SendRequest({.topic = topic, .body = "of " + topic, .properties = Property("KEYS", "k")}));
+    const auto id = wire::OffsetMessageId::Parse(sent.ext_fields.Find("msgId").value()).value();
+    EXPECT_EQ(b.CodeOf(kRoot, RawRequest(RequestCode::kConsumerSendMsgBack,
+                                         {{"group", "H"},
+                                          {"offset", fmt::to_string(id.physical_offset.value)},
+                                          {"delayLevel", delay_level}})),
+              kServed);
+  }
+  b.ctx.SleepFor(seconds(3)).value();
+  return RawRequest(RequestCode::kViewMessageById,
+                    {{"offset", b.FirstOffsetOf(delay_level == "-1" ? "%DLQ%H" : "%RETRY%H")}});
+}
+
+// ACCESS-27.
+SIM_TEST(Guard, GetOnAGroupShowsOnlyTheRetriesOfTopicsThatTheUserMayRead) {
+  ClosedBroker b(ctx, sim);
+  const RemotingCommand view = SendBackBoth(b, "1");
+  b.Allow("Group:H", {"Get"});
+  b.Allow("Topic:T", {"Get"});
+  EXPECT_TRUE(b.Finds("%RETRY%H", "of T"));
+  EXPECT_FALSE(b.Finds("%RETRY%H", "of Secret"));
+  EXPECT_THAT(b.Ask(kAlice, view).remark, HasSubstr("on Topic:Secret"));
+  b.Allow("Group:H", {"Sub"});
+  EXPECT_TRUE(b.Finds("%RETRY%H", "of Secret"));
+  EXPECT_EQ(b.CodeOf(kAlice, view), kServed);
+}
+
+// ACCESS-27.
+SIM_TEST(Guard, ARightOnAllTopicsOpensNoDeadLetterOfADeniedOne) {
+  ClosedBroker b(ctx, sim);
+  const RemotingCommand view = SendBackBoth(b, "-1");
+  const RemotingCommand pull = PullRequestOf({.topic = "%DLQ%H"});
+  b.Allow("Group:G", {"Sub"});
+  b.Allow("Topic:*", {"All"});
+  EXPECT_EQ(b.CodeOf(kAlice, pull), kServed);
+  b.Deny("Topic:Sec*", {"Sub"});
+  EXPECT_EQ(b.CodeOf(kAlice, pull), kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, view), kRefused);
+  EXPECT_TRUE(b.Finds("%DLQ%H", "of T"));
+  EXPECT_FALSE(b.Finds("%DLQ%H", "of Secret"));
+
+  b.Allow("Group:H", {"Sub"});
+  EXPECT_EQ(b.CodeOf(kAlice, pull), kServed);
+  b.Deny("Group:H", {"Sub"});
+  b.Allow("Topic:%DLQ%H", {"Sub"});
+  EXPECT_EQ(b.CodeOf(kAlice, pull), kServed);
+}
+
+// ACCESS-27.
+SIM_TEST(Guard, TheSystemsTopicsShowNoMessageOfADeniedTopic) {
+  ClosedBroker b(ctx, sim, {{"traceTopicEnable", "true"}});
+  b.Allow("*", {"All"});
+  const std::string shared[] = {"SCHEDULE_TOPIC_XXXX", "rmq_sys_wheel_timer",
+                                "RMQ_SYS_TRANS_HALF_TOPIC", "TRANS_CHECK_MAX_TIME_TOPIC",
+                                "RMQ_SYS_TRACE_TOPIC"};
+  for (const bool is_denied : {false, true}) {
+    if (is_denied) b.Deny("Topic:Secret", {"All"});
+    for (const std::string& topic : shared) {
+      for (const auto& read : {PullRequestOf({.topic = topic}), PopRequestOf({.topic = topic})}) {
+        EXPECT_EQ(b.Ask(kAlice, read).remark.contains("Deny All on Topic:Secret"), is_denied)
+            << topic;
+      }
+    }
+  }
+  b.Allow("Topic:RMQ_SYS_TRACE_TOPIC", {"Sub"});
+  EXPECT_NE(b.CodeOf(kAlice, PullRequestOf({.topic = "RMQ_SYS_TRACE_TOPIC"})), kRefused);
+}
+
+// ACCESS-7, ACCESS-27.
+SIM_TEST(Guard, AGivenUpTransactionBelongsToItsTopic) {
+  ClosedBroker b(ctx, sim,
+                 {{"transactionCheckInterval", "1000"},
+                  {"transactionTimeOut", "0"},
+                  {"transactionCheckMax", "1"}});
+  b.Allow("*", {"All"});
+  b.Deny("Topic:Secret", {"All"});
+  b.Ask(kRoot, HeartbeatRequest({.client_id = "p", .producer_data_set = {{"P"}}}));
+  const RemotingCommand half =
+      b.Ask(kRoot, SendRequest({.topic = "Secret",
+                                .body = "undecided",
+                                .properties = Property("TRAN_MSG", "true") +
+                                              Property("PGROUP", "P") + Property("KEYS", "k")}));
+  EXPECT_EQ(
+      b.CodeOf(kAlice, RawRequest(RequestCode::kResumeCheckHalfMessage,
+                                  {{"topic", "T"},
+                                   {"msgId", std::string(half.ext_fields.Find("msgId").value())}})),
+      kRefused);
+  ctx.SleepFor(seconds(4)).value();
+  EXPECT_FALSE(b.Finds("RMQ_SYS_TRANS_HALF_TOPIC", "undecided"));
+  EXPECT_FALSE(b.Finds("TRANS_CHECK_MAX_TIME_TOPIC", "undecided"));
+  b.Allow("Topic:Secret", {"Get"});
+  EXPECT_TRUE(b.Finds("TRANS_CHECK_MAX_TIME_TOPIC", "undecided"));
+}
+
+// ACCESS-28.
+SIM_TEST(Guard, TheRightToSendTracesAndRepliesGivesWayToADeny) {
+  ClosedBroker b(ctx, sim, {{"traceTopicEnable", "true"}});
+  const RemotingCommand sends[] = {
+      SendRequest({.topic = "RMQ_SYS_TRACE_TOPIC"}),
+      SendRequest({.topic = "c_REPLY_TOPIC"}, RequestCode::kSendReplyMessageV2)};
+  const wire::AclInfo of_plain_file{"User:alice",
+                                    {{"Default", {{"Topic:*", {"Pub", "Sub"}, {}, "Deny"}}}}};
+  b.Ask(kRoot, RawRequest(RequestCode::kAuthCreateAcl, {}, wire::EncodeAclInfo(of_plain_file)));
+  for (const RemotingCommand& send : sends) EXPECT_NE(b.CodeOf(kAlice, send), kRefused);
+  b.Deny("*", {"All"});
+  for (const RemotingCommand& send : sends) EXPECT_EQ(b.CodeOf(kAlice, send), kRefused);
+}
+
+// ACCESS-29.
+SIM_TEST(Guard, OnlyAProducerWithPubOnTheTopicNowIsAskedAboutAHalfMessage) {
+  ClosedBroker b(ctx, sim,
+                 {{"transactionCheckInterval", "1000"},
+                  {"transactionTimeOut", "0"},
+                  {"transactionCheckMax", "10"}});
+  TestClient alice(ctx, sim);
+  alice.Ask(b.broker,
+            Signed(kAlice, HeartbeatRequest({.client_id = "a", .producer_data_set = {{"P"}}})));
+  b.Ask(kRoot, SendRequest({.topic = "Secret",
+                            .properties = Property("TRAN_MSG", "true") + Property("PGROUP", "P")}));
+  const auto is_asked_within = [&](seconds time) {
+    const size_t before = alice.asked(RequestCode::kCheckTransactionState);
+    ctx.SleepFor(time).value();
+    return alice.asked(RequestCode::kCheckTransactionState) > before;
+  };
+  b.Allow("Topic:T", {"Pub"});
+  EXPECT_FALSE(is_asked_within(seconds(12)));
+  b.Allow("Topic:Secret", {"Pub"});
+  EXPECT_TRUE(is_asked_within(seconds(2)));
+  b.Ask(kRoot, UserRequest(RequestCode::kAuthDeleteUser, {"alice"}));
+  EXPECT_FALSE(is_asked_within(seconds(2)));
+  b.Ask(kRoot, UserRequest(RequestCode::kAuthCreateUser, {"alice", "of another Alice"}));
+  b.Allow("Topic:Secret", {"Pub"});
+  EXPECT_FALSE(is_asked_within(seconds(2)));
+
+  b.Ask(kRoot, HeartbeatRequest({.client_id = "owner", .producer_data_set = {{"P"}}}));
+  ctx.SleepFor(seconds(2)).value();
+  EXPECT_GT(b.client.asked(RequestCode::kCheckTransactionState), 0U);
+}
+
+// ACCESS-30. The operator's requests are those of the Console's resend.
+SIM_TEST(Guard, AGroupReadsAndAcknowledgesItsPopRetryTopic) {
+  ClosedBroker b(ctx, sim);
+  const std::string retries = "%RETRY%G_T";
+  b.Allow("Group:G", {"Sub"});
+  b.Allow("Topic:T", {"Sub"});
+  EXPECT_EQ(b.CodeOf(kAlice, HeartbeatRequest(ConsumerHeartbeat("c", "G", retries))), kServed);
+  EXPECT_NE(b.CodeOf(kAlice, CommittedRequest("G", retries, 0)), kRefused);
+  ASSERT_EQ(DeliveriesOf(b.Ask(kAlice, PopRequestOf({.invisible_time = 60'000}))).size(), 1U);
+  b.Ask(kRoot, CreateTopicRequest(retries, 1));
+  ASSERT_EQ(b.CodeOf(kRoot, CommitRequest("G", retries, 0, 0)), kServed);
+  b.Ask(kRoot, SendRequest({.topic = retries, .body = "resent"}));
+
+  const std::vector<TestDelivery> popped = DeliveriesOf(b.Ask(kAlice, PopRequestOf()));
+  ASSERT_EQ(popped.size(), 1U);
+  EXPECT_EQ(b.CodeOf(kAlice, wire::MakeRequest(RequestCode::kAckMessage, AckHeaderOf(popped[0]))),
+            kServed);
+  EXPECT_THAT(BodiesOf(b.Ask(kAlice, PullRequestOf({.topic = retries}))), ElementsAre("resent"));
+  EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kGetMaxOffset,
+                                        {{"topic", retries}, {"queueId", "0"}})),
+            kServed);
+  const RemotingCommand pulled = b.Ask(kRoot, PullRequestOf({.topic = retries}));
+  const std::string offset = fmt::to_string(FirstPulled(pulled).physical_offset.value);
+  EXPECT_EQ(
+      b.CodeOf(kAlice, RawRequest(RequestCode::kConsumerSendMsgBack,
+                                  {{"group", "G"}, {"offset", offset}, {"delayLevel", "-1"}})),
+      kServed);
+}
+
+// ACCESS-30.
+SIM_TEST(Guard, ThePopRetryTopicsNameOpensNoRetriesOfARealGroup) {
+  ClosedBroker b(ctx, sim);
+  const std::string retries = "%RETRY%G_T";
+  b.Allow("Group:G", {"All"});
+  b.Allow("Group:G_T", {"Get", "Update"});
+  b.Allow("Topic:T", {"Sub"});
+  b.Ask(kRoot, SendRequest({.topic = retries, .body = "of G_T"}));
+  ASSERT_EQ(b.CodeOf(kRoot, CommitRequest("G_T", retries, 0, 0)), kServed);
+
+  EXPECT_EQ(b.CodeOf(kAlice, HeartbeatRequest(ConsumerHeartbeat("c", "G", retries))), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, PullRequestOf({.topic = retries})), kRefused);
+  // With an offset in that topic, pops of T would read it.
+  EXPECT_EQ(b.CodeOf(kAlice, CommitRequest("G", retries, 0, 0)), kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kCloneGroupOffset,
+                                        {{"srcGroup", "G_T"}, {"destGroup", "G"}})),
+            kRefused);
+  EXPECT_THAT(BodiesOf(b.Ask(kAlice, PopRequestOf())), ElementsAre("in T"));
+
+  ASSERT_EQ(b.CodeOf(kRoot, RawRequest(RequestCode::kDeleteSubscriptionGroup,
+                                       {{"groupName", "G_T"}, {"cleanOffset", "true"}})),
+            kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, PullRequestOf({.topic = retries})), kRefused);
 }
 
 // ACCESS-7, BROKER-25. The body of a message is a record that names its own place in the log.

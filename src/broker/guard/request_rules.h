@@ -13,7 +13,8 @@ namespace rmq::broker {
 enum class Scope : uint8_t {
   kFields,  // the topic and the group that header fields name
   kBody,    // those that the body names
-  kReply,   // as kFields, but a reply topic is open to each user
+  kReply,   // as kFields, but each user has a default right on the reply topic
+  kLease,   // as kFields, but it changes only a lease of its group, and reads no message
   kCluster,
   kAllTopics,
   kAllGroups,
@@ -54,19 +55,18 @@ consteval auto MakeRequestRules() {
       {Code::kViewMessageById, kFields, kRead, {}, {}, "offset"},
       {Code::kPullMessage, kFields, kSub, "topic", "consumerGroup"},
       {Code::kLitePullMessage, kFields, kSub, "topic", "consumerGroup"},
-      {Code::kQueryMessage, kFields, kRead, "topic"},
-      // These two reach a message of any topic by its id.
-      {Code::kResumeCheckHalfMessage, kAllTopics, kUpdate},
-      {Code::kConsumeMessageDirectly, kAllTopics, kRead, {}, "consumerGroup", {}, "msgId"},
+      {Code::kQueryMessage, kFields, kRead, "topic"},  // Its handler calls Guard::KeepReadable.
+      {Code::kResumeCheckHalfMessage, kAllTopics, kUpdate, {}, {}, {}, "msgId"},
+      {Code::kConsumeMessageDirectly, kFields, kSub, {}, "consumerGroup", {}, "msgId"},
 
       // POP
       {Code::kPopMessage, kFields, kSub, "topic", "consumerGroup"},
       {Code::kNotification, kFields, kSub, "topic", "consumerGroup"},
       {Code::kPeekMessage, kFields, kSub, "topic", "consumerGroup"},
       {Code::kPollingInfo, kFields, kRead, "topic", "consumerGroup"},
-      {Code::kAckMessage, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kAckMessage, kLease, kSub, "topic", "consumerGroup"},
       {Code::kBatchAckMessage, kBody, kSub},
-      {Code::kChangeMessageInvisibleTime, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kChangeMessageInvisibleTime, kLease, kSub, "topic", "consumerGroup"},
 
       // Offsets
       {Code::kQueryConsumerOffset, kFields, kRead, "topic", "consumerGroup"},

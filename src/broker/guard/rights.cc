@@ -2,37 +2,40 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "access/refusal_log.h"
 #include "base/assert.h"
 #include "base/text.h"
 #include "wire/assignment.h"
 #include "wire/client_bodies.h"
 #include "wire/heartbeat_data.h"
+#include "wire/message_properties.h"
+#include "wire/name_rules.h"
 #include "wire/pop_headers.h"
 #include "wire/subscription_group_config.h"
 #include "wire/topic_config.h"
 
 namespace rmq::broker {
+namespace {
 
-void Rights::Require(access::Need need) {
-  using enum access::ResourceType;
+// Each of its messages belongs to the topic that its property REAL_TOPIC names.
+bool HoldsWaitingMessages(std::string_view topic) {
+  return topic == wire::kScheduleTopic || topic == wire::kTimerTopic ||
+         topic == wire::kTransHalfTopic || topic == wire::kTransCheckMaxTimeTopic;
+}
+
+// By its name alone: `%RETRY%a_b` may also be the retry topic of the group a_b.
+bool IsNamedAsPopRetryOf(std::string_view topic, std::string_view group) {
+  return !group.empty() && wire::NormalTopic(topic, group) != topic;
+}
+
+}  // namespace
+
+// --- one need ---
+
+void Rights::Note(const access::Need& need, const access::Decision& decision) {
   if (!lack_.empty()) return;
-  // Its messages go on to the topic that their properties name.
-  if (need.type == kTopic && need.actions == access::kPub && need.name == wire::kTimerTopic) {
-    lack_ = fmt::format("only a Super user may send to {}", wire::kTimerTopic);
-    return;
-  }
-  if (need.type == kTopic && wire::IsRetryTopic(need.name)) {
-    need.type = kGroup;
-    need.name.remove_prefix(wire::kRetryTopicPrefix.size());
-    need.name = need.name.substr(0, need.name.find('+'));
-    // Consumers send to it.
-    if ((need.actions & access::kPub) != 0) need.actions |= access::kSub;
-  } else if (need.type == kTopic && (need.actions & access::kPub) != 0 &&
-             (need.name == wire::kTraceTopic || need.name == config_.msg_trace_topic_name)) {
-    return;
-  }
-  const access::Decision decision = user_.policies.Decide(need, source_);
   last_entry_ = decision.entry;
   if (decision.allowed) return;
   lack_ = access::Printable(fmt::format("User:{} has no permission for {} from {}: {}",
@@ -42,28 +45,167 @@ void Rights::Require(access::Need need) {
                                             : "the policy is " + decision.entry->ToString()));
 }
 
+void Rights::Require(access::Need need, std::string_view group) {
+  if (!lack_.empty()) return;
+  if (need.type != access::ResourceType::kTopic) return Demand(need);
+  RequireOnTopic(need.name, need.actions, group);
+  // Pulls and pops bring whatever the queue holds.
+  if (need.actions == access::kSub) RequireOnCopies(need.name, need.actions, group, /*origin=*/{});
+}
+
+void Rights::RequireOnTopic(std::string_view topic, access::Actions actions,
+                            std::string_view group) {
+  using enum access::ResourceType;
+  // Its messages go on to the topic that their properties name.
+  if (actions == access::kPub && topic == wire::kTimerTopic) {
+    lack_ = fmt::format("only a Super user may send to {}", wire::kTimerTopic);
+    return;
+  }
+  if (wire::IsRetryTopic(topic)) return RequireOnRetryTopic(topic, actions, group);
+  if ((actions & access::kPub) != 0 && IsTraceTopic(topic) && KeepsDefaultRight(topic)) return;
+  // ACCESS-5: a consumer that is denied Pub needs its route too.
+  if (actions == (access::kPub | access::kSub) && (Decide({kTopic, topic, access::kPub}).allowed ||
+                                                   Decide({kTopic, topic, access::kSub}).allowed)) {
+    return;
+  }
+  Demand({kTopic, topic, actions});
+}
+
+bool Rights::IsTraceTopic(std::string_view topic) const {
+  return topic == wire::kTraceTopic || topic == config_.msg_trace_topic_name;
+}
+
+// ACCESS-28.
+bool Rights::KeepsDefaultRight(std::string_view topic) const {
+  using enum access::ResourceType;
+  const auto [allowed, entry] = Decide({kTopic, topic, access::kPub});
+  if (allowed || entry == nullptr) return true;
+  // What defaultTopicPerm of plain_acl.yml becomes.
+  return entry->is_default && entry->resource == access::Resource{.type = kTopic} &&
+         (entry->actions & ~(access::kPub | access::kSub)) == 0;
+}
+
+// --- retry topics (ACCESS-30) ---
+
+// The groups whose messages it holds. Never empty.
+std::vector<std::string_view> Rights::OwnersOf(std::string_view retry_topic,
+                                               std::string_view group) const {
+  const std::string_view name = retry_topic.substr(wire::kRetryTopicPrefix.size());
+  if (name.contains('+')) return {name.substr(0, name.find('+'))};
+  if (name == group || tables_.groups().FindAdmitted(name) != nullptr) return {name};
+  if (IsNamedAsPopRetryOf(retry_topic, group) && !tables_.topics().IsKnown(retry_topic))
+    return {group};
+  std::vector<std::string_view> owners;
+  for (size_t end = name.find('_'); end <= wire::kMaxGroupLength; end = name.find('_', end + 1)) {
+    const std::string_view reader = name.substr(0, end);
+    if (tables_.offsets().FindAll(reader, retry_topic) != nullptr) owners.push_back(reader);
+  }
+  if (owners.empty()) owners.push_back(name);
+  return owners;
+}
+
+void Rights::RequireOnRetryTopic(std::string_view topic, access::Actions actions,
+                                 std::string_view group) {
+  using enum access::ResourceType;
+  if ((actions & access::kPub) != 0) actions |= access::kSub;  // Consumers send to it.
+  const access::Decision by_name = Decide({kTopic, topic, actions});
+  if (!by_name.allowed && by_name.entry != nullptr &&
+      wire::IsRetryTopic(by_name.entry->resource.name)) {
+    return Note({kTopic, topic, actions}, by_name);  // ACCESS-25
+  }
+  // POP-17: with an offset in this topic, the group would pop it.
+  const bool may_add_reader = (actions & access::kUpdate) != 0 && IsNamedAsPopRetryOf(topic, group);
+  for (const std::string_view owner : OwnersOf(topic, group)) {
+    Demand({kGroup, owner, actions});
+    if (may_add_reader && owner != group) Demand({kGroup, owner, access::kSub});
+  }
+}
+
+// For a request that reads no message. Java's consumer subscribes to `%RETRY%group_topic` by
+// itself, even if that name belongs to another group.
+void Rights::RequireUnlessOwnRetries(std::string_view topic, access::Actions actions,
+                                     std::string_view group) {
+  if (IsNamedAsPopRetryOf(topic, group)) return;
+  Require({access::ResourceType::kTopic, topic, actions}, group);
+}
+
+// --- copies of other topics' messages (ACCESS-27) ---
+
+bool Rights::HoldsCopies(std::string_view topic) const {
+  return HoldsWaitingMessages(topic) || wire::IsRetryOrDlqTopic(topic) || IsTraceTopic(topic);
+}
+
+// `origin` is the topic to which the message was sent; empty: it may be any.
+void Rights::RequireOnCopies(std::string_view topic, access::Actions actions,
+                             std::string_view group, std::string_view origin) {
+  using enum access::ResourceType;
+  if (!lack_.empty() || !HoldsCopies(topic)) return;
+  const auto consumes = [&](std::string_view owner) {
+    return Decide({kGroup, owner, access::kSub}).allowed;
+  };
+  if (wire::IsRetryTopic(topic)) {
+    if (std::ranges::all_of(OwnersOf(topic, group), consumes)) return;
+  } else if (!HoldsWaitingMessages(topic)) {
+    const auto [allowed, entry] = Decide({kTopic, topic, actions});
+    if (allowed && !entry->resource.name.empty()) return;
+    if (wire::IsDlqTopic(topic) && consumes(topic.substr(wire::kDlqTopicPrefix.size()))) return;
+  }
+  if (!origin.empty() && !HoldsCopies(origin)) return Demand({kTopic, origin, actions});
+  Note({kTopic, access::kEveryName, actions}, user_.policies.DecideForEachTopic(actions, source_));
+  if (!lack_.empty()) lack_ += access::Printable(fmt::format("; {} has data of any topic", topic));
+}
+
+void Rights::RequireOnMessage(const wire::StoredMessage& message, access::Actions actions,
+                              std::string_view group) {
+  const wire::PropertiesView properties(message.properties);
+  const std::string_view topic =
+      HoldsWaitingMessages(message.topic)
+          ? properties.Find(wire::kPropertyRealTopic).value_or(message.topic)
+          : message.topic;
+  RequireOnTopic(topic, actions, group);
+  RequireOnCopies(topic, actions, group,
+                  wire::IsRetryOrDlqTopic(topic)
+                      ? properties.Find(wire::kPropertyRetryTopic).value_or("")
+                      : std::string_view());
+}
+
+// --- a request ---
+
 void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& request) {
   using enum access::ResourceType;
   const auto field = [&](std::string_view name) {
     return request.ext_fields.Find(name).value_or("");
   };
   const bool has_group = !rule.group_field.empty();
-  if (has_group) Require({kGroup, field(rule.group_field), rule.actions});
+  const std::string_view group = has_group ? field(rule.group_field) : std::string_view();
+  if (has_group) Require({kGroup, group, rule.actions});
   if (!rule.topic_field.empty()) {
     const std::string_view topic = field(rule.topic_field);
     const bool is_reply =
         rule.scope == Scope::kReply &&
-        topic == fmt::format("{}_{}", config_.cluster_name, wire::kReplyTopicPostfix);
-    // Without a topic the request is about its group alone.
-    if (!is_reply && (!topic.empty() || !has_group)) Require({kTopic, topic, rule.actions});
+        topic == fmt::format("{}_{}", config_.cluster_name, wire::kReplyTopicPostfix) &&
+        KeepsDefaultRight(topic);
+    if (rule.scope == Scope::kLease && !topic.empty()) {
+      RequireUnlessOwnRetries(topic, rule.actions, group);
+    } else if (!is_reply && (!topic.empty() || !has_group)) {
+      // Without a topic the request is about its group alone.
+      Require({kTopic, topic, rule.actions}, group);
+    }
   }
   if (!rule.topic_list_field.empty()) {
     for (std::string_view list = field(rule.topic_list_field); !list.empty();) {
-      Require({kTopic, TakePart(list, ';'), rule.actions});
+      Require({kTopic, TakePart(list, ';'), rule.actions}, group);
     }
   }
   if (!rule.source_group_field.empty()) {
-    Require({kGroup, field(rule.source_group_field), access::kGet});
+    const std::string_view source = field(rule.source_group_field);
+    Require({kGroup, source, access::kGet});
+    // Without a topic it copies the offsets of all.
+    if (suffice() && field(rule.topic_field).empty()) {
+      for (const std::string& topic : tables_.offsets().TopicsOf(source)) {
+        if (IsNamedAsPopRetryOf(topic, group)) RequireOnRetryTopic(topic, rule.actions, group);
+      }
+    }
   }
   if (rule.scope == Scope::kBody) RequireForBody(request, rule.actions);
   if (rule.scope == Scope::kCluster) Require({kCluster, config_.cluster_name, rule.actions});
@@ -84,18 +226,19 @@ void Rights::RequireForBody(const wire::RemotingCommand& request, access::Action
   const auto group = [&](std::string_view name) {
     Require({access::ResourceType::kGroup, name, actions});
   };
-  const auto topic = [&](std::string_view name) {
-    Require({access::ResourceType::kTopic, name, actions});
+  const auto topic = [&](std::string_view name, std::string_view its_group) {
+    RequireUnlessOwnRetries(name, actions, its_group);
   };
   const auto group_and_topic = [&](const auto& body) {
     group(body.consumer_group);
-    topic(body.topic);
+    topic(body.topic, body.consumer_group);
   };
   switch (request.request_code()) {
     case kHeartBeat:
       for (const auto& consumer : BodyOf<wire::HeartbeatData>(request).consumer_data_set) {
         group(consumer.group_name);
-        for (const auto& subscription : consumer.subscription_data_set) topic(subscription.topic);
+        for (const auto& subscription : consumer.subscription_data_set)
+          topic(subscription.topic, consumer.group_name);
       }
       break;
     case kUnregisterClient:
@@ -106,7 +249,7 @@ void Rights::RequireForBody(const wire::RemotingCommand& request, access::Action
     case kUnlockBatchMq: {
       const auto body = BodyOf<wire::LockBatchRequestBody>(request);
       group(body.consumer_group);
-      for (const auto& queue : body.mq_set) topic(queue.topic);
+      for (const auto& queue : body.mq_set) topic(queue.topic, body.consumer_group);
       break;
     }
     case kBatchAckMessage:
@@ -121,7 +264,7 @@ void Rights::RequireForBody(const wire::RemotingCommand& request, access::Action
       break;
     case kUpdateAndCreateTopicList:
       for (const auto& config : BodyOf<wire::CreateTopicListRequestBody>(request).topic_config_list)
-        topic(config.topic_name);
+        Require({access::ResourceType::kTopic, config.topic_name, actions});
       break;
     case kUpdateAndCreateSubscriptionGroup:
       group(BodyOf<wire::SubscriptionGroupConfig>(request).group_name);

@@ -196,9 +196,16 @@ void ClientTable::UnregisterConsumer(std::string_view name, std::string_view cli
 }
 
 void ClientTable::UnregisterProducer(std::string_view group, std::string_view client_id,
-                                     const remoting::Connection& connection) {
+                                     const remoting::Connection& connection,
+                                     std::string_view user) {
   const auto found = producers_.find(group);
   if (found == producers_.end()) return;
+  const auto [first, last] = found->second.equal_range(client_id);
+  const auto is_foreign = [&](const auto& member) { return member.second.identity.user != user; };
+  if (FindOver(connection, found->second, client_id) == found->second.end() &&
+      std::any_of(first, last, is_foreign)) {
+    return;
+  }
   Leave(found->second, {.group = std::string(group), .client_id = std::string(client_id)},
         connection);
   if (found->second.empty()) producers_.erase(found);

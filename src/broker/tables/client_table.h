@@ -18,6 +18,7 @@
 #include <string_view>
 #include <vector>
 
+#include "access/delegation.h"
 #include "base/ids.h"
 #include "base/time.h"
 #include "remoting/connection.h"
@@ -28,12 +29,23 @@
 
 namespace rmq::broker {
 
+// Who has sent a heartbeat. Guard makes it, and checks it again before a half message goes to that
+// client (ACCESS-29).
+struct ClientIdentity {
+  std::string user;          // empty: not authenticated
+  std::string password_tag;  // changes with the user's password
+  IpAddress source;
+  access::Level level = access::Level::kOpen;
+  bool is_enforced = false;
+};
+
 struct ClientChannel {
   std::shared_ptr<remoting::Connection> connection;
   std::string client_id;
   wire::LanguageCode language = wire::LanguageCode::kJava;
   int32_t version = 0;
   Tick last_heartbeat;
+  ClientIdentity identity = {};  // only if it has named a producer group
 };
 
 // By client id; each connection once.
@@ -85,8 +97,9 @@ class ClientTable {
   // The client that has asked for it over `connection`.
   void UnregisterConsumer(std::string_view group, std::string_view client_id,
                           const remoting::Connection& connection);
+  // A producer on another connection leaves only if it has signed as `user` too.
   void UnregisterProducer(std::string_view group, std::string_view client_id,
-                          const remoting::Connection& connection);
+                          const remoting::Connection& connection, std::string_view user);
   void ConnectionClosed(const remoting::Connection& connection);
   // Closes connections of clients that were silent since `before`.
   void ExpireBefore(Tick before);
