@@ -163,5 +163,5 @@ rmq_test(NAME proxy_test SRCS scenarios/proxy_calls_test.cc scenarios/proxy_port
 
 # Each port of a cluster with access control.
 rmq_test(NAME closed_cluster_test SRCS scenarios/closed_cluster_test.cc console/desk.cc
-  scenarios/scenario.cc scenarios/mixed_access_test.cc
+  scenarios/scenario.cc scenarios/mixed_access_test.cc scenarios/name_server_access_test.cc
   DEPS rmq::harness rmq::console rmq::http_for_test)

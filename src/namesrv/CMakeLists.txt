@@ -6,6 +6,7 @@ rmq_library(NAME namesrv
     name_server_handler.cc
     route_table.cc
     name_server_guard.cc
+    broker_opinion.cc
   DEPS rmq::config rmq::remoting rmq::metrics)
 
 rmq_test(NAME namesrv_test

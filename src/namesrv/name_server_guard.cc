@@ -3,23 +3,28 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
+#include <utility>
 
 #include "access/delegation.h"
-#include "wire/json_bean.h"
+#include "namesrv/broker_opinion.h"
 
 namespace rmq::namesrv {
 namespace {
 
 constexpr minutes kRecheckInterval{1};
-// Clients wait 3 s for a route.
-constexpr milliseconds kBrokerCheckTimeout{700};
+constexpr seconds kFirstUserInterval{5};
+// Leaves time for the request's own check.
+constexpr milliseconds kFirstUserTimeout{1500};
 constexpr int kMostBrokersAsked = 4;
-// A lookup has a few names and no body. It is kept while a broker checks it.
-constexpr size_t kLargestLookup = 16 << 10;
+// A request is kept while brokers check it.
+constexpr size_t kLargestUncheckedRequest = 16 << 10;
+
+std::string_view FieldOf(const wire::RemotingCommand& request, std::string_view name) {
+  return request.ext_fields.Find(name).value_or("");
+}
 
 std::string_view UserOf(const wire::RemotingCommand& request) {
-  return request.ext_fields.Find(access::kUserField).value_or("");
+  return FieldOf(request, access::kUserField);
 }
 
 size_t BytesIn(const wire::RemotingCommand& request) {
@@ -28,32 +33,94 @@ size_t BytesIn(const wire::RemotingCommand& request) {
   return bytes;
 }
 
+// A need on the cluster has no name: each broker is asked about its own cluster.
+access::Need NeedOf(Rule rule, const wire::RemotingCommand& request) {
+  using enum access::ResourceType;
+  if (rule == Rule::kDeleteTopic) return {kTopic, FieldOf(request, "topic"), access::kDelete};
+  if ((rule == Rule::kPutKey || rule == Rule::kDeleteKey) &&
+      FieldOf(request, "namespace") == kOrderTopics) {
+    return {kTopic, FieldOf(request, "key"),
+            rule == Rule::kPutKey ? access::kCreate : access::kDelete};
+  }
+  return {kCluster, {}, rule == Rule::kGetCluster ? access::kGet : access::kUpdate};
+}
+
+// The broker's own keys decide about a topic, so a topic is deleted at both servers or at neither.
+access::Question WithNeed(access::Question question, const access::Need& need,
+                          const wire::BrokerData& broker) {
+  const bool is_topic = need.type == access::ResourceType::kTopic;
+  question.level =
+      static_cast<int32_t>(is_topic ? access::Level::kOpen : access::Level::kAuthorization);
+  question.Add(need.type, is_topic ? need.name : std::string_view(broker.cluster), need.actions);
+  return question;
+}
+
 }  // namespace
 
 NameServerGuard::NameServerGuard(runtime::Runtime& runtime, const NameServerConfig& config,
                                  const RouteTable& routes, remoting::Client& client)
-    : clock_(runtime.clock()),
+    : runtime_(runtime),
       config_(config),
       routes_(routes),
       client_(client),
       log_(runtime, "namesrv", config.access.log_only) {
   const access::Options& options = config.access;
-  const access::Credentials former{options.inner_user.name, options.former_inner_secret};
-  for (const access::Credentials& user : {options.inner_user, options.first_user, former}) {
-    if (!user.secret.empty()) super_users_.emplace_back(user.name, access::SigningKey(user.secret));
+  for (const std::string& secret : {options.inner_user.secret, options.former_inner_secret}) {
+    if (!secret.empty()) inner_keys_.emplace_back(secret);
   }
+  if (!options.first_user.empty() && options.first_user.name != options.inner_user.name)
+    first_key_.emplace(options.first_user.secret);
 }
 
+// --- the users of the configuration ---
+
 // An unknown name takes as long as a wrong signature.
-bool NameServerGuard::IsOfSuperUser(const wire::RemotingCommand& request) {
-  return std::ranges::any_of(super_users_, [&](auto& user) {
-    return user.second.HasSigned(request) && user.first == UserOf(request);
+bool NameServerGuard::IsOfInnerUser(const wire::RemotingCommand& request) {
+  return std::ranges::any_of(inner_keys_, [&](access::SigningKey& key) {
+    return key.HasSigned(request) && UserOf(request) == config_.access.inner_user.name;
   });
 }
 
+bool NameServerGuard::IsOfFirstUser(const wire::RemotingCommand& request) {
+  return first_key_.has_value() && first_key_->HasSigned(request) &&
+         UserOf(request) == config_.access.first_user.name;
+}
+
+void NameServerGuard::Start(runtime::Gate& gate) {
+  if (!config_.access.authentication_enabled || !first_key_.has_value()) return;
+  runtime_.executor().Spawn(gate, "check the first user", [this](Context& ctx) {
+    while (ctx.SleepFor(kFirstUserInterval).has_value()) CheckFirstUser(ctx);
+  });
+}
+
+// ACCESS-32.
+void NameServerGuard::CheckFirstUser(Context& ctx) {
+  if (!first_key_.has_value()) return;
+  const std::string text = "the first user of a NameServer";
+  const access::Question question{.signature = first_key_->SignText(text),
+                                  .signed_text = text,
+                                  .user = config_.access.first_user.name};
+  const access::Need need{access::ResourceType::kCluster, {}, access::kUpdate};
+  for (const wire::BrokerData& broker : Brokers({})) {
+    const auto [kind, verdict] = AskBroker(ctx, client_, broker, WithNeed(question, need, broker));
+    if (kind != BrokerOpinion::Kind::kClosed) continue;
+    if (verdict.allowed || verdict.unknown_user) {
+      refusing_first_user_.erase(broker.broker_name);
+    } else if (refusing_first_user_.insert(broker.broker_name).second) {
+      RMQ_LOG(runtime_.log(), kWarn, "namesrv",
+              "{} refuses the user in initAuthenticationUser, so it no longer counts here: {}. "
+              "Remove that key: after a restart it counts until a broker has been asked",
+              broker.broker_name, verdict.reason);
+    }
+  }
+}
+
+// --- on arrival ---
+
 void NameServerGuard::NoteAuthenticated(remoting::Connection& connection) {
   connection.SetStranger(false);
-  if (!connection.closed()) checked_until_[connection.id()] = clock_.Now() + kRecheckInterval;
+  if (connection.closed()) return;
+  checked_until_[connection.id()] = runtime_.clock().Now() + kRecheckInterval;
 }
 
 NameServerGuard::Refusal NameServerGuard::Refuse(const remoting::Request& request,
@@ -68,77 +135,97 @@ NameServerGuard::Refusal NameServerGuard::RefusalOf(Rule rule, const remoting::R
       (rule == Rule::kLookup && !config_.route_authentication_enabled)) {
     return std::nullopt;
   }
-  if (IsOfSuperUser(request.command())) {
+  const wire::RemotingCommand& command = request.command();
+  const bool is_first = IsOfFirstUser(command);
+  if (IsOfInnerUser(command) || (is_first && refusing_first_user_.empty())) {
     NoteAuthenticated(*request.connection());
     return std::nullopt;
   }
-  const std::string_view name = UserOf(request.command());
-  if (rule == Rule::kLookup) {
-    if (name.empty()) return Refuse(request, access::kUnsignedRemark, access::kUnsignedRemark);
-    if (BytesIn(request.command()) <= kLargestLookup) return std::nullopt;
+  const std::string_view name = UserOf(command);
+  if (name.empty()) return Refuse(request, access::kUnsignedRemark, access::kUnsignedRemark);
+  if (rule != Rule::kServer) {
+    if (BytesIn(command) <= kLargestUncheckedRequest || config_.access.log_only)
+      return std::nullopt;
     return request.Refuse(wire::ResponseCode::kSystemError, "this request is too large");
   }
   const bool is_known =
-      std::ranges::any_of(super_users_, [&](const auto& user) { return user.first == name; });
-  const std::string why = name.empty()
-                              ? std::string(access::kUnsignedRemark)
-                              : fmt::format("User:{} {}", name,
-                                            is_known ? "has signed with a wrong secret key"
-                                                     : "is not in this NameServer's configuration");
-  return Refuse(request, why,
+      name == config_.access.inner_user.name || name == config_.access.first_user.name;
+  const std::string_view why = is_first   ? "has a password that a broker refuses"
+                               : is_known ? "has signed with a wrong secret key"
+                                          : "is not in this NameServer's configuration";
+  return Refuse(request, fmt::format("User:{} {}", name, why),
                 "this request needs the signature of a user in the NameServer's configuration");
 }
 
-bool NameServerGuard::NeedsBroker(const remoting::Request& request) const {
-  if (!config_.route_authentication_enabled || UserOf(request.command()).empty()) return false;
+bool NameServerGuard::NeedsBrokers(Rule rule, const remoting::Request& request) {
+  if (!config_.access.authentication_enabled || rule == Rule::kServer ||
+      (rule == Rule::kLookup && !config_.route_authentication_enabled) ||
+      UserOf(request.command()).empty()) {
+    return false;
+  }
+  if (rule != Rule::kLookup) return !IsOfInnerUser(request.command());
   const auto checked = checked_until_.find(request.connection()->id());
-  return checked == checked_until_.end() || clock_.Now() >= checked->second;
+  return checked == checked_until_.end() || runtime_.clock().Now() >= checked->second;
 }
 
-// Those that have the request's topic, or else all. Masters come first.
-std::vector<BrokerAddress> NameServerGuard::BrokersToAsk(
-    const wire::RemotingCommand& request) const {
-  std::vector<wire::BrokerData> groups;
-  if (auto route = routes_.FindRoute(request.ext_fields.Find("topic").value_or(""))) {
-    groups = std::move(route->broker_datas);
-  } else {
-    for (const auto& [name, group] : routes_.Clusters().broker_addr_table) groups.push_back(group);
-  }
-  std::vector<BrokerAddress> brokers;
-  for (const bool masters : {true, false}) {
-    for (const wire::BrokerData& group : groups) {
-      for (const auto& [id, address] : group.broker_addrs) {
-        if ((id == wire::kMasterId) == masters) brokers.push_back({group.cluster, address});
-      }
-    }
-  }
+// --- at the brokers ---
+
+// All, beginning with those named in `first`.
+std::vector<wire::BrokerData> NameServerGuard::Brokers(const std::set<std::string>& first) const {
+  std::vector<wire::BrokerData> brokers;
+  wire::ClusterInfo clusters = routes_.Clusters();
+  for (auto& [name, broker] : clusters.broker_addr_table) brokers.push_back(std::move(broker));
+  std::ranges::stable_partition(
+      brokers, [&](const wire::BrokerData& broker) { return first.contains(broker.broker_name); });
   return brokers;
 }
 
-NameServerGuard::Refusal NameServerGuard::CheckAtBroker(Context& ctx,
-                                                        const remoting::Request& request) {
+// An empty `cluster` stands for all.
+std::set<std::string> NameServerGuard::BrokersWith(std::string_view topic,
+                                                   std::string_view cluster) const {
+  std::set<std::string> names;
+  const auto route = routes_.FindRoute(topic);
+  if (!route.has_value()) return names;
+  for (const wire::BrokerData& broker : route->broker_datas) {
+    if (cluster.empty() || broker.cluster == cluster) names.insert(broker.broker_name);
+  }
+  return names;
+}
+
+NameServerGuard::Refusal NameServerGuard::CheckAtBrokers(Context& ctx, Rule rule,
+                                                         const remoting::Request& request) {
+  return rule == Rule::kLookup ? CheckLookup(ctx, request) : CheckOperator(ctx, rule, request);
+}
+
+// ACCESS-21.
+NameServerGuard::Refusal NameServerGuard::CheckLookup(Context& ctx,
+                                                      const remoting::Request& request) {
+  using enum BrokerOpinion::Kind;
   remoting::Connection& connection = *request.connection();
   access::Question question = access::QuestionAbout(request.command(), connection.peer().ip);
   question.level = static_cast<int32_t>(access::Level::kAuthentication);
   std::set<std::string> refusing_clusters;  // Each cluster has users of its own.
   std::string reason;
-  int asked = 0;
-  for (const BrokerAddress& broker : BrokersToAsk(request.command())) {
+  bool is_of_open_broker = false;
+  int not_open = 0;  // of the brokers that were asked: closed or silent
+  for (const wire::BrokerData& broker :
+       Brokers(BrokersWith(FieldOf(request.command(), "topic"), {}))) {
     if (refusing_clusters.contains(broker.cluster)) continue;
-    if (++asked > kMostBrokersAsked) break;
-    Context timed = ctx.WithTimeout(kBrokerCheckTimeout);
-    const auto answer = client_.Call(timed, broker.address, access::MakeQuestionRequest(question));
-    if (!answer.has_value() || answer->response_code() != wire::ResponseCode::kSuccess) continue;
-    const auto verdict = wire::FromJson<access::Verdict>(answer->body);
-    if (!verdict.has_value()) continue;
-    if (verdict->allowed) {
+    const auto [kind, verdict] = AskBroker(ctx, client_, broker, question);
+    if (kind == kClosed && verdict.allowed) {
       NoteAuthenticated(connection);
       return std::nullopt;
     }
-    refusing_clusters.insert(broker.cluster);
-    reason = verdict->reason;
+    is_of_open_broker |= verdict.allowed;
+    if (!verdict.allowed && !verdict.reason.empty()) reason = verdict.reason;
+    if (kind == kClosed) refusing_clusters.insert(broker.cluster);
+    if ((kind == kClosed || kind == kSilent) && ++not_open == kMostBrokersAsked) break;
   }
-  if (!refusing_clusters.empty()) {
+  if (is_of_open_broker && not_open == 0) {
+    NoteAuthenticated(connection);
+    return std::nullopt;
+  }
+  if (!refusing_clusters.empty() || (!reason.empty() && !is_of_open_broker)) {
     checked_until_.erase(connection.id());
     return Refuse(request, fmt::format("User:{}: {}", question.user, reason), reason);
   }
@@ -147,6 +234,60 @@ NameServerGuard::Refusal NameServerGuard::CheckAtBroker(Context& ctx,
   return request.Refuse(wire::ResponseCode::kSystemError,
                         "no broker has answered whether this user exists "
                         "(routeAuthenticationEnabled)");
+}
+
+// ACCESS-31.
+NameServerGuard::Refusal NameServerGuard::CheckOperator(Context& ctx, Rule rule,
+                                                        const remoting::Request& request) {
+  const wire::RemotingCommand& command = request.command();
+  const access::Need need = NeedOf(rule, command);
+  std::set<std::string> affected = {std::string(FieldOf(command, "brokerName"))};
+  if (need.type == access::ResourceType::kTopic) {
+    affected = BrokersWith(need.name, rule == Rule::kDeleteTopic ? FieldOf(command, "clusterName")
+                                                                 : std::string_view());
+  }
+  if (IsOfFirstUser(command)) {
+    Context brief = ctx.WithTimeout(kFirstUserTimeout);
+    CheckFirstUser(brief);
+    if (refusing_first_user_.empty()) {
+      NoteAuthenticated(*request.connection());
+      return std::nullopt;
+    }
+    affected.insert(refusing_first_user_.begin(), refusing_first_user_.end());
+  }
+
+  access::Question question = access::QuestionAbout(command, request.connection()->peer().ip);
+  question.signed_text = question.signed_text.value_or("") + std::string(command.body.text());
+  std::set<std::string> affected_clusters;
+  bool is_allowed = false;
+  bool is_unanswered = false;
+  std::string reason;
+  for (const wire::BrokerData& broker : Brokers(affected)) {
+    const bool is_affected = affected.contains(broker.broker_name);
+    if (is_affected) affected_clusters.insert(broker.cluster);
+    if (is_allowed && !is_affected) break;
+    if (!affected_clusters.empty() && !affected_clusters.contains(broker.cluster)) continue;
+    const auto [kind, verdict] = AskBroker(ctx, client_, broker, WithNeed(question, need, broker));
+    is_unanswered |= kind == BrokerOpinion::Kind::kSilent;
+    if (kind != BrokerOpinion::Kind::kClosed) continue;
+    is_allowed = verdict.allowed;
+    reason = verdict.reason;
+    if (is_affected && !is_allowed) break;
+  }
+  // At the deadline an affected broker may not have been asked.
+  if (is_allowed && ctx.Check().has_value()) {
+    NoteAuthenticated(*request.connection());
+    return std::nullopt;
+  }
+  if (is_unanswered && (is_allowed || reason.empty()) && !config_.access.log_only) {
+    return request.Refuse(wire::ResponseCode::kSystemError,
+                          "the brokers have not answered whether this user may do that");
+  }
+  if (reason.empty()) {
+    reason =
+        "no broker with access control can check this user: sign as the NameServer's inner user";
+  }
+  return Refuse(request, fmt::format("User:{}: {}", question.user, reason), reason);
 }
 
 }  // namespace rmq::namesrv

@@ -1,11 +1,12 @@
-// Who may ask a NameServer what (ACCESS-16, ACCESS-21). One executor.
+// Who may ask a NameServer what (ACCESS-16, ACCESS-21, ACCESS-31, ACCESS-32). One executor.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
-#include <utility>
+#include <string_view>
 #include <vector>
 
 #include "access/refusal_log.h"
@@ -14,12 +15,21 @@
 #include "namesrv/route_table.h"
 #include "remoting/client.h"
 #include "remoting/request.h"
+#include "runtime/gate.h"
 
 namespace rmq::namesrv {
 
+inline constexpr std::string_view kOrderTopics = "ORDER_TOPIC_CONFIG";
+
 enum class Rule : uint8_t {
-  kLookup,     // open to anybody, or with routeAuthenticationEnabled to the users of the brokers
-  kSuperUser,  // a user in the NameServer's configuration
+  kLookup,  // open to anybody, or with routeAuthenticationEnabled to the users of the brokers
+  kServer,  // a user in the NameServer's configuration
+  // Those users, or a user of the brokers with this right:
+  kGetCluster,
+  kUpdateCluster,
+  kDeleteTopic,
+  kPutKey,     // Create on the topic for a key of kOrderTopics, or else as kUpdateCluster
+  kDeleteKey,  // the same with Delete
 };
 
 class NameServerGuard {
@@ -29,27 +39,37 @@ class NameServerGuard {
   // All outlive it. `client` signs as the inner user.
   NameServerGuard(runtime::Runtime& runtime, const NameServerConfig& config,
                   const RouteTable& routes, remoting::Client& client);
+  // Keeps asking the brokers about the first user, until `gate` is closed.
+  void Start(runtime::Gate& gate);
 
-  // Empty: the request is served, unless it NeedsBroker.
+  // Empty: the request is served, unless it NeedsBrokers.
   Refusal RefusalOf(Rule rule, const remoting::Request& request);
-  // Whether a lookup that RefusalOf has passed must also pass CheckAtBroker.
-  [[nodiscard]] bool NeedsBroker(const remoting::Request& request) const;
-  Refusal CheckAtBroker(Context& ctx, const remoting::Request& request);
+  // Whether a request that RefusalOf has passed must also pass CheckAtBrokers.
+  bool NeedsBrokers(Rule rule, const remoting::Request& request);
+  Refusal CheckAtBrokers(Context& ctx, Rule rule, const remoting::Request& request);
   void ConnectionClosed(uint64_t id) { checked_until_.erase(id); }
 
  private:
-  bool IsOfSuperUser(const wire::RemotingCommand& request);
-  [[nodiscard]] std::vector<BrokerAddress> BrokersToAsk(const wire::RemotingCommand& request) const;
+  bool IsOfInnerUser(const wire::RemotingCommand& request);
+  bool IsOfFirstUser(const wire::RemotingCommand& request);
+  void CheckFirstUser(Context& ctx);
+  Refusal CheckLookup(Context& ctx, const remoting::Request& request);
+  Refusal CheckOperator(Context& ctx, Rule rule, const remoting::Request& request);
+  [[nodiscard]] std::vector<wire::BrokerData> Brokers(const std::set<std::string>& first) const;
+  [[nodiscard]] std::set<std::string> BrokersWith(std::string_view topic,
+                                                  std::string_view cluster) const;
   void NoteAuthenticated(remoting::Connection& connection);
   Refusal Refuse(const remoting::Request& request, std::string_view logged,
                  std::string_view remark);
 
-  runtime::Clock& clock_;
+  runtime::Runtime& runtime_;
   const NameServerConfig& config_;
   const RouteTable& routes_;
   remoting::Client& client_;
-  std::vector<std::pair<std::string, access::SigningKey>> super_users_;
-  std::map<uint64_t, Tick> checked_until_;  // by the id of an authenticated connection
+  std::vector<access::SigningKey> inner_keys_;   // of the present and the former secret
+  std::optional<access::SigningKey> first_key_;  // empty if the first user is the inner user
+  std::set<std::string> refusing_first_user_;    // by broker name
+  std::map<uint64_t, Tick> checked_until_;       // by the id of an authenticated connection
   access::RefusalLog log_;
 };
 

@@ -26,7 +26,6 @@ using wire::ResponseCode;
 
 namespace {
 
-constexpr std::string_view kOrderTopics = "ORDER_TOPIC_CONFIG";
 constexpr std::string_view kZoneName = "__ZONE_NAME";
 constexpr std::string_view kZoneMode = "__ZONE_MODE";
 // Users find the answer by searching for this text.
@@ -35,7 +34,7 @@ constexpr std::string_view kFaq =
 constexpr milliseconds kNotifyTimeout{300};
 // Each waits for the disk or for a broker in a fiber of its own.
 constexpr size_t kMaxSlowRequests = 1000;
-constexpr seconds kCheckedLookupTimeout{3};
+constexpr seconds kBrokersCheckTimeout{3};
 
 }  // namespace
 
@@ -57,7 +56,9 @@ NameServerHandler::NameServerHandler(runtime::Runtime& runtime, NameServerConfig
 }
 
 Result<void> NameServerHandler::Load(Context& ctx) {
-  return kv_.Load(ctx, runtime_.log());
+  RMQ_TRY(kv_.Load(ctx, runtime_.log()));
+  guard_.Start(gate_);
+  return {};
 }
 
 void NameServerHandler::Close(Context& ctx) {
@@ -82,10 +83,10 @@ std::vector<NameServerHandler::Row> NameServerHandler::Requests() {
     });
   };
   return {
-      {Code::kRegisterBroker, kSuperUser, On(*this, &Self::RegisterBroker)},
-      {Code::kUnregisterBroker, kSuperUser, On(*this, &Self::UnregisterBroker)},
-      {Code::kBrokerHeartbeat, kSuperUser, On(*this, &Self::BrokerHeartbeat)},
-      {Code::kQueryDataVersion, kSuperUser, On(*this, &Self::QueryDataVersion)},
+      {Code::kRegisterBroker, kServer, On(*this, &Self::RegisterBroker)},
+      {Code::kUnregisterBroker, kServer, On(*this, &Self::UnregisterBroker)},
+      {Code::kBrokerHeartbeat, kServer, On(*this, &Self::BrokerHeartbeat)},
+      {Code::kQueryDataVersion, kServer, On(*this, &Self::QueryDataVersion)},
       {Code::kGetBrokerMemberGroup, kLookup, On(*this, &Self::BrokerMemberGroup)},
       {Code::kGetBrokerClusterInfo, kLookup, list([this] { return routes_.Clusters(); })},
 
@@ -94,19 +95,19 @@ std::vector<NameServerHandler::Row> NameServerHandler::Requests() {
        On(*this, &Self::RouteOfTopic),
        {Access::kRead, "topic"}},
       {Code::kRegisterTopicInNamesrv,
-       kSuperUser,
+       kUpdateCluster,
        On(*this, &Self::RegisterTopic),
        {Access::kChange, "topic"}},
       {Code::kDeleteTopicInNamesrv,
-       kSuperUser,
+       kDeleteTopic,
        On(*this, &Self::DeleteTopic),
        {Access::kDelete, "topic"}},
       {Code::kWipeWritePermOfBroker,
-       kSuperUser,
+       kUpdateCluster,
        On(*this, &Self::WipeWritePermission),
        {Access::kChange}},
       {Code::kAddWritePermOfBroker,
-       kSuperUser,
+       kUpdateCluster,
        On(*this, &Self::AddWritePermission),
        {Access::kChange}},
       {Code::kGetTopicsByCluster, kLookup, On(*this, &Self::TopicsOfCluster)},
@@ -122,10 +123,13 @@ std::vector<NameServerHandler::Row> NameServerHandler::Requests() {
 
       {Code::kGetKvConfig, kLookup, On(*this, &Self::GetKv)},
       {Code::kGetKvListByNamespace, kLookup, On(*this, &Self::KvOfNamespace)},
-      {Code::kPutKvConfig, kSuperUser, On(*this, &Self::PutKv), {Access::kChange}},
-      {Code::kDeleteKvConfig, kSuperUser, On(*this, &Self::DeleteKv), {Access::kDelete}},
-      {Code::kGetNamesrvConfig, kSuperUser, On(*this, &Self::ReadConfig)},
-      {Code::kUpdateNamesrvConfig, kSuperUser, On(*this, &Self::UpdateConfig), {Access::kChange}},
+      {Code::kPutKvConfig, kPutKey, On(*this, &Self::PutKv), {Access::kChange}},
+      {Code::kDeleteKvConfig, kDeleteKey, On(*this, &Self::DeleteKv), {Access::kDelete}},
+      {Code::kGetNamesrvConfig, kGetCluster, On(*this, &Self::ReadConfig)},
+      {Code::kUpdateNamesrvConfig,
+       kUpdateCluster,
+       On(*this, &Self::UpdateConfig),
+       {Access::kChange}},
   };
 }
 
@@ -134,19 +138,32 @@ std::vector<remoting::RequestEntry> NameServerHandler::Guarded(std::vector<Row> 
   for (Row& row : rows) {
     rules_.emplace(row.entry.code, row.rule);
     remoting::Handler& handler = entries.emplace_back(std::move(row.entry)).handler;
-    if (row.rule != Rule::kLookup) continue;
-    handler = remoting::QuickHandler(
-        [this, look_up = std::get<remoting::QuickHandler>(handler)](Request& request) -> Answer {
-          if (!guard_.NeedsBroker(request)) return look_up(request);
-          return dispatcher_.InFiber(std::move(request), kCheckedLookupTimeout,
-                                     [this, &look_up](Context& ctx, Request& moved) -> Answer {
-                                       if (auto refusal = guard_.CheckAtBroker(ctx, moved))
-                                         return refusal;
-                                       return look_up(moved);
-                                     });
-        });
+    handler = BehindBrokersCheck(row.rule, handler);
   }
   return entries;
+}
+
+remoting::Handler NameServerHandler::BehindBrokersCheck(Rule rule,
+                                                        const remoting::Handler& handler) {
+  if (const auto* slow = std::get_if<remoting::SlowHandler>(&handler)) {
+    return remoting::SlowHandler(
+        [this, rule, serve = *slow](Context& ctx, Request& request) -> Answer {
+          if (!guard_.NeedsBrokers(rule, request)) return serve(ctx, request);
+          Context timed = ctx.WithTimeout(kBrokersCheckTimeout);
+          if (auto refusal = guard_.CheckAtBrokers(timed, rule, request)) return refusal;
+          return serve(ctx, request);
+        });
+  }
+  return remoting::QuickHandler(
+      [this, rule, serve = std::get<remoting::QuickHandler>(handler)](Request& request) -> Answer {
+        if (!guard_.NeedsBrokers(rule, request)) return serve(request);
+        return dispatcher_.InFiber(std::move(request), kBrokersCheckTimeout,
+                                   [this, rule, &serve](Context& ctx, Request& moved) -> Answer {
+                                     if (auto refusal = guard_.CheckAtBrokers(ctx, rule, moved))
+                                       return refusal;
+                                     return serve(moved);
+                                   });
+      });
 }
 
 // A request without a rule has no handler either. Probes are among those (CONN-16).

@@ -31,7 +31,7 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   NameServerHandler(runtime::Runtime& runtime, NameServerConfig& config,
                     config::Settings& settings);
 
-  // Reads what is stored. Before the first request.
+  // Reads what is stored, and starts the guard. Before the first request.
   Result<void> Load(Context& ctx);
   // Removes the brokers that were silent for too long. Returns their connections, for the caller to
   // end: a broker that lives all the same registers again at once.
@@ -64,6 +64,7 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   std::vector<Row> Requests();
   // Fills `rules_`.
   std::vector<remoting::RequestEntry> Guarded(std::vector<Row> rows);
+  remoting::Handler BehindBrokersCheck(Rule rule, const remoting::Handler& handler);
   NameServerGuard::Refusal RefusalOf(const Request& request);
 
   Answer RegisterBroker(Request& request);

@@ -1,0 +1,57 @@
+#include "namesrv/broker_opinion.h"
+
+#include <expected>
+#include <string>
+#include <utility>
+
+#include "wire/json_bean.h"
+
+namespace rmq::namesrv {
+namespace {
+
+// Clients wait 3 s for the NameServer.
+constexpr milliseconds kMemberOpinionTimeout{700};
+
+std::expected<access::Verdict, BrokerOpinion::Kind> FetchVerdict(Context& ctx,
+                                                                 remoting::Client& client,
+                                                                 const std::string& address,
+                                                                 const access::Question& question) {
+  const auto answer = client.Call(ctx, address, access::MakeQuestionRequest(question));
+  if (!answer.has_value() || answer->response_code() == wire::ResponseCode::kServiceNotAvailable ||
+      answer->response_code() == wire::ResponseCode::kSystemBusy ||
+      answer->response_code() == wire::ResponseCode::kGoAway) {
+    return std::unexpected(BrokerOpinion::Kind::kSilent);
+  }
+  auto verdict = wire::FromJson<access::Verdict>(answer->body);
+  if (answer->response_code() != wire::ResponseCode::kSuccess || !verdict.has_value() ||
+      verdict->reason.empty()) {
+    return std::unexpected(BrokerOpinion::Kind::kNoVerdict);
+  }
+  return *std::move(verdict);
+}
+
+BrokerOpinion AskMember(Context& ctx, remoting::Client& client, const std::string& address,
+                        const access::Question& question) {
+  // Only an open broker allows a caller without a name. Release 0.2 shows it in no other way.
+  const auto on_stranger = FetchVerdict(ctx, client, address, access::Question());
+  if (!on_stranger.has_value()) return {.kind = on_stranger.error()};
+  auto verdict = FetchVerdict(ctx, client, address, question);
+  if (!verdict.has_value()) return {.kind = verdict.error()};
+  const bool is_open = on_stranger->allowed || verdict->unchecked;
+  return {.kind = is_open ? BrokerOpinion::Kind::kOpen : BrokerOpinion::Kind::kClosed,
+          .verdict = *std::move(verdict)};
+}
+
+}  // namespace
+
+BrokerOpinion AskBroker(Context& ctx, remoting::Client& client, const wire::BrokerData& broker,
+                        const access::Question& question) {
+  for (const auto& [id, address] : broker.broker_addrs) {
+    Context timed = ctx.WithTimeout(kMemberOpinionTimeout);
+    BrokerOpinion opinion = AskMember(timed, client, address, question);
+    if (opinion.kind != BrokerOpinion::Kind::kSilent) return opinion;
+  }
+  return {};
+}
+
+}  // namespace rmq::namesrv
