@@ -15,6 +15,7 @@
 #include "apps/java_options.h"
 #include "apps/program.h"
 #include "base/text.h"
+#include "tls/tls_network.h"
 
 namespace {
 
@@ -208,6 +209,9 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   RMQ_TRY(const int64_t pull_batch, NumberFlag(flags, "pull-batch", load.pull_batch, 1, 1024));
   load.pull_batch = static_cast<int>(pull_batch);
   RMQ_TRY(load.server_pids, NumbersFrom(flags.Get("server-pids")));
+  if (!rmq::apps::CredentialsFromEnvironment().empty()) {
+    RMQ_TRY(rmq::tls::CheckSecretsMayBeSent(runtime.network()));
+  }
   const std::string name_servers(flags.Has("namesrv") ? flags.Get("namesrv") : "127.0.0.1:9876");
   RMQ_TRY(const auto client,
           rmq::client::ClientInstance::Create(

@@ -10,6 +10,7 @@
 #include <span>
 
 #include "base/text.h"
+#include "runtime/file_path.h"
 #include "runtime/replace_file.h"
 #include "tls/keys.h"
 #include "wire/properties_text.h"
@@ -49,12 +50,15 @@ class Given {
   Result<void> AddFile(Context& ctx, runtime::FileSystem& files, Role program) {
     const std::optional<Option> named = Take("tls.config.file");
     const std::string path = named.has_value() ? named->value : std::string(kDefaultFile);
-    const auto bytes = runtime::ReadWholeFile(ctx, files, path, kLargestSettingsFile);
+    const auto directory = files.OpenDirectory(ctx, runtime::DirectoryOf(path), /*create=*/false);
+    const Result<std::string> bytes =
+        directory.has_value()
+            ? runtime::ReadWholeFile(ctx, **directory, runtime::NameOf(path), kLargestSettingsFile)
+            : Fail(directory.error());
     if (!bytes.has_value()) {
       if (named.has_value()) return RefuseValue(*named, bytes.error().ToString());
-      if (bytes.error().code() == ErrorCode::kNotFound || program == Role::kClient) return {};
-      return Fail(ErrorCode::kInvalidArgument,
-                  fmt::format("{}: {}", path, bytes.error().ToString()));
+      if (bytes.error().code() == ErrorCode::kNotFound) return {};
+      return SkipDefaultFile(program, bytes.error(), /*is_hidden=*/!directory.has_value());
     }
     std::string storage;
     const auto lines = wire::ParseProperties(wire::SavedText(*bytes, storage));
@@ -113,7 +117,23 @@ class Given {
                 fmt::format("{}: no such key of TLS", by_key_.begin()->second.place));
   }
 
+  [[nodiscard]] const std::optional<Error>& hidden_file() const { return hidden_file_; }
+
  private:
+  // TLS-13. Other users can't look into the packages' /etc/rocketmq, which mostly has no such file.
+  Result<void> SkipDefaultFile(Role program, const Error& why, bool is_hidden) {
+    const std::string fault = fmt::format("{}: {}", kDefaultFile, why.ToString());
+    if (program == Role::kServer) return Fail(ErrorCode::kInvalidArgument, fault);
+    if (by_key_.contains("tls.enable")) return {};
+    Error refusal(ErrorCode::kInvalidArgument,
+                  fault +
+                      ". That file may ask for TLS: run this as a user who can read it, or set "
+                      "JAVA_OPT=-Dtls.enable=true or JAVA_OPT=-Dtls.enable=false");
+    if (!is_hidden) return Fail(std::move(refusal));
+    hidden_file_ = std::move(refusal);
+    return {};
+  }
+
   // An empty value is none.
   void Put(const Option& option) {
     if (option.value.empty()) {
@@ -124,6 +144,7 @@ class Given {
   }
 
   std::map<std::string, Option> by_key_;
+  std::optional<Error> hidden_file_;
 };
 
 Result<Policy> TakeVersionsAndCiphers(Given& given) {
@@ -181,6 +202,7 @@ Result<Settings> ReadSettings(Context& ctx, runtime::FileSystem& files, Role pro
   Given given(options);
   RMQ_TRY(given.AddFile(ctx, files, program));
   Settings settings;
+  settings.hidden_file = given.hidden_file();
   RMQ_TRY(const Mode mode, given.TakeOneOf("tls.server.mode", kModeNames, Mode::kPermissive));
   settings.remoting_mode = mode;
   RMQ_TRY(settings.replication_mode, given.TakeOneOf("tls.replication.mode", kModeNames, mode));

@@ -1,6 +1,7 @@
 // The settings of TLS of one process, from Apache's keys tls.* (TLS-1, TLS-2).
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -35,6 +36,8 @@ struct Settings {
   EndpointSettings client;
   EndpointSettings webhook;
   std::vector<std::string> warnings;  // for the log
+  // A tool could not look for the default file, which may ask for TLS. See CheckSecretsMayBeSent.
+  std::optional<Error> hidden_file;
 
   [[nodiscard]] Mode mode(runtime::Protocol protocol) const;
 };
@@ -46,8 +49,7 @@ struct Option {
 };
 
 // Reads `options` and the file that tls.config.file names. kInvalidArgument names the place and the
-// key of a setting that is unknown or wrong. A program that is no kServer skips a default file that
-// it can't read.
+// key of a setting that is unknown or wrong, or a file that can't be read (TLS-13).
 Result<Settings> ReadSettings(Context& ctx, runtime::FileSystem& files, Role program,
                               const std::vector<Option>& options);
 

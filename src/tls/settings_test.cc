@@ -68,6 +68,25 @@ SIM_TEST(TlsSettings, AnEmptyValueInTheFileLeavesTheOption) {
   EXPECT_EQ(settings.client.certificate.path, "");
 }
 
+// TLS-13. The first operation opens the directory, and the second the file.
+SIM_TEST(TlsSettings, ADefaultFileThatCannotBeReadStopsAToolUnlessAnOptionDecides) {
+  sim.disk().WriteFile("/etc/rocketmq/tls.properties", "tls.enable=true");
+  const auto read = [&](Role program, uint64_t failing, const std::vector<Option>& options = {}) {
+    sim.disk().FailNthOperation(failing);
+    return ReadSettings(ctx, sim.files(), program, options);
+  };
+  const Result<Settings> unreadable = read(Role::kClient, 2);
+  ASSERT_FALSE(unreadable.has_value());
+  EXPECT_THAT(unreadable.error().message(), AllOf(StartsWith("/etc/rocketmq/tls.properties: "),
+                                                  HasSubstr("JAVA_OPT=-Dtls.enable=false")));
+  EXPECT_TRUE(read(Role::kClient, 1).value().hidden_file.has_value());
+  for (const uint64_t failing : {1U, 2U}) {
+    const std::vector<Option> decided = {{"tls.enable", "false"}};
+    EXPECT_FALSE(read(Role::kClient, failing, decided).value().hidden_file.has_value());
+    EXPECT_FALSE(read(Role::kServer, failing, decided).has_value());
+  }
+}
+
 // TLS-1, TLS-3.
 SIM_TEST(TlsSettings, ARefusalNamesFileLineAndKey) {
   EXPECT_EQ(

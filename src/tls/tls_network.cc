@@ -126,6 +126,12 @@ Result<std::unique_ptr<runtime::Stream>> TlsNetwork::DialFor(Context& ctx, Proto
                     {.now = world_.clock().WallNow(), .host = std::move(server.host)});
 }
 
+Result<void> CheckSecretsMayBeSent(runtime::Network& network) {
+  const TlsNetwork* secure = TlsNetwork::Of(network);
+  if (secure == nullptr || !secure->settings().hidden_file.has_value()) return {};
+  return Fail(*secure->settings().hidden_file);
+}
+
 Result<void> RunWithTls(Context& ctx, runtime::Runtime& world, Role program, Settings settings,
                         UniqueFunction<Result<void>(runtime::Runtime&)> body) {
   const auto network = std::make_unique<TlsNetwork>(world, std::move(settings));

@@ -70,6 +70,10 @@ class TlsNetwork final : public runtime::SecureNetwork {
   runtime::Gate gate_;
 };
 
+// A tool calls it before it sends a password or a signature. kInvalidArgument: it is unknown
+// whether the default file asks for TLS (TLS-13).
+Result<void> CheckSecretsMayBeSent(runtime::Network& network);
+
 // Calls `body` with a Runtime that is `world` with a TlsNetwork. Fails as Start and `body` do.
 Result<void> RunWithTls(Context& ctx, runtime::Runtime& world, Role program, Settings settings,
                         UniqueFunction<Result<void>(runtime::Runtime&)> body);

@@ -11,6 +11,7 @@
 #include "remoting/server.h"
 #include "sim/process.h"
 #include "sim/sim_test.h"
+#include "tls/tls_network.h"
 #include "wire/json.h"
 
 namespace rmq::mqadmin {
@@ -270,6 +271,28 @@ SIM_TEST(MqadminAccess, DoesNotCallAGroupOfflineAfterARefusal) {
   EXPECT_EQ(c.Run("consumerConnection -g billing"), 1);
   EXPECT_THAT(c.err, HasSubstr("not for you"));
   EXPECT_THAT(c.err, testing::Not(HasSubstr("no member online")));
+}
+
+// TLS-13.
+SIM_TEST(MqadminTls, SendsNoSecretWhileTheDefaultFileIsHidden) {
+  ScriptedServer broker(ctx, sim);
+  const tls::Settings settings{.hidden_file = Error(ErrorCode::kInvalidArgument, "it is hidden")};
+  const auto error_of = [&](const std::string& line, const access::Credentials& user) {
+    std::string err;
+    Shell shell{.arguments = SplitList(line + " -b " + broker.address, ' '),
+                .out = [](std::string_view) {},
+                .err = [&](std::string_view text) { err += text; }};
+    shell.credentials = user;
+    tls::RunWithTls(ctx, sim.runtime(), tls::Role::kClient, settings, [&](auto& secured) {
+      RunMqadmin(ctx, secured, shell);
+      return Result<void>();
+    }).value();
+    return err;
+  };
+  EXPECT_THAT(error_of("createUser -u ann -p secret", {}), HasSubstr("it is hidden"));
+  EXPECT_THAT(error_of("deleteAcl -s User:ann", {"admin", "secret"}), HasSubstr("it is hidden"));
+  EXPECT_THAT(broker.requests, IsEmpty());
+  EXPECT_EQ(error_of("deleteAcl -s User:ann", {}), "");
 }
 
 }  // namespace

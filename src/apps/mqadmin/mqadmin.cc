@@ -9,6 +9,7 @@
 #include "base/version.h"
 #include "config/plain_acl.h"
 #include "runtime/replace_file.h"
+#include "tls/tls_network.h"
 
 namespace rmq::mqadmin {
 namespace {
@@ -164,6 +165,10 @@ Result<void> RunInSession(Context& ctx, runtime::Runtime& runtime, const Shell& 
                           const Subcommand& subcommand, const Arguments& arguments, Output& out) {
   RMQ_TRY(client::ClientOptions options, ClientOptionsOf(shell, arguments));
   RMQ_TRY(options.credentials, CredentialsOf(ctx, runtime, shell));
+  // The subcommands for users carry passwords.
+  if (!options.credentials.empty() || subcommand.name.ends_with("User")) {
+    RMQ_TRY(tls::CheckSecretsMayBeSent(runtime.network()));
+  }
   Session session(runtime, shell, arguments, out, std::move(options));
   if (!arguments.names_broker_address()) RMQ_TRY(session.NeedNameServer());
   NoteTimes(session, subcommand);
