@@ -26,6 +26,7 @@ constexpr seconds kWatchInterval{5};
 constexpr int64_t kResetBurst = 5000;
 constexpr int64_t kResetsPerWatch = 1000;
 constexpr std::string_view kGrpcContentType = "application/grpc";
+constexpr std::string_view kGzipEncoding = "gzip";
 
 nghttp2_nv Field(std::string_view name, std::string_view value) {
   const auto bytes = [](std::string_view text) {
@@ -225,9 +226,11 @@ void Call::Respond() {
     nghttp2_session_resume_data(session_->codec_, id_);
     return;
   }
-  const std::array headers = {Field(":status", "200"), Field("content-type", kGrpcContentType)};
+  const std::array headers = {Field(":status", "200"), Field("content-type", kGrpcContentType),
+                              Field("grpc-accept-encoding", kGzipEncoding)};
+  const size_t count = headers.size() - (encoding_ == Encoding::kIdentity ? 1 : 0);
   const nghttp2_data_provider output{.read_callback = Session::Callbacks::Output};
-  nghttp2_submit_response(session_->codec_, id_, headers.data(), headers.size(), &output);
+  nghttp2_submit_response(session_->codec_, id_, headers.data(), count, &output);
 }
 
 void Call::Write(std::string messages) {
@@ -254,8 +257,10 @@ void Call::Finish(GrpcStatus status, std::string_view message) {
   const fmt::format_int number(static_cast<int>(status));
   const std::array headers = {Field(":status", "200"), Field("content-type", kGrpcContentType),
                               Field("grpc-status", number.c_str()),
-                              Field("grpc-message", status_message_)};
-  nghttp2_submit_response(session_->codec_, id_, headers.data(), headers.size(), nullptr);
+                              Field("grpc-message", status_message_),
+                              Field("grpc-accept-encoding", kGzipEncoding)};
+  const size_t count = headers.size() - (encoding_ == Encoding::kIdentity ? 1 : 0);
+  nghttp2_submit_response(session_->codec_, id_, headers.data(), count, nullptr);
   session_->ScheduleFlush();
 }
 
@@ -431,6 +436,10 @@ bool Session::TakeHeader(Call& call, std::string_view name, std::string_view val
     call.is_grpc_ = value.starts_with(kGrpcContentType);
     return true;
   }
+  if (name == "grpc-encoding" && value != "identity") {
+    call.encoding_ = value == kGzipEncoding ? Call::Encoding::kGzip : Call::Encoding::kUnknown;
+    return true;
+  }
   if (name == "grpc-timeout") {
     const std::optional<nanoseconds> timeout = ParseGrpcTimeout(value);
     if (timeout.has_value()) call.deadline_ = executor_.Now() + *timeout;
@@ -483,28 +492,71 @@ void Session::Deliver(const CallPtr& call) {
     return call->session_ != nullptr && (role_ == Role::kClient || !call->finishing_);
   };
   while (receives() && call->inbox_.size() >= kMessagePrefixSize) {
-    if (call->inbox_.front() != 0) {
-      return Refuse(*call, GrpcStatus::kUnimplemented, "compressed messages are not supported");
-    }
     const size_t size = LoadBigEndian<uint32_t>(AsBytes(call->inbox_).data() + 1);
-    if (size > options_.max_message_bytes) {
-      return Refuse(*call, GrpcStatus::kResourceExhausted,
-                    fmt::format("the message has {} bytes, and the limit is {}", size,
-                                options_.max_message_bytes));
-    }
     const size_t whole = kMessagePrefixSize + size;
-    if (!call->admitted_ && !Admit(*call, whole)) return;
+    const std::optional<size_t> counted = SizeToAdmit(*call, size);
+    if (!counted.has_value()) return;
+    if (!call->admitted_ && !Admit(*call, kMessagePrefixSize + *counted)) return;
     OpenWindow(*call);
     if (call->inbox_.size() < whole) break;
     const std::string received = std::exchange(call->inbox_, call->inbox_.substr(whole));
     call->admitted_ = false;
     call->awaited_since_ = call->inbox_.empty() ? kNever : executor_.Now();
+    std::string_view message = std::string_view(received).substr(kMessagePrefixSize, size);
+    std::optional<std::string> unpacked;
+    if (received.front() != 0) {
+      unpacked = Unpack(*call, message);
+      if (!unpacked.has_value()) return;
+      message = *unpacked;
+    }
     ++call->message_count_;
-    handler_.MessageArrived(call, std::string_view(received).substr(kMessagePrefixSize, size));
+    handler_.MessageArrived(call, message);
   }
   if (!receives() || !call->peer_finished_) return;
   if (call->inbox_.empty()) return handler_.PeerFinished(call);
   Refuse(*call, GrpcStatus::kInternal, "the stream ends inside a message");
+}
+
+// What the first message of the inbox counts as, if its prefix says `size`. Empty: it is refused.
+std::optional<size_t> Session::SizeToAdmit(Call& call, size_t size) {
+  const bool is_packed = call.inbox_.front() != 0;
+  if (is_packed && call.encoding_ != Call::Encoding::kGzip) {
+    Refuse(call,
+           call.encoding_ == Call::Encoding::kUnknown ? GrpcStatus::kUnimplemented
+                                                      : GrpcStatus::kInternal,
+           "the message is compressed, and grpc-encoding is not gzip");
+    return std::nullopt;
+  }
+  const std::string_view arrived = std::string_view(call.inbox_).substr(kMessagePrefixSize, size);
+  const bool is_whole = arrived.size() == size;
+  if (is_packed && is_whole) size = std::max(size, ClaimedSizeOfGzip(arrived));
+  if (size > options_.max_message_bytes) {
+    Refuse(call, GrpcStatus::kResourceExhausted,
+           fmt::format("the message has {} bytes, and the limit is {}", size,
+                       options_.max_message_bytes));
+    return std::nullopt;
+  }
+  // Only its end tells how large it becomes, so no more than four such messages arrive at a time.
+  return is_packed && !is_whole ? std::max(size, options_.max_admitted_bytes / 4) : size;
+}
+
+// PROXY-31: from now on the admitted message counts with its unpacked size. Empty: it is refused.
+std::optional<std::string> Session::Unpack(Call& call, std::string_view packed) {
+  const size_t size = ClaimedSizeOfGzip(packed);
+  const size_t growth = size - std::min(size, packed.size());
+  admitted_bytes_ -=
+      std::exchange(call.admitted_bytes_, kMessagePrefixSize + packed.size() + growth);
+  admitted_bytes_ += call.admitted_bytes_;
+  call.charged_bytes_ += growth;
+  call.budget_->used += growth;
+  if (call.budget_->spent()) {
+    Refuse(call, GrpcStatus::kResourceExhausted, "out of memory");
+    return std::nullopt;
+  }
+  std::optional<std::string> plain = Gunzip(packed, size);
+  if (plain.has_value() && plain->size() == size) return plain;
+  Refuse(call, GrpcStatus::kInternal, "the message can't be unpacked as gzip");
+  return std::nullopt;
 }
 
 // A message counts until the next one of its call begins, or the call is over. False: it waits.

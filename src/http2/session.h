@@ -90,6 +90,7 @@ class Call : public ListNode {
 
  private:
   friend class Session;
+  enum class Encoding : uint8_t { kIdentity, kGzip, kUnknown };
   void Respond();
 
   Session* session_;  // null once the stream is gone
@@ -102,6 +103,7 @@ class Call : public ListNode {
   Tick deadline_ = kNever;
   Tick awaited_since_ = kNever;  // of the message that is not whole yet
   bool is_grpc_ = false;
+  Encoding encoding_ = Encoding::kIdentity;  // of the peer's compressed messages
 
   std::string inbox_;
   bool admitted_ = false;      // the message at the start of inbox_
@@ -179,6 +181,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void Begin(const CallPtr& call);
   void TakeData(const CallPtr& call, std::string_view data);
   void Deliver(const CallPtr& call);
+  std::optional<size_t> SizeToAdmit(Call& call, size_t size);
+  std::optional<std::string> Unpack(Call& call, std::string_view packed);
   bool Admit(Call& call, size_t size);
   void AdmitWaiting();
   void OpenWindow(Call& call);

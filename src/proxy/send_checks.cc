@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 #include <google/protobuf/io/coded_stream.h>
-#include <zlib.h>
 
 #include <algorithm>
 
+#include "http2/grpc.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"
@@ -121,36 +121,18 @@ Outcome<void> AddType(const v2::Message& message, const ProxyConfig& config, Wal
   return Refuse(v2::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE, "a transaction can't be delayed");
 }
 
-// Stops once it has more than `max_size` bytes.
-Outcome<std::string> Gunzip(std::string_view packed, size_t max_size) {
-  constexpr int kGzipWindowBits = 16 + MAX_WBITS;
-  constexpr size_t kStep = 64 << 10;
-  z_stream stream{};
-  int state = inflateInit2(&stream, kGzipWindowBits);
-  stream.next_in = reinterpret_cast<Bytef*>(const_cast<char*>(packed.data()));
-  stream.avail_in = static_cast<uInt>(packed.size());
-  std::string plain;
-  while (state == Z_OK && plain.size() <= max_size) {
-    const size_t at = plain.size();
-    plain.resize(at + kStep);
-    stream.next_out = reinterpret_cast<Bytef*>(plain.data() + at);
-    stream.avail_out = kStep;
-    state = inflate(&stream, Z_NO_FLUSH);
-    plain.resize(plain.size() - stream.avail_out);
-  }
-  inflateEnd(&stream);
-  if (state == Z_STREAM_END || plain.size() > max_size) return plain;
-  return Refuse(v2::MESSAGE_CORRUPTED, "the body is marked GZIP, and can't be unpacked");
-}
-
 // Remoting consumers read zlib, which some clients mark GZIP. They can't read gzip.
 Outcome<void> AddBody(const v2::Message& message, const ProxyConfig& config, CheckedMessage& to) {
   const auto max_size = static_cast<size_t>(config.max_body_bytes);
-  std::string unpacked;
+  std::optional<std::string> unpacked;
   std::string_view body = message.body();
-  if (message.system_properties().body_encoding() == v2::GZIP && body.starts_with("\x1f\x8b")) {
-    RMQ_TRY(unpacked, Gunzip(body, max_size));
-    body = unpacked;
+  if (message.system_properties().body_encoding() == v2::GZIP &&
+      body.starts_with(http2::kGzipStart)) {
+    unpacked = http2::Gunzip(body, max_size);
+    if (!unpacked.has_value()) {
+      return Refuse(v2::MESSAGE_CORRUPTED, "the body is marked GZIP, and can't be unpacked");
+    }
+    body = *unpacked;
   } else if (message.system_properties().body_encoding() == v2::GZIP) {
     to.sys_flag = wire::WithCompression(to.sys_flag, wire::CompressionType::kZlib);
   }
