@@ -98,7 +98,8 @@ void Desk::Start() {
          .login = options_.login,
          .read_only = options_.read_only,
          .started = [this](const Endpoint&, const std::string& token) { token_ = token; },
-         .credentials = options_.credentials});
+         .credentials = options_.credentials,
+         .trusted_balancers = options_.trusted_balancers});
   });
   (void)ctx_.SleepFor(seconds(3));
 }

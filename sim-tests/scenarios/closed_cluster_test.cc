@@ -439,6 +439,105 @@ SIM_TEST(ClosedCluster, AnAddressKeepsNoMoreConnectionsThanItsLimit) {
   }
 }
 
+std::string PreambleOf(std::string_view client) {
+  return fmt::format("PROXY TCP4 {} 192.0.2.200 40000 20003\r\n", client);
+}
+
+// CONN-24. The test's machine is the balancer.
+SIM_TEST(ClosedCluster, BehindATrustedBalancerEachClientHasItsOwnLimit) {
+  proxy::ProxyConfig proxy_keys = SimulatedProxyConfig("");
+  proxy_keys.trusted_balancers = sim.test_machine().ip().ToString();
+  proxy_keys.max_connections_per_address = 4;
+  proxy_keys.worker_count = 2;
+  const KeyValues keys = {{"trustedBalancers", proxy_keys.trusted_balancers},
+                          {"maxConnectionsPerAddress", "4"}};
+  ClosedCluster s(ctx, sim, keys, proxy_keys);
+  for (const std::string& address : {AddNameServer(s, keys), s.BrokerAt(10909),
+                                     s.filter_servers->address(0), s.proxies->address(0)}) {
+    std::vector<StreamPtr> streams;
+    for (const char last : std::string_view("1111122")) {
+      const std::string preamble = PreambleOf(fmt::format("192.0.2.{}", last));
+      streams.push_back(DialAndWrite(s, address, preamble + UnfinishedFrame(10)));
+    }
+    EXPECT_EQ(std::ranges::count_if(streams, [&](auto& one) { return StaysOpen(s, *one); }), 6)
+        << address;
+  }
+}
+
+// Whether a guest who may read the secret from 192.0.2.1 alone gets it at each port.
+void ExpectPoliciesToSeeTheClient(Context& ctx, sim::Simulation& sim, const std::string& balancers,
+                                  bool is_believed) {
+  proxy::ProxyConfig proxy_keys = SimulatedProxyConfig("");
+  proxy_keys.trusted_balancers = balancers;
+  ClosedCluster s(ctx, sim, {{"trustedBalancers", balancers}}, proxy_keys);
+  for (const char* resource : {"Topic:orders", "Group:billing"}) {
+    RemotingCommand allow = wire::MakeRequest(RequestCode::kAuthCreateAcl);
+    allow.body = Bytes::Copy(wire::EncodeAclInfo(
+        {"User:" + kGuest.name, {{"", {{resource, {"Sub"}, {"192.0.2.1"}, "Allow"}}}}}));
+    ASSERT_EQ(s.AskAsRoot(allow).code, 0);
+  }
+  RemotingCommand pull = PullOfTheSecret();
+  pull.ext_fields.Set("bname", Cluster::BrokerName(0));
+  access::SignerFor(kGuest)(pull);
+  const auto answer_for = [&](std::string_view client, const std::string& address) {
+    const StreamPtr stream = DialAndWrite(s, address, PreambleOf(client) + wire::EncodeFrame(pull));
+    Context briefly = ctx.WithTimeout(milliseconds(500));
+    std::array<std::byte, 1024> buffer{};
+    std::string answer;
+    while (const size_t count = runtime::ReadSome(briefly, *stream, buffer).value_or(0)) {
+      answer += AsText(Slice(buffer).first(count));
+    }
+    return answer;
+  };
+  for (const RemotingPort& port : s.RemotingPorts()) {
+    if (port.kind == RemotingPort::kNameServer) continue;
+    SCOPED_TRACE(port.address);
+    EXPECT_EQ(answer_for("192.0.2.1", port.address).contains(kSecretBody), is_believed);
+    EXPECT_THAT(answer_for("192.0.2.2", port.address), HasSubstr(R"("code":16)"));
+  }
+}
+
+// CONN-24.
+SIM_TEST(ClosedCluster, PoliciesSeeTheClientThatATrustedBalancerNames) {
+  ExpectPoliciesToSeeTheClient(ctx, sim, "fd00::/8, " + sim.test_machine().ip().ToString(), true);
+}
+
+// CONN-25.
+SIM_TEST(ClosedCluster, PoliciesDoNotSeeTheClientThatAnyOtherBalancerNames) {
+  ExpectPoliciesToSeeTheClient(ctx, sim, "192.0.2.0/24", false);
+}
+
+// CONSOLE-64.
+SIM_TEST(ClosedCluster, BehindATrustedBalancerWrongLoginsLockOutOneClientAlone) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  console::ConsoleOptions options{.listen = {IpAddress::Any(), 8082}};
+  options.trusted_balancers = sim.test_machine().ip().ToString();
+  const Desk desk(s, std::move(options));
+  const auto status_of = [&](std::string_view client, const std::string& token) {
+    auto browser = http::Client::Connect(ctx, sim.runtime(), desk.address()).value();
+    browser.Write(ctx, PreambleOf(client)).value();
+    const auto reply = browser.Get(ctx, "/api/v1/topics", {{"Authorization", "Bearer " + token}});
+    return reply.has_value() ? reply->status : 0;
+  };
+  for (int i = 0; i < 5; ++i) EXPECT_EQ(status_of("192.0.2.1", "wrong"), 401);
+  EXPECT_EQ(status_of("192.0.2.1", desk.token()), 429);
+  EXPECT_EQ(status_of("192.0.2.2", desk.token()), 200);
+}
+
+// CONSOLE-64.
+SIM_TEST(ClosedCluster, AConsoleWithoutALoginServesNoBalancer) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  const Desk desk(s);
+  auto browser = http::Client::Connect(ctx, sim.runtime(), desk.address()).value();
+  browser.Write(ctx, PreambleOf("192.0.2.1")).value();
+  EXPECT_FALSE(browser.Get(ctx, "/api/v1/topics").has_value());
+  console::ConsoleOptions options;
+  options.trusted_balancers = "127.0.0.1";
+  EXPECT_TRUE(console::NeedsLogin(options));
+}
+
 // ACCESS-21.
 SIM_TEST(ClosedCluster, AKeyClosesTheRoutesToAllButTheUsersOfTheBrokers) {
   proxy::ProxyConfig proxy_keys = SimulatedProxyConfig("");

@@ -2,12 +2,15 @@
 #include <array>
 #include <list>
 
+#include "http/gzip.h"
 #include "proxy/proxy.h"
+#include "remoting/server.h"
 #include "runtime/connection_limiter.h"
 #include "runtime/dial.h"
 #include "scenarios/proxy_scenario.h"
 #include "sim/disk.h"
 #include "tls/endpoint_context.h"
+#include "tls/tls_network.h"
 #include "tls/tls_stream.h"
 
 namespace rmq::simtest {
@@ -223,7 +226,7 @@ SIM_TEST_OPTIONS(ProxyPorts, KeepTheirCertificateWhenItsKeyIsReplacedByAnother, 
   EXPECT_TRUE(ServesWithTls(s, true));
 }
 
-// PROXY-2.
+// PROXY-2, CONN-25.
 SIM_TEST(ProxyPorts, PassOverOnePreambleOfALoadBalancer) {
   ProxyScenario s(ctx, sim);
   const std::string line = "PROXY TCP4 192.0.2.1 192.0.2.2 40000 8081\r\n";
@@ -232,6 +235,151 @@ SIM_TEST(ProxyPorts, PassOverOnePreambleOfALoadBalancer) {
   EXPECT_TRUE(AnswersAfter(s, binary + Preface()));
   EXPECT_FALSE(AnswersAfter(s, line + binary + Preface()));
   EXPECT_FALSE(AnswersAfter(s, "PROXY " + std::string(5000, 'x') + "\r\n" + Preface()));
+}
+
+// The answer to a request that follows a balancer's preamble, in TLS if `context` is given.
+std::string AnswerBehindABalancer(Context& ctx, sim::Simulation& sim, const std::string& address,
+                                  const wire::RemotingCommand& request,
+                                  const tls::EndpointContext* context = nullptr) {
+  Context limited = ctx.WithTimeout(seconds(1));
+  auto stream = runtime::Dial(limited, sim.runtime().network(), address).value();
+  runtime::WriteFully(limited, *stream, AsBytes("PROXY TCP4 192.0.2.1 192.0.2.2 40000 20003\r\n"))
+      .value();
+  if (context != nullptr) {
+    auto secured = tls::ShakeHands(limited, *context, std::move(stream), {.host = "mq"});
+    if (!secured.has_value()) return secured.error().ToString();
+    stream = *std::move(secured);
+  }
+  static_cast<void>(runtime::WriteFully(limited, *stream, AsBytes(wire::EncodeFrame(request))));
+  std::array<std::byte, 1024> buffer{};
+  std::string answer;
+  while (const size_t count = runtime::ReadSome(limited, *stream, buffer).value_or(0)) {
+    answer += AsText(Slice(buffer).first(count));
+  }
+  return answer;
+}
+
+wire::RemotingCommand RouteOfOrders() {
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kGetRouteInfoByTopic);
+  request.ext_fields.Set("topic", Scenario::kTopic);
+  return request;
+}
+
+// CONN-24.
+SIM_TEST(RemotingPorts, ReadAPreambleBeforeTls) {
+  struct PeerTeller final : remoting::RequestHandler {
+    void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
+                       wire::RemotingCommand request) override {
+      connection->Reply(request, wire::MakeResponse(request, wire::ResponseCode::kSuccess,
+                                                    connection->peer().ToString()));
+    }
+    void ConnectionClosed(remoting::Connection&) override {}
+  } handler;
+  const auto context = tls::EndpointContext::ForTrustingClient().value();
+  const tls::Settings settings{.remoting_mode = tls::Mode::kEnforcing};
+  tls::RunWithTls(ctx, sim.runtime(), tls::Role::kServer, settings, [&](runtime::Runtime& secured) {
+    for (const bool is_trusted : {true, false}) {
+      const auto server =
+          remoting::Server::Listen(
+              ctx, secured, {sim.test_machine().ip(), 0}, handler,
+              {.is_trusted_balancer = [is_trusted](const IpAddress&) { return is_trusted; }})
+              .value();
+      EXPECT_THAT(
+          AnswerBehindABalancer(ctx, sim, server->local().ToString(), RouteOfOrders(), &context),
+          HasSubstr(is_trusted ? "192.0.2.1:40000" : sim.test_machine().ip().ToString()));
+      server->Close(ctx);
+    }
+    return Result<void>();
+  }).value();
+}
+
+// PROXY-30, CONN-24.
+SIM_TEST(ProxyPorts, NameTheConfiguredAddressInRoutesOrElseTheOneThatWasDialed) {
+  ProxyScenario s(ctx, sim);
+  const auto context = tls::EndpointContext::ForTrustingClient().value();
+  int fleets = 0;
+  const auto route_with = [&](const std::string& keys) {
+    proxy::ProxyConfig config = SimulatedProxyConfig(s.cluster().name_server_list());
+    EXPECT_THAT(proxy::ReadProxyConfig(keys, config).value(), testing::IsEmpty());
+    config.tls_mode = proxy::kTlsEnforcing;
+    FleetOptions options = Proxies(config);
+    const std::string machine = fmt::format("fleet{}", ++fleets);
+    options.machine = machine;
+    for (size_t i = 0; i < s.proxies->size(); ++i) s.proxies->Kill(i);
+    s.proxies.emplace(sim, s.oracle(), options);
+    s.SleepFor(seconds(1));
+    return AnswerBehindABalancer(ctx, sim, s.proxies->address(0), RouteOfOrders(), &context);
+  };
+  EXPECT_THAT(route_with(R"({"localServeAddr": "outer"})"), HasSubstr("outer:8081"));
+  EXPECT_THAT(route_with(R"({"localServeAddr": "outer", "remotingAccessAddr": "mq:18080"})"),
+              HasSubstr("mq:18080"));
+  EXPECT_THAT(route_with(R"({"trustedBalancers": "0.0.0.0/0"})"), HasSubstr("192.0.2.2:20003"));
+  const std::string untrusted = route_with("{}");
+  EXPECT_THAT(untrusted, HasSubstr(s.proxies->address(0)));
+}
+
+std::string GzipOf(const std::string& text) {
+  return http::Gzip(text, http::GzipFor::kSpeed).value();
+}
+
+std::string SendRequestOf(const std::string& body) {
+  v2::SendMessageRequest request;
+  *request.add_messages() = ProxyScenario::Order(body);
+  return request.SerializeAsString();
+}
+
+// The code of the answer to a send whose message has the flag for compression, or the call's error.
+std::string SendCompressed(ProxyScenario& s, const std::string& encoding,
+                           const std::string& packed) {
+  proxy::TestClientOptions options{.address = s.proxies->address(0)};
+  options.encoding = encoding;
+  proxy::TestClient client(s.sim().runtime(), options);
+  const auto stream = client.Open(s.limited, "SendMessage").value();
+  std::string framed;
+  http2::AppendMessagePrefix(framed, packed.size());
+  framed.front() = 1;
+  stream->call().Write(framed + packed);
+  stream->call().Finish();
+  const auto answer = stream->Next(s.limited);
+  if (!answer.has_value()) return answer.error().message();
+  v2::SendMessageResponse response;
+  EXPECT_TRUE(response.ParseFromString(answer->value()));
+  return fmt::to_string(static_cast<int>(response.status().code()));
+}
+
+// PROXY-31. The second body does not compress, and needs more than a stream's window.
+SIM_TEST(ProxyPorts, ServeACallInGzip) {
+  ProxyScenario s(ctx, sim);
+  std::string noise(400'000, '\0');
+  sim.runtime().random().Fill("test: body", std::as_writable_bytes(std::span(noise)));
+  noise.replace(0, 20, 20, 'n');  // for the message's id
+  for (const std::string& body : {std::string(500'000, 'x'), noise}) {
+    EXPECT_EQ(SendCompressed(s, "gzip", GzipOf(SendRequestOf(body))), "20000");
+    EXPECT_TRUE(BodiesIn(s.Take(*s.first)) == std::vector{body});
+  }
+}
+
+// PROXY-31.
+SIM_TEST(ProxyBounds, RefuseGzipThatIsDamagedOrExpandsTooFar) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) {
+    config.max_body_bytes = 256 << 10;  // A request may have 1.5 MiB.
+    config.max_buffered_bytes = 1 << 20;
+  });
+  const std::string good = GzipOf(SendRequestOf("it"));
+  std::string huge = GzipOf(std::string(2 << 20, 'x'));
+  EXPECT_THAT(SendCompressed(s, "gzip", huge), HasSubstr("8: the message has 2097152 bytes"));
+  huge.replace(huge.size() - 4, 4, "\1\0\0\0"s);  // It claims one byte.
+  EXPECT_EQ(SendCompressed(s, "gzip", huge), "13: the message can't be unpacked as gzip");
+  EXPECT_THAT(SendCompressed(s, "gzip", "plain"), HasSubstr("13: the message can't"));
+  EXPECT_EQ(SendCompressed(s, "gzip", GzipOf(std::string(1'200'000, 'x'))), "8: out of memory");
+  EXPECT_THAT(SendCompressed(s, "snappy", good), HasSubstr("12: "));
+  EXPECT_THAT(SendCompressed(s, "", good), HasSubstr("13: "));
+  EXPECT_EQ(SendCompressed(s, "gzip", good), "20000");
+}
+
+// PROXY-8.
+TEST(Gunzip, JoinsAllMembers) {
+  EXPECT_EQ(http2::Gunzip(GzipOf("one ") + GzipOf("two"), 100), "one two");
 }
 
 // PROXY-7.

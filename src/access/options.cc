@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "access/network.h"
 #include "base/trim.h"
 #include "wire/json.h"
 
@@ -46,6 +47,12 @@ std::string InnerUserJson(const Credentials& user) {
 
 Result<Credentials> ParseFirstUser(std::string_view json) {
   return ParseUser(json, "username", "password");
+}
+
+Result<AddressTest> ParseAddressList(std::string_view list) {
+  RMQ_TRY(const std::vector<Network> networks, Network::ParseList(list));
+  if (networks.empty()) return AddressTest();
+  return AddressTest([networks](const IpAddress& ip) { return AnyContains(networks, ip); });
 }
 
 }  // namespace rmq::access

@@ -1,13 +1,17 @@
 // What a server's configuration says of access control (ACCESS-10).
 #pragma once
 
+#include <functional>
 #include <string>
 #include <string_view>
 
 #include "access/credentials.h"
+#include "base/endpoint.h"
 #include "base/result.h"
 
 namespace rmq::access {
+
+using AddressTest = std::function<bool(const IpAddress&)>;
 
 struct Options {
   bool authentication_enabled = false;
@@ -20,6 +24,9 @@ struct Options {
   // The two users as the configuration has them.
   std::string inner_user_json;
   std::string first_user_json;
+  // The load balancers whose PROXY preamble is believed (CONN-24), as written and as read.
+  std::string trusted_balancers;
+  AddressTest is_trusted_balancer;
 
   [[nodiscard]] bool enforces() const { return authentication_enabled && !log_only; }
 };
@@ -29,5 +36,8 @@ struct Options {
 Result<Credentials> ParseInnerUser(std::string_view json);
 Result<Credentials> ParseFirstUser(std::string_view json);
 std::string InnerUserJson(const Credentials& user);
+
+// Reads addresses and networks, as Network::ParseList does. The test is empty if the list is.
+Result<AddressTest> ParseAddressList(std::string_view list);
 
 }  // namespace rmq::access

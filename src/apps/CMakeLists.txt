@@ -2,8 +2,8 @@
 rmq_library(NAME apps SRCS daemon.cc flags.cc java_options.cc process_stats.cc program.cc
             DEPS rmq::config rmq::real rmq::tls)
 rmq_test(NAME apps_test SRCS flags_test.cc program_test.cc DEPS rmq::apps)
-rmq_test(NAME standalone_test SRCS standalone_test.cc standalone.cc demo.cc
-         DEPS rmq::namesrv rmq::broker rmq::filtersrv rmq::console rmq::http_for_test rmq::sim)
+rmq_test(NAME standalone_test SRCS standalone_test.cc standalone.cc demo.cc proxy_thread.cc
+         DEPS rmq::namesrv rmq::broker rmq::filtersrv rmq::console rmq::proxy rmq::http_for_test rmq::sim)
 
 add_subdirectory(mqadmin)
 rmq_program(NAME mqnamesrv SRCS mqnamesrv.cc DEPS rmq::apps rmq::namesrv)

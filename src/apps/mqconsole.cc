@@ -43,6 +43,9 @@ constexpr Flag kFlags[] = {
      .help = "http:// or https:// URL that receives alerts (default: MQCONSOLE_WEBHOOK)"},
     {.long_name = "login",
      .help = "Require a login on loopback too, as needed behind a reverse proxy"},
+    {.long_name = "trusted-balancers",
+     .takes_value = true,
+     .help = "Addresses of the balancers whose PROXY preamble is believed. A login is then needed"},
     {.long_name = "read-only", .help = "Refuse all changes, for every role"},
     {.long_name = "recording",
      .takes_value = true,
@@ -92,8 +95,8 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   WarnIfAllMayRead(runtime, std::string(flags.Get("users")));
   if (flags.Has("add-user")) return AddUser(ctx, runtime, flags);
   // A script's variable that is not set must not open the Console to all.
-  RMQ_TRY(rmq::apps::RefuseEmptyFlags(
-      flags, {"users", "recording", "beside", "simulator", "data", "clusters", "masks"}));
+  RMQ_TRY(rmq::apps::RefuseEmptyFlags(flags, {"users", "recording", "beside", "simulator", "data",
+                                              "clusters", "masks", "trusted-balancers"}));
   for (const std::string_view name : {"beside", "simulator"}) {
     if (flags.Has(name) && !flags.Has("recording")) {
       return rmq::Fail(ErrorCode::kInvalidArgument, fmt::format("--{} needs --recording", name));
@@ -116,6 +119,7 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   if (options.name_servers.empty()) options.name_servers = rmq::apps::Environment("NAMESRV_ADDR");
   if (options.name_servers.empty()) options.name_servers = "127.0.0.1:9876";
   options.credentials = rmq::apps::CredentialsFromEnvironment();
+  options.trusted_balancers = flags.Get("trusted-balancers");
   if (options.webhook.empty()) options.webhook = rmq::apps::Environment("MQCONSOLE_WEBHOOK");
   if (options.directory.empty()) options.directory = rmq::apps::HomeDirectory() + "/console";
   if (flags.Has("simulator")) {
@@ -125,6 +129,11 @@ Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues&
   }
   if (flags.Has("listen")) {
     RMQ_TRY(options.listen, ListenAddress(std::string(flags.Get("listen"))));
+  }
+  if (!options.credentials.empty() && !rmq::console::NeedsLogin(options)) {
+    RMQ_LOG(runtime.log(), kWarn, "console",
+            "every user of this machine has the rights of {} here: add --login or --users",
+            options.credentials.name);
   }
   // Scripts wait for the last line.
   options.started = [&runtime](const rmq::Endpoint& at, const std::string& token) {

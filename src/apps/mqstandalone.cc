@@ -210,13 +210,14 @@ void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options,
   rmq::apps::Print(fmt::format("NameServer {}\nBroker     {}\nFiles      {}\n\n",
                                cluster.name_server(), cluster.broker(), options.data));
   const IpAddress bound = options.bind_address.value_or(IpAddress::Any());
-  if (!rmq::IsLoopback(bound)) {
+  const bool is_closed = cluster.access_options().enforces();
+  if (!rmq::IsLoopback(bound) && !is_closed) {
     rmq::apps::Print(
         fmt::format("NameServer and broker listen on {}, and ask for no login.\n"
                     "--bind-address 127.0.0.1 keeps other machines out.\n\n",
                     WhereItListens(bound)));
   }
-  if (cluster.console().has_value() && !rmq::IsLoopback(options.console_address)) {
+  if (cluster.console().has_value() && (is_closed || !rmq::IsLoopback(options.console_address))) {
     rmq::apps::Print(fmt::format("The Console listens on {}, and asks for a login.\n\n",
                                  WhereItListens(options.console_address)));
   }

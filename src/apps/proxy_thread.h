@@ -13,7 +13,7 @@ namespace rmq::apps {
 class ProxyThread {
  public:
   // One in a process.
-  explicit ProxyThread(runtime::Runtime& world) : thread_(world, "proxy") {}
+  explicit ProxyThread(runtime::Runtime& world) : world_(world), thread_(world, "proxy") {}
 
   // Returns the endpoint of the gRPC port once it serves. Fails as RunProxy does; it may then be
   // started again.
@@ -22,6 +22,7 @@ class ProxyThread {
   void Stop(Context& ctx);
 
  private:
+  runtime::Runtime& world_;
   proxy::Thread thread_;
   Endpoint grpc_;  // The thread sets it while Start waits.
 };

@@ -68,6 +68,11 @@ void Standalone::AddBindAddress(std::vector<std::pair<std::string, std::string>>
   overrides.emplace_back("bindAddress", options_.bind_address->ToString());
 }
 
+void Standalone::AddBalancers(std::vector<std::pair<std::string, std::string>>& overrides) const {
+  if (access_.trusted_balancers.empty()) return;
+  overrides.emplace_back("trustedBalancers", access_.trusted_balancers);
+}
+
 void Standalone::StartNameServer() {
   namesrv::NameServerOptions options;
   options.home = options_.data;
@@ -81,6 +86,7 @@ void Standalone::StartNameServer() {
          {"innerClientAuthenticationCredentials", access::InnerUserJson(access_.inner_user)}});
   }
   AddBindAddress(options.overrides);
+  AddBalancers(options.overrides);
   StartPart(name_server_, "name server", namesrv::RunNameServer, std::move(options));
 }
 
@@ -111,6 +117,7 @@ Result<broker::BrokerOptions> Standalone::PrepareBroker(Context& ctx) {
   AddBindAddress(options.overrides);
   RMQ_TRY(const access::Options access, broker::ReadAccessOptions(ctx, world_, options));
   if (access.authentication_enabled) access_ = access;
+  access_.trusted_balancers = access.trusted_balancers;
   return options;
 }
 
@@ -122,6 +129,7 @@ void Standalone::StartFilterServer() {
     options.overrides.emplace_back("innerClientAuthenticationCredentials",
                                    access::InnerUserJson(access_.inner_user));
   AddBindAddress(options.overrides);
+  AddBalancers(options.overrides);
   StartPart(filter_server_, "filter server", filtersrv::RunFilterServer, std::move(options));
 }
 
@@ -132,6 +140,7 @@ Result<void> Standalone::StartConsole(Context& ctx, uint16_t port) {
                                     .listen = {options_.console_address, port},
                                     .directory = options_.data + "/console",
                                     .users_file = options_.console_users,
+                                    .login = access_.enforces(),  // CONSOLE-63
                                     .pages = options_.console_pages,
                                     .started =
                                         [this](const Endpoint& at, const std::string& token) {

@@ -81,6 +81,7 @@ class Standalone {
   template <typename Run, typename Options>
   void StartPart(Part& part, std::string_view name, Run run, Options options);
   void AddBindAddress(std::vector<std::pair<std::string, std::string>>& overrides) const;
+  void AddBalancers(std::vector<std::pair<std::string, std::string>>& overrides) const;
   void StartNameServer();
   Result<broker::BrokerOptions> PrepareBroker(Context& ctx);
   void StartFilterServer();
@@ -91,7 +92,7 @@ class Standalone {
 
   runtime::Runtime& world_;
   const StandaloneOptions options_;
-  access::Options access_;  // of the broker, if it authenticates
+  access::Options access_;  // of the broker; without users unless it authenticates
   Part name_server_;
   Part broker_;
   Part filter_server_;

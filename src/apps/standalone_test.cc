@@ -4,10 +4,12 @@
 #include <gtest/gtest.h>
 
 #include "apps/demo.h"
+#include "apps/proxy_thread.h"
 #include "client/admin.h"
 #include "http/client_for_test.h"
 #include "http/server.h"
 #include "sim/sim_test.h"
+#include "tls/tls_network.h"
 
 namespace rmq::apps {
 namespace {
@@ -56,6 +58,66 @@ SIM_TEST(Standalone, ItsConsoleShowsTheDemonstrationAlsoIfItsPortIsTaken) {
   EXPECT_TRUE(page.value().body.contains("hello, ")) << page->body;
   EXPECT_TRUE(cluster.Stop(ctx).has_value());
   other.value()->Close(ctx);
+}
+
+// CONSOLE-63.
+SIM_TEST(Standalone, TheConsoleOfAClosedClusterNeedsALoginOnLoopbackToo) {
+  StandaloneOptions options = Options(sim);
+  options.console_port = 8082;
+  options.broker_keys.insert(
+      options.broker_keys.end(),
+      {{"authenticationEnabled", "true"},
+       {"initAuthenticationUser", R"({"username":"admin","password":"secret"})"}});
+  Standalone cluster(sim.runtime(), options);
+  EXPECT_TRUE(cluster.Start(ctx).has_value());
+  const auto status_with = [&](const http::Fields& headers) {
+    return http::Get(ctx, sim.runtime(), cluster.console().value(), "/api/v1/topics", headers)
+        .value()
+        .status;
+  };
+  EXPECT_EQ(status_with({}), 401);
+  EXPECT_EQ(status_with({{"Authorization", "Bearer " + cluster.console_token()}}), 200);
+  EXPECT_TRUE(cluster.Stop(ctx).has_value());
+}
+
+// CONN-24.
+SIM_TEST(Standalone, ItsNameServerAndItsProxyTrustTheBalancersOfItsBroker) {
+  StandaloneOptions options = Options(sim);
+  options.broker_keys.emplace_back("trustedBalancers", "192.0.2.0/24");
+  Standalone cluster(sim.runtime(), options);
+  EXPECT_TRUE(cluster.Start(ctx).has_value());
+  const auto admin =
+      client::ClientInstance::Create(sim.runtime(), {.name_servers = cluster.name_server()})
+          .value();
+  const auto keys = admin->Call(ctx, cluster.name_server(),
+                                wire::MakeRequest(wire::RequestCode::kGetNamesrvConfig));
+  EXPECT_TRUE(keys.value().body.text().contains("trustedBalancers=192.0.2.0/24"));
+  proxy::ProxyConfig proxy_keys;
+  proxy_keys.AdoptAccess(cluster.access_options());
+  EXPECT_EQ(proxy_keys.trusted_balancers, "192.0.2.0/24");
+  admin->Close(ctx);
+  EXPECT_TRUE(cluster.Stop(ctx).has_value());
+}
+
+// METRICS-21.
+SIM_TEST(ProxyThread, TellsItsProcessWhenItsCertificateExpires) {
+  const WallTime now = sim.runtime().clock().WallNow();
+  const tls::Identity identity = tls::MakeIdentity("mq", now).value();
+  sim.disk().WriteFile("/proxy.pem", identity.certificates);
+  sim.disk().WriteFile("/proxy.key", identity.key);
+  const proxy::ProxyConfig config{.name_servers = "127.0.0.1:9876",
+                                  .worker_count = 1,
+                                  .tls_certificate_path = "/proxy.pem",
+                                  .tls_key_path = "/proxy.key"};
+  tls::RunWithTls(ctx, sim.runtime(), tls::Role::kServer, {}, [&](runtime::Runtime& secured) {
+    ProxyThread thread(secured);
+    EXPECT_TRUE(thread.Start(ctx, config).has_value());
+    EXPECT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+    const auto expiry = runtime::SecureNetwork::Of(secured.network())->CertificateExpiry();
+    EXPECT_EQ(expiry.value_or(WallTime()).ms / 1000, now.ms / 1000 + 3650 * 86'400);
+    thread.Stop(ctx);
+    return Result<void>();
+  }).value();
 }
 
 // CONSOLE-19.

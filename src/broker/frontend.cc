@@ -47,7 +47,8 @@ Result<uint16_t> Frontend::Listen(Context& ctx) {
           static_cast<size_t>(core_.config.access.max_connections_per_address),
       .strangers = core_.config.access.enforces()
                        ? std::optional(runtime::StrangerPolicy::kMustAuthenticate)
-                       : std::nullopt};
+                       : std::nullopt,
+      .is_trusted_balancer = core_.config.access.is_trusted_balancer};
   RMQ_TRY(main_, remoting::Server::Listen(ctx, core_.runtime, {ip, port}, *this, options));
   forwarding_ = true;
   ctx.executor().Spawn(gate_.emplace(), "route requests", [this](Context& own) { Run(own); });

@@ -8,9 +8,9 @@ namespace {
 constexpr std::string_view kAuthenticationKey = "authenticationEnabled";
 
 template <auto kParse>
-std::string FaultOfUser(std::string_view json) {
-  const Result<access::Credentials> user = kParse(json);
-  return user.has_value() ? "" : user.error().message();
+std::string FaultOfParsing(std::string_view text) {
+  const auto parsed = kParse(text);
+  return parsed.has_value() ? "" : parsed.error().message();
 }
 
 }  // namespace
@@ -31,22 +31,27 @@ void AddAccessKeys(ConfigSchema& schema, access::Options& options) {
              {.locked = true});
   schema.Add("initAuthenticationUser", options.first_user_json, kAtStart,
              "The first Super user, as {\"username\":\"NAME\",\"password\":\"SECRET\"}.",
-             {.fault = FaultOfUser<access::ParseFirstUser>, .secret = true, .locked = true});
+             {.fault = FaultOfParsing<access::ParseFirstUser>, .secret = true, .locked = true});
   schema.Add("innerClientAuthenticationCredentials", options.inner_user_json, kAtStart,
              {"The inner user, with which servers sign their requests to each other, as "
               "{\"accessKey\":\"NAME\",\"secretKey\":\"SECRET\"}.",
               "", "initAuthenticationUser"},
-             {.fault = FaultOfUser<access::ParseInnerUser>, .secret = true, .locked = true});
+             {.fault = FaultOfParsing<access::ParseInnerUser>, .secret = true, .locked = true});
   schema.Add(
       "formerInnerSecretKey", options.former_inner_secret, kAtStart,
       "A second secret that is accepted for the inner user while its secret is being changed.",
       {.secret = true, .locked = true});
+  schema.Add("trustedBalancers", options.trusted_balancers, kAtStart,
+             "Addresses or networks of the load balancers whose PROXY preamble names the client.",
+             {.fault = FaultOfParsing<access::ParseAddressList>, .locked = true});
+  schema.MarkCritical({"trustedBalancers"});
   schema.MarkCritical({kAuthenticationKey, "authorizationEnabled", "accessLogOnly",
                        "initAuthenticationUser", "innerClientAuthenticationCredentials",
                        "formerInnerSecretKey"});
 }
 
 Result<void> ResolveAccessKeys(const ConfigSchema& schema, access::Options& options) {
+  RMQ_TRY(options.is_trusted_balancer, access::ParseAddressList(options.trusted_balancers));
   RMQ_TRY(options.first_user, access::ParseFirstUser(options.first_user_json));
   RMQ_TRY(const access::Credentials inner_user, access::ParseInnerUser(options.inner_user_json));
   if (!options.first_user.empty()) options.inner_user = options.first_user;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "access/options.h"
 #include "base/version.h"
 #include "console/access.h"
 #include "console/audit.h"
@@ -16,6 +17,7 @@ namespace rmq::console {
 namespace {
 
 constexpr std::string_view kApi = "/api/v1/";
+constexpr std::string_view kBalancersFlag = "--trusted-balancers";
 constexpr size_t kMostRequestBytes = 8 << 20;
 constexpr size_t kMostLoginBytes = 4 << 10;
 constexpr size_t kMostCallsToCluster = 32;
@@ -26,11 +28,10 @@ constexpr seconds kTimeOfCall{20};
 constexpr seconds kStreamsLoginIsCheckedAfter{5};
 
 Access::Options AccessOptionsOf(const ConsoleOptions& options) {
-  const bool loopback = IsLoopback(options.listen.ip);
   using Login = Access::Login;
-  return {.login = !options.users_file.empty()  ? Login::kPassword
-                   : options.login || !loopback ? Login::kToken
-                                                : Login::kNone,
+  return {.login = !NeedsLogin(options)         ? Login::kNone
+                   : options.users_file.empty() ? Login::kToken
+                                                : Login::kPassword,
           .users_file = options.users_file,
           .directory = options.directory,
           .port = options.listen.port};
@@ -120,6 +121,8 @@ class Console {
 
   // The port comes first: a token that is made must be shown.
   Result<void> Serve(Context& ctx) {
+    const auto balancers = access::ParseAddressList(options_.trusted_balancers);
+    if (!balancers.has_value()) return Fail(WithContext(balancers.error(), kBalancersFlag));
     audit_.Load(ctx);
     const auto handle = [this](Context& own, const http::Request& request) {
       return Handle(own, request);
@@ -128,7 +131,11 @@ class Console {
         .limits = {.body_bytes = kMostRequestBytes},
         .screen = [this](Context& own, const http::Request& head) { return Screen(own, head); },
         .unscreened_bytes = kMostLoginBytes,
-        .max_connections_per_address = kMostConnectionsOfAddress};
+        .max_connections_per_address = kMostConnectionsOfAddress,
+        // Without a login, the clients of a balancer on this machine would count as local ones.
+        .preambles = runtime::PreambleOptions{.is_trusted_balancer = *balancers,
+                                              .setting = kBalancersFlag,
+                                              .serves_other_balancers = false}};
     RMQ_TRY(const auto server,
             http::Server::Listen(ctx, runtime_, options_.listen, handle, bounds));
     const Result<std::string> token = access_.Open(ctx);
@@ -321,6 +328,11 @@ class Console {
 };
 
 }  // namespace
+
+bool NeedsLogin(const ConsoleOptions& options) {
+  return options.login || !options.users_file.empty() || !IsLoopback(options.listen.ip) ||
+         !options.trusted_balancers.empty();
+}
 
 Result<void> RunConsole(Context& ctx, runtime::Runtime& runtime, ConsoleOptions options) {
   return Console(runtime, options).Run(ctx);

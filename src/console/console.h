@@ -43,7 +43,11 @@ struct ConsoleOptions {
   // now.
   UniqueFunction<void(const Endpoint& at, const std::string& token)> started;
   access::Credentials credentials;  // for its requests to all clusters; may be empty
+  std::string trusted_balancers;    // addresses and networks (CONSOLE-64)
 };
+
+// CONSOLE-14.
+bool NeedsLogin(const ConsoleOptions& options);
 
 // Serves until runtime.stop() or ctx is cancelled. Fails at the start alone: kInvalidArgument
 // (addresses, one of the files), kAlreadyExists (the port), or the errors of FileSystem.

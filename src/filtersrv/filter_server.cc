@@ -117,7 +117,8 @@ Result<void> RunFilterServer(Context& ctx, runtime::Runtime& runtime, FilterServ
   FilterService service(runtime, broker, gate, config.cache_bytes);
   remoting::ServerOptions limits{
       .max_connections = static_cast<size_t>(config.max_connections),
-      .max_connections_per_address = static_cast<size_t>(config.max_connections_per_address)};
+      .max_connections_per_address = static_cast<size_t>(config.max_connections_per_address),
+      .is_trusted_balancer = config.access.is_trusted_balancer};
   if (!config.access.inner_user.empty())
     limits.strangers = runtime::StrangerPolicy::kMustAuthenticate;
   const auto server = remoting::Server::Listen(

@@ -234,7 +234,12 @@ Server::~Server() = default;
 
 Result<std::unique_ptr<Server>> Server::Listen(Context& ctx, runtime::Runtime& runtime, Endpoint at,
                                                Handler handler, ServerOptions options) {
-  RMQ_TRY(auto listener, runtime::ListenFor(ctx, runtime.network(), runtime::Protocol::kHttp, at));
+  RMQ_TRY(auto listener, runtime.network().Listen(ctx, at));
+  if (options.preambles.has_value()) {
+    listener = runtime::WithPreambles(std::move(listener), runtime.log(), *options.preambles);
+  }
+  listener =
+      runtime::SecureListener(runtime.network(), runtime::Protocol::kHttp, std::move(listener));
   std::unique_ptr<Server> server(
       new Server(runtime, std::move(listener), std::move(handler), options));
   ctx.executor().Spawn(server->gate_, "http-accept",

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,6 +23,7 @@
 #include "http/message.h"
 #include "http/parser.h"
 #include "runtime/connection_limiter.h"
+#include "runtime/preamble_listener.h"
 #include "runtime/runtime.h"
 
 namespace rmq::http {
@@ -66,6 +68,8 @@ struct ServerOptions {
   milliseconds handler_timeout{30'000};
   milliseconds write_timeout{30'000};    // for a whole response, or one event
   milliseconds event_heartbeat{15'000};  // a comment shows proxies that a stream is alive
+  // If set, the port reads PROXY preambles (CONN-24).
+  std::optional<runtime::PreambleOptions> preambles = std::nullopt;
 };
 
 class Server {

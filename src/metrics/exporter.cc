@@ -99,7 +99,7 @@ void MeasureProcess(const ProcessUsage& usage, Page& page) {
 // METRICS-21.
 void MeasureCertificate(runtime::Network& network, Page& page) {
   Family& family = page.Gauge("rocketmq_tls_certificate_expiry_time_seconds",
-                              "When the configured certificate expires, in Unix time.");
+                              "When the first configured certificate expires, in Unix time.");
   const runtime::SecureNetwork* secure = runtime::SecureNetwork::Of(network);
   if (secure == nullptr) return;
   if (const auto expiry = secure->CertificateExpiry()) family.Add(expiry->ms / 1000);

@@ -63,6 +63,7 @@ Result<void> Serve(Context& ctx, runtime::Runtime& runtime, const NameServerConf
   options.connection.idle_timeout = seconds(config.idle_seconds);
   options.max_connections = static_cast<size_t>(config.max_connections);
   options.max_connections_per_address = static_cast<size_t>(config.max_connections_per_address);
+  options.is_trusted_balancer = config.access.is_trusted_balancer;
   // Java's client connects to each NameServer, and asks only one.
   if (config.access.enforces()) options.strangers = runtime::StrangerPolicy::kMayStay;
   RMQ_TRY(const auto server, remoting::Server::Listen(ctx, runtime, at, handler, options));

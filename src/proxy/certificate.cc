@@ -38,7 +38,9 @@ Result<void> Certificate::Load(Context& ctx) {
 
 void Certificate::Watch(Context& ctx) {
   if (!credentials_.has_value() || !credentials_->has_files()) return;
-  while (ctx.SleepFor(milliseconds(config_.tls_watch_interval_ms)).has_value()) {
+  for (;;) {
+    if (note_expiry_) note_expiry_(credentials_->expiry());
+    if (!ctx.SleepFor(milliseconds(config_.tls_watch_interval_ms)).has_value()) return;
     credentials_->Refresh(ctx);
   }
 }

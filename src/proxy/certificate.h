@@ -3,7 +3,9 @@
 // apply where the proxy's own keys are at their defaults (TLS-12). One executor.
 #pragma once
 
+#include <functional>
 #include <optional>
+#include <utility>
 
 #include "proxy/proxy_config.h"
 #include "runtime/runtime.h"
@@ -19,8 +21,10 @@ struct TlsOffer {
 
 class Certificate {
  public:
-  Certificate(runtime::Runtime& runtime, const ProxyConfig& config)
-      : runtime_(runtime), config_(config) {}
+  using NoteExpiry = std::function<void(std::optional<WallTime>)>;  // as in ProxyOptions
+
+  Certificate(runtime::Runtime& runtime, const ProxyConfig& config, NoteExpiry note_expiry)
+      : runtime_(runtime), config_(config), note_expiry_(std::move(note_expiry)) {}
 
   // kInvalidArgument: the settings of TLS are wrong, or their files can't be used.
   Result<void> Load(Context& ctx);
@@ -36,6 +40,7 @@ class Certificate {
  private:
   runtime::Runtime& runtime_;
   const ProxyConfig& config_;
+  const NoteExpiry note_expiry_;
   tls::Mode mode_ = tls::Mode::kDisabled;
   std::optional<tls::Credentials> credentials_;
 };

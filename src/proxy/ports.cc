@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 
 #include "base/marks.h"
+#include "runtime/rewound_stream.h"
 #include "tls/tls_stream.h"
 
 namespace rmq::proxy {
@@ -14,66 +14,6 @@ constexpr size_t kMostNewcomers = 4096;  // A handshake has some 50 KB of buffer
 constexpr size_t kRoomBesideBodies = 1 << 20;
 constexpr std::array kKeptHeaders = {kClientIdHeader, kLanguageHeader, kAuthorizationHeader,
                                      kDateTimeHeader};
-
-constexpr size_t kLongestPreamble = 4096;
-
-// HAProxy's PROXY protocol: a line of text, or a header of 16 bytes that ends with a length.
-bool IsPreamble(std::string_view first) {
-  return first.starts_with("PROX") || first.starts_with("\r\n\r\n");
-}
-
-// How many bytes may be read without passing the end of what identifies a connection.
-size_t BytesMissing(std::string_view first) {
-  constexpr size_t kBinaryHeader = 16;
-  if (!IsPreamble(first)) return http2::kPrefaceStart.size() - first.size();
-  if (first.front() == 'P') return first.ends_with('\n') ? 0 : 1;
-  if (first.size() < kBinaryHeader) return kBinaryHeader - first.size();
-  return kBinaryHeader + LoadBigEndian<uint16_t>(AsBytes(first).data() + 14) - first.size();
-}
-
-// A stream whose first bytes have been read already.
-class Rewound final : public runtime::Stream {
- public:
-  Rewound(runtime::Executor& executor, std::string first, std::unique_ptr<runtime::Stream> rest)
-      : executor_(executor), first_(std::move(first)), rest_(std::move(rest)), soon_(executor) {}
-
-  Result<size_t> TryRead(std::span<std::byte> into) override {
-    if (first_.empty()) return rest_->TryRead(into);
-    const size_t count = std::min(first_.size(), into.size());
-    std::memcpy(into.data(), first_.data(), count);
-    first_.erase(0, count);
-    return count;
-  }
-  void WhenReadable(UniqueFunction<void()> ready) override {
-    soon_.Disarm();
-    if (first_.empty() || !ready) return rest_->WhenReadable(std::move(ready));
-    soon_.Arm(executor_.Now(), std::move(ready));
-  }
-  void Abort() override {
-    first_.clear();
-    rest_->Abort();
-  }
-  // REQUIRES: the first bytes have been read.
-  void Leave() override {
-    RMQ_ASSERT(first_.empty());
-    rest_->Leave();
-  }
-
-  Result<size_t> TryWrite(std::span<const Slice> from) override { return rest_->TryWrite(from); }
-  void WhenWritable(UniqueFunction<void()> ready) override {
-    rest_->WhenWritable(std::move(ready));
-  }
-  void CloseWrite() override { rest_->CloseWrite(); }
-  Result<void> Join(runtime::Executor& executor) override { return rest_->Join(executor); }
-  Endpoint local() const override { return rest_->local(); }
-  Endpoint peer() const override { return rest_->peer(); }
-
- private:
-  runtime::Executor& executor_;
-  std::string first_;
-  const std::unique_ptr<runtime::Stream> rest_;
-  runtime::Timer soon_;
-};
 
 }  // namespace
 
@@ -120,9 +60,8 @@ void Ports::ReadFirstBytes(uint64_t number) {
 }
 
 bool Ports::Identify(Newcomer& newcomer) {
-  while (const size_t missing = BytesMissing(newcomer.first_bytes)) {
-    if (newcomer.first_bytes.size() + missing > kLongestPreamble) return false;
-    std::array<std::byte, kLongestPreamble> bytes;  // on the scheduler's stack
+  std::array<std::byte, http2::kPrefaceStart.size()> bytes{};
+  while (const size_t missing = bytes.size() - newcomer.first_bytes.size()) {
     const Result<size_t> read = newcomer.stream->TryRead(std::span(bytes).first(missing));
     if (!read.has_value() && read.error().code() == ErrorCode::kWouldBlock) return true;
     if (read.value_or(0) == 0) {
@@ -135,15 +74,11 @@ bool Ports::Identify(Newcomer& newcomer) {
     }
     newcomer.first_bytes += AsText(Slice(bytes).first(*read));
   }
-  if (IsPreamble(newcomer.first_bytes)) {
-    // Anybody can write one, so its addresses are not used.
-    newcomer.first_bytes.clear();
-    return !newcomer.secured && !std::exchange(newcomer.had_preamble, true);
-  }
 
   runtime::Executor& executor = runtime_.executor();
   const std::string first = std::exchange(newcomer.first_bytes, {});
-  auto stream = std::make_unique<Rewound>(executor, first, std::move(newcomer.stream));
+  auto stream =
+      std::make_unique<runtime::RewoundStream>(executor, first, std::move(newcomer.stream));
   if (first.front() == tls::kHandshakeRecord) {
     if (std::exchange(newcomer.secured, true) || !newcomer.tls.context.has_value()) return false;
     auto secured = tls::Secure(executor, *newcomer.tls.context, std::move(stream));

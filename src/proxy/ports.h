@@ -38,7 +38,6 @@ class Ports final : private http2::CallHandler {
     std::unique_ptr<runtime::Stream> stream;
     TlsOffer tls;
     std::string first_bytes;
-    bool had_preamble = false;
     bool secured = false;
   };
   struct GrpcConnection {

@@ -8,6 +8,7 @@
 #include "base/marks.h"
 #include "proxy/thread.h"
 #include "proxy/worker.h"
+#include "runtime/preamble_listener.h"
 
 namespace rmq::proxy {
 namespace {
@@ -22,10 +23,11 @@ void AwaitStop(Context& ctx, runtime::Runtime& runtime) {
 // Accepts connections, and deals them out to the workers. The first one shares its executor.
 class Proxy {
  public:
-  Proxy(runtime::Runtime& runtime, const WorkerOptions& options)
+  Proxy(runtime::Runtime& runtime, const WorkerOptions& options,
+        Certificate::NoteExpiry note_expiry)
       : runtime_(runtime),
         options_(options),
-        certificate_(runtime, options.config),
+        certificate_(runtime, options.config, std::move(note_expiry)),
         first_worker_(runtime, options) {}
 
   // Returns the endpoint of the gRPC port. Stop it in any case.
@@ -33,6 +35,9 @@ class Proxy {
     const ProxyConfig& config = options_.config;
     const Result<IpAddress> ip = IpAddress::Parse(config.bind_address);
     if (!ip.has_value()) return Fail(WithContext(ip.error(), "bindAddress"));
+    const auto balancers = access::ParseAddressList(config.trusted_balancers);
+    if (!balancers.has_value()) return Fail(WithContext(balancers.error(), "trustedBalancers"));
+    preambles_.is_trusted_balancer = *balancers;
     RMQ_TRY(certificate_.Load(ctx));
     RMQ_TRY(Listen(ctx, "grpcServerPort", *ip, config.grpc_port));
     if (config.remoting_port != kNoPort) {
@@ -71,7 +76,8 @@ class Proxy {
   Result<void> Listen(Context& ctx, std::string_view key, const IpAddress& ip, int64_t port) {
     auto listener = runtime_.network().Listen(ctx, {ip, static_cast<uint16_t>(port)});
     if (!listener.has_value()) return Fail(WithContext(listener.error(), key));
-    const Endpoint local = listeners_.emplace_back(*std::move(listener))->local();
+    listeners_.push_back(runtime::WithPreambles(*std::move(listener), runtime_.log(), preambles_));
+    const Endpoint local = listeners_.back()->local();
     RMQ_LOG(runtime_.log(), kInfo, "proxy", "{}: listening on {}", key, local.ToString());
     return {};
   }
@@ -120,6 +126,7 @@ class Proxy {
   Certificate certificate_;
   Worker first_worker_;
   std::vector<std::unique_ptr<WorkerThread>> other_workers_;
+  runtime::PreambleOptions preambles_;
   std::vector<std::unique_ptr<runtime::Listener>> listeners_;
   runtime::Gate gate_;
 };
@@ -132,7 +139,7 @@ Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions opti
   RMQ_TRY(CheckAccessKeys(options.config));
   const WorkerOptions shared{std::move(options.config), *std::move(name_servers)};
   shared.budget->limit = static_cast<size_t>(shared.config.max_buffered_bytes);
-  auto proxy = std::make_unique<Proxy>(runtime, shared);
+  auto proxy = std::make_unique<Proxy>(runtime, shared, std::move(options.note_expiry));
   const Result<Endpoint> grpc = proxy->Start(ctx);
   if (grpc.has_value()) {
     if (options.started) options.started(*grpc);

@@ -4,6 +4,9 @@
 // apps/ runs it on the real runtime, sim-tests/ on the simulated one. Rules: spec/proxy.md.
 #pragma once
 
+#include <functional>
+#include <optional>
+
 #include "base/endpoint.h"
 #include "base/unique_function.h"
 #include "proxy/proxy_config.h"
@@ -15,6 +18,9 @@ struct ProxyOptions {
   ProxyConfig config;
   // Called once, when requests are served; must not suspend.
   UniqueFunction<void(const Endpoint& grpc)> started;
+  // Is told when the first of its configured certificates expires: at the start, and each time it
+  // has looked for new files. Must not suspend.
+  std::function<void(std::optional<WallTime>)> note_expiry;
 };
 
 // Serves until runtime.stop() or `ctx` is cancelled, then leaves in order

@@ -31,6 +31,8 @@ struct ProxyConfig {
   int64_t grpc_port = kDefaultGrpcPort;  // 0: any free one
   int64_t remoting_port = 8080;          // the same, or kNoPort
   std::string remoting_access_address;
+  std::string local_serve_address;
+  std::string trusted_balancers;
   int64_t max_connections = 100'000;
   int64_t max_connections_per_address = INT32_MAX;
   int64_t max_buffered_bytes = 512 << 20;
@@ -72,6 +74,7 @@ struct ProxyConfig {
   }
   // For a proxy inside a broker: it is at least as closed as that broker.
   void AdoptAccess(const access::Options& broker) {
+    if (trusted_balancers.empty()) trusted_balancers = broker.trusted_balancers;
     if (inner_user.empty()) inner_user = broker.inner_user;
     authentication_enabled |= broker.enforces();
     authorization_enabled |= broker.enforces() && broker.authorization_enabled;

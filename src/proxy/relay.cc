@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/trim.h"
 #include "client/answer_error.h"
 #include "wire/client_bodies.h"
 #include "wire/json_bean.h"
@@ -70,6 +71,16 @@ void ReplyWith(remoting::Connection& connection, const RemotingCommand& request,
 
 bool IsRefusal(const Result<RemotingCommand>& answer) {
   return answer.has_value() && answer->response_code() == ResponseCode::kNoPermission;
+}
+
+// PROXY-30. No remoting request tells which address its client has dialed. Apache's keys name a
+// host alone.
+std::string AddressForRoutes(const ProxyConfig& config, const Endpoint& local) {
+  std::string_view named = Trim(config.remoting_access_address, " \t");
+  if (named.empty()) named = Trim(config.local_serve_address, " \t");
+  if (named.empty()) return local.ToString();
+  return HostPort::Parse(named).has_value() ? std::string(named)
+                                            : JoinHostAndPort(named, local.port);
 }
 
 // The cache drops a route that is not looked up, and with it the addresses of its brokers.
@@ -210,13 +221,7 @@ void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& r
                      is_unknown ? ResponseCode::kTopicNotExist : ResponseCode::kSystemError,
                      route.error().message());
   }
-  // Apache's key names a host alone.
-  const Endpoint local = peer.connection->local();
-  const std::string& access = config_.remoting_access_address;
-  const std::string address = access.empty() ? local.ToString()
-                              : HostPort::Parse(access).has_value()
-                                  ? access
-                                  : JoinHostAndPort(access, local.port);
+  const std::string address = AddressForRoutes(config_, peer.connection->local());
   wire::TopicRouteData data = (*route)->data();
   data.filter_server_table.clear();
   for (wire::BrokerData& broker : data.broker_datas)

@@ -8,6 +8,7 @@
 #include "remoting/bad_frame_log.h"
 #include "runtime/acceptor.h"
 #include "runtime/mutex.h"
+#include "runtime/preamble_listener.h"
 #include "runtime/secure_network.h"
 
 namespace rmq::remoting {
@@ -114,8 +115,11 @@ Server::~Server() = default;
 
 Result<std::unique_ptr<Server>> Server::Listen(Context& ctx, runtime::Runtime& runtime, Endpoint at,
                                                RequestHandler& handler, ServerOptions options) {
-  RMQ_TRY(auto listener,
-          runtime::ListenFor(ctx, runtime.network(), runtime::Protocol::kRemoting, at));
+  RMQ_TRY(auto listener, runtime.network().Listen(ctx, at));
+  listener = runtime::WithPreambles(std::move(listener), runtime.log(),
+                                    {.is_trusted_balancer = options.is_trusted_balancer});
+  listener =
+      runtime::SecureListener(runtime.network(), runtime::Protocol::kRemoting, std::move(listener));
   std::unique_ptr<Server> server(new Server(
       std::make_unique<Impl>(runtime, ctx.executor(), std::move(listener), handler, options)));
   server->impl_->Start();

@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 
@@ -21,6 +22,7 @@ struct ServerOptions {
   size_t max_connections_per_address = SIZE_MAX;
   // ACCESS-18: if set, a connection is a stranger until the handler says otherwise.
   std::optional<runtime::StrangerPolicy> strangers = std::nullopt;
+  std::function<bool(const IpAddress&)> is_trusted_balancer = nullptr;  // CONN-24
 };
 
 class Server {

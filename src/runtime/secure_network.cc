@@ -1,5 +1,7 @@
 #include "runtime/secure_network.h"
 
+#include <utility>
+
 #include "runtime/dial.h"
 
 namespace rmq::runtime {
@@ -8,10 +10,17 @@ SecureNetwork* SecureNetwork::Of(Network& network) {
   return dynamic_cast<SecureNetwork*>(&network);
 }
 
+std::unique_ptr<Listener> SecureListener(Network& network, Protocol protocol,
+                                         std::unique_ptr<Listener> plain) {
+  SecureNetwork* secure = SecureNetwork::Of(network);
+  if (secure == nullptr) return plain;
+  return secure->SecureListener(protocol, std::move(plain));
+}
+
 Result<std::unique_ptr<Listener>> ListenFor(Context& ctx, Network& network, Protocol protocol,
                                             Endpoint at) {
-  SecureNetwork* secure = SecureNetwork::Of(network);
-  return secure == nullptr ? network.Listen(ctx, at) : secure->ListenFor(ctx, protocol, at);
+  RMQ_TRY(auto plain, network.Listen(ctx, at));
+  return SecureListener(network, protocol, std::move(plain));
 }
 
 Result<std::unique_ptr<Stream>> DialFor(Context& ctx, Network& network, Protocol protocol,

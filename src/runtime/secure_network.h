@@ -1,8 +1,8 @@
 // A SecureNetwork is a Network that can put TLS on connections; tls::TlsNetwork implements it.
 //
-// A program wraps its Network in one. Servers and clients call ListenFor and DialFor, which name
-// the protocol of the port. On any other Network, such as the simulator's, these two are Listen and
-// Dial. Listen and Connect themselves are always plain TCP. Rules: spec/tls.md.
+// A program wraps its Network in one. Servers and clients call SecureListener and DialFor, which
+// name the protocol of the port. On any other Network, such as the simulator's, these two add
+// nothing. Listen and Connect themselves are always plain TCP. Rules: spec/tls.md.
 #pragma once
 
 #include <memory>
@@ -21,13 +21,13 @@ class SecureNetwork : public Network {
   // Null if `network` has no TLS.
   static SecureNetwork* Of(Network& network);
 
-  virtual Result<std::unique_ptr<Listener>> ListenFor(Context& ctx, Protocol protocol,
-                                                      Endpoint at) = 0;
+  virtual std::unique_ptr<Listener> SecureListener(Protocol protocol,
+                                                   std::unique_ptr<Listener> plain) = 0;
   virtual Result<std::unique_ptr<Stream>> DialFor(Context& ctx, Protocol protocol,
                                                   std::string_view address) = 0;
   // Whether the ports of `protocol` refuse plain text.
   [[nodiscard]] virtual bool Enforces(Protocol protocol) const = 0;
-  // When the certificate of its ports expires. Empty: none is configured.
+  // When the first of the process's configured certificates expires. Empty: none is in use.
   [[nodiscard]] virtual std::optional<WallTime> CertificateExpiry() const = 0;
 
   // The field of the key useTLS: whether calls to RocketMQ's servers use TLS.
@@ -36,7 +36,10 @@ class SecureNetwork : public Network {
   virtual Result<void> PrepareDialing(Context& ctx) = 0;
 };
 
-// As Network::Listen. The streams give and take plain bytes, whether or not the peer speaks TLS.
+// The streams give and take plain bytes, whether or not the peer speaks TLS.
+std::unique_ptr<Listener> SecureListener(Network& network, Protocol protocol,
+                                         std::unique_ptr<Listener> plain);
+// Network::Listen, then SecureListener.
 Result<std::unique_ptr<Listener>> ListenFor(Context& ctx, Network& network, Protocol protocol,
                                             Endpoint at);
 

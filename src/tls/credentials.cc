@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -35,11 +36,26 @@ std::string NamesOfFiles(const EndpointSettings& settings) {
   return names.empty() ? "TLS" : fmt::format("{}", fmt::join(names, ", "));
 }
 
+std::string FaultOfDates(const PemFile& file, const Validity& validity, WallTime now) {
+  if (validity.Covers(now)) return "";
+  return fmt::format("{}: {}: a certificate {}: {}", file.key, file.path,
+                     now < validity.begin ? "is not valid yet" : "has expired",
+                     validity.description);
+}
+
 }  // namespace
 
 bool Credentials::has_files() const {
   return !settings_.certificate.path.empty() || !settings_.key.path.empty() ||
          !settings_.authorities.path.empty();
+}
+
+std::optional<WallTime> Credentials::expiry() const {
+  std::optional<WallTime> earliest;
+  for (const std::vector<Validity>* file : {&dates_.chain, &dates_.authorities}) {
+    for (const Validity& each : *file) earliest = std::min(each.end, earliest.value_or(each.end));
+  }
+  return earliest;
 }
 
 std::string Credentials::Describe() const {
@@ -73,6 +89,19 @@ void Credentials::Refresh(Context& ctx) {
   }
 }
 
+std::array<std::string, 3> Credentials::FaultsOf(const Dates& dates, WallTime now) const {
+  const auto is_valid = [now](const Validity& each) { return each.Covers(now); };
+  std::array<std::string, 3> faults;
+  if (!dates.chain.empty()) faults[0] = FaultOfDates(settings_.certificate, dates.chain[0], now);
+  if (const auto bad = std::ranges::find_if_not(dates.chain, is_valid); bad != dates.chain.end()) {
+    faults[1] = FaultOfDates(settings_.certificate, *bad, now);
+  }
+  if (!dates.authorities.empty() && std::ranges::none_of(dates.authorities, is_valid)) {
+    faults[2] = FaultOfDates(settings_.authorities, dates.authorities[0], now);
+  }
+  return faults;
+}
+
 Result<Credentials::Texts> Credentials::ReadFiles(Context& ctx) {
   const Policy& policy = settings_.policy;
   const bool has_identity = !settings_.certificate.path.empty() || !settings_.key.path.empty();
@@ -90,17 +119,32 @@ Result<Credentials::Texts> Credentials::ReadFiles(Context& ctx) {
 
 Result<void> Credentials::Use(Context& ctx, Texts texts) {
   const WallTime now = runtime_.clock().WallNow();
+  Dates dates;
   const auto make = [&]() -> Result<EndpointContext> {
     Identity identity = texts.identity;
     if (settings_.policy.role == Role::kServer && identity.certificates.empty()) {
       RMQ_TRY(identity, MakeIdentity("localhost", now));
     }
-    return EndpointContext::Create(settings_.policy, identity, texts.authorities);
+    RMQ_TRY(EndpointContext created,
+            EndpointContext::Create(settings_.policy, identity, texts.authorities));
+    RMQ_TRY(dates.chain, ReadValidities(texts.identity.certificates));
+    RMQ_TRY(dates.authorities, ReadValidities(texts.authorities));
+    return created;
   };
   Result<EndpointContext> made = Fail(ErrorCode::kCancelled);
   ctx.executor().Offload(ctx, [&] { made = make(); });
   if (!made.has_value()) return Fail(WithContext(made.error(), NamesOfFiles(settings_)));
+  // TLS-14.
+  const auto faults = FaultsOf(dates, now);
+  const auto old_faults = FaultsOf(dates_, now);
+  for (size_t i = 0; i < faults.size() && context_.has_value(); ++i) {
+    if (faults[i].empty() || !old_faults[i].empty()) continue;
+    return Fail(ErrorCode::kInvalidArgument, faults[i]);
+  }
+  const auto fault = std::ranges::find_if(faults, [](const auto& text) { return !text.empty(); });
+  if (fault != faults.end()) RMQ_LOG(runtime_.log(), kWarn, "tls", "{}", *fault);
   texts_ = std::move(texts);
+  dates_ = std::move(dates);
   context_ = *std::move(made);
   return {};
 }

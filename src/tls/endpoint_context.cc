@@ -4,6 +4,8 @@
 #include <openssl/bn.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -118,6 +120,53 @@ Result<std::vector<OwnedCertificate>> ReadCertificates(const std::string& text,
   return certificates;
 }
 
+Result<WallTime> WallTimeOf(const ASN1_TIME* time) {
+  const Owned<ASN1_TIME, ASN1_TIME_free> epoch(ASN1_TIME_set(nullptr, 0));
+  int day_count = 0;
+  int second_count = 0;
+  if (epoch == nullptr || ASN1_TIME_diff(&day_count, &second_count, epoch.get(), time) != 1) {
+    return Refused("read the dates of a certificate");
+  }
+  // In seconds: the year 9999, which stands for "never", is beyond 64 bits of nanoseconds.
+  return WallTime{(hours(24) * day_count + seconds(second_count)) / seconds(1) * 1000};
+}
+
+// TLS-15. The legacy provider goes into a library context of its own, so that no connection can use
+// its ciphers.
+Result<OwnedKey> DecryptWithLegacyCiphers(const X509_SIG& encrypted, const std::string& password) {
+  using OwnedProvider = Owned<OSSL_PROVIDER, OSSL_PROVIDER_unload>;
+  const Owned<OSSL_LIB_CTX, OSSL_LIB_CTX_free> library(OSSL_LIB_CTX_new());
+  if (library == nullptr) return Refused("decrypt the key");
+  const OwnedProvider standard(OSSL_PROVIDER_load(library.get(), "default"));
+  const OwnedProvider legacy(OSSL_PROVIDER_load(library.get(), "legacy"));
+  ERR_clear_error();
+  const Owned<PKCS8_PRIV_KEY_INFO, PKCS8_PRIV_KEY_INFO_free> plain(PKCS8_decrypt_ex(
+      &encrypted, password.data(), static_cast<int>(password.size()), library.get(), nullptr));
+  OwnedKey key(plain == nullptr ? nullptr : EVP_PKCS82PKEY(plain.get()));
+  if (key != nullptr) return key;
+  ERR_clear_error();
+  if (legacy != nullptr) {
+    return Fail(ErrorCode::kInvalidArgument,
+                password.empty() ? "the key is encrypted, and its password is not set"
+                                 : "the password does not decrypt the key");
+  }
+  return Fail(ErrorCode::kInvalidArgument,
+              "the password does not decrypt the key, or its cipher needs OpenSSL's legacy "
+              "provider. Convert such a key on a machine that has it: openssl pkcs8 -topk8 "
+              "-provider legacy -provider default -in OLD.key -out NEW.key");
+}
+
+Result<OwnedKey> ReadKey(const Identity& identity) {
+  std::string password = identity.key_password;
+  OwnedKey key(
+      PEM_read_bio_PrivateKey(Reading(identity.key).get(), nullptr, GivePassword, &password));
+  if (key != nullptr) return key;
+  const Owned<X509_SIG, X509_SIG_free> encrypted(
+      PEM_read_bio_PKCS8(Reading(identity.key).get(), nullptr, GivePassword, &password));
+  if (encrypted == nullptr) return Refused("read the key as PEM, with the password if it has one");
+  return DecryptWithLegacyCiphers(*encrypted, password);
+}
+
 // As in Java, a version is off if the list has none of its ciphers.
 Result<void> SetVersionsAndCiphers(SSL_CTX* context, const Policy& policy) {
   std::string of12;
@@ -149,10 +198,7 @@ Result<std::string> SetIdentity(SSL_CTX* context, const Identity& identity) {
   for (size_t i = 1; i < chain.size(); ++i) {
     if (SSL_CTX_add1_chain_cert(context, chain[i].get()) != 1) return Refused("use the chain");
   }
-  std::string password = identity.key_password;
-  const OwnedKey key(
-      PEM_read_bio_PrivateKey(Reading(identity.key).get(), nullptr, GivePassword, &password));
-  if (key == nullptr) return Refused("read the key as PEM, with the password if it has one");
+  RMQ_TRY(const OwnedKey key, ReadKey(identity));
   if (SSL_CTX_use_PrivateKey(context, key.get()) != 1 || SSL_CTX_check_private_key(context) != 1) {
     return Refused("the key is not that of the certificate");
   }
@@ -214,6 +260,27 @@ Result<Identity> MakeIdentity(std::string_view name, WallTime now) {
       })};
 }
 
+Result<std::vector<Validity>> ReadValidities(const std::string& pem) {
+  std::vector<Validity> validities;
+  if (pem.empty()) return validities;
+  RMQ_TRY(const auto certificates, ReadCertificates(pem, "the certificates"));
+  for (const OwnedCertificate& certificate : certificates) {
+    const ASN1_TIME* begin = X509_get0_notBefore(certificate.get());
+    const ASN1_TIME* end = X509_get0_notAfter(certificate.get());
+    Validity& validity = validities.emplace_back();
+    RMQ_TRY(validity.begin, WallTimeOf(begin));
+    RMQ_TRY(validity.end, WallTimeOf(end));
+    validity.description = Written([&](BIO* to) {
+      X509_NAME_print_ex(to, X509_get_subject_name(certificate.get()), 0, XN_FLAG_RFC2253);
+      BIO_puts(to, ", valid from ");
+      ASN1_TIME_print_ex(to, begin, ASN1_DTFLGS_ISO8601);
+      BIO_puts(to, " until ");
+      ASN1_TIME_print_ex(to, end, ASN1_DTFLGS_ISO8601);
+    });
+  }
+  return validities;
+}
+
 Result<EndpointContext> EndpointContext::Create(const Policy& policy, const Identity& identity,
                                                 const std::string& authorities) {
   StartOpenSsl();
@@ -241,18 +308,6 @@ Result<EndpointContext> EndpointContext::Create(const Policy& policy, const Iden
     return Refused("offer h2");
   }
   return made;
-}
-
-std::optional<WallTime> EndpointContext::Expiry() const {
-  const X509* own = SSL_CTX_get0_certificate(native());
-  const Owned<ASN1_TIME, ASN1_TIME_free> epoch(ASN1_TIME_set(nullptr, 0));
-  int day_count = 0;
-  int second_count = 0;
-  if (own == nullptr || epoch == nullptr ||
-      ASN1_TIME_diff(&day_count, &second_count, epoch.get(), X509_get0_notAfter(own)) != 1) {
-    return std::nullopt;
-  }
-  return WallTime{(hours(24) * day_count + seconds(second_count)) / milliseconds(1)};
 }
 
 Result<EndpointContext> EndpointContext::ForTrustingClient() {

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <memory>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,6 +29,18 @@ struct Identity {
 // A new P-256 key and a certificate that it signs itself, valid for ten years. `name` is a host's
 // name or an IP address.
 Result<Identity> MakeIdentity(std::string_view name, WallTime now);
+
+// When a certificate is valid, both ends included.
+struct Validity {
+  WallTime begin;
+  WallTime end;
+  std::string description;  // the subject and both times
+
+  [[nodiscard]] bool Covers(WallTime time) const { return begin <= time && time <= end; }
+};
+
+// Of each certificate in `pem`, which may be empty. kInvalidArgument: it can't be read.
+Result<std::vector<Validity>> ReadValidities(const std::string& pem);
 
 enum class Role { kClient, kServer };
 enum class ClientAuth { kNone, kOptional, kRequire };
@@ -63,8 +74,6 @@ class EndpointContext {
   [[nodiscard]] bool checks_host() const { return checks_host_; }
   // Of its own certificate: the subject and the end of its validity.
   [[nodiscard]] const std::string& description() const { return description_; }
-  // The end of that validity. Empty: it has no certificate.
-  [[nodiscard]] std::optional<WallTime> Expiry() const;
   [[nodiscard]] ssl_ctx_st* native() const { return context_.get(); }
 
  private:

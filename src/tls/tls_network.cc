@@ -1,5 +1,6 @@
 #include "tls/tls_network.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "runtime/dial.h"
@@ -85,9 +86,8 @@ Result<void> TlsNetwork::PrepareDialing(Context& ctx) {
   return {};
 }
 
-Result<std::unique_ptr<runtime::Listener>> TlsNetwork::ListenFor(Context& ctx, Protocol protocol,
-                                                                 Endpoint at) {
-  RMQ_TRY(auto plain, Listen(ctx, at));
+std::unique_ptr<runtime::Listener> TlsNetwork::SecureListener(
+    Protocol protocol, std::unique_ptr<runtime::Listener> plain) {
   const Mode mode = settings_.mode(protocol);
   if (mode == Mode::kDisabled) return plain;
   if (!std::exchange(told_of_certificate_, true)) {
@@ -97,9 +97,12 @@ Result<std::unique_ptr<runtime::Listener>> TlsNetwork::ListenFor(Context& ctx, P
 }
 
 std::optional<WallTime> TlsNetwork::CertificateExpiry() const {
-  const std::optional<EndpointContext>& context = server_.context();
-  if (settings_.server.certificate.path.empty() || !context.has_value()) return std::nullopt;
-  return context->Expiry();
+  std::optional<WallTime> earliest = proxy_expiry_;
+  for (const Credentials* credentials : {&server_, &client_, &webhook_}) {
+    const std::optional<WallTime> expiry = credentials->expiry();
+    if (expiry.has_value()) earliest = std::min(*expiry, earliest.value_or(*expiry));
+  }
+  return earliest;
 }
 
 Credentials* TlsNetwork::CredentialsFor(Protocol protocol) {

@@ -32,9 +32,11 @@ class TlsNetwork final : public runtime::SecureNetwork {
   void Close(Context& ctx);
 
   [[nodiscard]] const Settings& settings() const { return settings_; }
+  // A proxy in this process has its own certificates. CertificateExpiry counts them too.
+  void set_proxy_expiry(std::optional<WallTime> expiry) { proxy_expiry_ = expiry; }
 
-  Result<std::unique_ptr<runtime::Listener>> ListenFor(Context& ctx, runtime::Protocol protocol,
-                                                       Endpoint at) override;
+  std::unique_ptr<runtime::Listener> SecureListener(
+      runtime::Protocol protocol, std::unique_ptr<runtime::Listener> plain) override;
   Result<std::unique_ptr<runtime::Stream>> DialFor(Context& ctx, runtime::Protocol protocol,
                                                    std::string_view address) override;
   [[nodiscard]] bool Enforces(runtime::Protocol protocol) const override {
@@ -65,6 +67,7 @@ class TlsNetwork final : public runtime::SecureNetwork {
   Credentials client_;
   Credentials webhook_;
   Handshakes handshakes_;
+  std::optional<WallTime> proxy_expiry_;
   bool told_of_certificate_ = false;
   bool warned_of_plain_calls_ = false;
   runtime::Gate gate_;

@@ -1,8 +1,12 @@
 #include "tls/tls_network.h"
 
 #include <gmock/gmock.h>
+#include <openssl/pem.h>
+#include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 
 #include <array>
+#include <cstdlib>
 
 #include "sim/sim_test.h"
 #include "tls/tls_stream.h"
@@ -46,7 +50,7 @@ class EchoPort {
         network_(sim.runtime(), SettingsFrom(ctx, sim, lines), limits) {
     sim.RegisterHost("mq", {sim.test_machine().ip()});
     network_.Start(ctx, Role::kServer).value();
-    listener_ = network_.ListenFor(ctx, protocol, {sim.test_machine().ip(), 0}).value();
+    listener_ = runtime::ListenFor(ctx, network_, protocol, {sim.test_machine().ip(), 0}).value();
     ctx.executor().Spawn(gate_, "accept", [this](Context& own) {
       while (auto stream = listener_->Accept(own)) {
         own.executor().Spawn(gate_, "echo", [this, accepted = *std::move(stream)](Context& echo) {
@@ -87,6 +91,8 @@ class EchoPort {
     const auto stream = Dial(lines, host);
     return stream.has_value() ? Exchange(**stream) : stream.error().ToString();
   }
+
+  TlsNetwork& network() { return network_; }
 
   // Whether the server ends `stream` within `time`.
   bool Ends(Stream& stream, nanoseconds time) {
@@ -262,6 +268,112 @@ SIM_TEST_OPTIONS(TlsNetwork, TakesANewCertificateOnlyTogetherWithItsKey, 1, sim:
   EXPECT_EQ(port.Try(trusts_new), "encrypted");
   EXPECT_THAT(port.Try(trusts_old), HasSubstr("not accepted"));
   EXPECT_EQ(port.Exchange(*open), "encrypted");
+}
+
+// TLS-14. A certificate is valid from a day before its making, and for 3650 days.
+SIM_TEST_OPTIONS(TlsNetwork, ACertificateThatIsNotValidNowReplacesNoGoodOne, 1,
+                 sim::WithWarnings()) {
+  WriteIdentity(sim, "mq", "mq");
+  sim.disk().WriteFile("/old.pem", sim.disk().ReadFile("/mq.pem").value());
+  const std::vector<std::string> trusts_old = {"enable=true", "client.trustCertPath=/old.pem"};
+  EchoPort port(ctx, sim, kServesWithFiles);
+  const auto serves_the_old_one = [&] {
+    ctx.SleepFor(3 * kRefreshInterval).value();
+    return port.Try(trusts_old) == "encrypted";
+  };
+  WriteIdentity(sim, "expired", "authority", /*days_ago=*/3651);
+  WriteIdentity(sim, "mq", "mq");
+  sim.disk().WriteFile("/mq.pem", sim.disk().ReadFile("/mq.pem").value() +
+                                      sim.disk().ReadFile("/expired.pem").value());
+  EXPECT_TRUE(serves_the_old_one());
+  WriteIdentity(sim, "mq", "mq", /*days_ago=*/3651);
+  EXPECT_TRUE(serves_the_old_one());
+
+  const WallTime in_a_minute{sim.runtime().clock().WallNow().ms + 86'400'000 + 60'000};
+  const Identity early = MakeIdentity("mq", in_a_minute).value();
+  sim.disk().WriteFile("/mq.pem", early.certificates);
+  sim.disk().WriteFile("/mq.key", early.key);
+  EXPECT_TRUE(serves_the_old_one());
+  EXPECT_THAT(sim::TheWarnings().lines,
+              testing::ElementsAre(HasSubstr("/mq.pem: a certificate has expired: CN=authority"),
+                                   HasSubstr("/mq.pem: a certificate has expired: CN=mq"),
+                                   HasSubstr("/mq.pem: a certificate is not valid yet")));
+  ctx.SleepFor(minutes(1)).value();
+  EXPECT_EQ(port.Try(kChecking), "encrypted");
+}
+
+// TLS-14.
+SIM_TEST(TlsNetwork, ExpiredAuthoritiesReplaceNoGoodOnes) {
+  WriteIdentity(sim, "ca", "client");
+  WriteIdentity(sim, "expired", "client", /*days_ago=*/3651);
+  sim.disk().WriteFile("/trusted.pem", sim.disk().ReadFile("/ca.pem").value());
+  EchoPort port(ctx, sim, {"server.need.client.auth=require", "server.trustCertPath=/trusted.pem"});
+  sim.disk().WriteFile("/trusted.pem", sim.disk().ReadFile("/expired.pem").value());
+  ctx.SleepFor(2 * kRefreshInterval).value();
+  EXPECT_EQ(port.Try(With(kTrusting, {"client.certPath=/ca.pem", "client.keyPath=/ca.key"})),
+            "encrypted");
+}
+
+// METRICS-21. Each file in turn has a second certificate, which expires in 50 days.
+SIM_TEST(TlsNetwork, TheExpiryIsTheEarliestOfAllFiles) {
+  const std::vector<std::string> files = {"mq", "clients", "own", "servers", "webhooks"};
+  WriteIdentity(sim, "old", "authority", /*days_ago=*/3600);
+  const int64_t expiry_seconds = sim.runtime().clock().WallNow().ms / 1000 + 50 * 86'400;
+  for (const std::string& earliest : files) {
+    for (const std::string& file : files) WriteIdentity(sim, file, "mq");
+    const std::string path = "/" + earliest + ".pem";
+    sim.disk().WriteFile(
+        path, sim.disk().ReadFile(path).value() + sim.disk().ReadFile("/old.pem").value());
+    EchoPort port(
+        ctx, sim,
+        With(kServesWithFiles,
+             {"server.need.client.auth=optional", "server.trustCertPath=/clients.pem",
+              "enable=true", "client.certPath=/own.pem", "client.keyPath=/own.key",
+              "client.trustCertPath=/servers.pem", "webhook.trustCertPath=/webhooks.pem"}));
+    EXPECT_EQ(port.network().CertificateExpiry().value().ms / 1000, expiry_seconds) << earliest;
+  }
+}
+
+// As `openssl pkcs8 -topk8 -v1 PBE-SHA1-RC4-128` does.
+std::string EncryptedWithRc4(const std::string& pem, std::string_view password) {
+  OSSL_LIB_CTX* library = OSSL_LIB_CTX_new();
+  const std::array providers = {OSSL_PROVIDER_load(library, "default"),
+                                OSSL_PROVIDER_load(library, "legacy")};
+  BIO* bio = BIO_new(BIO_s_mem());
+  BIO_puts(bio, pem.c_str());
+  PKCS8_PRIV_KEY_INFO* plain = PEM_read_bio_PKCS8_PRIV_KEY_INFO(bio, nullptr, nullptr, nullptr);
+  X509_SIG* encrypted =
+      PKCS8_encrypt_ex(NID_pbe_WithSHA1And128BitRC4, nullptr, password.data(),
+                       static_cast<int>(password.size()), nullptr, 0, 0, plain, library, nullptr);
+  if (encrypted != nullptr) PEM_write_bio_PKCS8(bio, encrypted);
+  std::string text(BIO_ctrl_pending(bio), '\0');
+  BIO_read(bio, text.data(), static_cast<int>(text.size()));
+  X509_SIG_free(encrypted);
+  PKCS8_PRIV_KEY_INFO_free(plain);
+  BIO_free(bio);
+  for (OSSL_PROVIDER* provider : providers) {
+    if (provider != nullptr) OSSL_PROVIDER_unload(provider);
+  }
+  OSSL_LIB_CTX_free(library);
+  return text;
+}
+
+// TLS-15.
+SIM_TEST(TlsNetwork, ServesWithTheKeyOfApachesGuideOrNamesTheCommandThatConvertsIt) {
+  WriteIdentity(sim, "mq", "mq");
+  const std::string key = EncryptedWithRc4(sim.disk().ReadFile("/mq.key").value(), "123456");
+  if (key.empty()) GTEST_SKIP() << "OpenSSL's legacy provider is not installed";
+  sim.disk().WriteFile("/mq.key", key);
+  const auto right = With(kServesWithFiles, {"server.keyPassword=123456"});
+  ASSERT_EQ(RefusalOfStart(ctx, sim, right), "");
+  EXPECT_EQ(EchoPort(ctx, sim, right).Try(kChecking), "encrypted");
+  EXPECT_THAT(RefusalOfStart(ctx, sim, With(kServesWithFiles, {"server.keyPassword=wrong"})),
+              testing::EndsWith("the password does not decrypt the key"));
+  EXPECT_THAT(RefusalOfStart(ctx, sim, kServesWithFiles), HasSubstr("its password is not set"));
+
+  ::setenv("OPENSSL_MODULES", "/nonexistent", 1);
+  EXPECT_THAT(RefusalOfStart(ctx, sim, right), HasSubstr("openssl pkcs8 -topk8 -provider legacy"));
+  ::unsetenv("OPENSSL_MODULES");
 }
 
 std::unique_ptr<Stream> StallInHandshake(Context& ctx, EchoPort& port) {

@@ -102,10 +102,10 @@ class TappedRuntime final : public runtime::ForwardingRuntime, public runtime::S
   runtime::Network& network() override { return *this; }
 
  private:
-  Result<std::unique_ptr<runtime::Listener>> ListenFor(Context& ctx, Protocol protocol,
-                                                       Endpoint at) override {
-    RMQ_TRY(auto listener, tap_.network.ListenFor(ctx, protocol, at));
-    return std::make_unique<TappedListener>(tap_, std::move(listener));
+  std::unique_ptr<runtime::Listener> SecureListener(
+      Protocol protocol, std::unique_ptr<runtime::Listener> plain) override {
+    return std::make_unique<TappedListener>(
+        tap_, tap_.network.SecureListener(protocol, std::move(plain)));
   }
   Result<std::unique_ptr<Stream>> DialFor(Context& ctx, Protocol protocol,
                                           std::string_view address) override {
