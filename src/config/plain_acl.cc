@@ -2,138 +2,117 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <yaml.h>
 
 #include <algorithm>
 #include <initializer_list>
 #include <map>
-#include <optional>
-#include <span>
+#include <set>
 
-#include "base/assert.h"
 #include "base/text.h"
 #include "base/trim.h"
-#include "wire/saved_text.h"
+#include "config/yaml.h"
 
 namespace rmq::config {
 namespace {
 
-using Node = const yaml_node_t*;  // null: absent
+using Node = const YamlNode*;  // null: absent
 using Mapping = std::map<std::string_view, Node>;
 
 constexpr std::string_view kYamlBlanks = " \t";
 
+bool IsAbsent(Node node) {
+  return node == nullptr || node->is_null();
+}
+
+// One value counts as a list of one.
+std::vector<Node> ItemsOf(Node node) {
+  if (IsAbsent(node)) return {};
+  if (node->kind != YamlNode::Kind::kSequence) return {node};
+  std::vector<Node> items = node->children;
+  std::erase_if(items, IsAbsent);
+  return items;
+}
+
+// Reads the nodes of one file. Its refusals name path, line and key.
 class YamlFile {
  public:
   explicit YamlFile(std::string_view path) : path_(path) {}
-  YamlFile(const YamlFile&) = delete;
-  YamlFile& operator=(const YamlFile&) = delete;
-  ~YamlFile() {
-    if (is_loaded_) yaml_document_delete(&document_);
-  }
 
   // Returns the root.
   Result<Node> Load(std::string_view saved) {
-    std::string converted;
-    const std::string text(wire::SavedText(saved, converted));
-    yaml_parser_t parser;
-    const bool is_ready = yaml_parser_initialize(&parser) == 1;
-    RMQ_ASSERT(is_ready);
-    yaml_parser_set_input_string(&parser, reinterpret_cast<const yaml_char_t*>(text.c_str()),
-                                 text.size());
-    is_loaded_ = yaml_parser_load(&parser, &document_) == 1;
-    const std::optional<size_t> second = is_loaded_ ? LineOfNextDocument(parser) : std::nullopt;
-    const bool is_yaml = parser.error == YAML_NO_ERROR;
-    // An error of the encoding has an offset alone.
-    const auto before = std::string_view(text).substr(0, parser.problem_offset);
-    const size_t line = parser.error == YAML_READER_ERROR
-                            ? static_cast<size_t>(std::ranges::count(before, '\n'))
-                            : parser.problem_mark.line;
-    const std::string problem = parser.problem == nullptr ? "out of memory" : parser.problem;
-    yaml_parser_delete(&parser);
-    if (second.has_value()) {
-      return Fail(ErrorCode::kInvalidArgument,
-                  fmt::format("{}:{}: a second YAML document begins; merge it into the first",
-                              path_, *second));
-    }
-    if (is_yaml) return yaml_document_get_root_node(&document_);
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("{}:{}: not YAML: {}", path_, line + 1, problem));
+    RMQ_TRY(document_, ParseYaml(path_, saved));
+    return document_.root;
   }
 
   [[nodiscard]] std::string Place(Node node) const {
-    return fmt::format("{}:{}", path_, node == nullptr ? 1 : node->start_mark.line + 1);
+    return fmt::format("{}:{}", path_, node == nullptr ? 1 : node->line);
   }
   [[nodiscard]] auto Refuse(Node node, std::string_view key, std::string_view what) const {
     return Fail(ErrorCode::kInvalidArgument, fmt::format("{}: {}: {}", Place(node), key, what));
   }
 
   Result<std::string_view> Text(Node node, std::string_view key) const {
-    if (IsEmpty(node)) return "";
-    if (node->type != YAML_SCALAR_NODE) return Refuse(node, key, "must be one value");
-    return ScalarOf(node);
+    if (IsAbsent(node)) return "";
+    if (node->kind != YamlNode::Kind::kScalar) return Refuse(node, key, "must be one value");
+    return node->text;
   }
 
-  // One value counts as a list of one.
-  std::vector<Node> Items(Node node) {
-    if (IsEmpty(node)) return {};
-    if (node->type != YAML_SEQUENCE_NODE) return {node};
-    std::vector<Node> items;
-    for (const int id : std::span(node->data.sequence.items.start, node->data.sequence.items.top)) {
-      if (!IsEmpty(NodeOf(id))) items.push_back(NodeOf(id));
+  // False if it is absent.
+  Result<bool> Flag(Node node, std::string_view key) const {
+    RMQ_TRY(const std::string_view text, Text(node, key));
+    for (const std::string_view word : {"true", "yes", "on"}) {
+      if (SameIgnoringCase(text, word)) return true;
     }
-    return items;
+    for (const std::string_view word : {"false", "no", "off", ""}) {
+      if (SameIgnoringCase(text, word)) return false;
+    }
+    return Refuse(node, key, "must be true or false");
   }
 
-  // By the spelling in `known`, whatever the case in the file.
+  // By the spelling in `known`, whatever the case in the file. A mapping's own keys win over those
+  // that it merges with <<, and an earlier merge wins over a later one.
   Result<Mapping> Members(Node node, std::string_view key,
-                          std::initializer_list<std::string_view> known) {
+                          std::initializer_list<std::string_view> known) const {
     Mapping members;
-    if (IsEmpty(node)) return members;
-    if (node->type != YAML_MAPPING_NODE) return Refuse(node, key, "must be lines of key: value");
-    for (const auto& pair :
-         std::span(node->data.mapping.pairs.start, node->data.mapping.pairs.top)) {
-      const Node name = NodeOf(pair.key);
-      RMQ_TRY(const std::string_view text, Text(name, key));
-      const auto* found = std::ranges::find_if(
-          known, [&](std::string_view one) { return SameIgnoringCase(one, text); });
-      if (found == known.end()) {
-        return Refuse(name, text, fmt::format("unknown key; there are {}", fmt::join(known, ", ")));
-      }
-      if (!members.emplace(*found, NodeOf(pair.value)).second) {
-        return Refuse(name, text, "is there twice");
-      }
+    for (std::vector<Node> pending = {node}; !pending.empty();) {
+      const Node next = pending.back();
+      pending.pop_back();
+      std::vector<Node> merged;
+      RMQ_TRY(Mapping own, OwnMembers(next, next == node ? key : "<<", known, merged));
+      members.merge(own);
+      pending.insert(pending.end(), merged.rbegin(), merged.rend());
     }
     return members;
   }
 
  private:
-  // Skips empty documents. Also empty if the rest is not YAML; `parser` then has the error.
-  static std::optional<size_t> LineOfNextDocument(yaml_parser_t& parser) {
-    for (yaml_document_t next{}; yaml_parser_load(&parser, &next) == 1;) {
-      const Node root = yaml_document_get_root_node(&next);
-      const bool is_end = root == nullptr;
-      const auto line = IsEmpty(root) ? std::nullopt : std::optional(next.start_mark.line + 1);
-      yaml_document_delete(&next);
-      if (is_end || line.has_value()) return line;
+  Result<Mapping> OwnMembers(Node node, std::string_view key,
+                             std::initializer_list<std::string_view> known,
+                             std::vector<Node>& merged) const {
+    Mapping members;
+    if (IsAbsent(node)) return members;
+    if (node->kind != YamlNode::Kind::kMapping) {
+      return Refuse(node, key, "must be lines of key: value");
     }
-    return std::nullopt;
+    for (size_t at = 0; at < node->children.size(); at += 2) {
+      const Node name = node->children[at];
+      const Node value = node->children[at + 1];
+      RMQ_TRY(const std::string_view text, Text(name, key));
+      const auto* found = std::ranges::find_if(
+          known, [&](std::string_view one) { return SameIgnoringCase(one, text); });
+      if (found != known.end()) {
+        if (!members.emplace(*found, value).second) return Refuse(name, text, "is there twice");
+      } else if (text == "<<") {
+        for (const Node item : ItemsOf(value)) merged.push_back(item);
+      } else if (node != document_.root || !value->has_anchor) {  // That would be a template.
+        return Refuse(name, text, fmt::format("unknown key; there are {}", fmt::join(known, ", ")));
+      }
+    }
+    return members;
   }
-  static std::string_view ScalarOf(Node node) {
-    return {reinterpret_cast<const char*>(node->data.scalar.value), node->data.scalar.length};
-  }
-  static bool IsEmpty(Node node) {
-    if (node == nullptr) return true;
-    if (node->type != YAML_SCALAR_NODE) return false;
-    const std::string_view text = ScalarOf(node);
-    return text.empty() ||
-           (node->data.scalar.style == YAML_PLAIN_SCALAR_STYLE && (text == "~" || text == "null"));
-  }
-  Node NodeOf(int id) { return yaml_document_get_node(&document_, id); }
 
   const std::string_view path_;
-  yaml_document_t document_{};
-  bool is_loaded_ = false;
+  YamlDocument document_;
 };
 
 // Adds what `words`, such as "PUB|SUB", allow on `resource`, and denies the rest.
@@ -169,7 +148,7 @@ struct PermissionKeys {
   std::string_view of_list;
 };
 
-Result<access::Policies> ReadPolicies(YamlFile& file, Mapping& account) {
+Result<access::Policies> ReadPolicies(const YamlFile& file, Mapping& account) {
   wire::PolicyInfo custom{.policy_type = "Custom"};
   wire::PolicyInfo defaults{.policy_type = "Default"};
   for (const PermissionKeys& keys : {PermissionKeys{"Topic:", "defaultTopicPerm", "topicPerms"},
@@ -178,7 +157,7 @@ Result<access::Policies> ReadPolicies(YamlFile& file, Mapping& account) {
     RMQ_TRY(const std::string_view words, file.Text(node, keys.of_default));
     Result<void> added = AddPermission(words, std::string(keys.type) + "*", defaults);
     if (!added.has_value()) return file.Refuse(node, keys.of_default, added.error().message());
-    for (const Node item : file.Items(account[keys.of_list])) {
+    for (const Node item : ItemsOf(account[keys.of_list])) {
       RMQ_TRY(std::string_view rest, file.Text(item, keys.of_list));
       const std::string name(Trim(TakePart(rest, '='), kYamlBlanks));
       if (rest.empty()) return file.Refuse(item, keys.of_list, "must be like name=PUB|SUB");
@@ -198,9 +177,9 @@ Result<access::Credentials> ReadCredentials(const YamlFile& file, Node node, Map
   return access::Credentials{std::string(name), std::string(secret)};
 }
 
-Result<void> WarnOfAddresses(YamlFile& file, Mapping& members, std::string_view key,
+Result<void> WarnOfAddresses(const YamlFile& file, Mapping& members, std::string_view key,
                              PlainAcl& acl) {
-  for (const Node item : file.Items(members[key])) {
+  for (const Node item : ItemsOf(members[key])) {
     RMQ_TRY(const std::string_view address, file.Text(item, key));
     acl.warnings.push_back(fmt::format("{}: {}: clients at {} have to sign their requests, too",
                                        file.Place(item), key, address));
@@ -208,7 +187,8 @@ Result<void> WarnOfAddresses(YamlFile& file, Mapping& members, std::string_view 
   return {};
 }
 
-Result<void> ReadAccount(YamlFile& file, Node node, PlainAcl& acl) {
+Result<void> ReadAccount(const YamlFile& file, Node node, std::set<std::string>& names,
+                         PlainAcl& acl) {
   RMQ_TRY(Mapping members,
           file.Members(node, "accounts",
                        {"accessKey", "secretKey", "whiteRemoteAddress", "admin", "defaultTopicPerm",
@@ -217,14 +197,10 @@ Result<void> ReadAccount(YamlFile& file, Node node, PlainAcl& acl) {
   RMQ_TRY(account.credentials, ReadCredentials(file, node, members));
   const std::string& name = account.credentials.name;
   if (name.empty()) return file.Refuse(node, "accessKey", "is missing");
-  if (std::ranges::any_of(acl.accounts, [&](auto& one) { return one.credentials.name == name; })) {
+  if (!names.insert(name).second) {
     return file.Refuse(members["accessKey"], "accessKey", name + " is there twice");
   }
-  RMQ_TRY(const std::string_view admin, file.Text(members["admin"], "admin"));
-  account.is_admin = IsTrue(admin);
-  if (!account.is_admin && !admin.empty() && !SameIgnoringCase(admin, "false")) {
-    return file.Refuse(members["admin"], "admin", "must be true or false");
-  }
+  RMQ_TRY(account.is_admin, file.Flag(members["admin"], "admin"));
   RMQ_TRY(account.policies, ReadPolicies(file, members));
   RMQ_TRY(WarnOfAddresses(file, members, "whiteRemoteAddress", acl));
   acl.accounts.push_back(std::move(account));
@@ -240,8 +216,10 @@ Result<PlainAcl> ParsePlainAcl(std::string_view path, std::string_view text) {
                                         {"globalWhiteRemoteAddresses", "accounts", "dataVersion"}));
   PlainAcl acl;
   RMQ_TRY(WarnOfAddresses(file, members, "globalWhiteRemoteAddresses", acl));
-  for (const Node account : file.Items(members["accounts"]))
-    RMQ_TRY(ReadAccount(file, account, acl));
+  std::set<std::string> names;
+  for (const Node account : ItemsOf(members["accounts"])) {
+    RMQ_TRY(ReadAccount(file, account, names, acl));
+  }
   return acl;
 }
 

@@ -1,6 +1,7 @@
 // ACCESS-15, ACCESS-17.
 #include "config/plain_acl.h"
 
+#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -69,6 +70,55 @@ TEST(PlainAcl, DropsNoAccountOfASecondDocument) {
   const auto two = ParsePlainAcl("f", one + one);
   ASSERT_FALSE(two.has_value());
   EXPECT_THAT(std::string(two.error().message()), StartsWith("f:5: a second YAML document"));
+}
+
+// ACCESS-36.
+TEST(PlainAcl, TakesEachWordOfYamlForTrueAndFalse) {
+  for (const auto& [word, is_admin] : std::vector<std::pair<std::string, bool>>{
+           {"yes", true}, {"On", true}, {"TRUE", true}, {"No", false}, {"off", false}}) {
+    const auto acl =
+        ParsePlainAcl("f", "accounts: [{accessKey: a, secretKey: s, admin: " + word + "}]");
+    ASSERT_TRUE(acl.has_value()) << word;
+    EXPECT_EQ(acl->accounts.at(0).is_admin, is_admin) << word;
+  }
+}
+
+// ACCESS-36.
+TEST(PlainAcl, AnAccountsOwnKeyWinsOverAMergedOneAndAnEarlierMergeOverALater) {
+  const auto acl = ParsePlainAcl("f",
+                                 "template: &reader {secretKey: of-reader, admin: false}\n"
+                                 "accounts:\n"
+                                 "- &root {accessKey: root, secretKey: of-root, admin: true}\n"
+                                 "- &shop {<<: [*reader, *root], accessKey: shop}\n"
+                                 "- {accessKey: mail, <<: *shop}\n");
+  ASSERT_TRUE(acl.has_value()) << acl.error().message();
+  ASSERT_EQ(acl->accounts.size(), 3U);
+  EXPECT_EQ(acl->accounts[1].credentials.name, "shop");
+  EXPECT_EQ(acl->accounts[2].credentials.name, "mail");
+  EXPECT_EQ(acl->accounts[2].credentials.secret, "of-reader");
+  EXPECT_FALSE(acl->accounts[2].is_admin);
+}
+
+std::string RefusalOfYaml(const std::string& text) {
+  const Result<PlainAcl> acl = ParsePlainAcl("f", text);
+  return acl.has_value() ? "" : acl.error().message();
+}
+
+// JSON-20.
+TEST(PlainAcl, IsRefusedIfItIsNestedTooDeeply) {
+  const auto nested = [](size_t depth) {
+    return "dataVersion: " + std::string(depth - 1, '[') + std::string(depth - 1, ']');
+  };
+  EXPECT_EQ(RefusalOfYaml(nested(64)), "");
+  EXPECT_EQ(RefusalOfYaml(nested(65)), "f:1: nested more than 64 deep");
+  EXPECT_THAT(RefusalOfYaml("dataVersion: &a [*a]"), StartsWith("f:1: *a "));
+}
+
+// JSON-20.
+TEST(PlainAcl, IsRefusedIfItsAliasesExpandTooFar) {
+  std::string text = "dataVersion:\n- &a0 [x, x]\n";
+  for (int i = 1; i < 40; ++i) text += fmt::format("- &a{0} [*a{1}, *a{1}]\n", i, i - 1);
+  EXPECT_THAT(RefusalOfYaml(text), testing::HasSubstr("aliases repeat too much"));
 }
 
 TEST(ToolsFile, HasCredentialsOrNothing) {
