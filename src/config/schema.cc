@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "config/description.h"
+#include "config/protections.h"
 #include "config/spelling.h"
 #include "wire/from_chars.h"
 #include "wire/json_text.h"
@@ -41,19 +42,6 @@ std::string_view TypeName(ConfigType type) {
 // What is copied from web pages has spaces that are none of ASCII, and that no editor shows.
 constexpr std::string_view kBlanks = " \t\r\n\f\u00A0\u200B\u3000\uFEFF";
 
-// CONFIG-10. The operator would believe that the ports demand TLS.
-Result<void> RefuseTlsDemand(const ConfigProperty& unknown, std::string_view place) {
-  const std::string_view value = Trim(unknown.value, kBlanks);
-  if (SameIgnoringCase(unknown.key.substr(0, 4), "tls.") &&
-      (SameIgnoringCase(value, "enforcing") || SameIgnoringCase(value, "require"))) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("{}: '{}' would have no effect in this file; move the keys of TLS to "
-                            "/etc/rocketmq/tls.properties",
-                            place, unknown.key));
-  }
-  return {};
-}
-
 template <typename Number>
 std::optional<Number> ParseNumber(std::string_view text) {
   if (text.starts_with('+')) text.remove_prefix(1);  // As Java's parseInt does.
@@ -73,9 +61,6 @@ std::string OutOfRange(const ConfigRule& rule) {
   return fmt::format("not between {} and {}", rule.min, rule.max);
 }
 
-// A longer name is no misspelling of any key; comparing it would only take time.
-constexpr size_t kLongestName = 128;
-
 // CONFIG-2: an unknown key has no rule that says so.
 bool LooksLikeASecret(std::string_view name) {
   for (const std::string_view word : {"password", "secret", "credential", "authenticationuser"}) {
@@ -84,6 +69,22 @@ bool LooksLikeASecret(std::string_view name) {
     }
   }
   return false;
+}
+
+// CONFIG-2. Apache's servers pass over each value that they can't read.
+bool ValueDoesNotMatter(const ConfigKey& key) {
+  return key.use.effect == ConfigEffect::kNone && key.type != ConfigType::kString && !key.critical;
+}
+
+// CONFIG-19. A protection that is on under its right key may also be there under a wrong one.
+Result<void> CheckProtection(const ConfigSchema& schema, const ConfigProperty& unknown,
+                             std::string_view place) {
+  const std::string_view value = Trim(unknown.value, kBlanks);
+  const Protection* protection = ProtectionMeantBy(unknown.key, value);
+  if (protection == nullptr) return {};
+  const ConfigKey* own = schema.Find(protection->key);
+  if (own != nullptr && IsTrue(own->text)) return {};
+  return Fail(WithContext(RefuseIdleProtection(unknown.key, value).error(), place));
 }
 
 // What a value has that its author hardly meant to be a part of it; "" if there is nothing.
@@ -299,8 +300,10 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
     }
     const Result<void> set = Set(property.key, property.value, ConfigOrigin::kFile, place);
     knows_any = knows_any || set.has_value();
-    if (!set.has_value()) {
-      if (set.error().code() != ErrorCode::kNotFound) return Fail(set.error());
+    if (!set.has_value() && set.error().code() != ErrorCode::kNotFound) {
+      if (!ValueDoesNotMatter(*Find(property.key))) return Fail(set.error());
+      warnings.push_back(set.error().message() + "; the key has no effect here");
+    } else if (!set.has_value()) {
       warn(DescribeUnknown(property.key, property.value));
       unknown.push_back(&property);
     } else if (const std::string_view surprise = Surprise(Trim(property.value, kBlanks));
@@ -313,8 +316,8 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
   std::vector<std::string> refusals;
   for (const ConfigProperty* property : unknown) {
     const std::string place = fmt::format("{}:{}", path, property->line);
-    Result<void> harmless = RefuseTlsDemand(*property, place);
-    if (harmless.has_value()) harmless = CheckSpelling(*property, place);
+    Result<void> harmless = CheckSpelling(*property, place);
+    if (harmless.has_value()) harmless = CheckProtection(*this, *property, place);
     if (!harmless.has_value()) refusals.push_back(harmless.error().message());
   }
   if (!refusals.empty()) {
@@ -331,14 +334,13 @@ Result<std::vector<std::string>> ConfigSchema::SetFromFile(std::string_view path
 Result<void> ConfigSchema::CheckSpelling(const ConfigProperty& unknown,
                                          std::string_view place) const {
   const std::string_view value = Trim(unknown.value, kBlanks);
-  if (unknown.key.size() > kLongestName || myths_.contains(unknown.key)) return {};
-  constexpr size_t kMostMistakes = 2;
+  if (unknown.key.size() > kLongestKeyName || myths_.contains(unknown.key)) return {};
   // Of two keys that are equally near, one that takes the value was meant.
   const ConfigKey* meant = nullptr;
-  std::pair least(kMostMistakes + 1, false);
+  std::pair least(kMostSpellingMistakes + 1, false);
   for (const ConfigKey& key : keys_) {
     const size_t distance = SpellingDistance(unknown.key, key.name);
-    if (distance > kMostMistakes) continue;
+    if (distance > kMostSpellingMistakes) continue;
     const std::pair rank(distance, !Parse(key, value).has_value());
     if (rank >= least) continue;
     least = rank;
@@ -406,7 +408,7 @@ const ConfigKey* ConfigSchema::Find(std::string_view name) const {
 
 std::string_view ConfigSchema::Nearest(std::string_view name, std::string_view value) const {
   // A third of the letters may be wrong.
-  if (name.size() > kLongestName) return {};
+  if (name.size() > kLongestKeyName) return {};
   std::string_view nearest;
   size_t least = name.size() / 3 + 1;
   for (const ConfigKey& key : keys_) {

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "base/trim.h"
 #include "config/description.h"
+#include "config/protections.h"
 #include "runtime/file_path.h"
 #include "runtime/replace_file.h"
 #include "runtime/secure_network.h"
@@ -121,7 +122,7 @@ Result<void> Settings::ReadVariable(Context& ctx, const Variable& variable) {
   if (key == nullptr || key->use.effect == ConfigEffect::kNone || variable.value.empty()) return {};
   const bool is_set = key->origin != ConfigOrigin::kDefault && !key->text.empty();
   if (is_set && !variable.wins_over_file) return {};
-  if (key->rule.is_path && variable.value != key->text &&
+  if (key->rule.is_path && !key->text.empty() && variable.value != key->text &&
       HoldsData(ctx, runtime_.files(), key->text)) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("{} moves {} to {}, but {} holds data; set {} to the one that is meant",
@@ -201,6 +202,11 @@ Settings::Answer Settings::Update(Context& ctx, std::string_view properties) {
       RMQ_REACHED("config: a key is to be changed that must not be");
       return {ResponseCode::kNoPermission,
               fmt::format("Can not update config in black list. {}", property.key)};
+    }
+    if (schema_.Find(property.key) == nullptr) {
+      const Result<void> harmless = RefuseIdleProtection(property.key, property.value);
+      if (!harmless.has_value())
+        return {ResponseCode::kInvalidParameter, harmless.error().message()};
     }
     Result<std::string> text = schema_.Check(property.key, property.value);
     if (text.has_value()) {

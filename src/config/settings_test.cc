@@ -136,6 +136,34 @@ SIM_TEST(Settings, RefuseADemandForTlsInTheWrongFile) {
   EXPECT_THAT(read.error().ToString(), HasSubstr("tls.properties"));
 }
 
+// CONFIG-19.
+SIM_TEST(Settings, RefuseAProtectionThatTheDaemonDoesNotHave) {
+  const auto refusal_of = [&](const std::string& line) {
+    sim.disk().WriteFile("/b.conf", "listenPort=2\n" + line);
+    Daemon daemon(sim);
+    const Result<void> read = daemon.settings.Read(ctx, {.file = "/b.conf"});
+    return read.has_value() ? "" : read.error().message();
+  };
+  for (const std::string key :
+       {"aclEnable", "enable_acl", "enableAuthentication", "authEnabled", "authorisationEnabled",
+        "routeAuthenticationEnabled", "tls.enable", "useSSL"}) {
+    EXPECT_THAT(refusal_of(key + "=True"), HasSubstr("/b.conf:2: '" + key + "' would have no"));
+    EXPECT_EQ(refusal_of(key + "=false"), "");
+  }
+  EXPECT_THAT(refusal_of("tlsMode=enforcing"), HasSubstr("tls.properties"));
+  EXPECT_EQ(refusal_of("enableAclRpcHookForClusterMode=true\ntlsTestModeEnable=true"), "");
+  Daemon daemon(sim);
+  EXPECT_EQ(daemon.settings.Update(ctx, "aclEnable=true").code, ResponseCode::kInvalidParameter);
+}
+
+// CONFIG-2.
+SIM_TEST_OPTIONS(Settings, OnlyWarnOfABadValueForAKeyWithoutEffect, 1, sim::WithWarnings()) {
+  sim.disk().WriteFile("/b.conf", "threads=16 + 2 * cores\nlistenPort=2\n");
+  Daemon daemon(sim);
+  EXPECT_TRUE(daemon.settings.Read(ctx, {.file = "/b.conf"}).has_value());
+  EXPECT_THAT(TheWarnings().lines, ElementsAre(HasSubstr("/b.conf:1: threads=16 + 2 * cores")));
+}
+
 // CONFIG-7: a success for Java's tools, and what they don't know.
 SIM_TEST(Settings, SayFromWhenOnAChangeCounts) {
   sim.disk().WriteFile("/b.conf", "listenPort=2\nconfigBlackList=\n");

@@ -9,15 +9,6 @@
 namespace rmq::config {
 namespace {
 
-std::string LettersOf(std::string_view name) {
-  std::string letters;
-  for (const char c : name) {
-    if (c == '-' || c == '_' || c == '.') continue;
-    letters += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  }
-  return letters;
-}
-
 size_t LevenshteinDistance(std::string_view a, std::string_view b) {
   std::vector<size_t> row(b.size() + 1);
   std::iota(row.begin(), row.end(), size_t{0});
@@ -33,6 +24,15 @@ size_t LevenshteinDistance(std::string_view a, std::string_view b) {
 }
 
 }  // namespace
+
+std::string LettersOf(std::string_view name) {
+  std::string letters;
+  for (const char c : name) {
+    if (c == '-' || c == '_' || c == '.') continue;
+    letters += c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
+  }
+  return letters;
+}
 
 size_t SpellingDistance(std::string_view name, std::string_view key) {
   const std::string a = LettersOf(name);
