@@ -134,6 +134,63 @@ TEST(ProxyConfig, IsReadAsPeopleSaveItAndNamesWhatIsWrong) {
   EXPECT_THAT(fault(R"({"enableACL": true})"), HasSubstr("enableACL: "));
 }
 
+// CONFIG-20.
+TEST(ProxyConfig, TakesZeroForNoLimitAndDropsBlanksAroundATextThatIsNoPassword) {
+  proxy::ProxyConfig config;
+  const auto read = proxy::ReadProxyConfig(
+      R"({"maxMessageSize": 0, "maxMessageGroupSize": 0, "maxDelayTimeMills": -1,
+          "maxTransactionRecoverySecond": 0, "grpcServerPort": "", "proxyMode": "",
+          "rocketMQClusterName": " shop ", "tlsKeyPassword": " 1 ", "trace_on": true})",
+      config);
+  ASSERT_TRUE(read.has_value()) << read.error().message();
+  EXPECT_EQ(config.max_body_bytes, 256 << 20);
+  EXPECT_EQ(config.max_message_group_bytes, INT32_MAX);
+  EXPECT_EQ(config.max_delay_ms, INT64_MAX);
+  EXPECT_EQ(config.max_transaction_recovery_seconds, INT32_MAX);
+  EXPECT_EQ(config.grpc_port, 8081);
+  EXPECT_EQ(config.mode, "cluster");
+  EXPECT_EQ(config.cluster, "shop");
+  EXPECT_EQ(config.tls_key_password, " 1 ");
+  EXPECT_TRUE(config.trace);
+}
+
+// CONFIG-19.
+TEST(ProxyConfig, RefusesAProtectionThatWouldDoNothing) {
+  for (const std::string member :
+       {R"("authenticationEnable": true)", R"("aclEnable": "true")", R"("useTLS": true)",
+        R"("bindAdress": "127.0.0.1")", R"("tlsCertsPath": "a.pem")",
+        R"("authorizationProvider": "com.example.Ldap")"}) {
+    proxy::ProxyConfig config;
+    const auto read = proxy::ReadProxyConfig("{" + member + "}", config);
+    EXPECT_THAT(read.has_value() ? "" : read.error().message(),
+                HasSubstr(member.substr(1, member.find('"', 1) - 1)));
+  }
+}
+
+// CONFIG-20.
+SIM_TEST(ProxyLimits, MaxInvisibleTimeMillsBoundsAReceiveAndAChange) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) {
+    proxy::ReadProxyConfig(R"({"maxInvisibleTimeMills": 60000})", config).value();
+  });
+  s.Put(s.Order("a"));
+  ASSERT_EQ(s.Take(*s.first, seconds(1), seconds(61)).status.code(), v2::ILLEGAL_INVISIBLE_TIME);
+  const v2::Message message = s.Take(*s.first, seconds(1), seconds(60)).messages.at(0);
+  EXPECT_EQ(
+      s.first->ChangeInvisible(s.limited, ProxyScenario::kGroup, message, seconds(61)).value(),
+      v2::ILLEGAL_INVISIBLE_TIME);
+}
+
+// ACCESS-38.
+SIM_TEST_OPTIONS(ProxyLimits, TheLogSaysOnceThatANamespaceSeparatesNothing, 1,
+                 sim::WithWarnings()) {
+  ProxyScenario s(ctx, sim);
+  v2::Message message = s.Order("a");
+  message.mutable_topic()->set_resource_namespace("tenant-1");
+  s.Put(message);
+  s.Put(message);
+  EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("namespace tenant-1")).Times(1));
+}
+
 // PROXY-2.
 SIM_TEST_OPTIONS(ProxyPorts, TakeTlsAndPlainTextAsTheModeSays, 1, sim::WithWarnings()) {
   ProxyScenario s(ctx, sim);

@@ -16,7 +16,8 @@ using AddressTest = std::function<bool(const IpAddress&)>;
 struct Options {
   bool authentication_enabled = false;
   bool authorization_enabled = false;
-  bool log_only = false;  // It refuses nothing, and logs what it would refuse.
+  bool route_authentication_enabled = false;  // of the broker of mqstandalone alone (ACCESS-37)
+  bool log_only = false;                      // It refuses nothing, and logs what it would refuse.
   // Servers sign with this user. Without its key it is the first user.
   Credentials inner_user;
   Credentials first_user;

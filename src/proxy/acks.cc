@@ -107,8 +107,9 @@ Outcome<void> ChangeInvisibleDuration(Context& ctx, const Parts& parts, const Ca
   // Java's client takes the handle of the answer before it reads the status.
   response.set_receipt_handle(request.receipt_handle());
   const milliseconds duration = DurationOf(request.invisible_duration());
-  if (duration.count() < 0 || duration.count() > wire::kMaxInvisibleTimeMs) {
-    return Refuse(v2::ILLEGAL_INVISIBLE_TIME, "the invisible time is from 0 to 12 hours");
+  if (duration.count() < 0 || duration.count() > parts.config.max_invisible_ms) {
+    return Refuse(v2::ILLEGAL_INVISIBLE_TIME, fmt::format("the invisible time is from 0 to {} ms",
+                                                          parts.config.max_invisible_ms));
   }
   RMQ_TRY(wire::ReceiptHandle handle, ReadHandle(request.receipt_handle()));
   RMQ_TRY(PrepareForHandles(ctx, parts, request.group(), request.topic()));

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "access/refusal_log.h"
 #include "client/answer_error.h"
 #include "wire/admin_headers.h"
 #include "wire/assignment.h"
@@ -94,8 +95,19 @@ Result<Value> Catalog::Await(Context& ctx, Entry<Value> entry, Freshness freshne
   return loaded;
 }
 
+// ACCESS-38.
+void Catalog::WarnOfNamespace(const v2::Resource& resource) {
+  const std::string& name_space = resource.resource_namespace();
+  if (name_space.empty() || !namespace_warnings_.Admit(runtime_.executor().Now())) return;
+  RMQ_LOG(runtime_.log(), kWarn, "proxy",
+          "{}: a namespace separates nothing. Clients of all namespaces share the topics and "
+          "groups of one name",
+          access::Printable(fmt::format("a client uses the namespace {}", name_space)));
+}
+
 Outcome<TopicPtr> Catalog::Topic(Context& ctx, const v2::Resource& topic, Freshness freshness) {
   RMQ_TRY(CheckTopic(topic));
+  WarnOfNamespace(topic);
   const std::string& name = topic.name();
   const Result<TopicPtr> info =
       Await(ctx, Look(topics_, name, freshness, std::mem_fn(&Catalog::LoadTopic)), freshness);
@@ -111,6 +123,7 @@ TopicPtr Catalog::KnownTopic(const std::string& topic) {
 Outcome<GroupPtr> Catalog::Group(Context& ctx, const v2::Resource& group, const std::string& topic,
                                  Freshness freshness) {
   RMQ_TRY(CheckGroup(group));
+  WarnOfNamespace(group);
   const auto load = [topic](Catalog& self, Context& own, const std::string& name) {
     return self.LoadGroup(own, name, topic);
   };

@@ -14,6 +14,7 @@
 
 #include "proxy/brokers.h"
 #include "proxy/protocol.h"
+#include "runtime/log_throttle.h"
 #include "wire/subscription_group_config.h"
 
 namespace rmq::proxy {
@@ -80,6 +81,7 @@ class Catalog {
   Entry<Value> Look(Table<Value>& table, const std::string& key, Freshness freshness, Load load);
   template <typename Value>
   static Result<Value> Await(Context& ctx, Entry<Value> entry, Freshness freshness);
+  void WarnOfNamespace(const v2::Resource& resource);
   Result<TopicPtr> LoadTopic(Context& ctx, const std::string& topic);
   Result<GroupPtr> LoadGroup(Context& ctx, const std::string& group, const std::string& topic);
   Result<Bytes> AskAnyBroker(Context& ctx, const client::TopicRoute* route,
@@ -90,6 +92,7 @@ class Catalog {
   const std::string cluster_;
   Table<TopicPtr> topics_;
   Table<GroupPtr> groups_;
+  runtime::LogThrottle namespace_warnings_{1, hours(24)};
   runtime::Gate gate_;
 };
 

@@ -70,9 +70,9 @@ Outcome<int64_t> InvisibleTimeOf(const v2::ReceiveMessageRequest& request,
   if (request.auto_renew() || !request.has_invisible_duration()) return config.default_invisible_ms;
   const int64_t asked = DurationOf(request.invisible_duration()).count();
   const int64_t shortest = std::max<int64_t>(config.min_invisible_ms, 1);
-  if (asked >= shortest && asked <= wire::kMaxInvisibleTimeMs) return asked;
-  return Refuse(v2::ILLEGAL_INVISIBLE_TIME,
-                fmt::format("the invisible time is from {} ms to 12 hours", shortest));
+  if (asked >= shortest && asked <= config.max_invisible_ms) return asked;
+  return Refuse(v2::ILLEGAL_INVISIBLE_TIME, fmt::format("the invisible time is from {} to {} ms",
+                                                        shortest, config.max_invisible_ms));
 }
 
 std::string FramedStatus(const Outcome<void>& outcome) {

@@ -7,7 +7,11 @@
 
 #include "access/options.h"
 #include "base/text.h"
+#include "base/trim.h"
+#include "config/protections.h"
+#include "config/spelling.h"
 #include "wire/json.h"
+#include "wire/json_cursor.h"
 #include "wire/pop_headers.h"
 #include "wire/saved_text.h"
 
@@ -21,6 +25,9 @@ struct ProxyKey {
   int64_t min = 1;
   int64_t max = INT32_MAX;
 };
+
+// The `min` of a limit for which 0 or less stands for `max`, as in Apache's proxy.
+constexpr int64_t kZeroIsMax = INT64_MIN;
 
 constexpr ProxyKey kProxyKeys[] = {
     {"namesrvAddr", &ProxyConfig::name_servers,
@@ -52,10 +59,13 @@ constexpr ProxyKey kProxyKeys[] = {
     {"trustedBalancers", &ProxyConfig::trusted_balancers,
      "Addresses or networks of the load balancers whose PROXY preamble names the client."},
     {"maxConnections", &ProxyConfig::max_connections,
-     "The most client connections, at both ports together. Further ones are closed."},
+     "The most client connections, at both ports together. Further ones are closed. 0 means no "
+     "limit.",
+     kZeroIsMax},
     {"maxConnectionsPerAddress",
      &ProxyConfig::max_connections_per_address,
-     {"The most connections from one IP address, at both ports together.", "", "no limit"}},
+     {"The most connections from one IP address, at both ports together.", "", "no limit"},
+     kZeroIsMax},
     {"maxBufferedBytes",
      &ProxyConfig::max_buffered_bytes,
      {"The most memory for the data of calls in progress. Beyond it, calls are refused.", "bytes"},
@@ -85,25 +95,30 @@ constexpr ProxyKey kProxyKeys[] = {
      100},
     {"maxMessageSize",
      &ProxyConfig::max_body_bytes,
-     {"The largest message body that the proxy accepts.", "bytes"},
-     1,
+     {"The largest message body that the proxy accepts. 0 means 256 MiB, the most.", "bytes"},
+     kZeroIsMax,
      256 << 20},
     {"maxUserPropertySize",
      &ProxyConfig::max_property_bytes,
-     {"The largest size of a message's properties, tag and keys together.", "bytes"}},
+     {"The largest size of a message's properties, tag and keys together.", "bytes"},
+     0},
     {"userPropertyMaxNum", &ProxyConfig::max_property_count,
-     "The most user properties of a message."},
+     "The most user properties of a message.", 0},
     {"maxMessageGroupSize",
      &ProxyConfig::max_message_group_bytes,
-     {"The longest name of a FIFO message's group.", "bytes"}},
+     {"The longest name of a FIFO message's group. 0 means no limit.", "bytes"},
+     kZeroIsMax},
     {"maxDelayTimeMills",
      &ProxyConfig::max_delay_ms,
-     {"The longest delay of a timed message.", "ms"},
-     1,
+     {"The longest delay of a timed message. 0 leaves the limit to the broker.", "ms"},
+     kZeroIsMax,
      INT64_MAX},
     {"maxTransactionRecoverySecond",
      &ProxyConfig::max_transaction_recovery_seconds,
-     {"The longest time that a producer may set until the first check of its transaction.", "s"}},
+     {"The longest time that a producer may set until the first check of its transaction. 0 means "
+      "no limit.",
+      "s"},
+     kZeroIsMax},
     {"enableMessageBodyEmptyCheck", &ProxyConfig::refuse_empty_bodies,
      "Refuses a message with an empty body."},
     {"enableTopicMessageTypeCheck", &ProxyConfig::check_message_type,
@@ -122,6 +137,11 @@ constexpr ProxyKey kProxyKeys[] = {
      {"The shortest invisible time that a simple consumer may ask for.", "ms"},
      0,
      wire::kMaxInvisibleTimeMs},
+    {"maxInvisibleTimeMills",
+     &ProxyConfig::max_invisible_ms,
+     {"The longest invisible time that a consumer may ask for. 0 means 12 hours, the most.", "ms"},
+     kZeroIsMax,
+     INT64_MAX},
     {"grpcClientConsumerMaxLongPollingTimeoutMillis",
      &ProxyConfig::max_poll_ms,
      {"The longest time that a receive call waits for messages.", "ms"},
@@ -143,22 +163,63 @@ constexpr ProxyKey kProxyKeys[] = {
 
 constexpr std::string_view kInnerUserKey = "innerClientAuthenticationCredentials";
 
+// A misspelling of one of these stops the start (CONFIG-19).
+constexpr std::string_view kCriticalProxyKeys[] = {"authenticationEnabled",
+                                                   "authorizationEnabled",
+                                                   "routeAuthenticationEnabled",
+                                                   kInnerUserKey,
+                                                   "bindAddress",
+                                                   "brokerConfigPath",
+                                                   "maxConnectionsPerAddress",
+                                                   "tlsMode",
+                                                   "tlsCertPath",
+                                                   "tlsKeyPath"};
+
+// CONFIG-19.
+Result<void> CheckKeyWithoutEffect(std::string_view name, std::string_view value) {
+  const auto refuse = [&](std::string_view advice) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}: it would have no effect here; {}", name, advice));
+  };
+  if (name.size() > config::kLongestKeyName) return {};
+  for (const std::string_view key : kCriticalProxyKeys) {
+    if (config::SpellingDistance(name, key) > config::kMostSpellingMistakes) continue;
+    return refuse(fmt::format("write {} or remove the key", key));
+  }
+  if (name.starts_with("auth") && name.ends_with("Provider") && !value.empty() &&
+      !value.starts_with("org.apache.rocketmq.")) {
+    return refuse("this proxy loads no Java class, so leave the key out");
+  }
+  const config::Protection* protection = config::ProtectionMeantBy(name, value);
+  if (protection != nullptr) return refuse(protection->advice);
+  return {};
+}
+
 Result<void> SetKey(const ProxyKey& key, const wire::JsonValue& value, ProxyConfig& config) {
   const auto refuse = [&](std::string_view wanted) {
     return Fail(ErrorCode::kInvalidArgument, fmt::format("{}: not {}", key.name, wanted));
   };
+  using Type = wire::JsonValue::Type;
+  const std::string_view trimmed = Trim(value.text(), kLineBlanks);
+  // An empty value is none. An empty switch is more likely a script's variable that is not set.
+  if (value.type() == Type::kString && trimmed.empty() &&
+      !std::holds_alternative<bool ProxyConfig::*>(key.member)) {
+    return {};
+  }
   if (const auto* text = std::get_if<std::string ProxyConfig::*>(&key.member)) {
-    if (value.type() != wire::JsonValue::Type::kString) return refuse("a string");
-    config.*(*text) = value.text();
+    if (value.type() != Type::kString && value.type() != Type::kNumber) return refuse("a string");
+    config.*(*text) = *text == &ProxyConfig::tls_key_password ? value.text() : trimmed;
   } else if (const auto* flag = std::get_if<bool ProxyConfig::*>(&key.member)) {
     if (!value.AsBool().has_value()) return refuse("true or false");
     config.*(*flag) = *value.AsBool();
   } else {
     const std::optional<int64_t> number = value.AsInt();
     if (!number.has_value() || *number < key.min || *number > key.max) {
-      return refuse(fmt::format("a number from {} to {}", key.min, key.max));
+      return refuse(
+          fmt::format("a number from {} to {}", key.min == kZeroIsMax ? 0 : key.min, key.max));
     }
-    config.*std::get<int64_t ProxyConfig::*>(key.member) = *number;
+    config.*std::get<int64_t ProxyConfig::*>(key.member) =
+        key.min == kZeroIsMax && *number <= 0 ? key.max : *number;
   }
   return {};
 }
@@ -174,18 +235,18 @@ Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyCon
   }
   std::vector<std::string> ignored;
   for (const auto& [name, value] : document->root().members()) {
-    const auto is_named = [&](std::string_view key) { return SameIgnoringCase(key, name.text()); };
-    if (is_named("enableACL") && value.AsBool() != false) {
-      return Fail(
-          ErrorCode::kInvalidArgument,
-          fmt::format(
-              "{}: the proxy reads no plain_acl.yml; set aclEnable at the brokers, and {} here",
-              name.text(), kInnerUserKey));
-    }
-    if (is_named(kInnerUserKey) && !value.is_null()) {
+    if (value.is_null()) continue;
+    const std::string_view written = name.text();
+    const auto is_named = [&](std::string_view key) {
+      return wire::SamePropertyName(written, key);
+    };
+    if (is_named(kInnerUserKey)) {
       if (value.type() != wire::JsonValue::Type::kString) {
-        return Fail(ErrorCode::kInvalidArgument,
-                    fmt::format("{}: not a string that holds JSON", kInnerUserKey));
+        return Fail(
+            ErrorCode::kInvalidArgument,
+            fmt::format(
+                R"({}: not a string like "{{\"accessKey\":\"NAME\",\"secretKey\":\"SECRET\"}}")",
+                kInnerUserKey));
       }
       Result<access::Credentials> user = access::ParseInnerUser(value.text());
       if (!user.has_value()) return Fail(WithContext(user.error(), kInnerUserKey));
@@ -194,10 +255,15 @@ Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyCon
     }
     const auto* key = std::ranges::find_if(kProxyKeys, is_named, &ProxyKey::name);
     if (key == std::end(kProxyKeys)) {
-      ignored.emplace_back(name.text());
-    } else if (!value.is_null()) {
+      RMQ_TRY(CheckKeyWithoutEffect(written, value.text()));
+      ignored.emplace_back(written);
+    } else {
       RMQ_TRY(SetKey(*key, value, config));
     }
+  }
+  if (config.max_invisible_ms > wire::kMaxInvisibleTimeMs) {
+    config.max_invisible_ms = wire::kMaxInvisibleTimeMs;
+    ignored.emplace_back("maxInvisibleTimeMills beyond 12 hours");
   }
   return ignored;
 }

@@ -10,6 +10,7 @@
 #include "access/options.h"
 #include "base/result.h"
 #include "wire/config_description.h"
+#include "wire/pop_headers.h"
 
 namespace rmq::proxy {
 
@@ -58,6 +59,7 @@ struct ProxyConfig {
 
   int64_t default_invisible_ms = 60'000;
   int64_t min_invisible_ms = 10'000;
+  int64_t max_invisible_ms = wire::kMaxInvisibleTimeMs;
   int64_t max_poll_ms = 20'000;
   int64_t receive_batch_size = 32;
 
@@ -78,6 +80,7 @@ struct ProxyConfig {
     if (inner_user.empty()) inner_user = broker.inner_user;
     authentication_enabled |= broker.enforces();
     authorization_enabled |= broker.enforces() && broker.authorization_enabled;
+    route_authentication_enabled |= broker.enforces() && broker.route_authentication_enabled;
   }
 };
 
