@@ -18,9 +18,19 @@ inline constexpr Flag kProxyConfigFlag = {.short_name = "pc",
 broker::BrokerOptions BrokerOptionsFrom(const FlagValues& flags, std::string_view config_file,
                                         config::Launch launch);
 
-// The defaults if `path` is empty. Keys without an effect are logged. kInvalidArgument.
+// For a broker with a proxy in its process. Its file is `config_file`, else the one that `proxy`
+// names, else the one that Apache's proxy would find (CONFIG-17).
+broker::BrokerOptions LocalBrokerOptions(Context& ctx, runtime::Runtime& runtime,
+                                         const FlagValues& flags, std::string_view config_file,
+                                         const proxy::ProxyConfig& proxy, config::Launch launch);
+
+// From the file that -pc or a Java option names; else the defaults. Keys without an effect are
+// logged. kInvalidArgument.
 Result<proxy::ProxyConfig> LoadProxyConfig(Context& ctx, runtime::Runtime& runtime,
-                                           std::string_view path);
+                                           const FlagValues& flags);
+// The same, with the files that Apache's proxy finds by itself (CONFIG-17).
+Result<proxy::ProxyConfig> FindProxyConfig(Context& ctx, runtime::Runtime& runtime,
+                                           const FlagValues& flags);
 
 // Prints the line that scripts wait for.
 void PrintProxyStarted(const Endpoint& grpc);

@@ -5,7 +5,9 @@
 
 #include "apps/java_options.h"
 #include "apps/process_stats.h"
+#include "base/text.h"
 #include "base/version.h"
+#include "config/protections.h"
 #include "real/real_runtime.h"
 #include "real/system_log.h"
 #include "wire/json_text.h"
@@ -83,10 +85,14 @@ class DaemonRun {
     if (!traits_.reads_config_file) ConfigureLog(settings_);
     RMQ_LOG(log_, kInfo, name_, "version {}", kVersion);
     WarnOfArguments(name_, flags_, log_);
+    for (std::string_view argument : flags_.arguments()) {  // CONFIG-19
+      const std::string_view key = TakePart(argument, '=');
+      RMQ_TRY(config::RefuseIdleProtection(key, argument));
+    }
     // CONFIG-1. A script's unset variable must not start a server with the defaults unnoticed.
     RMQ_TRY(RefuseEmptyFlags(flags_, {"brokerConfigPath", "proxyConfigPath"}));
     if (flags_.Has("configFile") && flags_.Get("configFile").empty()) {
-      RMQ_LOG(log_, kWarn, name_, "--configFile is empty, so no file is read");
+      RMQ_LOG(log_, kWarn, name_, "--configFile is empty, so it names no file");
     }
     RMQ_TRY(launch.variables, ReadJavaOptions(traits_.runs_broker));
     launch.configure_log = [this](const runtime::LogSettings& wanted) { ConfigureLog(wanted); };

@@ -356,6 +356,87 @@ TEST_F(Daemons, LeaveNoStoreBehindForAnotherUserHome) {
               HasSubstr("exit 0: "));
 }
 
+// CONFIG-17.
+TEST_F(Daemons, FindTheFileOfTheProxyAsApacheDoes) {
+  Write("h/conf/rmq-proxy.json", R"({"grpcServerPort": "many"})");
+  std::filesystem::create_directory(home_ / "h/bin");
+  std::filesystem::copy_file(
+      std::filesystem::read_symlink("/proc/self/exe").parent_path() / "../../bin/mqproxy",
+      home_ / "h/bin/mqproxy");
+  for (const std::string command :
+       {"ROCKETMQ_HOME=h mqproxy", "ROCKETMQ_HOME=h mqbroker --enable-proxy -p", "h/bin/mqproxy",
+        "ROCKETMQ_HOME=x JAVA_OPT=-Drocketmq.home.dir=h mqproxy",
+        "ROCKETMQ_HOME=x RMQ_PROXY_HOME=h mqproxy", "JAVA_OPT=-DRMQ_PROXY_HOME=h mqproxy",
+        "JAVA_OPT=-Dcom.rocketmq.proxy.configPath=h/conf/rmq-proxy.json mqproxy"}) {
+    EXPECT_THAT(OutputOf(command), HasSubstr("h/conf/rmq-proxy.json: grpcServerPort: ")) << command;
+  }
+  EXPECT_THAT(OutputOf("ROCKETMQ_HOME=x mqproxy"), HasSubstr("name a NameServer"));
+}
+
+// CONFIG-17.
+TEST_F(Daemons, FindTheFileOfABrokerWithAProxyAsApacheDoes) {
+  Write("h/conf/broker.conf", "listenPort=many\n");
+  const auto is_read = HasSubstr("h/conf/broker.conf:1: listenPort");
+  EXPECT_THAT(OutputOf("ROCKETMQ_HOME=h mqbroker --enable-proxy"), is_read);
+  EXPECT_THAT(OutputOf("ROCKETMQ_HOME=h mqproxy -pm local"), is_read);
+  EXPECT_THAT(OutputOf("ROCKETMQ_HOME=h mqbroker -m"), HasSubstr("exit 0: "));
+  Write("p.json", R"({"brokerConfigPath": "h/conf/broker.conf"})");
+  EXPECT_THAT(OutputOf("mqbroker --enable-proxy -pc p.json"), is_read);
+}
+
+// CONFIG-13, CONFIG-17. The certificate is none, so the proxy ends before it listens.
+TEST_F(Daemons, FindTheCertificateAndTheNameServersOfTheProxyAsApacheDoes) {
+  Write("h/conf/tls/rocketmq.crt", "none");
+  Write("h/conf/tls/rocketmq.key", "none");
+  EXPECT_THAT(OutputOf("ROCKETMQ_HOME=h JAVA_OPT=-Drocketmq.namesrv.addr=127.0.0.1:1 mqproxy"),
+              AllOf(HasSubstr("exit 2: "), HasSubstr("h/conf/tls/rocketmq.")));
+}
+
+// ACCESS-33.
+TEST_F(Daemons, FindTheAclFileThatAJavaOptionNames) {
+  Write("b.conf", "aclEnable=true\n");
+  Write("h/etc/users.yml", "acounts:\n");
+  EXPECT_THAT(OutputOf("JAVA_OPT='-Drocketmq.home.dir=h -Drocketmq.acl.plain.file=/etc/users.yml' "
+                       "mqbroker -c b.conf -m"),
+              HasSubstr("h/etc/users.yml:1: acounts"));
+}
+
+// CONFIG-18.
+TEST_F(Daemons, LeaveNoStoreBehindForAFileThatTheyHaveFound) {
+  Write("store/config/topics.json", "{}");
+  Write("h/conf/broker.conf", "storePathRootDir=other\n");
+  const std::string command = "ROCKETMQ_HOME=h mqbroker --enable-proxy -m";
+  const auto names_it = HasSubstr(home_.string() + "/store holds");
+  EXPECT_THAT(OutputOf(command), AllOf(HasSubstr("exit 2: "), names_it));
+  EXPECT_THAT(OutputOf(command + " -c h/conf/broker.conf"), HasSubstr("exit 0: "));
+  Write("other/config/topics.json", "{}");
+  EXPECT_THAT(OutputOf(command), AllOf(HasSubstr("exit 0: "), names_it));
+  Write("h/conf/broker.conf", "brokerName=shop\n");
+  EXPECT_THAT(OutputOf(command), AllOf(HasSubstr("brokerName=shop"), Not(names_it)));
+}
+
+// CONFIG-19.
+TEST_F(Daemons, RefuseAProtectionInAPlaceWhereItDoesNothing) {
+  Write("a.conf", "aclEnable=true\n");
+  for (const std::string command :
+       {"mqnamesrv -p -c a.conf", "mqfiltersrv -p -c a.conf", "mqbroker -m aclEnable=true",
+        "JAVA_OPT=-DaclEnable=true mqbroker -m"}) {
+    EXPECT_THAT(OutputOf(command), HasSubstr("exit 2: ")) << command;
+  }
+  Write("a.conf", "routeAuthenticationEnabled=true\n");
+  EXPECT_THAT(OutputOf("mqbroker -m -c a.conf"), HasSubstr("exit 2: "));
+}
+
+// CONFIG-13.
+TEST_F(Daemons, TakeTheModeOfTlsUnderTheNameInApachesGuide) {
+  const std::string option = "JAVA_OPT='-Dorg.apache.rocketmq.remoting.ssl.mode=";
+  EXPECT_THAT(OutputOf(option + "enforced' mqnamesrv -p"),
+              HasSubstr("ssl.mode=enforced: not one of disabled, permissive, enforcing"));
+  EXPECT_THAT(OutputOf(option + "enforcing' mqnamesrv -p"), HasSubstr("exit 0: "));
+  EXPECT_THAT(OutputOf(option + "enforcing -Dtls.server.mode=permissive' mqnamesrv -p"),
+              HasSubstr("exit 2: "));
+}
+
 // CONFIG-14.
 TEST_F(Daemons, LogTheTimeWithItsZone) {
   EXPECT_THAT(OutputOf("TZ=IST-5:30 mqnamesrv -p"), ContainsRegex("[.][0-9]{3}[+]05:30 INFO "));

@@ -5,11 +5,13 @@
 #include <algorithm>
 #include <array>
 #include <cmath>
+#include <initializer_list>
 #include <map>
 #include <string>
 
 #include "apps/program.h"
 #include "base/text.h"
+#include "config/protections.h"
 #include "tls/tls_network.h"
 #include "wire/from_chars.h"
 
@@ -17,6 +19,11 @@ namespace rmq::apps {
 namespace {
 
 constexpr std::string_view kQuotes = "\"'";
+constexpr std::string_view kHomeOption = "rocketmq.home.dir";
+constexpr std::string_view kProxyHomeOption = "RMQ_PROXY_HOME";
+constexpr std::string_view kProxyFileOption = "com.rocketmq.proxy.configPath";
+// Apache's guide to TLS has this name for tls.server.mode.
+constexpr std::string_view kTlsModeOfGuide = "org.apache.rocketmq.remoting.ssl.mode";
 
 struct OptionVariable {
   const char* name;
@@ -102,7 +109,6 @@ struct FixedProperty {
 };
 
 constexpr auto kFixedBrokerProperties = std::to_array<FixedProperty>({
-    {"rocketmq.acl.plain.file", "", "write the path of that file into the key plainAclPath"},
     {"rocketmq.broker.multiPathSplitter", ",", "this broker keeps its log in one directory"},
     {"rocketmq.broker.rebalance.lockMaxLiveTime", "60000",
      "a queue lock of this broker lasts 60000 ms"},
@@ -129,7 +135,44 @@ Result<std::string> PercentOf(const SystemProperty& property) {
   return fmt::to_string(std::lround(ratio * 100));
 }
 
-Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& properties) {
+ApachePlaces PlacesOf(const SystemProperties& properties) {
+  const auto option = [&](std::string_view name) {
+    const auto found = properties.find(name);
+    return found == properties.end() ? std::string() : found->second.value;
+  };
+  const auto first_of = [](std::initializer_list<std::string> choices) {
+    const auto* const given =
+        std::ranges::find_if(choices, [](const auto& one) { return !one.empty(); });
+    return given == choices.end() ? std::string() : *given;
+  };
+  const std::string home =
+      first_of({option(kHomeOption), Environment("ROCKETMQ_HOME"), InstallationDirectory()});
+  return {.home = home,
+          .proxy_home = first_of({Environment("RMQ_PROXY_HOME"), option(kProxyHomeOption), home}),
+          .proxy_file = option(kProxyFileOption)};
+}
+
+// Apache's broker looks for it below its home, even if the path begins with a slash.
+Result<std::string> AclFileOf(const SystemProperty& property, const std::string& home) {
+  if (home.empty()) {
+    return RefuseOption(property,
+                        "the path begins at ROCKETMQ_HOME; set that, or write the whole "
+                        "path into the key plainAclPath");
+  }
+  return fmt::format("{}{}{}", home, property.value.starts_with('/') ? "" : "/", property.value);
+}
+
+// CONFIG-19.
+Result<void> CheckOptionWithoutEffect(std::string_view name, const SystemProperty& property) {
+  if (name.starts_with("tls.") || name == kTlsModeOfGuide) return {};
+  const config::Protection* protection = config::ProtectionMeantBy(name, property.value);
+  if (protection == nullptr) return {};
+  return RefuseOption(property,
+                      fmt::format("it would have no effect here; {}", protection->advice));
+}
+
+Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& properties,
+                                                  bool runs_broker) {
   std::vector<config::Variable> variables;
   for (const auto& [name, property] : properties) {
     if (property.value.empty()) continue;
@@ -147,6 +190,13 @@ Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& proper
                           "relative paths begin at the working directory; start the server there");
     } else if (name == "rocketmq.namesrv.addr") {
       RMQ_TRY(add("namesrvAddr", property.value));
+    } else if (name == "rocketmq.acl.plain.file" && runs_broker) {
+      RMQ_TRY(std::string path, AclFileOf(property, PlacesOf(properties).home));
+      RMQ_TRY(add("plainAclPath", std::move(path)));
+    } else if (name == kHomeOption || name == kProxyHomeOption || name == kProxyFileOption) {
+      RMQ_TRY(CheckQuotes(property));
+    } else {
+      RMQ_TRY(CheckOptionWithoutEffect(name, property));
     }
     for (const std::string_view key :
          {"diskSpaceCleanForciblyRatio", "diskSpaceWarningLevelRatio"}) {
@@ -164,7 +214,11 @@ Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& proper
 Result<std::vector<config::Variable>> ReadJavaOptions(bool runs_broker) {
   RMQ_TRY(const SystemProperties properties, ReadSystemProperties());
   if (runs_broker) RMQ_TRY(CheckFixedProperties(properties));
-  return VariablesOf(properties);
+  return VariablesOf(properties, runs_broker);
+}
+
+ApachePlaces FindApachePlaces() {
+  return PlacesOf(ReadSystemProperties().value_or(SystemProperties()));
 }
 
 Result<void> RunWithTlsOptions(Context& ctx, runtime::Runtime& world, bool has_ports,
@@ -172,9 +226,15 @@ Result<void> RunWithTlsOptions(Context& ctx, runtime::Runtime& world, bool has_p
   RMQ_TRY(const SystemProperties properties, ReadSystemProperties());
   std::vector<tls::Option> options;
   for (const auto& [name, property] : properties) {
-    if (!name.starts_with("tls.")) continue;
+    const bool is_mode = name == kTlsModeOfGuide && !property.value.empty();
+    if (!is_mode && !name.starts_with("tls.")) continue;
     RMQ_TRY(CheckQuotes(property));
-    options.push_back({.key = name, .value = property.value, .place = property.place});
+    const std::string key = is_mode ? "tls.server.mode" : name;
+    const auto same = properties.find(key);
+    if (same != properties.end() && !SameIgnoringCase(same->second.value, property.value)) {
+      return RefuseOption(property, fmt::format("{} says otherwise", same->second.place));
+    }
+    options.push_back({.key = key, .value = property.value, .place = property.place});
   }
   const tls::Role role = has_ports ? tls::Role::kServer : tls::Role::kClient;
   RMQ_TRY(tls::Settings settings, tls::ReadSettings(ctx, world.files(), role, options));

@@ -1,5 +1,7 @@
 // mqbroker: the broker.
 
+#include <optional>
+
 #include "apps/broker_launch.h"
 #include "apps/daemon.h"
 
@@ -30,8 +32,15 @@ constexpr Flag kFlags[] = {
 
 rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
                       rmq::config::Launch launch) {
+  std::optional<rmq::proxy::ProxyConfig> proxy;
+  if (flags.Has("enable-proxy")) {
+    RMQ_TRY(proxy, rmq::apps::FindProxyConfig(ctx, runtime, flags));
+  }
+  const std::string_view file = flags.Get("configFile");
   rmq::broker::BrokerOptions options =
-      rmq::apps::BrokerOptionsFrom(flags, flags.Get("configFile"), std::move(launch));
+      proxy.has_value()
+          ? rmq::apps::LocalBrokerOptions(ctx, runtime, flags, file, *proxy, std::move(launch))
+          : rmq::apps::BrokerOptionsFrom(flags, file, std::move(launch));
   const bool important = flags.Has("printImportantConfig");
   if (important || flags.Has("printConfigItem")) {
     RMQ_TRY(const std::string text,
@@ -39,9 +48,8 @@ rmq::Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagVa
     rmq::apps::Print(text);
     return {};
   }
-  if (flags.Has("enable-proxy")) {
-    RMQ_TRY(auto config, rmq::apps::LoadProxyConfig(ctx, runtime, flags.Get("proxyConfigPath")));
-    return rmq::apps::RunBrokerWithProxy(ctx, runtime, std::move(options), std::move(config));
+  if (proxy.has_value()) {
+    return rmq::apps::RunBrokerWithProxy(ctx, runtime, std::move(options), *std::move(proxy));
   }
   if (flags.Has("proxyConfigPath")) {
     return rmq::Fail(rmq::ErrorCode::kInvalidArgument, "-pc needs --enable-proxy");

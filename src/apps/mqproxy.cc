@@ -29,19 +29,23 @@ constexpr Flag kFlags[] = {
 
 rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
                       rmq::config::Launch launch) {
-  RMQ_TRY(rmq::proxy::ProxyConfig config,
-          rmq::apps::LoadProxyConfig(ctx, runtime, flags.Get("proxyConfigPath")));
-  if (flags.Has("namesrvAddr")) config.name_servers = flags.Get("namesrvAddr");
+  RMQ_TRY(rmq::proxy::ProxyConfig config, rmq::apps::FindProxyConfig(ctx, runtime, flags));
   if (flags.Has("proxyMode")) config.mode = flags.Get("proxyMode");
-  if (flags.Has("brokerConfigPath")) config.broker_config_path = flags.Get("brokerConfigPath");
   if (rmq::SameIgnoringCase(config.mode, "local")) {
-    auto options =
-        rmq::apps::BrokerOptionsFrom(flags, config.broker_config_path, std::move(launch));
-    if (!config.name_servers.empty()) options.environment_name_servers = config.name_servers;
+    auto options = rmq::apps::LocalBrokerOptions(ctx, runtime, flags, flags.Get("brokerConfigPath"),
+                                                 config, std::move(launch));
     return rmq::apps::RunBrokerWithProxy(ctx, runtime, std::move(options), std::move(config));
   }
   if (!rmq::SameIgnoringCase(config.mode, "cluster")) {
     return rmq::Fail(rmq::ErrorCode::kInvalidArgument, "proxyMode: not cluster or local");
+  }
+  if (flags.Has("brokerConfigPath")) {
+    RMQ_LOG(runtime.log(), kWarn, "proxy", "-bc has no effect without -pm local");
+  }
+  for (const rmq::config::Variable& variable : launch.variables) {
+    if (variable.key == "namesrvAddr" && config.name_servers.empty()) {
+      config.name_servers = variable.value;
+    }
   }
   if (config.name_servers.empty()) config.name_servers = rmq::apps::Environment("NAMESRV_ADDR");
   if (config.name_servers.empty()) {

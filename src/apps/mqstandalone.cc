@@ -143,7 +143,7 @@ Result<std::optional<rmq::proxy::ProxyConfig>> ProxyConfigFrom(Context& ctx,
                                                                const FlagValues& flags,
                                                                const StandaloneOptions& options) {
   if (flags.Has("no-proxy")) return std::nullopt;
-  RMQ_TRY(auto config, rmq::apps::LoadProxyConfig(ctx, runtime, flags.Get("proxyConfigPath")));
+  RMQ_TRY(auto config, rmq::apps::LoadProxyConfig(ctx, runtime, flags));
   const Result<uint16_t> port = PortFrom(flags, "proxy-port", config.grpc_port);
   if (flags.Has("proxy-port")) RMQ_TRY(port);
   config.grpc_port = port.value_or(0);
@@ -236,9 +236,9 @@ void PrintAddresses(const Standalone& cluster, const StandaloneOptions& options,
 
 // Until it is told to stop.
 Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
-                   Standalone& cluster, ProxyThread& proxy, const StandaloneOptions& options) {
+                   Standalone& cluster, ProxyThread& proxy, const StandaloneOptions& options,
+                   std::optional<rmq::proxy::ProxyConfig> proxy_config) {
   RMQ_TRY(const int64_t demo, NumberFlag(flags, "demo", 1000, 0, 10'000'000));
-  RMQ_TRY(auto proxy_config, ProxyConfigFrom(ctx, runtime, flags, options));
   const rmq::Tick begin = ctx.Now();
   RMQ_TRY(cluster.Start(ctx));
   if (flags.Has("example-topics")) {
@@ -265,11 +265,16 @@ Result<void> Serve(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValue
 
 Result<void> Run(Context& ctx, rmq::runtime::Runtime& runtime, const FlagValues& flags,
                  rmq::config::Launch launch) {
-  RMQ_TRY(const StandaloneOptions options, OptionsFrom(flags, std::move(launch)));
+  RMQ_TRY(StandaloneOptions options, OptionsFrom(flags, std::move(launch)));
+  RMQ_TRY(auto proxy_config, ProxyConfigFrom(ctx, runtime, flags, options));
+  if (proxy_config.has_value() && proxy_config->route_authentication_enabled) {  // ACCESS-37
+    options.broker_keys.emplace_back("routeAuthenticationEnabled", "true");
+  }
   Standalone cluster(runtime, options);
   ProxyThread proxy(runtime);
   Context serving = ctx.WithCancellation(runtime.stop());
-  Result<void> served = Serve(serving, runtime, flags, cluster, proxy, options);
+  Result<void> served =
+      Serve(serving, runtime, flags, cluster, proxy, options, std::move(proxy_config));
   proxy.Stop(ctx);
   const Result<void> stopped = cluster.Stop(ctx);
   if (!served.has_value() && served.error().code() == ErrorCode::kCancelled) served = {};

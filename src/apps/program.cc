@@ -131,6 +131,13 @@ std::string WorkingDirectory() {
   return std::filesystem::current_path(error).string();
 }
 
+std::string InstallationDirectory() {
+  std::error_code error;
+  const auto above =
+      std::filesystem::read_symlink("/proc/self/exe", error).parent_path().parent_path();
+  return !error && std::filesystem::is_directory(above / "conf", error) ? above.string() : "";
+}
+
 std::string ReadSecret(const char* prompt) {
   if (::isatty(STDIN_FILENO) != 0) {
     const char* typed = ::getpass(prompt);

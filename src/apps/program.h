@@ -64,6 +64,8 @@ std::string HomeDirectory();
 // Empty if the system has none.
 std::string HostName();
 std::string WorkingDirectory();
+// The directory above that of this program, if it has a directory conf; else empty.
+std::string InstallationDirectory();
 // The value of an environment variable; empty if there is none.
 std::string Environment(const char* name);
 // With what a tool signs: ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.

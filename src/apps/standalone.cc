@@ -81,6 +81,7 @@ void Standalone::StartNameServer() {
     options.overrides.insert(
         options.overrides.end(),
         {{"authenticationEnabled", "true"},
+         {"routeAuthenticationEnabled", fmt::to_string(access_.route_authentication_enabled)},
          {"accessLogOnly", fmt::to_string(access_.log_only)},
          {"initAuthenticationUser", access_.first_user_json},
          {"innerClientAuthenticationCredentials", access::InnerUserJson(access_.inner_user)}});
@@ -108,6 +109,7 @@ Result<broker::BrokerOptions> Standalone::PrepareBroker(Context& ctx) {
   options.launch = options_.launch;
   options.config_file = fmt::format("{}/{}", options_.data, kBrokerConf);
   options.home = options_.data;
+  options.has_name_server = true;
   options.overrides = {{"brokerName", "broker-a"},
                        {"brokerIP1", options_.broker_ip},
                        {"listenPort", fmt::to_string(options_.broker_port)},
@@ -166,7 +168,8 @@ Result<void> Standalone::Await(Context& ctx, Part& part) {
 
 Result<void> Standalone::AwaitRegistration(Context& ctx) {
   RMQ_TRY(const auto client,
-          client::ClientInstance::Create(world_, {.name_servers = name_server()}));
+          client::ClientInstance::Create(
+              world_, {.name_servers = name_server(), .credentials = access_.inner_user}));
   Context limited = ctx.WithTimeout(kRegistrationTimeout);
   // Every broker registers it: a NameServer that knows it knows the broker.
   const std::string topic(wire::kSelfTestTopic);

@@ -6,6 +6,7 @@
 #include "apps/demo.h"
 #include "apps/proxy_thread.h"
 #include "client/admin.h"
+#include "client/client_instance.h"
 #include "http/client_for_test.h"
 #include "http/server.h"
 #include "sim/sim_test.h"
@@ -179,6 +180,34 @@ SIM_TEST(Standalone, SaysThatSomethingIsTakenByAnother) {
     EXPECT_EQ(second.Start(ctx).error().code(), ErrorCode::kAlreadyExists) << same_files;
     static_cast<void>(second.Stop(ctx));
   }
+  EXPECT_TRUE(cluster.Stop(ctx).has_value());
+}
+
+// ACCESS-37.
+SIM_TEST(Standalone, ClosesItsRoutesIfTheBrokersFileSaysSo) {
+  sim.disk().WriteFile("/data/broker.conf",
+                       "authenticationEnabled=true\nrouteAuthenticationEnabled=true\n"
+                       R"(initAuthenticationUser={"username":"root","password":"secret"})");
+  Standalone cluster(sim.runtime(), Options(sim));
+  EXPECT_TRUE(cluster.Start(ctx).has_value());
+  EXPECT_TRUE(
+      RunDemo(ctx, sim.runtime(), cluster.name_server(), 1, cluster.inner_user()).has_value());
+  const auto stranger =
+      client::ClientInstance::Create(sim.runtime(), {.name_servers = cluster.name_server()});
+  Context limited = ctx.WithTimeout(seconds(10));
+  EXPECT_FALSE(stranger.value()->routes().Refresh(limited, "demo").has_value());
+  stranger.value()->Close(ctx);
+  EXPECT_TRUE(cluster.Stop(ctx).has_value());
+}
+
+// ACCESS-35.
+SIM_TEST(Standalone, ItsPartsShareOneInnerUserIfTheAclFileHasNoAdmin) {
+  sim.disk().WriteFile("/data/broker.conf", "aclEnable=true\n");
+  sim.disk().WriteFile("/data/plain_acl.yml", "accounts: [{accessKey: shop, secretKey: s}]");
+  Standalone cluster(sim.runtime(), Options(sim));
+  EXPECT_TRUE(cluster.Start(ctx).has_value());
+  EXPECT_TRUE(
+      RunDemo(ctx, sim.runtime(), cluster.name_server(), 1, cluster.inner_user()).has_value());
   EXPECT_TRUE(cluster.Stop(ctx).has_value());
 }
 

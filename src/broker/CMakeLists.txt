@@ -92,6 +92,7 @@ rmq_library(NAME broker
     admin/lag_scope.cc
     pop/pop_target.cc
     pop/retry_mover.cc
+    config/acl_files.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test
@@ -125,6 +126,7 @@ rmq_test(NAME pop_test SRCS broker_for_test.cc pop/pop_test.cc takeover_test.cc
 rmq_test(NAME guard_test SRCS broker_for_test.cc guard/guard_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_test.cc
+  config/acl_files_test.cc config/attributes_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 set_source_files_properties(store_formats_test.cc PROPERTIES
   COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

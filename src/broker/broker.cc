@@ -18,7 +18,6 @@
 #include "config/host_address.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
-#include "runtime/file_path.h"
 #include "runtime/forwarding_runtime.h"
 #include "store/replicated_log.h"
 
@@ -40,10 +39,16 @@ class QuietRuntime final : public runtime::ForwardingRuntime, private runtime::L
   void Write(runtime::LogLevel, std::string_view, std::string_view) override {}
 };
 
+std::string_view WithoutLastSlashes(std::string_view path) {
+  return path.substr(0, path.find_last_not_of('/') + 1);
+}
+
+std::string DefaultStoreRoot(const BrokerOptions& options) {
+  return fmt::format("{}/store", WithoutLastSlashes(options.home));
+}
+
 void SetDefaults(const BrokerOptions& options, BrokerConfig& config) {
-  std::string_view home = options.home;
-  if (home.ends_with('/')) home.remove_suffix(1);
-  config.store_root = fmt::format("{}/store", home);
+  config.store_root = DefaultStoreRoot(options);
   if (!options.default_name.empty()) config.broker_name = options.default_name;
 }
 
@@ -57,6 +62,28 @@ Result<void> CheckAddressServer(const BrokerConfig& config, const config::Config
                           key.place, key.name));
 }
 
+// CONFIG-18. Releases before 0.3.0 did not look for the file, and kept their store at the default.
+Result<void> CheckDefaultStore(Context& ctx, runtime::Runtime& runtime,
+                               const BrokerOptions& options, const config::ConfigKey& root) {
+  if (!options.config_file_was_found || root.origin != ConfigOrigin::kFile) return {};
+  std::string former = DefaultStoreRoot(options);
+  for (const config::Variable& variable : options.launch.variables) {
+    if (variable.key == root.name && HoldsStore(ctx, runtime.files(), variable.value)) {
+      former = variable.value;
+    }
+  }
+  if (WithoutLastSlashes(root.text) == former || !HoldsStore(ctx, runtime.files(), former))
+    return {};
+  const std::string conflict = fmt::format(
+      "{}: storePathRootDir={}, but {} holds a store from a start without this file. Write "
+      "storePathRootDir={} to go on with that store, or name the file with -c or -bc to leave it",
+      root.place, root.text, former, former);
+  if (!HoldsStore(ctx, runtime.files(), root.text))
+    return Fail(ErrorCode::kInvalidArgument, conflict);
+  RMQ_LOG(runtime.log(), kWarn, "broker", "{}", conflict);
+  return {};
+}
+
 // What the broker starts with. `config` belongs to `settings`.
 Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOptions& options,
                         BrokerConfig& config, config::Settings& settings) {
@@ -64,6 +91,7 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
   config.network_threads = remoting::NetworkExecutors::CountFor(runtime.processor_count());
   config::ConfigSchema& schema = settings.schema();
   AddBrokerKeys(schema, config);
+  if (options.has_name_server) AddRouteAuthenticationKey(schema, config.access);
   RMQ_TRY(settings.Read(ctx,
                         {.file = options.config_file,
                          .environment = {{.key = "namesrvAddr",
@@ -75,11 +103,13 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
   config.metrics.read_process_usage = options.launch.read_process_usage;
   RMQ_TRY(CheckReplicationKeys(config, schema));
   RMQ_TRY(CheckAddressServer(config, schema));
-  RMQ_TRY(ResolveAccessKeys(ctx, runtime, schema,
-                            options.rocketmq_home.empty()
-                                ? runtime::DirectoryOf(options.config_file)
-                                : options.rocketmq_home + "/conf",
-                            config.access));
+  RMQ_TRY(CheckDefaultStore(ctx, runtime, options, *schema.Find("storePathRootDir")));
+  const AccessSurroundings surroundings{
+      .rocketmq_home = options.rocketmq_home,
+      .config_file = options.config_file,
+      .has_replicas = config.ha.dledger || config.ha.role != ha::kAsyncMaster,
+      .temporary_secret = options.temporary_secret};
+  RMQ_TRY(ResolveAccessKeys(ctx, runtime, schema, surroundings, config.access));
   if (config.broker_id != 0 && !config.is_replica()) {
     RMQ_LOG(runtime.log(), kWarn, "broker",
             "{}: brokerId={} is ignored: a master always has the id 0",
@@ -201,7 +231,7 @@ class Broker {
     // Nothing goes before it is known who has read what.
     core_.store->OnExpiry([this](const store::Expiry& expiry) { unread_alarm_.Expiring(expiry); });
     core_.store->KeepWhatIsNeeded([this] { return core_.metadata.OldestNeeded(); });
-    core_.store->SetRetention(core_.config.ToRetentionOptions());
+    core_.metadata.topics().FollowReserveTime([this](int64_t longest) { SetRetention(longest); });
     core_.store->SetLongestWait(core_.config.longest_wait());
     RMQ_TRY(core_.metadata.SaveBeforeServing(ctx));
     core_.metadata.Start();
@@ -227,10 +257,28 @@ class Broker {
     ctx.executor().Spawn(watchers_, "watch store", [this](Context& own) {
       if (core_.store->WaitForFailure(own).has_value()) store_failed_.Cancel();
     });
+    if (core_.config.access.acl_files.loaded()) {
+      ctx.executor().Spawn(watchers_, "watch ACL files", [this](Context& own) {
+        core_.config.access.acl_files.Watch(
+            own, core_.runtime, [this](const auto& names) { core_.guard.AclFilesChanged(names); });
+      });
+    }
     RMQ_TRY(core_.replication->Start(ctx, core_.recovered_ends.loss_is_new()));
     // HA-26: the readers of an earlier loss may come back at any member.
     const bool keeps_ends = core_.recovered_ends.has_known_loss();
     return core_.recovered_ends.LossIsKnown(ctx, core_.config.is_replica() && !keeps_ends);
+  }
+
+  // RETAIN-14.
+  void SetRetention(int64_t longest_reserve_hours) {
+    BrokerConfig& config = core_.config;
+    config.longest_reserve_hours = longest_reserve_hours;
+    core_.store->SetRetention(config.ToRetentionOptions());
+    if (config.reserved_hours() == config.file_reserved_time_hours) return;
+    RMQ_LOG(core_.runtime.log(), kWarn, "broker",
+            "a topic has reserve.time={0}, and all topics share one log: all messages are kept "
+            "for {0} hours, not for fileReservedTime={1}",
+            config.reserved_hours(), config.file_reserved_time_hours);
   }
 
   // BROKER-55. Until RecoveredEnds has noted a crash, only the store's mark tells the next run of
@@ -350,11 +398,14 @@ Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime
 }
 
 Result<access::Options> ReadAccessOptions(Context& ctx, runtime::Runtime& runtime,
-                                          const BrokerOptions& options) {
+                                          BrokerOptions& options) {
   QuietRuntime quiet(runtime);  // The broker gives the warnings.
   BrokerConfig config;
   config::Settings settings(quiet, "broker");
   RMQ_TRY(ReadConfig(ctx, quiet, options, config, settings));
+  if (config.access.inner_user_origin == AccessConfig::InnerUserOrigin::kTemporary) {
+    options.temporary_secret = config.access.inner_user.secret;
+  }
   return static_cast<const access::Options&>(config.access);
 }
 

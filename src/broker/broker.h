@@ -27,6 +27,8 @@ using Glance = std::function<std::optional<wire::BrokerSurvey>(std::string_view 
 struct BrokerOptions {
   // broker.conf: a .properties file with Apache's keys, read by the daemon. Empty: none.
   std::string config_file;
+  // The program has found the file by itself (CONFIG-18).
+  bool config_file_was_found = false;
   // Keys and values that win over the file: what the command line says.
   std::vector<std::pair<std::string, std::string>> overrides;
   // NAMESRV_ADDR: counts where neither file nor command line names a NameServer.
@@ -35,8 +37,12 @@ struct BrokerOptions {
   std::string default_name;
   // What "~" of the default paths stands for: ~/store. An absolute path.
   std::string home = "/";
-  // ROCKETMQ_HOME, whose conf/ has plain_acl.yml; empty: that lies beside the file.
+  // Apache's home directory, whose conf/ has the ACL files; empty: those lie beside the file.
   std::string rocketmq_home;
+  // The NameServer runs in this process, and takes its keys from the broker's file (ACCESS-37).
+  bool has_name_server = false;
+  // Of the inner user, if the configuration has none (ACCESS-35). ReadAccessOptions sets it.
+  std::string temporary_secret;
   // What relative paths begin with, for messages; empty: unknown.
   std::string working_directory;
   config::Launch launch;
@@ -59,8 +65,9 @@ Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions op
 Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime,
                                          const BrokerOptions& options, bool important_only);
 
-// For servers in the broker's process, which sign with its inner user.
+// For servers in the broker's process, which sign with its inner user. A broker that is run
+// with `options` afterwards has the same one.
 Result<access::Options> ReadAccessOptions(Context& ctx, runtime::Runtime& runtime,
-                                          const BrokerOptions& options);
+                                          BrokerOptions& options);
 
 }  // namespace rmq::broker

@@ -458,7 +458,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   DescribeProcess(ctx, self_.config, state.table);
   wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
   survey.status = std::move(state.table);
-  survey.status["fileReservedTime"] = fmt::to_string(self_.config.file_reserved_time_hours);
+  survey.status["fileReservedTime"] = fmt::to_string(self_.config.reserved_hours());
   core_.replication->DescribeHistory(survey.status);
   wire::RemotingCommand response = request.OkWithJson(survey);
   response.ext_fields.Set(wire::kSurveyField, survey.version);

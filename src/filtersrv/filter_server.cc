@@ -5,6 +5,7 @@
 #include <map>
 
 #include "access/refusal_log.h"
+#include "base/text.h"
 #include "config/access_keys.h"
 #include "config/address_faults.h"
 #include "config/description.h"
@@ -27,7 +28,7 @@ struct FilterServerConfig {
   int32_t max_connections = 100'000;
   int32_t max_connections_per_address = INT32_MAX;
   access::Options access;
-  std::map<std::string, std::string> values_of_broker;  // by key; never read
+  std::map<std::string, std::string> values_of_broker;  // by key
 };
 
 std::string FaultOfBroker(std::string_view text) {
@@ -90,6 +91,16 @@ Result<void> ReadConfig(Context& ctx, const FilterServerOptions& options, Filter
   RMQ_TRY(settings.Read(ctx, {.file = options.config_file, .command_line = options.overrides},
                         options.launch));
   RMQ_TRY(config::ResolveAccessKeys(schema, c.access));
+  if (IsTrue(c.values_of_broker["aclEnable"]) && !c.access.log_only) {  // CONFIG-19
+    if (c.access.inner_user.empty()) {
+      return Fail(
+          ErrorCode::kInvalidArgument,
+          fmt::format("{}: aclEnable=true: a Filter Server reads no ACL file; name an admin "
+                      "of the broker in innerClientAuthenticationCredentials",
+                      schema.Find("aclEnable")->place));
+    }
+    c.access.authentication_enabled = c.access.authorization_enabled = true;
+  }
   if (c.broker.empty()) {
     const bool anywhere = c.bind_address == "0.0.0.0" || c.bind_address == "::";
     c.broker = JoinHostAndPort(anywhere ? "127.0.0.1" : c.bind_address, c.broker_port);

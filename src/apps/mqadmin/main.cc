@@ -22,7 +22,7 @@ int main(int argc, char** argv) {
                             .out = [](std::string_view text) { WriteTo(stdout, text); },
                             .err = [](std::string_view text) { WriteTo(stderr, text); }};
   shell.credentials = rmq::apps::CredentialsFromEnvironment();
-  if (const std::string home = rmq::apps::Environment("ROCKETMQ_HOME"); !home.empty()) {
+  if (const std::string home = rmq::apps::FindApachePlaces().home; !home.empty()) {
     shell.tools_file = home + "/conf/tools.yml";
   }
   if (const std::string directory = rmq::apps::Environment("TMPDIR"); !directory.empty()) {

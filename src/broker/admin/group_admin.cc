@@ -52,13 +52,13 @@ Result<void> CheckGroup(const wire::SubscriptionGroupConfig& group) {
 
 // Apache: SubscriptionGroupAttributes, LiteSubscription….
 const KnownAttribute kGroupAttributes[] = {
-    {"priority.factor", AttributeKind::kNumber, {}},
-    {"lite.bind.topic", AttributeKind::kText, {}},
-    {"lite.sub.model", AttributeKind::kOneOf, {"Shared", "Exclusive"}},
-    {"lite.sub.reset.offset.exclusive", AttributeKind::kOneOf, {"true", "false"}},
-    {"lite.sub.reset.offset.unsubscribe", AttributeKind::kOneOf, {"true", "false"}},
-    {"lite.sub.client.quota", AttributeKind::kNumber, {}},
-    {"lite.sub.client.max.event.cnt", AttributeKind::kNumber, {}}};
+    {"priority.factor", AttributeKind::kNumber, {}, false},
+    {"lite.bind.topic", AttributeKind::kText, {}, false},
+    {"lite.sub.model", AttributeKind::kOneOf, {"Shared", "Exclusive"}, false},
+    {"lite.sub.reset.offset.exclusive", AttributeKind::kOneOf, {"true", "false"}, false},
+    {"lite.sub.reset.offset.unsubscribe", AttributeKind::kOneOf, {"true", "false"}, false},
+    {"lite.sub.client.quota", AttributeKind::kNumber, {}, false},
+    {"lite.sub.client.max.event.cnt", AttributeKind::kNumber, {}, false}};
 
 }  // namespace
 
@@ -66,17 +66,20 @@ const KnownAttribute kGroupAttributes[] = {
 Answer GroupAdmin::PutGroups(Context& ctx, Request& request,
                              std::vector<wire::SubscriptionGroupConfig> groups) {
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+  std::string remark;
   for (wire::SubscriptionGroupConfig& group : groups) {
     const Result<void> possible = CheckGroup(group);
     if (!possible.has_value()) {
       return request.Refuse(ResponseCode::kInvalidParameter, possible.error().message());
     }
+    NoteIdleAttributes(self_.runtime.log(), kGroupAttributes, "group " + group.group_name,
+                       group.attributes, remark);
     RMQ_TRY(group.attributes,
             ChangedAttributes(kGroupAttributes, metadata_.groups().Find(group.group_name),
                               group.attributes));
   }
   RMQ_TRY(change.Commit(ctx, {metadata_.groups().Encode({.put = std::move(groups)})}));
-  return request.Ok();
+  return request.Refuse(ResponseCode::kSuccess, std::move(remark));
 }
 
 Answer GroupAdmin::UpdateGroup(Context& ctx, Request& request) {

@@ -33,8 +33,8 @@ const KnownAttribute kTopicAttributes[] = {
     {"message.type",
      AttributeKind::kOneOf,
      {"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "LITE", "PRIORITY"}},
-    {"reserve.time", AttributeKind::kNumber, {}},
-    {"lite.topic.expiration", AttributeKind::kNumber, {}}};
+    {kAttributeReserveTime, AttributeKind::kNumber, {}},
+    {"lite.topic.expiration", AttributeKind::kNumber, {}, false}};
 
 Result<void> CheckCreatable(const Topics& topics, const wire::TopicConfig& topic) {
   RMQ_TRY(wire::ValidateTopic(topic.topic_name));
@@ -134,14 +134,20 @@ Answer TopicAdmin::UpdateTopic(Context& ctx, Request& request) {
           ChangedAttributes(kTopicAttributes, topics_.Find(header.topic), changes));
   const Result<void> creatable = CheckCreatable(topics_, topic);
   if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
+  std::string remark;
+  NoteIdleAttributes(self_.runtime.log(), kTopicAttributes, "topic " + header.topic, changes,
+                     remark);
   RMQ_TRY(PutTopics(ctx, change, {std::move(topic)}));
-  return request.Ok();
+  return request.Refuse(ResponseCode::kSuccess, std::move(remark));
 }
 
 Answer TopicAdmin::UpdateTopicList(Context& ctx, Request& request) {
   RMQ_TRY(auto body, request.DecodeJson<wire::CreateTopicListRequestBody>());
   RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, changes_));
+  std::string remark;
   for (wire::TopicConfig& topic : body.topic_config_list) {
+    NoteIdleAttributes(self_.runtime.log(), kTopicAttributes, "topic " + topic.topic_name,
+                       topic.attributes, remark);
     const Result<void> has_type = CheckMessageType(self_.config, topic.attributes);
     if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
     RMQ_TRY(topic.attributes,
@@ -150,7 +156,7 @@ Answer TopicAdmin::UpdateTopicList(Context& ctx, Request& request) {
     if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
   }
   RMQ_TRY(PutTopics(ctx, change, std::move(body.topic_config_list)));
-  return request.Ok();
+  return request.Refuse(ResponseCode::kSuccess, std::move(remark));
 }
 
 Answer TopicAdmin::DeleteTopic(Context& ctx, Request& request) {

@@ -1,15 +1,18 @@
 #include "broker/config/access_config.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <span>
 
 #include "base/text.h"
 #include "base/trim.h"
 #include "config/access_keys.h"
-#include "runtime/replace_file.h"
+#include "config/missing_file.h"
+#include "runtime/file_path.h"
 
 namespace rmq::broker {
 namespace {
@@ -36,18 +39,54 @@ std::string FaultOfList(std::string_view list) {
   return parsed.has_value() ? "" : parsed.error().message();
 }
 
-// ACCESS-15.
-Result<void> ReadPlainAcl(Context& ctx, runtime::Runtime& runtime, const std::string& directory,
-                          AccessConfig& config) {
-  const std::string path =
-      config.plain_acl_path.empty() ? directory + "/plain_acl.yml" : config.plain_acl_path;
-  RMQ_TRY(const std::string text, runtime::ReadWholeFile(ctx, runtime.files(), path));
-  RMQ_TRY(config::PlainAcl acl, config::ParsePlainAcl(path, text));
-  for (const std::string& warning : acl.warnings)
-    RMQ_LOG(runtime.log(), kWarn, "broker", "{}", warning);
-  config.plain_accounts = std::move(acl.accounts);
-  const auto admin = std::ranges::find_if(config.plain_accounts, &config::PlainAccount::is_admin);
-  if (admin != config.plain_accounts.end()) config.inner_user = admin->credentials;
+// ACCESS-33.
+AclFiles::Places PlacesOfAclFiles(Context& ctx, runtime::FileSystem& files,
+                                  const AccessSurroundings& surroundings,
+                                  const std::string& named) {
+  const auto beside = [](std::string_view file, std::string_view name) {
+    return fmt::format("{}{}", file.substr(0, file.size() - runtime::NameOf(file).size()), name);
+  };
+  const std::string own = named.empty() ? beside(surroundings.config_file, "plain_acl.yml") : named;
+  AclFiles::Places places{
+      .main_file = own, .main_file_is_named = !named.empty(), .directory = beside(own, "acl")};
+  if (surroundings.rocketmq_home.empty()) return places;
+  places.directory = surroundings.rocketmq_home + "/conf/acl";
+  const std::string of_home = surroundings.rocketmq_home + "/conf/plain_acl.yml";
+  if (named.empty() &&
+      (!config::IsMissing(ctx, files, of_home) || config::IsMissing(ctx, files, own))) {
+    places.main_file = of_home;
+  }
+  return places;
+}
+
+// ACCESS-35. For a broker with ACL files whose keys name no inner user.
+Result<void> ChooseInnerUser(runtime::Runtime& runtime, const AccessSurroundings& surroundings,
+                             AccessConfig& config) {
+  if (const config::PlainAccount* admin = config.acl_files.FirstAdmin()) {
+    config.inner_user = admin->credentials;
+    config.inner_user_origin = AccessConfig::InnerUserOrigin::kAclFile;
+    return {};
+  }
+  if (!config.authentication_enabled) return {};
+  constexpr std::string_view kAdvice =
+      R"(give each server the line innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"A LONG SECRET"})";
+  if (surroundings.has_replicas) {
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        fmt::format("no ACL file has an admin with which replicas could sign; {}", kAdvice));
+  }
+  RMQ_LOG(runtime.log(), kWarn, "broker",
+          "no ACL file has an admin, so no other server can sign for this broker; for a slave or a "
+          "separate proxy, {}",
+          kAdvice);
+  config.inner_user = {.name = "rmq_sys_inner", .secret = surroundings.temporary_secret};
+  config.inner_user_origin = AccessConfig::InnerUserOrigin::kTemporary;
+  if (config.inner_user.secret.empty()) {
+    std::array<uint8_t, 32> drawn{};
+    runtime.random().Fill("broker: temporary inner secret",
+                          std::as_writable_bytes(std::span(drawn)));
+    config.inner_user.secret = fmt::format("{:02x}", fmt::join(drawn, ""));
+  }
   return {};
 }
 
@@ -106,25 +145,35 @@ void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config) {
              "are refused. docs/security.md has the format.",
              {.fault = FaultOfList<ParseRateLimits>});
   schema.Add("aclEnable", config.acl_enable, kAtStart,
-             "Reads users and rights from plain_acl.yml (ACL 1.0), and turns on authentication and "
-             "authorization.",
+             "Reads users and rights from plain_acl.yml and conf/acl (ACL 1.0), and turns on "
+             "authentication and authorization.",
              {.locked = true});
   schema.Add("migrateAuthFromV1Enabled", config.migrate_from_v1, kAtStart,
-             "Reads users and rights from plain_acl.yml without turning on any check.",
+             "Reads users and rights from plain_acl.yml and conf/acl without turning on any check.",
              {.locked = true});
   schema.Add(
       "plainAclPath", config.plain_acl_path, kAtStart,
       {"The path of plain_acl.yml.", "", "in $ROCKETMQ_HOME/conf, else beside the broker's file"},
       {.is_path = true, .locked = true});
-  schema.MarkCritical({"haAdmittedAddresses", "aclEnable", "migrateAuthFromV1Enabled"});
+  schema.MarkCritical({"haAdmittedAddresses", "aclEnable", "migrateAuthFromV1Enabled",
+                       "plainAclPath", "sendRateLimits", "pullRateLimits"});
   for (const ProviderKey& key : kProviderKeys) {
     schema.AddIgnored(key.name, config::ConfigType::kString, "", {.locked = true});
   }
 }
 
+void AddRouteAuthenticationKey(config::ConfigSchema& schema, AccessConfig& config) {
+  schema.Add("routeAuthenticationEnabled", config.route_authentication_enabled,
+             config::ConfigEffect::kAtStart,
+             "Requires a user for reading routes and lists, at the NameServer and the proxy of "
+             "mqstandalone.",
+             {.locked = true});
+  schema.MarkCritical({"routeAuthenticationEnabled"});
+}
+
 Result<void> ResolveAccessKeys(Context& ctx, runtime::Runtime& runtime,
                                const config::ConfigSchema& schema,
-                               const std::string& conf_directory, AccessConfig& config) {
+                               const AccessSurroundings& surroundings, AccessConfig& config) {
   for (const ProviderKey& provider : kProviderKeys) {
     const config::ConfigKey& key = *schema.Find(provider.name);
     if (key.text.empty() || key.text == provider.apache_class) continue;
@@ -133,16 +182,27 @@ Result<void> ResolveAccessKeys(Context& ctx, runtime::Runtime& runtime,
                             key.place, key.name, key.text));
   }
   RMQ_TRY(config.ha_admitted_addresses, access::Network::ParseList(config.ha_admitted_text));
+  if (config.acl_enable) config.authentication_enabled = config.authorization_enabled = true;
   if (config.acl_enable || config.migrate_from_v1) {
-    const Result<void> read = ReadPlainAcl(ctx, runtime, conf_directory, config);
+    Result<void> read = config.acl_files.Load(
+        ctx, runtime, PlacesOfAclFiles(ctx, runtime.files(), surroundings, config.plain_acl_path));
+    if (read.has_value() && config.inner_user_json.empty() && config.first_user_json.empty()) {
+      read = ChooseInnerUser(runtime, surroundings, config);
+    }
     const config::ConfigKey& key =
         *schema.Find(config.acl_enable ? "aclEnable" : "migrateAuthFromV1Enabled");
     if (!read.has_value()) {
       return Fail(ErrorCode::kInvalidArgument,
                   fmt::format("{}: {}=true: {}", key.place, key.name, read.error().message()));
     }
+  } else if (!config.plain_acl_path.empty()) {
+    RMQ_LOG(runtime.log(), kWarn, "broker", "{}: {} is not read without aclEnable=true",
+            schema.Find("plainAclPath")->place, config.plain_acl_path);
   }
-  if (config.acl_enable) config.authentication_enabled = config.authorization_enabled = true;
+  if (config.route_authentication_enabled && !config.authentication_enabled) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "routeAuthenticationEnabled needs authenticationEnabled=true in the broker's file");
+  }
   return config::ResolveAccessKeys(schema, config);
 }
 

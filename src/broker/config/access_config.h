@@ -1,13 +1,14 @@
 // The broker's keys of access control (ACCESS-10).
 #pragma once
 
+#include <cstdint>
 #include <map>
 #include <string>
 #include <vector>
 
 #include "access/network.h"
 #include "access/options.h"
-#include "config/plain_acl.h"
+#include "broker/config/acl_files.h"
 #include "config/schema.h"
 #include "runtime/runtime.h"
 
@@ -26,7 +27,14 @@ struct AccessConfig : access::Options {
   bool acl_enable = false;
   bool migrate_from_v1 = false;
   std::string plain_acl_path;
-  std::vector<config::PlainAccount> plain_accounts;
+  AclFiles acl_files;
+
+  enum class InnerUserOrigin : uint8_t {
+    kKeys,
+    kAclFile,    // its first admin at the start (ACCESS-34)
+    kTemporary,  // ACCESS-35
+  };
+  InnerUserOrigin inner_user_origin = InnerUserOrigin::kKeys;
 };
 
 // Requests a second, by "Topic:name", "User:name" or "Group:name". The name * stands for each other
@@ -36,10 +44,20 @@ using RatesByName = std::map<std::string, int64_t, std::less<>>;
 Result<RatesByName> ParseRateLimits(std::string_view list);
 
 void AddAccessKeys(config::ConfigSchema& schema, AccessConfig& config);
-// Completes `config` once the keys are read. plain_acl.yml is looked for in `conf_directory`.
-// kInvalidArgument names the keys that don't fit, or the line of that file.
+// For a broker whose process has the NameServer too (ACCESS-37).
+void AddRouteAuthenticationKey(config::ConfigSchema& schema, AccessConfig& config);
+
+// What ResolveAccessKeys needs beside the keys.
+struct AccessSurroundings {
+  std::string rocketmq_home;     // may be empty
+  std::string config_file;       // may be empty
+  bool has_replicas = false;     // or a master
+  std::string temporary_secret;  // empty: one is drawn if it is needed
+};
+// Completes `config` once the keys are read. kInvalidArgument names the keys that don't fit, or the
+// line of an ACL file.
 Result<void> ResolveAccessKeys(Context& ctx, runtime::Runtime& runtime,
                                const config::ConfigSchema& schema,
-                               const std::string& conf_directory, AccessConfig& config);
+                               const AccessSurroundings& surroundings, AccessConfig& config);
 
 }  // namespace rmq::broker

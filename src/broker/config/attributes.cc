@@ -4,18 +4,27 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <charconv>
+#include <optional>
 
 #include "base/text.h"
 
 namespace rmq::broker {
 namespace {
 
+std::optional<int64_t> NumberOfAttribute(std::string_view value) {
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
+  if (error != std::errc() || end != value.data() + value.size()) return std::nullopt;
+  return number;
+}
+
 bool CanBe(const KnownAttribute& attribute, std::string_view value) {
   switch (attribute.kind) {
     case AttributeKind::kText:
       return true;
     case AttributeKind::kNumber:
-      return !value.empty() && value.find_first_not_of("-0123456789") == value.npos;
+      return NumberOfAttribute(value).has_value();
     case AttributeKind::kOneOf:
       return std::ranges::find(attribute.values, value) != attribute.values.end();
   }
@@ -38,6 +47,20 @@ std::unexpected<Error> WrongFormat(std::string_view change) {
 }
 
 }  // namespace
+
+int64_t ReserveHoursOf(const Attributes& attributes) {
+  const auto found = attributes.find(std::string(kAttributeReserveTime));
+  return found == attributes.end() ? 0 : NumberOfAttribute(found->second).value_or(0);
+}
+
+void NoteIdleAttributes(runtime::Log& log, std::span<const KnownAttribute> known,
+                        std::string_view owner, const Attributes& changes, std::string& remark) {
+  for (const KnownAttribute& attribute : known) {
+    if (attribute.has_effect || !changes.contains(fmt::format("+{}", attribute.key))) continue;
+    remark = fmt::format("{}: {} has no effect at this broker", owner, attribute.key);
+    RMQ_LOG(log, kWarn, "broker", "{}", remark);
+  }
+}
 
 Result<Attributes> ParseAttributeChanges(std::string_view changes) {
   Attributes parsed;

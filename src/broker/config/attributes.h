@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/result.h"
+#include "runtime/log.h"
 
 namespace rmq::broker {
 
@@ -18,9 +19,19 @@ struct KnownAttribute {
   std::string_view key;
   AttributeKind kind = AttributeKind::kText;
   std::initializer_list<std::string_view> values;  // kOneOf
+  bool has_effect = true;                          // false: it is only stored
 };
 
 using Attributes = std::map<std::string, std::string>;
+
+inline constexpr std::string_view kAttributeReserveTime = "reserve.time";
+// 0 if a topic with these attributes has none.
+int64_t ReserveHoursOf(const Attributes& attributes);
+
+// Warns of each attribute without effect that `changes` set for `owner`, such as "topic orders".
+// `remark` becomes the last such line.
+void NoteIdleAttributes(runtime::Log& log, std::span<const KnownAttribute> known,
+                        std::string_view owner, const Attributes& changes, std::string& remark);
 
 // "+key=value,-key": values by +key and -key, as lists of topics and groups have them in JSON.
 Result<Attributes> ParseAttributeChanges(std::string_view changes);

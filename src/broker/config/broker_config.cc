@@ -111,9 +111,14 @@ std::string FaultOfFurtherLogDirectories(std::string_view text) {
 
 }  // namespace
 
+int64_t BrokerConfig::reserved_hours() const {
+  return std::clamp<int64_t>(longest_reserve_hours, file_reserved_time_hours,
+                             kLongestMs / 3'600'000);
+}
+
 store::RetentionOptions BrokerConfig::ToRetentionOptions() const {
   store::RetentionOptions options;
-  options.reserved = hours(file_reserved_time_hours);
+  options.reserved = hours(reserved_hours());
   options.hours_of_day = HoursOf(delete_when).value_or(std::vector<int>());
   options.max_used_percent = disk_max_used_space_ratio;
   options.forced_percent = disk_space_clean_forcibly_ratio;
@@ -456,13 +461,11 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("mapedFileSizeCommitLog", c.maped_file_size_commit_log, kAtStart,
              {"The name of mappedFileSizeCommitLog before RocketMQ 4.5.2. It is used only if that "
               "key is not set and the store has files of this size.",
-              "bytes", "not set"},
-             {.min = 0});
+              "bytes", "not set"});
   schema.Add("mapedFileSizeConsumeQueue", c.maped_file_size_consume_queue, kAtStart,
              {"The name of mappedFileSizeConsumeQueue before RocketMQ 4.5.2. It is used only if "
               "that key is not set and the store has files of this size.",
-              "bytes", "not set"},
-             {.min = 0});
+              "bytes", "not set"});
   schema.Add("messageIndexEnable", c.message_index_enable, kAtStart,
              "Indexes messages, so that they can be found by key and by unique id.");
   schema.Add("maxHashSlotNum", c.max_hash_slot_num, kAtStart,

@@ -108,8 +108,8 @@ struct BrokerConfig {
   std::string store_commit_log_path;
   int32_t mapped_file_size_commit_log = 1 << 30;
   int32_t mapped_file_size_consume_queue = 300'000 * 20;
-  int32_t maped_file_size_commit_log = 0;     // as spelled before 4.5.2, see old_sizes.h
-  int32_t maped_file_size_consume_queue = 0;  // likewise
+  std::string maped_file_size_commit_log;     // as spelled before 4.5.2, see old_sizes.h
+  std::string maped_file_size_consume_queue;  // likewise
   int32_t max_hash_slot_num = 5'000'000;
   int32_t max_index_num = 20'000'000;
   bool message_index_enable = true;
@@ -132,7 +132,8 @@ struct BrokerConfig {
 
   // What goes when
   int32_t file_reserved_time_hours = 72;
-  std::string delete_when = "04";  // hours of the day, local time, separated by ;
+  int64_t longest_reserve_hours = 0;  // no key: the largest reserve.time of the topics
+  std::string delete_when = "04";     // hours of the day, local time, separated by ;
   int32_t disk_max_used_space_ratio = 75;
   int32_t disk_space_clean_forcibly_ratio = 85;
   int32_t disk_space_warning_level_ratio = 90;
@@ -199,6 +200,8 @@ struct BrokerConfig {
     return broker_fast_failure_enable ? milliseconds(wait_time_in_send_queue_ms)
                                       : nanoseconds::max();
   }
+  // RETAIN-14.
+  int64_t reserved_hours() const;
   store::StoreOptions ToStoreOptions(int64_t machine_memory) const;
   store::TimerOptions ToTimerOptions() const;
   store::RetentionOptions ToRetentionOptions() const;

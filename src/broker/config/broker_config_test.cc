@@ -43,6 +43,8 @@ SIM_TEST(BrokerConfigFile, AMisspelledCriticalKeyStopsTheStartAndNamesTheRightOn
                                            {"storePathRootDirs=/data", "storePathRootDir"},
                                            {"fileReserveTime=720", "fileReservedTime"},
                                            {"bindAdress=127.0.0.1", "bindAddress"},
+                                           {"plainAclPaht=/a.yml", "plainAclPath"},
+                                           {"sendRateLimit=User:*=5", "sendRateLimits"},
                                            {"enableAcl=true", "aclEnable"},
                                            {"useTls=true", "useTLS"}}) {
     EXPECT_THAT(RefusalOf(ctx, sim, "brokerName=shop\r\n" + line + "\r\n"),
@@ -144,6 +146,11 @@ SIM_TEST(BrokerConfigFile, AWrongValueIsNamedWithItsFormOrItsLimit) {
   EXPECT_THAT(RefusalOf(ctx, sim, "listenPort=99999999999999999999"),
               HasSubstr("not between 0 and 65535"));
   EXPECT_THAT(RefusalOf(ctx, sim, "brokerIP1=0.0.0.0"), HasSubstr("write an address"));
+}
+
+// BROKER-49.
+SIM_TEST(BrokerConfigFile, ASizeUnderItsOldNameMayBeAnyText) {
+  EXPECT_EQ(RefusalOf(ctx, sim, "mapedFileSizeCommitLog=1GB\nmapedFileSizeConsumeQueue=30W"), "");
 }
 
 // BROKER-111.

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 #include <string>
 
@@ -43,7 +44,7 @@ Result<void> TakeOldSizes(Context& ctx, runtime::Runtime& runtime, const BrokerC
   struct OldKey {
     std::string_view name;
     std::string_view name_now;
-    int32_t value;
+    std::string_view text;
     int32_t unit;  // Java rounds up to it.
     std::string path;
     int depth;
@@ -57,20 +58,25 @@ Result<void> TakeOldSizes(Context& ctx, runtime::Runtime& runtime, const BrokerC
                           config.maped_file_size_consume_queue, 20,
                           fmt::format("{}/consumequeue", config.store_root), 2}};
   for (const OldKey& key : keys) {
-    if (key.value == 0 || schema.Find(key.name_now)->origin != config::ConfigOrigin::kDefault) {
+    if (key.text.empty() || key.text == "0" ||
+        schema.Find(key.name_now)->origin != config::ConfigOrigin::kDefault) {
       continue;
     }
-    const int64_t size = (int64_t{key.value} + key.unit - 1) / key.unit * key.unit;
+    int32_t value = 0;  // No file has this size.
+    const char* const end = key.text.data() + key.text.size();
+    const char* const digits = key.text.data() + (key.text.starts_with('+') ? 1 : 0);
+    if (std::from_chars(digits, end, value).ptr != end) value = 0;
+    const int64_t size = (int64_t{value} + key.unit - 1) / key.unit * key.unit;
     const auto found = SizeOfFirst(ctx, runtime.files(), key.path, key.depth);
     if (found == static_cast<uint64_t>(size)) {
-      RMQ_TRY(schema.Set(key.name_now, fmt::format("{}", key.value), config::ConfigOrigin::kFile,
+      RMQ_TRY(schema.Set(key.name_now, key.text, config::ConfigOrigin::kFile,
                          schema.Find(key.name)->place));
       continue;
     }
     RMQ_LOG(runtime.log(), kWarn, "broker",
             "{}={} has no effect: {} has no files of that size, and Java's brokers since 4.5.2 "
             "know {} alone",
-            key.name, key.value, key.path, key.name_now);
+            key.name, key.text, key.path, key.name_now);
   }
   return {};
 }

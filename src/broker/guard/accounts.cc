@@ -7,6 +7,8 @@
 namespace rmq::broker {
 namespace {
 
+using InnerUserOrigin = AccessConfig::InnerUserOrigin;
+
 // Policies that can't be read allow nothing.
 access::Policies PoliciesOf(const UserRecord& record) {
   const Result<wire::AclInfo> acl = wire::DecodeAclInfo(record.acl);
@@ -27,15 +29,42 @@ std::optional<Account> Accounts::Configured(std::string_view name) const {
                    .password = user.secret};
   };
   if (name.empty()) return std::nullopt;
-  if (name == config_.inner_user.name) return account_of(config_.inner_user, true);
-  if (name == config_.first_user.name) return account_of(config_.first_user, true);
-  for (const config::PlainAccount& plain : config_.plain_accounts) {
-    if (plain.credentials.name != name) continue;
-    Account account = account_of(plain.credentials, plain.is_admin);
-    account.record.acl = AclTextOf(plain.credentials.name, plain.policies);
-    return account;
+  if (name == config_.inner_user.name && config_.inner_user_origin != InnerUserOrigin::kAclFile) {
+    return account_of(config_.inner_user, true);
   }
-  return std::nullopt;
+  if (name == config_.first_user.name) return account_of(config_.first_user, true);
+  const auto listed = config_.acl_files.accounts().find(name);
+  if (listed == config_.acl_files.accounts().end()) return std::nullopt;
+  const config::PlainAccount& plain = listed->second;
+  Account account = account_of(plain.credentials, plain.is_admin);
+  account.record.acl = AclTextOf(plain.credentials.name, plain.policies);
+  return account;
+}
+
+void Accounts::FilesChanged(const std::set<std::string>& names) {
+  known_.clear();
+  for (const std::string& name : names) {
+    const Account* account = Find(name);
+    if (name == config_.inner_user.name && config_.inner_user_origin == InnerUserOrigin::kAclFile) {
+      if (account != nullptr && account->record.is_super &&
+          account->password == config_.inner_user.secret) {
+        continue;
+      }
+      RMQ_LOG(runtime_.log(), kError, "broker",
+              "User:{} has changed in the ACL files, and was the inner user. Proxies and replicas "
+              "that sign with its old secret are refused: restart them and this broker. "
+              "innerClientAuthenticationCredentials gives servers a user of their own",
+              name);
+    } else if (name == config_.inner_user.name || name == config_.first_user.name) {
+      RMQ_LOG(runtime_.log(), kWarn, "broker",
+              "User:{} has changed in the ACL files, but the broker's keys take precedence", name);
+    } else if (table_.all().contains(name)) {
+      RMQ_LOG(runtime_.log(), kWarn, "broker",
+              "User:{} has changed in the ACL files, but what mqadmin has set for it takes "
+              "precedence; change or delete it with mqadmin",
+              name);
+    }
+  }
 }
 
 Account* Accounts::Find(std::string_view name) {
@@ -70,8 +99,7 @@ void Accounts::Unseal(Account& account) const {
 
 std::set<std::string> Accounts::Names() const {
   std::set<std::string> names = {config_.first_user.name};
-  for (const config::PlainAccount& plain : config_.plain_accounts)
-    names.insert(plain.credentials.name);
+  for (const auto& [name, account] : config_.acl_files.accounts()) names.insert(name);
   for (const auto& [name, record] : table_.all()) {
     if (record.deleted) {
       names.erase(name);
@@ -79,13 +107,13 @@ std::set<std::string> Accounts::Names() const {
       names.insert(name);
     }
   }
-  names.insert(config_.inner_user.name);
+  if (IsConfigured(config_.inner_user.name)) names.insert(config_.inner_user.name);
   names.erase("");
   return names;
 }
 
 Result<std::string> Accounts::Seal(const access::Credentials& user) {
-  if (config_.inner_user.empty()) {
+  if (config_.inner_user.empty() || config_.inner_user_origin == InnerUserOrigin::kTemporary) {
     return Fail(ErrorCode::kInvalidArgument,
                 "this broker has no secret with which to seal passwords: set "
                 "initAuthenticationUser or innerClientAuthenticationCredentials");

@@ -30,13 +30,15 @@ class Accounts {
   Accounts(runtime::Runtime& runtime, const AccessConfig& config, const Users& table)
       : runtime_(runtime), config_(config), table_(table) {}
 
-  // Null: there is none. Valid until the table changes.
+  // Null: there is none. Valid until the table or an ACL file changes.
   Account* Find(std::string_view name);
   [[nodiscard]] std::set<std::string> Names() const;
   [[nodiscard]] bool IsConfigured(std::string_view name) const {
     return Configured(name).has_value();
   }
   void TableChanged() { known_.clear(); }
+  // These accounts of the ACL files have come, gone or changed (ACCESS-34).
+  void FilesChanged(const std::set<std::string>& names);
 
   // kInvalidArgument: the configuration has no secret to seal it with.
   Result<std::string> Seal(const access::Credentials& user);

@@ -51,6 +51,11 @@ class Guard {
 
   // `changed` is called after each change of users or policies. It may be empty.
   void WhenChanged(std::function<void()> changed) { changed_ = std::move(changed); }
+  // ACCESS-34.
+  void AclFilesChanged(const std::set<std::string>& names) {
+    accounts_.FilesChanged(names);
+    if (changed_) changed_();
+  }
   Accounts& accounts() { return accounts_; }
   [[nodiscard]] int64_t refusal_count() const { return log_.count(); }
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/config/attributes.h"
 #include "broker/config/broker_config.h"
 #include "wire/name_rules.h"
 
@@ -41,18 +42,28 @@ void Topics::ReplaceState(TopicsState state) {
     deleted_.erase(name);
   }
   data_version_ = state.topics.data_version;
+  FindLongestReserveTime();
   changed_.NotifyAll();
 }
 
 void Topics::ApplyChange(TopicsChange change, const RecordInfo& record) {
   bool changed = !change.remove.empty();
-  for (const std::string& name : change.remove) Remove(name, record);
+  bool has_reserve_time = false;  // before or after
+  const auto note = [&](const wire::TopicConfig* topic) {
+    has_reserve_time |= topic != nullptr && ReserveHoursOf(topic->attributes) > 0;
+  };
+  for (const std::string& name : change.remove) {
+    note(Find(name));
+    Remove(name, record);
+  }
   for (wire::TopicConfig& topic : change.create) {
     if (!topics_.contains(topic.topic_name)) change.put.push_back(std::move(topic));
   }
   for (const wire::TopicConfig& topic : change.put) {
     const wire::TopicConfig* before = Find(topic.topic_name);
     changed |= before == nullptr || *before != topic;
+    note(before);
+    note(&topic);
     deleted_.erase(topic.topic_name);
     topics_.insert_or_assign(topic.topic_name, topic);
   }
@@ -60,7 +71,23 @@ void Topics::ApplyChange(TopicsChange change, const RecordInfo& record) {
     const auto topic = topics_.find(name);
     if (topic != topics_.end()) changed |= !std::exchange(topic->second.order, true);
   }
+  if (has_reserve_time) FindLongestReserveTime();
   if (changed) Changed();
+}
+
+void Topics::FollowReserveTime(std::function<void(int64_t)> follow) {
+  follow_reserve_time_ = std::move(follow);
+  follow_reserve_time_(longest_reserve_hours_);
+}
+
+void Topics::FindLongestReserveTime() {
+  int64_t longest = 0;
+  for (const auto& [name, topic] : topics_) {
+    longest = std::max(longest, ReserveHoursOf(topic.attributes));
+  }
+  if (std::exchange(longest_reserve_hours_, longest) != longest && follow_reserve_time_) {
+    follow_reserve_time_(longest);
+  }
 }
 
 void Topics::Remove(const std::string& topic, const RecordInfo& record) {

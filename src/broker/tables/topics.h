@@ -4,6 +4,7 @@
 // by which NameServers see that they are behind. Rules: spec/store/config-files.md, metadata.md.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -114,7 +115,12 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   // Notified after every change: who registers with NameServers waits here.
   runtime::Condition& changed() { return changed_; }
 
+  // Calls `follow` with the largest reserve.time of all topics in hours, or 0: now, and after each
+  // change of that number.
+  void FollowReserveTime(std::function<void(int64_t)> follow);
+
  private:
+  void FindLongestReserveTime();
   void AddSystem(std::string_view topic, int32_t queues, int32_t perm);
   void Changed();
   const wire::TopicConfig& Create(wire::TopicConfig topic);
@@ -135,6 +141,8 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   std::multiset<std::string, std::less<>> deleting_;
   std::set<std::string, std::less<>> unpurged_;
   runtime::Condition changed_;
+  int64_t longest_reserve_hours_ = 0;
+  std::function<void(int64_t)> follow_reserve_time_;
 };
 
 }  // namespace rmq::broker
