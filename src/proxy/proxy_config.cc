@@ -173,7 +173,8 @@ constexpr std::string_view kCriticalProxyKeys[] = {"authenticationEnabled",
                                                    "maxConnectionsPerAddress",
                                                    "tlsMode",
                                                    "tlsCertPath",
-                                                   "tlsKeyPath"};
+                                                   "tlsKeyPath",
+                                                   "trustedBalancers"};
 
 // CONFIG-19.
 Result<void> CheckKeyWithoutEffect(std::string_view name, std::string_view value) {
