@@ -159,7 +159,8 @@ rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc consol
 
 # gRPC clients, proxies and brokers.
 rmq_test(NAME proxy_test SRCS scenarios/proxy_calls_test.cc scenarios/proxy_ports_test.cc
-  scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/proxy_access_test.cc DEPS rmq::harness)
+  scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/proxy_access_test.cc
+  scenarios/proxy_leases_test.cc DEPS rmq::harness)
 
 # Each port of a cluster with access control.
 rmq_test(NAME closed_cluster_test SRCS scenarios/closed_cluster_test.cc console/desk.cc

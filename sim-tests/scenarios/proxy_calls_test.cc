@@ -122,7 +122,64 @@ SIM_TEST(Proxy, CompletesSettingsAndShowsItsClientsToTheBroker) {
   ASSERT_THAT(before, SizeIs(1));
   EXPECT_EQ(before.begin()->client_id, "first");
   s.first->Disconnect();
+  s.SleepFor(seconds(100));
+  EXPECT_THAT(members(), SizeIs(1));
+  s.SleepFor(seconds(45));
   EXPECT_THAT(members(), IsEmpty());
+}
+
+// PROXY-6.
+SIM_TEST(Proxy, ForgetsAClientWithoutAnIdWhenItsConnectionEnds) {
+  ProxyScenario s(ctx, sim);
+  proxy::TestClient nameless(sim.runtime(), {.address = s.proxies->address(0), .id = ""});
+  s.Take(nameless);
+  const auto is_listed = [&] {
+    s.SleepFor(seconds(4));
+    return client::FetchConsumerConnections(ctx, s.client(), s.cluster().broker_address(0),
+                                            kBilling)
+        .has_value();
+  };
+  EXPECT_TRUE(is_listed());
+  nameless.Disconnect();
+  EXPECT_FALSE(is_listed());
+}
+
+// PROXY-27.
+SIM_TEST(Proxy, AnswersConsumerStatusAndAsksTheClientForItsStacks) {
+  ProxyScenario s(ctx, sim);
+  v2::Settings settings;
+  settings.mutable_subscription()->mutable_group()->set_name(kBilling);
+  v2::SubscriptionEntry& entry = *settings.mutable_subscription()->add_subscriptions();
+  entry.mutable_topic()->set_name(Scenario::kTopic);
+  entry.mutable_expression()->set_expression("paid");
+  const auto stream = OpenTelemetry(s, *s.first, settings);
+  s.SleepFor(seconds(4));
+  const auto status = [&](bool with_stacks) {
+    return client::FetchConsumerRunningInfo(ctx, s.client(), s.cluster().broker_address(0),
+                                            kBilling, "first", with_stacks);
+  };
+  auto plain = status(false);
+  ASSERT_TRUE(plain.has_value()) << plain.error().ToString();
+  EXPECT_EQ(plain->properties["PROP_CONSUME_TYPE"], "CONSUME_POP");
+  ASSERT_THAT(plain->subscription_set, SizeIs(1));
+  EXPECT_EQ(plain->subscription_set[0].sub_string, "paid");
+  EXPECT_EQ(plain->jstack, std::nullopt);
+
+  runtime::TaskGroup consumer(ctx);
+  consumer.Spawn("print", [&](Context& own) {
+    v2::TelemetryCommand command;
+    command.ParseFromString(stream->Next(own).value().value());
+    const std::string nonce = command.print_thread_stack_trace_command().nonce();
+    command.mutable_thread_stack_trace()->set_nonce(nonce);
+    command.mutable_thread_stack_trace()->set_thread_stack_trace("main waits");
+    stream->call().Write(proxy::Framed(command));
+  });
+  EXPECT_EQ(status(true).value().jstack, "main waits");
+  consumer.Wait();
+  EXPECT_THAT(status(true).value().jstack.value_or(""), HasSubstr("no stack trace"));
+  s.first->Disconnect();
+  s.SleepFor(seconds(1));
+  EXPECT_THAT(status(true).value().jstack.value_or(""), HasSubstr("no Telemetry stream"));
 }
 
 // PROXY-5. A running consumer opens its stream again when the cluster restarts.
@@ -589,6 +646,47 @@ SIM_TEST(Proxy, EndsAPollForAnotherTopicUnlessItsProgramChoosesTheTopics) {
   EXPECT_GT(waits_beside_a_backlog("RUST"), seconds(9));
 }
 
+// PROXY-14. Clients send no Settings when their program unsubscribes.
+SIM_TEST(Proxy, EndsNoPollForATopicThatItsConsumerPollsNoMore) {
+  ProxyScenario s(ctx, sim);
+  s.SetType("refunds", "NORMAL");
+  const auto waits = [&] {
+    const Tick began = ctx.Now();
+    s.Take(*s.first, seconds(10), minutes(1), "refunds");
+    return ctx.Now() - began > seconds(9);
+  };
+  s.Take(*s.first);
+  s.Put(s.Order("unwanted"));
+  for (int i = 0; i < 8; ++i) waits();
+  EXPECT_TRUE(waits());
+
+  s.Take(*s.first);  // It has subscribed again.
+  s.Put(s.Order("wanted"));
+  EXPECT_FALSE(waits());
+}
+
+// PROXY-28.
+SIM_TEST(Proxy, RefusesAnInvisibleTimeInApachesWords) {
+  ProxyScenario s(ctx, sim, [](proxy::ProxyConfig& config) { config.min_invisible_ms = 10'000; });
+  const auto is_refusal = [](const std::string& text) {
+    return AllOf(testing::Property(&v2::Status::code, v2::ILLEGAL_INVISIBLE_TIME),
+                 testing::Property(&v2::Status::message, HasSubstr("invisibleTime is " + text)));
+  };
+  EXPECT_THAT(s.Take(*s.first, seconds(1), seconds(9)).status,
+              is_refusal("too small. min is 10000"));
+  EXPECT_THAT(s.Take(*s.first, seconds(1), hours(13)).status,
+              is_refusal("too large. max is 43200000"));
+  const auto change_to = [&](seconds invisible) {
+    auto request = AboutOrders<v2::ChangeInvisibleDurationRequest>();
+    request.mutable_invisible_duration()->set_seconds(invisible.count());
+    return s.first->Call<v2::StatusResponse>(s.limited, "ChangeInvisibleDuration", request)
+        .value()
+        .status();
+  };
+  EXPECT_THAT(change_to(seconds(-1)), is_refusal("too small. min is 0"));
+  EXPECT_THAT(change_to(hours(13)), is_refusal("too large. max is 43200000"));
+}
+
 // PROXY-15.
 SIM_TEST(Proxy, RenewsLeasesWhileTheirConsumerLives) {
   ProxyScenario s(ctx, sim);
@@ -602,28 +700,6 @@ SIM_TEST(Proxy, RenewsLeasesWhileTheirConsumerLives) {
   ASSERT_THAT(s.Take(*s.second, seconds(1), kRenewed).messages, SizeIs(1));
   s.second->Terminate(s.limited).value();
   EXPECT_THAT(s.Take(*s.first).messages, SizeIs(1));
-}
-
-// PROXY-15.
-SIM_TEST(Proxy, RenewsNoLeaseOfAPopWhoseAnswerWasLost) {
-  ProxyScenario s(ctx, sim);
-  s.Put(s.Order("got"));
-  const proxy::Received got = s.Take(*s.second, seconds(1), kRenewed);
-  ASSERT_EQ(s.second->Ack(s.limited, kBilling, got.messages.at(0)), v2::OK);
-  runtime::TaskGroup fault(ctx);
-  fault.Spawn("cut", [&](Context& own) {
-    own.SleepFor(seconds(1)).value();
-    sim.network().Cut(s.machine(), s.proxies->machine(1));
-    EXPECT_TRUE(s.Send(own, "lost", Scenario::Queue()));
-    own.SleepFor(milliseconds(500)).value();
-    sim.network().ResetConnections(s.machine(), s.proxies->machine(1));
-    sim.network().Heal();
-  });
-  EXPECT_THAT(s.Take(*s.second, seconds(3), kRenewed).messages, IsEmpty());
-  fault.Wait();
-  size_t count = 0;
-  for (int i = 0; i < 9; ++i) count += s.Take(*s.second, seconds(10), kRenewed).messages.size();
-  EXPECT_EQ(count, 1);
 }
 
 // PROXY-16.

@@ -91,7 +91,8 @@ struct Session::Callbacks {
     const CallPtr call = self.Find(frame->hd.stream_id);
     if (frame->hd.type == NGHTTP2_RST_STREAM && self.role_ == Role::kServer) {
       self.CountReset();
-      if (call == nullptr || call->end_sent_) self.handler_.AnswerDropped(self);
+      if (call == nullptr || call->end_sent_)
+        self.handler_.AnswerDropped(self, frame->hd.stream_id);
     }
     if (call == nullptr) return Outcome(self);
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
@@ -366,6 +367,7 @@ void Session::End(const CallPtr& call) {
   call->budget_->used -= unsent;
   call->session_ = nullptr;
   calls_.erase(call->id_);
+  has_cut_a_call_ |= !call->end_sent_;
   if (!unadmitted_.empty()) ScheduleFlush();
   if (call->over_) std::exchange(call->over_, nullptr)(call->end_sent_);
 }
@@ -410,7 +412,8 @@ void Session::Read() {
     const Result<size_t> read = stream_->TryRead(std::as_writable_bytes(std::span(scratch)));
     if (!read.has_value() && read.error().code() == ErrorCode::kWouldBlock) break;
     if (!read.has_value()) return Close(read.error());
-    if (*read == 0) return Close(Error(ErrorCode::kClosed, "the peer has closed the connection"));
+    peer_closed_ = *read == 0;
+    if (peer_closed_) return Close(Error(ErrorCode::kClosed, "the peer has closed the connection"));
     last_received_ = executor_.Now();
     if (ends_at_ != kNever) continue;
     const ssize_t taken = nghttp2_session_mem_recv(codec_, scratch.data(), *read);

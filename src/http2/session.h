@@ -67,6 +67,7 @@ class Call : public ListNode {
   // By the client's grpc-timeout; kNever without one.
   [[nodiscard]] Tick deadline() const { return deadline_; }
   [[nodiscard]] uint64_t session_id() const { return session_id_; }
+  [[nodiscard]] int32_t stream_id() const { return id_; }
   [[nodiscard]] Endpoint peer() const;
   // Of the peer's messages so far.
   [[nodiscard]] uint64_t message_count() const { return message_count_; }
@@ -135,7 +136,7 @@ class CallHandler {
   // The peer sends no more on `call`.
   virtual void PeerFinished(const CallPtr& call) = 0;
   // The peer has cancelled a call whose answer had left: that answer may be unread.
-  virtual void AnswerDropped(Session& session) = 0;
+  virtual void AnswerDropped(Session& session, int32_t stream_id) = 0;
   // Once, after all its calls are over.
   virtual void SessionEnded(Session& session, const Error& why) = 0;
 };
@@ -163,6 +164,10 @@ class Session : public std::enable_shared_from_this<Session> {
   [[nodiscard]] uint64_t id() const { return id_; }
   // It has written its last byte, and waits for the end of the peer's side.
   [[nodiscard]] bool drained() const { return ends_at_ != kNever; }
+  // The peer has closed the connection without a reset, and each answer had left by then.
+  [[nodiscard]] bool closed_cleanly() const {
+    return peer_closed_ && !has_cut_a_call_ && encoded_.empty();
+  }
   [[nodiscard]] Endpoint peer() const { return stream_->peer(); }
   // One of its calls was marked so.
   [[nodiscard]] bool is_authenticated() const { return authenticated_; }
@@ -220,6 +225,8 @@ class Session : public std::enable_shared_from_this<Session> {
   bool authenticated_ = false;
   bool flush_scheduled_ = false;
   bool write_blocked_ = false;
+  bool has_cut_a_call_ = false;
+  bool peer_closed_ = false;
   bool closed_ = false;
 };
 

@@ -31,5 +31,7 @@ rmq_library(NAME proxy
     needs.cc
     thread.cc
     worker.cc
+    consumer_status.cc
+    holders.cc
   DEPS rmq::client rmq::http2 rmq::tls rmq_proxy_messages PRIVATE rmq::config)
 rmq_library(NAME proxy_client FOR_TESTS SRCS client_for_test.cc DEPS rmq::proxy)

@@ -65,6 +65,14 @@ Outcome<void> RefuseOrEndRepeats(const Caller& caller, Refusal refusal) {
 
 }  // namespace
 
+Outcome<void> CheckInvisibleTime(int64_t asked, int64_t shortest, int64_t longest) {
+  if (asked >= shortest && asked <= longest) return {};
+  return Refuse(v2::ILLEGAL_INVISIBLE_TIME,
+                asked < shortest
+                    ? fmt::format("the invisibleTime is too small. min is {} ms", shortest)
+                    : fmt::format("the invisibleTime is too large. max is {} ms", longest));
+}
+
 Outcome<void> AckMessage(Context& ctx, const Parts& parts, const Caller& caller,
                          v2::AckMessageRequest& request, v2::AckMessageResponse& response) {
   if (request.entries().empty() || request.entries_size() > kMostEntriesOfAnAck) {
@@ -107,10 +115,7 @@ Outcome<void> ChangeInvisibleDuration(Context& ctx, const Parts& parts, const Ca
   // Java's client takes the handle of the answer before it reads the status.
   response.set_receipt_handle(request.receipt_handle());
   const milliseconds duration = DurationOf(request.invisible_duration());
-  if (duration.count() < 0 || duration.count() > parts.config.max_invisible_ms) {
-    return Refuse(v2::ILLEGAL_INVISIBLE_TIME, fmt::format("the invisible time is from 0 to {} ms",
-                                                          parts.config.max_invisible_ms));
-  }
+  RMQ_TRY(CheckInvisibleTime(duration.count(), 0, parts.config.max_invisible_ms));
   RMQ_TRY(wire::ReceiptHandle handle, ReadHandle(request.receipt_handle()));
   RMQ_TRY(PrepareForHandles(ctx, parts, request.group(), request.topic()));
   wire::RemotingCommand change = client::MakeChangeInvisibleTime(

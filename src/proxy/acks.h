@@ -7,6 +7,9 @@
 
 namespace rmq::proxy {
 
+// All in ms. The refusal has Apache's words (PROXY-28).
+Outcome<void> CheckInvisibleTime(int64_t asked, int64_t shortest, int64_t longest);
+
 Outcome<void> AckMessage(Context& ctx, const Parts& parts, const Caller& caller,
                          v2::AckMessageRequest& request, v2::AckMessageResponse& response);
 

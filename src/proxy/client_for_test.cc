@@ -57,6 +57,10 @@ void TestClient::Disconnect(std::string address) {
   while (!sessions_.empty()) sessions_.begin()->second->Close(Error(ErrorCode::kClosed));
 }
 
+void TestClient::HangUp() {
+  for (const auto& [id, session] : sessions_) session->Drain();
+}
+
 Result<void> TestClient::Connect(Context& ctx) {
   Context limited = ctx.WithTimeout(kDialTimeout);
   RMQ_TRY(auto stream, runtime::Dial(limited, runtime_.network(), options_.address));

@@ -95,13 +95,15 @@ class TestClient final : private http2::CallHandler {
 
   // Drops the connection; the next call goes to `address`, if one is given.
   void Disconnect(std::string address = {});
+  // Closes the connection cleanly once its calls have ended.
+  void HangUp();
 
  private:
   Result<void> Connect(Context& ctx);
   void CallBegan(const http2::CallPtr&) override {}
   void MessageArrived(const http2::CallPtr& call, std::string_view message) override;
   void PeerFinished(const http2::CallPtr&) override {}
-  void AnswerDropped(http2::Session&) override {}
+  void AnswerDropped(http2::Session&, int32_t) override {}
   void SessionEnded(http2::Session& session, const Error&) override {
     sessions_.erase(session.id());
   }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <vector>
 
 #include "wire/language_code.h"
 
@@ -35,19 +36,18 @@ ClientPtr Clients::Enter(const http2::Call& call, std::string_view user) {
   const auto known = by_key_.find(key);
   ClientPtr client = known == by_key_.end() ? std::make_shared<Client>() : known->second;
   client->last_call = clock_.Now();
-  if (client->sessions.contains(call.session_id())) return client;
-  const bool has_room = by_session_.size() < kMostClients;
-  if (known == by_key_.end()) {
-    client->id = id;
-    client->key = key;
-    client->number = ++last_number_;
-    client->language = wire::LanguageCodeFromName(call.Header(kLanguageHeader));
-    client->gone = !has_room;
-    if (has_room) by_key_.emplace(key, client);
-  }
-  if (has_room) {
-    client->sessions.insert(call.session_id());
-    by_session_.emplace(call.session_id(), key);
+  if (known != by_key_.end()) return client;
+  client->number = ++last_number_;
+  client->id = id;
+  client->key = key;
+  client->language = wire::LanguageCodeFromName(call.Header(kLanguageHeader));
+  client->entered_at = clock_.WallNow();
+  client->gone = by_key_.size() >= kMostClients;
+  if (client->gone) return client;
+  by_key_.emplace(key, client);
+  if (!address.empty()) {
+    client->only_session = call.session_id();
+    without_id_.emplace(call.session_id(), key);
   }
   return client;
 }
@@ -56,25 +56,24 @@ void Clients::Remove(const ClientPtr& client) {
   if (std::exchange(client->gone, true)) return;
   leaving_(*client);
   charged_bytes_ -= client->charged_bytes;
-  for (const uint64_t session : client->sessions) by_session_.erase({session, client->key});
+  without_id_.erase({client->only_session, client->key});
   client->telemetry = nullptr;
   by_key_.erase(client->key);
 }
 
-std::vector<ClientPtr> Clients::OfSession(uint64_t session) const {
-  std::vector<ClientPtr> clients;
-  for (auto entry = by_session_.lower_bound({session, {}});
-       entry != by_session_.end() && entry->first == session; ++entry) {
-    clients.push_back(by_key_.at(entry->second));
+ClientPtr Clients::FindMember(std::string_view group, std::string_view id) const {
+  for (auto entry = by_key_.lower_bound(id); entry != by_key_.end() && entry->first.starts_with(id);
+       ++entry) {
+    if (entry->second->id == id && entry->second->group == group) return entry->second;
   }
-  return clients;
+  return nullptr;
 }
 
 void Clients::SessionEnded(uint64_t session) {
-  for (const ClientPtr& client : OfSession(session)) {
-    by_session_.erase({session, client->key});
-    client->sessions.erase(session);
-    if (client->sessions.empty()) Remove(client);
+  for (auto entry = without_id_.lower_bound({session, {}});
+       entry != without_id_.end() && entry->first == session;) {
+    const ClientPtr client = by_key_.at((entry++)->second);
+    Remove(client);
   }
 }
 
@@ -114,7 +113,7 @@ void Clients::ForgetPublishing(Client& client) {
 void Clients::Forget(Client& client, const std::string& topic) {
   const auto old = client.subscriptions.extract(topic);
   if (old.empty() || client.gone) return;
-  const size_t bytes = BytesOfSubscription(old.key(), old.mapped());
+  const size_t bytes = BytesOfSubscription(old.key(), old.mapped().filter);
   charged_bytes_ -= bytes;
   client.charged_bytes -= bytes;
   client.heartbeat_due = Tick();
@@ -125,21 +124,30 @@ void Clients::NoteSubscription(Client& client, const std::string& group, const s
   if (client.group.empty()) client.group = group;
   if (client.group != group) return;  // A client is a member of one group.
   const auto known = client.subscriptions.find(topic);
-  if (known != client.subscriptions.end() && known->second.type() == filter.type() &&
-      known->second.expression() == filter.expression()) {
+  if (known != client.subscriptions.end() && known->second.filter.type() == filter.type() &&
+      known->second.filter.expression() == filter.expression()) {
     return;
   }
   Forget(client, topic);
   if (!Charge(client, BytesOfSubscription(topic, filter))) return;
-  v2::FilterExpression& kept = client.subscriptions[topic];
-  kept.set_type(filter.type());
-  kept.set_expression(filter.expression());
+  Client::Subscription& kept = client.subscriptions[topic];
+  kept.filter.set_type(filter.type());
+  kept.filter.set_expression(filter.expression());
+  kept.last_poll = client.poll_count;
   client.subscriptions_version = clock_.WallNow().ms;
+}
+
+void Clients::NotePoll(Client& client, const std::string& group, const std::string& topic,
+                       const v2::FilterExpression& filter) {
+  NoteSubscription(client, group, topic, filter);
+  ++client.poll_count;
+  const auto polled = client.subscriptions.find(topic);
+  if (polled != client.subscriptions.end()) polled->second.last_poll = client.poll_count;
 }
 
 void Clients::NoteSubscriptions(Client& client, const v2::Subscription& settings) {
   std::set<std::string> dropped;
-  for (const auto& [topic, filter] : client.subscriptions) dropped.insert(topic);
+  for (const auto& [topic, kept] : client.subscriptions) dropped.insert(topic);
   for (const v2::SubscriptionEntry& entry : settings.subscriptions()) {
     if (!CheckTopic(entry.topic()).has_value()) continue;
     dropped.erase(entry.topic().name());

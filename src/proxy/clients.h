@@ -1,16 +1,16 @@
-// Clients is the table of the gRPC clients that are connected, by client id and user.
+// Clients is the table of the gRPC clients that call this proxy, by client id and user.
 //
-// Any call enters its client, and no call needs what the table knows (PROXY-5). A client leaves
-// with its last connection, by NotifyClientTermination, or after two minutes without a call and
-// without a Telemetry stream. One executor.
+// Any call enters its client, and no call needs what the table knows (PROXY-5). A client leaves by
+// NotifyClientTermination, or after two minutes without a call and without a Telemetry stream. It
+// outlives its connections, unless it has no id (PROXY-6). One executor.
 #pragma once
 
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
-#include <vector>
 
 #include "access/principal.h"
 #include "http2/session.h"
@@ -20,29 +20,32 @@
 namespace rmq::proxy {
 
 struct Client {
+  struct Subscription {
+    v2::FilterExpression filter;
+    uint64_t last_poll = 0;  // poll_count at the topic's last poll, or when it was subscribed to
+  };
+
+  uint64_t number = 0;  // No other client of this table has had it.
   std::string id;
-  std::string key;  // in the table
+  std::string key;            // in the table
+  uint64_t only_session = 0;  // of a client without an id
   wire::LanguageCode language = wire::LanguageCode::kOther;
+  WallTime entered_at;
   Tick last_call;
   milliseconds request_timeout{3000};
   bool is_simple_consumer = false;  // as its last poll at this proxy has shown
   http2::CallPtr telemetry;
-  std::set<uint64_t> sessions;
   bool gone = false;  // It is in the table no more.
 
   std::set<std::string> published_topics;
   std::string group;
-  std::map<std::string, v2::FilterExpression> subscriptions;  // by topic
+  std::map<std::string, Subscription> subscriptions;  // by topic
   int64_t subscriptions_version = 0;
   size_t charged_bytes = 0;  // for these
+  uint64_t poll_count = 0;
 
   // Of its last admitted call. The proxy renews and registers the client with this proof.
   access::Principal principal = access::Principal::Anonymous();
-
-  // LeaseKeeper's.
-  uint64_t number = 0;
-  uint64_t holder_generation = 0;
-  std::set<std::string> leasing_brokers;
 
   // Registrar's.
   Tick heartbeat_due;
@@ -67,15 +70,15 @@ class Clients {
   // `user` has signed the call. It is empty if the proxy checks no users.
   ClientPtr Enter(const http2::Call& call, std::string_view user = {});
   void Remove(const ClientPtr& client);
-  // Those that have called over this connection.
-  [[nodiscard]] std::vector<ClientPtr> OfSession(uint64_t session) const;
+  // Null if there is none.
+  [[nodiscard]] ClientPtr FindMember(std::string_view group, std::string_view id) const;
   void SessionEnded(uint64_t session);
   void RemoveSilent();
 
   // These keep nothing once the table holds too much text.
   void NotePublishing(Client& client, const std::string& topic);
-  void NoteSubscription(Client& client, const std::string& group, const std::string& topic,
-                        const v2::FilterExpression& filter);
+  void NotePoll(Client& client, const std::string& group, const std::string& topic,
+                const v2::FilterExpression& filter);
   // REQUIRES: the client is not gone.
   void ForgetPublishing(Client& client);
   // Forgets the subscriptions that `settings` does not name.
@@ -85,12 +88,14 @@ class Clients {
 
  private:
   bool Charge(Client& client, size_t bytes);
+  void NoteSubscription(Client& client, const std::string& group, const std::string& topic,
+                        const v2::FilterExpression& filter);
   void Forget(Client& client, const std::string& topic);
 
   runtime::Clock& clock_;
   Leaving leaving_;
   std::map<std::string, ClientPtr, std::less<>> by_key_;
-  std::set<std::pair<uint64_t, std::string>> by_session_;
+  std::set<std::pair<uint64_t, std::string>> without_id_;  // session and key
   uint64_t last_number_ = 0;
   size_t charged_bytes_ = 0;
 };

@@ -2,8 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <map>
+#include <utility>
+#include <vector>
 
 #include "wire/header_codec.h"
 #include "wire/pop_headers.h"
@@ -13,7 +14,6 @@ namespace {
 
 constexpr int kRenewalsInALease = 3;
 constexpr size_t kMostHolderBytes = 16 << 10;  // of one request
-constexpr uint64_t kMostFormerHolders = 16;    // Older ones lapse by themselves.
 
 uint64_t DrawNonce(runtime::Runtime& runtime) {
   uint64_t nonce = 0;
@@ -29,17 +29,31 @@ LeaseKeeper::LeaseKeeper(runtime::Runtime& runtime, Brokers& brokers, const Clie
       brokers_(brokers),
       clients_(clients),
       lease_(lease),
-      nonce_(DrawNonce(runtime)) {}
+      nonce_(DrawNonce(runtime)),
+      holders_(runtime.clock(), lease) {}
 
-std::string LeaseKeeper::Holder(const Client& client, uint64_t generation) const {
-  return fmt::format("{:x}-{}-{}", nonce_, client.number, generation);
+std::string LeaseKeeper::NameOf(const Holder& holder) const {
+  return fmt::format("{:x}-{}", nonce_, holder.number());
+}
+
+void LeaseKeeper::Renew(const Client& client, std::span<const HolderPtr> holders,
+                        milliseconds lease) {
+  std::map<std::string, std::string> by_broker;
+  for (const HolderPtr& holder : holders) {
+    std::string& names = by_broker[holder->broker()];
+    if (names.size() >= kMostHolderBytes) {
+      Send(client, holder->broker(), std::exchange(names, {}), lease);
+    }
+    if (!names.empty()) names += ' ';
+    names += NameOf(*holder);
+  }
+  for (auto& [broker, names] : by_broker) Send(client, broker, std::move(names), lease);
 }
 
 // The broker checks the right of `client` on its group.
-void LeaseKeeper::Renew(const Client& client, const std::string& broker, std::string holders,
-                        milliseconds lease) {
-  holders.pop_back();  // The last blank.
-  const wire::RenewLeasesRequestHeader header{std::move(holders), lease.count()};
+void LeaseKeeper::Send(const Client& client, const std::string& broker, std::string names,
+                       milliseconds lease) {
+  const wire::RenewLeasesRequestHeader header{std::move(names), lease.count()};
   auto command = wire::MakeRequest(wire::RequestCode::kChangeMessageInvisibleTime, header);
   command.ext_fields.Set("consumerGroup", client.group);
   // After a failure the next round tries again, or the leases lapse.
@@ -51,37 +65,26 @@ void LeaseKeeper::Renew(const Client& client, const std::string& broker, std::st
 }
 
 void LeaseKeeper::EndLeases(const Client& client) {
-  std::string holders;
-  const uint64_t last = client.holder_generation;
-  for (uint64_t each = last - std::min(last, kMostFormerHolders); each <= last; ++each) {
-    holders += Holder(client, each) + ' ';
-  }
-  for (const std::string& broker : client.leasing_brokers)
-    Renew(client, broker, holders, milliseconds(0));
+  Renew(client, holders_.Of(client), milliseconds(0));
 }
 
 void LeaseKeeper::Run(Context& ctx) {
   Tick last_round = ctx.Now();
   while (ctx.SleepFor(lease_ / kRenewalsInALease).has_value()) {
-    // By broker. Clients without a proof share their requests, for no broker tells them apart.
-    std::map<std::string, std::string> holders;
-    const Client anonymous{};
+    holders_.RemoveLapsed();
+    // Clients without a proof share their requests, for no broker tells them apart.
+    std::vector<HolderPtr> without_proof;
     for (const auto& [id, client] : clients_.all()) {
       if (client->last_call < last_round) continue;
-      for (const std::string& broker : client->leasing_brokers) {
-        if (client->principal.proof() != nullptr) {
-          Renew(*client, broker, HolderOf(*client) + ' ', lease_);
-          continue;
-        }
-        std::string& list = holders[broker];
-        list += HolderOf(*client) + ' ';
-        if (list.size() >= kMostHolderBytes)
-          Renew(anonymous, broker, std::exchange(list, {}), lease_);
+      std::vector<HolderPtr> own = holders_.Of(*client);
+      std::erase_if(own, [](const HolderPtr& holder) { return !holder->is_renewed(); });
+      if (client->principal.proof() != nullptr) {
+        Renew(*client, own, lease_);
+      } else {
+        without_proof.insert(without_proof.end(), own.begin(), own.end());
       }
     }
-    for (auto& [broker, list] : holders) {
-      if (!list.empty()) Renew(anonymous, broker, std::move(list), lease_);
-    }
+    Renew(Client{}, without_proof, lease_);
     last_round = ctx.Now();
   }
 }

@@ -7,6 +7,7 @@
 #include "proxy/brokers.h"
 #include "proxy/catalog.h"
 #include "proxy/clients.h"
+#include "proxy/consumer_status.h"
 #include "proxy/gatekeeper.h"
 #include "proxy/lease_keeper.h"
 #include "proxy/proxy_config.h"
@@ -21,6 +22,7 @@ struct Parts {
   Catalog& catalog;
   Clients& clients;
   LeaseKeeper& leases;
+  ConsumerStatus& status;
   Traces& traces;
   Gatekeeper& gatekeeper;
   std::atomic<size_t>& calls_in_fibers;  // of all workers: a process has room for few stacks

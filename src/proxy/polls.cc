@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "client/pop_call.h"
+#include "proxy/acks.h"
 #include "proxy/delivery.h"
 #include "wire/header_codec.h"
 #include "wire/message_properties.h"
@@ -15,6 +16,8 @@ namespace {
 
 constexpr size_t kMostPolls = 200'000;
 constexpr size_t kMostWatchesOfAPoll = 64;
+// A topic that has missed so many turns counts as unsubscribed.
+constexpr uint64_t kMostMissedTurns = 4;
 constexpr size_t kMostWarnedGroups = 1000;
 constexpr size_t kLongestExpression = 32 << 10;
 constexpr size_t kLongestAttemptId = 255;
@@ -70,9 +73,8 @@ Outcome<int64_t> InvisibleTimeOf(const v2::ReceiveMessageRequest& request,
   if (request.auto_renew() || !request.has_invisible_duration()) return config.default_invisible_ms;
   const int64_t asked = DurationOf(request.invisible_duration()).count();
   const int64_t shortest = std::max<int64_t>(config.min_invisible_ms, 1);
-  if (asked >= shortest && asked <= config.max_invisible_ms) return asked;
-  return Refuse(v2::ILLEGAL_INVISIBLE_TIME, fmt::format("the invisible time is from {} to {} ms",
-                                                        shortest, config.max_invisible_ms));
+  RMQ_TRY(CheckInvisibleTime(asked, shortest, config.max_invisible_ms));
+  return asked;
 }
 
 std::string FramedStatus(const Outcome<void>& outcome) {
@@ -143,10 +145,19 @@ Outcome<Polls::PollPtr> Polls::Plan(Context& ctx, const Caller& caller,
   } else if (topic->type == "FIFO") {
     WarnOfDisorder(pop, *topic);
   }
-  parts_.clients.NoteSubscription(*caller.client, pop.consumer_group, pop.topic,
-                                  request.filter_expression());
+  parts_.clients.NotePoll(*caller.client, pop.consumer_group, pop.topic,
+                          request.filter_expression());
   SetTimes(*poll, request);
-  if (!poll->renews) ChooseWatches(*poll, *topic);
+  if (poll->renews) {
+    poll->facts = {.queue = {pop.topic, queue.id()},
+                   .attempt_id = pop.attempt_id,
+                   .session = caller.call->session_id(),
+                   .stream = caller.call->stream_id(),
+                   .deadline = caller.call->deadline()};
+    parts_.leases.holders().Polled(*caller.client, poll->broker, poll->facts);
+  } else {
+    ChooseWatches(*poll, *topic);
+  }
   return poll;
 }
 
@@ -178,9 +189,12 @@ void Polls::ChooseWatches(Poll& poll, const TopicInfo& topic) {
   const bool rotates =
       client.group == poll.pop.consumer_group && client.language != wire::LanguageCode::kRust;
   size_t looked_up = 0;
-  for (const auto& [name, filter] : client.subscriptions) {
+  const uint64_t most_polls_between = kMostMissedTurns * client.subscriptions.size();
+  for (const auto& [name, subscription] : client.subscriptions) {
     if (!rotates || ++looked_up > kMostWatchesOfAPoll) break;
     if (name == poll.pop.topic) continue;
+    // Clients do not tell when their program unsubscribes.
+    if (client.poll_count - subscription.last_poll > most_polls_between) continue;
     if (const TopicPtr other = parts_.catalog.KnownTopic(name)) add(name, *other);
   }
   if (poll.watched.size() == 1) poll.watched = std::vector<Watches::Key>();
@@ -202,29 +216,29 @@ void Polls::Pop(const PollPtr& poll) {
   poll->tickets.clear();
   if (!poll->caller.call->has_room()) return GoOn(poll);
   const Tick now = executor_.Now();
-  const Client& client = *poll->caller.client;
   const nanoseconds hold =
       poll->watched.empty() ? std::max(poll->ends - now, nanoseconds(0)) : nanoseconds(0);
   poll->pop.poll_time = hold / milliseconds(1);
   poll->pop.born_time = parts_.runtime.clock().WallNow().ms;
-  if (poll->renews) poll->pop.holder = parts_.leases.HolderOf(client);
+  if (poll->renews) {
+    poll->holder = parts_.leases.holders().Lend(*poll->caller.client, poll->broker);
+    poll->pop.holder = parts_.leases.NameOf(*poll->holder);
+  }
   poll->timer.Arm(poll->gives_up, [this, own = poll.get()] { AnswerEmpty(*own); });
   ++popping_;
-  parts_.brokers.Send(
-      {.broker = poll->broker,
-       .topic = poll->pop.topic,
-       .principal = poll->caller.principal,
-       .command = wire::MakeRequest(wire::RequestCode::kPopMessage, poll->pop),
-       .deadline = now + hold + kPopSlack,
-       .try_again = [] { return false; }},
-      [this, poll, generation = client.holder_generation](Result<wire::RemotingCommand> answer) {
-        --popping_;
-        Popped(poll, generation, std::move(answer));
-      });
+  parts_.brokers.Send({.broker = poll->broker,
+                       .topic = poll->pop.topic,
+                       .principal = poll->caller.principal,
+                       .command = wire::MakeRequest(wire::RequestCode::kPopMessage, poll->pop),
+                       .deadline = now + hold + kPopSlack,
+                       .try_again = [] { return false; }},
+                      [this, poll](Result<wire::RemotingCommand> answer) {
+                        --popping_;
+                        Popped(poll, std::move(answer));
+                      });
 }
 
-void Polls::Popped(const PollPtr& poll, uint64_t holder_generation,
-                   Result<wire::RemotingCommand> answer) {
+void Polls::Popped(const PollPtr& poll, Result<wire::RemotingCommand> answer) {
   using enum wire::ResponseCode;
   const bool found_nothing = answer.has_value() && (answer->response_code() == kPollingTimeout ||
                                                     answer->response_code() == kPullNotFound);
@@ -237,12 +251,12 @@ void Polls::Popped(const PollPtr& poll, uint64_t holder_generation,
   }
   // A failure of the broker's own may follow the lease: a follower may have lost the answer, or the
   // record may be committed late.
-  Client& client = *poll->caller.client;
   if (!outcome.has_value() && outcome.error().code >= v2::INTERNAL_SERVER_ERROR && !was_not_sent &&
-      poll->renews && client.holder_generation == holder_generation) {
+      poll->renews) {
     RMQ_REACHED("proxy: the answer to a pop may be lost");
-    LeaseKeeper::ReplaceHolder(client);
+    AbandonHolder(*poll);
   }
+  if (found_nothing && poll->renews) parts_.leases.holders().TakeBack(poll->holder);
   if (poll->answered) return;
   // A limit that lasts is waited out: a client would ask again after 20 ms.
   const bool is_busy = !outcome.has_value() && outcome.error().code == v2::TOO_MANY_REQUESTS;
@@ -340,13 +354,18 @@ Outcome<void> Polls::Deliver(const PollPtr& poll, const wire::RemotingCommand& a
   }
   GiveBack(*poll, left_over);
   if (delivered.empty() && oversized.empty()) return {};
-  if (poll->renews) poll->caller.client->leasing_brokers.insert(poll->broker);
+  if (poll->renews) {
+    Handles all = delivered;
+    all.insert(all.end(), oversized.begin(), oversized.end());
+    parts_.leases.holders().Answered(*poll->caller.client, poll->holder, poll->facts, all);
+  }
   SetTime(*response.mutable_delivery_timestamp(), parts_.runtime.clock().WallNow());
   AppendMessage(framed, response);
   Finish(*poll);
   call->WhenOver([this, poll, delivered = std::move(delivered),
                   oversized = std::move(oversized)](bool complete) {
     if (complete) return;
+    AbandonHolder(*poll);
     // If these were due at once without an attempt, they would break each later answer, too.
     for (const wire::ReceiptHandle& handle : oversized) {
       SendBack(*poll, handle,
@@ -402,10 +421,14 @@ bool Polls::IsRepeated(const Poll& poll) const {
       [&](const auto& other) { return other.second->pop.attempt_id == poll.pop.attempt_id; });
 }
 
+void Polls::AbandonHolder(const Poll& poll) {
+  if (poll.renews) parts_.leases.holders().Abandon(poll.holder);
+}
+
 void Polls::GiveBack(const Poll& poll, const Handles& handles) {
   if (handles.empty()) return;
   if (handles.front().revive_qid == wire::kOrderlyReviveQid && IsRepeated(poll)) {
-    return LeaseKeeper::ReplaceHolder(*poll.caller.client);
+    return AbandonHolder(poll);
   }
   RMQ_REACHED("proxy: messages go back to their broker");
   for (const wire::ReceiptHandle& handle : handles) {
@@ -418,20 +441,20 @@ void Polls::GiveBack(const Poll& poll, const Handles& handles) {
 // If it fails, the message must not stay with a holder that is renewed.
 void Polls::SendBack(const Poll& poll, const wire::ReceiptHandle& handle,
                      wire::RemotingCommand command) {
-  const ClientPtr& client = poll.caller.client;
-  if (returning_ >= kMostPolls) return LeaseKeeper::ReplaceHolder(*client);
+  if (returning_ >= kMostPolls) return AbandonHolder(poll);
+  if (poll.renews) poll.holder->PreventReuse();
   ++returning_;
   parts_.brokers.Send({.broker = handle.broker_name,
                        .topic = poll.pop.topic,
                        .principal = poll.caller.principal,
                        .command = std::move(command),
                        .deadline = executor_.Now() + kReturnTimeout},
-                      [this, client](Result<wire::RemotingCommand> answer) {
+                      [this, holder = poll.holder](Result<wire::RemotingCommand> answer) {
                         --returning_;
                         const auto accepted = Accepted(std::move(answer));
                         if (accepted.has_value()) return;
                         if (accepted.error().code == v2::INVALID_RECEIPT_HANDLE) return;
-                        LeaseKeeper::ReplaceHolder(*client);
+                        if (holder != nullptr) parts_.leases.holders().Abandon(holder);
                       });
 }
 

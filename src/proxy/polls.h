@@ -45,6 +45,8 @@ class Polls {
     std::string name_space;
     std::string broker;  // of the next pop
     bool renews = false;
+    PollFacts facts;   // if it renews
+    HolderPtr holder;  // of its last pop, if it renews
     bool orderly = false;
     std::vector<Watches::Key> watched;  // Empty: the broker holds the pop.
     Tick ends;
@@ -66,14 +68,14 @@ class Polls {
   void WarnOfDisorder(const wire::PopMessageRequestHeader& pop, const TopicInfo& topic);
 
   void Pop(const PollPtr& poll);
-  void Popped(const PollPtr& poll, uint64_t holder_generation,
-              Result<wire::RemotingCommand> answer);
+  void Popped(const PollPtr& poll, Result<wire::RemotingCommand> answer);
   static bool LeaveBroker(Poll& poll);
   void GoOn(const PollPtr& poll);
   Outcome<void> Deliver(const PollPtr& poll, const wire::RemotingCommand& answer);
   void Finish(Poll& poll);
   void AnswerEmpty(Poll& poll);
   [[nodiscard]] bool IsRepeated(const Poll& poll) const;
+  void AbandonHolder(const Poll& poll);
   void GiveBack(const Poll& poll, const Handles& handles);
   void SendBack(const Poll& poll, const wire::ReceiptHandle& handle, wire::RemotingCommand command);
 

@@ -114,7 +114,7 @@ void Ports::StartSession(std::unique_ptr<runtime::Stream> stream, SlotPtr slot) 
 
 void Ports::SessionEnded(http2::Session& session, const Error& why) {
   RMQ_LOG(runtime_.log(), kDebug, "proxy", "{}: {}", session.peer().ToString(), why.ToString());
-  service_.SessionEnded(session.id());
+  service_.SessionEnded(session);
   sessions_.erase(session.id());
 }
 

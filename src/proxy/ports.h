@@ -55,7 +55,9 @@ class Ports final : private http2::CallHandler {
     service_.MessageArrived(call, message);
   }
   void PeerFinished(const http2::CallPtr& call) override { service_.PeerFinished(call); }
-  void AnswerDropped(http2::Session& session) override { service_.AnswerDropped(session.id()); }
+  void AnswerDropped(http2::Session& session, int32_t stream_id) override {
+    service_.AnswerDropped(session, stream_id);
+  }
   void SessionEnded(http2::Session& session, const Error& why) override;
 
   runtime::Runtime& runtime_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "filter/tag_expression.h"
 #include "proxy/delivery.h"
 #include "proxy/transaction_id.h"
 #include "wire/client_headers.h"
@@ -25,19 +24,6 @@ constexpr size_t kMostUnknownTopics = 10'000;
 constexpr size_t kMostOfferedBytes = 64 << 20;
 constexpr seconds kOfferTimeout{10};
 
-wire::SubscriptionData SubscriptionOf(const std::string& topic, const v2::FilterExpression& filter,
-                                      int64_t version) {
-  wire::SubscriptionData data{
-      .sub_string = ValidUtf8(filter.expression()), .sub_version = version, .topic = topic};
-  if (filter.type() == v2::SQL) {
-    data.expression_type = "SQL92";
-  } else if (const auto tags = filter::TagExpression::Parse(data.sub_string); tags.has_value()) {
-    data.tags_set.insert(tags->tags().begin(), tags->tags().end());
-    for (const int64_t code : tags->codes()) data.code_set.insert(static_cast<int32_t>(code));
-  }
-  return data;
-}
-
 }  // namespace
 
 void Registrar::Link::SendToMembers(const Client& client, const wire::RemotingCommand& request) {
@@ -57,6 +43,9 @@ void Registrar::Link::HandleRequest(const std::shared_ptr<remoting::Connection>&
     owner_.AskProducer(broker_, request);
   }
   if (request.IsOneway()) return;
+  if (request.request_code() == wire::RequestCode::kGetConsumerRunningInfo) {
+    return owner_.status_.Ask(connection, std::move(request));
+  }
   connection->Reply(request,
                     wire::MakeResponse(request, wire::ResponseCode::kRequestCodeNotSupported,
                                        "this client speaks gRPC"));
@@ -136,11 +125,8 @@ void Registrar::Register(Client& client) {
     wire::ConsumerData& consumer = heartbeat.consumer_data_set.emplace_back();
     consumer.consume_type = wire::ConsumeType::kPop;
     consumer.group_name = client.group;
-    for (const auto& [topic, filter] : client.subscriptions) {
-      consumer.subscription_data_set.push_back(
-          SubscriptionOf(topic, filter, client.subscriptions_version));
-      add_brokers(topic);
-    }
+    consumer.subscription_data_set = SubscriptionsOf(client);
+    for (const auto& [topic, subscription] : client.subscriptions) add_brokers(topic);
   }
   if (client.registered_brokers.empty()) return;
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kHeartBeat);
@@ -220,6 +206,7 @@ void Registrar::OfferCheck(std::unique_ptr<TransactionCheck> check) {
 void Registrar::Close(Context& ctx) {
   closed_ = true;
   for (const auto& [broker, link] : links_) link->Close(ctx);
+  status_.Close();
 }
 
 }  // namespace rmq::proxy

@@ -1,5 +1,5 @@
 // Registrar enters gRPC clients in the client tables of the brokers of their topics, and passes
-// the brokers' checks of transactions on to producers (PROXY-6, PROXY-12).
+// the brokers' questions on to them (PROXY-6, PROXY-12, PROXY-27).
 //
 // It has connections of its own: a broker closes the connection of a client whose heartbeats stop.
 // Every member of a broker is told, so that a new master knows the clients. One executor.
@@ -13,6 +13,7 @@
 
 #include "proxy/brokers.h"
 #include "proxy/clients.h"
+#include "proxy/consumer_status.h"
 #include "proxy/gatekeeper.h"
 #include "wire/client_headers.h"
 
@@ -21,11 +22,12 @@ namespace rmq::proxy {
 class Registrar {
  public:
   Registrar(runtime::Runtime& runtime, Brokers& brokers, Gatekeeper& gatekeeper, Clients& clients,
-            uint32_t max_frame_size)
+            ConsumerStatus& status, uint32_t max_frame_size)
       : runtime_(runtime),
         brokers_(brokers),
         gatekeeper_(gatekeeper),
         clients_(clients),
+        status_(status),
         max_frame_size_(max_frame_size) {}
 
   void Unregister(Client& client);
@@ -77,6 +79,7 @@ class Registrar {
   Brokers& brokers_;
   Gatekeeper& gatekeeper_;
   Clients& clients_;
+  ConsumerStatus& status_;
   const uint32_t max_frame_size_;
   std::map<std::string, std::unique_ptr<Link>> links_;  // by the broker's name
   std::set<std::string> unknown_topics_;                // of clients, without a route

@@ -69,6 +69,22 @@ void AnswerOk(http2::Call& call) {
   AnswerWith(call, response, {});
 }
 
+// Tells `holders` of the messages that an answered call has taken from their holder.
+template <typename Request, typename Response>
+void NoteSettled(Holders& holders, const Client& client, [[maybe_unused]] const Request& request,
+                 [[maybe_unused]] const Response& response) {
+  [[maybe_unused]] const auto note = [&](const v2::Status& status, const std::string& text) {
+    if (status.code() != v2::OK) return;
+    const Result<wire::ReceiptHandle> handle = wire::ReceiptHandle::Parse(text);
+    if (handle.has_value()) holders.Settled(client, *handle);
+  };
+  if constexpr (std::is_same_v<Request, v2::AckMessageRequest>) {
+    for (const auto& entry : response.entries()) note(entry.status(), entry.receipt_handle());
+  } else if constexpr (requires { request.receipt_handle(); }) {
+    note(response.status(), request.receipt_handle());
+  }
+}
+
 }  // namespace
 
 template <auto kHandler>
@@ -103,6 +119,7 @@ const Service::Method* Service::FindMethod(std::string_view path) {
 // --- what sessions tell ---
 
 void Service::CallBegan(const http2::CallPtr& call) {
+  parts_.leases.holders().CallBegan(call->session_id());
   const Method* method = FindMethod(call->path());
   if (method == nullptr) {
     return call->Finish(http2::GrpcStatus::kUnimplemented, "the proxy does not have this call");
@@ -129,15 +146,13 @@ void Service::PeerFinished(const http2::CallPtr& call) {
   if (call->message_count() == 0) call->Finish(http2::GrpcStatus::kInternal, "there is no request");
 }
 
-void Service::AnswerDropped(uint64_t session) {
-  for (const ClientPtr& client : parts_.clients.OfSession(session)) {
-    LeaseKeeper::ReplaceHolder(*client);
-  }
+void Service::AnswerDropped(const http2::Session& session, int32_t stream_id) {
+  parts_.leases.holders().AnswerDropped(session.id(), stream_id);
 }
 
-void Service::SessionEnded(uint64_t session) {
-  AnswerDropped(session);
-  parts_.clients.SessionEnded(session);
+void Service::SessionEnded(const http2::Session& session) {
+  parts_.leases.holders().SessionEnded(session.id(), session.closed_cleanly());
+  parts_.clients.SessionEnded(session.id());
 }
 
 void Service::Stop() {
@@ -273,6 +288,7 @@ void Service::Unary(const Caller& caller, std::string_view message) {
   const bool began = Spawn(caller, [this, caller, request = std::move(request)](Context& ctx) {
     Response response;
     AnswerWith(*caller.call, response, kHandler(ctx, parts_, caller, *request, response));
+    NoteSettled(parts_.leases.holders(), *caller.client, *request, response);
   });
   if (!began) RefuseCall(*caller.call, message, Overloaded());
 }
@@ -288,10 +304,14 @@ void Service::Receive(const Caller& caller, std::string_view message) {
   if (!began) RefuseReceive(*caller.call, Overloaded());
 }
 
-// A client's other commands answer questions that the proxy never asks.
+// A client's further commands answer questions that the proxy never asks.
 void Service::Telemetry(const Caller& caller, std::string_view message) {
   auto command = Parse<v2::TelemetryCommand>(*caller.call, message);
-  if (command == nullptr || !command->has_settings()) return;
+  if (command == nullptr) return;
+  if (command->has_thread_stack_trace()) {
+    return parts_.status.TakeStacks(*caller.client, command->thread_stack_trace());
+  }
+  if (!command->has_settings()) return;
   NoteSettings(parts_, caller, command->settings());
   const bool began = Spawn(caller, [this, caller, command = std::move(command)](Context& ctx) {
     EchoSettings(ctx, parts_, caller, *command->mutable_settings());

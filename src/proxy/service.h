@@ -19,8 +19,8 @@ class Service {
   void CallBegan(const http2::CallPtr& call);
   void MessageArrived(const http2::CallPtr& call, std::string_view message);
   void PeerFinished(const http2::CallPtr& call);
-  void AnswerDropped(uint64_t session);
-  void SessionEnded(uint64_t session);
+  void AnswerDropped(const http2::Session& session, int32_t stream_id);
+  void SessionEnded(const http2::Session& session);
 
   // Ends the Telemetry streams whose users are gone or have lost their rights, until `ctx` ends.
   void RecheckStreams(Context& ctx);

@@ -18,11 +18,11 @@ Worker::Worker(runtime::Runtime& runtime, const WorkerOptions& options)
       catalog_(runtime, brokers_, config_.cluster),
       clients_(runtime.clock()),
       leases_(runtime, brokers_, clients_, milliseconds(config_.default_invisible_ms)),
-      registrar_(runtime, brokers_, gatekeeper_, clients_, max_frame_size_),
+      status_(runtime.executor(), clients_),
+      registrar_(runtime, brokers_, gatekeeper_, clients_, status_, max_frame_size_),
       traces_(runtime.clock(), brokers_, config_.trace),
-      parts_{runtime,  config_,     brokers_,
-             catalog_, clients_,    leases_,
-             traces_,  gatekeeper_, *options.calls_in_fibers},
+      parts_{runtime, config_, brokers_, catalog_,    clients_,
+             leases_, status_, traces_,  gatekeeper_, *options.calls_in_fibers},
       service_(parts_),
       limiter_(runtime.executor(),
                {.total = static_cast<size_t>(config_.max_connections),
@@ -31,7 +31,10 @@ Worker::Worker(runtime::Runtime& runtime, const WorkerOptions& options)
       relay_(runtime, config_, brokers_, gatekeeper_, limiter_, options.budget),
       ports_(runtime, config_, service_, relay_, limiter_, options.budget),
       refusals_(runtime.log(), "proxy") {
-  clients_.WhenLeaving([this](Client& client) { registrar_.Unregister(client); });
+  clients_.WhenLeaving([this](Client& client) {
+    registrar_.Unregister(client);
+    leases_.holders().Forget(client);
+  });
   runtime::Executor& executor = runtime_.executor();
   executor.Spawn(gate_, "proxy routes", [this](Context& own) { brokers_.routes().Run(own); });
   executor.Spawn(gate_, "proxy probes", [this](Context& own) { brokers_.Probe(own); });

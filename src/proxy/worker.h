@@ -41,6 +41,7 @@ class Worker {
   Catalog catalog_;
   Clients clients_;
   LeaseKeeper leases_;
+  ConsumerStatus status_;
   Registrar registrar_;
   Traces traces_;
   const Parts parts_;
