@@ -2,6 +2,9 @@
 //
 // release-0.1 was written by mqconsole of 679797f: --add-user three times, a start with --login,
 // and the three changes of the audit through the API, the last one with --clusters.
+//
+// release-0.2 has the one kind of file that 95bc147 added. Of the four dead letters of billing, its
+// mqconsole resent the first two and dismissed the last.
 
 #include <filesystem>
 #include <fstream>
@@ -85,6 +88,29 @@ SIM_TEST(FilesOfTheFirstRelease, KeepTheAlertRulesOfANamedCluster) {
   Desk desk(s, {.clusters_file = "/clusters"});
 
   EXPECT_THAT(desk.Get("alerts?cluster=prod").Each("rules", "name"), ElementsAre("disk", "errors"));
+}
+
+SIM_TEST(FilesOfTheSecondRelease, KeepTheMarksOfDeadLetters) {
+  Scenario s(ctx, sim, {.brokers = 1});
+  s.Begin();
+  Desk desk(s);
+  {
+    const Reader billing(s, {.group = "billing", .max_reconsume = 0},
+                         [](Context&, const auto&) { return client::ConsumeResult::kRetry; });
+    SendNumbered(s, 4);
+    desk.Watch(seconds(10));
+  }
+  const std::string letters = "topics/%25DLQ%25billing/messages?from=oldest";
+  // The marks hold only for the message that was stored at this time.
+  const std::string anchor_time = "1798963027783";
+  std::ifstream file(RMQ_TEST_DATA "/release-0.2/dead-letters.json", std::ios::binary);
+  std::string marks(std::istreambuf_iterator<char>(file), {});
+  marks.replace(marks.find(anchor_time), anchor_time.size(), desk.Get(letters)["items.3.stored"]);
+  sim.disk().WriteFile("/console/dead-letters.json", marks);
+  desk.Restart();
+
+  EXPECT_THAT(desk.Get(letters).Each("items", "mark"),
+              ElementsAre("resent", "resent", "open", "dismissed"));
 }
 
 }  // namespace

@@ -11,8 +11,14 @@
 #include <fstream>
 #include <iterator>
 #include <set>
+#include <span>
 
+#include "access/signature.h"
 #include "broker/broker_for_test.h"
+#include "broker/pop/pop_for_test.h"
+#include "wire/access_bodies.h"
+#include "wire/assignment.h"
+#include "wire/client_bodies.h"
 #include "wire/client_headers.h"
 #include "wire/hex_for_test.h"
 #include "wire/message.h"
@@ -84,6 +90,12 @@ SIM_TEST(StoreFormat, TheFirstOpensWhole) {
   EXPECT_EQ(Send(client, broker, {}), 30);
 }
 
+struct KeptStore {
+  std::string_view folder;
+  int64_t sent_at_ms = 0;    // When the waiting messages were sent, within 50 ms.
+  int64_t popped_at_ms = 0;  // Of format 3: the popTime in the handles of j0 to j3.
+};
+
 // The stores of format 2 were written by mqbroker processes of 679797f, which got single requests
 // and then SIGTERM. Each has 20 plain messages in T, and its transactions are for topic X. In W,
 // "early delayed" and "early timer" have been delivered. These were sent last, and wait:
@@ -92,22 +104,18 @@ SIM_TEST(StoreFormat, TheFirstOpensWhole) {
 //   "delayed"   for W, with the delay level of 5 minutes
 //   "recalled"  for W, a timer of 7 minutes that was recalled
 //   "timer"     for W, a timer of 8 minutes
-struct SecondFormat {
-  std::string_view folder;
-  int64_t sent_at_ms;  // When the waiting messages were sent, within 20 ms.
-};
 
 // A lone broker. It also has "other queue" in queue 1 of T, and "far timer" for W, which waits for
 // 60 hours: longer than timerRollWindowSlot. Its transactions are, in this order, "early commit",
 // "open", "committed", "rolled back" and "given up"; the last is of the producer group Silent.
-constexpr SecondFormat kSingle{"single", 1'798'309'383'000};
+constexpr KeptStore kSingle{"store-format-2/single", 1'798'309'383'000};
 
 // A DLedger group. Its leader n0 took m0 to m9, the transactions "open" and "committed" and the
 // waiting messages, and was killed. Its leader n1 took m10 to m19, the read-only topic Later, the
 // group H and the last offsets. Then n0 came back, and the followers stopped before n1.
-constexpr SecondFormat kDLedger{"dledger", 1'798'309'393'000};
+constexpr KeptStore kDLedger{"store-format-2/dledger", 1'798'309'393'000};
 
-KeyValues KeysOfSecondFormat() {
+KeyValues KeysOfKeptStores() {
   return {{"brokerName", "broker-a"},
           {"mappedFileSizeCommitLog", "4096"},
           {"mappedFileSizeConsumeQueue", "200"},
@@ -117,20 +125,19 @@ KeyValues KeysOfSecondFormat() {
 }
 
 // How long ago the waiting messages were sent, by the broker's clock.
-milliseconds AgeOf(const SecondFormat& store, sim::Simulation& sim, TestBroker& broker) {
+milliseconds AgeOf(const KeptStore& store, sim::Simulation& sim, TestBroker& broker) {
   return milliseconds(broker.machine().clock().Read(sim.Now()).ms - store.sent_at_ms);
 }
 
 // Gives the broker the store, and sets its clock to some seconds after the store was closed.
-void Install(const SecondFormat& store, sim::Simulation& sim, TestBroker& broker,
+void Install(const KeptStore& store, sim::Simulation& sim, TestBroker& broker,
              std::string_view member = "") {
   sim.StepWallClock(broker.machine(), seconds(15) - AgeOf(store, sim, broker));
-  CopyToDisk(fmt::format(RMQ_TEST_DATA "/store-format-2/{}/{}", store.folder, member),
-             broker.disk());
+  CopyToDisk(fmt::format(RMQ_TEST_DATA "/{}/{}", store.folder, member), broker.disk());
 }
 
 void ExpectDeliveriesOnTime(Context& ctx, sim::Simulation& sim, TestClient& client,
-                            TestBroker& broker, const SecondFormat& store) {
+                            TestBroker& broker, const KeptStore& store) {
   const auto visible_at = [&](milliseconds age, const std::string& topic) {
     ctx.SleepFor(age - AgeOf(store, sim, broker)).value();
     return VisibleBodies(client, broker, topic);
@@ -183,7 +190,7 @@ SIM_TEST(StoreFormat, TheSecondKeepsMessagesKeysOffsetsAndGroups) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   Install(kSingle, sim, broker);
-  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfSecondFormat()));
+  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfKeptStores()));
 
   ExpectPlainMessagesAndGroup(client, broker, 20);
   EXPECT_THAT(BodiesOf(client.Ask(broker, PullRequestOf({.queue_id = 1}))),
@@ -196,7 +203,7 @@ SIM_TEST(StoreFormat, TheSecondDeliversEachWaitingMessageOnceAndOnTime) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   Install(kSingle, sim, broker);
-  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfSecondFormat()));
+  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfKeptStores()));
 
   ExpectDeliveriesOnTime(ctx, sim, client, broker, kSingle);
 }
@@ -207,7 +214,7 @@ SIM_TEST(StoreFormat, TheSecondDeliversWhatFellDueDuringALongStop) {
   TestClient client(ctx, sim);
   Install(kSingle, sim, broker);
   sim.StepWallClock(broker.machine(), hours(60) - minutes(1) - AgeOf(kSingle, sim, broker));
-  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfSecondFormat()));
+  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfKeptStores()));
 
   ctx.SleepFor(hours(60) - seconds(1) - AgeOf(kSingle, sim, broker)).value();
   std::vector<std::string> due = {"early delayed", "early timer", "delayed", "timer"};
@@ -222,7 +229,7 @@ SIM_TEST(StoreFormat, TheSecondKeepsOpenAndEndedTransactions) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   Install(kSingle, sim, broker);
-  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfSecondFormat()));
+  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfKeptStores()));
   EXPECT_THAT(VisibleBodies(client, broker, "X"), ElementsAre("early commit", "committed"));
 
   EXPECT_THAT(CommitWhatIsChecked(ctx, client, broker, "P"), ElementsAre("open"));
@@ -236,7 +243,7 @@ SIM_TEST(StoreFormat, TheSecondKeepsAGivenUpTransactionForAnOperatorToResume) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   Install(kSingle, sim, broker);
-  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfSecondFormat()));
+  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfKeptStores()));
   EXPECT_THAT(CommitWhatIsChecked(ctx, client, broker, "Silent"), IsEmpty());
   const wire::RemotingCommand pulled =
       client.Ask(broker, PullRequestOf({.topic = "TRANS_CHECK_MAX_TIME_TOPIC"}));
@@ -252,24 +259,29 @@ SIM_TEST(StoreFormat, TheSecondKeepsAGivenUpTransactionForAnOperatorToResume) {
               ElementsAre("early commit", "committed", "given up"));
 }
 
-// Each seed makes another member the leader.
-SIM_TEST_SEEDS(StoreFormat, TheSecondKeepsAllThatADLedgerGroupHad, 3) {
-  std::array members = {TestBroker(sim, "n0"), TestBroker(sim, "n1"), TestBroker(sim, "n2")};
-  TestBroker& leader = members.at(sim.seed() % 3);
-  TestClient client(ctx, sim);
+void StartKeptGroup(const KeptStore& store, sim::Simulation& sim, std::span<TestBroker> members,
+                    TestBroker& leader, const KeyValues& common_keys) {
   std::string peers;
   for (TestBroker& member : members) {
     peers += fmt::format("{}-{}:10912;", member.machine().name(), member.machine().ip().ToString());
   }
   for (TestBroker& member : members) {
-    Install(kDLedger, sim, member, member.machine().name());
-    KeyValues keys = KeysOfSecondFormat();
+    Install(store, sim, member, member.machine().name());
+    KeyValues keys = common_keys;
     keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
                              {"dLegerPeers", peers},
                              {"dLegerSelfId", member.machine().name()},
                              {"preferredLeaderId", leader.machine().name()}});
     member.Start(std::move(keys));
   }
+}
+
+// Each seed makes another member the leader.
+SIM_TEST_SEEDS(StoreFormat, TheSecondKeepsAllThatADLedgerGroupHad, 3) {
+  std::array members = {TestBroker(sim, "n0"), TestBroker(sim, "n1"), TestBroker(sim, "n2")};
+  TestBroker& leader = members.at(sim.seed() % 3);
+  TestClient client(ctx, sim);
+  StartKeptGroup(kDLedger, sim, members, leader, KeysOfKeptStores());
   ctx.SleepFor(seconds(30)).value();
 
   ExpectPlainMessagesAndGroup(client, leader, 20);
@@ -283,6 +295,187 @@ SIM_TEST_SEEDS(StoreFormat, TheSecondKeepsAllThatADLedgerGroupHad, 3) {
   EXPECT_THAT(CommitWhatIsChecked(ctx, client, leader, "P"), ElementsAre("open"));
   ExpectDeliveriesOnTime(ctx, sim, client, leader, kDLedger);
   EXPECT_THAT(VisibleBodies(client, leader, "X"), ElementsAre("committed", "open"));
+}
+
+// The stores of format 3 were written by mqbroker processes of 95bc147 with access control. All
+// got the same requests, and then SIGTERM. T, W and G are as in format 2, without "recalled". The
+// transactions for X are "open", "committed" and "rolled back". The topic Gone was deleted.
+//
+//   users     alice has a changed password and a policy, bob is disabled, carol deleted, dave Super
+//   Jobs      j0 to j6, for the group Pops in POP mode. j0 and j2 are acknowledged. j1, j3 and j4
+//             are leased for 10 minutes, j4 to a holder. j5 is due again, and j6 was never popped
+//   Fifo      a0, a1 and b0, of the message groups a and b. Pops has a0, in order, for 10 minutes
+//   T         is locked for the client "one" of G. The group Red subscribes to the tag red
+constexpr KeptStore kClosedSingle{"store-format-3/closed", 1'798'962'985'567, 1'798'962'985'022};
+// A SYNC_MASTER and its slave.
+constexpr KeptStore kClosedPair{"store-format-3/pair", 1'798'962'991'640, 1'798'962'991'071};
+// The first leader was killed after the first pop, and came back as a follower.
+constexpr KeptStore kClosedDLedger{"store-format-3/dledger", 1'798'963'802'332, 1'798'963'799'093};
+
+KeyValues KeysOfThirdFormat(const KeyValues& more = {}) {
+  KeyValues keys = KeysOfKeptStores();
+  keys.insert(keys.end(),
+              {{"authenticationEnabled", "true"},
+               {"authorizationEnabled", "true"},
+               {"initAuthenticationUser", R"({"username":"root","password":"root-secret"})"},
+               {"innerClientAuthenticationCredentials",
+                R"({"accessKey":"inner","secretKey":"inner-secret"})"}});
+  keys.insert(keys.end(), more.begin(), more.end());
+  return keys;
+}
+
+// REQUIRES: `client` does not sign.
+void ExpectKeptUsers(TestClient& client, const TestBroker& broker) {
+  const auto ask = [&](const access::Credentials& user, wire::RemotingCommand request) {
+    access::SignerFor(user)(request);
+    return client.Ask(broker, std::move(request));
+  };
+  const auto pull = [&](const access::Credentials& user) {
+    return ask(user, PullRequestOf({})).response_code();
+  };
+  const access::Credentials alice{"alice", "alice-secret"};
+  const access::Credentials dave{"dave", "dave-secret"};
+  EXPECT_EQ(pull(alice), ResponseCode::kSuccess);
+  EXPECT_EQ(pull({"alice", "first-secret"}), ResponseCode::kNoPermission);
+  EXPECT_EQ(ask(alice, SendRequest({.topic = "Jobs"})).response_code(),
+            ResponseCode::kNoPermission);
+
+  const auto users =
+      wire::DecodeUserInfos(ask(dave, RawRequest(RequestCode::kAuthListUser, {})).body.text());
+  std::vector<std::string> listed;
+  for (const wire::UserInfo& user : users.value()) {
+    if (user.username == "root" || user.username == "inner") continue;
+    listed.push_back(fmt::format("{} {} {}", user.username, user.user_type, user.user_status));
+  }
+  EXPECT_THAT(listed,
+              ElementsAre("alice Normal enable", "bob Normal disable", "dave Super enable"));
+  const auto acl = wire::DecodeAclInfo(
+      ask(dave, RawRequest(RequestCode::kAuthGetAcl, {{"subject", "User:alice"}})).body.text());
+  ASSERT_TRUE(acl.has_value());
+  using Entry = wire::PolicyEntryInfo;
+  EXPECT_THAT(acl->policies.at(0).entries,
+              testing::UnorderedElementsAre(Entry{"Topic:J*", {"Pub"}, {}, "Deny"},
+                                            Entry{"Topic:X", {"Pub"}, {"192.0.2.0/24"}, "Deny"},
+                                            Entry{"Topic:*", {"Pub", "Sub"}, {}, "Allow"},
+                                            Entry{"Group:G", {"Sub"}, {}, "Allow"}));
+}
+
+void ExpectKeptTables(TestClient& client, const TestBroker& broker) {
+  ExpectPlainMessagesAndGroup(client, broker, 20);
+  EXPECT_THAT(client.TextOf(broker, RawRequest(RequestCode::kGetAllTopicConfig, {})),
+              testing::AllOf(HasSubstr(R"("topicName":"Fifo")"),
+                             testing::Not(HasSubstr(R"("topicName":"Gone")"))));
+  EXPECT_THAT(
+      BodiesOf(client.Ask(broker, PullRequestOf({.group = "Red", .with_subscription = false}))),
+      ElementsAre("m7"));
+  const auto gets_lock = [&](const std::string& client_id) {
+    const wire::LockBatchRequestBody lock{
+        .client_id = client_id, .consumer_group = "G", .mq_set = {{"T", "broker-a", 0}}};
+    return client.TextOf(broker, RawRequest(RequestCode::kLockBatchMq, {}, wire::ToJson(lock)))
+        .contains("broker-a");
+  };
+  EXPECT_FALSE(gets_lock("two"));
+  EXPECT_TRUE(gets_lock("one"));
+  EXPECT_THAT(client.TextOf(broker, RawRequest(RequestCode::kGetAllMessageRequestMode, {})),
+              testing::AllOf(HasSubstr(R"("Pops")"), HasSubstr(R"("mode":"POP")")));
+}
+
+// Returns "body reconsumeTimes" of each message. The leases outlast the test.
+std::set<std::string> PopOfKeptStore(TestClient& client, const TestBroker& broker,
+                                     const std::string& topic) {
+  const wire::PopMessageRequestHeader header{.consumer_group = "Pops",
+                                             .topic = topic,
+                                             .invisible_time = 3'600'000,
+                                             .order = topic == "Fifo"};
+  std::set<std::string> popped;
+  for (const TestDelivery& one : DeliveriesOf(client.Ask(broker, PopRequestOf(header)))) {
+    popped.insert(fmt::format("{} {}", one.body, one.reconsume_times));
+  }
+  return popped;
+}
+
+// REQUIRES: `broker` is the master, and has started 15 to 45 s ago (POP-3, POP-12).
+void ExpectAllOfThirdFormat(Context& ctx, sim::Simulation& sim, TestBroker& broker,
+                            const KeptStore& store) {
+  TestClient client(ctx, sim);
+  ExpectKeptUsers(client, broker);
+  client.client().SignWith(access::SignerFor({"root", "root-secret"}));
+  ExpectKeptTables(client, broker);
+
+  EXPECT_EQ(Committed(client, broker, "Pops", "Jobs", 0), 1);
+  EXPECT_THAT(PopOfKeptStore(client, broker, "Jobs"), ElementsAre("j5 1", "j6 0"));
+  EXPECT_THAT(PopOfKeptStore(client, broker, "Fifo"), ElementsAre("b0 0"));
+  // A consumer that has lived through the upgrade extends its lease of j3.
+  const wire::ReceiptHandle handle{.pop_time = store.popped_at_ms,
+                                   .invisible_time = 600'000,
+                                   .broker_name = "broker-a",
+                                   .offset = 3};
+  const wire::ChangeInvisibleTimeRequestHeader change{
+      {.consumer_group = "Pops", .topic = "Jobs", .extra_info = handle.ToString(), .offset = 3},
+      3'600'000,
+      false};
+  EXPECT_EQ(
+      client.CodeOf(broker, wire::MakeRequest(RequestCode::kChangeMessageInvisibleTime, change)),
+      ResponseCode::kSuccess);
+
+  EXPECT_EQ(Send(client, broker, {}), 20);
+  EXPECT_THAT(CommitWhatIsChecked(ctx, client, broker, "P"), ElementsAre("open"));
+  ExpectDeliveriesOnTime(ctx, sim, client, broker, store);
+  EXPECT_THAT(VisibleBodies(client, broker, "X"), ElementsAre("committed", "open"));
+  EXPECT_THAT(PopOfKeptStore(client, broker, "Jobs"), ElementsAre("j1 1", "j4 1"));
+  EXPECT_THAT(PopOfKeptStore(client, broker, "Fifo"), ElementsAre("a0 1", "a1 0"));
+}
+
+SIM_TEST(StoreFormat, TheThirdKeepsAllThatAClosedBrokerHad) {
+  TestBroker broker(sim);
+  Install(kClosedSingle, sim, broker);
+  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfThirdFormat()));
+  ctx.SleepFor(seconds(15)).value();
+
+  ExpectAllOfThirdFormat(ctx, sim, broker, kClosedSingle);
+}
+
+// META-5. After a kill, the newest changes are in records alone.
+SIM_TEST(StoreFormat, TheRecordsOfTheThirdRebuildAllTables) {
+  TestBroker broker(sim);
+  Install(kClosedSingle, sim, broker);
+  for (const char* table :
+       {"metadataCheckpoint", "topics", "subscriptionGroup", "consumerOffset", "users",
+        "queueLocks", "subscriptions", "popLeases", "messageRequestMode"}) {
+    const std::string path = fmt::format("/store/config/{}.json", table);
+    ASSERT_TRUE(broker.disk().RemoveFile(path).has_value()) << path;
+    static_cast<void>(broker.disk().RemoveFile(path + ".bak"));  // Only some have one.
+  }
+  ASSERT_TRUE(broker.StartAndWait(ctx, KeysOfThirdFormat()));
+  ctx.SleepFor(seconds(15)).value();
+
+  ExpectAllOfThirdFormat(ctx, sim, broker, kClosedSingle);
+}
+
+// The send of a SYNC_MASTER succeeds only if its slave follows. One seed swaps the roles.
+SIM_TEST_SEEDS(StoreFormat, TheThirdKeepsAllThatAPairHad, 2) {
+  std::array members = {TestBroker(sim, "master"), TestBroker(sim, "slave")};
+  for (TestBroker& member : members) Install(kClosedPair, sim, member, member.machine().name());
+  TestBroker& master = members.at(sim.seed() % 2);
+  TestBroker& slave = members.at(1 - sim.seed() % 2);
+  master.Start(KeysOfThirdFormat({{"brokerRole", "SYNC_MASTER"}}));
+  slave.Start(
+      KeysOfThirdFormat({{"brokerRole", "SLAVE"},
+                         {"brokerId", "2"},
+                         {"haMasterAddress", master.machine().ip().ToString() + ":10912"}}));
+  ctx.SleepFor(seconds(20)).value();
+
+  ExpectAllOfThirdFormat(ctx, sim, master, kClosedPair);
+}
+
+// Each seed makes another member the leader.
+SIM_TEST_SEEDS(StoreFormat, TheThirdKeepsAllThatADLedgerGroupHad, 3) {
+  std::array members = {TestBroker(sim, "n0"), TestBroker(sim, "n1"), TestBroker(sim, "n2")};
+  TestBroker& leader = members.at(sim.seed() % 3);
+  StartKeptGroup(kClosedDLedger, sim, members, leader, KeysOfThirdFormat());
+  ctx.SleepFor(seconds(30)).value();
+
+  ExpectAllOfThirdFormat(ctx, sim, leader, kClosedDLedger);
 }
 
 }  // namespace
