@@ -433,9 +433,6 @@ SIM_TEST(DLedger, AStartNamesTheKeyThatIsWrong) {
               testing::HasSubstr("'b:2' is not id-host:port"));
   EXPECT_THAT(error_of({{"dLegerPeers", "n0-a:1"}, {"dLegerSelfId", "n1"}}),
               testing::HasSubstr("dLegerSelfId=n1: dLegerPeers has no such member"));
-  sim.disk().WriteFile("store/dledger-n0/data/00000000000000000000", "x");
-  EXPECT_THAT(error_of({{"dLegerPeers", "n0-a:1"}, {"dLegerSelfId", "n0"}}),
-              testing::HasSubstr("a log of Apache's DLedger can't be read"));
 }
 
 }  // namespace

@@ -93,6 +93,7 @@ rmq_library(NAME broker
     pop/pop_target.cc
     pop/retry_mover.cc
     config/acl_files.cc
+    apache_store.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test

@@ -1,7 +1,5 @@
 #include "broker/apache_leftovers.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -12,15 +10,12 @@
 #include "store/timer/timer_record.h"
 #include "wire/java_hash.h"
 #include "wire/json_bean.h"
-#include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
 
 constexpr std::string_view kReviveGroup = "CID_RMQ_SYS_REVIVE_GROUP";
-constexpr std::string_view kRocksDbHalfTopic = "RMQ_SYS_ROCKSDB_TRANS_HALF_TOPIC";
-constexpr std::string_view kRocksDbOpTopic = "RMQ_SYS_ROCKSDB_TRANS_OP_HALF_TOPIC";
 
 // The body of a checkpoint (tag "ck"), an ack ("ack") or a batch of acks ("bAck") of the revive
 // log.
@@ -168,51 +163,6 @@ class PoppedMessages {
   std::set<InFlight> in_flight_;
 };
 
-// A transaction has ended when a record of the op topic names its id.
-Result<void> FindRocksDbTransactions(Context& ctx, store::MessageStore& store,
-                                     std::vector<Leftover>& leftovers) {
-  if (store.Queues(kRocksDbHalfTopic).empty()) return {};
-  std::map<std::string, std::string, std::less<>> open;  // topics by transaction id
-  RMQ_TRY(store.ForEachMessage(
-      ctx, store.MinCommitLogOffset(), [&](const wire::StoredMessage& message) {
-        if (message.topic != kRocksDbHalfTopic && message.topic != kRocksDbOpTopic) return;
-        const wire::PropertiesView properties(message.properties);
-        const std::string id(properties.Find(wire::kPropertyTransactionId)
-                                 .value_or(properties.Find(wire::kPropertyUniqKey).value_or("")));
-        if (message.topic == kRocksDbOpTopic) {
-          open.erase(id);
-        } else {
-          open[id] = properties.Find(wire::kPropertyRealTopic).value_or("");
-        }
-      }));
-  std::map<std::string, int64_t> counts;
-  for (const auto& [id, topic] : open) ++counts[topic];
-  for (const auto& [topic, count] : counts) {
-    leftovers.push_back(
-        {.what = fmt::format(
-             "{} transactions for topic {} are open in RocksDB (transRocksDBEnable)", count, topic),
-         .way_out = "Run Apache's broker with their producers until they have ended",
-         .topic = topic,
-         .lost_count = count});
-  }
-  return {};
-}
-
-// Whether the RocksDB in the directory `name` has ever been written to.
-Result<bool> HasRocksDbData(Context& ctx, runtime::Directory& root, std::string_view name) {
-  const auto directory = root.OpenDirectory(ctx, name, /*create=*/false);
-  if (!directory.has_value() && directory.error().code() == ErrorCode::kNotFound) return false;
-  if (!directory.has_value()) return Fail(directory.error());
-  RMQ_TRY(const auto entries, (*directory)->List(ctx));
-  for (const runtime::DirectoryEntry& entry : entries) {
-    if (!entry.name.ends_with(".sst") && !entry.name.ends_with(".log")) continue;
-    RMQ_TRY(const auto file, (*directory)->Open(ctx, entry.name, runtime::OpenMode::kRead));
-    RMQ_TRY(const uint64_t size, file->Size(ctx));
-    if (size > 0) return true;
-  }
-  return false;
-}
-
 Result<store::TimerCheckpoint> LastTimerCheckpoint(Context& ctx, runtime::Directory& root) {
   RMQ_TRY(const auto config, root.OpenDirectory(ctx, "config", /*create=*/true));
   // TIMER-43: one that can't be read is as good as none.
@@ -227,41 +177,6 @@ Result<std::vector<QueueChange>> FindPoppedMessages(Context& ctx, runtime::Direc
                                                     const ConsumerOffsets& offsets) {
   RMQ_TRY(const store::TimerCheckpoint timers, LastTimerCheckpoint(ctx, root));
   return PoppedMessages(store, offsets, timers).FindUnacknowledged(ctx);
-}
-
-bool HasApachesUsers(Context& ctx, runtime::Directory& root) {
-  const auto config = root.OpenDirectory(ctx, "config", /*create=*/false);
-  return config.has_value() && (HasRocksDbData(ctx, **config, "users").value_or(false) ||
-                                HasRocksDbData(ctx, **config, "acls").value_or(false));
-}
-
-Result<std::vector<Leftover>> FindLeftovers(Context& ctx, runtime::Directory& root,
-                                            store::MessageStore& store) {
-  std::vector<Leftover> leftovers;
-  RMQ_TRY(const store::TimerCheckpoint timers, LastTimerCheckpoint(ctx, root));
-  RMQ_TRY(const bool has_pop_records, HasRocksDbData(ctx, root, "kvStore"));
-  if (has_pop_records) {
-    leftovers.push_back({.what = "kvStore may hold popped messages that were not acknowledged "
-                                 "(popConsumerKVServiceEnable)",
-                         .way_out = "Run Apache's broker and its mqadmin exportPopRecord -b "
-                                    "ADDRESS, stop it, and remove the directory kvStore"});
-  }
-  RMQ_TRY(FindRocksDbTransactions(ctx, store, leftovers));
-
-  // While RocksDB takes the timers, the wheel's checkpoint stands still.
-  const QueueOffset min = store.MinOffset(wire::kTimerTopic, 0).value_or(QueueOffset{});
-  const QueueOffset max = store.MaxOffset(wire::kTimerTopic, 0).value_or(QueueOffset{});
-  const int64_t untaken = max - std::clamp(timers.queue_offset, min, max);
-  RMQ_TRY(const bool has_records, HasRocksDbData(ctx, root, "rocksdbstore"));
-  if (untaken > 0 && has_records) {
-    leftovers.push_back(
-        {.what =
-             fmt::format("{} timed messages are in RocksDB (timerRocksDBEnable), and this broker "
-                         "would deliver those again that were delivered already",
-                         untaken),
-         .way_out = "Run Apache's broker without new timed messages until these have expired"});
-  }
-  return leftovers;
 }
 
 }  // namespace rmq::broker

@@ -147,7 +147,9 @@ IpAddress StoreAddress(Context& ctx, runtime::Runtime& runtime, const std::strin
 // To recover a large store takes a while. A stop ends that where it is, as a kill would
 // (BROKER-67).
 Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Runtime& runtime,
-                                                       const BrokerConfig& config) {
+                                                       const BrokerConfig& config,
+                                                       const Takeover& takeover) {
+  takeover.Begin(ctx);
   Context stoppable = ctx.WithCancellation(runtime.stop());
   store::StoreOptions options = config.ToStoreOptions(runtime.machine_memory());
   options.may_cut_corrupt_end = [&runtime, &config](Context& own) {
@@ -225,7 +227,7 @@ class Broker {
     // Only a leader knows what is committed (HA-9).
     if (core_.config.ha.dledger) core_.store->log().RequireQuorum();
     RMQ_TRY(core_.metadata.CatchUp(ctx));
-    RMQ_TRY(takeover.Check(ctx, *core_.store, core_.metadata, core_.stats.dropped));
+    RMQ_TRY(takeover.Finish(ctx, *core_.store, core_.metadata, core_.stats.dropped));
     core_.metadata.AdoptStoredTopics(
         [this](const std::string& topic) { return core_.recovered_ends.WasDeleted(topic); });
     // Nothing goes before it is known who has read what.
@@ -370,8 +372,10 @@ Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOpti
   const IpAddress address = StoreAddress(ctx, runtime, config.broker_ip);
 
   RecoveredEnds recovered_ends;
-  const Takeover takeover = Takeover::Begin(ctx, runtime, config);
-  auto opened = OpenStore(ctx, runtime, config);
+  Context stoppable = ctx.WithCancellation(runtime.stop());
+  const Result<Takeover> takeover = Takeover::Check(stoppable, runtime, config);
+  auto opened =
+      takeover.has_value() ? OpenStore(ctx, runtime, config, *takeover) : Fail(takeover.error());
   if (!opened.has_value()) {
     const bool told = opened.error().code() == ErrorCode::kCancelled && runtime.stop().cancelled();
     if (opened.error().code() == ErrorCode::kIoError) {
@@ -382,7 +386,7 @@ Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOpti
   }
   BrokerCore core(runtime, config, settings, recovered_ends, *std::move(opened));
   Broker broker(core, options, monitor, address);
-  return broker.Run(ctx, takeover);
+  return broker.Run(ctx, *takeover);
 }
 
 }  // namespace
@@ -393,6 +397,7 @@ Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime
   config::Settings settings(runtime, "broker");
   RMQ_TRY(ReadConfig(ctx, runtime, options, config, settings));
   RMQ_TRY(CheckStoreKeys(ctx, runtime, config, settings.schema()));
+  RMQ_TRY(Takeover::Check(ctx, runtime, config));
   using Keys = config::ConfigSchema::Keys;
   return settings.schema().FileText(important_only ? Keys::kImportant : Keys::kAll);
 }

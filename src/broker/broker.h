@@ -61,7 +61,8 @@ struct BrokerOptions {
 Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions options);
 
 // The effective configuration as a broker.conf that starts the same broker: `mqbroker -p`, and -m
-// for the important keys and those that are not at their defaults.
+// for the important keys and those that are not at their defaults. Fails as a start would on a
+// store of Apache's that this broker can't take over.
 Result<std::string> DescribeBrokerConfig(Context& ctx, runtime::Runtime& runtime,
                                          const BrokerOptions& options, bool important_only);
 

@@ -6,68 +6,76 @@
 
 #include "broker/apache_leftovers.h"
 #include "runtime/remove_file.h"
-#include "store/checkpoint.h"
 
 namespace rmq::broker {
 namespace {
 
-constexpr std::string_view kTakeoverFile = "takeover";
+// Each sentence has a blank in front of it.
+std::string DescribeLeftovers(const StoreOrigin& origin, Leftover::Kind kind) {
+  std::string text;
+  for (const Leftover& leftover : origin.leftovers) {
+    if (leftover.kind == kind) text += fmt::format(" {}. {}.", leftover.what, leftover.way_out);
+  }
+  return text;
+}
 
 }  // namespace
 
-Takeover Takeover::Begin(Context& ctx, runtime::Runtime& runtime, const BrokerConfig& config) {
-  const auto root = runtime.files().OpenDirectory(ctx, config.store_root, /*create=*/false);
-  if (!root.has_value()) return {runtime, config, /*pending=*/false};
-  if (HasApachesUsers(ctx, **root)) {
-    RMQ_LOG(
-        runtime.log(), kWarn, "broker",
-        "{}/config/users and acls hold users and policies of Apache's broker, which this broker "
-        "can't read. Start Apache's broker on a copy of the store, bring them over with mqadmin "
-        "copyUser and copyAcl, and remove the two directories",
-        config.store_root);
+Result<Takeover> Takeover::Check(Context& ctx, runtime::Runtime& runtime,
+                                 const BrokerConfig& config) {
+  RMQ_TRY(StoreOrigin origin, InspectStore(ctx, runtime.files(), config));
+  const std::string formats = DescribeLeftovers(origin, Leftover::Kind::kFormat);
+  if (!formats.empty()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{} is a store of Apache's that this broker can't open as it is.{} "
+                            "Nothing was changed",
+                            config.store_root, formats));
   }
-  const auto checkpoint =
-      store::ReadCheckpoint(ctx, **root, config.mapped_file_size_commit_log).value_or(std::nullopt);
-  const bool is_apaches = checkpoint.has_value() && !checkpoint->positions.has_value();
-  const auto mode = is_apaches ? runtime::OpenMode::kCreate : runtime::OpenMode::kRead;
-  const bool is_marked = (*root)->Open(ctx, kTakeoverFile, mode).has_value();
-  return {runtime, config, is_apaches || is_marked};
+  const std::string messages = DescribeLeftovers(origin, Leftover::Kind::kMessages);
+  if (!messages.empty() && !config.is_replica() && !config.accept_data_loss) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{} has messages that only Apache's broker delivers.{} Nothing was "
+                            "changed. To go on here nevertheless, start once with "
+                            "acceptDataLoss=true",
+                            config.store_root, messages));
+  }
+  for (const Leftover& leftover : origin.leftovers) {
+    if (leftover.kind == Leftover::Kind::kNotice) {
+      RMQ_LOG(runtime.log(), kWarn, "broker", "{}: {}. {}", config.store_root, leftover.what,
+              leftover.way_out);
+    } else if (!config.is_replica()) {
+      RMQ_LOG(runtime.log(), kWarn, "broker", "acceptDataLoss=true: {}", leftover.what);
+    }
+  }
+  if (!messages.empty() && config.is_replica()) {
+    RMQ_LOG(runtime.log(), kWarn, "broker",
+            "as a master this broker would not deliver all that Apache's has left.{}", messages);
+  }
+  return Takeover(runtime, config, std::move(origin));
 }
 
-Result<void> Takeover::Check(Context& ctx, store::MessageStore& store, Metadata& metadata,
-                             DroppedMessages& dropped) const {
+void Takeover::Begin(Context& ctx) const {
+  if (!origin_.awaits_takeover) return;
+  const auto root = runtime_.files().OpenDirectory(ctx, config_.store_root, /*create=*/false);
+  if (!root.has_value()) return;
+  static_cast<void>((*root)->Open(ctx, kTakeoverFile, runtime::OpenMode::kCreate));
+}
+
+Result<void> Takeover::Finish(Context& ctx, store::MessageStore& store, Metadata& metadata,
+                              DroppedMessages& dropped) const {
+  for (const Leftover& leftover : origin_.leftovers) {
+    if (config_.is_replica() || leftover.lost_count == 0) continue;
+    dropped.Report(
+        DropReason::kLeftByApache,
+        {.topic = leftover.topic, .detail = leftover.what, .count = leftover.lost_count});
+  }
   const bool has_apaches_offsets =
       metadata.offsets().origin() == StateMachine::Origin::kFileWithoutOffset;
   // Killed within seconds of its first message, Apache's broker leaves the checkpoint as it was.
-  if (!pending_ && !(has_apaches_offsets && store.was_aborted())) return {};
+  if (!origin_.awaits_takeover && !(has_apaches_offsets && store.was_aborted())) return {};
   RMQ_TRY(const auto root,
           runtime_.files().OpenDirectory(ctx, config_.store_root, /*create=*/false));
-  if (!pending_) RMQ_TRY(root->Open(ctx, kTakeoverFile, runtime::OpenMode::kCreate));
-  RMQ_TRY(const std::vector<Leftover> leftovers, FindLeftovers(ctx, *root, store));
-  std::string all;
-  for (const Leftover& leftover : leftovers) {
-    all += fmt::format(" {}. {}.", leftover.what, leftover.way_out);
-  }
-  if (config_.is_replica()) {
-    if (!all.empty()) {
-      RMQ_LOG(runtime_.log(), kWarn, "broker",
-              "as a master this broker would not deliver all that Apache's has left.{}", all);
-    }
-  } else if (config_.accept_data_loss) {
-    for (const Leftover& leftover : leftovers) {
-      RMQ_LOG(runtime_.log(), kWarn, "broker", "acceptDataLoss=true: {}", leftover.what);
-      if (leftover.lost_count == 0) continue;
-      dropped.Report(
-          DropReason::kLeftByApache,
-          {.topic = leftover.topic, .detail = leftover.what, .count = leftover.lost_count});
-    }
-  } else if (!all.empty()) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("{} has messages that only Apache's broker delivers.{} Apache's broker "
-                            "can still open this store. To go on here nevertheless, start once "
-                            "with acceptDataLoss=true",
-                            config_.store_root, all));
-  }
+  if (!origin_.awaits_takeover) RMQ_TRY(root->Open(ctx, kTakeoverFile, runtime::OpenMode::kCreate));
   RMQ_TRY(const std::vector<QueueChange> popped,
           FindPoppedMessages(ctx, *root, store, metadata.offsets()));
   // Leases from an earlier time with this broker are older than Apache's offsets. The checkpoint

@@ -1,11 +1,11 @@
-// Takeover checks a store that Apache's broker wrote last for messages that only that broker would
-// deliver (see apache_leftovers.h). Such a store is refused until the operator has decided
-// (BROKER-107). Its popped messages become pending ones (POP-17).
-//
-// Opening a store makes its checkpoint ours. So the empty file `takeover` in the store's root says
-// that the check has yet to pass.
+// Takeover decides whether this broker may open a store in which Apache's broker has left something
+// (see apache_store.h), before any file is changed. Once the store is open, its popped messages
+// become pending ones (POP-17).
 #pragma once
 
+#include <utility>
+
+#include "broker/apache_store.h"
 #include "broker/config/broker_config.h"
 #include "broker/stats/dropped_messages.h"
 #include "broker/tables/metadata.h"
@@ -16,22 +16,26 @@ namespace rmq::broker {
 
 class Takeover {
  public:
-  // Before the store is opened. What can't be read here is left for the store to report.
-  static Takeover Begin(Context& ctx, runtime::Runtime& runtime, const BrokerConfig& config);
+  // Changes nothing. kInvalidArgument names what this broker can't read, and the way out. Messages
+  // that only Apache's broker delivers are just a warning with acceptDataLoss, and at a replica:
+  // its master may still be Apache's. Other errors are those of InspectStore.
+  static Result<Takeover> Check(Context& ctx, runtime::Runtime& runtime,
+                                const BrokerConfig& config);
 
-  // Before anything is stored. kInvalidArgument names what waits, and the way out. With
-  // acceptDataLoss it is reported to `dropped` instead. A replica only warns: its master may still
-  // be Apache's.
-  Result<void> Check(Context& ctx, store::MessageStore& store, Metadata& metadata,
-                     DroppedMessages& dropped) const;
+  // Before the store is opened. What can't be written here is left for the store to report.
+  void Begin(Context& ctx) const;
+
+  // Before anything is stored. Reports to `dropped` what acceptDataLoss has given up.
+  Result<void> Finish(Context& ctx, store::MessageStore& store, Metadata& metadata,
+                      DroppedMessages& dropped) const;
 
  private:
-  Takeover(runtime::Runtime& runtime, const BrokerConfig& config, bool pending)
-      : runtime_(runtime), config_(config), pending_(pending) {}
+  Takeover(runtime::Runtime& runtime, const BrokerConfig& config, StoreOrigin origin)
+      : runtime_(runtime), config_(config), origin_(std::move(origin)) {}
 
   runtime::Runtime& runtime_;
   const BrokerConfig& config_;
-  bool pending_;
+  StoreOrigin origin_;
 };
 
 }  // namespace rmq::broker

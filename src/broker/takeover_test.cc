@@ -1,23 +1,28 @@
-// A store in which Apache's broker has left messages in state of its own: BROKER-107, POP-17.
-// The records have the form that Apache's broker 5.5.0 writes.
+// A store that Apache's broker has written: BROKER-107, BROKER-114 to BROKER-116, POP-17.
+// The records and the names of the files have the form that Apache's broker 5.5.0 writes.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+
+#include <map>
+#include <set>
 
 #include "broker/pop/pop_for_test.h"
 
 namespace rmq::broker {
 namespace {
 
+using testing::AllOf;
 using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
+using testing::Not;
 
 struct ApachesStore {
-  ApachesStore(Context& context, sim::Simulation& sim)
-      : ctx(context), broker(sim), client(ctx, sim) {
-    EXPECT_TRUE(broker.StartAndWait(ctx));
+  ApachesStore(Context& context, sim::Simulation& sim, KeyValues keys = {})
+      : ctx(context), simulation(sim), broker(sim), client(ctx, sim) {
+    EXPECT_TRUE(broker.StartAndWait(ctx, std::move(keys)));
   }
 
   // `fields` are those of the record that differ from one to the next.
@@ -56,7 +61,52 @@ struct ApachesStore {
     return broker.error().value_or(Error(ErrorCode::kCancelled, "no error")).message();
   }
 
+  // The same for `mqbroker -p`.
+  std::string Print(const KeyValues& keys) {
+    BrokerOptions options{
+        .overrides = {{"storePathRootDir", "/store"}, {"mappedFileSizeCommitLog", "1048576"}}};
+    options.overrides.insert(options.overrides.end(), keys.begin(), keys.end());
+    Result<std::string> text;
+    sim::Process& process =
+        simulation.Start(broker.machine(), "print", [&](Context& own, runtime::Runtime& runtime) {
+          text = DescribeBrokerConfig(own, runtime, options, /*important_only=*/true);
+        });
+    simulation.WaitForEnd(ctx, process).value();
+    return text.has_value() ? "" : text.error().message();
+  }
+
+  // Each directory, and each file with its bytes.
+  std::map<std::string, std::string> Listing() {
+    sim::Disk& disk = broker.disk();
+    disk.SyncEverything();
+    const sim::DiskImage image = disk.Image();
+    std::map<std::string, std::string> listing;
+    for (const std::string& path : image.directories) listing[path] = "a directory";
+    for (const std::string& path : disk.ListFiles()) listing[path] = disk.ReadFile(path).value();
+    return listing;
+  }
+
+  // As Start. Also expects that -p says the same, and that neither changes the store.
+  std::string Refusal(const KeyValues& keys = {}) {
+    const auto before = Listing();
+    const std::string printed = Print(keys);
+    std::string refusal = Start(keys);
+    broker.Kill();
+    EXPECT_EQ(printed, refusal);
+    const auto after = Listing();
+    std::set<std::string> changed;
+    for (const auto& [path, bytes] : before) {
+      if (!after.contains(path) || after.at(path) != bytes) changed.insert(path);
+    }
+    for (const auto& [path, bytes] : after) {
+      if (!before.contains(path)) changed.insert(path);
+    }
+    EXPECT_THAT(changed, IsEmpty()) << refusal;
+    return refusal;
+  }
+
   Context& ctx;
+  sim::Simulation& simulation;
   TestBroker broker;
   TestClient client;
 };
@@ -193,17 +243,131 @@ SIM_TEST(Takeover, RefusesWhatWaitsInRocksDbUntilTheOperatorAcceptsItsLoss) {
   store.broker.disk().WriteFile("/store/config/timercheck", "");
   store.broker.disk().WriteFile("/store/rocksdbstore/000013.sst", "records");
   store.broker.disk().WriteFile("/store/kvStore/000010.log", "records");
-  const std::string refusal = store.Start();
+  const std::string refusal = store.Refusal();
   EXPECT_THAT(refusal, HasSubstr("1 transactions for topic T are open in RocksDB"));
   EXPECT_THAT(refusal, HasSubstr("1 timed messages are in RocksDB"));
   EXPECT_THAT(refusal, HasSubstr("kvStore may hold popped messages"));
   EXPECT_THAT(refusal, HasSubstr("acceptDataLoss=true"));
-  EXPECT_EQ(store.Start(), refusal);
 
   ASSERT_THAT(store.Start({{"acceptDataLoss", "true"}}), IsEmpty());
   EXPECT_EQ(Dropped(store.client, store.broker).at("left_by_apache"), 1);
   ASSERT_TRUE(store.broker.StopAndWait(ctx));
   EXPECT_THAT(store.Start(), IsEmpty());
+}
+
+// BROKER-114.
+SIM_TEST(Takeover, LeavesAStoreOfApachesDLedgerUnchangedWhateverTheKeysSay) {
+  ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
+  store.HandOver();
+  sim::Disk& disk = store.broker.disk();
+  for (const std::string& name : disk.ListNames("/store/commitlog")) {
+    disk.RemoveFile("/store/commitlog/" + name).value();
+  }
+  disk.WriteFile("/store/dledger-n1/data/00000000000000000000", "entries");
+  const auto member = [](const std::string& id, const std::string& accepts_loss) {
+    return KeyValues{{"enableDLegerCommitLog", "true"},
+                     {"dLegerPeers", "n0-a:1;n1-b:1"},
+                     {"dLegerSelfId", id},
+                     {"acceptDataLoss", accepts_loss}};
+  };
+  for (const KeyValues& keys : {member("n1", "false"), member("n1", "true"), member("n0", "true"),
+                                KeyValues{}, KeyValues{{"acceptDataLoss", "true"}}}) {
+    EXPECT_THAT(store.Refusal(keys), AllOf(HasSubstr("dledger-n1 is a log of Apache's DLedger"),
+                                           Not(HasSubstr("acceptDataLoss"))));
+  }
+}
+
+// BROKER-114.
+SIM_TEST(Takeover, LeavesAStoreInAnotherFormatUnchangedAndNamesIt) {
+  ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
+  store.HandOver();
+  for (const auto& [file, named] : KeyValues{
+           {"consumequeue/000004.log", "consumequeue holds queues in RocksDB"},
+           {"consumequeue_rocksdb/000009.sst", "consumequeue_rocksdb holds queues in RocksDB"},
+           {"config/topics/000004.log", "config/topics holds tables in RocksDB"},
+           {"config/subscriptionGroups/000004.log", "config/subscriptionGroups holds tables"},
+           {"config/consumerOffsets/000004.log", "config/consumerOffsets holds tables"},
+           {"config/metadata/000004.log", "config/metadata holds tables"},
+           {"config/rdb/000004.log", "config/rdb holds tables"},
+           {"epochFileCheckpoint", "epochFileCheckpoint shows that the broker ran in controller"},
+           {"brokerIdentity", "brokerIdentity shows that the broker ran in controller"}}) {
+    store.broker.disk().WriteFile("/store/" + file, "records");
+    EXPECT_THAT(store.Refusal({{"acceptDataLoss", "true"}}), HasSubstr(named));
+    store.broker.disk().RemoveFile("/store/" + file).value();
+  }
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_THAT(store.PopBodies(), ElementsAre("11"));
+}
+
+// BROKER-107.
+SIM_TEST(Takeover, RefusesCompactedAndTieredMessagesUntilTheOperatorAcceptsTheirLoss) {
+  ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
+  store.HandOver();
+  sim::Disk& disk = store.broker.disk();
+  disk.WriteFile("/store/compaction/position-checkpoint", "{}");  // Each of Apache's stores has it.
+  EXPECT_THAT(store.Print({}), IsEmpty());
+
+  const std::string compacted = "/store/compaction/compactionLog/T/0/00000000000000000000";
+  disk.WriteFile(compacted, "records");
+  disk.WriteFile("/store/config/tieredStoreMetadata.json", "{}");
+  EXPECT_THAT(store.Refusal(), AllOf(HasSubstr("compaction/compactionLog holds messages"),
+                                     HasSubstr("tiered storage"), HasSubstr("acceptDataLoss")));
+  EXPECT_THAT(store.Print({{"brokerRole", "SLAVE"}, {"brokerId", "1"}}), IsEmpty());
+
+  ASSERT_THAT(store.Start({{"acceptDataLoss", "true"}}), IsEmpty());
+  EXPECT_EQ(disk.ReadFile(compacted).value(), "records");
+}
+
+// BROKER-107.
+SIM_TEST(Takeover, RecognisesABrokerThatWasKilledBeforeItChangedOurCheckpoint) {
+  ApachesStore store(ctx, sim);
+  ASSERT_TRUE(store.broker.StopAndWait(ctx));
+  store.broker.disk().WriteFile("/store/abort", "");
+  store.broker.disk().WriteFile("/store/config/consumerOffset.json", R"({"offsetTable":{}})");
+  store.broker.disk().WriteFile("/store/kvStore/000010.log", "records");
+  EXPECT_THAT(store.Refusal(), HasSubstr("kvStore may hold popped messages"));
+}
+
+// BROKER-115. Apache's broker puts the files into its directories in turn.
+SIM_TEST(Takeover, LeavesAStoreUnchangedWhoseLogIsPartlyInOtherDirectories) {
+  const KeyValues keys = {{"mappedFileSizeCommitLog", "4096"}};
+  ApachesStore store(ctx, sim, keys);
+  for (int i = 0; i < 3; ++i) {
+    Send(store.client, store.broker, {.body = std::string(2500, 'x')});
+    ctx.SleepFor(seconds(1)).value();
+  }
+  store.HandOver();
+  EXPECT_THAT(store.Print(keys), IsEmpty());
+
+  sim::Disk& disk = store.broker.disk();
+  const std::vector<std::string> names = disk.ListNames("/store/commitlog");
+  const auto several_directories = HasSubstr("in several directories");
+  disk.RemoveFile("/store/commitlog/" + names.at(1)).value();
+  EXPECT_THAT(store.Refusal(keys), AllOf(HasSubstr(names[1] + ": missing"), several_directories));
+  for (size_t i = 2; i < names.size(); ++i) disk.RemoveFile("/store/commitlog/" + names[i]).value();
+  EXPECT_THAT(store.Refusal(keys), AllOf(HasSubstr(names[1] + ": missing"), several_directories));
+  EXPECT_THAT(store.Refusal({{"storePathCommitLog", "/elsewhere"}}),
+              HasSubstr("/elsewhere: there is no log"));
+}
+
+// BROKER-116. Earlier releases took such stores over.
+SIM_TEST_OPTIONS(Takeover, OpensOurOwnStoreBesideApachesFilesAndWarns, 1, WithWarnings()) {
+  ApachesStore store(ctx, sim);
+  store.AddPoppedTopic();
+  ASSERT_TRUE(store.broker.StopAndWait(ctx));
+  for (const std::string file : {"dledger-n0/data/00000000000000000000", "epochFileCheckpoint",
+                                 "compaction/compactionLog/T/0/00000000000000000000",
+                                 "batchconsumequeue/B/0/00000000000000000000"}) {
+    store.broker.disk().WriteFile("/store/" + file, "records");
+  }
+  ASSERT_THAT(store.Start(), IsEmpty());
+  EXPECT_THAT(store.PopBodies(), ElementsAre("11"));
+  for (const char* name : {"dledger-n0", "epochFile", "compactionLog", "batchconsumequeue"}) {
+    EXPECT_THAT(TheWarnings().lines, testing::Contains(HasSubstr(name)));
+  }
 }
 
 // ACCESS-22.

@@ -127,7 +127,6 @@ Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
   node_.replicas.Close();
   RMQ_TRY(node_.Load(ctx, config_.store_root));
   if (config_.ha.dledger) {
-    RMQ_TRY(RefuseJavasDLedgerStore(ctx));
     StartDLedger(may_have_lost);
   } else {
     // HA-26: slaves must not go back to a loss whose readers have long returned.
@@ -238,17 +237,6 @@ Result<void> Replication::PrepareRole(std::string_view role) {
   }
   node_.identity.broker_id = id;
   return {};
-}
-
-// Apache's DLedger keeps its messages elsewhere, with a header in front of each.
-Result<void> Replication::RefuseJavasDLedgerStore(Context& ctx) {
-  const std::string path =
-      fmt::format("{}/dledger-{}", config_.store_root, config_.ha.dledger_self_id);
-  if (!node_.runtime.files().OpenDirectory(ctx, path, /*create=*/false).has_value()) return {};
-  return Fail(ErrorCode::kInvalidArgument,
-              fmt::format("{}: a log of Apache's DLedger can't be read; let its messages be "
-                          "consumed there, and give this broker another storePathRootDir",
-                          path));
 }
 
 // HA-8.

@@ -110,7 +110,6 @@ class Replication final : private ha::Host {
   Result<void> PrepareMembers(Context& ctx, std::string_view peers);
   Result<void> PreparePreferredLeader(std::string_view id) const;
   Result<void> PrepareRole(std::string_view role);
-  Result<void> RefuseJavasDLedgerStore(Context& ctx);
   Result<void> Listen(Context& ctx);
   Result<ha::Member> Identify(Context& ctx, int64_t broker_id, const std::string& address);
 
