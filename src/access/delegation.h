@@ -98,7 +98,7 @@ struct Verdict {
 
 // Whether the signature is that of its user. The needs are left to the caller.
 Question QuestionAbout(const Principal& client, Level level);
-// The same for a request without a body.
+// The same for a signed request.
 Question QuestionAbout(const wire::RemotingCommand& request, const IpAddress& source);
 wire::RemotingCommand MakeQuestionRequest(const Question& question);
 

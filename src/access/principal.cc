@@ -11,7 +11,7 @@ namespace rmq::access {
 Proof Proof::Of(const wire::RemotingCommand& request) {
   const std::string_view signature = request.ext_fields.Find(kSignatureField).value_or("");
   return {.user = std::string(request.ext_fields.Find(kUserField).value_or("")),
-          .signed_text = SignedValuesOf(request),
+          .signed_text = SignedValuesOf(request).append(request.body.text()),
           .signature = UpperHexOf(wire::FromBase64(signature).value_or(""))};
 }
 

@@ -20,7 +20,7 @@ struct Proof {
   std::string signed_text;
   std::string signature;  // in hex digits
 
-  // Of a request without a body. The user is empty if it is not signed.
+  // The user is empty if `request` is not signed.
   static Proof Of(const wire::RemotingCommand& request);
   // Never empty, and ASCII.
   [[nodiscard]] std::string ToString() const;

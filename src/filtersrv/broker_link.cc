@@ -65,7 +65,6 @@ Result<access::Verdict> BrokerLink::CheckAccess(Context& ctx, const RemotingComm
   if (!signs_) return access::Verdict{.allowed = true};
   access::Question question = access::QuestionAbout(request, source);
   question.level = static_cast<int32_t>(level_);
-  *question.signed_text += request.body.text();  // The source of a filter class is signed too.
   size_t bytes = request.body.size() + request.remark.size();
   for (const auto& field : request.ext_fields) bytes += field.key.size() + field.value.size();
   if (unchecked_bytes_ + bytes > kMostUncheckedBytes) {

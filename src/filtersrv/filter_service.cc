@@ -80,10 +80,8 @@ Answer FilterService::Pull(Context& ctx, Request& request) {
       copy->Serves(QueueOffset{pull.queue_offset})) {
     return Serve(ctx, request, pull, copy, *admission);
   }
-  access::Proof proof = access::Proof::Of(request.command());
-  proof.signed_text += request.command().body.text();  // A signature covers an unused body too.
-  const auto principal =
-      access::Principal::Client(request.connection()->peer().ip, std::move(proof));
+  const auto principal = access::Principal::Client(request.connection()->peer().ip,
+                                                   access::Proof::Of(request.command()));
   RMQ_TRY(wire::RemotingCommand answer, broker_.Pull(ctx, principal, pull, milliseconds(0)));
   if (!LeadsOn(answer)) {
     RMQ_REACHED("filtersrv: the broker does not admit a reader");

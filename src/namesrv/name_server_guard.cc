@@ -257,7 +257,6 @@ NameServerGuard::Refusal NameServerGuard::CheckOperator(Context& ctx, Rule rule,
   }
 
   access::Question question = access::QuestionAbout(command, request.connection()->peer().ip);
-  question.signed_text = question.signed_text.value_or("") + std::string(command.body.text());
   std::set<std::string> affected_clusters;
   bool is_allowed = false;
   bool is_unanswered = false;
