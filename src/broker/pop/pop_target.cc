@@ -18,6 +18,8 @@ std::vector<PopTarget> PopRetryQueues(Metadata& metadata, std::string_view topic
     // The first form may also be the retry topic of another group. Apache's broker commits an
     // offset when it makes one.
     if (retries == nullptr || metadata.offsets().FindAll(group, name) == nullptr) continue;
+    if (metadata.groups().FindAdmitted(name.substr(wire::kRetryTopicPrefix.size())) != nullptr)
+      continue;  // ACCESS-30
     for (int32_t id = 0; id < retries->read_queue_nums; ++id) {
       queues.push_back({source, name, OffsetKey(name, group), id});
     }

@@ -451,6 +451,20 @@ SIM_TEST(Pop, ItsRetryTopicGoesToAGroupThatPullsAgain) {
   EXPECT_EQ(LagOfG(desk, sim), 0);
 }
 
+// POP-17, ACCESS-30.
+SIM_TEST(Pop, TakesNoRetriesOfALaterGroupWithTheNameOfItsRetryTopic) {
+  PopDesk desk(ctx, sim);
+  MakeGroup(desk.client, desk.broker, "G");
+  desk.Ask(CreateTopicRequest("%RETRY%G_T", 1));
+  desk.Ask(CommitRequest("G", "%RETRY%G_T", 0, 0));
+  Send(desk.client, desk.broker, {.topic = "%RETRY%G_T", .body = "of G"});
+  desk.Ack(desk.Pop().at(0));
+
+  MakeGroup(desk.client, desk.broker, "G_T");
+  Send(desk.client, desk.broker, {.topic = "%RETRY%G_T", .body = "of G_T"});
+  EXPECT_EQ(desk.Pop().size(), 0U);
+}
+
 // BROKER-117.
 SIM_TEST_OPTIONS(Pop, UnreadMessagesOfRemovedQueuesAreLoggedAndStayInTheLag, 1, WithWarnings()) {
   PopDesk desk(ctx, sim, kWithPopMetrics);
