@@ -1,10 +1,11 @@
 cmake_minimum_required(VERSION 3.25)
 file(STRINGS src/base/version.h RMQ_VERSION REGEX "kVersion")
 string(REGEX MATCH "[0-9]+\\.[0-9]+\\.[0-9]+" RMQ_VERSION "${RMQ_VERSION}")
+include(cmake/clang.cmake)
 project(rocketmq-cpp VERSION ${RMQ_VERSION} LANGUAGES CXX)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS src/base/version.h)
 
-option(RMQ_WARNINGS_AS_ERRORS "Treat compiler warnings as errors" OFF)
+option(RMQ_WARNINGS_AS_ERRORS "Treat the warnings of g++ 12 and clang 19 as errors" OFF)
 option(RMQ_FUZZ "Build the fuzz targets with libFuzzer (clang only)" OFF)
 set(RMQ_SANITIZE "" CACHE STRING "Value for -fsanitize=, for instance address,undefined")
 option(RMQ_LIBCXX "Use clang's standard library; programs that need GoogleTest or protobuf can't be built then" OFF)

@@ -29,7 +29,8 @@ else()
   # libstdc++ 12 calls its own deprecated functions (std::stable_sort); g++ tells of ours.
   target_compile_options(rmq_options INTERFACE -Wno-deprecated-declarations)
 endif()
-if(RMQ_WARNINGS_AS_ERRORS)
+# Only with the compilers of CI. A warning that a later one adds must not stop a user's tools/test.
+if(RMQ_WARNINGS_AS_ERRORS AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 19)\\.")
   target_compile_options(rmq_options INTERFACE -Werror)
 endif()
 if(NOT PROJECT_IS_TOP_LEVEL)
