@@ -388,8 +388,8 @@ void AddTimerKeys(ConfigSchema& schema, BrokerConfig& c) {
              "Retries use them too.",
              {.required = true, .fault = FaultOfDelayLevels});
   schema.Add("flushDelayOffsetInterval", c.flush_delay_offset_interval_ms, kLive,
-             {"How often the progress of the delay levels is saved. After a crash, messages "
-              "delivered since then may come again.",
+             {"How often the progress of the delay levels is saved. After a crash, the broker "
+              "finds later deliveries in its queues, and does not repeat them.",
               "ms"},
              {.min = 1, .max = kLongestMs});
   schema.Add("timerWheelEnable", c.timer_wheel_enable, kAtStart,
