@@ -1,5 +1,5 @@
 // A simulated proxy in front of a broker that has the topic "t" and has leased a message to the
-// group "g". Whatever a fuzz target does to it, the proxy must go on serving, and stop in order.
+// group "g". Whatever a fuzz target does to it, the proxy must go on serving, and stop cleanly.
 #pragma once
 
 #include <functional>

@@ -1,6 +1,6 @@
 // Bytes at the replication port of a master (HA-8). The first byte says whether
 // they follow the greeting of our brokers. Each line of the rest may be a frame's header instead,
-// so that the fuzzer gets past the sizes. The broker must go on, and must stop in order.
+// so that the fuzzer gets past the sizes. The broker must go on, and must stop cleanly.
 #include "base/text.h"
 #include "broker/broker.h"
 #include "ha/link.h"
@@ -65,7 +65,7 @@ void SendToBroker(Context& ctx, sim::Simulation& sim, uint8_t flags, const std::
 
   sim.Stop(process);
   ctx.SleepFor(seconds(30)).value();
-  Expect(ended.has_value() && ended->has_value(), "the broker has not stopped in order");
+  Expect(ended.has_value() && ended->has_value(), "the broker has not stopped cleanly");
 }
 
 }  // namespace

@@ -27,7 +27,7 @@ namespace rmq::simtest {
 
 // How the brokers end when everything is over.
 enum class Outage {
-  kNone,       // they are stopped in order
+  kNone,       // they are stopped cleanly
   kShort,      // all lose power
   kForgotten,  // all lose power, and one stays away until no NameServer may show it any more
 };

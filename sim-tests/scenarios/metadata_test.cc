@@ -248,7 +248,7 @@ bool StartsWhole(Scenario& town, const std::string& path, const Damage& damage) 
   return true;
 }
 
-// M08. Each file of a store, after a stop in order and after a kill.
+// M08. Each file of a store, after a clean stop and after a kill.
 SIM_TEST_SEEDS(MetadataScenario, ADamagedFileIsMadeGoodOrNamed, 2 * std::size(kDamages)) {
   Scenario town(ctx, sim, {.name_servers = 1, .brokers = 1});
   const uint64_t number = sim.seed() - 1;

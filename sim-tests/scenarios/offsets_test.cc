@@ -83,7 +83,7 @@ ClusterOptions OneBrokerThatPersistsOften() {
           .broker_keys = {{"flushConsumerOffsetInterval", "100"}}};
 }
 
-// M27. No commit of one queue takes that of another away, and a stop in order loses none.
+// M27. No commit of one queue takes that of another away, and a clean stop loses none.
 SIM_TEST_SEEDS(OffsetScenario, CommitsOfManyQueuesAtOnceAreAllKept, 3) {
   Scenario town(ctx, sim, OneBrokerThatPersistsOften());
   town.Begin(kQueues);

@@ -21,7 +21,7 @@ class RoleSession {
   RoleSession(BrokerCore& core, Frontend& frontend, NameServerLink& link, const ha::Role& role,
               IpAddress address, std::string host_name);
 
-  // Serves until `serving` ends, and leaves in order. `ready` is called when requests are served.
+  // Serves until `serving` ends, and leaves cleanly. `ready` is called when requests are served.
   // It closes the link, unless a DLedger member changes its role.
   // Call it once, and destroy the session only when no callback of a put can come any more.
   Result<void> Serve(Context& ctx, Context& serving, const std::function<void()>& ready);

@@ -1128,7 +1128,7 @@ SIM_TEST(Producer, GoesOnAfterABrokerWasRestarted) {
   EXPECT_THAT(broker.Members("senders"), SizeIs(1));
 }
 
-// CLIENT-3: a broker that stops in order still answers what it has accepted.
+// CLIENT-3: a broker that stops cleanly still answers what it has accepted.
 SIM_TEST(Producer, GetsTheAnswersOfABrokerThatSendsItAway) {
   FakeCluster cluster(sim);
   FakeBroker& broker = cluster.AddBroker("broker-a");

@@ -23,7 +23,7 @@ struct ProxyOptions {
   std::function<void(std::optional<WallTime>)> note_expiry;
 };
 
-// Serves until runtime.stop() or `ctx` is cancelled, then leaves in order
+// Serves until runtime.stop() or `ctx` is cancelled, then leaves cleanly
 // (PROXY-7). Fails only at its start: kInvalidArgument names the key, kAlreadyExists the port.
 Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions options);
 

@@ -357,7 +357,7 @@ class MessageStore {
   // other failure is one of the store.
   virtual Result<void> TruncateTo(Context& ctx, CommitLogOffset end) = 0;
 
-  // The last run did not end in order.
+  // The last run did not end cleanly.
   virtual bool was_aborted() const = 0;
   virtual StoreStats Stats() const = 0;
   // How long the batch that is being written, or has to wait for syncs or the next file, has been

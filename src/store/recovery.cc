@@ -206,7 +206,7 @@ bool Recovery::IsDamage(CommitLogOffset at, CommitLogOffset records_end) const {
   return records_end - at > state_.options.MostUnsyncedBytes();
 }
 
-// Java's checkpoint says how new a message was synced. After a stop in order there are no others
+// Java's checkpoint says how new a message was synced. After a clean stop there are no others
 // but those it has read in again itself; `last_time` is that of the one in front of `at`.
 bool Recovery::IsPromised(CommitLogOffset at, WallTime last_time) const {
   if (promises() != nullptr) return at < promises()->log_durable;
@@ -238,7 +238,7 @@ int64_t Recovery::MostUnreadable() const {
   return state_.options.accept_data_loss ? std::numeric_limits<int64_t>::max() : 0;
 }
 
-// Java's messages may hold zeros, and after a stop in order nothing is lost.
+// Java's messages may hold zeros, and after a clean stop nothing is lost.
 ScanOptions Recovery::scan_options() const {
   return {.detect_lost_sectors = !java_has_run() || was_aborted_,
           .trust_followed = java_has_run(),
@@ -308,9 +308,9 @@ Result<void> Recovery::GoOnWithoutEnd(Context& ctx, const std::string& lost) {
 
 // --- the queues, as their files are ---
 
-// After a stop in order Java's queues have everything but perhaps the newest messages. What it has
+// After a clean stop Java's queues have everything but perhaps the newest messages. What it has
 // deleted, and what its light queues hold, no replay finds out (STORE-90). False: it was not Java,
-// it did not stop in order, or something does not fit.
+// it did not stop cleanly, or something does not fit.
 Result<bool> Recovery::LoadJavasQueues(Context& ctx) {
   if (damaged_ || was_aborted_ || !java_has_run()) return false;
   RMQ_TRY(bool loaded, LoadFromSnapshotOrFiles(ctx, end_));

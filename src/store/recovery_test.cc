@@ -23,7 +23,7 @@ using testing::SizeIs;
 
 constexpr std::string_view kFirstFile = "store/commitlog/00000000000000000000";
 
-// Two queues of fifty messages each, in some three CommitLog files, closed in order.
+// Two queues of fifty messages each, in some three CommitLog files, closed cleanly.
 void FillStore(Context& ctx, sim::Simulation& sim) {
   auto store = OpenStore(ctx, sim.runtime());
   for (int i = 0; i < 100; ++i) {
@@ -1583,7 +1583,7 @@ SIM_TEST(Recovery, KeepsMessagesOfOthersWhosePropertiesEndWithAZero) {
     auto store = OpenStore(ctx, sim.runtime());
     EXPECT_EQ(store->MaxOffset("topic", 0), QueueOffset{2});
     EXPECT_TRUE(store->Close(ctx).has_value());
-    // The last one, after a stop in order.
+    // The last one, after a clean stop.
     sim.EmptyDisk();
     WriteTwoMessages(sim, "topic", properties, 0);
     if (aborted) sim.disk().WriteFile("store/abort", "1");

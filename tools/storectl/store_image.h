@@ -29,7 +29,7 @@ struct ImageOptions {
   // and index that are behind the log. These are notes then.
   bool lenient = false;
 };
-// Not lenient if our broker has closed the store in order.
+// Not lenient if our broker has closed the store cleanly.
 ImageOptions OptionsFor(const StoreFiles& files);
 
 class StoreImage {

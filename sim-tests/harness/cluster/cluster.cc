@@ -36,7 +36,7 @@ std::vector<milliseconds> DelaysOf(const KeyValues& broker_keys) {
   return wire::ParseDelayLevels(levels->second).value();
 }
 
-// I3 of the store of a broker that has stopped in order. Without maxHashSlotNum among its keys the
+// I3 of the store of a broker that has stopped cleanly. Without maxHashSlotNum among its keys the
 // index is too large, and nothing is checked.
 void CheckDerivedState(sim::Machine& machine, const KeyValues& broker_keys, Oracle& oracle) {
   const auto slots =

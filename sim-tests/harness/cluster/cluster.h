@@ -210,7 +210,7 @@ class Cluster {
 
   // Tells the oracle what retention has left of the logs (ORACLE-30, ORACLE-52).
   void ReportLogBegins();
-  // How often the node was started after a stop in order, before it had a replica.
+  // How often the node was started after a clean stop, before it had a replica.
   int StopsAlone(int number) const { return brokers_[At(number)].stops_alone; }
 
   // Starts what is down and waits until everything serves and each group has settled: I13 and I15

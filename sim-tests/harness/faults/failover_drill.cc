@@ -87,7 +87,7 @@ class FailoverDrill {
   }
 
   Result<void> StopMaster() {
-    Begin("a stop of the master in order");
+    Begin("a clean stop of the master");
     RMQ_TRY(Commit(master_, 2));
     return Stop(master_);
   }

@@ -196,7 +196,7 @@ class GroupFaultRun {
     if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(leader));
   }
 
-  // The member is stopped in order meanwhile. The others have good copies (HA-15).
+  // The member is stopped cleanly meanwhile. The others have good copies (HA-15).
   void CorruptByte() {
     const auto applies = [&] {
       return group_.shape().is_dledger() && group_.shape().voters() >= 3 &&

@@ -82,7 +82,7 @@ class Workload {
   int client_count() const { return static_cast<int>(clients_.size()); }
   void KillClient(int number);
   void RestartClient(int number);
-  // Stops a client in order and starts its successor, `shift` after it has ended; with a negative
+  // Stops a client cleanly and starts its successor, `shift` after it has ended; with a negative
   // one, so long before it is told to.
   void ReplaceClient(Context& ctx, int number, nanoseconds shift);
   // Each member of a clustering group gets a successor, all at once. Both work until

@@ -84,7 +84,7 @@ SIM_TEST(DelayedDelivery, BringsAMessageAgainWhoseCopyWasLost) {
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("hello"));
 }
 
-// BROKER-72: of a Java broker's store, and after a stop in order.
+// BROKER-72: of a Java broker's store, and after a clean stop.
 SIM_TEST(DelayedDelivery, GoesOnWhereDelayOffsetJsonSays) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);

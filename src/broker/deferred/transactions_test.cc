@@ -187,7 +187,7 @@ SIM_TEST(Transactions, AreGivenUpAfterTheLastCheckUntilAnOperatorResumesThem) {
   EXPECT_THAT(VisibleBodies(client, broker), ElementsAre("forgotten"));
 }
 
-// BROKER-86: what the broker remembers of them survives a stop in order and a power cut, and what
+// BROKER-86: what the broker remembers of them survives a clean stop and a power cut, and what
 // it forgets costs no message and shows none twice.
 SIM_TEST_SEEDS(Transactions, SurviveWhateverStopsTheBroker, /*seeds=*/20) {
   TestBroker broker(sim);

@@ -204,7 +204,7 @@ SIM_TEST(Metadata, ALockThatIsYoungerThanItsFileDoesNotLapse) {
   EXPECT_FALSE(GetsLock(client, broker, "three"));
 }
 
-// META-11: the wall clock may have jumped, and is trusted only after a stop in order.
+// META-11: the wall clock may have jumped, and is trusted only after a clean stop.
 SIM_TEST(Metadata, ALockOutlivesAFailureOfTheStore) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);

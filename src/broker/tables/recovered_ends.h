@@ -40,7 +40,7 @@ class RecoveredEnds {
 
   // How this run begins.
   struct Start {
-    bool aborted = false;       // the last one did not end in order
+    bool aborted = false;       // the last one did not end cleanly
     bool sync_flush = false;    // as configured now
     bool accepts_loss = false;  // acceptDataLoss
   };

@@ -290,7 +290,7 @@ SIM_TEST(TimerStore, AMessageStaysRecalledAtAMasterThatBeginsBehindItsMark) {
   broker.Close(ctx);
 }
 
-// TIMER-41: a stop in order leaves everything as it is.
+// TIMER-41: a clean stop leaves everything as it is.
 SIM_TEST(TimerStore, GoesOnAfterAStop) {
   {
     Broker broker(ctx, sim.runtime());
