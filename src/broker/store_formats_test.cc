@@ -423,7 +423,17 @@ void ExpectAllOfThirdFormat(Context& ctx, sim::Simulation& sim, TestBroker& brok
   ExpectDeliveriesOnTime(ctx, sim, client, broker, store);
   EXPECT_THAT(VisibleBodies(client, broker, "X"), ElementsAre("committed", "open"));
   EXPECT_THAT(PopOfKeptStore(client, broker, "Jobs"), ElementsAre("j1 1", "j4 1"));
-  EXPECT_THAT(PopOfKeptStore(client, broker, "Fifo"), ElementsAre("a0 1", "a1 0"));
+  // POP-18: a1 waits for the ack of a0, which has failed.
+  const std::vector<TestDelivery> failed = DeliveriesOf(
+      client.Ask(broker, PopRequestOf({.consumer_group = "Pops", .topic = "Fifo", .order = true})));
+  ASSERT_EQ(failed.size(), 1U);
+  EXPECT_EQ(failed[0].body, "a0");
+  EXPECT_EQ(failed[0].reconsume_times, 1);
+  wire::AckMessageRequestHeader ack = AckHeaderOf(failed[0]);
+  ack.consumer_group = "Pops";
+  ack.topic = "Fifo";
+  client.Ask(broker, wire::MakeRequest(RequestCode::kAckMessage, ack));
+  EXPECT_THAT(PopOfKeptStore(client, broker, "Fifo"), ElementsAre("a1 0"));
 }
 
 SIM_TEST(StoreFormat, TheThirdKeepsAllThatAClosedBrokerHad) {
