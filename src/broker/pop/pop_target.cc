@@ -3,6 +3,17 @@
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
+namespace {
+
+// POP-17. A send to `%RETRY%g_t` may have made a group g_t that has never consumed.
+bool IsOfAConsumingGroup(Metadata& metadata, std::string_view retry_topic) {
+  const std::string_view group = retry_topic.substr(wire::kRetryTopicPrefix.size());
+  return metadata.groups().FindAdmitted(group) != nullptr &&
+         (metadata.clients().FindSubscribers(group) != nullptr ||
+          !metadata.offsets().TopicsOf(group).empty());
+}
+
+}  // namespace
 
 LeasedQueue QueueOfHandle(std::string_view topic, std::string_view group, int32_t queue_id) {
   if (queue_id < kFirstPullRetryQueueId) return {OffsetKey(topic, group), queue_id};
@@ -18,8 +29,7 @@ std::vector<PopTarget> PopRetryQueues(Metadata& metadata, std::string_view topic
     // The first form may also be the retry topic of another group. Apache's broker commits an
     // offset when it makes one.
     if (retries == nullptr || metadata.offsets().FindAll(group, name) == nullptr) continue;
-    if (metadata.groups().FindAdmitted(name.substr(wire::kRetryTopicPrefix.size())) != nullptr)
-      continue;  // ACCESS-30
+    if (IsOfAConsumingGroup(metadata, name)) continue;
     for (int32_t id = 0; id < retries->read_queue_nums; ++id) {
       queues.push_back({source, name, OffsetKey(name, group), id});
     }

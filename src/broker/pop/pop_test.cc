@@ -461,6 +461,7 @@ SIM_TEST(Pop, TakesNoRetriesOfALaterGroupWithTheNameOfItsRetryTopic) {
   desk.Ack(desk.Pop().at(0));
 
   MakeGroup(desk.client, desk.broker, "G_T");
+  desk.Ask(CommitRequest("G_T", "T", 0, 0));
   Send(desk.client, desk.broker, {.topic = "%RETRY%G_T", .body = "of G_T"});
   EXPECT_EQ(desk.Pop().size(), 0U);
 }
