@@ -101,6 +101,13 @@ function(rmq_compile_as_test target)
   set_target_properties(${target} PROPERTIES RMQ_IS_TEST ON UNITY_BUILD_BATCH_SIZE 16)
 endfunction()
 
+# A test's label is its folder: `store` for src/store, else the first folder, such as `sim-tests`.
+function(rmq_label_test name)
+  file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  string(REGEX REPLACE "^(src/)?([^/]+).*" "\\2" label ${folder})
+  set_tests_properties(${name} PROPERTIES LABELS ${label})
+endfunction()
+
 # rmq_test(NAME store_test SRCS a_test.cc DEPS rmq::store): a GoogleTest program, one ctest entry.
 function(rmq_test)
   if(NOT RMQ_TESTS)
@@ -118,6 +125,7 @@ function(rmq_test)
     math(EXPR ARG_TIMEOUT "${ARG_TIMEOUT} * 4")  # It makes code that much slower, or more.
   endif()
   set_tests_properties(${ARG_NAME} PROPERTIES TIMEOUT ${ARG_TIMEOUT})
+  rmq_label_test(${ARG_NAME})
 endfunction()
 
 # rmq_program(NAME mqbroker SRCS mqbroker.cc DEPS rmq::broker): a program in build/<preset>/bin. Its
@@ -149,6 +157,7 @@ function(rmq_fuzz)
     target_compile_options(${ARG_NAME} PRIVATE ${RMQ_TEST_OPTIONS})
     rmq_precompile(${ARG_NAME} fuzz)
     add_test(NAME ${ARG_NAME} COMMAND ${ARG_NAME} ${PROJECT_SOURCE_DIR}/fuzz/corpus/${ARG_NAME})
+    rmq_label_test(${ARG_NAME})
   endif()
   target_link_libraries(${ARG_NAME} PRIVATE rmq_options ${ARG_DEPS})
 endfunction()

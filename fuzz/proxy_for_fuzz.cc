@@ -1,6 +1,6 @@
 #include "proxy_for_fuzz.h"
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/proxies.h"
 #include "store_for_fuzz.h"

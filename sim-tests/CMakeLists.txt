@@ -105,6 +105,7 @@ rmq_test(NAME explore_test SRCS explore/explorer_test.cc explore/mark_counts_tes
 
 rmq_program(NAME rmq-sim SRCS hunt.cc load.cc rmq_sim.cc DEPS rmq::bisect rmq::crashpoints rmq::explore rmq::replay)
 add_test(NAME load_counts_no_idle_hours COMMAND rmq-sim load --load w1 --seconds 1)
+rmq_label_test(load_counts_no_idle_hours)
 set_tests_properties(load_counts_no_idle_hours PROPERTIES
   PASS_REGULAR_EXPRESSION "W1: [0-9]?[0-9]?[0-9][.][0-9] s of simulated time" TIMEOUT 120)
 

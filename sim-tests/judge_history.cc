@@ -7,7 +7,7 @@
 #include <fstream>
 
 #include "apps/program.h"
-#include "client/pull_consumer.h"
+#include "client/consumer/pull_consumer.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"

@@ -8,9 +8,9 @@
 #include <set>
 
 #include "apps/program.h"
-#include "client/producer.h"
-#include "client/pull_consumer.h"
-#include "client/push_consumer.h"
+#include "client/consumer/pull_consumer.h"
+#include "client/consumer/push_consumer.h"
+#include "client/producer/producer.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "history.h"

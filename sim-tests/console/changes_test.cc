@@ -1,7 +1,7 @@
 // Changes made through the Console, against their effects.
 #include "broker/broker.h"
-#include "client/admin.h"
-#include "client/simple_consumer.h"
+#include "client/admin/admin.h"
+#include "client/consumer/simple_consumer.h"
 #include "console/desk.h"
 #include "console/json.h"
 

@@ -1,5 +1,5 @@
 // The marks of dead letters (CONSOLE-58).
-#include "client/simple_consumer.h"
+#include "client/consumer/simple_consumer.h"
 #include "console/dead_letter_marks.h"
 #include "console/desk.h"
 

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "client/push_consumer.h"
+#include "client/consumer/push_consumer.h"
 #include "console/console.h"
 #include "http/client_for_test.h"
 #include "scenarios/scenario.h"

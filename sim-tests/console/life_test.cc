@@ -1,5 +1,5 @@
 // What the Console says has become of a message that a broker held back.
-#include "client/transaction_producer.h"
+#include "client/producer/transaction_producer.h"
 #include "console/desk.h"
 
 namespace rmq::simtest {

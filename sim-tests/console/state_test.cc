@@ -1,6 +1,6 @@
 // What the Console shows of a cluster, and what that costs the cluster.
-#include "client/admin.h"
-#include "client/admin_call.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_call.h"
 #include "console/desk.h"
 #include "console/history.h"
 #include "console/load_meter.h"

@@ -3,7 +3,7 @@
 #include <set>
 
 #include "broker/config/broker_config.h"
-#include "client/offset_calls.h"
+#include "client/consumer/offset_calls.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"
 #include "scenarios/senders.h"

@@ -1,5 +1,5 @@
 // A disk that refuses or that hangs, while it is written to: M02, M06.
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "scenarios/scenario.h"
 #include "scenarios/senders.h"
 #include "sim/disk.h"

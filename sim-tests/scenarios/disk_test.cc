@@ -3,7 +3,7 @@
 
 #include <set>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "runtime/gate.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"

@@ -1,5 +1,5 @@
 // A group keeps strangers out, repairs its members, and says whom it lacks.
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "ha/link.h"
 #include "harness/cluster/broker_view.h"
 #include "runtime/dial.h"

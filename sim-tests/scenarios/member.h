@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "client/push_consumer.h"
+#include "client/consumer/push_consumer.h"
 #include "harness/checkers/queue_reader.h"
 #include "scenarios/scenario.h"
 

@@ -5,9 +5,9 @@
 #include <map>
 #include <optional>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/answer_error.h"
-#include "client/offset_calls.h"
+#include "client/consumer/offset_calls.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"
 #include "scenarios/scenario.h"

@@ -4,8 +4,8 @@
 
 #include "apps/mqadmin/mqadmin.h"
 #include "base/text.h"
-#include "client/admin.h"
-#include "client/push_consumer.h"
+#include "client/admin/admin.h"
+#include "client/consumer/push_consumer.h"
 #include "runtime/replace_file.h"
 #include "scenarios/scenario.h"
 

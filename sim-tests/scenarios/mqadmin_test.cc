@@ -1,6 +1,6 @@
 // Each subcommand of mqadmin does what it says and prints Apache's lines (MQADMIN-1).
-#include "client/send_request.h"
-#include "client/simple_consumer.h"
+#include "client/consumer/simple_consumer.h"
+#include "client/producer/send_request.h"
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/replica_scenario.h"
 #include "wire/message_sys_flag.h"

@@ -1,7 +1,7 @@
 // NameServers that hear late, are restarted or were away: M24, M25, M26.
 #include <fmt/format.h>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/answer_error.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"

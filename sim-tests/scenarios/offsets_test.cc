@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "client/offset_calls.h"
+#include "client/consumer/offset_calls.h"
 #include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/member.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "harness/cluster/proxies.h"
 #include "proxy/client_for_test.h"
 #include "scenarios/scenario.h"

@@ -1,7 +1,7 @@
 // Topics, groups, offsets and locks of a group of replicas are what its log says, whoever leads.
 #include <algorithm>
 
-#include "client/pop_call.h"
+#include "client/consumer/pop_call.h"
 #include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
 #include "scenarios/replica_scenario.h"

@@ -1,5 +1,5 @@
 // What needs more than one broker or client: replies, assignments of queues, traces.
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "harness/cluster/broker_view.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "client/client_instance.h"
-#include "client/producer.h"
-#include "client/pull_consumer.h"
+#include "client/consumer/pull_consumer.h"
+#include "client/producer/producer.h"
 #include "harness/checkers/inspector.h"
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/cluster.h"

@@ -1,9 +1,9 @@
 // The simple consumer with our brokers, and what mqadmin and the Console say of its group.
-#include "client/simple_consumer.h"
+#include "client/consumer/simple_consumer.h"
 
 #include "apps/mqadmin/mqadmin.h"
 #include "base/text.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "console/desk.h"
 #include "scenarios/replica_scenario.h"
 #include "wire/name_rules.h"

@@ -5,7 +5,7 @@
 #include <memory>
 
 #include "base/hash.h"
-#include "client/transaction_producer.h"
+#include "client/producer/transaction_producer.h"
 #include "runtime/gate.h"
 #include "scenarios/member.h"
 #include "scenarios/scenario.h"

@@ -6,7 +6,7 @@
 #include <algorithm>
 
 #include "apps/process_stats.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
 

@@ -10,8 +10,8 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "client/client_instance.h"
-#include "client/producer.h"
-#include "client/push_consumer.h"
+#include "client/consumer/push_consumer.h"
+#include "client/producer/producer.h"
 
 namespace rmq::apps {
 

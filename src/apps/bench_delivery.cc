@@ -7,7 +7,7 @@
 #include <set>
 
 #include "apps/process_stats.h"
-#include "client/push_consumer.h"
+#include "client/consumer/push_consumer.h"
 #include "runtime/mutex.h"
 
 namespace rmq::apps {

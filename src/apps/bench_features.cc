@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include "apps/process_stats.h"
-#include "client/offset_calls.h"
-#include "client/push_consumer.h"
-#include "client/transaction_producer.h"
+#include "client/consumer/offset_calls.h"
+#include "client/consumer/push_consumer.h"
+#include "client/producer/transaction_producer.h"
 
 namespace rmq::apps {
 namespace {

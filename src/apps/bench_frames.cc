@@ -6,7 +6,7 @@
 #include <deque>
 
 #include "base/assert.h"
-#include "client/send_request.h"
+#include "client/producer/send_request.h"
 #include "remoting/frame_reader.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"

@@ -4,8 +4,8 @@
 
 #include <set>
 
-#include "client/producer.h"
-#include "client/push_consumer.h"
+#include "client/consumer/push_consumer.h"
+#include "client/producer/producer.h"
 #include "runtime/gate.h"
 #include "runtime/mutex.h"
 #include "wire/name_rules.h"

@@ -3,7 +3,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/admin_topics.h"
+#include "client/admin/admin_topics.h"
 #include "client/client_instance.h"
 
 namespace rmq::apps {

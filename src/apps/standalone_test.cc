@@ -5,7 +5,7 @@
 
 #include "apps/demo.h"
 #include "apps/proxy_thread.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/client_instance.h"
 #include "http/client_for_test.h"
 #include "http/server.h"

@@ -1,66 +1,68 @@
+find_package(OpenSSL 3.0 REQUIRED)
 rmq_library(NAME client
   SRCS
-    admin_call.cc
-    admin_cluster.cc
-    admin_groups.cc
-    admin_messages.cc
-    admin_topics.cc
-    allocation.cc
     answer_error.cc
-    broker_faults.cc
     client_id.cc
     client_instance.cc
-    concurrent_service.cc
-    consumer_parts.cc
-    lite_pull_consumer.cc
     half_message.cc
-    md5.cc
     membership.cc
     message.cc
     name_servers.cc
-    offset_calls.cc
-    offset_store.cc
-    orderly_service.cc
-    process_queue.cc
-    producer.cc
-    producer_direct.cc
-    pull_call.cc
-    pull_consumer.cc
-    push_consumer.cc
-    queue_choice.cc
-    queue_locks.cc
-    queue_puller.cc
-    queue_table.cc
-    rebalancer.cc
     route_cache.cc
-    send_batcher.cc
-    send_request.cc
     server_requests.cc
     subscription.cc
     topic_route.cc
     trace_record.cc
     tracer.cc
-    transaction_checks.cc
-    transaction_producer.cc
-    pop_call.cc
-    pop_watcher.cc
-    simple_consumer.cc
-  DEPS rmq::access rmq::filter rmq::remoting)
+    admin/admin_call.cc
+    admin/admin_cluster.cc
+    admin/admin_groups.cc
+    admin/admin_messages.cc
+    admin/admin_topics.cc
+    consumer/allocation.cc
+    consumer/concurrent_service.cc
+    consumer/consumer_parts.cc
+    consumer/lite_pull_consumer.cc
+    consumer/offset_calls.cc
+    consumer/offset_store.cc
+    consumer/orderly_service.cc
+    consumer/pop_call.cc
+    consumer/pop_watcher.cc
+    consumer/process_queue.cc
+    consumer/pull_call.cc
+    consumer/pull_consumer.cc
+    consumer/push_consumer.cc
+    consumer/queue_locks.cc
+    consumer/queue_puller.cc
+    consumer/queue_table.cc
+    consumer/rebalancer.cc
+    consumer/simple_consumer.cc
+    producer/broker_faults.cc
+    producer/producer.cc
+    producer/producer_direct.cc
+    producer/queue_choice.cc
+    producer/send_batcher.cc
+    producer/send_request.cc
+    producer/transaction_checks.cc
+    producer/transaction_producer.cc
+  DEPS rmq::access rmq::filter rmq::remoting PRIVATE OpenSSL::Crypto)
+# For MD5(), which needs no provider. It also works where OpenSSL is configured for FIPS.
+target_compile_definitions(rmq_client PRIVATE OPENSSL_SUPPRESS_DEPRECATED)
 
 rmq_library(NAME client_fakes FOR_TESTS SRCS fake_cluster_for_test.cc DEPS rmq::client rmq::sim)
 rmq_test(NAME client_test
   SRCS
-    allocation_test.cc
-    lite_pull_consumer_test.cc
     message_test.cc
-    offset_store_test.cc
-    orderly_consumer_test.cc
-    producer_test.cc
-    pull_consumer_test.cc
-    push_consumer_test.cc
     route_cache_test.cc
     storm_test.cc
-    transaction_producer_test.cc
+    consumer/allocation_test.cc
+    consumer/lite_pull_consumer_test.cc
+    consumer/offset_store_test.cc
+    consumer/orderly_consumer_test.cc
+    consumer/pull_consumer_test.cc
+    consumer/push_consumer_test.cc
+    producer/producer_test.cc
+    producer/transaction_producer_test.cc
   DEPS rmq::client_fakes)
 
 # The library for programs: plain headers in include/rocketmq, a thread of its own inside.
@@ -73,8 +75,8 @@ rmq_library(NAME rocketmq
     library/producer.cc
     library/pull_consumer.cc
     library/push_consumer.cc
-    library/transaction_producer.cc
     library/simple_consumer.cc
+    library/transaction_producer.cc
   DEPS rmq::client rmq::real rmq::tls)
 target_include_directories(rmq_rocketmq PUBLIC include)
 

@@ -5,8 +5,8 @@
 #include <gtest/gtest.h>
 
 #include "client/client_instance.h"
+#include "client/consumer/offset_calls.h"
 #include "client/fake_cluster_for_test.h"
-#include "client/offset_calls.h"
 #include "sim/sim_test.h"
 #include "wire/offset_headers.h"
 

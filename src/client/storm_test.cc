@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/consumer/push_consumer.h"
 #include "client/fake_cluster_for_test.h"
-#include "client/producer.h"
-#include "client/push_consumer.h"
+#include "client/producer/producer.h"
 #include "sim/sim_test.h"
 
 namespace rmq::client::storm_test {

@@ -9,7 +9,7 @@
 #include <string>
 #include <string_view>
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 namespace rmq::client {
 

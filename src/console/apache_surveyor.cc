@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <ranges>
 
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "wire/admin_headers.h"
 #include "wire/name_rules.h"
 #include "wire/offset_headers.h"

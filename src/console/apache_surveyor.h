@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "wire/survey.h"
 
 namespace rmq::console {

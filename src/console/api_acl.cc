@@ -3,8 +3,8 @@
 
 #include "access/delegation.h"
 #include "base/trim.h"
-#include "client/admin.h"
-#include "client/admin_call.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_call.h"
 #include "client/answer_error.h"
 #include "console/broker_users.h"
 #include "console/handlers.h"

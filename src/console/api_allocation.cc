@@ -1,7 +1,7 @@
 // Which member reads which queue, and which would with another strategy or number (CONSOLE-38).
 #include <fmt/format.h>
 
-#include "client/allocation.h"
+#include "client/consumer/allocation.h"
 #include "console/handlers.h"
 
 namespace rmq::console {

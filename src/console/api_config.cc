@@ -1,8 +1,8 @@
 #include <fmt/format.h>
 
 #include "base/trim.h"
-#include "client/admin.h"
-#include "client/admin_call.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_call.h"
 #include "console/handlers.h"
 #include "console/setting_rules.h"
 #include "wire/config_description.h"

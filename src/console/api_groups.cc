@@ -1,6 +1,6 @@
 #include <fmt/format.h>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "console/handlers.h"
 #include "console/pop_mode.h"
 #include "wire/json_bean.h"

@@ -1,7 +1,7 @@
 // The key-value store of the NameServers, each of which has its own (CONSOLE-37).
 #include <fmt/format.h>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "console/handlers.h"
 #include "console/inspect.h"
 #include "wire/namesrv_headers.h"

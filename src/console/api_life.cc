@@ -1,6 +1,6 @@
 #include <fmt/format.h>
 
-#include "client/admin_groups.h"
+#include "client/admin/admin_groups.h"
 #include "console/handlers.h"
 #include "console/messages.h"
 #include "console/outcome.h"

@@ -1,5 +1,5 @@
 // How long a group's messages wait before they come again (CONSOLE-39).
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "console/handlers.h"
 
 namespace rmq::console {

@@ -1,10 +1,10 @@
 #include <fmt/format.h>
 
 #include "base/text.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/answer_error.h"
-#include "client/queue_choice.h"
-#include "client/send_request.h"
+#include "client/producer/queue_choice.h"
+#include "client/producer/send_request.h"
 #include "console/dead_letter_file.h"
 #include "console/handlers.h"
 #include "console/messages.h"

@@ -1,7 +1,7 @@
 #include <fmt/format.h>
 
-#include "client/admin.h"
-#include "client/admin_call.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_call.h"
 #include "console/findings.h"
 #include "console/handlers.h"
 #include "wire/name_rules.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "client/admin.h"
-#include "client/admin_call.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_call.h"
 
 namespace rmq::console {
 namespace {

@@ -2,7 +2,7 @@
 // Rules: CONSOLE-54 to CONSOLE-56; spec/access.md has the broker's side.
 //
 // A broker tells passwords to a Super user. They are here only to be compared and copied, and must
-// not reach an answer, the audit or the log. The errors are those of client/admin.h.
+// not reach an answer, the audit or the log. The errors are those of client/admin/admin.h.
 #pragma once
 
 #include <compare>

@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "base/text.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "console/messages.h"
 #include "console/poller.h"
 

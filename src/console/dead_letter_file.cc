@@ -4,7 +4,7 @@
 
 #include <ranges>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "runtime/replace_file.h"
 
 namespace rmq::console {

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "wire/inspection.h"
 
 namespace rmq::console {

@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "console/call.h"
 #include "console/masks.h"
 #include "filter/sql_expression.h"

@@ -1,7 +1,7 @@
 #include "console/outcome.h"
 
 #include "base/text.h"
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "console/inspect.h"
 #include "wire/admin_headers.h"
 #include "wire/name_rules.h"

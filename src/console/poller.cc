@@ -1,7 +1,7 @@
 #include "console/poller.h"
 
-#include "client/admin.h"
-#include "client/admin_call.h"
+#include "client/admin/admin.h"
+#include "client/admin/admin_call.h"
 
 namespace rmq::console {
 namespace {

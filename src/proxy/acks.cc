@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/pop_call.h"
+#include "client/consumer/pop_call.h"
 #include "wire/header_codec.h"
 #include "wire/late_ack.h"
 #include "wire/send_headers.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "client/pop_call.h"
+#include "client/consumer/pop_call.h"
 #include "proxy/acks.h"
 #include "proxy/delivery.h"
 #include "wire/header_codec.h"

@@ -23,6 +23,11 @@ constexpr milliseconds kTimeToAnswer{100};
 constexpr std::string_view kTelemetryName = "Telemetry";
 constexpr std::string_view kChangeName = "ChangeInvisibleDuration";
 
+void RefuseMalformed(http2::Call& call) {
+  RMQ_REACHED("proxy: a request can't be read");
+  call.Finish(http2::GrpcStatus::kInternal, "the request is malformed");
+}
+
 template <typename Handler>
 struct Signature;
 template <typename In, typename Out>
@@ -176,8 +181,7 @@ std::unique_ptr<Request> Service::Parse(http2::Call& call, std::string_view mess
   }
   auto request = std::make_unique<Request>();
   if (request->ParseFromArray(message.data(), static_cast<int>(message.size()))) return request;
-  RMQ_REACHED("proxy: a request can't be read");
-  call.Finish(http2::GrpcStatus::kInternal, "the request is malformed");
+  RefuseMalformed(call);
   return nullptr;
 }
 

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "client/admin.h"
-#include "client/producer.h"
+#include "client/admin/admin.h"
+#include "client/producer/producer.h"
 #include "harness/checkers/promptness.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"

@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "client/admin.h"
-#include "client/offset_calls.h"
+#include "client/admin/admin.h"
+#include "client/consumer/offset_calls.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/retry.h"

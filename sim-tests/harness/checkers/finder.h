@@ -8,7 +8,7 @@
 #include <string>
 
 #include "client/client_instance.h"
-#include "client/pull_consumer.h"
+#include "client/consumer/pull_consumer.h"
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/cluster.h"
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "client/pull_consumer.h"
+#include "client/consumer/pull_consumer.h"
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/cluster.h"
 

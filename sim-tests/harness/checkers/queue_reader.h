@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "client/pull_consumer.h"
+#include "client/consumer/pull_consumer.h"
 #include "harness/checkers/oracle.h"
 #include "harness/checkers/same_message.h"
 

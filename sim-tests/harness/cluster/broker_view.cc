@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "client/answer_error.h"
-#include "client/send_request.h"
+#include "client/producer/send_request.h"
 #include "harness/retry.h"
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "harness/occasions.h"
 #include "harness/retry.h"
 #include "wire/message_properties.h"

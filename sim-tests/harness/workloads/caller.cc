@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/push_consumer.h"
+#include "client/consumer/push_consumer.h"
 #include "harness/checkers/same_message.h"
 #include "harness/occasions.h"
 

@@ -4,7 +4,7 @@
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
 
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "harness/cluster/cluster.h"
 #include "harness/workloads/bystander.h"
 

@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "client/admin_messages.h"
+#include "client/admin/admin_messages.h"
 #include "harness/checkers/same_message.h"
 #include "harness/occasions.h"
 #include "runtime/gate.h"

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "client/admin.h"
+#include "client/admin/admin.h"
 #include "harness/occasions.h"
 #include "runtime/gate.h"
 #include "wire/offset_headers.h"

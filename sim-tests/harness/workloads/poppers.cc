@@ -4,8 +4,8 @@
 
 #include <array>
 
-#include "client/admin.h"
-#include "client/pop_call.h"
+#include "client/admin/admin.h"
+#include "client/consumer/pop_call.h"
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/loot.h"
 #include "harness/cluster/proxies.h"

@@ -1,4 +1,4 @@
-#include "client/pop_call.h"
+#include "client/consumer/pop_call.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/workloads/pop_channel.h"
 

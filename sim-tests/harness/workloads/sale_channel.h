@@ -7,7 +7,7 @@
 
 #include <memory>
 
-#include "client/transaction_producer.h"
+#include "client/producer/transaction_producer.h"
 #include "harness/cluster/fleet.h"
 
 namespace rmq::simtest {

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "client/pull_consumer.h"
+#include "client/consumer/pull_consumer.h"
 #include "harness/checkers/order_book.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/cluster.h"

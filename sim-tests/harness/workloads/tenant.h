@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "client/producer.h"
-#include "client/pull_consumer.h"
+#include "client/consumer/pull_consumer.h"
+#include "client/producer/producer.h"
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/cluster.h"

@@ -2,7 +2,7 @@
 
 #include <iterator>
 
-#include "client/pop_call.h"
+#include "client/consumer/pop_call.h"
 #include "wire/client_headers.h"
 #include "wire/header_codec.h"
 #include "wire/offset_headers.h"

@@ -6,8 +6,8 @@
 #include <algorithm>
 
 #include "client/client_instance.h"
-#include "client/producer.h"
-#include "client/push_consumer.h"
+#include "client/consumer/push_consumer.h"
+#include "client/producer/producer.h"
 #include "harness/checkers/same_message.h"
 #include "harness/cluster/loot.h"
 #include "harness/occasions.h"

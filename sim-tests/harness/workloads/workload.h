@@ -12,9 +12,9 @@
 #include <vector>
 
 #include "client/client_options.h"
+#include "client/consumer/push_options.h"
 #include "client/message.h"
-#include "client/producer_options.h"
-#include "client/push_options.h"
+#include "client/producer/producer_options.h"
 #include "harness/checkers/oracle.h"
 #include "harness/checkers/promptness.h"
 #include "harness/cluster/cluster.h"

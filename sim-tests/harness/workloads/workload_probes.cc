@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "client/client_instance.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "harness/workloads/workload.h"
 #include "sim/machine.h"
 #include "sim/process.h"

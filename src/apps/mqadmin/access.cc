@@ -5,7 +5,7 @@
 
 #include "access/delegation.h"
 #include "apps/mqadmin/session.h"
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "wire/access_bodies.h"
 #include "wire/json_bean.h"
 

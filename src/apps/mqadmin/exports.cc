@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "apps/mqadmin/lookups.h"
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "wire/name_rules.h"
 
 namespace rmq::mqadmin {

@@ -4,7 +4,7 @@
 
 #include "apps/mqadmin/lookups.h"
 #include "apps/mqadmin/updates.h"
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "wire/name_rules.h"
 
 namespace rmq::mqadmin {

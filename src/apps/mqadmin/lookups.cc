@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "client/answer_error.h"
 #include "wire/config_description.h"
 #include "wire/namesrv_headers.h"

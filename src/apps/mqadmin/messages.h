@@ -5,7 +5,7 @@
 #include <string>
 
 #include "apps/mqadmin/session.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 namespace rmq::mqadmin {
 

@@ -1,7 +1,7 @@
 #include <algorithm>
 
 #include "apps/mqadmin/messages.h"
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "wire/admin_headers.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"

@@ -12,7 +12,7 @@
 
 #include "apps/mqadmin/arguments.h"
 #include "apps/mqadmin/output.h"
-#include "client/admin.h"
+#include "client/admin/admin.h"
 
 namespace rmq::mqadmin {
 

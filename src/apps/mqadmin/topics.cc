@@ -6,7 +6,7 @@
 
 #include "apps/mqadmin/lookups.h"
 #include "apps/mqadmin/updates.h"
-#include "client/admin_call.h"
+#include "client/admin/admin_call.h"
 #include "wire/assignment.h"
 #include "wire/name_rules.h"
 

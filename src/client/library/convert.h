@@ -8,7 +8,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "client/message.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 #include "rocketmq/message.h"
 #include "rocketmq/producer.h"
 #include "rocketmq/result.h"

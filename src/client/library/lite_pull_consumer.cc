@@ -1,8 +1,8 @@
 #include "rocketmq/lite_pull_consumer.h"
 
+#include "client/consumer/lite_pull_consumer.h"
 #include "client/library/client_impl.h"
 #include "client/library/subscribe.h"
-#include "client/lite_pull_consumer.h"
 
 namespace rocketmq {
 namespace internal {

@@ -3,7 +3,7 @@
 #include <mutex>
 
 #include "client/library/client_impl.h"
-#include "client/producer.h"
+#include "client/producer/producer.h"
 
 namespace rocketmq {
 namespace internal {

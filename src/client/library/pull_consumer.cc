@@ -1,7 +1,7 @@
 #include "rocketmq/pull_consumer.h"
 
+#include "client/consumer/pull_consumer.h"
 #include "client/library/client_impl.h"
-#include "client/pull_consumer.h"
 
 namespace rocketmq {
 namespace internal {

@@ -1,8 +1,8 @@
 #include "rocketmq/push_consumer.h"
 
+#include "client/consumer/push_consumer.h"
 #include "client/library/client_impl.h"
 #include "client/library/subscribe.h"
-#include "client/push_consumer.h"
 
 namespace rocketmq {
 namespace internal {

@@ -2,9 +2,9 @@
 
 #include <mutex>
 
+#include "client/consumer/simple_consumer.h"
 #include "client/library/client_impl.h"
 #include "client/library/subscribe.h"
-#include "client/simple_consumer.h"
 
 namespace rocketmq {
 namespace internal {

@@ -1,7 +1,7 @@
 #include "rocketmq/transaction_producer.h"
 
 #include "client/library/client_impl.h"
-#include "client/transaction_producer.h"
+#include "client/producer/transaction_producer.h"
 
 namespace rocketmq {
 namespace internal {

@@ -1,0 +1,57 @@
+#include "client/admin/admin_call.h"
+
+#include <fmt/format.h>
+
+#include "client/answer_error.h"
+
+namespace rmq::client {
+namespace {
+
+bool SaysThereIsNone(const wire::RemotingCommand& answer) {
+  switch (answer.response_code()) {
+    case wire::ResponseCode::kTopicNotExist:
+    case wire::ResponseCode::kSubscriptionGroupNotExist:
+    case wire::ResponseCode::kConsumerNotOnline:
+    case wire::ResponseCode::kQueryNotFound:
+      return true;
+    case wire::ResponseCode::kSystemError:
+      // Producer groups, statistics, clients and messages have no code of their own.
+      return answer.remark.ends_with(" not exist") || answer.remark.ends_with(" not online") ||
+             answer.remark.starts_with("can not find message");
+    default:
+      return false;
+  }
+}
+
+}  // namespace
+
+Result<wire::RemotingCommand> AskServer(Context& ctx, ClientInstance& client,
+                                        std::string_view address, wire::RemotingCommand request,
+                                        std::string_view what) {
+  Result<wire::RemotingCommand> answer = address.empty()
+                                             ? client.CallNameServer(ctx, std::move(request))
+                                             : client.Call(ctx, address, std::move(request));
+  if (answer.has_value() && Succeeded(*answer)) return answer;
+  const std::string place =
+      address.empty() ? std::string(what) : fmt::format("{} at {}", what, address);
+  if (answer.has_value()) {
+    return Fail(SaysThereIsNone(*answer) ? ErrorCode::kNotFound : ErrorCode::kRejected,
+                AnswerError(place, *answer).message());
+  }
+  const Error& error = answer.error();
+  if (error.code() == ErrorCode::kDeadlineExceeded && !address.empty()) {
+    return Fail(error.code(), place + ": no answer in time");
+  }
+  // A host name that is not known must not pass for a topic that is not.
+  const bool unresolved = error.code() == ErrorCode::kNotFound;
+  return Fail(
+      WithContext(unresolved ? Error(ErrorCode::kUnavailable, error.message()) : error, place));
+}
+
+Result<void> TellServer(Context& ctx, ClientInstance& client, std::string_view address,
+                        wire::RemotingCommand request, std::string_view what) {
+  RMQ_TRY(AskServer(ctx, client, address, std::move(request), what));
+  return {};
+}
+
+}  // namespace rmq::client
