@@ -1,0 +1,1 @@
+"""The benchmarks of docs/measurements.md. The commands tools/bench* run them."""

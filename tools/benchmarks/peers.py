@@ -1,0 +1,154 @@
+"""Starts and stops the peers of tools/bench: one or three NATS servers, or one Kafka broker.
+
+tools/bench_peers/install puts them into build/peers.
+"""
+
+import pathlib
+import socket
+import subprocess
+import time
+
+from lib import servers
+
+HOME = servers.ROOT / "build" / "peers"
+
+# What a reader of the table has to know.
+UNFAIR = """\
+- Kafka's client joins the messages in flight into batches, and its server works for each batch.
+  NATS and ours get a request for each message, but for our rows with auto_batch.
+- Kafka is not measured with replicas: three JVMs never warm up on two processors. The client of
+  NATS is connected to its stream's leader, as ours is to the master.
+- Ours indexes each message by its id, and checks each one that it reads from a file. Kafka hands
+  its files to the socket unread.
+- The reader of ours is a group that commits offsets. Those of the peers acknowledge nothing. It
+  reads 4 queues, as it has one pull at a time for each; the peers read one stream or partition.
+- Each has its own client (C++ for ours, Go for the peers), on the same processors as the server.
+  A rate may be the client's limit; the server's CPU is not.
+- Our single sends come from mqbench --raw, which encodes a request once, except in the rows of the
+  C++ producer. The peers' loads always go through their client libraries.
+- Kafka is also its controller; our NameServer is counted with our broker. Kafka's heap is 1 GiB,
+  as its start script has it, and its compiler may still be at work after the warm-up.
+- Without a sync, all three answer once the message is in the page cache. NATS can answer earlier
+  (persist_mode async), and then loses acknowledged messages with its process: that is not used."""
+
+
+class Peer:
+    """A server in a directory of its own. With `synced` it syncs a message before it answers."""
+
+    name = ""
+    program = HOME
+
+    def __init__(self, directory: pathlib.Path, synced: bool) -> None:
+        self.directory, self.synced = directory, synced
+        self.port, self.second_port = servers.free_ports()
+        self.address = f"127.0.0.1:{self.port}"
+        self.log = directory / "server.log"
+        self.process: subprocess.Popen[bytes] | None = None
+
+    @classmethod
+    def installed(cls) -> bool:
+        return cls.program.exists() and (HOME / "peerbench").exists()
+
+    def prepare(self) -> list[str | pathlib.Path]:
+        """Writes the configuration; returns the server's command."""
+        raise NotImplementedError
+
+    def start(self) -> float:
+        """Returns the seconds until it takes connections."""
+        self.directory.mkdir(parents=True)
+        command = self.prepare()
+        begin = time.monotonic()
+        with self.log.open("a") as log:
+            self.process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log,
+                                            stderr=log)
+        while self.process.poll() is None and time.monotonic() < begin + servers.READY_SECONDS:
+            with socket.socket() as probe:
+                if probe.connect_ex(("127.0.0.1", self.port)) == 0:
+                    return time.monotonic() - begin
+            time.sleep(0.005)
+        raise servers.Trouble(f"{self.name} does not start:\n{self.log.read_text()[-2000:]}")
+
+    def pids(self) -> dict[str, int]:
+        return {self.name: self.process.pid} if self.process else {}
+
+    def load_command(self) -> list[str | pathlib.Path]:
+        return [HOME / "peerbench", "--peer", self.name, "--address", self.address]
+
+    def stop(self) -> None:
+        """By a kill: nothing reads its directory again."""
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+
+class Nats(Peer):
+    name = "nats"
+    program = HOME / "nats-server"
+    cluster = ""  # its part of the configuration
+
+    def prepare(self) -> list[str | pathlib.Path]:
+        config = self.directory / "nats.conf"
+        sync = "sync_interval: always" if self.synced else ""
+        config.write_text(f'listen: "{self.address}"\n'
+                          f'jetstream {{\nstore_dir: "{self.directory}"\n{sync}\n}}\n'
+                          f"{self.cluster}")
+        return [self.program, "-c", config]
+
+
+class NatsCluster(Peer):
+    """Three servers, each with a replica of the stream."""
+
+    name = Nats.name
+    program = Nats.program
+
+    def __init__(self, directory: pathlib.Path, synced: bool) -> None:
+        super().__init__(directory, synced)
+        self.members = [Nats(directory / f"n{i}", synced) for i in range(3)]
+        self.address = ",".join(member.address for member in self.members)
+
+    def start(self) -> float:
+        routes = ", ".join(f'"nats://127.0.0.1:{member.second_port}"' for member in self.members)
+        for member in self.members:
+            member.cluster = (f"server_name: {member.directory.name}\ncluster {{\nname: bench\n"
+                              f'listen: "127.0.0.1:{member.second_port}"\nroutes: [{routes}]\n}}\n')
+        return sum(member.start() for member in self.members)
+
+    def pids(self) -> dict[str, int]:
+        return {each.directory.name: each.process.pid for each in self.members if each.process}
+
+    def load_command(self) -> list[str | pathlib.Path]:
+        return [*super().load_command(), "--replicas", str(len(self.members))]
+
+    def stop(self) -> None:
+        for member in self.members:
+            member.stop()
+
+
+class Kafka(Peer):
+    name = "kafka"
+    program = HOME / "kafka"
+
+    def prepare(self) -> list[str | pathlib.Path]:
+        config = self.directory / "server.properties"
+        controller = f"127.0.0.1:{self.second_port}"
+        servers.write_properties(config, {
+            "process.roles": "broker,controller", "node.id": 1,
+            "listeners": f"PLAINTEXT://{self.address},CONTROLLER://{controller}",
+            "controller.listener.names": "CONTROLLER",
+            "controller.quorum.voters": f"1@{controller}",
+            "log.dirs": self.directory / "data",
+            # One partition has the largest batches, and one file to sync.
+            "num.partitions": 1,
+            "socket.send.buffer.bytes": -1, "socket.receive.buffer.bytes": -1,
+            **({"log.flush.interval.messages": 1} if self.synced else {})})
+        java: list[str | pathlib.Path] = ["java", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC",
+                                          "-XX:MaxGCPauseMillis=20", "-cp", self.program / "*"]
+        made = subprocess.run([*java, "kafka.tools.StorageTool", "format", "--config", config,
+                               "--cluster-id", "AAAAAAAAAAAAAAAAAAAAAg"],
+                              capture_output=True, text=True, check=False)
+        if made.returncode != 0:
+            raise servers.Trouble(f"Kafka's directory can't be made:\n{made.stdout}{made.stderr}")
+        return [*java, "kafka.Kafka", config]
+
+
+KINDS = (Nats, Kafka)

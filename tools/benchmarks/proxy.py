@@ -1,0 +1,182 @@
+"""Measures our proxy and broker beside Apache's 5.5.0, under Java's gRPC client with TLS.
+
+  cpu      CPU of proxy and broker for a send, and for a receive with its ack; bodies of 1 KiB
+  idle     their memory with --consumers consumers, each with a connection and a long poll
+  pending  the broker's memory with --pending messages that are popped and not acknowledged
+
+Without names: all. Each has new servers. Needs mqnamesrv, mqbroker and mqproxy.
+"""
+
+import argparse
+import contextlib
+import os
+import resource
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+from lib import broker_requests, pop_requests, servers, suites
+from lib.groups import wait_for
+from lib.proxies import ApacheProxy, Proxy
+
+TOPIC, QUEUES = "bench", 8
+# A busy machine must not make the broker refuse a send.
+BROKER_KEYS = {"waitTimeMillsInSendQueue": 10_000, "osPageCacheBusyTimeOutMills": 10_000}
+IDLE_SECONDS = 25  # Each poll ends once, and each consumer sends heartbeats.
+PENDING_GROUPS, BATCH, HOUR_MS = 10, 32, 3_600_000
+Figures = dict[str, float]
+
+
+class Servers(NamedTuple):
+    broker: str  # its address
+    proxy: Proxy
+    pids: dict[str, int]  # of proxy and broker
+
+
+def java(suite: suites.MavenSuite, main: str) -> list[str]:
+    """With both compilers and the default collector, unlike in the suites."""
+    return ["java", "-Xms256m", "-Xmx2g", "-XX:-UsePerfData",
+            f"-Duser.home={suites.BUILD / 'home'}",
+            "-cp", f"{suite.out}/classes:{suite.out}/lib/*", main]
+
+
+@contextlib.contextmanager
+def running(kind: str, binaries: Path) -> Iterator[Servers]:
+    with tempfile.TemporaryDirectory(prefix="bench-") as name, contextlib.ExitStack() as stack:
+        directory = Path(name)
+        cluster: servers.OurServers | servers.JavaServers
+        if kind == "ours":
+            cluster = servers.OurServers(directory, binaries, BROKER_KEYS)
+            proxy = Proxy(directory / "proxy", [binaries / "mqproxy"], cluster.address)
+        else:
+            cluster = servers.JavaServers(directory, BROKER_KEYS, ("--heap", "2g"))
+            proxy = ApacheProxy(directory / "proxy",
+                                java(suites.APACHE_PROXY, suites.APACHE_PROXY.main),
+                                cluster.address)
+        stack.callback(cluster.stop)
+        cluster.start()
+        stack.callback(proxy.stop)
+        proxy.start()
+        assert proxy.process
+        broker = f"127.0.0.1:{cluster.broker_port}"
+        broker_requests.set_topic(broker, TOPIC, QUEUES)
+        wait_for("a route", lambda: servers.ask_route(cluster.address, TOPIC) == 0)
+        yield Servers(broker, proxy, {"proxy": proxy.process.pid,
+                                      "broker": cluster.pids()["broker"]})
+
+
+@contextlib.contextmanager
+def running_client(proxy: Proxy) -> Iterator[Callable[[str, int], None]]:
+    """Yields a function that has interop.BenchClient do one thing so many times."""
+    with subprocess.Popen(java(suites.GRPC_JAVA, "interop.BenchClient"), text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          env={**os.environ, "INTEROP_GRPC": proxy.grpc}) as process:
+        def ask(what: str, count: int) -> None:
+            assert process.stdin and process.stdout
+            if process.poll() is None:
+                print(what, TOPIC, count, file=process.stdin, flush=True)
+            if process.stdout.readline() != "done\n":
+                raise servers.Trouble(f"the client has failed in '{what}'")
+        try:
+            yield ask
+        finally:
+            process.kill()
+
+
+def cpu_seconds(pid: int) -> float:
+    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+
+def rss_mb(pid: int) -> float:
+    return float(servers.memory_kib(pid, "VmRSS")) * 1024 / 1e6
+
+
+def cpu(under_test: Servers, options: argparse.Namespace) -> Figures:
+    figures: Figures = {}
+    with running_client(under_test.proxy) as ask:
+        ask("send", options.warmup)
+        ask("receive", options.warmup)
+        for what, label in (("send", "send"), ("receive", "receive with ack")):
+            before = {name: cpu_seconds(pid) for name, pid in under_test.pids.items()}
+            ask(what, options.count)
+            used = {name: (cpu_seconds(pid) - before[name]) * 1e6 / options.count
+                    for name, pid in under_test.pids.items()}
+            figures[f"{label}: CPU, µs/message"] = sum(used.values())
+            figures[f"{label}: of that in the proxy"] = used["proxy"]
+    return figures
+
+
+def idle(under_test: Servers, options: argparse.Namespace) -> Figures:
+    with running_client(under_test.proxy) as ask:
+        before = sum(map(rss_mb, under_test.pids.values()))
+        ask("idle", options.consumers)
+        time.sleep(IDLE_SECONDS)
+        after = {name: rss_mb(pid) for name, pid in under_test.pids.items()}
+        ask("idle", 0)  # The client has ended if a consumer has failed.
+    label = f"{options.consumers:,} idle consumers"
+    return {f"{label}: RSS, MB": sum(after.values()),
+            f"{label}: of that in the proxy": after["proxy"],
+            f"{label}: growth": sum(after.values()) - before}
+
+
+def pending(under_test: Servers, options: argparse.Namespace) -> Figures:
+    """The groups pop the same messages, over remoting."""
+    broker, pid = under_test.broker, under_test.pids["broker"]
+    each = options.pending // PENDING_GROUPS
+    broker_requests.send_many(broker, ((TOPIC, number % QUEUES) for number in range(each)))
+    before = rss_mb(pid)
+    for number in range(PENDING_GROUPS):
+        broker_requests.set_group(broker, f"group{number}")
+        left = each
+        while left > 0:
+            left -= len(pop_requests.pop(broker, f"group{number}", TOPIC, BATCH, HOUR_MS, 3000)[1])
+    label = f"{each * PENDING_GROUPS:,} pending messages"
+    return {f"{label}: the broker's RSS, MB": rss_mb(pid), f"{label}: growth": rss_mb(pid) - before}
+
+
+def print_table(figures: dict[str, Figures]) -> None:
+    both = len(figures) == 2
+    print(f"| | {' | '.join(figures)} |{' ratio |' * both}\n|---|{'---:|' * (len(figures) + both)}")
+    for row in next(iter(figures.values())):
+        values = [some[row] for some in figures.values()]
+        if both:
+            values.append(figures["java"][row] / figures["ours"][row])
+        print(f"| {row} | {' | '.join(f'{value:.1f}' for value in values)} |")
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("names", nargs="*", metavar="NAME")
+    parser.add_argument("--only", choices=("ours", "java"), help="these servers alone")
+    parser.add_argument("--count", type=int, default=50_000, help="messages that are measured")
+    parser.add_argument("--warmup", type=int, default=100_000, help="messages before those")
+    parser.add_argument("--consumers", type=int, default=10_000)
+    parser.add_argument("--pending", type=int, default=1_000_000)
+    parser.add_argument("--bin", type=Path, default=servers.ROOT / "build/release/bin")
+    options = parser.parse_args()
+    loads = {load.__name__: load for load in (cpu, idle, pending)}
+    if not set(options.names) <= set(loads):
+        parser.error(f"there are {', '.join(loads)}")
+    if min(options.count, options.consumers, options.pending) < 1000:
+        parser.error("--count, --consumers and --pending must be at least 1000")
+    most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    figures: dict[str, Figures] = {kind: {} for kind in ("ours", "java")
+                                   if options.only in (None, kind)}
+    try:
+        suites.GRPC_JAVA.build()
+        suites.APACHE_PROXY.build()
+        for name in options.names or loads:
+            for kind, found in figures.items():
+                with running(kind, options.bin.resolve()) as under_test:
+                    found |= loads[name](under_test, options)
+                print(f"{name} of {kind}: done", file=sys.stderr)
+    except servers.Trouble as trouble:
+        sys.exit(f"bench_proxy: {trouble}")
+    print_table(figures)

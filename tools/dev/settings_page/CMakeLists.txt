@@ -1,0 +1,11 @@
+# docs/settings.md is made from the daemons' tables of settings.
+add_library(rmq_settings_page STATIC page.cc)
+target_include_directories(rmq_settings_page PUBLIC ${PROJECT_SOURCE_DIR}/tools/dev)
+target_link_libraries(rmq_settings_page PUBLIC rmq_options rmq::broker rmq::namesrv rmq::filtersrv rmq::proxy)
+
+add_executable(print_settings_page main.cc)
+target_link_libraries(print_settings_page PRIVATE rmq_settings_page)
+add_custom_target(settings_page COMMAND print_settings_page > ${PROJECT_SOURCE_DIR}/docs/settings.md)
+
+rmq_test(NAME settings_page_test SRCS page_test.cc DEPS rmq_settings_page)
+set_source_files_properties(page_test.cc PROPERTIES COMPILE_DEFINITIONS RMQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

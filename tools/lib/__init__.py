@@ -1,0 +1,1 @@
+"""What the commands, system tests and benchmarks share: servers, clients and requests."""

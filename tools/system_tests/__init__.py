@@ -1,0 +1,1 @@
+"""Tests with real processes. README.md says how to run and write them."""

@@ -1,0 +1,37 @@
+"""Runs the browser tests of the Console's pages. Each file of console/ is a case."""
+
+import fcntl
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+FOLDER = Path(__file__).resolve().parent / "console"
+RUN = FOLDER / "run"
+
+
+class NodePackages:
+    def build(self) -> None:
+        with RUN.open() as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            subprocess.run([RUN, "--install"], check=True, timeout=900)
+
+
+pytestmark = pytest.mark.clients(NodePackages())
+
+
+@pytest.mark.own_network  # The files have fixed ports.
+@pytest.mark.seconds(60)
+@pytest.mark.parametrize("file", sorted(FOLDER.glob("*_test.js")), ids=lambda file: file.stem)
+def test_the_pages_work_in_chromium(file: Path, binaries: Path) -> None:
+    with subprocess.Popen([RUN, "--test-reporter=spec", file.name],
+                          env={**os.environ, "BIN": str(binaries)}) as node:
+        try:
+            assert node.wait() == 0
+        finally:
+            node.terminate()  # It stops its servers.
+
+
+def test_the_pages_and_their_tests_are_formatted() -> None:
+    assert subprocess.run([RUN, "--check-format"], check=False).returncode == 0
