@@ -46,10 +46,13 @@ constexpr auto kProtectionStems = std::to_array<ProtectionStem>({
     {"tls", &kTlsCallProtection},
 });
 
+// Quotes around the value, or a comment behind it, don't change what its author has meant.
 bool IsOneOfWords(std::string_view value, std::initializer_list<std::string_view> words) {
-  return std::ranges::any_of(words, [&](std::string_view word) {
-    return SameIgnoringCase(Trim(value, kLineBlanks), word);
-  });
+  constexpr std::string_view kAroundAWord = " \t\r\"'#;";
+  value = Trim(value, " \t\r\"'");
+  const std::string_view first = TakePart(value, kAroundAWord);
+  return std::ranges::any_of(words,
+                             [&](std::string_view word) { return SameIgnoringCase(first, word); });
 }
 
 // "enable_ACL" is "acl".

@@ -156,6 +156,21 @@ SIM_TEST(Settings, RefuseAProtectionThatTheDaemonDoesNotHave) {
   EXPECT_EQ(daemon.settings.Update(ctx, "aclEnable=true").code, ResponseCode::kInvalidParameter);
 }
 
+// CONFIG-19.
+SIM_TEST(Settings, RefuseAnIdleProtectionInQuotesOrBeforeAComment) {
+  const auto starts_with_line = [&](const std::string& line) {
+    sim.disk().WriteFile("/b.conf", "listenPort=2\n" + line);
+    Daemon daemon(sim);
+    return daemon.settings.Read(ctx, {.file = "/b.conf"}).has_value();
+  };
+  EXPECT_FALSE(starts_with_line("aclEnable=true # closed"));
+  EXPECT_FALSE(starts_with_line("aclEnable=\"true\""));
+  EXPECT_FALSE(starts_with_line("authEnabled=true;"));
+  EXPECT_FALSE(starts_with_line("tls.server.mode='enforcing'  // since May"));
+  EXPECT_TRUE(starts_with_line("aclEnable=false # true in production"));
+  EXPECT_TRUE(starts_with_line("aclEnable=#true"));
+}
+
 // CONFIG-2.
 SIM_TEST_OPTIONS(Settings, OnlyWarnOfABadValueForAKeyWithoutEffect, 1, sim::WithWarnings()) {
   sim.disk().WriteFile("/b.conf", "threads=16 + 2 * cores\nlistenPort=2\n");
