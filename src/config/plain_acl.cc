@@ -148,7 +148,18 @@ struct PermissionKeys {
   std::string_view of_list;
 };
 
-Result<access::Policies> ReadPolicies(const YamlFile& file, Mapping& account) {
+// ACCESS-25. No refusal: earlier releases and Apache's broker start with such a file.
+Result<void> WarnOfIdleDenial(const YamlFile& file, Node item, std::string_view key,
+                              const wire::PolicyInfo& of_item, PlainAcl& acl) {
+  RMQ_TRY(const access::Policies policies, access::Policies::From({of_item}));
+  if (const Result<void> checked = policies.CheckDenials(); !checked.has_value()) {
+    acl.warnings.push_back(
+        fmt::format("{}: {}: {}", file.Place(item), key, checked.error().message()));
+  }
+  return {};
+}
+
+Result<access::Policies> ReadPolicies(const YamlFile& file, Mapping& account, PlainAcl& acl) {
   wire::PolicyInfo custom{.policy_type = "Custom"};
   wire::PolicyInfo defaults{.policy_type = "Default"};
   for (const PermissionKeys& keys : {PermissionKeys{"Topic:", "defaultTopicPerm", "topicPerms"},
@@ -161,8 +172,11 @@ Result<access::Policies> ReadPolicies(const YamlFile& file, Mapping& account) {
       RMQ_TRY(std::string_view rest, file.Text(item, keys.of_list));
       const std::string name(Trim(TakePart(rest, '='), kYamlBlanks));
       if (rest.empty()) return file.Refuse(item, keys.of_list, "must be like name=PUB|SUB");
-      added = AddPermission(rest, std::string(keys.type) + name, custom);
+      wire::PolicyInfo of_item;
+      added = AddPermission(rest, std::string(keys.type) + name, of_item);
       if (!added.has_value()) return file.Refuse(item, keys.of_list, added.error().message());
+      RMQ_TRY(WarnOfIdleDenial(file, item, keys.of_list, of_item, acl));
+      custom.entries.insert(custom.entries.end(), of_item.entries.begin(), of_item.entries.end());
     }
   }
   return access::Policies::From({custom, defaults});
@@ -201,7 +215,7 @@ Result<void> ReadAccount(const YamlFile& file, Node node, std::set<std::string>&
     return file.Refuse(members["accessKey"], "accessKey", name + " is there twice");
   }
   RMQ_TRY(account.is_admin, file.Flag(members["admin"], "admin"));
-  RMQ_TRY(account.policies, ReadPolicies(file, members));
+  RMQ_TRY(account.policies, ReadPolicies(file, members, acl));
   RMQ_TRY(WarnOfAddresses(file, members, "whiteRemoteAddress", acl));
   acl.accounts.push_back(std::move(account));
   return {};

@@ -99,6 +99,23 @@ TEST(PlainAcl, AnAccountsOwnKeyWinsOverAMergedOneAndAnEarlierMergeOverALater) {
   EXPECT_FALSE(acl->accounts[2].is_admin);
 }
 
+// ACCESS-25.
+TEST(PlainAcl, WarnsOfADenyThatNoRequestCanMatch) {
+  const auto acl = ParsePlainAcl("f",
+                                 "accounts:\n"
+                                 "- accessKey: shop\n"
+                                 "  secretKey: s\n"
+                                 "  topicPerms:\n"
+                                 "  - pay,orders=DENY\n"
+                                 "  - pay=DENY\n"
+                                 "  groupPerms: ['%RETRY%g=DENY', g=SUB]\n");
+  ASSERT_TRUE(acl.has_value()) << acl.error().message();
+  EXPECT_THAT(
+      acl->warnings,
+      ElementsAre(StartsWith("f:5: topicPerms: a Deny on 'Topic:pay,orders' would have no effect"),
+                  StartsWith("f:7: groupPerms: a Deny on 'Group:%RETRY%g' would have no effect")));
+}
+
 std::string RefusalOfYaml(const std::string& text) {
   const Result<PlainAcl> acl = ParsePlainAcl("f", text);
   return acl.has_value() ? "" : acl.error().message();
