@@ -552,6 +552,26 @@ SIM_TEST(Guard, ThePopRetryTopicsNameOpensNoRetriesOfARealGroup) {
   EXPECT_EQ(b.CodeOf(kAlice, PullRequestOf({.topic = retries})), kRefused);
 }
 
+// ACCESS-30, POP-17.
+SIM_TEST(Guard, AGroupMayDeadLetterWhatItPopsUntilTheGroupOfThatNameConsumes) {
+  ClosedBroker b(ctx, sim);
+  const std::string retries = "%RETRY%G_T";
+  b.Allow("Group:G", {"Sub"});
+  b.Allow("Topic:T", {"Sub"});
+  ASSERT_EQ(DeliveriesOf(b.Ask(kAlice, PopRequestOf({.invisible_time = 60'000}))).size(), 1U);
+  b.Ask(kRoot, SendRequest({.topic = retries, .body = "of G"}));  // It makes the group G_T.
+  EXPECT_EQ(b.CodeOf(kAlice, CommitRequest("G", retries, 0, 0)), kRefused);
+  ASSERT_EQ(b.CodeOf(kRoot, CommitRequest("G", retries, 0, 0)), kServed);
+  ASSERT_THAT(BodiesOf(b.Ask(kAlice, PopRequestOf())), ElementsAre("of G"));
+
+  const RemotingCommand send_back =
+      RawRequest(RequestCode::kConsumerSendMsgBack,
+                 {{"group", "G"}, {"offset", b.FirstOffsetOf(retries)}, {"delayLevel", "-1"}});
+  EXPECT_EQ(b.CodeOf(kAlice, send_back), kServed);
+  ASSERT_EQ(b.CodeOf(kRoot, CommitRequest("G_T", "T", 0, 0)), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, send_back), kRefused);
+}
+
 // ACCESS-7, BROKER-25. The body of a message is a record that names its own place in the log.
 SIM_TEST(Guard, TakesNoRecordWithinABodyForAMessage) {
   ClosedBroker b(ctx, sim);

@@ -7,6 +7,7 @@
 #include "access/refusal_log.h"
 #include "base/assert.h"
 #include "base/text.h"
+#include "broker/tables/retry_owner.h"
 #include "wire/assignment.h"
 #include "wire/client_bodies.h"
 #include "wire/heartbeat_data.h"
@@ -92,15 +93,17 @@ std::vector<std::string_view> Rights::OwnersOf(std::string_view retry_topic,
                                                std::string_view group) const {
   const std::string_view name = retry_topic.substr(wire::kRetryTopicPrefix.size());
   if (name.contains('+')) return {name.substr(0, name.find('+'))};
-  if (name == group || tables_.groups().FindAdmitted(name) != nullptr) return {name};
-  if (IsNamedAsPopRetryOf(retry_topic, group) && !tables_.topics().IsKnown(retry_topic))
+  if (name == group) return {name};
+  if (IsNamedAsPopRetryOf(retry_topic, group) && !tables_.topics().IsKnown(retry_topic) &&
+      tables_.groups().FindAdmitted(name) == nullptr) {
     return {group};
+  }
   std::vector<std::string_view> owners;
   for (size_t end = name.find('_'); end <= wire::kMaxGroupLength; end = name.find('_', end + 1)) {
     const std::string_view reader = name.substr(0, end);
     if (tables_.offsets().FindAll(reader, retry_topic) != nullptr) owners.push_back(reader);
   }
-  if (owners.empty()) owners.push_back(name);
+  if (owners.empty() || IsOfAConsumingGroup(tables_, retry_topic)) return {name};
   return owners;
 }
 

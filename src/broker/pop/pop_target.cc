@@ -1,19 +1,9 @@
 #include "broker/pop/pop_target.h"
 
+#include "broker/tables/retry_owner.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
-namespace {
-
-// POP-17. A send to `%RETRY%g_t` may have made a group g_t that has never consumed.
-bool IsOfAConsumingGroup(Metadata& metadata, std::string_view retry_topic) {
-  const std::string_view group = retry_topic.substr(wire::kRetryTopicPrefix.size());
-  return metadata.groups().FindAdmitted(group) != nullptr &&
-         (metadata.clients().FindSubscribers(group) != nullptr ||
-          !metadata.offsets().TopicsOf(group).empty());
-}
-
-}  // namespace
 
 LeasedQueue QueueOfHandle(std::string_view topic, std::string_view group, int32_t queue_id) {
   if (queue_id < kFirstPullRetryQueueId) return {OffsetKey(topic, group), queue_id};
