@@ -1,4 +1,4 @@
-# A project of a user's, for tools/try_packages. With -DROCKETMQ_GIT=URL it fetches the library; else it finds it.
+# A project of a user's, for `tools/system_test packages`. With -DROCKETMQ_GIT=URL it fetches the library; else it finds it.
 cmake_minimum_required(VERSION 3.25)
 project(orders LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 17)

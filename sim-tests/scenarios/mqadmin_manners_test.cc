@@ -179,7 +179,7 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
     EXPECT_THAT(out, desk.Has(part)) << line;
     tried.insert(line.substr(0, line.find(' ')));
   }
-  tried.insert("checkAcl");  // in tools/interop/access
+  tried.insert("checkAcl");  // in tools/system_tests/test_access.py
   // These are tried in src/apps/mqadmin/access_test.cc.
   for (const std::string verb : {"create", "update", "delete", "get", "list", "copy"}) {
     tried.insert({verb + "User", verb + "Acl"});

@@ -36,9 +36,9 @@ std::vector<BrokerNode> OneOfEachName(const wire::TopicRouteData& route);
 // number of silent servers cost one deadline. The results have the order of the items.
 template <typename Item, typename Ask>
 auto AskEach(Context& ctx, const std::vector<Item>& items, Ask ask) {
-  using Answer = std::invoke_result_t<Ask&, Context&, const Item&>;
+  using Outcome = std::invoke_result_t<Ask&, Context&, const Item&>;
   constexpr size_t kMostAtOnce = 256;
-  std::vector<Answer> answers(items.size(), Answer(Fail(ErrorCode::kCancelled, "not asked")));
+  std::vector<Outcome> answers(items.size(), Outcome(Fail(ErrorCode::kCancelled, "not asked")));
   size_t next = 0;
   runtime::TaskGroup group(ctx);
   for (size_t fiber = 0; fiber < items.size() && fiber < kMostAtOnce; ++fiber) {

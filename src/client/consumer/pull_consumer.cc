@@ -35,9 +35,9 @@ void PullConsumer::Close(Context& ctx) {
 // Runs `function` with a Context that Close can end.
 template <typename Function>
 auto PullConsumer::Inside(Context& ctx, Function&& function) {
-  using Answer = decltype(function(ctx));
+  using Outcome = decltype(function(ctx));
   const auto guard = calls_.Enter();
-  if (!guard.has_value()) return Answer(Fail(guard.error()));
+  if (!guard.has_value()) return Outcome(Fail(guard.error()));
   Context closing = ctx.WithCancellation(calls_.ending());
   return function(closing);
 }
