@@ -2,15 +2,21 @@
 
 import fcntl
 import hashlib
+import os
+import pathlib
 import re
 import shutil
 import subprocess
 import sys
+import time
 
 from lib import servers
 
 INTEROP = servers.ROOT / "tools" / "interop"
 BUILD = servers.ROOT / "build" / "interop"
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME", pathlib.Path.home() / ".cache"),
+                     "rocketmq-cpp", "clients")
+KEPT_SECONDS = 30 * 24 * 3600
 # No suite runs for long enough to gain from the second compiler. Benchmarks leave these flags out.
 QUICK = ["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"]
 JVM = ["java", "-Xms64m", "-Xmx512m", "-XX:MaxDirectMemorySize=512m", "-XX:-UsePerfData", *QUICK,
@@ -68,8 +74,8 @@ class PythonSuite:
     def build(self):
         requirements = self.project / "requirements.txt"
         build_once(self.out, [requirements], [
-            "sh", "-c", '"$0" -m venv "$1" && "$1/bin/pip" install --quiet --requirement "$2"',
-            "python3", self.out, requirements])
+            "sh", "-c", 'python3 -m venv . && bin/pip install --quiet --requirement "$0"',
+            requirements], directory=self.out)
 
     def command(self):
         return [self.out / "bin" / "python", "-B", self.project / "cases.py"]
@@ -189,25 +195,35 @@ def listed(file):
 
 
 def build_once(out, sources, command, directory=None):
-    """Builds into an empty `out` unless it holds the result of the same sources."""
-    digest = hashlib.sha256(repr([str(c) for c in command]).encode())
+    """Makes `out` a link to what the command builds of these sources. CACHE serves each checkout."""
+    digest = hashlib.sha256(
+        repr([str(word).replace(str(servers.ROOT), "") for word in command]).encode())
     for source in sources:
         digest.update(source.read_bytes())
-    stamp = out / "sources.sha256"
+    built = CACHE / digest.hexdigest()
+    stamp = built / "built"
+    if not (stamp.exists() and out.resolve() == built.resolve()):
+        for needed in (CACHE, BUILD / "home", out.parent):
+            needed.mkdir(parents=True, exist_ok=True)
+        # One lock for all: tests run side by side, and builds share Maven's cache.
+        with (CACHE / "lock").open("w") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            if out.resolve() != built.resolve():
+                shutil.rmtree(out, ignore_errors=True)
+                out.unlink(missing_ok=True)
+                out.symlink_to(built)
+            if not stamp.exists():
+                build_into(built, command, directory)
+                stamp.touch()
+    stamp.touch()
 
-    def is_built():
-        return stamp.exists() and stamp.read_text() == digest.hexdigest()
-    if is_built():
-        return
-    (BUILD / "home").mkdir(parents=True, exist_ok=True)
-    # One lock for all: tests run side by side, and builds share Maven's cache.
-    with (BUILD / "lock").open("w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        if is_built():
-            return
-        print(f"building {out.relative_to(servers.ROOT)}", flush=True)
-        shutil.rmtree(out, ignore_errors=True)
-        out.mkdir(parents=True)
-        if subprocess.run(command, cwd=directory, stdout=sys.stderr, timeout=1800).returncode != 0:
-            raise servers.Trouble(f"{command[0]} failed to build {out.name}")
-        stamp.write_text(digest.hexdigest())
+
+def build_into(built, command, directory):
+    for stamp in CACHE.glob("*/built"):
+        if time.time() - stamp.stat().st_mtime > KEPT_SECONDS:
+            shutil.rmtree(stamp.parent)
+    print(f"building with {command[0]} in {built}", flush=True)
+    shutil.rmtree(built, ignore_errors=True)
+    built.mkdir()
+    if subprocess.run(command, cwd=directory, stdout=sys.stderr, timeout=1800).returncode != 0:
+        raise servers.Trouble(f"the build has failed: {' '.join(map(str, command))}")

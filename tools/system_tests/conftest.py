@@ -95,6 +95,13 @@ def directory(request: pytest.FixtureRequest, options: argparse.Namespace) -> It
 
 
 @pytest.fixture
+def short_lived_java(directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Apache's servers do without the second compiler, and unpack RocksDB into `directory`."""
+    monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-XX:TieredStopAtLevel=1")
+    monkeypatch.setenv("ROCKSDB_SHAREDLIB_DIR", str(directory))
+
+
+@pytest.fixture
 def group(directory: Path, binaries: Path) -> Iterator[Group]:
     """A running NameServer, and four brokers of one name that have not started."""
     with new_group(directory, binaries) as running:

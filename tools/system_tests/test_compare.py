@@ -133,6 +133,7 @@ def meant():
     return [line for suite in ("admin", "java") for line in listed(INTEROP / suite / "differences.txt")]
 
 
+@pytest.mark.usefixtures("short_lived_java")
 @pytest.mark.clients(*COMPARED, APACHE_SERVERS)
 @pytest.mark.seconds(60)
 def test_clients_see_only_the_differences_that_are_meant(options, directory, binaries):

@@ -242,6 +242,7 @@ def delete_used_topic(master: Member, slave: Member, topic: str) -> None:
 
 @pytest.mark.clients(suites.APACHE_SERVERS)
 @pytest.mark.seconds(90)
+@pytest.mark.usefixtures("short_lived_java")
 def test_java_is_master_and_then_slave_of_our_broker(group: Group) -> None:
     with contextlib.ExitStack() as load:
         with apache_broker(group, 0, {**KEYS, "brokerRole": "SYNC_MASTER"}) as apache:

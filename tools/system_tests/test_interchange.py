@@ -36,8 +36,8 @@ from lib.suites import APACHE_SERVERS, INTEROP, MavenSuite, listed
 from lib.groups import wait_for
 
 WITHOUT_TIMERS = ("4.9.7",)
-# Each direction and each kind of stop once. A case starts Apache's broker up to five times.
-IN_CI = ("java-to-ours-5.5.0-kill", "ours-to-java-5.5.0-clean", "popped-java-to-ours-5.5.0-kill")
+# In the first, each broker opens what the other has written. Each start of Apache's is slow.
+IN_CI = ("java-to-ours-5.5.0-clean", "popped-java-to-ours-5.5.0-kill")
 SUITE = MavenSuite("exchange", "exchange", "interop.StoreExchange")
 
 # Small files, so that there are several of each kind, and nothing that Java's broker does by itself
@@ -390,9 +390,9 @@ def pytest_generate_tests(metafunc):
         for name, kind, *rest in cases(options)])
 
 
+@pytest.mark.usefixtures("short_lived_java")
 @pytest.mark.clients(SUITE, APACHE_SERVERS)
 def test_both_brokers_find_the_same_in_a_store(name, kind, kinds, killed, options, directory):
-    os.environ["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"  # The brokers live some seconds.
     case = kind(kinds, killed, options, directory)
     with contextlib.closing(Exchange(directory / "exchange.log")) as exchange:
         case.run(exchange)

@@ -71,7 +71,7 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
     "config/schema",
     "config/settings",
     "wire/name_rules",
-    "client/admin_call",
+    "client/admin/admin_call",
     "filter/sql_builder",
     "filter/sql_parser",
     "filter/sql_token",
