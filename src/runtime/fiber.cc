@@ -2,6 +2,7 @@
 
 #include <cxxabi.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <boost/context/detail/fcontext.hpp>
 #include <cstring>
@@ -46,7 +47,6 @@ namespace {
 namespace context = boost::context::detail;
 
 constexpr uint64_t kCanary = 0x5afe57ac5afe57acULL;
-constexpr size_t kPageSize = 4096;
 constexpr size_t kMaxGuardedStacks = 4096;
 constexpr size_t kStacksPerSlab = 32;  // of unguarded stacks
 
@@ -78,7 +78,8 @@ StackPool::~StackPool() {
 void StackPool::Grow(StackClass stack_class) {
   const size_t size = StackSize(stack_class);
   const bool guarded = guard_pages_ && !guards_refused_ && mappings_.size() < kMaxGuardedStacks;
-  const size_t guard = guarded ? kPageSize : 0;
+  // mprotect takes whole pages, and some arm64 kernels have pages of 64 KiB.
+  const size_t guard = guarded ? static_cast<size_t>(::sysconf(_SC_PAGESIZE)) : 0;
   const size_t count = guarded ? 1 : kStacksPerSlab;
   const size_t total = guard + count * size;
   // MAP_STACK keeps transparent huge pages away: an idle stack is one small page.
