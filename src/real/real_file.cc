@@ -100,6 +100,8 @@ Result<size_t> RealFile::ReadAt(Context& ctx, uint64_t at, std::span<std::byte> 
   if (reads_in_place_.load(std::memory_order_relaxed)) {
     const iovec vector{.iov_base = into.data(), .iov_len = into.size()};
     read = OrErrno(::preadv2(fd_, &vector, 1, static_cast<off_t>(at), RWF_NOWAIT));
+    // An old seccomp profile answers EPERM to a call that it does not know.
+    if (read == -EPERM) read = -EOPNOTSUPP;
     if (read == -EOPNOTSUPP) reads_in_place_.store(false, std::memory_order_relaxed);
   }
   // 0 is not always the end: with RWF_NOWAIT, Linux 5.9 and 5.10 also return it for bytes that

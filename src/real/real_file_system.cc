@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <sys/utsname.h>
 #include <sys/vfs.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include <array>
 #include <cerrno>
 #include <climits>
+#include <cstring>
 
 #include "real/system_error.h"
 #include "runtime/file_path.h"
@@ -264,6 +266,12 @@ Result<void> RealDirectory::Sync(Context& ctx) {
   return {};
 }
 
+// Before Linux 5.8, syncfs succeeds whatever has become of the writes.
+bool SyncfsReportsErrors() {
+  utsname system{};
+  return ::uname(&system) == 0 && ::strverscmp(system.release, "5.8") >= 0;
+}
+
 // The kernel tells each descriptor of the write errors since it was opened; but overlayfs, the root
 // of a container, keeps those of the file system below to itself.
 Result<void> RealDirectory::SyncFileSystem(Context& ctx) {
@@ -271,6 +279,9 @@ Result<void> RealDirectory::SyncFileSystem(Context& ctx) {
   struct statfs status{};
   if (::fstatfs(fd(), &status) == 0 && status.f_type == OVERLAYFS_SUPER_MAGIC) {
     return Fail(ErrorCode::kUnavailable, fmt::format("{}: overlayfs hides write errors", path_));
+  }
+  if (!SyncfsReportsErrors()) {
+    return Fail(ErrorCode::kUnavailable, fmt::format("{}: this kernel hides write errors", path_));
   }
   const int64_t synced = CallAway(ctx, [&] { return ::syncfs(fd()); });
   if (synced < 0) return Failed(synced, path_, "sync file system");

@@ -15,6 +15,7 @@
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <sched.h>
+#include <sys/personality.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -1127,11 +1128,11 @@ bool Install(const Quirk& quirk) {
          ::prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &program) == 0;
 }
 
-// Linux 5.9 and 5.10 say so of bytes that are not cached.
-TEST(RealRuntime, ReadsOnWhenTheKernelClaimsTheEndOfAFileTooEarly) {
-  const std::string path = ScratchPath("early-end");
-  EXPECT_TRUE(HoldsInAChild([&] {
-    if (!Install({.call = SYS_preadv2, .argument = 5, .value = RWF_NOWAIT, .error = 0}))
+// Whether a file can be read while the kernel answers each read that must not wait with `error`.
+bool ReadsAfter(uint32_t error) {
+  const std::string path = ScratchPath("no-wait");
+  const bool reads = HoldsInAChild([&] {
+    if (!Install({.call = SYS_preadv2, .argument = 5, .value = RWF_NOWAIT, .error = error}))
       return false;
     size_t read = 0;
     RunWith(Quiet(), [&](Context& ctx, Runtime& world) {
@@ -1139,11 +1140,38 @@ TEST(RealRuntime, ReadsOnWhenTheKernelClaimsTheEndOfAFileTooEarly) {
       const auto file = directory->Open(ctx, "f", runtime::OpenMode::kCreate).value();
       (void)runtime::WriteFully(ctx, *file, 0, AsBytes("bytes"));
       std::array<std::byte, 8> into{};
-      read = file->ReadAt(ctx, 0, into).value();
+      read = file->ReadAt(ctx, 0, into).value_or(0);
     });
     return read == 5;
-  }));
+  });
   std::filesystem::remove_all(path);
+  return reads;
+}
+
+// Linux 5.9 and 5.10 say so of bytes that are not cached.
+TEST(RealRuntime, ReadsOnWhenTheKernelClaimsTheEndOfAFileTooEarly) {
+  EXPECT_TRUE(ReadsAfter(0));
+}
+
+// Linux before 4.6, and an old seccomp profile.
+TEST(RealRuntime, ReadsWithoutPreadv2) {
+  EXPECT_TRUE(ReadsAfter(ENOSYS));
+  EXPECT_TRUE(ReadsAfter(EPERM));
+}
+
+// Linux before 3.17, and an old seccomp profile.
+TEST(SystemRandom, DrawsWithoutGetrandom) {
+  const auto draws_after = [](uint32_t error) {
+    if (!Install({.call = SYS_getrandom, .argument = 2, .value = 0, .error = error})) return false;
+    std::array<std::byte, 16> first{};
+    std::array<std::byte, 16> second{};
+    SystemRandom random(std::nullopt);
+    random.Fill("first", first);
+    random.Fill("second", second);
+    return first != second;
+  };
+  EXPECT_TRUE(HoldsInAChild([&] { return draws_after(ENOSYS); }));
+  EXPECT_TRUE(HoldsInAChild([&] { return draws_after(EPERM); }));
 }
 
 // gVisor and WSL 1. Java's lock is one of fcntl there, too.
@@ -1396,6 +1424,20 @@ TEST(RealRuntime, RefusesToSyncAFileSystemThatHidesWriteErrors) {
     ASSERT_FALSE(synced_all.has_value());
     EXPECT_EQ(synced_all.error().code(), ErrorCode::kUnavailable);
   });
+}
+
+// STORE-34.
+TEST(RealRuntime, RefusesToSyncAFileSystemUnderAKernelThatHidesWriteErrors) {
+  EXPECT_TRUE(HoldsInAChild([] {
+    if (::personality(UNAME26) < 0) return false;  // The kernel calls itself 2.6 from now on.
+    bool refused = false;
+    RunWith(Quiet(), [&](Context& ctx, Runtime& world) {
+      const auto directory = world.files().OpenDirectory(ctx, testing::TempDir(), false).value();
+      const Result<void> synced_all = directory->SyncFileSystem(ctx);
+      refused = !synced_all.has_value() && synced_all.error().code() == ErrorCode::kUnavailable;
+    });
+    return refused;
+  }));
 }
 
 TEST(RealRuntime, APipeIsNoFile) {

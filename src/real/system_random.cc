@@ -1,6 +1,8 @@
 #include "real/system_random.h"
 
+#include <fcntl.h>
 #include <sys/random.h>
+#include <unistd.h>
 
 #include <bit>
 #include <cerrno>
@@ -19,9 +21,17 @@ uint64_t SplitMix64(uint64_t& state) {
   return z ^ (z >> 31);
 }
 
+// For Linux before 3.17, and for seccomp profiles that refuse getrandom. The device stays open, so
+// that a process without a free descriptor still gets its bytes.
+ssize_t ReadRandomDevice(std::span<std::byte> out) {
+  static const int device = ::open("/dev/urandom", O_RDONLY | O_CLOEXEC);
+  return ::read(device, out.data(), out.size());
+}
+
 void FillFromSystem(std::span<std::byte> out) {
   while (!out.empty()) {
-    const ssize_t got = ::getrandom(out.data(), out.size(), 0);
+    ssize_t got = ::getrandom(out.data(), out.size(), 0);
+    if (got < 0 && (errno == ENOSYS || errno == EPERM)) got = ReadRandomDevice(out);
     if (got < 0 && errno == EINTR) continue;
     RMQ_ASSERT(got > 0);
     out = out.subspan(static_cast<size_t>(got));
