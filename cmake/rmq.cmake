@@ -14,6 +14,10 @@ target_compile_options(rmq_options INTERFACE
   # Else what ccache has compiled in one checkout serves no other.
   -fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 target_include_directories(rmq_options INTERFACE ${PROJECT_SOURCE_DIR}/src)
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  # As on x86-64, where the tests run. On arm64 char is unsigned by default.
+  target_compile_options(rmq_options INTERFACE -fsigned-char)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # g++ 12 reports false positives of these inside its own standard library.
   target_compile_options(rmq_options INTERFACE
@@ -141,6 +145,9 @@ function(rmq_program)
   rmq_precompile(${ARG_NAME} product)
   if(NOT RMQ_SANITIZE AND NOT RMQ_FUZZ AND NOT RMQ_COVERAGE)
     target_link_libraries(${ARG_NAME} PRIVATE jemalloc)
+  endif()
+  if(RMQ_ARCHIVE)
+    target_link_libraries(${ARG_NAME} PRIVATE rmq_static_program)
   endif()
   set_target_properties(${ARG_NAME} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 endfunction()

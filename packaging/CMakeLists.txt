@@ -29,6 +29,9 @@ if(NOT RMQ_CLIENT_ONLY)
     PATTERN "*_test.yml" EXCLUDE)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/ DESTINATION share/doc/rocketmq-cpp COMPONENT servers)
 endif()
+if(RMQ_ARCHIVE)
+  add_subdirectory(archive)
+endif()
 
 # Without the archive, the other files would let a project configure and then fail to link.
 # Keep this last: return() skips all rules below it.
