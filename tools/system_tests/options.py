@@ -82,6 +82,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add = parser.getgroup("upgrade").addoption
     add("--old", type=path, metavar="DIR", help="the programs of an earlier release")
 
+    add = parser.getgroup("archive and arm64").addoption
+    add("--packages", type=path, metavar="DIR",
+        help="take the newest archives there, and build none")
+
     add = parser.getgroup("dashboard").addoption
     add("--source", type=path, metavar="DIR", help="a checkout of Apache's dashboard")
     add("--exporter", type=path, metavar="DIR", help="a checkout of Apache's exporter")
