@@ -82,7 +82,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add = parser.getgroup("upgrade").addoption
     add("--old", type=path, metavar="DIR", help="the programs of an earlier release")
 
-    add = parser.getgroup("archive and arm64").addoption
+    add = parser.getgroup("archive, arm64 and image").addoption
     add("--packages", type=path, metavar="DIR",
         help="take the newest archives there, and build none")
 
