@@ -2,6 +2,7 @@
 
 import os
 import subprocess
+import time
 
 from lib import servers, suites
 
@@ -11,8 +12,10 @@ GRPC_CASES = ("normal", "fifo", "largest_body", "push_tags", "simple_tags")
 
 def passed_cases(suite: str, namesrv: str, **environment: str) -> list[str]:
     """Raises if a case fails."""
+    # A broadcasting consumer keeps its offsets in a file, so each run needs new names.
+    prefix = f"{suite}_{time.time_ns():x}"
     done = subprocess.run(
-        [*suites.SUITES[suite].command(), "--namesrv", namesrv, "--topic-prefix", suite,
+        [*suites.SUITES[suite].command(), "--namesrv", namesrv, "--topic-prefix", prefix,
          "--count", "100", "--deadline", "120"],
         env=os.environ | environment, cwd=suites.BUILD / "home", stdin=subprocess.DEVNULL,
         capture_output=True, text=True, errors="replace", timeout=500, check=False)
