@@ -31,9 +31,13 @@ if(NOT RMQ_CLIENT_ONLY)
 endif()
 if(RMQ_ARCHIVE)
   add_subdirectory(archive)
+elseif(RMQ_TESTS)
+  # Nothing links it here. The compiler's warnings and tools/lint see it.
+  add_library(rmq_static_program OBJECT archive/static_program.cc)
+  target_link_libraries(rmq_static_program PRIVATE rmq_options)
 endif()
 
-# Without the archive, the other files would let a project configure and then fail to link.
+# Without librocketmq.a, the other files would let a project configure and then fail to link.
 # Keep this last: return() skips all rules below it.
 install(CODE "if(NOT EXISTS [[${CMAKE_CURRENT_BINARY_DIR}/librocketmq.a]])
   message(STATUS [[Left out: the client library, which is not built]])
