@@ -8,6 +8,7 @@ import signal
 import tempfile
 from collections.abc import Generator, Iterator
 from pathlib import Path
+from typing import Any
 from unittest import mock
 
 import pytest
@@ -19,6 +20,7 @@ from system_tests.options import pytest_addoption  # noqa: F401
 from system_tests.selection import pytest_collection_modifyitems, take_names  # noqa: F401
 
 FAILED = pytest.StashKey[bool]()
+WORKERS: list[int] = []  # the processes that run the cases
 LOG_LINES = 12  # of each log, in the report of a failure
 # Our programs and Apache's would read them.
 FOREIGN_VARIABLES = ("JAVA_OPT", "JAVA_OPT_EXT", "NAMESRV_ADDR", "ROCKETMQ_HOME",
@@ -28,6 +30,22 @@ FOREIGN_VARIABLES = ("JAVA_OPT", "JAVA_OPT_EXT", "NAMESRV_ADDR", "ROCKETMQ_HOME"
 def pytest_configure(config: pytest.Config) -> None:
     signal.signal(signal.SIGTERM, signal.default_int_handler)  # So that fixtures stop servers.
     take_names(config)
+    if hasattr(config, "workerinput"):
+        # Linux may share the processors between sessions first. Servers and Chromium have sessions
+        # of their own. In one session together, the clients of all cases would miss their timeouts.
+        os.setsid()
+
+
+@pytest.hookimpl(optionalhook=True)
+def pytest_xdist_newgateway(gateway: Any) -> None:
+    WORKERS.append(gateway.remote_exec("import os; channel.send(os.getpid())").receive())
+
+
+def pytest_keyboard_interrupt() -> None:
+    """The terminal's signal does not reach the workers."""
+    for worker in WORKERS:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(worker, signal.SIGTERM)
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:

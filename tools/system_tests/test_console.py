@@ -1,7 +1,9 @@
 """Runs the browser tests of the Console's pages. Each file of console/ is a case."""
 
+import contextlib
 import fcntl
 import os
+import signal
 import subprocess
 from pathlib import Path
 
@@ -25,12 +27,13 @@ pytestmark = pytest.mark.clients(NodePackages())
 @pytest.mark.seconds(60)
 @pytest.mark.parametrize("file", sorted(FOLDER.glob("*_test.js")), ids=lambda file: file.stem)
 def test_the_pages_work_in_chromium(file: Path, binaries: Path) -> None:
-    with subprocess.Popen([RUN, "--test-reporter=spec", file.name],
+    with subprocess.Popen([RUN, "--test-reporter=spec", file.name], process_group=0,
                           env={**os.environ, "BIN": str(binaries)}) as node:
         try:
             assert node.wait() == 0
         finally:
-            node.terminate()  # It stops its servers.
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(node.pid, signal.SIGTERM)  # Node and the servers that it has started.
 
 
 def test_the_pages_and_their_tests_are_formatted() -> None:

@@ -132,6 +132,8 @@ public final class HistoryClient {
   private static void pop(String load) throws MQClientException {
     var consumer = new DefaultMQPushConsumer(load);
     consumer.setClientRebalance(false);
+    // Its first request also loads Netty, which takes over 3 s on a busy machine.
+    consumer.setMqClientApiTimeout(30_000);
     consumer.subscribe(load, "*");
     consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
       Delivery delivery = Delivery.of(messages.get(0));
