@@ -136,7 +136,6 @@ rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_mem
 # What Prometheus and probes see of them.
 rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq::harness rmq::metrics_for_test rmq::tls)
-target_compile_definitions(monitoring_test PRIVATE RMQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 # Our mqadmin in front of a cluster.
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
@@ -150,8 +149,6 @@ rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc c
   scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq_recorder rmq::console rmq::http_for_test)
 target_sources(console_test PRIVATE console/stored_files_test.cc)
-set_source_files_properties(console/stored_files_test.cc PROPERTIES
-  COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/console/testdata")
 
 # The library's simple consumer with our brokers, and what mqadmin and the Console say of its group.
 rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc console/desk.cc

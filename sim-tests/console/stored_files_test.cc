@@ -10,6 +10,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "base/source_path_for_test.h"
 #include "console/desk.h"
 
 namespace rmq::simtest {
@@ -19,7 +20,8 @@ using testing::ElementsAre;
 
 // To the directory that a Desk gives its Console.
 void CopyFilesOfFirstRelease(sim::Disk& disk) {
-  for (const auto& entry : std::filesystem::directory_iterator(RMQ_TEST_DATA "/release-0.1")) {
+  for (const auto& entry :
+       std::filesystem::directory_iterator(SourcePath("sim-tests/console/testdata/release-0.1"))) {
     std::ifstream file(entry.path(), std::ios::binary);
     disk.WriteFile("/console/" + entry.path().filename().string(),
                    std::string(std::istreambuf_iterator<char>(file), {}));
@@ -103,7 +105,8 @@ SIM_TEST(FilesOfTheSecondRelease, KeepTheMarksOfDeadLetters) {
   const std::string letters = "topics/%25DLQ%25billing/messages?from=oldest";
   // The marks hold only for the message that was stored at this time.
   const std::string anchor_time = "1798963027783";
-  std::ifstream file(RMQ_TEST_DATA "/release-0.2/dead-letters.json", std::ios::binary);
+  std::ifstream file(SourcePath("sim-tests/console/testdata/release-0.2/dead-letters.json"),
+                     std::ios::binary);
   std::string marks(std::istreambuf_iterator<char>(file), {});
   marks.replace(marks.find(anchor_time), anchor_time.size(), desk.Get(letters)["items.3.stored"]);
   sim.disk().WriteFile("/console/dead-letters.json", marks);

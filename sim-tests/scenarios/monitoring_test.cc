@@ -5,6 +5,7 @@
 #include <set>
 #include <sstream>
 
+#include "base/source_path_for_test.h"
 #include "metrics/scrape_for_test.h"
 #include "namesrv/name_server.h"
 #include "scenarios/replica_scenario.h"
@@ -190,7 +191,7 @@ SIM_TEST(Monitoring, AServerTellsWhenItsConfiguredCertificateExpires) {
 // Without the ends that the series of a histogram have.
 std::set<std::string> MetricsNamedIn(const std::string& path) {
   std::stringstream file;
-  file << std::ifstream(RMQ_SOURCE_DIR "/" + path).rdbuf();
+  file << std::ifstream(SourcePath(path)).rdbuf();
   const std::string text = file.str();
   const std::regex name(R"((rocketmq_\w+?)(_bucket|_count|_sum)?\b)");
   return {std::sregex_token_iterator(text.begin(), text.end(), name, 1), {}};

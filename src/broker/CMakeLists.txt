@@ -129,5 +129,3 @@ rmq_test(NAME guard_test SRCS broker_for_test.cc guard/guard_test.cc
 rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_test.cc
   config/acl_files_test.cc config/attributes_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
-set_source_files_properties(store_formats_test.cc PROPERTIES
-  COMPILE_DEFINITIONS RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")

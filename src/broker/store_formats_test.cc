@@ -14,6 +14,7 @@
 #include <span>
 
 #include "access/signature.h"
+#include "base/source_path_for_test.h"
 #include "broker/broker_for_test.h"
 #include "broker/pop/pop_for_test.h"
 #include "wire/access_bodies.h"
@@ -80,7 +81,7 @@ void ExpectPlainMessagesAndGroup(TestClient& client, const TestBroker& broker, i
 SIM_TEST(StoreFormat, TheFirstOpensWhole) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
-  CopyToDisk(RMQ_TEST_DATA "/store-format-1", broker.disk());
+  CopyToDisk(SourcePath("src/broker/testdata/store-format-1"), broker.disk());
   ASSERT_TRUE(broker.StartAndWait(ctx, {{"mappedFileSizeCommitLog", "4096"},
                                         {"mappedFileSizeConsumeQueue", "200"},
                                         {"maxHashSlotNum", "16"},
@@ -133,7 +134,8 @@ milliseconds AgeOf(const KeptStore& store, sim::Simulation& sim, TestBroker& bro
 void Install(const KeptStore& store, sim::Simulation& sim, TestBroker& broker,
              std::string_view member = "") {
   sim.StepWallClock(broker.machine(), seconds(15) - AgeOf(store, sim, broker));
-  CopyToDisk(fmt::format(RMQ_TEST_DATA "/{}/{}", store.folder, member), broker.disk());
+  CopyToDisk(SourcePath(fmt::format("src/broker/testdata/{}/{}", store.folder, member)),
+             broker.disk());
 }
 
 void ExpectDeliveriesOnTime(Context& ctx, sim::Simulation& sim, TestClient& client,

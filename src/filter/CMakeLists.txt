@@ -5,6 +5,3 @@ rmq_library(NAME filter
 rmq_test(NAME filter_test
   SRCS sql_expression_test.cc tag_expression_test.cc
   DEPS rmq::filter)
-if(RMQ_TESTS)
-  target_compile_definitions(filter_test PRIVATE RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
-endif()

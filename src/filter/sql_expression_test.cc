@@ -5,6 +5,7 @@
 
 #include <fstream>
 
+#include "base/source_path_for_test.h"
 #include "base/text.h"
 #include "wire/message_properties.h"
 
@@ -350,7 +351,7 @@ TEST(SqlExpression, ExplainsEachOperandOfAndAndOr) {
 // message, the answer of Apache's filter, and its answer when it is made to compare numbers as
 // numbers.
 TEST(SqlExpression, AnswersAsApachesFilterWouldIfItComparedNumbersAsNumbers) {
-  std::ifstream cases(std::string(RMQ_TEST_DATA) + "/apache_answers.tsv");
+  std::ifstream cases(SourcePath("src/filter/testdata/apache_answers.tsv"));
   int answered = 0;
   int corrected = 0;
   int mistakes = 0;

@@ -1,6 +1,5 @@
 rmq_library(NAME raft SRCS configuration.cc election.cc DEPS rmq::base)
 rmq_test(NAME raft_test SRCS configuration_test.cc election_test.cc model_group.cc DEPS rmq::raft)
 if(RMQ_TESTS)
-  target_compile_definitions(raft_test PRIVATE RMQ_TEST_DATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
   target_compile_options(raft_test PRIVATE -O1)  # It walks through many states.
 endif()

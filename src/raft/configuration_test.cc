@@ -8,6 +8,7 @@
 #include <optional>
 #include <sstream>
 
+#include "base/source_path_for_test.h"
 #include "raft/model_group.h"
 
 namespace rmq::raft {
@@ -66,7 +67,7 @@ std::string RunCommand(std::optional<ModelGroup>& group, Ids& machines, const st
 // DLEDGER-3, DLEDGER-6, DLEDGER-11, DLEDGER-12, DLEDGER-13, M22.
 TEST(Configuration, EachScriptGoesAsItIsWritten) {
   int commands = 0;
-  for (const auto& script : std::filesystem::directory_iterator(RMQ_TEST_DATA)) {
+  for (const auto& script : std::filesystem::directory_iterator(SourcePath("src/raft/testdata"))) {
     if (script.path().extension() != ".txt") continue;
     std::ifstream lines(script.path());
     std::optional<ModelGroup> group;

@@ -8,4 +8,3 @@ target_link_libraries(print_settings_page PRIVATE rmq_settings_page)
 add_custom_target(settings_page COMMAND print_settings_page > ${PROJECT_SOURCE_DIR}/docs/settings.md)
 
 rmq_test(NAME settings_page_test SRCS page_test.cc DEPS rmq_settings_page)
-set_source_files_properties(page_test.cc PROPERTIES COMPILE_DEFINITIONS RMQ_SOURCE_DIR="${PROJECT_SOURCE_DIR}")

@@ -6,6 +6,7 @@
 #include <fstream>
 #include <regex>
 #include <sstream>
+#include "base/source_path_for_test.h"
 
 namespace rmq::settings_page {
 namespace {
@@ -56,7 +57,7 @@ TEST(Settings, NoExplanationHasAnEqualsSign) {
 // CONFIG-16.
 TEST(Settings, TheManualPageIsUpToDate) {
   std::stringstream page;
-  page << std::ifstream(RMQ_SOURCE_DIR "/docs/settings.md").rdbuf();
+  page << std::ifstream(SourcePath("docs/settings.md")).rdbuf();
   EXPECT_TRUE(page.str() == PageText())
       << "docs/settings.md is out of date. Rewrite it with: " << kRewriteCommand;
 }
