@@ -6,7 +6,7 @@
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"
 #include "sim/sim_test.h"
-#include "store/file_name.h"
+#include "store/files/file_name.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/message.h"

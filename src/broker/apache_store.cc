@@ -11,10 +11,10 @@
 #include <utility>
 
 #include "runtime/replace_file.h"
-#include "store/checkpoint.h"
-#include "store/commit_log.h"
-#include "store/file_name.h"
-#include "store/log_scanner.h"
+#include "store/files/checkpoint.h"
+#include "store/files/file_name.h"
+#include "store/log/commit_log.h"
+#include "store/log/log_scanner.h"
 #include "store/store_options.h"
 #include "store/timer/timer_checkpoint.h"
 #include "wire/message_properties.h"

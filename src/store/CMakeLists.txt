@@ -1,37 +1,37 @@
 rmq_library(NAME store
   SRCS
-    appender.cc
-    checkpoint.cc
-    checkpointer.cc
-    commit_log.cc
-    commit_queue.cc
-    consume_queue.cc
-    consume_queue_expiry.cc
-    consume_queue_mending.cc
-    consume_queue_recovery.cc
-    consume_queue_store.cc
-    consume_queue_write_back.cc
-    disk_use.cc
-    dispatch.cc
-    dispatcher.cc
-    failing_pages.cc
-    file_name.cc
+    files/checkpoint.cc
+    files/disk_use.cc
+    files/failing_pages.cc
+    files/file_name.cc
+    files/open_files.cc
     first_behind.cc
-    hot_tail.cc
-    index_file.cc
-    index_service.cc
+    index/index_file.cc
+    index/index_service.cc
     indexer.cc
     local_message_store.cc
-    log_damage.cc
-    log_scanner.cc
+    log/commit_log.cc
+    log/hot_tail.cc
+    log/log_damage.cc
+    log/log_scanner.cc
     message_digest.cc
     message_reader.cc
-    open_files.cc
-    queue_mender.cc
-    queue_replay.cc
-    queue_snapshot.cc
+    queue/consume_queue.cc
+    queue/consume_queue_expiry.cc
+    queue/consume_queue_mending.cc
+    queue/consume_queue_recovery.cc
+    queue/consume_queue_store.cc
+    queue/consume_queue_write_back.cc
+    queue/dispatch.cc
+    queue/queue_snapshot.cc
+    queue/topic_deletions.cc
     record_reader.cc
-    recovery.cc
+    recovery/queue_replay.cc
+    recovery/recovery.cc
+    recovery/truncation.cc
+    repair/queue_mender.cc
+    repair/unit_search.cc
+    repair/unreadable.cc
     replicated_log.cc
     retention.cc
     scrubber.cc
@@ -44,24 +44,24 @@ rmq_library(NAME store
     timer/timer_standby.cc
     timer/timer_store.cc
     timer/timer_wheel.cc
-    topic_deletions.cc
-    truncation.cc
-    unit_search.cc
-    unreadable.cc
     visit_messages.cc
+    write/appender.cc
+    write/checkpointer.cc
+    write/commit_queue.cc
+    write/dispatcher.cc
   DEPS rmq::wire rmq::runtime)
 rmq_test(NAME store_test
   SRCS
-    hot_tail_test.cc
-    index_file_test.cc
-    log_positions_test.cc
+    index/index_file_test.cc
+    log/hot_tail_test.cc
+    log/log_positions_test.cc
     message_reader_test.cc
     message_store_test.cc
     store_failure_test.cc
     store_format_test.cc
   DEPS rmq::store rmq::sim rmq::store_image)
 rmq_test(NAME store_recovery_test
-  SRCS queue_mender_test.cc recovery_test.cc store_states_test.cc truncation_test.cc
+  SRCS repair/queue_mender_test.cc recovery/recovery_test.cc store_states_test.cc recovery/truncation_test.cc
   DEPS rmq::store rmq::sim rmq::store_image)
 rmq_test(NAME store_crash_test SRCS store_crash_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME store_model_test SRCS store_model_test.cc

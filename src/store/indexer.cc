@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "base/marks.h"
-#include "store/log_scanner.h"
-#include "store/unreadable.h"
+#include "store/log/log_scanner.h"
+#include "store/repair/unreadable.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 

@@ -15,10 +15,10 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "runtime/mutex.h"
-#include "store/appender.h"
 #include "store/message_reader.h"
 #include "store/message_store.h"
 #include "store/store_state.h"
+#include "store/write/appender.h"
 
 namespace rmq::store {
 

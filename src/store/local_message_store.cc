@@ -9,11 +9,11 @@
 #include "base/marks.h"
 #include "runtime/channel.h"
 #include "runtime/replace_file.h"
-#include "store/concurrently.h"
-#include "store/log_scanner.h"
-#include "store/queue_snapshot.h"
-#include "store/recovery.h"
-#include "store/truncation.h"
+#include "store/files/concurrently.h"
+#include "store/log/log_scanner.h"
+#include "store/queue/queue_snapshot.h"
+#include "store/recovery/recovery.h"
+#include "store/recovery/truncation.h"
 #include "store/visit_messages.h"
 
 namespace rmq::store {

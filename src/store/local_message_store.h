@@ -11,8 +11,6 @@
 #include <vector>
 
 #include "runtime/gate.h"
-#include "store/appender.h"
-#include "store/checkpointer.h"
 #include "store/indexer.h"
 #include "store/message_reader.h"
 #include "store/message_store.h"
@@ -20,6 +18,8 @@
 #include "store/retention.h"
 #include "store/scrubber.h"
 #include "store/store_state.h"
+#include "store/write/appender.h"
+#include "store/write/checkpointer.h"
 
 namespace rmq::store {
 

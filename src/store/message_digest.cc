@@ -1,6 +1,6 @@
 #include "store/message_digest.h"
 
-#include "store/index_keys.h"
+#include "store/index/index_keys.h"
 #include "wire/checksum.h"
 #include "wire/java_hash.h"
 #include "wire/message.h"

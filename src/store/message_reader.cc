@@ -6,8 +6,8 @@
 #include <limits>
 
 #include "base/marks.h"
-#include "store/dispatch.h"
-#include "store/log_scanner.h"
+#include "store/log/log_scanner.h"
+#include "store/queue/dispatch.h"
 #include "wire/message.h"
 #include "wire/name_rules.h"
 

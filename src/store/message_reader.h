@@ -12,10 +12,10 @@
 
 #include "base/bytes.h"
 #include "base/result.h"
-#include "store/consume_queue_store.h"
 #include "store/message_store.h"
-#include "store/queue_mender.h"
+#include "store/queue/consume_queue_store.h"
 #include "store/record_reader.h"
+#include "store/repair/queue_mender.h"
 #include "store/store_state.h"
 
 namespace rmq::store {

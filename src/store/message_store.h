@@ -36,8 +36,8 @@
 #include "base/time.h"
 #include "base/unique_function.h"
 #include "runtime/runtime.h"
-#include "store/consume_queue.h"
 #include "store/message_digest.h"
+#include "store/queue/consume_queue.h"
 #include "store/store_options.h"
 #include "wire/message.h"
 

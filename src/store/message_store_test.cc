@@ -6,7 +6,7 @@
 
 #include "sim/sim_test.h"
 #include "store/batch_for_test.h"
-#include "store/consume_queue_store.h"
+#include "store/queue/consume_queue_store.h"
 #include "store/store_for_test.h"
 #include "wire/java_hash.h"
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "store/unreadable.h"
+#include "store/repair/unreadable.h"
 
 namespace rmq::store {
 namespace {

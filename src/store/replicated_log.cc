@@ -6,14 +6,14 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "store/appender.h"
-#include "store/checkpointer.h"
-#include "store/dispatch.h"
-#include "store/queue_mender.h"
-#include "store/queue_replay.h"
+#include "store/queue/dispatch.h"
+#include "store/recovery/queue_replay.h"
+#include "store/recovery/truncation.h"
+#include "store/repair/queue_mender.h"
+#include "store/repair/unreadable.h"
 #include "store/store_state.h"
-#include "store/truncation.h"
-#include "store/unreadable.h"
+#include "store/write/appender.h"
+#include "store/write/checkpointer.h"
 
 namespace rmq::store {
 namespace {

@@ -20,7 +20,7 @@
 #include "base/time.h"
 #include "base/unique_function.h"
 #include "runtime/context.h"
-#include "store/log_damage.h"
+#include "store/log/log_damage.h"
 #include "wire/message.h"
 
 namespace rmq::store {

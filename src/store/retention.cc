@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "store/concurrently.h"
-#include "store/log_scanner.h"
+#include "store/files/concurrently.h"
+#include "store/log/log_scanner.h"
 #include "wire/message.h"
 
 namespace rmq::store {

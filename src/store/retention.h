@@ -20,11 +20,11 @@
 
 #include "base/result.h"
 #include "base/unique_function.h"
-#include "store/appender.h"
-#include "store/checkpointer.h"
 #include "store/message_reader.h"
 #include "store/message_store.h"
 #include "store/store_state.h"
+#include "store/write/appender.h"
+#include "store/write/checkpointer.h"
 
 namespace rmq::store {
 

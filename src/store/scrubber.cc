@@ -5,10 +5,10 @@
 #include <vector>
 
 #include "base/marks.h"
-#include "store/dispatch.h"
-#include "store/failing_pages.h"
-#include "store/log_scanner.h"
-#include "store/unreadable.h"
+#include "store/files/failing_pages.h"
+#include "store/log/log_scanner.h"
+#include "store/queue/dispatch.h"
+#include "store/repair/unreadable.h"
 #include "wire/name_rules.h"
 
 namespace rmq::store {

@@ -11,9 +11,9 @@
 #include <cstdint>
 #include <map>
 
-#include "store/checkpointer.h"
 #include "store/message_reader.h"
 #include "store/store_state.h"
+#include "store/write/checkpointer.h"
 
 namespace rmq::store {
 

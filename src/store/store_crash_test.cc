@@ -13,8 +13,8 @@
 
 #include "sim/sim_test.h"
 #include "store/batch_for_test.h"
-#include "store/commit_log.h"
-#include "store/log_scanner.h"
+#include "store/log/commit_log.h"
+#include "store/log/log_scanner.h"
 #include "store/store_for_test.h"
 
 namespace rmq::store {

@@ -8,8 +8,8 @@
 
 #include "sim/sim_test.h"
 #include "store/batch_for_test.h"
-#include "store/commit_log.h"
-#include "store/consume_queue_store.h"
+#include "store/log/commit_log.h"
+#include "store/queue/consume_queue_store.h"
 #include "store/store_for_test.h"
 
 namespace rmq::store {

@@ -3,9 +3,9 @@
 #include <gtest/gtest.h>
 
 #include "sim/sim_test.h"
-#include "store/checkpoint.h"
-#include "store/consume_queue.h"
-#include "store/index_service.h"
+#include "store/files/checkpoint.h"
+#include "store/index/index_service.h"
+#include "store/queue/consume_queue.h"
 #include "store/store_for_test.h"
 #include "wire/java_hash.h"
 

@@ -9,12 +9,12 @@
 #include <optional>
 
 #include "sim/sim_test.h"
-#include "store/checkpoint.h"
-#include "store/commit_log.h"
-#include "store/consume_queue.h"
-#include "store/log_damage.h"
-#include "store/log_scanner.h"
-#include "store/queue_snapshot.h"
+#include "store/files/checkpoint.h"
+#include "store/log/commit_log.h"
+#include "store/log/log_damage.h"
+#include "store/log/log_scanner.h"
+#include "store/queue/consume_queue.h"
+#include "store/queue/queue_snapshot.h"
 #include "store/store_for_test.h"
 #include "storectl/store_image.h"
 

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "base/marks.h"
-#include "store/log_scanner.h"
-#include "store/unreadable.h"
+#include "store/log/log_scanner.h"
+#include "store/repair/unreadable.h"
 
 namespace rmq::store {
 

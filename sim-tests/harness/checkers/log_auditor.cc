@@ -8,7 +8,7 @@
 #include "harness/cluster/broker_group.h"
 #include "harness/cluster/users.h"
 #include "harness/trace_relay.h"
-#include "store/file_name.h"
+#include "store/files/file_name.h"
 
 namespace rmq::simtest {
 namespace {

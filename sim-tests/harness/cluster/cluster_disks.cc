@@ -7,7 +7,7 @@
 #include "harness/faults/disk_damage.h"
 #include "sim/disk.h"
 #include "sim/machine.h"
-#include "store/file_name.h"
+#include "store/files/file_name.h"
 
 namespace rmq::simtest {
 

@@ -4,7 +4,7 @@
 #include <fmt/ranges.h>
 
 #include "sim/machine.h"
-#include "store/checkpoint.h"
+#include "store/files/checkpoint.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/message.h"

@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "base/marks.h"
-#include "store/failed_sync.h"
+#include "store/files/failed_sync.h"
 #include "wire/checksum.h"
 
 namespace rmq::store {

@@ -10,8 +10,8 @@
 #include "base/bytes.h"
 #include "base/marks.h"
 #include "runtime/remove_file.h"
-#include "store/failed_sync.h"
-#include "store/file_name.h"
+#include "store/files/failed_sync.h"
+#include "store/files/file_name.h"
 #include "wire/checksum.h"
 
 namespace rmq::store {

@@ -20,7 +20,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "runtime/file_system.h"
-#include "store/open_files.h"
+#include "store/files/open_files.h"
 
 namespace rmq::store {
 

@@ -1,0 +1,273 @@
+#include "store/queue/consume_queue_store.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/marks.h"
+#include "runtime/remove_file.h"
+#include "store/files/file_name.h"
+
+namespace rmq::store {
+
+using runtime::Directory;
+using runtime::DirectoryEntry;
+using runtime::File;
+using runtime::OpenMode;
+
+// --- finding queues ---
+
+ConsumeQueueStore::QueueRef ConsumeQueueStore::Find(std::string_view topic,
+                                                    int32_t queue_id) const {
+  const auto found = by_name_.find(topic);
+  if (found == by_name_.end() || queue_id < 0) return nullptr;
+  const std::vector<QueueRef>& queues = found->second->queues;
+  // Queue ids are 0, 1, 2, … in nearly every topic.
+  const auto guess = static_cast<size_t>(queue_id);
+  if (guess < queues.size() && queues[guess]->queue_id() == queue_id) return queues[guess];
+  const auto at = std::ranges::lower_bound(queues, queue_id, {}, &ConsumeQueue::queue_id);
+  return at != queues.end() && (*at)->queue_id() == queue_id ? *at : nullptr;
+}
+
+ConsumeQueueStore::QueueRef ConsumeQueueStore::FindOrMake(std::string_view topic,
+                                                          int32_t queue_id) {
+  if (QueueRef found = Find(topic, queue_id)) return found;
+  RMQ_ASSERT(queue_id >= 0);
+  auto known = topics_.find(topic);
+  if (known == topics_.end()) {
+    auto made = std::make_unique<Topic>();
+    made->name = std::make_shared<const std::string>(topic);
+    known = topics_.emplace(std::string(topic), std::move(made)).first;
+    by_name_.emplace(*known->second->name, known->second.get());
+  }
+  Topic& owner = *known->second;
+  const auto at = std::ranges::lower_bound(owner.queues, queue_id, {}, &ConsumeQueue::queue_id);
+  ++queue_count_;
+  return *owner.queues.insert(at,
+                              std::make_shared<ConsumeQueue>(owner.name, queue_id, next_number_++));
+}
+
+std::vector<ConsumeQueueStore::QueueRef> ConsumeQueueStore::QueuesOf(std::string_view topic) const {
+  const auto found = by_name_.find(topic);
+  return found == by_name_.end() ? std::vector<QueueRef>() : found->second->queues;
+}
+
+std::vector<std::string> ConsumeQueueStore::Topics() const {
+  std::vector<std::string> names;
+  names.reserve(topics_.size());
+  for (const auto& [name, topic] : topics_) names.push_back(name);
+  return names;
+}
+
+ConsumeQueueStore::Totals ConsumeQueueStore::totals() const {
+  Totals totals;
+  for (const auto& [name, topic] : topics_) {
+    for (const QueueRef& queue : topic->queues) {
+      totals.offset_sum += static_cast<uint64_t>(queue->max().value);
+      totals.first_sum += static_cast<uint64_t>(FileOf(queue->min()));
+      if (queue->max().value > 0) ++totals.filled_count;
+    }
+  }
+  return totals;
+}
+
+uint64_t ConsumeQueueStore::MinOffsetSum() const {
+  uint64_t sum = 0;
+  for (const auto& [name, topic] : topics_) {
+    for (const QueueRef& queue : topic->queues) sum += static_cast<uint64_t>(queue->min().value);
+  }
+  return sum;
+}
+
+std::string ConsumeQueueStore::FileName(int64_t file) const {
+  return OffsetFileName(file * file_bytes());
+}
+
+std::string ConsumeQueueStore::QueuePath(const ConsumeQueue& queue) const {
+  return fmt::format("{}/{}/{}", options_.path, queue.topic(), queue.queue_id());
+}
+
+// --- units ---
+
+void ConsumeQueueStore::Append(const QueueRef& queue, const ConsumeQueueUnit& unit) {
+  queue->Append(unit);
+  if (queue->removed) return;
+  queue->Unlink();
+  warm_.PushBack(*queue);
+  if (queue->listed_dirty) return;
+  queue->listed_dirty = true;
+  dirty_.push_back(queue);
+}
+
+Result<void> ConsumeQueueStore::Read(Context* ctx, const QueueRef& queue, QueueOffset from,
+                                     size_t count, std::vector<ConsumeQueueUnit>& out) {
+  const QueueOffset end = std::min(queue->max(), from + static_cast<int64_t>(count));
+  while (from < end && from < queue->window().begin()) {
+    if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
+    if (from >= queue->written()) return {};  // They expired before they were written (STORE-94).
+    const int64_t number = FileOf(from);
+    // Units in front of the window are in files. The window may move while the disk is read.
+    const QueueOffset file_end = FileBegin(number + 1);
+    const QueueOffset to = std::min({end, queue->written(), file_end});
+    std::vector<std::byte> raw(static_cast<size_t>(to - from) * kUnitSize);
+    Result<void> read = ReadFile(*ctx, *queue, number, from, raw);
+    RMQ_SOMETIMES("store: a queue was removed under its reader", queue->removed);
+    // Deleted, or expired.
+    if (queue->removed || (!read.has_value() && from < queue->min())) return {};
+    if (!read.has_value()) {
+      RMQ_REACHED("store: the units of a queue can't be read");
+      NoteFailing(queue, number, read.error());
+      // Readers go on behind a message that is kNotFound or kCorruption. These units come back.
+      const ErrorCode code = IsGone(read.error()) ? ErrorCode::kIoError : read.error().code();
+      return Fail(code, fmt::format("{}/{}: read unit {}: {}", QueuePath(*queue), FileName(number),
+                                    from.value, read.error().message()));
+    }
+    for (size_t i = 0; i < raw.size(); i += kUnitSize) out.push_back(DecodeUnit(raw.data() + i));
+    from = to;
+  }
+  // Deleted or started over meanwhile.
+  if (queue->removed || queue->max() < end) return {};
+  for (; from < end; from = from + 1) {
+    if (from < queue->window().begin())
+      return Read(ctx, queue, from, static_cast<size_t>(end - from), out);
+    out.push_back(queue->window().At(from));
+  }
+  return {};
+}
+
+Result<void> ConsumeQueueStore::ReadFile(Context& ctx, const ConsumeQueue& queue, int64_t number,
+                                         QueueOffset from, std::span<std::byte> into) {
+  RMQ_TRY(const auto file, OpenToRead(ctx, queue, number));
+  const auto at = static_cast<uint64_t>(from - FileBegin(number)) * kUnitSize;
+  return runtime::ReadFully(ctx, *file, at, into);
+}
+
+// --- files ---
+
+Result<std::shared_ptr<File>> ConsumeQueueStore::OpenToRead(Context& ctx, const ConsumeQueue& queue,
+                                                            int64_t file) {
+  const OpenFiles::Key key{.owner = queue.number(), .number = file};
+  if (auto open = open_files_.Find(key)) return open;
+  RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, QueuePath(queue), /*create=*/false));
+  RMQ_TRY(auto opened, directory->Open(ctx, FileName(file), OpenMode::kReadWrite));
+  return open_files_.Add(key, std::move(opened));
+}
+
+// --- removing ---
+
+Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic,
+                                            UniqueFunction<Result<void>(Context&)> forgotten) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  const auto found = topics_.find(topic);
+  if (found == topics_.end()) return {};
+  const std::unique_ptr<Topic> removed = std::move(found->second);
+  by_name_.erase(*removed->name);
+  topics_.erase(found);
+  queue_count_ -= removed->queues.size();
+  for (const QueueRef& queue : removed->queues) {
+    queue->removed = true;
+    queue->Unlink();
+    open_files_.ForgetOwner(queue->number());
+    leftovers_.emplace(queue->topic(), queue->queue_id());
+  }
+  // New queues of the topic must not find the old files: these go whatever it says.
+  const Result<void> noted = forgotten(ctx);
+  Context finishing = ctx.WithoutEnd();
+  for (const QueueRef& queue : removed->queues) {
+    RMQ_TRY(RemoveFiles(finishing, *removed->name, queue->queue_id()));
+  }
+  RMQ_TRY(const auto all, files_.OpenDirectory(finishing, options_.path, /*create=*/true));
+  Result<std::unique_ptr<Directory>> directory =
+      all->OpenDirectory(finishing, *removed->name, /*create=*/false);
+  RMQ_SOMETIMES("store: a topic is deleted before it has files", !directory.has_value());
+  if (!directory.has_value()) return noted;  // Nothing of it had been written yet.
+  for (const QueueRef& queue : removed->queues) {
+    static_cast<void>((*directory)->Remove(finishing, fmt::format("{}", queue->queue_id())));
+  }
+  // New queues of the topic, or foreign files, may keep it from being empty: then it stays.
+  static_cast<void>(all->Remove(finishing, *removed->name));
+  RMQ_TRY(Synced(all->Sync(finishing)));
+  return noted;
+}
+
+void ConsumeQueueStore::Forget() {
+  for (const auto& [name, topic] : topics_) {
+    for (const QueueRef& queue : topic->queues) {
+      queue->removed = true;
+      queue->Unlink();
+      open_files_.ForgetOwner(queue->number());
+    }
+  }
+  by_name_.clear();
+  topics_.clear();
+  dirty_.clear();
+  unsynced_.clear();
+  unwritten_.clear();
+  uncut_.clear();
+  failing_.clear();
+  queue_count_ = 0;
+  after_crash_ = false;
+  found_damage_ = false;
+}
+
+void ConsumeQueueStore::ForgetQueue(const QueueRef& queue) {
+  queue->removed = true;
+  queue->Unlink();
+  open_files_.ForgetOwner(queue->number());
+  std::erase_if(unsynced_, [&](const auto& file) { return file.second.queue == queue; });
+  const auto topic = topics_.find(queue->topic());
+  std::erase(topic->second->queues, queue);
+  --queue_count_;
+  if (!topic->second->queues.empty()) return;
+  by_name_.erase(*topic->second->name);
+  topics_.erase(topic);
+}
+
+// Removes the files of a queue, durably. The directory stays.
+Result<void> ConsumeQueueStore::RemoveFiles(Context& ctx, const std::string& topic,
+                                            int32_t queue_id) {
+  const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
+  Result<std::unique_ptr<Directory>> directory = files_.OpenDirectory(ctx, path, /*create=*/false);
+  if (!directory.has_value()) {
+    if (directory.error().code() != ErrorCode::kNotFound) return Fail(std::move(directory).error());
+    leftovers_.erase({topic, queue_id});
+    return {};
+  }
+  RMQ_TRY(const auto entries, (*directory)->List(ctx));
+  bool removed = false;
+  for (const DirectoryEntry& entry : entries) {
+    if (entry.is_directory || !ParseOffsetFileName(entry.name).has_value()) continue;
+    RMQ_TRY(runtime::RemoveIfExists(ctx, **directory, entry.name));
+    removed = true;
+  }
+  if (removed) RMQ_TRY(Synced((*directory)->Sync(ctx)));
+  leftovers_.erase({topic, queue_id});
+  return {};
+}
+
+bool ConsumeQueueStore::HasLeftovers(std::string_view topic) const {
+  return std::ranges::any_of(leftovers_, [&](const auto& queue) { return queue.first == topic; });
+}
+
+// Fails only if a sync does: a file that can't be removed must not stop checkpoints.
+Result<void> ConsumeQueueStore::RemoveLeftovers(Context& ctx) {
+  for (const auto& [topic, queue_id] : std::vector(leftovers_.begin(), leftovers_.end())) {
+    Result<void> removed = RemoveFiles(ctx, topic, queue_id);
+    if (sync_failed_) return removed;
+  }
+  return {};
+}
+
+// They are about to go.
+void ConsumeQueueStore::ForgetFiles(const QueueRef& queue) {
+  open_files_.ForgetOwner(queue->number());
+  auto next = unsynced_.lower_bound({.owner = queue->number(), .number = 0});
+  while (next != unsynced_.end() && next->first.owner == queue->number()) {
+    next = unsynced_.erase(next);
+  }
+}
+
+}  // namespace rmq::store

@@ -1,0 +1,55 @@
+#include "store/queue/dispatch.h"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+
+#include "wire/java_hash.h"
+#include "wire/message_properties.h"
+#include "wire/name_rules.h"
+
+namespace rmq::store {
+namespace {
+
+constexpr size_t kMaxFileName = 255;
+// Whoever mounts a file system for the queues has this directory there, and may not read it.
+constexpr std::string_view kNoTopic = "lost+found";
+
+int64_t TagsCodeOf(const wire::StoredMessage& message,
+                   const std::vector<milliseconds>& delay_levels) {
+  const wire::PropertiesView view(message.properties);
+  if (message.topic == wire::kScheduleTopic && !delay_levels.empty()) {
+    const std::optional<std::string_view> text = view.Find(wire::kPropertyDelayTimeLevel);
+    int32_t level = 0;
+    if (text.has_value()) std::from_chars(text->data(), text->data() + text->size(), level);
+    if (level > 0) {
+      const size_t index = std::min(static_cast<size_t>(level), delay_levels.size()) - 1;
+      return message.store_time.ms + delay_levels[index].count();
+    }
+  }
+  const std::optional<std::string_view> tags = view.Find(wire::kPropertyTags);
+  return tags.has_value() ? wire::TagsCode(*tags) : 0;
+}
+
+}  // namespace
+
+ConsumeQueueUnit UnitOf(const wire::StoredMessage& message,
+                        const std::vector<milliseconds>& delay_levels) {
+  return {.offset = message.physical_offset,
+          .size = static_cast<int32_t>(message.total_size),
+          .tags_code = TagsCodeOf(message, delay_levels)};
+}
+
+bool HasUnit(const wire::StoredMessage& message) {
+  return wire::EntersConsumeQueue(message.sys_flag) &&
+         (message.sys_flag & wire::kInnerBatchFlag) == 0 &&
+         IsStorableQueue(message.topic, message.queue_id);
+}
+
+bool IsStorableQueue(std::string_view topic, int32_t queue_id) {
+  return queue_id >= 0 && !topic.empty() && topic.size() <= kMaxFileName && topic != "." &&
+         topic != ".." && topic != kNoTopic && topic.find('/') == topic.npos &&
+         topic.find('\0') == topic.npos;
+}
+
+}  // namespace rmq::store

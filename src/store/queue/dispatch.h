@@ -1,0 +1,28 @@
+// What a message leaves behind in derived state.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "base/time.h"
+#include "store/queue/consume_queue.h"
+#include "wire/message.h"
+
+namespace rmq::store {
+
+// The ConsumeQueue unit of a stored message: its third field is the hash of the tag, or for
+// messages of SCHEDULE_TOPIC_XXXX the time of their delivery (STORE-21).
+ConsumeQueueUnit UnitOf(const wire::StoredMessage& message,
+                        const std::vector<milliseconds>& delay_levels);
+
+// Whether a message that is found in a log has a unit.
+bool HasUnit(const wire::StoredMessage& message);
+
+// No queue gets there, and its files' names would overflow a little further.
+inline constexpr QueueOffset kNoQueueOffset{int64_t{1} << 56};
+
+// Whether a queue can be kept under these names: they are directories on disk (STORE-3).
+bool IsStorableQueue(std::string_view topic, int32_t queue_id);
+
+}  // namespace rmq::store

@@ -1,0 +1,756 @@
+#include "store/write/appender.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/marks.h"
+#include "store/files/failed_sync.h"
+#include "store/log/log_scanner.h"
+#include "store/queue/dispatch.h"
+#include "wire/checksum.h"
+#include "wire/message.h"
+#include "wire/message_properties.h"
+
+namespace rmq::store {
+namespace {
+
+constexpr size_t kUsualBatch = 256;  // requests; for more the vectors grow
+
+// As much gets its zeros at one time (STORE-89); less where files are small.
+constexpr int64_t kZeroedPart = 1 << 20;
+constexpr int64_t kLeastParts = 8;
+// A sync begins at this part of what may be unsynced: appends go on in the rest while it runs.
+constexpr int64_t kSyncedInParts = 8;
+
+// Calls `visit(BatchPart&)` for each message; a single one is its own part.
+template <typename Visit>
+void ForEachPart(MessageToStore& message, const Visit& visit) {
+  for (BatchPart& part : message.parts) visit(part);
+  if (!message.parts.empty()) return;
+  BatchPart whole{.flag = message.flag,
+                  .body_size = message.body.size(),
+                  .properties_size = message.properties.size()};
+  visit(whole);
+}
+
+std::string_view PropertiesOf(const MessageToStore& message, const BatchPart& part) {
+  return std::string_view(message.properties).substr(part.properties_at, part.properties_size);
+}
+
+wire::MessageToStore ToWire(const MessageToStore& message, const BatchPart& part,
+                            const StoreOptions& options) {
+  const std::string_view properties = PropertiesOf(message, part);
+  RMQ_ASSERT(part.body_at + part.body_size <= message.body.size());
+  // A topic that can be stored has no zeros (STORE-3).
+  return {.topic = message.topic,
+          .body = message.body.view().subspan(part.body_at, part.body_size),
+          .properties = properties,
+          .queue_id = message.queue_id,
+          .flag = part.flag,
+          .sys_flag = message.sys_flag,
+          .reconsume_times = message.reconsume_times,
+          .queue_offset = {},
+          .physical_offset = {},
+          .prepared_transaction_offset = message.prepared_transaction_offset,
+          .born_time = message.born_time,
+          .store_time = {},
+          .born_host = message.born_host,
+          .store_host = message.store_host,
+          .append_property_crc = options.append_property_crc || NeedsSeal(properties)};
+}
+
+// Where a message lies in light queues is for the broker to say, and this one has none: a rebuild
+// would make them (STORE-92).
+void DropLightOffsets(MessageToStore& message, BatchPart& part) {
+  const std::string_view text = PropertiesOf(message, part);
+  if (!wire::PropertiesView(text).Find(wire::kPropertyInnerMultiQueueOffset).has_value()) return;
+  wire::Properties properties = wire::Properties::Parse(text);
+  properties.Remove(wire::kPropertyInnerMultiQueueOffset);
+  if (message.parts.empty()) message.properties.clear();
+  part.properties_at = message.properties.size();
+  message.properties += properties.ToString();
+  part.properties_size = message.properties.size() - part.properties_at;
+}
+
+// Java's brokers read this property of any message, and take one that they can't read it of for the
+// end of the log (STORE-96).
+bool ClaimsToBeABatch(const wire::MessageToStore& message) {
+  return (message.sys_flag & wire::kInnerBatchFlag) == 0 &&
+         wire::PropertiesView(message.properties).Find(wire::kPropertyInnerNum).has_value();
+}
+
+Error NoMaster() {
+  return {ErrorCode::kUnavailable, "this broker is no master now"};
+}
+
+}  // namespace
+
+Appender::Appender(StoreState& state, UniqueFunction<void(const MessageArrival&)> arrived)
+    : state_(state),
+      commits_(state, std::move(arrived), [this] { NoteIfIdle(); }),
+      mode_(state.options.flush_disk_type),
+      late_(state.executor) {}
+
+void Appender::Start(runtime::Gate& gate) {
+  gate_ = &gate;
+  state_.executor.Spawn(gate, "store append", [this](Context& ctx) { AppendLoop(ctx); });
+  state_.executor.Spawn(gate, "store sync", [this](Context& ctx) { SyncLoop(ctx); });
+  state_.executor.Spawn(gate, "store timeout",
+                        [this](Context& ctx) { commits_.AnswerLateSyncs(ctx); });
+}
+
+// --- requests ---
+
+// The judgements that Java's store makes before it stores, and sums the size up.
+std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
+  std::optional<PutStatus> refused;
+  request.size_bytes = 0;
+  MessageToStore& message = request.message;
+  const size_t max_body =
+      message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.max_message_size);
+  const bool storable = IsStorableQueue(message.topic, message.queue_id) &&
+                        message.is_metadata == (message.topic == kMetadataTopic);
+  // DigestOf has looked for the properties that need care.
+  const bool has_digest = message.digest.has_value();
+  RMQ_ASSERT(!has_digest || message.parts.empty());
+  ForEachPart(message, [&](BatchPart& part) {
+    if (!has_digest) DropLightOffsets(message, part);
+    const wire::MessageToStore encoded = ToWire(message, part, state_.options);
+    if (!storable || encoded.body.size() > max_body || (!has_digest && ClaimsToBeABatch(encoded))) {
+      RMQ_REACHED("store: a message is illegal");
+      refused = PutStatus::kMessageIllegal;
+    } else if (!wire::CheckStorable(encoded, max_body).has_value()) {
+      RMQ_REACHED("store: the properties of a message are too long");
+      refused = PutStatus::kPropertiesSizeExceeded;
+    } else {
+      request.size_bytes += wire::StoredMessageSize(encoded);
+    }
+  });
+  if (refused.has_value()) return refused;
+  const auto file_size = static_cast<size_t>(state_.options.commit_log_file_size);
+  const size_t largest =
+      message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.LargestPut());
+  if (request.size_bytes > largest || request.size_bytes + wire::kBlankRecordSize > file_size) {
+    RMQ_REACHED("store: a batch is too large");
+    return PutStatus::kMessageIllegal;
+  }
+  return std::nullopt;
+}
+
+void Appender::Submit(PutRequest request) {
+  const auto answer = [&](Result<PutResult> result) {
+    ++*deferred_answers_;
+    state_.executor.Defer([done = std::move(request.done), result = std::move(result),
+                           count = deferred_answers_]() mutable {
+      done(std::move(result));
+      --*count;
+    });
+  };
+  if (state_.failure.has_value()) return answer(Fail(*state_.failure));
+  if (closing_) return answer(Fail(ErrorCode::kUnavailable, "the store is closing"));
+  if (writing() == Writing::kRefused) return answer(Fail(NoMaster()));
+  using TopicState = MessageStore::TopicState;
+  const std::string& topic = request.message.topic;
+  const TopicState topic_state = state_.topic_guard ? state_.topic_guard(topic) : TopicState::kOpen;
+  if (topic_state == TopicState::kBeingDeleted) {
+    return answer(Fail(ErrorCode::kUnavailable, fmt::format("topic {} is being deleted", topic)));
+  }
+  const std::optional<PutStatus> refused =
+      topic_state == TopicState::kDeleted ? PutStatus::kTopicDeleted : ReasonToRefuse(request);
+  if (refused.has_value()) {
+    return answer(PutResult{.status = *refused,
+                            .offset = {},
+                            .queue_offset = {},
+                            .store_time = {},
+                            .batch_offsets = {}});
+  }
+  request.since = state_.executor.Now();
+  waiting_bytes_ += request.size_bytes;
+  waiting_.push_back(std::move(request));
+  work_.NotifyOne();
+  WatchWaiting();
+}
+
+PutRequest* Appender::NextWaiting() {
+  if (next_taken_ == taken_.size()) {
+    taken_.clear();
+    next_taken_ = 0;
+    std::swap(taken_, waiting_);
+  }
+  return taken_.empty() ? nullptr : &taken_[next_taken_];
+}
+
+// It is not stored.
+MessageStore::PutCallback Appender::TakeCallback(PutRequest& request) {
+  waiting_bytes_ -= request.size_bytes;
+  ++next_taken_;
+  return std::move(request.done);
+}
+
+void Appender::set_longest_wait(nanoseconds wait) {
+  longest_wait_ = wait;
+  late_.Disarm();
+  WatchWaiting();
+}
+
+// One timer for all, and none while nothing waits.
+void Appender::WatchWaiting() {
+  constexpr milliseconds kAtMostSoOften{10};
+  if (late_.armed() || longest_wait_ == nanoseconds::max()) return;
+  const PutRequest* oldest = OldestWaitingMessage();
+  if (oldest == nullptr) return;
+  late_.Arm(std::max(oldest->since + longest_wait_, state_.executor.Now() + kAtMostSoOften),
+            [this] { RefuseLate(); });
+}
+
+const PutRequest* Appender::OldestWaitingMessage() const {
+  for (const auto requests : {std::span(taken_).subspan(next_taken_), std::span(waiting_)}) {
+    for (const PutRequest& request : requests) {
+      if (!request.message.is_metadata) return &request;
+    }
+  }
+  return nullptr;
+}
+
+// Their senders give up soon, and send them again elsewhere (STORE-99).
+void Appender::RefuseLate() {
+  if (writing_since_.has_value()) {
+    const bool refused =
+        FailWaitingMessages({ErrorCode::kResourceExhausted, "a write to the log hangs"},
+                            state_.executor.Now() + (-longest_wait_));
+    RMQ_SOMETIMES("store: messages have waited too long for a write", refused);
+  }
+  WatchWaiting();
+}
+
+// --- the append fiber ---
+
+void Appender::AppendLoop(Context& ctx) {
+  for (;;) {
+    while (!HasWaiting() || held_) {
+      appending_ = false;
+      NoteIfIdle();
+      if (!work_.Wait(ctx).has_value()) return;
+    }
+    appending_ = true;
+    if (state_.failure.has_value()) {
+      RMQ_REACHED("store: messages wait in a store that has failed");
+      FailWaiting(*state_.failure);
+      continue;
+    }
+    if (const Result<void> space = CheckSpace(ctx); !space.has_value()) {
+      if (FailWaitingMessages(space.error(), kNever)) ++state_.counters.put_failed_count;
+      if (!HasWaiting()) continue;
+    }
+    if (const Result<void> prepared = PrepareBatch(ctx); !prepared.has_value()) {
+      ++state_.counters.put_failed_count;
+      FailWaiting(prepared.error());
+      continue;
+    }
+    if (held_) continue;          // Somebody has come meanwhile who must not meet new messages.
+    if (!HasWaiting()) continue;  // All were refused as late: no sync would release an empty batch.
+    static_cast<void>(Append(ctx, Form()));
+    // A disk that answers at once must not keep everybody else from running.
+    if (!ctx.Yield().has_value()) return;
+  }
+}
+
+// What is not synced is bounded: recovery relies on it (STORE-71).
+Result<void> Appender::WaitForRoom(Context& ctx) {
+  if (next_append_ > ctx.Now()) {
+    RMQ_REACHED("store: appends are paced");
+    RMQ_TRY(ctx.SleepUntil(next_append_));
+  }
+  while (UnsyncedBytes() >= state_.options.max_unsynced_bytes) {
+    RMQ_TRY(state_.CheckUsable());
+    RMQ_TRY(synced_.Wait(ctx));
+  }
+  return {};
+}
+
+// Where a write has failed there are zeros again.
+Result<void> Appender::BlankTorn(Context& ctx) {
+  if (torn_until_ <= state_.positions.written()) return {};
+  RMQ_REACHED("store: the place of a failed write is blanked");
+  // The system tells one sync alone of lost pages: a second one would succeed beside it.
+  RMQ_TRY(const auto syncing, syncing_.Lock(ctx));
+  RMQ_TRY(state_.CheckUsable());
+  RMQ_TRY(state_.log->Blank(ctx, state_.positions.written(), torn_until_));
+  torn_until_ = state_.positions.written();
+  return {};
+}
+
+// The place of the next batch exists and holds zeros.
+Result<void> Appender::PrepareTail(Context& ctx) {
+  RMQ_TRY(WaitForRoom(ctx));
+  RMQ_TRY(BlankTorn(ctx));
+  Result<void> prepared = state_.log->PrepareFile(ctx, state_.positions.written());
+  if (!prepared.has_value()) return Fail(Explained(ctx, std::move(prepared).error()));
+  return {};
+}
+
+// "ENOSPC" alone does not help an operator (RETAIN-6).
+Error Appender::Explained(Context& ctx, Error error) {
+  if (error.code() != ErrorCode::kNoSpace) return error;
+  RMQ_REACHED("store: the disk is full");
+  state_.disk.NoteNoSpace();
+  state_.retention_wanted.NotifyOne();
+  static_cast<void>(state_.disk.Measure(ctx));
+  return WithContext(std::move(error),
+                     fmt::format("the broker's disk is full: {}", state_.disk.ToString()));
+}
+
+// Each client is told; who reads the log is told once.
+void Appender::NoteRefusing(const Error& error) {
+  if (std::exchange(refusing_, true)) return;
+  RMQ_LOG(state_.runtime.log(), kError, "store", "messages can't be stored: {}", error.ToString());
+}
+
+// RETAIN-6: whether the disk has room for messages. Metadata records need no more than their bytes.
+Result<void> Appender::CheckSpace(Context& ctx) {
+  writing_since_ = ctx.Now();
+  const Result<void> writable = state_.disk.CheckWritable(ctx);
+  writing_since_.reset();
+  if (!writable.has_value()) NoteRefusing(writable.error());
+  return writable;
+}
+
+Result<void> Appender::PrepareBatch(Context& ctx) {
+  writing_since_ = ctx.Now();
+  const Result<void> prepared = PrepareTail(ctx);
+  writing_since_.reset();
+  if (prepared.has_value()) return {};
+  RMQ_REACHED("store: there is no place for the next batch");
+  if (state_.log->sync_failed()) FailStore(prepared.error());
+  NoteRefusing(prepared.error());
+  return prepared;
+}
+
+// The senders of a batch that fails are answered, too.
+Result<void> Appender::Append(Context& ctx, Batch batch) {
+  batch.keys.begin = batch.begin;
+  batch.end = batch.keys.end = state_.hot.end();
+  writing_since_ = ctx.Now();
+  const Result<void> written = Write(ctx, batch);
+  writing_since_.reset();
+  if (written.has_value()) {
+    if (batch.entries.size() > batch.metadata_count) refusing_ = false;
+    Written(std::move(batch));
+  } else {
+    NoteRefusing(written.error());
+    RMQ_REACHED("store: the offsets of a failed batch are taken back");
+    TakeBack(batch, written.error());
+    // Whoever hears that nothing was stored must be right, even if we are killed then. If the disk
+    // does not take this either, the next batch tries again.
+    const Result<void> blanked = BlankTorn(ctx);
+    RMQ_SOMETIMES("store: the place of a failed write can't be blanked", !blanked.has_value());
+    if (!blanked.has_value() && state_.log->sync_failed()) FailStore(blanked.error());
+    const Error error = Explained(ctx, written.error());
+    commits_.AnswerFailed(batch, error);
+    // META-4: a message that waits may be of a topic that this batch was to make.
+    if (batch.metadata_count > 0) FailWaiting(error);
+  }
+  return written;
+}
+
+Appender::Batch Appender::NewBatch() const {
+  RMQ_ASSERT(state_.hot.end() == state_.positions.written());
+  Batch batch;
+  batch.begin = state_.positions.written();
+  batch.store_time = state_.runtime.clock().WallNow();
+  batch.needs_sync = mode_ == FlushMode::kSyncFlush;
+  return batch;
+}
+
+Appender::Batch Appender::Form() {
+  Batch batch = NewBatch();
+  batch.entries.reserve(std::min(pending_count(), kUsualBatch));
+  batch.answers.reserve(std::min(pending_count(), kUsualBatch));
+  batch.keys.keys.reserve(std::min(pending_count(), kUsualBatch));
+  const auto limit = static_cast<int64_t>(state_.options.max_write_bytes);
+  while (PutRequest* request = NextWaiting()) {
+    if (state_.hot.end() - batch.begin >= limit) break;
+    const int64_t left = state_.log->SpaceLeft(state_.hot.end());
+    if (static_cast<int64_t>(request->size_bytes + wire::kBlankRecordSize) > left) {
+      EndFile();
+      break;
+    }
+    Encode(*request, batch);
+    waiting_bytes_ -= request->size_bytes;
+    ++next_taken_;
+  }
+  return batch;
+}
+
+void Appender::Encode(PutRequest& request, Batch& batch) {
+  Answer answer{.done = std::move(request.done),
+                .result = {.offset = state_.hot.end(),
+                           .queue_offset = {},
+                           .size_bytes = static_cast<int64_t>(request.size_bytes),
+                           .store_time = batch.store_time,
+                           .batch_offsets = {}},
+                .waits_for_sync = request.message.wait_store_ok};
+  MessageToStore& message = request.message;
+  batch.needs_sync |= message.needs_sync;
+  if (message.is_metadata) {
+    ++batch.metadata_count;
+    batch.metadata_bytes += static_cast<int64_t>(request.size_bytes);
+  }
+  ConsumeQueueStore::QueueRef queue;
+  if (wire::EntersConsumeQueue(message.sys_flag)) {
+    queue = state_.queues->FindOrMake(message.topic, message.queue_id);
+    answer.result.queue_offset = queue->next();
+  }
+  const bool several = message.parts.size() > 1;
+  if (several) answer.result.batch_offsets.reserve(message.parts.size());
+  ForEachPart(message, [&](const BatchPart& part) {
+    if (several) answer.result.batch_offsets.push_back(state_.hot.end());
+    EncodeOne(ToWire(message, part, state_.options), message.digest, queue, batch);
+    ++answer.result.message_count;
+  });
+  batch.answers.push_back(std::move(answer));
+}
+
+void Appender::EncodeOne(wire::MessageToStore encoded, const std::optional<MessageDigest>& digest,
+                         const ConsumeQueueStore::QueueRef& queue, Batch& batch) {
+  Entry entry{.queue = queue, .queue_offset = {}, .unit = {}};
+  if (queue != nullptr) entry.queue_offset = queue->AssignOffset();
+  encoded.queue_offset = entry.queue_offset;
+  encoded.physical_offset = state_.hot.end();
+  encoded.store_time = batch.store_time;
+  encoded.body_crc = digest.has_value() ? digest->body_crc : wire::MessageBodyCrc(encoded.body);
+  const std::span<std::byte> record = state_.hot.Extend(wire::StoredMessageSize(encoded));
+  wire::EncodeStoredMessage(encoded, record);
+  if (encoded.append_property_crc) wire::SealPropertyCrc(record);
+
+  if (digest.has_value()) {
+    entry.unit = {.offset = encoded.physical_offset,
+                  .size = static_cast<int32_t>(record.size()),
+                  .tags_code = digest->tags_code};
+    for (const uint32_t hash : std::span(digest->key_hashes).first(digest->key_count)) {
+      batch.keys.keys.push_back(
+          {.hash = hash, .offset = encoded.physical_offset, .stored_at = batch.store_time});
+    }
+    batch.entries.push_back(std::move(entry));
+    return;
+  }
+  const wire::StoredMessage stored{.total_size = static_cast<uint32_t>(record.size()),
+                                   .sys_flag = encoded.sys_flag,
+                                   .physical_offset = encoded.physical_offset,
+                                   .store_time = batch.store_time,
+                                   .topic = encoded.topic,
+                                   .properties = encoded.properties};
+  entry.unit = UnitOf(stored, state_.options.delay_levels);
+  if (state_.index != nullptr) IndexService::Collect(stored, batch.keys);
+  batch.entries.push_back(std::move(entry));
+}
+
+// The next request doesn't fit: a blank fills the file, and the log goes on in the next one.
+void Appender::EndFile() {
+  RMQ_REACHED("store: a batch ends with its log file");
+  const CommitLogOffset at = state_.hot.end();
+  const int64_t left = state_.log->SpaceLeft(at);
+  wire::EncodeBlankRecord(static_cast<size_t>(left), state_.hot.Extend(wire::kBlankRecordSize));
+  state_.hot.SkipTo(at + left);
+}
+
+// HA-37. The blank at the end of a file is not in memory, so its batch is written first.
+void Appender::OfferToFollowers(Context& ctx, const Batch& batch) {
+  const bool ends_file = state_.log->FileBegin(batch.end) == batch.end;
+  if (writing() != Writing::kWithQuorum || !withdrawn_ || ends_file) return;
+  if (batch.needs_sync) sync_wanted_ = batch.end;
+  state_.positions.OfferUnwritten(batch.end);
+  state_.offered_moved.NotifyAll();
+  // A small write does not suspend, so the waiting fetches run first.
+  static_cast<void>(ctx.Yield());
+}
+
+// Followers may have the batch. No other bytes may get its offsets in this term.
+void Appender::WithdrawFromFollowers(Batch& batch, const Error& error) {
+  RMQ_REACHED("store: a leader can't write a batch that it has offered");
+  state_.positions.WithdrawUnwritten();
+  sync_wanted_ = std::min(sync_wanted_, batch.begin);
+  if (withdrawn_) withdrawn_(error);
+  RMQ_ASSERT(writing() == Writing::kRefused);
+  commits_.AnswerUnconfirmed(batch);
+}
+
+Result<void> Appender::Write(Context& ctx, const Batch& batch) {
+  OfferToFollowers(ctx, batch);
+  slices_.clear();
+  state_.hot.Gather(batch.begin, slices_);
+  if (mode_ == FlushMode::kSyncFlush) AddZeros(batch);
+  return state_.log->Write(ctx, batch.begin, slices_);
+}
+
+// Lets a small batch bring zeros for its followers along (STORE-89).
+void Appender::AddZeros(const Batch& batch) {
+  const int64_t part = std::min(kZeroedPart, state_.log->file_size() / kLeastParts);
+  const int64_t size = batch.end - batch.begin;
+  if (batch.end <= zeroed_until_ || size > part / 4) return;
+  const int64_t count = std::min(part, state_.log->SpaceLeft(batch.begin) - size);
+  CommitLog::AddZeros(count, slices_);
+  zeroed_until_ = batch.end + count;
+}
+
+void Appender::TakeBack(Batch& batch, const Error& error) {
+  RMQ_LOG(state_.runtime.log(), kError, "store", "{} messages not stored: {}", batch.entries.size(),
+          error.ToString());
+  torn_until_ = std::max(torn_until_, batch.end);
+  state_.hot.CutTo(batch.begin);
+  for (size_t i = batch.entries.size(); i > 0; --i) {
+    const Entry& entry = batch.entries[i - 1];
+    if (entry.queue != nullptr) entry.queue->TakeBackOffset(entry.queue_offset);
+  }
+  if (state_.positions.offered() > batch.begin) WithdrawFromFollowers(batch, error);
+}
+
+void Appender::Written(Batch batch) {
+  if (state_.failure.has_value()) {
+    RMQ_REACHED("store: the store failed during a write");
+    commits_.AnswerUnsynced(batch);
+    return TakeBack(batch, *state_.failure);
+  }
+  const CommitLogOffset offered = state_.positions.offered();
+  state_.positions.MarkWritten(batch.end);
+  if (!batch.entries.empty()) state_.written_time = batch.store_time;
+  batch.written_at = state_.runtime.clock().Now();
+  next_append_ =
+      batch.written_at + pacer_.PauseAfter(batch.written_at, batch.end - batch.begin,
+                                           UnsyncedBytes(), state_.options.max_unsynced_bytes);
+  ++state_.counters.write_count;
+  state_.counters.put_count += batch.entries.size() - batch.metadata_count;
+  state_.counters.put_bytes +=
+      static_cast<uint64_t>(batch.end - batch.begin - batch.metadata_bytes);
+  MakeNextFileAhead();
+  if (batch.needs_sync) {
+    sync_wanted_ = batch.end;
+  } else {
+    state_.positions.MarkHeld(batch.end);
+  }
+  if (state_.positions.offered() > offered) state_.offered_moved.NotifyAll();
+  // With unsynced bytes in front of this batch, the sync fiber is at work or has set its timer.
+  const bool wakes_sync_fiber =
+      batch.needs_sync || IsMuchUnsynced() || state_.positions.synced() == batch.begin;
+  commits_.Add(std::move(batch), /*is_copy=*/!appending_);  // Another fiber writes copies.
+  if (wakes_sync_fiber) sync_work_.NotifyOne();
+}
+
+// So that the next file's making, which takes syncs, does not hold up the batch that needs it.
+void Appender::MakeNextFileAhead() {
+  const int64_t left = state_.log->SpaceLeft(state_.positions.written());
+  const CommitLogOffset next = state_.positions.written() + left;
+  if (next == ahead_tried_ || left > state_.log->file_size() / 4 || state_.log->HasFile(next) ||
+      !state_.log->HasFile(state_.positions.written())) {
+    return;
+  }
+  ahead_tried_ = next;
+  state_.executor.Spawn(*gate_, "store make file", [this, next](Context& ctx) {
+    const Result<void> made = state_.log->PrepareFile(ctx, next);
+    RMQ_SOMETIMES("store: the next log file can't be made ahead of time", !made.has_value());
+    if (!made.has_value() && state_.log->sync_failed()) FailStore(made.error());
+  });
+}
+
+nanoseconds Appender::BusyFor() const {
+  if (!writing_since_.has_value()) return nanoseconds(0);
+  return state_.runtime.clock().Now() - *writing_since_;
+}
+
+// --- the sync fiber ---
+
+bool Appender::IsMuchUnsynced() const {
+  return UnsyncedBytes() >= state_.options.max_unsynced_bytes / kSyncedInParts;
+}
+
+void Appender::SyncLoop(Context& ctx) {
+  Tick last_sync = ctx.Now();
+  for (;;) {
+    if (state_.failure.has_value()) return;
+    if (state_.positions.synced() == state_.positions.written()) {
+      if (!sync_work_.Wait(ctx).has_value()) return;
+      continue;
+    }
+    const Tick due = last_sync + state_.options.flush_interval;
+    if (sync_wanted_ <= state_.positions.synced() && !IsMuchUnsynced() && ctx.Now() < due) {
+      Context until_due = ctx.WithDeadline(due);
+      static_cast<void>(sync_work_.Wait(until_due));
+      if (!ctx.Check().has_value()) return;
+      continue;
+    }
+    if (!SyncLog(ctx).has_value()) return;
+    last_sync = ctx.Now();
+  }
+}
+
+Result<void> Appender::SyncLog(Context& ctx) {
+  RMQ_TRY(const auto syncing, syncing_.Lock(ctx));
+  RMQ_TRY(state_.CheckUsable());
+  if (state_.positions.synced() == state_.positions.written()) return {};
+  const CommitLogOffset target = state_.positions.written();
+  const WallTime time = state_.written_time;
+  if (IsMuchUnsynced()) pacer_.SyncBegan(ctx.Now(), UnsyncedBytes());
+  const Result<void> synced = state_.log->Sync(ctx, state_.positions.synced(), target);
+  pacer_.SyncEnded(ctx.Now());
+  if (!synced.has_value()) {
+    if (MayHaveLostData(synced)) FailStore(synced.error());
+    return synced;
+  }
+  ++state_.counters.sync_count;
+  state_.positions.MarkSynced(target);
+  state_.flushed_time = time;
+  state_.offered_moved.NotifyAll();
+  synced_.NotifyAll();
+  commits_.ReleaseCommitted();
+  return {};
+}
+
+void Appender::IntervalsChanged() {
+  sync_work_.NotifyAll();
+  commits_.SyncTimeoutChanged();
+}
+
+// --- replicas ---
+
+void Appender::SetWriting(Writing writing, nanoseconds replica_timeout) {
+  commits_.SetWriting(writing, replica_timeout);
+  if (writing == Writing::kRefused) FailWaiting(NoMaster());
+}
+
+nanoseconds Appender::UnconfirmedFor() const {
+  const Tick now = state_.executor.Now();
+  return std::max(BusyFor(), now - commits_.waiting_since().value_or(now));
+}
+
+Result<void> Appender::Settle(Context& ctx) {
+  RMQ_ASSERT(writing() == Writing::kRefused);
+  while (appending_ || *deferred_answers_ > 0) RMQ_TRY(ctx.SleepFor(milliseconds(1)));
+  commits_.StopWaitingForReplicas();
+  while (!commits_.empty()) RMQ_TRY(idle_.Wait(ctx));
+  return state_.CheckUsable();
+}
+
+Result<void> Appender::Overwrite(Context& ctx, CommitLogOffset at, Slice bytes) {
+  RMQ_TRY(const auto syncing, syncing_.Lock(ctx));
+  RMQ_TRY(state_.log->Write(ctx, at, std::span(&bytes, 1)));
+  const CommitLogOffset end = std::min(at + state_.log->SpaceLeft(at), state_.positions.written());
+  return FailIfDataMayBeLost(state_.log->Sync(ctx, at, end));
+}
+
+Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, bool ends_file) {
+  RMQ_ASSERT(writing() == Writing::kRefused && !appending_);
+  const auto is_metadata = [](const Copy& copy) { return copy.message.topic == kMetadataTopic; };
+  if (!std::ranges::all_of(copies, is_metadata)) RMQ_TRY(CheckSpace(ctx));
+  RMQ_TRY(PrepareBatch(ctx));
+  RMQ_TRY(state_.CheckUsable());
+  Batch batch = NewBatch();
+  batch.entries.reserve(copies.size());
+  for (const auto& [message, record] : copies) {
+    Entry entry{.queue = nullptr,
+                .queue_offset = message.queue_offset,
+                .unit = UnitOf(message, state_.options.delay_levels)};
+    if (HasUnit(message)) {
+      entry.queue = state_.queues->FindOrMake(message.topic, message.queue_id);
+      if (entry.queue->next() != message.queue_offset) break;
+      entry.queue->AssignOffset();
+    }
+    std::ranges::copy(record, state_.hot.Extend(record.size()).begin());
+    if (state_.index != nullptr) IndexService::Collect(message, batch.keys);
+    batch.store_time = message.store_time;
+    if (message.topic == kMetadataTopic) {
+      ++batch.metadata_count;
+      batch.metadata_bytes += std::ssize(record);
+    }
+    batch.entries.push_back(std::move(entry));
+  }
+  const size_t taken = batch.entries.size();
+  if (ends_file && taken == copies.size()) EndFile();
+  if (state_.hot.end() > batch.begin) RMQ_TRY(Append(ctx, std::move(batch)));
+  RMQ_TRY(state_.CheckUsable());
+  return taken;
+}
+
+// --- the end ---
+
+void Appender::FailWaiting(const Error& error) {
+  // Whoever is answered may ask again at once: that is for the next time.
+  for (size_t left = pending_count(); left > 0; --left) {
+    MessageStore::PutCallback done = TakeCallback(*NextWaiting());
+    done(Fail(error));
+  }
+}
+
+// Those that came until `since`. Metadata records stay: a later message may need their topic.
+bool Appender::FailWaitingMessages(const Error& error, Tick since) {
+  std::vector<PutRequest> kept;
+  std::vector<MessageStore::PutCallback> failed;
+  while (PutRequest* request = NextWaiting()) {
+    if (request->since > since) break;
+    if (request->message.is_metadata) {
+      kept.push_back(std::move(*request));
+      ++next_taken_;
+    } else {
+      failed.push_back(TakeCallback(*request));
+    }
+  }
+  taken_.insert(taken_.begin() + static_cast<std::ptrdiff_t>(next_taken_),
+                std::make_move_iterator(kept.begin()), std::make_move_iterator(kept.end()));
+  for (MessageStore::PutCallback& done : failed) done(Fail(error));
+  return !failed.empty();
+}
+
+void Appender::FailStore(Error error) {
+  if (state_.failure.has_value()) return;
+  RMQ_LOG(state_.runtime.log(), kError, "store", "the store has failed: {}", error.ToString());
+  RMQ_REACHED("store: the store fails");
+  state_.failure = std::move(error);
+  commits_.Abandon();
+  state_.failed.NotifyAll();
+  state_.published.NotifyAll();
+  work_.NotifyAll();
+  sync_work_.NotifyAll();
+  synced_.NotifyAll();
+  NoteIfIdle();
+}
+
+Result<void> Appender::FailIfDataMayBeLost(Result<void> result) {
+  const bool sync_failed = state_.log->sync_failed() || state_.queues->sync_failed() ||
+                           (state_.index != nullptr && state_.index->sync_failed()) ||
+                           (state_.checkpoint != nullptr && state_.checkpoint->sync_failed());
+  RMQ_SOMETIMES("store: a failed sync of other files ends the store",
+                !result.has_value() && sync_failed);
+  if (!result.has_value() && sync_failed) FailStore(result.error());
+  return result;
+}
+
+void Appender::NoteIfIdle() {
+  if (!appending_ && (held_ || !HasWaiting()) && commits_.empty()) idle_.NotifyAll();
+}
+
+Result<void> Appender::Hold(Context& ctx) {
+  held_ = true;
+  Result<void> idle;
+  while (idle.has_value() && (appending_ || !commits_.empty())) idle = idle_.Wait(ctx);
+  if (idle.has_value()) idle = state_.CheckUsable();
+  RMQ_SOMETIMES("store: holding back the appends is given up", !idle.has_value());
+  if (!idle.has_value()) Resume();
+  return idle;
+}
+
+void Appender::Resume() {
+  held_ = false;
+  work_.NotifyOne();
+}
+
+Result<void> Appender::Drain(Context& ctx) {
+  closing_ = true;
+  while (appending_ || HasWaiting() || !commits_.empty()) RMQ_TRY(idle_.Wait(ctx));
+  // There is no next batch to try it again.
+  RMQ_TRY(BlankTorn(ctx));
+  return state_.CheckUsable();
+}
+
+}  // namespace rmq::store

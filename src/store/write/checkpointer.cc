@@ -1,0 +1,190 @@
+#include "store/write/checkpointer.h"
+
+#include <algorithm>
+
+#include "base/marks.h"
+#include "runtime/remove_file.h"
+
+namespace rmq::store {
+
+void Checkpointer::Run(Context& ctx) {
+  const StoreOptions& options = state_.options;
+  Tick next_checkpoint = ctx.Now() + options.checkpoint_interval;
+  for (;;) {
+    while (state_.positions.readable() == promised() && state_.queues->unwritten_count() == 0 &&
+           !state_.failure.has_value()) {
+      if (!state_.published.Wait(ctx).has_value()) return;
+      next_checkpoint = std::max(next_checkpoint, ctx.Now());
+    }
+    if (state_.failure.has_value()) return;
+    if (!ctx.SleepFor(options.consume_queue_flush_interval).has_value()) return;
+    Result<void> written = WriteQueuesBack(ctx);
+    const bool much = state_.positions.readable() - promised() >= options.checkpoint_bytes;
+    if (written.has_value() && (much || ctx.Now() >= next_checkpoint)) {
+      written = Write(ctx, /*clean_exit=*/false);
+      if (written.has_value()) next_checkpoint = ctx.Now() + options.checkpoint_interval;
+    }
+    if (!ctx.Check().has_value()) return;
+    // Derived state: what did not get to disk stays in memory, and is tried again.
+    if (!written.has_value()) {
+      RMQ_REACHED("store: queues can't be written back");
+      RMQ_LOG(state_.runtime.log(), kWarn, "store",
+              "queues can't be written to disk; nothing is lost, trying again: {}",
+              written.error().ToString());
+    }
+  }
+}
+
+Result<void> Checkpointer::WriteQueuesBack(Context& ctx) {
+  return state_.queues->WriteBack(
+      ctx, {.log_synced = state_.positions.synced(), .hot_begin = state_.hot.begin()});
+}
+
+Result<void> Checkpointer::Write(Context& ctx, bool clean_exit) {
+  RMQ_TRY(const auto busy, busy_.Lock(ctx));
+  // The store was closed while this waited.
+  if (closed()) return {};
+  return WriteLocked(ctx, clean_exit);
+}
+
+Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
+  RMQ_TRY(state_.CheckUsable());
+  // What is promised is what is so now; what comes meanwhile may be synced along with it.
+  Checkpoint checkpoint;
+  Checkpoint::Positions& positions = checkpoint.positions.emplace(Checkpoint::Positions{});
+  positions.queues_durable = state_.positions.readable();
+  positions.log_begin = state_.queues->log_begin();
+  const ConsumeQueueStore::Totals totals = state_.queues->totals();
+  positions.queue_offset_sum = totals.offset_sum;
+  positions.queue_first_sum = totals.first_sum;
+  positions.queue_min_sum = state_.queues->MinOffsetSum();
+  positions.queue_count = totals.filled_count;
+  positions.clean_exit = clean_exit;
+  checkpoint.logics_time = state_.readable_time;
+  std::optional<QueueSnapshot> snapshot = TakeQueueSnapshot();
+
+  RMQ_TRY(appender_.SyncLog(ctx));
+  positions.log_durable = state_.positions.synced();
+  checkpoint.physic_time = state_.flushed_time;
+  RMQ_TRY(WriteQueuesBack(ctx));
+  RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->Sync(ctx)));
+  RMQ_TRY(FlushIndex(ctx, checkpoint));
+  state_.damage.Keep(state_.log->min_offset(), state_.positions.written());
+  RMQ_TRY(state_.damage.Save(ctx, *state_.directory));
+  state_.deletions.Keep(state_.log->min_offset(), state_.positions.written());
+  RMQ_TRY(state_.deletions.Save(ctx, *state_.directory));
+  RMQ_TRY(SaveUnwrittenQueues(ctx));
+  if (state_.queues->unwritten_count() > 0) snapshot.reset();
+  RMQ_TRY(SaveQueueSnapshot(ctx, snapshot));
+  RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
+  last_ = checkpoint;
+  return {};
+}
+
+// A bad sector below the index keeps no checkpoint back: that one promises nothing of the index.
+Result<void> Checkpointer::FlushIndex(Context& ctx, Checkpoint& checkpoint) {
+  Checkpoint::Positions& positions = *checkpoint.positions;
+  positions.index_last = CommitLogOffset{-1};
+  if (state_.index == nullptr) return {};
+  const Result<IndexService::Durable> durable = state_.index->Flush(ctx, positions.log_begin);
+  if (durable.has_value()) {
+    positions.indexed = durable->indexed;
+    positions.index_last = durable->last;
+    positions.index_file_count = durable->file_count;
+    checkpoint.index_time = durable->time;
+    return {};
+  }
+  if (durable.error().code() != ErrorCode::kIoError || state_.index->sync_failed()) {
+    return appender_.FailIfDataMayBeLost(Fail(durable.error()));
+  }
+  RMQ_REACHED("store: a checkpoint promises nothing of the index");
+  RMQ_LOG(state_.runtime.log(), kWarn, "store",
+          "this checkpoint leaves the index out; a start after a crash reads more of the log: {}",
+          durable.error().ToString());
+  return {};
+}
+
+// The last checkpoint again, but for where the log begins now. It needs no space, as a whole one
+// does: on a full disk it is this that lets files go. The minimum offsets count for it as they are,
+// since only messages that it promises have expired.
+Result<void> Checkpointer::WriteFrontLocked(Context& ctx) {
+  RMQ_TRY(state_.CheckUsable());
+  Checkpoint checkpoint = last_;
+  Checkpoint::Positions& positions = *checkpoint.positions;
+  const CommitLogOffset log_begin = state_.queues->log_begin();
+  if (positions.log_begin == log_begin) return {};
+  RMQ_REACHED("store: a checkpoint moves its front alone");
+  if (state_.index != nullptr) {
+    // Some of those that go may be younger than the checkpoint, and not be counted in it.
+    const uint64_t gone =
+        state_.index->CountFrom(positions.log_begin) - state_.index->CountFrom(log_begin);
+    positions.index_file_count -= std::min(gone, positions.index_file_count);
+  }
+  positions.log_begin = log_begin;
+  positions.queue_first_sum = state_.queues->totals().first_sum;
+  positions.queue_min_sum = state_.queues->MinOffsetSum();
+  RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
+  last_ = checkpoint;
+  return {};
+}
+
+// --- snapshots of queues ---
+
+// With few queues the files themselves are looked at in no time, and damage is found at once.
+std::optional<QueueSnapshot> Checkpointer::TakeQueueSnapshot() const {
+  const ConsumeQueueStore& queues = *state_.queues;
+  if (queues.found_damage() || queues.queue_count() < state_.options.queue_snapshot_from) {
+    return std::nullopt;
+  }
+  return queues.Snapshot(state_.positions.readable());
+}
+
+// Without it, for instance on a full disk, the next start takes longer: an older one is of another
+// checkpoint.
+Result<void> Checkpointer::SaveQueueSnapshot(Context& ctx,
+                                             const std::optional<QueueSnapshot>& snapshot) {
+  if (!snapshot.has_value()) return ForgetQueueSnapshot(ctx);
+  has_queue_snapshot_ = true;
+  const Result<void> written = WriteQueueSnapshot(ctx, *state_.directory, kAllQueues, *snapshot);
+  if (!written.has_value()) {
+    RMQ_REACHED("store: a queue snapshot can't be written");
+    RMQ_LOG(state_.runtime.log(), kWarn, "store",
+            "the queue snapshot can't be written; the next start takes longer: {}",
+            written.error().ToString());
+  }
+  return {};
+}
+
+Result<void> Checkpointer::ForgetQueueSnapshot(Context& ctx) {
+  if (!has_queue_snapshot_) return {};
+  RMQ_TRY(runtime::RemoveDurably(ctx, *state_.directory, kAllQueues));
+  has_queue_snapshot_ = false;
+  return {};
+}
+
+// STORE-94. Before a checkpoint that promises their units all the same.
+Result<void> Checkpointer::SaveUnwrittenQueues(Context& ctx) {
+  const auto unwritten = state_.queues->UnwrittenQueues();
+  if (unwritten.empty()) {
+    if (has_unwritten_queues_) {
+      RMQ_TRY(runtime::RemoveDurably(ctx, *state_.directory, kUnwrittenQueues));
+    }
+    has_unwritten_queues_ = false;
+    return {};
+  }
+  RMQ_REACHED("store: a checkpoint goes on without a queue that can't be written");
+  RMQ_LOG(
+      state_.runtime.log(), kError, "store",
+      "{} queues can't be written, one is {}/{}: {}; until they can, a start rebuilds all queues",
+      unwritten.size(), unwritten[0].queue->topic(), unwritten[0].queue->queue_id(),
+      unwritten[0].why.ToString());
+  QueueSnapshot snapshot{.position = state_.positions.readable(),
+                         .log_begin = state_.queues->log_begin()};
+  for (const auto& entry : unwritten) {
+    snapshot.queues.push_back(state_.queues->StateOf(*entry.queue));
+  }
+  has_unwritten_queues_ = true;
+  return WriteQueueSnapshot(ctx, *state_.directory, kUnwrittenQueues, snapshot);
+}
+
+}  // namespace rmq::store

@@ -1,0 +1,223 @@
+#include "store/write/commit_queue.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/marks.h"
+
+namespace rmq::store {
+namespace {
+
+constexpr milliseconds kDispatchDelay{10};
+constexpr int64_t kMostDeferredBytes = 4 << 20;
+
+}  // namespace
+
+CommitQueue::CommitQueue(StoreState& state, Dispatcher::Arrived arrived,
+                         UniqueFunction<void()> released)
+    : state_(state),
+      dispatcher_(state, std::move(arrived)),
+      released_(std::move(released)),
+      replicas_late_(state.executor),
+      dispatch_due_(state.executor) {}
+
+void CommitQueue::Add(WriteBatch batch, bool is_copy) {
+  if (is_copy && MayDefer(batch)) {
+    RMQ_REACHED("store: a follower defers the dispatch of a copy");
+    if (!defers())
+      dispatch_due_.Arm(batch.written_at + kDispatchDelay, [this] { ReleaseCommitted(); });
+    batches_.push_back(std::move(batch));
+    return;
+  }
+  if (defers()) ReleaseCommitted();
+  DecideOnReplicas(batch, is_copy);
+  bool waits = batch.needs_sync || batch.needs_replicas;
+  if (!waits && batches_.empty()) {
+    Release(batch);
+    return;
+  }
+  waits |= writing_ == Writing::kWithQuorum;  // A leader answers only what is committed.
+  RMQ_SOMETIMES("store: a batch waits for the sync of an earlier one", !waits);
+  for (WriteBatch::Answer& answer : batch.answers) {
+    if (!answer.done || (waits && answer.waits_for_sync)) continue;
+    std::exchange(answer.done, nullptr)(std::move(answer.result));
+  }
+  batches_.push_back(std::move(batch));
+  added_.NotifyOne();
+  WatchReplicas();
+  RMQ_WATERMARK("store: batches waiting for a sync", std::ssize(batches_));
+}
+
+// HA-36. A slave serves consumers, and each member applies metadata as soon as it is committed.
+bool CommitQueue::MayDefer(const WriteBatch& copy) const {
+  return state_.positions.needs_quorum() && (batches_.empty() || defers()) && !copy.needs_sync &&
+         copy.metadata_count == 0 && copy.end - state_.positions.readable() <= kMostDeferredBytes;
+}
+
+// In the order of the log: a batch that needs no sync may have to wait for one that does.
+void CommitQueue::ReleaseCommitted() {
+  dispatch_due_.Disarm();
+  while (!batches_.empty()) {
+    WriteBatch& oldest = batches_.front();
+    const bool unsynced = oldest.needs_sync && oldest.end > state_.positions.synced();
+    if (oldest.needs_replicas || unsynced) break;
+    WriteBatch batch = std::move(oldest);
+    batches_.pop_front();
+    Release(batch);
+  }
+  released_();
+}
+
+void CommitQueue::Release(WriteBatch& batch) {
+  dispatcher_.Dispatch(batch, /*committed=*/writing_ != Writing::kRefused);
+  for (WriteBatch::Answer& answer : batch.answers) {
+    if (answer.done) answer.done(std::move(answer.result));
+  }
+}
+
+std::optional<Tick> CommitQueue::waiting_since() const {
+  if (batches_.empty()) return std::nullopt;
+  return batches_.front().written_at;
+}
+
+// --- replicas ---
+
+void CommitQueue::DecideOnReplicas(WriteBatch& batch, bool is_copy) {
+  batch.needs_replicas = writing_ == Writing::kWithReplicas || writing_ == Writing::kWithQuorum;
+  if (writing_ == Writing::kWithQuorum && batch.end <= confirmed_) {
+    RMQ_REACHED("store: followers confirm a batch before the leader has written it");
+    batch.needs_replicas = false;
+  }
+  if (writing_ == Writing::kAlone) return;
+  if (writing_ == Writing::kRefused && !is_copy) {
+    RMQ_REACHED("store: a batch is written when its broker is no master any more");
+    batch.needs_replicas = true;
+    AnswerUnconfirmed(batch);
+    return;
+  }
+  for (WriteBatch::Answer& answer : batch.answers) {
+    if (writing_ == Writing::kWithQuorum) answer.waits_for_sync = true;
+    if (writing_ == Writing::kWithoutReplicas && answer.waits_for_sync) {
+      answer.result.status = PutStatus::kSlaveNotAvailable;
+    }
+  }
+}
+
+void CommitQueue::SetWriting(Writing writing, nanoseconds replica_timeout) {
+  if (defers()) ReleaseCommitted();
+  replica_timeout_ = replica_timeout;
+  const Writing before = std::exchange(writing_, writing);
+  if (before == writing) return;
+  confirmed_ = {};
+  // A leader takes puts once a majority has all of its log (DLEDGER-5).
+  if (before == Writing::kRefused) state_.positions.MarkCommitted(state_.positions.readable());
+  if (writing == Writing::kAlone) GoOnWithoutReplicas(PutStatus::kPutOk, kNever);
+  if (writing == Writing::kWithoutReplicas) {
+    GoOnWithoutReplicas(PutStatus::kSlaveNotAvailable, kNever);
+  }
+  if (writing != Writing::kRefused) return;
+  for (WriteBatch& batch : batches_) {
+    batch.needs_replicas = true;
+    AnswerUnconfirmed(batch);
+  }
+}
+
+void CommitQueue::Confirm(CommitLogOffset until) {
+  if (writing_ == Writing::kRefused) return;
+  confirmed_ = until;
+  for (WriteBatch& batch : batches_) {
+    if (batch.end > until) break;
+    batch.needs_replicas = false;
+  }
+  ReleaseCommitted();
+}
+
+void CommitQueue::GoOnWithoutReplicas(PutStatus status, Tick written_until) {
+  for (WriteBatch& batch : batches_) {
+    if (batch.written_at > written_until) break;
+    if (!std::exchange(batch.needs_replicas, false)) continue;
+    for (WriteBatch::Answer& answer : batch.answers) answer.result.status = status;
+  }
+  ReleaseCommitted();
+}
+
+void CommitQueue::WatchReplicas() {
+  if (writing_ != Writing::kWithReplicas || replicas_late_.armed()) return;
+  const auto oldest = std::ranges::find(batches_, true, &WriteBatch::needs_replicas);
+  if (oldest == batches_.end()) return;
+  replicas_late_.Arm(oldest->written_at + replica_timeout_, [this] {
+    if (writing_ != Writing::kWithReplicas) return;
+    GoOnWithoutReplicas(PutStatus::kFlushSlaveTimeout, state_.executor.Now() + (-replica_timeout_));
+    WatchReplicas();
+  });
+}
+
+// --- syncs that are late, and failures ---
+
+// A quorum's answers have their deadline from the leader, which resigns.
+bool CommitQueue::MayTimeOut(const WriteBatch& batch) const {
+  return writing_ != Writing::kWithQuorum && batch.needs_sync &&
+         batch.end > state_.positions.synced();
+}
+
+// When the oldest batch was written whose sync somebody waits for.
+std::optional<Tick> CommitQueue::OldestSyncWait() const {
+  const auto is_open = [](const WriteBatch::Answer& answer) {
+    return static_cast<bool>(answer.done);
+  };
+  for (const WriteBatch& batch : batches_) {
+    if (MayTimeOut(batch) && std::ranges::any_of(batch.answers, is_open)) return batch.written_at;
+  }
+  return std::nullopt;
+}
+
+void CommitQueue::AnswerLateSyncs(Context& ctx) {
+  for (;;) {
+    const std::optional<Tick> since = OldestSyncWait();
+    if (!since.has_value()) {
+      if (!added_.Wait(ctx).has_value()) return;
+      continue;
+    }
+    Context until_due = ctx.WithDeadline(*since + state_.options.sync_flush_timeout);
+    if (sync_timeout_changed_.Wait(until_due).has_value()) continue;
+    if (!ctx.Check().has_value()) return;
+    for (WriteBatch& batch : batches_) {
+      if (batch.written_at + state_.options.sync_flush_timeout > ctx.Now()) break;
+      if (!MayTimeOut(batch)) continue;
+      RMQ_REACHED("store: a sync takes longer than its sender waits");
+      AnswerUnsynced(batch);
+    }
+  }
+}
+
+void CommitQueue::Abandon() {
+  dispatch_due_.Disarm();
+  for (WriteBatch& batch : std::exchange(batches_, {})) AnswerUnsynced(batch);
+}
+
+void CommitQueue::AnswerUnsynced(WriteBatch& batch) {
+  if (writing_ == Writing::kWithQuorum) {
+    AnswerUnconfirmed(batch);
+    return;
+  }
+  for (WriteBatch::Answer& answer : batch.answers) {
+    if (!answer.done) continue;
+    answer.result.status = PutStatus::kFlushDiskTimeout;
+    std::exchange(answer.done, nullptr)(std::move(answer.result));
+  }
+}
+
+void CommitQueue::AnswerUnconfirmed(WriteBatch& batch) {
+  AnswerFailed(batch, {ErrorCode::kCancelled,
+                       "this broker is no master any more; the next one may have it"});
+}
+
+void CommitQueue::AnswerFailed(WriteBatch& batch, const Error& error) {
+  for (WriteBatch::Answer& answer : batch.answers) {
+    if (!answer.done) continue;
+    ++state_.counters.put_failed_count;
+    std::exchange(answer.done, nullptr)(Fail(error));
+  }
+}
+
+}  // namespace rmq::store

@@ -1,0 +1,30 @@
+#include "store/write/dispatcher.h"
+
+#include "base/assert.h"
+
+namespace rmq::store {
+
+void Dispatcher::Dispatch(WriteBatch& batch, bool committed) {
+  RMQ_ASSERT(batch.begin == state_.positions.readable());
+  state_.positions.MarkReadable(batch.end);
+  if (committed) state_.positions.MarkCommitted(batch.end);
+  if (!batch.entries.empty()) state_.readable_time = batch.store_time;
+  for (const WriteBatch::Entry& entry : batch.entries) {
+    if (entry.queue == nullptr) continue;
+    RMQ_ASSERT(entry.queue->max() == entry.queue_offset);
+    state_.queues->Append(entry.queue, entry.unit);
+  }
+  for (const WriteBatch::Entry& entry : batch.entries) {
+    if (entry.queue == nullptr) continue;
+    arrived_(MessageArrival{.topic = entry.queue->topic(),
+                            .queue_id = entry.queue->queue_id(),
+                            .new_max = entry.queue_offset + 1,
+                            .tags_code = entry.unit.tags_code,
+                            .offset = entry.unit.offset});
+  }
+  if (state_.index != nullptr) state_.index->Remember(batch.keys);
+  state_.hot.Trim(batch.begin);
+  state_.published.NotifyAll();
+}
+
+}  // namespace rmq::store
