@@ -196,11 +196,25 @@ Result<void> RealFile::Sync(Context& ctx, bool data_only) {
   return Fail(SystemError(static_cast<int>(-done), fmt::format("{}: sync", path_)));
 }
 
-Result<uint64_t> RealFile::Size(Context& ctx) {
+namespace {
+
+Result<struct stat> StatusOfOpenFile(Context& ctx, int fd, const std::string& path) {
   RMQ_TRY(ctx.Check());
   struct stat status{};
-  if (::fstat(fd_, &status) != 0) return Fail(SystemError(errno, fmt::format("{}: stat", path_)));
+  if (::fstat(fd, &status) != 0) return Fail(SystemError(errno, fmt::format("{}: stat", path)));
+  return status;
+}
+
+}  // namespace
+
+Result<uint64_t> RealFile::Size(Context& ctx) {
+  RMQ_TRY(const auto status, StatusOfOpenFile(ctx, fd_, path_));
   return static_cast<uint64_t>(status.st_size);
+}
+
+Result<nanoseconds> RealFile::ModificationTime(Context& ctx) {
+  RMQ_TRY(const auto status, StatusOfOpenFile(ctx, fd_, path_));
+  return seconds(status.st_mtim.tv_sec) + nanoseconds(status.st_mtim.tv_nsec);
 }
 
 }  // namespace rmq::real

@@ -54,6 +54,7 @@ class RealFile final : public runtime::File {
   Result<void> SyncData(Context& ctx) override;
   Result<void> SyncAll(Context& ctx) override;
   Result<uint64_t> Size(Context& ctx) override;
+  Result<nanoseconds> ModificationTime(Context& ctx) override;
 
  private:
   Result<void> Sync(Context& ctx, bool data_only);

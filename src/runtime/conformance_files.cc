@@ -112,6 +112,18 @@ Cases Writing() {
          EXPECT_EQ(Contents(ctx, *play.file), "01abcd");
          EXPECT_EQ(Must(play.file->Size(ctx)), 6U);
        }},
+      {kArea, "AWriteAdvancesTheModificationTimeAndAReadDoesNot",  // SIM-DISK-23
+       [](Context& ctx, Env& env) {
+         const Play play(ctx, env, "a");
+         const nanoseconds before = Must(play.file->ModificationTime(ctx));
+         EXPECT_EQ(Contents(ctx, *play.file), "a");
+         EXPECT_EQ(Must(play.file->ModificationTime(ctx)), before);
+         // The clock of a real file system is coarse.
+         for (int i = 0; i < 1'000'000 && Must(play.file->ModificationTime(ctx)) == before; ++i) {
+           Must(WriteFully(ctx, *play.file, 0, AsBytes("b")));
+         }
+         EXPECT_GT(Must(play.file->ModificationTime(ctx)), before);
+       }},
       {kArea, "AHoleReadsAsZeros",
        [](Context& ctx, Env& env) {
          const Play play(ctx, env, "a");

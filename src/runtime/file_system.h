@@ -49,6 +49,9 @@ class File {
   // SyncData and all metadata.
   virtual Result<void> SyncAll(Context& ctx) = 0;
   virtual Result<uint64_t> Size(Context& ctx) = 0;
+  // When the file was last written; a rename keeps it. It is only good for a comparison with other
+  // files of this disk. Writes in quick succession may get equal times.
+  virtual Result<nanoseconds> ModificationTime(Context& ctx) = 0;
 };
 
 // Loops over short counts. ReadFully: kCorruption if the file ends before `into` is full.

@@ -368,6 +368,7 @@ Result<size_t> Disk::Write(const DiskHandle& file, uint64_t at, std::span<const 
   for (const Slice slice : from) {
     const Slice part = slice.first(std::min<uint64_t>(slice.size(), length - done));
     inode.content->Write(at + done, part, sequence);
+    inode.last_write = sequence;
     hash = HashBytes(part, hash);
     done += part.size();
   }
@@ -446,6 +447,11 @@ Result<void> Disk::Truncate(const DiskHandle& file, uint64_t size) {
 Result<uint64_t> Disk::Size(const DiskHandle& file) {
   RMQ_TRY(CheckHandle(file));
   return file.inode->content->size();
+}
+
+Result<nanoseconds> Disk::ModificationTime(const DiskHandle& file) {
+  RMQ_TRY(CheckHandle(file));
+  return nanoseconds(file.inode->last_write);
 }
 
 Result<runtime::DiskSpace> Disk::Space(std::string_view path) const {

@@ -220,6 +220,8 @@ class Disk {
   Result<void> Truncate(const DiskHandle& file, uint64_t size);
   Result<void> SyncFile(DiskHandle& file, bool all_metadata);
   Result<uint64_t> Size(const DiskHandle& file);
+  // SIM-DISK-23.
+  Result<nanoseconds> ModificationTime(const DiskHandle& file);
   Result<runtime::DiskSpace> Space(std::string_view path) const;
 
  private:

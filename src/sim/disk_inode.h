@@ -50,6 +50,7 @@ struct DiskInode {
   // The last metadata operation on it: made, renamed, truncated, … For a directory: any of its
   // names changed.
   DiskSequence metadata_sequence = 0;
+  DiskSequence last_write = 0;
 
   // Directories.
   Entries entries;

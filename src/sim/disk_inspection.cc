@@ -163,6 +163,7 @@ void Disk::WriteFile(std::string_view path, Slice bytes, uint64_t size) {
   directory->durable_entries.insert_or_assign(std::string(name), file);
   file->content = std::make_unique<FileContent>();
   file->content->Write(0, bytes, ++sequence_);
+  file->last_write = sequence_;
   if (size > bytes.size()) file->content->Grow(size, ++sequence_);
   file->content->MakeDurable(kEverything);
   ReserveSpace(*file, 0, bytes.size());

@@ -27,6 +27,7 @@ class InodeCopier {
     for (const auto& [name, inode] : from->durable_entries) {
       made->durable_entries.emplace(name, (*this)(inode));
     }
+    made->last_write = from->last_write;
     made->removed = from->removed;
     made->content = from->content->Copy();
     made->extents = from->extents;

@@ -187,6 +187,11 @@ class SimFile final : public File {
     return open_.owner().Run(ctx, {}, Named("size"), [&](bool) { return disk().Size(handle()); });
   }
 
+  Result<nanoseconds> ModificationTime(Context& ctx) override {
+    return open_.owner().Run(ctx, {}, Named("stat"),
+                             [&](bool) { return disk().ModificationTime(handle()); });
+  }
+
  private:
   Disk& disk() { return open_.owner().disk(); }
   DiskHandle& handle() { return open_.handle(); }
