@@ -257,11 +257,11 @@ SIM_TEST_SEEDS(MetadataScenario, ADamagedFileIsMadeGoodOrNamed, 2 * std::size(kD
   int served = 0;
   for (const auto& [path, file] : whole.files) {
     SCOPED_TRACE(fmt::format("{} is {}", path, damage.name));
-    // Text without a checksum: with another letter it is another text.
-    if (damage.name == "flipped" && path.find("/config/") != path.npos) continue;
     town.disk().Restore(whole);
     const auto damaged = damage.of(town.disk().ReadFile(path).value());
-    if (damaged.has_value()) {
+    if (damage.name == "flipped") {  // A write would make it an edit (STATE-3).
+      town.disk().Corrupt(path, 0, AsBytes(*damaged)).value();
+    } else if (damaged.has_value()) {
       town.disk().WriteFile(path, *damaged);
     } else {
       ASSERT_TRUE(town.disk().RemoveFile(path).has_value());

@@ -5,13 +5,13 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "runtime/replace_file.h"
+#include "store/files/state_file.h"
 #include "wire/json_file.h"
 
 namespace rmq::ha {
 namespace {
 
-constexpr std::string_view kStateFile = "replica.json";
+constexpr store::StateFile kStateFile{"replica.json", store::StateFile::Policy::kPrimary};
 constexpr seconds kRepairWait{15};
 constexpr size_t kMostPeerWarnings = 64;  // in a minute
 
@@ -21,14 +21,12 @@ Result<ReplicaState> ReadState(Context& ctx, runtime::Log& log, runtime::Directo
     RMQ_TRY(state, wire::FromJsonFile<ReplicaState>(text));
     return {};
   };
-  RMQ_TRY(runtime::LoadReplacedFile(ctx, log, directory, kStateFile, parse));
+  RMQ_TRY(kStateFile.Load(ctx, log, directory, parse));
   return state;
 }
 
-// Keeps no backup: falling back to an older state could undo a vote.
 Result<void> WriteState(Context& ctx, runtime::Directory& directory, const ReplicaState& state) {
-  return runtime::ReplaceFile(ctx, directory, kStateFile, wire::ToJson(state, wire::kPrettyJson),
-                              runtime::OldFile::kGoes);
+  return kStateFile.Save(ctx, directory, wire::ToJson(state, wire::kPrettyJson));
 }
 
 // HA-61: a copy of a store must not call the brokers of the cluster that it was taken from.

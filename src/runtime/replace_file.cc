@@ -39,18 +39,26 @@ Result<void> AppendLines(Context& ctx, Directory& directory, std::string_view na
 
 }  // namespace
 
+Result<void> WriteReplacement(Context& ctx, Directory& directory, std::string_view name,
+                              std::string_view contents, std::string_view model) {
+  const std::string temporary = fmt::format("{}.tmp", name);
+  RMQ_TRY(const auto file, directory.Open(ctx, temporary, OpenMode::kCreate));
+  RMQ_TRY(file->Truncate(ctx, 0));
+  directory.TakeOverRights(ctx, temporary, model);
+  RMQ_TRY(WriteFully(ctx, *file, 0, AsBytes(contents)));
+  return file->SyncAll(ctx);
+}
+
+Result<void> RenameReplacement(Context& ctx, Directory& directory, std::string_view name,
+                               OldFile old) {
+  if (old == OldFile::kBecomesBackup) RMQ_TRY(KeepAsBackup(ctx, directory, name));
+  return directory.Rename(ctx, fmt::format("{}.tmp", name), directory, name);
+}
+
 Result<void> ReplaceFile(Context& ctx, Directory& directory, std::string_view name,
                          std::string_view contents, OldFile old) {
-  const std::string temporary = fmt::format("{}.tmp", name);
-  {
-    RMQ_TRY(const auto file, directory.Open(ctx, temporary, OpenMode::kCreate));
-    RMQ_TRY(file->Truncate(ctx, 0));
-    directory.TakeOverRights(ctx, temporary, name);
-    RMQ_TRY(WriteFully(ctx, *file, 0, AsBytes(contents)));
-    RMQ_TRY(file->SyncAll(ctx));
-  }
-  if (old == OldFile::kBecomesBackup) RMQ_TRY(KeepAsBackup(ctx, directory, name));
-  RMQ_TRY(directory.Rename(ctx, temporary, directory, name));
+  RMQ_TRY(WriteReplacement(ctx, directory, name, contents, /*model=*/name));
+  RMQ_TRY(RenameReplacement(ctx, directory, name, old));
   return directory.Sync(ctx);
 }
 
@@ -117,16 +125,6 @@ Result<std::string> LoadReplacedFile(Context& ctx, Log& log, Directory& director
   }
   if (refusal) return Fail(*refusal);
   return std::string();
-}
-
-Result<void> LoadDispensableFile(Context& ctx, Log& log, Directory& directory,
-                                 std::string_view name,
-                                 UniqueFunction<Result<void>(std::string_view)> parse) {
-  const Result<std::string> loaded = LoadReplacedFile(ctx, log, directory, name, std::move(parse));
-  if (loaded.has_value()) return {};
-  if (loaded.error().code() != ErrorCode::kCorruption) return Fail(loaded.error());
-  RMQ_LOG(log, kWarn, "runtime", "{}: it is left out", loaded.error().message());
-  return {};
 }
 
 Result<void> ReplaceOrAppend(Context& ctx, Directory& directory, std::string_view name,

@@ -24,6 +24,13 @@ enum class OldFile {
 Result<void> ReplaceFile(Context& ctx, Directory& directory, std::string_view name,
                          std::string_view contents, OldFile old = OldFile::kBecomesBackup);
 
+// The first two steps of ReplaceFile, for several files that share one sync of the directory. The
+// replacement is as private as the file `model`.
+Result<void> WriteReplacement(Context& ctx, Directory& directory, std::string_view name,
+                              std::string_view contents, std::string_view model);
+Result<void> RenameReplacement(Context& ctx, Directory& directory, std::string_view name,
+                               OldFile old);
+
 // Replaces a text in which `#` begins a comment and the last word counts, as in a .properties file.
 // One that can't be replaced, since a container has it mounted by itself, keeps what it holds and
 // gets `lines` at its end, which say what has changed. After a power cut that text lacks all of
@@ -38,12 +45,6 @@ Result<void> ReplaceOrAppend(Context& ctx, Directory& directory, std::string_vie
 Result<std::string> LoadReplacedFile(Context& ctx, Log& log, Directory& directory,
                                      std::string_view name,
                                      UniqueFunction<Result<void>(std::string_view)> parse);
-
-// The same of a file that is not needed: if all that exists is refused, a warning says so, and it
-// is as if there were none.
-Result<void> LoadDispensableFile(Context& ctx, Log& log, Directory& directory,
-                                 std::string_view name,
-                                 UniqueFunction<Result<void>(std::string_view)> parse);
 
 // kCorruption above `max_bytes`. After any other error the file may be intact.
 Result<std::string> ReadWholeFile(Context& ctx, Directory& directory, std::string_view name,

@@ -127,33 +127,6 @@ SIM_TEST(SimFileSystem, ADamagedFileDoesNotBecomeTheBackup) {
   EXPECT_EQ(sim.disk().ReadFile("store/config.bak"), "good");
 }
 
-SIM_TEST(SimFileSystem, OnlyADamagedFileIsDispensable) {
-  auto store = OpenStore(ctx, sim.files());
-  sim.disk().WriteFile("store/notes", "damaged");
-  const auto refuse = [](std::string_view) -> Result<void> { return Fail(ErrorCode::kCorruption); };
-  EXPECT_TRUE(
-      runtime::LoadDispensableFile(ctx, sim.runtime().log(), *store, "notes", refuse).has_value());
-  EXPECT_TRUE(
-      runtime::LoadDispensableFile(ctx, sim.runtime().log(), *store, "none", refuse).has_value());
-  sim.disk().FailNthOperation(1);
-  EXPECT_EQ(runtime::LoadDispensableFile(ctx, sim.runtime().log(), *store, "notes", refuse)
-                .error()
-                .code(),
-            ErrorCode::kIoError);
-}
-
-// META-13.
-SIM_TEST(SimFileSystem, AFileIsNotDispensableForLackOfDescriptors) {
-  SimFileSystem files("small", sim.disk(), sim.test_process(), sim.draws(), {.max_open = 1});
-  auto store = OpenStore(ctx, files);
-  sim.disk().WriteFile("store/notes", "intact");
-  const auto parse = [](std::string_view) { return Result<void>(); };
-  const auto loaded =
-      runtime::LoadDispensableFile(ctx, sim.runtime().log(), *store, "notes", parse);
-  ASSERT_FALSE(loaded.has_value());
-  EXPECT_EQ(loaded.error().code(), ErrorCode::kResourceExhausted);
-}
-
 SIM_TEST(SimFileSystem, AFileAboveItsLimitIsCorrupt) {
   sim.disk().WriteFile("store/notes", "12345");
   EXPECT_EQ(runtime::ReadWholeFile(ctx, sim.files(), "/store/notes", 5), "12345");

@@ -5,6 +5,7 @@ rmq_library(NAME store
     files/failing_pages.cc
     files/file_name.cc
     files/open_files.cc
+    files/state_file.cc
     first_behind.cc
     index/index_file.cc
     index/index_service.cc
@@ -52,6 +53,7 @@ rmq_library(NAME store
   DEPS rmq::wire rmq::runtime)
 rmq_test(NAME store_test
   SRCS
+    files/state_file_test.cc
     index/index_file_test.cc
     log/hot_tail_test.cc
     log/log_positions_test.cc

@@ -24,8 +24,6 @@ namespace {
 
 constexpr std::string_view kAbortFile = "abort";
 constexpr std::string_view kLockFile = "lock";
-// Small files that a start reads, and could go on without.
-constexpr std::string_view kNotes[] = {"checkpoint", "damage", "deletions", kUnwrittenQueues};
 constexpr seconds kMostIndexingAtTheEnd{5};
 constexpr int64_t kMostBytesScannedAtCut = 64 << 20;
 
@@ -58,7 +56,7 @@ LocalMessageStore::LocalMessageStore(runtime::Executor& executor, runtime::Runti
 
 Result<void> LocalMessageStore::Start(Context& ctx) {
   RMQ_TRY(OpenDirectory(ctx));
-  RMQ_TRY(CheckNotes(ctx));
+  RMQ_TRY(CheckCheckpointIsReadable(ctx));
   RMQ_TRY(auto checkpoint,
           ReadCheckpoint(ctx, *state_.directory, state_.options.commit_log_file_size));
   RMQ_TRY(const auto entries, state_.directory->List(ctx));
@@ -100,20 +98,13 @@ Result<void> LocalMessageStore::OpenDirectory(Context& ctx) {
   return size > 0 ? Result<void>() : runtime::WriteFully(ctx, *file, 0, AsBytes("lock"));
 }
 
-// STORE-91: a bad sector below one of them would keep the store closed for ever.
-Result<void> LocalMessageStore::CheckNotes(Context& ctx) {
-  for (const std::string_view name : kNotes) {
-    const Result<std::string> read = runtime::ReadWholeFile(ctx, *state_.directory, name);
-    if (read.has_value() || read.error().code() != ErrorCode::kIoError) continue;
-    if (!state_.options.accept_data_loss) {
-      return Fail(ErrorCode::kIoError,
-                  fmt::format("{}; {}", read.error().message(), kAcceptDataLossHint));
-    }
-    RMQ_REACHED("store: a start goes on without a small file that can't be read");
-    RMQ_LOG(state_.runtime.log(), kError, "store", "{}; going on without", read.error().message());
-    RMQ_TRY(state_.directory->Remove(ctx, name));
-  }
-  return {};
+// STORE-91: a bad sector below it would keep the store closed for ever.
+Result<void> LocalMessageStore::CheckCheckpointIsReadable(Context& ctx) {
+  constexpr std::string_view kName = "checkpoint";
+  const Result<std::string> read = runtime::ReadWholeFile(ctx, *state_.directory, kName);
+  if (read.has_value() || read.error().code() != ErrorCode::kIoError) return {};
+  RMQ_TRY(AcceptLossOfFile(state_, read.error()));
+  return state_.directory->Remove(ctx, kName);
 }
 
 Result<void> LocalMessageStore::MarkRunning(Context& ctx) {

@@ -92,7 +92,7 @@ class LocalMessageStore final : public MessageStore {
 
  private:
   Result<void> OpenDirectory(Context& ctx);
-  Result<void> CheckNotes(Context& ctx);
+  Result<void> CheckCheckpointIsReadable(Context& ctx);
   Result<void> MarkRunning(Context& ctx);
   Result<void> Shut(Context& ctx, bool clean_exit);
   Result<void> MarkCleanExit(Context& ctx);

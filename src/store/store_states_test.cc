@@ -821,6 +821,7 @@ SIM_TEST(LogDamage, OfASmallFileKeepsNoStoreClosedThatAcceptsIt) {
   ASSERT_TRUE(store->Close(ctx).has_value());
   sim.disk().WriteFile("store/damage", EncodeLogDamage({{stored[1].at, stored[2].at, "test"}}));
   sim.disk().WriteFile("store/unwrittenqueues", EncodeQueueSnapshot({}));
+  sim.disk().RemoveFile("store/deletions.twin").value();
   sim.disk().SyncEverything();
   const sim::DiskImage image = sim.disk().Image();
   for (const std::string name : {"lock", "checkpoint", "damage", "deletions", "unwrittenqueues"}) {

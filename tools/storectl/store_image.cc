@@ -477,8 +477,28 @@ void StoreImage::CheckCheckpoint(const StoreFiles& files) {
                                   page->log_durable, log_end_));
 }
 
+// STORECTL-9.
+void StoreImage::CheckTwin(const StoreFiles& files, const std::string& path) {
+  const auto twin_of = [](std::string_view contents) {
+    return fmt::format("rmq-twin-1 {:08x}\n{}", Crc32(contents), contents);
+  };
+  const std::string_view twin = files.at(path);
+  if (twin != twin_of(twin.substr(twin.find('\n') + 1))) {
+    return findings_.push_back(path + " has a wrong checksum");
+  }
+  const auto file = files.find(path.substr(0, path.rfind('.')));
+  if (file == files.end() || files.contains(path + ".tmp") || files.contains(file->first + ".tmp"))
+    return;
+  const auto checkpoint = files.find("checkpoint");
+  const auto page =
+      checkpoint == files.end() ? std::nullopt : ReadCheckpointPage(checkpoint->second);
+  if ((page.has_value() && !page->ours) || twin == twin_of(file->second)) return;
+  findings_.push_back(file->first + " differs from its twin: it is corrupt, or was edited");
+}
+
 void StoreImage::CheckConfig(const StoreFiles& files) {
   for (const auto& [path, bytes] : files) {
+    if (path.ends_with(".twin")) CheckTwin(files, path);
     if (!path.starts_with("config/") || !path.ends_with(".json")) continue;
     if (!LooksLikeJson(std::string(bytes))) findings_.push_back(path + " is no JSON object");
   }

@@ -90,6 +90,7 @@ class StoreImage {
   void ReadIndexFile(const std::string& path, std::string_view bytes);
   void CompareIndex();
   void CheckCheckpoint(const StoreFiles& files);
+  void CheckTwin(const StoreFiles& files, const std::string& path);
   void CheckConfig(const StoreFiles& files);
   std::string LogPath(const File& file) const;
 

@@ -205,5 +205,15 @@ TEST(StoreImage, HashesTextAsJavaDoes) {
   EXPECT_EQ(JavaHash("\xf0\x9f\x98\x80"), 31 * 0xd83d + 0xde00);
 }
 
+// STORECTL-9.
+TEST(StoreImage, NamesAFileThatDiffersFromItsTwin) {
+  const std::string twin = "rmq-twin-1 cbf43926\n123456789";
+  EXPECT_THAT(Findings({{"config/a", "123456789"}, {"config/a.twin", twin}}), testing::IsEmpty());
+  EXPECT_THAT(Findings({{"config/a", "323456789"}, {"config/a.twin", twin}}),
+              testing::ElementsAre("config/a differs from its twin: it is corrupt, or was edited"));
+  EXPECT_THAT(Findings({{"config/a", "123456789"}, {"config/a.twin", twin + "0"}}),
+              testing::ElementsAre("config/a.twin has a wrong checksum"));
+}
+
 }  // namespace
 }  // namespace rmq::storectl

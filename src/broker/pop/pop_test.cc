@@ -148,8 +148,12 @@ SIM_TEST(Pop, GoesOnAtTheConsumerOffsetWithoutItsFile) {
   const auto popped = desk.Pop();
   desk.Ack(popped.at(0));
   ASSERT_TRUE(desk.broker.StopAndWait(ctx));
-  desk.broker.disk().WriteFile("/store/config/popLeases.json", "{");
-  desk.broker.disk().WriteFile("/store/config/popLeases.json.bak", "{");
+  const std::string file = "/store/config/popLeases.json";
+  for (const char* suffix : {"", ".twin", ".bak"}) desk.broker.disk().WriteFile(file + suffix, "{");
+  ASSERT_FALSE(desk.broker.StartAndWait(ctx));
+  EXPECT_THAT(desk.broker.error()->message(), testing::HasSubstr(file));
+  for (const char* suffix : {"", ".twin", ".bak"})
+    desk.broker.disk().RemoveFile(file + suffix).value();
   desk.client.Disconnect(desk.broker);
   ASSERT_TRUE(desk.broker.StartAndWait(ctx));
   EXPECT_THAT(desk.PopBodies(), ElementsAre("b", "c"));

@@ -93,7 +93,7 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
  public:
   // `clock` outlives it.
   explicit ConsumerOffsets(const runtime::Clock& clock)
-      : Table("consumerOffset", OnDamage::kFail), clock_(clock) {}
+      : Table("consumerOffset", Policy::kSnapshot), clock_(clock) {}
 
   Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
                     CommitLogOffset log_end) override;

@@ -2,14 +2,13 @@
 
 #include <utility>
 
-#include "runtime/replace_file.h"
 #include "store/replicated_log.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
 
-constexpr std::string_view kDelaysFile = "delayOffset.json";
+constexpr store::StateFile kDelaysFile{"delayOffset.json", store::StateFile::Policy::kSnapshot};
 // A new master looks for copies in at most so much of a log in which nothing was delivered.
 constexpr int64_t kMostLogBetweenRecords = 64 << 20;
 
@@ -28,13 +27,13 @@ Result<wire::DelayOffsetSerializeWrapper> ReadDelayProgress(Context& ctx, runtim
     RMQ_TRY(progress, wire::FromJsonFile<wire::DelayOffsetSerializeWrapper>(text));
     return {};
   };
-  RMQ_TRY(runtime::LoadReplacedFile(ctx, log, config, kDelaysFile, parse));
+  RMQ_TRY(kDelaysFile.Load(ctx, log, config, parse));
   return progress;
 }
 
 Result<void> WriteDelayProgress(Context& ctx, runtime::Directory& config,
                                 const wire::DelayOffsetSerializeWrapper& progress) {
-  return runtime::ReplaceFile(ctx, config, kDelaysFile, wire::ToJson(progress, wire::kPrettyJson));
+  return kDelaysFile.Save(ctx, config, wire::ToJson(progress, wire::kPrettyJson));
 }
 
 // The offsets in `present` move with each record, also with this one: they alone are no news.

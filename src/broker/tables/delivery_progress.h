@@ -39,7 +39,7 @@ class DeliveryProgress final : public Table<Deliveries, Deliveries> {
   // All but `timers` outlive it.
   DeliveryProgress(Proposer& proposer, runtime::Runtime& runtime, store::MessageStore& store,
                    store::TimerOptions timers)
-      : Table("deliveryProgress", OnDamage::kBeginEmpty),
+      : Table("deliveryProgress", Policy::kSnapshot),
         proposer_(proposer),
         log_(runtime.log()),
         store_(store),

@@ -9,7 +9,6 @@
 #include "base/assert.h"
 #include "base/marks.h"
 #include "base/text.h"
-#include "runtime/replace_file.h"
 #include "store/replicated_log.h"
 #include "wire/from_chars.h"
 #include "wire/name_rules.h"
@@ -17,7 +16,9 @@
 namespace rmq::broker {
 namespace {
 
-constexpr std::string_view kCheckpointFile = "metadataCheckpoint.json";
+// A backup could name a greater offset than the tables have.
+constexpr store::StateFile kCheckpointFile{
+    "metadataCheckpoint.json", store::StateFile::Policy::kDerived, /*keeps_backup=*/false};
 constexpr milliseconds kOffsetsInterval{100};
 constexpr seconds kMetadataRetryPause{1};
 constexpr minutes kUnreadableLogTimeout{2};
@@ -68,7 +69,7 @@ Result<void> Metadata::Load(Context& ctx) {
     RMQ_TRY(file, wire::FromJsonFile<MetadataCheckpoint>(text));
     return {};
   };
-  RMQ_TRY(runtime::LoadDispensableFile(ctx, runtime_.log(), *directory_, kCheckpointFile, parse));
+  RMQ_TRY(kCheckpointFile.Load(ctx, runtime_.log(), *directory_, parse));
   checkpoint_ = CommitLogOffset{file.applied_offset};
   for (StateMachine* table : log_.tables()) {
     using enum StateMachine::Origin;
@@ -237,8 +238,7 @@ Result<void> Metadata::SaveCheckpoint(Context& ctx, CommitLogOffset checkpoint) 
   for (const StateMachine* table : log_.tables()) {
     file.files[std::string(table->name())] = table->saved_offset().value;
   }
-  RMQ_TRY(runtime::ReplaceFile(ctx, *directory_, kCheckpointFile, wire::ToJson(file),
-                               runtime::OldFile::kGoes));
+  RMQ_TRY(kCheckpointFile.Save(ctx, *directory_, wire::ToJson(file)));
   checkpoint_ = checkpoint;
   return {};
 }

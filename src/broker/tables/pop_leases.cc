@@ -44,7 +44,7 @@ bool MergeAcks(QueueChange& earlier, const QueueChange& later) {
 }  // namespace
 
 PopLeases::PopLeases(MetadataLog& log, ConsumerOffsets& offsets, const runtime::Clock& clock)
-    : Table("popLeases", OnDamage::kBeginEmpty),
+    : Table("popLeases", Policy::kSnapshot),
       log_(log),
       offsets_(offsets),
       clock_(clock),

@@ -68,7 +68,7 @@ class QueueLocks final : public Table<LocksChange, LocksState> {
 
   // Both outlive it.
   QueueLocks(Proposer& proposer, const runtime::Clock& clock)
-      : Table("queueLocks", OnDamage::kBeginEmpty), proposer_(proposer), clock_(clock) {}
+      : Table("queueLocks", Policy::kDerived), proposer_(proposer), clock_(clock) {}
 
   // Renews those of `queues` that the client holds, and returns them.
   std::set<MessageQueue> Renew(std::string_view group, std::string_view client_id,

@@ -5,14 +5,14 @@
 #include <algorithm>
 
 #include "base/marks.h"
-#include "runtime/replace_file.h"
+#include "store/files/state_file.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
 
 namespace rmq::broker {
 namespace {
 
-constexpr std::string_view kFile = "recoveredEnds.json";
+constexpr store::StateFile kFile{"recoveredEnds.json", store::StateFile::Policy::kDerived};
 // An empty file, which most full disks take: kFile lacks the ends of a loss.
 constexpr std::string_view kUnnotedFile = "recoveredEnds.unnoted";
 // An empty file: a start with acceptDataLoss may have cut the log, and kFile does not say so yet.
@@ -29,7 +29,7 @@ bool IsForgotten(WallTime deleted, WallTime now) {
 Result<std::optional<RecoveredEnds::Note>> RecoveredEnds::ReadNote(Context& ctx, runtime::Log& log,
                                                                    runtime::Directory& directory) {
   std::optional<Note> last;
-  RMQ_TRY(runtime::LoadDispensableFile(ctx, log, directory, kFile, [&](std::string_view text) {
+  RMQ_TRY(kFile.Load(ctx, log, directory, [&](std::string_view text) {
     auto note = wire::FromJsonFile<Note>(text);
     if (!note.has_value()) return Result<void>(Fail(std::move(note).error()));
     last = *std::move(note);
@@ -154,7 +154,7 @@ Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool forget) {
 
 Result<void> RecoveredEnds::Save(Context& ctx) {
   RMQ_TRY(const auto guard, saving_.Lock(ctx));
-  RMQ_TRY(runtime::ReplaceFile(ctx, *directory_, kFile, wire::ToJson(note_)));
+  RMQ_TRY(kFile.Save(ctx, *directory_, wire::ToJson(note_)));
   if (!is_marked_ && !loss_is_expected_) return {};
   if (is_marked_) RMQ_TRY(directory_->Remove(ctx, kUnnotedFile));
   is_marked_ = false;
@@ -175,7 +175,7 @@ void RecoveredEnds::DiskHasFailed(Context& ctx, runtime::Runtime& runtime,
     RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), *directory));
     if (!last.has_value()) return {};  // Without a note the next run expects the worst.
     last->boot_id.clear();
-    return runtime::ReplaceFile(ctx, *directory, kFile, wire::ToJson(*last));
+    return kFile.Save(ctx, *directory, wire::ToJson(*last));
   };
   static_cast<void>(tell());
 }

@@ -24,7 +24,7 @@ struct RequestModeTable {
 
 class RequestModes final : public Table<RequestMode, RequestModeTable> {
  public:
-  RequestModes() : Table("messageRequestMode", OnDamage::kBeginEmpty) {}
+  RequestModes() : Table("messageRequestMode", Policy::kSnapshot) {}
 
   [[nodiscard]] const RequestModeTable& all() const { return table_; }
   // Null: no operator has chosen one.

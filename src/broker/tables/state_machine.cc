@@ -4,7 +4,6 @@
 
 #include "base/assert.h"
 #include "runtime/executor.h"
-#include "runtime/replace_file.h"
 
 namespace rmq::broker {
 
@@ -37,26 +36,19 @@ Result<void> StateMachine::Restore(std::string_view json, CommitLogOffset log_en
 // META-5, META-6.
 Result<void> StateMachine::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
                                 CommitLogOffset log_end) {
-  const std::string file = fmt::format("{}.json", name_);
   std::optional<int64_t> applied;
   const auto parse = [&](std::string_view text) -> Result<void> {
     RMQ_TRY(applied, Parse(text));
     return {};
   };
-  Result<std::string> taken = runtime::LoadReplacedFile(ctx, log, config, file, parse);
-  if (!taken.has_value()) {
-    // META-13: after any other error the file may be intact.
-    const bool is_corrupt = taken.error().code() == ErrorCode::kCorruption;
-    if (on_damage_ == OnDamage::kFail || !is_corrupt) return Fail(taken.error());
-    RMQ_LOG(log, kWarn, "broker", "{}; going on without", taken.error().ToString());
-    taken = std::string();
-  }
-  if (taken->empty()) {
+  using Found = store::StateFile::Found;
+  RMQ_TRY(const Found found, file().Load(ctx, log, config, parse));
+  if (found == Found::kNothing) {
     origin_ = Origin::kNoFile;
   } else if (!applied.has_value()) {
     origin_ = Origin::kFileWithoutOffset;
     Rebase(log_end);
-  } else if (*taken == file) {
+  } else if (found == Found::kLatest) {
     origin_ = Origin::kFile;
     applied_offset_ = saved_offset_ = CommitLogOffset{*applied};
   } else {
@@ -73,7 +65,7 @@ Result<void> StateMachine::Save(Context& ctx, runtime::Directory& config) {
   const Snapshot snapshot = TakeSnapshot();
   std::string text;
   ctx.executor().Offload(ctx, [&] { text = snapshot(wire::kPrettyJson); });
-  RMQ_TRY(runtime::ReplaceFile(ctx, config, fmt::format("{}.json", name_), text));
+  RMQ_TRY(file().Save(ctx, config, text));
   saved_change_count_ = change_count;
   saved_offset_ = applied;
   return {};

@@ -19,6 +19,7 @@
 #include "runtime/channel.h"
 #include "runtime/file_system.h"
 #include "runtime/log.h"
+#include "store/files/state_file.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
 
@@ -61,13 +62,13 @@ class StateMachine {
  public:
   // A copy of the table that becomes JSON on any thread.
   using Snapshot = std::function<std::string(wire::JsonStyle)>;
-  // What a start does if the file and its backup are corrupt.
-  enum class OnDamage : uint8_t { kFail, kBeginEmpty };
+  using Policy = store::StateFile::Policy;
   // Where a start has found the table.
   enum class Origin : uint8_t { kNoFile, kFileWithoutOffset, kFile, kBackup };
 
   // `name` stands in records, and is that of the file without ".json".
-  StateMachine(std::string_view name, OnDamage on_damage) : name_(name), on_damage_(on_damage) {}
+  StateMachine(std::string_view name, Policy policy)
+      : name_(name), file_name_(std::string(name) + ".json"), policy_(policy) {}
   StateMachine(const StateMachine&) = delete;
   StateMachine& operator=(const StateMachine&) = delete;
   virtual ~StateMachine() = default;
@@ -106,8 +107,11 @@ class StateMachine {
   void MarkChanged() { ++change_count_; }
 
  private:
+  [[nodiscard]] store::StateFile file() const { return {file_name_, policy_}; }
+
   const std::string_view name_;
-  const OnDamage on_damage_;
+  const std::string file_name_;
+  const Policy policy_;
   Origin origin_ = Origin::kNoFile;
   CommitLogOffset applied_offset_;
   CommitLogOffset saved_offset_;

@@ -37,7 +37,7 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
 
   // All outlive it.
   SubscriptionGroups(Proposer& proposer, const BrokerConfig& config, const runtime::Clock& clock)
-      : Table("subscriptionGroup", OnDamage::kFail),
+      : Table("subscriptionGroup", Policy::kSnapshot),
         proposer_(proposer),
         config_(config),
         clock_(clock) {}

@@ -28,7 +28,7 @@ class Subscriptions final : public Table<SubscribedGroups, SubscribedGroups> {
  public:
   // Both outlive it.
   Subscriptions(Proposer& proposer, ClientTable& clients, const runtime::Clock& clock)
-      : Table("subscriptions", OnDamage::kBeginEmpty),
+      : Table("subscriptions", Policy::kDerived),
         proposer_(proposer),
         clients_(clients),
         clock_(clock) {}

@@ -57,7 +57,7 @@ class Topics final : public Table<TopicsChange, TopicsState> {
 
   // All outlive it.
   Topics(Proposer& proposer, const BrokerConfig& config, const runtime::Clock& clock)
-      : Table("topics", OnDamage::kFail), proposer_(proposer), config_(config), clock_(clock) {}
+      : Table("topics", Policy::kSnapshot), proposer_(proposer), config_(config), clock_(clock) {}
 
   // Adds the system's topics, too.
   Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,

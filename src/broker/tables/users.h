@@ -44,7 +44,7 @@ struct UserTable {
 
 class Users final : public Table<UserRecord, UserTable> {
  public:
-  Users() : Table("users", OnDamage::kFail) {}
+  Users() : Table("users", Policy::kSnapshot) {}
 
   [[nodiscard]] const std::map<std::string, UserRecord>& all() const { return table_.users; }
   // `changed` is called after each change.

@@ -5,7 +5,6 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
-#include "store/files/note_file.h"
 #include "wire/json.h"
 
 namespace rmq::store {
@@ -54,16 +53,13 @@ Result<std::vector<LogDamage::Range>> DecodeLogDamage(std::string_view text) {
   return ranges;
 }
 
-namespace {
-
-constexpr NoteFile<std::vector<LogDamage::Range>> kDamageFile{
-    .name = "damage", .encode = EncodeLogDamage, .decode = DecodeLogDamage};
-
-}  // namespace
-
 Result<LogDamage> LogDamage::Load(Context& ctx, runtime::Log& log, runtime::Directory& directory) {
   std::vector<Range> ranges;
-  RMQ_TRY(kDamageFile.Load(ctx, log, directory, ranges));
+  const auto parse = [&](std::string_view text) -> Result<void> {
+    RMQ_TRY(ranges, DecodeLogDamage(text));
+    return {};
+  };
+  RMQ_TRY(kDamageFile.Load(ctx, log, directory, parse));
   LogDamage damage;
   for (Range& range : ranges) damage.Add(std::move(range));
   damage.changed_ = false;
@@ -71,7 +67,9 @@ Result<LogDamage> LogDamage::Load(Context& ctx, runtime::Log& log, runtime::Dire
 }
 
 Result<void> LogDamage::Save(Context& ctx, runtime::Directory& directory) {
-  Result<void> saved = kDamageFile.Save(ctx, directory, ranges_, changed_);
+  if (!std::exchange(changed_, false)) return {};
+  Result<void> saved = kDamageFile.Save(ctx, directory, EncodeLogDamage(ranges_));
+  if (!saved.has_value()) changed_ = true;
   RMQ_SOMETIMES("store: the list of damage can't be saved", !saved.has_value());
   return saved;
 }

@@ -15,8 +15,11 @@
 #include "base/result.h"
 #include "runtime/file_system.h"
 #include "runtime/log.h"
+#include "store/files/state_file.h"
 
 namespace rmq::store {
+
+inline constexpr StateFile kDamageFile{"damage", StateFile::Policy::kDerived};
 
 class LogDamage {
  public:

@@ -99,15 +99,13 @@ std::optional<QueueSnapshot> DecodeQueueSnapshot(Slice bytes) {
   return snapshot;
 }
 
-Result<void> WriteQueueSnapshot(Context& ctx, Directory& directory, std::string_view name,
-                                const QueueSnapshot& snapshot) {
-  return runtime::ReplaceFile(ctx, directory, name, EncodeQueueSnapshot(snapshot),
+Result<void> WriteQueueSnapshot(Context& ctx, Directory& directory, const QueueSnapshot& snapshot) {
+  return runtime::ReplaceFile(ctx, directory, kAllQueues, EncodeQueueSnapshot(snapshot),
                               runtime::OldFile::kGoes);
 }
 
-Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, Directory& directory,
-                                                       std::string_view name) {
-  const Result<std::string> bytes = runtime::ReadWholeFile(ctx, directory, name, kMostBytes);
+Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, Directory& directory) {
+  const Result<std::string> bytes = runtime::ReadWholeFile(ctx, directory, kAllQueues, kMostBytes);
   if (bytes.has_value()) return DecodeQueueSnapshot(AsBytes(*bytes));
   const ErrorCode code = bytes.error().code();
   if (code == ErrorCode::kNotFound || code == ErrorCode::kCorruption) return std::nullopt;

@@ -18,6 +18,7 @@
 #include "base/ids.h"
 #include "base/result.h"
 #include "runtime/file_system.h"
+#include "store/files/state_file.h"
 
 namespace rmq::store {
 
@@ -45,13 +46,12 @@ std::string EncodeQueueSnapshot(const QueueSnapshot& snapshot);
 std::optional<QueueSnapshot> DecodeQueueSnapshot(Slice bytes);
 
 inline constexpr std::string_view kAllQueues = "queuesnapshot";
-inline constexpr std::string_view kUnwrittenQueues = "unwrittenqueues";
+inline constexpr StateFile kUnwrittenQueues{"unwrittenqueues", StateFile::Policy::kPrimary};
 
-// Replaces the one there is. Durable when it returns.
-Result<void> WriteQueueSnapshot(Context& ctx, runtime::Directory& directory, std::string_view name,
+// Replaces kAllQueues. Durable when it returns.
+Result<void> WriteQueueSnapshot(Context& ctx, runtime::Directory& directory,
                                 const QueueSnapshot& snapshot);
 // Empty: the file is missing or corrupt.
-Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, runtime::Directory& directory,
-                                                       std::string_view name);
+Result<std::optional<QueueSnapshot>> ReadQueueSnapshot(Context& ctx, runtime::Directory& directory);
 
 }  // namespace rmq::store

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "store/files/note_file.h"
 #include "wire/json.h"
 
 namespace rmq::store {
@@ -48,22 +47,22 @@ Result<TopicDeletions::Positions> DecodeTopicDeletions(std::string_view text) {
   return positions;
 }
 
-namespace {
-
-constexpr NoteFile<TopicDeletions::Positions> kDeletionsFile{
-    .name = "deletions", .encode = EncodeTopicDeletions, .decode = DecodeTopicDeletions};
-
-}  // namespace
-
 Result<TopicDeletions> TopicDeletions::Load(Context& ctx, runtime::Log& log,
                                             runtime::Directory& directory) {
   TopicDeletions deletions;
-  RMQ_TRY(kDeletionsFile.Load(ctx, log, directory, deletions.positions_));
+  const auto parse = [&](std::string_view text) -> Result<void> {
+    RMQ_TRY(deletions.positions_, DecodeTopicDeletions(text));
+    return {};
+  };
+  RMQ_TRY(kDeletionsFile.Load(ctx, log, directory, parse));
   return deletions;
 }
 
 Result<void> TopicDeletions::Save(Context& ctx, runtime::Directory& directory) {
-  return kDeletionsFile.Save(ctx, directory, positions_, changed_);
+  if (!std::exchange(changed_, false)) return {};
+  Result<void> saved = kDeletionsFile.Save(ctx, directory, EncodeTopicDeletions(positions_));
+  if (!saved.has_value()) changed_ = true;
+  return saved;
 }
 
 std::optional<CommitLogOffset> TopicDeletions::Find(std::string_view topic) const {

@@ -17,8 +17,11 @@
 #include "base/result.h"
 #include "runtime/file_system.h"
 #include "runtime/log.h"
+#include "store/files/state_file.h"
 
 namespace rmq::store {
+
+inline constexpr StateFile kDeletionsFile{"deletions", StateFile::Policy::kSnapshot};
 
 class TopicDeletions {
  public:

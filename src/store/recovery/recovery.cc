@@ -20,6 +20,16 @@ constexpr int64_t kTimeMarginMs = 3000;
 
 }  // namespace
 
+Result<void> AcceptLossOfFile(const StoreState& state, const Error& why) {
+  if (why.code() != ErrorCode::kIoError && why.code() != ErrorCode::kCorruption) return Fail(why);
+  if (!state.options.accept_data_loss) {
+    return Fail(why.code(), fmt::format("{}; {}", why.message(), kAcceptDataLossHint));
+  }
+  RMQ_REACHED("store: a start goes on without a small file that can't be read");
+  RMQ_LOG(state.runtime.log(), kError, "store", "{}; going on without", why.message());
+  return {};
+}
+
 Result<void> Recovery::Run(Context& ctx) {
   RMQ_TRY(Open(ctx));
   RMQ_TRY(CommitLogOffset start, ScanStart(ctx));
@@ -84,14 +94,35 @@ Result<void> Recovery::Open(Context& ctx) {
                                         .max_open_files = options.max_open_queue_files,
                                         .max_single_syncs = options.max_single_queue_syncs});
 
-  RMQ_TRY(state_.damage, LogDamage::Load(ctx, state_.runtime.log(), directory_));
+  RMQ_TRY(LoadStateFiles(ctx));
   state_.damage.Keep(CommitLogOffset{0}, state_.log->end_of_files());
-  RMQ_TRY(state_.deletions, TopicDeletions::Load(ctx, state_.runtime.log(), directory_));
-  RMQ_TRY(auto unwritten, ReadQueueSnapshot(ctx, directory_, kUnwrittenQueues));
-  if (unwritten.has_value()) unwritten_ = std::move(unwritten->queues);
   if (java_has_run()) RMQ_TRY(ForgetOverwrittenDamage(ctx));
   ForgetExpired();
   return {};
+}
+
+Result<void> Recovery::LoadStateFiles(Context& ctx) {
+  runtime::Log& log = state_.runtime.log();
+  const auto give_up = [&](const StateFile& file, const Error& why) -> Result<void> {
+    RMQ_TRY(AcceptLossOfFile(state_, why));
+    return file.Remove(ctx, directory_);
+  };
+  Result<LogDamage> damage = LogDamage::Load(ctx, log, directory_);
+  if (!damage.has_value()) RMQ_TRY(give_up(kDamageFile, damage.error()));
+  state_.damage = std::move(damage).value_or(LogDamage());
+
+  Result<TopicDeletions> deletions = TopicDeletions::Load(ctx, log, directory_);
+  if (!deletions.has_value()) RMQ_TRY(give_up(kDeletionsFile, deletions.error()));
+  state_.deletions = std::move(deletions).value_or(TopicDeletions());
+
+  const auto parse = [&](std::string_view bytes) -> Result<void> {
+    std::optional<QueueSnapshot> snapshot = DecodeQueueSnapshot(AsBytes(bytes));
+    if (!snapshot.has_value()) return Fail(ErrorCode::kCorruption, "it is no list of queues");
+    unwritten_ = std::move(snapshot->queues);
+    return {};
+  };
+  const auto unwritten = kUnwrittenQueues.Load(ctx, log, directory_, parse);
+  return unwritten.has_value() ? Result<void>() : give_up(kUnwrittenQueues, unwritten.error());
 }
 
 // Java cuts the log where it is damaged, and writes on there (STORE-97).
@@ -376,7 +407,7 @@ Result<bool> Recovery::LoadFromSnapshot(Context& ctx, CommitLogOffset start) {
   if (promises() == nullptr || start != promises()->queues_durable) return false;
   const auto& lost = state_.damage.ranges();
   if (!lost.empty() && lost.back().to > start) return false;
-  auto read = ReadQueueSnapshot(ctx, directory_, kAllQueues);
+  auto read = ReadQueueSnapshot(ctx, directory_);
   if (!read.has_value() && read.error().code() == ErrorCode::kIoError) return false;
   RMQ_TRY(const auto snapshot, std::move(read));
   if (!snapshot.has_value() || snapshot->position != start ||
@@ -625,9 +656,10 @@ Result<void> Recovery::NoteAsUnwritten(Context& ctx, const std::vector<QueueStat
     if (queue.max.value > 0) unwritten_.push_back(queue);
   }
   if (unwritten_.size() == noted) return {};
-  const Result<void> written = WriteQueueSnapshot(
-      ctx, directory_, kUnwrittenQueues,
-      {.position = end_, .log_begin = state_.log->min_offset(), .queues = unwritten_});
+  const Result<void> written = kUnwrittenQueues.Save(
+      ctx, directory_,
+      EncodeQueueSnapshot(
+          {.position = end_, .log_begin = state_.log->min_offset(), .queues = unwritten_}));
   // A full disk needs a store that makes space.
   if (!written.has_value() && written.error().code() == ErrorCode::kNoSpace) return {};
   return written;

@@ -19,6 +19,10 @@
 
 namespace rmq::store {
 
+// STORE-91: whether a start may go on without a small file that it can't load for the reason `why`.
+// The error has advice for the operator.
+Result<void> AcceptLossOfFile(const StoreState& state, const Error& why);
+
 class Recovery {
  public:
   // `checkpoint` is what the earlier run wrote last; `was_aborted`: its mark of a running store is
@@ -46,6 +50,7 @@ class Recovery {
   bool java_has_run() const { return checkpoint_.has_value() && promises() == nullptr; }
 
   Result<void> Open(Context& ctx);
+  Result<void> LoadStateFiles(Context& ctx);
   Result<void> ForgetOverwrittenDamage(Context& ctx);
   void ForgetExpired();
 

@@ -1002,10 +1002,25 @@ SIM_TEST(Recovery, CutsTheLogBeforeItNeedsSpace) {
   ExpectWhole(ctx, sim);
 }
 
-// One that can't be read is as good as none.
-SIM_TEST(Recovery, DoesNotNeedItsNotes) {
+// Damage is found again.
+SIM_TEST(Recovery, DoesNotNeedItsListOfDamage) {
   FillStore(ctx, sim);
-  for (const auto* note : {"store/damage", "store/deletions"}) sim.disk().WriteFile(note, "{]");
+  sim.disk().WriteFile("store/damage", "{]");
+  ExpectWhole(ctx, sim);
+}
+
+// Deleted messages would come back, or queue offsets be given twice.
+SIM_TEST(Recovery, NamesACorruptNoteThatItCannotRebuild) {
+  FillStore(ctx, sim);
+  for (const auto* note : {"store/deletions", "store/unwrittenqueues"}) {
+    sim.disk().WriteFile(note, "{]");
+    StoreOptions options = SmallStore();
+    const auto refused = MessageStore::Open(ctx, sim.runtime(), options);
+    ASSERT_FALSE(refused.has_value());
+    EXPECT_THAT(refused.error().message(), HasSubstr(note));
+    options.accept_data_loss = true;
+    OpenStore(ctx, sim.runtime(), options)->Close(ctx).value();
+  }
   ExpectWhole(ctx, sim);
 }
 

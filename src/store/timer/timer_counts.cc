@@ -5,13 +5,13 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "runtime/replace_file.h"
+#include "store/files/state_file.h"
 #include "wire/json_file.h"
 
 namespace rmq::store {
 namespace {
 
-constexpr std::string_view kCountsFile = "timermetrics";
+constexpr StateFile kCountsFile{"timermetrics", StateFile::Policy::kDerived};
 
 struct CountsFile {
   wire::DataVersion data_version;
@@ -51,30 +51,29 @@ std::string TimerCounts::ToJson(const wire::DataVersion& version) const {
 }
 
 Result<void> TimerCounts::Save(Context& ctx, runtime::Directory& config, std::string_view json) {
-  return runtime::ReplaceFile(ctx, config, kCountsFile, json);
+  return kCountsFile.Save(ctx, config, json);
 }
 
-Result<bool> TimerCounts::Load(Context& ctx, runtime::Directory& config,
+Result<bool> TimerCounts::Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
                                const std::optional<wire::DataVersion>& version) {
-  const std::string backup = std::string(kCountsFile) + ".bak";
-  for (const std::string_view name : {kCountsFile, std::string_view(backup)}) {
-    const Result<std::string> text = runtime::ReadWholeFile(ctx, config, name);
-    if (!text.has_value()) {
-      if (text.error().code() == ErrorCode::kCancelled) return Fail(text.error());
-      continue;
-    }
-    Result<CountsFile> file = wire::FromJsonFile<CountsFile>(*text);
-    if (!file.has_value()) continue;
-    if (version.has_value() && file->data_version != *version) continue;
-    if (name == backup) {
-      RMQ_REACHED("timers: a crash came between the counts and their checkpoint");
-      // Else the next Save would lose them, before its checkpoint is there.
-      RMQ_TRY(runtime::ReplaceFile(ctx, config, kCountsFile, *text, runtime::OldFile::kGoes));
-    }
-    table_ = {file->timing_count.begin(), file->timing_count.end()};
-    return true;
-  }
-  return false;
+  bool fits = false;
+  const auto parse = [&](std::string_view text) -> Result<void> {
+    RMQ_TRY(const CountsFile file, wire::FromJsonFile<CountsFile>(text));
+    fits = !version.has_value() || file.data_version == *version;
+    if (fits) table_ = {file.timing_count.begin(), file.timing_count.end()};
+    return {};
+  };
+  // After any error the counts can be taken from the timer log.
+  static_cast<void>(kCountsFile.Load(ctx, log, config, parse));
+  if (fits) return true;
+  const auto parse_if_fits = [&](std::string_view text) -> Result<void> {
+    RMQ_TRY(parse(text));
+    return fits ? Result<void>() : Fail(ErrorCode::kNotFound);
+  };
+  // Else the next Save would lose them, before its checkpoint is there.
+  RMQ_TRY(const bool rolled_back, kCountsFile.RollBack(ctx, config, parse_if_fits));
+  RMQ_SOMETIMES("timers: a crash came between the counts and their checkpoint", rolled_back);
+  return rolled_back;
 }
 
 }  // namespace rmq::store

@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "runtime/file_system.h"
+#include "runtime/log.h"
 #include "wire/data_version.h"
 
 namespace rmq::store {
@@ -44,7 +45,7 @@ class TimerCounts {
   // Durable when it returns.
   static Result<void> Save(Context& ctx, runtime::Directory& config, std::string_view json);
   // Takes those of `version`; without one, Java's. False: there are none that can be read.
-  Result<bool> Load(Context& ctx, runtime::Directory& config,
+  Result<bool> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
                     const std::optional<wire::DataVersion>& version);
 
  private:

@@ -456,12 +456,15 @@ SIM_TEST(TimerCounts, AreThoseOfTheCheckpoint) {
             R"({"dataVersion":{"counter":3,"stateVersion":0,"timestamp":0},)"
             R"("timingCount":{"orders":{"count":3,"timeStamp":3}}})");
   TimerCounts loaded;
-  EXPECT_FALSE(loaded.Load(ctx, *config, wire::DataVersion{.counter = 1}).value());
-  EXPECT_TRUE(loaded.Load(ctx, *config, wire::DataVersion{.counter = 2}).value());
+  EXPECT_FALSE(
+      loaded.Load(ctx, sim.runtime().log(), *config, wire::DataVersion{.counter = 1}).value());
+  EXPECT_TRUE(
+      loaded.Load(ctx, sim.runtime().log(), *config, wire::DataVersion{.counter = 2}).value());
   EXPECT_EQ(loaded.Of("orders"), 2);
   // The next ones don't take their place before they have a checkpoint.
   TimerCounts::Save(ctx, *config, counts.ToJson({.counter = 3})).value();
-  EXPECT_TRUE(loaded.Load(ctx, *config, wire::DataVersion{.counter = 2}).value());
+  EXPECT_TRUE(
+      loaded.Load(ctx, sim.runtime().log(), *config, wire::DataVersion{.counter = 2}).value());
 }
 
 }  // namespace

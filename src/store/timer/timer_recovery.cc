@@ -197,7 +197,7 @@ Result<void> TimerRecovery::CheckChains() {
 // waits.
 Result<void> TimerRecovery::LoadCounts(Context& ctx, const TimerCheckpoint& last) {
   RMQ_TRY(const bool found,
-          state_.counts.Load(ctx, *files_.config,
+          state_.counts.Load(ctx, runtime_.log(), *files_.config,
                              last.own.has_value() ? std::optional(last.version) : std::nullopt));
   if (found) state_.counts.Add(state_.recounted);
   if (found || state_.wheel.empty()) return {};

@@ -145,7 +145,7 @@ Result<void> Checkpointer::SaveQueueSnapshot(Context& ctx,
                                              const std::optional<QueueSnapshot>& snapshot) {
   if (!snapshot.has_value()) return ForgetQueueSnapshot(ctx);
   has_queue_snapshot_ = true;
-  const Result<void> written = WriteQueueSnapshot(ctx, *state_.directory, kAllQueues, *snapshot);
+  const Result<void> written = WriteQueueSnapshot(ctx, *state_.directory, *snapshot);
   if (!written.has_value()) {
     RMQ_REACHED("store: a queue snapshot can't be written");
     RMQ_LOG(state_.runtime.log(), kWarn, "store",
@@ -167,7 +167,7 @@ Result<void> Checkpointer::SaveUnwrittenQueues(Context& ctx) {
   const auto unwritten = state_.queues->UnwrittenQueues();
   if (unwritten.empty()) {
     if (has_unwritten_queues_) {
-      RMQ_TRY(runtime::RemoveDurably(ctx, *state_.directory, kUnwrittenQueues));
+      RMQ_TRY(kUnwrittenQueues.Remove(ctx, *state_.directory));
     }
     has_unwritten_queues_ = false;
     return {};
@@ -184,7 +184,7 @@ Result<void> Checkpointer::SaveUnwrittenQueues(Context& ctx) {
     snapshot.queues.push_back(state_.queues->StateOf(*entry.queue));
   }
   has_unwritten_queues_ = true;
-  return WriteQueueSnapshot(ctx, *state_.directory, kUnwrittenQueues, snapshot);
+  return kUnwrittenQueues.Save(ctx, *state_.directory, EncodeQueueSnapshot(snapshot));
 }
 
 }  // namespace rmq::store

@@ -1,0 +1,246 @@
+#include "store/files/state_file.h"
+
+#include <fmt/format.h>
+
+#include <optional>
+#include <string>
+
+#include "base/marks.h"
+#include "runtime/remove_file.h"
+#include "runtime/replace_file.h"
+#include "wire/checksum.h"
+
+namespace rmq::store {
+namespace {
+
+using runtime::OldFile;
+
+constexpr size_t kTwinHeaderSize = 20;
+
+std::string TwinName(std::string_view name) {
+  return fmt::format("{}.twin", name);
+}
+
+std::string TwinHeader(std::string_view contents) {
+  return fmt::format("rmq-twin-1 {:08x}\n", wire::Crc32(AsBytes(contents)));
+}
+
+// STATE-2. The twin is written last, so the file is never the newer one.
+Result<void> WriteWithTwin(Context& ctx, runtime::Directory& directory, std::string_view name,
+                           std::string_view contents, OldFile old) {
+  RMQ_TRY(runtime::WriteReplacement(ctx, directory, name, contents, name));
+  const std::string twin = TwinName(name);
+  Result<void> has_twin = runtime::WriteReplacement(ctx, directory, twin, TwinOf(contents), name);
+  if (!has_twin.has_value()) {
+    if (has_twin.error().code() != ErrorCode::kNoSpace) return has_twin;
+    // STATE-7.
+    RMQ_TRY(runtime::RemoveIfExists(ctx, directory, twin + ".tmp"));
+    RMQ_TRY(runtime::RemoveDurably(ctx, directory, twin));
+  }
+  RMQ_TRY(runtime::RenameReplacement(ctx, directory, name, old));
+  if (has_twin.has_value())
+    RMQ_TRY(runtime::RenameReplacement(ctx, directory, twin, OldFile::kGoes));
+  return directory.Sync(ctx);
+}
+
+// One call of StateFile::Load.
+class StateFileLoader {
+ public:
+  using Found = StateFile::Found;
+
+  StateFileLoader(const StateFile& file, runtime::Log& log, runtime::Directory& directory,
+                  const StateFile::Parse& parse)
+      : name_(file.name),
+        keeps_backup_(file.keeps_backup),
+        log_(log),
+        directory_(directory),
+        parse_(parse) {}
+
+  Result<Found> Run(Context& ctx) {
+    RMQ_TRY(file_, Read(ctx, ""));
+    RMQ_TRY(twin_, Read(ctx, ".twin"));
+    if (!file_.has_value())
+      return FallBack(ctx, Error(ErrorCode::kNotFound, Path() + " is missing"));
+    if (!file_->bytes.has_value()) return FallBack(ctx, file_->bytes.error());
+
+    RMQ_TRY(const Verdict verdict, Judge(ctx, *file_->bytes));
+    const Result<void> parsed = verdict == Verdict::kFileIsCorrupt
+                                    ? Fail(ErrorCode::kCorruption, "its checksum is wrong")
+                                    : parse_(*file_->bytes);
+    if (!parsed.has_value()) return FallBack(ctx, WithContext(parsed.error(), Path()));
+    if (verdict == Verdict::kEdited) {
+      RMQ_LOG(log_, kWarn, "store",
+              "{} was changed after this broker wrote it: it is taken as an edit", Path());
+    } else if (verdict == Verdict::kTwinIsCorrupt) {
+      RMQ_LOG(log_, kWarn, "store", "{}.twin is corrupt: it is written again from {}", Path(),
+              name_);
+    }
+    if (verdict != Verdict::kEqual) WarnIfFailed(WriteBeside(ctx, ".twin", TwinOf(*file_->bytes)));
+    return Found::kLatest;
+  }
+
+ private:
+  struct Copy {
+    nanoseconds modified;
+    Result<std::string> bytes;
+  };
+  enum class Verdict : uint8_t { kEqual, kNeedsTwin, kEdited, kFileIsCorrupt, kTwinIsCorrupt };
+
+  std::string Path() const { return fmt::format("{}/{}", directory_.path(), name_); }
+
+  // Empty: there is no such file. An error of the device or of the size stays in `bytes`.
+  Result<std::optional<Copy>> Read(Context& ctx, std::string_view suffix) const {
+    const std::string name = fmt::format("{}{}", name_, suffix);
+    auto opened = directory_.Open(ctx, name, runtime::OpenMode::kRead);
+    if (!opened.has_value() && opened.error().code() == ErrorCode::kNotFound) return std::nullopt;
+    RMQ_TRY(auto file, std::move(opened));
+    RMQ_TRY(const nanoseconds modified, file->ModificationTime(ctx));
+    file.reset();
+    Result<std::string> bytes = runtime::ReadWholeFile(ctx, directory_, name);
+    if (!bytes.has_value() && bytes.error().code() != ErrorCode::kIoError &&
+        bytes.error().code() != ErrorCode::kCorruption) {
+      return Fail(bytes.error());
+    }
+    return Copy{.modified = modified, .bytes = std::move(bytes)};
+  }
+
+  // Empty unless the twin's checksum is right.
+  static std::optional<std::string_view> ContentsOf(const std::optional<Copy>& twin) {
+    if (!twin.has_value() || !twin->bytes.has_value()) return std::nullopt;
+    const std::string_view bytes = *twin->bytes;
+    const std::string_view contents = bytes.substr(std::min(kTwinHeaderSize, bytes.size()));
+    return bytes.starts_with(TwinHeader(contents)) ? std::optional(contents) : std::nullopt;
+  }
+
+  // STATE-3, STATE-4.
+  Result<Verdict> Judge(Context& ctx, std::string_view contents) const {
+    if (!twin_.has_value()) return Verdict::kNeedsTwin;
+    const std::optional<std::string_view> verified = ContentsOf(twin_);
+    // In a file that stayed newer than its twin, corruption would look like an edit.
+    if (verified == contents)
+      return file_->modified > twin_->modified ? Verdict::kNeedsTwin : Verdict::kEqual;
+    RMQ_TRY(const std::optional<Copy> next_twin, Read(ctx, ".twin.tmp"));
+    if (ContentsOf(next_twin) == contents) return Verdict::kNeedsTwin;  // A save was interrupted.
+    if (!twin_->bytes.has_value()) return Verdict::kTwinIsCorrupt;
+
+    const std::string_view twin = *twin_->bytes;
+    const bool is_untouched =
+        file_->modified <= twin_->modified && twin.size() == kTwinHeaderSize + contents.size();
+    if (verified.has_value()) return is_untouched ? Verdict::kFileIsCorrupt : Verdict::kEdited;
+    const bool both_are_corrupt = is_untouched && twin.starts_with("rmq-twin-1 ") &&
+                                  !twin.starts_with(TwinHeader(contents)) &&
+                                  !twin.ends_with(contents);
+    return both_are_corrupt ? Verdict::kFileIsCorrupt : Verdict::kTwinIsCorrupt;
+  }
+
+  // STATE-5, STATE-6: the file itself is of no use, for the reason `why`.
+  Result<Found> FallBack(Context& ctx, const Error& why) {
+    std::optional<Copy> backup;
+    if (keeps_backup_) {
+      RMQ_TRY(backup, Read(ctx, ".bak"));
+    }
+    if (!file_.has_value() && !backup.has_value()) {
+      if (twin_.has_value()) {
+        RMQ_LOG(log_, kWarn, "store", "{}: it is taken as deleted. {}.twin has its last contents",
+                why.message(), name_);
+      }
+      return Found::kNothing;
+    }
+    const bool is_unreadable = why.code() == ErrorCode::kIoError;
+    // Apache's broker and earlier releases write file and backup, and leave the twin behind.
+    const auto is_later = [&](const std::optional<Copy>& copy) {
+      return copy.has_value() && copy->modified > twin_->modified;
+    };
+    const std::optional<std::string_view> verified = ContentsOf(twin_);
+    if (verified.has_value()) {
+      const bool may_be_stale = is_later(file_)
+                                    ? is_unreadable || is_later(backup) || !keeps_backup_
+                                    : !file_.has_value() && is_later(backup);
+      if (!may_be_stale && parse_(*verified).has_value()) {
+        RMQ_REACHED("store: a state file is repaired from its twin");
+        Replace(ctx, why, *verified, ".twin");
+        return Found::kLatest;
+      }
+    }
+    if (is_unreadable || !backup.has_value()) return Fail(why);
+    if (!backup->bytes.has_value()) return Fail(backup->bytes.error());
+    if (const Result<void> parsed = parse_(*backup->bytes); !parsed.has_value()) {
+      return Fail(file_.has_value() ? why : WithContext(parsed.error(), Path() + ".bak"));
+    }
+    Replace(ctx, why, *backup->bytes, ".bak");
+    return Found::kBackup;
+  }
+
+  // The file is copied aside, not renamed: after a crash it must not look deleted.
+  void Replace(Context& ctx, const Error& why, std::string_view contents, std::string_view source) {
+    const bool is_kept = file_.has_value() && file_->bytes.has_value() &&
+                         WriteBeside(ctx, ".damaged", *file_->bytes).has_value();
+    RMQ_LOG(log_, kWarn, "store", "{}: {}{}{}{} takes its place", why.message(),
+            is_kept ? fmt::format("it is called {}.damaged now, and ", name_) : "",
+            is_kept && source == ".bak" ? "the older " : "", name_, source);
+    WarnIfFailed(WriteWithTwin(ctx, directory_, name_, contents, OldFile::kGoes));
+  }
+
+  Result<void> WriteBeside(Context& ctx, std::string_view suffix, std::string_view bytes) {
+    const std::string name = fmt::format("{}{}", name_, suffix);
+    RMQ_TRY(runtime::WriteReplacement(ctx, directory_, name, bytes, name_));
+    RMQ_TRY(runtime::RenameReplacement(ctx, directory_, name, OldFile::kGoes));
+    return directory_.Sync(ctx);
+  }
+
+  // A full disk needs a broker that starts and makes space.
+  void WarnIfFailed(const Result<void>& written) {
+    if (written.has_value()) return;
+    RMQ_LOG(log_, kWarn, "store", "{} has only one good copy until it is saved again: {}", Path(),
+            written.error().ToString());
+  }
+
+  const std::string_view name_;
+  const bool keeps_backup_;
+  runtime::Log& log_;
+  runtime::Directory& directory_;
+  const StateFile::Parse& parse_;
+  std::optional<Copy> file_;
+  std::optional<Copy> twin_;
+};
+
+}  // namespace
+
+std::string TwinOf(std::string_view contents) {
+  return TwinHeader(contents).append(contents);
+}
+
+Result<StateFile::Found> StateFile::Load(Context& ctx, runtime::Log& log,
+                                         runtime::Directory& directory, const Parse& parse) const {
+  Result<Found> found = StateFileLoader(*this, log, directory, parse).Run(ctx);
+  if (found.has_value() || policy != Policy::kDerived ||
+      found.error().code() != ErrorCode::kCorruption) {
+    return found;
+  }
+  RMQ_LOG(log, kWarn, "store", "{}; going on without", found.error().message());
+  return Found::kNothing;
+}
+
+Result<void> StateFile::Save(Context& ctx, runtime::Directory& directory,
+                             std::string_view contents) const {
+  return WriteWithTwin(ctx, directory, name, contents,
+                       keeps_backup ? OldFile::kBecomesBackup : OldFile::kGoes);
+}
+
+Result<bool> StateFile::RollBack(Context& ctx, runtime::Directory& directory,
+                                 const Parse& parse) const {
+  RMQ_ASSERT(keeps_backup);
+  const auto backup = runtime::ReadWholeFile(ctx, directory, fmt::format("{}.bak", name));
+  RMQ_TRY(ctx.Check());
+  if (!backup.has_value() || !parse(*backup).has_value()) return false;
+  RMQ_TRY(WriteWithTwin(ctx, directory, name, *backup, OldFile::kGoes));
+  return true;
+}
+
+Result<void> StateFile::Remove(Context& ctx, runtime::Directory& directory) const {
+  if (keeps_backup) RMQ_TRY(runtime::RemoveDurably(ctx, directory, fmt::format("{}.bak", name)));
+  RMQ_TRY(runtime::RemoveDurably(ctx, directory, TwinName(name)));
+  return runtime::RemoveDurably(ctx, directory, name);
+}
+
+}  // namespace rmq::store
