@@ -82,7 +82,8 @@ class RecordFields {
 };
 
 // The checksum of a short body would give that body away.
-Json FieldsOf(std::string_view record, const wire::StoredMessage& stored, bool masked) {
+Json FieldsOf(std::string_view record, const wire::StoredMessage& stored, int64_t size_in_log,
+              bool masked) {
   const bool second = stored.version == wire::MessageVersion::kV2;
   RecordFields fields(record);
   const auto add_secret = [&](std::string_view name, size_t size, std::string_view value) {
@@ -114,6 +115,10 @@ Json FieldsOf(std::string_view record, const wire::StoredMessage& stored, bool m
   std::ranges::replace(properties, wire::kNameValueSeparator, '=');
   std::ranges::replace(properties, wire::kPropertySeparator, '\n');
   add_secret("properties", properties.size(), properties);
+  if (size_in_log > stored.total_size) {
+    fields.Add("recordChecksum", size_in_log - stored.total_size,
+               "verified and left out by the broker");
+  }
   return fields.rows();
 }
 
@@ -186,13 +191,15 @@ Reply GetRecord(Call& call) {
                   "Take a position from a ConsumeQueue. Behind the last record of a file the log "
                   "goes on with the next file.");
   }
+  const int64_t size_in_log =  // MSG-12
+      ParseInteger(answer.ext_fields.Find("sizeInLog").value_or("")).value_or(stored->total_size);
   const MessageQueue queue{std::string(stored->topic), broker->name, stored->queue_id};
   const bool masked =
       call.masks.Cover({.properties = wire::Properties::Parse(stored->properties), .queue = queue});
   return Json::Object({{"place", PlaceOf(queue, stored->queue_offset)},
-                       {"next", Json::Offset(position + stored->total_size)},
+                       {"next", Json::Offset(position + size_in_log)},
                        {"checksumFits", wire::MessageBodyCrc(stored->body) == stored->body_crc},
-                       {"fields", FieldsOf(answer.body.text(), *stored, masked)}});
+                       {"fields", FieldsOf(answer.body.text(), *stored, size_in_log, masked)}});
 }
 
 }  // namespace rmq::console

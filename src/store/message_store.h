@@ -109,6 +109,7 @@ struct PutResult {
   QueueOffset queue_offset;  // of the first message
   int32_t message_count = 0;
   int64_t size_bytes = 0;
+  int64_t checksum_bytes = 0;  // of these; clients never get them (MSG-12)
   WallTime store_time;
   std::vector<CommitLogOffset> batch_offsets;  // of each message, if there are several
 };

@@ -43,6 +43,11 @@ struct RetentionOptions {
 inline constexpr std::string_view kAcceptDataLossHint =
     "start once with acceptDataLoss=true to go on without what is lost";
 
+// HA-38: which kinds of records a log gets. Release 0.2 reads format 3.
+inline constexpr int32_t kOldestLogFormat = 3;
+inline constexpr int32_t kFormatWithRecordChecksums = 4;
+inline constexpr int32_t kNewestLogFormat = 4;
+
 struct StoreOptions {
   // --- where and how large; part of the format of an existing store ---
   std::string root;                                 // storePathRootDir
@@ -66,6 +71,8 @@ struct StoreOptions {
   int64_t max_unsynced_bytes = int64_t{256} << 20;
   // All messages get a checksum of their own (MSG-10), not only those that need one (STORE-7).
   bool append_property_crc = false;  // enabledAppendPropCRC
+  // Of new records, until ReplicatedLog::SetFormat says what all members read.
+  int32_t log_format = kOldestLogFormat;
 
   // --- limits ---
   int32_t max_message_size = 4 << 20;                // maxMessageSize; of the body

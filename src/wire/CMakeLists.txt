@@ -23,6 +23,7 @@ rmq_library(NAME wire
     message_batch.cc
     message_id.cc
     message_properties.cc
+    record_checksum.cc
     mq_version.cc
     name_rules.cc
     properties_text.cc
@@ -51,6 +52,7 @@ rmq_test(NAME wire_message_test
     message_id_test.cc
     message_properties_test.cc
     message_test.cc
+    record_checksum_test.cc
     name_rules_test.cc
     recall_handle_test.cc
   DEPS rmq::wire rapidcheck rapidcheck_gtest ZLIB::ZLIB)

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "wire/checksum.h"
 #include "wire/message_properties.h"
+#include "wire/record_checksum.h"
 
 namespace rmq::wire {
 namespace {
@@ -47,12 +48,14 @@ bool PropertyCrcMatches(Slice record, std::string_view properties) {
   return std::memcmp(expected, record.data() + covered.size(), kPropertyCrcSize) == 0;
 }
 
-// The size of the properties as they are stored.
-size_t StoredPropertiesSize(const MessageToStore& message) {
-  size_t size = message.properties.size();
-  if (!message.append_property_crc) return size;
-  if (size > 0 && message.properties.back() != kPropertySeparator) ++size;
-  return size + kPropertyCrcSize;
+bool NeedsSeparator(const MessageToStore& message) {
+  return message.append_property_crc && !message.properties.empty() &&
+         message.properties.back() != kPropertySeparator;
+}
+
+size_t ChecksumsSize(const MessageToStore& message) {
+  return (message.append_property_crc ? kPropertyCrcSize : 0) +
+         (message.append_record_checksum ? kRecordChecksumSize : 0);
 }
 
 int32_t StoredSysFlag(const MessageToStore& message) {
@@ -106,14 +109,10 @@ void PutFixedFields(const MessageToStore& message, uint32_t total_size, uint32_t
 }
 
 void PutProperties(const MessageToStore& message, Cursor& to) {
-  const size_t size = StoredPropertiesSize(message);
-  to.Put(static_cast<uint16_t>(size));
+  to.Put(static_cast<uint16_t>(StoredPropertiesSize(message)));
   to.Put(message.properties);
-  if (!message.append_property_crc) return;
-  if (size > message.properties.size() + kPropertyCrcSize) {
-    to.Put(static_cast<uint8_t>(kPropertySeparator));
-  }
-  to.Skip(kPropertyCrcSize);
+  if (NeedsSeparator(message)) to.Put(static_cast<uint8_t>(kPropertySeparator));
+  to.Skip(ChecksumsSize(message));
 }
 
 // Reads everything in front of the body. False: a port that is none.
@@ -217,6 +216,18 @@ Result<StoredMessage> DecodeStoredMessage(Slice record, DecodeOptions options) {
       return Corrupt("body CRC {:#010x}, stored {:#010x}", crc, message.body_crc);
     }
   }
+  if (const size_t from_end = FindRecordChecksum(message.properties, message.physical_offset)) {
+    message.has_record_checksum = true;
+    if (options.verify_record_checksum &&
+        !RecordChecksumMatches(record.first(total_size), from_end)) {
+      return Corrupt("the checksum of its fields, topic and properties is wrong");
+    }
+    if (from_end == kRecordChecksumSize) {
+      message.properties.remove_suffix(from_end);
+    } else {
+      options.verify_property_crc |= options.verify_crc;
+    }
+  }
   if (options.verify_property_crc &&
       !PropertyCrcMatches(record.first(total_size), message.properties)) {
     return Corrupt("the checksum in the properties of {} bytes is missing or wrong",
@@ -234,6 +245,10 @@ Result<void> CheckStorable(const MessageToStore& message, size_t max_body_size) 
   RMQ_TRY(check("body", message.body.size(), max_body_size));
   RMQ_TRY(check("topic", message.topic.size(), kMaxTopicSizeV2));
   return check("properties", StoredPropertiesSize(message), kMaxPropertiesSize);
+}
+
+size_t StoredPropertiesSize(const MessageToStore& message) {
+  return message.properties.size() + (NeedsSeparator(message) ? 1 : 0) + ChecksumsSize(message);
 }
 
 size_t StoredMessageSize(const MessageToStore& message) {

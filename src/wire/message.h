@@ -69,6 +69,8 @@ inline constexpr size_t kMaxPropertiesSize = 32767;  // a signed 16-bit number
 
 // The optional checksum at the end of the properties (MSG-10): `__CRC32#` 0x01, ten digits, 0x02.
 inline constexpr size_t kPropertyCrcSize = 20;
+// Our own, in front of that one: record_checksum.h.
+inline constexpr size_t kRecordChecksumSize = 16;
 
 // A decoded message. body, topic and properties are views into the decoded bytes.
 struct StoredMessage {
@@ -88,12 +90,15 @@ struct StoredMessage {
   HostAddress store_host;
   Slice body;  // as stored: compressed if sys_flag says so
   std::string_view topic;
-  std::string_view properties;  // see message_properties.h
+  // See message_properties.h. A record checksum at their end is left out.
+  std::string_view properties;
+  bool has_record_checksum = false;
 };
 
 struct DecodeOptions {
-  bool verify_crc = false;           // of the body (MSG-4)
-  bool verify_property_crc = false;  // MSG-10; a message without the property fails
+  bool verify_crc = false;                   // of the body (MSG-4)
+  bool verify_record_checksum = verify_crc;  // MSG-11, if the record has one
+  bool verify_property_crc = false;          // MSG-10; a message without the property fails
 };
 
 // Decodes the message at the start of `record`, which may go on after it (a file, or the list in a
@@ -127,8 +132,9 @@ struct MessageToStore {
   WallTime store_time;
   HostAddress born_host;
   HostAddress store_host;
-  // Reserve room for SealPropertyCrc at the end of the properties.
+  // These reserve room at the end of the properties, which WriteChecksums fills.
   bool append_property_crc = false;
+  bool append_record_checksum = false;
 };
 
 // MSG-3: version 2 only where version 1 can't hold the topic.
@@ -139,6 +145,9 @@ constexpr MessageVersion VersionForTopic(std::string_view topic) {
 // kInvalidArgument if the body is larger than `max_body_size`, or topic or properties are larger
 // than their size fields can say. What passes can be encoded.
 Result<void> CheckStorable(const MessageToStore& message, size_t max_body_size);
+
+// The size of the properties with the checksums.
+size_t StoredPropertiesSize(const MessageToStore& message);
 
 // The number of bytes EncodeStoredMessage writes.
 size_t StoredMessageSize(const MessageToStore& message);

@@ -131,6 +131,40 @@ std::optional<int32_t> Record::TagHash() const {
   return KeyHash(topic, "T#" + std::string(tag));
 }
 
+namespace {
+
+std::string InBase64FromZero(uint64_t bits) {
+  std::string text;
+  for (int shift = 30; shift >= 0; shift -= 6)
+    text += static_cast<char>('0' + (bits >> shift & 63));
+  return text;
+}
+
+// MSG-11. True also for a record without one.
+bool HasRightChecksum(std::string_view record, const Record& found) {
+  const uint64_t position = static_cast<uint64_t>(found.physical_offset) * 0x9e3779b97f4a7c15 >> 28;
+  const std::string mark = "\x02#" + InBase64FromZero(position);
+  for (const size_t from_end : {16, 36}) {
+    if (found.properties.size() < from_end) break;
+    const std::string_view stored = record.substr(record.size() - from_end);
+    size_t equal = 0;
+    for (size_t i = 0; i < mark.size(); ++i) equal += mark[i] == stored[i] ? 1 : 0;
+    if (equal + 1 < mark.size()) continue;
+    const std::string covered =
+        std::string(record.begin(), found.body.begin()).append(found.body.end(), stored.begin());
+    std::string wanted = mark + InBase64FromZero(Crc32(covered)) + "\x01\x02";
+    if (from_end > wanted.size()) {  // MSG-10
+      const std::string digits =
+          fmt::format("{:010}", Crc32(record.substr(0, record.size() - 20)) & 0x7fffffff);
+      wanted.append("__CRC32#\x01").append(digits.rbegin(), digits.rend()).append("\x02");
+    }
+    return stored == wanted;
+  }
+  return true;
+}
+
+}  // namespace
+
 std::expected<Record, std::string> ReadRecord(std::string_view file, size_t position, int64_t at,
                                               bool check_crc) {
   const auto wrong = [](std::string what) { return std::unexpected(std::move(what)); };
@@ -183,6 +217,7 @@ std::expected<Record, std::string> ReadRecord(std::string_view file, size_t posi
   if (check_crc && !found.body.empty() && (Crc32(found.body) & 0x7fffffff) != found.body_crc) {
     return wrong("the CRC of the body");
   }
+  if (check_crc && !HasRightChecksum(record, found)) return wrong("the record checksum");
   return found;
 }
 

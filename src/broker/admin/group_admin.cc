@@ -22,6 +22,7 @@
 #include "wire/name_rules.h"
 #include "wire/offset_bodies.h"
 #include "wire/offset_headers.h"
+#include "wire/record_checksum.h"
 #include "wire/route_data.h"
 #include "wire/stats_bodies.h"
 #include "wire/subscription_group_config.h"
@@ -473,7 +474,8 @@ Answer GroupAdmin::HandMessageToClient(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ConsumeMessageDirectlyResultRequestHeader>());
   RMQ_TRY(const auto id, wire::OffsetMessageId::Parse(header.msg_id));
   wire::RemotingCommand question = request.command();
-  RMQ_TRY(question.body, AwaitMessageAt(ctx, store_, id.physical_offset));
+  RMQ_TRY(const Bytes record, AwaitMessageAt(ctx, store_, id.physical_offset));
+  question.body = wire::WithoutRecordChecksum(record);
   question.ext_fields.Set("brokerName", self_.config.broker_name);
   return PassOn(ctx, metadata_.clients(), request, std::move(question));
 }

@@ -5,6 +5,7 @@
 #include "base/marks.h"
 #include "broker/common/wait_until_readable.h"
 #include "wire/pull_headers.h"
+#include "wire/record_checksum.h"
 
 namespace rmq::broker {
 
@@ -51,7 +52,7 @@ Answer QueryProcessor::QueryMessage(Context& ctx, Request& request) {
       wire::QueryMessageResponseHeader{.index_last_update_timestamp = found->index_last_update.ms,
                                        .index_last_update_phyoffset = found->indexed_until.value},
       response.ext_fields);
-  request.Reply(std::move(response), std::move(found->messages));
+  request.Reply(std::move(response), wire::WithoutRecordChecksums(found->messages));
   return remoting::kAnswersItself;
 }
 
@@ -62,7 +63,9 @@ Answer QueryProcessor::ViewMessage(Context& ctx, Request& request) {
     RMQ_REACHED("broker: no message has the id asked for");
     return RefuseWithoutMessage(request, CommitLogOffset{header.offset}, message.error());
   }
-  request.Reply(request.Ok(), {*message});
+  wire::RemotingCommand response = request.Ok();
+  response.ext_fields.Set("sizeInLog", fmt::to_string(message->size()));  // MSG-12
+  request.Reply(std::move(response), {wire::WithoutRecordChecksum(*message)});
   return remoting::kAnswersItself;
 }
 

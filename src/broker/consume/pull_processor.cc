@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "wire/record_checksum.h"
 
 namespace rmq::broker {
 
@@ -412,7 +413,7 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
     NoteReader(metadata_.clients(), pull, got->next_begin);
   }
   if (self_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
-  pull.request.Reply(std::move(response), std::move(got->messages));
+  pull.request.Reply(std::move(response), wire::WithoutRecordChecksums(got->messages));
 }
 
 // HA-50: a reader of messages that are in no memory is sent to a slave.

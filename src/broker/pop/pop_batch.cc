@@ -74,6 +74,7 @@ void PopBatch::Add(const PopTarget& from, const Bytes& record, const wire::Store
   items_.push_back(
       {from.source, from.queue_id_in_handle(), lease.offset, lease.pop_time, is_repeated});
   size_bytes_ += std::ssize(record.view());
+  if (message.has_record_checksum) size_bytes_ -= int64_t{wire::kRecordChecksumSize};
   // A consumer that sends a popped message on leaves its handle in it.
   if (!from.has_retries() && lease.deliveries == 1 && lease.pop_time == pop_time_ &&
       !message.properties.contains(wire::kPropertyPopCk)) {

@@ -7,6 +7,7 @@
 
 #include "base/marks.h"
 #include "wire/name_rules.h"
+#include "wire/record_checksum.h"
 
 namespace rmq::broker {
 
@@ -219,7 +220,7 @@ void PopProcessor::Deliver(PopRequest& pop, PopBatch& batch, int64_t rest_count)
   response.remark = "FOUND";
   answers_.Add({.request = std::move(pop.request),
                 .response = std::move(response),
-                .messages = batch.TakeMessages(),
+                .messages = wire::WithoutRecordChecksums(batch.TakeMessages()),
                 .undelivered = [this, topic = header.topic, group = header.consumer_group,
                                 items = batch.items()] { GiveBack(topic, group, items); }});
 }
@@ -277,7 +278,7 @@ Answer PopProcessor::Peek(Context& ctx, Request& request) {
   const int64_t rest = picker_.Look(pop, targets).rest_count - std::ssize(messages);
   wire::EncodeHeader(wire::PopMessageResponseHeader{.rest_num = std::max<int64_t>(rest, 0)},
                      response.ext_fields);
-  request.Reply(std::move(response), std::move(messages));
+  request.Reply(std::move(response), wire::WithoutRecordChecksums(messages));
   return remoting::kAnswersItself;
 }
 

@@ -350,8 +350,10 @@ void SendProcessor::Finish(Work& work, Result<store::PutResult>&& result) {
     return work.Fail(ResponseCode::kSystemError, "the message is not flushed, and may be lost");
   }
   const size_t count = std::max<size_t>(result->batch_offsets.size(), 1);
-  stats_.traffic.Stored(topic, work.type,
-                        {.messages = count, .bytes = static_cast<uint64_t>(result->size_bytes)});
+  stats_.traffic.Stored(
+      topic, work.type,
+      {.messages = count,
+       .bytes = static_cast<uint64_t>(result->size_bytes - result->checksum_bytes)});
   PreparedSend::Response& fields = work.send->response;
   fields.stored = *std::move(result);
   fields.store_host = self_.store_host;

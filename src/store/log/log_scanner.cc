@@ -157,8 +157,8 @@ Result<std::optional<wire::StoredMessage>> LogScanner::Next(Context& ctx) {
     const Result<Slice> fetched = Fetch(ctx, size);
     if (!fetched.has_value()) return Unread(fetched.error());
     const Slice record = *fetched;
-    Result<wire::StoredMessage> message =
-        wire::DecodeStoredMessage(record, {.verify_crc = options_.verify_crc});
+    Result<wire::StoredMessage> message = wire::DecodeStoredMessage(
+        record, {.verify_crc = options_.verify_crc, .verify_record_checksum = true});
     if (!message.has_value()) return End(message.error().message());
     if (message->physical_offset != position_) {
       RMQ_REACHED("store: a record belongs to another place");

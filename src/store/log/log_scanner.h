@@ -21,7 +21,7 @@
 namespace rmq::store {
 
 struct ScanOptions {
-  bool verify_crc = true;  // of the body
+  bool verify_crc = true;  // of the body; a record checksum is always verified
   // Also stop at a message that a lost sector has hit outside of its body (STORE-62).
   bool detect_lost_sectors = true;
   // But not if another record follows directly: the zeros may be the message's own.

@@ -13,6 +13,7 @@
 #include "wire/checksum.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
+#include "wire/record_checksum.h"
 
 namespace rmq::store {
 namespace {
@@ -40,26 +41,32 @@ std::string_view PropertiesOf(const MessageToStore& message, const BatchPart& pa
   return std::string_view(message.properties).substr(part.properties_at, part.properties_size);
 }
 
-wire::MessageToStore ToWire(const MessageToStore& message, const BatchPart& part,
+wire::MessageToStore ToWire(const PutRequest& request, const BatchPart& part,
                             const StoreOptions& options) {
+  const MessageToStore& message = request.message;
   const std::string_view properties = PropertiesOf(message, part);
   RMQ_ASSERT(part.body_at + part.body_size <= message.body.size());
   // A topic that can be stored has no zeros (STORE-3).
-  return {.topic = message.topic,
-          .body = message.body.view().subspan(part.body_at, part.body_size),
-          .properties = properties,
-          .queue_id = message.queue_id,
-          .flag = part.flag,
-          .sys_flag = message.sys_flag,
-          .reconsume_times = message.reconsume_times,
-          .queue_offset = {},
-          .physical_offset = {},
-          .prepared_transaction_offset = message.prepared_transaction_offset,
-          .born_time = message.born_time,
-          .store_time = {},
-          .born_host = message.born_host,
-          .store_host = message.store_host,
-          .append_property_crc = options.append_property_crc || NeedsSeal(properties)};
+  wire::MessageToStore encoded{
+      .topic = message.topic,
+      .body = message.body.view().subspan(part.body_at, part.body_size),
+      .properties = properties,
+      .queue_id = message.queue_id,
+      .flag = part.flag,
+      .sys_flag = message.sys_flag,
+      .reconsume_times = message.reconsume_times,
+      .queue_offset = {},
+      .physical_offset = {},
+      .prepared_transaction_offset = message.prepared_transaction_offset,
+      .born_time = message.born_time,
+      .store_time = {},
+      .born_host = message.born_host,
+      .store_host = message.store_host,
+      .append_property_crc = options.append_property_crc || NeedsSeal(properties)};
+  encoded.append_record_checksum =
+      request.log_format >= kFormatWithRecordChecksums &&
+      wire::StoredPropertiesSize(encoded) + wire::kRecordChecksumSize <= wire::kMaxPropertiesSize;
+  return encoded;
 }
 
 // Where a message lies in light queues is for the broker to say, and this one has none: a rebuild
@@ -108,6 +115,7 @@ void Appender::Start(runtime::Gate& gate) {
 std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
   std::optional<PutStatus> refused;
   request.size_bytes = 0;
+  request.log_format = state_.options.log_format;
   MessageToStore& message = request.message;
   const size_t max_body =
       message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.max_message_size);
@@ -118,7 +126,7 @@ std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
   RMQ_ASSERT(!has_digest || message.parts.empty());
   ForEachPart(message, [&](BatchPart& part) {
     if (!has_digest) DropLightOffsets(message, part);
-    const wire::MessageToStore encoded = ToWire(message, part, state_.options);
+    const wire::MessageToStore encoded = ToWire(request, part, state_.options);
     if (!storable || encoded.body.size() > max_body || (!has_digest && ClaimsToBeABatch(encoded))) {
       RMQ_REACHED("store: a message is illegal");
       refused = PutStatus::kMessageIllegal;
@@ -408,7 +416,7 @@ void Appender::Encode(PutRequest& request, Batch& batch) {
   if (several) answer.result.batch_offsets.reserve(message.parts.size());
   ForEachPart(message, [&](const BatchPart& part) {
     if (several) answer.result.batch_offsets.push_back(state_.hot.end());
-    EncodeOne(ToWire(message, part, state_.options), message.digest, queue, batch);
+    EncodeOne(ToWire(request, part, state_.options), message.digest, queue, batch);
     ++answer.result.message_count;
   });
   batch.answers.push_back(std::move(answer));
@@ -424,7 +432,7 @@ void Appender::EncodeOne(wire::MessageToStore encoded, const std::optional<Messa
   encoded.body_crc = digest.has_value() ? digest->body_crc : wire::MessageBodyCrc(encoded.body);
   const std::span<std::byte> record = state_.hot.Extend(wire::StoredMessageSize(encoded));
   wire::EncodeStoredMessage(encoded, record);
-  if (encoded.append_property_crc) wire::SealPropertyCrc(record);
+  wire::WriteChecksums(encoded, record);
 
   if (digest.has_value()) {
     entry.unit = {.offset = encoded.physical_offset,

@@ -31,8 +31,9 @@ namespace rmq::store {
 struct PutRequest {
   MessageToStore message;
   MessageStore::PutCallback done;
-  size_t size_bytes = 0;  // encoded; set by Submit
-  Tick since;             // likewise
+  size_t size_bytes = 0;   // encoded; set by Submit
+  Tick since;              // likewise
+  int32_t log_format = 0;  // likewise
 };
 
 class Appender {
