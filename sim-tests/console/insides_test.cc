@@ -29,7 +29,8 @@ SIM_TEST(Store, ListsItsFilesAndAUnitLeadsToItsRecord) {
   EXPECT_EQ(record["fields.1.hex"], "daa320a7");
   EXPECT_EQ(record["fields.15.hex"], "6d31");
   EXPECT_EQ(record["fields.17.hex"], "6f7264657273");
-  EXPECT_EQ(record.Number("fields.19.at") + record.Number("fields.19.size"),
+  EXPECT_EQ(record["fields.20.name"], "recordChecksum");
+  EXPECT_EQ(record.Number("fields.20.at") + record.Number("fields.20.size"),
             units.Number("units.0.size"));
   EXPECT_EQ(desk.Get(broker + "/records/1").status(), 404);
   EXPECT_THAT(desk.Get(broker + "/store?topic=..&queue=0").Each("directories", "kind"),

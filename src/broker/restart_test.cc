@@ -216,7 +216,7 @@ SIM_TEST(BrokerRestart, SendsNobodyBackInFrontOfTheMinimum) {
   ASSERT_TRUE(broker.StartAndWait(ctx, keys));
   LoseEverythingPending(broker);
   ASSERT_TRUE(broker.StartAndWait(ctx, keys));
-  for (int i = 0; i < 40; ++i) Send(client, broker, {.body = std::string(600, 'x')});
+  for (int i = 0; i < 40; ++i) Send(client, broker, {.body = std::string(584, 'x')});
   client.Ask(broker, ConfigRequest("fileReservedTime=0\n"));
   client.Ask(broker, wire::MakeRequest(wire::RequestCode::kDeleteExpiredCommitLog));
   ctx.SleepFor(seconds(20)).value();
@@ -486,6 +486,7 @@ SIM_TEST(BrokerRestart, SendsReadersBackAfterAFailedSync) {
   ctx.SleepFor(seconds(10)).value();
   broker.disk().SyncEverything();
   for (int i = 0; i < 5; ++i) ASSERT_EQ(Send(client, broker, {}), i);
+  ctx.SleepFor(milliseconds(100)).value();  // The new topic is saved.
   broker.disk().FailNextSync(sim::SyncFailure::kRevertCache);
   client.Ask(broker, ConfigRequest("flushDiskType=SYNC_FLUSH\n"));
   client.Ask(broker, SendRequest({}));
@@ -590,7 +591,7 @@ SIM_TEST(BrokerRestart, GoesOnWithoutLostMessagesOnlyIfItIsTold) {
   ASSERT_TRUE(broker.StopAndWait(ctx));
   client.Disconnect(broker);
   std::string log = broker.disk().ReadFile(kLog).value();
-  log.replace(500, log.size() - 500, log.size() - 500, '\0');
+  log.replace(600, log.size() - 600, log.size() - 600, '\0');
   broker.disk().WriteFile(kLog, log);
 
   ASSERT_FALSE(broker.StartAndWait(ctx, {}));

@@ -48,12 +48,14 @@ std::string SparseJsonOf(Header& header) {
 
 }  // namespace
 
-Result<void> CheckLinkVersion(int32_t theirs) {
-  if (theirs == kLinkVersion) return {};
+Result<int32_t> AgreeOnLinkVersion(int32_t oldest, int32_t newest) {
+  const int32_t at_most = std::min(std::max(oldest, newest), kNewestLinkVersion);
+  const int32_t at_least = std::max(oldest, kOldestLinkVersion);
+  if (at_least <= at_most) return at_most;
   return Fail(ErrorCode::kRejected,
               fmt::format("replication protocol versions {} and {} do not work together; stop all "
                           "brokers of this group, and start them with one release",
-                          std::min(theirs, kLinkVersion), std::max(theirs, kLinkVersion)));
+                          at_most, at_least));
 }
 
 Result<Link> Link::Connect(Context& ctx, runtime::Network& network, std::string_view address,
@@ -148,7 +150,8 @@ Result<Reply> Link::Call(Context& ctx, const Request& request) {
 }
 
 Result<void> Link::SendRequest(Context& ctx, Request request) {
-  request.version = kLinkVersion;
+  request.version = kOldestLinkVersion;
+  request.newest_version = kNewestLinkVersion;
   return WriteFrame(ctx, SparseJsonOf(request), {});
 }
 
@@ -156,7 +159,7 @@ Result<Reply> Link::ReceiveReply(Context& ctx) {
   RMQ_TRY(auto frame, ReadFrame(ctx, kMaxReplyBytes));
   RMQ_TRY(Reply reply, wire::FromJson<Reply>(frame.first));
   if (!reply.refusal.empty()) return Fail(ErrorCode::kRejected, std::move(reply.refusal));
-  RMQ_TRY(CheckLinkVersion(reply.version));
+  RMQ_TRY(version_, AgreeOnLinkVersion(reply.version, reply.newest_version));
   reply.body = std::move(frame.second);
   return reply;
 }
@@ -167,7 +170,8 @@ Result<Request> Link::ReceiveRequest(Context& ctx) {
 }
 
 Result<void> Link::SendReply(Context& ctx, Reply reply) {
-  reply.version = kLinkVersion;
+  reply.version = kOldestLinkVersion;
+  reply.newest_version = kNewestLinkVersion;
   return WriteFrame(ctx, SparseJsonOf(reply), reply.body.view());
 }
 

@@ -25,10 +25,12 @@
 namespace rmq::ha {
 
 inline constexpr int64_t kLinkGreeting = -1;
-// HA-35. Release 0.1 speaks version 1 and sends no version field.
-inline constexpr int32_t kLinkVersion = 2;
-// Fails with kRejected and advice for the operator unless `theirs` is kLinkVersion.
-Result<void> CheckLinkVersion(int32_t theirs);
+// HA-35: the versions of this protocol that a member speaks. Release 0.1 speaks 1, and names none.
+inline constexpr int32_t kOldestLinkVersion = 2;
+inline constexpr int32_t kNewestLinkVersion = 3;
+// Returns the newest version that both sides speak. `newest` is 0 for a peer that speaks one.
+// Without a common version it fails with kRejected and advice for the operator.
+Result<int32_t> AgreeOnLinkVersion(int32_t oldest, int32_t newest);
 
 enum class RequestType : uint8_t {
   kDescribe,
@@ -64,7 +66,8 @@ struct Sender {
 };
 
 struct Request {
-  int32_t version = 1;
+  int32_t version = 1;  // the oldest that the sender speaks
+  int32_t newest_version = 0;
   RequestType type = RequestType::kDescribe;
   std::string group;             // must be the same on both sides
   std::string member;            // the sender
@@ -109,6 +112,7 @@ struct Request {
     v.Field("lastNumber", last_number);
     v.Field("lastTerm", last_term);
     v.Field("member", member);
+    v.Field("newestVersion", newest_version);
     v.Field("nonce", nonce);
     v.Field("pre", pre_vote);
     v.Field("proof", proof);
@@ -132,7 +136,8 @@ struct ExpiredQueues {
 };
 
 struct Reply {
-  int32_t version = 1;
+  int32_t version = 1;  // the oldest that the sender speaks
+  int32_t newest_version = 0;
   std::string refusal;  // why the request was rejected; empty on success
   int64_t term = 0;
   bool master = false;                       // also a promoted one that does not serve yet
@@ -170,6 +175,7 @@ struct Reply {
     v.Field("lossIsRecent", loss_is_recent);
     v.Field("master", master);
     v.Field("newEpoch", new_epoch);
+    v.Field("newestVersion", newest_version);
     v.Field("nonce", nonce);
     v.Field("proof", proof);
     v.Field("recentDeletions", recent_deletions);
@@ -212,6 +218,8 @@ class Link {
   Result<void> WriteOffset(Context& ctx, int64_t offset);
 
   Endpoint peer() const { return stream_->peer(); }
+  // The agreed version. Only set on the side that connected, after the first reply.
+  int32_t version() const { return version_; }
   // The round-trip time of the greeting. Only set on the side that connected.
   nanoseconds round_trip() const { return round_trip_; }
 
@@ -223,6 +231,7 @@ class Link {
   std::unique_ptr<runtime::Stream> stream_;
   nanoseconds idle_timeout_;
   nanoseconds round_trip_{};
+  int32_t version_ = 0;
   std::optional<uint32_t> max_frame_bytes_;
   std::string read_ahead_;  // received, and not asked for yet
 };

@@ -119,9 +119,10 @@ Result<void> LogServer::ReceiveRequests(Context& ctx, Connection& connection,
 
 Result<void> LogServer::Admit(Context& ctx, Connection& connection, const Request& request,
                               Reply& reply) {
-  if (const Result<void> known = CheckLinkVersion(request.version); !known.has_value()) {
+  if (const auto known = AgreeOnLinkVersion(request.version, request.newest_version);
+      !known.has_value()) {
     node_.WarnOfPeer(fmt::format("{}: {}", request.member, known.error().message()));
-    return known;
+    return Fail(known.error());
   }
   RMQ_TRY(CheckSameGroup(request));
   if (request.term > kMaxTerm) return Fail(ErrorCode::kInvalidArgument, "there is no such term");

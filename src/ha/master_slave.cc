@@ -243,7 +243,9 @@ Result<void> MasterSlave::BecomeMaster(Context& ctx) {
     RaiseTerm();
     const auto former = std::ranges::find(state.roster, kMasterMemberId, &RosterEntry::id);
     if (former != state.roster.end()) {
-      AddToRoster(state.roster, {.id = std::string(kFormerMasterId), .address = former->address});
+      AddToRoster(state.roster, {.id = std::string(kFormerMasterId),
+                                 .address = former->address,
+                                 .log_format = former->log_format});
       AddToRoster(state.roster, node_.Introduce().member);
     }
     RMQ_LOG(node_.runtime.log(), kWarn, "ha", "this slave becomes the master, in term {}",

@@ -115,9 +115,23 @@ Result<void> Node::NoteLoss(Context& ctx) {
   return host.LogMayLackMessages(ctx);
 }
 
+void Node::ChooseLogFormat(const Roster& expected) {
+  int32_t format = options.max_log_format;
+  for (const RosterEntry& member : expected) {
+    format = std::min(format, member.log_format);
+  }
+  if (format != log.format() && leads && !expected.empty()) {
+    RMQ_LOG(runtime.log(), kInfo, "ha",
+            "new records have log format {}, the newest that all members read", format);
+  }
+  log.SetFormat(format);
+}
+
 Sender Node::Introduce() const {
-  RosterEntry member{
-      .id = identity.member, .broker_id = identity.broker_id, .address = identity.place.address};
+  RosterEntry member{.id = identity.member,
+                     .broker_id = identity.broker_id,
+                     .address = identity.place.address,
+                     .log_format = options.max_log_format};
   if (!options.dledger) {
     if (options.role != kSlave) member.broker_id = 0;
     member.id = fmt::to_string(member.broker_id);

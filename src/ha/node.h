@@ -173,6 +173,8 @@ class Node {
                           bool after_loss = false, int64_t skipped_numbers = 0);
   // Host::LogMayLackMessages, for a master that then begins an epoch `after_loss`.
   Result<void> NoteLoss(Context& ctx);
+  // HA-38: new records get the newest format that this node and its `expected` replicas read.
+  void ChooseLogFormat(const Roster& expected);
   // This node, in its present role.
   Sender Introduce() const;
   // Whether both logs have epochs, and are of different groups (HA-60).

@@ -18,11 +18,13 @@ void ReplicaWatch::Run(Context& ctx) {
   for (;;) {
     while (!node_.leads || (node_.replicas.all().empty() && protocol_.ExpectedReplicas().empty())) {
       seen_.clear();
+      node_.ChooseLogFormat(protocol_.ExpectedReplicas());
       if (!node_.replicas.AwaitUpdate(ctx).has_value()) return;
     }
     // A silent slave falls out of sync as the log grows. No report triggers that update.
     node_.replicas.Update();
     Review(ctx.Now());
+    node_.ChooseLogFormat(protocol_.ExpectedReplicas());
     // After a failure the next turn saves the roster.
     static_cast<void>(node_.SaveRoster(ctx));
     if (!ctx.SleepFor(kReviewInterval).has_value()) return;

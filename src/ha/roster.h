@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "store/store_options.h"
 
 namespace rmq::ha {
 
@@ -17,6 +18,7 @@ struct RosterEntry {
   std::string id;         // dLegerSelfId or brokerId; of a Java slave, its IP address
   int64_t broker_id = 0;  // in routes, while it is a replica
   std::string address;    // for clients; empty: not known
+  int32_t log_format = store::kOldestLogFormat;  // the newest that it reads (HA-38)
   bool operator==(const RosterEntry&) const = default;
 
   // "n2 at 10.0.0.3:10911"
@@ -27,6 +29,7 @@ struct RosterEntry {
     v.Field("address", address);
     v.Field("brokerId", broker_id);
     v.Field("id", id);
+    v.Field("logFormat", log_format);
   }
 };
 

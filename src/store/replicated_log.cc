@@ -74,6 +74,13 @@ int64_t ReplicatedLog::file_size() const {
 CommitLogOffset ReplicatedLog::committed() const {
   return state_.positions.committed();
 }
+void ReplicatedLog::SetFormat(int32_t format) {
+  RMQ_ASSERT(format <= kNewestLogFormat);
+  state_.options.log_format = format;
+}
+int32_t ReplicatedLog::format() const {
+  return state_.options.log_format;
+}
 void ReplicatedLog::RequireQuorum() {
   state_.positions.RequireQuorum(begin());
 }

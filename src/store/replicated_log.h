@@ -100,6 +100,9 @@ class ReplicatedLog {
   // Also counts for the puts that wait. Their callbacks may be called in it, as in Confirm.
   void SetWriting(Writing writing, nanoseconds replica_timeout = {});
   Writing writing() const;
+  // HA-38: the format of the records that are put from now on.
+  void SetFormat(int32_t format);
+  int32_t format() const;
   // Enough replicas have the log up to `until`.
   void Confirm(CommitLogOffset until);
   // HA-37: while `withdrawn` is set, a leader offers each batch before it writes it. If that write

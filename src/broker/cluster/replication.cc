@@ -21,6 +21,8 @@ namespace {
 using wire::RequestCode;
 
 constexpr seconds kMemberTimeout{1};
+// Apache's broker gathers its statistics on request, which takes long on a busy machine.
+constexpr seconds kJavaStatusTimeout{15};
 
 // Empty without DLedger. REQUIRES: the keys are checked.
 std::vector<raft::Peer> PeersOf(const BrokerConfig& config) {
@@ -332,11 +334,11 @@ std::vector<ha::Member> Replication::FindMembers(Context& ctx) {
 // HA-33.
 Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
                                          const std::string& address) {
-  const auto call = [&](RequestCode code) {
-    Context timed = ctx.WithTimeout(kMemberTimeout);
+  const auto call = [&](RequestCode code, seconds timeout) {
+    Context timed = ctx.WithTimeout(timeout);
     return client_.Call(timed, address, wire::MakeRequest(code));
   };
-  RMQ_TRY(const auto answer, call(RequestCode::kExchangeBrokerHaInfo));
+  RMQ_TRY(const auto answer, call(RequestCode::kExchangeBrokerHaInfo, kMemberTimeout));
   // One of our brokers that has no role yet.
   if (answer.response_code() == wire::ResponseCode::kServiceNotAvailable) {
     return Fail(ErrorCode::kUnavailable, answer.remark);
@@ -354,7 +356,7 @@ Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
   if (broker_id != 0 || config_.ha.role != ha::kSlave) return java;
   RMQ_TRY(const HostPort at, HostPort::Parse(address));
   if (java.ha_address.empty()) java.ha_address = JoinHostAndPort(at.host, at.port + 1);
-  RMQ_TRY(const auto status, call(RequestCode::kGetBrokerRuntimeInfo));
+  RMQ_TRY(const auto status, call(RequestCode::kGetBrokerRuntimeInfo, kJavaStatusTimeout));
   RMQ_TRY(wire::KVTable facts, wire::FromJson<wire::KVTable>(status.body));
   java.java_log = {.begin = ParseCount(facts.table["commitLogMinOffset"]),
                    .end = ParseCount(facts.table["commitLogMaxOffset"])};
@@ -362,6 +364,7 @@ Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
 }
 
 void Replication::Describe(std::map<std::string, std::string>& facts) const {
+  if (node_.leads) facts["logFormat"] = fmt::to_string(node_.log.format());
   if (dledger_ == nullptr) return;
   facts["dLegerLeaderId"] = dledger_->leader();
   facts["dLegerMembers"] = dledger_->membership().configuration().Describe();

@@ -71,7 +71,7 @@ class Replication final : private ha::Host {
   std::string WhyWaiting() const;
   // How many replicas this broker should have as a master.
   int64_t ExpectedReplicaCount() const;
-  // With DLedger, for GET_BROKER_RUNTIME_INFO: members, leader and term.
+  // For GET_BROKER_RUNTIME_INFO: the log format, and with DLedger members, leader and term.
   void Describe(std::map<std::string, std::string>& facts) const;
   // For the Console: the last epochs, as "term:begin term:begin", and whom it has voted for.
   void DescribeHistory(std::map<std::string, std::string>& facts) const;

@@ -556,6 +556,10 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
              "The host and replication port of a slave. A master with an empty store waits for "
              "that slave and copies its log before it serves.",
              {.fault = FaultOfSlave});
+  schema.Add("maxLogFormat", o.max_log_format, kAtStart,
+             "The newest format of records that this broker's group may write. Format 3 is that of "
+             "release 0.2. Format 4 adds a checksum of 16 bytes to each record.",
+             {.min = store::kOldestLogFormat, .max = store::kNewestLogFormat});
   schema.Add("retiredReplicaIds", o.retired_ids, kLive,
              "The ids of slaves that are gone for good, separated by commas. The master stops "
              "reporting them as missing.");
