@@ -16,6 +16,7 @@ namespace {
 // DLEDGER-4.
 constexpr milliseconds kLeaderTimeout{1500};
 constexpr milliseconds kElectionTimeout{150};  // plus a random part of up to twice this
+constexpr seconds kBadDiskPause{4};
 // Less than the 3 s that Apache's tools wait for an answer.
 constexpr milliseconds kConfigurationChangeTimeout{2500};
 
@@ -109,9 +110,26 @@ void DLedger::Run(Context& ctx) {
       if (!role_scope_->cancelled()) ended = Campaign(ctx, /*is_transfer=*/false);
     }
     if (ended.has_value() || role_scope_->cancelled()) continue;
-    node_.WarnOnce(ended.error().message());
+    if (node_.log.disk().is_relieved()) {
+      RestDisk(ctx);
+      if (role_scope_->cancelled()) continue;
+    } else {
+      node_.WarnOnce(ended.error().message());
+    }
     election_.ForgetLeader();
     ApplyElectionState();
+  }
+}
+
+// DLEDGER-19. Without the pause, this member would fail to follow several times a second.
+void DLedger::RestDisk(Context& ctx) {
+  const store::DiskUse& disk = node_.log.disk();
+  node_.WarnOfPeer("the group goes on without this member: " + disk.Trouble());
+  if (election_.leads()) return;
+  Context stoppable = ctx.WithCancellation(*role_scope_);
+  Context timed = stoppable.WithTimeout(kBadDiskPause);
+  while (disk.is_relieved() && ctx.Now() - leader_heard_ < kLeaderTimeout &&
+         timed.SleepFor(kPollInterval).has_value()) {
   }
 }
 
@@ -147,7 +165,8 @@ void DLedger::AwaitLeader(Context& ctx, bool has_just_led) {
   const auto stagger = static_cast<uint64_t>(node_.identity.broker_id * kPollInterval.count());
   milliseconds timeout = kElectionTimeout + milliseconds(drawn + stagger) % (2 * kElectionTimeout);
   const raft::Peer* own = membership_.configuration().Find(node_.identity.member);
-  if (has_just_led || own == nullptr || own->target_role != raft::TargetRole::kVoter) {
+  if (has_just_led || node_.log.disk().is_relieved() || own == nullptr ||
+      own->target_role != raft::TargetRole::kVoter) {
     timeout *= 3;  // It should lead only if no other member can.
   } else if (node_.options.preferred_leader_id == node_.identity.member) {
     timeout /= 5;
@@ -285,6 +304,7 @@ Result<void> DLedger::OnRequest(Context& ctx, const Request& request, Reply& rep
     if (request.term == election_.term()) {
       leader_heard_ = ctx.Now();
       leader_address_ = request.address;
+      if (request.headroom.has_value()) node_.log.disk().NoteHeadroomOfMajority(*request.headroom);
       if (request.transfer) {
         transferred_term_ = request.term;
         election_.ForgetLeader();
@@ -293,6 +313,8 @@ Result<void> DLedger::OnRequest(Context& ctx, const Request& request, Reply& rep
     }
   }
   OnTerm(request.term);
+  if (node_.leads && request.headroom.has_value())
+    reply.headroom = leadership_->majority_headroom();
   return request.from_replica ? OnFollowerRequest(ctx, request) : Result<void>();
 }
 

@@ -54,6 +54,7 @@ class DLedger final : public Protocol {
   void OnTerm(int64_t term);
   void ApplyElectionState();
 
+  void RestDisk(Context& ctx);
   void AwaitLeader(Context& ctx, bool has_just_led);
   Result<void> Campaign(Context& ctx, bool is_transfer);
   bool VotersHaveAllCommitted(bool own_log_intact) const;

@@ -16,6 +16,7 @@ constexpr seconds kQuorumTimeout{3};
 constexpr seconds kCommitTimeout{5};
 constexpr seconds kMinTimeBeforeTransfer{10};
 constexpr seconds kTransferTimeout{1};
+constexpr seconds kStalledWrite{2};  // DLEDGER-18
 constexpr int64_t kMaxReadyLagBytes = 1 << 20;
 
 }  // namespace
@@ -65,13 +66,43 @@ Result<void> Leadership::LeaderLoop(Context& ctx) {
                   "commits have stalled: its disk or its followers' disks hang");
     }
     AnnounceToNewMembers(ctx);
+    ReviewDisks(ctx.Now());
     reason = ReasonToTransferLeadership(ctx.Now());
   }
   // Lets the sends in flight finish.
   Context timed = ctx.WithTimeout(kLeaderLease);
-  RMQ_TRY(node_.role_sessions.Revoke(timed));
-  static_cast<void>(TransferLeadership(ctx));
+  const bool has_finished = node_.role_sessions.Revoke(timed).has_value();
+  RMQ_TRY(ctx.Check());
+  if (has_finished) static_cast<void>(TransferLeadership(ctx));
   return Fail(ErrorCode::kUnavailable, std::move(reason));
+}
+
+// DLEDGER-18.
+void Leadership::ReviewDisks(Tick now) {
+  std::multimap<int32_t, std::string, std::greater<>> by_headroom;
+  for (const std::string& id : Progress(now).ready) {
+    if (id != node_.identity.member) {
+      by_headroom.emplace(node_.replicas.all().at(id).headroom.value_or(store::kLeastHeadroom), id);
+    } else if (node_.store.BusyFor() < kStalledWrite) {
+      by_headroom.emplace(node_.log.disk().headroom(), id);
+    }
+  }
+  majority_headroom_ = store::kLeastHeadroom;
+  raft::Ids best;
+  for (const auto& [headroom, id] : by_headroom) {
+    best.insert(id);
+    if (!membership_.configuration().IsMajority(best)) continue;
+    majority_headroom_ = std::clamp(headroom, store::kLeastHeadroom, store::kMostHeadroom);
+    break;
+  }
+  node_.log.disk().NoteHeadroomOfMajority(majority_headroom_);
+}
+
+// Whether this ready follower would soon hand the leadership on.
+bool Leadership::HasPoorDisk(const std::string& id) const {
+  const std::optional<int32_t> headroom = node_.replicas.all().at(id).headroom;
+  return headroom.has_value() && *headroom < store::kHeadroomMargin &&
+         *headroom <= majority_headroom_ - store::kHeadroomMargin;
 }
 
 // DLEDGER-8. A later term ends `leads` before it cancels the leadership.
@@ -112,7 +143,7 @@ std::string Leadership::ChooseSuccessor(Tick now) const {
   CommitLogOffset longest;
   for (const raft::Peer& peer : membership_.Others()) {
     if (!peer.is_voter || peer.target_role != raft::TargetRole::kVoter ||
-        !ready.contains(peer.id) || peer.address.empty()) {
+        !ready.contains(peer.id) || peer.address.empty() || HasPoorDisk(peer.id)) {
       continue;
     }
     if (peer.id == node_.options.preferred_leader_id) return peer.id;
@@ -132,17 +163,24 @@ std::string Leadership::ReasonToTransferLeadership(Tick now) const {
     RMQ_REACHED("ha: a leader transfers leadership in order to lose its vote");
     return "it is being removed from the voters";
   }
+  if (majority_headroom_ >= 0 && node_.log.disk().is_relieved()) {
+    RMQ_REACHED("ha: a leader with a bad disk transfers leadership");
+    return node_.log.disk().Trouble();
+  }
+  if (majority_headroom_ >= 0 && node_.store.BusyFor() >= kStalledWrite)
+    return "a write to its disk hangs";
   const raft::Peer* preferred = configuration.Find(node_.options.preferred_leader_id);
   const bool due = now - since_ >= kMinTimeBeforeTransfer && preferred != nullptr &&
                    preferred->id != progress.leader && preferred->is_voter &&
                    preferred->target_role == raft::TargetRole::kVoter &&
-                   progress.ready.contains(preferred->id);
+                   progress.ready.contains(preferred->id) && !HasPoorDisk(preferred->id);
   return due ? "it transfers leadership to preferredLeaderId" : "";
 }
 
 Request Leadership::MakeAnnouncement(const std::string& id) const {
   Request request = node_.MakeRequest(RequestType::kLead);
   request.recipient = id;
+  request.headroom = majority_headroom_;
   request.address = membership_.AddressOf(node_.identity.member);
   return request;
 }

@@ -37,6 +37,9 @@ class Leadership {
   // Whether a majority has the last epoch, and so the last configuration.
   bool established() const;
 
+  // DLEDGER-18: each disk of some majority of ready voters has at least this headroom.
+  int32_t majority_headroom() const { return majority_headroom_; }
+
   // Sets the target configuration, replacing a pending one. An empty value cancels the pending one.
   void SetTarget(std::optional<std::vector<raft::Peer>> target) {
     pending_target_ = std::move(target);
@@ -47,6 +50,8 @@ class Leadership {
   Result<void> LeaderLoop(Context& ctx);
   void StepDownFor(Error error);
   std::string ReasonToTransferLeadership(Tick now) const;
+  void ReviewDisks(Tick now);
+  bool HasPoorDisk(const std::string& id) const;
   bool TransfersAtStop(Tick now) const;
   std::string ChooseSuccessor(Tick now) const;
   Result<void> TransferLeadership(Context& ctx);
@@ -62,6 +67,7 @@ class Leadership {
   const Membership& membership_;
   const std::function<void(int64_t)> on_term_;
   Tick since_;
+  int32_t majority_headroom_ = store::kLeastHeadroom;
   std::map<std::string, Tick> last_heard_;
   raft::Ids announced_;  // Each has an announcing fiber in `helpers_`.
   std::optional<std::vector<raft::Peer>> pending_target_;

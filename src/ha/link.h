@@ -27,6 +27,7 @@ namespace rmq::ha {
 inline constexpr int64_t kLinkGreeting = -1;
 // HA-35: the versions of this protocol that a member speaks. Release 0.1 speaks 1, and names none.
 inline constexpr int32_t kOldestLinkVersion = 2;
+inline constexpr int32_t kLinkVersionWithHeadroom = 3;
 inline constexpr int32_t kNewestLinkVersion = 3;
 // Returns the newest version that both sides speak. `newest` is 0 for a peer that speaks one.
 // Without a common version it fails with kRejected and advice for the operator.
@@ -94,6 +95,8 @@ struct Request {
   std::optional<std::string> nonce;         // kChallenge
   std::optional<std::string> proof;         // kProof
   std::optional<std::string> former_proof;  // kProof: made with Options::former_secret
+  // DLEDGER-18. kFetch: that of the sender's disk. kLead: that of a majority.
+  std::optional<int32_t> headroom;
 
   template <typename V>
   void Fields(V& v) {
@@ -108,6 +111,7 @@ struct Request {
     v.Field("founders", initial_voters);
     v.Field("from", from);
     v.Field("group", group);
+    v.Field("headroom", headroom);
     v.Field("inEpoch", in_epoch);
     v.Field("lastNumber", last_number);
     v.Field("lastTerm", last_term);
@@ -158,6 +162,7 @@ struct Reply {
   bool log_intact = false;           // kVote
   std::optional<std::string> nonce;  // kChallenge
   std::optional<std::string> proof;  // kProof: only if the client's proof was right
+  std::optional<int32_t> headroom;   // kFetch: that of a majority (DLEDGER-18)
   // kDescribe: Host::RecentDeletions
   std::optional<std::set<std::string>> recent_deletions;
   Bytes body;
@@ -171,6 +176,7 @@ struct Reply {
     v.Field("fileSize", file_size);
     v.Field("granted", granted);
     v.Field("hasMessages", has_messages);
+    v.Field("headroom", headroom);
     v.Field("log", log);
     v.Field("lossIsRecent", loss_is_recent);
     v.Field("master", master);

@@ -255,9 +255,11 @@ Result<void> LogCopier::Step(Context& ctx) {
   request.in_epoch = *adopted_ == epochs.size();
   request.end = node_.log.held().value;
   request.log_intact = node_.state.log_intact;
+  if (link_->version() >= kLinkVersionWithHeadroom) request.headroom = node_.log.disk().headroom();
   request.from = assembler_.next();
   request.until = request.in_epoch ? INT64_MAX : epochs[*adopted_].begin;
   RMQ_TRY(const Reply reply, Fetch(ctx, request));
+  if (reply.headroom.has_value()) node_.log.disk().NoteHeadroomOfMajority(*reply.headroom);
   if (reply.new_epoch) {
     RMQ_TRY(described_, Call(ctx, node_.MakeRequest(RequestType::kDescribe)));
     adopted_.reset();

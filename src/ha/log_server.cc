@@ -170,6 +170,7 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
     }
     AddToRoster(node_.state.roster, *connection.member);
     AddToRoster(node_.state.roster, node_.Introduce().member);
+    node_.ChooseLogFormat(protocol_.ExpectedReplicas());
   }
   node_.replicas.Report(request.member, {.link = connection.number,
                                          .peer = connection.link.peer(),
@@ -177,6 +178,7 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
                                          .end = CommitLogOffset{request.end},
                                          .in_epoch = request.in_epoch,
                                          .log_intact = request.log_intact,
+                                         .headroom = request.headroom,
                                          .heard = now});
 }
 

@@ -38,7 +38,8 @@ class Replicas {
     CommitLogOffset end;  // It has acknowledged the log up to here.
     // It has this master's last epoch. Otherwise `end` does not count towards a commit.
     bool in_epoch = true;
-    bool log_intact = false;  // DLEDGER-3
+    bool log_intact = false;          // DLEDGER-3
+    std::optional<int32_t> headroom;  // of its disk; release 0.2 does not say
     Tick heard;
     TransferRate rate = {};  // maintained by Report
 

@@ -74,6 +74,9 @@ int64_t ReplicatedLog::file_size() const {
 CommitLogOffset ReplicatedLog::committed() const {
   return state_.positions.committed();
 }
+DiskUse& ReplicatedLog::disk() {
+  return state_.disk;
+}
 void ReplicatedLog::SetFormat(int32_t format) {
   RMQ_ASSERT(format <= kNewestLogFormat);
   state_.options.log_format = format;
@@ -83,6 +86,7 @@ int32_t ReplicatedLog::format() const {
 }
 void ReplicatedLog::RequireQuorum() {
   state_.positions.RequireQuorum(begin());
+  state_.disk.NoteHeadroomOfMajority(kMostHeadroom);  // until a leader has had time to say
 }
 void ReplicatedLog::Commit(CommitLogOffset until) {
   state_.positions.MarkCommitted(until);

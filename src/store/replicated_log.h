@@ -20,6 +20,7 @@
 #include "base/time.h"
 #include "base/unique_function.h"
 #include "runtime/context.h"
+#include "store/files/disk_use.h"
 #include "store/log/log_damage.h"
 #include "wire/message.h"
 
@@ -52,6 +53,7 @@ class ReplicatedLog {
   CommitLogOffset offered() const;
   CommitLogOffset written() const;
   int64_t file_size() const;
+  DiskUse& disk();
   // The end of what no election takes back (HA-9).
   CommitLogOffset committed() const;
   // Whether a replica is to sync what it copies from `from` on.

@@ -104,7 +104,8 @@ Result<Retention::Reason> Retention::ReasonToRemove(Context& ctx) {
   if (!forced && !by_hand_ && !state_.disk.above_max_used() && !IsTime()) return Reason::kNone;
   RMQ_TRY(const nanoseconds age, AgeOfOldest(ctx));
   if (age >= state_.retention.reserved && !IsNeeded()) return Reason::kExpired;
-  return forced ? Reason::kForced : Reason::kNone;
+  // DLEDGER-19: this member may lead again, and would then lack what the others still have.
+  return forced && !state_.disk.is_relieved() ? Reason::kForced : Reason::kNone;
 }
 
 // RETAIN-12: a message that waits for its time is still to be read.

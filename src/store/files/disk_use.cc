@@ -10,6 +10,9 @@
 namespace rmq::store {
 namespace {
 
+constexpr seconds kFailedAppendCounts{5};
+constexpr seconds kHeadroomOfMajorityCounts{10};
+
 // Rounded up, as Java does it: anything beyond 75 % is more than 75.
 int UsedPercent(const runtime::DiskSpace& space) {
   if (space.total_bytes == 0) return 100;
@@ -31,11 +34,44 @@ bool DiskUse::above_max_used() const {
 }
 
 bool DiskUse::above_forced() const {
-  return used_percent() > std::clamp(options_.forced_percent, 30, 85);
+  return used_percent() > forced_percent();
+}
+
+int DiskUse::forced_percent() const {
+  return std::clamp(options_.forced_percent, 30, 85);
 }
 
 int DiskUse::refused_percent() const {
   return std::clamp(options_.refused_percent, 35, 90);
+}
+
+void DiskUse::NoteFailedAppend(const Error& why) {
+  failure_ = why.message();
+  failing_until_ = runtime_.clock().Now() + kFailedAppendCounts;
+}
+
+int32_t DiskUse::headroom() const {
+  if (is_failing()) return kLeastHeadroom;
+  if (!measured_) return -1;
+  return std::min(options_.forced_enabled ? forced_percent() : 100, refused_percent()) -
+         used_percent();
+}
+
+std::string DiskUse::Trouble() const {
+  if (is_failing()) return "its disk takes no messages: " + failure_;
+  return has_trouble() ? "its disk is nearly full: " + ToString() : "";
+}
+
+// A new leader has not heard of the others yet, so bad news only lets the good news run out.
+void DiskUse::NoteHeadroomOfMajority(int32_t headroom) {
+  if (headroom < 0) return;
+  majority_headroom_ = headroom;
+  majority_known_until_ = runtime_.clock().Now() + kHeadroomOfMajorityCounts;
+}
+
+bool DiskUse::is_relieved() const {
+  return runtime_.clock().Now() < majority_known_until_ && has_trouble() &&
+         headroom() + kHeadroomMargin <= majority_headroom_;
 }
 
 std::string DiskUse::ToString() const {
@@ -50,6 +86,7 @@ Result<void> DiskUse::Measure(Context& ctx) {
     if (fullest.path.empty() || percent > fullest.percent) fullest = {path, percent};
   }
   fullest_ = std::move(fullest);
+  measured_ = true;
   const bool full = used_percent() > refused_percent();
   if (full != std::exchange(full_, full)) {
     if (full) {

@@ -5,7 +5,6 @@
 // nobody is refused for a reason that is gone. Part of one MessageStore, on its executor.
 #pragma once
 
-#include <optional>
 #include <string>
 
 #include "base/result.h"
@@ -14,6 +13,13 @@
 #include "store/store_options.h"
 
 namespace rmq::store {
+
+// DLEDGER-18: a disk's headroom is the percentage points that are left until its store deletes
+// early or refuses messages. A failing disk has the least.
+inline constexpr int32_t kLeastHeadroom = -100;
+inline constexpr int32_t kMostHeadroom = 100;
+// A smaller difference moves no leadership: disks of one size fill at the same pace.
+inline constexpr int32_t kHeadroomMargin = 5;
 
 class DiskUse {
  public:
@@ -40,6 +46,19 @@ class DiskUse {
   bool above_max_used() const;
   bool above_forced() const;
   bool full() const { return full_; }
+  // An append has failed. The disk counts as failing for some seconds, or until one succeeds.
+  void NoteFailedAppend(const Error& why);
+  void NoteAppend() { failing_until_ = Tick{}; }
+  // -1 until the disks have been measured.
+  int32_t headroom() const;
+  // Says that the disk is failing or has no headroom. Empty: neither.
+  std::string Trouble() const;
+  // Each disk of some majority of the group has at least this headroom. That counts for 10 s.
+  void NoteHeadroomOfMajority(int32_t headroom);
+  // This disk is full or failing, and a majority has clearly better ones: the group does not need
+  // it.
+  bool is_relieved() const;
+
   // "/store/commitlog: 91 % of the disk are used"
   std::string ToString() const;
 
@@ -48,15 +67,23 @@ class DiskUse {
     std::string path;
     int percent = 0;  // rounded up
   };
+  int forced_percent() const;
   int refused_percent() const;
+  bool has_trouble() const { return is_failing() || (measured_ && headroom() < 0); }
+  bool is_failing() const { return runtime_.clock().Now() < failing_until_; }
 
   runtime::Runtime& runtime_;
   const RetentionOptions& options_;
   std::string log_path_;
   std::string root_path_;
   Use fullest_;
+  bool measured_ = false;
   bool full_ = false;
   bool no_space_ = false;
+  std::string failure_;
+  Tick failing_until_;
+  int32_t majority_headroom_ = 0;
+  Tick majority_known_until_;
 };
 
 }  // namespace rmq::store

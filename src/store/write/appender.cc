@@ -313,12 +313,16 @@ Error Appender::Explained(Context& ctx, Error error) {
 
 // Each client is told; who reads the log is told once.
 void Appender::NoteRefusing(const Error& error) {
+  state_.disk.NoteFailedAppend(error);
   if (std::exchange(refusing_, true)) return;
   RMQ_LOG(state_.runtime.log(), kError, "store", "messages can't be stored: {}", error.ToString());
 }
 
 // RETAIN-6: whether the disk has room for messages. Metadata records need no more than their bytes.
 Result<void> Appender::CheckSpace(Context& ctx) {
+  // DLEDGER-18: this leader is about to hand over.
+  if (writing() == Writing::kWithQuorum && state_.disk.full() && state_.disk.is_relieved())
+    return {};
   writing_since_ = ctx.Now();
   const Result<void> writable = state_.disk.CheckWritable(ctx);
   writing_since_.reset();
@@ -345,7 +349,10 @@ Result<void> Appender::Append(Context& ctx, Batch batch) {
   const Result<void> written = Write(ctx, batch);
   writing_since_.reset();
   if (written.has_value()) {
-    if (batch.entries.size() > batch.metadata_count) refusing_ = false;
+    if (batch.entries.size() > batch.metadata_count) {
+      refusing_ = false;
+      state_.disk.NoteAppend();
+    }
     Written(std::move(batch));
   } else {
     NoteRefusing(written.error());
@@ -416,7 +423,9 @@ void Appender::Encode(PutRequest& request, Batch& batch) {
   if (several) answer.result.batch_offsets.reserve(message.parts.size());
   ForEachPart(message, [&](const BatchPart& part) {
     if (several) answer.result.batch_offsets.push_back(state_.hot.end());
-    EncodeOne(ToWire(request, part, state_.options), message.digest, queue, batch);
+    const wire::MessageToStore encoded = ToWire(request, part, state_.options);
+    if (encoded.append_record_checksum) answer.result.checksum_bytes += wire::kRecordChecksumSize;
+    EncodeOne(encoded, message.digest, queue, batch);
     ++answer.result.message_count;
   });
   batch.answers.push_back(std::move(answer));
