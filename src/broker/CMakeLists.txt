@@ -33,6 +33,7 @@ rmq_library(NAME broker
     consume/client_processor.cc
     consume/consumer_positions.cc
     consume/offset_processor.cc
+    consume/pull_backlog.cc
     consume/pull_hold.cc
     consume/pull_processor.cc
     consume/selectors.cc

@@ -46,6 +46,7 @@ BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
               {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
                .move_after = config.network_thread_after,
                .prepare = PrepareIfSend}),
+      answers_budget(runtime.executor(), config.EighthOfMemory(runtime.machine_memory())),
       clients(runtime.executor(),
               [this](std::string_view name, const ConsumerGroup& group) {
                 NotifyMembers(runtime, config, metadata.groups(), name, group);

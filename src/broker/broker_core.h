@@ -16,6 +16,7 @@
 #include "broker/tables/recovered_ends.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
+#include "remoting/outbound_budget.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
@@ -32,6 +33,7 @@ struct BrokerCore {
   RecoveredEnds& recovered_ends;
   const std::unique_ptr<store::MessageStore> store;
   remoting::NetworkExecutors network;
+  remoting::OutboundBudget answers_budget;
   ClientTable clients;
   Metadata metadata;
   Guard guard;

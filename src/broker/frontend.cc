@@ -41,7 +41,8 @@ Result<uint16_t> Frontend::Listen(Context& ctx) {
   const auto port = static_cast<uint16_t>(core_.config.listen_port);
   const remoting::ServerOptions options{
       .connection = {.idle_timeout = seconds(core_.config.idle_seconds),
-                     .executors = &core_.network},
+                     .executors = &core_.network,
+                     .budget = &core_.answers_budget},
       .max_connections = static_cast<size_t>(core_.config.max_connections),
       .max_connections_per_address =
           static_cast<size_t>(core_.config.access.max_connections_per_address),

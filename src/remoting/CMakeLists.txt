@@ -5,6 +5,7 @@ rmq_library(NAME remoting
     dispatcher.cc
     frame_reader.cc
     network_executors.cc
+    outbound_budget.cc
     outbound_queue.cc
     request.cc
     request_stats.cc
@@ -20,6 +21,7 @@ rmq_test(NAME remoting_test
     dispatcher_test.cc
     frame_reader_test.cc
     network_executors_test.cc
+    outbound_budget_test.cc
     outbound_queue_test.cc
     server_test.cc
   DEPS rmq::remoting rmq::sim rapidcheck rapidcheck_gtest)

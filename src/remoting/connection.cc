@@ -12,6 +12,7 @@
 #include "base/marks.h"
 #include "remoting/bad_frame_log.h"
 #include "remoting/network_executors.h"
+#include "remoting/outbound_budget.h"
 #include "remoting/stream_line.h"
 #include "runtime/mutex.h"
 
@@ -62,7 +63,7 @@ bool FitsAFrame(const RemotingCommand& command, size_t body_size, size_t max_siz
 
 }  // namespace
 
-class Connection::Impl final : private Line::Owner {
+class Connection::Impl final : private Line::Owner, private OutboundBudget::Account {
  public:
   Impl(runtime::Runtime& runtime, Executor& executor, const runtime::Stream& stream,
        RequestHandler& handler, ConnectionOptions options)
@@ -132,6 +133,8 @@ class Connection::Impl final : private Line::Owner {
   void Written() override { PauseOrResume(); }
   void Ended(const Error& why) override;
   uint32_t MaxFrameSize() const override { return handler_.MaxFrameSize(); }
+  void Cut() override;
+
   void DeliverAnswer(RemotingCommand answer);
   void GoOnWith(std::shared_ptr<StreamLine> line);
   void MoveToNetworkExecutor();
@@ -157,8 +160,10 @@ class Connection::Impl final : private Line::Owner {
   int64_t load_in_turn_ = 0;
   int64_t votes_ = 0;        // of the latest requests, for the other kind of line
   std::string tls_failure_;  // for the errors of pending calls
-  bool paused_ = false;      // too much waits to be written
-  bool ending_ = false;      // CloseAfterWrites
+  bool backlogged_ = false;  // too much waits to be written
+  bool throttled_ = false;
+  bool paused_ = false;  // for either reason
+  bool ending_ = false;  // CloseAfterWrites
   bool closed_ = false;
 
   runtime::Mutex turns_;     // of our own requests, while there is no room for them
@@ -252,16 +257,26 @@ void Connection::Impl::Send(RemotingCommand&& command, std::vector<Bytes>&& body
   PauseOrResume();
 }
 
-// CONN-5.
+// CONN-5, CONN-27.
 void Connection::Impl::PauseOrResume() {
+  if (closed_) return;
   if (has_room()) room_.NotifyAll();
-  if (outbound_bytes() > options_.max_outbound_bytes) {
-    paused_ = true;
-    line_->SetPaused(true);
-  } else if (paused_ && has_room()) {
-    paused_ = false;
-    line_->SetPaused(false);
+  const size_t outbound = outbound_bytes();
+  backlogged_ = outbound > options_.max_outbound_bytes || (backlogged_ && !has_room());
+  if (options_.budget != nullptr) {
+    options_.budget->Update(*this, outbound);
+    backlogged_ |= options_.budget->HoldsBack(*this);
   }
+  const bool pauses = backlogged_ || throttled_;
+  if (std::exchange(paused_, pauses) || pauses) line_->SetPaused(pauses);
+}
+
+void Connection::Impl::Cut() {
+  RMQ_LOG(runtime_.log(), kWarn, "remoting",
+          "connection {} to {} closed: it has not read {} bytes, and other clients need the memory "
+          "(maxMemoryBytes)",
+          id_, peer_.ToString(), outbound_bytes());
+  Close(ErrorCode::kConnectionReset);
 }
 
 // --- our own requests ---
@@ -465,6 +480,7 @@ void Connection::Impl::Close(ErrorCode reason) {
   own_line_ = nullptr;
   away_line_ = nullptr;
   line_->Close();
+  if (options_.budget != nullptr) options_.budget->Update(*this, 0);
   room_.NotifyAll();
   FailCalls(reason);
   handler_.ConnectionClosed(*self_);
@@ -571,11 +587,12 @@ uint64_t Connection::id() const {
 size_t Connection::outbound_bytes() const {
   return impl_->outbound_bytes();
 }
-bool Connection::paused() const {
-  return impl_->paused_;
+bool Connection::HasRoomForAnswer() const {
+  const OutboundBudget* budget = impl_->options_.budget;
+  return !impl_->backlogged_ && (budget == nullptr || !budget->exhausted());
 }
-Result<void> Connection::WaitForRoom(Context& ctx) {
-  return impl_->WaitForRoom(ctx);
+void Connection::SetThrottled(bool throttled) {
+  if (std::exchange(impl_->throttled_, throttled) != throttled && !over()) impl_->PauseOrResume();
 }
 bool Connection::IsReadyForCall() const {
   return !impl_->closed_ && !impl_->ending_ && impl_->has_room() && !impl_->turns_.locked();

@@ -35,6 +35,7 @@ namespace rmq::remoting {
 class BadFrameLog;
 class Connection;
 class NetworkExecutors;
+class OutboundBudget;
 
 struct ConnectionOptions {
   seconds idle_timeout{120};
@@ -45,6 +46,7 @@ struct ConnectionOptions {
   bool close_when_silent = false;
   // CONN-17: where its bytes are read and written once it is busy. Null: where it is.
   NetworkExecutors* executors = nullptr;
+  OutboundBudget* budget = nullptr;  // CONN-27; may be null
 };
 
 // What arrives at a connection. Called from the run queue; must not suspend: work that may suspend
@@ -118,11 +120,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Unique within the process; in order of creation on one executor. For tables and for logs.
   uint64_t id() const;
   size_t outbound_bytes() const;
-  // The peer has not read what it got, and its requests are not read until it has.
-  bool paused() const;
-  // Waits until less than half of max_outbound_bytes waits to be written. kClosed;
-  // kResourceExhausted: not before ctx ended.
-  Result<void> WaitForRoom(Context& ctx);
+  // False while the peer has not read what it got, or the budget is exhausted. A large answer
+  // should not be made then.
+  bool HasRoomForAnswer() const;
+  // While set, nothing is read: the handler has enough of this peer's requests.
+  void SetThrottled(bool throttled);
   // Whether a Call would send its request at once.
   bool IsReadyForCall() const;
   size_t pending_calls() const;

@@ -9,6 +9,7 @@
 
 #include "base/intrusive_list.h"
 #include "base/marks.h"
+#include "remoting/outbound_budget.h"
 
 namespace rmq::remoting {
 namespace {
@@ -161,8 +162,10 @@ class FarEnd final : public Line::Owner {
   void Written() override {
     const size_t believed = reported_outbound_ + (sent_sum_ - reported_sent_sum_);
     const size_t outbound = line_->outbound_bytes();
-    if (std::max(believed, outbound) - std::min(believed, outbound) > limits_.outbound_error)
-      Post();
+    const size_t error = std::max(believed, outbound) - std::min(believed, outbound);
+    // CONN-27: a peer that has read everything must not seem to have a backlog.
+    const bool has_caught_up = outbound == 0 && believed > OutboundBudget::kFreeBytes;
+    if (has_caught_up || error > limits_.outbound_error) Post();
   }
   void Ended(const Error& why) override {
     Close();

@@ -135,7 +135,7 @@ SIM_TEST(NetworkExecutors, StopReadingWhileThePeerDoesNotRead) {
     }
   });
   ctx.SleepFor(seconds(1)).value();
-  EXPECT_TRUE(end.connection->paused());
+  EXPECT_FALSE(end.connection->HasRoomForAnswer());
   EXPECT_LT(end.handler.requests, 15);
   EXPECT_LT(written, 25);
   for (int i = 0; i < kRequests; ++i) EXPECT_EQ(ReadFrame(ctx, *end.peer).value().opaque, i);

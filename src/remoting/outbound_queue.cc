@@ -58,6 +58,14 @@ void OutboundQueue::Drop(size_t count) {
   }
 }
 
+void OutboundQueue::Unshare() {
+  for (size_t i = first_; i < pieces_.size(); ++i) {
+    Piece& piece = pieces_[i];
+    if (piece.shared.empty() || std::exchange(piece.is_copy, true)) continue;
+    piece.shared = Bytes::Copy(piece.view().subspan(i == first_ ? std::exchange(written_, 0) : 0));
+  }
+}
+
 void OutboundQueue::Clear() {
   pieces_.clear();
   if (pieces_.capacity() > kKeptPieces) pieces_.shrink_to_fit();

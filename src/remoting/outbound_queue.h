@@ -25,12 +25,15 @@ class OutboundQueue {
   size_t Gather(std::span<Slice> into) const;
   // The first `count` bytes were written. REQUIRES: count <= bytes().
   void Drop(size_t count);
+  // Copies what is left of each shared piece. A piece may keep a far larger block in memory.
+  void Unshare();
   void Clear();
 
  private:
   struct Piece {
     std::string text;  // used if `shared` is empty
     Bytes shared;
+    bool is_copy = false;
     Slice view() const { return shared.empty() ? AsBytes(text) : shared.view(); }
   };
 

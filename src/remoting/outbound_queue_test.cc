@@ -65,5 +65,21 @@ RC_GTEST_PROP(OutboundQueueProperty, GivesTheBytesBackInOrder,
   RC_ASSERT(got == expected);
 }
 
+// CONN-27.
+TEST(OutboundQueue, LetsGoOfSharedBlocksAndKeepsItsBytes) {
+  const Bytes block = Bytes::Copy(std::string(2000, 'x') + "rest");
+  OutboundQueue queue;
+  queue.Append(block);
+  queue.Append(block);
+  queue.Drop(2000);
+  queue.Unshare();
+  std::array<Slice, 4> slices;
+  ASSERT_EQ(queue.Gather(slices), 2U);
+  EXPECT_EQ(AsText(slices[0]), "rest");
+  EXPECT_EQ(AsText(slices[1]), block.text());
+  EXPECT_NE(slices[0].data(), block.data() + 2000);
+  EXPECT_NE(slices[1].data(), block.data());
+}
+
 }  // namespace
 }  // namespace rmq::remoting

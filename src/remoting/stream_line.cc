@@ -18,6 +18,7 @@ constexpr size_t kRequestsWrittenAhead = 32;
 // So much is read and written before the others have their turn.
 constexpr int kReadsPerTurn = 4;
 constexpr size_t kWrittenPerTurn = 1024 * 1024;
+constexpr milliseconds kLongestSharing{100};
 
 bool WouldBlock(const Error& error) {
   return error.code() == ErrorCode::kWouldBlock;
@@ -30,6 +31,7 @@ StreamLine::StreamLine(runtime::Executor& executor, State state, Owner& owner)
       owner_(owner),
       state_(std::move(state)),
       idle_(executor),
+      unshare_(executor),
       last_activity_(executor.Now()) {}
 
 std::shared_ptr<StreamLine> StreamLine::Start(runtime::Executor& executor, State state,
@@ -132,6 +134,7 @@ void StreamLine::Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body
   outbound.Append(std::move(command.body));
   for (Bytes& part : body) outbound.Append(std::move(part));
   ScheduleFlush();
+  if (write_blocked_) UnshareLater();
   if (!command.IsResponse() && ++unflushed_requests_ == kRequestsWrittenAhead) WriteAhead();
 }
 
@@ -191,6 +194,7 @@ void StreamLine::Flush() {
       break;
     }
   }
+  if (outbound.empty()) unshare_.Disarm();
   owner_.Written();
   if (ending_ && !closed_ && outbound.empty() && !write_closed_) {
     write_closed_ = true;
@@ -198,7 +202,14 @@ void StreamLine::Flush() {
   }
 }
 
+// CONN-27: the bytes that wait for a slow reader take no more memory than they count for.
+void StreamLine::UnshareLater() {
+  if (unshare_.armed()) return;
+  unshare_.Arm(executor_.Now() + kLongestSharing, [this] { state_.outbound.Unshare(); });
+}
+
 void StreamLine::ArmWrite() {
+  UnshareLater();
   write_blocked_ = true;
   state_.stream->WhenWritable([this] {
     write_blocked_ = false;
@@ -216,6 +227,7 @@ void StreamLine::EndAfterWrites() {
 void StreamLine::Close() {
   if (std::exchange(closed_, true)) return;
   idle_.Disarm();
+  unshare_.Disarm();
   if (!write_closed_) state_.stream->Abort();  // Else its destructor does what is right.
   state_.outbound.Clear();
   unread_ = Bytes();
@@ -225,6 +237,7 @@ StreamLine::State StreamLine::Leave() {
   RMQ_ASSERT(may_leave());
   closed_ = true;
   idle_.Disarm();
+  unshare_.Disarm();
   state_.stream->Leave();
   return std::move(state_);
 }

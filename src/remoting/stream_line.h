@@ -58,6 +58,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   size_t WriteOnce();
   void Flush();
   void ArmWrite();
+  void UnshareLater();
   void ArmIdle();
   void CheckIdle();
 
@@ -74,6 +75,7 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   bool write_blocked_ = false;
   bool write_closed_ = false;
   runtime::Timer idle_;
+  runtime::Timer unshare_;
   Tick last_activity_;
   Tick last_received_;
 };

@@ -37,13 +37,18 @@ store::StoreOptions BrokerConfig::ToStoreOptions(int64_t machine_memory) const {
   options.max_transfer_bytes_in_disk = max_transfer_bytes_in_disk;
   options.max_transfer_count_in_disk = max_transfer_count_in_disk;
   options.memory_window = machine_memory / 100 * access_message_in_memory_max_ratio;
-  options.hot_tail_size = hot_tail_size_bytes;
+  options.hot_tail_size = std::min<int64_t>(hot_tail_size_bytes, EighthOfMemory(machine_memory));
   options.queue_snapshot_from = static_cast<size_t>(queue_snapshot_from);
   options.accept_data_loss = accept_data_loss;
   options.scrub_bytes_per_second = scrub_bytes_per_second;
   options.scrub_interval = milliseconds(scrub_interval_ms);
   options.delay_levels = wire::ParseDelayLevels(message_delay_level).value();  // as checked
   return options;
+}
+
+int64_t BrokerConfig::EighthOfMemory(int64_t machine_memory) const {
+  constexpr int64_t kLeastBudget = 128 << 20;  // Its eighth holds the largest frame.
+  return std::max(max_memory_bytes > 0 ? max_memory_bytes : machine_memory / 2, kLeastBudget) / 8;
 }
 
 store::TimerOptions BrokerConfig::ToTimerOptions() const {
@@ -476,6 +481,13 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
              "The most messages that a search by unique id returns.", {.min = 1});
   schema.Add("enabledAppendPropCRC", c.append_property_crc, kAtStart,
              "Adds a checksum to every stored message that also covers its properties.");
+  schema.Add(
+      "maxMemoryBytes", c.max_memory_bytes, kAtStart,
+      {"The broker's memory budget, at least 128 MiB. Answers that clients have not read get an "
+       "eighth, and hotTailSize at most another. 0 is half of the memory of the machine or its "
+       "cgroup.",
+       "bytes"},
+      {.min = 0});
   schema.Add("hotTailSize", c.hot_tail_size_bytes, kAtStart,
              {"The most memory that the broker uses to cache the end of the CommitLog. While no "
               "consumer lags, it uses 8 MiB.",

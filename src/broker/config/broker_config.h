@@ -166,6 +166,7 @@ struct BrokerConfig {
 
   // Our own keys, not Apache's.
   int32_t max_held_pulls = 1'000'000;         // maxHeldPulls
+  int64_t max_memory_bytes = 0;               // maxMemoryBytes
   int32_t max_cold_reads = 64;                // maxColdReads
   int32_t max_due_at_once = 2000;             // maxDueAtOnce
   int32_t hot_tail_size_bytes = 64 << 20;     // hotTailSize
@@ -203,6 +204,8 @@ struct BrokerConfig {
   // RETAIN-14.
   int64_t reserved_hours() const;
   store::StoreOptions ToStoreOptions(int64_t machine_memory) const;
+  // BROKER-118: the share of the memory budget for the hot tail, and that for unwritten answers.
+  int64_t EighthOfMemory(int64_t machine_memory) const;
   store::TimerOptions ToTimerOptions() const;
   store::RetentionOptions ToRetentionOptions() const;
 };

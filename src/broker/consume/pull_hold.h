@@ -31,6 +31,7 @@ struct PullRequest {
   wire::PullMessageRequestHeader header;
   filter::MessageSelector selector;
   bool may_suspend = false;  // false once it has been held: it is answered now, found or not
+  bool needs_disk = false;
 };
 
 class PullHold {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "remoting/line.h"
 #include "wire/record_checksum.h"
 
 namespace rmq::broker {
@@ -109,7 +110,11 @@ PullProcessor::PullProcessor(const LocalBroker& self, store::MessageStore& store
           },
           [this](PullRequest pull) {
             if (!pull.request.connection()->closed()) Resume(std::move(pull));
-          }) {
+          }),
+      backlog_(self_.runtime.executor(),
+               {.can_serve = [this](const PullRequest& pull) { return CanServe(pull); },
+                .serve = [this](PullRequest pull) { Resume(std::move(pull)); },
+                .give_up = [this](PullRequest pull) { ReplyTryAgain(pull); }}) {
   positions_.OnReset(
       [this](std::string_view topic, int32_t queue_id) { hold_.ReleaseQueue(topic, queue_id); });
 }
@@ -240,10 +245,10 @@ bool PullProcessor::TakeBack(PullRequest& pull) {
   return true;
 }
 
-void PullProcessor::ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark) {
+void PullProcessor::ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark,
+                               ResponseCode code) {
   const wire::PullMessageRequestHeader& header = pull.header;
-  wire::RemotingCommand response =
-      pull.request.Refuse(ResponseCode::kPullOffsetMoved, std::move(remark));
+  wire::RemotingCommand response = pull.request.Refuse(code, std::move(remark));
   wire::EncodeHeader(
       wire::PullMessageResponseHeader{
           .suggest_which_broker_id = 0,
@@ -329,6 +334,8 @@ bool PullProcessor::Wants(const PullRequest& pull, const store::MessageArrival& 
 }
 
 void PullProcessor::Pull(PullRequest pull) {
+  pull.needs_disk = false;
+  if (!CanServe(pull)) return Postpone(std::move(pull));
   const SelectorFilter filter(pull.selector);
   store::GetRequest get{.topic = pull.header.topic,
                         .queue_id = pull.header.queue_id,
@@ -341,16 +348,26 @@ void PullProcessor::Pull(PullRequest pull) {
     return Reply(pull, std::move(got));
   }
   RMQ_REACHED("broker: a pull has to read the disk");
+  pull.needs_disk = true;
+  if (!CanServe(pull)) return Postpone(std::move(pull));
   Request request = std::move(pull.request);
   (void)dispatcher_.InFiber(
       std::move(request), kColdReadTimeout,
-      [this, pull = std::move(pull), get](Context& ctx, Request& own) mutable -> Answer {
+      [this, pull = std::move(pull), get, reading = std::shared_ptr<bool>(cold_reads_)](
+          Context& ctx, Request& own) mutable -> Answer {
         pull.request = std::move(own);
+        // Reads from the page cache end one by one, and the earlier ones may have used the room.
+        if (!pull.request.connection()->HasRoomForAnswer()) {
+          Postpone(std::move(pull));
+          return remoting::kAnswersItself;
+        }
         const SelectorFilter cold_filter(pull.selector);
         get.offloads = self_.config.network_threads > 0;
         get.topic = pull.header.topic;
         get.filter = &cold_filter;
-        Result<store::GetResult> read = ReadCold(ctx, *pull.request.connection(), get);
+        Result<store::GetResult> read = store_.Get(ctx, get);
+        reading.reset();
+        backlog_.Wake();
         // Messages may have come while it read: only a look that did not suspend may be held.
         if (read.has_value() && read->status != GetStatus::kFound) {
           Result<store::GetResult> again = store_.TryGet(get);
@@ -367,15 +384,20 @@ void PullProcessor::Pull(PullRequest pull) {
       });
 }
 
-// Whoever asks for much and takes none of the answers would have it all in memory.
-Result<store::GetResult> PullProcessor::ReadCold(Context& ctx, remoting::Connection& reader,
-                                                 const store::GetRequest& get) {
-  for (;;) {
-    if (reader.paused()) RMQ_TRY(reader.WaitForRoom(ctx));
-    RMQ_TRY(cold_reads_.Acquire(ctx));
-    const runtime::Mutex::Guard reading(cold_reads_);
-    if (!reader.paused()) return store_.Get(ctx, get);
-  }
+// BROKER-118.
+bool PullProcessor::CanServe(const PullRequest& pull) const {
+  return pull.request.connection()->HasRoomForAnswer() &&
+         (!pull.needs_disk || cold_read_count() < most_cold_reads_);
+}
+
+void PullProcessor::Postpone(PullRequest pull) {
+  if (self_.requests.closed()) return ReplyTryAgain(pull);
+  backlog_.Add(std::move(pull));
+}
+
+void PullProcessor::ReplyTryAgain(PullRequest& pull) {
+  ReplyMoved(pull, QueueOffset{pull.header.queue_offset},
+             "the pull has waited for memory or for the disk", ResponseCode::kPullRetryImmediately);
 }
 
 void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
@@ -405,15 +427,16 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
     positions_.Answered(ReaderName(metadata_.clients(), pull), ReaderOf(pull));
   }
   if (code == ResponseCode::kPullNotFound) return ReplyNotFound(pull, std::move(response));
+  std::vector<Bytes> body = wire::WithoutRecordChecksums(got->messages);
   traffic_.Read(pull.header.consumer_group, pull.header.topic, pull.header.queue_id,
                 {.messages = static_cast<uint64_t>(got->message_count),
-                 .bytes = static_cast<uint64_t>(got->total_bytes)},
+                 .bytes = remoting::BodySize(response, body)},
                 got->next_begin);
   if (!got->messages.empty() || got->status == GetStatus::kNoMatchedMessage) {
     NoteReader(metadata_.clients(), pull, got->next_begin);
   }
   if (self_.config.disable_consume_if_consumer_read_slowly) DisableIfSlow(pull.header, *got);
-  pull.request.Reply(std::move(response), wire::WithoutRecordChecksums(got->messages));
+  pull.request.Reply(std::move(response), std::move(body));
 }
 
 // HA-50: a reader of messages that are in no memory is sent to a slave.

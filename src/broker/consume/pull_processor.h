@@ -8,6 +8,7 @@
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/consume/consumer_positions.h"
+#include "broker/consume/pull_backlog.h"
 #include "broker/consume/pull_hold.h"
 #include "broker/consume/selectors.h"
 #include "broker/stats/traffic_stats.h"
@@ -33,11 +34,14 @@ class PullProcessor {
     hold_.ConnectionClosed(connection);
   }
   // Answers all held pulls now, for a graceful stop.
-  void ReleaseAll() { hold_.ReleaseAll(); }
+  void ReleaseAll() {
+    hold_.ReleaseAll();
+    backlog_.GiveUpAll();
+  }
   size_t held_count() const { return hold_.held_count(); }
   size_t released_count() const { return hold_.released_count(); }
   size_t awaited_queue_count() const { return hold_.queue_count(); }
-  size_t cold_read_count() const { return most_cold_reads_ - cold_reads_.available(); }
+  size_t cold_read_count() const { return static_cast<size_t>(cold_reads_.use_count() - 1); }
 
  private:
   bool Check(PullRequest& pull);
@@ -47,11 +51,13 @@ class PullProcessor {
   bool TakeBack(PullRequest& pull);
   int64_t NextBroker(const PullRequest& pull, const store::GetResult& got) const;
   void DisableIfSlow(const wire::PullMessageRequestHeader& header, const store::GetResult& got);
-  void ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark);
+  void ReplyMoved(PullRequest& pull, QueueOffset to, std::string remark,
+                  wire::ResponseCode code = wire::ResponseCode::kPullOffsetMoved);
   void Resume(PullRequest pull);
   void Pull(PullRequest pull);
-  Result<store::GetResult> ReadCold(Context& ctx, remoting::Connection& reader,
-                                    const store::GetRequest& get);
+  bool CanServe(const PullRequest& pull) const;
+  void Postpone(PullRequest pull);
+  void ReplyTryAgain(PullRequest& pull);
   void Reply(PullRequest& pull, Result<store::GetResult> got);
   void ReplyNotFound(PullRequest& pull, wire::RemotingCommand response);
   static void Refuse(PullRequest& pull, wire::ResponseCode code, std::string remark);
@@ -66,8 +72,10 @@ class PullProcessor {
   remoting::Dispatcher& dispatcher_;
   Selectors selectors_;
   PullHold hold_;
+  PullBacklog backlog_;
   const size_t most_cold_reads_ = static_cast<size_t>(self_.config.max_cold_reads);
-  runtime::Semaphore cold_reads_{most_cold_reads_};
+  // Each read of the disk holds a copy, from before its fiber starts.
+  const std::shared_ptr<bool> cold_reads_ = std::make_shared<bool>();
 };
 
 }  // namespace rmq::broker

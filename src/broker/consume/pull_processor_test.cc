@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/broker_for_test.h"
+#include "runtime/dial.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 #include "wire/subscription_group_config.h"
@@ -579,6 +580,30 @@ SIM_TEST_SEEDS(LongPolling, NeverSleepsOverAMessage, 50) {
     ASSERT_TRUE(held.has_value()) << offset;
     ASSERT_THAT(BodiesOf(*held), SizeIs(1));
   }
+}
+
+// BROKER-118, CONN-27: 40 consumers ask for 25 MB each, and read nothing.
+SIM_TEST_OPTIONS(Pull, IsServedBesideConsumersThatHaveStoppedReading, 1, WithWarnings()) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"maxMemoryBytes", "134217728"}}));
+  const std::string body(500'000, 'x');
+  Send(client, broker, {.body = body});
+  std::string pulls;
+  for (int i = 0; i < 50; ++i) wire::EncodeFrameHeader(PullRequestOf({}), 0, pulls);
+  TheWarnings().lines.clear();
+  std::vector<std::unique_ptr<runtime::Stream>> stopped;
+  for (int i = 0; i < 40; ++i) {
+    stopped.push_back(runtime::Dial(ctx, sim.runtime().network(), broker.address()).value());
+    runtime::WriteFully(ctx, *stopped.back(), AsBytes(pulls)).value();
+  }
+  for (int i = 0; i < 20; ++i) {
+    const Tick asked = ctx.Now();
+    EXPECT_TRUE(BodiesOf(client.Ask(broker, PullRequestOf({}))) == std::vector{body});
+    EXPECT_LT(ctx.Now() - asked, seconds(2));
+    ctx.SleepFor(milliseconds(100)).value();
+  }
+  EXPECT_THAT(TheWarnings().lines, testing::Contains(testing::HasSubstr("(maxMemoryBytes)")));
 }
 
 }  // namespace
