@@ -145,6 +145,7 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
   RMQ_SOMETIMES("store: a log file expires", reason == Reason::kExpired);
   Announce(end, reason, fronts);
   // In one step for everybody: no reader finds a queue that begins before the log.
+  RMQ_ASSERT(end <= state_.positions.synced());  // RETAIN-1
   state_.log->Expire(end);
   state_.queues->SetFronts(fronts, end);
   state_.damage.Keep(end, state_.positions.written());

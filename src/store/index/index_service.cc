@@ -193,6 +193,7 @@ Result<void> IndexService::Put(Context& ctx, const Keys& keys) {
     if (!files_.empty() && i + kLookAhead < keys.keys.size()) {
       files_.back()->Prefetch(keys.keys[i + kLookAhead].hash);
     }
+    RMQ_ASSERT(keys.keys[i].offset >= indexed_);  // The index follows the log.
     indexed_ = keys.keys[i].offset;
     Result<void> put = PutKey(ctx, keys.keys[i]);
     if (!put.has_value()) {

@@ -178,6 +178,7 @@ Result<std::optional<wire::StoredMessage>> LogScanner::Next(Context& ctx) {
       RMQ_SOMETIMES("store: a record was written in part", cut);
       if (cut) return End("a message that was written in part");
     }
+    RMQ_ASSERT(record.size() == message->total_size);  // The next record begins behind it.
     record_ = record;
     return *message;
   }

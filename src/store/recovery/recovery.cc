@@ -56,6 +56,8 @@ Result<void> Recovery::Run(Context& ctx) {
     settled = Settle(ctx, state_.log->min_offset());
   }
   RMQ_TRY(settled);
+  RMQ_ASSERT(state_.positions.synced() == end_);  // Units are derived from durable messages alone.
+  RMQ_ASSERT(state_.hot.end() == end_);
   QueueReplay replay(state_, {.end = end_,
                               .scan = scan_options(),
                               .java_has_run = java_has_run(),

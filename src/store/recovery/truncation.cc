@@ -11,6 +11,7 @@
 namespace rmq::store {
 
 Result<void> Truncation::To(Context& ctx, const Point& point) {
+  RMQ_ASSERT(point.queues_end <= std::max(point.end, state_.log->min_offset()));
   // Who comes after a crash from here on knows no more what is damage; but there may be no space
   // yet.
   static_cast<void>(state_.damage.Save(ctx, directory_));

@@ -56,6 +56,7 @@ Result<void> QueueMender::MendNextStretch(Context& ctx) {
           stretch->from.value, stretch->to.value, stretch->queue->topic(),
           stretch->queue->queue_id());
   RMQ_TRY(const auto units, search_.UnitsInLog(ctx, stretch->queue, stretch->from, stretch->to));
+  RMQ_ASSERT(std::ssize(units) == stretch->to - stretch->from);
   RMQ_REACHED("store: units that can't be read are written again");
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   // The units may be of messages that were cut off meanwhile. The stretch is found again.

@@ -198,6 +198,7 @@ Result<std::vector<ConsumeQueueUnit>> UnitSearch::UnitsInLog(
 Result<std::vector<ConsumeQueueUnit>> UnitSearch::FindInLog(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset from, QueueOffset to,
     Surroundings where, CommitLogOffset* reached) {
+  RMQ_ASSERT(from <= to);
   std::vector<ConsumeQueueUnit> found(static_cast<size_t>(to - from), ConsumeQueueUnit::Hole());
   LogScanner scanner(*state_.log, where.from, where.to, {.damage = &state_.damage});
   for (;;) {

@@ -65,6 +65,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
 
   RMQ_TRY(appender_.SyncLog(ctx));
   positions.log_durable = state_.positions.synced();
+  RMQ_ASSERT(positions.queues_durable <= positions.log_durable);  // STORE-33
   checkpoint.physic_time = state_.flushed_time;
   RMQ_TRY(WriteQueuesBack(ctx));
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->Sync(ctx)));
