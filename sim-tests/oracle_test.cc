@@ -922,7 +922,7 @@ TEST(DamagedFlags, ExcuseACompressedBodyOnlyInTheDamagedRecord) {
                            .value());
   };
   History history;
-  history.oracle.LogDamaged("broker-a", 39, 40, {"damaged"});
+  history.oracle.MayChangeUnnoticed("damaged");
   EXPECT_EQ(IdOf(compressed("damaged"), history.oracle), "damaged");
   EXPECT_NE(IdOf(compressed("intact"), history.oracle), "intact");
 }

@@ -40,7 +40,7 @@ class SameMessage : public testing::Test {
     if (oracle.violations().size() == before) return {};
     return oracle.violations().back().checker + ": " + oracle.violations().back().text;
   }
-  void Damage(const MessageId& id) { oracle.LogDamaged("broker-a", 39, 40, {id}); }
+  void Damage(const MessageId& id) { oracle.MayChangeUnnoticed(id); }
 
   Oracle oracle;
   client::MessageExt received;
@@ -100,6 +100,7 @@ TEST_F(SameMessage, HasItsFlagUnlessItComesByGrpc) {
 TEST_F(SameMessage, MayLoseAPropertyOnlyIfItsOwnRecordIsDamaged) {
   received.properties.Remove("price");
   Damage("its neighbour");
+  oracle.LogDamaged("broker-a", 39, 40, {"m"});  // in a record with a checksum
   EXPECT_NE(Finding(), "");
   Damage("m");
   EXPECT_EQ(Finding(), "");

@@ -17,6 +17,8 @@ enum class Cause : uint8_t {
   kNone,  // that a run of the swarm gives
   kFailingDisk,
   kDamage,
+  kDamagedStateFile,
+  kInterruptedSave,
   kLossAtAMember,
   kLostMessages,
   kFailover,
@@ -50,6 +52,9 @@ constexpr auto kRules = std::to_array<Rule>({
     {"topics, groups or offsets may lack changes", Cause::kDamage},
     {"the end is copied again", Cause::kDamage},
     {"going on without", Cause::kDamage},
+    {".damaged now", Cause::kDamagedStateFile},
+    {".twin is corrupt", Cause::kDamagedStateFile},
+    {"is taken as an edit", Cause::kInterruptedSave},
     {"is corrected", Cause::kDamage},
     {"is given up", Cause::kDamage},
     {"are damaged", Cause::kDamage},
@@ -113,6 +118,11 @@ bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view li
              cluster_->DiskIsDamaged(node);
     case Cause::kDamage:
       return cluster_->DiskIsDamaged(node);
+    case Cause::kDamagedStateFile:
+      return cluster_->StateFileWasDamaged(node) || cluster_->DiskIsDamaged(node) ||
+             cluster_->MayHaveLost(broker);
+    case Cause::kInterruptedSave:
+      return cluster_->MayHaveLost(broker);
     case Cause::kLossAtAMember:
       return cluster_->MayHaveLost(broker) || cluster_->has_corrupt_byte() ||
              oracle_.messages_have_expired() || !cluster_->group(broker)->was_ever_intact();

@@ -116,6 +116,9 @@ class Oracle {
   void LogDamaged(const std::string& broker_name, int64_t from, int64_t to,
                   const RecordNames& names);
   bool IsDamaged(const std::string& name) const { return damaged_.contains(name); }
+  // ORACLE-70: a record without a record checksum is damaged.
+  void MayChangeUnnoticed(const MessageId& id) { unverified_.insert(id); }
+  bool MayHaveChanged(const MessageId& id) const { return unverified_.contains(id); }
   bool IsLogDamaged(const std::string& broker_name) const { return damage_.contains(broker_name); }
   bool IsLogDamaged(const std::string& broker_name, int64_t from, int64_t to) const;
   struct DamagedMetadata {
@@ -311,6 +314,7 @@ class Oracle {
   // By broker, and by the number of the cut among all: the records that it has left.
   std::map<std::string, std::map<int, RecordNames>> kept_by_cuts_;
   RecordNames damaged_;
+  RecordNames unverified_;
   std::multimap<std::string, DamagedMetadata> damaged_metadata_;  // by broker
   // Of the records that have expired at a member.
   std::set<std::pair<MessageId, std::string>> expired_topics_;

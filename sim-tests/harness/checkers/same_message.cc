@@ -7,7 +7,7 @@
 namespace rmq::simtest {
 namespace {
 
-// ORACLE-27: the flag that says that a body is compressed has no checksum.
+// ORACLE-70: the flag that says that a body is compressed may have changed.
 Bytes BodyDespiteDamage(const Bytes& body, const Oracle& oracle) {
   constexpr char kZlibHeader = 0x78;
   constexpr size_t kLargestBody = 4 << 20;
@@ -15,7 +15,7 @@ Bytes BodyDespiteDamage(const Bytes& body, const Oracle& oracle) {
   const auto plain = wire::Decompress(wire::CompressionType::kZlib, body.view(), kLargestBody);
   if (!plain.has_value()) return body;
   const Bytes unpacked = Bytes::Copy(*plain);
-  return oracle.IsDamaged(IdOf(unpacked)) ? unpacked : body;
+  return oracle.MayHaveChanged(IdOf(unpacked)) ? unpacked : body;
 }
 
 }  // namespace
@@ -37,8 +37,7 @@ MessageId CheckSameMessage(const client::MessageExt& received, std::string_view 
   const Bytes body = BodyDespiteDamage(received.body, oracle);
   MessageId id = IdOf(body);
   std::string difference = oracle.messages().BodyDifference(id, body.text());
-  // ORACLE-70: a record's checksum covers its body alone.
-  if (difference.empty() && !oracle.IsDamaged(id)) {
+  if (difference.empty() && !oracle.MayHaveChanged(id)) {
     difference = oracle.messages().FieldDifference(id, received, received_by);
   }
   if (!difference.empty()) {

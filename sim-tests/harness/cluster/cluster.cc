@@ -276,6 +276,7 @@ void Cluster::StartBroker(int number) {
   if (sim::Disk& disk = node.machine->disk(); options_.closed && !disk.HasFile(kPlainAclFile)) {
     disk.WriteFile(kPlainAclFile, PlainAclOfUsers());
   }
+  PerhapsDamageStateFile(number);
   KeyValues keys = BrokerKeys(number);
   if (BrokerGroup* own = group(node.broker)) {
     std::ranges::move(own->KeysForStart(node.member), std::back_inserter(keys));

@@ -138,6 +138,9 @@ class Cluster {
   }
   bool DiskHasFailed(int number) const { return brokers_[At(number)].disk_has_failed; }
   bool DiskIsDamaged(int number) const { return brokers_[At(number)].disk_is_damaged; }
+  // SWARM-52: from now on, in front of half of the starts.
+  void DamageStateFiles() { damages_state_files_ = true; }
+  bool StateFileWasDamaged(int number) const { return brokers_[At(number)].state_file_was_damaged; }
   DiskWitness& witness() { return witness_; }
   // By how much the wall clocks of a broker's members may have misjudged the time since `since`.
   nanoseconds ClockDoubt(int broker, Tick since) const;
@@ -235,6 +238,7 @@ class Cluster {
     bool disk_broken = false;
     bool disk_has_failed = false;  // in this life of the broker
     bool disk_has_ever_failed = false;
+    bool state_file_was_damaged = false;
     bool disk_is_damaged = false;
     Tick lost_data_at{-1};
     Tick store_replaced_at{-1};
@@ -249,6 +253,7 @@ class Cluster {
   static bool Runs(const Node& node) { return node.process != nullptr && node.process->alive(); }
   void StopNode(Node& node);
   void Forget(Node& node);
+  void PerhapsDamageStateFile(int number);
   std::string NoteDamage(int number, const std::vector<LogOnDisk::Record>& records,
                          const std::optional<DiskDamage>& damage);
   void NoteRemovedLogFile(int number, std::string_view name);
@@ -266,6 +271,7 @@ class Cluster {
   DiskWitness witness_;
   // Broker, offset and id of each record that retention has taken from a member.
   std::set<std::tuple<int, int64_t, MessageId>> expired_records_;
+  bool damages_state_files_ = false;
   bool has_corrupt_byte_ = false;
   bool stops_all_ = false;
   bool disks_are_whole_ = true;

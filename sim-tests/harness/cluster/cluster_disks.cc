@@ -158,6 +158,21 @@ std::string Cluster::DamageStoppedStore(int number, uint64_t place) {
                     DamageAnyFile(broker_machine(number).disk(), log, records, place));
 }
 
+// SWARM-52. It excuses nothing.
+void Cluster::PerhapsDamageStateFile(int number) {
+  Node& node = brokers_[At(number)];
+  const auto object = static_cast<uint64_t>(number);
+  if (!damages_state_files_ || sim_.draws().Draw("start: damaged state file", object, 2) == 0)
+    return;
+  const auto damage = DamageStateFile(node.machine->disk(),
+                                      sim_.draws().Draw("start: damage at", object, UINT64_MAX));
+  if (!damage.has_value()) return;
+  node.state_file_was_damaged = true;
+  oracle_.CountFault("damage a state file");
+  RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}", damage->text,
+          node.machine->name());
+}
+
 // `records` are those from before the damage.
 std::string Cluster::NoteDamage(int number, const std::vector<LogOnDisk::Record>& records,
                                 const std::optional<DiskDamage>& damage) {
@@ -176,6 +191,7 @@ std::string Cluster::NoteDamage(int number, const std::vector<LogOnDisk::Record>
     for (const LogOnDisk::Record& record : records) {
       if (record.offset >= damage->log_to || damage->log_from >= record.end) continue;
       AddNames(record, names);
+      if (!record.has_checksum) oracle_.MayChangeUnnoticed(record.id);
       if (record.changes.empty()) continue;
       // A disk that works has an answered change in its table's file too.
       oracle_.MetadataDamaged(BrokerName(number), {.changes = record.changes,

@@ -84,7 +84,8 @@ std::optional<LogOnDisk::Record> LogOnDisk::RecordAt(int64_t offset, Layer layer
                 .id = std::string(id),
                 .topic = std::string(message->topic),
                 .role = RoleOf(*message, id),
-                .changes = std::string(message->topic == store::kMetadataTopic ? body : "")};
+                .changes = std::string(message->topic == store::kMetadataTopic ? body : ""),
+                .has_checksum = message->has_record_checksum};
 }
 
 std::optional<LogOnDisk::Record> LogOnDisk::FirstRecordAfterDamage(int64_t offset) const {

@@ -25,6 +25,7 @@ class LogOnDisk {
     std::string topic;
     std::string role;     // its second name, if it has one
     std::string changes;  // the body, if it is a metadata record
+    bool has_checksum = false;
   };
 
   // `disk` outlives it.

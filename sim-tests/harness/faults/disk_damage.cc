@@ -8,6 +8,7 @@
 
 #include "base/bytes.h"
 #include "harness/checkers/message_contents.h"
+#include "store/files/state_file.h"
 
 namespace rmq::simtest {
 namespace {
@@ -88,12 +89,12 @@ std::optional<DiskDamage> LoseQueueFile(sim::Disk& disk, uint64_t place) {
   return DiskDamage{.text = fmt::format("lost file {}", file), .is_rot = true};
 }
 
-// A bit in the head or at the end of a record, the newest one in half of the cases; or a file.
+// A bit in or behind a record, the newest one in half of the cases; or a file.
 std::optional<DiskDamage> DamageLogAtRest(sim::Disk& disk, const LogOnDisk& log,
                                           const std::vector<LogOnDisk::Record>& records,
                                           uint64_t place) {
   if (records.empty()) return std::nullopt;
-  const uint64_t kind = Take(place, 6);
+  const uint64_t kind = Take(place, 8);
   const LogOnDisk::Record& record =
       Take(place, 2) == 0 ? records.back() : records[Take(place, records.size())];
   const std::string path = log.PathOf(record.offset);
@@ -109,12 +110,13 @@ std::optional<DiskDamage> DamageLogAtRest(sim::Disk& disk, const LogOnDisk& log,
     disk.WriteFile(path, disk.ReadRange(path, 0, size, sim::Disk::Layer::kCache));
     damage.text = fmt::format("{} ends after {} bytes", path, size);
   } else {
-    // Size, magic and checksum; queue offset and place; or what follows, which may be a blank.
-    const auto byte = static_cast<int64_t>(Take(place, kind == 2 ? 12 : kind == 3 ? 4 : 16));
-    const int64_t at = (kind == 2   ? record.offset
-                        : kind == 3 ? record.end
-                                    : record.offset + 20) +
-                       byte;
+    const auto within = [&](int64_t size) { return static_cast<int64_t>(Take(place, size)); };
+    // Size, magic and checksum; what follows, which may be a blank; queue offset and place; any
+    // byte.
+    const int64_t at = kind == 2   ? record.offset + within(12)
+                       : kind == 3 ? record.end + within(4)
+                       : kind == 4 ? record.offset + 20 + within(16)
+                                   : record.offset + within(record.end - record.offset);
     const auto in_file = static_cast<uint64_t>(at - file_begin);
     if (!disk.RotBit(path, in_file, static_cast<unsigned>(Take(place, 8))).has_value())
       return std::nullopt;
@@ -127,6 +129,29 @@ std::optional<DiskDamage> DamageLogAtRest(sim::Disk& disk, const LogOnDisk& log,
 }
 
 }  // namespace
+
+std::optional<DiskDamage> DamageStateFile(sim::Disk& disk, uint64_t place) {
+  std::vector<std::string> twins = FilesBelow(disk, "store/");
+  // Only a master loads the counts of timers; SWARM-43 damages them.
+  std::erase_if(twins, [](const std::string& path) {
+    return !path.ends_with(".twin") || path.contains("timermetrics");
+  });
+  if (twins.empty()) return std::nullopt;
+  const std::string twin = twins[Take(place, twins.size())];
+  const std::string file = twin.substr(0, twin.rfind('.'));
+  const std::string contents = disk.ReadDurableFile(file).value_or("");
+  const std::string good_twin = store::TwinOf(contents);
+  if (disk.ReadFile(file) != contents || disk.ReadFile(twin) != good_twin ||
+      disk.ReadDurableFile(twin) != good_twin || disk.HasFile(twin + ".tmp")) {
+    return std::nullopt;
+  }
+  const std::string& path = Take(place, 4) == 0 ? twin : file;
+  const auto bit = static_cast<unsigned>(Take(place, 8));
+  const uint64_t at = Take(place, (path == twin ? good_twin : contents).size());
+  if (!disk.RotBit(path, at, bit).has_value() || !disk.DropPage(path, at).has_value())
+    return std::nullopt;
+  return DiskDamage{.text = fmt::format("rotten bit in {} at {}", path, at), .is_rot = true};
+}
 
 std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
                                         const std::vector<LogOnDisk::Record>& records,

@@ -23,6 +23,10 @@ struct DiskDamage {
 // index. `place` says which and how: a drawn number. Empty: there is nothing there yet.
 std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place);
 
+// SWARM-52: changes any bit of a state file or its twin. Empty: the pair that was
+// drawn does not have two good copies.
+std::optional<DiskDamage> DamageStateFile(sim::Disk& disk, uint64_t place);
+
 // SWARM-43: damages, shortens or removes any file of a stopped broker but its tables. `records` are
 // those of its `log`.
 std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,

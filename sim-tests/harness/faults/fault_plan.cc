@@ -26,7 +26,7 @@ constexpr AtLog kAtLog[] = {
     {"fault: when its log is written", LogMoment::kWritten, "has written its log, not synced it"},
     {"fault: when its log is synced", LogMoment::kSynced, "has synced its log"}};
 constexpr uint64_t kFarthestWrite = 7;
-constexpr uint64_t kLongestStep = 12;  // in operations
+constexpr uint64_t kLongestStep = 16;  // in operations
 // What a broker writes at a checkpoint, when it saves its tables, and when files expire.
 constexpr std::string_view kFilesOfSteps[] = {"/checkpoint", "/config/", "/timer", "/consumequeue/",
                                               ": remove"};

@@ -37,13 +37,16 @@ size_t RecordToCorrupt(std::string_view log, uint64_t choice) {
   return records.empty() ? 0 : records[choice % records.size()];
 }
 
-// The offset of a byte in the size, the magic or the body of a record. No checksum covers the other
-// fields.
+// The offset of any byte of a record. Without a record checksum: of its size, its magic or its
+// body.
 size_t ChecksummedByte(std::string_view log, uint64_t choice) {
   constexpr size_t kBodySizeAt = 84;
   const size_t record = RecordToCorrupt(log, choice);
   const size_t body_size = LoadBigEndian<uint32_t>(AsBytes(log).data() + record + kBodySizeAt);
   const uint64_t byte = choice / 64;
+  const auto message = wire::DecodeStoredMessage(AsBytes(log.substr(record)));
+  if (message.has_value() && message->has_record_checksum && choice % 64 >= 16)
+    return record + byte % message->total_size;
   if (choice % 64 < 32 || body_size == 0) return record + byte % 8;
   return record + kBodySizeAt + 4 + byte % body_size;
 }
