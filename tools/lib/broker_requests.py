@@ -136,14 +136,18 @@ def min_offset(address: str, topic: str, queue: int) -> int:
     return int(call(address, GET_MIN_OFFSET, topic=topic, queueId=queue)[0]["offset"])
 
 
+def pull_fields(topic: str, queue: int, offset: int) -> dict[str, str]:
+    return {"consumerGroup": "TOOLS_CONSUMER", "topic": topic, "queueId": str(queue),
+            "queueOffset": str(offset), "maxMsgNums": "32", "subscription": "*",
+            "sysFlag": str(PULL_WITH_SUBSCRIPTION), "commitOffset": "0",
+            "suspendTimeoutMillis": "0", "subVersion": "0"}
+
+
 def messages(address: str, topic: str, queue: int, first: int = 0) -> list[str]:
     """Returns the bodies of a queue from the offset `first` on, which must not have expired."""
     end = int(call(address, GET_MAX_OFFSET, topic=topic, queueId=queue)[0]["offset"])
     found: list[str] = []
     while (offset := first + len(found)) < end:
-        _, records = call(address, PULL_MESSAGE, consumerGroup="TOOLS_CONSUMER", topic=topic,
-                          queueId=queue, queueOffset=offset, maxMsgNums=32, subscription="*",
-                          sysFlag=PULL_WITH_SUBSCRIPTION, commitOffset=0, suspendTimeoutMillis=0,
-                          subVersion=0)
+        _, records = call(address, PULL_MESSAGE, b"", **pull_fields(topic, queue, offset))
         found += bodies_in(records)
     return found

@@ -5,6 +5,7 @@ at the replicas. These upgrade a group member by member. Each member leads in be
 the users, locks and leases that a master of the other version has written:
 
   dledger_rolling                   a DLedger group of three
+  dledger_loaded                    the same while our client sends; the log format changes last
   pair_rolling, pair_master_first   a master and its slave, in both orders
 
 These stop the followers or the slave, then the leader or master, and start all with new programs:
@@ -14,7 +15,7 @@ These stop the followers or the slave, then the leader or master, and start all 
   dledger_stopped, dledger_killed   a DLedger group of three
   pair_stopped, pair_killed         a master and its slave
 
-Without names: all of the above. The first three need 0.2 or later in --old. For 0.1, whose
+Without names: all of the above. The first four need 0.2 or later in --old. For 0.1, whose
 replication protocol differs, there are:
 
   new_follower, new_slave, new_master
@@ -37,6 +38,7 @@ from lib import broker_requests as broker
 from lib import pop_requests, servers
 from lib.groups import (
     SMALL_FILES, Group, Keys, Member, expect_equal_logs, log_of, wait_for)
+from lib.loads import our_load
 
 PREFIX = "trial_"  # of the topics and groups that are compared
 TOPIC, DELAYED, GROUP = PREFIX + "orders", PREFIX + "delayed", PREFIX + "billing"
@@ -319,6 +321,23 @@ def test_dledger_rolling_keeps_all_state(group: Group, new: Path) -> None:
     rolling.hand_over(second)
     rolling.upgrade(leader)
     rolling.upgrade(second)
+
+
+def test_dledger_loaded_serves_throughout(group: Group, new: Path) -> None:
+    members = start_filled(group, dledger=True)
+    replace_namesrv(group, new)
+    old_format = group.master(replicas=2).facts().get("logFormat", "3")
+    with our_load(group) as load:
+        for member in members:
+            member.stop()
+            assert group.master(replicas=1).facts().get("logFormat", "3") == old_format
+            load.await_acks()
+            member.program = new / "mqbroker"
+            member.start()
+            leader = group.master(replicas=2)
+        wait_for("log format 4", lambda: leader.facts()["logFormat"] == "4")
+        load.await_acks()
+    expect_equal_logs(*(member.store for member in members))
 
 
 def test_pair_rolling_keeps_all_state(group: Group, new: Path) -> None:

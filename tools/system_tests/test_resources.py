@@ -1,0 +1,94 @@
+"""A broker whose memory or disk runs out serves on.
+
+  stopped_consumers   1,000 consumers ask for 4 MB each and read nothing
+  full_disk           a DLedger leader's disk fills while Apache's Java client sends and consumes.
+                      It mounts a tmpfs in a namespace of that broker, and runs only when named
+"""
+
+import contextlib
+import os
+import resource
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+
+from lib import broker_requests, servers
+from lib.groups import SMALL_FILES, Group, wait_for
+from lib.loads import apache_load
+
+BUDGET_MIB = 256
+CONSUMERS, PULLS = 1000, 16  # A consumer has one pull in flight for each of its queues.
+
+
+@pytest.mark.seconds(15)
+@pytest.mark.parametrize("threads", [0, 2])
+def test_stopped_consumers_keep_a_broker_within_its_budget(group: Group, threads: int) -> None:
+    _, most_files = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
+    group.start_as(0, "ASYNC_MASTER", {**SMALL_FILES, "maxMemoryBytes": BUDGET_MIB << 20,
+                                       "waitTimeMillsInSendQueue": 5000,
+                                       "serverSelectorThreads": threads, "serverSelectorAfter": 0})
+    broker = group.master(replicas=0)
+    bodies = [f"{number:08}" * 4000 for number in range(3000)]
+    for body in bodies:
+        broker_requests.send(broker.address, "orders", 0, body)
+
+    with contextlib.ExitStack() as stack:
+        for consumer in range(CONSUMERS):
+            stream = stack.enter_context(socket.socket())
+            # With small segments the kernel buffers as little as on a real network.
+            stream.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1400)
+            stream.settimeout(60)
+            stream.connect(("127.0.0.1", broker.port))
+            offsets = ((consumer * 3 + pull * 8) % len(bodies) for pull in range(PULLS))
+            stream.sendall(b"".join(
+                servers.frame(broker_requests.PULL_MESSAGE, b"",
+                              broker_requests.pull_fields("orders", 0, offset))
+                for offset in offsets))
+        began = time.monotonic()
+        assert broker_requests.messages(broker.address, "orders", 0) == bodies
+        peak_mib = servers.memory_kib(broker.process.pid, "VmHWM") >> 10
+    print(f"at most {peak_mib} MiB; a consumer read 96 MB in {time.monotonic() - began:.1f} s")
+    assert peak_mib <= BUDGET_MIB
+    assert "(maxMemoryBytes)" in broker.output()
+
+
+@pytest.mark.named
+def test_full_disk_of_the_leader_loses_nothing(group: Group, binaries: Path) -> None:
+    small = group.members[0]
+    small.store.mkdir()
+    script = small.directory / "on-a-small-disk"
+    script.write_text("#!/usr/bin/env -S unshare --map-root-user --mount sh\n"
+                      f"mount -t tmpfs -o size=512m small '{small.store}' &&\n"
+                      f"exec '{small.program}' \"$@\"\n")
+    script.chmod(0o755)
+    small.program = script
+    group.start_dledger({**SMALL_FILES, "preferredLeaderId": small.name})
+    wait_for("the preferred leader", lambda: small.leads(replicas=2))
+    group.master(replicas=2)
+    unread = [f"{number:08}" * 10_000 for number in range(300)]
+    for body in unread:
+        broker_requests.send(small.address, "unread", 0, body)
+
+    filler = Path(f"/proc/{small.process.pid}/root{small.store}/filler")
+    with apache_load(group, "java55") as (producer, _):
+        with filler.open("wb") as file:
+            space = os.statvfs(filler)
+            os.posix_fallocate(file.fileno(), 0, space.f_bavail * space.f_bsize - (64 << 10))
+        acked_at = [time.monotonic()]
+        while acked_at[-1] - acked_at[0] < 45:  # Retention looks four times.
+            producer.await_acks()
+            acked_at.append(time.monotonic())
+        assert group.master(replicas=1) is not small
+        status = subprocess.run([binaries / "mqadmin", "haStatus", "-b", small.address],
+                                capture_output=True, text=True, check=False)
+        assert status.returncode == 1 and "its disk" in status.stderr, status
+        filler.unlink()
+        wait_for("the preferred leader again", lambda: small.leads(replicas=2))
+        producer.await_acks()
+    assert broker_requests.messages(small.address, "unread", 0) == unread
+    rest = max(b - a for a, b in zip(acked_at, acked_at[1:], strict=False))
+    print(f"Java's producer rested {rest:.2f} s at most")
