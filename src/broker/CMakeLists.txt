@@ -123,7 +123,7 @@ rmq_test(NAME broker_test
     tables/metadata_test.cc
     tables/tables_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
-rmq_test(NAME pop_test SRCS broker_for_test.cc pop/pop_test.cc takeover_test.cc
+rmq_test(NAME pop_test SRCS broker_for_test.cc cluster/java_master_test.cc pop/pop_test.cc takeover_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME guard_test SRCS broker_for_test.cc guard/guard_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
