@@ -217,7 +217,7 @@ class Case:
 
     def inventory(self, broker):
         facts = self.new(f"inventory-{broker.kind}")
-        self.exchange.ask("inventory", broker.address, facts)
+        self.exchange.ask("inventory", broker.address, facts, broker.kind)
         return facts
 
     # --- judgement ---

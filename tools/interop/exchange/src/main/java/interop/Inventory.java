@@ -38,17 +38,19 @@ final class Inventory {
 
   private final Remote broker;
   private final PrintWriter out;
+  private final boolean isApaches;
   private final Map<String, TreeMap<Integer, List<ByteBuffer>>> found = new TreeMap<>();
 
-  private Inventory(Remote broker, PrintWriter out) {
+  private Inventory(Remote broker, PrintWriter out, boolean isApaches) {
+    this.isApaches = isApaches;
     this.broker = broker;
     this.out = out;
   }
 
-  static void take(String address, Path file) throws Exception {
+  static void take(String address, Path file, boolean isApaches) throws Exception {
     try (Remote broker = new Remote(address);
         PrintWriter out = new PrintWriter(Files.newBufferedWriter(file))) {
-      new Inventory(broker, out).all();
+      new Inventory(broker, out, isApaches).all();
     }
   }
 
@@ -169,15 +171,33 @@ final class Inventory {
     return records;
   }
 
-  private static List<ByteBuffer> split(byte[] body) {
+  private List<ByteBuffer> split(byte[] body) {
     List<ByteBuffer> records = new ArrayList<>();
     ByteBuffer rest = ByteBuffer.wrap(body);
     while (rest.hasRemaining()) {
       int size = rest.getInt(rest.position());
-      records.add(rest.slice(rest.position(), size));
+      ByteBuffer record = rest.slice(rest.position(), size);
+      records.add(isApaches ? withoutRecordChecksum(record) : record);
       rest.position(rest.position() + size);
     }
     return records;
+  }
+
+  /** MSG-12: only our broker leaves it out. Java's client must see the same properties with it. */
+  private static ByteBuffer withoutRecordChecksum(ByteBuffer record) {
+    int size = record.remaining() - 16;
+    if (record.getShort(size) != 0x0223 || record.getShort(size + 14) != 0x0102) return record;
+    MessageExt stored = MessageDecoder.decode(record.duplicate(), true, false);
+    int bodySizeAt = 84 + 12 * Integer.bitCount(stored.getSysFlag() & 0x30);
+    int topicSize = stored.getTopic().getBytes(UTF_8).length;
+    int propertiesSizeAt =
+        bodySizeAt + 4 + record.getInt(bodySizeAt) + (topicSize > 127 ? 2 : 1) + topicSize;
+    ByteBuffer shorter = ByteBuffer.wrap(bytes(record.slice(0, size)));
+    shorter.putInt(0, size).putShort(propertiesSizeAt, (short) (size - propertiesSizeAt - 2));
+    MessageExt plain = MessageDecoder.decode(shorter.duplicate(), true, false);
+    Check.that(stored.getProperties().equals(plain.getProperties()),
+        "the record checksum shows in %s", stored.getProperties());
+    return shorter;
   }
 
   private void message(String topic, int queue, ByteBuffer record) throws Exception {
@@ -199,7 +219,7 @@ final class Inventory {
             RequestCode.VIEW_MESSAGE_BY_ID,
             Map.of("topic", topic, "offset", stored.getCommitLogOffset()));
     out.printf("view %s %d: code %d, %08x%n", topic, stored.getCommitLogOffset(), view.getCode(),
-        crc(view.getBody()));
+        crc(view.getCode() == 0 ? bytes(split(view.getBody()).get(0)) : view.getBody()));
   }
 
   private static byte[] bytes(ByteBuffer record) {

@@ -14,7 +14,7 @@ import java.util.Set;
  *   <li>{@code load NAMESRV BROKER STAGE LEDGER}: goes on until the broker dies; answers at once
  *   <li>{@code acknowledged}: how many messages of the load
  *   <li>{@code join}: waits for the end of the load
- *   <li>{@code inventory BROKER FILE}
+ *   <li>{@code inventory BROKER FILE KIND}: KIND is "ours" or a version of Apache's
  *   <li>{@code wait NAMESRV BROKER STAGE}: leaves messages that wait to the next broker
  *   <li>{@code waited NAMESRV BROKER}: demands all of them
  * </ul>
@@ -74,7 +74,7 @@ public final class StoreExchange {
         return loadLedger.count() + " messages";
       }
       case "inventory" -> {
-        Inventory.take(words[1], Path.of(words[2]));
+        Inventory.take(words[1], Path.of(words[2]), !words[3].equals("ours"));
         return "";
       }
       case "wait" -> {
