@@ -480,7 +480,7 @@ void AddStoreKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("defaultQueryMaxNum", c.default_query_max_num, kLive,
              "The most messages that a search by unique id returns.", {.min = 1});
   schema.Add("enabledAppendPropCRC", c.append_property_crc, kAtStart,
-             "Adds a checksum to every stored message that also covers its properties.");
+             "Adds Apache's checksum to every stored message, as a property that consumers see.");
   schema.Add(
       "maxMemoryBytes", c.max_memory_bytes, kAtStart,
       {"The broker's memory budget, at least 128 MiB. Answers that clients have not read get an "

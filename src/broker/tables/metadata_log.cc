@@ -204,7 +204,7 @@ Result<bool> MetadataLog::ApplySome(Context& ctx) {
   for (const Bytes& bytes : got.messages) {
     RMQ_TRY(const wire::StoredMessage record, wire::DecodeStoredMessage(bytes.view()));
     if (record.physical_offset >= committed) return store_.log().committed() > committed;
-    // The cursor goes by the queue: the offset in a record has no checksum.
+    // The cursor goes by the queue: the offset in an old record has no checksum.
     cursor_ = *cursor_ + 1;
     ApplyRecord(record);
   }

@@ -212,8 +212,8 @@ void QueueReplay::FillWithHoles(const ConsumeQueueStore::QueueRef& queue, QueueO
   while (queue->max() < until) state_.queues->Append(queue, ConsumeQueueUnit::Hole());
 }
 
-// Only the body has a CRC. An offset that is taken, or far from the last one, would take the
-// queue's other messages away.
+// Without a record checksum, only the body has a CRC. An offset that is taken, or far from the last
+// one, would take the queue's other messages away.
 bool QueueReplay::NoteWrongOffset(const wire::StoredMessage& message) {
   RMQ_REACHED("store: a message has an impossible queue offset");
   state_.NoteDamage(

@@ -156,7 +156,7 @@ Result<ConsumeQueueUnit> UnitSearch::UnitIfThere(Context& ctx,
 }
 
 // Whether a record as large as `unit` says begins at its place, for which no queue has a unit: the
-// CRC doesn't cover its topic, queue and offset.
+// CRC of a record without MSG-11 doesn't cover its topic, queue and offset.
 Result<bool> UnitSearch::BelongsToNobody(Context& ctx, const ConsumeQueueUnit& unit) {
   RMQ_TRY(const bool begins, BeginsRecord(ctx, unit));
   if (!begins) return false;
