@@ -171,20 +171,20 @@ final class Inventory {
     return records;
   }
 
-  private List<ByteBuffer> split(byte[] body) {
+  private static List<ByteBuffer> split(byte[] body) {
     List<ByteBuffer> records = new ArrayList<>();
     ByteBuffer rest = ByteBuffer.wrap(body);
     while (rest.hasRemaining()) {
       int size = rest.getInt(rest.position());
-      ByteBuffer record = rest.slice(rest.position(), size);
-      records.add(isApaches ? withoutRecordChecksum(record) : record);
+      records.add(rest.slice(rest.position(), size));
       rest.position(rest.position() + size);
     }
     return records;
   }
 
   /** MSG-12: only our broker leaves it out. Java's client must see the same properties with it. */
-  private static ByteBuffer withoutRecordChecksum(ByteBuffer record) {
+  private ByteBuffer withoutRecordChecksum(ByteBuffer record) {
+    if (!isApaches) return record;
     int size = record.remaining() - 16;
     if (record.getShort(size) != 0x0223 || record.getShort(size + 14) != 0x0102) return record;
     MessageExt stored = MessageDecoder.decode(record.duplicate(), true, false);
@@ -200,7 +200,8 @@ final class Inventory {
     return shorter;
   }
 
-  private void message(String topic, int queue, ByteBuffer record) throws Exception {
+  private void message(String topic, int queue, ByteBuffer pulled) throws Exception {
+    ByteBuffer record = withoutRecordChecksum(pulled);
     MessageExt stored = MessageDecoder.decode(record.duplicate(), true, false);
     MessageExt read = MessageDecoder.decode(record.duplicate(), true, true);
     Check.that(stored != null && read != null, "a record of %s is no message", topic);
@@ -219,7 +220,8 @@ final class Inventory {
             RequestCode.VIEW_MESSAGE_BY_ID,
             Map.of("topic", topic, "offset", stored.getCommitLogOffset()));
     out.printf("view %s %d: code %d, %08x%n", topic, stored.getCommitLogOffset(), view.getCode(),
-        crc(view.getCode() == 0 ? bytes(split(view.getBody()).get(0)) : view.getBody()));
+        crc(view.getCode() != 0 ? view.getBody()
+            : bytes(withoutRecordChecksum(ByteBuffer.wrap(view.getBody())))));
   }
 
   private static byte[] bytes(ByteBuffer record) {
