@@ -135,6 +135,7 @@ export default {
   "without effect": "不起作用",
   "'{0}' is no position in a log": "“{0}”不是日志中的位置",
   "Give a number of bytes.": "请给出字节数。",
+  "verified and left out by the broker": "已由 Broker 校验并略去",
   "no readable record begins at {0}": "位置 {0} 不是可读记录的起点",
   "Take a position from a ConsumeQueue. Behind the last record of a file the log goes on with the next file.":
     "请使用 ConsumeQueue 中的位置。一个文件的最后一条记录之后，日志从下一个文件继续。",
