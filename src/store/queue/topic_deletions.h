@@ -29,7 +29,7 @@ class TopicDeletions {
   // counts; an earlier one counts again if a failover undoes the later ones (HA-6).
   using Positions = std::map<std::string, std::set<CommitLogOffset>, std::less<>>;
 
-  // None if there is no such file, or if it can't be read.
+  // None if there is no such file. Fails if no copy of it is good.
   static Result<TopicDeletions> Load(Context& ctx, runtime::Log& log,
                                      runtime::Directory& directory);
   // Durable when it returns. Nothing happens if nothing has changed.
