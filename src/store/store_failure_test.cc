@@ -639,7 +639,8 @@ SIM_TEST(StoreFailure, ReadErrorsAreAnsweredAndTheNextReadMaySucceed) {
 
 SIM_TEST(StoreFailure, OfTheIndexIsForgottenOnceItGoesOn) {
   StoreOptions options = SmallStore();
-  options.index_entry_count = 2;  // Each key takes a file, and so some time.
+  options.index_entry_count = 2;      // Each key takes a file, and so some time.
+  options.flush_interval = hours(1);  // A sync must not take the failure.
   auto store = OpenStore(ctx, sim.runtime(), options);
   store->Put(ctx, TestMessage("a", 0, "without a key")).value();
   ASSERT_TRUE(ctx.SleepFor(seconds(5)).has_value());

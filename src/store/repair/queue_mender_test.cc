@@ -416,7 +416,7 @@ SIM_TEST(QueueMender, ARebuildGoesOnIfAFileIsLostJustBeforeItsRemoval) {
     const size_t count = sim.disk().ListNames(queue).size();
     Context timed = own.WithTimeout(seconds(5));
     while (sim.disk().ListNames(queue).size() == count) {
-      ASSERT_TRUE(timed.SleepFor(microseconds(5)).has_value());
+      ASSERT_TRUE(timed.SleepFor(nanoseconds(500)).has_value());  // less than a removal takes
     }
     ASSERT_FALSE(sim.disk().ListNames(queue).empty());
     sim.disk().RemoveFile(queue + "/" + sim.disk().ListNames(queue).back()).value();
