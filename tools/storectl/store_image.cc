@@ -482,13 +482,13 @@ void StoreImage::CheckTwin(const StoreFiles& files, const std::string& path) {
   const auto twin_of = [](std::string_view contents) {
     return fmt::format("rmq-twin-1 {:08x}\n{}", Crc32(contents), contents);
   };
+  const auto file = files.find(path.substr(0, path.rfind('.')));
+  if (file == files.end()) return;  // It was deleted (STATE-5).
   const std::string_view twin = files.at(path);
   if (twin != twin_of(twin.substr(twin.find('\n') + 1))) {
     return findings_.push_back(path + " has a wrong checksum");
   }
-  const auto file = files.find(path.substr(0, path.rfind('.')));
-  if (file == files.end() || files.contains(path + ".tmp") || files.contains(file->first + ".tmp"))
-    return;
+  if (files.contains(path + ".tmp") || files.contains(file->first + ".tmp")) return;
   const auto checkpoint = files.find("checkpoint");
   const auto page =
       checkpoint == files.end() ? std::nullopt : ReadCheckpointPage(checkpoint->second);

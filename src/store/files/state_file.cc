@@ -8,6 +8,7 @@
 #include "base/marks.h"
 #include "runtime/remove_file.h"
 #include "runtime/replace_file.h"
+#include "store/files/state_file_peek.h"
 #include "wire/checksum.h"
 
 namespace rmq::store {
@@ -43,20 +44,33 @@ Result<void> WriteWithTwin(Context& ctx, runtime::Directory& directory, std::str
   return directory.Sync(ctx);
 }
 
-// One call of StateFile::Load.
+// One call of StateFile::Load or Peek.
 class StateFileLoader {
  public:
   using Found = StateFile::Found;
 
   StateFileLoader(const StateFile& file, runtime::Log& log, runtime::Directory& directory,
-                  const StateFile::Parse& parse)
+                  const StateFile::Parse& parse, bool repairs)
       : name_(file.name),
+        policy_(file.policy),
+        repairs_(repairs),
         keeps_backup_(file.keeps_backup),
         log_(log),
         directory_(directory),
         parse_(parse) {}
 
   Result<Found> Run(Context& ctx) {
+    Result<Found> found = TakeBestCopy(ctx);
+    if (found.has_value() || policy_ != StateFile::Policy::kDerived ||
+        found.error().code() != ErrorCode::kCorruption) {
+      return found;
+    }
+    if (repairs_) RMQ_LOG(log_, kWarn, "store", "{}; going on without", found.error().message());
+    return Found::kNothing;
+  }
+
+ private:
+  Result<Found> TakeBestCopy(Context& ctx) {
     RMQ_TRY(file_, Read(ctx, ""));
     RMQ_TRY(twin_, Read(ctx, ".twin"));
     if (!file_.has_value())
@@ -68,6 +82,7 @@ class StateFileLoader {
                                     ? Fail(ErrorCode::kCorruption, "its checksum is wrong")
                                     : parse_(*file_->bytes);
     if (!parsed.has_value()) return FallBack(ctx, WithContext(parsed.error(), Path()));
+    if (!repairs_) return Found::kLatest;
     if (verdict == Verdict::kEdited) {
       RMQ_LOG(log_, kWarn, "store",
               "{} was changed after this broker wrote it: it is taken as an edit", Path());
@@ -79,7 +94,6 @@ class StateFileLoader {
     return Found::kLatest;
   }
 
- private:
   struct Copy {
     nanoseconds modified;
     Result<std::string> bytes;
@@ -140,7 +154,7 @@ class StateFileLoader {
       RMQ_TRY(backup, Read(ctx, ".bak"));
     }
     if (!file_.has_value() && !backup.has_value()) {
-      if (twin_.has_value()) {
+      if (twin_.has_value() && repairs_) {
         RMQ_LOG(log_, kWarn, "store", "{}: it is taken as deleted. {}.twin has its last contents",
                 why.message(), name_);
       }
@@ -173,6 +187,7 @@ class StateFileLoader {
 
   // The file is copied aside, not renamed: after a crash it must not look deleted.
   void Replace(Context& ctx, const Error& why, std::string_view contents, std::string_view source) {
+    if (!repairs_) return;
     const bool is_kept = file_.has_value() && file_->bytes.has_value() &&
                          WriteBeside(ctx, ".damaged", *file_->bytes).has_value();
     RMQ_LOG(log_, kWarn, "store", "{}: {}{}{}{} takes its place", why.message(),
@@ -196,6 +211,8 @@ class StateFileLoader {
   }
 
   const std::string_view name_;
+  const StateFile::Policy policy_;
+  const bool repairs_;
   const bool keeps_backup_;
   runtime::Log& log_;
   runtime::Directory& directory_;
@@ -212,13 +229,12 @@ std::string TwinOf(std::string_view contents) {
 
 Result<StateFile::Found> StateFile::Load(Context& ctx, runtime::Log& log,
                                          runtime::Directory& directory, const Parse& parse) const {
-  Result<Found> found = StateFileLoader(*this, log, directory, parse).Run(ctx);
-  if (found.has_value() || policy != Policy::kDerived ||
-      found.error().code() != ErrorCode::kCorruption) {
-    return found;
-  }
-  RMQ_LOG(log, kWarn, "store", "{}; going on without", found.error().message());
-  return Found::kNothing;
+  return StateFileLoader(*this, log, directory, parse, /*repairs=*/true).Run(ctx);
+}
+
+Result<StateFile::Found> Peek(Context& ctx, runtime::Log& log, runtime::Directory& directory,
+                              const StateFile& file, const StateFile::Parse& parse) {
+  return StateFileLoader(file, log, directory, parse, /*repairs=*/false).Run(ctx);
 }
 
 Result<void> StateFile::Save(Context& ctx, runtime::Directory& directory,

@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "store/files/state_file_peek.h"
 #include "wire/json.h"
 
 namespace rmq::store {
@@ -59,7 +60,7 @@ Result<LogDamage> LogDamage::Load(Context& ctx, runtime::Log& log, runtime::Dire
     RMQ_TRY(ranges, DecodeLogDamage(text));
     return {};
   };
-  RMQ_TRY(kDamageFile.Load(ctx, log, directory, parse));
+  RMQ_TRY(Peek(ctx, log, directory, kDamageFile, parse));
   LogDamage damage;
   for (Range& range : ranges) damage.Add(std::move(range));
   damage.changed_ = false;

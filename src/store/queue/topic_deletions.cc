@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "store/files/state_file_peek.h"
 #include "wire/json.h"
 
 namespace rmq::store {
@@ -54,7 +55,7 @@ Result<TopicDeletions> TopicDeletions::Load(Context& ctx, runtime::Log& log,
     RMQ_TRY(deletions.positions_, DecodeTopicDeletions(text));
     return {};
   };
-  RMQ_TRY(kDeletionsFile.Load(ctx, log, directory, parse));
+  RMQ_TRY(Peek(ctx, log, directory, kDeletionsFile, parse));
   return deletions;
 }
 

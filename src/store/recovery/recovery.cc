@@ -8,6 +8,7 @@
 
 #include "base/marks.h"
 #include "runtime/remove_file.h"
+#include "store/files/state_file_peek.h"
 #include "store/recovery/truncation.h"
 #include "wire/message.h"
 #include "wire/name_rules.h"
@@ -44,6 +45,7 @@ Result<void> Recovery::Run(Context& ctx) {
   }
 
   // From here on files change.
+  RMQ_TRY(RepairStateFiles(ctx));
   if (!restored_) RMQ_TRY(runtime::RemoveDurably(ctx, directory_, kAllQueues));
   RMQ_TRY(state_.log->RemoveExpired(ctx));
   Result<void> settled = Settle(ctx, loaded ? std::min(start, end_) : state_.log->min_offset());
@@ -123,8 +125,22 @@ Result<void> Recovery::LoadStateFiles(Context& ctx) {
     unwritten_ = std::move(snapshot->queues);
     return {};
   };
-  const auto unwritten = kUnwrittenQueues.Load(ctx, log, directory_, parse);
+  const auto unwritten = Peek(ctx, log, directory_, kUnwrittenQueues, parse);
   return unwritten.has_value() ? Result<void>() : give_up(kUnwrittenQueues, unwritten.error());
+}
+
+Result<void> Recovery::RepairStateFiles(Context& ctx) {
+  const auto repair = [&](const StateFile& file, const auto& decode) {
+    return file.Load(ctx, state_.runtime.log(), directory_, [&](std::string_view bytes) {
+      return decode(bytes).has_value() ? Result<void>()
+                                       : Fail(ErrorCode::kCorruption, "it is malformed");
+    });
+  };
+  RMQ_TRY(repair(kDamageFile, DecodeLogDamage));
+  RMQ_TRY(repair(kDeletionsFile, DecodeTopicDeletions));
+  RMQ_TRY(repair(kUnwrittenQueues,
+                 [](std::string_view bytes) { return DecodeQueueSnapshot(AsBytes(bytes)); }));
+  return {};
 }
 
 // Java cuts the log where it is damaged, and writes on there (STORE-97).

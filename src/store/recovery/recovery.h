@@ -51,6 +51,7 @@ class Recovery {
 
   Result<void> Open(Context& ctx);
   Result<void> LoadStateFiles(Context& ctx);
+  Result<void> RepairStateFiles(Context& ctx);
   Result<void> ForgetOverwrittenDamage(Context& ctx);
   void ForgetExpired();
 

@@ -1009,6 +1009,18 @@ SIM_TEST(Recovery, DoesNotNeedItsListOfDamage) {
   ExpectWhole(ctx, sim);
 }
 
+// STORE-61, STATE-4.
+SIM_TEST(Recovery, WritesNoTwinBeforeItAcceptsTheStore) {
+  FillStore(ctx, sim);
+  sim.disk().WriteFile("store/deletions", R"({"topics":[]})");
+  sim.disk().WriteFile("store/unwrittenqueues", "{]");
+  ASSERT_FALSE(MessageStore::Open(ctx, sim.runtime(), SmallStore()).has_value());
+  EXPECT_FALSE(sim.disk().HasFile("store/deletions.twin"));
+  sim.disk().RemoveFile("store/unwrittenqueues").value();
+  ExpectWhole(ctx, sim);
+  EXPECT_TRUE(sim.disk().HasFile("store/deletions.twin"));
+}
+
 // Deleted messages would come back, or queue offsets be given twice.
 SIM_TEST(Recovery, NamesACorruptNoteThatItCannotRebuild) {
   FillStore(ctx, sim);
