@@ -299,6 +299,10 @@ class Recovery::Judge {
     if (!closed.has_value()) Fault("close", closed.error().ToString());
   }
 
+  static int64_t NumberAfter(const std::string& text, std::string_view words) {
+    return std::stoll(text.substr(text.find(words) + words.size()));
+  }
+
   // CRASH-7: after a clean exit the log says all that queues and index say.
   void CheckImage() {
     if (unreadable_) return;
@@ -309,6 +313,7 @@ class Recovery::Judge {
       if (path.starts_with(root)) files[path.substr(root.size())] = disk.ReadFile(path).value();
     }
     const StoreImage image(files, options_.index_slot_count);
+    std::vector<std::pair<int64_t, int64_t>> zeroed;  // ranges of the log
     for (const std::string& finding : image.Findings()) {
       if (!options_.index_enabled && finding.contains("index")) continue;
       // Entries that were promised are not read again (STORE-47).
@@ -319,7 +324,18 @@ class Recovery::Judge {
       // A snapshot of the queues is believed, and with it the syncs before it (STORE-70).
       if (has_lied_ && finding.contains("has no unit for the message")) continue;
       // A start does not read the log that a checkpoint has promised (CRASH-6).
-      if (has_lied_ && finding.contains("(magic 0x00000000)")) continue;
+      if (has_lied_ && finding.contains("(magic 0x00000000)")) {
+        const int64_t to = NumberAfter(finding, "up to ");
+        zeroed.emplace_back(to - NumberAfter(finding, "); "), to);
+        continue;
+      }
+      const auto is_of_lost_message = [&](const auto& range) {
+        const int64_t at = NumberAfter(finding, "finds ");
+        return range.first <= at && at < range.second;
+      };
+      if (finding.starts_with("the index finds ") &&
+          std::ranges::any_of(zeroed, is_of_lost_message))
+        continue;
       if (!IsOfDeletedTopic(finding)) return Fault("image", finding);
     }
   }
