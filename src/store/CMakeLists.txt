@@ -1,10 +1,12 @@
 rmq_library(NAME store
   SRCS
     files/checkpoint.cc
+    files/checksum_files.cc
     files/disk_use.cc
     files/failing_pages.cc
     files/file_name.cc
     files/open_files.cc
+    files/page_checksums.cc
     files/state_file.cc
     first_behind.cc
     index/index_file.cc
@@ -20,10 +22,13 @@ rmq_library(NAME store
     queue/consume_queue.cc
     queue/consume_queue_expiry.cc
     queue/consume_queue_mending.cc
+    queue/consume_queue_pages.cc
     queue/consume_queue_recovery.cc
     queue/consume_queue_store.cc
     queue/consume_queue_write_back.cc
     queue/dispatch.cc
+    queue/page_repairs.cc
+    queue/queue_checksums.cc
     queue/queue_snapshot.cc
     queue/topic_deletions.cc
     record_reader.cc
@@ -75,3 +80,4 @@ endif()
 rmq_test(NAME timer_store_test SRCS timer/timer_files_test.cc timer/timer_store_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME retention_test SRCS retention_test.cc DEPS rmq::store rmq::sim)
 rmq_test(NAME store_replica_test SRCS replicated_log_test.cc scrubber_test.cc DEPS rmq::store rmq::sim)
+rmq_test(NAME store_checksums_test SRCS checksums_test.cc DEPS rmq::store rmq::sim rmq::store_image)

@@ -6,12 +6,9 @@
 namespace rmq::store {
 
 // The first message of a queue that lies at or behind `at`; `end` if none in front of that does. A
-// hole may count as such a message. Corrects the units around its result (STORE-78).
+// hole may count as such a message.
 Result<QueueOffset> FirstBehind(Context& ctx, MessageStore& store, std::string_view topic,
                                 int32_t queue_id, CommitLogOffset at, QueueOffset end);
-// The same, but it corrects no unit: a corrupt one may make it name an earlier message.
-Result<QueueOffset> FirstThatMayBeBehind(Context& ctx, MessageStore& store, std::string_view topic,
-                                         int32_t queue_id, CommitLogOffset at, QueueOffset end);
 
 // Whether every readable message is committed. False only at a DLedger follower.
 bool IsAllCommitted(MessageStore& store);

@@ -16,6 +16,7 @@ namespace {
 
 constexpr int kIndexSlice = 2048;  // messages read for the index before others get their turn
 constexpr milliseconds kRetryDelay{1000};
+constexpr int kMostIndexSearches = 8;
 
 bool HasKey(const wire::StoredMessage& message, std::string_view key) {
   for (const auto [name, value] : wire::PropertiesView(message.properties)) {
@@ -33,9 +34,15 @@ bool HasKey(const wire::StoredMessage& message, std::string_view key) {
 
 }  // namespace
 
+// The log may have been truncated in front of `until`.
+bool Indexer::IsBehind(CommitLogOffset until) const {
+  return state_.index->needs_repair() ||
+         state_.index->indexed() < std::min(until, state_.positions.readable());
+}
+
 void Indexer::Run(Context& ctx) {
   for (;;) {
-    while (state_.index->indexed() >= state_.positions.readable()) {
+    while (!IsBehind(state_.positions.readable())) {
       indexed_.NotifyAll();
       if (state_.failure.has_value() || !state_.published.Wait(ctx).has_value()) return;
     }
@@ -58,7 +65,8 @@ void Indexer::Run(Context& ctx) {
 
 Result<void> Indexer::IndexLocked(Context& ctx) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
-  if (state_.index->indexed() >= state_.positions.readable()) return {};
+  if (state_.index->needs_repair()) return state_.index->Repair(ctx);
+  if (!IsBehind(state_.positions.readable())) return {};
   RMQ_TRY(IndexSome(ctx));
   return state_.index->RelieveMemory(ctx);
 }
@@ -105,13 +113,26 @@ Result<void> Indexer::IndexFromLog(Context& ctx) {
 }
 
 Result<void> Indexer::WaitFor(Context& ctx, CommitLogOffset until) {
-  while (state_.index->indexed() <
-         std::min(until, state_.positions.readable())) {  // It may be truncated.
+  while (IsBehind(until)) {
     RMQ_TRY(state_.CheckUsable());
     RMQ_TRY(trouble_);
     RMQ_TRY(indexed_.Wait(ctx));
   }
   return {};
+}
+
+// IndexService::Find, once the messages before `until` are indexed. A corrupt page takes the index
+// back, so the search is repeated.
+Result<std::vector<CommitLogOffset>> Indexer::FindIndexed(
+    Context& ctx, CommitLogOffset until,
+    const std::function<Result<std::vector<CommitLogOffset>>()>& find) {
+  for (int attempt = 0; attempt < kMostIndexSearches; ++attempt) {
+    RMQ_TRY(WaitFor(ctx, until));
+    RMQ_TRY(std::vector<CommitLogOffset> found, find());
+    if (!IsBehind(until)) return found;
+    state_.published.NotifyAll();  // Wakes Run.
+  }
+  return Fail(ErrorCode::kIoError, "the index is corrupt again after each repair");
 }
 
 Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::string_view key,
@@ -120,12 +141,14 @@ Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::st
   QueryResult result;
   if (state_.index == nullptr || max <= 0) return result;
   // A query finds each message that is readable when it begins.
-  RMQ_TRY(WaitFor(ctx, state_.positions.readable()));
+  const CommitLogOffset until = state_.positions.readable();
   const auto wanted = static_cast<size_t>(std::min(max, state_.options.max_query_count));
   // Candidates of other keys with the same hash take places: ask for more until it is enough.
   std::vector<CommitLogOffset> candidates;
   for (size_t limit = wanted;; limit *= 4) {
-    RMQ_TRY(candidates, state_.index->Find(ctx, topic, key, begin, end, limit));
+    const auto find = [&] { return state_.index->Find(ctx, topic, key, begin, end, limit); };
+    RMQ_TRY(candidates, FindIndexed(ctx, until, find));
+    result.indexed_until = state_.index->indexed();
     const bool all = candidates.size() < limit;
     // Putting again after a failure can index a message twice.
     candidates.erase(std::unique(candidates.begin(), candidates.end()), candidates.end());
@@ -152,7 +175,6 @@ Result<QueryResult> Indexer::Query(Context& ctx, std::string_view topic, std::st
     RMQ_REACHED("store: a query needs more candidates");
   }
   std::ranges::reverse(result.messages);
-  result.indexed_until = state_.index->indexed();
   result.index_last_update = state_.index->last_update();
   return result;
 }

@@ -9,7 +9,9 @@
 // Part of one MessageStore, on its executor. One fiber runs it, any number may ask.
 #pragma once
 
+#include <functional>
 #include <string_view>
+#include <vector>
 
 #include "base/ids.h"
 #include "base/result.h"
@@ -46,6 +48,10 @@ class Indexer {
   void LogWasCut() { indexed_.NotifyAll(); }
 
  private:
+  bool IsBehind(CommitLogOffset until) const;
+  Result<std::vector<CommitLogOffset>> FindIndexed(
+      Context& ctx, CommitLogOffset until,
+      const std::function<Result<std::vector<CommitLogOffset>>()>& find);
   Result<void> IndexLocked(Context& ctx);
   Result<void> IndexSome(Context& ctx);
   Result<void> IndexFromLog(Context& ctx);

@@ -9,8 +9,6 @@
 #include "base/marks.h"
 #include "runtime/channel.h"
 #include "runtime/replace_file.h"
-#include "store/files/concurrently.h"
-#include "store/log/log_scanner.h"
 #include "store/queue/queue_snapshot.h"
 #include "store/recovery/recovery.h"
 #include "store/recovery/truncation.h"
@@ -25,7 +23,6 @@ namespace {
 constexpr std::string_view kAbortFile = "abort";
 constexpr std::string_view kLockFile = "lock";
 constexpr seconds kMostIndexingAtTheEnd{5};
-constexpr int64_t kMostBytesScannedAtCut = 64 << 20;
 
 }  // namespace
 
@@ -45,10 +42,10 @@ LocalMessageStore::LocalMessageStore(runtime::Executor& executor, runtime::Runti
                 }),
       checkpointer_(state_, appender_),
       records_(state_),
-      mender_(state_, appender_, checkpointer_, records_),
+      mender_(state_, appender_, checkpointer_),
       reader_(state_, records_, mender_),
       indexer_(state_, appender_, reader_),
-      retention_(state_, appender_, checkpointer_, reader_, [this](const Expiry& expiry) {
+      retention_(state_, appender_, checkpointer_, [this](const Expiry& expiry) {
         for (ExpiryCallback& expiring : expiring_) expiring(expiry);
       }) {}
 
@@ -81,6 +78,9 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
     state_.executor.Spawn(gate_, "store index", [this](Context& own) { indexer_.Run(own); });
   }
   state_.executor.Spawn(gate_, "store mending", [this](Context& own) { mender_.Run(own); });
+  state_.queues->repairs().Open();
+  state_.executor.Spawn(gate_, "store page repair",
+                        [this](Context& own) { mender_.RepairPages(own); });
   state_.executor.Spawn(upkeep_gate_, "store retention",
                         [this](Context& own) { retention_.Run(own); });
   state_.executor.Spawn(upkeep_gate_, "store scrubber",
@@ -181,7 +181,6 @@ Result<void> LocalMessageStore::TruncateTo(Context& ctx, CommitLogOffset end) {
 
 Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) {
   RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
-  if (end >= state_.log->min_offset()) CorrectUnitsAtCut(ctx, end);
   // What stays must be in the files, since the checkpoint says so before the log is cut.
   RMQ_TRY(appender_.SyncLog(ctx));
   RMQ_TRY(checkpointer_.WriteQueuesBack(ctx));
@@ -200,39 +199,6 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
                               .queues_begin = state_.queues->log_begin()}));
   RMQ_LOG(state_.runtime.log(), kWarn, "store", "the log was truncated to {}", end.value);
   return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
-}
-
-// The start may have taken a queue's last_offset() from a corrupt unit. Then only the log shows
-// that the queue has messages behind `end`.
-void LocalMessageStore::CorrectLastUnits(Context& ctx, CommitLogOffset end) {
-  LogScanner scanner(*state_.log, end,
-                     std::min(end + kMostBytesScannedAtCut, state_.positions.readable()),
-                     {.verify_crc = false, .detect_lost_sectors = false, .damage = &state_.damage});
-  while (const auto message = scanner.NextGood(ctx).value_or(std::nullopt)) {
-    const auto queue = state_.queues->Find(message->topic, message->queue_id);
-    if (queue != nullptr && queue->last_offset() <= end &&
-        message->queue_offset == queue->max() + -1) {
-      reader_.CorrectUnitsAround(ctx, queue, queue->max());
-    }
-  }
-}
-
-// STORE-78: a corrupt unit would make a queue end at another offset than on the other replicas.
-// That loses messages, so the check has no timeout of its own.
-void LocalMessageStore::CorrectUnitsAtCut(Context& ctx, CommitLogOffset end) {
-  CorrectLastUnits(ctx, end);
-  std::vector<ConsumeQueueStore::QueueRef> affected;
-  for (const std::string& topic : state_.queues->Topics()) {
-    for (const auto& queue : state_.queues->QueuesOf(topic)) {
-      if (queue->last_offset() > end) affected.push_back(queue);
-    }
-  }
-  const auto check = [&](Context& own, const ConsumeQueueStore::QueueRef& queue) -> Result<void> {
-    const auto find_cut = [&] { return state_.queues->FindCut(own, queue, end); };
-    static_cast<void>(reader_.CheckedSearch(own, queue, find_cut));
-    return own.Yield();
-  };
-  static_cast<void>(Concurrently(ctx, MessageReader::kChecksAtATime, affected, check));
 }
 
 // --- putting ---
@@ -319,12 +285,6 @@ std::optional<QueueOffset> LocalMessageStore::MaxOffset(std::string_view topic,
 Result<ConsumeQueueUnit> LocalMessageStore::UnitAt(Context& ctx, std::string_view topic,
                                                    int32_t queue_id, QueueOffset offset) {
   return reader_.UnitAt(ctx, topic, queue_id, offset);
-}
-
-Result<QueueOffset> LocalMessageStore::CheckedSearch(Context& ctx, std::string_view topic,
-                                                     int32_t queue_id, const QueueSearch& search) {
-  const auto queue = state_.queues->Find(topic, queue_id);
-  return queue == nullptr ? search() : reader_.CheckedSearch(ctx, queue, search);
 }
 
 Result<WallTime> LocalMessageStore::EarliestStoreTime(Context& ctx, std::string_view topic,

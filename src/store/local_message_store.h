@@ -48,8 +48,6 @@ class LocalMessageStore final : public MessageStore {
   std::optional<QueueOffset> MaxOffset(std::string_view topic, int32_t queue_id) const override;
   Result<ConsumeQueueUnit> UnitAt(Context& ctx, std::string_view topic, int32_t queue_id,
                                   QueueOffset offset) override;
-  Result<QueueOffset> CheckedSearch(Context& ctx, std::string_view topic, int32_t queue_id,
-                                    const QueueSearch& search) override;
   bool InMemory(CommitLogOffset offset) const override { return state_.InMemory(offset); }
   CommitLogOffset MinCommitLogOffset() const override { return state_.log->min_offset(); }
   CommitLogOffset MaxCommitLogOffset() const override { return state_.positions.readable(); }
@@ -97,8 +95,6 @@ class LocalMessageStore final : public MessageStore {
   Result<void> Shut(Context& ctx, bool clean_exit);
   Result<void> MarkCleanExit(Context& ctx);
   Result<void> TruncateHeld(Context& ctx, CommitLogOffset end);
-  void CorrectLastUnits(Context& ctx, CommitLogOffset end);
-  void CorrectUnitsAtCut(Context& ctx, CommitLogOffset end);
   Result<void> NoteDeletion(Context& ctx, std::string_view topic);
   Result<GetResult> Counted(const GetRequest& request, Result<GetResult> result);
 
@@ -111,7 +107,7 @@ class LocalMessageStore final : public MessageStore {
   MessageReader reader_;
   Indexer indexer_;
   Retention retention_;
-  Scrubber scrubber_{state_, checkpointer_, reader_};
+  Scrubber scrubber_{state_, checkpointer_};
   ReplicatedLog replicated_{state_, appender_, checkpointer_, mender_};
   std::vector<ArrivalCallback> arrived_;
   std::vector<ExpiryCallback> expiring_;

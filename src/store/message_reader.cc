@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 
 #include "base/marks.h"
 #include "store/log/log_scanner.h"
@@ -19,34 +18,29 @@ constexpr size_t kUnitsPerGet = 256;
 constexpr int64_t kWidestGap = 8 << 10;
 // Less is verified sooner than another thread is woken.
 constexpr int64_t kLeastOffloadedBytes = 32 << 10;
-constexpr int32_t kLargeMessage = 16 << 20;
 // Up to the store time, with IPv6 hosts.
 constexpr size_t kTimeHeadSize = 76;
 
-// Java's broker, with enableConsumeQueueExt, has kept the tags code elsewhere and its place here
-// (STORE-21).
-bool IsPlaceOfTagsCode(int64_t tags_code) {
-  return tags_code < std::numeric_limits<int32_t>::min();
-}
-
-// A lost sector reads as zeros. Such an entry has no valid size, and its tags code means nothing.
-bool LooksLikeUnit(const ConsumeQueueUnit& unit) {
-  return unit.size >= static_cast<int32_t>(wire::kMinStoredMessageSize);
-}
-
 // The first step of filtering.
 bool MayMatch(const MessageFilter* filter, const ConsumeQueueUnit& unit) {
-  return filter == nullptr || IsPlaceOfTagsCode(unit.tags_code) || !LooksLikeUnit(unit) ||
+  return filter == nullptr || IsPlaceOfTagsCode(unit.tags_code) ||
          filter->MatchesTagsCode(unit.tags_code);
 }
 
-// Where the messages end that are worth one read with `first`. The units of `ahead` may be damaged.
+// The second step: some filters ask for more than a unit has.
+bool MatchesRecord(const MessageFilter* filter, Slice record) {
+  if (filter == nullptr || !filter->looks_at_properties()) return true;
+  const auto message = wire::DecodeStoredMessage(record);
+  return message.has_value() && filter->MatchesProperties(message->properties);
+}
+
+// Where the messages end that are worth one read with `first`.
 CommitLogOffset EndOfNeighbours(const ConsumeQueueUnit& first,
                                 std::span<const ConsumeQueueUnit> ahead,
                                 const MessageFilter* filter) {
   CommitLogOffset end = first.offset + first.size;
   for (const ConsumeQueueUnit& unit : ahead) {
-    if (!LooksLikeUnit(unit) || unit.offset < end || unit.offset - end > kWidestGap) break;
+    if (unit.offset < end || unit.offset - end > kWidestGap) break;
     if (unit.offset - first.offset + unit.size > RecordReader::kLargestRead) break;
     if (MayMatch(filter, unit)) end = unit.offset + unit.size;
   }
@@ -54,18 +48,6 @@ CommitLogOffset EndOfNeighbours(const ConsumeQueueUnit& first,
 }
 
 }  // namespace
-
-// A damaged unit must not make us allocate a gigabyte: what looks too large is asked the message.
-Result<void> MessageReader::CheckSize(Context* ctx, const ConsumeQueueUnit& unit) {
-  if (unit.size <= kLargeMessage) return {};
-  RecordReader::Block block;
-  RMQ_TRY(const Bytes head, records_.Read(ctx, unit.offset, wire::kMinStoredMessageSize, block));
-  const Result<wire::RecordHead> peeked = wire::PeekRecord(head.view());
-  if (peeked.has_value() && peeked->total_size == static_cast<uint32_t>(unit.size)) return {};
-  RMQ_REACHED("store: a unit names a size that no message has");
-  return Fail(ErrorCode::kCorruption,
-              fmt::format("{}: no message of {} bytes", state_.log->Place(unit.offset), unit.size));
-}
 
 // What a unit points to is compared with what is there: the disk may have returned anything.
 Result<void> MessageReader::CheckRecord(const GetRequest& request, QueueOffset at,
@@ -88,7 +70,6 @@ Result<void> MessageReader::CheckRecord(const GetRequest& request, QueueOffset a
 
 Result<void> MessageReader::Load(Context* ctx, const GetRequest& request,
                                  const ConsumeQueueUnit& unit, Cursor& cursor) {
-  RMQ_TRY(CheckSize(ctx, unit));
   const bool reads_file = ctx != nullptr && unit.offset < state_.hot.begin();
   cursor.verified.clear();
   RMQ_TRY(records_.Load(
@@ -104,7 +85,7 @@ void MessageReader::VerifyAhead(Context& ctx, const GetRequest& request,
   std::vector<ConsumeQueueUnit> units = {first};
   int64_t bytes = first.size;
   for (const ConsumeQueueUnit& unit : cursor.ahead) {
-    if (!LooksLikeUnit(unit) || unit.offset <= units.back().offset ||
+    if (unit.offset <= units.back().offset ||
         !cursor.block.Holds(unit.offset, static_cast<size_t>(unit.size))) {
       break;
     }
@@ -119,10 +100,7 @@ void MessageReader::VerifyAhead(Context& ctx, const GetRequest& request,
     for (const ConsumeQueueUnit& unit : units) {
       const auto message = wire::DecodeStoredMessage(
           cursor.block.View(unit.offset, static_cast<size_t>(unit.size)), {.verify_crc = true});
-      if (!message.has_value() || message->topic != request.topic ||
-          unit.tags_code != UnitOf(*message, /*delay_levels=*/{}).tags_code) {
-        continue;
-      }
+      if (!message.has_value() || message->topic != request.topic) continue;
       const bool matches = filter == nullptr || !filter->looks_at_properties() ||
                            filter->MatchesProperties(message->properties);
       cursor.verified.push_back({.unit = unit, .matches = matches});
@@ -139,8 +117,7 @@ const MessageReader::Verified* MessageReader::Cursor::FindVerified(
 
 Result<Slice> MessageReader::Checked(Context* ctx, const GetRequest& request, QueueOffset at,
                                      const ConsumeQueueUnit& unit, Cursor& cursor) {
-  if (!LooksLikeUnit(unit) || unit.offset < state_.log->min_offset() ||
-      unit.offset > state_.positions.readable() ||
+  if (unit.offset < state_.log->min_offset() ||
       unit.size > state_.positions.readable() - unit.offset) {
     RMQ_REACHED("store: a unit points outside the log");
     return Fail(ErrorCode::kCorruption, fmt::format("{} queue {}: entry {} points outside the log",
@@ -158,20 +135,10 @@ Result<Slice> MessageReader::Checked(Context* ctx, const GetRequest& request, Qu
     RMQ_REACHED("store: a message was damaged by the disk");
     return Fail(WithContext(message.error(), state_.log->Place(unit.offset)));
   }
-  if (request.topic.starts_with(wire::kLmqPrefix)) return record;
-  if (message->topic != request.topic) {
-    RMQ_REACHED("store: a unit points into another topic");
-    return Fail(ErrorCode::kCorruption,
-                fmt::format("{}: a message of another topic", state_.log->Place(unit.offset)));
-  }
-  // The times of delayed messages change with the levels.
-  if (request.topic == wire::kScheduleTopic || IsPlaceOfTagsCode(unit.tags_code) ||
-      unit.tags_code == UnitOf(*message, state_.options.delay_levels).tags_code) {
-    return record;
-  }
-  RMQ_REACHED("store: a unit has another tags code than its message");
-  return Fail(ErrorCode::kCorruption, fmt::format("{} queue {}: unit {} has another tags code",
-                                                  request.topic, request.queue_id, at.value));
+  if (message->topic == request.topic || request.topic.starts_with(wire::kLmqPrefix)) return record;
+  RMQ_REACHED("store: a unit points into another topic");
+  return Fail(ErrorCode::kCorruption,
+              fmt::format("{}: a message of another topic", state_.log->Place(unit.offset)));
 }
 
 Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
@@ -206,46 +173,10 @@ Result<Slice> MessageReader::MessageOf(Context* ctx, const GetRequest& request,
                             state_.log->Place(unit.offset)));
   };
   if (state_.damage.Find(unit.offset) != nullptr) return skip();
-  if (request.topic.starts_with(wire::kLmqPrefix)) {
-    // Whether it is the message or the unit, the readers of the message's own queue find out.
-    RMQ_LOG(state_.runtime.log(), kError, "store", "unit {} of {} is skipped: {}", at.value,
-            request.topic, record.error().message());
-    return Slice();
-  }
-  RMQ_TRY(const auto right, mender_.Correct(*ctx, queue, at, unit, record.error()));
+  RMQ_TRY(const auto right, mender_.FindMessage(*ctx, queue, at, unit, record.error()));
   if (!right.has_value()) return skip();
+  cursor.block = {};
   return Checked(ctx, request, at, *right, cursor);
-}
-
-Result<QueueOffset> MessageReader::CheckedSearch(Context& ctx,
-                                                 const ConsumeQueueStore::QueueRef& queue,
-                                                 const MessageStore::QueueSearch& search) {
-  // A rewrite by another reader causes one repetition: a disk may fail rewrites without end.
-  for (bool was_overtaken = false;;) {
-    const uint64_t version = state_.queues->rewrite_version();
-    RMQ_TRY(const QueueOffset found, search());
-    if (CorrectUnitsAround(ctx, queue, found)) continue;
-    if (state_.queues->rewrite_version() == version || std::exchange(was_overtaken, true)) {
-      return found;
-    }
-  }
-}
-
-bool MessageReader::CorrectUnitsAround(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
-                                       QueueOffset at) {
-  if (wire::IsLmq(queue->topic())) return false;  // Only a start corrects light queues.
-  const GetRequest request{.topic = queue->topic(), .queue_id = queue->queue_id()};
-  Cursor cursor;
-  cursor.cut_count = state_.hot.resets();
-  for (const QueueOffset each : {at + -1, at}) {
-    const auto unit = UnitAt(ctx, request.topic, request.queue_id, each);
-    if (!unit.has_value() || queue->removed) continue;
-    if (Checked(&ctx, request, each, *unit, cursor).has_value()) continue;
-    static_cast<void>(MessageOf(&ctx, request, queue, each, *unit, cursor));
-    const auto now = UnitAt(ctx, request.topic, request.queue_id, each);
-    if (now.has_value() ? *now != *unit : now.error().code() == ErrorCode::kNotFound) return true;
-  }
-  return false;
 }
 
 // Collects the messages of one Get, and knows when it has enough.
@@ -313,19 +244,6 @@ class MessageReader::Collector {
   size_t run_end_ = 0;
 };
 
-// The second step of filtering: a queue entry that was damaged has matched nothing yet, and some
-// filters ask for more than a queue entry has.
-bool MessageReader::Matches(const MessageFilter& filter, const ConsumeQueueUnit& unit,
-                            Slice record) const {
-  const bool matches_code = LooksLikeUnit(unit);
-  if (matches_code && !filter.looks_at_properties()) return true;
-  const auto message = wire::DecodeStoredMessage(record);
-  if (!message.has_value()) return false;
-  return (matches_code ||
-          filter.MatchesTagsCode(UnitOf(*message, state_.options.delay_levels).tags_code)) &&
-         filter.MatchesProperties(message->properties);
-}
-
 // The answer to a reader who asks for nothing that the queue has; empty: it has it.
 std::optional<GetStatus> MessageReader::StatusOutside(const GetRequest& request,
                                                       const ConsumeQueue* queue,
@@ -390,7 +308,6 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
       enough = collector.ExaminedEnough(result.next_begin) || collector.Full(unit);
       if (enough) break;
       const QueueOffset at = result.next_begin;
-      // Not by its place in the log: that may be wrong.
       const bool gone = unit.hole() || at < queue->min();
       if (gone || !MayMatch(request.filter, unit)) {
         if (gone) {
@@ -419,9 +336,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
       const Verified* verified = cursor.FindVerified(unit);
       const bool is_judged =
           verified != nullptr && read->data() == cursor.block.View(unit.offset, 0).data();
-      const bool matches = is_judged
-                               ? verified->matches
-                               : request.filter == nullptr || Matches(*request.filter, unit, *read);
+      const bool matches = is_judged ? verified->matches : MatchesRecord(request.filter, *read);
       if (!matches) {
         ++result.filtered_count;
         continue;
@@ -545,20 +460,8 @@ Result<QueueOffset> MessageReader::OffsetByTime(Context& ctx, std::string_view t
   RMQ_TRY(state_.CheckUsable());
   const ConsumeQueueStore::QueueRef queue = state_.queues->Find(topic, queue_id);
   if (queue == nullptr) return QueueOffset{0};
-  QueueOffset upper;
-  const auto search = [&]() -> Result<QueueOffset> {
-    const QueueOffset min = queue->min();
-    RMQ_TRY(const Crossing crossing, FindCrossing(ctx, queue, time, boundary));
-    upper = crossing.from == min ? QueueOffset{0} : crossing.from + -1;
-    return crossing.to;
-  };
-  RMQ_TRY(const QueueOffset lower, CheckedSearch(ctx, queue, search));
-  return boundary == TimeBoundary::kLower ? lower : upper;
-}
-
-Result<MessageReader::Crossing> MessageReader::FindCrossing(
-    Context& ctx, const ConsumeQueueStore::QueueRef& queue, WallTime time, TimeBoundary boundary) {
-  QueueOffset low = queue->min();
+  const QueueOffset min = queue->min();
+  QueueOffset low = min;
   QueueOffset high = queue->max();
   // The first message that lies behind the boundary.
   QueueOffset first_behind = high;
@@ -573,7 +476,9 @@ Result<MessageReader::Crossing> MessageReader::FindCrossing(
     if (next.has_value()) first_behind = next->at;
     high = middle;
   }
-  return Crossing{.from = low, .to = first_behind};
+  // The offsets in [low, first_behind) have no time.
+  if (boundary == TimeBoundary::kLower) return first_behind;
+  return low == min ? QueueOffset{0} : low + -1;
 }
 
 Result<WallTime> MessageReader::FirstStoreTime(Context& ctx) {

@@ -38,21 +38,11 @@ class MessageReader {
   // Of the first message of the log.
   Result<WallTime> FirstStoreTime(Context& ctx);
 
-  // As MessageStore::CheckedSearch. Once `ctx` has ended, the result may be unchecked.
-  Result<QueueOffset> CheckedSearch(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
-                                    const MessageStore::QueueSearch& search);
-  // Reads the messages `at` - 1 and `at`, until that corrects a unit (STORE-78). True: it has. A
-  // unit or message that can't be read counts as right.
-  bool CorrectUnitsAround(Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at);
-  // How many queues a caller checks concurrently.
-  static constexpr size_t kChecksAtATime = 16;
-
  private:
   class Collector;
 
   static std::optional<GetStatus> StatusOutside(const GetRequest& request,
                                                 const ConsumeQueue* queue, GetResult& result);
-  Result<void> CheckSize(Context* ctx, const ConsumeQueueUnit& unit);
   Result<void> CheckRecord(const GetRequest& request, QueueOffset at, const ConsumeQueueUnit& unit,
                            Slice record) const;
   // A unit whose message has passed the checks of bytes from a file (STORE-104).
@@ -86,15 +76,8 @@ class MessageReader {
   };
   Result<std::optional<Dated>> NextDated(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
                                          QueueOffset from, QueueOffset until);
-  // The offsets in [from, to) have no time, and lie between the two sides of a boundary.
-  struct Crossing {
-    QueueOffset from;
-    QueueOffset to;
-  };
-  Result<Crossing> FindCrossing(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
-                                WallTime time, TimeBoundary boundary);
   Result<WallTime> StoreTimeAt(Context& ctx, CommitLogOffset at);
-  bool Matches(const MessageFilter& filter, const ConsumeQueueUnit& unit, Slice record) const;
+
   StoreState& state_;
   RecordReader& records_;
   QueueMender& mender_;

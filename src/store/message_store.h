@@ -294,11 +294,6 @@ class MessageStore {
   // Where a message of a queue lies. kNotFound outside of [min, max), and where there is a hole.
   virtual Result<ConsumeQueueUnit> UnitAt(Context& ctx, std::string_view topic, int32_t queue_id,
                                           QueueOffset offset) = 0;
-  // Runs `search`, a bisection of the queue's units, and reads the two messages around its result.
-  // Repeats both if a unit was corrected meanwhile (STORE-78). Fails only if `search` does.
-  using QueueSearch = std::function<Result<QueueOffset>()>;
-  virtual Result<QueueOffset> CheckedSearch(Context& ctx, std::string_view topic, int32_t queue_id,
-                                            const QueueSearch& search) = 0;
   // Whether what lies at `offset` is new enough to be in the page cache (STORE-31).
   virtual bool InMemory(CommitLogOffset offset) const = 0;
   virtual CommitLogOffset MinCommitLogOffset() const = 0;

@@ -209,6 +209,7 @@ SIM_TEST(MessageStore, GivesAFilteringReaderMessagesWhoseTagsCodeLiesElsewhere) 
   std::string units = sim.disk().ReadFile(path).value();
   units.replace(12, 8, std::string("\x80\0\0\0\0\0\0\0", 8));
   sim.disk().WriteFile(path, units);
+  DropChecksums(sim.disk());
 
   store = OpenStore(ctx, sim.runtime());
   const TagIs red("red");
@@ -268,7 +269,8 @@ SIM_TEST(MessageStore, KeepsABoundedTailInMemory) {
 }
 
 SIM_TEST(ConsumeQueueStore, KeepsNoUnitsOfIdleQueuesInMemory) {
-  ConsumeQueueStore queues(sim.files(), {.path = "queues"});
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  ConsumeQueueStore queues(sim.files(), checksums, {.path = "queues"});
   const auto queue = queues.FindOrMake("T", 0);
   queues.Append(queue, {.offset = {0}, .size = 100});
   ASSERT_TRUE(queues.WriteBack(ctx, {.log_synced = {100}, .hot_begin = {0}}).has_value());

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "store/files/concurrently.h"
 #include "store/log/log_scanner.h"
 #include "wire/message.h"
 
@@ -17,9 +16,6 @@ namespace {
 constexpr milliseconds kFirstLook{1000};
 // Between looks that somebody has asked for.
 constexpr milliseconds kLeastPause{1000};
-// For checking the queues' new minimum offsets before one log file goes.
-constexpr seconds kFrontCheckTimeout{60};
-constexpr seconds kFrontCheckTimeoutOnFullDisk{2};
 constexpr int64_t kLongestAgeMs = int64_t{100} * 365 * 24 * 3600 * 1000;
 
 }  // namespace
@@ -141,7 +137,7 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   // The log may have been truncated meanwhile.
   if (!HasRemovable() || end != state_.log->min_offset() + state_.log->file_size()) return false;
-  RMQ_TRY(const std::vector<ConsumeQueueStore::Front> fronts, CheckedFronts(ctx, end));
+  RMQ_TRY(const std::vector<ConsumeQueueStore::Front> fronts, state_.queues->FindFronts(ctx, end));
   RMQ_SOMETIMES("store: a log file expires", reason == Reason::kExpired);
   Announce(end, reason, fronts);
   // In one step for everybody: no reader finds a queue that begins before the log.
@@ -157,31 +153,6 @@ Result<bool> Retention::RemoveOldest(Context& ctx, Reason reason) {
           reason == Reason::kForced ? "although not expired" : "expired", state_.disk.ToString());
   RMQ_TRY(state_.log->RemoveExpired(ctx));
   return true;
-}
-
-// STORE-78: a corrupt unit may look expired. The log still has the messages that tell.
-Result<std::vector<ConsumeQueueStore::Front>> Retention::CheckedFronts(Context& ctx,
-                                                                       CommitLogOffset log_begin) {
-  RMQ_TRY(auto fronts, state_.queues->FindFronts(ctx, log_begin));
-  const uint64_t version = state_.queues->rewrite_version();
-  // The search for one unit may read the whole log, while checkpoints wait and the disk fills.
-  const Tick deadline =
-      ctx.Now() + (state_.disk.above_forced() ? kFrontCheckTimeoutOnFullDisk : kFrontCheckTimeout);
-  const auto check = [&](Context& own, ConsumeQueueStore::Front& front) -> Result<void> {
-    if (own.Now() >= deadline) return {};
-    bool is_stale = state_.queues->rewrite_version() != version;  // what FindFronts has found
-    const auto search = [&]() -> Result<QueueOffset> {
-      if (std::exchange(is_stale, true)) {
-        RMQ_TRY(front, state_.queues->FindFront(own, front.queue, log_begin));
-      }
-      return front.min;
-    };
-    Context limited = own.WithDeadline(deadline);
-    RMQ_TRY(reader_.CheckedSearch(limited, front.queue, search));
-    return own.Yield();
-  };
-  RMQ_TRY(Concurrently(ctx, MessageReader::kChecksAtATime, fronts, check));
-  return fronts;
 }
 
 // RETAIN-7.

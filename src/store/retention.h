@@ -20,7 +20,6 @@
 
 #include "base/result.h"
 #include "base/unique_function.h"
-#include "store/message_reader.h"
 #include "store/message_store.h"
 #include "store/store_state.h"
 #include "store/write/appender.h"
@@ -32,11 +31,10 @@ class Retention {
  public:
   // All of them outlive it. `expiring` is told what is about to go. The store is open when it runs.
   Retention(StoreState& state, Appender& appender, Checkpointer& checkpointer,
-            MessageReader& reader, UniqueFunction<void(const Expiry&)> expiring)
+            UniqueFunction<void(const Expiry&)> expiring)
       : state_(state),
         appender_(appender),
         checkpointer_(checkpointer),
-        reader_(reader),
         expiring_(std::move(expiring)) {}
 
   // Until `ctx` is cancelled, or the store fails.
@@ -58,8 +56,6 @@ class Retention {
   bool IsTime() const;
   Result<bool> RemoveOldest(Context& ctx, Reason reason);
   Result<bool> IsPromised(Context& ctx, CommitLogOffset end);
-  Result<std::vector<ConsumeQueueStore::Front>> CheckedFronts(Context& ctx,
-                                                              CommitLogOffset log_begin);
   void Announce(CommitLogOffset log_begin, Reason reason,
                 const std::vector<ConsumeQueueStore::Front>& fronts);
 
@@ -69,7 +65,6 @@ class Retention {
   StoreState& state_;
   Appender& appender_;
   Checkpointer& checkpointer_;
-  MessageReader& reader_;
   UniqueFunction<void(const Expiry&)> expiring_;
   bool by_hand_ = false;  // DeleteExpired was called
   bool looked_ = false;

@@ -693,10 +693,10 @@ SIM_TEST(Retention, EndsTheStoreWithAFailedSync) {
 // --- restarts ---
 
 // Of the disk that it is filled on 60 % are left when it is cleaned.
-void CleanSome(Context& ctx, sim::Disk& disk, MessageStore& store) {
+void CleanSome(Context& ctx, sim::Disk& disk, MessageStore& store, int until_percent = 51) {
   ASSERT_TRUE(ctx.SleepFor(minutes(2)).has_value());
   RetentionOptions options = Never();
-  options.forced_percent = 51;
+  options.forced_percent = until_percent;
   options.files_at_a_time = 100;
   SetUse(disk, 85);
   store.SetRetention(options);
@@ -1058,7 +1058,7 @@ SIM_TEST(Retention, FindsTheFrontOfAQueueThatCouldNotBeRead) {
 SIM_TEST(Retention, DoesNotMistakeALostFileForAnExpiredOne) {
   auto store = OpenStore(ctx, sim.runtime());
   Fill(ctx, *store, 0, kMessages);
-  CleanSome(ctx, sim.disk(), *store);
+  CleanSome(ctx, sim.disk(), *store, /*until_percent=*/60);
   ASSERT_TRUE(store->Close(ctx).has_value());
   const auto files = FilesUnder(sim.disk(), "store/consumequeue/T/0/");
   ASSERT_GE(files.size(), 2);
@@ -1505,7 +1505,8 @@ SIM_TEST(Retention, AVisitOfTheLogGoesOnBehindAFileThatExpiresUnderIt) {
 
 // RETAIN-9, STORE-94: a slow reader asks for units that are neither in a file nor in memory.
 SIM_TEST(Retention, AReaderGetsNoUnitsThatExpiredBeforeTheyWereWritten) {
-  ConsumeQueueStore queues(sim.runtime().files(), {.path = "queues", .file_units = 16});
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  ConsumeQueueStore queues(sim.runtime().files(), checksums, {.path = "queues", .file_units = 16});
   sim.disk().WriteFile("queues/T/0/00000000000000000000", "");
   const auto queue = queues.FindOrMake("T", 0);
   for (int64_t i = 0; i < 50; ++i) queues.Append(queue, {.offset = {100 * i}, .size = 100});

@@ -64,7 +64,7 @@ Result<void> Scrubber::Pass(Context& ctx) {
   for (int64_t i = 0; i < count; ++i) {
     RMQ_TRY(ScrubFile(ctx, begin + (first + i) % count * file_size));
   }
-  return {};
+  return ScrubIndex(ctx);
 }
 
 Result<void> Scrubber::ScrubFile(Context& ctx, CommitLogOffset file) {
@@ -139,18 +139,26 @@ Result<void> Scrubber::CompareQueue(Context& ctx, const ExpectedUnits& expected)
     }
     RMQ_TRY(Pace(ctx, kCostOfUnitRead));
   }
-  return digest == expected.digest ? Result<void>() : ReadAsConsumer(ctx, expected);
+  return digest == expected.digest ? Result<void>() : RepairQueue(ctx, expected);
 }
 
-Result<void> Scrubber::ReadAsConsumer(Context& ctx, const ExpectedUnits& expected) {
+// CHECKSUM-7.
+Result<void> Scrubber::RepairQueue(Context& ctx, const ExpectedUnits& expected) {
   RMQ_REACHED("store: the scrubber finds a queue that differs from the log");
-  const ConsumeQueue& queue = *expected.queue;
-  for (QueueOffset at = expected.from; at < expected.to && !queue.removed;) {
-    RMQ_TRY(const GetResult got,
-            reader_.Get(&ctx, {.topic = queue.topic(), .queue_id = queue.queue_id(), .from = at}));
-    if (got.next_begin <= at) break;
-    at = got.next_begin;
-    RMQ_TRY(Pace(ctx, kCostOfUnitRead + got.total_bytes));
+  for (QueueOffset at = expected.from; at < expected.to && !expected.queue->removed;) {
+    RMQ_TRY(const QueueOffset next, state_.queues->CompareWithLog(ctx, expected.queue, at));
+    RMQ_TRY(Pace(ctx, (next - at) * kDiskPage));  // Each unit's record was read.
+    at = next;
+  }
+  return {};
+}
+
+Result<void> Scrubber::ScrubIndex(Context& ctx) {
+  if (state_.index == nullptr) return {};
+  for (IndexService::ScrubCursor cursor; !cursor.done;) {
+    RMQ_TRY(const int64_t bytes, state_.index->Scrub(ctx, cursor));
+    if (state_.index->needs_repair()) state_.published.NotifyAll();  // Wakes the Indexer.
+    RMQ_TRY(Pace(ctx, bytes));
   }
   return {};
 }

@@ -278,7 +278,8 @@ SIM_TEST(StoreFailure, OfASyncRefusesNoMessageThatIsBeingWritten) {
 
 // STORE-34, STORE-12: one sync is for the files of all queues.
 SIM_TEST(StoreFailure, OfTheSyncOfAllQueuesIsRemembered) {
-  ConsumeQueueStore queues(sim.files(), {.path = "queues", .max_single_syncs = 0});
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  ConsumeQueueStore queues(sim.files(), checksums, {.path = "queues", .max_single_syncs = 0});
   queues.Append(queues.FindOrMake("T", 0), {.offset = {0}, .size = 100});
   ASSERT_TRUE(queues.WriteBack(ctx, {.log_synced = {100}, .hot_begin = {}}).has_value());
   sim.disk().FailNthOperation(1);

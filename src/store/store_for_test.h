@@ -12,6 +12,7 @@
 
 #include "runtime/runtime.h"
 #include "sim/simulation.h"
+#include "store/files/checkpoint.h"
 #include "store/message_store.h"
 #include "wire/java_hash.h"
 #include "wire/message.h"
@@ -40,6 +41,14 @@ inline std::unique_ptr<MessageStore> OpenStore(Context& ctx, runtime::Runtime& r
       MessageStore::Open(ctx, runtime, std::move(options));
   if (!store.has_value()) fmt::print(stderr, "open: {}\n", store.error().ToString());
   return std::move(store).value();
+}
+
+// As if release 0.2 had closed the store: a test that edits units is then not taken for a bad disk.
+inline void DropChecksums(sim::Disk& disk) {
+  Checkpoint checkpoint =
+      DecodeCheckpoint(AsBytes(disk.ReadFile("store/checkpoint").value())).value();
+  checkpoint.positions->checksums.reset();
+  disk.WriteFile("store/checkpoint", EncodeCheckpoint(checkpoint));
 }
 
 inline MessageToStore TestMessage(std::string_view topic, int32_t queue_id, std::string_view body) {

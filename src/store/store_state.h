@@ -15,6 +15,7 @@
 #include "runtime/mutex.h"
 #include "runtime/runtime.h"
 #include "store/files/checkpoint.h"
+#include "store/files/checksum_files.h"
 #include "store/files/disk_use.h"
 #include "store/index/index_service.h"
 #include "store/log/commit_log.h"
@@ -50,6 +51,7 @@ struct StoreState {
   std::unique_ptr<runtime::Directory> directory;  // of the store
   std::unique_ptr<CommitLog> log;
   HotTail hot;
+  std::unique_ptr<ChecksumFiles> checksum_files;
   std::unique_ptr<ConsumeQueueStore> queues;
   std::unique_ptr<IndexService> index;  // null: not enabled
   std::unique_ptr<CheckpointFile> checkpoint;

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::string_view kHelp =
     "storectl verify DIR [--json] [--index-slots N]\n"
-    "    compares the queues and the index of a store with its log\n"
+    "    compares the queues and the index of a store with its log and their checksums\n"
     "storectl dump DIR --log | --queue TOPIC/ID | --index | --checkpoint | --config\n"
     "    [--from N] [--count N] [--index-slots N]\n"
     "    prints its files, field by field\n"

@@ -6,6 +6,8 @@
 #include <charconv>
 #include <optional>
 
+#include "storectl/checksums.h"
+
 namespace rmq::storectl {
 namespace {
 
@@ -119,6 +121,9 @@ StoreImage::StoreImage(const StoreFiles& files, ImageOptions options) : options_
     if (parts.size() == 2 && parts[0] == "index") ReadIndexFile(path, bytes);
   }
   CompareIndex();
+  // After a crash the files may be ahead of the checkpoint.
+  std::ranges::move(WrongChecksums(files),
+                    std::back_inserter(options_.lenient ? notes_ : findings_));
   CheckCheckpoint(files);
   CheckConfig(files);
 }

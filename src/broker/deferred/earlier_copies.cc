@@ -57,10 +57,9 @@ Result<QueueOffset> EarlierCopies::FirstCandidate(Context& ctx, const store::Mes
   }
   // A copy lies behind its original.
   const CommitLogOffset behind = std::max(*behind_, copy.prepared_transaction_offset);
-  return store::FirstThatMayBeBehind(ctx, store_, copy.topic, copy.queue_id, behind, max);
+  return store::FirstBehind(ctx, store_, copy.topic, copy.queue_id, behind, max);
 }
 
-// Reads as a consumer does, so that a corrupt unit is corrected and hides no copy.
 Result<void> EarlierCopies::Look(Context& ctx, const store::MessageToStore& copy, QueueOffset from,
                                  QueueOffset until, Queue& queue) {
   for (QueueOffset at = from; at < until;) {

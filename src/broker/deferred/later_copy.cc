@@ -44,7 +44,7 @@ Result<std::optional<Bytes>> FindLaterCopy(Context& ctx, store::MessageStore& st
   }
   const QueueOffset end = store.MaxOffset(topic, queue_id).value_or(QueueOffset{});
   if (end == QueueOffset{} || unindexed >= store.MaxCommitLogOffset()) return newest;
-  RMQ_TRY(QueueOffset at, store::FirstThatMayBeBehind(ctx, store, topic, queue_id, unindexed, end));
+  RMQ_TRY(QueueOffset at, store::FirstBehind(ctx, store, topic, queue_id, unindexed, end));
   while (at < end) {
     RMQ_TRY(const store::GetResult got,
             store.Get(ctx, {.topic = topic, .queue_id = queue_id, .from = at}));

@@ -26,13 +26,12 @@ constexpr uint64_t kMagic = 0x726d712d63702d33;  // "rmq-cp-3"
 
 // All of it lies in the first sector, which disks write as a whole.
 //   0 Java's six numbers, 48 magic, 56 nine numbers, 128 clean exit, 136 CRC of 0..135,
-//   140 sum of the minimum offsets, 148 CRC of 0..147
+//   140 twelve bytes of release 0.2, 152 slot and CRC of the file of checksums
 constexpr size_t kMagicAt = kJavaSize + sizeof(kJavaLogicsOffset);
 constexpr size_t kPositionsAt = 56;
 constexpr size_t kCleanAt = 128;
 constexpr size_t kCrcAt = 136;
-constexpr size_t kMinSumAt = 140;
-constexpr size_t kMinSumCrcAt = 148;
+constexpr size_t kChecksumsAt = 152;
 
 uint32_t PageCrc(Slice page) {
   return wire::Crc32(page.first(kCrcAt));
@@ -72,9 +71,10 @@ std::string EncodeCheckpoint(const Checkpoint& checkpoint) {
     AppendBigEndian(page, positions.log_begin.value);
     AppendBigEndian(page, static_cast<uint64_t>(positions.clean_exit));
     AppendBigEndian(page, PageCrc(AsBytes(page)));
-    if (positions.queue_min_sum.has_value()) {
-      AppendBigEndian(page, *positions.queue_min_sum);
-      AppendBigEndian(page, wire::Crc32(AsBytes(page)));
+    if (positions.checksums.has_value()) {
+      page.resize(kChecksumsAt);
+      AppendBigEndian(page, positions.checksums->slot);
+      AppendBigEndian(page, positions.checksums->crc);
     }
   }
   page.resize(kPageSize);
@@ -107,9 +107,10 @@ std::optional<Checkpoint> DecodeCheckpoint(Slice page) {
                             .index_file_count = static_cast<uint64_t>(number(kPositionsAt + 56)),
                             .log_begin = {number(kPositionsAt + 64)},
                             .clean_exit = number(kCleanAt) != 0};
-  if (LoadBigEndian<uint32_t>(page.data() + kMinSumCrcAt) ==
-      wire::Crc32(page.first(kMinSumCrcAt))) {
-    checkpoint.positions->queue_min_sum = static_cast<uint64_t>(number(kMinSumAt));
+  const auto word = [&](size_t at) { return LoadBigEndian<uint32_t>(page.data() + at); };
+  // They need no CRC of their own: if they are corrupt, they fit no file.
+  if (number(kChecksumsAt) != 0) {
+    checkpoint.positions->checksums = {.slot = word(kChecksumsAt), .crc = word(kChecksumsAt + 4)};
   }
   return checkpoint;
 }

@@ -27,6 +27,13 @@ struct Checkpoint {
   int64_t master_flushed_offset = 0;
   int64_t confirm_offset = 0;
 
+  // Names the file that has the checksums of queues and index (CHECKSUM-2).
+  struct Checksums {
+    uint32_t slot = 0;  // 1 or 2
+    uint32_t crc = 0;   // of that file
+    bool operator==(const Checksums&) const = default;
+  };
+
   // What Java doesn't know.
   struct Positions {
     CommitLogOffset log_durable;     // everything before it can be read
@@ -39,8 +46,7 @@ struct Checkpoint {
     uint64_t index_file_count = 0;   // without those of messages before log_begin
     CommitLogOffset log_begin;       // messages before this have expired (RETAIN-10)
     bool clean_exit = false;
-    // Of the queues' min(), as of log_begin. Earlier versions leave it out.
-    std::optional<uint64_t> queue_min_sum;
+    std::optional<Checksums> checksums;  // Releases 0.1 and 0.2 leave it out.
     bool operator==(const Positions&) const = default;
   };
   std::optional<Positions> positions;  // empty: the page was last written by Java

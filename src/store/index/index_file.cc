@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "base/marks.h"
 #include "store/files/failed_sync.h"
+#include "wire/checksum.h"
 
 namespace rmq::store {
 
@@ -20,8 +21,8 @@ namespace {
 constexpr uint64_t kHeaderSize = 40;
 constexpr uint64_t kSlotSize = 4;
 constexpr uint64_t kEntrySize = 20;
-// Entries of one read while repairing.
-constexpr uint32_t kChunkEntries = 16 << 10;
+constexpr uint32_t kMostPageEntries = 256;
+constexpr uint32_t kFewestEntryPages = 4;
 // Entries of one search before others get their turn.
 constexpr size_t kEntriesAtATime = 1000;
 // Slices of one gather write; POSIX guarantees 16, everybody has 1024.
@@ -46,10 +47,17 @@ IndexFile::Header DecodeHeader(const std::byte* from) {
           .next_entry = std::max<uint32_t>(LoadBigEndian<uint32_t>(from + 36), 1)};
 }
 
+uint32_t CrcOfZeros(size_t size) {
+  return wire::Crc32(std::vector<std::byte>(size));
+}
+
 }  // namespace
 
 IndexFile::IndexFile(std::string name, std::unique_ptr<File> file, Options options)
-    : name_(std::move(name)), file_(std::move(file)), options_(options) {
+    : name_(std::move(name)),
+      file_(std::move(file)),
+      options_(options),
+      page_entries_(std::clamp(options.entry_count / kFewestEntryPages, 1U, kMostPageEntries)) {
   pages_.resize((options_.slot_count + kSlotsPerPage - 1) / kSlotsPerPage);
 }
 
@@ -73,11 +81,16 @@ Result<std::unique_ptr<IndexFile>> IndexFile::Create(Context& ctx, std::string n
     index->header_.begin_offset = index->header_.end_offset = previous->end_offset;
   }
   index->slots_on_disk_ = false;
+  const size_t last = index->pages_.size() - 1;
+  const uint32_t of_empty_page = CrcOfZeros(kSlotsPerPage * kSlotSize);
+  for (size_t page = 0; page < last; ++page) index->checksums_.Set(page, of_empty_page);
+  index->checksums_.Set(last, CrcOfZeros(index->SlotBytesOfPage(last)));
   return index;
 }
 
 Result<std::unique_ptr<IndexFile>> IndexFile::Open(Context& ctx, std::string name,
-                                                   std::unique_ptr<File> file, Options options) {
+                                                   std::unique_ptr<File> file, Options options,
+                                                   const Saved* saved) {
   std::unique_ptr<IndexFile> index(new IndexFile(std::move(name), std::move(file), options));
   RMQ_TRY(const uint64_t size, index->file_->Size(ctx));
   if (size != index->file_size()) {
@@ -89,6 +102,10 @@ Result<std::unique_ptr<IndexFile>> IndexFile::Open(Context& ctx, std::string nam
   Result<void> read = runtime::ReadFully(ctx, *index->file_, 0, raw);
   if (!read.has_value()) return index->At("read the header", std::move(read).error());
   index->header_ = DecodeHeader(raw.data());
+  if (saved != nullptr) {
+    index->header_differs_ = std::exchange(index->header_, saved->header) != saved->header;
+    index->checksums_ = saved->checksums;
+  }
   const Header& header = index->header_;
   if (header.next_entry > options.entry_count || header.begin_offset > header.end_offset ||
       header.begin_offset.value < 0) {
@@ -101,6 +118,63 @@ Result<std::unique_ptr<IndexFile>> IndexFile::Open(Context& ctx, std::string nam
   return index;
 }
 
+void IndexFile::AppendSaved(std::string& bytes) const {
+  RMQ_ASSERT(tail_.empty());
+  std::array<std::byte, kHeaderSize> raw{};
+  EncodeHeader(header_, raw.data());
+  bytes += AsText(raw);
+  checksums_.AppendTo(bytes);
+}
+
+IndexFile::Saved IndexFile::TakeSaved(ByteCursor& from) {
+  const Slice raw = from.TakeBytes(kHeaderSize);
+  if (!from.ok()) return {};
+  return {.header = DecodeHeader(raw.data()), .checksums = PageChecksums::Take(from)};
+}
+
+// --- pages ---
+
+size_t IndexFile::SlotBytesOfPage(size_t page) const {
+  return std::min<size_t>(kSlotsPerPage, options_.slot_count - page * kSlotsPerPage) * kSlotSize;
+}
+
+size_t IndexFile::page_count() const {
+  return tail_begin_ == 1 ? pages_.size() : PageOfEntry(tail_begin_ - 1) + 1;
+}
+
+// The one function that reads slots and entries. REQUIRES: page < page_count().
+Result<void> IndexFile::ReadPage(Context& ctx, size_t page, std::vector<std::byte>& into) {
+  const bool has_slots = page < pages_.size();
+  const auto first = static_cast<uint32_t>(has_slots ? page * kSlotsPerPage
+                                                     : 1 + (page - pages_.size()) * page_entries_);
+  const uint64_t at = has_slots ? kHeaderSize + first * kSlotSize : EntryAt(first);
+  for (;;) {
+    RMQ_ASSERT(has_slots || first < tail_begin_);
+    const std::optional<uint32_t> expected = checksums_.Of(page);
+    const uint32_t written = tail_begin_;
+    into.resize(has_slots ? SlotBytesOfPage(page)
+                          : std::min(page_entries_, written - first) * kEntrySize);
+    Result<void> read = runtime::ReadFully(ctx, *file_, at, into);
+    // The page was written meanwhile.
+    if (read.has_value() && (expected != checksums_.Of(page) || written != tail_begin_)) continue;
+    if (read.has_value() && checksums_.Verify(page, into)) return {};
+    RMQ_SOMETIMES("store: a page of the index is corrupt", read.has_value());
+    return At(fmt::format("read {} {}", has_slots ? "slot" : "entry", first),
+              read.has_value() ? Error(ErrorCode::kCorruption, "the page is corrupt")
+                               : std::move(read).error());
+  }
+}
+
+Result<size_t> IndexFile::ScrubPage(Context& ctx, size_t page) {
+  // Most slots of most files are holes of a sparse file. A reader still verifies them.
+  static const uint32_t of_empty_page = CrcOfZeros(kSlotsPerPage * kSlotSize);
+  const bool is_dirty = page < pages_.size() && pages_[page] != nullptr && pages_[page]->dirty;
+  if (is_dirty || checksums_.Of(page) == of_empty_page) return 0;
+  std::vector<std::byte> bytes;
+  RMQ_TRY(ReadPage(ctx, page, bytes));
+  return bytes.size();
+}
+
 // --- slots ---
 
 Result<IndexFile::SlotPage*> IndexFile::PageOf(Context& ctx, uint32_t slot) {
@@ -108,16 +182,9 @@ Result<IndexFile::SlotPage*> IndexFile::PageOf(Context& ctx, uint32_t slot) {
   if (pages_[number] != nullptr) return pages_[number].get();
   auto page = std::make_unique<SlotPage>();
   if (slots_on_disk_) {
-    const size_t first = number * kSlotsPerPage;
-    const size_t count = std::min<size_t>(kSlotsPerPage, options_.slot_count - first);
-    std::array<std::byte, kSlotsPerPage * kSlotSize> raw;
-    Result<void> read = runtime::ReadFully(ctx, *file_, kHeaderSize + first * kSlotSize,
-                                           std::span(raw).first(count * kSlotSize));
-    if (!read.has_value()) {
-      RMQ_REACHED("store: the slots of an index file can't be read");
-      return At(fmt::format("read slot {}", slot), std::move(read).error());
-    }
-    for (size_t i = 0; i < count; ++i) {
+    std::vector<std::byte> raw;
+    RMQ_TRY(ReadPage(ctx, number, raw));
+    for (size_t i = 0; i < raw.size() / kSlotSize; ++i) {
       page->slots[i] = LoadBigEndian<uint32_t>(raw.data() + i * kSlotSize);
     }
   }
@@ -143,18 +210,19 @@ void IndexFile::DropPages() {
 
 // --- entries ---
 
-Result<IndexFile::Entry> IndexFile::ReadEntry(Context& ctx, uint32_t number) {
-  std::array<std::byte, kEntrySize> raw{};
-  const std::byte* from = raw.data();
+Result<IndexFile::Entry> IndexFile::ReadEntry(Context& ctx, uint32_t number, EntryPage& last_read) {
+  const std::byte* from = nullptr;
   if (number >= tail_begin_) {
     const size_t at = size_t{number - tail_begin_} * kEntrySize;
     RMQ_ASSERT(at + kEntrySize <= tail_.size());
     from = tail_.data() + at;
   } else {
-    Result<void> read = runtime::ReadFully(ctx, *file_, EntryAt(number), raw);
-    if (!read.has_value()) {
-      return At(fmt::format("read entry {}", number), std::move(read).error());
+    if (number < last_read.first ||
+        number - last_read.first >= last_read.bytes.size() / kEntrySize) {
+      last_read.first = number - (number - 1) % page_entries_;
+      RMQ_TRY(ReadPage(ctx, PageOfEntry(number), last_read.bytes));
     }
+    from = last_read.bytes.data() + (number - last_read.first) * kEntrySize;
   }
   return Entry{.hash = LoadBigEndian<uint32_t>(from),
                .offset = {LoadBigEndian<int64_t>(from + 4)},
@@ -222,10 +290,11 @@ Result<void> IndexFile::Find(Context& ctx, uint32_t hash, WallTime begin, WallTi
   const uint32_t slot = hash % options_.slot_count;
   RMQ_TRY(const SlotPage* page, PageOf(ctx, slot));
   uint32_t number = Known(page->slots[slot % kSlotsPerPage]);
+  EntryPage last_read;
   for (size_t seen = 1; number != 0 && found.size() < limit; ++seen) {
     // All messages of a topic may have the same key, and those in the time window be the oldest.
     if (seen % kEntriesAtATime == 0) RMQ_TRY(ctx.Yield());
-    RMQ_TRY(const Entry entry, ReadEntry(ctx, number));
+    RMQ_TRY(const Entry entry, ReadEntry(ctx, number, last_read));
     const int64_t stored_ms = StoredAt(number, entry.seconds).ms;
     // An entry knows its time to the second only; whoever reads the message compares exactly.
     const bool in_time = stored_ms + 1000 > begin.ms && stored_ms <= end.ms;
@@ -246,6 +315,8 @@ Result<void> IndexFile::WriteTail(Context& ctx) {
     RMQ_REACHED("store: index entries can't be written");
     return At(fmt::format("write entry {}", tail_begin_), std::move(written).error());
   }
+  checksums_.Extend(pages_.size(), page_entries_ * kEntrySize, (tail_begin_ - 1) * kEntrySize,
+                    tail_);
   tail_begin_ = header_.next_entry;
   std::vector<std::byte>().swap(tail_);
   return {};
@@ -263,12 +334,13 @@ Result<void> IndexFile::WriteSlots(Context& ctx) {
     raw.clear();
     for (; i < pages_.size() && i - first < kMaxSlices && pages_[i] != nullptr && pages_[i]->dirty;
          ++i) {
-      const size_t count = std::min<size_t>(kSlotsPerPage, options_.slot_count - i * kSlotsPerPage);
+      const size_t count = SlotBytesOfPage(i) / kSlotSize;
       const size_t at = raw.size();
       raw.resize(at + count * kSlotSize);
       for (size_t k = 0; k < count; ++k) {
         StoreBigEndian(raw.data() + at + k * kSlotSize, pages_[i]->slots[k]);
       }
+      checksums_.Set(i, wire::Crc32(Slice(raw).subspan(at)));
       pages_[i]->dirty = false;
     }
     Result<void> written = runtime::WriteFully(
@@ -314,56 +386,46 @@ Result<CommitLogOffset> IndexFile::Repair(Context& ctx, CommitLogOffset log_end)
   RMQ_TRY(KeepEntries(ctx, log_end));
   const CommitLogOffset resume = header_.end_offset;
   RMQ_TRY(DropLastMessage(ctx));
+  RMQ_TRY(CutWrittenEntries(ctx));
   return resume;
 }
 
 // Counts the good entries and rebuilds the slots from them.
 Result<void> IndexFile::KeepEntries(Context& ctx, CommitLogOffset log_end) {
-  const uint32_t count = header_.next_entry;
   header_.next_entry = 1;
   tail_.clear();
-  tail_begin_ = 1;
+  had_corrupt_entries_ = false;
   ResetSlots();
   slots_on_disk_ = true;
   CommitLogOffset last = header_.begin_offset;
-  std::vector<std::byte> chunk;
-  for (uint32_t first = 1; first < count; first += kChunkEntries) {
-    const uint32_t size = std::min(kChunkEntries, count - first);
-    chunk.resize(size_t{size} * kEntrySize);
-    Result<void> read = runtime::ReadFully(ctx, *file_, EntryAt(first), chunk);
-    if (!read.has_value()) {
-      return At(fmt::format("read entry {}", first), std::move(read).error());
-    }
-    for (uint32_t i = 0; i < size; ++i) {
-      const std::byte* from = chunk.data() + size_t{i} * kEntrySize;
-      const auto hash = LoadBigEndian<uint32_t>(from);
-      const CommitLogOffset offset{LoadBigEndian<int64_t>(from + 4)};
-      const auto seconds = LoadBigEndian<int32_t>(from + 12);
-      const auto older = LoadBigEndian<uint32_t>(from + 16);
-      const uint32_t slot = hash % options_.slot_count;
-      SlotPage& page = *pages_[slot / kSlotsPerPage];
-      uint32_t& newest = page.slots[slot % kSlotsPerPage];
-      const bool good = offset >= last && offset < log_end && seconds >= 0 && older == newest;
-      RMQ_SOMETIMES("store: torn entries of the index are dropped", !good);
-      if (!good) return {};
-      if (newest == 0) ++header_.used_slots;
-      newest = first + i;
-      last = offset;
-      header_.end_offset = offset;
-      header_.end_time = StoredAt(first + i, seconds);
-      header_.next_entry = first + i + 1;
-      tail_begin_ = header_.next_entry;
-    }
+  EntryPage last_read;
+  for (uint32_t number = 1; number < tail_begin_; ++number) {
+    const Result<Entry> read = ReadEntry(ctx, number, last_read);
+    had_corrupt_entries_ = !read.has_value() && read.error().code() == ErrorCode::kCorruption;
+    if (had_corrupt_entries_) return {};
+    RMQ_TRY(const Entry entry, read);
+    const uint32_t slot = entry.hash % options_.slot_count;
+    uint32_t& newest = pages_[slot / kSlotsPerPage]->slots[slot % kSlotsPerPage];
+    const bool good = entry.offset >= last && entry.offset < log_end && entry.seconds >= 0 &&
+                      entry.older == newest;
+    RMQ_SOMETIMES("store: torn entries of the index are dropped", !good);
+    if (!good) return {};
+    if (newest == 0) ++header_.used_slots;
+    newest = number;
+    last = entry.offset;
+    header_.end_offset = entry.offset;
+    header_.end_time = StoredAt(number, entry.seconds);
+    header_.next_entry = number + 1;
   }
   return {};
 }
 
 Result<void> IndexFile::DropLastMessage(Context& ctx) {
   const CommitLogOffset last = header_.end_offset;
+  EntryPage last_read;
   while (header_.next_entry > 1) {
     const uint32_t number = header_.next_entry - 1;
-    tail_begin_ = header_.next_entry;  // All of them are in the file.
-    RMQ_TRY(const Entry entry, ReadEntry(ctx, number));
+    RMQ_TRY(const Entry entry, ReadEntry(ctx, number, last_read));
     header_.end_offset = entry.offset;
     header_.end_time = StoredAt(number, entry.seconds);
     if (entry.offset != last) break;
@@ -372,6 +434,17 @@ Result<void> IndexFile::DropLastMessage(Context& ctx) {
     if (entry.older == 0) --header_.used_slots;
     header_.next_entry = number;
   }
+  return {};
+}
+
+// The written entries end where the header does, and so does the checksum of their last page.
+Result<void> IndexFile::CutWrittenEntries(Context& ctx) {
+  const size_t page = PageOfEntry(header_.next_entry);
+  const size_t kept = (header_.next_entry - 1) % page_entries_ * kEntrySize;
+  std::vector<std::byte> bytes;
+  if (kept > 0) RMQ_TRY(ReadPage(ctx, page, bytes));
+  checksums_.CutTo(page);
+  if (kept > 0) checksums_.Set(page, wire::Crc32(Slice(bytes).first(kept)));
   tail_begin_ = header_.next_entry;
   return {};
 }

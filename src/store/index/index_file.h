@@ -10,6 +10,9 @@
 // in an order that makes the entries below the header's count durable before that count, so that
 // Repair can rebuild everything else from them after a crash (STORE-45).
 //
+// Each page of slots or entries that is read is verified, and is kCorruption if it does not fit its
+// checksum (spec/store/checksums.md). Calls that read REQUIRE checksums().loaded().
+//
 // The index is derived state. After any error of Open or Repair, discard the file and rebuild it
 // from the CommitLog. IndexService's fiber puts, flushes and repairs; any fiber of the executor may
 // find. Byte layout and recovery: spec/store/index-file.md.
@@ -25,6 +28,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "runtime/file_system.h"
+#include "store/files/page_checksums.h"
 
 namespace rmq::store {
 
@@ -49,10 +53,23 @@ class IndexFile {
   static Result<std::unique_ptr<IndexFile>> Create(Context& ctx, std::string name,
                                                    std::unique_ptr<runtime::File> file,
                                                    Options options, const Header* previous);
-  // Reads the header. kCorruption: it is none, or the file has the wrong size.
+  // What a checkpoint has saved of a file.
+  struct Saved {
+    Header header;
+    PageChecksums checksums;
+  };
+  // Takes the header from `saved`, or without that from the file. kCorruption: it is none, or the
+  // file has the wrong size.
   static Result<std::unique_ptr<IndexFile>> Open(Context& ctx, std::string name,
                                                  std::unique_ptr<runtime::File> file,
-                                                 Options options);
+                                                 Options options, const Saved* saved = nullptr);
+  // REQUIRES: Flush was the last change.
+  void AppendSaved(std::string& bytes) const;
+  static Saved TakeSaved(ByteCursor& from);
+  // The file had another header than the saved one.
+  bool header_differs() const { return header_differs_; }
+  Result<void> WriteHeader(Context& ctx);
+  PageChecksums& checksums() { return checksums_; }
 
   // Links the key whose hash is `hash` to the message at `offset`. REQUIRES: !full().
   Result<void> Put(Context& ctx, uint32_t hash, CommitLogOffset offset, WallTime stored_at);
@@ -80,11 +97,19 @@ class IndexFile {
   // Gives the memory of pages back that Flush has written.
   void DropPages();
 
-  // After a crash: takes the entries, which are in the order of the log, up to the first that is
-  // wrong, that lies at or behind `log_end`, or that belongs to the same message as the last one
-  // (not all of its keys may be there); and rebuilds slots and header from them. Answers with the
-  // offset from which on messages must be put again.
+  // The pages of slots, and then those of the written entries.
+  size_t page_count() const;
+  // Reads and verifies one of them, unless it is empty or has changed in memory. Returns how many
+  // bytes it has read.
+  Result<size_t> ScrubPage(Context& ctx, size_t page);
+
+  // After a crash or corruption: takes the written entries, which are in the order of the log, up
+  // to the first that is wrong, that lies at or behind `log_end`, or that belongs to the same
+  // message as the last one (not all of its keys may be there); and rebuilds slots and header from
+  // them. Answers with the offset from which on messages must be put again.
   Result<CommitLogOffset> Repair(Context& ctx, CommitLogOffset log_end);
+  // Repair has stopped at a corrupt page.
+  bool had_corrupt_entries() const { return had_corrupt_entries_; }
 
   const std::string& name() const { return name_; }
   const Header& header() const { return header_; }
@@ -105,35 +130,48 @@ class IndexFile {
     std::array<uint32_t, kSlotsPerPage> slots{};
     bool dirty = false;
   };
+  // The entries of one page, as they were read.
+  struct EntryPage {
+    uint32_t first = 0;
+    std::vector<std::byte> bytes;
+  };
 
   IndexFile(std::string name, std::unique_ptr<runtime::File> file, Options options);
   uint64_t EntryAt(uint32_t number) const;
   uint64_t file_size() const { return EntryAt(options_.entry_count); }
+  size_t SlotBytesOfPage(size_t page) const;
+  // Entry 0 is in no page.
+  size_t PageOfEntry(uint32_t number) const { return pages_.size() + (number - 1) / page_entries_; }
+  Result<void> ReadPage(Context& ctx, size_t page, std::vector<std::byte>& into);
   Result<SlotPage*> PageOf(Context& ctx, uint32_t slot);
   // A number the header does not know is read as "empty chain".
   uint32_t Known(uint32_t number) const { return number < header_.next_entry ? number : 0; }
-  Result<Entry> ReadEntry(Context& ctx, uint32_t number);
+  Result<Entry> ReadEntry(Context& ctx, uint32_t number, EntryPage& last_read);
   void AppendEntry(const Entry& entry);
   int32_t SecondsAfterBegin(WallTime stored_at) const;
   // When the message of this entry was stored, to the second.
   WallTime StoredAt(uint32_t number, int32_t seconds) const;
   Result<void> WriteTail(Context& ctx);
   Result<void> WriteSlots(Context& ctx);
-  Result<void> WriteHeader(Context& ctx);
   Result<void> KeepEntries(Context& ctx, CommitLogOffset log_end);
   Result<void> DropLastMessage(Context& ctx);
+  Result<void> CutWrittenEntries(Context& ctx);
   void ResetSlots();
   std::unexpected<Error> At(std::string_view operation, Error error) const;
 
   const std::string name_;
   const std::unique_ptr<runtime::File> file_;
   const Options options_;
+  const uint32_t page_entries_;
   Header header_;
+  PageChecksums checksums_;  // of what is written
   std::vector<std::unique_ptr<SlotPage>> pages_;
   bool slots_on_disk_ = true;    // else every slot that isn't in memory is empty
   std::vector<std::byte> tail_;  // entries [tail_begin_, header_.next_entry), encoded
   uint32_t tail_begin_ = 1;
   bool sync_failed_ = false;
+  bool header_differs_ = false;
+  bool had_corrupt_entries_ = false;
 };
 
 }  // namespace rmq::store

@@ -43,6 +43,14 @@ std::unique_ptr<IndexFile> OpenAgain(Context& ctx, sim::Simulation& sim, uint32_
       .value();
 }
 
+Result<std::unique_ptr<IndexService>> OpenService(Context& ctx, sim::Simulation& sim,
+                                                  ChecksumFiles& checksums,
+                                                  const runtime::Clock& clock,
+                                                  IndexService::Options options) {
+  return IndexService::Open(ctx, sim.files(), clock, sim.runtime().log(), checksums,
+                            std::move(options));
+}
+
 Result<void> Put(Context& ctx, IndexFile& index, std::string_view key, int64_t offset,
                  WallTime at = kNoon) {
   return index.Put(ctx, wire::IndexKeyHash(key), At(offset), at);
@@ -245,9 +253,10 @@ class ClockOfNewYork final : public runtime::Clock {
 
 // STORE-43: there, names of UTC would be later than those that Java makes after us.
 SIM_TEST(IndexService, NamesFilesByLocalTimeAsJavaDoes) {
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
   const ClockOfNewYork clock;
-  auto index = IndexService::Open(ctx, sim.files(), clock,
-                                  {.path = "index", .file = {.slot_count = 16, .entry_count = 64}})
+  auto index = OpenService(ctx, sim, checksums, clock,
+                           {.path = "index", .file = {.slot_count = 16, .entry_count = 64}})
                    .value();
   const IndexService::Keys keys{{{.hash = 1, .offset = At(0)}}, At(0), At(100)};
   ASSERT_TRUE(index->Put(ctx, keys).has_value());
@@ -256,8 +265,8 @@ SIM_TEST(IndexService, NamesFilesByLocalTimeAsJavaDoes) {
 
 // The newest file went, with a bad sector, while somebody waited with the keys that come next.
 SIM_TEST(IndexService, TakesNothingThatDoesNotFollow) {
-  auto index =
-      IndexService::Open(ctx, sim.files(), sim.runtime().clock(), {.path = "index"}).value();
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  auto index = OpenService(ctx, sim, checksums, sim.runtime().clock(), {.path = "index"}).value();
   const IndexService::Keys keys{{{.hash = 1, .offset = At(100)}}, At(100), At(200)};
   ASSERT_TRUE(index->Put(ctx, keys).has_value());
   EXPECT_EQ(index->indexed(), At(0));
@@ -265,8 +274,8 @@ SIM_TEST(IndexService, TakesNothingThatDoesNotFollow) {
 
 // STORE-46.
 SIM_TEST(IndexService, RemembersWhatFollowsUntilItIsTooMuch) {
-  auto index =
-      IndexService::Open(ctx, sim.files(), sim.runtime().clock(), {.path = "index"}).value();
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  auto index = OpenService(ctx, sim, checksums, sim.runtime().clock(), {.path = "index"}).value();
   const auto messages = [](int64_t begin, int64_t end, size_t keys) {
     return IndexService::Keys{{keys, {.hash = 1, .offset = At(begin)}}, At(begin), At(end)};
   };
@@ -310,8 +319,9 @@ SIM_TEST(IndexFile, RepairsMoreEntriesThanItReadsAtOnce) {
 
 // Each has 20 MB of them.
 SIM_TEST(IndexService, KeepsNoSlotsOfAFullFileInMemory) {
-  auto index = IndexService::Open(ctx, sim.files(), sim.runtime().clock(),
-                                  {.path = "index", .file = {.slot_count = 16, .entry_count = 4}})
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  auto index = OpenService(ctx, sim, checksums, sim.runtime().clock(),
+                           {.path = "index", .file = {.slot_count = 16, .entry_count = 4}})
                    .value();
   IndexService::Keys keys{{}, At(0), At(400)};
   for (int64_t i = 0; i < 4; ++i) {
@@ -328,8 +338,9 @@ SIM_TEST(IndexService, KeepsNoSlotsOfAFullFileInMemory) {
 
 // Else a query would find those in front twice.
 SIM_TEST(IndexService, GoesOnWithTheKeyThatItCouldNotPut) {
-  auto index = IndexService::Open(ctx, sim.files(), sim.runtime().clock(),
-                                  {.path = "index", .file = {.slot_count = 16, .entry_count = 4}})
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  auto index = OpenService(ctx, sim, checksums, sim.runtime().clock(),
+                           {.path = "index", .file = {.slot_count = 16, .entry_count = 4}})
                    .value();
   const auto key = [](int64_t at) {
     return IndexService::Keys::Key{.hash = 1, .offset = At(at), .stored_at = kNoon};
@@ -341,9 +352,10 @@ SIM_TEST(IndexService, GoesOnWithTheKeyThatItCouldNotPut) {
 }
 
 std::unique_ptr<IndexService> OpenWithTwoKeysPerFile(Context& ctx, sim::Simulation& sim,
+                                                     ChecksumFiles& checksums,
                                                      const std::string& path) {
-  return IndexService::Open(ctx, sim.files(), sim.runtime().clock(),
-                            {.path = path, .file = {.slot_count = 16, .entry_count = 3}})
+  return OpenService(ctx, sim, checksums, sim.runtime().clock(),
+                     {.path = path, .file = {.slot_count = 16, .entry_count = 3}})
       .value_or(nullptr);
 }
 
@@ -358,7 +370,8 @@ Result<void> PutKeysUntil(Context& ctx, IndexService& index, int64_t end) {
 
 // STORE-47. A start would take it for damage, and index all later messages again.
 SIM_TEST(IndexService, LeavesNoHalfMadeFileBetweenOthers) {
-  const auto index = OpenWithTwoKeysPerFile(ctx, sim, "index");
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
+  const auto index = OpenWithTwoKeysPerFile(ctx, sim, checksums, "index");
   sim.disk().FailNthOperation(2);
   ASSERT_FALSE(PutKeysUntil(ctx, *index, 4).has_value());
   ctx.SleepFor(seconds(1)).value();
@@ -368,19 +381,20 @@ SIM_TEST(IndexService, LeavesNoHalfMadeFileBetweenOthers) {
 
 // STORE-47.
 SIM_TEST(IndexService, HasNoGapAfterAnInterruptedRemovalOfDamagedFiles) {
+  ChecksumFiles checksums(sim.files(), sim.runtime().log(), "checksums");
   bool was_interrupted = true;
   for (uint64_t nth = 1; was_interrupted || nth < 20; ++nth) {
     const std::string path = fmt::format("index{:03}", nth);
-    auto index = OpenWithTwoKeysPerFile(ctx, sim, path);
+    auto index = OpenWithTwoKeysPerFile(ctx, sim, checksums, path);
     PutKeysUntil(ctx, *index, 10).value();
     index->Flush(ctx, At(0)).value();
     const std::vector<std::string> files = sim.disk().ListFiles();
     sim.disk().WriteFile(files[files.size() - 4], "damaged");
 
     sim.disk().FailNthOperation(nth);
-    was_interrupted = OpenWithTwoKeysPerFile(ctx, sim, path) == nullptr;
+    was_interrupted = OpenWithTwoKeysPerFile(ctx, sim, checksums, path) == nullptr;
     sim.disk().CancelPlannedFailures();
-    index = OpenWithTwoKeysPerFile(ctx, sim, path);
+    index = OpenWithTwoKeysPerFile(ctx, sim, checksums, path);
     index->Recover(ctx, At(0), At(10), std::nullopt).value();
     PutKeysUntil(ctx, *index, 10).value();
     EXPECT_EQ(index->Find(ctx, "T", "k", WallTime{0}, WallTime{INT64_MAX}, 20)->size(), 10U) << nth;

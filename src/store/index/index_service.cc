@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <limits>
+#include <map>
 #include <utility>
 
 #include "base/marks.h"
@@ -23,13 +25,40 @@ constexpr size_t kMuchMemory = 4 << 20;
 constexpr size_t kLookAhead = 8;          // keys
 constexpr size_t kMostRemembered = 4096;  // keys, and a batch
 constexpr seconds kPatience{10};
+constexpr int64_t kScrubbedAtATime = 64 << 10;
+constexpr std::string_view kSealedIndexFolder = "index";
 
 bool IsIndexName(std::string_view name) {
   return name.size() == kNameSize &&
          std::ranges::all_of(name, [](char c) { return c >= '0' && c <= '9'; });
 }
 
+std::string EncodeGeometry(const IndexFile::Options& options) {
+  std::string bytes;
+  AppendBigEndian(bytes, options.slot_count);
+  AppendBigEndian(bytes, options.entry_count);
+  return bytes;
+}
+
+// By name. Empty: nothing was saved, or it is of files of another size.
+std::optional<std::map<std::string, IndexFile::Saved>> ParseSavedFiles(
+    Slice bytes, const IndexFile::Options& options) {
+  const std::string geometry = EncodeGeometry(options);
+  ByteCursor from(bytes);
+  if (from.TakeText(geometry.size()) != geometry) return std::nullopt;
+  std::map<std::string, IndexFile::Saved> files;
+  while (!from.done()) {
+    const std::string name(from.TakeText(kNameSize));
+    files[name] = IndexFile::TakeSaved(from);
+  }
+  return from.ok() ? std::optional(std::move(files)) : std::nullopt;
+}
+
 }  // namespace
+
+std::string IndexService::SavedWithoutFiles(const Options& options) {
+  return EncodeGeometry(options.file);
+}
 
 std::string IndexFileName(WallTime time) {
   using std::chrono::days;
@@ -45,16 +74,22 @@ std::string IndexFileName(WallTime time) {
 
 Result<std::unique_ptr<IndexService>> IndexService::Open(Context& ctx, runtime::FileSystem& files,
                                                          const runtime::Clock& clock,
-                                                         Options options) {
+                                                         runtime::Log& log,
+                                                         ChecksumFiles& checksum_files,
+                                                         Options options, Slice saved) {
+  const auto known = ParseSavedFiles(saved, options.file);
   RMQ_TRY(auto directory, files.OpenDirectory(ctx, options.path, /*create=*/true));
   std::unique_ptr<IndexService> service(
-      new IndexService(std::move(directory), clock, std::move(options)));
+      new IndexService(std::move(directory), clock, log, checksum_files, std::move(options)));
   RMQ_TRY(const auto entries, service->directory_->List(ctx));
   for (const runtime::DirectoryEntry& entry : entries) {  // Sorted, and so by age.
     if (entry.is_directory || !IsIndexName(entry.name)) continue;
     RMQ_TRY(auto file, service->directory_->Open(ctx, entry.name, OpenMode::kReadWrite));
+    const bool is_newer = known.has_value() && !known->contains(entry.name);
     Result<std::unique_ptr<IndexFile>> opened =
-        IndexFile::Open(ctx, entry.name, std::move(file), service->options_.file);
+        is_newer ? Fail(ErrorCode::kCorruption)
+                 : IndexFile::Open(ctx, entry.name, std::move(file), service->options_.file,
+                                   known.has_value() ? &known->at(entry.name) : nullptr);
     if (!opened.has_value() && opened.error().code() != ErrorCode::kCorruption &&
         opened.error().code() != ErrorCode::kIoError) {
       return Fail(std::move(opened).error());
@@ -65,7 +100,8 @@ Result<std::unique_ptr<IndexService>> IndexService::Open(Context& ctx, runtime::
         (before == nullptr ||
          (before->full() && (*opened)->header().begin_offset >= before->header().end_offset));
     if (!follows) {
-      RMQ_REACHED("store: damaged index files are made again");
+      RMQ_SOMETIMES("store: an index file is newer than the checkpoint", is_newer);
+      if (!is_newer) RMQ_REACHED("store: damaged index files are made again");
       // Everything from here on is indexed again. The newest file goes first, since the next start
       // would not notice a gap.
       for (auto later = entries.rbegin(); later != entries.rend() && later->name >= entry.name;
@@ -90,6 +126,7 @@ Result<void> IndexService::RemoveLast(Context& ctx) {
 Result<void> IndexService::Recover(Context& ctx, CommitLogOffset log_begin, CommitLogOffset log_end,
                                    const std::optional<Checkpoint::Positions>& positions) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
+  RMQ_TRY(RestoreHeaders(ctx, positions.has_value() && positions->clean_exit));
   if (positions.has_value() && positions->clean_exit && positions->index_last == last() &&
       positions->index_file_count == CountFrom(positions->log_begin) &&
       positions->indexed <= log_end) {
@@ -112,6 +149,19 @@ Result<void> IndexService::Recover(Context& ctx, CommitLogOffset log_begin, Comm
   return {};
 }
 
+// After a crash the header of the newest file may be ahead of the checkpoint. Each Flush writes it.
+Result<void> IndexService::RestoreHeaders(Context& ctx, bool clean_exit) {
+  for (const auto& file : files_) {
+    if (!file->header_differs() || (file == files_.back() && !clean_exit)) continue;
+    RMQ_LOG(log_, kWarn, "store",
+            "{}/{}: the header is corrupt; it is written again from the checkpoint", options_.path,
+            file->name());
+    RMQ_TRY(file->WriteHeader(ctx));
+    RMQ_TRY(Noted(file->Sync(ctx), *file));
+  }
+  return {};
+}
+
 // What lies at or behind `log_end` goes, and so do the entries of the last message before it.
 Result<void> IndexService::CutTo(Context& ctx, CommitLogOffset log_begin, CommitLogOffset log_end) {
   indexed_ = log_begin;
@@ -120,9 +170,9 @@ Result<void> IndexService::CutTo(Context& ctx, CommitLogOffset log_begin, Commit
     if (newest.header().begin_offset < log_end) {
       const Result<CommitLogOffset> resume = RepairNewest(ctx, log_end);
       // A bad sector: the file is made again from the log.
-      if (!resume.has_value() && (resume.error().code() != ErrorCode::kIoError || sync_failed_)) {
-        return Fail(resume.error());
-      }
+      const bool is_bad = !resume.has_value() && (resume.error().code() == ErrorCode::kIoError ||
+                                                  resume.error().code() == ErrorCode::kCorruption);
+      if (!resume.has_value() && (!is_bad || sync_failed_)) return Fail(resume.error());
       RMQ_SOMETIMES("store: nothing is left of an index file", newest.empty());
       if (resume.has_value() && !newest.empty()) {
         indexed_ = std::max(log_begin, *resume);
@@ -138,7 +188,13 @@ Result<void> IndexService::CutTo(Context& ctx, CommitLogOffset log_begin, Commit
 
 Result<CommitLogOffset> IndexService::RepairNewest(Context& ctx, CommitLogOffset log_end) {
   IndexFile& newest = *files_.back();
+  RMQ_TRY(LoadChecksums(ctx, newest));
   RMQ_TRY(const CommitLogOffset resume, newest.Repair(ctx, log_end));
+  if (newest.had_corrupt_entries() && !needs_repair()) {
+    RMQ_LOG(log_, kWarn, "store",
+            "{}/{}: a page of entries is corrupt; the log is indexed again from there",
+            options_.path, newest.name());
+  }
   if (newest.empty()) return resume;
   RMQ_TRY(Noted(newest.Flush(ctx), newest));
   RMQ_TRY(Noted(newest.Sync(ctx), newest));
@@ -149,12 +205,85 @@ Result<void> IndexService::TruncateTo(Context& ctx, CommitLogOffset log_begin,
                                       CommitLogOffset log_end) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   remembered_ = {};
+  RMQ_TRY(RepairLocked(ctx));
   if (last() < log_end) {
     indexed_ = std::min(indexed_, log_end);
     return {};
   }
   RMQ_TRY(FlushLocked(ctx));  // Repair reads the entries from the file.
   return CutTo(ctx, log_begin, log_end);
+}
+
+// --- checksums ---
+
+Result<void> IndexService::LoadChecksums(Context& ctx, IndexFile& file) {
+  if (file.checksums().loaded()) return {};
+  RMQ_TRY(file.checksums(), checksum_files_.LoadSealed(ctx, kSealedIndexFolder, file.name(),
+                                                       file.checksums(), file.page_count()));
+  return {};
+}
+
+// Checksums that can't be sealed stay in memory.
+std::string IndexService::SealAndEncodeChecksums(Context& ctx) {
+  std::string bytes = EncodeGeometry(options_.file);
+  for (const auto& file : files_) {
+    PageChecksums& checksums = file->checksums();
+    if (file != files_.back() && !checksums.sealed() && !checksums.empty()) {
+      checksums = checksum_files_.Seal(ctx, kSealedIndexFolder, file->name(), checksums)
+                      .value_or(checksums);
+    }
+    checksums.Unload();
+    bytes += file->name();
+    file->AppendSaved(bytes);
+  }
+  return bytes;
+}
+
+// Passes on any other error.
+Result<void> IndexService::NoteIfCorrupt(const IndexFile& file, Result<void> result) {
+  if (result.has_value() || result.error().code() != ErrorCode::kCorruption) return result;
+  RMQ_LOG(log_, kWarn, "store", "{}: {}; the log is indexed again from there", options_.path,
+          result.error().message());
+  corrupt_name_ = file.name();
+  return {};
+}
+
+Result<void> IndexService::Repair(Context& ctx) {
+  RMQ_TRY(const auto busy, busy_.Lock(ctx));
+  return RepairLocked(ctx);
+}
+
+// After a failure the next call begins again.
+Result<void> IndexService::RepairLocked(Context& ctx) {
+  if (!needs_repair()) return {};
+  while (!files_.empty() && files_.back()->name() > corrupt_name_) RMQ_TRY(RemoveLast(ctx));
+  RMQ_TRY(CutTo(ctx, CommitLogOffset{}, CommitLogOffset{std::numeric_limits<int64_t>::max()}));
+  corrupt_name_.clear();
+  return {};
+}
+
+// A page that the disk can't read is passed over (STORE-47).
+Result<int64_t> IndexService::Scrub(Context& ctx, ScrubCursor& cursor) {
+  RMQ_TRY(const auto busy, busy_.Lock(ctx));
+  const auto found = std::ranges::lower_bound(files_, cursor.name, {}, &IndexFile::name);
+  cursor.done = found == files_.end() || needs_repair();
+  if (cursor.done) return 0;
+  IndexFile& file = **found;
+  if (file.name() != cursor.name) cursor = {.name = file.name()};
+  RMQ_TRY(LoadChecksums(ctx, file));
+  int64_t bytes = 0;
+  while (cursor.page < file.page_count() && bytes < kScrubbedAtATime && !needs_repair()) {
+    const Result<size_t> read = file.ScrubPage(ctx, cursor.page++);
+    bytes += read.has_value() ? static_cast<int64_t>(*read) : kScrubbedAtATime;
+    if (!read.has_value() && read.error().code() != ErrorCode::kIoError) {
+      RMQ_TRY(NoteIfCorrupt(file, Fail(read.error())));
+    }
+  }
+  if (cursor.page < file.page_count()) return bytes;
+  file.checksums().Unload();
+  cursor.done = std::next(found) == files_.end();
+  if (!cursor.done) cursor = {.name = (*std::next(found))->name()};
+  return bytes;
 }
 
 // --- putting ---
@@ -187,7 +316,7 @@ std::optional<IndexService::Keys> IndexService::TakeRemembered() {
 Result<void> IndexService::Put(Context& ctx, const Keys& keys) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   // The newest file is gone, and its messages come again.
-  if (keys.begin != indexed_) return {};
+  if (keys.begin != indexed_ || needs_repair()) return {};
   for (size_t i = 0; i < keys.keys.size(); ++i) {
     // Slots lie anywhere in 20 MB: without looking ahead, each waits for the memory.
     if (!files_.empty() && i + kLookAhead < keys.keys.size()) {
@@ -198,7 +327,7 @@ Result<void> IndexService::Put(Context& ctx, const Keys& keys) {
     Result<void> put = PutKey(ctx, keys.keys[i]);
     if (!put.has_value()) {
       RMQ_REACHED("store: a key can't be indexed");
-      return put;
+      return files_.empty() ? put : NoteIfCorrupt(*files_.back(), std::move(put));
     }
   }
   indexed_ = keys.end;
@@ -278,7 +407,10 @@ Result<void> IndexService::RelieveMemory(Context& ctx) {
 
 Result<IndexService::Durable> IndexService::Flush(Context& ctx, CommitLogOffset log_begin) {
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
-  return FlushLocked(ctx, log_begin);
+  RMQ_TRY(RepairLocked(ctx));
+  RMQ_TRY(Durable durable, FlushLocked(ctx, log_begin));
+  durable.checksums = SealAndEncodeChecksums(ctx);
+  return durable;
 }
 
 Result<IndexService::Durable> IndexService::FlushLocked(Context& ctx, CommitLogOffset log_begin) {
@@ -314,6 +446,7 @@ Result<void> IndexService::RemoveExpired(Context& ctx, CommitLogOffset log_begin
     RMQ_REACHED("store: an index file expires");
     files_.erase(files_.begin());
     RMQ_TRY(directory_->Sync(ctx));
+    checksum_files_.RemoveBefore(ctx, kSealedIndexFolder, files_.front()->name());
   }
   return {};
 }
@@ -326,10 +459,11 @@ Result<std::vector<CommitLogOffset>> IndexService::Find(Context& ctx, std::strin
   RMQ_TRY(const auto busy, busy_.Lock(ctx));
   std::vector<CommitLogOffset> found;
   const uint32_t hash = wire::IndexKeyHash(topic, key);
-  for (size_t i = files_.size(); i > 0 && found.size() < limit; --i) {
+  for (size_t i = files_.size(); i > 0 && found.size() < limit && !needs_repair(); --i) {
     IndexFile& file = *files_[i - 1];
     if (!file.Overlaps(begin, end)) continue;
-    RMQ_TRY(file.Find(ctx, hash, begin, end, limit, found));
+    RMQ_TRY(LoadChecksums(ctx, file));
+    RMQ_TRY(NoteIfCorrupt(file, file.Find(ctx, hash, begin, end, limit, found)));
     // Old files are asked rarely: one page of slots each would stay for ever.
     if (i < files_.size()) file.DropPages();
   }

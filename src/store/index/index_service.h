@@ -16,8 +16,10 @@
 #include "base/time.h"
 #include "runtime/clock.h"
 #include "runtime/file_system.h"
+#include "runtime/log.h"
 #include "runtime/mutex.h"
 #include "store/files/checkpoint.h"
+#include "store/files/checksum_files.h"
 #include "store/index/index_file.h"
 #include "wire/message.h"
 
@@ -30,9 +32,14 @@ class IndexService {
     IndexFile::Options file;
   };
 
-  // Finds the files of an earlier run. What is damaged is removed and indexed again.
+  // Finds the files of an earlier run. What is damaged is removed and indexed again. `saved` is the
+  // checkpoint's Durable::checksums, or empty. Files and entries that it does not know go, too.
   static Result<std::unique_ptr<IndexService>> Open(Context& ctx, runtime::FileSystem& files,
-                                                    const runtime::Clock& clock, Options options);
+                                                    const runtime::Clock& clock, runtime::Log& log,
+                                                    ChecksumFiles& checksum_files, Options options,
+                                                    Slice saved = {});
+  // With this as `saved`, Open removes all files.
+  static std::string SavedWithoutFiles(const Options& options);
 
   // Makes the files agree with a log of [log_begin, log_end). `positions` is what the checkpoint
   // says of them; empty: nothing is known, so that everything is checked.
@@ -78,6 +85,7 @@ class IndexService {
     CommitLogOffset last;  // as Checkpoint::Positions::index_last
     WallTime time;
     uint64_t file_count = 0;
+    std::string checksums;  // with the headers of all files
   };
   // Makes everything put so far durable. Files of messages before `log_begin` don't count.
   Result<Durable> Flush(Context& ctx, CommitLogOffset log_begin);
@@ -88,17 +96,40 @@ class IndexService {
   bool sync_failed() const { return sync_failed_; }
 
   // The offsets of at most `limit` messages under the hash of (topic, key), stored in [begin, end]
-  // to the second, the newest first. The caller compares topic and key.
+  // to the second, the newest first. The caller compares topic and key. The result is incomplete if
+  // needs_repair() holds when it returns.
   Result<std::vector<CommitLogOffset>> Find(Context& ctx, std::string_view topic,
                                             std::string_view key, WallTime begin, WallTime end,
                                             size_t limit);
   WallTime last_update() const;
   size_t file_count() const { return files_.size(); }
 
+  // A call has met a corrupt page. Nothing is put or found until Repair has succeeded.
+  bool needs_repair() const { return !corrupt_name_.empty(); }
+  // Takes back the entries from that page on (CHECKSUM-8). indexed() moves back.
+  Result<void> Repair(Context& ctx);
+
+  struct ScrubCursor {
+    std::string name;  // of a file
+    size_t page = 0;
+    bool done = false;
+  };
+  // Verifies some pages from `cursor` on, and moves it. Returns how many bytes it has read.
+  Result<int64_t> Scrub(Context& ctx, ScrubCursor& cursor);
+
  private:
   IndexService(std::unique_ptr<runtime::Directory> directory, const runtime::Clock& clock,
-               Options options)
-      : directory_(std::move(directory)), clock_(clock), options_(std::move(options)) {}
+               runtime::Log& log, ChecksumFiles& checksum_files, Options options)
+      : directory_(std::move(directory)),
+        clock_(clock),
+        log_(log),
+        checksum_files_(checksum_files),
+        options_(std::move(options)) {}
+  Result<void> RestoreHeaders(Context& ctx, bool clean_exit);
+  Result<void> LoadChecksums(Context& ctx, IndexFile& file);
+  std::string SealAndEncodeChecksums(Context& ctx);
+  Result<void> NoteIfCorrupt(const IndexFile& file, Result<void> result);
+  Result<void> RepairLocked(Context& ctx);
   Result<void> PutKey(Context& ctx, const Keys::Key& key);
   Result<void> OfNewest(Context& ctx, Result<void> result);
   Result<void> AddFile(Context& ctx);
@@ -115,9 +146,12 @@ class IndexService {
 
   const std::unique_ptr<runtime::Directory> directory_;
   const runtime::Clock& clock_;
+  runtime::Log& log_;
+  ChecksumFiles& checksum_files_;
   const Options options_;
   std::vector<std::unique_ptr<IndexFile>> files_;  // the oldest first
   std::string unfinished_name_;  // of a file that AddFile has begun; its next attempt reuses it
+  std::string corrupt_name_;     // of the file that needs a repair
   CommitLogOffset indexed_;
   Keys remembered_;                    // begin == end: nothing
   std::optional<Tick> failing_since_;  // the newest file, since the last time it was flushed

@@ -22,13 +22,12 @@ constexpr size_t kUnitsPerRead = 64;
 
 // By bisection: positions grow with offsets, but for holes.
 Result<ConsumeQueueStore::Front> ConsumeQueueStore::FindFront(Context& ctx, const QueueRef& queue,
-                                                              CommitLogOffset log_begin) {
+                                                              CommitLogOffset log_begin,
+                                                              Tick repair_deadline) {
   Front front{.queue = queue, .min = queue->max()};
   QueueOffset low = queue->min();
   QueueOffset high = front.min;
   bool first = true;
-  // The place of a message that has expired. What the disk has lost is no unit, or points anywhere.
-  CommitLogOffset expired;
   std::vector<ConsumeQueueUnit> units;
   while (low < high) {
     // Usually nothing has expired.
@@ -39,19 +38,16 @@ Result<ConsumeQueueStore::Front> ConsumeQueueStore::FindFront(Context& ctx, cons
     std::optional<CommitLogOffset> position;
     for (size_t count = 1; at < high && !position.has_value(); count = kUnitsPerRead) {
       units.clear();
-      RMQ_TRY(Read(&ctx, queue, at, count, units));
+      RMQ_TRY(Read(&ctx, queue, at, count, units, repair_deadline));
       RMQ_SOMETIMES("store: a queue was removed while its front was sought", units.empty());
       if (units.empty()) return front;  // Deleted meanwhile.
       for (const ConsumeQueueUnit& unit : units) {
-        // No message has the size of a hole, whatever the disk has made of the hole's offset.
-        const bool is_message = unit.size > 0 && unit.size != ConsumeQueueUnit::Hole().size;
-        if (is_message && unit.offset >= expired) position = unit.offset;
+        if (!unit.hole()) position = unit.offset;
         if (position.has_value() || at >= high) break;
         at = at + 1;
       }
     }
     if (position.has_value() && at < high && *position < log_begin) {
-      expired = *position;
       low = at + 1;
       continue;
     }
@@ -77,6 +73,7 @@ Result<std::vector<ConsumeQueueStore::Front>> ConsumeQueueStore::FindFronts(
     }
   }
   size_t looked_at = 0;
+  const Tick repair_deadline = ctx.Now() + kRepairWaitUnderLock;
   for (const QueueRef& queue : queues) {
     if (++looked_at % kQueuesAtATime == 0) RMQ_TRY(ctx.Yield());
     if (queue->removed) continue;
@@ -86,7 +83,7 @@ Result<std::vector<ConsumeQueueStore::Front>> ConsumeQueueStore::FindFronts(
       fronts.push_back({.queue = queue, .min = queue->max()});
       continue;
     }
-    Result<Front> front = FindFront(ctx, queue, log_begin);
+    Result<Front> front = FindFront(ctx, queue, log_begin, repair_deadline);
     if (front.has_value()) {
       fronts.push_back(std::move(*front));
     } else if (!IsOfOneQueue(front.error())) {
@@ -151,7 +148,7 @@ Result<void> ConsumeQueueStore::RemoveExpired(Context& ctx, const QueueRef& queu
     const OpenFiles::Key key{.owner = queue->number(), .number = FileOf(queue->first())};
     if (queue->written() <= FileBegin(key.number + 1)) {
       RMQ_REACHED("store: an expired file of a queue waits for the next one");
-      return {};
+      break;
     }
     open_files_.Forget(key);
     unsynced_.erase(key);
@@ -166,6 +163,7 @@ Result<void> ConsumeQueueStore::RemoveExpired(Context& ctx, const QueueRef& queu
     RMQ_TRY(Synced(directory->Sync(ctx)));
     queue->set_first(FileBegin(key.number + 1));
   }
+  checksums_.RemoveExpired(ctx, *queue);
   return {};
 }
 

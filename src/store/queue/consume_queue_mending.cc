@@ -8,7 +8,6 @@
 #include "base/marks.h"
 #include "store/files/failing_pages.h"
 #include "store/queue/consume_queue_store.h"
-#include "wire/name_rules.h"
 
 namespace rmq::store {
 
@@ -24,10 +23,7 @@ void ConsumeQueueStore::NoteFailing(const QueueRef& queue, int64_t file, const E
     // OpenToWrite checks the size of a file that it opens, and of no other.
     open_files_.Forget({.owner = queue->number(), .number = file});
   }
-  // Light queues have messages of others, which only a start finds.
-  if ((gone || why.code() == ErrorCode::kIoError) && !wire::IsLmq(queue->topic())) {
-    LookAgainAt(queue, file);
-  }
+  if (gone || why.code() == ErrorCode::kIoError) LookAgainAt(queue, file);
 }
 
 void ConsumeQueueStore::LookAgainAt(const QueueRef& queue, int64_t file) {
@@ -40,17 +36,6 @@ void ConsumeQueueStore::LookAgainAt(const QueueRef& queue, int64_t file) {
 Result<void> ConsumeQueueStore::WaitForFailingFile(Context& ctx) {
   while (failing_.empty()) RMQ_TRY(failing_noted_.Wait(ctx));
   return {};
-}
-
-ConsumeQueueStore::Stretch ConsumeQueueStore::StretchOf(const QueueRef& queue,
-                                                        QueueOffset at) const {
-  const int64_t file = FileOf(at);
-  return {.queue = queue,
-          .file = file,
-          .at = (at - FileBegin(file)) * int64_t{kUnitSize},
-          .size = kUnitSize,
-          .from = at,
-          .to = at + 1};
 }
 
 ConsumeQueueStore::Stretch ConsumeQueueStore::StretchOfBytes(const QueueRef& queue, int64_t file,
@@ -111,25 +96,22 @@ Result<std::optional<ConsumeQueueStore::Stretch>> ConsumeQueueStore::FindFailing
 
 // Messages may have expired while nobody could tell which.
 void ConsumeQueueStore::FindFrontAgain(Context& ctx, const QueueRef& queue) {
-  const Result<Front> front = FindFront(ctx, queue, log_begin_);
+  const Result<Front> front = FindFront(ctx, queue, log_begin_, ctx.Now() + kRepairWaitUnderLock);
   if (front.has_value()) SetFronts({*front}, log_begin_);
 }
 
 Result<void> ConsumeQueueStore::Rewrite(Context& ctx, const Stretch& stretch,
                                         std::span<const ConsumeQueueUnit> units) {
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
-  ++rewrite_version_;
-  RMQ_TRY(WriteStretch(ctx, stretch, units));
-  ++rewrite_version_;
-  const QueueRef& queue = stretch.queue;
-  if (queue->removed) return {};
-  if (stretch.size > int64_t{kUnitSize}) {
-    FindFrontAgain(ctx, queue);
-  } else if (units.size() == 1 && !units[0].hole() && stretch.from >= queue->min() &&
-             stretch.to == queue->max()) {
-    // The start may have taken last_offset() from the wrong unit.
-    queue->Restored(stretch.from, units[0]);
+  const Result<void> written = WriteStretch(ctx, stretch, units);
+  ++page_version_;
+  RMQ_TRY(written);
+  // Expired units have become holes, so these pages may need another checksum.
+  const Tick repair_deadline = ctx.Now() + kRepairWaitUnderLock;
+  for (QueueOffset at = stretch.from; at < stretch.to; at = checksums_.PageEnd(at)) {
+    static_cast<void>(IntactPage(ctx, stretch.queue, at, repair_deadline));
   }
+  if (!stretch.queue->removed) FindFrontAgain(ctx, stretch.queue);
   return {};
 }
 
@@ -199,9 +181,22 @@ Result<void> ConsumeQueueStore::RestoreUnit(Context& ctx, const QueueRef& queue,
     return {};
   }
   if (at < queue->first()) RMQ_TRY(ExtendFront(ctx, queue, at));
-  RMQ_TRY(WriteStretch(ctx, StretchOf(queue, at), {&unit, 1}));
+  RMQ_TRY(ReplaceUnit(ctx, queue, at, unit));
   queue->Restored(at, unit);
   return {};
+}
+
+// In its page, if it is written.
+Result<void> ConsumeQueueStore::ReplaceUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
+                                            const ConsumeQueueUnit& unit) {
+  for (;;) {
+    RMQ_TRY(const Page page, IntactPage(ctx, queue, at, kNever));
+    if (at >= page.end()) return {};
+    std::vector<ConsumeQueueUnit> units = page.Units();
+    units[static_cast<size_t>(at - page.begin)] = unit;
+    RMQ_TRY(const bool replaced, ReplacePage(ctx, queue, page, units));
+    if (replaced) return {};
+  }
 }
 
 // The queue's first file has holes in front of its first unit already (STORE-22).
@@ -212,7 +207,7 @@ Result<void> ConsumeQueueStore::ExtendFront(Context& ctx, const QueueRef& queue,
   }
   for (int64_t number = FileOf(queue->first()) - 1; number >= FileOf(first); --number) {
     RMQ_TRY(const auto file, OpenToWrite(ctx, queue, number, 0));
-    RMQ_TRY(FillHoles(ctx, *file, options_.file_units));
+    RMQ_TRY(FillHoles(ctx, queue, *file, FileBegin(number + 1)));
     queue->set_first(FileBegin(number));
   }
   queue->set_first(std::min(first, queue->first()));

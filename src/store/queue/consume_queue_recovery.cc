@@ -122,7 +122,24 @@ Result<void> ConsumeQueueStore::LoadTopic(Context& ctx, const std::string& topic
     const std::optional<int32_t> queue_id = ParseQueueId(entry.name);
     if (!entry.is_directory || !queue_id.has_value()) continue;
     RMQ_TRY(LoadQueue(ctx, topic, *queue_id, limits));
+    if (const QueueRef queue = Find(topic, *queue_id)) RMQ_TRY(VerifyBounds(ctx, queue, limits));
   }
+  return {};
+}
+
+// LoadQueue has found the end of `queue` without checksums. Verifies its page, and finds the front.
+Result<void> ConsumeQueueStore::VerifyBounds(Context& ctx, const QueueRef& queue,
+                                             const LoadLimits& limits) {
+  if (queue->first() == queue->max()) return {};
+  const auto name_of = [](const QueueChecksums::Saved& saved) {
+    return std::pair(saved.topic, saved.queue_id);
+  };
+  const std::pair<std::string_view, int32_t> name(queue->topic(), queue->queue_id());
+  const auto saved = std::ranges::lower_bound(limits.checksums, name, {}, name_of);
+  if (saved != limits.checksums.end() && name_of(*saved) == name) checksums_.Restore(queue, *saved);
+  RMQ_TRY(IntactPage(ctx, queue, queue->max() + -1, kNever));
+  RMQ_TRY(const Front front, FindFront(ctx, queue, limits.log_begin, kNever));
+  queue->Expire(front.min, front.position);
   return {};
 }
 
@@ -176,8 +193,6 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
     open_files_.Add({.owner = queue->number(), .number = number}, std::move(file));
     const QueueOffset first = FileBegin(files.front());
     queue->Loaded(first, first, end, last_end);
-    RMQ_TRY(const Front front, FindFront(ctx, queue, limits.log_begin));
-    queue->Expire(front.min, front.position);
     if (limits.damage != nullptr && !limits.damage->ranges().empty()) {
       RMQ_TRY(FindLost(ctx, *directory, files, queue, *limits.damage));
     }
@@ -283,13 +298,16 @@ Result<int64_t> ConsumeQueueStore::CountUnits(Context& ctx, File& file, CommitLo
 
 // --- snapshots ---
 
-void ConsumeQueueStore::Restore(const QueueSnapshot& snapshot, bool cut) {
+void ConsumeQueueStore::Restore(const QueueSnapshot& snapshot, SavedChecksums checksums, bool cut) {
   log_begin_ = snapshot.log_begin;
   after_crash_ = cut;
   for (const QueueState& state : snapshot.queues) {
     const QueueRef queue = FindOrMake(state.topic, state.queue_id);
     queue->Loaded(state.first, state.min, state.max, state.last_offset);
     queue->Expire(state.min, state.front);
+  }
+  for (const QueueChecksums::Saved& saved : checksums) {
+    if (const QueueRef queue = Find(saved.topic, saved.queue_id)) checksums_.Restore(queue, saved);
   }
 }
 
@@ -360,7 +378,7 @@ Result<void> ConsumeQueueStore::TruncateQueue(Context& ctx, const QueueRef& queu
     ForgetQueue(queue);
     uncut.queue = nullptr;
   } else {
-    queue->TruncateTo(cut, last_end);
+    RMQ_TRY(CutUnits(ctx, queue, cut, last_end));
   }
   uncut_.push_back(std::move(uncut));
   return {};
@@ -455,12 +473,14 @@ Result<QueueState> ConsumeQueueStore::LoadState(Context& ctx, const std::string&
                                                 int32_t queue_id, const LoadLimits& limits) {
   const Result<void> loaded = LoadQueue(ctx, topic, queue_id, limits);
   const QueueRef queue = Find(topic, queue_id);
+  const bool has_bounds =
+      loaded.has_value() && queue != nullptr && VerifyBounds(ctx, queue, limits).has_value();
   QueueState damaged;
   damaged.topic = topic;
   damaged.queue_id = queue_id;
   const QueueState state = loaded.has_value() && queue != nullptr ? StateOf(*queue) : damaged;
   // The log says where a queue ends if nothing has expired, or if it has a message of the queue.
-  if (limits.log_begin.value == 0 || state.min < state.max) return state;
+  if (limits.log_begin.value == 0 || (has_bounds && state.min < state.max)) return state;
 
   const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
   RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, path, /*create=*/false));
@@ -515,7 +535,7 @@ Result<void> ConsumeQueueStore::CutQueueTo(Context& ctx, const QueueRef& queue, 
   RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
   const Uncut uncut = UncutOf(queue);
   const bool is_unwritten = queue->written() <= queue->first();
-  queue->TruncateTo(end, queue->last_offset());
+  RMQ_TRY(CutUnits(ctx, queue, end, queue->last_offset()));
   return is_unwritten || uncut.files.empty() ? Result<void>() : CutQueue(ctx, uncut);
 }
 

@@ -74,20 +74,16 @@ ConsumeQueueStore::Totals ConsumeQueueStore::totals() const {
   return totals;
 }
 
-uint64_t ConsumeQueueStore::MinOffsetSum() const {
-  uint64_t sum = 0;
-  for (const auto& [name, topic] : topics_) {
-    for (const QueueRef& queue : topic->queues) sum += static_cast<uint64_t>(queue->min().value);
-  }
-  return sum;
-}
-
 std::string ConsumeQueueStore::FileName(int64_t file) const {
   return OffsetFileName(file * file_bytes());
 }
 
 std::string ConsumeQueueStore::QueuePath(const ConsumeQueue& queue) const {
   return fmt::format("{}/{}/{}", options_.path, queue.topic(), queue.queue_id());
+}
+
+std::string ConsumeQueueStore::PathOf(const ConsumeQueue& queue, QueueOffset at) const {
+  return fmt::format("{}/{}", QueuePath(queue), FileName(FileOf(at)));
 }
 
 // --- units ---
@@ -103,36 +99,24 @@ void ConsumeQueueStore::Append(const QueueRef& queue, const ConsumeQueueUnit& un
 }
 
 Result<void> ConsumeQueueStore::Read(Context* ctx, const QueueRef& queue, QueueOffset from,
-                                     size_t count, std::vector<ConsumeQueueUnit>& out) {
+                                     size_t count, std::vector<ConsumeQueueUnit>& out,
+                                     Tick repair_deadline) {
   const QueueOffset end = std::min(queue->max(), from + static_cast<int64_t>(count));
   while (from < end && from < queue->window().begin()) {
     if (ctx == nullptr) return Fail(ErrorCode::kWouldBlock);
-    if (from >= queue->written()) return {};  // They expired before they were written (STORE-94).
-    const int64_t number = FileOf(from);
     // Units in front of the window are in files. The window may move while the disk is read.
-    const QueueOffset file_end = FileBegin(number + 1);
-    const QueueOffset to = std::min({end, queue->written(), file_end});
-    std::vector<std::byte> raw(static_cast<size_t>(to - from) * kUnitSize);
-    Result<void> read = ReadFile(*ctx, *queue, number, from, raw);
-    RMQ_SOMETIMES("store: a queue was removed under its reader", queue->removed);
-    // Deleted, or expired.
-    if (queue->removed || (!read.has_value() && from < queue->min())) return {};
-    if (!read.has_value()) {
-      RMQ_REACHED("store: the units of a queue can't be read");
-      NoteFailing(queue, number, read.error());
-      // Readers go on behind a message that is kNotFound or kCorruption. These units come back.
-      const ErrorCode code = IsGone(read.error()) ? ErrorCode::kIoError : read.error().code();
-      return Fail(code, fmt::format("{}/{}: read unit {}: {}", QueuePath(*queue), FileName(number),
-                                    from.value, read.error().message()));
+    RMQ_TRY(const Page page, IntactPage(*ctx, queue, from, repair_deadline));
+    // They were deleted or cut, or have expired, perhaps before they were written (STORE-94).
+    if (queue->removed || from >= page.end()) return {};
+    for (const QueueOffset to = std::min(end, page.end()); from < to; from = from + 1) {
+      out.push_back(DecodeUnit(&page.bytes[static_cast<size_t>(from - page.begin) * kUnitSize]));
     }
-    for (size_t i = 0; i < raw.size(); i += kUnitSize) out.push_back(DecodeUnit(raw.data() + i));
-    from = to;
   }
   // Deleted or started over meanwhile.
   if (queue->removed || queue->max() < end) return {};
   for (; from < end; from = from + 1) {
     if (from < queue->window().begin())
-      return Read(ctx, queue, from, static_cast<size_t>(end - from), out);
+      return Read(ctx, queue, from, static_cast<size_t>(end - from), out, repair_deadline);
     out.push_back(queue->window().At(from));
   }
   return {};
@@ -208,6 +192,8 @@ void ConsumeQueueStore::Forget() {
   unwritten_.clear();
   uncut_.clear();
   failing_.clear();
+  checksums_.Clear();
+  repaired_.clear();
   queue_count_ = 0;
   after_crash_ = false;
   found_damage_ = false;
@@ -243,7 +229,10 @@ Result<void> ConsumeQueueStore::RemoveFiles(Context& ctx, const std::string& top
     RMQ_TRY(runtime::RemoveIfExists(ctx, **directory, entry.name));
     removed = true;
   }
-  if (removed) RMQ_TRY(Synced((*directory)->Sync(ctx)));
+  if (removed) {
+    RMQ_TRY(Synced((*directory)->Sync(ctx)));
+    checksums_.RemoveSealed(ctx, topic, queue_id);
+  }
   leftovers_.erase({topic, queue_id});
   return {};
 }
@@ -263,6 +252,8 @@ Result<void> ConsumeQueueStore::RemoveLeftovers(Context& ctx) {
 
 // They are about to go.
 void ConsumeQueueStore::ForgetFiles(const QueueRef& queue) {
+  checksums_.Forget(*queue);
+  ForgetRepairedPages(*queue, QueueOffset{0});
   open_files_.ForgetOwner(queue->number());
   auto next = unsynced_.lower_bound({.owner = queue->number(), .number = 0});
   while (next != unsynced_.end() && next->first.owner == queue->number()) {

@@ -2,14 +2,15 @@
 //
 // Dispatch appends units in memory and never suspends; WriteBack brings them to their files in
 // batches, Sync makes them durable. All of it is derived from the CommitLog: what is lost or wrong
-// here is rebuilt from there (spec/store/recovery.md). An idle queue costs its state in memory and
-// no descriptor.
+// here is rebuilt from there (spec/store/recovery.md). Each page that is read from a file is
+// verified (spec/store/checksums.md). An idle queue costs its state in memory and no descriptor.
 //
 // Belongs to MessageStore's executor. Any fiber may read; WriteBack, Sync and what removes queues
 // exclude one another.
 //
-// One class, since all of it works on the same files and their state, in five .cc files:
+// One class, since all of it works on the same files and their state, in six .cc files:
 //   consume_queue_store.cc       finding, reading and removing queues
+//   consume_queue_pages.cc       verifying pages, and replacing corrupt ones
 //   consume_queue_write_back.cc  bringing units to their files, making them durable
 //   consume_queue_expiry.cc      the front, which follows that of the log; RemoveQueue
 //   consume_queue_mending.cc     the QueueMender's part: stretches that fail, and are written anew
@@ -37,6 +38,8 @@
 #include "store/files/open_files.h"
 #include "store/log/log_damage.h"
 #include "store/queue/consume_queue.h"
+#include "store/queue/page_repairs.h"
+#include "store/queue/queue_checksums.h"
 #include "store/queue/queue_snapshot.h"
 
 namespace rmq::store {
@@ -50,6 +53,7 @@ class ConsumeQueueStore {
     size_t max_single_syncs = 1000;  // of files; for more the whole file system is synced
   };
   using QueueRef = std::shared_ptr<ConsumeQueue>;
+  using SavedChecksums = std::span<const QueueChecksums::Saved>;
 
   // What Load believes of the files.
   struct LoadLimits {
@@ -60,22 +64,34 @@ class ConsumeQueueStore {
     bool cut = false;
     const LogDamage* damage = nullptr;  // sets lost_until of the queues; null: none
     bool log_was_cut = false;           // for LoadExpired: units behind `end` are no damage
+    SavedChecksums checksums;
   };
 
-  ConsumeQueueStore(runtime::FileSystem& files, Options options)
-      : files_(files), options_(std::move(options)), open_files_(options_.max_open_files) {}
+  ConsumeQueueStore(runtime::FileSystem& files, ChecksumFiles& checksum_files, Options options)
+      : files_(files),
+        options_(std::move(options)),
+        open_files_(options_.max_open_files),
+        checksums_(checksum_files, options_.file_units) {}
 
   // Finds the queues of an earlier run. Changes no file. kCorruption: the files of a queue are no
-  // sequence, kIoError: they can't be read; rebuild.
+  // sequence, kIoError: they can't be read, or a page is corrupt; rebuild.
   Result<void> Load(Context& ctx, const LoadLimits& limits);
   // Takes the queues' state from a snapshot instead, without a look at the files. With `cut` these
   // may hold anything behind the last unit of a queue that got messages after the snapshot: it is
   // erased when units are written there.
-  void Restore(const QueueSnapshot& snapshot, bool cut);
+  void Restore(const QueueSnapshot& snapshot, SavedChecksums checksums, bool cut);
   // What Restore takes, once everything there is now is written back and synced. `position`: the
   // end of the dispatched log.
   QueueSnapshot Snapshot(CommitLogOffset position) const;
   QueueState StateOf(const ConsumeQueue& queue) const;
+  // The checksums of all units there are now, for a checkpoint.
+  std::string EncodeChecksums() const;
+  // The views are of `bytes`.
+  std::vector<QueueChecksums::Saved> ParseChecksums(Slice bytes) const {
+    return checksums_.Parse(bytes);
+  }
+  // Keeps what EncodeChecksums returns small. REQUIRES: the Checkpointer's lock.
+  void SealChecksums(Context& ctx) { checksums_.SealCompleteFiles(ctx); }
   // A file was missing or short although it should have been there: Restore was wrong, or the disk
   // is. The next start must look at the files.
   bool found_damage() const { return found_damage_; }
@@ -103,16 +119,19 @@ class ConsumeQueueStore {
     bool operator==(const Totals&) const = default;
   };
   Totals totals() const;
-  uint64_t MinOffsetSum() const;
 
   // The next unit of `queue`.
   void Append(const QueueRef& queue, const ConsumeQueueUnit& unit);
 
   // Appends units [from, from + count) of `queue` to `out`, fewer at its end. kWouldBlock: they are
   // not in memory and `ctx` is null. kIoError: their file fails, is short or is gone.
-  // It may stop early at units that have expired.
+  // It may stop early at units that have expired. It waits for the repair of a corrupt page until
+  // `repair_deadline`, and then fails with kIoError. During a start it fails at once.
   Result<void> Read(Context* ctx, const QueueRef& queue, QueueOffset from, size_t count,
-                    std::vector<ConsumeQueueUnit>& out);
+                    std::vector<ConsumeQueueUnit>& out, Tick repair_deadline = kNever);
+  // Repairs the page of `at` from the log even if its checksum is right: the page may have been
+  // wrong when it got that (CHECKSUM-7). Returns the end of the page.
+  Result<QueueOffset> CompareWithLog(Context& ctx, const QueueRef& queue, QueueOffset at);
 
   struct WriteBackLimits {
     CommitLogOffset log_synced;  // units of messages that end behind this have to wait (STORE-33)
@@ -137,8 +156,6 @@ class ConsumeQueueStore {
   // Takes the units of messages that end behind `end` back, in memory; the files keep them until
   // CutFiles. Queues of which nothing is left are forgotten. REQUIRES: all is written back.
   Result<void> TruncateTo(Context& ctx, CommitLogOffset end);
-  // Where TruncateTo would end `queue`. REQUIRES: the Checkpointer's lock.
-  Result<QueueOffset> FindCut(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   // Erases from the files what Load did not believe and what TruncateTo has taken back (STORE-66).
   // Durable after the next Sync.
   Result<void> CutFiles(Context& ctx);
@@ -154,9 +171,6 @@ class ConsumeQueueStore {
   // Those that change when messages before `log_begin` expire. Reads as few units as it can: an
   // idle queue costs nothing.
   Result<std::vector<Front>> FindFronts(Context& ctx, CommitLogOffset log_begin);
-  // That of one queue, by its units. REQUIRES: no page of it is rewritten or cut meanwhile. The
-  // Checkpointer's lock ensures that, and so does changing_files_.
-  Result<Front> FindFront(Context& ctx, const QueueRef& queue, CommitLogOffset log_begin);
   // Raises the minimum offsets. REQUIRES: `fronts` were found for `log_begin`.
   void SetFronts(const std::vector<Front>& fronts, CommitLogOffset log_begin);
   // FindFronts and SetFronts, unless log_begin() is that far already.
@@ -182,6 +196,30 @@ class ConsumeQueueStore {
 
   // --- for the QueueMender ---
 
+  // The written units of one page.
+  struct Page {
+    QueueOffset begin;
+    std::vector<std::byte> bytes;  // empty: they are gone, or not written
+    bool intact = true;
+    uint64_t version = 0;  // of all pages, before this one was read
+
+    QueueOffset end() const { return begin + static_cast<int64_t>(bytes.size() / kUnitSize); }
+    std::vector<ConsumeQueueUnit> Units() const;
+  };
+  PageRepairs& repairs() { return repairs_; }
+  // The page of `at`, also if it is corrupt. kIoError as Read.
+  Result<Page> ReadPage(Context& ctx, const QueueRef& queue, QueueOffset at);
+  // Readers get `units` in place of `page` from now on. The next WriteBack writes them. False:
+  // nothing was replaced, because the page may have changed since it was read.
+  Result<bool> ReplacePage(Context& ctx, const QueueRef& queue, const Page& page,
+                           std::span<const ConsumeQueueUnit> units);
+  // Whether replaced pages wait for their write.
+  bool has_repaired_pages() const { return !repaired_.empty(); }
+  // The last WriteBack has failed to write one of them.
+  bool repaired_page_failed() const { return repaired_page_failed_; }
+  // Of the file of `at`, for messages.
+  std::string PathOf(const ConsumeQueue& queue, QueueOffset at) const;
+
   // Bytes of one file, and the units in them, of which the first and the last may lie there in
   // part.
   struct Stretch {
@@ -190,11 +228,10 @@ class ConsumeQueueStore {
     int64_t at = 0;  // in the file
     int64_t size = 0;
     QueueOffset from;
-    QueueOffset to;             // of a failing one: no further than what has been written
+    QueueOffset to;             // no further than what has been written
     bool replaces_end = false;  // the file is cut at `at`, or made
   };
-  Stretch StretchOf(const QueueRef& queue, QueueOffset at) const;
-  // Waits until reading or writing a file has failed.
+  // Waits until reading or writing a file has failed, or a page of it was replaced.
   Result<void> WaitForFailingFile(Context& ctx);
   // Of such a file the end that it lacks, or a page that can't be read. Empty: it is whole again.
   // REQUIRES: WaitForFailingFile has succeeded.
@@ -203,11 +240,9 @@ class ConsumeQueueStore {
   // nothing, and NextFailingStretch finds it again. Durable after the next Sync.
   Result<void> Rewrite(Context& ctx, const Stretch& stretch,
                        std::span<const ConsumeQueueUnit> units);
-  // Grows before and after each Rewrite. A bisection during which it has grown may be misled.
-  uint64_t rewrite_version() const { return rewrite_version_; }
   // Whether `at` is a hole or lies outside of `queue`.
   Result<bool> LacksUnit(Context& ctx, const QueueRef& queue, QueueOffset at);
-  // Rewrite for such a unit. What lies between it and the queue becomes holes, `most_holes` at
+  // Puts `unit` in its place. What lies between it and the queue becomes holes, `most_holes` at
   // most: else it does nothing. Durable after the next WriteBack and Sync.
   // kUnavailable: not before the queue's first unit is in its file.
   Result<void> RestoreUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
@@ -241,7 +276,14 @@ class ConsumeQueueStore {
     std::vector<int64_t> files;  // the numbers of the files there are
   };
 
+  struct RepairedPage {
+    QueueRef queue;
+    Bytes bytes;  // The file has the units that were written behind them.
+  };
+
   static constexpr size_t kFilesAtATime = 32;
+  // How long retention and the QueueMender wait for repairs while checkpoints wait for them.
+  static constexpr seconds kRepairWaitUnderLock{2};
 
   int64_t file_bytes() const { return int64_t{options_.file_units} * int64_t{kUnitSize}; }
   int64_t FileOf(QueueOffset at) const { return at.value / options_.file_units; }
@@ -258,6 +300,15 @@ class ConsumeQueueStore {
   Result<void> RemoveLeftovers(Context& ctx);
   void ForgetFiles(const QueueRef& queue);
 
+  QueueOffset WrittenEndOfPage(const ConsumeQueue& queue, QueueOffset at) const;
+  std::unexpected<Error> FailToRead(const QueueRef& queue, QueueOffset at, const Error& why);
+  Result<Page> IntactPage(Context& ctx, const QueueRef& queue, QueueOffset at,
+                          Tick repair_deadline);
+  void WriteRepairedPages(Context& ctx);
+  void ForgetRepairedPages(const ConsumeQueue& queue, QueueOffset from);
+  Result<void> CutUnits(Context& ctx, const QueueRef& queue, QueueOffset end,
+                        CommitLogOffset last_offset);
+
   Result<void> OpenRoot(Context& ctx);
   Result<std::unique_ptr<runtime::Directory>> MakeDirectory(Context& ctx,
                                                             const ConsumeQueue& queue);
@@ -268,7 +319,7 @@ class ConsumeQueueStore {
                                CommitLogOffset log_synced);
   Result<void> WriteBackQueue(Context& ctx, const QueueRef& queue, CommitLogOffset log_synced);
   Result<void> EraseBehind(Context& ctx, runtime::File& file, uint64_t at) const;
-  Result<void> FillHoles(Context& ctx, runtime::File& file, int64_t count);
+  Result<void> FillHoles(Context& ctx, const QueueRef& queue, runtime::File& file, QueueOffset end);
   Result<bool> SyncAllAtOnce(Context& ctx);
   Result<void> SyncFiles(Context& ctx);
   Result<void> SyncFile(Context& ctx, const QueueRef& queue, int64_t file);
@@ -277,6 +328,8 @@ class ConsumeQueueStore {
   void TrimIdleQueues(CommitLogOffset hot_begin);
   Result<void> Synced(Result<void> result);
 
+  Result<Front> FindFront(Context& ctx, const QueueRef& queue, CommitLogOffset log_begin,
+                          Tick repair_deadline);
   int64_t FirstFileToKeep(const ConsumeQueue& queue) const;
 
   static bool IsGone(const Error& error);
@@ -289,11 +342,14 @@ class ConsumeQueueStore {
   Result<void> WriteStretch(Context& ctx, const Stretch& stretch,
                             std::span<const ConsumeQueueUnit> units);
   Result<void> ReplaceEnd(Context& ctx, const Stretch& stretch, Slice bytes);
+  Result<void> ReplaceUnit(Context& ctx, const QueueRef& queue, QueueOffset at,
+                           const ConsumeQueueUnit& unit);
   Result<void> ExtendFront(Context& ctx, const QueueRef& queue, QueueOffset first);
 
   Result<void> LoadTopic(Context& ctx, const std::string& topic, const LoadLimits& limits);
   Result<void> LoadQueue(Context& ctx, const std::string& topic, int32_t queue_id,
                          const LoadLimits& limits);
+  Result<void> VerifyBounds(Context& ctx, const QueueRef& queue, const LoadLimits& limits);
   Result<std::vector<int64_t>> FilesOf(Context& ctx, runtime::Directory& directory);
   using UnitVisitor = std::function<bool(QueueOffset at, const ConsumeQueueUnit& unit)>;
   Result<void> VisitUnits(Context& ctx, runtime::Directory& directory,
@@ -306,6 +362,7 @@ class ConsumeQueueStore {
   Result<int64_t> CountUnits(Context& ctx, runtime::File& file, CommitLogOffset end);
   Uncut UncutOf(const QueueRef& queue) const;
   Result<void> TruncateQueue(Context& ctx, const QueueRef& queue, CommitLogOffset end);
+  Result<QueueOffset> FindCut(Context& ctx, const QueueRef& queue, CommitLogOffset end);
   Result<void> CutQueue(Context& ctx, const Uncut& uncut);
   Result<QueueState> LoadState(Context& ctx, const std::string& topic, int32_t queue_id,
                                const LoadLimits& limits);
@@ -324,6 +381,10 @@ class ConsumeQueueStore {
   // Open as long as files are written: it hears of their errors.
   std::unique_ptr<runtime::Directory> root_;
   OpenFiles open_files_;
+  QueueChecksums checksums_;
+  PageRepairs repairs_;
+  std::map<OpenFiles::Key, RepairedPage> repaired_;  // by the queue's number and the first unit
+  uint64_t page_version_ = 0;                        // grows when written units are replaced or cut
   std::vector<QueueRef> dirty_;
   IntrusiveList<ConsumeQueue> warm_;  // have units in memory; the longest idle first
   std::map<OpenFiles::Key, Unsynced> unsynced_;
@@ -339,7 +400,7 @@ class ConsumeQueueStore {
   bool after_crash_ = false;
   bool sync_failed_ = false;
   bool found_damage_ = false;
-  uint64_t rewrite_version_ = 0;
+  bool repaired_page_failed_ = false;
 };
 
 }  // namespace rmq::store

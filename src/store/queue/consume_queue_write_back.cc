@@ -69,17 +69,21 @@ void ConsumeQueueStore::NoteUnsynced(OpenFiles::Key key, const QueueRef& queue, 
   unsynced.name = unsynced.name || new_name || after_crash_;
 }
 
-Result<void> ConsumeQueueStore::FillHoles(Context& ctx, File& file, int64_t count) {
+// From the begin of `file`, which has the unit in front of `end`.
+Result<void> ConsumeQueueStore::FillHoles(Context& ctx, const QueueRef& queue, File& file,
+                                          QueueOffset end) {
+  const int64_t count = end - FileBegin(FileOf(end + -1));
   std::vector<std::byte> holes(static_cast<size_t>(std::min<int64_t>(count, 1024)) * kUnitSize);
   for (size_t at = 0; at < holes.size(); at += kUnitSize) {
     EncodeUnit(ConsumeQueueUnit::Hole(), holes.data() + at);
   }
-  const auto end = static_cast<uint64_t>(count) * kUnitSize;
-  for (uint64_t at = 0; at < end;) {
-    const Slice part = Slice(holes).first(std::min<size_t>(holes.size(), end - at));
+  const auto size = static_cast<uint64_t>(count) * kUnitSize;
+  for (uint64_t at = 0; at < size;) {
+    const Slice part = Slice(holes).first(std::min<size_t>(holes.size(), size - at));
     RMQ_TRY(runtime::WriteFully(ctx, file, at, part));
     at += part.size();
   }
+  checksums_.BeginWithHoles(queue, end);
   return {};
 }
 
@@ -120,7 +124,7 @@ Result<void> ConsumeQueueStore::WriteBackQueue(Context& ctx, const QueueRef& que
     if (after_crash_ && !touched) RMQ_TRY(EraseBehind(ctx, *file, at));
     // Readers count on every unit of a file: those in front of the first are holes (STORE-22).
     if (from == queue->first() && from > FileBegin(number)) {
-      RMQ_TRY(FillHoles(ctx, *file, from - FileBegin(number)));
+      RMQ_TRY(FillHoles(ctx, queue, *file, from));
       RMQ_REACHED("store: the file of a queue begins with holes");
     }
     // A copy: the window may grow, and so move, during the write.
@@ -134,6 +138,8 @@ Result<void> ConsumeQueueStore::WriteBackQueue(Context& ctx, const QueueRef& que
           std::move(written).error(),
           fmt::format("{}/{}: write unit {}", QueuePath(*queue), FileName(number), from.value)));
     }
+    RMQ_ASSERT(queue->written() == from);  // A checksum takes each unit once.
+    checksums_.Extend(queue, from, raw);
     queue->set_written(to);
   }
   return {};
@@ -172,6 +178,7 @@ Result<void> ConsumeQueueStore::WriteBack(Context& ctx, const WriteBackLimits& l
     queue->Trim(limits.hot_begin);
   }
   TrimIdleQueues(limits.hot_begin);
+  WriteRepairedPages(ctx);
   return failure;
 }
 

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <limits>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -18,6 +20,22 @@ ConsumeQueueUnit UnitOf(const wire::StoredMessage& message,
 
 // Whether a message that is found in a log has a unit.
 bool HasUnit(const wire::StoredMessage& message);
+
+// Java's brokers have put some messages into light queues as well (STORE-92).
+struct LightUnit {
+  std::string_view topic;  // a view of the message; the queue id is 0
+  QueueOffset offset;
+};
+std::vector<LightUnit> LightUnitsOf(const wire::StoredMessage& message);
+
+// The offset of `message` in `queue`. Empty: it has no unit there.
+std::optional<QueueOffset> OffsetIn(const ConsumeQueue& queue, const wire::StoredMessage& message);
+
+// Java's broker, with enableConsumeQueueExt, has kept the tags code elsewhere and its place here
+// (STORE-21).
+inline bool IsPlaceOfTagsCode(int64_t tags_code) {
+  return tags_code < std::numeric_limits<int32_t>::min();
+}
 
 // No queue gets there, and its files' names would overflow a little further.
 inline constexpr QueueOffset kNoQueueOffset{int64_t{1} << 56};

@@ -5,6 +5,7 @@
 
 #include "base/marks.h"
 #include "runtime/replace_file.h"
+#include "store/files/byte_cursor.h"
 #include "wire/checksum.h"
 
 namespace rmq::store {
@@ -15,38 +16,6 @@ namespace {
 
 constexpr uint64_t kSnapshotMagic = 0x726d712d71732d33;  // "rmq-qs-3"
 constexpr uint64_t kMostBytes = uint64_t{1} << 30;
-
-// Reads numbers one after another; after the end everything is 0 and ok() is false.
-class Cursor {
- public:
-  explicit Cursor(Slice bytes) : bytes_(bytes) {}
-
-  template <std::integral T>
-  T Take() {
-    if (bytes_.size() < sizeof(T)) return Overrun<T>();
-    const T value = LoadBigEndian<T>(bytes_.data());
-    bytes_ = bytes_.subspan(sizeof(T));
-    return value;
-  }
-  std::string_view TakeText(size_t size) {
-    if (bytes_.size() < size) return Overrun<int>(), std::string_view();
-    const std::string_view text = AsText(bytes_.first(size));
-    bytes_ = bytes_.subspan(size);
-    return text;
-  }
-  bool ok() const { return ok_; }
-  bool done() const { return bytes_.empty(); }
-
- private:
-  template <typename T>
-  T Overrun() {
-    ok_ = false;
-    bytes_ = {};
-    return T{};
-  }
-  Slice bytes_;
-  bool ok_ = true;
-};
 
 }  // namespace
 
@@ -78,7 +47,7 @@ std::optional<QueueSnapshot> DecodeQueueSnapshot(Slice bytes) {
     RMQ_REACHED("store: a queue snapshot is damaged");
     return std::nullopt;
   }
-  Cursor from(covered);
+  ByteCursor from(covered);
   if (from.Take<uint64_t>() != kSnapshotMagic) return std::nullopt;
   QueueSnapshot snapshot;
   snapshot.position.value = from.Take<int64_t>();

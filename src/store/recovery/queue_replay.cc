@@ -3,14 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <string_view>
 
 #include "base/marks.h"
-#include "base/text.h"
 #include "store/queue/dispatch.h"
-#include "wire/message_properties.h"
-#include "wire/name_rules.h"
 
 namespace rmq::store {
 namespace {
@@ -112,22 +108,9 @@ Result<bool> QueueReplay::Add(Context& ctx, const wire::StoredMessage& message,
   return true;
 }
 
-// Java's brokers have put some messages into light queues as well; the offsets there are in the
-// message (STORE-92). Copies that were sent back or delayed have the same offsets, and are not
-// there.
+// STORE-92.
 Result<void> QueueReplay::AddToLightQueues(Context& ctx, const wire::StoredMessage& message) {
-  if (wire::IsRetryTopic(message.topic) || wire::IsSystemTopic(message.topic)) return {};
-  const wire::PropertiesView properties(message.properties);
-  std::string_view offsets = properties.Find(wire::kPropertyInnerMultiQueueOffset).value_or("");
-  if (offsets.empty()) return {};
-  std::string_view names = properties.Find(wire::kPropertyInnerMultiDispatch).value_or("");
-  while (!names.empty() && !offsets.empty()) {
-    const std::string_view name = TakePart(names, wire::kMultiDispatchSeparator);
-    const std::string_view text = TakePart(offsets, wire::kMultiDispatchSeparator);
-    QueueOffset offset{-1};
-    std::from_chars(text.data(), text.data() + text.size(), offset.value);
-    if (!wire::IsLmq(name) || !IsStorableQueue(name, 0)) continue;
-    if (offset < QueueOffset{0} || offset >= kNoQueueOffset) continue;
+  for (const auto& [name, offset] : LightUnitsOf(message)) {
     const auto deleted = state_.deletions.Find(name);
     if (deleted.has_value() && message.physical_offset < *deleted) continue;
 

@@ -92,13 +92,17 @@ Result<void> Recovery::Open(Context& ctx) {
       options.commit_log_path.empty() ? options.root + "/commitlog" : options.commit_log_path;
   RMQ_TRY(state_.log, CommitLog::Open(ctx, files, log_path, options.commit_log_file_size,
                                       options.accept_data_loss));
+  state_.checksum_files =
+      std::make_unique<ChecksumFiles>(files, state_.runtime.log(), options.root + "/checksums");
   state_.queues = std::make_unique<ConsumeQueueStore>(
-      files, ConsumeQueueStore::Options{.path = options.root + "/consumequeue",
-                                        .file_units = options.consume_queue_file_units,
-                                        .max_open_files = options.max_open_queue_files,
-                                        .max_single_syncs = options.max_single_queue_syncs});
+      files, *state_.checksum_files,
+      ConsumeQueueStore::Options{.path = options.root + "/consumequeue",
+                                 .file_units = options.consume_queue_file_units,
+                                 .max_open_files = options.max_open_queue_files,
+                                 .max_single_syncs = options.max_single_queue_syncs});
 
   RMQ_TRY(LoadStateFiles(ctx));
+  RMQ_TRY(LoadChecksums(ctx));
   state_.damage.Keep(CommitLogOffset{0}, state_.log->end_of_files());
   if (java_has_run()) RMQ_TRY(ForgetOverwrittenDamage(ctx));
   ForgetExpired();
@@ -140,6 +144,20 @@ Result<void> Recovery::RepairStateFiles(Context& ctx) {
   RMQ_TRY(repair(kDeletionsFile, DecodeTopicDeletions));
   RMQ_TRY(repair(kUnwrittenQueues,
                  [](std::string_view bytes) { return DecodeQueueSnapshot(AsBytes(bytes)); }));
+  return {};
+}
+
+// CHECKSUM-4.
+Result<void> Recovery::LoadChecksums(Context& ctx) {
+  if (promises() != nullptr && promises()->checksums.has_value()) {
+    RMQ_TRY(checksums_, state_.checksum_files->Load(ctx, *promises()->checksums));
+    queue_checksums_ = state_.queues->ParseChecksums(AsBytes(checksums_.queues));
+  } else if (checkpoint_.has_value()) {
+    RMQ_LOG(state_.runtime.log(), kInfo, "store",
+            "{}: the checkpoint names no checksums; each page of queues and index gets one when it "
+            "is first read",
+            state_.options.root);
+  }
   return {};
 }
 
@@ -398,6 +416,7 @@ Result<bool> Recovery::LoadQueuesUpTo(Context& ctx, CommitLogOffset start) {
 // What the files say of the queues. False: nothing that can be believed.
 Result<bool> Recovery::LoadFromSnapshotOrFiles(Context& ctx, CommitLogOffset start) {
   state_.queues->Forget();
+  if (checksums_.is_lost) return false;  // CHECKSUM-5
   if (!unwritten_.empty()) {
     RMQ_LOG(state_.runtime.log(), kWarn, "store",
             "rebuilding all queues: {} were not written, one is {}/{}", unwritten_.size(),
@@ -432,11 +451,11 @@ Result<bool> Recovery::LoadFromSnapshot(Context& ctx, CommitLogOffset start) {
       snapshot->file_units != state_.options.consume_queue_file_units) {
     return false;
   }
-  state_.queues->Restore(*snapshot, /*cut=*/!clean());
+  state_.queues->Restore(*snapshot, queue_checksums_, /*cut=*/!clean());
   // Messages may have expired since.
   const Result<void> expired = state_.queues->Expire(ctx, promises()->log_begin);
-  restored_ =
-      expired.has_value() && state_.queues->totals() == PromisedTotals() && QueuesBeginAsPromised();
+  restored_ = expired.has_value() && !state_.queues->found_damage() &&
+              state_.queues->totals() == PromisedTotals();
   RMQ_SOMETIMES("store: a queue snapshot disagrees with the checkpoint", !restored_);
   RMQ_SOMETIMES("store: queues are restored from a snapshot", restored_);
   if (!restored_) state_.queues->Forget();
@@ -448,7 +467,8 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
   Result<void> loaded = state_.queues->Load(ctx, {.log_begin = PromisedBegin(),
                                                   .end = clean() ? end_ : start,
                                                   .cut = !clean(),
-                                                  .damage = &state_.damage});
+                                                  .damage = &state_.damage,
+                                                  .checksums = queue_checksums_});
   if (!loaded.has_value()) {
     const ErrorCode code = loaded.error().code();
     if (code != ErrorCode::kCorruption && code != ErrorCode::kIoError) {
@@ -461,7 +481,7 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
   if (promises() != nullptr && start == promises()->queues_durable) {
     const ConsumeQueueStore::Totals totals = state_.queues->totals();
     const ConsumeQueueStore::Totals promised = PromisedTotals();
-    if (totals == promised) return QueuesBeginAsPromised();
+    if (totals == promised) return true;
     RMQ_LOG(state_.runtime.log(), kWarn, "store",
             "rebuilding all queues: {} hold {} offsets, the checkpoint expects {} with {}",
             totals.filled_count, totals.offset_sum, promised.filled_count, promised.offset_sum);
@@ -469,18 +489,6 @@ Result<bool> Recovery::LoadFromFiles(Context& ctx, CommitLogOffset start) {
     return false;
   }
   return UnitsMatchLog(ctx);
-}
-
-// A damaged unit can make a message look expired, or an expired one look present (STORE-65).
-bool Recovery::QueuesBeginAsPromised() const {
-  const uint64_t sum = state_.queues->MinOffsetSum();
-  const uint64_t promised = promises()->queue_min_sum.value_or(sum);
-  if (sum == promised || PromisedBegin().value == 0) return true;
-  RMQ_SOMETIMES("store: queues begin earlier than the checkpoint promises", sum < promised);
-  RMQ_LOG(state_.runtime.log(), kWarn, "store",
-          "rebuilding all queues: their minimum offsets add up to {}, the checkpoint expects {}",
-          sum, promised);
-  return false;
 }
 
 ConsumeQueueStore::Totals Recovery::PromisedTotals() const {
@@ -557,30 +565,21 @@ Result<bool> Recovery::CheckNewest(Context& ctx) {
   }
   const std::optional<ConsumeQueueUnit>& newest = *unit;
   if (!newest.has_value() || state_.damage.Find(newest->offset) != nullptr) return true;
-  // Behind the end, or not the size of any message: the unit is wrong, and readers find that.
-  if (newest->offset + newest->size > end_) return true;
   LogScanner scanner(*state_.log, newest->offset, newest->offset + newest->size, scan_options());
   RMQ_TRY(const std::optional<wire::StoredMessage> message, scanner.Next(ctx));
   if (message.has_value()) return true;
-  RMQ_TRY(const bool elsewhere, UnitIsWrong(ctx, *newest));
-  RMQ_SOMETIMES("store: the newest unit points beside its message", elsewhere);
-  if (elsewhere) return true;
+  if (checksums_.queues.empty()) {
+    // Without a checksum the unit may be wrong. CheckRebuild judges the log by itself.
+    RMQ_LOG(state_.runtime.log(), kWarn, "store",
+            "rebuilding all queues: the newest unit points to {}, where no good message is",
+            newest->offset.value);
+    return false;
+  }
   RMQ_REACHED("store: the newest message is damaged");
   RMQ_TRY(
       GoOnWithoutEnd(ctx, fmt::format("{}: the newest message is damaged ({})",
                                       state_.log->Place(newest->offset), scanner.end_reason())));
   return false;
-}
-
-// Whether good records follow one another over the place where the unit says that one begins.
-Result<bool> Recovery::UnitIsWrong(Context& ctx, const ConsumeQueueUnit& unit) {
-  const CommitLogOffset file = state_.log->FileBegin(unit.offset);
-  LogScanner scanner(*state_.log, std::max(file, state_.log->min_offset()), end_, scan_options());
-  for (;;) {
-    RMQ_TRY(const std::optional<wire::StoredMessage> message, scanner.Next(ctx));
-    if (!message.has_value()) return scanner.position() > unit.offset;
-    if (message->physical_offset > unit.offset) return true;
-  }
 }
 
 // Queues are rebuilt from the whole log. If damage reaches from somewhere to its end, the start of
@@ -686,10 +685,14 @@ Result<void> Recovery::NoteAsUnwritten(Context& ctx, const std::vector<QueueStat
 Result<void> Recovery::RecoverIndex(Context& ctx) {
   const StoreOptions& options = state_.options;
   if (!options.index_enabled) return {};
-  RMQ_TRY(state_.index, IndexService::Open(ctx, state_.runtime.files(), state_.runtime.clock(),
-                                           {.path = options.root + "/index",
-                                            .file = {.slot_count = options.index_slot_count,
-                                                     .entry_count = options.index_entry_count}}));
+  const IndexService::Options of_index{
+      .path = options.root + "/index",
+      .file = {.slot_count = options.index_slot_count, .entry_count = options.index_entry_count}};
+  if (checksums_.is_lost) checksums_.index = IndexService::SavedWithoutFiles(of_index);
+  runtime::Runtime& runtime = state_.runtime;
+  RMQ_TRY(state_.index,
+          IndexService::Open(ctx, runtime.files(), runtime.clock(), runtime.log(),
+                             *state_.checksum_files, of_index, AsBytes(checksums_.index)));
   std::optional<Checkpoint::Positions> positions;
   if (checkpoint_.has_value()) positions = checkpoint_->positions;
   if (positions.has_value()) positions->clean_exit = clean();

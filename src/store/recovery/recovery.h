@@ -52,6 +52,7 @@ class Recovery {
   Result<void> Open(Context& ctx);
   Result<void> LoadStateFiles(Context& ctx);
   Result<void> RepairStateFiles(Context& ctx);
+  Result<void> LoadChecksums(Context& ctx);
   Result<void> ForgetOverwrittenDamage(Context& ctx);
   void ForgetExpired();
 
@@ -76,13 +77,11 @@ class Recovery {
   Result<bool> LoadFromSnapshotOrFiles(Context& ctx, CommitLogOffset start);
   Result<bool> LoadFromSnapshot(Context& ctx, CommitLogOffset start);
   Result<bool> LoadFromFiles(Context& ctx, CommitLogOffset start);
-  bool QueuesBeginAsPromised() const;
   ConsumeQueueStore::Totals PromisedTotals() const;
   CommitLogOffset PromisedBegin() const;
   Result<bool> UnitsMatchLog(Context& ctx);
   std::vector<ConsumeQueueStore::QueueRef> DeletedQueues() const;
   Result<bool> CheckNewest(Context& ctx);
-  Result<bool> UnitIsWrong(Context& ctx, const ConsumeQueueUnit& unit);
   Result<void> CheckRebuild(Context& ctx);
 
   Result<void> Settle(Context& ctx, CommitLogOffset queues_end);
@@ -98,6 +97,8 @@ class Recovery {
   bool damaged_ = false;               // bytes are given up that were promised
   bool restored_ = false;              // the queues are those of the snapshot
   std::vector<QueueState> unwritten_;  // queues whose files do not say where they end
+  ChecksumFiles::Saved checksums_;
+  std::vector<QueueChecksums::Saved> queue_checksums_;  // views of checksums_
   CommitLogOffset end_;
   WallTime last_time_;
   std::string end_reason_;

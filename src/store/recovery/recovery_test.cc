@@ -1768,6 +1768,7 @@ SIM_TEST(Recovery, FindsTheEndOfALargeQueueFileWithoutARebuild) {
   std::string units = sim.disk().ReadFile(kUnits).value();
   units.replace(12, 8, std::string("\x80\0\0\0\0\0\0\0", 8));
   sim.disk().WriteFile(kUnits, units);
+  DropChecksums(sim.disk());
   store = OpenStore(ctx, sim.runtime(), options);
   ASSERT_TRUE(store->Close(ctx).has_value());
   EXPECT_TRUE(sim.disk().ReadFile(kUnits).value() == units);

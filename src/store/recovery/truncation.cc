@@ -65,10 +65,12 @@ Result<void> Truncation::LowerCheckpoint(Context& ctx, const Point& point) {
   // Java's has no positions. By its times the next start would believe queues that this one has
   // only begun to make.
   CommitLogOffset log_durable;
+  std::optional<Checkpoint::Checksums> checksums;
   if (present->positions.has_value()) {
     const Checkpoint::Positions& promised = *present->positions;
     if (promised.log_durable <= point.end && promised.queues_durable <= point.end) return {};
     log_durable = std::min(promised.log_durable, point.end);
+    checksums = promised.checksums;
   }
   RMQ_REACHED("store: the checkpoint is lowered before the log is cut");
   const ConsumeQueueStore::Totals totals = state_.queues->totals();
@@ -81,7 +83,8 @@ Result<void> Truncation::LowerCheckpoint(Context& ctx, const Point& point) {
                                             .queue_count = totals.filled_count,
                                             .indexed = {},
                                             .index_last = CommitLogOffset{-1},
-                                            .log_begin = point.queues_begin};
+                                            .log_begin = point.queues_begin,
+                                            .checksums = checksums};
   return OpenAndWrite(ctx, lowered);
 }
 

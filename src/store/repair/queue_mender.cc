@@ -1,5 +1,6 @@
 #include "store/repair/queue_mender.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -15,22 +16,50 @@ constexpr seconds kMendingPause{5};
 
 }  // namespace
 
-// The write needs no sync: a unit that a crash makes wrong again is corrected again.
-Result<std::optional<ConsumeQueueUnit>> QueueMender::Correct(
+Result<std::optional<ConsumeQueueUnit>> QueueMender::FindMessage(
     Context& ctx, const ConsumeQueueStore::QueueRef& queue, QueueOffset at,
     const ConsumeQueueUnit& unit, const Error& why) {
   const uint64_t cuts = state_.hot.resets();
-  RMQ_TRY(const std::optional<ConsumeQueueUnit> right,
-          search_.RightUnit(ctx, queue, at, unit, why));
-  if (state_.hot.resets() != cuts) {
-    return Fail(ErrorCode::kUnavailable, "the log was cut during the search for a unit");
+  RMQ_TRY(state_.queues->CompareWithLog(ctx, queue, at));
+  std::vector<ConsumeQueueUnit> units;
+  RMQ_TRY(state_.queues->Read(&ctx, queue, at, 1, units));
+  if (state_.hot.resets() != cuts)
+    return Fail(ErrorCode::kUnavailable, "the log was cut during the read");
+  if (units.empty() || units[0].hole() || state_.damage.Find(units[0].offset) != nullptr)
+    return std::nullopt;
+  if (units[0] != unit) return units[0];
+  RMQ_TRY(const bool is_there, search_.ReadAgain(ctx, *queue, at, unit, why));
+  return is_there ? std::optional(unit) : std::nullopt;
+}
+
+void QueueMender::RepairPages(Context& ctx) {
+  state_.queues->repairs().Serve(ctx, [this](Context& own, const PageRepairs::Request& request) {
+    return RepairPage(own, request);
+  });
+}
+
+// If the page has grown or changed meanwhile, what was found serves as hints for the next round.
+Result<void> QueueMender::RepairPage(Context& ctx, const PageRepairs::Request& request) {
+  const ConsumeQueueStore::QueueRef& queue = request.queue;
+  for (std::vector<ConsumeQueueUnit> right;;) {
+    RMQ_TRY(state_.CheckUsable());
+    RMQ_TRY(const ConsumeQueueStore::Page page, state_.queues->ReadPage(ctx, queue, request.page));
+    if (page.bytes.empty() || (page.intact && !request.even_if_intact)) return {};
+    const std::vector<ConsumeQueueUnit> read = page.Units();
+    std::vector<ConsumeQueueUnit> hints = read;
+    std::copy_n(right.begin(), std::min(right.size(), hints.size()), hints.begin());
+    RMQ_TRY(right, search_.RightUnits(ctx, queue, page.begin, hints, page.intact));
+    if (page.intact && right == read) return {};
+    RMQ_TRY(const bool replaced, state_.queues->ReplacePage(ctx, queue, page, right));
+    RMQ_SOMETIMES("store: a page changes during its repair", !replaced);
+    if (!replaced) continue;
+    if (right == read) return {};
+    RMQ_LOG(state_.runtime.log(), kWarn, "store",
+            "{}: units {} to {} {}; they are written again from the log",
+            state_.queues->PathOf(*queue, page.begin), page.begin.value, page.end().value,
+            page.intact ? "differ from the log" : "are corrupt");
+    return {};
   }
-  if (!right.has_value()) return std::nullopt;
-  RMQ_LOG(state_.runtime.log(), kError, "store", "unit {} of {} queue {} is {}: {}", at.value,
-          queue->topic(), queue->queue_id(), right->hole() ? "given up" : "corrected",
-          why.message());
-  static_cast<void>(state_.queues->Rewrite(ctx, state_.queues->StretchOf(queue, at), {&*right, 1}));
-  return right->hole() ? std::nullopt : right;
 }
 
 void QueueMender::Run(Context& ctx) {
@@ -50,7 +79,7 @@ Result<void> QueueMender::MendNextStretch(Context& ctx) {
   RMQ_TRY(checkpointer_.Lock(ctx));
   const uint64_t cuts = state_.hot.resets();
   RMQ_TRY(const auto stretch, state_.queues->NextFailingStretch(ctx));
-  if (!stretch.has_value()) return {};
+  if (!stretch.has_value()) return WriteRepairedPages(ctx);
   RMQ_LOG(state_.runtime.log(), kWarn, "store",
           "units {} to {} of {} queue {} can't be read; they are written again from the log",
           stretch->from.value, stretch->to.value, stretch->queue->topic(),
@@ -62,6 +91,13 @@ Result<void> QueueMender::MendNextStretch(Context& ctx) {
   // The units may be of messages that were cut off meanwhile. The stretch is found again.
   if (state_.hot.resets() != cuts || checkpointer_.closed()) return {};
   return WriteDurably(ctx, [&] { return state_.queues->Rewrite(ctx, *stretch, units); });
+}
+
+// The checkpoint saves their checksums, too. The file of a page that stays is looked at again.
+Result<void> QueueMender::WriteRepairedPages(Context& ctx) {
+  if (!state_.queues->has_repaired_pages()) return {};
+  RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/false));
+  return state_.queues->repaired_page_failed() ? ctx.SleepFor(kMendingPause) : Result<void>();
 }
 
 // A queue that was rebuilt without a message has a hole for it, begins behind it or ends before it.

@@ -1,9 +1,9 @@
-// QueueMender is the one way in which a running store mends a ConsumeQueue: the units of a stretch
-// are taken from the CommitLog and written in its place. A stretch is
+// QueueMender is the one way in which a running store repairs a ConsumeQueue: units are taken from
+// the CommitLog and written in the place of
 //
-//   one unit that does not lead to its message (STORE-78)                     Correct
-//   a page that the disk can't read, or what a file lacks (STORE-95)          Run
-//   the units of lost messages that a replica has brought back (HA-15)        Restore
+//   a page that is corrupt (CHECKSUM-6)                                       RepairPages
+//   a stretch that the disk can't read, or that a file lacks (STORE-95)       Run
+//   the holes of lost messages that a replica has brought back (HA-15)        Restore
 //
 // A start does not know the queues' bounds yet, and replays the log instead (recovery.h).
 // Part of one MessageStore, on its executor; any number of fibers may call.
@@ -15,7 +15,6 @@
 
 #include "base/result.h"
 #include "store/queue/consume_queue_store.h"
-#include "store/record_reader.h"
 #include "store/repair/unit_search.h"
 #include "store/store_state.h"
 #include "store/write/appender.h"
@@ -25,17 +24,18 @@ namespace rmq::store {
 
 class QueueMender {
  public:
-  QueueMender(StoreState& state, Appender& appender, Checkpointer& checkpointer,
-              RecordReader& records)
-      : state_(state), appender_(appender), checkpointer_(checkpointer), search_(state, records) {}
+  QueueMender(StoreState& state, Appender& appender, Checkpointer& checkpointer)
+      : state_(state), appender_(appender), checkpointer_(checkpointer), search_(state) {}
 
-  // `unit` of message `at` does not lead to it, as `why` says. Returns the right one. Empty: the
-  // message is lost, which has been noted.
-  Result<std::optional<ConsumeQueueUnit>> Correct(Context& ctx,
-                                                  const ConsumeQueueStore::QueueRef& queue,
-                                                  QueueOffset at, const ConsumeQueueUnit& unit,
-                                                  const Error& why);
+  // A reader has not found message `at` where `unit` says, for the reason `why` (STORE-78). Returns
+  // a unit that leads to it. Empty: it has expired, or is lost, which has been noted.
+  Result<std::optional<ConsumeQueueUnit>> FindMessage(Context& ctx,
+                                                      const ConsumeQueueStore::QueueRef& queue,
+                                                      QueueOffset at, const ConsumeQueueUnit& unit,
+                                                      const Error& why);
 
+  // Serves the PageRepairs until `ctx` ends: a fiber of the store.
+  void RepairPages(Context& ctx);
   // Mends the files at which reading or writing has failed, until `ctx` ends: a fiber of the store.
   void Run(Context& ctx);
 
@@ -44,7 +44,9 @@ class QueueMender {
   Result<void> Restore(Context& ctx, std::span<const Appender::Copy> copies);
 
  private:
+  Result<void> RepairPage(Context& ctx, const PageRepairs::Request& request);
   Result<void> MendNextStretch(Context& ctx);
+  Result<void> WriteRepairedPages(Context& ctx);
   Result<void> WriteDurably(Context& ctx, const std::function<Result<void>()>& write);
 
   StoreState& state_;

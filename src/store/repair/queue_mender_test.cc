@@ -226,20 +226,6 @@ SIM_TEST(QueueMender, ACorruptUnitDoesNotMoveTheOffsetForATime) {
   }
 }
 
-// STORE-78.
-SIM_TEST(QueueMender, ASearchIsRepeatedIfAnotherReaderHasCorrectedItsUnit) {
-  RottingStore rotting(ctx, sim);
-  const auto store = rotting.Open(ctx);
-  rotting.PointUnitTo(5, 100);
-  const auto search = [&]() -> Result<QueueOffset> {
-    const bool is_misled = store->UnitAt(ctx, "T", 0, QueueOffset{5}).value().offset.value == 100;
-    store->Get(ctx, {.topic = "T", .from = QueueOffset{5}, .max_count = 1}).value();
-    return QueueOffset{is_misled ? 6 : 2};
-  };
-  EXPECT_EQ(store->CheckedSearch(ctx, "T", 0, search).value().value, 2);
-  EXPECT_TRUE(store->Close(ctx).has_value());
-}
-
 void ExpireLogBefore(Context& ctx, MessageStore& store, CommitLogOffset begin) {
   store.KeepWhatIsNeeded([begin] { return begin; });
   store.SetRetention({.reserved = hours(0), .interval = seconds(1)});
@@ -293,7 +279,8 @@ SIM_TEST(QueueMender, AQueueDoesNotExpireByItsCorruptLastUnit) {
 }
 
 // A reader searches many files for the last message of T, which is cut off meanwhile. `go_on` is
-// called after the cut. The read must fail, and note no damage.
+// called after the cut. The read must skip no message, return none that was cut, and note no
+// damage.
 template <typename GoOn>
 void CutDuringASearch(Context& ctx, sim::Simulation& sim, const GoOn& go_on) {
   RottingStore rotting(ctx, sim);
@@ -311,7 +298,10 @@ void CutDuringASearch(Context& ctx, sim::Simulation& sim, const GoOn& go_on) {
   sim.disk().DropCache();
   runtime::TaskGroup readers(ctx);
   readers.Spawn("reader", [&](Context& own) {
-    EXPECT_FALSE(store->Get(own, {.topic = "T", .from = {kRottingLength}}).has_value());
+    const Result<GetResult> got = store->Get(own, {.topic = "T", .from = {kRottingLength}});
+    if (!got.has_value()) return;
+    EXPECT_EQ(got->next_begin.value, kRottingLength + got->message_count);
+    for (const Bytes& record : got->messages) EXPECT_EQ(BodyOf(record), "new");
   });
   ctx.SleepFor(milliseconds(20)).value();
   // The truncation finds the right unit, and needs no search of its own.

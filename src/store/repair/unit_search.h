@@ -1,35 +1,40 @@
-// UnitSearch finds out from the CommitLog what units of a ConsumeQueue should say, between their
-// nearest good neighbours. It writes no unit. Part of the QueueMender; any number of fibers may
-// call.
+// UnitSearch finds out from the CommitLog what units of a ConsumeQueue should say. It writes no
+// unit, and notes the damage that it meets in the log. It also reads what a truncation has hidden
+// but not cut yet. Part of the QueueMender; any number of fibers may call.
 #pragma once
 
-#include <map>
 #include <optional>
-#include <utility>
+#include <span>
+#include <string>
 #include <vector>
 
 #include "base/result.h"
 #include "store/queue/consume_queue_store.h"
-#include "store/record_reader.h"
 #include "store/store_state.h"
 
 namespace rmq::store {
 
 class UnitSearch {
  public:
-  UnitSearch(StoreState& state, RecordReader& records) : state_(state), records_(records) {}
+  using QueueRef = ConsumeQueueStore::QueueRef;
 
-  // `unit` of message `at` does not lead to it, as `why` says. Returns the right one, or a hole if
-  // the log has none. Empty: the unit is right and its message is lost, which has been noted.
-  Result<std::optional<ConsumeQueueUnit>> RightUnit(Context& ctx,
-                                                    const ConsumeQueueStore::QueueRef& queue,
-                                                    QueueOffset at, const ConsumeQueueUnit& unit,
-                                                    const Error& why);
-  // What the log says the units [from, to) are; a hole where there is no message. Searches as much
-  // of the log as it has to.
-  Result<std::vector<ConsumeQueueUnit>> UnitsInLog(Context& ctx,
-                                                   const ConsumeQueueStore::QueueRef& queue,
+  explicit UnitSearch(StoreState& state) : state_(state) {}
+
+  // What the log says the units [from, to) are; a hole where there is no message. Searches between
+  // their nearest good neighbours, as much of the log as it has to.
+  Result<std::vector<ConsumeQueueUnit>> UnitsInLog(Context& ctx, const QueueRef& queue,
                                                    QueueOffset from, QueueOffset to);
+  // The same for the units from `from` on that a page has as `hints`. It searches only for those
+  // that don't lead to their message. The unit of a lost message stays. If the page `is_intact`,
+  // so does what the log can't tell: expired units, and tags codes that are no hash.
+  Result<std::vector<ConsumeQueueUnit>> RightUnits(Context& ctx, const QueueRef& queue,
+                                                   QueueOffset from,
+                                                   std::span<const ConsumeQueueUnit> hints,
+                                                   bool is_intact);
+  // `unit` is right, but a reader has not found its message, for the reason `why`. False: a second
+  // read doesn't find it either, and it is noted as lost; or it has expired.
+  Result<bool> ReadAgain(Context& ctx, const ConsumeQueue& queue, QueueOffset at,
+                         const ConsumeQueueUnit& unit, const Error& why);
 
  private:
   struct Surroundings {
@@ -37,30 +42,28 @@ class UnitSearch {
     CommitLogOffset to;
     uint64_t cut_count = 0;  // of the log, before they were found
   };
-  Result<Surroundings> SurroundingsOf(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
-                                      QueueOffset from, QueueOffset to);
-  Result<bool> LeadsToItsMessage(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
-                                 QueueOffset at, const ConsumeQueueUnit& unit);
-  Result<ConsumeQueueUnit> UnitIfThere(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
-                                       QueueOffset at, CommitLogOffset place);
-  Result<bool> BelongsToNobody(Context& ctx, const ConsumeQueueUnit& unit);
-  Result<bool> BeginsRecord(Context& ctx, const ConsumeQueueUnit& unit);
-  Result<bool> IsDamagedRecord(Context& ctx, const ConsumeQueueUnit& unit);
-  Result<std::vector<ConsumeQueueUnit>> FindInLog(Context& ctx,
-                                                  const ConsumeQueueStore::QueueRef& queue,
+  // What a place of the log has.
+  struct Probe {
+    int32_t size = 0;                      // 0: no record begins there
+    std::string corruption;                // empty: the record is intact
+    std::optional<ConsumeQueueUnit> unit;  // if it is the message that was looked for
+  };
+
+  Surroundings WholeLog(const ConsumeQueue& queue) const;
+  Result<Probe> ProbeAt(Context& ctx, const ConsumeQueue& queue, QueueOffset at,
+                        CommitLogOffset place);
+  Result<std::optional<ConsumeQueueUnit>> FollowHint(Context& ctx, const ConsumeQueue& queue,
+                                                     QueueOffset at, const ConsumeQueueUnit& hint);
+  Result<bool> IsOfLostMessage(Context& ctx, const ConsumeQueueUnit& hint,
+                               const Surroundings& where);
+  Result<Surroundings> SurroundingsOf(Context& ctx, const QueueRef& queue, QueueOffset from,
+                                      QueueOffset to);
+  Result<std::vector<ConsumeQueueUnit>> FindInLog(Context& ctx, const QueueRef& queue,
                                                   QueueOffset from, QueueOffset to,
-                                                  Surroundings where,
-                                                  CommitLogOffset* reached = nullptr);
-  Result<ConsumeQueueUnit> SearchUnit(Context& ctx, const ConsumeQueueStore::QueueRef& queue,
-                                      QueueOffset at, Surroundings where);
-  Result<std::optional<ConsumeQueueUnit>> GiveUp(const Surroundings& where,
-                                                 const ConsumeQueueUnit& unit, const Error& why);
-  Result<void> NoteDamage(const Surroundings& where, LogDamage::Range range);
+                                                  Surroundings where);
+  Result<void> NoteDamage(uint64_t cut_count, LogDamage::Range range);
 
   StoreState& state_;
-  RecordReader& records_;
-  // How far searches have come that were not done in time; by queue number and message.
-  std::map<std::pair<uint64_t, QueueOffset>, CommitLogOffset> searched_;
 };
 
 }  // namespace rmq::store

@@ -57,11 +57,11 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   const ConsumeQueueStore::Totals totals = state_.queues->totals();
   positions.queue_offset_sum = totals.offset_sum;
   positions.queue_first_sum = totals.first_sum;
-  positions.queue_min_sum = state_.queues->MinOffsetSum();
   positions.queue_count = totals.filled_count;
   positions.clean_exit = clean_exit;
   checkpoint.logics_time = state_.readable_time;
   std::optional<QueueSnapshot> snapshot = TakeQueueSnapshot();
+  ChecksumFiles::Saved checksums{.queues = state_.queues->EncodeChecksums()};
 
   RMQ_TRY(appender_.SyncLog(ctx));
   positions.log_durable = state_.positions.synced();
@@ -69,7 +69,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   checkpoint.physic_time = state_.flushed_time;
   RMQ_TRY(WriteQueuesBack(ctx));
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->Sync(ctx)));
-  RMQ_TRY(FlushIndex(ctx, checkpoint));
+  RMQ_TRY(FlushIndex(ctx, checkpoint, checksums));
   state_.damage.Keep(state_.log->min_offset(), state_.positions.written());
   RMQ_TRY(state_.damage.Save(ctx, *state_.directory));
   state_.deletions.Keep(state_.log->min_offset(), state_.positions.written());
@@ -77,22 +77,41 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   RMQ_TRY(SaveUnwrittenQueues(ctx));
   if (state_.queues->unwritten_count() > 0) snapshot.reset();
   RMQ_TRY(SaveQueueSnapshot(ctx, snapshot));
+  RMQ_TRY(positions.checksums, SaveChecksums(ctx, checksums));
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
+  if (positions.checksums.has_value()) state_.checksum_files->NoteNamed(*positions.checksums);
   last_ = checkpoint;
+  // Last, and not on a full disk: the queues need the space more.
+  if (!clean_exit && !state_.disk.above_forced()) state_.queues->SealChecksums(ctx);
   return {};
 }
 
+// CHECKSUM-3: a full disk needs checkpoints, because they let log files go.
+Result<std::optional<Checkpoint::Checksums>> Checkpointer::SaveChecksums(
+    Context& ctx, const ChecksumFiles::Saved& checksums) {
+  const Result<Checkpoint::Checksums> saved = state_.checksum_files->Save(ctx, checksums);
+  if (saved.has_value()) return *saved;
+  RMQ_TRY(ctx.Check());
+  RMQ_REACHED("store: a checkpoint names older checksums");
+  RMQ_LOG(state_.runtime.log(), kWarn, "store",
+          "the checksums of queues and index can't be written; the next checkpoint tries again: {}",
+          saved.error().ToString());
+  return state_.checksum_files->named();
+}
+
 // A bad sector below the index keeps no checkpoint back: that one promises nothing of the index.
-Result<void> Checkpointer::FlushIndex(Context& ctx, Checkpoint& checkpoint) {
+Result<void> Checkpointer::FlushIndex(Context& ctx, Checkpoint& checkpoint,
+                                      ChecksumFiles::Saved& checksums) {
   Checkpoint::Positions& positions = *checkpoint.positions;
   positions.index_last = CommitLogOffset{-1};
   if (state_.index == nullptr) return {};
-  const Result<IndexService::Durable> durable = state_.index->Flush(ctx, positions.log_begin);
+  Result<IndexService::Durable> durable = state_.index->Flush(ctx, positions.log_begin);
   if (durable.has_value()) {
     positions.indexed = durable->indexed;
     positions.index_last = durable->last;
     positions.index_file_count = durable->file_count;
     checkpoint.index_time = durable->time;
+    checksums.index = std::move(durable->checksums);
     return {};
   }
   if (durable.error().code() != ErrorCode::kIoError || state_.index->sync_failed()) {
@@ -123,7 +142,6 @@ Result<void> Checkpointer::WriteFrontLocked(Context& ctx) {
   }
   positions.log_begin = log_begin;
   positions.queue_first_sum = state_.queues->totals().first_sum;
-  positions.queue_min_sum = state_.queues->MinOffsetSum();
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
   last_ = checkpoint;
   return {};

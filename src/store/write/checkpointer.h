@@ -1,7 +1,7 @@
 // Checkpointer follows the log with the files that are derived from it, and writes the checkpoint
 // that says how far they have come, so that the next start need not begin at the first message.
 //
-//   log ─► queue files ─► index files ─► damage, deletions ─► queue snapshots ─► checkpoint
+//   log ─► queue files ─► index files ─► damage, deletions ─► snapshots ─► checksums ─► checkpoint
 //
 // What a checkpoint promises is durable before it is written (spec/store/recovery.md).
 //
@@ -54,7 +54,9 @@ class Checkpointer {
   Result<void> WriteQueuesBack(Context& ctx);
 
  private:
-  Result<void> FlushIndex(Context& ctx, Checkpoint& checkpoint);
+  Result<void> FlushIndex(Context& ctx, Checkpoint& checkpoint, ChecksumFiles::Saved& checksums);
+  Result<std::optional<Checkpoint::Checksums>> SaveChecksums(Context& ctx,
+                                                             const ChecksumFiles::Saved& checksums);
   std::optional<QueueSnapshot> TakeQueueSnapshot() const;
   Result<void> SaveQueueSnapshot(Context& ctx, const std::optional<QueueSnapshot>& snapshot);
   Result<void> SaveUnwrittenQueues(Context& ctx);
