@@ -6,7 +6,7 @@ add_library(rmq_harness STATIC
   harness/cluster/cluster_disks.cc harness/cluster/log_on_disk.cc harness/cluster/replica_group.cc
   harness/faults/added_faults.cc harness/faults/deployment.cc harness/faults/disk_damage.cc
   harness/faults/failover_drill.cc harness/faults/fault_plan.cc harness/faults/group_faults.cc
-  harness/faults/log_watch.cc
+  harness/faults/log_watch.cc harness/faults/read_faults.cc
   harness/workloads/administrator.cc harness/workloads/caller.cc harness/workloads/lock_prober.cc
   harness/workloads/id_prober.cc
   harness/workloads/offset_prober.cc harness/workloads/operator.cc harness/workloads/shop.cc
@@ -130,7 +130,7 @@ rmq_test(NAME deferred_test SRCS scenarios/delays_test.cc scenarios/transactions
 # Masters with slaves, and DLedger groups.
 rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_members_test.cc
   scenarios/forwarding_test.cc scenarios/group_care_test.cc scenarios/log_repair_test.cc
-  scenarios/bad_disk_test.cc scenarios/versions_test.cc
+  scenarios/bad_disk_test.cc scenarios/versions_test.cc scenarios/replica_sweep_test.cc
   scenarios/master_slave_test.cc scenarios/replicated_metadata_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/closed_group_test.cc DEPS rmq::harness)
 

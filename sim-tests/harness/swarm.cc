@@ -270,7 +270,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   if (twin != Twin::kNone) {
     phases.IgnoreTimestamps();
   } else {
-    cluster.DamageStateFiles();
+    cluster.RotFiles();
     if (expires) oracle.LetMessagesExpire();  // SWARM-15.
     phases.AddMetadataProbes();
     if (draws.Chance("workload: wrong requests", sim::kNoObject, 1, 16)) phases.AddWrongRequests();

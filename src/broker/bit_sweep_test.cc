@@ -1,5 +1,5 @@
 // Changes one bit in each byte of a small store, starts a single broker on it, and compares what
-// that serves: STATE-3, MSG-11. The files of queues and index are left out. They have no checksums.
+// that serves: STATE-3, MSG-11, CHECKSUM-1.
 #include <fmt/format.h>
 
 #include "broker/broker_for_test.h"
@@ -32,6 +32,7 @@ sim::SimulationOptions WithComplaints() {
 struct Served {
   std::string tables;
   std::vector<std::string> messages;  // by queue offset; empty: it is skipped
+  std::vector<std::string> by_key;    // likewise
 };
 
 Served WhatIsServed(TestClient& client, const TestBroker& broker) {
@@ -43,9 +44,16 @@ Served WhatIsServed(TestClient& client, const TestBroker& broker) {
     served.tables += client.TextOf(broker, wire::MakeRequest(code));
   }
   for (int offset = 0; offset < kMessages; ++offset) {
-    const auto answer = client.Ask(broker, PullRequestOf({.offset = offset, .count = 1}));
+    const auto answer =
+        client.Ask(broker, PullRequestOf({.offset = offset, .count = 1, .subscription = "paid"}));
     served.messages.emplace_back(
         Number(answer, "nextBeginOffset") == offset + 1 ? answer.body.text() : "");
+    const auto query = RawRequest(RequestCode::kQueryMessage, {{"topic", "T"},
+                                                               {"key", fmt::format("k{}", offset)},
+                                                               {"maxNum", "8"},
+                                                               {"beginTimestamp", "0"},
+                                                               {"endTimestamp", "9000000000000"}});
+    served.by_key.emplace_back(client.Ask(broker, query).body.text());
   }
   return served;
 }
@@ -55,7 +63,9 @@ void FillStore(TestClient& client, const TestBroker& broker) {
   Send(client, broker, {.topic = "deleted"});
   client.Ask(broker, RawRequest(RequestCode::kDeleteTopicInBroker, {{"topic", "deleted"}}));
   for (int i = 0; i < kMessages; ++i) {
-    Send(client, broker, {.properties = Property("TAGS", "paid") + Property("price", "10")});
+    Send(client, broker,
+         {.properties = Property("TAGS", "paid") + Property("price", "10") +
+                        Property("KEYS", fmt::format("k{}", i))});
   }
   client.Ask(broker, CommitRequest("G", "T", 0, 1));
 }
@@ -75,32 +85,42 @@ void ExpectSameOrNamed(Context& ctx, TestClient& client, TestBroker& broker,
   const auto lost = std::ranges::find(after.messages, "");
   if (is_log && lost != after.messages.end()) {
     EXPECT_THAT(TheComplaints().lines, testing::Contains(testing::HasSubstr(path)));
-    *lost = before.messages[lost - after.messages.begin()];
+    const auto offset = static_cast<size_t>(lost - after.messages.begin());
+    EXPECT_EQ(after.by_key[offset], "");
+    after.messages[offset] = before.messages[offset];
+    after.by_key[offset] = before.by_key[offset];
   }
   EXPECT_EQ(after.tables, before.tables);
   EXPECT_EQ(after.messages, before.messages);
+  EXPECT_EQ(after.by_key, before.by_key);
 }
 
 SIM_TEST_OPTIONS(BitSweep, NoChangedBitIsServed, 1, WithComplaints()) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
-  ASSERT_TRUE(broker.StartAndWait(ctx, {{"mappedFileSizeCommitLog", "8192"}}));
+  ASSERT_TRUE(broker.StartAndWait(ctx, {{"mappedFileSizeCommitLog", "8192"},
+                                        {"mappedFileSizeConsumeQueue", "60"},
+                                        {"maxHashSlotNum", "16"},
+                                        {"maxIndexNum", "4"}}));
   FillStore(client, broker);
+  ASSERT_TRUE(broker.StopAndWait(ctx));
+  ASSERT_TRUE(broker.StartAndWait(ctx));  // It seals the checksums of complete files.
   ASSERT_TRUE(broker.StopAndWait(ctx));
   sim::Disk& disk = broker.disk();
   const sim::DiskImage image = disk.Image();
   ASSERT_TRUE(broker.StartAndWait(ctx));
   const Served before = WhatIsServed(client, broker);
   ASSERT_THAT(before.messages, testing::Each(testing::HasSubstr("price")));
+  ASSERT_EQ(before.by_key, before.messages);
   broker.Kill();
 
   unsigned places = 0;
   for (const auto& [path, file] : image.files) {
-    if (path.contains("consumequeue") || path.contains("index") || path.ends_with(".bak")) continue;
     disk.Restore(image);
     const size_t used = disk.ReadFile(path).value().find_last_not_of('\0') + 1;
-    // StateFile's own test changes each bit of a twin.
-    for (size_t at = 0; at < used; at += path.ends_with(".twin") ? 8 : 1) {
+    // StateFile's own test changes each bit of a twin and of a backup.
+    const size_t step = path.ends_with(".twin") || path.contains(".bak") ? 8 : 1;
+    for (size_t at = 0; at < used; at += step) {
       disk.Restore(image);
       disk.RotBit(path, at, ++places % 8).value();
       disk.DropCache();

@@ -18,6 +18,7 @@ enum class Cause : uint8_t {
   kFailingDisk,
   kDamage,
   kDamagedStateFile,
+  kRot,
   kInterruptedSave,
   kLossAtAMember,
   kLostMessages,
@@ -55,8 +56,9 @@ constexpr auto kRules = std::to_array<Rule>({
     {".damaged now", Cause::kDamagedStateFile},
     {".twin is corrupt", Cause::kDamagedStateFile},
     {"is taken as an edit", Cause::kInterruptedSave},
-    {"is corrected", Cause::kDamage},
     {"is given up", Cause::kDamage},
+    {"written again from the", Cause::kRot},
+    {"indexed again from there", Cause::kRot},
     {"are damaged", Cause::kDamage},
     {"timers are made again", Cause::kFailingDisk},
     {"can't be stored", Cause::kFailingDisk},
@@ -121,6 +123,9 @@ bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view li
     case Cause::kDamagedStateFile:
       return cluster_->StateFileWasDamaged(node) || cluster_->DiskIsDamaged(node) ||
              cluster_->MayHaveLost(broker);
+    case Cause::kRot:
+      return cluster_->StateFileWasDamaged(node) || cluster_->DiskIsDamaged(node) ||
+             cluster_->DiskHasFailed(node);
     case Cause::kInterruptedSave:
       return cluster_->MayHaveLost(broker);
     case Cause::kLossAtAMember:

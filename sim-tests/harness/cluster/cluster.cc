@@ -12,6 +12,7 @@
 #include "harness/cluster/broker_view.h"
 #include "harness/cluster/loot.h"
 #include "harness/cluster/users.h"
+#include "harness/faults/read_faults.h"
 #include "namesrv/name_server.h"
 #include "runtime/gate.h"
 #include "sim/disk.h"
@@ -276,7 +277,7 @@ void Cluster::StartBroker(int number) {
   if (sim::Disk& disk = node.machine->disk(); options_.closed && !disk.HasFile(kPlainAclFile)) {
     disk.WriteFile(kPlainAclFile, PlainAclOfUsers());
   }
-  PerhapsDamageStateFile(number);
+  PerhapsRotListedFile(number);
   KeyValues keys = BrokerKeys(number);
   if (BrokerGroup* own = group(node.broker)) {
     std::ranges::move(own->KeysForStart(node.member), std::back_inserter(keys));
@@ -289,18 +290,31 @@ void Cluster::StartBroker(int number) {
 
 void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int life,
                         KeyValues keys) {
-  broker::BrokerOptions options;
-  options.overrides = std::move(keys);
-  options.offer_glance = OfferToTrace(sim_, broker_machine(number));
   const bool accepts_loss = std::exchange(brokers_[At(number)].accepts_loss, false);
-  if (accepts_loss) options.overrides.emplace_back("acceptDataLoss", "true");
+  if (accepts_loss) keys.emplace_back("acceptDataLoss", "true");
   bool has_served = false;
-  options.started = [this, number, life, &has_served](const std::string&, const std::string&) {
-    Node& own = brokers_[At(number)];
-    if (own.life == life) own.serving = !own.stopping;
-    has_served = true;
+  PlannedReadFaults planned = DrawReadFaults(number);
+  ReadFaults faulty(runtime, [&](const std::string& path, uint64_t at, size_t size) {
+    return BeforeRead(number, planned, path, at, size);
+  });
+  const auto run = [&] {
+    broker::BrokerOptions options;
+    options.overrides = keys;
+    options.offer_glance = OfferToTrace(sim_, broker_machine(number));
+    options.started = [&](const std::string&, const std::string&) {
+      Node& own = brokers_[At(number)];
+      if (own.life == life) own.serving = !own.stopping;
+      has_served = true;
+      planned.reads_until_failure = 0;
+    };
+    return broker::RunBroker(ctx, faulty, std::move(options));
   };
-  const Result<void> ran = broker::RunBroker(ctx, runtime, std::move(options));
+  Result<void> ran = run();
+  // SWARM-54: it names the file, and its supervisor starts it again.
+  if (!ran.has_value() && !has_served && !planned.failed_path.empty() &&
+      ran.error().message().contains(planned.failed_path)) {
+    ran = run();
+  }
   Node& own = brokers_[At(number)];
   const bool refuses_log = !ran.has_value() && !has_served && !accepts_loss &&
                            own.disk_is_damaged && group(own.broker) == nullptr &&
@@ -315,7 +329,8 @@ void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int
              !own.files_damaged && !oracle_.IsLogDamaged(BrokerName(own.broker))) {
     // Else its recovery was cut short (BROKER-67), or the index may be behind: it goes on after the
     // next start.
-    if (!options_.large_files) CheckDerivedState(*own.machine, options_.broker_keys, oracle_);
+    if (!options_.large_files && !HasUnreadRot(number))
+      CheckDerivedState(*own.machine, options_.broker_keys, oracle_);
   }
 }
 

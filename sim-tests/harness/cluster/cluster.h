@@ -25,12 +25,12 @@
 #include "harness/checkers/oracle.h"
 #include "harness/cluster/group_shape.h"
 #include "harness/cluster/log_on_disk.h"
+#include "harness/faults/disk_damage.h"
 #include "sim/simulation.h"
 
 namespace rmq::simtest {
 
 class BrokerGroup;
-struct DiskDamage;
 struct Loot;
 
 using KeyValues = std::vector<std::pair<std::string, std::string>>;
@@ -138,8 +138,9 @@ class Cluster {
   }
   bool DiskHasFailed(int number) const { return brokers_[At(number)].disk_has_failed; }
   bool DiskIsDamaged(int number) const { return brokers_[At(number)].disk_is_damaged; }
-  // SWARM-52: from now on, in front of half of the starts.
-  void DamageStateFiles() { damages_state_files_ = true; }
+  // SWARM-52 to SWARM-54, from now on.
+  void RotFiles() { rots_files_ = true; }
+  // Whether one of those has met the node.
   bool StateFileWasDamaged(int number) const { return brokers_[At(number)].state_file_was_damaged; }
   DiskWitness& witness() { return witness_; }
   // By how much the wall clocks of a broker's members may have misjudged the time since `since`.
@@ -244,16 +245,29 @@ class Cluster {
     Tick store_replaced_at{-1};
     bool files_damaged = false;  // those made from the log: what nobody has read may be wrong
     bool index_damaged = false;
+    std::vector<RottenByte> rotten_bytes;
     bool accepts_loss = false;  // the next start does
     int stops_alone = 0;
     int life = 0;  // which process the flags above speak of
+  };
+  // Of one life of a broker. A count of 0 plans nothing.
+  struct PlannedReadFaults {
+    uint64_t pages_until_rot = 0;
+    uint64_t place = 0;
+    uint64_t reads_until_failure = 0;
+    std::string failed_path;
   };
   int32_t Known(int32_t level) const;
   static size_t At(int number) { return static_cast<size_t>(number); }
   static bool Runs(const Node& node) { return node.process != nullptr && node.process->alive(); }
   void StopNode(Node& node);
   void Forget(Node& node);
-  void PerhapsDamageStateFile(int number);
+  void PerhapsRotListedFile(int number);
+  void NoteRot(int number, std::string_view fault, std::optional<RottenByte> rot);
+  bool HasUnreadRot(int number) const;
+  PlannedReadFaults DrawReadFaults(int number);
+  Result<void> BeforeRead(int number, PlannedReadFaults& planned, const std::string& path,
+                          uint64_t at, size_t size);
   std::string NoteDamage(int number, const std::vector<LogOnDisk::Record>& records,
                          const std::optional<DiskDamage>& damage);
   void NoteRemovedLogFile(int number, std::string_view name);
@@ -271,7 +285,7 @@ class Cluster {
   DiskWitness witness_;
   // Broker, offset and id of each record that retention has taken from a member.
   std::set<std::tuple<int, int64_t, MessageId>> expired_records_;
-  bool damages_state_files_ = false;
+  bool rots_files_ = false;
   bool has_corrupt_byte_ = false;
   bool stops_all_ = false;
   bool disks_are_whole_ = true;

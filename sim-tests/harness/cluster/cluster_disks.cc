@@ -159,18 +159,64 @@ std::string Cluster::DamageStoppedStore(int number, uint64_t place) {
 }
 
 // SWARM-52. It excuses nothing.
-void Cluster::PerhapsDamageStateFile(int number) {
-  Node& node = brokers_[At(number)];
+void Cluster::PerhapsRotListedFile(int number) {
   const auto object = static_cast<uint64_t>(number);
-  if (!damages_state_files_ || sim_.draws().Draw("start: damaged state file", object, 2) == 0)
-    return;
-  const auto damage = DamageStateFile(node.machine->disk(),
-                                      sim_.draws().Draw("start: damage at", object, UINT64_MAX));
-  if (!damage.has_value()) return;
+  if (!rots_files_ || sim_.draws().Draw("start: damaged file", object, 4) == 0) return;
+  const uint64_t place = sim_.draws().Draw("start: damage at", object, UINT64_MAX);
+  NoteRot(number, "damage a listed file", RotListedFile(broker_machine(number).disk(), place));
+}
+
+void Cluster::NoteRot(int number, std::string_view fault, std::optional<RottenByte> rot) {
+  if (!rot.has_value()) return;
+  Node& node = brokers_[At(number)];
   node.state_file_was_damaged = true;
-  oracle_.CountFault("damage a state file");
-  RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: {}, {}", damage->text,
-          node.machine->name());
+  oracle_.CountFault(std::string(fault));
+  RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: rotten bit in {} at {}, {}", rot->path,
+          rot->at, node.machine->name());
+  node.rotten_bytes.push_back(std::move(*rot));
+}
+
+// A broker repairs what it reads. A copy of a store has the bytes of its original.
+bool Cluster::HasUnreadRot(int number) const {
+  const sim::Disk& disk = brokers_[At(number)].machine->disk();
+  return std::ranges::any_of(NodesOf(BrokerOf(number)), [&](int member) {
+    return std::ranges::any_of(brokers_[At(member)].rotten_bytes, [&](const RottenByte& rot) {
+      const bool is_compared = HasPageChecksums(rot.path) || rot.path.contains("/checksums/");
+      return is_compared && rot.IsStillOn(disk);
+    });
+  });
+}
+
+Cluster::PlannedReadFaults Cluster::DrawReadFaults(int number) {
+  if (!rots_files_) return {};
+  const auto object = static_cast<uint64_t>(number);
+  sim::Draws& draws = sim_.draws();
+  PlannedReadFaults planned;
+  if (draws.Chance("life: a read meets a rotten bit", object, 1, 3)) {
+    const uint64_t most = uint64_t{4} << draws.Draw("life: reads until the rot, scale", object, 8);
+    planned.pages_until_rot = 1 + draws.Draw("life: reads until the rot", object, most);
+    planned.place = draws.Draw("life: rot at", object, UINT64_MAX);
+  }
+  if (draws.Chance("start: a read fails", object, 1, 6)) {
+    planned.reads_until_failure = 1 + draws.Draw("start: reads until the failure", object, 100);
+  }
+  return planned;
+}
+
+// SWARM-53, SWARM-54. They excuse nothing.
+Result<void> Cluster::BeforeRead(int number, PlannedReadFaults& planned, const std::string& path,
+                                 uint64_t at, size_t size) {
+  if (planned.pages_until_rot > 0 && HasPageChecksums(path) && --planned.pages_until_rot == 0) {
+    NoteRot(number, "damage what is read next",
+            RotBytesInUse(broker_machine(number).disk(), path, at, size, planned.place));
+  }
+  if (planned.reads_until_failure == 0 || --planned.reads_until_failure > 0) return {};
+  planned.failed_path = path;
+  brokers_[At(number)].state_file_was_damaged = true;
+  oracle_.CountFault("fail a read of a start");
+  RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: a read of {} fails, {}", path,
+          broker_machine(number).name());
+  return Fail(ErrorCode::kIoError, fmt::format("{}: read at {}: Input/output error", path, at));
 }
 
 // `records` are those from before the damage.
@@ -204,8 +250,8 @@ std::string Cluster::NoteDamage(int number, const std::vector<LogOnDisk::Record>
     if (!damage->is_rot) ++bad_log_sectors_;
   }
   node.disk_is_damaged = true;
-  node.files_damaged = node.files_damaged || damage->is_rot || damage->is_index;
-  node.index_damaged = node.index_damaged || damage->is_index;
+  node.files_damaged = node.files_damaged || damage->is_rot || damage->is_unreadable_index;
+  node.index_damaged = node.index_damaged || damage->is_unreadable_index;
   return damage->text;
 }
 

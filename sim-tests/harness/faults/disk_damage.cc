@@ -128,29 +128,62 @@ std::optional<DiskDamage> DamageLogAtRest(sim::Disk& disk, const LogOnDisk& log,
   return damage;
 }
 
-}  // namespace
+// A name of `directory`, and so on below it. Empty: a directory on the way is.
+std::string DrawListedFile(const sim::Disk& disk, std::string path, uint64_t& place) {
+  while (!disk.HasFile(path)) {
+    const std::vector<std::string> names = disk.ListNames(path);
+    if (names.empty()) return {};
+    path += '/' + names[Take(place, names.size())];
+  }
+  return path;
+}
 
-std::optional<DiskDamage> DamageStateFile(sim::Disk& disk, uint64_t place) {
-  std::vector<std::string> twins = FilesBelow(disk, "store/");
-  // Only a master loads the counts of timers; SWARM-43 damages them.
-  std::erase_if(twins, [](const std::string& path) {
-    return !path.ends_with(".twin") || path.contains("timermetrics");
-  });
-  if (twins.empty()) return std::nullopt;
-  const std::string twin = twins[Take(place, twins.size())];
-  const std::string file = twin.substr(0, twin.rfind('.'));
+// Whether `path` is a state file or its twin, and one of the two is not good.
+bool LacksSecondCopy(const sim::Disk& disk, const std::string& path) {
+  const std::string file = path.ends_with(".twin") ? path.substr(0, path.rfind('.')) : path;
+  const std::string twin = file + ".twin";
+  if (!disk.HasFile(twin))
+    return file.starts_with("store/config/") || file.ends_with("deletions") ||
+           file.ends_with("unwrittenqueues");
   const std::string contents = disk.ReadDurableFile(file).value_or("");
   const std::string good_twin = store::TwinOf(contents);
-  if (disk.ReadFile(file) != contents || disk.ReadFile(twin) != good_twin ||
-      disk.ReadDurableFile(twin) != good_twin || disk.HasFile(twin + ".tmp")) {
+  return disk.ReadFile(file) != contents || disk.ReadFile(twin) != good_twin ||
+         disk.ReadDurableFile(twin) != good_twin || disk.HasFile(twin + ".tmp");
+}
+
+}  // namespace
+
+bool RottenByte::IsStillOn(const sim::Disk& disk) const {
+  return disk.ReadRange(path, at, 1, sim::Disk::Layer::kCache) == std::string_view(&value, 1);
+}
+
+bool HasPageChecksums(std::string_view path) {
+  return path.starts_with(kQueues) || path.starts_with(kIndex);
+}
+
+std::optional<RottenByte> RotBytesInUse(sim::Disk& disk, const std::string& path, uint64_t at,
+                                        size_t size, uint64_t place) {
+  const std::string bytes = disk.ReadRange(path, at, size, sim::Disk::Layer::kDurable);
+  const size_t used = bytes.find_last_not_of('\0') + 1;
+  if (used == 0) return std::nullopt;
+  const auto bit = static_cast<unsigned>(Take(place, 8));
+  const size_t index = Take(place, used);
+  if (!disk.RotBit(path, at + index, bit).has_value()) return std::nullopt;
+  static_cast<void>(disk.DropPage(path, at + index));
+  return RottenByte{
+      .path = path, .at = at + index, .value = static_cast<char>(bytes[index] ^ (1 << bit))};
+}
+
+std::optional<RottenByte> RotListedFile(sim::Disk& disk, uint64_t place) {
+  // Most files that a start reads are in config/.
+  const std::string path =
+      DrawListedFile(disk, Take(place, 2) == 0 ? "store/config" : "store", place);
+  // SWARM-16, SWARM-36 and SWARM-43 damage these.
+  if (path.empty() || path.starts_with(kLog) || path == kCheckpoint || path.contains("timer") ||
+      LacksSecondCopy(disk, path)) {
     return std::nullopt;
   }
-  const std::string& path = Take(place, 4) == 0 ? twin : file;
-  const auto bit = static_cast<unsigned>(Take(place, 8));
-  const uint64_t at = Take(place, (path == twin ? good_twin : contents).size());
-  if (!disk.RotBit(path, at, bit).has_value() || !disk.DropPage(path, at).has_value())
-    return std::nullopt;
-  return DiskDamage{.text = fmt::format("rotten bit in {} at {}", path, at), .is_rot = true};
+  return RotBytesInUse(disk, path, 0, kLargestDamagedFile, place);
 }
 
 std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
@@ -174,7 +207,7 @@ std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
   if (!found.has_value()) return std::nullopt;
   if (kind == 3) found->at %= 40;  // the header, if the file has one
   const auto& [path, at, file_begin] = *found;
-  DiskDamage damage{.is_rot = true, .is_index = files == kIndex};
+  DiskDamage damage{.is_rot = true, .is_unreadable_index = files == kIndex && kind == 1};
   Result<void> damaged;
   if (kind == 0) {
     if (files == kQueues) return LoseQueueFile(disk, place);
@@ -193,8 +226,8 @@ std::optional<DiskDamage> DamageAnyFile(sim::Disk& disk, const LogOnDisk& log,
 std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place) {
   const uint64_t kind = Take(place, 5);
   const bool in_log = kind < 2;
-  const bool in_index = kind == 4;  // It has no checksums: a changed bit would never be found.
-  const bool is_rot = Take(place, 2) == 0 && !in_index;
+  const bool in_index = kind == 4;
+  const bool is_rot = Take(place, 2) == 0;
   const auto bit = static_cast<unsigned>(Take(place, 8));
   if (kind == 3) {
     if (auto lost = LoseQueueFile(disk, place)) return lost;
@@ -209,7 +242,7 @@ std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place) {
   DiskDamage damage{.text = fmt::format("{} in {} at {}", is_rot ? "rotten bit" : "bad sector",
                                         found->path, found->at),
                     .is_rot = is_rot,
-                    .is_index = in_index};
+                    .is_unreadable_index = in_index && !is_rot};
   if (in_log) {
     const int64_t page = found->at / kPage * kPage;  // The disk reads no less.
     damage.log_from = found->file_begin + (is_rot ? found->at : page);

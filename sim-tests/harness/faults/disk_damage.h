@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "harness/cluster/log_on_disk.h"
 #include "sim/disk.h"
@@ -14,7 +15,7 @@ namespace rmq::simtest {
 struct DiskDamage {
   std::string text;     // "bad sector in store/commitlog/00000000000000000000 at 4096"
   bool is_rot = false;  // the bytes are other ones, or gone; else they can't be read
-  bool is_index = false;
+  bool is_unreadable_index = false;
   int64_t log_from = 0;  // of the CommitLog, the bytes [from, to) are lost
   int64_t log_to = 0;
 };
@@ -23,9 +24,22 @@ struct DiskDamage {
 // index. `place` says which and how: a drawn number. Empty: there is nothing there yet.
 std::optional<DiskDamage> DamageDisk(sim::Disk& disk, uint64_t place);
 
-// SWARM-52: changes any bit of a state file or its twin. Empty: the pair that was
-// drawn does not have two good copies.
-std::optional<DiskDamage> DamageStateFile(sim::Disk& disk, uint64_t place);
+// A byte of which a bit has changed on the disk.
+struct RottenByte {
+  std::string path;
+  uint64_t at = 0;
+  char value = 0;  // since then
+
+  [[nodiscard]] bool IsStillOn(const sim::Disk& disk) const;
+};
+// SWARM-52: changes any bit of a file that is drawn from the store's listing. Empty: that file has
+// faults of its own, or is a state file without two good copies.
+std::optional<RottenByte> RotListedFile(sim::Disk& disk, uint64_t place);
+// SWARM-53: whether `path` is a file of a queue or of the index.
+bool HasPageChecksums(std::string_view path);
+// SWARM-53: changes a bit of the `size` bytes at `at`, in front of the zeros at their end.
+std::optional<RottenByte> RotBytesInUse(sim::Disk& disk, const std::string& path, uint64_t at,
+                                        size_t size, uint64_t place);
 
 // SWARM-43: damages, shortens or removes any file of a stopped broker but its tables. `records` are
 // those of its `log`.
