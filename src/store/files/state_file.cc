@@ -22,6 +22,10 @@ std::string TwinName(std::string_view name) {
   return fmt::format("{}.twin", name);
 }
 
+std::string BackupTwinName(std::string_view name) {
+  return fmt::format("{}.twin.bak", name);
+}
+
 std::string TwinHeader(std::string_view contents) {
   return fmt::format("rmq-twin-1 {:08x}\n", wire::Crc32(AsBytes(contents)));
 }
@@ -36,12 +40,86 @@ Result<void> WriteWithTwin(Context& ctx, runtime::Directory& directory, std::str
     if (has_twin.error().code() != ErrorCode::kNoSpace) return has_twin;
     // STATE-7.
     RMQ_TRY(runtime::RemoveIfExists(ctx, directory, twin + ".tmp"));
+    if (old == OldFile::kBecomesBackup)
+      RMQ_TRY(runtime::RemoveIfExists(ctx, directory, BackupTwinName(name)));
     RMQ_TRY(runtime::RemoveDurably(ctx, directory, twin));
   }
   RMQ_TRY(runtime::RenameReplacement(ctx, directory, name, old));
-  if (has_twin.has_value())
-    RMQ_TRY(runtime::RenameReplacement(ctx, directory, twin, OldFile::kGoes));
+  if (has_twin.has_value()) RMQ_TRY(runtime::RenameReplacement(ctx, directory, twin, old));
   return directory.Sync(ctx);
+}
+
+struct StateCopy {
+  nanoseconds modified;
+  Result<std::string> bytes;
+};
+enum class TwinVerdict : uint8_t { kEqual, kNeedsTwin, kEdited, kFileIsCorrupt, kTwinIsCorrupt };
+
+// Empty: there is no such file. An error of the device or of the size stays in `bytes`.
+Result<std::optional<StateCopy>> ReadCopy(Context& ctx, runtime::Directory& directory,
+                                          std::string_view name) {
+  auto opened = directory.Open(ctx, name, runtime::OpenMode::kRead);
+  if (!opened.has_value() && opened.error().code() == ErrorCode::kNotFound) return std::nullopt;
+  RMQ_TRY(auto file, std::move(opened));
+  RMQ_TRY(const nanoseconds modified, file->ModificationTime(ctx));
+  file.reset();
+  Result<std::string> bytes = runtime::ReadWholeFile(ctx, directory, name);
+  if (!bytes.has_value() && bytes.error().code() != ErrorCode::kIoError &&
+      bytes.error().code() != ErrorCode::kCorruption) {
+    return Fail(bytes.error());
+  }
+  return StateCopy{.modified = modified, .bytes = std::move(bytes)};
+}
+
+// Empty unless the twin's checksum is right.
+std::optional<std::string_view> ContentsOfTwin(const std::optional<StateCopy>& twin) {
+  if (!twin.has_value() || !twin->bytes.has_value()) return std::nullopt;
+  const std::string_view bytes = *twin->bytes;
+  const std::string_view contents = bytes.substr(std::min(kTwinHeaderSize, bytes.size()));
+  return bytes.starts_with(TwinHeader(contents)) ? std::optional(contents) : std::nullopt;
+}
+
+// STATE-3, STATE-4. REQUIRES: `file` has bytes.
+TwinVerdict CompareWithTwin(const StateCopy& file, const std::optional<StateCopy>& twin) {
+  using enum TwinVerdict;
+  if (!twin.has_value()) return kNeedsTwin;
+  if (!twin->bytes.has_value()) return kTwinIsCorrupt;
+  const std::string_view contents = *file.bytes;
+  const std::optional<std::string_view> verified = ContentsOfTwin(twin);
+  // In a file that stayed newer than its twin, corruption would look like an edit.
+  if (verified == contents) return file.modified > twin->modified ? kNeedsTwin : kEqual;
+
+  const std::string_view bytes = *twin->bytes;
+  const bool is_untouched =
+      file.modified <= twin->modified && bytes.size() == kTwinHeaderSize + contents.size();
+  if (verified.has_value()) return is_untouched ? kFileIsCorrupt : kEdited;
+  const bool both_are_corrupt = is_untouched && bytes.starts_with("rmq-twin-1 ") &&
+                                !bytes.starts_with(TwinHeader(contents)) &&
+                                !bytes.ends_with(contents);
+  return both_are_corrupt ? kFileIsCorrupt : kTwinIsCorrupt;
+}
+
+struct StateBackup {
+  std::string contents;
+  std::string_view source = ".bak";
+  bool differs_from_twin = false;
+};
+
+// STATE-8. `backup` is that of the file `name`.
+Result<StateBackup> VerifyBackup(Context& ctx, runtime::Directory& directory, std::string_view name,
+                                 const StateCopy& backup) {
+  RMQ_TRY(std::string contents, backup.bytes);
+  RMQ_TRY(const std::optional<StateCopy> twin, ReadCopy(ctx, directory, BackupTwinName(name)));
+  const TwinVerdict verdict = CompareWithTwin(backup, twin);
+  if (verdict != TwinVerdict::kFileIsCorrupt) {
+    return StateBackup{.contents = std::move(contents),
+                       .differs_from_twin = verdict == TwinVerdict::kEdited ||
+                                            verdict == TwinVerdict::kTwinIsCorrupt};
+  }
+  if (const auto verified = ContentsOfTwin(twin))
+    return StateBackup{.contents = std::string(*verified), .source = ".twin.bak"};
+  return Fail(ErrorCode::kCorruption,
+              fmt::format("{}/{}.bak: its checksum is wrong", directory.path(), name));
 }
 
 // One call of StateFile::Load or Peek.
@@ -70,6 +148,9 @@ class StateFileLoader {
   }
 
  private:
+  using Copy = StateCopy;
+  using Verdict = TwinVerdict;
+
   Result<Found> TakeBestCopy(Context& ctx) {
     RMQ_TRY(file_, Read(ctx, ""));
     RMQ_TRY(twin_, Read(ctx, ".twin"));
@@ -77,7 +158,7 @@ class StateFileLoader {
       return FallBack(ctx, Error(ErrorCode::kNotFound, Path() + " is missing"));
     if (!file_->bytes.has_value()) return FallBack(ctx, file_->bytes.error());
 
-    RMQ_TRY(const Verdict verdict, Judge(ctx, *file_->bytes));
+    RMQ_TRY(const Verdict verdict, Judge(ctx));
     const Result<void> parsed = verdict == Verdict::kFileIsCorrupt
                                     ? Fail(ErrorCode::kCorruption, "its checksum is wrong")
                                     : parse_(*file_->bytes);
@@ -94,57 +175,18 @@ class StateFileLoader {
     return Found::kLatest;
   }
 
-  struct Copy {
-    nanoseconds modified;
-    Result<std::string> bytes;
-  };
-  enum class Verdict : uint8_t { kEqual, kNeedsTwin, kEdited, kFileIsCorrupt, kTwinIsCorrupt };
-
   std::string Path() const { return fmt::format("{}/{}", directory_.path(), name_); }
 
-  // Empty: there is no such file. An error of the device or of the size stays in `bytes`.
   Result<std::optional<Copy>> Read(Context& ctx, std::string_view suffix) const {
-    const std::string name = fmt::format("{}{}", name_, suffix);
-    auto opened = directory_.Open(ctx, name, runtime::OpenMode::kRead);
-    if (!opened.has_value() && opened.error().code() == ErrorCode::kNotFound) return std::nullopt;
-    RMQ_TRY(auto file, std::move(opened));
-    RMQ_TRY(const nanoseconds modified, file->ModificationTime(ctx));
-    file.reset();
-    Result<std::string> bytes = runtime::ReadWholeFile(ctx, directory_, name);
-    if (!bytes.has_value() && bytes.error().code() != ErrorCode::kIoError &&
-        bytes.error().code() != ErrorCode::kCorruption) {
-      return Fail(bytes.error());
-    }
-    return Copy{.modified = modified, .bytes = std::move(bytes)};
+    return ReadCopy(ctx, directory_, fmt::format("{}{}", name_, suffix));
   }
 
-  // Empty unless the twin's checksum is right.
-  static std::optional<std::string_view> ContentsOf(const std::optional<Copy>& twin) {
-    if (!twin.has_value() || !twin->bytes.has_value()) return std::nullopt;
-    const std::string_view bytes = *twin->bytes;
-    const std::string_view contents = bytes.substr(std::min(kTwinHeaderSize, bytes.size()));
-    return bytes.starts_with(TwinHeader(contents)) ? std::optional(contents) : std::nullopt;
-  }
-
-  // STATE-3, STATE-4.
-  Result<Verdict> Judge(Context& ctx, std::string_view contents) const {
-    if (!twin_.has_value()) return Verdict::kNeedsTwin;
-    const std::optional<std::string_view> verified = ContentsOf(twin_);
-    // In a file that stayed newer than its twin, corruption would look like an edit.
-    if (verified == contents)
-      return file_->modified > twin_->modified ? Verdict::kNeedsTwin : Verdict::kEqual;
+  Result<Verdict> Judge(Context& ctx) const {
+    const Verdict verdict = CompareWithTwin(*file_, twin_);
+    if (verdict == Verdict::kEqual || verdict == Verdict::kNeedsTwin) return verdict;
     RMQ_TRY(const std::optional<Copy> next_twin, Read(ctx, ".twin.tmp"));
-    if (ContentsOf(next_twin) == contents) return Verdict::kNeedsTwin;  // A save was interrupted.
-    if (!twin_->bytes.has_value()) return Verdict::kTwinIsCorrupt;
-
-    const std::string_view twin = *twin_->bytes;
-    const bool is_untouched =
-        file_->modified <= twin_->modified && twin.size() == kTwinHeaderSize + contents.size();
-    if (verified.has_value()) return is_untouched ? Verdict::kFileIsCorrupt : Verdict::kEdited;
-    const bool both_are_corrupt = is_untouched && twin.starts_with("rmq-twin-1 ") &&
-                                  !twin.starts_with(TwinHeader(contents)) &&
-                                  !twin.ends_with(contents);
-    return both_are_corrupt ? Verdict::kFileIsCorrupt : Verdict::kTwinIsCorrupt;
+    const bool save_was_interrupted = ContentsOfTwin(next_twin) == *file_->bytes;
+    return save_was_interrupted ? Verdict::kNeedsTwin : verdict;
   }
 
   // STATE-5, STATE-6: the file itself is of no use, for the reason `why`.
@@ -165,7 +207,7 @@ class StateFileLoader {
     const auto is_later = [&](const std::optional<Copy>& copy) {
       return copy.has_value() && copy->modified > twin_->modified;
     };
-    const std::optional<std::string_view> verified = ContentsOf(twin_);
+    const std::optional<std::string_view> verified = ContentsOfTwin(twin_);
     if (verified.has_value()) {
       const bool may_be_stale = is_later(file_)
                                     ? is_unreadable || is_later(backup) || !keeps_backup_
@@ -177,11 +219,19 @@ class StateFileLoader {
       }
     }
     if (is_unreadable || !backup.has_value()) return Fail(why);
-    if (!backup->bytes.has_value()) return Fail(backup->bytes.error());
-    if (const Result<void> parsed = parse_(*backup->bytes); !parsed.has_value()) {
+    const Result<StateBackup> older = VerifyBackup(ctx, directory_, name_, *backup);
+    if (!older.has_value()) {
+      const bool is_corrupt = older.error().code() == ErrorCode::kCorruption;
+      return Fail(is_corrupt && file_.has_value() ? why : older.error());
+    }
+    if (const Result<void> parsed = parse_(older->contents); !parsed.has_value()) {
       return Fail(file_.has_value() ? why : WithContext(parsed.error(), Path() + ".bak"));
     }
-    Replace(ctx, why, *backup->bytes, ".bak");
+    if (older->differs_from_twin && repairs_) {
+      RMQ_LOG(log_, kWarn, "store", "{}.bak differs from {}.twin.bak: it is taken unverified",
+              Path(), name_);
+    }
+    Replace(ctx, why, older->contents, older->source);
     return Found::kBackup;
   }
 
@@ -192,7 +242,7 @@ class StateFileLoader {
                          WriteBeside(ctx, ".damaged", *file_->bytes).has_value();
     RMQ_LOG(log_, kWarn, "store", "{}: {}{}{}{} takes its place", why.message(),
             is_kept ? fmt::format("it is called {}.damaged now, and ", name_) : "",
-            is_kept && source == ".bak" ? "the older " : "", name_, source);
+            is_kept && source.ends_with(".bak") ? "the older " : "", name_, source);
     WarnIfFailed(WriteWithTwin(ctx, directory_, name_, contents, OldFile::kGoes));
   }
 
@@ -246,15 +296,23 @@ Result<void> StateFile::Save(Context& ctx, runtime::Directory& directory,
 Result<bool> StateFile::RollBack(Context& ctx, runtime::Directory& directory,
                                  const Parse& parse) const {
   RMQ_ASSERT(keeps_backup);
-  const auto backup = runtime::ReadWholeFile(ctx, directory, fmt::format("{}.bak", name));
+  const auto read_backup = [&]() -> Result<StateBackup> {
+    RMQ_TRY(const auto copy, ReadCopy(ctx, directory, fmt::format("{}.bak", name)));
+    if (!copy.has_value()) return Fail(ErrorCode::kNotFound);
+    return VerifyBackup(ctx, directory, name, *copy);
+  };
+  const Result<StateBackup> backup = read_backup();
   RMQ_TRY(ctx.Check());
-  if (!backup.has_value() || !parse(*backup).has_value()) return false;
-  RMQ_TRY(WriteWithTwin(ctx, directory, name, *backup, OldFile::kGoes));
+  if (!backup.has_value() || !parse(backup->contents).has_value()) return false;
+  RMQ_TRY(WriteWithTwin(ctx, directory, name, backup->contents, OldFile::kGoes));
   return true;
 }
 
 Result<void> StateFile::Remove(Context& ctx, runtime::Directory& directory) const {
-  if (keeps_backup) RMQ_TRY(runtime::RemoveDurably(ctx, directory, fmt::format("{}.bak", name)));
+  if (keeps_backup) {
+    RMQ_TRY(runtime::RemoveDurably(ctx, directory, fmt::format("{}.bak", name)));
+    RMQ_TRY(runtime::RemoveDurably(ctx, directory, BackupTwinName(name)));
+  }
   RMQ_TRY(runtime::RemoveDurably(ctx, directory, TwinName(name)));
   return runtime::RemoveDurably(ctx, directory, name);
 }

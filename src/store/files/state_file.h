@@ -1,8 +1,9 @@
 // A StateFile is a small file beside the log that is replaced whole and verified when it is loaded.
 //
-//   name        the contents alone, so that Apache's broker reads them and an operator can edit
-//   them name.twin   a line with their checksum, and the same contents name.bak    the contents
-//   before the last save
+//   name            the contents alone, for Apache's broker and for an operator's editor
+//   name.twin       a line with their checksum, and the same contents
+//   name.bak        the contents before the last save
+//   name.twin.bak   the twin before the last save
 //
 // Either of the first two repairs the other. A read error never counts as a missing file. One call
 // at a time for each file. Rules: spec/store/state-files.md.

@@ -127,6 +127,40 @@ SIM_TEST(StateFile, FollowsItsPolicyIfBothCopiesAreCorrupt) {
   EXPECT_EQ(load(Policy::kDerived, "?"), "nothing");
 }
 
+void CorruptFileAndTwin(sim::Simulation& sim) {
+  sim.disk().RotBit("store/state", 1, 1).value();
+  sim.disk().RotBit("store/state.twin", 22, 1).value();
+}
+
+// STATE-8.
+SIM_TEST(StateFile, TakesNoChangedBitOfItsBackup) {
+  for (unsigned bit = 0; bit < 8 * 4; ++bit) {
+    SavedState state(ctx, sim);
+    CorruptFileAndTwin(sim);
+    sim.disk().RotBit("store/state.bak", bit / 8, bit % 8).value();
+    EXPECT_EQ(state.Load(), "{05}") << bit;
+    EXPECT_THAT(state.warnings, ElementsAre(HasSubstr("state.twin.bak takes its place")));
+  }
+}
+
+// STATE-8.
+SIM_TEST(StateFile, RefusesABackupWhoseTwinIsCorruptToo) {
+  SavedState state(ctx, sim);
+  CorruptFileAndTwin(sim);
+  sim.disk().RotBit("store/state.bak", 1, 1).value();
+  sim.disk().RotBit("store/state.twin.bak", 22, 1).value();
+  EXPECT_THAT(state.Load(), HasSubstr("store/state: its checksum is wrong"));
+}
+
+// STATE-8.
+SIM_TEST(StateFile, SaysThatTheBackupOfAnotherProgramIsUnverified) {
+  SavedState state(ctx, sim);
+  CorruptFileAndTwin(sim);
+  sim.disk().WriteFile("store/state.bak", "{20}");
+  EXPECT_EQ(state.Load(), "{20}");
+  EXPECT_THAT(state.warnings, testing::Contains(HasSubstr("it is taken unverified")));
+}
+
 // STATE-5.
 SIM_TEST(StateFile, PrefersTheBackupOfAnotherProgramToAnOlderTwin) {
   SavedState state(ctx, sim);
