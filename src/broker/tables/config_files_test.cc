@@ -246,6 +246,19 @@ SIM_TEST(OffsetsFile, IsCompletedFromTheOneOfEnableLmq) {
   EXPECT_EQ(later.offsets.Find("H", "T", 0), std::nullopt);
 }
 
+// CONFIG-FILE-8: a changed bit would make it a new file, with other offsets.
+SIM_TEST(OffsetsFile, OfEnableLmqIsRepairedFromItsTwin) {
+  const std::string text = R"({"offsetTable":{"T@H":{0:7}}})";
+  sim.disk().WriteFile("config/lmqConsumerOffset.json", text);
+  TestTables tables(ctx, sim);
+  ASSERT_TRUE(tables.Load(tables.offsets));
+  sim.disk().RotBit("config/lmqConsumerOffset.json", text.find('7'), 0).value();
+  sim.disk().DropCache();
+  TestTables later(ctx, sim);
+  ASSERT_TRUE(later.Load(later.offsets));
+  EXPECT_EQ(later.offsets.Find("H", "T", 0), QueueOffset{7});
+}
+
 SIM_TEST(ConsumerOffsets, StayWhenAGroupOrATopicGoesWhoseNameBeginsAlike) {
   TestTables tables(ctx, sim);
   for (const char* topic : {"order", "orders"}) {

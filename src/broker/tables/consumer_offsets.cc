@@ -4,7 +4,6 @@
 
 #include "base/marks.h"
 #include "runtime/executor.h"
-#include "runtime/replace_file.h"
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
@@ -13,7 +12,8 @@ namespace rmq::broker {
 namespace {
 
 // Where Java keeps the offsets of all groups while enableLmq is set.
-constexpr std::string_view kLmqOffsetsFile = "lmqConsumerOffset.json";
+constexpr store::StateFile kLmqOffsetsFile{"lmqConsumerOffset.json",
+                                           store::StateFile::Policy::kSnapshot};
 
 // The most JSON that one offset takes, beside its key.
 constexpr size_t kOffsetSize = 40;
@@ -67,7 +67,7 @@ Result<void> ConsumerOffsets::Load(Context& ctx, runtime::Log& log, runtime::Dir
     lmq.lmq_taken = wire::MessageBodyCrc(AsBytes(text));
     return {};
   };
-  RMQ_TRY(runtime::LoadReplacedFile(ctx, log, config, kLmqOffsetsFile, parse));
+  RMQ_TRY(kLmqOffsetsFile.Load(ctx, log, config, parse));
   if (std::exchange(lmq_taken_, lmq.lmq_taken) == lmq.lmq_taken || !lmq_taken_.has_value()) {
     return {};
   }
