@@ -20,10 +20,24 @@ constexpr size_t kJavaTimerCheckSize = 56;
 constexpr uint64_t kCheckpointMagic = 0x726d712d74632d31;  // "rmq-tc-1"
 
 // All of it lies in the first sector, which disks write as a whole.
-//   0 Apache's numbers, 56 magic, 64 five numbers, 104 CRC of 0..103, 108 a copy of 0..31
+//   0 Apache's numbers, 56 magic, 64 five numbers, 104 CRC of 0..103, 108 a copy of 0..31,
+//   140 the checksum of the wheel, 144 CRC of 0..103 and 140..143
 constexpr size_t kOwnAt = kJavaTimerCheckSize + sizeof kCheckpointMagic;
 constexpr size_t kTimerCheckCrcAt = 104;
 constexpr size_t kCopyAt = 108;
+constexpr size_t kWheelChecksumAt = 140;
+
+// Ties the wheel's checksum to its checkpoint.
+uint32_t SealOfWheelChecksum(std::string head, uint32_t wheel_checksum) {
+  AppendBigEndian(head, wheel_checksum);
+  return wire::Crc32(AsBytes(head));
+}
+
+std::optional<uint32_t> WheelChecksumIn(Slice page, const std::string& head) {
+  const auto checksum = LoadBigEndian<uint32_t>(page.data() + kWheelChecksumAt);
+  const auto seal = LoadBigEndian<uint32_t>(page.data() + kWheelChecksumAt + sizeof checksum);
+  return seal == SealOfWheelChecksum(head, checksum) ? std::optional(checksum) : std::nullopt;
+}
 
 // TIMER-21. The bytes in front of the checksum as this broker wrote them. Empty if they don't match
 // the checksum, not even with the copy of the first four numbers.
@@ -64,6 +78,10 @@ std::string EncodeTimerCheckpoint(const TimerCheckpoint& checkpoint) {
     AppendBigEndian(page, checkpoint.own->done.slot);
     AppendBigEndian(page, wire::Crc32(AsBytes(page)));
     page += page.substr(0, kShortSize);
+    if (const std::optional<uint32_t> checksum = checkpoint.own->wheel_checksum) {
+      AppendBigEndian(page, *checksum);
+      AppendBigEndian(page, SealOfWheelChecksum(page.substr(0, kTimerCheckCrcAt), *checksum));
+    }
   }
   page.resize(kTimerCheckSize);
   return page;
@@ -73,6 +91,7 @@ std::optional<TimerCheckpoint> DecodeTimerCheckpoint(Slice page) {
   if (page.size() < kShortSize) return std::nullopt;
   if (std::ranges::all_of(page, [](std::byte b) { return b == std::byte{0}; })) return std::nullopt;
   const std::optional<std::string> verified = VerifiedHead(page);
+  const Slice whole_page = page;
   if (verified.has_value()) page = AsBytes(*verified);
   const auto number = [&](size_t at) {
     return at + sizeof(int64_t) <= page.size() ? LoadBigEndian<int64_t>(page.data() + at) : 0;
@@ -89,7 +108,8 @@ std::optional<TimerCheckpoint> DecodeTimerCheckpoint(Slice page) {
       TimerCheckpoint::Own{.delivered_from = {number(kOwnAt)},
                            .log_durable = {number(kOwnAt + 8)},
                            .precision_ms = number(kOwnAt + 16),
-                           .done = {.next = {number(kOwnAt + 24)}, .slot = number(kOwnAt + 32)}};
+                           .done = {.next = {number(kOwnAt + 24)}, .slot = number(kOwnAt + 32)},
+                           .wheel_checksum = WheelChecksumIn(whole_page, *verified)};
   return checkpoint;
 }
 

@@ -40,6 +40,8 @@ struct TimerCheckpoint {
     CommitLogOffset log_durable;
     int64_t precision_ms = 0;
     Done done;  // zeros: the wheel is whole
+    // TimerWheel::checksum. Empty: the slots in the file have no checksums.
+    std::optional<uint32_t> wheel_checksum;
     bool operator==(const Own&) const = default;
   };
   std::optional<Own> own;  // empty: Java has written it

@@ -86,6 +86,17 @@ SIM_TEST(TimerLog, ReadsAUnitWithoutAChecksum) {
   EXPECT_EQ(OpenLog(ctx, sim)->Read(ctx, 0, block).value().message, UnitOf(1).message);
 }
 
+// TIMER-10.
+SIM_TEST(TimerLog, ScansNoUnitWithAWrongChecksum) {
+  auto log = OpenLog(ctx, sim);
+  log->Append(UnitOf(1));
+  ASSERT_TRUE(log->WriteTo(ctx, log->end()).has_value());
+  log.reset();
+  sim.disk().RotBit("timerlog/00000000000000000000", 35, 0).value();
+  sim.disk().DropCache();
+  EXPECT_FALSE(OpenLog(ctx, sim)->Scan(ctx, 0, [](int64_t, const TimerUnit&) {}).has_value());
+}
+
 // TIMER-11.
 SIM_TEST(TimerLog, EndsAFileWithABlankWhereNoUnitAndBlankFitAnyMore) {
   auto log = OpenLog(ctx, sim);
@@ -231,7 +242,7 @@ TEST(TimerWheel, IsAsLargeAsJavas) {
   EXPECT_EQ(TimerWheel().file_size(), 38'707'200);
 }
 
-// TIMER-2.
+// TIMER-2, TIMER-4.
 SIM_TEST(TimerWheel, WritesSlotsAsJavaDoes) {
   TimerWheel wheel(kSlots);
   wheel.Link(kNow, 52, 1);
@@ -244,7 +255,7 @@ SIM_TEST(TimerWheel, WritesSlotsAsJavaDoes) {
             "0000000000000034"
             "0000000000000068"
             "00000002"
-            "00000000");
+            "f16b2a4c");
 }
 
 TEST(TimerWheel, CountsTheSlotsRightBehindAnEmptyPage) {
@@ -346,6 +357,22 @@ SIM_TEST_SEEDS(TimerWheel, HasWholeSlotsAfterAPowerCut, /*seeds=*/50) {
   }
 }
 
+// TIMER-4. The second slot is empty.
+SIM_TEST(TimerWheel, RefusesAnyChangedBitOfASlot) {
+  for (unsigned bit = 0; bit < 2 * 32 * 8; ++bit) {
+    sim.disk().Wipe();
+    const auto file = WheelFile(ctx, sim);
+    TimerWheel wheel(kSlots);
+    wheel.Link(kNow, 52, 1);
+    wheel.Link(kNow, 156, 1);
+    TimerWheel::WriteTo(ctx, *file, wheel.TakeChanges()).value();
+    file->SyncData(ctx).value();
+    sim.disk().RotBit("store/timerwheel", (kNow % kSlots * 32) + (bit / 8), bit % 8).value();
+    sim.disk().DropCache();
+    EXPECT_FALSE(TimerWheel(kSlots).LoadFrom(ctx, *file).has_value()) << bit;
+  }
+}
+
 SIM_TEST(TimerWheel, RefusesWhatIsNone) {
   sim.disk().WriteFile("store/timerwheel", std::string(kSlots * 32, '\x01'));
   TimerWheel wheel(kSlots);
@@ -365,8 +392,10 @@ const TimerCheckpoint kCheckpoint{
     .queue_offset = {100},
     .master_queue_offset = {100},
     .version = {.state_version = 1, .counter = 3, .timestamp = 1'700'000'000'001},
-    .own = TimerCheckpoint::Own{
-        .delivered_from = {4000}, .log_durable = {9000}, .precision_ms = 1000}};
+    .own = TimerCheckpoint::Own{.delivered_from = {4000},
+                                .log_durable = {9000},
+                                .precision_ms = 1000,
+                                .wheel_checksum = 7}};
 
 // TIMER-20.
 TEST(TimerCheckpoint, BeginsWithTheNumbersOfJava) {
@@ -414,8 +443,10 @@ TEST(TimerCheckpoint, HasTheOldTimeOrTheNewOneAfterAShortWrite) {
 // TIMER-21.
 TEST(TimerCheckpoint, IsOursWithoutTheCopyThatEarlierVersionsLack) {
   std::string page = EncodeTimerCheckpoint(kCheckpoint);
-  page.replace(108, 32, 32, '\0');
-  EXPECT_EQ(DecodeTimerCheckpoint(AsBytes(page)), kCheckpoint);
+  page.replace(108, 40, 40, '\0');
+  TimerCheckpoint earlier = kCheckpoint;
+  earlier.own->wheel_checksum.reset();
+  EXPECT_EQ(DecodeTimerCheckpoint(AsBytes(page)), earlier);
 }
 
 SIM_TEST_SEEDS(TimerCheckpoint, IsTheOldOneOrTheNewOneAfterAPowerCut, /*seeds=*/50) {

@@ -279,7 +279,10 @@ Result<int64_t> TimerLog::Scan(Context& ctx, int64_t from, const Visitor& visit)
     }
     size_t used = 0;
     while (used + kTimerUnitSize <= size && IsUnit(bytes.data() + used)) {
-      visit(at + static_cast<int64_t>(used), Decode(bytes.data() + used));
+      const int64_t position = at + static_cast<int64_t>(used);
+      if (!IsIntactTimerUnit(bytes.data() + used))
+        return At(position, "scan", Error(ErrorCode::kCorruption, "its checksum is wrong"));
+      visit(position, Decode(bytes.data() + used));
       used += kTimerUnitSize;
     }
     at += static_cast<int64_t>(used);

@@ -72,7 +72,7 @@ class TimerLog {
   // kCorruption: there is no unit at `position`.
   Result<TimerUnit> Read(Context& ctx, int64_t position, Block& block);
   // Calls `visit` for the good units from `from` on, where one begins or a file does. Returns where
-  // they end.
+  // they end. kCorruption: a unit has a wrong checksum.
   using Visitor = std::function<void(int64_t position, const TimerUnit& unit)>;
   Result<int64_t> Scan(Context& ctx, int64_t from, const Visitor& visit);
 

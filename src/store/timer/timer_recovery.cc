@@ -68,6 +68,7 @@ class TimerRecovery {
   Result<void> FromNothing(Context& ctx, const std::optional<TimerCheckpoint>& last);
   Result<void> TakeBack(Context& ctx, int64_t log_end);
   Result<void> CheckChains();
+  Result<void> CheckWheel(const TimerCheckpoint::Own& own);
   Result<void> CheckPrecision(Context& ctx);
   Result<void> LoadCounts(Context& ctx, const TimerCheckpoint& last);
   Result<void> MakeEmpty(Context& ctx);
@@ -149,10 +150,13 @@ Result<void> TimerRecovery::FromOwnFiles(Context& ctx, const TimerCheckpoint& la
       return Fail(ErrorCode::kCorruption, fmt::format("timer log {}: it ends at {}", last.log_end,
                                                       state_.log->end_of_files()));
     }
-    RMQ_TRY(state_.wheel.LoadFrom(ctx, *files_.wheel));
+    using enum TimerWheel::Checksums;
+    RMQ_TRY(state_.wheel.LoadFrom(ctx, *files_.wheel,
+                                  own.wheel_checksum.has_value() ? kPresent : kAbsent));
     RMQ_TRY(TakeBack(ctx, last.log_end));
     RMQ_TRY(state_.log->CutTo(ctx, last.log_end));
     RMQ_TRY(CheckChains());
+    RMQ_TRY(CheckWheel(own));
   }
   state_.next = last.queue_offset;
   state_.done = own.done;
@@ -191,6 +195,13 @@ Result<void> TimerRecovery::CheckChains() {
   return Fail(ErrorCode::kCorruption,
               fmt::format("timer log {}: it begins at {}, but the wheel has units in front",
                           state_.wheel.FirstPosition(), state_.log->begin()));
+}
+
+// TIMER-5. After a crash, slots that were delivered may be empty ahead of the checkpoint.
+Result<void> TimerRecovery::CheckWheel(const TimerCheckpoint::Own& own) {
+  const uint32_t found = state_.wheel.checksum();
+  if (store_.was_aborted() || own.wheel_checksum.value_or(found) == found) return {};
+  return Fail(ErrorCode::kCorruption, "timerwheel has other slots than timercheck says");
 }
 
 // Without the file of this checkpoint: the units of all slots say by the hash of their topic what
@@ -243,7 +254,7 @@ Result<void> TimerRecovery::CheckPrecision(Context& ctx) {
 Result<void> TimerRecovery::FromJavasFiles(Context& ctx, const TimerCheckpoint& last) {
   RMQ_REACHED("timers: a Java broker's timers are taken over");
   RMQ_TRY(state_.log, TimerLog::Open(ctx, runtime_.files(), log_path_, options_.log_file_size));
-  RMQ_TRY(state_.wheel.LoadFrom(ctx, *files_.wheel));
+  RMQ_TRY(state_.wheel.LoadFrom(ctx, *files_.wheel, TimerWheel::Checksums::kAbsent));
   RMQ_TRY(CheckPrecision(ctx));
   const int64_t first_slot = SlotOf(last.read_until);
   for (const TimerSlot& slot : state_.wheel.Slots()) {

@@ -59,6 +59,9 @@ Result<std::unique_ptr<TimerStore>> TimerStore::Open(Context& ctx, runtime::Runt
   // After a Java broker: another crash must find the place from which on deliveries say what they
   // are.
   timers->changed_ = !last.has_value() || !last->own.has_value();
+  // TIMER-5: the next start is to verify this wheel.
+  timers->changed_ = timers->changed_ || (last->log_end > 0 && last->own->wheel_checksum !=
+                                                                   timers->state_.wheel.checksum());
   if (!timers->state_.wheel.empty()) {
     // A start does not wait for a sector to come back.
     timers->failing_since_ = ctx.Now() + -kTimerLogPatience;
@@ -429,7 +432,8 @@ TimerCheckpoint TimerStore::NextCheckpoint() const {
           .delivered_from = delivered_from,
           .log_durable = store_.MaxCommitLogOffset(),
           .precision_ms = options_.precision.count(),
-          .done = state_.next < state_.done.next ? state_.done : TimerCheckpoint::Done{}}};
+          .done = state_.next < state_.done.next ? state_.done : TimerCheckpoint::Done{},
+          .wheel_checksum = state_.wheel.checksum()}};
   return next;
 }
 

@@ -464,7 +464,7 @@ SIM_TEST(TimerStore, LosesNoTimerWhoseUnitHasAFlippedBit) {
 
 // TIMER-21.
 SIM_TEST(TimerStore, LosesNoTimerWhicheverByteOfTheCheckpointHasAFlippedBit) {
-  for (unsigned at = 0; at < 140; ++at) {
+  for (unsigned at = 0; at < 148; ++at) {
     SCOPED_TRACE(at);
     sim.EmptyDisk();
     RunForAWhile(ctx, sim);
@@ -480,6 +480,51 @@ SIM_TEST(TimerStore, LosesNoSlotWhoseLastPositionBecomesNegative) {
   const int64_t slot = (sim.runtime().clock().WallNow().ms / 1000) + 5;
   sim.disk().RotBit("store/timerwheel", (slot % 256 * 32) + 16, 7).value();
   sim.disk().DropCache();
+  ExpectTheRest(ctx, sim);
+}
+
+// Where the file has a slot with a timer that is due in 5 s.
+size_t PlaceOfWaitingSlot(sim::Simulation& sim) {
+  return static_cast<size_t>(((sim.runtime().clock().WallNow().ms / 1000) + 5) % 256 * 32);
+}
+
+// TIMER-4, TIMER-43.
+SIM_TEST(TimerStore, LosesNoTimerWhicheverByteOfItsSlotHasAFlippedBit) {
+  for (unsigned at = 0; at < 32; ++at) {
+    SCOPED_TRACE(at);
+    sim.EmptyDisk();
+    RunForAWhile(ctx, sim);
+    sim.disk().RotBit("store/timerwheel", PlaceOfWaitingSlot(sim) + at, at % 8).value();
+    sim.disk().DropCache();
+    ExpectTheRest(ctx, sim);
+  }
+}
+
+void ZeroAWaitingSlot(sim::Simulation& sim) {
+  const std::string zeros(32, '\0');
+  sim.disk().Corrupt("store/timerwheel", PlaceOfWaitingSlot(sim), AsBytes(zeros)).value();
+  sim.disk().DropCache();
+}
+
+// TIMER-5.
+SIM_TEST(TimerStore, LosesNoTimerWhoseSlotHasBecomeZeros) {
+  RunForAWhile(ctx, sim);
+  ZeroAWaitingSlot(sim);
+  ExpectTheRest(ctx, sim);
+}
+
+// TIMER-5.
+SIM_TEST(TimerStore, AddsChecksumsToTheWheelOfAnEarlierRelease) {
+  RunForAWhile(ctx, sim);
+  const std::string wheel = sim.disk().ReadFile("store/timerwheel").value();
+  std::string earlier = wheel;
+  for (size_t at = 28; at < earlier.size(); at += 32) earlier.replace(at, 4, 4, '\0');
+  sim.disk().WriteFile("store/timerwheel", earlier);
+  std::string check = sim.disk().ReadFile("store/config/timercheck").value();
+  sim.disk().WriteFile("store/config/timercheck", check.replace(140, 8, 8, '\0'));
+  Broker(ctx, sim.runtime()).Close(ctx);
+  EXPECT_TRUE(sim.disk().ReadFile("store/timerwheel") == wheel);
+  ZeroAWaitingSlot(sim);
   ExpectTheRest(ctx, sim);
 }
 

@@ -10,27 +10,36 @@
 #include "base/assert.h"
 #include "base/bytes.h"
 #include "base/marks.h"
+#include "wire/checksum.h"
 
 namespace rmq::store {
 namespace {
 
 constexpr int64_t kPagesAtATime = 64;
 constexpr int64_t kUnknown = -1;
+constexpr size_t kSlotChecksumAt = 28;
 
-void Encode(const TimerSlot& slot, std::byte* to) {
+// TIMER-4. Returns the slot's checksum. An empty slot is zeros, its checksum too.
+uint32_t Encode(const TimerSlot& slot, std::byte* to) {
   StoreBigEndian(to, slot.number);
   StoreBigEndian(to + 8, slot.first);
   StoreBigEndian(to + 16, slot.last);
   StoreBigEndian(to + 24, slot.count);
-  StoreBigEndian(to + 28, slot.magic);
+  const uint32_t checksum = slot == TimerSlot{} ? 0 : wire::Crc32(Slice(to, kSlotChecksumAt));
+  StoreBigEndian(to + kSlotChecksumAt, checksum);
+  return checksum;
+}
+
+uint32_t SlotChecksum(const TimerSlot& slot) {
+  std::array<std::byte, TimerWheel::kSlotSize> raw{};
+  return Encode(slot, raw.data());
 }
 
 TimerSlot DecodeSlot(const std::byte* from) {
   return {.number = LoadBigEndian<int64_t>(from),
           .first = LoadBigEndian<int64_t>(from + 8),
           .last = LoadBigEndian<int64_t>(from + 16),
-          .count = LoadBigEndian<int32_t>(from + 24),
-          .magic = LoadBigEndian<int32_t>(from + 28)};
+          .count = LoadBigEndian<int32_t>(from + 24)};
 }
 
 bool IsZeroPage(Slice page) {
@@ -141,8 +150,7 @@ void TimerWheel::Link(int64_t number, int64_t position, int32_t count) {
   Replace(number, {.number = number,
                    .first = old == nullptr ? position : old->first,
                    .last = position,
-                   .count = (old == nullptr ? 0 : old->count) + count,
-                   .magic = old == nullptr ? 0 : old->magic});
+                   .count = (old == nullptr ? 0 : old->count) + count});
 }
 
 void TimerWheel::Replace(int64_t number, const TimerSlot& slot) {
@@ -156,6 +164,7 @@ void TimerWheel::Replace(int64_t number, const TimerSlot& slot) {
   page.used += used;
   used_count_ += used;
   timer_count_ += int64_t{slot.count} - old.count;
+  checksum_ += SlotChecksum(slot) - SlotChecksum(old);
   if (slot.number != 0) earliest_ = std::min(earliest_.value_or(slot.number), slot.number);
   if (old.number != 0 && old.number != slot.number && old.number == earliest_) {
     earliest_ = Next(old.number);
@@ -193,7 +202,7 @@ Result<void> TimerWheel::WriteTo(Context& ctx, runtime::File& file,
   return {};
 }
 
-Result<void> TimerWheel::LoadFrom(Context& ctx, runtime::File& file) {
+Result<void> TimerWheel::LoadFrom(Context& ctx, runtime::File& file, Checksums checksums) {
   RMQ_TRY(const uint64_t size, file.Size(ctx));
   if (static_cast<int64_t>(size) != file_size()) {
     return Fail(ErrorCode::kCorruption,
@@ -206,17 +215,25 @@ Result<void> TimerWheel::LoadFrom(Context& ctx, runtime::File& file) {
     chunk.resize(static_cast<size_t>(count * kPageSize));
     RMQ_TRY(runtime::ReadFully(ctx, file, static_cast<uint64_t>(index * kPageSize), chunk));
     for (int64_t i = 0; i < count; ++i) {
-      RMQ_TRY(Decode(index + i, Slice(chunk).subspan(static_cast<size_t>(i * kPageSize),
-                                                     static_cast<size_t>(kPageSize))));
+      RMQ_TRY(Decode(
+          index + i,
+          Slice(chunk).subspan(static_cast<size_t>(i * kPageSize), static_cast<size_t>(kPageSize)),
+          checksums));
     }
   }
   return {};
 }
 
-Result<void> TimerWheel::Decode(int64_t index, Slice bytes) {
+Result<void> TimerWheel::Decode(int64_t index, Slice bytes, Checksums checksums) {
   if (IsZeroPage(bytes)) return {};
   for (int64_t i = 0; i < kPageSlots; ++i) {
-    const TimerSlot slot = DecodeSlot(bytes.data() + i * kSlotSize);
+    const std::byte* const raw = bytes.data() + i * kSlotSize;
+    const TimerSlot slot = DecodeSlot(raw);
+    if (checksums == Checksums::kPresent &&
+        LoadBigEndian<uint32_t>(raw + kSlotChecksumAt) != SlotChecksum(slot)) {
+      return Fail(ErrorCode::kCorruption,
+                  fmt::format("timerwheel: slot {} has a wrong checksum", index * kPageSlots + i));
+    }
     if (slot.number == 0) continue;
     // Java marks an empty chain with -1.
     if (slot.last == -1) continue;
@@ -229,9 +246,7 @@ Result<void> TimerWheel::Decode(int64_t index, Slice bytes) {
     }
     Replace(slot.number, slot);
   }
-  // It is what the file says.
-  Page* const page = pages_[static_cast<size_t>(index)].get();
-  if (page != nullptr) page->changed = false;
+  PageFor(index * kPageSlots).changed = checksums == Checksums::kAbsent;
   return {};
 }
 

@@ -28,7 +28,6 @@ struct TimerSlot {
   int64_t first = 0;   // positions in the timer log
   int64_t last = 0;
   int32_t count = 0;  // of its timers, without those recalled
-  int32_t magic = 0;  // Java's, which has no use for it
   bool operator==(const TimerSlot&) const = default;
 };
 
@@ -51,6 +50,8 @@ class TimerWheel {
   // Of those in the slots [from, to).
   int64_t CountBetween(int64_t from, int64_t to) const;
   size_t page_count() const;  // in memory
+  // The sum of the checksums of all slots (TIMER-4).
+  uint32_t checksum() const { return checksum_; }
 
   // Null: no timer is in that slot.
   const TimerSlot* Find(int64_t number) const;
@@ -83,9 +84,12 @@ class TimerWheel {
   // Not durable before the next sync.
   static Result<void> WriteTo(Context& ctx, runtime::File& file,
                               const std::vector<PageCopy>& pages);
-  // Takes what `file` says. kCorruption: it has another size, or a slot in the wrong place.
-  // REQUIRES: nothing was linked.
-  Result<void> LoadFrom(Context& ctx, runtime::File& file);
+  // kAbsent: Java's broker or an earlier release has written the file.
+  enum class Checksums : uint8_t { kPresent, kAbsent };
+  // Takes what `file` says. kCorruption: it has another size, or a slot has a wrong checksum or
+  // place. Pages without checksums count as changed. REQUIRES: nothing was linked.
+  Result<void> LoadFrom(Context& ctx, runtime::File& file,
+                        Checksums checksums = Checksums::kPresent);
 
  private:
   struct Page {
@@ -98,12 +102,13 @@ class TimerWheel {
   int64_t PlaceOf(int64_t number) const { return number % slot_count_; }
   TimerSlot* SlotAt(int64_t number) const;
   Page& PageFor(int64_t number);
-  Result<void> Decode(int64_t index, Slice bytes);
+  Result<void> Decode(int64_t index, Slice bytes, Checksums checksums);
 
   int64_t slot_count_;
   std::vector<std::unique_ptr<Page>> pages_;
   int64_t used_count_ = 0;  // slots
   int64_t timer_count_ = 0;
+  uint32_t checksum_ = 0;
   std::optional<int64_t> earliest_;
 };
 
