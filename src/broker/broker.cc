@@ -148,14 +148,15 @@ IpAddress StoreAddress(Context& ctx, runtime::Runtime& runtime, const std::strin
 // (BROKER-67).
 Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Runtime& runtime,
                                                        const BrokerConfig& config,
-                                                       const Takeover& takeover) {
+                                                       const Takeover& takeover,
+                                                       store::PrimaryFile& primary) {
   takeover.Begin(ctx);
   Context stoppable = ctx.WithCancellation(runtime.stop());
   store::StoreOptions options = config.ToStoreOptions(runtime.machine_memory());
-  options.may_cut_corrupt_end = [&runtime, &config](Context& own) {
-    return ha::NoteThatLogLosesItsEnd(own, runtime, config.store_root);
+  options.may_cut_corrupt_end = [&primary](Context& own) {
+    return ha::NoteThatLogIsNotIntact(own, primary);
   };
-  if (config.accept_data_loss) RMQ_TRY(RecoveredEnds::ExpectLoss(ctx, runtime, config.store_root));
+  if (config.accept_data_loss) RMQ_TRY(RecoveredEnds::ExpectLoss(ctx, primary));
   return store::MessageStore::Open(stoppable, runtime, std::move(options));
 }
 
@@ -164,8 +165,10 @@ Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Ru
 class Broker {
  public:
   // All outlive it.
-  Broker(BrokerCore& core, BrokerOptions& options, Monitor& monitor, IpAddress address)
+  Broker(BrokerCore& core, store::PrimaryFile& primary, BrokerOptions& options, Monitor& monitor,
+         IpAddress address)
       : core_(core),
+        primary_(primary),
         options_(options),
         monitor_(monitor),
         address_(address),
@@ -197,9 +200,7 @@ class Broker {
     }
     Result<void> closed = CloseStore(ctx);
     watchers_.Close(ctx);
-    if (!closed.has_value()) {
-      core_.recovered_ends.DiskHasFailed(ctx, core_.runtime, core_.config.store_root);
-    }
+    if (!closed.has_value()) core_.recovered_ends.DiskHasFailed(ctx);
     if (served.has_value() && closed.has_value() && session_.has_value() &&
         session_->self().role.master()) {
       closed = session_->service().background().SaveProgress(ctx);
@@ -218,7 +219,7 @@ class Broker {
 
   Result<void> Start(Context& ctx, const Takeover& takeover) {
     // First: if something else fails, the store says at the next start that all went well.
-    RMQ_TRY(core_.recovered_ends.Begin(ctx, core_.runtime, core_.config.store_root, *core_.store,
+    RMQ_TRY(core_.recovered_ends.Begin(ctx, core_.runtime, *core_.store,
                                        {.aborted = core_.store->was_aborted(),
                                         .sync_flush = core_.config.sync_flush(),
                                         .accepts_loss = core_.config.accept_data_loss}));
@@ -265,7 +266,7 @@ class Broker {
             own, core_.runtime, [this](const auto& names) { core_.guard.AclFilesChanged(names); });
       });
     }
-    RMQ_TRY(core_.replication->Start(ctx, core_.recovered_ends.loss_is_new()));
+    RMQ_TRY(core_.replication->Start(ctx, primary_, core_.recovered_ends.loss_is_new()));
     // HA-26: the readers of an earlier loss may come back at any member.
     const bool keeps_ends = core_.recovered_ends.has_known_loss();
     return core_.recovered_ends.LossIsKnown(ctx, core_.config.is_replica() && !keeps_ends);
@@ -351,6 +352,7 @@ class Broker {
   }
 
   BrokerCore& core_;
+  store::PrimaryFile& primary_;
   BrokerOptions& options_;
   Monitor& monitor_;
   const IpAddress address_;
@@ -371,21 +373,20 @@ Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOpti
   RMQ_TRY(CheckStoreKeys(ctx, runtime, config, settings.schema()));
   const IpAddress address = StoreAddress(ctx, runtime, config.broker_ip);
 
-  RecoveredEnds recovered_ends;
+  store::PrimaryFile primary(runtime, config.store_root);
+  RecoveredEnds recovered_ends(primary);
   Context stoppable = ctx.WithCancellation(runtime.stop());
   const Result<Takeover> takeover = Takeover::Check(stoppable, runtime, config);
-  auto opened =
-      takeover.has_value() ? OpenStore(ctx, runtime, config, *takeover) : Fail(takeover.error());
+  auto opened = takeover.has_value() ? OpenStore(ctx, runtime, config, *takeover, primary)
+                                     : Fail(takeover.error());
   if (!opened.has_value()) {
     const bool told = opened.error().code() == ErrorCode::kCancelled && runtime.stop().cancelled();
-    if (opened.error().code() == ErrorCode::kIoError) {
-      recovered_ends.DiskHasFailed(ctx, runtime, config.store_root);
-    }
+    if (opened.error().code() == ErrorCode::kIoError) recovered_ends.DiskHasFailed(ctx);
     RMQ_SOMETIMES("broker: it is told to stop while it recovers", told);
     return told ? Result<void>() : Fail(std::move(opened).error());
   }
   BrokerCore core(runtime, config, settings, recovered_ends, *std::move(opened));
-  Broker broker(core, options, monitor, address);
+  Broker broker(core, primary, options, monitor, address);
   return broker.Run(ctx, *takeover);
 }
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "broker/broker_for_test.h"
+#include "store/files/primary_file.h"
 #include "store/store_for_test.h"
 #include "wire/name_rules.h"
 #include "wire/topic_config.h"
@@ -634,7 +635,8 @@ SIM_TEST(BrokerRestart, SendsReadersBackAfterAStartThatAcceptedALossAndFailed) {
     ASSERT_TRUE(broker.StartAndWait(ctx, {}) || broker.StartAndWait(ctx, accepting));
     for (int i = 0; i < 10; ++i) ASSERT_GE(Send(client, broker, {}), 0);
     ASSERT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 10})), ResponseCode::kPullOffsetMoved);
-    ASSERT_FALSE(broker.disk().HasFile("/store/config/recoveredEnds.accepted"));
+    const std::string primary = broker.disk().ReadFile("/store/config/primary").value();
+    ASSERT_FALSE(store::DecodePrimaryFile(primary).value().loss_is_accepted);
   }
 }
 
@@ -687,6 +689,7 @@ SIM_TEST(BrokerRestart, SendsReadersBackAlsoWithoutANoteOfTheLastRun) {
   for (int i = 0; i < 3; ++i) ASSERT_EQ(Send(client, broker, {}), i);
   LoseEverythingPending(broker);
   ASSERT_TRUE(broker.disk().RemoveFile("/store/config/recoveredEnds.json").has_value());
+  ASSERT_TRUE(broker.disk().RemoveFile("/store/config/primary").has_value());
   ASSERT_TRUE(broker.StartAndWait(ctx));
   for (int i = 0; i < 3; ++i) ASSERT_EQ(Send(client, broker, {}), i);
   EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 2})), ResponseCode::kPullOffsetMoved);

@@ -152,7 +152,7 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
 
   static_cast<void>(core_.store->WaitForFailure(serving));
   if (core_.store->failure().has_value()) {
-    core_.recovered_ends.DiskHasFailed(ctx, core_.runtime, core_.config.store_root);
+    core_.recovered_ends.DiskHasFailed(ctx);
   }
 
   const bool role_changes = core_.replication->role_sessions().over().cancelled();

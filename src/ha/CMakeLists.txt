@@ -12,9 +12,10 @@ rmq_library(NAME ha
     membership.cc
     node.cc
     options.cc
+    replica_file.cc
     replica_watch.cc
     replicas.cc
     roster.cc
     link_authenticator.cc
   DEPS rmq::raft rmq::store rmq::tls)
-rmq_test(NAME ha_test SRCS epochs_test.cc link_authenticator_test.cc replicas_test.cc DEPS rmq::ha rmq::sim)
+rmq_test(NAME ha_test SRCS epochs_test.cc link_authenticator_test.cc replica_file_test.cc replicas_test.cc DEPS rmq::ha rmq::sim)

@@ -33,11 +33,12 @@ class TestMember final : public Host, public Protocol {
              Enforcement enforcement, std::string group = "broker-a")
       : options{.secret = std::move(secret), .enforcement = enforcement},
         ctx_(ctx),
+        primary_(sim.runtime(), name),
         store_(OpenStoreAt(ctx, sim, name)),
         node(sim.runtime(), *store_, options, *this, {.group = std::move(group), .member = name}),
         server_(node, *this) {
     store_->Put(ctx, store::TestMessage("orders", 0, "confidential")).value();
-    node.Load(ctx, name).value();
+    node.Load(ctx, primary_).value();
     node.leads = true;
     address = server_.Listen(ctx, {sim.test_machine().ip(), 0}).value().ToString();
   }
@@ -96,6 +97,7 @@ class TestMember final : public Host, public Protocol {
   }
 
   Context& ctx_;
+  store::PrimaryFile primary_;
   std::unique_ptr<store::MessageStore> store_;
 
  public:

@@ -5,29 +5,13 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "store/files/state_file.h"
-#include "wire/json_file.h"
+#include "ha/replica_file.h"
 
 namespace rmq::ha {
 namespace {
 
-constexpr store::StateFile kStateFile{"replica.json", store::StateFile::Policy::kPrimary};
 constexpr seconds kRepairWait{15};
 constexpr size_t kMostPeerWarnings = 64;  // in a minute
-
-Result<ReplicaState> ReadState(Context& ctx, runtime::Log& log, runtime::Directory& directory) {
-  ReplicaState state;
-  const auto parse = [&](std::string_view text) -> Result<void> {
-    RMQ_TRY(state, wire::FromJsonFile<ReplicaState>(text));
-    return {};
-  };
-  RMQ_TRY(kStateFile.Load(ctx, log, directory, parse));
-  return state;
-}
-
-Result<void> WriteState(Context& ctx, runtime::Directory& directory, const ReplicaState& state) {
-  return kStateFile.Save(ctx, directory, wire::ToJson(state, wire::kPrettyJson));
-}
 
 // HA-61: a copy of a store must not call the brokers of the cluster that it was taken from.
 void MoveTo(const Place& place, ReplicaState& state) {
@@ -40,26 +24,24 @@ void MoveTo(const Place& place, ReplicaState& state) {
 
 }  // namespace
 
-Result<bool> NoteThatLogLosesItsEnd(Context& ctx, runtime::Runtime& runtime,
-                                    const std::string& store_root) {
-  RMQ_TRY(const auto directory,
-          runtime.files().OpenDirectory(ctx, store_root + "/config", /*create=*/true));
-  RMQ_TRY(ReplicaState state, ReadState(ctx, runtime.log(), *directory));
+Result<bool> NoteThatLogIsNotIntact(Context& ctx, store::PrimaryFile& primary) {
+  RMQ_TRY(FoundReplicaState found, ReadReplicaState(ctx, primary));
+  ReplicaState& state = found.state;
   const raft::Configuration* configuration = LastConfiguration(state.epochs);
   if (state.epochs.empty() || (configuration != nullptr && configuration->peers.size() < 2)) {
     return false;
   }
   state.log_intact = false;
   state.recover_until = state.recover_until.value_or(0);
-  RMQ_TRY(WriteState(ctx, *directory, state));
+  RMQ_TRY(WriteReplicaState(ctx, primary, state));
   return true;
 }
 
-Result<void> Node::Load(Context& ctx, const std::string& store_root) {
-  RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, store_root + "/config", /*create=*/true));
-  RMQ_TRY(state, ReadState(ctx, runtime.log(), *directory_));
-  // HA-11: the last process may have died between the file's rename and this sync.
-  if (state != ReplicaState{}) RMQ_TRY(directory_->Sync(ctx));
+Result<void> Node::Load(Context& ctx, store::PrimaryFile& primary) {
+  primary_ = &primary;
+  RMQ_TRY(FoundReplicaState found, ReadReplicaState(ctx, primary));
+  state = std::move(found.state);
+  files_agree_ = found.files_agree;
   if (state.place != identity.place) MoveTo(identity.place, state);
   // The place alone is no reason to write the file: each start finds out again that it is new.
   saved_ = state;
@@ -72,10 +54,15 @@ Result<void> Node::Load(Context& ctx, const std::string& store_root) {
 Result<void> Node::Save(Context& ctx) {
   RMQ_TRY(const auto saving, saving_.Lock(ctx));
   log.SetMendingTime(state.epochs.empty() ? seconds(0) : kRepairWait);
-  if (state == saved_) return {};
+  if (state == saved_ && files_agree_) return {};
   ReplicaState now = state;
+  const bool is_new = now != saved_;
   saved_ = {.term = -1};  // Forces the next Save to write: a failed one may have replaced the file.
-  RMQ_TRY(WriteState(ctx, *directory_, now));
+  const Result<bool> copied = WriteReplicaState(ctx, *primary_, now);
+  // The store of an earlier release starts on a disk that has no room for a primary file.
+  if (!copied.has_value() && (is_new || copied.error().code() != ErrorCode::kNoSpace))
+    return Fail(copied.error());
+  files_agree_ = copied.value_or(false);
   saved_ = std::move(now);
   return {};
 }

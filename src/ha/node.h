@@ -24,6 +24,7 @@
 #include "ha/role_sessions.h"
 #include "ha/roster.h"
 #include "runtime/runtime.h"
+#include "store/files/primary_file.h"
 #include "store/message_store.h"
 
 namespace rmq::ha {
@@ -93,7 +94,7 @@ struct Place {
   }
 };
 
-// The contents of config/replica.json (HA-11). A broker that never had a replica has no such file.
+// What a member keeps on its disk (HA-11). It is blank at a broker that never had a replica.
 struct ReplicaState {
   std::vector<Epoch> epochs;
   // The group whose log this one copies; 0: none. It counts while the copy has reached no epoch.
@@ -133,9 +134,8 @@ struct ReplicaState {
   }
 };
 
-// HA-18: the `may_cut_corrupt_end` of a store at `store_root`. False: it has never had a replica.
-Result<bool> NoteThatLogLosesItsEnd(Context& ctx, runtime::Runtime& runtime,
-                                    const std::string& store_root);
+// HA-18. Call it before Node::Load. False: the store has never had a replica, and nothing is noted.
+Result<bool> NoteThatLogIsNotIntact(Context& ctx, store::PrimaryFile& primary);
 
 struct Identity {
   Place place;
@@ -159,8 +159,8 @@ class Node {
         authenticator(own_runtime, own_options, identity.group,
                       [this](std::string text) { WarnOfPeer(std::move(text)); }) {}
 
-  // Loads `state` from its file under `store_root`.
-  Result<void> Load(Context& ctx, const std::string& store_root);
+  // Loads `state`. `primary` outlives the Node.
+  Result<void> Load(Context& ctx, store::PrimaryFile& primary);
   // Makes the current `state` durable.
   Result<void> Save(Context& ctx);
   // The same, but only if the roster has changed.
@@ -229,8 +229,9 @@ class Node {
   CommitLogOffset source_begin;  // where the log of the last source begins
 
  private:
-  std::unique_ptr<runtime::Directory> directory_;
+  store::PrimaryFile* primary_ = nullptr;
   ReplicaState saved_;
+  bool files_agree_ = true;  // the primary file and replica.json
   runtime::Mutex saving_;
   std::string last_warning_;
   std::map<std::string, Tick> peer_warnings_;  // when each was logged

@@ -7,6 +7,7 @@ rmq_library(NAME store
     files/file_name.cc
     files/open_files.cc
     files/page_checksums.cc
+    files/primary_file.cc
     files/state_file.cc
     first_behind.cc
     index/index_file.cc
@@ -58,6 +59,7 @@ rmq_library(NAME store
   DEPS rmq::wire rmq::runtime)
 rmq_test(NAME store_test
   SRCS
+    files/primary_file_test.cc
     files/state_file_test.cc
     index/index_file_test.cc
     log/hot_tail_test.cc

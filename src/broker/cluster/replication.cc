@@ -124,10 +124,10 @@ void Replication::FollowJavaTables(Context& ctx, const ha::Member& master) {
   broker::FollowJavaTables(ctx, node_, client_, metadata_, master);
 }
 
-Result<void> Replication::Start(Context& ctx, bool may_have_lost) {
+Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary, bool may_have_lost) {
   SetUpAuthentication(config_.access, config_.ha);
   node_.replicas.Close();
-  RMQ_TRY(node_.Load(ctx, config_.store_root));
+  RMQ_TRY(node_.Load(ctx, primary));
   if (config_.ha.dledger) {
     StartDLedger(may_have_lost);
   } else {

@@ -33,7 +33,8 @@ class Replication final : private ha::Host {
               std::string host);
 
   // `may_have_lost`: the log may have lost its end since the last run; that is noted durably.
-  Result<void> Start(Context& ctx, bool may_have_lost);
+  // `primary` outlives this.
+  Result<void> Start(Context& ctx, store::PrimaryFile& primary, bool may_have_lost);
   // Puts that wait for replicas fail. Also after a Start that has failed.
   void Close(Context& ctx);
 

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "runtime/remove_file.h"
 #include "store/files/state_file.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
@@ -13,15 +14,35 @@ namespace rmq::broker {
 namespace {
 
 constexpr store::StateFile kFile{"recoveredEnds.json", store::StateFile::Policy::kDerived};
-// An empty file, which most full disks take: kFile lacks the ends of a loss.
+// With these empty files, earlier releases say what PrimaryState has two fields for.
 constexpr std::string_view kUnnotedFile = "recoveredEnds.unnoted";
-// An empty file: a start with acceptDataLoss may have cut the log, and kFile does not say so yet.
 constexpr std::string_view kAcceptedLossFile = "recoveredEnds.accepted";
 // For so long readers of a deleted topic may come back.
 constexpr hours kDeletedTopicIsKnown{24};
 
 bool IsForgotten(WallTime deleted, WallTime now) {
   return now.ms - deleted.ms > kDeletedTopicIsKnown / milliseconds(1);
+}
+
+// A full disk needs a broker that starts, and makes space.
+Result<void> UnlessDiskIsFull(Result<void> written) {
+  if (!written.has_value() && written.error().code() == ErrorCode::kNoSpace) return {};
+  return written;
+}
+
+// Moves what the empty files of an earlier release say into the primary file.
+Result<void> TakeOverMarks(Context& ctx, store::PrimaryFile& primary) {
+  RMQ_TRY(const auto entries, primary.directory().List(ctx));
+  const auto has = [&](std::string_view name) {
+    return std::ranges::count(entries, name, &runtime::DirectoryEntry::name) > 0;
+  };
+  if (!has(kUnnotedFile) && !has(kAcceptedLossFile)) return {};
+  RMQ_TRY(primary.Update(ctx, [&](store::PrimaryState& state) {
+    state.ends_are_unnoted |= has(kUnnotedFile);
+    state.loss_is_accepted |= has(kAcceptedLossFile);
+  }));
+  RMQ_TRY(runtime::RemoveDurably(ctx, primary.directory(), kUnnotedFile));
+  return runtime::RemoveDurably(ctx, primary.directory(), kAcceptedLossFile);
 }
 
 }  // namespace
@@ -38,55 +59,48 @@ Result<std::optional<RecoveredEnds::Note>> RecoveredEnds::ReadNote(Context& ctx,
   return last;
 }
 
-Result<void> RecoveredEnds::ExpectLoss(Context& ctx, runtime::Runtime& runtime,
-                                       const std::string& store_root) {
-  Result<void> marked = [&]() -> Result<void> {
-    RMQ_TRY(const auto directory, runtime.files().OpenDirectory(
-                                      ctx, fmt::format("{}/config", store_root), /*create=*/false));
-    RMQ_TRY(directory->Open(ctx, kAcceptedLossFile, runtime::OpenMode::kCreate));
-    return directory->Sync(ctx);
-  }();
-  if (marked.has_value()) return {};
-  // A new store has no readers, and a full disk needs a broker that makes space.
-  const ErrorCode code = marked.error().code();
-  if (code == ErrorCode::kNotFound || code == ErrorCode::kNoSpace) return {};
-  return marked;
+Result<void> RecoveredEnds::ExpectLoss(Context& ctx, const store::PrimaryFile& primary) {
+  Result<void> noted = primary.UpdateUnopened(
+      ctx, [](store::PrimaryState& state) { state.loss_is_accepted = true; });
+  if (noted.has_value()) return {};
+  // A new store has no readers, and one that is in use will not open.
+  const ErrorCode code = noted.error().code();
+  if (code == ErrorCode::kNotFound || code == ErrorCode::kAlreadyExists) return {};
+  return UnlessDiskIsFull(std::move(noted));
 }
 
 Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
-                                  const std::string& store_root, const store::MessageStore& store,
-                                  const Start& start) {
+                                  const store::MessageStore& store, const Start& start) {
   store_ = &store;
-  RMQ_TRY(directory_, runtime.files().OpenDirectory(ctx, fmt::format("{}/config", store_root),
-                                                    /*create=*/true));
-  RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), *directory_));
+  RMQ_TRY(primary_.Load(ctx));
+  RMQ_TRY(UnlessDiskIsFull(TakeOverMarks(ctx, primary_)));
+  const store::PrimaryState noted = primary_.state();
+  RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), primary_.directory()));
   if (last.has_value()) last->told_earlier = last->has_known_loss();
-  RMQ_TRY(const auto entries, directory_->List(ctx));
-  is_marked_ = std::ranges::count(entries, kUnnotedFile, &runtime::DirectoryEntry::name) > 0;
-  if (is_marked_) {
+  if (noted.ends_are_unnoted) {
     if (!last.has_value()) last = Note{};
     last->lost = last->untold = true;
     last->ends.clear();
   }
   const std::string boot_id = runtime.boot_id();
-  const bool same_boot = last.has_value() && !boot_id.empty() && last->boot_id == boot_id;
-  const bool was_async = !start.sync_flush || (last.has_value() && last->async_flush);
+  // If both files have a boot id, either may be the later one.
+  const auto in_note =
+      last.has_value() && last->boot_id.has_value() ? last->boot_id : noted.boot_id;
+  const bool same_boot =
+      !boot_id.empty() && in_note == boot_id && noted.boot_id.value_or(boot_id) == boot_id;
+  const bool was_async =
+      !start.sync_flush || noted.async_flush || (last.has_value() && last->async_flush == true);
   RMQ_SOMETIMES("broker: a kill has lost nothing", start.aborted && was_async && same_boot);
-  loss_is_expected_ =
-      std::ranges::count(entries, kAcceptedLossFile, &runtime::DirectoryEntry::name) > 0;
   const bool loses =
-      start.accepts_loss || loss_is_expected_ || (start.aborted && was_async && !same_boot);
+      start.accepts_loss || noted.loss_is_accepted || (start.aborted && was_async && !same_boot);
   const bool has_lost = last.has_value() && last->lost;
   RMQ_SOMETIMES("broker: readers may come back from before the last run", has_lost);
 
-  note_ = {.boot_id = boot_id,
-           .async_flush = !start.sync_flush,
-           .lost = loses || has_lost,
+  note_ = {.lost = loses || has_lost,
            .untold = loses || (last.has_value() && last->untold),
            .told_earlier = last.has_value() && last->told_earlier,
            .ends = {},
            .deleted = {}};
-  async_flush_is_noted_ = note_.async_flush;
   if (has_lost) earlier_loss_ = last;
   if (note_.lost) TakeEnds(ctx.Now());
   if (last.has_value()) {
@@ -97,19 +111,16 @@ Result<void> RecoveredEnds::Begin(Context& ctx, runtime::Runtime& runtime,
       TopicDeleted(topic, ctx.Now(), WallTime{deleted});
     }
   }
-  const bool is_as_it_was = same_boot && !note_.lost && !last->lost &&
-                            last->async_flush == note_.async_flush &&
-                            last->deleted == note_.deleted;
-  if (is_as_it_was) return {};
-  Result<void> saved = Save(ctx);
-  // A full disk needs a broker that makes space.
-  if (saved.has_value() || saved.error().code() != ErrorCode::kNoSpace) return saved;
-  if (!loses) return {};
-  const auto mark = directory_->Open(ctx, kUnnotedFile, runtime::OpenMode::kCreate);
-  if (!mark.has_value() && mark.error().code() == ErrorCode::kNoSpace) return {};
-  if (!mark.has_value()) return Fail(mark.error());
-  is_marked_ = true;
-  return directory_->Sync(ctx);
+  const bool is_as_it_was = last.has_value() && !last->boot_id.has_value() && !note_.lost &&
+                            !last->lost && last->deleted == note_.deleted;
+  const Result<void> saved = is_as_it_was ? Result<void>() : Save(ctx);
+  RMQ_TRY(UnlessDiskIsFull(saved));
+  // Last: the new boot id hides a power cut from the next start.
+  return UnlessDiskIsFull(primary_.Update(ctx, [&](store::PrimaryState& state) {
+    state.boot_id = boot_id;
+    state.async_flush = !start.sync_flush;
+    state.ends_are_unnoted |= loses && !saved.has_value();
+  }));
 }
 
 void RecoveredEnds::TakeEnds(Tick now) {
@@ -146,46 +157,26 @@ Result<void> RecoveredEnds::LossIsKnown(Context& ctx, bool forget) {
     std::erase_if(topics_, [&](const auto& topic) { return topic.second.until == until_; });
     until_ = Tick{};
   }
-  Result<void> saved = Save(ctx);
-  // On a full disk the next start tells it again.
-  if (!saved.has_value() && saved.error().code() == ErrorCode::kNoSpace) return {};
-  return saved;
+  return UnlessDiskIsFull(Save(ctx));  // On a full disk the next start tells it again.
 }
 
 Result<void> RecoveredEnds::Save(Context& ctx) {
   RMQ_TRY(const auto guard, saving_.Lock(ctx));
-  RMQ_TRY(kFile.Save(ctx, *directory_, wire::ToJson(note_)));
-  if (!is_marked_ && !loss_is_expected_) return {};
-  if (is_marked_) RMQ_TRY(directory_->Remove(ctx, kUnnotedFile));
-  is_marked_ = false;
-  if (loss_is_expected_) RMQ_TRY(directory_->Remove(ctx, kAcceptedLossFile));
-  loss_is_expected_ = false;
-  return directory_->Sync(ctx);
+  RMQ_TRY(kFile.Save(ctx, primary_.directory(), wire::ToJson(note_)));
+  return UnlessDiskIsFull(primary_.Update(ctx, [](store::PrimaryState& state) {
+    state.ends_are_unnoted = state.loss_is_accepted = false;
+  }));
 }
 
-void RecoveredEnds::DiskHasFailed(Context& ctx, runtime::Runtime& runtime,
-                                  const std::string& store_root) {
+void RecoveredEnds::DiskHasFailed(Context& ctx) {
   RMQ_REACHED("broker: the next run is to learn that the disk has failed");
-  note_.boot_id.clear();
-  const auto tell = [&]() -> Result<void> {
-    RMQ_TRY(const auto guard, saving_.Lock(ctx));
-    RMQ_TRY(const auto directory,
-            runtime.files().OpenDirectory(ctx, fmt::format("{}/config", store_root),
-                                          /*create=*/false));
-    RMQ_TRY(std::optional<Note> last, ReadNote(ctx, runtime.log(), *directory));
-    if (!last.has_value()) return {};  // Without a note the next run expects the worst.
-    last->boot_id.clear();
-    return kFile.Save(ctx, *directory, wire::ToJson(*last));
-  };
-  static_cast<void>(tell());
+  const auto forget_boot = [](store::PrimaryState& state) { state.boot_id = ""; };
+  static_cast<void>(store_ != nullptr ? primary_.Update(ctx, forget_boot)
+                                      : primary_.UpdateUnopened(ctx, forget_boot));
 }
 
 Result<void> RecoveredEnds::BeginAsyncFlush(Context& ctx) {
-  if (async_flush_is_noted_) return {};
-  note_.async_flush = true;
-  RMQ_TRY(Save(ctx));
-  async_flush_is_noted_ = true;
-  return {};
+  return primary_.Update(ctx, [](store::PrimaryState& state) { state.async_flush = true; });
 }
 
 void RecoveredEnds::ForgetInTime(Context& ctx) {

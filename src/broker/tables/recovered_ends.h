@@ -30,6 +30,7 @@
 #include "base/time.h"
 #include "runtime/mutex.h"
 #include "runtime/runtime.h"
+#include "store/files/primary_file.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
@@ -38,6 +39,9 @@ class RecoveredEnds {
  public:
   static constexpr minutes kWindow{10};
 
+  // `primary` outlives this.
+  explicit RecoveredEnds(store::PrimaryFile& primary) : primary_(primary) {}
+
   // How this run begins.
   struct Start {
     bool aborted = false;       // the last one did not end cleanly
@@ -45,13 +49,13 @@ class RecoveredEnds {
     bool accepts_loss = false;  // acceptDataLoss
   };
   // Call it before the store is opened with acceptDataLoss. The next Begin then counts a loss, also
-  // that of a later run. On a full disk and in a new store it succeeds without leaving that mark.
-  static Result<void> ExpectLoss(Context& ctx, runtime::Runtime& runtime,
-                                 const std::string& store_root);
-  // Looks at what the last run has left below `store_root`, and leaves the same to the next one,
+  // that of a later run. A store that is new, in use, or too full for its first primary file gets
+  // no such note.
+  static Result<void> ExpectLoss(Context& ctx, const store::PrimaryFile& primary);
+  // Looks at what the last run has left, and leaves the same to the next one,
   // durably. Before anybody is served. `store` outlives this.
-  Result<void> Begin(Context& ctx, runtime::Runtime& runtime, const std::string& store_root,
-                     const store::MessageStore& store, const Start& start);
+  Result<void> Begin(Context& ctx, runtime::Runtime& runtime, const store::MessageStore& store,
+                     const Start& start);
   // Whether the log may have lost its end since the last LossIsKnown.
   bool loss_is_new() const { return note_.untold; }
   // Whether an earlier run has left the ends of a loss that replication knows of.
@@ -82,7 +86,7 @@ class RecoveredEnds {
   Result<void> Save(Context& ctx);
   // What was read may be gone although the machine runs on: the next run learns of it, if the disk
   // takes it. Also before Begin.
-  void DiskHasFailed(Context& ctx, runtime::Runtime& runtime, const std::string& store_root);
+  void DiskHasFailed(Context& ctx);
 
   // Whether readers of `topic` may be sent back now.
   bool Watches(std::string_view topic, Tick now) const;
@@ -121,8 +125,9 @@ class RecoveredEnds {
   };
   // What a run leaves to the next one.
   struct Note {
-    std::string boot_id;        // of the machine; empty once the disk has failed
-    bool async_flush = false;   // at any time
+    // Earlier releases have these two here, and no primary file.
+    std::optional<std::string> boot_id;
+    std::optional<bool> async_flush;
     bool lost = false;          // `ends` count
     bool untold = false;        // replication has not heard of the last loss
     bool told_earlier = false;  // but of one before it
@@ -152,14 +157,11 @@ class RecoveredEnds {
   static Result<std::optional<Note>> ReadNote(Context& ctx, runtime::Log& log,
                                               runtime::Directory& directory);
 
+  store::PrimaryFile& primary_;
   const store::MessageStore* store_ = nullptr;
-  std::unique_ptr<runtime::Directory> directory_;
   Note note_;
   // A loss after which this broker may have served. Its readers may still come back.
   std::optional<Note> earlier_loss_;
-  bool async_flush_is_noted_ = false;  // durably
-  bool is_marked_ = false;             // an empty file says that the note lacks the ends
-  bool loss_is_expected_ = false;      // the file of ExpectLoss is there
   runtime::Mutex saving_;
   runtime::Condition ends_taken_;
   Tick until_;  // for topics that are not in topics_

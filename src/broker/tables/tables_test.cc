@@ -160,18 +160,39 @@ SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
   store->Close(ctx).value();
 }
 
+// BROKER-55. The process of release 0.2 was killed, and the machine has run on.
+SIM_TEST(RecoveredEnds, TakeTheBootIdAndTheMarksOfAnEarlierRelease) {
+  for (const std::string mark : {"other", "unnoted", "accepted"}) {
+    BrokerConfig config;
+    config.store_root = mark;
+    const auto store = OpenStore(ctx, sim.runtime(), config);
+    const std::string stem = mark + "/config/recoveredEnds.";
+    sim.disk().WriteFile(stem + "json",
+                         R"({"asyncFlush":true,"bootId":")" + sim.runtime().boot_id() + "\"}");
+    sim.disk().WriteFile(stem + mark, "");
+    store::PrimaryFile primary(sim.runtime(), mark);
+    RecoveredEnds ends(primary);
+    ends.Begin(ctx, sim.runtime(), *store, {.aborted = true}).value();
+    EXPECT_EQ(ends.loss_is_new(), mark != "other") << mark;
+    EXPECT_EQ(sim.disk().HasFile(stem + mark), mark == "other") << mark;
+    EXPECT_EQ(primary.state().boot_id, sim.runtime().boot_id());
+    store->Close(ctx).value();
+  }
+}
+
 // HA-25. A replica forgets the ends of a loss that replication has never heard of.
 SIM_TEST(RecoveredEnds, OfAPromotionStayKnownThroughInterruptedStarts) {
   BrokerConfig config;
   config.store_root = "store";
   const auto store = OpenStore(ctx, sim.runtime(), config);
-  RecoveredEnds promoted;
-  promoted.Begin(ctx, sim.runtime(), "store", *store, {}).value();
+  store::PrimaryFile primary(sim.runtime(), "store");
+  RecoveredEnds promoted(primary);
+  promoted.Begin(ctx, sim.runtime(), *store, {}).value();
   promoted.NoteLoss(ctx).value();
-  promoted.DiskHasFailed(ctx, sim.runtime(), "store");
+  promoted.DiskHasFailed(ctx);
   for (int start = 0; start < 3; ++start) {
-    RecoveredEnds ends;
-    ends.Begin(ctx, sim.runtime(), "store", *store, {.aborted = true}).value();
+    RecoveredEnds ends(primary);
+    ends.Begin(ctx, sim.runtime(), *store, {.aborted = true}).value();
     EXPECT_TRUE(ends.has_known_loss()) << start;
   }
   store->Close(ctx).value();
