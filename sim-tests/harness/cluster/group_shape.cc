@@ -2,9 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "ha/replica_file.h"
 #include "sim/disk.h"
-#include "store/files/state_file.h"
-#include "wire/json_bean.h"
 
 namespace rmq::simtest {
 
@@ -21,19 +20,19 @@ std::string HaAddress(const sim::Machine& machine) {
 }
 
 ha::ReplicaState ReadReplicaFile(sim::Machine& machine, sim::Disk::Layer layer) {
-  const auto read = [&](std::string_view suffix) {
-    return machine.disk().ReadRange(fmt::format("store/config/replica.json{}", suffix), 0, SIZE_MAX,
-                                    layer);
-  };
-  std::string text = read("");
-  // SWARM-52: the file may have a changed bit. During a save it is ahead of its twin.
-  const std::string twin = read(".twin");
-  const std::string in_twin = twin.substr(twin.find('\n') + 1);
-  if (in_twin.size() == text.size() && in_twin != text && twin == store::TwinOf(in_twin) &&
-      read(".twin.tmp") != store::TwinOf(text)) {
-    text = in_twin;
+  constexpr std::string_view kCopy = "store/config/replica.json";
+  const sim::Disk& disk = machine.disk();
+  const std::string copy = disk.ReadRange(kCopy, 0, SIZE_MAX, layer);
+  if (auto state = ha::ChooseReplicaState("", copy)) return *std::move(state);
+  // HA-11, HA-19: the copy is missing, corrupt, or empty on a full disk.
+  if (layer == sim::Disk::Layer::kDurable ? !disk.ReadDurableFile(kCopy).has_value()
+                                          : !disk.HasFile(kCopy)) {
+    return {};
   }
-  return wire::FromJson<ha::ReplicaState>(text.empty() ? "{}" : text).value_or(ha::ReplicaState{});
+  const auto primary =
+      store::DecodePrimaryFile(disk.ReadRange("store/config/primary", 0, SIZE_MAX, layer));
+  return ha::ChooseReplicaState(primary.has_value() ? primary->replica : "", copy)
+      .value_or(ha::ReplicaState{});
 }
 
 int64_t TermLedBy(const ha::ReplicaState& note, int member) {
