@@ -125,5 +125,80 @@ SIM_TEST(BadDisk, AChangedTagIsRepairedFromTheSlave) {
   EXPECT_EQ(pair.Pull(0, 0).body.text(), before);
 }
 
+// Stops the member, and writes garbage over these files of its config/.
+void StopAndSpoil(ReplicaScenario& s, int member, const std::vector<std::string>& names) {
+  s.group().Stop(member);
+  for (int i = 0; i < 300 && s.group().Runs(member); ++i) s.SleepFor(milliseconds(100));
+  ASSERT_FALSE(s.group().Runs(member));
+  for (const std::string& name : names)
+    s.group().machine(member).disk().WriteFile("store/config/" + name, "garbage");
+}
+
+std::vector<std::string> AllCopiesOfTopics() {
+  return {"topics.json", "topics.json.twin", "topics.json.bak", "topics.json.twin.bak"};
+}
+
+bool FileHasTheTopic(ReplicaScenario& s, int member) {
+  const auto file = s.group().machine(member).disk().ReadFile("store/config/topics.json");
+  return file.value().contains(ReplicaScenario::kTopic);
+}
+
+// META-14. The whole group restarts, and the member without topics is the preferred leader.
+SIM_TEST_SEEDS(BadDisk, AMemberWithoutAGoodTableLeadsOnlyWithThatOfTheOthers, 3) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n0"}}});
+  const std::vector<std::string> acked = three.SendMany(three.Begin(), "m", 5);
+  three.SleepFor(seconds(30));
+  StopAndSpoil(three, 0, AllCopiesOfTopics());
+  for (const int member : {1, 2}) three.group().Kill(member);
+  for (int start = 0; start < 2; ++start) {
+    three.group().Start(0);
+    three.SleepFor(seconds(30));
+    ASSERT_TRUE(three.group().Runs(0));
+    EXPECT_FALSE(three.group().NoteOf(0).log_intact);
+    EXPECT_THAT(three.group().Status(ctx, three.client(), 0).value().waiting.value_or(""),
+                HasSubstr("topics.json"));
+    three.group().Kill(0);
+  }
+
+  three.group().StartAll();
+  three.SleepFor(seconds(30));
+  ASSERT_EQ(three.AwaitMaster(2), 0);
+  EXPECT_TRUE(FileHasTheTopic(three, 0));
+  EXPECT_EQ(three.Read(0), acked);
+}
+
+// META-14.
+SIM_TEST(BadDisk, ASlaveWithoutAGoodTableServesWhenItHasThatOfItsMaster) {
+  ReplicaScenario pair(ctx, sim, SyncPair());
+  const std::vector<std::string> acked = pair.SendMany(pair.Begin(), "m", 5);
+  StopAndSpoil(pair, 1, AllCopiesOfTopics());
+  pair.group().Kill(0);
+  pair.group().Start(1);
+  pair.SleepFor(seconds(10));
+  ASSERT_TRUE(pair.group().Runs(1));
+  EXPECT_EQ(pair.Pull(1, 0).response_code(), ResponseCode::kServiceNotAvailable);
+
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 0);
+  pair.SleepFor(seconds(5));
+  EXPECT_TRUE(FileHasTheTopic(pair, 1));
+  EXPECT_EQ(pair.Read(1), acked);
+}
+
+// HA-19.
+SIM_TEST(BadDisk, AMemberWithoutAGoodCopyOfItsVoteGetsTheEpochsFromItsLeader) {
+  ReplicaScenario three(ctx, sim, {});
+  const int leader = three.Begin();
+  const int member = (leader + 1) % 3;
+  three.SendMany(leader, "m", 5);
+  StopAndSpoil(three, member, {"primary", "replica.json"});
+  three.group().Start(member);
+  three.SendMany(leader, "later", 5);
+  three.SleepFor(seconds(10));
+  EXPECT_TRUE(three.AwaitEqualLogs(leader, member));
+  EXPECT_TRUE(three.group().NoteOf(member).log_intact);
+  EXPECT_TRUE(three.group().NoteOf(member).epochs == three.group().NoteOf(leader).epochs);
+}
+
 }  // namespace
 }  // namespace rmq::simtest

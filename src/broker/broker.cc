@@ -224,7 +224,10 @@ class Broker {
                                         .sync_flush = core_.config.sync_flush(),
                                         .accepts_loss = core_.config.accept_data_loss}));
     last_exit_is_noted_ = true;
-    RMQ_TRY(core_.metadata.Load(ctx));
+    RMQ_TRY(core_.metadata.Load(ctx, [this](Context& own) -> Result<bool> {
+      if (!core_.config.is_replica()) return false;
+      return ha::NoteThatLogIsNotIntact(own, primary_);
+    }));
     // Only a leader knows what is committed (HA-9).
     if (core_.config.ha.dledger) core_.store->log().RequireQuorum();
     RMQ_TRY(core_.metadata.CatchUp(ctx));
@@ -297,6 +300,10 @@ class Broker {
     Context stoppable = ctx.WithCancellation(core_.runtime.stop());
     Context running = stoppable.WithCancellation(store_failed_);
     ha::RoleSessions& role_sessions = core_.replication->role_sessions();
+    if (!core_.metadata.CheckTables().has_value()) {
+      RMQ_TRY(frontend_.Listen(ctx));  // HA-72: it says what it waits for.
+      if (!core_.metadata.AwaitTables(running).has_value()) return {};
+    }
     for (;;) {
       Context briefly = running.WithTimeout(kWaitForRoleWithoutPorts);
       Result<ha::Role> role = role_sessions.Begin(briefly);

@@ -178,6 +178,7 @@ void DLedger::AwaitLeader(Context& ctx, bool has_just_led) {
 }
 
 Result<void> DLedger::Campaign(Context& ctx, bool is_transfer) {
+  RMQ_TRY(node_.host.CheckTables());
   const bool was_intact = election_.hard_state().log_intact;
   voter_replies_.clear();
   election_.Campaign(OwnLogEnd(), membership_.configuration());

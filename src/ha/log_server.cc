@@ -232,6 +232,7 @@ Result<void> LogServer::Answer(Context& ctx, Connection& connection, const Reque
 // expired.
 Result<Bytes> LogServer::TakeSnapshot(Context& ctx, const Request& request) {
   RMQ_TRY(CheckSameLog(request));
+  RMQ_TRY(node_.host.CheckTables());
   if (request.from_replica) {
     if (node_.log.writing() == store::Writing::kRefused) {
       node_.log.Commit(CommitLogOffset{request.until});

@@ -180,6 +180,7 @@ Result<void> MasterSlave::Copy(Context& ctx, const Member& master, const Role& r
 
 // Always returns an error.
 Result<void> MasterSlave::Lead(Context& ctx) {
+  RMQ_TRY(node_.host.CheckTables());
   if (!node_.leads) RMQ_TRY(BecomeMaster(ctx));
   Context stoppable = ctx.WithCancellation(*role_scope_);
   // A broker that never had a slave has no members to watch.

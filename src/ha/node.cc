@@ -37,9 +37,15 @@ Result<bool> NoteThatLogIsNotIntact(Context& ctx, store::PrimaryFile& primary) {
   return true;
 }
 
-Result<void> Node::Load(Context& ctx, store::PrimaryFile& primary) {
+Result<void> Node::Load(Context& ctx, store::PrimaryFile& primary, bool starts_as_replica) {
   primary_ = &primary;
-  RMQ_TRY(FoundReplicaState found, ReadReplicaState(ctx, primary));
+  Result<FoundReplicaState> read = ReadReplicaState(ctx, primary);
+  if (starts_as_replica && !read.has_value() && read.error().code() == ErrorCode::kCorruption) {
+    RMQ_LOG(runtime.log(), kWarn, "ha", "{}; going on without: the leader has the epochs",
+            read.error().message());
+    read = FoundReplicaState{.files_agree = false};
+  }
+  RMQ_TRY(FoundReplicaState found, std::move(read));
   state = std::move(found.state);
   files_agree_ = found.files_agree;
   if (state.place != identity.place) MoveTo(identity.place, state);

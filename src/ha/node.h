@@ -52,6 +52,8 @@ class Host {
   // is durable when InstallSnapshot returns.
   virtual Bytes TakeSnapshot(Context& ctx) = 0;
   virtual Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) = 0;
+  // Fails while the broker lacks a table that only a snapshot can replace. It must not lead then.
+  virtual Result<void> CheckTables() const { return {}; }
   // Called when the commit position may have advanced.
   virtual void Committed() = 0;
   // Returns when the tables have all committed records. Fails if the log can't be read.
@@ -159,8 +161,9 @@ class Node {
         authenticator(own_runtime, own_options, identity.group,
                       [this](std::string text) { WarnOfPeer(std::move(text)); }) {}
 
-  // Loads `state`. `primary` outlives the Node.
-  Result<void> Load(Context& ctx, store::PrimaryFile& primary);
+  // Loads `state`. `primary` outlives the Node. If all copies are corrupt, a node that
+  // `starts_as_replica` begins with a blank state, and any other fails (HA-19).
+  Result<void> Load(Context& ctx, store::PrimaryFile& primary, bool starts_as_replica = false);
   // Makes the current `state` durable.
   Result<void> Save(Context& ctx);
   // The same, but only if the roster has changed.

@@ -67,6 +67,7 @@ SIM_TEST(ReplicaFile, IsNotBelievedWithAChangedBit) {
     EXPECT_TRUE(ChooseReplicaState(good, bad) == voted) << bit;
     EXPECT_FALSE(ChooseReplicaState("", bad).has_value()) << bit;
   }
+  EXPECT_TRUE(ChooseReplicaState(good, std::string(good.size(), '\0')) == voted);
 }
 
 // HA-19, STATE-12.

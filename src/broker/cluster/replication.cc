@@ -127,7 +127,9 @@ void Replication::FollowJavaTables(Context& ctx, const ha::Member& master) {
 Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary, bool may_have_lost) {
   SetUpAuthentication(config_.access, config_.ha);
   node_.replicas.Close();
-  RMQ_TRY(node_.Load(ctx, primary));
+  const bool has_leader_elsewhere =
+      config_.ha.dledger ? PeersOf(config_).size() > 1 : config_.is_replica();
+  RMQ_TRY(node_.Load(ctx, primary, /*starts_as_replica=*/has_leader_elsewhere));
   if (config_.ha.dledger) {
     StartDLedger(may_have_lost);
   } else {

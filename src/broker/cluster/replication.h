@@ -86,6 +86,7 @@ class Replication final : private ha::Host {
   Result<void> InstallSnapshot(Context& ctx, std::string_view snapshot) override {
     return metadata_.InstallSnapshot(ctx, snapshot);
   }
+  Result<void> CheckTables() const override { return metadata_.CheckTables(); }
   void Committed() override { metadata_.log().Wake(); }
   Result<void> ApplyCommitted(Context& ctx) override { return metadata_.log().ApplyCommitted(ctx); }
   Bytes UnloggedOffsets() const override {

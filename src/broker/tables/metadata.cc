@@ -61,7 +61,8 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
 
 // --- starting ---
 
-Result<void> Metadata::Load(Context& ctx) {
+Result<void> Metadata::Load(Context& ctx,
+                            const std::function<Result<bool>(Context&)>& may_lack_table) {
   RMQ_TRY(directory_, runtime_.files().OpenDirectory(
                           ctx, fmt::format("{}/config", config_.store_root), /*create=*/true));
   MetadataCheckpoint file;
@@ -73,7 +74,19 @@ Result<void> Metadata::Load(Context& ctx) {
   checkpoint_ = CommitLogOffset{file.applied_offset};
   for (StateMachine* table : log_.tables()) {
     using enum StateMachine::Origin;
-    RMQ_TRY(table->Load(ctx, runtime_.log(), *directory_, store_.log().written()));
+    const Result<void> loaded =
+        table->Load(ctx, runtime_.log(), *directory_, store_.log().written());
+    if (!loaded.has_value()) {
+      // The progress of deliveries is not saved with a snapshot, but when the log has caught up.
+      if (loaded.error().code() != ErrorCode::kCorruption || !may_lack_table ||
+          table == &deliveries_)
+        return loaded;
+      RMQ_TRY(const bool may_lack, may_lack_table(ctx));
+      if (!may_lack) return loaded;
+      RMQ_LOG(runtime_.log(), kWarn, "broker", "{}; going on without, until the leader sends it",
+              loaded.error().message());
+      lacking_.push_back({.table = table, .why = loaded.error().message()});
+    }
     // The checkpoint does not speak of an older file that was put in its place.
     const bool is_current = table->origin() == kNoFile ||
                             (table->origin() == kFile &&
@@ -81,6 +94,19 @@ Result<void> Metadata::Load(Context& ctx) {
     if (is_current && table->applied_offset() < checkpoint_) table->Advance(checkpoint_);
     must_save_ |= table->origin() == kFileWithoutOffset;
   }
+  return {};
+}
+
+Result<void> Metadata::CheckTables() const {
+  if (lacking_.empty()) return {};
+  return Fail(
+      ErrorCode::kUnavailable,
+      fmt::format("{}. This member neither serves nor leads before a leader has sent it that table",
+                  lacking_.front().why));
+}
+
+Result<void> Metadata::AwaitTables(Context& ctx) {
+  while (!lacking_.empty()) RMQ_TRY(snapshot_installed_.Wait(ctx));
   return {};
 }
 
@@ -227,7 +253,11 @@ Result<void> Metadata::Save(Context& ctx) {
   RMQ_TRY(const auto saving, saving_.Lock(ctx));
   const CommitLogOffset applied = log_.applied_offset();
   if (applied < checkpoint_) RMQ_TRY(SaveCheckpoint(ctx, applied));
-  for (StateMachine* table : log_.tables()) RMQ_TRY(table->Save(ctx, *directory_));
+  for (StateMachine* table : log_.tables()) {
+    // META-14: the corrupt files tell the next start that the table is still lacking.
+    if (std::ranges::count(lacking_, table, &LackingTable::table) > 0) continue;
+    RMQ_TRY(table->Save(ctx, *directory_));
+  }
   // A snapshot may have taken the tables back meanwhile.
   return SaveCheckpoint(ctx, std::min(applied, log_.applied_offset()));
 }
@@ -311,6 +341,8 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
     if (offsets_.HasUnloggedOf(wire::kTransGroup)) offsets_.RemoveGroup(wire::kTransGroup);
     offsets_.ForgetUnlogged();
   }
+  lacking_.clear();
+  snapshot_installed_.NotifyAll();
   must_save_ = true;
   RMQ_TRY(Save(ctx));
   must_save_ = false;

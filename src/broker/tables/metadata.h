@@ -6,6 +6,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "broker/config/broker_config.h"
 #include "broker/tables/client_table.h"
@@ -29,8 +30,14 @@ class Metadata {
   Metadata(runtime::Runtime& runtime, const BrokerConfig& config, store::MessageStore& store,
            ClientTable& clients);
 
-  // Reads the files.
-  Result<void> Load(Context& ctx);
+  // Reads the files. If all copies of a table are corrupt, it asks `may_lack_table`. True: the
+  // table is lacking until InstallSnapshot (META-14). False, or no such function: it fails.
+  Result<void> Load(Context& ctx,
+                    const std::function<Result<bool>(Context&)>& may_lack_table = nullptr);
+  // Fails while a table is lacking, and names its file.
+  [[nodiscard]] Result<void> CheckTables() const;
+  // Returns when no table is lacking, or fails when `ctx` ends.
+  Result<void> AwaitTables(Context& ctx);
   // Applies the committed records that the tables lack. It tries for a while if the log can't be
   // read, or until the broker is told to stop.
   Result<void> CatchUp(Context& ctx);
@@ -106,6 +113,12 @@ class Metadata {
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this
   bool must_save_ = false;      // the tables have something that no record has
+  struct LackingTable {
+    const StateMachine* table = nullptr;
+    std::string why;
+  };
+  std::vector<LackingTable> lacking_;
+  runtime::Condition snapshot_installed_;
   runtime::Mutex saving_;
   runtime::Mutex changing_;
   runtime::Condition save_wanted_;
