@@ -22,6 +22,7 @@ add_library(rmq_harness STATIC
   harness/workloads/remoting_pop_channel.cc harness/workloads/remoting_sale_channel.cc
   harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc
   harness/checkers/message_contents.cc harness/checkers/same_message.cc
+  harness/checkers/causes.cc harness/checkers/repair_auditor.cc
   harness/workloads/theft.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

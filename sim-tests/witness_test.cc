@@ -5,6 +5,7 @@
 #include "harness/checkers/lease_ledger.h"
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"
+#include "harness/checkers/repair_auditor.h"
 #include "sim/sim_test.h"
 #include "store/files/file_name.h"
 #include "wire/checksum.h"
@@ -346,6 +347,47 @@ SIM_TEST(LogAuditor, DemandsACauseForEachErrorAndEachDrop) {
   group.cluster().BreakDisk(1);
   EXPECT_EQ(verdict_on(kWarn, "dropped: reason=expired_unread"), "");
   EXPECT_EQ(verdict_on(kError, "messages can't be stored"), "");
+}
+
+// ORACLE-80.
+SIM_TEST(LogAuditor, APowerCutAloneIsNoCauseToRebuildAllQueues) {
+  ThreeMembers group(sim);
+  LogAuditor auditor(group.oracle(), nullptr);
+  auditor.Watch(&group.cluster());
+  const auto verdict_on = [&](std::string_view line) {
+    auditor.Write({}, "broker-a-1/broker", runtime::LogLevel::kWarn, "store", line);
+    return group.News();
+  };
+  const std::string_view deletion =
+      "rebuilding all queues: the deletion of topic t was interrupted";
+  const std::string_view sums = "rebuilding all queues: 2 hold 5 offsets";
+  EXPECT_NE(verdict_on(deletion), "");
+  group.cluster().PowerCutIdleBroker(1);
+  EXPECT_EQ(verdict_on(deletion), "");
+  EXPECT_NE(verdict_on(sums), "");
+  group.cluster().BreakDisk(1);
+  EXPECT_EQ(verdict_on(sums), "");
+}
+
+// ORACLE-80.
+SIM_TEST(RepairAuditor, DemandsACauseAtTheNodeThatRepairs) {
+  ThreeMembers group(sim);
+  RepairAuditor auditor(group.oracle());
+  auditor.Watch(&group.cluster());
+  const auto repair_at = [&](int node) {
+    sim::Process& process =
+        sim.Start(group.cluster().broker_machine(node), "broker", [](Context&, runtime::Runtime&) {
+          const auto mark = std::ranges::find(
+              AllMarks(), std::string_view("store: damaged index files are made again"),
+              &Mark::name);
+          mark_watcher.load()->Reached(*mark, 1);
+        });
+    EXPECT_TRUE(sim.WaitForEnd(ctx, process).has_value());
+    return group.News();
+  };
+  group.cluster().BreakDisk(1);
+  EXPECT_EQ(repair_at(1), "");
+  EXPECT_THAT(repair_at(2), HasSubstr("broker-a-2 repairs without a cause"));
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 
 #include "harness/checkers/link_witness.h"
 #include "harness/checkers/log_auditor.h"
+#include "harness/checkers/repair_auditor.h"
 #include "harness/cluster/cluster.h"
 #include "harness/cluster/old_store.h"
 #include "harness/cluster/simulated_tls.h"
@@ -223,7 +224,7 @@ bool DrawRetention(sim::Draws& draws) {
 }
 
 void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
-               SwarmReport& report, Twin twin) {
+               RepairAuditor& repairs, SwarmReport& report, Twin twin) {
   sim::Draws& draws = sim.draws();
   const bool expires = DrawRetention(draws);
   ClusterOptions servers = DrawCluster(draws);
@@ -251,6 +252,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   if (servers.large_files) servers.broker_keys.emplace_back("maxMessageSize", "65536");
   Cluster cluster(sim, oracle, std::move(servers));
   auditor.Watch(&cluster);
+  repairs.Watch(&cluster);
   std::optional<LinkWitness> links;
   if (cluster.has_replicas()) links.emplace(cluster, oracle);
   WorkloadOptions work = DrawWorkload(draws);
@@ -308,6 +310,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   workload.KillClients();
   watching.Close(ctx);
   auditor.Watch(nullptr);
+  repairs.Watch(nullptr);
 }
 
 }  // namespace
@@ -317,6 +320,7 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
   report.seed = options.seed;
   Oracle oracle;
   LogAuditor auditor(oracle, options.log_sink, LevelOfSink(options));
+  RepairAuditor repairs(oracle);
   sim::Simulation sim(WorldOptions(options, auditor));
   if (options.watch) {
     sim.hash().Watch([&](const sim::TraceEvent& event) { options.watch(sim.Now(), event); });
@@ -328,7 +332,7 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
     if (options.ends_with && options.ends_with(violation)) sim.EndRun();
   });
   report.run = sim.Run([&](Context& ctx, sim::Simulation& world) {
-    RunPhases(ctx, world, oracle, auditor, report, options.twin);
+    RunPhases(ctx, world, oracle, auditor, repairs, report, options.twin);
   });
   if (report.run.outcome != sim::RunOutcome::kFinished) oracle.Report("I15", report.run.text);
   report.clocks_were_good = sim.clocks_are_good();

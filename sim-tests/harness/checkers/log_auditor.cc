@@ -4,8 +4,9 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
-#include "harness/cluster/broker_group.h"
+#include "harness/checkers/causes.h"
 #include "harness/cluster/users.h"
 #include "harness/trace_relay.h"
 #include "store/files/file_name.h"
@@ -13,38 +14,27 @@
 namespace rmq::simtest {
 namespace {
 
-enum class Cause : uint8_t {
-  kNone,  // that a run of the swarm gives
-  kFailingDisk,
-  kDamage,
-  kDamagedStateFile,
-  kRot,
-  kInterruptedSave,
-  kLossAtAMember,
-  kLostMessages,
-  kFailover,
-  kRetention,
-  kDeletedTopic,
-  kCheckedElsewhere,  // for each message, by the Oracle or the Shop
-  kRefusal,           // which a one-way send shares with all other sends
-};
-
 constexpr std::string_view kElectionAfterLoss = "a majority may have lost";
+constexpr std::string_view kTopicWasDeleted = "its topic was deleted";
+constexpr Cause kBadDisk = Cause::kFailedDisk | Cause::kDamage;
 
 struct Rule {
   std::string_view text;
-  Cause cause;
+  std::optional<Cause> causes;  // none: the line needs no cause here
+  runtime::LogLevel from_level = runtime::LogLevel::kWarn;
 };
 // The first rule counts whose text the line contains.
 constexpr auto kRules = std::to_array<Rule>({
-    {"reason=transaction_given_up", Cause::kCheckedElsewhere},
-    {"reason=dead_lettered", Cause::kCheckedElsewhere},
-    {"reason=oneway_refused", Cause::kRefusal},
+    // The Shop and the Oracle check these two for each message.
+    {"reason=transaction_given_up", std::nullopt},
+    {"reason=dead_lettered", std::nullopt},
+    // A one-way send shares its refusals with all other sends.
+    {"reason=oneway_refused", std::nullopt},
     {"reason=expired_unread", Cause::kRetention},
     {"delivery was noted", Cause::kRetention},
     {"its half message is not at", Cause::kLostMessages},
     {"reason=unreadable", Cause::kDamage},
-    {"its topic was deleted", Cause::kDeletedTopic},
+    {kTopicWasDeleted, Cause::kNone},
     {"reason=undeliverable", Cause::kDamage},
     {"dropped: reason=", Cause::kNone},
     {"was promoted: this one is a slave", Cause::kFailover},
@@ -55,18 +45,26 @@ constexpr auto kRules = std::to_array<Rule>({
     {"going on without", Cause::kDamage},
     {".damaged now", Cause::kDamagedStateFile},
     {".twin is corrupt", Cause::kDamagedStateFile},
-    {"is taken as an edit", Cause::kInterruptedSave},
+    {"is taken as an edit", Cause::kDiskFaultInGroup},
+    {"is corrected", Cause::kDamage},
     {"is given up", Cause::kDamage},
-    {"written again from the", Cause::kRot},
-    {"indexed again from there", Cause::kRot},
     {"are damaged", Cause::kDamage},
-    {"timers are made again", Cause::kFailingDisk},
-    {"can't be stored", Cause::kFailingDisk},
-    {"messages not stored", Cause::kFailingDisk},
-    {"the store has failed", Cause::kFailingDisk},
-    {"can't be written", Cause::kFailingDisk},
-    {"persisting ", Cause::kFailingDisk},
-    {"refused until there is space", Cause::kFailingDisk},
+    {"rebuilding all queues: the deletion of topic", Cause::kCrash | Cause::kFailedDisk},
+    {"does not match the log", Cause::kPowerCut | kBadDisk},
+    {"the first file is missing, and nothing has expired",
+     Cause::kHolesInOldStore | Cause::kInterruptedRemoval | kBadDisk},
+    {"rebuilding all queues", Cause::kInterruptedRemoval | kBadDisk},
+    {"they are written again from the log", Cause::kFailingDisk},
+    {"timers are made again from the log: there is no",
+     Cause::kReplicas | Cause::kCrash | kBadDisk},
+    {"timers are made again from the log: the log ends", Cause::kReplicas | kBadDisk},
+    {"timers are made again", kBadDisk},
+    {"can't be stored", Cause::kFailingDisk, runtime::LogLevel::kError},
+    {"messages not stored", Cause::kFailingDisk, runtime::LogLevel::kError},
+    {"the store has failed", Cause::kFailingDisk, runtime::LogLevel::kError},
+    {"can't be written", Cause::kFailingDisk, runtime::LogLevel::kError},
+    {"persisting ", Cause::kFailingDisk, runtime::LogLevel::kError},
+    {"refused until there is space", Cause::kFailingDisk, runtime::LogLevel::kError},
 });
 
 }  // namespace
@@ -111,40 +109,10 @@ bool LogAuditor::HasCause(int node, runtime::LogLevel level, std::string_view li
   if (rule == kRules.end()) {
     return level < runtime::LogLevel::kError || cluster_->DiskIsDamaged(node);
   }
-  const int broker = cluster_->BrokerOf(node);
-  switch (rule->cause) {
-    case Cause::kNone:
-      return false;
-    case Cause::kFailingDisk:
-      return level < runtime::LogLevel::kError || cluster_->DiskHasFailed(node) ||
-             cluster_->DiskIsDamaged(node);
-    case Cause::kDamage:
-      return cluster_->DiskIsDamaged(node);
-    case Cause::kDamagedStateFile:
-      return cluster_->StateFileWasDamaged(node) || cluster_->DiskIsDamaged(node) ||
-             cluster_->MayHaveLost(broker);
-    case Cause::kRot:
-      return cluster_->StateFileWasDamaged(node) || cluster_->DiskIsDamaged(node) ||
-             cluster_->DiskHasFailed(node);
-    case Cause::kInterruptedSave:
-      return cluster_->MayHaveLost(broker);
-    case Cause::kLossAtAMember:
-      return cluster_->MayHaveLost(broker) || cluster_->has_corrupt_byte() ||
-             oracle_.messages_have_expired() || !cluster_->group(broker)->was_ever_intact();
-    case Cause::kLostMessages:
-      return oracle_.WasCutSince(Cluster::BrokerName(broker), 0) || cluster_->DiskIsDamaged(node) ||
-             oracle_.messages_have_expired();
-    case Cause::kFailover:
-      return oracle_.MayBeUndone(Cluster::BrokerName(broker), {Tick{}, kNever});
-    case Cause::kRetention:
-      return oracle_.messages_have_expired();
-    case Cause::kDeletedTopic:
-      return line.contains(R"(topic="admin-)");
-    case Cause::kCheckedElsewhere:
-    case Cause::kRefusal:
-      return true;
-  }
-  return false;
+  if (!rule->causes.has_value() || level < rule->from_level) return true;
+  // Only the Administrator deletes topics for which messages wait.
+  if (rule->text == kTopicWasDeleted) return line.contains(R"(topic="admin-)");
+  return WasGiven(*rule->causes, *cluster_, node);
 }
 
 }  // namespace rmq::simtest

@@ -1,5 +1,5 @@
 // LogAuditor reads what the servers of a run log. Each error, and each warning that something was
-// dropped or given up, must have a cause that the run gave it: ORACLE-57.
+// dropped, given up or rebuilt, must have a cause that the run gave it: ORACLE-57, ORACLE-80.
 //
 // It also tells the Oracle which records expire. It is made before the Simulation, and outlives it.
 #pragma once

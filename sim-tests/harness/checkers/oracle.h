@@ -11,7 +11,7 @@
 // once, I8 queue order, I9 delays, I17 retention, and Jepsen's aborted read. Those that need other
 // facts live beside it and report to it: StoreImage (I3), Inspector (I12), Cluster (I13, I15),
 // OrderBook (I9, I10), ChangeLedger (I14), Auditor (I14, I16), Promptness (I7, I15), Stranger
-// (I20), DiskWitness (I1, I4), LinkWitness (I11), LogAuditor (I21).
+// (I20), DiskWitness (I1, I4), LinkWitness (I11), LogAuditor and RepairAuditor (I21).
 #pragma once
 
 #include <cstdint>

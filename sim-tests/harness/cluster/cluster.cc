@@ -273,6 +273,8 @@ void Cluster::StartBroker(int number) {
   const int life = ++node.life;
   if (node.stopping && ReadReplicaFile(*node.machine).epochs.empty()) ++node.stops_alone;
   node.serving = node.stopping = false;
+  node.unclean_ends.power_cut |= !node.machine->up();
+  node.unclean_ends.disk_failure |= node.disk_has_failed;
   node.disk_has_failed = node.disk_broken;
   if (sim::Disk& disk = node.machine->disk(); options_.closed && !disk.HasFile(kPlainAclFile)) {
     disk.WriteFile(kPlainAclFile, PlainAclOfUsers());
@@ -316,6 +318,8 @@ void Cluster::RunBroker(Context& ctx, runtime::Runtime& runtime, int number, int
     ran = run();
   }
   Node& own = brokers_[At(number)];
+  own.unclean_ends.crash = true;
+  if (ran.has_value() && has_served && !own.disk_has_failed) own.unclean_ends = {};
   const bool refuses_log = !ran.has_value() && !has_served && !accepts_loss &&
                            own.disk_is_damaged && group(own.broker) == nullptr &&
                            (ran.error().message().contains("acceptDataLoss") ||
@@ -348,6 +352,7 @@ void Cluster::StopBroker(int number) {
 void Cluster::Forget(Node& node) {
   ++node.life;
   node.serving = false;
+  node.unclean_ends.crash = true;
 }
 
 void Cluster::KillNameServer(int number) {

@@ -137,6 +137,14 @@ class Cluster {
     return brokers_[At(number)].store_replaced_at >= since;
   }
   bool DiskHasFailed(int number) const { return brokers_[At(number)].disk_has_failed; }
+  bool DiskHasEverFailed(int number) const { return brokers_[At(number)].disk_has_ever_failed; }
+  // How the node's earlier lives have ended, since the last one that served and stopped cleanly.
+  struct UncleanEnds {
+    bool crash = false;  // also a power cut, an error, or a stop before it served
+    bool power_cut = false;
+    bool disk_failure = false;
+  };
+  UncleanEnds SinceCleanStop(int number) const { return brokers_[At(number)].unclean_ends; }
   bool DiskIsDamaged(int number) const { return brokers_[At(number)].disk_is_damaged; }
   // SWARM-52 to SWARM-54, from now on.
   void RotFiles() { rots_files_ = true; }
@@ -241,6 +249,7 @@ class Cluster {
     bool disk_has_ever_failed = false;
     bool state_file_was_damaged = false;
     bool disk_is_damaged = false;
+    UncleanEnds unclean_ends;
     Tick lost_data_at{-1};
     Tick store_replaced_at{-1};
     bool files_damaged = false;  // those made from the log: what nobody has read may be wrong

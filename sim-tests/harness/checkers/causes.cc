@@ -1,0 +1,111 @@
+#include "harness/checkers/causes.h"
+
+#include <algorithm>
+#include <cstdlib>
+
+#include "harness/cluster/broker_group.h"
+#include "sim/machine.h"
+#include "store/files/checkpoint.h"
+
+namespace rmq::simtest {
+namespace {
+
+// The copy of a store has the traces of the failures of the disk that it was made from.
+bool DiskHasLeftTraces(const Cluster& cluster, int node) {
+  if (cluster.DiskHasFailed(node) || cluster.SinceCleanStop(node).disk_failure) return true;
+  return cluster.StoreReplacedSince(node, Tick{}) &&
+         std::ranges::any_of(cluster.NodesOf(cluster.BrokerOf(node)),
+                             [&](int member) { return cluster.DiskHasEverFailed(member); });
+}
+
+bool IsInLaterTermThanItsLog(Cluster& cluster, int node) {
+  if (!cluster.shape(cluster.BrokerOf(node)).is_dledger()) return false;
+  const ha::ReplicaState state = ReadReplicaFile(cluster.broker_machine(node));
+  return state.epochs.empty() ||
+         std::ranges::any_of(cluster.NodesOf(cluster.BrokerOf(node)), [&](int member) {
+           return state.epochs.back().term < ReadReplicaFile(cluster.broker_machine(member)).term;
+         });
+}
+
+// STORE-27. One of the two copies may have a changed bit (SWARM-52).
+int64_t LastDeletionOn(const sim::Disk& disk) {
+  constexpr std::string_view kField = R"("before":)";
+  int64_t last = -1;
+  for (const char* path : {"store/deletions", "store/deletions.twin"}) {
+    const std::string text = disk.ReadFile(path).value_or("");
+    for (size_t at = text.find(kField); at != std::string::npos; at = text.find(kField, at + 1)) {
+      last = std::max<int64_t>(last, std::strtoll(&text[at + kField.size()], nullptr, 10));
+    }
+  }
+  return last;
+}
+
+// Retention and a failover remove queues, too, but leave no note of when they did.
+bool MayHaveInterruptedRemoval(Cluster& cluster, int node) {
+  if (!cluster.SinceCleanStop(node).crash) return false;
+  if (WasGiven(Cause::kRetention | Cause::kFailover, cluster, node)) return true;
+  const sim::Disk& disk = cluster.broker_machine(node).disk();
+  const std::string page = disk.ReadFile("store/checkpoint").value_or("");
+  const std::optional<store::Checkpoint> checkpoint = store::DecodeCheckpoint(AsBytes(page));
+  return checkpoint.has_value() && checkpoint->positions.has_value() &&
+         checkpoint->positions->queues_durable.value <= LastDeletionOn(disk);
+}
+
+bool WasGivenOne(Cause cause, Cluster& cluster, int node) {
+  const Oracle& oracle = cluster.oracle();
+  const int broker = cluster.BrokerOf(node);
+  switch (cause) {
+    case Cause::kNone:
+      return false;
+    case Cause::kFailingDisk:
+      return cluster.DiskHasFailed(node) || cluster.DiskIsDamaged(node);
+    case Cause::kDamage:
+      return cluster.DiskIsDamaged(node);
+    case Cause::kDamagedStateFile:
+      return cluster.StateFileWasDamaged(node) || cluster.DiskIsDamaged(node) ||
+             cluster.MayHaveLost(broker);
+    case Cause::kDiskFaultInGroup:
+      return cluster.MayHaveLost(broker);
+    case Cause::kLossAtAMember:
+      return cluster.MayHaveLost(broker) || cluster.has_corrupt_byte() ||
+             oracle.messages_have_expired() ||
+             (cluster.group(broker) != nullptr && !cluster.group(broker)->was_ever_intact());
+    case Cause::kLostMessages:
+      return oracle.WasCutSince(Cluster::BrokerName(broker), 0) || cluster.DiskIsDamaged(node) ||
+             oracle.messages_have_expired();
+    case Cause::kFailover:
+      return oracle.MayBeUndone(Cluster::BrokerName(broker), {Tick{}, kNever});
+    case Cause::kRetention:
+      return oracle.messages_have_expired();
+    case Cause::kCrash:
+      return cluster.SinceCleanStop(node).crash;
+    case Cause::kPowerCut:
+      return cluster.SinceCleanStop(node).power_cut;
+    case Cause::kFailedDisk:
+      return DiskHasLeftTraces(cluster, node);
+    case Cause::kReplacedStore:
+      return cluster.StoreReplacedSince(node, Tick{});
+    case Cause::kInterruptedRemoval:
+      return MayHaveInterruptedRemoval(cluster, node);
+    case Cause::kReplicas:
+      return cluster.group(broker) != nullptr;
+    case Cause::kHolesInOldStore:
+      return cluster.options().large_files && node == 0;
+    case Cause::kFirstStart:
+      return cluster.LifeOf(node) == 1;
+    case Cause::kLaterTerm:
+      return IsInLaterTermThanItsLog(cluster, node);
+  }
+  return false;
+}
+
+}  // namespace
+
+bool WasGiven(Cause causes, Cluster& cluster, int node) {
+  for (uint32_t bit = 1; bit != 0; bit <<= 1U) {
+    if (WasGivenOne(Cause{std::to_underlying(causes) & bit}, cluster, node)) return true;
+  }
+  return false;
+}
+
+}  // namespace rmq::simtest
