@@ -23,6 +23,7 @@ add_library(rmq_harness STATIC
   harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc
   harness/checkers/message_contents.cc harness/checkers/same_message.cc
   harness/checkers/causes.cc harness/checkers/repair_auditor.cc
+  harness/checkers/replica_comparison.cc
   harness/workloads/theft.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

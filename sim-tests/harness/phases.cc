@@ -3,6 +3,7 @@
 #include <map>
 
 #include "harness/checkers/log_comparison.h"
+#include "harness/checkers/replica_comparison.h"
 #include "harness/faults/deployment.h"
 #include "harness/faults/failover_drill.h"
 #include "harness/retry.h"
@@ -181,10 +182,12 @@ void Phases::End(Context& ctx, Outage outage) {
   shop_.Kill();
   if (cluster_.has_replicas()) {
     (void)ctx.SleepFor(kOffsetsReplicated);
+    CheckReplicasMatchMasters(ctx, cluster_, oracle_, kLogsAreEqual);
     RunFailoverDrills(ctx, cluster_, oracle_, probes_->administrator);
     CheckMetadata(ctx);  // The NameServers may be restarted below.
     CheckLogsAreEqual(ctx, cluster_, oracle_,
                       cluster_.has_corrupt_byte() ? kScrubbed : kLogsAreEqual);
+    CheckReplicasMatchMasters(ctx, cluster_, oracle_, kLogsAreEqual);
   }
   auditor_.CheckBrokersAreUnused(ctx, kQuiet);
   if (outage == Outage::kNone) {
