@@ -207,6 +207,7 @@ void Phases::End(Context& ctx, Outage outage) {
   if (poppers_.has_value()) poppers_->CheckStaysDone(ctx);
   tenant_.CheckAll(ctx);
   shop_.CheckAll(ctx, kConverge);
+  shop_.CheckFarTimers(ctx, kConverge);
   shop_.Kill();
   CheckLogsAreEqual(ctx, cluster_, oracle_, kLogsAreEqual);
   cluster_.StopBrokers();

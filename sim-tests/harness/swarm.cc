@@ -243,6 +243,14 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     servers.broker_keys.emplace_back("preferredLeaderId", "n1");
   }
   const bool is_old = age > 0 && age <= 6 && is_single(0);
+  // SWARM-60. A timer that waits keeps retention from all later files.
+  const bool has_far_timers =
+      twin == Twin::kNone && !expires &&
+      (draws.Draw("workload: far timers", sim::kNoObject, 3) == 1 || is_old);
+  if (has_far_timers) {
+    servers.broker_keys.emplace_back("fileReservedTime",
+                                     fmt::to_string(2 * kBeyondFarTimers.count()));
+  }
   servers.large_files = age == 6 && is_single(1);
   const int log_file =
       servers.large_files ? 1 << 30
@@ -267,8 +275,8 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   if (is_old) {
     WriteOldStore(cluster, oracle, workload,
                   {.log_file_size = log_file, .limit = int64_t{1} << (32 - age % 2)});
-    if (!expires) phases.AddFarTimers();
   }
+  if (has_far_timers) phases.AddFarTimers();
   if (twin != Twin::kNone) {
     phases.IgnoreTimestamps();
   } else {

@@ -49,6 +49,7 @@ bool OrderBook::RecallIsExcused(const Order& order) const {
 std::vector<MessageId> OrderBook::Missing(const Shown& shown) const {
   std::vector<MessageId> missing;
   for (const auto& [id, order] : orders_) {
+    if (order.is_far && !far_timers_are_due_) continue;
     if (order.fate == Fate::kOwed && !shown.contains(id) && !IsExcused(id, order)) {
       missing.push_back(id);
     }

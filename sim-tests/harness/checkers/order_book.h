@@ -26,7 +26,8 @@ class OrderBook {
   struct Order {
     std::string broker;
     std::string topic;
-    bool timed = false;  // else of a transaction
+    bool timed = false;   // else of a transaction
+    bool is_far = false;  // a timer that is not owed before FarTimersAreDue
     Fate fate = Fate::kOpen;
     WallTime not_before;            // by the broker's clock
     Tick hidden_until;              // a timer's time, or when its program knows the outcome
@@ -60,6 +61,9 @@ class OrderBook {
   // The brokers' clocks were set ahead. So are the deadlines of the timers that are not `shown`.
   void PostponeDeadlines(const Shown& shown, milliseconds step);
 
+  // The brokers' clocks were set ahead beyond the last far timer.
+  void FarTimersAreDue() { far_timers_are_due_ = true; }
+
   // The orders that are owed and not shown.
   std::vector<MessageId> Missing(const Shown& shown) const;
   void Check(const Shown& shown);
@@ -75,6 +79,7 @@ class OrderBook {
   std::map<MessageId, Order> orders_;
   std::set<MessageId> without_doubt_;  // SetDoubts has not seen them
   std::set<MessageId> uncounted_;
+  bool far_timers_are_due_ = false;
 };
 
 }  // namespace rmq::simtest

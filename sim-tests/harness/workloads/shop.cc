@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "harness/checkers/queue_reader.h"
 #include "harness/cluster/loot.h"
@@ -28,6 +29,16 @@ constexpr seconds kTimeBetweenLooks{10};
 constexpr seconds kCalmSales{2};
 constexpr seconds kImmunity{12};             // longer than a broker mostly stays away
 constexpr milliseconds kSaleIsPrompt{1500};  // Timers have a precision of 1 s.
+// A clock that was set back may hold a timer for longer than a run lasts.
+constexpr hours kClockStep{1};
+// Within the default roll window, beyond it, beyond the wheel, and beyond 31 and 32 bits.
+constexpr auto kFarWaits =
+    std::to_array<milliseconds>({hours(5), hours(3 * 24), hours(15 * 24),
+                                 milliseconds(int64_t{1} << 31), milliseconds(int64_t{1} << 32)});
+constexpr int64_t kSalesPerFarTimer = 16;
+// Each of these times from now lies between two of those waits, or behind the last.
+constexpr auto kFarStops = std::to_array<hours>({hours(60), hours(20 * 24), kBeyondFarTimers});
+constexpr seconds kDueTimersCome{3};
 
 MessageQueue FirstQueue(std::string_view topic, int broker) {
   return {.topic = std::string(topic), .broker_name = Cluster::BrokerName(broker), .queue_id = 0};
@@ -42,6 +53,7 @@ struct Shop::Sale {
   bool timed = false;
   bool undone = false;   // recalled, or rolled back
   bool variant = false;  // a moment instead of a delay; an outcome that is unknown at first
+  bool is_far = false;
   milliseconds wait{0};  // of the timer, or until the outcome is known
   milliseconds work{0};  // until the recall, or of the local transaction
   MessageId id;
@@ -140,6 +152,11 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
               .work = milliseconds(draw("sale: work", 2000))};
     // Its broker may give the transaction up before the outcome comes.
     if (draw("sale: slow", 8) == 1 && !sale.timed && !calm_) sale.work *= kSlowWork;
+    // 0 makes no far timer (REPLAY-2).
+    const int far = draw("sale: far", kSalesPerFarTimer * std::ssize(kFarWaits)) - 1;
+    sale.is_far =
+        has_far_timers_ && sale.timed && !calm_ && far >= 0 && far < std::ssize(kFarWaits);
+    if (sale.is_far) sale.wait += kFarWaits[static_cast<size_t>(far)];
     if (!DrawHappens(sim_.draws(), "sale: happens")) continue;
     if (!brokers_with_topic_.contains(sale.broker)) {
       if (!SetTopicVersion(ctx, *client, cluster_.broker_at(sale.broker), kShopTopic, 1)
@@ -150,7 +167,7 @@ void Shop::Work(Context& ctx, runtime::Runtime& runtime) {
     sale.id = fmt::format("{}#{}", sale.timed ? "timer" : "order", sales_++);
     sale.message = oracle_.messages().Make(
         sale.id, kShopTopic,
-        {.may_be_large = !has_far_timers_,  // A far timer is copied each time that it rolls.
+        {.may_be_large = !sale.is_far,  // A far timer is copied each time that it rolls.
          .sent_by = sale.through_proxy ? ClientProtocol::kGrpc : ClientProtocol::kRemoting});
     sales.Spawn("sale", [&, sale](Context& own) mutable {
       RMQ_LOG(runtime.log(), kInfo, "swarm", "sends {} to {}{}{}", sale.id,
@@ -182,12 +199,9 @@ void Shop::Acknowledged(const Sale& sale, Tick began, const client::SendResult& 
 }
 
 void Shop::SendTimed(Context& ctx, SaleChannel& channel, Sale& sale) {
-  const bool is_far = has_far_timers_ && sale.work.count() % 16 == 1;
-  if (is_far) {
-    sale.wait += milliseconds(int64_t{1} << (sale.undone ? 31 : 32));
-    brokers_with_far_timer_.insert(sale.broker);
-  }
+  if (sale.is_far) brokers_with_far_timer_.insert(sale.broker);
   OrderBook::Order& order = AddOrder(sale, {.timed = true,
+                                            .is_far = sale.is_far,
                                             .not_before = TimeAt(sale.broker, sale.wait),
                                             .hidden_until = sim_.Now() + sale.wait});
   if (calm_) order.not_after = TimeAt(sale.broker, sale.wait + kSaleIsPrompt);
@@ -197,7 +211,7 @@ void Shop::SendTimed(Context& ctx, SaleChannel& channel, Sale& sale) {
     sale.message.delay = sale.wait;
   }
   const auto sent = channel.SendTimed(ctx, sale.message, sale.queue());
-  if (!sent.has_value() || sent->status != client::SendStatus::kSendOk || is_far) return;
+  if (!sent.has_value() || sent->status != client::SendStatus::kSendOk) return;
   order.acked = sim_.Now();
   if (!sale.through_proxy) Acknowledged(sale, order.sent, *sent);
   order.fate = Fate::kOwed;
@@ -305,15 +319,12 @@ Result<OrderBook::Shown> Shop::Look(Context& ctx, client::ClientInstance& client
   return shown;
 }
 
-// A clock that was set back may hold a timer for longer than a run lasts.
-void Shop::SetClocksAhead(const OrderBook::Shown& shown) {
-  constexpr hours kStep{1};
+void Shop::SetClocksAhead(nanoseconds step) {
   for (const int broker : brokers_with_topic_) {
     for (const int node : cluster_.NodesOf(broker)) {
-      sim_.StepWallClock(cluster_.broker_machine(node), kStep);
+      sim_.StepWallClock(cluster_.broker_machine(node), step);
     }
   }
-  book_.PostponeDeadlines(shown, kStep);
 }
 
 void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
@@ -327,7 +338,10 @@ void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
   const Tick deadline = ctx.Now() + at_most;
   Result<OrderBook::Shown> shown = look();
   while (shown.has_value() && !book_.Missing(*shown).empty() && ctx.Now() < deadline) {
-    if (!sim_.clocks_are_good()) SetClocksAhead(*shown);
+    if (!sim_.clocks_are_good()) {
+      SetClocksAhead(kClockStep);
+      book_.PostponeDeadlines(*shown, kClockStep);
+    }
     (void)ctx.SleepFor(kTimeBetweenLooks);
     shown = look();
   }
@@ -339,6 +353,17 @@ void Shop::CheckAll(Context& ctx, nanoseconds at_most) {
   }
   reader->Close(ctx);
   client->Close(ctx);
+}
+
+void Shop::CheckFarTimers(Context& ctx, nanoseconds at_most) {
+  if (brokers_with_far_timer_.empty()) return;
+  hours ahead{0};
+  for (const hours stop : kFarStops) {
+    SetClocksAhead(stop - std::exchange(ahead, stop));
+    (void)ctx.SleepFor(kDueTimersCome);
+  }
+  book_.FarTimersAreDue();
+  CheckAll(ctx, at_most);
 }
 
 }  // namespace rmq::simtest

@@ -18,6 +18,9 @@
 
 namespace rmq::simtest {
 
+// Longer than any timer of the Shop waits.
+inline constexpr hours kBeyondFarTimers{52 * 24};
+
 class Shop {
  public:
   Shop(Cluster& cluster, Oracle& oracle);
@@ -36,7 +39,7 @@ class Shop {
   void UseProxies(const Fleet& proxies, int broker);
   // From now on the program uses remoting.
   void LeaveProxies();
-  // Some timers wait 2^31 or 2^32 ms longer: they must not come.
+  // Some timers wait for hours or weeks (SWARM-60).
   void AddFarTimers() { has_far_timers_ = true; }
   bool HasFarTimerAt(int broker) const { return brokers_with_far_timer_.contains(broker); }
   // From now on the program only answers the brokers' questions.
@@ -45,6 +48,9 @@ class Shop {
   // Waits for what is owed, in a healed world, and checks what has come. Meanwhile it resumes the
   // transactions that brokers have given up, and sets clocks forward that were set back.
   void CheckAll(Context& ctx, nanoseconds at_most);
+  // Sets the brokers' clocks ahead in steps, until all far timers are due, and checks them:
+  // ORACLE-82. The clocks stay ahead. REQUIRES: after CheckAll.
+  void CheckFarTimers(Context& ctx, nanoseconds at_most);
 
  private:
   struct Sale;
@@ -58,7 +64,7 @@ class Shop {
   void CheckRightToGiveUp(int broker, const client::MessageExt& given_up);
   client::TransactionState StateOf(const MessageId& id);
   WallTime TimeAt(int broker, milliseconds from_now);
-  void SetClocksAhead(const OrderBook::Shown& shown);
+  void SetClocksAhead(nanoseconds step);
   Result<OrderBook::Shown> Look(Context& ctx, client::ClientInstance& client,
                                 client::PullConsumer& reader);
   Result<void> ResumeGivenUp(Context& ctx, client::ClientInstance& client,
