@@ -24,6 +24,7 @@ add_library(rmq_harness STATIC
   harness/checkers/message_contents.cc harness/checkers/same_message.cc
   harness/checkers/causes.cc harness/checkers/repair_auditor.cc
   harness/checkers/replica_comparison.cc
+  harness/workloads/admin_reads.cc harness/workloads/news_readers.cc harness/workloads/newsroom.cc
   harness/workloads/theft.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
@@ -33,7 +34,7 @@ target_link_libraries(rmq_harness PUBLIC rmq::tls PRIVATE OpenSSL::SSL)
 if(NOT RMQ_LIBCXX)  # kBuildHasProxies
   target_sources(rmq_harness PRIVATE harness/cluster/proxies.cc
     harness/workloads/grpc_pop_channel.cc harness/workloads/grpc_sale_channel.cc
-    harness/workloads/grpc_theft.cc)
+    harness/workloads/grpc_news.cc harness/workloads/grpc_theft.cc)
   target_link_libraries(rmq_harness PUBLIC rmq::proxy_client)
 endif()
 

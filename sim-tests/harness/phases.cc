@@ -80,6 +80,9 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     poppers_->Start();
     ctx.executor().Spawn(storm, "proxies", [this](Context& own) { poppers_->Disturb(own); });
   }
+  if (newsroom_.has_value()) {
+    ctx.executor().Spawn(storm, "newsroom", [this](Context& own) { newsroom_->Run(own); });
+  }
   faults.Run(ctx);
   storm.Close(ctx);
 }
@@ -120,6 +123,7 @@ void Phases::Verify(Context& ctx) {
   inspector_.WaitForRoutes(ctx, kConverge);
   inspector_.CheckContents(ctx);  // First: what was lost within the promise can't be delivered.
   workload_.CheckSending(ctx, kConverge);
+  if (newsroom_.has_value()) newsroom_->CheckAndKill(ctx, kConverge);
   if (poppers_.has_value()) poppers_->CheckAll(ctx);
   if (caller_.has_value()) caller_->CheckAndKill(ctx, kConverge);
   workload_.DrainAndCheck(ctx, kConverge);

@@ -15,6 +15,7 @@
 #include "harness/workloads/id_prober.h"
 #include "harness/workloads/intruder.h"
 #include "harness/workloads/lock_prober.h"
+#include "harness/workloads/newsroom.h"
 #include "harness/workloads/offset_prober.h"
 #include "harness/workloads/operator.h"
 #include "harness/workloads/poppers.h"
@@ -53,6 +54,10 @@ class Phases {
   }
   // The Shop sells through the poppers' proxies too. REQUIRES: AddPoppers with proxies.
   void SellThroughProxies() { shop_.UseProxies(*poppers_->proxies(), poppers_->broker()); }
+  // Storm has a Newsroom. It uses the poppers' proxies, if AddPoppers has made some before.
+  void AddNewsroom() {
+    newsroom_.emplace(cluster_, oracle_, poppers_ ? poppers_->proxies() : nullptr);
+  }
   // Verify sends wrong requests.
   void AddWrongRequests() { sends_wrong_requests_ = true; }
   void AddFarTimers() { shop_.AddFarTimers(); }
@@ -100,6 +105,7 @@ class Phases {
   std::optional<Caller> caller_;
   std::optional<MetadataProbes> probes_;
   std::optional<Poppers> poppers_;
+  std::optional<Newsroom> newsroom_;
   Shop shop_;
   milliseconds shop_wait_{0};
   bool checks_timestamps_ = true;

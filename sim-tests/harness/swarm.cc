@@ -288,6 +288,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     const PopAndShop drawn = DrawPopAndShop(draws);
     if (drawn.pops) phases.AddPoppers(/*broker=*/1, drawn.has_proxies);
     if (drawn.shop_uses_grpc) phases.SellThroughProxies();
+    if (draws.Draw("workload: newsroom", sim::kNoObject, 3) == 1) phases.AddNewsroom();
     phases.OpenShop(drawn.shop_wait);
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {

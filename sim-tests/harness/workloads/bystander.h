@@ -20,6 +20,7 @@ class Bystander {
   void Kill() {
     if (process_ != nullptr) sim_.Kill(*process_);
   }
+  sim::Machine& machine() { return machine_; }
 
  private:
   sim::Simulation& sim_;
