@@ -1,6 +1,7 @@
 // Changes one bit in each byte of a small store, starts a single broker on it, and compares what
 // that serves: STATE-3, MSG-11, CHECKSUM-1.
 #include <fmt/format.h>
+#include <gmock/gmock.h>
 
 #include "broker/broker_for_test.h"
 

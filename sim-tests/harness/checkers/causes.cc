@@ -62,8 +62,8 @@ bool WasGivenOne(Cause cause, Cluster& cluster, int node) {
     case Cause::kDamage:
       return cluster.DiskIsDamaged(node);
     case Cause::kDamagedStateFile:
-      return cluster.StateFileWasDamaged(node) || cluster.DiskIsDamaged(node) ||
-             cluster.MayHaveLost(broker);
+      return cluster.HadRot(node, /*in_derived_file=*/false) || cluster.ReadHasFailed(node) ||
+             cluster.DiskIsDamaged(node) || cluster.MayHaveLost(broker);
     case Cause::kDiskFaultInGroup:
       return cluster.MayHaveLost(broker);
     case Cause::kLossAtAMember:
@@ -91,6 +91,10 @@ bool WasGivenOne(Cause cause, Cluster& cluster, int node) {
       return cluster.group(broker) != nullptr;
     case Cause::kHolesInOldStore:
       return cluster.options().large_files && node == 0;
+    case Cause::kRot:
+      return cluster.HadRot(node, /*in_derived_file=*/true);
+    case Cause::kFailedRead:
+      return cluster.ReadHasFailed(node);
     case Cause::kFirstStart:
       return cluster.LifeOf(node) == 1;
     case Cause::kLaterTerm:

@@ -30,6 +30,8 @@ enum class Cause : uint32_t {
   kInterruptedRemoval = 1 << 14,  // a crash between the removal of queues and the next checkpoint
   kReplicas = 1 << 15,            // The node may have been a replica, which runs no timers.
   kHolesInOldStore = 1 << 16,     // SWARM-20: its log begins at 0, and its queues do not.
+  kRot = 1 << 17,                 // SWARM-52, SWARM-53: in a file that is made from the log
+  kFailedRead = 1 << 18,          // SWARM-54
 };
 
 constexpr Cause operator|(Cause one, Cause other) {

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::string_view kElectionAfterLoss = "a majority may have lost";
 constexpr std::string_view kTopicWasDeleted = "its topic was deleted";
-constexpr Cause kBadDisk = Cause::kFailedDisk | Cause::kDamage;
+constexpr Cause kBadDisk = Cause::kFailedDisk | Cause::kDamage | Cause::kRot | Cause::kFailedRead;
 
 struct Rule {
   std::string_view text;
@@ -46,7 +46,6 @@ constexpr auto kRules = std::to_array<Rule>({
     {".damaged now", Cause::kDamagedStateFile},
     {".twin is corrupt", Cause::kDamagedStateFile},
     {"is taken as an edit", Cause::kDiskFaultInGroup},
-    {"is corrected", Cause::kDamage},
     {"is given up", Cause::kDamage},
     {"are damaged", Cause::kDamage},
     {"rebuilding all queues: the deletion of topic", Cause::kCrash | Cause::kFailedDisk},
@@ -54,7 +53,11 @@ constexpr auto kRules = std::to_array<Rule>({
     {"the first file is missing, and nothing has expired",
      Cause::kHolesInOldStore | Cause::kInterruptedRemoval | kBadDisk},
     {"rebuilding all queues", Cause::kInterruptedRemoval | kBadDisk},
-    {"they are written again from the log", Cause::kFailingDisk},
+    {"can't be read; they are written again", Cause::kFailingDisk | Cause::kFailedRead},
+    {"written again from the", kBadDisk},
+    {"indexed again from there", kBadDisk},
+    {"is corrupt or torn", Cause::kDamagedStateFile | Cause::kCrash},
+    {"differs from the file primary", Cause::kDamagedStateFile | Cause::kCrash},
     {"timers are made again from the log: there is no",
      Cause::kReplicas | Cause::kCrash | kBadDisk},
     {"timers are made again from the log: the log ends", Cause::kReplicas | kBadDisk},

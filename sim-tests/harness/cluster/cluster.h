@@ -148,8 +148,9 @@ class Cluster {
   bool DiskIsDamaged(int number) const { return brokers_[At(number)].disk_is_damaged; }
   // SWARM-52 to SWARM-54, from now on.
   void RotFiles() { rots_files_ = true; }
-  // Whether one of those has met the node.
-  bool StateFileWasDamaged(int number) const { return brokers_[At(number)].state_file_was_damaged; }
+  // Whether a bit has changed in a file that is made from the log, or in another one.
+  bool HadRot(int number, bool in_derived_file) const;
+  bool ReadHasFailed(int number) const { return brokers_[At(number)].read_has_failed; }
   DiskWitness& witness() { return witness_; }
   // By how much the wall clocks of a broker's members may have misjudged the time since `since`.
   nanoseconds ClockDoubt(int broker, Tick since) const;
@@ -247,7 +248,7 @@ class Cluster {
     bool disk_broken = false;
     bool disk_has_failed = false;  // in this life of the broker
     bool disk_has_ever_failed = false;
-    bool state_file_was_damaged = false;
+    bool read_has_failed = false;
     bool disk_is_damaged = false;
     UncleanEnds unclean_ends;
     Tick lost_data_at{-1};
@@ -273,6 +274,7 @@ class Cluster {
   void Forget(Node& node);
   void PerhapsRotListedFile(int number);
   void NoteRot(int number, std::string_view fault, std::optional<RottenByte> rot);
+  std::vector<RottenByte> RottenBytesOf(int number) const;
   bool HasUnreadRot(int number) const;
   PlannedReadFaults DrawReadFaults(int number);
   Result<void> BeforeRead(int number, PlannedReadFaults& planned, const std::string& path,

@@ -163,27 +163,40 @@ void Cluster::PerhapsRotListedFile(int number) {
   const auto object = static_cast<uint64_t>(number);
   if (!rots_files_ || sim_.draws().Draw("start: damaged file", object, 4) == 0) return;
   const uint64_t place = sim_.draws().Draw("start: damage at", object, UINT64_MAX);
-  NoteRot(number, "damage a listed file", RotListedFile(broker_machine(number).disk(), place));
+  NoteRot(number, "damage a listed file",
+          RotListedFile(broker_machine(number).disk(), RottenBytesOf(number), place));
 }
 
 void Cluster::NoteRot(int number, std::string_view fault, std::optional<RottenByte> rot) {
   if (!rot.has_value()) return;
   Node& node = brokers_[At(number)];
-  node.state_file_was_damaged = true;
   oracle_.CountFault(std::string(fault));
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: rotten bit in {} at {}, {}", rot->path,
           rot->at, node.machine->name());
   node.rotten_bytes.push_back(std::move(*rot));
 }
 
-// A broker repairs what it reads. A copy of a store has the bytes of its original.
+// A copy of a store has the bytes of its original.
+std::vector<RottenByte> Cluster::RottenBytesOf(int number) const {
+  std::vector<RottenByte> bytes;
+  for (const int member : NodesOf(BrokerOf(number))) {
+    if (member != number && !StoreReplacedSince(number, Tick{})) continue;
+    std::ranges::copy(brokers_[At(member)].rotten_bytes, std::back_inserter(bytes));
+  }
+  return bytes;
+}
+
+bool Cluster::HadRot(int number, bool in_derived_file) const {
+  return std::ranges::any_of(RottenBytesOf(number), [&](const RottenByte& rot) {
+    return rot.IsInDerivedFile() == in_derived_file;
+  });
+}
+
+// A broker repairs only what it reads.
 bool Cluster::HasUnreadRot(int number) const {
-  const sim::Disk& disk = brokers_[At(number)].machine->disk();
-  return std::ranges::any_of(NodesOf(BrokerOf(number)), [&](int member) {
-    return std::ranges::any_of(brokers_[At(member)].rotten_bytes, [&](const RottenByte& rot) {
-      const bool is_compared = HasPageChecksums(rot.path) || rot.path.contains("/checksums/");
-      return is_compared && rot.IsStillOn(disk);
-    });
+  return std::ranges::any_of(RottenBytesOf(number), [&](const RottenByte& rot) {
+    const bool may_be_unread = rot.IsInDerivedFile() || rot.path.ends_with(".bak");
+    return may_be_unread && rot.IsStillOn(brokers_[At(number)].machine->disk());
   });
 }
 
@@ -212,7 +225,7 @@ Result<void> Cluster::BeforeRead(int number, PlannedReadFaults& planned, const s
   }
   if (planned.reads_until_failure == 0 || --planned.reads_until_failure > 0) return {};
   planned.failed_path = path;
-  brokers_[At(number)].state_file_was_damaged = true;
+  brokers_[At(number)].read_has_failed = true;
   oracle_.CountFault("fail a read of a start");
   RMQ_LOG(sim_.runtime().log(), kInfo, "swarm", "fault: a read of {} fails, {}", path,
           broker_machine(number).name());

@@ -16,6 +16,7 @@ namespace {
 constexpr std::string_view kLog = "store/commitlog/";
 constexpr std::string_view kQueues = "store/consumequeue/";
 constexpr std::string_view kCheckpoint = "store/checkpoint";
+constexpr std::string_view kPrimary = "store/config/primary";
 constexpr std::string_view kIndex = "store/index/";
 // STORE-52: up to where the log is durable.
 constexpr size_t kLogDurableAt = 56;
@@ -138,13 +139,22 @@ std::string DrawListedFile(const sim::Disk& disk, std::string path, uint64_t& pl
   return path;
 }
 
-// Whether `path` is a state file or its twin, and one of the two is not good.
-bool LacksSecondCopy(const sim::Disk& disk, const std::string& path) {
-  const std::string file = path.ends_with(".twin") ? path.substr(0, path.rfind('.')) : path;
+// The first of the files that are copies of one another.
+std::string OriginalOf(std::string path) {
+  for (const std::string_view suffix : {".tmp", ".damaged", ".bak", ".twin"}) {
+    if (path.ends_with(suffix)) path.resize(path.size() - suffix.size());
+  }
+  return path.ends_with("/replica.json") ? std::string(kPrimary) : path;
+}
+
+// Whether `file` is a state file that differs from its twin, or has none (STATE-7).
+bool LacksSecondCopy(const sim::Disk& disk, const std::string& file) {
   const std::string twin = file + ".twin";
-  if (!disk.HasFile(twin))
-    return file.starts_with("store/config/") || file.ends_with("deletions") ||
-           file.ends_with("unwrittenqueues");
+  if (!disk.HasFile(twin)) {
+    return file.ends_with(".json") || file.ends_with("/timermetrics") ||
+           file.ends_with("/damage") || file.ends_with("/deletions") ||
+           file.ends_with("/unwrittenqueues");
+  }
   const std::string contents = disk.ReadDurableFile(file).value_or("");
   const std::string good_twin = store::TwinOf(contents);
   return disk.ReadFile(file) != contents || disk.ReadFile(twin) != good_twin ||
@@ -157,6 +167,11 @@ bool RottenByte::IsStillOn(const sim::Disk& disk) const {
   return disk.ReadRange(path, at, 1, sim::Disk::Layer::kCache) == std::string_view(&value, 1);
 }
 
+bool RottenByte::IsInDerivedFile() const {
+  return HasPageChecksums(path) || path.contains("/checksums/") ||
+         path.contains("/queuesnapshot") || path.contains("/timer");
+}
+
 bool HasPageChecksums(std::string_view path) {
   return path.starts_with(kQueues) || path.starts_with(kIndex);
 }
@@ -167,22 +182,28 @@ std::optional<RottenByte> RotBytesInUse(sim::Disk& disk, const std::string& path
   const size_t used = bytes.find_last_not_of('\0') + 1;
   if (used == 0) return std::nullopt;
   const auto bit = static_cast<unsigned>(Take(place, 8));
-  const size_t index = Take(place, used);
+  const bool avoids_zeros = Take(place, 2) == 0;  // Most bytes of a sparse file are unused.
+  const size_t drawn = Take(place, used);
+  const size_t index = avoids_zeros ? bytes.find_first_not_of('\0', drawn) : drawn;
   if (!disk.RotBit(path, at + index, bit).has_value()) return std::nullopt;
   static_cast<void>(disk.DropPage(path, at + index));
   return RottenByte{
       .path = path, .at = at + index, .value = static_cast<char>(bytes[index] ^ (1 << bit))};
 }
 
-std::optional<RottenByte> RotListedFile(sim::Disk& disk, uint64_t place) {
+std::optional<RottenByte> RotListedFile(sim::Disk& disk, const std::vector<RottenByte>& earlier,
+                                        uint64_t place) {
   // Most files that a start reads are in config/.
   const std::string path =
       DrawListedFile(disk, Take(place, 2) == 0 ? "store/config" : "store", place);
   // SWARM-16, SWARM-36 and SWARM-43 damage these.
-  if (path.empty() || path.starts_with(kLog) || path == kCheckpoint || path.contains("timer") ||
-      LacksSecondCopy(disk, path)) {
+  if (path.empty() || path.starts_with(kLog) || path == kCheckpoint) return std::nullopt;
+  const std::string original = OriginalOf(path);
+  const auto is_in_a_copy = [&](const RottenByte& rot) {
+    return OriginalOf(rot.path) == original && rot.IsStillOn(disk);
+  };
+  if (std::ranges::any_of(earlier, is_in_a_copy) || LacksSecondCopy(disk, original))
     return std::nullopt;
-  }
   return RotBytesInUse(disk, path, 0, kLargestDamagedFile, place);
 }
 

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "harness/cluster/log_on_disk.h"
 #include "sim/disk.h"
@@ -31,10 +32,13 @@ struct RottenByte {
   char value = 0;  // since then
 
   [[nodiscard]] bool IsStillOn(const sim::Disk& disk) const;
+  // Of the queues, the index or the timers.
+  [[nodiscard]] bool IsInDerivedFile() const;
 };
 // SWARM-52: changes any bit of a file that is drawn from the store's listing. Empty: that file has
-// faults of its own, or is a state file without two good copies.
-std::optional<RottenByte> RotListedFile(sim::Disk& disk, uint64_t place);
+// faults of its own, or another copy of it is bad, perhaps by one of the `earlier` bytes.
+std::optional<RottenByte> RotListedFile(sim::Disk& disk, const std::vector<RottenByte>& earlier,
+                                        uint64_t place);
 // SWARM-53: whether `path` is a file of a queue or of the index.
 bool HasPageChecksums(std::string_view path);
 // SWARM-53: changes a bit of the `size` bytes at `at`, in front of the zeros at their end.
