@@ -379,8 +379,8 @@ SIM_TEST(Cluster, CountsAStopWhenItIsOver) {
   EXPECT_EQ(one.cluster().StopsAlone(0), 1);
 }
 
-// META-8. The member that stays up takes no snapshot, so it needs a record of the offset.
-SIM_TEST_SEEDS(ReplicatedMetadata, AnOffsetThatOnlyASnapshotBroughtIsLoggedByTheNextLeader, 6) {
+// META-15. One member takes a snapshot while the leader has an offset without a record.
+SIM_TEST_SEEDS(ReplicatedMetadata, MembersAgreeOnAnOffsetThatTheirLeaderCouldNotLog, 6) {
   ReplicaScenario three(ctx, sim, {});
   const int old = three.Begin();
   const int restarted = (old + 1) % 3;
@@ -401,8 +401,8 @@ SIM_TEST_SEEDS(ReplicatedMetadata, AnOffsetThatOnlyASnapshotBroughtIsLoggedByThe
       testing::ContainsRegex(fmt::format("orders@billing[^}}]*: *{}", shown)));
 }
 
-// META-8. The second leader's records build on a pop that the third has never seen.
-SIM_TEST_SEEDS(ReplicatedMetadata, APopThatOnlyASnapshotBroughtCostsNoLeases, 16) {
+// META-15. The same with a pop, on which the second leader's records must not build.
+SIM_TEST_SEEDS(ReplicatedMetadata, APopThatALeaderCouldNotLogCostsNoLeases, 16) {
   ReplicaScenario three(ctx, sim, {});
   const int first = three.Begin();
   three.SendMany(first, "m", 12);

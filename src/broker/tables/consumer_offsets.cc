@@ -52,6 +52,18 @@ OffsetTable ToTable(const std::optional<std::vector<OffsetEntry>>& entries) {
   return table;
 }
 
+template <typename Offsets>
+void SetOrErase(Offsets& table, const std::pair<std::string, int32_t>& queue,
+                std::optional<int64_t> offset) {
+  QueueOffsets& queues = table[queue.first];
+  if (offset.has_value()) {
+    queues[queue.second] = *offset;
+  } else {
+    queues.erase(queue.second);
+  }
+  if (queues.empty()) table.erase(queue.first);
+}
+
 }  // namespace
 
 std::string OffsetKey(std::string_view topic, std::string_view group) {
@@ -79,14 +91,51 @@ Result<void> ConsumerOffsets::Load(Context& ctx, runtime::Log& log, runtime::Dir
   return {};
 }
 
+// META-15. What stays unlogged was committed at a slave, or comes from release 0.2.
 OffsetsState ConsumerOffsets::CopyState() const {
+  OffsetTable offsets(offsets_.begin(), offsets_.end());
   OffsetTable resets;
   for (const auto& [queue, reset] : resets_) resets[queue.first][queue.second] = reset.to.value;
+  OffsetTable unlogged = UnloggedOffsets();
+  for (const auto& [queue, logged] : logged_) {
+    SetOrErase(offsets, queue, logged.offset);
+    SetOrErase(unlogged, queue, std::nullopt);
+    if (logged.reset.has_value()) resets[queue.first][queue.second] = logged.reset->to.value;
+  }
   return {.last_operator_change = last_operator_change_,
           .lmq_taken = lmq_taken_,
-          .offset_table = {offsets_.begin(), offsets_.end()},
+          .offset_table = std::move(offsets),
           .pending_resets = ToEntries(resets),
-          .unlogged = ToEntries(UnloggedOffsets())};
+          .unlogged = ToEntries(unlogged)};
+}
+
+void ConsumerOffsets::BecomeMaster(int64_t /*term*/) {
+  is_master_ = true;
+  unlogged_added_.NotifyAll();
+}
+
+void ConsumerOffsets::BecomeReplica() {
+  is_master_ = false;
+  RMQ_SOMETIMES("broker: a former master drops offsets without a record", !logged_.empty());
+  for (const auto& [queue, logged] : std::exchange(logged_, {})) {
+    SetOrErase(offsets_, queue, logged.offset);
+    if (logged.reset.has_value()) resets_[queue] = *logged.reset;
+    unlogged_.erase(queue);
+    in_flight_.erase(queue);
+  }
+}
+
+// To be called before a master changes `queue` without a record.
+void ConsumerOffsets::KeepLogged(const QueueKey& queue) {
+  if (!is_master_) return;
+  const auto [entry, is_new] = logged_.try_emplace(queue);
+  if (!is_new) return;
+  if (const auto queues = offsets_.find(queue.first); queues != offsets_.end()) {
+    const auto offset = queues->second.find(queue.second);
+    if (offset != queues->second.end()) entry->second.offset = offset->second;
+  }
+  if (const auto reset = resets_.find(queue); reset != resets_.end())
+    entry->second.reset = reset->second;
 }
 
 void ConsumerOffsets::ReplaceState(OffsetsState state) {
@@ -109,10 +158,13 @@ void ConsumerOffsets::ReplaceState(OffsetsState state) {
 void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record) {
   // The master has had its own commits before their record, and may have newer ones.
   ForEachOffset(change.commit, [&](const QueueKey& queue, int64_t offset) {
-    if (record.own) {
-      in_flight_.erase(queue);
+    if (!record.own) return Set(queue, offset);
+    in_flight_.erase(queue);
+    if (Find(GroupOfKey(queue.first), TopicOfKey(queue.first), queue.second) ==
+        QueueOffset{offset}) {
+      logged_.erase(queue);
     } else {
-      Set(queue, offset);
+      logged_[queue] = {.offset = offset};
     }
   });
   MarkChanged();
@@ -138,6 +190,7 @@ void ConsumerOffsets::Set(const QueueKey& queue, int64_t offset) {
   offsets_[queue.first][queue.second] = offset;
   resets_.erase(queue);
   unlogged_.erase(queue);
+  logged_.erase(queue);
   MarkChanged();
 }
 
@@ -190,9 +243,15 @@ const QueueOffsets* ConsumerOffsets::FindAll(std::string_view group, std::string
 void ConsumerOffsets::Commit(std::string_view group, std::string_view topic, int32_t queue_id,
                              QueueOffset offset) {
   QueueKey queue(OffsetKey(topic, group), queue_id);
-  const auto [present, is_new] = offsets_[queue.first].try_emplace(queue_id, offset.value);
-  const bool moves = std::exchange(present->second, offset.value) != offset.value;
-  if (resets_.erase(queue) > 0 || is_new || moves) AddUnlogged(std::move(queue));
+  const auto queues = offsets_.find(queue.first);
+  if (queues != offsets_.end() && !resets_.contains(queue)) {
+    const auto present = queues->second.find(queue_id);
+    if (present != queues->second.end() && present->second == offset.value) return;
+  }
+  KeepLogged(queue);
+  offsets_[queue.first][queue_id] = offset.value;
+  resets_.erase(queue);
+  AddUnlogged(std::move(queue));
 }
 
 bool ConsumerOffsets::IgnoresCommits(std::string_view group, std::string_view topic,
@@ -216,6 +275,7 @@ std::optional<QueueOffset> ConsumerOffsets::FollowReset(std::string_view group,
   if (!told) reset.until = now + kResetTimeout;
   if (!told || (from != reset.to && now < reset.until)) return reset.to;
   RMQ_SOMETIMES("broker: a member has followed a reset", from == reset.to);
+  KeepLogged(found->first);
   AddUnlogged(found->first);  // The record ends the reset at the replicas.
   resets_.erase(found);
   return std::nullopt;
@@ -271,6 +331,7 @@ void ConsumerOffsets::RemoveGroup(std::string_view group) {
 
 void ConsumerOffsets::RemoveIf(const std::function<bool(std::string_view key)>& matches) {
   std::erase_if(resets_, [&](const auto& reset) { return matches(reset.first.first); });
+  std::erase_if(logged_, [&](const auto& logged) { return matches(logged.first.first); });
   for (auto* queues : {&unlogged_, &in_flight_}) {
     std::erase_if(*queues, [&](const QueueKey& queue) { return matches(queue.first); });
   }

@@ -2,8 +2,9 @@
 // offset is that of the next message to consume.
 //
 // A commit counts at once, and is unlogged until the master has written it into a record, at most
-// 100 ms later: after a crash a group may go back by so much, never forward. What an operator does
-// counts when its record is committed. One executor.
+// 100 ms later: after a crash a group may go back by so much, never forward. A master leaves such
+// commits out of its snapshots, and drops them when it steps down. What an operator does counts
+// when its record is committed. One executor.
 // Rules: spec/store/config-files.md, metadata.md.
 #pragma once
 
@@ -97,7 +98,8 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
 
   Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
                     CommitLogOffset log_end) override;
-  void BecomeMaster(int64_t /*term*/) override { unlogged_added_.NotifyAll(); }
+  void BecomeMaster(int64_t term) override;
+  void BecomeReplica() override;
 
   // Takes back what lies beyond the end of its queue: the store may have lost a suffix that was
   // consumed already, and messages to come get the same offsets again (BROKER-51, museum M03).
@@ -149,8 +151,7 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   // --- commits that no record has ---
   bool has_unlogged() const { return !unlogged_.empty(); }
   runtime::Condition& unlogged_added() { return unlogged_added_; }
-  // All of them, as changes of at most `max_size` bytes. A snapshot lists them as unlogged until
-  // their record is applied.
+  // All of them, as changes of at most `max_size` bytes.
   std::vector<OffsetsChange> TakeUnlogged(size_t max_size);
   // The record of these commits has failed.
   void MarkUnlogged(const OffsetTable& commits);
@@ -167,11 +168,17 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
     bool told = false;  // a member
   };
   using QueueKey = std::pair<std::string, int32_t>;  // "topic@group" and queue id
+  // What the committed records say of a queue.
+  struct Logged {
+    std::optional<int64_t> offset;
+    std::optional<PendingReset> reset;
+  };
 
   void ApplyChange(OffsetsChange change, const RecordInfo& record) override;
   OffsetsState CopyState() const override;
   void ReplaceState(OffsetsState state) override;
   void Set(const QueueKey& queue, int64_t offset);
+  void KeepLogged(const QueueKey& queue);
   void AddUnlogged(QueueKey queue);
   void RemoveIf(const std::function<bool(std::string_view key)>& matches);
   OffsetTable UnloggedOffsets() const;
@@ -181,6 +188,8 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   std::map<QueueKey, PendingReset> resets_;
   std::set<QueueKey> unlogged_;
   std::set<QueueKey> in_flight_;  // taken for a record that has neither been applied nor failed
+  bool is_master_ = false;
+  std::map<QueueKey, Logged> logged_;  // at a master, of the queues in which it is ahead of its log
   runtime::Condition unlogged_added_;
   UniqueFunction<void(std::string_view, int32_t)> on_reset_;
   std::optional<int64_t> lmq_taken_;

@@ -335,7 +335,7 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
     }
     RMQ_TRY(table->Restore(json, store_.log().written()));
   }
-  // META-8: as the next leader, a DLedger member must log what the other followers lack.
+  // META-15: as the next leader, a DLedger member must log what a leader of release 0.2 has not.
   if (!config_.ha.dledger) {
     // HA-14: without its record, nothing says how much of the log this progress rests on.
     if (offsets_.HasUnloggedOf(wire::kTransGroup)) offsets_.RemoveGroup(wire::kTransGroup);
@@ -350,7 +350,7 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
   return {};
 }
 
-// META-8.
+// META-15.
 void Metadata::MasterMayChange() {
   if (!leases_.awaits_records()) return;
   RMQ_REACHED("broker: the records of a snapshot's leases have not come");

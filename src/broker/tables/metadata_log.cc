@@ -139,7 +139,7 @@ void MetadataLog::BecomeReplica() {
     Finish(proposals_.begin()->first, Fail(UnknownOutcome("this broker is no master any more")));
   }
   for (StateMachine* table : tables_) table->BecomeReplica();
-  // A master has offsets and renewals of locks before the log does.
+  // A master has renewals of locks, which no record has.
   ChangedOutsideLog();
 }
 

@@ -41,6 +41,13 @@ bool MergeAcks(QueueChange& earlier, const QueueChange& later) {
   return true;
 }
 
+PopQueue* FindPopQueue(PopLeases::All& all, std::string_view key, int32_t queue_id) {
+  const auto queues = all.find(key);
+  if (queues == all.end()) return nullptr;
+  const auto queue = queues->second.by_id.find(queue_id);
+  return queue == queues->second.by_id.end() ? nullptr : &queue->second;
+}
+
 }  // namespace
 
 PopLeases::PopLeases(MetadataLog& log, ConsumerOffsets& offsets, const runtime::Clock& clock)
@@ -65,22 +72,19 @@ int64_t PopLeases::PopTime() {
 }
 
 PopQueue* PopLeases::Find(std::string_view key, int32_t queue_id) {
-  const auto queues = all_.find(key);
-  if (queues == all_.end()) return nullptr;
-  const auto queue = queues->second.by_id.find(queue_id);
-  return queue == queues->second.by_id.end() ? nullptr : &queue->second;
+  return FindPopQueue(live_.all, key, queue_id);
 }
 
 int64_t PopLeases::PendingCountOf(std::string_view key) const {
-  const auto queues = all_.find(key);
-  return queues == all_.end() ? 0 : queues->second.pending_count;
+  const auto queues = live_.all.find(key);
+  return queues == live_.all.end() ? 0 : queues->second.pending_count;
 }
 
 const PopQueue* PopLeases::InUse(std::string_view group, std::string_view topic,
                                  int32_t queue_id) const {
-  if (all_.empty()) return nullptr;
-  const auto queues = all_.find(OffsetKey(topic, group));
-  if (queues == all_.end()) return nullptr;
+  if (live_.all.empty()) return nullptr;
+  const auto queues = live_.all.find(OffsetKey(topic, group));
+  if (queues == live_.all.end()) return nullptr;
   const auto queue = queues->second.by_id.find(queue_id);
   if (queue == queues->second.by_id.end()) return nullptr;
   const bool is_passed = offsets_.Find(group, topic, queue_id) > QueueOffset{queue->second.floor()};
@@ -91,33 +95,40 @@ const PopQueue* PopLeases::InUse(std::string_view group, std::string_view topic,
 
 void PopLeases::ApplyChange(LeasesChange change, const RecordInfo& record) {
   if (change.forget.has_value()) {
-    for (const LeasesToForget& which : *change.forget) Forget(which);
+    for (const LeasesToForget& which : *change.forget) {
+      Forget(live_, which);
+      if (committed_.has_value()) Forget(*committed_, which);
+    }
     if (listener_.forgotten) listener_.forgotten();
   }
   if (change.begin.has_value()) {
     for (const QueueChange& state : *change.begin) {
-      Begin(state);
+      Begin(live_, state);
+      if (committed_.has_value()) Begin(*committed_, state);
       if (record.own) CommitFloor(state.key, state.queue_id);
     }
   }
   if (!change.changes.has_value()) return;
   MarkChanged();
+  if (committed_.has_value()) {
+    for (const QueueChange& one : *change.changes) Change(*committed_, one);
+  }
   if (record.own) return;
   awaited_count_ -= std::min<int64_t>(awaited_count_, std::ssize(*change.changes));
   SetClock(change.clock.value_or(now()));
-  for (const QueueChange& one : *change.changes) Change(one);
+  for (const QueueChange& one : *change.changes) Change(live_, one);
 }
 
-void PopLeases::Begin(const QueueChange& state) {
+void PopLeases::Begin(States& states, const QueueChange& state) {
   if (!state.key.contains('@')) return;
-  Drop(state.key, state.queue_id);
-  all_[state.key].by_id.try_emplace(state.queue_id, state.begun, 0);
+  Drop(states, state.key, state.queue_id);
+  states.all[state.key].by_id.try_emplace(state.queue_id, state.begun, 0);
   last_pop_time_ = std::max(last_pop_time_, state.begun);
-  Change(state);
+  Change(states, state);
 }
 
-void PopLeases::Change(const QueueChange& change) {
-  PopQueue* const queue = Find(change.key, change.queue_id);
+void PopLeases::Change(States& states, const QueueChange& change) {
+  PopQueue* const queue = FindPopQueue(states.all, change.key, change.queue_id);
   if (queue == nullptr || queue->begun() != change.begun) return;
   MarkChanged();
   const int64_t pending_before = queue->pending_count();
@@ -136,39 +147,39 @@ void PopLeases::Change(const QueueChange& change) {
     for (const int64_t offset : *change.done) queue->Remove(offset);
   }
   const int64_t growth = queue->pending_count() - pending_before;
-  pending_count_ += growth;
-  all_.find(change.key)->second.pending_count += growth;
-  if (is_lost || change.drop.value_or(false)) Drop(change.key, change.queue_id);
+  states.pending_count += growth;
+  states.all.find(change.key)->second.pending_count += growth;
+  if (is_lost || change.drop.value_or(false)) Drop(states, change.key, change.queue_id);
 }
 
-void PopLeases::Drop(std::string_view key, int32_t queue_id) {
-  const auto queues = all_.find(key);
-  if (queues == all_.end()) return;
+void PopLeases::Drop(States& states, std::string_view key, int32_t queue_id) {
+  const auto queues = states.all.find(key);
+  if (queues == states.all.end()) return;
   const auto queue = queues->second.by_id.extract(queue_id);
   if (queue.empty()) return;
-  pending_count_ -= queue.mapped().pending_count();
+  states.pending_count -= queue.mapped().pending_count();
   queues->second.pending_count -= queue.mapped().pending_count();
-  if (queues->second.by_id.empty()) all_.erase(queues);
+  if (queues->second.by_id.empty()) states.all.erase(queues);
   MarkChanged();
 }
 
-void PopLeases::Forget(const LeasesToForget& which) {
+void PopLeases::Forget(States& states, const LeasesToForget& which) {
   std::vector<std::pair<std::string, int32_t>> matches;
-  for (const auto& [key, queues] : all_) {
+  for (const auto& [key, queues] : states.all) {
     if (which.topic.has_value() && *which.topic != TopicOfKey(key)) continue;
     if (which.group.has_value() && *which.group != GroupOfKey(key)) continue;
     for (const auto& [id, queue] : queues.by_id) {
       if (which.queue_id.value_or(id) == id) matches.emplace_back(key, id);
     }
   }
-  for (const auto& [key, id] : matches) Drop(key, id);
+  for (const auto& [key, id] : matches) Drop(states, key, id);
 }
 
 LeasesState PopLeases::CopyState() const {
-  LeasesState state{.clock = now(),
-                    .last_pop_time = last_pop_time_,
-                    .unlogged_count = awaited_count_ + std::ssize(backlog_)};
-  for (const auto& [key, queues] : all_) {
+  LeasesState state{
+      .clock = now(), .last_pop_time = last_pop_time_, .unlogged_count = awaited_count_};
+  // META-15.
+  for (const auto& [key, queues] : committed_.has_value() ? committed_->all : live_.all) {
     for (const auto& [id, queue] : queues.by_id) {
       LeaseWriter writer;
       for (const Lease& lease : queue.pending()) writer.Add(lease);
@@ -183,55 +194,63 @@ LeasesState PopLeases::CopyState() const {
 }
 
 void PopLeases::ReplaceState(LeasesState state) {
-  RMQ_ASSERT(!in_record_.has_value());
-  all_.clear();
-  backlog_.clear();
+  RMQ_ASSERT(!committed_.has_value());
+  live_ = {};
   awaited_count_ = std::clamp<int64_t>(state.unlogged_count, 0, INT32_MAX);
-  pending_count_ = latest_due_ = 0;
+  latest_due_ = 0;
   last_pop_time_ = std::clamp<int64_t>(state.last_pop_time, 0, int64_t{1} << 60);
   SetClock(state.clock);
-  for (const QueueChange& queue : state.queues) Begin(queue);
+  for (const QueueChange& queue : state.queues) Begin(live_, queue);
 }
 
 bool PopLeases::ClampTo(const std::function<QueueOffset(std::string_view, int32_t)>& max) {
-  // Records of this broker's last term may have been applied over its later changes.
-  for (const QueueChange& change : backlog_) Change(change);
+  RMQ_ASSERT(!committed_.has_value());
   bool clamped = false;
-  for (auto& [key, queues] : all_) {
+  for (auto& [key, queues] : live_.all) {
     for (auto& [id, queue] : queues.by_id) {
       const int64_t pending_before = queue.pending_count();
       clamped |= queue.ClampTo(max(TopicOfKey(key), id).value);
-      pending_count_ -= pending_before - queue.pending_count();
+      live_.pending_count -= pending_before - queue.pending_count();
       queues.pending_count -= pending_before - queue.pending_count();
     }
   }
   if (!clamped) return false;
   // The caller saves the table, and replicas take a snapshot of it.
-  backlog_.clear();
   MarkChanged();
   return true;
 }
 
 void PopLeases::Adopt(const std::vector<QueueChange>& queues) {
-  Forget({});
+  Forget(live_, {});
   for (const QueueChange& state : queues) {
-    Begin(state);
+    Begin(live_, state);
     if (const PopQueue* queue = Find(state.key, state.queue_id)) {
       offsets_.Commit(GroupOfKey(state.key), TopicOfKey(state.key), state.queue_id,
                       QueueOffset{queue->floor()});
     }
   }
+  if (committed_.has_value()) committed_ = live_;
 }
 
 // --- the master ---
 
 void PopLeases::BecomeMaster(int64_t /*term*/) {
+  RMQ_ASSERT(backlog_.empty());
+  committed_ = live_;
   awaited_count_ = 0;
   failure_.reset();
-  for (const auto& [key, queues] : all_) {
+  for (const auto& [key, queues] : live_.all) {
     for (const auto& [id, queue] : queues.by_id) CommitFloor(key, id);
   }
   work_.NotifyAll();
+}
+
+// No change of the backlog was answered. Its record may still come, as one of another master does.
+void PopLeases::BecomeReplica() {
+  RMQ_ASSERT(!in_record_.has_value());
+  RMQ_SOMETIMES("broker: a former master drops pops without a record", !backlog_.empty());
+  live_ = std::exchange(committed_, std::nullopt).value();
+  backlog_.clear();
 }
 
 void PopLeases::CommitFloor(std::string_view key, int32_t queue_id) {
@@ -257,7 +276,7 @@ size_t PopLeases::max_lease_count() const {
 
 void PopLeases::Submit(QueueChange change) {
   RMQ_ASSERT(log_.is_master());
-  Change(change);
+  Change(live_, change);
   if (backlog_.size() > in_record_.value_or(0) && MergeAcks(backlog_.back(), change)) return;
   backlog_.push_back(std::move(change));
   ++last_number_;
@@ -277,7 +296,7 @@ void PopLeases::Replace(const std::string& key, int32_t queue_id,
 }
 
 void PopLeases::FollowCommit(std::string_view group, std::string_view topic, int32_t queue_id) {
-  if (all_.empty() || !log_.is_master()) return;
+  if (live_.all.empty() || !log_.is_master()) return;
   const std::string key = OffsetKey(topic, group);
   const PopQueue* queue = Find(key, queue_id);
   if (queue == nullptr || offsets_.Find(group, topic, queue_id) >= QueueOffset{queue->floor()}) {
@@ -301,7 +320,7 @@ void PopLeases::Run(Context& ctx) {
   Tick last_record = ctx.Now();
   while (ctx.Check().has_value()) {
     const bool may_write = log_.is_master() && !in_record_.has_value();
-    const bool has_running_leases = pending_count_ > 0 && latest_due_ > now();
+    const bool has_running_leases = live_.pending_count > 0 && latest_due_ > now();
     Tick next_record = has_running_leases ? last_record + kLeaseClockInterval : kNever;
     if (!backlog_.empty()) next_record = last_record;
     if (failure_.has_value()) next_record = last_record + kPauseAfterFailedLeaseRecord;

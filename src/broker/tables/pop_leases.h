@@ -5,9 +5,10 @@
 //
 //   Submit ─► backlog ─► one record at a time ─► committed ─► consumer offset, OnLogged
 //
-// A change says what the state becomes, so it may be applied twice. A snapshot may therefore be
-// ahead of its applied offset. A group's consumer offset is never behind a pending message, so the
-// loss of a state costs duplicates alone. One executor. Rules: spec/wire/pop.md.
+// A master also keeps the states as the committed records make them. Its snapshots have those, and
+// it goes back to them when it steps down. A change says what the state becomes, so a record that
+// is written again does no harm. A group's consumer offset is never behind a pending message, so
+// the loss of a state costs duplicates alone. One executor. Rules: spec/wire/pop.md.
 #pragma once
 
 #include <cstdint>
@@ -86,7 +87,8 @@ struct LeasesState {
   int64_t clock = 0;
   int64_t last_pop_time = 0;
   std::vector<QueueChange> queues;
-  int64_t unlogged_count = 0;  // of the changes in it whose records are still to come
+  // Of the changes in it whose records are still to come. Only a master of release 0.2 has such.
+  int64_t unlogged_count = 0;
 
   template <typename V>
   void Fields(V& v) {
@@ -119,11 +121,11 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   // The wall clock's time, but none before an earlier pop's.
   int64_t PopTime();
 
-  [[nodiscard]] const All& all() const { return all_; }
+  [[nodiscard]] const All& all() const { return live_.all; }
   // Null: there is no state. Valid until the caller suspends or submits a `drop`. Change it through
   // Submit alone.
   PopQueue* Find(std::string_view key, int32_t queue_id);
-  [[nodiscard]] int64_t pending_count() const { return pending_count_; }
+  [[nodiscard]] int64_t pending_count() const { return live_.pending_count; }
   [[nodiscard]] int64_t PendingCountOf(std::string_view key) const;
   // Null also if the group has gone on by pulling since.
   [[nodiscard]] const PopQueue* InUse(std::string_view group, std::string_view topic,
@@ -143,7 +145,7 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   // The number of the last change that was submitted.
   [[nodiscard]] uint64_t last_number() const { return last_number_; }
   [[nodiscard]] bool has_backlog() const { return !backlog_.empty(); }
-  // Whether a snapshot has brought changes whose records have not followed.
+  // Whether a snapshot of release 0.2 has brought changes whose records have not followed.
   [[nodiscard]] bool awaits_records() const { return awaited_count_ > 0; }
   // How many leases fit into one change.
   [[nodiscard]] size_t max_lease_count() const;
@@ -162,17 +164,23 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   void Adopt(const std::vector<QueueChange>& queues);
 
   void BecomeMaster(int64_t term) override;
+  void BecomeReplica() override;
 
  private:
+  struct States {
+    All all;
+    int64_t pending_count = 0;
+  };
+
   void ApplyChange(LeasesChange change, const RecordInfo& record) override;
   [[nodiscard]] LeasesState CopyState() const override;
   void ReplaceState(LeasesState state) override;
 
   void SetClock(int64_t now);
-  void Begin(const QueueChange& state);
-  void Change(const QueueChange& change);
-  void Drop(std::string_view key, int32_t queue_id);
-  void Forget(const LeasesToForget& which);
+  void Begin(States& states, const QueueChange& state);
+  void Change(States& states, const QueueChange& change);
+  void Drop(States& states, std::string_view key, int32_t queue_id);
+  void Forget(States& states, const LeasesToForget& which);
   void CommitFloor(std::string_view key, int32_t queue_id);
   void WriteRecord();
   void RecordEnded(const Result<void>& outcome);
@@ -182,14 +190,13 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   const runtime::Clock& clock_;
   Listener listener_;
 
-  All all_;
-  int64_t pending_count_ = 0;
+  States live_;                      // with the backlog
+  std::optional<States> committed_;  // at a master alone; a replica has no backlog
   int64_t last_pop_time_ = 0;
   int64_t latest_due_ = 0;
   Tick clock_set_at_;
   int64_t clock_set_to_ = 0;
 
-  // It stays when a master steps down: a snapshot ends it, or this broker's next term writes it.
   std::deque<QueueChange> backlog_;
   uint64_t last_number_ = 0;
   int64_t awaited_count_ = 0;

@@ -123,7 +123,58 @@ SIM_TEST(Topics, ThatASendMakesDoNotReplaceThoseOfAnOperator) {
   EXPECT_EQ(tables.topics.Find("T")->read_queue_nums, 2);
 }
 
-// META-8. The record may never reach the follower that takes the snapshot.
+// META-15.
+SIM_TEST(ConsumerOffsets, OfAMasterAreInItsSnapshotOnlyAsTheirRecordsHaveThem) {
+  TestTables master(ctx, sim);
+  TestTables replica(ctx, sim);
+  const auto apply = [&](const OffsetsChange& change) {
+    master.Apply(master.offsets.Encode(change), /*own=*/true);
+    replica.Apply(replica.offsets.Encode(change));
+  };
+  master.offsets.BecomeMaster(/*term=*/1);
+  apply({.reset = OffsetTable{{"T@G", {{1, 10}}}}});
+  master.offsets.Commit("G", "T", 0, QueueOffset{5});
+  const OffsetsChange first = master.offsets.TakeUnlogged(1000).at(0);
+  master.offsets.Commit("G", "T", 0, QueueOffset{9});
+  master.offsets.Commit("G", "T", 1, QueueOffset{11});
+  master.offsets.Commit("H", "T", 0, QueueOffset{1});
+  EXPECT_EQ(master.offsets.TakeSnapshot()({}), replica.offsets.TakeSnapshot()({}));
+  apply(first);
+  EXPECT_EQ(master.offsets.TakeSnapshot()({}), replica.offsets.TakeSnapshot()({}));
+  EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{9});
+
+  master.offsets.BecomeReplica();
+  EXPECT_EQ(master.offsets.TakeSnapshot()({}), replica.offsets.TakeSnapshot()({}));
+  EXPECT_EQ(master.offsets.Find("G", "T", 0), QueueOffset{5});
+  EXPECT_FALSE(master.offsets.has_unlogged());
+}
+
+// META-15.
+SIM_TEST(PopLeases, OfAMasterAreInItsSnapshotOnlyAsTheirRecordsHaveThem) {
+  BrokerConfig config;
+  config.store_root = "store";
+  const auto store = OpenStore(ctx, sim.runtime(), config);
+  ClientTable clients(ctx.executor(), nullptr);
+  Metadata metadata(sim.runtime(), config, *store, clients);
+  metadata.Load(ctx).value();
+  metadata.BecomeMaster(ctx, /*term=*/1, /*diverged=*/false).value();
+  PopLeases& leases = metadata.leases();
+  leases.Adopt({{.key = "T@G", .next = 0}});
+  metadata.Start();
+  leases.Submit({.key = "T@G", .from = 0, .next = 3});
+  EXPECT_THAT(leases.TakeSnapshot()({}), testing::HasSubstr(R"("next":0)"));
+  ctx.SleepFor(seconds(1)).value();
+  leases.Submit({.key = "T@G", .from = 3, .next = 7});
+  EXPECT_THAT(leases.TakeSnapshot()({}), testing::HasSubstr(R"("next":3)"));
+  EXPECT_EQ(leases.Find("T@G", 0)->next(), 7);
+
+  metadata.log().BecomeReplica();
+  EXPECT_EQ(leases.Find("T@G", 0)->next(), 3);
+  metadata.Stop(ctx);
+  store->Close(ctx).value();
+}
+
+// META-15. A table that is no master's gives the snapshot that a leader of release 0.2 does.
 SIM_TEST(ConsumerOffsets, AreUnloggedInASnapshotUntilTheirRecordIsApplied) {
   TestTables leader(ctx, sim);
   TestTables follower(ctx, sim);
