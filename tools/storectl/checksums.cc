@@ -34,22 +34,54 @@ class ChecksumComparison {
   explicit ChecksumComparison(const StoreFiles& files) : files_(files) {}
 
   std::vector<std::string> Run() {
+    CompareWithCheckpoint();
+    ComparePrimaryFile();
+    CompareReplicaFile();
+    return wrong_;
+  }
+
+ private:
+  void CompareWithCheckpoint() {
     constexpr size_t kNameAt = 152;
     const std::string_view page = Contents("checkpoint").value_or("");
     const std::optional<CheckpointPage> checkpoint = ReadCheckpointPage(page);
     if (!checkpoint.has_value() || !checkpoint->ours || page.size() < kNameAt + 8 ||
         Int64(page, kNameAt) == 0) {
-      return {};
+      return;
     }
     Fields all(Verified(fmt::format("checksums/checkpoint-{}", BigEndian(page, kNameAt, 4)),
                         BigEndian(page, kNameAt + 4, 4)));
-    if (all.Text(8) != "rmq-ck-1") return wrong_;
+    if (all.Text(8) != "rmq-ck-1") return;
     CompareQueues(Fields(all.Text(all.Unsigned(8))));
     CompareIndexFiles(Fields(all.Text(all.Unsigned(8))));
-    return wrong_;
   }
 
- private:
+  // STATE-10.
+  void ComparePrimaryFile() {
+    constexpr size_t kPage = 4096;
+    const std::optional<std::string_view> file = Contents("config/primary");
+    for (size_t number = 0; file.has_value() && number < 2; ++number) {
+      std::string copy;
+      for (size_t at = number * kPage; at < file->size(); at += 2 * kPage)
+        copy += file->substr(at, kPage);
+      Fields fields(copy);
+      const bool has_magic = fields.Text(8) == "rmq-pr-1";
+      const uint64_t crc = fields.Unsigned(4);
+      const uint64_t json_size = Fields(fields).Unsigned(4);
+      if (has_magic && Crc32(fields.Text(12 + json_size)) == crc) continue;
+      wrong_.push_back(fmt::format("config/primary: copy {} has a wrong checksum", number));
+    }
+  }
+
+  // HA-11. A file of an earlier release has none.
+  void CompareReplicaFile() {
+    const std::string_view text = Contents("config/replica.json").value_or("");
+    if (!text.contains("\"checksum\":") && !text.contains("rmq-crc-")) return;
+    const std::string_view rest = text.substr(text.find(',') + 1);
+    if (text == fmt::format("{{\n\t\"checksum\":\"rmq-crc-{:08x}\",{}", Crc32(rest), rest)) return;
+    wrong_.emplace_back("config/replica.json has a wrong checksum");
+  }
+
   [[nodiscard]] std::optional<std::string_view> Contents(const std::string& path) const {
     const auto file = files_.find(path);
     return file == files_.end() ? std::nullopt : std::optional(file->second);

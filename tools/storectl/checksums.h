@@ -1,5 +1,5 @@
-// Compares the pages of queues and index with the checksums that the checkpoint names
-// (STORECTL-10). Formats: spec/store/checksums.md.
+// Verifies the checksums of the pages of queues and index, of the primary file and of replica.json
+// (STORECTL-10). Formats: spec/store/checksums.md, state-files.md.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@
 
 namespace rmq::storectl {
 
-// One sentence for each page or file whose checksum is wrong. Empty if the checkpoint names none.
+// One sentence for each page or file whose checksum is wrong.
 std::vector<std::string> WrongChecksums(const StoreFiles& files);
 
 }  // namespace rmq::storectl

@@ -215,5 +215,19 @@ TEST(StoreImage, NamesAFileThatDiffersFromItsTwin) {
               testing::ElementsAre("config/a.twin has a wrong checksum"));
 }
 
+// STORECTL-10.
+TEST(StoreImage, NamesABadCopyOfThePrimaryFileAndOfReplicaJson) {
+  const std::string checked = Number(2, 4) + Number(1, 8) + "{}";
+  std::string copy = "rmq-pr-1" + Number(Crc32(checked), 4) + checked;
+  copy.resize(4096);
+  const std::string json = "{\n\t\"checksum\":\"rmq-crc-fcb6e20c\",}";
+  OwnedFiles files = {{"config/primary", copy + copy}, {"config/replica.json", json}};
+  EXPECT_THAT(Findings(files), IsEmpty());
+  files["config/primary"][4096 + 20] ^= 1;
+  files["config/replica.json"].insert(json.size() - 1, " ");
+  EXPECT_THAT(Findings(files), ElementsAre("config/primary: copy 1 has a wrong checksum",
+                                           "config/replica.json has a wrong checksum"));
+}
+
 }  // namespace
 }  // namespace rmq::storectl
