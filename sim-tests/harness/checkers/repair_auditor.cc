@@ -60,7 +60,7 @@ constexpr auto kRepairRules = [] {
       {"store: a copy of a log begins behind offset 0", kRetention},
       {"store: a copy gets a queue whose messages have all expired", kRetention},
       {"store: a copied queue begins anew", kRetention},
-      {"store: a topic was deleted on one replica alone", kFailover},
+      {"store: a topic was deleted on one replica alone", kLaterTerm | kFailover},
   });
 }();
 
