@@ -505,6 +505,7 @@ void StoreImage::CheckConfig(const StoreFiles& files) {
   for (const auto& [path, bytes] : files) {
     if (path.ends_with(".twin")) CheckTwin(files, path);
     if (!path.starts_with("config/") || !path.ends_with(".json")) continue;
+    if (path == "config/replica.json" && bytes.empty()) continue;  // HA-11: the disk was full.
     if (!LooksLikeJson(std::string(bytes))) findings_.push_back(path + " is no JSON object");
   }
 }
