@@ -47,6 +47,7 @@ std::pair<std::string, std::string> LoadChangeAndWrite(Context& ctx, sim::Simula
   std::string before = tables.Text(ctx);
   metadata.AdoptStoredTopics([](const std::string&) { return false; });
   Expect(metadata.BecomeMaster(ctx, /*term=*/0, /*diverged=*/false).has_value(), "no master");
+  metadata.log().BecomeReplica();  // A master's file would lack a commit without a record.
   metadata.topics().RegistrationChanged();
   metadata.groups().Rebase(metadata.groups().applied_offset());
   metadata.offsets().Commit("fuzzed", "fuzzed", 0, QueueOffset{1});

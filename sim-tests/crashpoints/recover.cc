@@ -323,6 +323,9 @@ class Recovery::Judge {
       if (has_lied_ && finding.contains("a unit behind the last one")) continue;
       // A snapshot of the queues is believed, and with it the syncs before it (STORE-70).
       if (has_lied_ && finding.contains("has no unit for the message")) continue;
+      // Sealed checksums are not read until their pages are (CRASH-6).
+      if (has_lied_ && finding.starts_with("checksums/") && !finding.contains("checkpoint-"))
+        continue;
       // A start does not read the log that a checkpoint has promised (CRASH-6).
       if (has_lied_ && finding.contains("(magic 0x00000000)")) {
         const int64_t to = NumberAfter(finding, "up to ");

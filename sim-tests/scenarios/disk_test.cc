@@ -136,6 +136,10 @@ SIM_TEST_SEEDS(DiskScenario, APowerCutAtAnyStepFromTheLogToTheCheckpointLeavesNo
     ++cuts;
     town.cluster().PowerCutBroker(0);
     ASSERT_TRUE(town.StartBroker()) << "after a power cut before operation " << nth;
+    // What a start indexes again would grow faster than `nth`, too (CHECKSUM-8).
+    if (nth % 4 == 0) {
+      ASSERT_TRUE(town.StopBroker() && town.StartBroker());
+    }
   }
   town.disk().CrashBefore(0);
   EXPECT_GT(cuts, 20);

@@ -82,6 +82,7 @@ class SweptGroup {
 
 SIM_TEST(ReplicaSweep, ClientsNoticeNoChangedBitAndTheMemberHeals) {
   SweptGroup group(ctx, sim);
+  group.Restore();
   unsigned places = 0;
   for (const auto& [name, bytes] : group.FilesOfFirst()) {
     const size_t used = bytes.find_last_not_of('\0') + 1;

@@ -131,4 +131,4 @@ rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_te
   config/acl_files_test.cc config/attributes_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME bit_sweep_test SRCS bit_sweep_test.cc broker_for_test.cc
-  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim TIMEOUT 600)

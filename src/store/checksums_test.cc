@@ -250,6 +250,22 @@ CHECKSUM_TEST(AQueryFindsItsMessageWhateverByteOfTheIndexHasChanged) {
   }
 }
 
+// CHECKSUM-8.
+CHECKSUM_TEST(AnIdleStoreKeepsTheIndexThatItHasMadeAgain) {
+  SummedStore summed(ctx, sim);
+  for (const std::string& path : summed.FilesBelow("store/index/"))
+    sim.disk().RemoveFile(path).value();
+  summed.options.checkpoint_bytes = 4096;
+  auto store = summed.Open(ctx);
+  ctx.SleepFor(minutes(2)).value();
+  const std::vector<std::string> made = summed.FilesBelow("store/index/");
+  store->Abort(ctx);
+  store = summed.Open(ctx);
+  EXPECT_EQ(summed.FoundByKey(ctx, *store), summed.bodies);
+  EXPECT_EQ(summed.FilesBelow("store/index/"), made);
+  store->Close(ctx).value();
+}
+
 // CHECKSUM-8, STORE-102.
 CHECKSUM_TEST(TheScrubberHasACorruptIndexRepaired) {
   SummedStore summed(ctx, sim);

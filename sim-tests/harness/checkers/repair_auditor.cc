@@ -21,7 +21,7 @@ constexpr auto kRepairRules = [] {
   using enum Cause;
   return std::to_array<RepairRule>({
       // The log.
-      {"store: start after a crash", kFirstStart | kCrash | kFailedDisk | kDamage},
+      {"store: start after a crash", kFirstStart | kCrash | kFailedDisk | kDamage | kRot},
       {"store: a crash tore the log in front of whole records", kPowerCut | kFailedDisk | kDamage},
       {"store: a power cut brought expired log files back", kCrash | kFailedDisk},
       {"store: a lost log file is replaced by zeros", kDamage},

@@ -43,8 +43,10 @@ class Recovery {
     return checkpoint_.has_value() && checkpoint_->positions.has_value() ? &*checkpoint_->positions
                                                                          : nullptr;
   }
+  // A disk that has lost a file which the checkpoint names may also have lost a later checkpoint.
   bool clean() const {
-    return !damaged_ && !was_aborted_ && promises() != nullptr && promises()->clean_exit;
+    return !damaged_ && !was_aborted_ && !checksums_.is_lost && promises() != nullptr &&
+           promises()->clean_exit;
   }
   // The last run was one of Java's broker.
   bool java_has_run() const { return checkpoint_.has_value() && promises() == nullptr; }

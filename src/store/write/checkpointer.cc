@@ -10,9 +10,10 @@ namespace rmq::store {
 void Checkpointer::Run(Context& ctx) {
   const StoreOptions& options = state_.options;
   Tick next_checkpoint = ctx.Now() + options.checkpoint_interval;
+  Tick next_warning;
   for (;;) {
     while (state_.positions.readable() == promised() && state_.queues->unwritten_count() == 0 &&
-           !state_.failure.has_value()) {
+           !IndexIsFarBehind() && !state_.failure.has_value()) {
       if (!state_.published.Wait(ctx).has_value()) return;
       next_checkpoint = std::max(next_checkpoint, ctx.Now());
     }
@@ -26,13 +27,22 @@ void Checkpointer::Run(Context& ctx) {
     }
     if (!ctx.Check().has_value()) return;
     // Derived state: what did not get to disk stays in memory, and is tried again.
-    if (!written.has_value()) {
+    if (!written.has_value() && ctx.Now() >= next_warning) {
       RMQ_REACHED("store: queues can't be written back");
+      next_warning = ctx.Now() + minutes(1);
       RMQ_LOG(state_.runtime.log(), kWarn, "store",
               "queues can't be written to disk; nothing is lost, trying again: {}",
               written.error().ToString());
     }
   }
+}
+
+// CHECKSUM-8: a start drops what no checkpoint knows of the index, however long that has taken.
+bool Checkpointer::IndexIsFarBehind() const {
+  if (state_.index == nullptr) return false;
+  const CommitLogOffset indexed = std::min(last_.positions->indexed, state_.index->indexed());
+  return promised() - std::max(indexed, state_.log->min_offset()) >=
+         state_.options.checkpoint_bytes;
 }
 
 Result<void> Checkpointer::WriteQueuesBack(Context& ctx) {

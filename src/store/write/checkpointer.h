@@ -54,6 +54,7 @@ class Checkpointer {
   Result<void> WriteQueuesBack(Context& ctx);
 
  private:
+  bool IndexIsFarBehind() const;
   Result<void> FlushIndex(Context& ctx, Checkpoint& checkpoint, ChecksumFiles::Saved& checksums);
   Result<std::optional<Checkpoint::Checksums>> SaveChecksums(Context& ctx,
                                                              const ChecksumFiles::Saved& checksums);
