@@ -154,6 +154,10 @@ class StateFileLoader {
   Result<Found> TakeBestCopy(Context& ctx) {
     RMQ_TRY(file_, Read(ctx, ""));
     RMQ_TRY(twin_, Read(ctx, ".twin"));
+    // STATE-6: one failed read must not leave the file unverified.
+    if (IsUnreadable(twin_)) {
+      RMQ_TRY(twin_, Read(ctx, ".twin"));
+    }
     if (!file_.has_value())
       return FallBack(ctx, Error(ErrorCode::kNotFound, Path() + " is missing"));
     if (!file_->bytes.has_value()) return FallBack(ctx, file_->bytes.error());
@@ -179,6 +183,11 @@ class StateFileLoader {
 
   Result<std::optional<Copy>> Read(Context& ctx, std::string_view suffix) const {
     return ReadCopy(ctx, directory_, fmt::format("{}{}", name_, suffix));
+  }
+
+  static bool IsUnreadable(const std::optional<Copy>& copy) {
+    return copy.has_value() && !copy->bytes.has_value() &&
+           copy->bytes.error().code() == ErrorCode::kIoError;
   }
 
   Result<Verdict> Judge(Context& ctx) const {
@@ -218,6 +227,7 @@ class StateFileLoader {
         return Found::kLatest;
       }
     }
+    if (!is_unreadable && IsUnreadable(twin_)) return Fail(twin_->bytes.error());
     if (is_unreadable || !backup.has_value()) return Fail(why);
     const Result<StateBackup> older = VerifyBackup(ctx, directory_, name_, *backup);
     if (!older.has_value()) {

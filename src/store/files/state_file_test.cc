@@ -204,6 +204,23 @@ SIM_TEST(StateFile, LosesNoEditToAFailedOperation) {
   }
 }
 
+// STATE-6, seed 71500138. The first change leaves the file well-formed, the second does not.
+SIM_TEST(StateFile, ThatIsCorruptIsNotTakenNorItsBackupWhenAReadOfItsTwinFails) {
+  for (const uint64_t at : {1, 0}) {
+    for (uint64_t nth = 1; nth < 30; ++nth) {
+      SavedState state(ctx, sim);
+      sim.disk().RotBit("store/state", at, 1).value();
+      sim.disk().FailNthOperation(nth);
+      EXPECT_THAT(state.Load(), testing::AnyOf("{10}", testing::StartsWith("error"))) << nth;
+      sim.disk().CancelPlannedFailures();
+    }
+  }
+  SavedState state(ctx, sim);
+  sim.disk().RotBit("store/state", 0, 1).value();
+  sim.disk().BreakSector("store/state.twin", 0).value();
+  EXPECT_THAT(state.Load(), HasSubstr("state.twin"));
+}
+
 // META-13.
 SIM_TEST(StateFile, IsNotMissingForLackOfDescriptors) {
   SavedState state(ctx, sim, Policy::kDerived);
