@@ -233,17 +233,31 @@ Result<void> Newsroom::CheckCommits(Context& ctx, client::ClientInstance& client
   return {};
 }
 
+// The test process has no TLS, which a proxy may demand. So another process sends.
+void Newsroom::CheckProxiesTakeNews(Context& ctx, nanoseconds at_most) {
+  Bystander reporter(sim_, "reporter");
+  std::string fault = "no proxy answers the reporter";
+  reporter.Start([&](Context& own, runtime::Runtime& runtime) {
+    for (size_t i = 0; i < proxies_->size(); ++i) {
+      fault = fmt::format("proxy-{} takes no news", i);
+      const Result<void> sent =
+          WithRetries(own, [&] { return SendThroughProxy(own, runtime, i, {}); });
+      if (sent.has_value()) continue;
+      fault += ": " + sent.error().ToString();
+      return;
+    }
+    fault.clear();
+  });
+  if (!WaitUntilFine(ctx, at_most, [&] { return fault; }).empty()) oracle_.Report("I15", fault);
+  reporter.Kill();
+}
+
 void Newsroom::CheckAndKill(Context& ctx, nanoseconds at_most) {
   // A failover may have undone them.
   AskEachBroker(ctx, cluster_, oracle_, "editor", [&](client::ClientInstance& client, int broker) {
     return MakeTopicAndGroups(ctx, client, broker);
   });
-  for (size_t i = 0; proxies_ != nullptr && i < proxies_->size(); ++i) {
-    const Result<void> sent =
-        WithRetries(ctx, [&] { return SendThroughProxy(ctx, sim_.runtime(), i, {}); });
-    if (sent.has_value()) continue;
-    oracle_.Report("I15", fmt::format("proxy-{} takes no news: {}", i, sent.error().ToString()));
-  }
+  if (proxies_ != nullptr) CheckProxiesTakeNews(ctx, at_most);
   const std::string missing = WaitUntilFine(ctx, at_most, [&] { return DeliveryFault(); });
   if (!missing.empty()) oracle_.Report("I6", missing);
   const auto client = MakeAdminClient(cluster_, sim_.runtime(), "editor");

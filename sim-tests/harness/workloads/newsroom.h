@@ -47,6 +47,7 @@ class Newsroom {
   void PerhapsResetConnections();
   bool IsOwed(const std::string& group, const MessageId& id, const Article& article) const;
   std::string DeliveryFault() const;
+  void CheckProxiesTakeNews(Context& ctx, nanoseconds at_most);
   Result<void> CheckCommits(Context& ctx, client::ClientInstance& client, int broker);
 
   Cluster& cluster_;
