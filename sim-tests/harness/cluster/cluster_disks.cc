@@ -188,7 +188,8 @@ std::vector<RottenByte> Cluster::RottenBytesOf(int number) const {
 
 bool Cluster::HadRot(int number, bool in_derived_file) const {
   return std::ranges::any_of(RottenBytesOf(number), [&](const RottenByte& rot) {
-    return rot.IsInDerivedFile() == in_derived_file;
+    // timermetrics is made from the log and is a state file, too.
+    return rot.IsInDerivedFile() == in_derived_file || rot.path.contains("/timermetrics");
   });
 }
 
