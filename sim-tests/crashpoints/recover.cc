@@ -323,6 +323,9 @@ class Recovery::Judge {
       if (has_lied_ && finding.contains("a unit behind the last one")) continue;
       // A snapshot of the queues is believed, and with it the syncs before it (STORE-70).
       if (has_lied_ && finding.contains("has no unit for the message")) continue;
+      // A page of the index that the disk has lost is repaired by its next reader (CRASH-6).
+      if (has_lied_ && finding.starts_with("index/") && finding.contains("the page at byte"))
+        continue;
       // Sealed checksums are not read until their pages are (CRASH-6).
       if (has_lied_ && finding.starts_with("checksums/") && !finding.contains("checkpoint-"))
         continue;
