@@ -1,0 +1,82 @@
+#include "controller/group_table.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/assert.h"
+#include "controller/heartbeat_decoder.h"
+
+namespace rmq::controller {
+namespace {
+
+// Such a group leaves no trace, so a broker that was started with a wrong name takes no room.
+bool IsAbandoned(const GroupTable::Groups::value_type& entry) {
+  const std::shared_ptr<Group>& group = entry.second;
+  return !group->has_file() && group.use_count() == 1 && group->alive().by_id().empty();
+}
+
+}  // namespace
+
+Result<void> Group::Change(Context& ctx, const std::function<StoredGroup(StoredGroup)>& change) {
+  RMQ_TRY(const runtime::Mutex::Guard guard, changing_.Lock(ctx));
+  StoredGroup next = change(stored_);
+  if (next == stored_) return {};
+  RMQ_ASSERT(next.witness.term >= stored_.witness.term);
+  has_file_ = true;  // A failed write may leave one, too.
+  RMQ_TRY(store_.Save(ctx, next));
+  stored_ = std::move(next);
+  return {};
+}
+
+LiveMembers& Group::alive() {
+  alive_.RemoveSilent(clock_.Now());
+  return alive_;
+}
+
+GroupTable::GroupTable(runtime::Clock& clock, GroupStore store, std::vector<StoredGroup> stored)
+    : clock_(clock), store_(std::move(store)) {
+  for (StoredGroup& record : stored) {
+    const auto group = std::make_shared<Group>(clock_, store_, std::move(record), true);
+    groups_.emplace(group->stored().name, group);
+  }
+}
+
+Result<std::shared_ptr<Group>> GroupTable::Admit(const std::string& cluster,
+                                                 const std::string& name) {
+  if (std::shared_ptr<Group> known = Find(name)) {
+    if (known->stored().cluster == cluster) return known;
+    return Fail(ErrorCode::kAlreadyExists,
+                fmt::format("the broker name {} belongs to the cluster {}, not to {}. Each "
+                            "brokerName can be used in only one cluster of a controller",
+                            name, known->stored().cluster, cluster));
+  }
+  if (All().size() >= kMostGroups) {
+    return Fail(ErrorCode::kResourceExhausted,
+                fmt::format("this controller already has {} broker names, and can't add {}",
+                            kMostGroups, name));
+  }
+  StoredGroup empty;
+  empty.cluster = cluster;
+  empty.name = name;
+  return groups_[name] = std::make_shared<Group>(clock_, store_, std::move(empty), false);
+}
+
+std::shared_ptr<Group> GroupTable::Find(const std::string& name) {
+  const auto found = groups_.find(name);
+  if (found == groups_.end()) return nullptr;
+  if (!IsAbandoned(*found)) return found->second;
+  groups_.erase(found);
+  return nullptr;
+}
+
+void GroupTable::ConnectionClosed(uint64_t connection) {
+  for (const auto& [name, group] : groups_) group->alive().RemoveConnection(connection);
+}
+
+const GroupTable::Groups& GroupTable::All() {
+  std::erase_if(groups_, IsAbandoned);
+  return groups_;
+}
+
+}  // namespace rmq::controller

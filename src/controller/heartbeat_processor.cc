@@ -1,0 +1,133 @@
+#include "controller/heartbeat_processor.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "controller/heartbeat_decoder.h"
+
+namespace rmq::controller {
+namespace {
+
+using remoting::Answer;
+using wire::ResponseCode;
+
+// The broker has long sent the next heartbeat by then.
+constexpr seconds kWriteTimeout{5};
+
+// Random bytes, not a Draw: a shrunk simulated run would give each start the same number.
+int64_t NewIncarnation(runtime::Random& random) {
+  uint64_t bits = 0;
+  random.Fill("controller: incarnation", std::as_writable_bytes(std::span(&bits, 1)));
+  return static_cast<int64_t>(bits % (kNumberLimit - 1)) + 1;
+}
+
+void LogWitnessChange(runtime::Log& log, const raft::WitnessRecord& before,
+                      const StoredGroup& group) {
+  const raft::WitnessRecord& after = group.witness;
+  if (after.term != before.term) {
+    RMQ_LOG(log, kInfo, "controller", "{}: granted term {} to {}", group.name, after.term,
+            after.voted_for);
+  }
+  if (after.in_sync.has_value() && after.in_sync != before.in_sync) {
+    RMQ_LOG(log, kInfo, "controller", "{}: epoch {} of term {} has the in-sync set {}", group.name,
+            after.in_sync->epoch, after.in_sync->term, fmt::join(after.in_sync->members, " "));
+  }
+}
+
+}  // namespace
+
+HeartbeatProcessor::HeartbeatProcessor(runtime::Runtime& runtime, const ControllerConfig& config,
+                                       const Peers& peers, GroupTable& groups)
+    : runtime_(runtime),
+      config_(config),
+      peers_(peers),
+      groups_(groups),
+      incarnation_(NewIncarnation(runtime.random())) {}
+
+Answer HeartbeatProcessor::Process(remoting::Dispatcher& dispatcher, remoting::Request& request) {
+  Result<raft::Heartbeat> heartbeat = DecodeHeartbeat(request.command().body.text());
+  if (!heartbeat.has_value()) {
+    return Refuse(request, ResponseCode::kControllerInvalidRequest,
+                  WithContext(heartbeat.error(), "bad heartbeat"));
+  }
+  const auto noted = NoteSender(*heartbeat, request.connection()->id());
+  if (!noted.has_value()) {
+    return Refuse(request, ResponseCode::kControllerInvalidRequest, noted.error());
+  }
+  const std::shared_ptr<Group>& group = *noted;
+  if (Apply(*group, group->stored(), *heartbeat) == group->stored()) return Reply(request, *group);
+
+  return dispatcher.InFiber(std::move(request), kWriteTimeout,
+                            [this, group, heartbeat = *std::move(heartbeat)](
+                                Context& ctx, remoting::Request& moved) -> Answer {
+                              const Result<void> stored = Store(ctx, *group, heartbeat);
+                              if (stored.has_value()) return Reply(moved, *group);
+                              return Refuse(moved, ResponseCode::kSystemError, stored.error());
+                            });
+}
+
+Result<std::shared_ptr<Group>> HeartbeatProcessor::NoteSender(const raft::Heartbeat& heartbeat,
+                                                              uint64_t connection) {
+  RMQ_TRY(auto group, groups_.Admit(heartbeat.cluster, heartbeat.group));
+  RMQ_TRY(group->alive().Note(heartbeat, connection, runtime_.clock().Now()));
+  group->heard().NotifyAll();
+  return group;
+}
+
+StoredGroup HeartbeatProcessor::Apply(Group& group, StoredGroup stored,
+                                      const raft::Heartbeat& heartbeat) const {
+  stored.witness = raft::ApplyAtWitness(std::move(stored.witness), incarnation_, heartbeat.request);
+  const LiveMember* leader = group.alive().Leader(stored.witness.term);
+  const bool is_of_leader = leader != nullptr && leader->info.id == heartbeat.sender.id &&
+                            leader->led_term == heartbeat.led_term;
+  if (!is_of_leader || heartbeat.roster.empty()) return stored;
+  stored.roster = heartbeat.roster;
+  std::erase_if(stored.retired, [&](int64_t broker_id) {
+    return std::ranges::count(stored.roster, broker_id, &raft::MemberInfo::broker_id) == 0;
+  });
+  return stored;
+}
+
+Result<void> HeartbeatProcessor::Store(Context& ctx, Group& group,
+                                       const raft::Heartbeat& heartbeat) {
+  raft::WitnessRecord before;
+  const Result<void> changed = group.Change(ctx, [&](StoredGroup stored) {
+    before = stored.witness;
+    return Apply(group, std::move(stored), heartbeat);
+  });
+  if (!changed.has_value()) {
+    ++failed_writes_;
+    return Fail(changed.error().code(), fmt::format("can't store the record of {}: {}",
+                                                    heartbeat.group, changed.error().ToString()));
+  }
+  LogWitnessChange(runtime_.log(), before, group.stored());
+  group.heard().NotifyAll();
+  return {};
+}
+
+Answer HeartbeatProcessor::Reply(const remoting::Request& request, Group& group) const {
+  raft::HeartbeatReply reply;
+  reply.controller = peers_.self;
+  reply.controllers = peers_.addresses;
+  reply.witness = {.record = group.stored().witness, .incarnation = incarnation_};
+  for (const auto& [id, member] : group.alive().by_id()) reply.alive.push_back(member.info);
+  if (const LiveMember* leader = group.Leader()) reply.leader = leader->info.id;
+  reply.allows_unclean = config_.allows_unclean;
+  reply.designated = group.designated();
+  reply.retired = group.stored().retired;
+  return request.OkWithJson(reply);
+}
+
+Answer HeartbeatProcessor::Refuse(const remoting::Request& request, ResponseCode code,
+                                  const Error& error) {
+  if (warnings_.Admit(runtime_.clock().Now())) {
+    RMQ_LOG(runtime_.log(), kWarn, "controller", "refused a heartbeat from {}: {}{}",
+            request.connection()->peer().ToString(), error.message(), warnings_.TakeSuffix());
+  }
+  return request.Refuse(code, error.message());
+}
+
+}  // namespace rmq::controller
