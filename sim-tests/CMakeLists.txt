@@ -25,6 +25,8 @@ add_library(rmq_harness STATIC
   harness/checkers/causes.cc harness/checkers/repair_auditor.cc
   harness/checkers/replica_comparison.cc
   harness/workloads/admin_reads.cc harness/workloads/news_readers.cc harness/workloads/newsroom.cc
+  harness/workloads/admin_changes.cc harness/workloads/name_server_changes.cc
+  harness/workloads/topic_changes.cc
   harness/workloads/theft.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

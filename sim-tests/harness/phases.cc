@@ -83,6 +83,9 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
   if (newsroom_.has_value()) {
     ctx.executor().Spawn(storm, "newsroom", [this](Context& own) { newsroom_->Run(own); });
   }
+  if (admin_changes_.has_value()) {
+    ctx.executor().Spawn(storm, "changes", [this](Context& own) { admin_changes_->Run(own); });
+  }
   faults.Run(ctx);
   storm.Close(ctx);
 }
@@ -124,6 +127,7 @@ void Phases::Verify(Context& ctx) {
   inspector_.CheckContents(ctx);  // First: what was lost within the promise can't be delivered.
   workload_.CheckSending(ctx, kConverge);
   if (newsroom_.has_value()) newsroom_->CheckAndKill(ctx, kConverge);
+  if (admin_changes_.has_value()) admin_changes_->CheckAndKill(ctx, kConverge);
   if (poppers_.has_value()) poppers_->CheckAll(ctx);
   if (caller_.has_value()) caller_->CheckAndKill(ctx, kConverge);
   workload_.DrainAndCheck(ctx, kConverge);
@@ -150,6 +154,7 @@ void Phases::Verify(Context& ctx) {
 
 void Phases::CheckMetadata(Context& ctx) {
   operator_.CheckAll(ctx);
+  if (admin_changes_.has_value()) admin_changes_->CheckAll(ctx);
   if (!probes_.has_value()) return;
   probes_->administrator.CheckAll(ctx);
   probes_->offsets.CheckAll(ctx);

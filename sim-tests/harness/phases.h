@@ -10,6 +10,7 @@
 #include "harness/cluster/cluster.h"
 #include "harness/cluster/filter_fleet.h"
 #include "harness/faults/fault_plan.h"
+#include "harness/workloads/admin_changes.h"
 #include "harness/workloads/administrator.h"
 #include "harness/workloads/caller.h"
 #include "harness/workloads/id_prober.h"
@@ -58,6 +59,8 @@ class Phases {
   void AddNewsroom() {
     newsroom_.emplace(cluster_, oracle_, poppers_ ? poppers_->proxies() : nullptr);
   }
+  // Storm has the admin calls that change something, and a client that writes traces.
+  void AddAdminChanges() { admin_changes_.emplace(cluster_); }
   // Verify sends wrong requests.
   void AddWrongRequests() { sends_wrong_requests_ = true; }
   void AddFarTimers() { shop_.AddFarTimers(); }
@@ -106,6 +109,7 @@ class Phases {
   std::optional<MetadataProbes> probes_;
   std::optional<Poppers> poppers_;
   std::optional<Newsroom> newsroom_;
+  std::optional<AdminChanges> admin_changes_;
   Shop shop_;
   milliseconds shop_wait_{0};
   bool checks_timestamps_ = true;

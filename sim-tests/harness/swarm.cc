@@ -223,6 +223,11 @@ bool DrawRetention(sim::Draws& draws) {
   return draws.Draw("phase: messages expire", sim::kNoObject, 4) == 1;
 }
 
+// SWARM-64.
+bool DrawAdminChanges(sim::Draws& draws) {
+  return draws.Draw("workload: admin changes", sim::kNoObject, 3) == 1;
+}
+
 void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
                RepairAuditor& repairs, SwarmReport& report, Twin twin) {
   sim::Draws& draws = sim.draws();
@@ -289,6 +294,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     if (drawn.pops) phases.AddPoppers(/*broker=*/1, drawn.has_proxies);
     if (drawn.shop_uses_grpc) phases.SellThroughProxies();
     if (draws.Draw("workload: newsroom", sim::kNoObject, 3) == 1) phases.AddNewsroom();
+    if (DrawAdminChanges(draws)) phases.AddAdminChanges();
     phases.OpenShop(drawn.shop_wait);
   }
   if (!work.conditions.empty() && draws.Draw("cluster: Filter Servers", sim::kNoObject, 3) > 0) {
@@ -372,6 +378,7 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   if (HasTls(seed)) traits.insert("tls");
   if (DrawPopAndShop(draws).shop_uses_grpc) traits.insert("grpc");
   if (DrawRetention(draws)) traits.insert("retention");
+  if (DrawAdminChanges(draws)) traits.insert("changes");
   if (is_alone) traits.insert("alone");
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");
