@@ -13,6 +13,7 @@
 #include "runtime/replace_file.h"
 #include "store/files/checkpoint.h"
 #include "store/files/file_name.h"
+#include "store/files/unfinished_import.h"
 #include "store/log/commit_log.h"
 #include "store/log/log_scanner.h"
 #include "store/store_options.h"
@@ -39,6 +40,8 @@ struct ApachePath {
 
 constexpr std::string_view kDrainIt =
     "Let Apache's broker deliver its messages, and give this broker another storePathRootDir";
+constexpr std::string_view kImportIt =
+    "Make a new store from it with `storectl import SOURCE TARGET`, as docs/migrating.md says";
 constexpr std::string_view kRocksDbQueues = "holds queues in RocksDB (storeType)";
 constexpr std::string_view kRocksDbTables = "holds tables in RocksDB (storeType)";
 constexpr std::string_view kExportTables =
@@ -60,6 +63,9 @@ constexpr auto kApachePaths = [] {
   using enum Evidence;
   using enum Leftover::Kind;
   return std::to_array<ApachePath>({
+      {store::kUnfinishedImportFile, kExists, kFormat,
+       "shows that `storectl import` has not finished",
+       "If it has ended, delete this store and import again"},
       {"config/topics", kHasRocksDbData, kFormat, kRocksDbTables, kExportTables},
       {"config/subscriptionGroups", kHasRocksDbData, kFormat, kRocksDbTables, kExportTables},
       {"config/consumerOffsets", kHasRocksDbData, kFormat, kRocksDbTables, kExportTables},
@@ -222,7 +228,7 @@ class StoreInspection {
       const bool is_own_id = config_.ha.dledger && name == "dledger-" + config_.ha.dledger_self_id;
       RMQ_TRY(FindPath(ctx,
                        {name, Evidence::kHasFiles, Leftover::Kind::kFormat,
-                        "is a log of Apache's DLedger, which this broker can't read", kDrainIt},
+                        "is a log of Apache's DLedger", kImportIt},
                        /*is_notice=*/is_ours_ && !is_own_id));
     }
     for (const ApachePath& known : kApachePaths) RMQ_TRY(FindPath(ctx, known, is_ours_));

@@ -274,6 +274,7 @@ SIM_TEST(Takeover, LeavesAStoreOfApachesDLedgerUnchangedWhateverTheKeysSay) {
   for (const KeyValues& keys : {member("n1", "false"), member("n1", "true"), member("n0", "true"),
                                 KeyValues{}, KeyValues{{"acceptDataLoss", "true"}}}) {
     EXPECT_THAT(store.Refusal(keys), AllOf(HasSubstr("dledger-n1 is a log of Apache's DLedger"),
+                                           HasSubstr("storectl import SOURCE TARGET"),
                                            Not(HasSubstr("acceptDataLoss"))));
   }
 }

@@ -5,9 +5,11 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <filesystem>
 #include <map>
 
 #include "base/version.h"
+#include "store/files/unfinished_import.h"
 #include "storectl/dump.h"
 #include "storectl/mapped_store.h"
 
@@ -20,6 +22,9 @@ constexpr std::string_view kHelp =
     "storectl dump DIR --log | --queue TOPIC/ID | --index | --checkpoint | --config\n"
     "    [--from N] [--count N] [--index-slots N]\n"
     "    prints its files, field by field\n"
+    "storectl import SOURCE TARGET | --dry-run [--dledger-log DIR,...] [--commit-log DIR,...]\n"
+    "    makes a new store from that of a stopped member of Apache's DLedger. The flags take\n"
+    "    its storePathDLedgerCommitLog and storePathCommitLog. --dry-run only verifies it\n"
     "storectl --version\n"
     "Nobody should write to the store meanwhile. Exit code: 0 clean, 1 findings, 2 usage.\n";
 
@@ -168,6 +173,12 @@ int RunCommand(std::span<const std::string> words, std::string& out, std::string
     return std::ranges::any_of(files,
                                [&](const auto& file) { return file.first.starts_with(directory); });
   };
+  std::error_code ignored;
+  if (std::filesystem::exists(
+          std::filesystem::path(arguments.directory) / store::kUnfinishedImportFile, ignored)) {
+    err += fmt::format("storectl: {} holds an import that has not finished\n", arguments.directory);
+    return kFound;
+  }
   if (has("consumequeue/") && !has("commitlog/")) {
     err += fmt::format(
         "storectl: {0} has queues but no log. If storePathCommitLog is another directory, link it "

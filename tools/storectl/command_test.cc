@@ -49,6 +49,15 @@ class Storectl : public testing::Test {
   std::filesystem::path root_;
 };
 
+// STORECTL-19.
+TEST_F(Storectl, SaysThatAnImportHasNotFinished) {
+  Write(GoodStore());
+  Write({{"unfinished-import", ""}});
+  const Answer answer = Run("verify", {});
+  EXPECT_EQ(answer.code, kFound);
+  EXPECT_THAT(answer.err, HasSubstr("holds an import that has not finished"));
+}
+
 TEST_F(Storectl, FindsNothingInAGoodStore) {
   Write(GoodStore());
   const Answer answer = Run("verify", {});

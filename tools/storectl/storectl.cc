@@ -1,13 +1,19 @@
-// storectl: looks into the files of a store.
+// storectl: looks into the files of a store, and imports a store of Apache's DLedger.
 
+#include <algorithm>
 #include <cstdio>
 #include <string>
 #include <vector>
 
 #include "storectl/command.h"
+#include "storectl/import/import_command.h"
 
 int main(int argc, char** argv) {
   const std::vector<std::string> arguments(argv + 1, argv + argc);
+  const bool asks_for_help = std::ranges::find(arguments, "--help") != arguments.end();
+  if (!arguments.empty() && arguments.front() == "import" && !asks_for_help) {
+    return rmq::storectl::RunImportCommand(std::span(arguments).subspan(1));
+  }
   std::string out;
   std::string err;
   const int code = rmq::storectl::RunCommand(arguments, out, err);

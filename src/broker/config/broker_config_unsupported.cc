@@ -60,7 +60,8 @@ constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
     {"replicasPerDiskPartition", kInt, "1",
      "this broker limits the use of the whole disk, not its share of it"},
     {"storePathDLedgerCommitLog", kString, "",
-     "this broker keeps its log in storePathCommitLog, and can't read a log of Apache's DLedger"},
+     "this broker keeps its log in storePathCommitLog; `storectl import` converts a log of "
+     "Apache's DLedger"},
 
     {"allowRecallWhenBrokerNotWriteable", kBool, "true",
      "recallMessageEnable alone decides whether this broker accepts a recall"},
