@@ -11,6 +11,7 @@ rmq_fuzz(NAME http_fuzz SRCS http_fuzz.cc DEPS rmq::http)
 rmq_fuzz(NAME receipt_fuzz SRCS receipt_fuzz.cc DEPS rmq::wire)
 
 rmq_fuzz(NAME access_fuzz SRCS access_fuzz.cc DEPS rmq::config)
+rmq_fuzz(NAME controller_fuzz SRCS controller_fuzz.cc DEPS rmq::controller)
 
 # A store with hostile files.
 add_library(rmq_fuzzed_store STATIC store_for_fuzz.cc)

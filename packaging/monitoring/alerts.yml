@@ -24,6 +24,15 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The NameServer at {{ $labels.instance }} does not answer"}
+      - alert: RocketMQControllerDown
+        expr: up == 0 and on (job, instance) rocketmq:known_server{node_type="controller"}
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The controller at {{ $labels.instance }} does not answer"}
+      - alert: RocketMQControllerCannotWrite
+        expr: increase(rocketmq_controller_failed_writes_total[10m]) > 0
+        labels: {severity: critical}
+        annotations: {summary: "The controller at {{ $labels.instance }} can't store votes; its log says why"}
       # Only the name of its job tells that a target which has never answered is one of ours.
       - alert: RocketMQTargetDown
         expr: up{job=~"(?i).*rocketmq.*"} == 0 unless on (job, instance) rocketmq:known_server

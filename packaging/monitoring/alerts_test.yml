@@ -43,6 +43,29 @@ tests:
       - {eval_time: 50h6m, alertname: RocketMQBrokerDown, exp_alerts: []}
       - {eval_time: 50h6m, alertname: RocketMQNoMaster, exp_alerts: []}
 
+  - name: a controller fails to write, and then dies
+    interval: 1m
+    input_series:
+      - series: 'up{job="rocketmq",instance="c:5559"}'
+        values: 1x4 0x20
+      - series: 'rocketmq_start_time_seconds{job="rocketmq",instance="c:5559",node_id="n0",node_type="controller"}'
+        values: -86400x4 stale
+      - series: 'rocketmq_controller_failed_writes_total{job="rocketmq",instance="c:5559"}'
+        values: 0 0 0 4 8 stale
+    alert_rule_test:
+      - {eval_time: 2m, alertname: RocketMQControllerCannotWrite, exp_alerts: []}
+      - eval_time: 4m
+        alertname: RocketMQControllerCannotWrite
+        exp_alerts:
+          - exp_labels: {severity: critical, job: rocketmq, instance: "c:5559"}
+            exp_annotations: {summary: "The controller at c:5559 can't store votes; its log says why"}
+      - {eval_time: 4m, alertname: RocketMQControllerDown, exp_alerts: []}
+      - eval_time: 6m
+        alertname: RocketMQControllerDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: rocketmq, instance: "c:5559"}
+            exp_annotations: {summary: "The controller at c:5559 does not answer"}
+
   - name: a dead NameServer fires one alert
     interval: 1m
     input_series:

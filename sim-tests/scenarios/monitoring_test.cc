@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "base/source_path_for_test.h"
+#include "controller/controller_for_test.h"
 #include "metrics/scrape_for_test.h"
 #include "namesrv/name_server.h"
 #include "scenarios/replica_scenario.h"
@@ -193,7 +194,8 @@ std::set<std::string> MetricsNamedIn(const std::string& path) {
   std::stringstream file;
   file << std::ifstream(SourcePath(path)).rdbuf();
   const std::string text = file.str();
-  const std::regex name(R"((rocketmq_\w+?)(_bucket|_count|_sum)?\b)");
+  const std::regex name(
+      R"((rocketmq_\w+?|active_broker_num|\belection_total|\brequest_total)(_bucket|_count|_sum)?\b)");
   return {std::sregex_token_iterator(text.begin(), text.end(), name, 1), {}};
 }
 
@@ -212,6 +214,10 @@ SIM_TEST(Monitoring, DashboardAlertsAndManualNameWhatIsExported) {
   pair.SleepFor(seconds(1));
   exported.merge(metrics::Scrape(ctx, sim.runtime(), {machine.ip(), 5558}).families);
   sim.Kill(process);
+
+  controller::TestController controller(ctx, sim);
+  ASSERT_EQ(controller.Start({{"metricsExporterType", "PROM"}}), "");
+  exported.merge(metrics::Scrape(ctx, sim.runtime(), {controller.machine().ip(), 5559}).families);
 
   for (const char* path :
        {"packaging/monitoring/dashboard.json", "packaging/monitoring/alerts.yml"}) {

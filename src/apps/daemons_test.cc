@@ -111,8 +111,8 @@ std::string FreePortFlags(Context& ctx, runtime::Runtime& runtime) {
 
 // CONFIG-15.
 TEST_F(Daemons, PrintTheirNameAndVersion) {
-  for (const std::string name :
-       {"mqbroker", "mqnamesrv", "mqfiltersrv", "mqconsole", "mqstandalone", "mqproxy"}) {
+  for (const std::string name : {"mqbroker", "mqnamesrv", "mqcontroller", "mqfiltersrv",
+                                 "mqconsole", "mqstandalone", "mqproxy"}) {
     EXPECT_EQ(OutputOf(name + " --version"), fmt::format("exit 0: {} {}\n", name, kVersion));
   }
 }
@@ -201,8 +201,8 @@ innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"a long se
 // CONFIG-13, TLS-1. The flags make a program end at once that takes no notice of the variable.
 TEST_F(Daemons, DoNotStartWithAWrongOptionOfTls) {
   for (const std::string program :
-       {"mqbroker -p", "mqnamesrv -p", "mqfiltersrv -p", "mqconsole --users=", "mqproxy",
-        "mqstandalone --namesrv-port 0", "mqadmin"}) {
+       {"mqbroker -p", "mqnamesrv -p", "mqcontroller -p", "mqfiltersrv -p",
+        "mqconsole --users=", "mqproxy", "mqstandalone --namesrv-port 0", "mqadmin"}) {
     EXPECT_THAT(OutputOf("JAVA_OPT='-Xmx1g -Dtls.server.mode=enforced' " + program),
                 AllOf(HasSubstr("exit 2: "), HasSubstr("JAVA_OPT: -Dtls.server.mode=enforced: ")));
   }

@@ -183,6 +183,7 @@ Result<std::vector<config::Variable>> VariablesOf(const SystemProperties& proper
     if (name == "user.home") {
       const std::string home = property.value.substr(0, property.value.find_last_not_of('/') + 1);
       RMQ_TRY(add("storePathRootDir", home + "/store"));
+      RMQ_TRY(add("controllerStorePath", home + "/DLedgerController"));
       RMQ_TRY(add("kvConfigPath", home + "/namesrv/kvConfig.json"));
       RMQ_TRY(add("configStorePath", home + "/namesrv/namesrv.properties"));
     } else if (name == "user.dir" && property.value != WorkingDirectory()) {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "apps/controller_in_namesrv.h"
 #include "apps/daemon.h"
 #include "namesrv/name_server.h"
 
@@ -32,6 +33,7 @@ NameServerOptions OptionsFrom(const FlagValues& flags) {
   options.config_file = flags.Get("configFile");
   options.home = rmq::apps::HomeDirectory();
   options.working_directory = rmq::apps::WorkingDirectory();
+  options.controller = std::make_unique<rmq::apps::ControllerInNamesrv>();
   // Scripts wait for this line.
   options.started = [](Endpoint at) {
     rmq::apps::PrintStartLine(

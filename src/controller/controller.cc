@@ -1,5 +1,6 @@
 #include "controller/controller.h"
 
+#include "access/refusal_log.h"
 #include "config/access_keys.h"
 #include "config/settings.h"
 #include "controller/controller_service.h"
@@ -26,6 +27,11 @@ Result<void> ReadConfig(Context& ctx, const ControllerOptions& options, DaemonCo
                                "the command line");
 }
 
+void WaitForStop(Context& ctx, runtime::Runtime& runtime) {
+  Context serving = ctx.WithCancellation(runtime.stop());
+  static_cast<void>(runtime::Condition().Wait(serving));
+}
+
 }  // namespace
 
 Result<void> RunController(Context& ctx, runtime::Runtime& runtime,
@@ -33,17 +39,23 @@ Result<void> RunController(Context& ctx, runtime::Runtime& runtime,
   DaemonConfig config(options.home);
   config::Settings settings(runtime, "controller");
   RMQ_TRY(ReadConfig(ctx, options, config, settings));
+  if (options.launch.warns_if_open && !config.port.access.enforces()) {
+    access::WarnIfOpen(runtime.log(), "controller", config.port.bind_address);
+  }
   RMQ_TRY(const auto service,
           ControllerService::Start(ctx, runtime,
                                    {settings, config.port, config.controller, options.home}));
-  if (options.started) options.started(service->local());
-
-  Context serving = ctx.WithCancellation(runtime.stop());
-  while (serving.SleepFor(hours(1)).has_value()) {
+  metrics::Exporter exporter(runtime, *service);
+  Result<void> exported = exporter.Start(ctx, config.metrics, config.port.bind_address,
+                                         {.type = "controller", .id = service->id()});
+  if (exported.has_value()) {
+    if (options.started) options.started(service->local());
+    WaitForStop(ctx, runtime);
   }
   service->Close(ctx);
+  exporter.Close(ctx);
   RMQ_LOG(runtime.log(), kInfo, "controller", "stopped");
-  return {};
+  return exported;
 }
 
 Result<std::string> DescribeControllerConfig(Context& ctx, runtime::Runtime& runtime,
@@ -51,6 +63,8 @@ Result<std::string> DescribeControllerConfig(Context& ctx, runtime::Runtime& run
   DaemonConfig config(options.home);
   config::Settings settings(runtime, "controller");
   RMQ_TRY(ReadConfig(ctx, options, config, settings));
+  // Without a file it shows the defaults, which list no controllers.
+  if (!options.config_file.empty()) RMQ_TRY(PeersOf(config.controller));
   return settings.schema().FileText(config::ConfigSchema::Keys::kAll);
 }
 

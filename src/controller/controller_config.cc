@@ -83,9 +83,9 @@ void AddIgnoredControllerKeys(ConfigSchema& schema) {
 
 void AddControllerKeys(ConfigSchema& schema, ControllerConfig& config) {
   constexpr ConfigEffect kAtStart = ConfigEffect::kAtStart;
-  schema.BeginSection("Controller");
+  schema.BeginSection("Controllers and elections");
   schema.Add("controllerType", config.type, kAtStart,
-             "Which keys list the controllers: controllerDLeger… or jRaft…. Both types work alike.",
+             "Chooses the keys that list the controllers. Both types work alike.",
              {.one_of = {"DLedger", kJraft}, .locked = true});
   schema.Add("controllerDLegerGroup", config.dledger_group, kAtStart,
              "The name that mqadmin getControllerMetaData shows.", {.important = true});

@@ -1,6 +1,12 @@
 #include "controller/controller_service.h"
 
+#include <fmt/format.h>
+
 #include <utility>
+
+#include "controller/measures.h"
+#include "metrics/requests.h"
+#include "wire/controller_headers.h"
 
 namespace rmq::controller {
 namespace {
@@ -12,12 +18,6 @@ using wire::RequestCode;
 constexpr auto kHeartbeatRequest = static_cast<RequestCode>(raft::kHeartbeatCode);
 // Each waits for the disk, or for an election, in a fiber of its own.
 constexpr size_t kMostWaitingRequests = 4096;
-
-Answer RefuseApacheBroker(Request& request) {
-  return request.Refuse(wire::ResponseCode::kControllerInvalidRequest,
-                        "this is a controller of rocketmq-cpp, which serves only brokers of "
-                        "rocketmq-cpp. Apache's brokers need Apache's controller");
-}
 
 }  // namespace
 
@@ -37,6 +37,7 @@ Result<std::unique_ptr<ControllerService>> ControllerService::Start(Context& ctx
   options.max_connections = static_cast<size_t>(host.port.max_connections);
   options.max_connections_per_address = static_cast<size_t>(host.port.max_connections_per_address);
   options.is_trusted_balancer = host.port.access.is_trusted_balancer;
+  if (host.port.access.enforces()) options.strangers = runtime::StrangerPolicy::kMayStay;
   RMQ_TRY(service->server_, remoting::Server::Listen(ctx, runtime, at, *service, options));
   RMQ_LOG(runtime.log(), kInfo, "controller", "{} serves on {}, with {} broker names from {}",
           service->peers_.self, service->local().ToString(), service->groups_.All().size(), path);
@@ -45,11 +46,17 @@ Result<std::unique_ptr<ControllerService>> ControllerService::Start(Context& ctx
 
 ControllerService::ControllerService(runtime::Runtime& runtime, const Host& host, Peers peers,
                                      GroupStore store, std::vector<StoredGroup> stored)
-    : peers_(std::move(peers)),
+    : settings_(host.settings),
+      peers_(std::move(peers)),
       groups_(runtime.clock(), std::move(store), std::move(stored)),
       heartbeats_(runtime, host.config, peers_, groups_),
-      dispatcher_(runtime, gate_, Requests(),
-                  {.who = "controller", .max_in_fibers = kMostWaitingRequests, .refuse = {}}) {}
+      admin_(host.config, groups_),
+      guard_(runtime, host.port),
+      dispatcher_(
+          runtime, gate_, Requests(),
+          {.who = "controller",
+           .max_in_fibers = kMostWaitingRequests,
+           .refuse = [this](const Request& request) { return guard_.RefusalOf(request); }}) {}
 
 void ControllerService::Close(Context& ctx) {
   gate_.Close(ctx);
@@ -57,12 +64,22 @@ void ControllerService::Close(Context& ctx) {
 }
 
 std::vector<remoting::RequestEntry> ControllerService::Requests() {
+  using remoting::On;
+  using Self = ControllerService;
+  const remoting::Subject change{.access = remoting::Access::kChange};
   const remoting::QuickHandler heartbeat = [this](Request& request) {
     return heartbeats_.Process(dispatcher_, request);
   };
   const remoting::QuickHandler of_apache = RefuseApacheBroker;
   return {
       {kHeartbeatRequest, heartbeat},
+
+      {RequestCode::kControllerGetMetadataInfo, On(*this, &Self::GetMetadata)},
+      {RequestCode::kControllerGetSyncStateData, On(admin_, &GroupAdmin::GetSyncStateData)},
+      {RequestCode::kControllerElectMaster, On(admin_, &GroupAdmin::ElectMaster), change},
+      {RequestCode::kCleanBrokerData, On(admin_, &GroupAdmin::CleanBrokerData), change},
+      {RequestCode::kGetControllerConfig, On(*this, &Self::GetConfig)},
+      {RequestCode::kUpdateControllerConfig, On(*this, &Self::UpdateConfig), change},
 
       {RequestCode::kBrokerHeartbeat, of_apache},
       {RequestCode::kControllerAlterSyncStateSet, of_apache},
@@ -71,6 +88,43 @@ std::vector<remoting::RequestEntry> ControllerService::Requests() {
       {RequestCode::kControllerGetNextBrokerId, of_apache},
       {RequestCode::kControllerApplyBrokerId, of_apache},
   };
+}
+
+// Apache's mqadmin sends its next request to the leader that this answer names.
+Answer ControllerService::GetMetadata(Request& request) {
+  std::string peers;
+  for (const auto& [id, address] : peers_.addresses) peers += fmt::format("{}:{};", id, address);
+  return request.OkWith(
+      wire::GetMetaDataResponseHeader{.group = peers_.group,
+                                      .controller_leader_id = peers_.self,
+                                      .controller_leader_address = peers_.addresses.at(peers_.self),
+                                      .is_leader = true,
+                                      .peers = std::move(peers)});
+}
+
+Answer ControllerService::GetConfig(Request& request) {
+  wire::RemotingCommand response = request.Ok();
+  settings_.Show(request.command(), response);
+  return response;
+}
+
+Answer ControllerService::UpdateConfig(Context& ctx, Request& request) {
+  auto [code, remark] = settings_.Update(ctx, request.command().body.text());
+  return request.Refuse(code, std::move(remark));
+}
+
+metrics::Readiness ControllerService::CheckReadiness() {
+  return {.ready = true, .state = fmt::format("knows {} broker names", groups_.All().size())};
+}
+
+Result<void> ControllerService::Measure(Context& /*ctx*/, metrics::Page& page) {
+  MeasureOwn(page);
+  metrics::MeasureRequests(dispatcher_.stats(), page);
+  return {};
+}
+
+void ControllerService::MeasureOwn(metrics::Page& page) {
+  MeasureController(groups_, dispatcher_.stats(), page);
 }
 
 }  // namespace rmq::controller

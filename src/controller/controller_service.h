@@ -9,14 +9,17 @@
 #include "config/port_keys.h"
 #include "config/settings.h"
 #include "controller/controller_config.h"
+#include "controller/controller_guard.h"
+#include "controller/group_admin.h"
 #include "controller/group_table.h"
 #include "controller/heartbeat_processor.h"
+#include "metrics/exporter.h"
 #include "remoting/dispatcher.h"
 #include "remoting/server.h"
 
 namespace rmq::controller {
 
-class ControllerService : public remoting::RequestHandler {
+class ControllerService : public remoting::RequestHandler, public metrics::Source {
  public:
   // What the daemon has read. All of it outlives the service.
   struct Host {
@@ -32,6 +35,7 @@ class ControllerService : public remoting::RequestHandler {
   void Close(Context& ctx);
 
   [[nodiscard]] Endpoint local() const { return server_->local(); }
+  [[nodiscard]] const std::string& id() const { return peers_.self; }
 
   void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
                      wire::RemotingCommand request) override {
@@ -41,14 +45,25 @@ class ControllerService : public remoting::RequestHandler {
     groups_.ConnectionClosed(connection.id());
   }
 
+  metrics::Readiness CheckReadiness() override;
+  Result<void> Measure(Context& ctx, metrics::Page& page) override;
+  // Only the families that a NameServer lacks.
+  void MeasureOwn(metrics::Page& page);
+
  private:
   ControllerService(runtime::Runtime& runtime, const Host& host, Peers peers, GroupStore store,
                     std::vector<StoredGroup> stored);
   std::vector<remoting::RequestEntry> Requests();
+  remoting::Answer GetMetadata(remoting::Request& request);
+  remoting::Answer GetConfig(remoting::Request& request);
+  remoting::Answer UpdateConfig(Context& ctx, remoting::Request& request);
 
+  config::Settings& settings_;
   const Peers peers_;
   GroupTable groups_;
   HeartbeatProcessor heartbeats_;
+  GroupAdmin admin_;
+  ControllerGuard guard_;
   runtime::Gate gate_;
   remoting::Dispatcher dispatcher_;
   std::unique_ptr<remoting::Server> server_;

@@ -20,7 +20,7 @@ struct DaemonConfig {
   config::PortConfig port;
   std::string config_store_path;
   std::string black_list = "configBlackList;configStorePath";
-  metrics::Options metrics;
+  metrics::Options metrics{.port = 5559};  // A broker has 5557, and a NameServer 5558.
 };
 
 // The table of all keys, bound to `config`.

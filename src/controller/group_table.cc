@@ -16,6 +16,10 @@ bool IsAbandoned(const GroupTable::Groups::value_type& entry) {
   return !group->has_file() && group.use_count() == 1 && group->alive().by_id().empty();
 }
 
+int64_t TermOfInSyncSet(const StoredGroup& group) {
+  return group.witness.in_sync.has_value() ? group.witness.in_sync->term : 0;
+}
+
 }  // namespace
 
 Result<void> Group::Change(Context& ctx, const std::function<StoredGroup(StoredGroup)>& change) {
@@ -24,7 +28,11 @@ Result<void> Group::Change(Context& ctx, const std::function<StoredGroup(StoredG
   if (next == stored_) return {};
   RMQ_ASSERT(next.witness.term >= stored_.witness.term);
   has_file_ = true;  // A failed write may leave one, too.
-  RMQ_TRY(store_.Save(ctx, next));
+  if (Result<void> saved = store_.Save(ctx, next); !saved.has_value()) {
+    ++failed_write_count_;
+    return saved;
+  }
+  if (TermOfInSyncSet(next) > TermOfInSyncSet(stored_)) ++election_count_;
   stored_ = std::move(next);
   return {};
 }

@@ -29,6 +29,10 @@ class Group {
   // before.
   Result<void> Change(Context& ctx, const std::function<StoredGroup(StoredGroup)>& change);
 
+  // Since the start.
+  [[nodiscard]] int64_t election_count() const { return election_count_; }
+  [[nodiscard]] int64_t failed_write_count() const { return failed_write_count_; }
+
   // Without those that have been silent for too long.
   LiveMembers& alive();
   // HeartbeatReply::leader. Null: none.
@@ -46,6 +50,8 @@ class Group {
   StoredGroup stored_;
   bool has_file_;
   runtime::Mutex changing_;
+  int64_t election_count_ = 0;
+  int64_t failed_write_count_ = 0;
   LiveMembers alive_;
   std::string designated_;
   runtime::Condition heard_;

@@ -31,6 +31,12 @@ Result<void> CheckText(std::string_view field, std::string_view text, size_t lon
   if (std::ranges::any_of(text, [](char c) { return static_cast<uint8_t>(c) < ' '; })) {
     return BadField(field, "has a control character");
   }
+  // The record's file would hold another text.
+  const bool is_ascii =
+      std::ranges::all_of(text, [](char c) { return static_cast<uint8_t>(c) < 0x80; });
+  if (!is_ascii && wire::FromJson<std::string>(wire::ToJson(std::string(text))) != text) {
+    return BadField(field, "is not UTF-8");
+  }
   return {};
 }
 

@@ -24,6 +24,12 @@ int64_t NewIncarnation(runtime::Random& random) {
   return static_cast<int64_t>(bits % (kNumberLimit - 1)) + 1;
 }
 
+// Its id. Empty: none.
+std::string MemberWith(const std::vector<raft::MemberInfo>& roster, int64_t broker_id) {
+  const auto found = std::ranges::find(roster, broker_id, &raft::MemberInfo::broker_id);
+  return found == roster.end() ? std::string() : found->id;
+}
+
 void LogWitnessChange(runtime::Log& log, const raft::WitnessRecord& before,
                       const StoredGroup& group) {
   const raft::WitnessRecord& after = group.witness;
@@ -84,10 +90,13 @@ StoredGroup HeartbeatProcessor::Apply(Group& group, StoredGroup stored,
   const bool is_of_leader = leader != nullptr && leader->info.id == heartbeat.sender.id &&
                             leader->led_term == heartbeat.led_term;
   if (!is_of_leader || heartbeat.roster.empty()) return stored;
-  stored.roster = heartbeat.roster;
   std::erase_if(stored.retired, [&](int64_t broker_id) {
-    return std::ranges::count(stored.roster, broker_id, &raft::MemberInfo::broker_id) == 0;
+    const std::string before = MemberWith(stored.roster, broker_id);
+    const std::string after = MemberWith(heartbeat.roster, broker_id);
+    // A new member may have got the number of the retired one.
+    return after.empty() || (!before.empty() && before != after);
   });
+  stored.roster = heartbeat.roster;
   return stored;
 }
 
@@ -99,7 +108,6 @@ Result<void> HeartbeatProcessor::Store(Context& ctx, Group& group,
     return Apply(group, std::move(stored), heartbeat);
   });
   if (!changed.has_value()) {
-    ++failed_writes_;
     return Fail(changed.error().code(), fmt::format("can't store the record of {}: {}",
                                                     heartbeat.group, changed.error().ToString()));
   }

@@ -24,8 +24,6 @@ class HeartbeatProcessor {
   // A write goes on in a fiber of `dispatcher`.
   remoting::Answer Process(remoting::Dispatcher& dispatcher, remoting::Request& request);
 
-  [[nodiscard]] int64_t failed_writes() const { return failed_writes_; }
-
  private:
   Result<std::shared_ptr<Group>> NoteSender(const raft::Heartbeat& heartbeat, uint64_t connection);
   [[nodiscard]] StoredGroup Apply(Group& group, StoredGroup stored,
@@ -40,7 +38,6 @@ class HeartbeatProcessor {
   const Peers& peers_;
   GroupTable& groups_;
   const int64_t incarnation_;
-  int64_t failed_writes_ = 0;
   runtime::LogThrottle warnings_{/*most_lines=*/5, minutes(1)};
 };
 

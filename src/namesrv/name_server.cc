@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "config/access_keys.h"
-#include "config/host_address.h"
 #include "config/settings.h"
 #include "namesrv/name_server_config.h"
 #include "namesrv/name_server_handler.h"
@@ -14,13 +13,15 @@ namespace {
 
 Result<void> ReadConfig(Context& ctx, const NameServerOptions& options, NameServerConfig& config,
                         config::Settings& settings) {
-  DescribeKeys(config, settings.schema());
+  DescribeKeys(config, settings.schema(), options.controller != nullptr);
+  if (options.controller != nullptr) options.controller->AddKeys(settings.schema());
   RMQ_TRY(settings.Read(ctx,
                         {.file = options.config_file,
                          .command_line = options.overrides,
                          .working_directory = options.working_directory},
                         options.launch));
   RMQ_TRY(config::ResolveAccessKeys(settings.schema(), config.access));
+  if (config.enable_controller) RMQ_TRY(options.controller->CheckKeys());
   config.metrics.read_process_usage = options.launch.read_process_usage;
   if (options.config_file.empty()) {
     settings.StoreIn(config.config_store_path);
@@ -31,16 +32,22 @@ Result<void> ReadConfig(Context& ctx, const NameServerOptions& options, NameServ
                                "the command line");
 }
 
-Result<Endpoint> BindEndpoint(Context& ctx, runtime::Runtime& runtime,
-                              const NameServerConfig& config) {
-  const auto ips = runtime.network().Resolve(ctx, config.bind_address);
-  if (!ips.has_value() || ips->empty()) {
-    return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("bindAddress {}: no such address", config.bind_address));
+// The NameServer's metrics, and those of its controller.
+class ProcessMetrics final : public metrics::Source {
+ public:
+  ProcessMetrics(NameServerHandler& handler, EmbeddedController* controller)
+      : handler_(handler), controller_(controller) {}
+
+  metrics::Readiness CheckReadiness() override { return handler_.CheckReadiness(); }
+  Result<void> Measure(Context& ctx, metrics::Page& page) override {
+    if (controller_ != nullptr) controller_->Measure(page);
+    return handler_.Measure(ctx, page);
   }
-  return Endpoint{.ip = config::PreferIpv4(*ips),
-                  .port = static_cast<uint16_t>(config.listen_port)};
-}
+
+ private:
+  NameServerHandler& handler_;
+  EmbeddedController* controller_;  // may be null
+};
 
 // The wait under way follows a new interval.
 void ScanUntilStopped(Context& ctx, const NameServerConfig& config,
@@ -56,9 +63,10 @@ void ScanUntilStopped(Context& ctx, const NameServerConfig& config,
 
 Result<void> Serve(Context& ctx, runtime::Runtime& runtime, const NameServerConfig& config,
                    runtime::Condition& interval_changed, NameServerHandler& handler,
-                   UniqueFunction<void(Endpoint)> started) {
+                   NameServerOptions& daemon) {
   RMQ_TRY(handler.Load(ctx));
-  RMQ_TRY(const Endpoint at, BindEndpoint(ctx, runtime, config));
+  RMQ_TRY(const Endpoint at, config::BindEndpoint(ctx, runtime.network(), config,
+                                                  static_cast<uint16_t>(config.listen_port)));
   remoting::ServerOptions options;
   options.connection.idle_timeout = seconds(config.idle_seconds);
   options.max_connections = static_cast<size_t>(config.max_connections);
@@ -67,7 +75,8 @@ Result<void> Serve(Context& ctx, runtime::Runtime& runtime, const NameServerConf
   // Java's client connects to each NameServer, and asks only one.
   if (config.access.enforces()) options.strangers = runtime::StrangerPolicy::kMayStay;
   RMQ_TRY(const auto server, remoting::Server::Listen(ctx, runtime, at, handler, options));
-  metrics::Exporter exporter(runtime, handler);
+  ProcessMetrics measured(handler, daemon.controller.get());
+  metrics::Exporter exporter(runtime, measured);
   const Endpoint own{runtime.network().LocalAddress(), server->local().port};
   if (Result<void> exported = exporter.Start(ctx, config.metrics, config.bind_address,
                                              {.type = "nameserver", .id = own.ToString()});
@@ -76,7 +85,7 @@ Result<void> Serve(Context& ctx, runtime::Runtime& runtime, const NameServerConf
     return exported;
   }
   RMQ_LOG(runtime.log(), kInfo, "namesrv", "serving on {}", server->local().ToString());
-  if (started) started(server->local());
+  if (daemon.started) daemon.started(server->local());
 
   Context serving = ctx.WithCancellation(runtime.stop());
   ScanUntilStopped(serving, config, interval_changed, handler, *server);
@@ -95,12 +104,16 @@ Result<void> RunNameServer(Context& ctx, runtime::Runtime& runtime, NameServerOp
     access::WarnIfOpen(runtime.log(), "namesrv", config.bind_address);
   }
 
+  if (config.enable_controller) {
+    RMQ_TRY(options.controller->Start(ctx, runtime, settings, config, options.home));
+  }
+
   runtime::Condition interval_changed;
   config.scans.Connect([&] { interval_changed.NotifyAll(); });
   NameServerHandler handler(runtime, config, settings);
-  Result<void> served =
-      Serve(ctx, runtime, config, interval_changed, handler, std::move(options.started));
+  Result<void> served = Serve(ctx, runtime, config, interval_changed, handler, options);
   handler.Close(ctx);
+  if (config.enable_controller) options.controller->Close(ctx);
   RMQ_LOG(runtime.log(), kInfo, "namesrv", "stopped");
   return served;
 }

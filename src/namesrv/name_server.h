@@ -7,6 +7,7 @@
 // Rules: spec/wire/name-server.md.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -15,6 +16,7 @@
 #include "base/result.h"
 #include "base/unique_function.h"
 #include "config/launch.h"
+#include "namesrv/embedded_controller.h"
 #include "runtime/runtime.h"
 
 namespace rmq::namesrv {
@@ -31,6 +33,8 @@ struct NameServerOptions {
   // What relative paths begin with, for messages; empty: unknown.
   std::string working_directory;
   config::Launch launch;
+  // Null: enableControllerInNamesrv=true is refused.
+  std::unique_ptr<EmbeddedController> controller;
   // Called once, when the port is open and every stored value is loaded; must not suspend.
   UniqueFunction<void(Endpoint)> started;
 };

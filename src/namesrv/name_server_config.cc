@@ -46,10 +46,20 @@ void AddRouteKeys(NameServerConfig& c, ConfigSchema& schema) {
              {.min = 0, .max = config::kLongestMs / 1000});
 }
 
+void AddControllerSwitch(NameServerConfig& c, ConfigSchema& schema, bool has_controller) {
+  if (!has_controller) {
+    return schema.AddUnsupported("enableControllerInNamesrv", ConfigType::kBool, "false",
+                                 "this program has no controller; mqnamesrv has one");
+  }
+  schema.Add("enableControllerInNamesrv", c.enable_controller, ConfigEffect::kAtStart,
+             "Also runs a controller, on a port of its own. This file then has the controller's "
+             "keys too.",
+             {.locked = true});
+  schema.MarkCritical({"enableControllerInNamesrv"});
+}
+
 // CONFIG-12.
 void AddUnsupportedNamesrvKeys(ConfigSchema& schema) {
-  schema.AddUnsupported("enableControllerInNamesrv", ConfigType::kBool, "false",
-                        "this NameServer has no controller, so no master would be elected");
   schema.AddUnsupported("clusterTest", ConfigType::kBool, "false",
                         "this NameServer asks no other cluster for the routes that it lacks");
   config::AddUnsupportedTransportKeys(schema);
@@ -66,44 +76,6 @@ void AddIgnoredNamesrvKeys(ConfigSchema& schema) {
   schema.AddIgnored("unRegisterBrokerQueueCapacity", ConfigType::kInt, "3000");
 }
 
-void AddIgnoredServerKeys(ConfigSchema& schema) {
-  schema.AddIgnored("serverWorkerThreads", ConfigType::kInt, "8");
-  schema.AddIgnored("serverCallbackExecutorThreads", ConfigType::kInt, "0");
-  schema.AddIgnored("serverSelectorThreads", ConfigType::kInt, "3");
-  schema.AddIgnored("serverOnewaySemaphoreValue", ConfigType::kInt, "256");
-  schema.AddIgnored("serverAsyncSemaphoreValue", ConfigType::kInt, "64");
-  schema.AddIgnored("serverSocketSndBufSize", ConfigType::kInt, "0");
-  schema.AddIgnored("serverSocketRcvBufSize", ConfigType::kInt, "0");
-  schema.AddIgnored("writeBufferHighWaterMark", ConfigType::kInt, "0");
-  schema.AddIgnored("writeBufferLowWaterMark", ConfigType::kInt, "0");
-  schema.AddIgnored("serverSocketBacklog", ConfigType::kInt, "1024");
-  schema.AddIgnored("serverNettyWorkerGroupEnable", ConfigType::kBool, "true");
-  schema.AddIgnored("serverPooledByteBufAllocatorEnable", ConfigType::kBool, "true");
-  schema.AddIgnored("enableShutdownGracefully", ConfigType::kBool, "false");
-  schema.AddIgnored("shutdownWaitTimeSeconds", ConfigType::kInt, "30");
-  schema.AddIgnored("useEpollNativeSelector", ConfigType::kBool, "false");
-}
-
-// Apache reads NettyClientConfig from the same file.
-void AddIgnoredClientKeys(ConfigSchema& schema) {
-  schema.AddIgnored("clientWorkerThreads", ConfigType::kInt, "4");
-  schema.AddIgnored("clientCallbackExecutorThreads", ConfigType::kInt, "0");
-  schema.AddIgnored("clientOnewaySemaphoreValue", ConfigType::kInt, "65535");
-  schema.AddIgnored("clientAsyncSemaphoreValue", ConfigType::kInt, "65535");
-  schema.AddIgnored("connectTimeoutMillis", ConfigType::kInt, "3000");
-  schema.AddIgnored("channelNotActiveInterval", ConfigType::kLong, "60000");
-  schema.AddIgnored("scanAvailableNameSrv", ConfigType::kBool, "true");
-  schema.AddIgnored("clientChannelMaxIdleTimeSeconds", ConfigType::kInt, "120");
-  schema.AddIgnored("clientSocketSndBufSize", ConfigType::kInt, "0");
-  schema.AddIgnored("clientSocketRcvBufSize", ConfigType::kInt, "0");
-  schema.AddIgnored("clientPooledByteBufAllocatorEnable", ConfigType::kBool, "false");
-  schema.AddIgnored("clientCloseSocketIfTimeout", ConfigType::kBool, "true");
-  schema.AddIgnored("disableCallbackExecutor", ConfigType::kBool, "false");
-  schema.AddIgnored("disableNettyWorkerGroup", ConfigType::kBool, "false");
-  schema.AddIgnored("maxReconnectIntervalTimeSeconds", ConfigType::kLong, "60");
-  schema.AddIgnored("enableReconnectForGoAway", ConfigType::kBool, "true");
-}
-
 }  // namespace
 
 NameServerConfig::NameServerConfig(std::string_view home) {
@@ -112,21 +84,11 @@ NameServerConfig::NameServerConfig(std::string_view home) {
   config_store_path = fmt::format("{}/namesrv/namesrv.properties", home);
 }
 
-void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
+void DescribeKeys(NameServerConfig& c, ConfigSchema& schema, bool has_controller) {
   schema.BeginSection("Addresses and files");
   schema.Add("listenPort", c.listen_port, ConfigEffect::kAtStart,
              "The port for clients and brokers.", {.min = 0, .max = 65'535, .important = true});
-  schema.Add("bindAddress", c.bind_address, ConfigEffect::kAtStart,
-             "The local address that the NameServer listens on. 0.0.0.0 means all addresses.",
-             {.required = true, .important = true});
-  schema.Add("maxConnections", c.max_connections, ConfigEffect::kAtStart,
-             "The most client connections at each port. Further ones are closed.", {.min = 1});
-  schema.Add("maxConnectionsPerAddress", c.max_connections_per_address, ConfigEffect::kAtStart,
-             {"The most connections from one IP address at each port.", "", "no limit"},
-             {.min = 1});
-  schema.Add("serverChannelMaxIdleTimeSeconds", c.idle_seconds, ConfigEffect::kAtStart,
-             {"A connection without traffic for this long is closed. 0 turns that off.", "s"},
-             {.min = 0, .max = config::kLongestMs / 1000});
+  config::AddPortKeys(schema, c);
   schema.Add("kvConfigPath", c.kv_config_path, ConfigEffect::kAtStart,
              {"The file of the NameServer's key-value store.", "", "~/namesrv/kvConfig.json"},
              {.required = true, .is_path = true, .important = true});
@@ -137,6 +99,7 @@ void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
       {.required = true, .is_path = true, .important = true});
   schema.Add("configBlackList", c.black_list, ConfigEffect::kAtStart,
              "Keys that can't be changed over the network, separated by semicolons.");
+  AddControllerSwitch(c, schema, has_controller);
   AddRouteKeys(c, schema);
   config::AddAccessKeys(schema, c.access);
   schema.Add("routeAuthenticationEnabled", c.route_authentication_enabled, ConfigEffect::kAtStart,
@@ -145,8 +108,7 @@ void DescribeKeys(NameServerConfig& c, ConfigSchema& schema) {
              {.locked = true, .needs = "authenticationEnabled"});
   metrics::AddKeys(schema, c.metrics);
   AddIgnoredNamesrvKeys(schema);
-  AddIgnoredServerKeys(schema);
-  AddIgnoredClientKeys(schema);
+  config::AddIgnoredNettyKeys(schema);
   AddUnsupportedNamesrvKeys(schema);
   schema.MarkCritical({"bindAddress", "configBlackList", "configStorePath", "kvConfigPath",
                        "orderMessageEnable", "routeAuthenticationEnabled"});

@@ -5,22 +5,18 @@
 #include <string>
 #include <string_view>
 
-#include "access/options.h"
+#include "config/port_keys.h"
 #include "config/schema.h"
 #include "metrics/options.h"
 #include "namesrv/route_table.h"
 
 namespace rmq::namesrv {
 
-struct NameServerConfig {
+struct NameServerConfig : config::PortConfig {
   // `home` is what "~" stands for in the defaults.
   explicit NameServerConfig(std::string_view home);
 
-  std::string bind_address = "0.0.0.0";
   int32_t listen_port = 9876;
-  int32_t idle_seconds = 120;
-  int32_t max_connections = 100'000;
-  int32_t max_connections_per_address = INT32_MAX;
   std::string kv_config_path;
   std::string config_store_path;
   std::string black_list = "configBlackList;configStorePath;kvConfigPath";
@@ -35,12 +31,11 @@ struct NameServerConfig {
   bool enable_topic_list = true;
   bool need_wait_for_service = false;
   int32_t wait_seconds_for_service = 45;
-  access::Options access;
-  bool route_authentication_enabled = false;
+  bool enable_controller = false;
   metrics::Options metrics{.port = 5558};  // A broker on the same machine has 5557.
 };
 
-// The table of all keys, bound to `config`.
-void DescribeKeys(NameServerConfig& config, config::ConfigSchema& schema);
+// The table of all keys, bound to `config`. Without `has_controller` the program can't run one.
+void DescribeKeys(NameServerConfig& config, config::ConfigSchema& schema, bool has_controller);
 
 }  // namespace rmq::namesrv

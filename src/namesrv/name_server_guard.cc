@@ -63,23 +63,14 @@ NameServerGuard::NameServerGuard(runtime::Runtime& runtime, const NameServerConf
       config_(config),
       routes_(routes),
       client_(client),
+      inner_user_(config.access),
       log_(runtime, "namesrv", config.access.log_only) {
   const access::Options& options = config.access;
-  for (const std::string& secret : {options.inner_user.secret, options.former_inner_secret}) {
-    if (!secret.empty()) inner_keys_.emplace_back(secret);
-  }
   if (!options.first_user.empty() && options.first_user.name != options.inner_user.name)
     first_key_.emplace(options.first_user.secret);
 }
 
 // --- the users of the configuration ---
-
-// An unknown name takes as long as a wrong signature.
-bool NameServerGuard::IsOfInnerUser(const wire::RemotingCommand& request) {
-  return std::ranges::any_of(inner_keys_, [&](access::SigningKey& key) {
-    return key.HasSigned(request) && UserOf(request) == config_.access.inner_user.name;
-  });
-}
 
 bool NameServerGuard::IsOfFirstUser(const wire::RemotingCommand& request) {
   return first_key_.has_value() && first_key_->HasSigned(request) &&
@@ -137,7 +128,7 @@ NameServerGuard::Refusal NameServerGuard::RefusalOf(Rule rule, const remoting::R
   }
   const wire::RemotingCommand& command = request.command();
   const bool is_first = IsOfFirstUser(command);
-  if (IsOfInnerUser(command) || (is_first && refusing_first_user_.empty())) {
+  if (inner_user_.HasSigned(command) || (is_first && refusing_first_user_.empty())) {
     NoteAuthenticated(*request.connection());
     return std::nullopt;
   }
@@ -163,7 +154,7 @@ bool NameServerGuard::NeedsBrokers(Rule rule, const remoting::Request& request) 
       UserOf(request.command()).empty()) {
     return false;
   }
-  if (rule != Rule::kLookup) return !IsOfInnerUser(request.command());
+  if (rule != Rule::kLookup) return !inner_user_.HasSigned(request.command());
   const auto checked = checked_until_.find(request.connection()->id());
   return checked == checked_until_.end() || runtime_.clock().Now() >= checked->second;
 }

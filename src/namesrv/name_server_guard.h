@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "access/inner_user.h"
 #include "access/refusal_log.h"
 #include "access/signature.h"
 #include "namesrv/name_server_config.h"
@@ -50,7 +51,6 @@ class NameServerGuard {
   void ConnectionClosed(uint64_t id) { checked_until_.erase(id); }
 
  private:
-  bool IsOfInnerUser(const wire::RemotingCommand& request);
   bool IsOfFirstUser(const wire::RemotingCommand& request);
   void CheckFirstUser(Context& ctx);
   Refusal CheckLookup(Context& ctx, const remoting::Request& request);
@@ -66,7 +66,7 @@ class NameServerGuard {
   const NameServerConfig& config_;
   const RouteTable& routes_;
   remoting::Client& client_;
-  std::vector<access::SigningKey> inner_keys_;   // of the present and the former secret
+  access::InnerUser inner_user_;
   std::optional<access::SigningKey> first_key_;  // empty if the first user is the inner user
   std::set<std::string> refusing_first_user_;    // by broker name
   std::map<uint64_t, Tick> checked_until_;       // by the id of an authenticated connection

@@ -9,6 +9,7 @@
 #include "broker/config/broker_config.h"
 #include "config/description.h"
 #include "config/settings.h"
+#include "controller/daemon_config.h"
 #include "filtersrv/filter_server.h"
 #include "namesrv/name_server_config.h"
 #include "proxy/proxy_config.h"
@@ -21,11 +22,11 @@ using wire::KeyDescription;
 
 constexpr std::string_view kIntroduction = R"(# Settings
 
-Every key of the [broker](#broker), the [NameServer](#nameserver), the [Filter Server](#filter-server) and the [proxy](#proxy).
+Every key of the [broker](#broker), the [NameServer](#nameserver), the [controller](#controller), the [Filter Server](#filter-server) and the [proxy](#proxy).
 Apache's keys that do nothing here are listed [at the end](#keys-without-effect). The keys of [TLS](#tls) hold for all programs.
 
-`mqbroker -c FILE -p` prints the values that a broker would start with, with these explanations. So do `mqnamesrv -p` and `mqfiltersrv -p`.
-`mqadmin updateBrokerConfig`, `updateNamesrvConfig` and the Console change a running server and its file. The last column says when such a change takes effect.
+`mqbroker -c FILE -p` prints the values that a broker would start with, with these explanations. So do `mqnamesrv -p`, `mqcontroller -p` and `mqfiltersrv -p`.
+`mqadmin updateBrokerConfig`, `updateNamesrvConfig`, `updateControllerConfig` and the Console change a running server and its file. The last column says when such a change takes effect.
 A change that you make in the file takes effect at the next start. The keys that turn on access control, `useTLS` and those in `configBlackList` can be changed in the file only.
 )";
 
@@ -135,12 +136,19 @@ std::vector<DaemonKeys> KeysOfAllDaemons() {
   broker::AddBrokerKeys(broker_schema, broker_config);
   namesrv::NameServerConfig name_server_config("~");
   config::ConfigSchema name_server_schema;
-  namesrv::DescribeKeys(name_server_config, name_server_schema);
+  namesrv::DescribeKeys(name_server_config, name_server_schema, /*has_controller=*/true);
+  controller::DaemonConfig controller_config("~");
+  config::ConfigSchema controller_schema;
+  controller::DescribeKeys(controller_config, controller_schema);
   return {
       {"Broker", "A properties file: `mqbroker -c broker.conf`.",
        WithProcessKeys(config::DescribeSchema(broker_schema))},
       {"NameServer", "A properties file: `mqnamesrv -c namesrv.conf`.",
        WithProcessKeys(config::DescribeSchema(name_server_schema))},
+      {"Controller",
+       "A properties file: `mqcontroller -c controller.conf`. A NameServer with "
+       "`enableControllerInNamesrv=true` reads the keys of the first table from its own file.",
+       WithProcessKeys(config::DescribeSchema(controller_schema))},
       {"Filter Server",
        "A properties file, which may be the broker's: `mqfiltersrv -c broker.conf`. It is read at "
        "the start only.",
