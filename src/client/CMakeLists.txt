@@ -16,8 +16,10 @@ rmq_library(NAME client
     tracer.cc
     admin/admin_call.cc
     admin/admin_cluster.cc
+    admin/admin_controller.cc
     admin/admin_groups.cc
     admin/admin_messages.cc
+    admin/admin_settings.cc
     admin/admin_topics.cc
     consumer/allocation.cc
     consumer/concurrent_service.cc

@@ -5,6 +5,7 @@ rmq_library(NAME mqadmin_commands
     brokers.cc
     clients.cc
     completion.cc
+    controllers.cc
     exports.cc
     groups.cc
     lookups.cc
@@ -26,3 +27,4 @@ rmq_library(NAME mqadmin_commands
   DEPS rmq::apps rmq::client rmq::config)
 rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)
 rmq_test(NAME mqadmin_access_test SRCS access_test.cc DEPS rmq::mqadmin_commands rmq::sim)
+rmq_test(NAME mqadmin_controllers_test SRCS controllers_test.cc DEPS rmq::mqadmin_commands rmq::controller rmq::sim)

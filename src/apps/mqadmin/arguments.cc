@@ -135,6 +135,14 @@ Result<Arguments::Value> Arguments::Check(const Option& option, std::string_view
     case kLacking:
       return Fail(ErrorCode::kInvalidArgument,
                   fmt::format("{} is {}", BothNames(option), option.help));
+    case kAddresses: {
+      const std::vector<std::string> addresses = SplitAddresses(text);
+      const auto is_address = [](const auto& one) { return HostPort::Parse(one).has_value(); };
+      if (addresses.empty() || !std::ranges::all_of(addresses, is_address)) {
+        return wanted("addresses, host:port;host:port");
+      }
+      break;
+    }
     case kAddress:
       if (!HostPort::Parse(text).has_value()) return wanted("an address, host:port");
       break;
@@ -171,7 +179,7 @@ Result<Arguments> Arguments::Parse(const Subcommand& subcommand,
     }
     RMQ_TRY(arguments.values_[KeyOf(option)], Check(option, given->Get(option.long_name), clock));
     has_either = has_either || option.need == kEither;
-    arguments.names_broker_address_ = arguments.names_broker_address_ || option.takes == kAddress;
+    arguments.names_server_address_ |= option.takes == kAddress || option.takes == kAddresses;
   }
   if (!either.empty() && !has_either) {
     return Fail(ErrorCode::kInvalidArgument,

@@ -36,7 +36,7 @@ class Arguments {
     return Number(flag, fallback ? 1 : 0) != 0;
   }
 
-  bool names_broker_address() const { return names_broker_address_; }
+  bool names_server_address() const { return names_server_address_; }
   // Words behind a flag that takes no value, as in `topicList -c DefaultCluster`.
   const std::vector<std::string>& ignored() const { return ignored_; }
 
@@ -50,7 +50,7 @@ class Arguments {
 
   std::map<std::string_view, Value> values_;
   std::vector<std::string> ignored_;
-  bool names_broker_address_ = false;
+  bool names_server_address_ = false;
 };
 
 }  // namespace rmq::mqadmin

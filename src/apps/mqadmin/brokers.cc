@@ -24,11 +24,6 @@ auto FetchStatuses(Context& ctx, Session& s, const Brokers& brokers) {
   });
 }
 
-std::optional<seconds> IntervalOf(const Session& s) {
-  if (!s.args.Has("i")) return std::nullopt;
-  return seconds(s.args.Count("i"));
-}
-
 // `status` is empty for a broker that has not answered.
 void ShowBroker(Session& s, const BrokerNode& broker, TextMap status) {
   const bool answers = !status.empty();
@@ -234,7 +229,6 @@ Result<void> CleanUp(Context& ctx, Session& s) {
 
 Subject BrokerSubject() {
   using Code = wire::RequestCode;
-  constexpr Option kInterval = {"i", "interval", kCount, "repeat every so many seconds"};
   const std::vector<Option> anywhere = {{"b", "brokerAddr", kAddress, "on this broker alone"},
                                         kOnlyClusterFlag};
   return {"Cluster and brokers",
@@ -243,7 +237,7 @@ Subject BrokerSubject() {
             ClusterList,
             {{"c", "clusterName", kName, "of this cluster alone"},
              {"m", "moreStats", kNothing, "show the messages of yesterday and today"},
-             kInterval,
+             kIntervalFlag,
              kRoundsFlag}},
            {"brokerStatus",
             "Show the counters of brokers",
@@ -264,7 +258,7 @@ Subject BrokerSubject() {
            {"haStatus",
             "Show how far replicas are behind their master",
             HaStatus,
-            {kOneBrokerFlag, kWholeClusterFlag, kInterval, kRoundsFlag}},
+            {kOneBrokerFlag, kWholeClusterFlag, kIntervalFlag, kRoundsFlag}},
            {"cleanExpiredCQ", "Delete queues whose messages have all expired",
             CleanUp<Code::kCleanExpiredConsumeQueue>, anywhere},
            {"cleanUnusedTopic", "Delete the queues of topics that no longer exist",

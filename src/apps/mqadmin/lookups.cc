@@ -1,5 +1,7 @@
 #include "apps/mqadmin/lookups.h"
 
+#include <fmt/ranges.h>
+
 #include <algorithm>
 
 #include "client/admin/admin_call.h"
@@ -15,9 +17,7 @@ namespace {
 // their file.
 Result<std::vector<std::string>> FetchSettingKeys(Context& ctx, client::ClientInstance& client,
                                                   ServerKind kind, const std::string& address) {
-  wire::RemotingCommand request =
-      wire::MakeRequest(kind == ServerKind::kBroker ? wire::RequestCode::kGetBrokerConfig
-                                                    : wire::RequestCode::kGetNamesrvConfig);
+  wire::RemotingCommand request = wire::MakeRequest(client::GetConfigCodeOf(kind));
   request.ext_fields.Set(wire::kDescribeField, true);
   RMQ_TRY(const auto answer,
           client::AskServer(ctx, client, address, std::move(request), "read settings"));
@@ -33,6 +33,11 @@ Result<std::vector<std::string>> FetchSettingKeys(Context& ctx, client::ClientIn
 }
 
 }  // namespace
+
+std::optional<seconds> IntervalOf(const Session& session) {
+  if (!session.args.Has("i")) return std::nullopt;
+  return seconds(session.args.Count("i"));
+}
 
 Result<client::TextMap> ParseAttributes(std::string_view text) {
   client::TextMap changes;
@@ -53,15 +58,42 @@ Result<client::TextMap> ParseAttributes(std::string_view text) {
 Result<std::string> ChangeSetting(Context& ctx, client::ClientInstance& client, ServerKind kind,
                                   const std::string& address, const std::string& key,
                                   const std::string& value) {
-  const auto update =
-      kind == ServerKind::kBroker ? client::UpdateBrokerConfig : client::UpdateNameServerConfig;
-  RMQ_TRY(std::string remark, update(ctx, client, address, {{key, value}}));
+  RMQ_TRY(std::string remark, client::ChangeSettings(ctx, client, kind, address, {{key, value}}));
   // Afterwards, since Apache's servers list a key only once it has a value. If the list can't be
   // read, the server's SUCCESS stands.
   const auto known = FetchSettingKeys(ctx, client, kind, address);
   if (!known.has_value() || std::ranges::find(*known, key) != known->end()) return remark;
   return Fail(ErrorCode::kNotFound,
               fmt::format("{} has no setting {}{}", address, key, DidYouMean(key, *known)));
+}
+
+void ShowSettings(Context& ctx, Session& session, ServerKind kind, const Brokers& servers) {
+  for (const auto& [server, config] :
+       session.Each(ctx, servers, [&](Context& own, const BrokerNode& asked) {
+         return client::FetchSettings(own, session.client(), kind, asked.address);
+       })) {
+    session.out.Print("============{}============\n", server.address);
+    for (const auto& [key, value] : config) session.out.Print("{:<50}=  {}\n", key, value);
+    session.out.Row({{"address", server.address}, {"config", config}});
+  }
+}
+
+void ChangeSettingAt(Context& ctx, Session& session, ServerKind kind, const Brokers& servers,
+                     std::string_view noun) {
+  const std::string key = session.args.Text("k");
+  const client::TextMap change = {{key, std::string(Trimmed(session.args.Text("v")))}};
+  std::vector<std::string> changed;
+  for (const auto& [server, remark] :
+       session.Each(ctx, servers, [&](Context& own, const BrokerNode& asked) {
+         return ChangeSetting(own, session.client(), kind, asked.address, key, change.at(key));
+       })) {
+    changed.push_back(server.address);
+    session.out.Row({{"address", server.address}, {"changed", change}, {"remark", remark}});
+    if (!remark.empty()) session.out.Note(server.address + ": " + remark);
+  }
+  if (changed.empty()) return;
+  session.out.Print("update {} config success![{}]\n{} : {}\n", noun,
+                    fmt::to_string(fmt::join(changed, ", ")), key, change.at(key));
 }
 
 bool SetKeyEverywhere(Context& ctx, Session& session, const std::string& space,

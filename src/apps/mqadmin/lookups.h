@@ -3,18 +3,28 @@
 #pragma once
 
 #include "apps/mqadmin/session.h"
+#include "client/admin/admin_settings.h"
 
 namespace rmq::mqadmin {
 
 // "+a=b,-c" as client::CreateTopic takes it. kInvalidArgument.
 Result<client::TextMap> ParseAttributes(std::string_view text);
 
-enum class ServerKind : uint8_t { kBroker, kNameServer };
+// Of kIntervalFlag.
+std::optional<seconds> IntervalOf(const Session& session);
+
+using client::ServerKind;
 // Changes one setting, and returns the server's remark. kNotFound, with the nearest key, if the
 // server has no such setting; the server itself answers SUCCESS then (MQADMIN-8).
 Result<std::string> ChangeSetting(Context& ctx, client::ClientInstance& client, ServerKind kind,
                                   const std::string& address, const std::string& key,
                                   const std::string& value);
+
+// Prints the settings of NameServers or of controllers.
+void ShowSettings(Context& ctx, Session& session, ServerKind kind, const Brokers& servers);
+// Sets their key -k to -v, and prints where that has worked. `noun` is Apache's for the servers.
+void ChangeSettingAt(Context& ctx, Session& session, ServerKind kind, const Brokers& servers,
+                     std::string_view noun);
 
 // Sets a key of the key-value store, or without a value deletes it. False: a NameServer has failed.
 // If none had the key to delete, a line on stderr says so.

@@ -18,9 +18,6 @@ constexpr int32_t kDefaultTimeoutMs = 5000;
 
 // Apache's subcommands that we lack, with the reason.
 constexpr std::pair<std::string_view, std::string_view> kLackingCommands[] = {
-    {"getSyncStateSet getBrokerEpoch getControllerMetaData getControllerConfig "
-     "updateControllerConfig electMaster cleanBrokerMetadata",
-     "our servers have no controller; haStatus shows masters and replicas"},
     {"resetMasterFlushOffset", "our slaves keep no such offset"},
     {"updateStaticTopic remappingStaticTopic", "our brokers have no static topics"},
     {"addBroker removeBroker", "our brokers run in no container"},
@@ -37,9 +34,10 @@ constexpr std::pair<std::string_view, std::string_view> kLackingCommands[] = {
     {"startMonitoring exportMetrics", "take statsAll, brokerStatus or the brokers' metrics"}};
 
 std::vector<Subject> AllSubjects() {
-  return {BrokerSubject(),  NameServerSubject(), TopicSubject(),  GroupSubject(),
-          ClientSubject(),  ProgressSubject(),   OffsetSubject(), QuerySubject(),
-          ReadingSubject(), SendingSubject(),    ExportSubject(), AccessSubject()};
+  return {BrokerSubject(), NameServerSubject(), ControllerSubject(), TopicSubject(),
+          GroupSubject(),  ClientSubject(),     ProgressSubject(),   OffsetSubject(),
+          QuerySubject(),  ReadingSubject(),    SendingSubject(),    ExportSubject(),
+          AccessSubject()};
 }
 
 // Apache's takes a name in any case.
@@ -83,8 +81,9 @@ std::string Overview(const std::vector<Subject>& subjects) {
 }
 
 std::string HelpOf(const Subcommand& subcommand) {
-  constexpr std::string_view kPlaceholders[] = {"",   " NAME", " TEXT", " PATH",      " true|false",
-                                                " N", " N",    " TIME", " HOST:PORT", " TEXT"};
+  constexpr std::string_view kPlaceholders[] = {
+      "",   " NAME", " TEXT",      " PATH",      " true|false", " N",
+      " N", " TIME", " HOST:PORT", " HOST:PORT", " TEXT"};
   std::string needed;
   std::string lines;
   bool in_either = false;
@@ -170,7 +169,7 @@ Result<void> RunInSession(Context& ctx, runtime::Runtime& runtime, const Shell& 
     RMQ_TRY(tls::CheckSecretsMayBeSent(runtime.network()));
   }
   Session session(runtime, shell, arguments, out, std::move(options));
-  if (!arguments.names_broker_address()) RMQ_TRY(session.NeedNameServer());
+  if (!arguments.names_server_address()) RMQ_TRY(session.NeedNameServer());
   NoteTimes(session, subcommand);
   Result<void> ran = subcommand.run(ctx, session);
   session.Close(ctx);

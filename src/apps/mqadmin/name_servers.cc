@@ -1,38 +1,15 @@
-#include <fmt/ranges.h>
-
 #include "apps/mqadmin/lookups.h"
 
 namespace rmq::mqadmin {
 namespace {
 
 Result<void> GetNamesrvConfig(Context& ctx, Session& s) {
-  for (const auto& [server, config] :
-       s.Each(ctx, s.NameServers(), [&](Context& own, const BrokerNode& asked) {
-         return client::FetchNameServerConfig(own, s.client(), asked.address);
-       })) {
-    s.out.Print("============{}============\n", server.address);
-    for (const auto& [key, value] : config) s.out.Print("{:<50}=  {}\n", key, value);
-    s.out.Row({{"address", server.address}, {"config", config}});
-  }
+  ShowSettings(ctx, s, ServerKind::kNameServer, s.NameServers());
   return {};
 }
 
 Result<void> UpdateNamesrvConfig(Context& ctx, Session& s) {
-  const std::string key = s.args.Text("k");
-  const client::TextMap change = {{key, std::string(Trimmed(s.args.Text("v")))}};
-  std::vector<std::string> changed;
-  for (const auto& [server, remark] :
-       s.Each(ctx, s.NameServers(), [&](Context& own, const BrokerNode& asked) {
-         return ChangeSetting(own, s.client(), ServerKind::kNameServer, asked.address, key,
-                              change.at(key));
-       })) {
-    changed.push_back(server.address);
-    s.out.Row({{"address", server.address}, {"changed", change}, {"remark", remark}});
-    if (!remark.empty()) s.out.Note(server.address + ": " + remark);
-  }
-  if (changed.empty()) return {};
-  s.out.Print("update name server config success![{}]\n{} : {}\n",
-              fmt::to_string(fmt::join(changed, ", ")), key, change.at(key));
+  ChangeSettingAt(ctx, s, ServerKind::kNameServer, s.NameServers(), "name server");
   return {};
 }
 

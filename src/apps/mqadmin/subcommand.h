@@ -19,11 +19,12 @@ enum Takes {
   kAnyText,  // as it is
   kPath,
   kBool,
-  kCount,    // 0 to 2^31 - 1
-  kNumber,   // 64 bits, not negative
-  kTime,     // ParseTime
-  kAddress,  // of a broker: with it a subcommand runs without a NameServer
-  kLacking,  // a flag of Apache's that is refused, for the reason in its help
+  kCount,      // 0 to 2^31 - 1
+  kNumber,     // 64 bits, not negative
+  kTime,       // ParseTime
+  kAddress,    // of a broker: with it a subcommand runs without a NameServer
+  kAddresses,  // the same for controllers: one, or several with semicolons
+  kLacking,    // a flag of Apache's that is refused, for the reason in its help
 };
 
 enum Need {
@@ -56,6 +57,7 @@ struct Subject {
 // One for each file.
 Subject BrokerSubject();
 Subject NameServerSubject();
+Subject ControllerSubject();
 Subject TopicSubject();
 Subject GroupSubject();
 Subject ClientSubject();
@@ -76,6 +78,7 @@ inline constexpr Option kTopicFlag = {"t", "topic", kName, "the topic", kRequire
 inline constexpr Option kOneBrokerFlag = {"b", "brokerAddr", kAddress, "on this broker", kEither};
 inline constexpr Option kWholeClusterFlag = {"c", "clusterName", kName, "on this cluster", kEither};
 inline constexpr Option kOnlyClusterFlag = {"c", "cluster", kName, "on this cluster alone"};
+inline constexpr Option kIntervalFlag = {"i", "interval", kCount, "repeat every so many seconds"};
 inline constexpr Option kRoundsFlag = {"", "rounds", kCount, "end after so many rounds"};
 
 }  // namespace rmq::mqadmin

@@ -5,34 +5,15 @@
 #include <algorithm>
 
 #include "client/admin/admin_call.h"
+#include "client/admin/admin_settings.h"
 #include "wire/admin_headers.h"
 #include "wire/namesrv_headers.h"
-#include "wire/properties_text.h"
 
 namespace rmq::client {
 namespace {
 
 using wire::MakeRequest;
 using wire::RequestCode;
-
-Result<TextMap> FetchSettings(Context& ctx, ClientInstance& client, const std::string& address,
-                              RequestCode code) {
-  RMQ_TRY(const auto answer, AskServer(ctx, client, address, MakeRequest(code), "read settings"));
-  RMQ_TRY(auto properties, wire::ParseProperties(answer.body.text()));
-  TextMap settings;
-  for (wire::ConfigProperty& property : properties) {
-    settings[std::move(property.key)] = std::move(property.value);
-  }
-  return settings;
-}
-
-Result<std::string> ChangeSettings(Context& ctx, ClientInstance& client, const std::string& address,
-                                   RequestCode code, const TextMap& changes) {
-  wire::RemotingCommand request = MakeRequest(code);
-  request.body = Bytes::Copy(wire::PropertyLines(changes));
-  RMQ_TRY(auto answer, AskServer(ctx, client, address, std::move(request), "change settings"));
-  return std::move(answer.remark);
-}
 
 }  // namespace
 
@@ -105,22 +86,22 @@ Result<wire::BrokerStatsData> FetchBrokerStatsData(Context& ctx, ClientInstance&
 }
 
 Result<TextMap> FetchBrokerConfig(Context& ctx, ClientInstance& client, const std::string& broker) {
-  return FetchSettings(ctx, client, broker, RequestCode::kGetBrokerConfig);
+  return FetchSettings(ctx, client, ServerKind::kBroker, broker);
 }
 
 Result<std::string> UpdateBrokerConfig(Context& ctx, ClientInstance& client,
                                        const std::string& broker, const TextMap& changes) {
-  return ChangeSettings(ctx, client, broker, RequestCode::kUpdateBrokerConfig, changes);
+  return ChangeSettings(ctx, client, ServerKind::kBroker, broker, changes);
 }
 
 Result<TextMap> FetchNameServerConfig(Context& ctx, ClientInstance& client,
                                       const std::string& name_server) {
-  return FetchSettings(ctx, client, name_server, RequestCode::kGetNamesrvConfig);
+  return FetchSettings(ctx, client, ServerKind::kNameServer, name_server);
 }
 
 Result<std::string> UpdateNameServerConfig(Context& ctx, ClientInstance& client,
                                            const std::string& name_server, const TextMap& changes) {
-  return ChangeSettings(ctx, client, name_server, RequestCode::kUpdateNamesrvConfig, changes);
+  return ChangeSettings(ctx, client, ServerKind::kNameServer, name_server, changes);
 }
 
 Result<int32_t> WipeWritePermission(Context& ctx, ClientInstance& client,
