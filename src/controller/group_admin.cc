@@ -131,7 +131,9 @@ wire::RemotingCommand ElectedAnswer(const Request& request, Group& group) {
     body.broker_member_group.broker_addrs[member.broker_id] = member.broker_address;
   }
   for (const auto& member : replicas.in_sync_replicas) body.sync_state_set.insert(member.broker_id);
-  wire::RemotingCommand response = request.OkWithJson(body);
+  wire::RemotingCommand response = request.Ok();
+  // Apache's mqadmin skips brokerMemberGroup, and can't skip a key without quotes.
+  response.body = Bytes::Copy(wire::ToJson(body, wire::kStandardJson));
   wire::EncodeHeader(
       wire::ElectMasterResponseHeader{.master_broker_id = replicas.master_broker_id.value_or(0),
                                       .master_address = replicas.master_address.value_or(""),

@@ -103,7 +103,7 @@ SIM_TEST(GroupAdmin, ElectMasterAnswersWhenTheDesignatedMemberServes) {
   EXPECT_TRUE(wire::DecodeHeader<wire::ElectMasterResponseHeader>(answer) ==
               wire::ElectMasterResponseHeader(2, "b2:10911", 2, 20));
   EXPECT_THAT(std::string(answer.body.text()),
-              AllOf(HasSubstr("b3:10911"), HasSubstr(R"("syncStateSet":[2])")));
+              AllOf(HasSubstr(R"("3":"b3:10911")"), HasSubstr(R"("syncStateSet":[2])")));
   EXPECT_EQ(one.Beat().designated, "");
 }
 
