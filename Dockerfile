@@ -15,7 +15,7 @@ LABEL org.opencontainers.image.title="rocketmq-cpp" \
 USER 3000:3000
 ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/home/rocketmq
 WORKDIR /home/rocketmq
-EXPOSE 9876 10909 10911 10912 5557 5558 8080 8081 8082
+EXPOSE 9876 9878 10909 10911 10912 5557 5558 5559 8080 8081 8082
 # The store is where mqbroker keeps it, and the other files lie beside it, in the same volume. The
 # Console prints the token for its login at the first start.
 CMD ["mqstandalone", "--data", "/home/rocketmq/store", "--store", "/home/rocketmq/store", \

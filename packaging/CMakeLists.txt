@@ -22,7 +22,7 @@ configure_file(rocketmq.pc.in rocketmq.pc @ONLY)
 rmq_program(NAME orders SRCS try/orders.cc DEPS rocketmq::rocketmq)
 
 if(NOT RMQ_CLIENT_ONLY)
-  set(programs mqnamesrv mqbroker mqproxy mqfiltersrv mqstandalone mqadmin mqconsole storectl)
+  set(programs mqnamesrv mqbroker mqcontroller mqproxy mqfiltersrv mqstandalone mqadmin mqconsole storectl)
   add_dependencies(installed ${programs})
   install(TARGETS ${programs} DESTINATION bin COMPONENT servers OPTIONAL)
   install(DIRECTORY monitoring DESTINATION share/rocketmq COMPONENT servers

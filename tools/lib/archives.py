@@ -7,8 +7,8 @@ from pathlib import Path
 
 from lib import servers
 
-PROGRAMS = ("mqnamesrv", "mqbroker", "mqproxy", "mqfiltersrv", "mqstandalone", "mqadmin",
-            "mqconsole", "storectl", "rmq-sim")
+PROGRAMS = ("mqnamesrv", "mqbroker", "mqcontroller", "mqproxy", "mqfiltersrv", "mqstandalone",
+            "mqadmin", "mqconsole", "storectl", "rmq-sim")
 BUILD_SECONDS = 4 * 3600
 
 

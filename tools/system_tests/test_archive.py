@@ -160,6 +160,17 @@ def test_conf_files_each_start_a_broker(system: BareSystem) -> None:
         await_end(system, broker)
 
 
+def test_conf_files_each_start_a_controller(system: BareSystem) -> None:
+    conf = system.path(INSTALLATION) / "conf"
+    files = sorted(conf.glob("controller/**/controller-*.conf"))
+    assert len(files) == 4
+    for number, file in enumerate(files):
+        controller = start(system, f"sh bin/mqcontroller -c conf/{file.relative_to(conf)}",
+                           name=f"mqcontroller-{number}")
+        run(system, "sh bin/mqshutdown controller")
+        await_end(system, controller)
+
+
 def test_conf_files_of_dledger_make_a_group(system: BareSystem) -> None:
     start(system, "sh bin/mqnamesrv")
     for member in ("n0", "n1", "n2"):

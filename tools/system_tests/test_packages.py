@@ -19,12 +19,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from lib import servers
+from lib import archives, servers
+from lib.groups import wait_for
 
 ROOT = servers.ROOT
-PROGRAMS = set(
-    "mqnamesrv mqbroker mqproxy mqfiltersrv mqstandalone mqadmin mqconsole storectl".split()
-)
+PROGRAMS = set(archives.PROGRAMS) - {"rmq-sim"}
 # What a user of the library need not have.
 ABSENT = [f"-DCMAKE_DISABLE_FIND_PACKAGE_{name}=ON" for name in ("GTest", "Protobuf", "rapidcheck")]
 
@@ -127,6 +126,23 @@ def check_proxy(machine: Machine, namesrv: str) -> None:
     print("ok: the proxy serves routes", flush=True)
 
 
+def check_controller(machine: Machine) -> None:
+    port, probe = servers.free_ports()
+    machine.set_keys(
+        "controller.conf",
+        controllerDLegerPeers=f"n0-127.0.0.1:{port}",
+        metricsPromExporterPort=probe,
+    )
+    with machine.running("controller"):
+        log = machine.root / "controller.log"
+        wait_for("the controller's start", lambda: "boot success" in log.read_text())
+    expect(
+        "the controller has its store in /var/lib/rocketmq",
+        (machine.root / "var/lib/rocketmq/controller/witness-n0/lock").exists(),
+        True,
+    )
+
+
 @contextlib.contextmanager
 def cluster(machine: Machine) -> Iterator[str]:
     """Runs a NameServer and a broker, and yields the address of the first."""
@@ -153,6 +169,7 @@ def cluster(machine: Machine) -> Iterator[str]:
             [b"ready: knows 1 brokers\n", b"ready: master\n"],
         )
         check_proxy(machine, address)
+        check_controller(machine)
         yield address
 
 
