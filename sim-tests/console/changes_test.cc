@@ -4,6 +4,8 @@
 #include "client/consumer/simple_consumer.h"
 #include "console/desk.h"
 #include "console/json.h"
+#include "wire/json_bean.h"
+#include "wire/namesrv_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -220,6 +222,16 @@ SIM_TEST(Topics, OfWhichOnlyARouteIsLeftAreDeletedAgain) {
   const std::string broker = s.cluster().broker_address(0);
   client::DeleteTopicInBroker(ctx, s.client(), broker, "orders").value();
   s.SleepFor(seconds(1));
+  // Apache's servers keep the route (NS-30). Ours have removed it, so it is put back.
+  wire::RemotingCommand leftover =
+      wire::MakeRequest(wire::RequestCode::kRegisterTopicInNamesrv,
+                        wire::RegisterTopicRequestHeader{.topic = "orders"});
+  leftover.body = Bytes::Copy(wire::ToJson(wire::TopicRouteData{
+      .queue_datas = {
+          {.broker_name = "broker-a", .perm = wire::kPermRead, .read_queue_nums = 1}}}));
+  for (int server = 0; server < s.cluster().name_server_count(); ++server) {
+    s.client().Call(ctx, s.cluster().name_server_address(server), leftover).value();
+  }
   ASSERT_TRUE(client::LookUpTopicRoute(ctx, s.client(), "orders").has_value());
 
   EXPECT_EQ(desk.Call("DELETE", "topics/orders")["ok"], "true");

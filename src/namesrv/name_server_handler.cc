@@ -242,6 +242,8 @@ Result<Registration> NameServerHandler::ReadRegistration(const Request& request)
       .zone_name = {},
       .enable_acting_master = header.enable_acting_master,
       .topics = {},
+      // NS-30: a part of an Apache broker's table looks like a whole one.
+      .has_all_topics = request.command().language == wire::LanguageCode::kCpp,
       .filter_servers = {},
       .connection_id = request.connection()->id()};
   if (header.heartbeat_timeout_millis.has_value()) {

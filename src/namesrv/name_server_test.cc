@@ -325,6 +325,46 @@ SIM_TEST(NameServer, ADisplacedMasterIsToldToRegisterAndRemovesItsRivalsTopics) 
   EXPECT_EQ(asker.CodeOf(server, RouteRequest("U")), ResponseCode::kTopicNotExist);
 }
 
+// NS-28.
+SIM_TEST(NameServer, OurMastersRegistrationReplacesItsTopics) {
+  Server server(sim, "ns");
+  server.Start();
+  ctx.SleepFor(seconds(1)).value();
+  Asker asker(ctx, sim);
+  asker.Ask(server, RegisterRequest("b", TopicsNamed({"T", "U", "V"})));
+  wire::RegisterBrokerBody fewer = TopicsNamed({"T", "U"});
+  ++fewer.topic_config_serialize_wrapper.data_version.counter;
+  asker.Ask(server, RegisterRequest("b", fewer));
+  EXPECT_EQ(asker.CodeOf(server, RouteRequest("U")), ResponseCode::kSuccess);
+  EXPECT_EQ(asker.CodeOf(server, RouteRequest("V")), ResponseCode::kTopicNotExist);
+}
+
+// NS-30: a new leader of Apache's registers in two parts, and then one topic alone.
+SIM_TEST(NameServer, PartsOfApachesTableRemoveNoTopic) {
+  Server server(sim, "ns");
+  server.Start();
+  ctx.SleepFor(seconds(1)).value();
+  Asker asker(ctx, sim);
+  int64_t counter = 0;
+  const auto send = [&](const char* address, int64_t term, const std::vector<std::string>& topics) {
+    wire::RegisterBrokerBody part = TopicsNamed(topics);
+    part.topic_config_serialize_wrapper.data_version = {.state_version = term,
+                                                        .counter = ++counter};
+    RemotingCommand request = RegisterRequest("b", part);
+    request.language = wire::LanguageCode::kJava;
+    request.ext_fields.Set("brokerAddr", address);
+    asker.Ask(server, request);
+  };
+  send("former:10911", 1, {"SELF_TEST_TOPIC", "T", "U", "V"});
+  send("leader:10911", 2, {"SELF_TEST_TOPIC", "T"});
+  EXPECT_EQ(asker.CodeOf(server, RouteRequest("U")), ResponseCode::kSuccess);
+  send("leader:10911", 2, {"U", "V"});
+  send("leader:10911", 2, {"W"});
+  for (const char* topic : {"T", "U", "V", "W"}) {
+    EXPECT_EQ(asker.CodeOf(server, RouteRequest(topic)), ResponseCode::kSuccess) << topic;
+  }
+}
+
 // --- operators ---
 
 // NS-22: before a broker is stopped, and after it has come back.

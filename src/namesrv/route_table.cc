@@ -18,18 +18,9 @@ using wire::TopicRouteData;
 
 namespace {
 
-// NS-29.
-constexpr minutes kDeletionIsRemembered{10};
-constexpr size_t kMostRememberedDeletions = 10'000;
-
 // REQUIRES: the group has members.
 int64_t MinId(const BrokerData& group) {
   return group.broker_addrs.begin()->first;
-}
-
-// Apache's brokers also register single topics (NS-29).
-bool HasAllTopics(const Registration& registration) {
-  return registration.topics.topic_config_table.contains(std::string(wire::kSelfTestTopic));
 }
 
 }  // namespace
@@ -46,6 +37,15 @@ bool RouteTable::IsNewerAtSameId(const Registration& registration, const BrokerD
   const auto live = live_.find({registration.broker.cluster, holder->second});
   return live != live_.end() &&
          live->second.data_version.state_version > registration.topics.data_version.state_version;
+}
+
+// NS-29. A broker that has restarted may have lost versions, so only those of one connection are
+// compared.
+bool RouteTable::IsOlderTable(const Registration& registration) const {
+  const auto live = live_.find(registration.broker);
+  return registration.has_all_topics && registration.broker_id == kMasterId &&
+         live != live_.end() && live->second.registered_on == registration.connection_id &&
+         live->second.data_version > registration.topics.data_version;
 }
 
 // The live master whose id `registration` takes without a newer state version; empty if there is
@@ -72,6 +72,7 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
     RMQ_REACHED("namesrv: a registration comes over an older connection");
     return Registered{};
   }
+  if (IsOlderTable(registration)) return Registered{};
   ForgetOtherName(broker, registration.broker_name);
   const auto known = groups_.find(registration.broker_name);
   if (IsNewerAtSameId(registration, known == groups_.end() ? nullptr : &known->second)) {
@@ -90,17 +91,10 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
                             registration.broker_name, broker.address));
   }
 
-  const bool was_displaced = id == kMasterId && IsDisplaced(broker);
   clusters_[broker.cluster].insert(registration.broker_name);
   BrokerData& group = groups_[registration.broker_name];
   std::string rival = RivalMaster(registration, group);
   const bool first = !id_is_known || group.broker_addrs[id] != broker.address;
-  const bool is_successor =
-      id == kMasterId && first && registration.topics.data_version.state_version > 0;
-  // NS-5, NS-30: a rival or a former master may have brought topics of its own.
-  if ((was_displaced || !rival.empty() || is_successor) && HasAllTopics(registration)) {
-    DeleteMissingTopics(registration.broker_name, registration.topics.topic_config_table);
-  }
   group.cluster = broker.cluster;
   group.broker_name = registration.broker_name;
   group.enable_acting_master = registration.enable_acting_master.value_or(false);
@@ -119,7 +113,6 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
     if (!id_is_known) wiped_.erase(registration.broker_name);  // NS-22
     TakeTopics(registration, group, first, stands_in);
   }
-  if (id == kMasterId) ForgetDeletedTopics(registration, now);
 
   live_.insert_or_assign(broker, Live{.broker_name = registration.broker_name,
                                       .ha_address = registration.ha_address,
@@ -127,6 +120,7 @@ Result<Registered> RouteTable::Register(Registration registration, Tick now) {
                                       .last_heard = now,
                                       .data_version = registration.topics.data_version,
                                       .connection_id = registration.connection_id,
+                                      .registered_on = registration.connection_id,
                                       .generation = ++last_generation_});
   if (registration.filter_servers.has_value()) {
     if (registration.filter_servers->empty()) {
@@ -176,18 +170,18 @@ Registered RouteTable::AnswerTo(const Registration& registration, const BrokerDa
 void RouteTable::TakeTopics(const Registration& registration, const BrokerData& group, bool first,
                             bool stands_in) {
   const wire::TopicConfigAndMappingSerializeWrapper& topics = registration.topics;
-  if (options_.delete_topic_with_registration && topics.topic_queue_mapping_info_map.empty()) {
-    DeleteMissingTopics(registration.broker_name, topics.topic_config_table);
-  }
   const wire::DataVersion* before = FindDataVersion(registration.broker);
   const bool changed = first || before == nullptr || *before != topics.data_version;
-  if (!stands_in) ForgetTopicsOfStandIns(registration);
+  // NS-28, NS-24.
+  if ((changed && registration.has_all_topics && !stands_in) ||
+      (options_.delete_topic_with_registration && topics.topic_queue_mapping_info_map.empty())) {
+    DeleteMissingTopics(registration.broker_name, topics.topic_config_table);
+  }
   for (const auto& [topic, config] : topics.topic_config_table) {
     const auto known = topics_.find(topic);
     const bool lacks_broker =
         known == topics_.end() || !known->second.contains(registration.broker_name);
     if (!changed && !lacks_broker) continue;
-    if (stands_in && lacks_broker) stand_in_topics_[registration.broker_name].insert(topic);
     const bool read_only = (stands_in && group.enable_acting_master) ||
                            (!lacks_broker && wiped_.contains(registration.broker_name));
     PutQueue(config.topic_name, {.broker_name = registration.broker_name,
@@ -199,34 +193,6 @@ void RouteTable::TakeTopics(const Registration& registration, const BrokerData& 
   if (!changed) return;
   for (const auto& [topic, mapping] : topics.topic_queue_mapping_info_map) {
     if (topics_.contains(topic)) mappings_[topic].insert_or_assign(mapping.bname, mapping);
-  }
-}
-
-// NS-28: a slave that was away may still have topics that were deleted.
-void RouteTable::ForgetTopicsOfStandIns(const Registration& master) {
-  const auto brought = stand_in_topics_.extract(master.broker_name);
-  if (brought.empty()) return;
-  for (const std::string& topic : brought.mapped()) {
-    if (!master.topics.topic_config_table.contains(topic)) EraseQueue(topic, master.broker_name);
-  }
-}
-
-// NS-29: a registration that was sent before a deletion may arrive after it.
-void RouteTable::ForgetDeletedTopics(const Registration& master, Tick now) {
-  const auto& present = master.topics.topic_config_table;
-  if (!HasAllTopics(master)) return;
-  std::erase_if(deleted_topics_, [&](const auto& deleted) {
-    return now - deleted.second.value_or(now) > kDeletionIsRemembered;
-  });
-  for (auto& [topic, since] : deleted_topics_) {
-    since = since.value_or(now);
-    if (!present.contains(topic)) EraseQueue(topic, master.broker_name);
-  }
-}
-
-void RouteTable::NoteDeletion(std::string_view topic) {
-  if (deleted_topics_.size() < kMostRememberedDeletions) {
-    deleted_topics_.insert_or_assign(std::string(topic), std::nullopt);
   }
 }
 
@@ -356,7 +322,6 @@ std::optional<MinBrokerIdChange> RouteTable::RemoveMember(const BrokerAddress& b
 // NS-12.
 void RouteTable::RemoveName(const std::string& broker_name) {
   groups_.erase(broker_name);
-  stand_in_topics_.erase(broker_name);
   for (auto cluster = clusters_.begin(); cluster != clusters_.end();) {
     cluster->second.erase(broker_name);
     cluster = cluster->second.empty() ? clusters_.erase(cluster) : std::next(cluster);
@@ -397,14 +362,12 @@ bool RouteTable::RegisterTopic(std::string_view topic, const std::vector<QueueDa
   const bool all_known = std::ranges::all_of(
       queues, [&](const QueueData& queue) { return groups_.contains(queue.broker_name); });
   if (!all_known) return false;
-  deleted_topics_.erase(std::string(topic));
   for (const QueueData& queue : queues) PutQueue(topic, queue);
   return true;
 }
 
 // NS-24.
 void RouteTable::DeleteTopic(std::string_view topic) {
-  NoteDeletion(topic);
   if (const auto found = topics_.find(topic); found != topics_.end()) topics_.erase(found);
   if (const auto found = mappings_.find(topic); found != mappings_.end()) mappings_.erase(found);
 }
@@ -412,7 +375,6 @@ void RouteTable::DeleteTopic(std::string_view topic) {
 void RouteTable::DeleteTopic(std::string_view topic, std::string_view cluster) {
   const auto names = clusters_.find(cluster);
   if (names == clusters_.end()) return;
-  NoteDeletion(topic);
   for (const std::string& broker_name : names->second) EraseQueue(topic, broker_name);
 }
 

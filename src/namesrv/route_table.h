@@ -4,6 +4,7 @@
 // A broker is known by (cluster, address) while it is alive: that is what expires, what a closed
 // connection takes away and what carries a data version. Members that share a broker name are one
 // group: the master has id 0, slaves have others. Topics hang on names, not on members.
+// A master that registers all its topics replaces those of its name (NS-28).
 //
 // Every registration gets a number, its generation, and every removal names the generation it was
 // decided on: a removal that comes after the broker has registered again does nothing (NS-9).
@@ -43,6 +44,7 @@ struct Registration {
   std::optional<bool> enable_acting_master;
   milliseconds heartbeat_timeout{120'000};
   wire::TopicConfigAndMappingSerializeWrapper topics;
+  bool has_all_topics = false;  // else `topics` may be a part of the broker's table (NS-28)
   std::optional<std::vector<std::string>> filter_servers;  // absent: those of before stay
   uint64_t connection_id = 0;
 };
@@ -75,7 +77,7 @@ struct Removal {
 
 struct RouteOptions {
   bool support_acting_master = false;
-  // A topic that is missing in a registration is taken from the broker's topics.
+  // Each registration removes the topics that it lacks, also one without `has_all_topics`.
   bool delete_topic_with_registration = false;
 };
 
@@ -139,19 +141,18 @@ class RouteTable {
     Tick last_heard;
     wire::DataVersion data_version;
     uint64_t connection_id;
+    uint64_t registered_on;  // the connection that has brought `data_version`
     uint64_t generation;
   };
   static Removal RemovalOf(const std::pair<const BrokerAddress, Live>& broker);
   using QueuesByBroker = std::map<std::string, wire::QueueData, std::less<>>;
 
   bool IsNewerAtSameId(const Registration& registration, const wire::BrokerData* group) const;
+  bool IsOlderTable(const Registration& registration) const;
   std::string RivalMaster(const Registration& registration, const wire::BrokerData& group) const;
   void ForgetOtherName(const BrokerAddress& broker, std::string_view broker_name);
   void TakeTopics(const Registration& registration, const wire::BrokerData& group, bool first,
                   bool stands_in);
-  void ForgetTopicsOfStandIns(const Registration& master);
-  void ForgetDeletedTopics(const Registration& master, Tick now);
-  void NoteDeletion(std::string_view topic);
   void PutQueue(std::string_view topic, wire::QueueData queue);
   void DeleteMissingTopics(std::string_view broker_name,
                            const std::map<std::string, wire::TopicConfig>& present);
@@ -174,10 +175,6 @@ class RouteTable {
   std::map<std::string, std::set<std::string>, std::less<>> clusters_;
   std::map<std::string, QueuesByBroker, std::less<>> topics_;
   std::set<std::string, std::less<>> wiped_;  // broker names whose topics are read-only (NS-22)
-  // By broker name: the topics that a slave has brought, and no master since (NS-28).
-  std::map<std::string, std::set<std::string>> stand_in_topics_;
-  // Topics that an operator has deleted, and the time of the first registration since (NS-29).
-  std::map<std::string, std::optional<Tick>> deleted_topics_;
   std::map<std::string, std::map<std::string, wire::TopicQueueMappingInfo>, std::less<>> mappings_;
 };
 

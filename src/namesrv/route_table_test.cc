@@ -159,27 +159,53 @@ TEST_F(RouteTableTest, TakesNoTopicsFromASlaveBesideItsMaster) {
   EXPECT_FALSE(table_.FindRoute("V").has_value());
 }
 
-// NS-28.
-TEST_F(RouteTableTest, ForgetsADeletedTopicThatASlaveHasBroughtBeforeItsMaster) {
-  Registration slave = Slave(1, "10.0.0.2:10911");
-  slave.enable_acting_master = false;
-  slave.topics.topic_config_table["deleted"] = Topic("deleted");
-  Register(slave);
-  ASSERT_TRUE(table_.FindRoute("deleted").has_value());
-  Register(Master());
-  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
-  EXPECT_TRUE(table_.FindRoute("T").has_value());
-}
-
 // All topics of a broker, among them "deleted" or not.
 Registration WholeTable(int64_t version, bool with_deleted) {
   Registration master = WithVersion(Master(), version);
-  master.topics.topic_config_table["SELF_TEST_TOPIC"] = Topic("SELF_TEST_TOPIC");
+  master.has_all_topics = true;
   if (with_deleted) master.topics.topic_config_table["deleted"] = Topic("deleted");
   return master;
 }
 
-// NS-30, seed 95011481.
+// NS-28.
+TEST_F(RouteTableTest, ATopicThatTheMasterHasDeletedLeavesItsRoutes) {
+  Register(WholeTable(1, true));
+  Registration other = WholeTable(1, true);
+  other.broker.address = "10.0.0.2:10911";
+  other.broker_name = "broker-b";
+  Register(other);
+  Register(WholeTable(2, false));
+  const auto route = table_.FindRoute("deleted").value_or(wire::TopicRouteData{});
+  ASSERT_EQ(route.queue_datas.size(), 1U);
+  EXPECT_EQ(route.queue_datas[0].broker_name, "broker-b");
+}
+
+// NS-28.
+TEST_F(RouteTableTest, ForgetsADeletedTopicThatASlaveHasBroughtBeforeItsMaster) {
+  Registration slave = WholeTable(1, true);
+  slave.broker.address = "10.0.0.2:10911";
+  slave.broker_id = 1;
+  Register(slave);
+  ASSERT_TRUE(table_.FindRoute("deleted").has_value());
+  Register(WholeTable(1, false));
+  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
+  EXPECT_TRUE(table_.FindRoute("T").has_value());
+}
+
+// NS-28: the slave may have been away when the topic was made.
+TEST_F(RouteTableTest, ASlaveWithoutItsMasterRemovesNoTopic) {
+  Register(WholeTable(2, true));
+  Registration slave = WholeTable(1, false);
+  slave.broker.address = "10.0.0.2:10911";
+  slave.broker_id = 1;
+  slave.connection_id = kConnection + 1;
+  Register(slave);
+  RemoveClosed(kConnection);
+  Register(WithVersion(slave, 3));
+  EXPECT_TRUE(table_.FindRoute("deleted").has_value());
+}
+
+// NS-28, seed 95011481.
 TEST_F(RouteTableTest, ANewLeaderRemovesTheTopicsThatOnlyAFormerOneHasBrought) {
   Registration former = WholeTable(1, true);
   former.topics.data_version.state_version = 1;
@@ -196,7 +222,7 @@ TEST_F(RouteTableTest, ANewLeaderRemovesTheTopicsThatOnlyAFormerOneHasBrought) {
   EXPECT_TRUE(table_.FindRoute("T").has_value());
 }
 
-// NS-29.
+// NS-28.
 TEST_F(RouteTableTest, ADeletedTopicThatALateRegistrationBringsBackGoesWithTheNextOne) {
   Register(WholeTable(1, true));
   table_.DeleteTopic("deleted");
@@ -205,21 +231,40 @@ TEST_F(RouteTableTest, ADeletedTopicThatALateRegistrationBringsBackGoesWithTheNe
   EXPECT_FALSE(table_.FindRoute("deleted").has_value());
 }
 
-// NS-29. Apache's broker registers the topics that have changed, without the others.
-TEST_F(RouteTableTest, ATopicThatIsCreatedAgainKeepsItsRouteWhenOthersAreRegistered) {
-  Register(WholeTable(1, true));
-  table_.DeleteTopic("deleted");
+// NS-29.
+TEST_F(RouteTableTest, AnOlderTableDoesNotReplaceANewerOne) {
+  Register(WholeTable(3, false));
   Register(WholeTable(2, true));
-  Register(WithVersion(Master(), 3));
-  EXPECT_TRUE(table_.FindRoute("deleted").has_value());
+  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
 }
 
 // NS-29.
-TEST_F(RouteTableTest, ADeletionIsForgottenAfterTenMinutes) {
-  table_.DeleteTopic("deleted");
-  Register(WholeTable(1, true), At(0));
-  Register(WholeTable(2, false), At(601));
-  EXPECT_TRUE(table_.FindRoute("deleted").has_value());
+TEST_F(RouteTableTest, ATableOfALaterTermIsNewerWhateverItsCounter) {
+  Register(WholeTable(3, true));
+  Registration elected = WholeTable(2, false);
+  elected.topics.data_version.state_version = 1;
+  Register(elected);
+  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
+}
+
+// NS-29: the master has lost power, and the NameServer has not noticed.
+TEST_F(RouteTableTest, AMasterThatRestartsWithAnOlderTableReplacesItsTopics) {
+  Register(WholeTable(3, true));
+  Registration restarted = WholeTable(2, false);
+  restarted.connection_id = kConnection + 1;
+  table_.Heartbeat(restarted.broker, restarted.connection_id, {});
+  Register(restarted);
+  EXPECT_FALSE(table_.FindRoute("deleted").has_value());
+}
+
+// NS-6.
+TEST_F(RouteTableTest, ATopicThatAnOperatorRegisteredStaysUntilTheMastersTableChanges) {
+  Register(WholeTable(1, false));
+  table_.RegisterTopic("V", {{.broker_name = "broker-a"}});
+  Register(WholeTable(1, false));
+  EXPECT_TRUE(table_.FindRoute("V").has_value());
+  Register(WholeTable(2, false));
+  EXPECT_FALSE(table_.FindRoute("V").has_value());
 }
 
 // NS-4.
@@ -230,19 +275,16 @@ TEST_F(RouteTableTest, ASlaveThatBecomesTheMasterLeavesItsOldId) {
   EXPECT_THAT(Members(), ElementsAre(Pair(0, "10.0.0.2:10911")));
 }
 
-// NS-5: the rival has registered first, and stops before it registers again.
+// NS-28: the rival has registered first, and stops before it registers again.
 TEST_F(RouteTableTest, AMasterThatDisplacesARivalRemovesItsTopics) {
-  Registration rival = Master("10.0.0.2:10911");
-  rival.topics.topic_config_table = {{"SELF_TEST_TOPIC", Topic("SELF_TEST_TOPIC")},
-                                     {"V", Topic("V")}};
+  Registration rival = WholeTable(1, true);
+  rival.broker.address = "10.0.0.2:10911";
   Register(rival);
-  Registration master = Master();
+  Registration master = WholeTable(1, false);
   master.connection_id = kConnection + 1;
-  master.topics.topic_config_table.emplace("SELF_TEST_TOPIC", Topic("SELF_TEST_TOPIC"));
   Register(master);
-  table_.Remove(table_.DecideClosed(kConnection));
-  Register(master);
-  EXPECT_THAT(table_.AllTopics().topic_list, ElementsAre("SELF_TEST_TOPIC", "T", "U"));
+  RemoveClosed(kConnection);
+  EXPECT_THAT(table_.AllTopics().topic_list, ElementsAre("T", "U"));
 }
 
 // NS-5.

@@ -184,13 +184,9 @@ void AdminChanges::CheckAll(Context& ctx) {
   for (NameServerChanges& changes : name_servers_) {
     WithClient(ctx, sim_, changes.address(), "key-checker", [&](client::ClientInstance& client) {
       Demand(ctx, "I15", [&] { return changes.CheckKeys(ctx, client); });
+      Demand(ctx, "I14", [&] { return topics_.CheckRoutes(ctx, client); });
     });
   }
-  AskEachBroker(ctx, cluster_, cluster_.oracle(), "change-checker",
-                [&](client::ClientInstance& client, int broker) -> Result<void> {
-                  RMQ_TRY(topics_.Look(ctx, client, broker));
-                  return {};
-                });
 }
 
 }  // namespace rmq::simtest

@@ -186,4 +186,22 @@ Result<std::map<std::string, int>> TopicChanges::Look(Context& ctx, client::Clie
   return topics;
 }
 
+// ORACLE-48.
+Result<void> TopicChanges::CheckRoutes(Context& ctx, client::ClientInstance& client) {
+  std::map<std::string, int> held;
+  for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+    RMQ_TRY(auto topics, Look(ctx, client, broker));
+    held.merge(topics);
+  }
+  RMQ_TRY(const auto routed, client::FetchTopicList(ctx, client));
+  for (int number = 0; number < topic_count_; ++number) {
+    const std::string topic = ClusterTopic(number);
+    if (routed.contains(topic) == held.contains(topic)) continue;
+    return Fail(ErrorCode::kUnavailable,
+                fmt::format("topic {} has {}", topic,
+                            held.contains(topic) ? "a master and no route" : "only a route"));
+  }
+  return {};
+}
+
 }  // namespace rmq::simtest

@@ -38,8 +38,9 @@ class TopicChanges {
                                                        client::ClientInstance& client);
   // The listener of kReaders has got the message with this uniq id.
   void NoteHandled(const std::string& msg_id) { handled_.insert(msg_id); }
-  // Compares the master's topics and offsets with the answered changes. Returns its topics.
-  Result<std::map<std::string, int>> Look(Context& ctx, client::ClientInstance& client, int broker);
+  // Fails unless the NameServer lists exactly those topics of MakeAndDeleteTopic that a master has.
+  // `client` knows that NameServer alone. Also checks that no answered change is undone.
+  Result<void> CheckRoutes(Context& ctx, client::ClientInstance& client);
 
  private:
   struct Resets {
@@ -48,6 +49,8 @@ class TopicChanges {
     bool is_set_up = false;
   };
 
+  // Compares the master's topics and offsets with the answered changes. Returns its topics.
+  Result<std::map<std::string, int>> Look(Context& ctx, client::ClientInstance& client, int broker);
   Result<void> Reset(Context& ctx, client::ClientInstance& client, int broker, QueueOffset like);
   [[nodiscard]] bool IsOfLastMessage(const client::TraceRecord& record) const;
 
