@@ -115,7 +115,7 @@ class Import {
     if (const auto record = timers_.TakeRecordOf(message)) return *record;
     if (old == CommitLogOffset{}) return old;
     RMQ_TRY(const std::optional<SourcePlace> half, log_.Find(ctx, old.value));
-    return half.has_value() ? target_log_->OffsetOf(*half) : old;
+    return half.has_value() ? target_log_->OffsetOf(*half).value_or(old) : old;
   }
 
   Result<void> FinishTarget(Context& ctx) {

@@ -186,6 +186,15 @@ SIM_TEST(DLedgerImport, EndsBeforeEntriesThatDLedgerHasTruncated) {
   EXPECT_THAT(TextOf(ImportOnEmptyDisk(ctx, sim, old)), HasSubstr("term 2, index 5\n"));
 }
 
+// STORECTL-14. No checksum covers that field.
+SIM_TEST(DLedgerImport, TakesAFirstRecordWhosePreparedOffsetPointsIntoItself) {
+  DLedgerStore old({1});
+  old.AddPlain({.body = "0", .prepared = 1});
+  old.AddNumbered(1);
+  old.Stop();
+  EXPECT_THAT(TextOf(ImportOnEmptyDisk(ctx, sim, old)), HasSubstr("messages: 2,"));
+}
+
 // STORECTL-18.
 SIM_TEST(DLedgerImport, RefusesASourceInUseAndAnotherKindOfStore) {
   ThreeFiles().WriteTo(sim.disk());

@@ -234,7 +234,7 @@ SIM_TEST_SEEDS(ImportedStore, DeliversEachTimerOnceAlsoAfterAFailover, 2) {
   EXPECT_THAT(move.Pull("T"), ElementsAre("early", "late", "overdue", "waiting", "rolled"));
 }
 
-// STORECTL-16. delayOffset.json is older than the delivery of "late".
+// STORECTL-16. delayOffset.json is older than the delivery of "late". "skipped" has no copy.
 SIM_TEST(ImportedStore, DeliversEachDelayedMessageOnce) {
   Migration move(ctx, sim);
   const auto add = [&](const std::string& topic, int32_t queue_id, const std::string& key,
@@ -246,11 +246,13 @@ SIM_TEST(ImportedStore, DeliversEachDelayedMessageOnce) {
                                 Property("REAL_QID", "0") +
                                 Property("DELAY", std::to_string(level))});
   };
-  for (const char* key : {"early", "late", "overdue"}) add("SCHEDULE_TOPIC_XXXX", 0, key, 1);
+  for (const char* key : {"skipped", "early", "late", "overdue"}) {
+    add("SCHEDULE_TOPIC_XXXX", 0, key, 1);
+  }
   add("SCHEDULE_TOPIC_XXXX", 1, "waiting", 2);
   move.old.now.ms += 1000;
   for (const char* key : {"early", "late"}) add("T", 0, key, 1);
-  move.old.files["/old/config/delayOffset.json"] = R"({"offsetTable":{1:1}})";
+  move.old.files["/old/config/delayOffset.json"] = R"({"offsetTable":{1:2}})";
   move.old.Stop();
   move.RunImport().value();
   while (move.NextRound()) EXPECT_THAT(move.Pull("T"), ElementsAre("early", "late", "overdue"));

@@ -74,13 +74,13 @@ Result<void> TargetLog::Finish(Context& ctx) {
   return directory_->Sync(ctx);
 }
 
-CommitLogOffset TargetLog::OffsetOf(SourcePlace place) const {
+std::optional<CommitLogOffset> TargetLog::OffsetOf(SourcePlace place) const {
   const auto next = std::ranges::upper_bound(runs_, place.offset, {},
                                              [](const Run& run) { return run.source.offset; });
-  RMQ_ASSERT(next != runs_.begin());
+  if (next == runs_.begin()) return std::nullopt;
   const Run& run = *std::prev(next);
   const int64_t header_bytes = (place.index - run.source.index) * kEntryHeaderSize;
-  return {run.target + (place.offset - run.source.offset) - header_bytes};
+  return CommitLogOffset{run.target + (place.offset - run.source.offset) - header_bytes};
 }
 
 }  // namespace rmq::storectl

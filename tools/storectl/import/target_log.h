@@ -27,8 +27,8 @@ class TargetLog {
   // Makes all files and their names durable. Nothing is appended afterwards.
   Result<void> Finish(Context& ctx);
 
-  // REQUIRES: `place` is not before that of the first record.
-  [[nodiscard]] CommitLogOffset OffsetOf(SourcePlace place) const;
+  // Empty: `place` lies before the first record that was appended.
+  [[nodiscard]] std::optional<CommitLogOffset> OffsetOf(SourcePlace place) const;
   [[nodiscard]] CommitLogOffset end() const { return {end_}; }
 
  private:
