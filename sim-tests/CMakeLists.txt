@@ -18,7 +18,7 @@ add_library(rmq_harness STATIC
   harness/checkers/promptness.cc harness/checkers/queue_reader.cc
   harness/checkers/disk_witness.cc harness/checkers/link_witness.cc harness/checkers/log_auditor.cc
   harness/checkers/oracle_excuses.cc harness/checkers/lease_ledger.cc harness/workloads/poppers.cc
-  harness/cluster/fleet.cc harness/workloads/intruder.cc
+  harness/cluster/controller_fleet.cc harness/cluster/fleet.cc harness/workloads/intruder.cc
   harness/workloads/remoting_pop_channel.cc harness/workloads/remoting_sale_channel.cc
   harness/cluster/seeded_openssl.cc harness/cluster/simulated_tls.cc harness/cluster/users.cc
   harness/checkers/message_contents.cc harness/checkers/same_message.cc
@@ -30,7 +30,7 @@ add_library(rmq_harness STATIC
   harness/workloads/theft.cc)
 add_library(rmq::harness ALIAS rmq_harness)
 target_include_directories(rmq_harness PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
+target_link_libraries(rmq_harness PUBLIC rmq_options rmq::broker rmq::controller rmq::filtersrv rmq::namesrv rmq::client rmq::sim rmq::store_image)
 find_package(OpenSSL 3.0 REQUIRED)
 target_link_libraries(rmq_harness PUBLIC rmq::tls PRIVATE OpenSSL::SSL)
 if(NOT RMQ_LIBCXX)  # kBuildHasProxies
@@ -132,9 +132,10 @@ set_tests_properties(scenarios_test PROPERTIES COST 100)  # It takes longest: it
 rmq_test(NAME deferred_test SRCS scenarios/delays_test.cc scenarios/transactions_test.cc
   scenarios/filter_server_test.cc scenarios/requests_test.cc scenarios/scenario.cc DEPS rmq::harness)
 
-# Masters with slaves, and DLedger groups.
+# Masters with slaves, DLedger groups, and controller mode.
 rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_members_test.cc
   scenarios/forwarding_test.cc scenarios/group_care_test.cc scenarios/log_repair_test.cc
+  scenarios/controller_mode_test.cc
   scenarios/bad_disk_test.cc scenarios/versions_test.cc scenarios/replica_sweep_test.cc
   scenarios/master_slave_test.cc scenarios/replicated_metadata_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/closed_group_test.cc DEPS rmq::harness)

@@ -255,7 +255,7 @@ void Phases::CutPower(Context& ctx, Outage outage) {
   std::map<int, int64_t> ends_before;  // of DLedger members with ASYNC_FLUSH
   for (int i = 0; i < cluster_.node_count(); ++i) {
     if (cluster_.promised_layer() == Layer::kCache &&
-        cluster_.shape(cluster_.BrokerOf(i)).is_dledger()) {
+        cluster_.shape(cluster_.BrokerOf(i)).elects()) {
       ends_before[i] = log_end(i, Layer::kCache);
     }
   }

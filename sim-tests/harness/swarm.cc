@@ -122,6 +122,9 @@ std::vector<GroupShape> DrawShapes(sim::Draws& draws) {
   const int groups = draws.Chance("cluster: two groups", sim::kNoObject, 1, 6) ? 2 : 1;
   for (int broker = 2 - groups; broker < 2; ++broker) {
     shapes[broker] = kGroups[draws.Draw("cluster: group", broker, std::size(kGroups))];
+    // SWARM-70.
+    const uint64_t drawn = draws.Draw("cluster: controller mode", broker, 10);
+    if (drawn >= 7) shapes[broker] = {.mode = kController, .size = drawn == 9 ? 3 : 2};
   }
   return shapes;
 }
@@ -240,6 +243,9 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   // SWARM-20.
   const uint64_t age = twin == Twin::kNone ? draws.Draw("cluster: age", sim::kNoObject, 32) : 0;
   if (twin == Twin::kNone) servers.shapes = DrawShapes(draws);
+  if (std::ranges::any_of(servers.shapes, &GroupShape::has_controllers)) {
+    servers.controllers = draws.Chance("cluster: one controller", sim::kNoObject, 1, 4) ? 1 : 3;
+  }
   if (twin == Twin::kNone) DrawAccess(draws, servers);
   const auto is_single = [&](size_t broker) {
     return broker >= servers.shapes.size() || servers.shapes[broker].size == 1;
@@ -368,7 +374,8 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   sim::Draws draws(seed, hash);
   std::set<std::string_view> traits;
   for (const GroupShape& shape : DrawShapes(draws)) {
-    if (shape.size > 1) traits.insert(shape.is_dledger() ? "dledger" : "pair");
+    if (shape.size > 1 && !shape.elects()) traits.insert("pair");
+    if (shape.elects()) traits.insert(shape.is_dledger() ? "dledger" : "controller");
   }
   const bool is_alone = traits.empty();
   ClusterOptions servers;

@@ -68,12 +68,12 @@ void PutViolations(const std::vector<Violation>& violations, Results& results);
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
-// What a seed's world has: no replicas, a master with slaves, a DLedger group;
+// What a seed's world has: no replicas, a master with slaves, a DLedger group, controller mode;
 // and whether it has network executors, access control, an open broker beside a closed one, TLS, a
 // shop that uses gRPC, retention, and the admin calls that change something.
-inline constexpr std::array<std::string_view, 10> kSeedTraits = {
-    "alone", "pair", "dledger", "threads",   "closed",
-    "mixed", "tls",  "grpc",    "retention", "changes"};
+inline constexpr std::array<std::string_view, 11> kSeedTraits = {
+    "alone", "pair", "dledger",   "threads", "closed",    "mixed",
+    "tls",   "grpc", "retention", "changes", "controller"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

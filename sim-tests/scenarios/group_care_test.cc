@@ -164,9 +164,8 @@ SIM_TEST_OPTIONS(GroupIdentity, TwoMastersOfOneTermSaySo, 1, sim::WithWarnings()
   EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("is a master of broker-a, too")));
 }
 
-// Members 1 and 2 are promoted to one term, and meet after `apart`. Returns member 1's messages.
-std::vector<std::string> PromoteTwoSlavesApart(Context& ctx, ReplicaScenario& three,
-                                               seconds apart) {
+// Member 2 misses the promotion of member 1. Returns the messages that member 1 then has.
+std::vector<std::string> PromoteWhileASlaveIsAway(Context& ctx, ReplicaScenario& three) {
   three.SendMany(three.Begin(), "all", 2);
   three.SleepFor(seconds(5));
   three.Isolate(2);
@@ -174,28 +173,43 @@ std::vector<std::string> PromoteTwoSlavesApart(Context& ctx, ReplicaScenario& th
   three.group().Promote(ctx, three.client(), 1).value();
   EXPECT_EQ(three.AwaitMaster(), 1);
   three.SendMany(1, "first", 50);
-  std::vector<std::string> messages = three.Read(1);
-  three.group().Promote(ctx, three.client(), 2).value();
-  three.SleepFor(apart);
-  three.SendMany(2, "second", 1);
-  three.name_servers().sim().Heal();
-  three.SleepFor(seconds(40));
-  return messages;
+  return three.Read(1);
 }
 
-// HA-27.
-SIM_TEST(GroupIdentity, ASlaveThatMissedAPromotionTakesOverTheOtherMastersLog) {
+// HA-23.
+SIM_TEST(GroupIdentity, ASlaveThatMissedAPromotionAsksForTheTermAndRecoversTheLog) {
   ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
-  const auto messages = PromoteTwoSlavesApart(ctx, three, seconds(15));
+  const auto messages = PromoteWhileASlaveIsAway(ctx, three);
+  three.group().Kill(2);
+  sim.Heal();
+  three.group().Designate(2);
+  three.group().Start(2);
+  three.SleepFor(seconds(10));
   ASSERT_EQ(three.AwaitMaster(1), 2);
+  EXPECT_EQ(three.group().NoteOf(2).term, 2);
   EXPECT_EQ(three.Read(2), messages);
-  EXPECT_TRUE(three.AwaitEqualLogs(1, 2));
 }
 
-// HA-27.
-SIM_TEST_OPTIONS(GroupIdentity, MastersThatWereLongApartKeepTheirLogs, 1, sim::WithWarnings()) {
+// HA-23.
+SIM_TEST(GroupIdentity, APromotionTakesATermAboveThatOfAMasterWhichOnlyTheNameServerReaches) {
   ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
-  const auto messages = PromoteTwoSlavesApart(ctx, three, seconds(70));
+  PromoteWhileASlaveIsAway(ctx, three);
+  sim.Heal();
+  sim.Partition({&three.group().machine(2)}, {&three.group().machine(1)});
+  three.group().Promote(ctx, three.client(), 2).value();
+  three.SleepFor(seconds(15));
+  EXPECT_EQ(three.group().NoteOf(2).term, 2);
+}
+
+// HA-24.
+SIM_TEST_OPTIONS(GroupIdentity, TwoMastersOfOneTermKeepTheirLogs, 1, sim::WithWarnings()) {
+  ReplicaScenario three(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 3});
+  const auto messages = PromoteWhileASlaveIsAway(ctx, three);
+  three.group().Promote(ctx, three.client(), 2).value();
+  three.SleepFor(seconds(15));
+  three.SendMany(2, "second", 1);
+  sim.Heal();
+  three.SleepFor(seconds(40));
   EXPECT_THAT(sim::TheWarnings().lines, Contains(HasSubstr("their logs diverge")));
   EXPECT_EQ(three.Read(1), messages);
   EXPECT_THAT(three.Read(2), Contains("second-0"));

@@ -45,6 +45,7 @@ ReplicaScenario::ReplicaScenario(Context& ctx, sim::Simulation& sim, GroupOption
 ReplicaScenario::~ReplicaScenario() {
   client_->Close(ctx_);
   for (int i = 0; i < group_.size(); ++i) group_.Kill(i);
+  group_.controllers().KillAll();
   name_servers_.KillNameServer(0);
   for (const Violation& violation : oracle_.violations()) ADD_FAILURE() << violation.text;
 }
@@ -159,7 +160,8 @@ void ReplicaScenario::RotAt(int member, size_t at, char byte) {
 }
 
 void ReplicaScenario::Isolate(int member) {
-  sim::Simulation::Machines others = {&name_servers_.name_server_machine(0)};
+  sim::Simulation::Machines others = group_.controllers().machines();
+  others.push_back(&name_servers_.name_server_machine(0));
   for (int i = 0; i < group_.size(); ++i) {
     if (i != member) others.push_back(&group_.machine(i));
   }

@@ -51,8 +51,8 @@ constexpr std::string_view kRebuildQueues =
     "Move that directory out of the store: this broker then rebuilds the queues from the CommitLog";
 constexpr std::string_view kControllerMode = "shows that the broker ran in controller mode";
 constexpr std::string_view kTakeMastersStore =
-    "Only the store of the last master has all messages. If this is that store, move the file out "
-    "of it";
+    "Set enableControllerMode=true. To make it a single master instead, move the file out of the "
+    "store; only the last master has all messages";
 constexpr std::string_view kApachesUsers =
     "holds users or policies of Apache's broker, which this broker can't read";
 constexpr std::string_view kCopyUsers =
@@ -231,7 +231,10 @@ class StoreInspection {
                         "is a log of Apache's DLedger", kImportIt},
                        /*is_notice=*/is_ours_ && !is_own_id));
     }
-    for (const ApachePath& known : kApachePaths) RMQ_TRY(FindPath(ctx, known, is_ours_));
+    for (const ApachePath& known : kApachePaths) {
+      if (config_.ha.controller && known.what == kControllerMode) continue;
+      RMQ_TRY(FindPath(ctx, known, is_ours_));
+    }
     return {};
   }
 

@@ -107,7 +107,7 @@ Result<void> ReadConfig(Context& ctx, runtime::Runtime& runtime, const BrokerOpt
   const AccessSurroundings surroundings{
       .rocketmq_home = options.rocketmq_home,
       .config_file = options.config_file,
-      .has_replicas = config.ha.dledger || config.ha.role != ha::kAsyncMaster,
+      .has_replicas = config.ha.elects() || config.ha.role != ha::kAsyncMaster,
       .temporary_secret = options.temporary_secret};
   RMQ_TRY(ResolveAccessKeys(ctx, runtime, schema, surroundings, config.access));
   if (config.broker_id != 0 && !config.is_replica()) {
@@ -229,7 +229,7 @@ class Broker {
       return ha::NoteThatLogIsNotIntact(own, primary_);
     }));
     // Only a leader knows what is committed (HA-9).
-    if (core_.config.ha.dledger) core_.store->log().RequireQuorum();
+    if (core_.config.ha.elects()) core_.store->log().RequireQuorum();
     RMQ_TRY(core_.metadata.CatchUp(ctx));
     RMQ_TRY(takeover.Finish(ctx, *core_.store, core_.metadata, core_.stats.dropped));
     core_.metadata.AdoptStoredTopics(
@@ -354,7 +354,7 @@ class Broker {
       static_cast<void>(session_->service().background().SaveProgress(ctx));
     }
     session_.reset();
-    if (!core_.config.ha.dledger) link_.emplace(core_.runtime, core_.config.access.inner_user);
+    if (!core_.config.ha.elects()) link_.emplace(core_.runtime, core_.config.access.inner_user);
     return {};
   }
 

@@ -246,6 +246,7 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
        On(store_admin_, &StoreAdmin::ReadConsumeQueue),
        {Access::kRead, "topic"}},
       {Code::kGetBrokerHaStatus, On(*core_.replication, &Replication::Status)},
+      {Code::kGetBrokerEpochCache, On(*core_.replication, &Replication::Epochs)},
       {Code::kExchangeBrokerHaInfo, On(store_admin_, &StoreAdmin::ReplicationAddress)},
       {Code::kGetColdDataFlowCtrInfo, On(store_admin_, &StoreAdmin::ColdReaders)},
       {Code::kGetBrokerConfig, On(config_admin_, &ConfigAdmin::ReadConfigText)},
@@ -324,7 +325,7 @@ std::optional<wire::RemotingCommand> BrokerService::RefusalOfStop(const Request&
   if (IsPull(command)) {
     RMQ_REACHED("broker: a pull comes too late");
     last_pull_ = request.arrived();
-    if (self_.config.ha.dledger) {
+    if (self_.config.ha.elects()) {
       auto detour = core_.detours.SendAway(request.connection()->id(), command,
                                            core_.replication->OtherBrokerIds());
       if (detour.has_value()) return detour;
@@ -369,7 +370,7 @@ void BrokerService::AnswerHeldPulls(Context& ctx) {
 
 void BrokerService::WaitForLastPulls(Context& ctx) {
   // Forwarded pulls have just been answered.
-  if (self_.config.ha.dledger && !self_.role.master()) last_pull_ = ctx.Now();
+  if (self_.config.ha.elects() && !self_.role.master()) last_pull_ = ctx.Now();
   if (!last_pull_.has_value()) return;
   while (ctx.Now() < *last_pull_ + kQuietAfterLastPull) {
     if (!ctx.SleepUntil(*last_pull_ + kQuietAfterLastPull).has_value()) return;

@@ -160,7 +160,7 @@ bool Frontend::Route(PendingRequest& request) {
     return true;
   }
   if (MayWait(request)) {
-    if (IsPull(request.command) && core_.config.ha.dledger && master.empty() &&
+    if (IsPull(request.command) && core_.config.ha.elects() && master.empty() &&
         replication.master_lost_at().has_value() && !request.connection->forwarded()) {
       core_.detours.KeepHere(request.connection->id(), replication.replica_broker_id(),
                              core_.runtime.clock().Now());
@@ -181,8 +181,8 @@ bool Frontend::MayWait(const PendingRequest& request) const {
   const Tick now = core_.runtime.clock().Now();
   if (!forwarding_ || now - request.arrived >= kLongestHold) return false;
   if (replication.leads() || !replication.master_address().empty()) return true;
-  // Outside of DLedger only an operator makes a new master.
-  return core_.config.ha.dledger &&
+  // Without elections only an operator makes a new master.
+  return core_.config.ha.elects() &&
          now - replication.master_lost_at().value_or(started_) < kHoldAfterLossOfMaster;
 }
 

@@ -20,7 +20,7 @@ std::optional<int64_t> BytesBehindMaster(const BrokerCore& core) {
 }
 
 std::string_view RoleName(const LocalBroker& self) {
-  if (self.config.ha.dledger) return self.role.master() ? "leader" : "follower";
+  if (self.config.ha.elects()) return self.role.master() ? "leader" : "follower";
   return self.role.master() ? "master" : "slave";
 }
 
@@ -88,7 +88,7 @@ metrics::Readiness Monitor::CheckReadiness() {
   if (self.role.master()) return {.ready = true, .state = std::string(role)};
   const std::optional<int64_t> behind = BytesBehindMaster(*core_);
   if (!behind.has_value()) {
-    if (config_.ha.dledger) return {.state = "follower without a leader"};
+    if (config_.ha.elects()) return {.state = "follower without a leader"};
     return {.ready = true, .state = "slave without a master"};
   }
   return {.ready = *behind <= config_.ha.max_gap_not_in_sync,

@@ -157,7 +157,7 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
 
   const bool role_changes = core_.replication->role_sessions().over().cancelled();
   // HA-81: the connections go on, and their requests wait for the next session.
-  if (role_changes && core_.config.ha.dledger && !core_.store->failure().has_value()) {
+  if (role_changes && core_.config.ha.elects() && !core_.store->failure().has_value()) {
     frontend_.Suspend();
     background.Close(ctx);
     FinishRequests(ctx);

@@ -68,11 +68,14 @@ Result<wire::BrokerSurvey> ApacheSurveyor::Survey(Context& ctx, bool with_tables
     }
     RMQ_TRY(AskForOverdue(ctx));
   }
+  const bool has_controllers = config_["enableControllerMode"] == "true";
   const bool dledger = config_["enableDLegerCommitLog"] == "true";
   wire::BrokerSurvey survey{
       .whole = std::exchange(whole_, false),
       .now = client_.runtime().clock().WallNow().ms,
-      .mode = dledger ? "DLEDGER" : config_["brokerRole"],
+      .mode = dledger           ? "DLEDGER"
+              : has_controllers ? "CONTROLLER"
+                                : config_["brokerRole"],
       .permission = wire::FromJson<int32_t>(config_["brokerPermission"]).value_or(6),
       .status = {{"fileReservedTime", config_["fileReservedTime"]}},
       .gone_topics = std::exchange(gone_topics_, {}),

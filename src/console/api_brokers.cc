@@ -55,7 +55,9 @@ std::optional<double> DiskUsed(const BrokerState& broker) {
 
 // A survey has the term of a leader alone.
 Json TermOf(const BrokerState& broker) {
-  const int64_t term = StatusCount(broker, "dLegerTerm").value_or(broker.term);
+  const int64_t term =
+      StatusCount(broker, broker.mode == "CONTROLLER" ? "masterEpoch" : "dLegerTerm")
+          .value_or(broker.term);
   return term > 0 ? Json(term) : Json();
 }
 

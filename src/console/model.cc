@@ -194,7 +194,7 @@ void Model::Apply(Observation observation) {
     state.cluster = broker.state.cluster;
     state.name = broker.state.name;
     state.id = std::max<int64_t>(replica.broker_id, 1);
-    state.mode = broker.state.mode == "DLEDGER" ? broker.state.mode : std::string();
+    state.mode = broker.state.elects() ? broker.state.mode : std::string();
   }
 }
 
@@ -210,8 +210,8 @@ std::optional<KeepReason> Model::ReasonToKeep(const std::string& address) const 
 }
 
 bool Model::IsRemovedReplica(const BrokerState& broker) const {
-  // A DLedger member that died as the leader is a replica of its successor.
-  if (broker.master() && broker.mode != "DLEDGER") return false;
+  // A member that died as an elected leader is a replica of its successor.
+  if (broker.master() && !broker.elects()) return false;
   return std::ranges::any_of(brokers_, [&](const auto& entry) {
     const BrokerState& master = entry.second.state;
     if (master.name != broker.name || master.cluster != broker.cluster) return false;

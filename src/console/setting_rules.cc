@@ -77,7 +77,7 @@ constexpr DangerousChange kDangerousChanges[] = {
      "From its next start it looks for its data there. The present data is not moved."},
     {"mappedFileSizeCommitLog,mappedFileSizeConsumeQueue,mapedFileSizeCommitLog,mapedFileSizeConsumeQueue", Differs,
      "The files of its store have the present size. With another size the next start may refuse the store."},
-    {"enableDLegerCommitLog", Toggles,
+    {"enableDLegerCommitLog,enableControllerMode", Toggles,
      "From its next start it replicates in another mode, and no longer works with its present replicas."},
     {"dLegerGroup,dLegerSelfId", Differs,
      "From its next start its DLedger group no longer knows it as the same member."},
@@ -109,7 +109,7 @@ constexpr DangerousChange kDangerousChanges[] = {
 
 // A deposed master still has a master's brokerRole, so the role that it reports decides.
 std::string_view WarningForRole(const SettingChange& change, const BrokerState& broker) {
-  if (broker.mode == "DLEDGER") return {};
+  if (broker.elects()) return {};
   const bool to_sync = SameIgnoringCase(change.after, "SYNC_MASTER");
   const bool to_async = SameIgnoringCase(change.after, "ASYNC_MASTER");
   if (!broker.master()) {

@@ -77,6 +77,8 @@ struct BrokerState {
 
   bool up() const { return why.empty(); }
   bool master() const { return id == 0; }
+  // Whether its group elects the master.
+  bool elects() const { return mode == "DLEDGER" || mode == "CONTROLLER"; }
   // Empty unless it answers.
   std::vector<wire::MissingReplica> MissingReplicas() const {
     if (!up() || !ha.has_value()) return {};

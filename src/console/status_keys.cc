@@ -59,6 +59,9 @@ constexpr StatusKey kStatusKeys[] = {
     {"droppedMessages", "Dropped messages", "Messages that it has dropped or given up since its start"},
     {"haEpochs", "Replication", "Term and first position of the last masters' parts of the log"},
     {"dLeger", "Replication", "The DLedger group as this member sees it"},
+    {"brokerControllerId", "Replication", "Its id in controller mode"},
+    {"masterEpoch", "Replication", "The latest term that it knows"},
+    {"syncStateSet", "Replication", "The ids of the brokers that each send waits for"},
     {"inUse_", "In use", "How many of these it holds now"},
     {"request_", "Requests", "How many there were, how many were refused, how long they took"},
 };

@@ -1,20 +1,28 @@
 rmq_library(NAME ha
   SRCS
-    dledger.cc
+    apache_member.cc
+    controller_mode.cc
+    controllers.cc
+    dledger_mode.cc
+    elected_mode.cc
+    election_state.cc
     epochs.cc
+    in_sync_keeper.cc
     java_wire.cc
     leadership.cc
     link.cc
     log_copier.cc
     log_repair.cc
     log_server.cc
-    master_slave.cc
+    master_recovery.cc
     membership.cc
     node.cc
+    operator_mode.cc
     options.cc
     replica_file.cc
     replica_watch.cc
     replicas.cc
+    role_loop.cc
     roster.cc
     link_authenticator.cc
   DEPS rmq::raft rmq::store rmq::tls)

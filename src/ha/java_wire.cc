@@ -91,8 +91,9 @@ class JavaSlave {
 }  // namespace
 
 Result<void> ServeJavaSlave(Context& ctx, Node& node, Link& link, uint64_t number, int64_t first) {
-  if (node.options.dledger) {
-    return Fail(ErrorCode::kInvalidArgument, "a Java slave can't join a DLedger group");
+  if (node.options.elects()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                "a Java slave can't join a group that elects its master");
   }
   const History own = node.history();
   if (first != 0 && (first < own.begin || first > own.end)) {

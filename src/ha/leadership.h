@@ -1,17 +1,17 @@
-// Leadership is one term of a DLedger leader. It announces the leader to the members, starts
-// serving once a majority has the leader's epoch, moves the configuration towards its target, and
-// checks whether the leader must step down or transfer leadership.
+// Leadership is one term of an elected leader. It announces the leader to the members, runs the
+// mode's changes of the write quorum, and checks whether the leader must step down or transfer
+// leadership.
 //
-// DLedger creates one for each election that it wins. Used on one executor. Rules:
+// ElectedMode creates one for each election that it wins. Used on one executor. Rules:
 // spec/ha/dledger.md.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
-#include "ha/membership.h"
+#include "ha/election_state.h"
 #include "runtime/gate.h"
 
 namespace rmq::ha {
@@ -20,57 +20,79 @@ namespace rmq::ha {
 inline constexpr milliseconds kLeaderLease{1000};
 inline constexpr milliseconds kPollInterval{20};
 
+// What differs between the leaders of DLedger and of controller mode.
+class LeaderRules {
+ public:
+  virtual ~LeaderRules() = default;
+  // Id and address of the other members. An address is empty if it must not be called.
+  virtual std::vector<raft::Peer> Followers() const = 0;
+  virtual std::string OwnAddress() const = 0;
+  // What a commit needs now.
+  virtual raft::WriteQuorum Quorum() const = 0;
+  // Whether the group could go on with `members` alone.
+  virtual bool CanCommitWith(const raft::Ids& members) const = 0;
+  // Fails if the leader must step down.
+  virtual Result<void> CheckQuorum(Tick now) const = 0;
+  // Whether commits wait for a member, and another leader would wait, too.
+  virtual bool WaitsForMember() const = 0;
+  virtual bool MaySucceed(const std::string& member) const = 0;
+  // The member that an operator wants as the leader now. Empty: none.
+  virtual std::string PreferredLeader(nanoseconds led_for) const = 0;
+  // Empty unless the mode needs another leader.
+  virtual std::string ReasonToTransfer(const raft::Progress& progress) const = 0;
+  // Calls Leadership::Serve, and changes the write quorum. Always returns an error.
+  virtual Result<void> Govern(Context& ctx) = 0;
+};
+
 class Leadership {
  public:
-  // `on_term` is called with the term in each reply to an announcement.
-  Leadership(Node& node, const Membership& membership, std::function<void(int64_t term)> on_term)
-      : node_(node), membership_(membership), on_term_(std::move(on_term)) {}
+  Leadership(Node& node, ElectionState& election, LeaderRules& rules)
+      : node_(node), election_(election), rules_(rules) {}
 
-  // Leads until `stop` is cancelled or another member should lead. Always steps down and returns
-  // the reason as an error. If `stop` is cancelled while the node still leads, it may transfer
-  // leadership first. REQUIRES: the node has begun an epoch in this term.
-  Result<void> Run(Context& ctx, runtime::Cancellation& stop);
+  // Leads until the role's scope is cancelled or another member should lead. Always steps down and
+  // returns the reason as an error. If the scope is cancelled while the node still leads, it may
+  // transfer leadership first. REQUIRES: the node has begun an epoch in this term.
+  Result<void> Run(Context& ctx);
+
+  // Takes puts and clients from now on. REQUIRES: a write quorum has the last epoch.
+  void Serve();
+  // Begins an epoch within the term, whose write quorum is then LeaderRules::Quorum (DLEDGER-13).
+  // After a failure the node must step down before anything suspends.
+  Result<void> BeginEpoch(Context& ctx, std::optional<raft::Configuration> configuration);
 
   void OnFetch(const std::string& member, Tick now) { last_heard_[member] = now; }
-  // kUnavailable: no majority has fetched recently (DLEDGER-7).
-  Result<void> CheckQuorum(Tick now) const;
-  // Whether a majority has the last epoch, and so the last configuration.
-  bool established() const;
-
-  // DLEDGER-18: each disk of some majority of ready voters has at least this headroom.
+  // These two include the leader. A member counts as heard when the leader first calls it.
+  raft::Ids HeardWithin(nanoseconds time, Tick now) const;
+  raft::Ids InLastEpoch() const;  // empty while an epoch begins
+  raft::Progress Progress(Tick now) const;
+  // Whether the last announcement to `member` has failed.
+  bool IsUnreachable(const std::string& member) const { return unreachable_.contains(member); }
+  // Whether this ready follower would soon hand the leadership on.
+  bool HasPoorDisk(const std::string& id) const;
+  bool is_transferring() const { return !successor_.empty(); }
+  // DLEDGER-18: each disk of some group of ready members that can commit has this headroom or more.
   int32_t majority_headroom() const { return majority_headroom_; }
-
-  // Sets the target configuration, replacing a pending one. An empty value cancels the pending one.
-  void SetTarget(std::optional<std::vector<raft::Peer>> target) {
-    pending_target_ = std::move(target);
-  }
-  bool has_pending_target() const { return pending_target_.has_value(); }
 
  private:
   Result<void> LeaderLoop(Context& ctx);
   void StepDownFor(Error error);
   std::string ReasonToTransferLeadership(Tick now) const;
   void ReviewDisks(Tick now);
-  bool HasPoorDisk(const std::string& id) const;
   bool TransfersAtStop(Tick now) const;
-  std::string ChooseSuccessor(Tick now) const;
+  std::optional<raft::Peer> ChooseSuccessor(Tick now) const;
   Result<void> TransferLeadership(Context& ctx);
   Request MakeAnnouncement(const std::string& id) const;
   void AnnounceToNewMembers(Context& ctx);
   void Announce(Context& ctx, const std::string& id);
-  Result<void> ConfigurationLoop(Context& ctx);
-  Result<void> AwaitMajority(Context& ctx) const;
-  Result<void> AppendConfiguration(Context& ctx, raft::Configuration configuration);
-  raft::Progress Progress(Tick now) const;
 
   Node& node_;
-  const Membership& membership_;
-  const std::function<void(int64_t)> on_term_;
+  ElectionState& election_;
+  LeaderRules& rules_;
   Tick since_;
   int32_t majority_headroom_ = store::kLeastHeadroom;
   std::map<std::string, Tick> last_heard_;
   raft::Ids announced_;  // Each has an announcing fiber in `helpers_`.
-  std::optional<std::vector<raft::Peer>> pending_target_;
+  raft::Ids unreachable_;
   Result<void> failure_;   // why another fiber than LeaderLoop has stepped down
   std::string successor_;  // Set when a transfer begins.
   runtime::Gate helpers_;

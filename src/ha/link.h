@@ -25,6 +25,8 @@
 namespace rmq::ha {
 
 inline constexpr int64_t kLinkGreeting = -1;
+// Far below overflow, however many terms follow.
+inline constexpr int64_t kMaxTerm = int64_t{1} << 53;
 // HA-35: the versions of this protocol that a member speaks. Release 0.1 speaks 1, and names none.
 inline constexpr int32_t kOldestLinkVersion = 2;
 inline constexpr int32_t kLinkVersionWithHeadroom = 3;
@@ -72,7 +74,7 @@ struct Request {
   RequestType type = RequestType::kDescribe;
   std::string group;             // must be the same on both sides
   std::string member;            // the sender
-  std::string recipient;         // DLedger: the member that the sender expects at this address
+  std::string recipient;         // the member that the sender expects at this address
   std::optional<Sender> sender;  // in all requests but kFetch, which follows a kDescribe
   int64_t term = 0;
   bool from_replica = false;  // The sender is a replica, and the recipient is its master.
@@ -157,9 +159,10 @@ struct Reply {
   int64_t checksum = 0;                      // kChecksum
   bool sync = false;                         // kFetch: the replica must sync the bytes.
   std::vector<std::string> deleted;          // kFetch: topics to delete before appending
-  bool new_epoch = false;            // kFetch: the leader has begun a new epoch; no data is sent.
-  bool granted = false;              // kVote
-  bool log_intact = false;           // kVote
+  bool new_epoch = false;   // kFetch: the leader has begun a new epoch; no data is sent.
+  bool granted = false;     // kVote
+  bool log_intact = false;  // kVote, kDescribe
+  int64_t broker_id = 0;    // kDescribe in controller mode: the id that the follower is to have
   std::optional<std::string> nonce;  // kChallenge
   std::optional<std::string> proof;  // kProof: only if the client's proof was right
   std::optional<int32_t> headroom;   // kFetch: that of a majority (DLEDGER-18)
@@ -169,6 +172,7 @@ struct Reply {
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("brokerId", broker_id);
     v.Field("checksum", checksum);
     v.Field("committed", committed);
     v.Field("deleted", deleted);

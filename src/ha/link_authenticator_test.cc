@@ -6,7 +6,8 @@
 #include <gtest/gtest.h>
 
 #include "ha/log_server.h"
-#include "ha/master_slave.h"
+#include "ha/operator_mode.h"
+#include "ha/role_loop.h"
 #include "sim/process.h"
 #include "sim/sim_test.h"
 #include "store/store_for_test.h"
@@ -390,14 +391,15 @@ void ListAsJavaMaster(const FakeServer& java, TestMember& slave) {
 bool CallsJavaMaster(Context& ctx, sim::Simulation& sim, TestMember& slave) {
   const FakeServer java(ctx, sim);
   ListAsJavaMaster(java, slave);
-  MasterSlave protocol(slave.node, {});
+  ElectionState election(slave.node, /*may_have_lost=*/false);
+  OperatorMode mode(slave.node, election, {});
   runtime::TaskGroup group(ctx);
-  group.Spawn("slave", [&](Context& own) { protocol.Run(own); });
+  group.Spawn("slave", [&](Context& own) { RunRoles(own, slave.node, election, mode); });
   Context timed = ctx.WithTimeout(seconds(3));
   auto stream = java.listener->Accept(timed);
   const bool called = stream.has_value() && Link(*std::move(stream), kIdle).ReadOffset(ctx) ==
                                                 slave.node.log.written().value;
-  protocol.Stop();
+  election.Stop();
   group.Wait();
   return called;
 }
@@ -420,9 +422,10 @@ SIM_TEST(JavaMaster, IsNoSourceOnceItsConnectionHasEnded) {
   TestMember slave(ctx, sim, "a", "s3cret", Enforcement::kRefuse);
   const FakeServer java(ctx, sim);
   ListAsJavaMaster(java, slave);
-  MasterSlave protocol(slave.node, {});
+  ElectionState election(slave.node, /*may_have_lost=*/false);
+  OperatorMode mode(slave.node, election, {});
   runtime::TaskGroup group(ctx);
-  group.Spawn("slave", [&](Context& own) { protocol.Run(own); });
+  group.Spawn("slave", [&](Context& own) { RunRoles(own, slave.node, election, mode); });
   {
     Link link(java.listener->Accept(ctx).value(), kIdle);
     std::string empty_frame;
@@ -434,7 +437,7 @@ SIM_TEST(JavaMaster, IsNoSourceOnceItsConnectionHasEnded) {
   }
   ctx.SleepFor(seconds(1)).value();
   EXPECT_FALSE(slave.node.source.has_value());
-  protocol.Stop();
+  election.Stop();
   group.Wait();
 }
 

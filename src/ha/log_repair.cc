@@ -56,9 +56,9 @@ void RepairFromAny(Context& ctx, Node& node, const std::vector<std::string>& oth
 
 }  // namespace
 
-void RepairFromReplicas(Context& ctx, Node& node, const Protocol& protocol) {
+void RepairFromReplicas(Context& ctx, Node& node, const Mode& mode) {
   while (node.log.WaitForDamage(ctx).has_value()) {
-    const std::vector<std::string> others = protocol.Others();
+    const std::vector<std::string> others = mode.Others();
     for (const store::LogDamage::Range& range : node.log.damage()) {
       RepairFromAny(ctx, node, others, range);
     }

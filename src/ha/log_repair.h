@@ -3,11 +3,11 @@
 // background scan.
 #pragma once
 
-#include "ha/node.h"
+#include "ha/mode.h"
 
 namespace rmq::ha {
 
 // Repairs each corrupt range that is reported, until `ctx` ends.
-void RepairFromReplicas(Context& ctx, Node& node, const Protocol& protocol);
+void RepairFromReplicas(Context& ctx, Node& node, const Mode& mode);
 
 }  // namespace rmq::ha

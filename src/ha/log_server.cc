@@ -14,7 +14,6 @@
 namespace rmq::ha {
 namespace {
 
-constexpr int64_t kMaxTerm = int64_t{1} << 53;  // Far below overflow, however many terms follow.
 constexpr size_t kMaxConnections = 256;
 
 }  // namespace
@@ -130,9 +129,16 @@ Result<void> LogServer::Admit(Context& ctx, Connection& connection, const Reques
   if (!connection.member.has_value()) {
     return Fail(ErrorCode::kInvalidArgument, "the first request must name its sender");
   }
-  RMQ_TRY(protocol_.OnRequest(ctx, request, reply));
+  RMQ_TRY(mode_.OnRequest(ctx, request, reply));
   if (request.from_replica && !node_.leads) return Fail(ErrorCode::kUnavailable, "it is no master");
-  if (request.type == RequestType::kDescribe) return Describe(reply);
+  if (request.type == RequestType::kDescribe) {
+    // CONTROLLER-21: the follower takes this id before it fetches.
+    if (reply.broker_id > 0) {
+      connection.member->broker_id = reply.broker_id;
+      connection.member->id = fmt::to_string(reply.broker_id);
+    }
+    return Describe(reply);
+  }
   if (request.type != RequestType::kFetch || HasNewEpoch(request)) return {};
   RMQ_TRY(CheckSameLog(request));
   const int64_t offered = node_.log.offered().value;
@@ -170,7 +176,7 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
     }
     AddToRoster(node_.state.roster, *connection.member);
     AddToRoster(node_.state.roster, node_.Introduce().member);
-    node_.ChooseLogFormat(protocol_.ExpectedReplicas());
+    node_.ChooseLogFormat(mode_.ExpectedReplicas());
   }
   node_.replicas.Report(request.member, {.link = connection.number,
                                          .peer = connection.link.peer(),
@@ -186,6 +192,7 @@ Result<void> LogServer::Describe(Reply& reply) const {
   if (node_.truncation_count % 2 == 1) return Fail(ErrorCode::kUnavailable, "its log is being cut");
   reply.log = node_.history();
   reply.deletions = node_.log.last_deletions();
+  reply.log_intact = node_.state.log_intact;
   reply.has_messages = node_.log.has_messages();
   reply.file_size = node_.log.file_size();
   reply.sender = node_.Introduce();
@@ -256,7 +263,7 @@ Result<void> LogServer::CheckSameLog(const Request& request) const {
 // DLEDGER-13: a leader's log is not truncated within its term, so the follower can adopt a new
 // epoch without comparing the logs again.
 bool LogServer::HasNewEpoch(const Request& request) const {
-  return node_.options.dledger && request.from_replica && node_.leads &&
+  return node_.options.elects() && request.from_replica && node_.leads &&
          request.term == node_.state.term &&
          (node_.reconfiguring_since.has_value() ||
           node_.state.epochs.back().id != request.epoch_id);

@@ -1,5 +1,5 @@
 // LogServer listens on a node's HA port. It serves the log and snapshots to our brokers over a
-// Link, and the log to Java slaves in their protocol. It passes election requests to the Protocol.
+// Link, and the log to Java slaves in their protocol. It passes election requests to the Mode.
 // It runs in all roles and between role sessions, with one fiber for each connection. Each
 // connection passes the node's LinkAuthenticator first.
 #pragma once
@@ -7,7 +7,7 @@
 #include <deque>
 #include <memory>
 
-#include "ha/node.h"
+#include "ha/mode.h"
 #include "runtime/gate.h"
 
 namespace rmq::ha {
@@ -35,7 +35,7 @@ class Throttle {
 
 class LogServer {
  public:
-  LogServer(Node& node, Protocol& protocol) : node_(node), protocol_(protocol) {}
+  LogServer(Node& node, Mode& mode) : node_(node), mode_(mode) {}
 
   // kAlreadyExists: the port is taken.
   Result<Endpoint> Listen(Context& ctx, Endpoint at);
@@ -75,7 +75,7 @@ class LogServer {
   Result<void> Fetch(Context& ctx, Connection& connection, const Request& request, Reply& reply);
 
   Node& node_;
-  Protocol& protocol_;
+  Mode& mode_;
   std::unique_ptr<runtime::Listener> listener_;
   uint64_t last_number_ = 0;
   runtime::Gate gate_;

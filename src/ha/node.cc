@@ -28,9 +28,10 @@ Result<bool> NoteThatLogIsNotIntact(Context& ctx, store::PrimaryFile& primary) {
   RMQ_TRY(FoundReplicaState found, ReadReplicaState(ctx, primary));
   ReplicaState& state = found.state;
   const raft::Configuration* configuration = LastConfiguration(state.epochs);
-  if (state.epochs.empty() || (configuration != nullptr && configuration->peers.size() < 2)) {
-    return false;
-  }
+  const bool is_alone = state.store_id.empty()
+                            ? configuration != nullptr && configuration->peers.size() < 2
+                            : state.roster.size() < 2;
+  if (state.epochs.empty() || is_alone) return false;
   state.log_intact = false;
   state.recover_until = state.recover_until.value_or(0);
   RMQ_TRY(WriteReplicaState(ctx, primary, state));
@@ -125,10 +126,13 @@ Sender Node::Introduce() const {
                      .broker_id = identity.broker_id,
                      .address = identity.place.address,
                      .log_format = options.max_log_format};
-  if (!options.dledger) {
-    if (options.role != kSlave) member.broker_id = 0;
-    member.id = fmt::to_string(member.broker_id);
+  if (options.controller) {
+    member.store_id = identity.member;
+    member.is_learner = options.async_learner;
+  } else if (!options.dledger && options.role != kSlave) {
+    member.broker_id = 0;
   }
+  if (!options.dledger) member.id = fmt::to_string(member.broker_id);
   return {.cluster = identity.place.cluster,
           .group_id = GroupIdOf(state.epochs),
           .member = std::move(member)};

@@ -1,7 +1,7 @@
 // Node is one broker as a member of its group. It holds the state that all parts of replication
 // share.
 //
-//   MasterSlave or DLedger ── decides the role ──► RoleSessions ──► the broker serves
+//   RunRoles, with a Mode ── decides the role ──► RoleSessions ──► the broker serves
 //        │ as a replica                 │ as the master
 //   LogCopier ──── Link ────► another node's LogServer ──► Replicas ──► commits the log
 //
@@ -23,6 +23,7 @@
 #include "ha/replicas.h"
 #include "ha/role_sessions.h"
 #include "ha/roster.h"
+#include "raft/heartbeat.h"
 #include "runtime/runtime.h"
 #include "store/files/primary_file.h"
 #include "store/message_store.h"
@@ -44,6 +45,14 @@ class Host {
   virtual ~Host() = default;
   // The other members that are registered at a NameServer and respond.
   virtual std::vector<Member> FindMembers(Context& ctx) = 0;
+  // The highest term under which a NameServer lists a member. 0: none.
+  virtual int64_t RegisteredTerm(Context& /*ctx*/) { return 0; }
+  // Controller mode: one call to the controller at `address`. kRejected has its reason.
+  virtual Result<raft::HeartbeatReply> CallController(Context& /*ctx*/,
+                                                      const std::string& /*address*/,
+                                                      const raft::Heartbeat& /*heartbeat*/) {
+    return Fail(ErrorCode::kUnavailable, "this broker calls no controller");
+  }
   // Two members with the same state id derive the same tables from the same log (META-8).
   virtual int64_t StateId() const = 0;
   // A copy of another member's log begins. This may change the state id.
@@ -77,7 +86,7 @@ class Host {
   virtual std::set<std::string> RecentDeletions() const { return {}; }
   // Called if brokerRole says master but another broker has been promoted.
   virtual void Fenced() = 0;
-  // DLedger: called when the configuration in the log may have changed.
+  // Called when the last epoch, and so a DLedger group's configuration, may have changed.
   virtual void MembersChanged() = 0;
 };
 
@@ -102,16 +111,17 @@ struct ReplicaState {
   // The group whose log this one copies; 0: none. It counts while the copy has reached no epoch.
   int64_t copied_group_id = 0;
   int64_t term = 0;
-  // DLedger only: these three and `term` are raft::HardState.
-  std::string voted_for;
+  // These three and `term` are raft::HardState. ElectionState changes them.
+  std::string voted_for;  // master/slave: empty if this member may lead `term`
   bool log_intact = false;
   raft::Ids leader_voters;
   bool knows_term = false;  // DLedger: `term` is at least every term that this member voted in.
   std::set<std::string> members;  // master/slave: the last known HA addresses of the others
   Roster roster;
   Place place;  // where `members` and `roster` were learnt
-  bool was_slave = false;
-  bool promoted = false;  // promoted to master, and has not served yet
+  // Controller mode: this member's random id, and its id in routes. 0: none was assigned yet.
+  std::string store_id;
+  int64_t broker_id = 0;
   bool fenced = false;
   // If set, a master serves only after a replica has replied and its own log reaches this offset.
   std::optional<int64_t> recover_until;
@@ -119,6 +129,7 @@ struct ReplicaState {
 
   template <typename V>
   void Fields(V& v) {
+    v.Field("brokerId", broker_id);
     v.Field("copiedGroupId", copied_group_id);
     v.Field("epochs", epochs);
     v.Field("fenced", fenced);
@@ -126,12 +137,11 @@ struct ReplicaState {
     v.Field("members", members);
     v.Field("owedUntil", recover_until);
     v.Field("place", place);
-    v.Field("promoted", promoted);
     v.Field("roster", roster);
     v.Field("shownVoters", leader_voters);
+    v.Field("storeId", store_id);
     v.Field("term", term);
     v.Field("votedFor", voted_for);
-    v.Field("wasSlave", was_slave);
     v.Field("whole", log_intact);
   }
 };
@@ -141,9 +151,11 @@ Result<bool> NoteThatLogIsNotIntact(Context& ctx, store::PrimaryFile& primary);
 
 struct Identity {
   Place place;
-  std::string group;      // the same for all members
-  std::string member;     // dLegerSelfId, or the address for clients
-  int64_t broker_id = 0;  // used as a replica; 0: pick a free one
+  std::string group;  // the same for all members
+  std::string
+      member;  // dLegerSelfId, the store id in controller mode, or else address and brokerId
+  int64_t broker_id = 0;   // used as a replica; 0: it has none yet
+  std::string ha_address;  // empty until the broker listens
 };
 
 class Node {
@@ -238,24 +250,6 @@ class Node {
   runtime::Mutex saving_;
   std::string last_warning_;
   std::map<std::string, Tick> peer_warnings_;  // when each was logged
-};
-
-// What decides a node's role: MasterSlave or DLedger.
-class Protocol {
- public:
-  virtual ~Protocol() = default;
-  // Runs until Stop. `ctx` must not be cancelled earlier, because that could interrupt a
-  // truncation.
-  virtual void Run(Context& ctx) = 0;
-  virtual void Stop() = 0;
-  // Called for each request before the LogServer replies. Fills in the protocol's part of `reply`.
-  virtual Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) = 0;
-  // The known HA addresses of the other members.
-  virtual std::vector<std::string> Others() const = 0;
-  // The replicas that this node should have as the master.
-  virtual Roster ExpectedReplicas() const = 0;
-  // Called when brokerRole has changed.
-  virtual void RoleChanged() = 0;
 };
 
 }  // namespace rmq::ha

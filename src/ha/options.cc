@@ -51,9 +51,15 @@ std::string PeersText(const raft::Configuration& configuration) {
   return fmt::to_string(fmt::join(parts, ";"));
 }
 
-std::string_view AdviceForMissingReplica(bool dledger) {
-  return dledger ? "Start it, or remove it from dLegerPeers at the leader"
-                 : "Start it, or add its id to retiredReplicaIds at the master";
+std::string_view ModeName(const Options& options) {
+  if (options.dledger) return "DLEDGER";
+  return options.controller ? "CONTROLLER" : std::string_view(options.role);
+}
+
+std::string_view AdviceForMissingReplica(const Options& options) {
+  if (options.controller) return "Start it, or remove it with mqadmin cleanBrokerMetadata";
+  return options.dledger ? "Start it, or remove it from dLegerPeers at the leader"
+                         : "Start it, or add its id to retiredReplicaIds at the master";
 }
 
 }  // namespace rmq::ha

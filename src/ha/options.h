@@ -53,12 +53,22 @@ struct Options {
   std::string dledger_self_id;
   std::string preferred_leader_id;
 
+  bool controller = false;           // enableControllerMode
+  std::string controller_addresses;  // controllerAddr
+  bool async_learner = false;
+  std::string apache_epoch_file;     // storePathEpochFile
+  std::string apache_identity_file;  // storePathBrokerIdentity
+  int64_t max_lag_ms = 2000;         // haMaxTimeSlaveNotCatchup
+
   // Authentication on the HA port. These don't change while the broker runs.
   std::string secret;  // Proved to each peer that can check it. Empty: there is no challenge.
   std::string former_secret;  // Proved and accepted too, while the group changes its secret.
   Enforcement enforcement = Enforcement::kOff;
   // haAdmittedAddresses: whether a Java broker at this address needs no proof. Empty: none does.
   std::function<bool(const IpAddress&)> admits_java_broker;
+
+  // Whether the group elects its master.
+  [[nodiscard]] bool elects() const { return dledger || controller; }
 };
 
 // Parses id, address and target role of each peer from
@@ -66,7 +76,9 @@ struct Options {
 Result<std::vector<raft::Peer>> ParsePeers(std::string_view text);
 // Formats the target configuration in the syntax of ParsePeers.
 std::string PeersText(const raft::Configuration& configuration);
+// DLEDGER, CONTROLLER, or the brokerRole.
+std::string_view ModeName(const Options& options);
 // What an operator can do about a replica that is missing, as a sentence.
-std::string_view AdviceForMissingReplica(bool dledger);
+std::string_view AdviceForMissingReplica(const Options& options);
 
 }  // namespace rmq::ha

@@ -30,6 +30,25 @@ bool HasChecksum(std::string_view copy) {
   return copy.contains(kChecksumKey) || copy.contains(kChecksumPrefix);
 }
 
+// Release 0.2 says with this that a broker of master/slave may not lead its term.
+struct FormerFlags {
+  bool was_slave = false;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("wasSlave", was_slave);
+  }
+};
+
+Result<ReplicaState> ParseReplicaState(std::string_view text) {
+  RMQ_TRY(ReplicaState state, wire::FromJsonFile<ReplicaState>(text));
+  RMQ_TRY(const FormerFlags former, wire::FromJsonFile<FormerFlags>(text));
+  if (state.voted_for.empty() && former.was_slave) {
+    state.voted_for = kMasterMemberId;
+  }
+  return state;
+}
+
 Result<void> EmptyReplicaFile(Context& ctx, runtime::Directory& directory) {
   RMQ_TRY(const auto file, directory.Open(ctx, kReplicaFile, runtime::OpenMode::kCreate));
   RMQ_TRY(file->Truncate(ctx, 0));
@@ -42,11 +61,11 @@ Result<void> EmptyReplicaFile(Context& ctx, runtime::Directory& directory) {
 // HA-19.
 Result<ReplicaState> ChooseReplicaState(std::string_view in_primary, std::string_view copy) {
   if (!copy.empty() && !HasChecksum(copy)) {
-    Result<ReplicaState> foreign = wire::FromJsonFile<ReplicaState>(copy);
+    Result<ReplicaState> foreign = ParseReplicaState(copy);
     if (foreign.has_value()) return foreign;
   }
-  if (!in_primary.empty()) return wire::FromJsonFile<ReplicaState>(in_primary);
-  if (HasRightChecksum(copy)) return wire::FromJsonFile<ReplicaState>(copy);
+  if (!in_primary.empty()) return ParseReplicaState(in_primary);
+  if (HasRightChecksum(copy)) return ParseReplicaState(copy);
   return Fail(ErrorCode::kCorruption, "it is corrupt, and the file primary beside it has no copy");
 }
 
@@ -69,8 +88,7 @@ Result<FoundReplicaState> ReadReplicaState(Context& ctx, store::PrimaryFile& pri
   Result<ReplicaState> state = ChooseReplicaState(in_primary, *copy);
   if (!state.has_value()) return Fail(WithContext(state.error(), path));
   if (!in_primary.empty() && !copy->empty() && *copy != in_primary) {
-    const bool is_taken =
-        !HasChecksum(*copy) && wire::FromJsonFile<ReplicaState>(*copy).has_value();
+    const bool is_taken = !HasChecksum(*copy) && ParseReplicaState(*copy).has_value();
     RMQ_LOG(primary.log(), kWarn, "ha", "{} differs from the file primary: {}", path,
             is_taken ? "it has no checksum, and is taken" : "it is written again");
   }

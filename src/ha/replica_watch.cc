@@ -16,15 +16,15 @@ constexpr minutes kAbsenceWarningInterval{1};
 
 void ReplicaWatch::Run(Context& ctx) {
   for (;;) {
-    while (!node_.leads || (node_.replicas.all().empty() && protocol_.ExpectedReplicas().empty())) {
+    while (!node_.leads || (node_.replicas.all().empty() && mode_.ExpectedReplicas().empty())) {
       seen_.clear();
-      node_.ChooseLogFormat(protocol_.ExpectedReplicas());
+      node_.ChooseLogFormat(mode_.ExpectedReplicas());
       if (!node_.replicas.AwaitUpdate(ctx).has_value()) return;
     }
     // A silent slave falls out of sync as the log grows. No report triggers that update.
     node_.replicas.Update();
     Review(ctx.Now());
-    node_.ChooseLogFormat(protocol_.ExpectedReplicas());
+    node_.ChooseLogFormat(mode_.ExpectedReplicas());
     // After a failure the next turn saves the roster.
     static_cast<void>(node_.SaveRoster(ctx));
     if (!ctx.SleepFor(kReviewInterval).has_value()) return;
@@ -40,7 +40,7 @@ bool ReplicaWatch::IsPresent(const std::string& id, Tick now) const {
 std::vector<ReplicaWatch::Missing> ReplicaWatch::FindMissing(Tick now) const {
   std::vector<Missing> missing;
   if (!node_.leads) return missing;
-  for (RosterEntry& member : protocol_.ExpectedReplicas()) {
+  for (RosterEntry& member : mode_.ExpectedReplicas()) {
     if (IsPresent(member.id, now)) continue;
     const auto seen = seen_.find(member.id);
     const nanoseconds away_for =
@@ -51,7 +51,7 @@ std::vector<ReplicaWatch::Missing> ReplicaWatch::FindMissing(Tick now) const {
 }
 
 void ReplicaWatch::Review(Tick now) {
-  const Roster expected = protocol_.ExpectedReplicas();
+  const Roster expected = mode_.ExpectedReplicas();
   PruneRoster(expected, now);
   std::erase_if(seen_, [&](const auto& seen) {
     return std::ranges::count(expected, seen.first, &RosterEntry::id) == 0;
@@ -70,7 +70,7 @@ void ReplicaWatch::Review(Tick now) {
       seen.next_warning = now + kAbsenceWarningInterval;
       RMQ_LOG(node_.runtime.log(), kWarn, "ha",
               "the replica {} is missing, so new messages have one copy less. {}",
-              member.Describe(), AdviceForMissingReplica(node_.options.dledger));
+              member.Describe(), AdviceForMissingReplica(node_.options));
     }
   }
 }

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "ha/node.h"
+#include "ha/mode.h"
 
 namespace rmq::ha {
 
@@ -18,7 +18,7 @@ class ReplicaWatch {
   };
 
   // Both outlive it.
-  ReplicaWatch(Node& node, const Protocol& protocol) : node_(node), protocol_(protocol) {}
+  ReplicaWatch(Node& node, const Mode& mode) : node_(node), mode_(mode) {}
 
   // Runs until `ctx` ends.
   void Run(Context& ctx);
@@ -37,7 +37,7 @@ class ReplicaWatch {
   void PruneRoster(const Roster& expected, Tick now);
 
   Node& node_;
-  const Protocol& protocol_;
+  const Mode& mode_;
   std::map<std::string, Seen> seen_;  // by id
 };
 

@@ -54,10 +54,14 @@ bool Replicas::Replica::IsSilent(Tick now) const {
   return !java && now - heard > kSilentReplicaAfter;
 }
 
-void Replicas::BeginEpoch(raft::Ids voters) {
-  voters_ = std::move(voters);
-  for (auto& [name, replica] : replicas_) replica.in_epoch = false;
+void Replicas::Require(raft::WriteQuorum quorum) {
+  quorum_ = std::move(quorum);
   Update();
+}
+
+void Replicas::BeginEpoch(raft::WriteQuorum quorum) {
+  for (auto& [name, replica] : replicas_) replica.in_epoch = false;
+  Require(std::move(quorum));
 }
 
 void Replicas::Open() {
@@ -71,7 +75,7 @@ void Replicas::Close() {
 }
 
 void Replicas::Report(const std::string& name, const Replica& replica) {
-  if (!options_.dledger && !ReplaceOldConnections(replicas_, replica)) return;
+  if (!options_.elects() && !ReplaceOldConnections(replicas_, replica)) return;
   Replica& known = replicas_[name];
   if (known.link > replica.link) return;
   const TransferRate rate = known.rate;
@@ -88,7 +92,8 @@ void Replicas::LinkClosed(uint64_t link) {
 }
 
 bool Replicas::IsInSync(const Replica& replica) const {
-  if (options_.dledger && !replica.log_intact) return false;
+  if (options_.elects() && !replica.log_intact) return false;
+  if (options_.controller && !quorum_.members.contains(replica.member.store_id)) return false;
   return replica.in_epoch && log_.held() - replica.end < options_.max_gap_not_in_sync;
 }
 
@@ -98,7 +103,7 @@ size_t Replicas::CountInSync() const {
 }
 
 size_t Replicas::Needed() const {
-  if (options_.dledger) return voters_.size() / 2;
+  if (options_.elects()) return quorum_.count - 1;
   if (options_.role != kSyncMaster) return 0;
   const auto others = [](int32_t copies) { return static_cast<size_t>(std::max(copies, 1) - 1); };
   const size_t wanted = others(options_.in_sync_replicas);
@@ -122,14 +127,14 @@ void Replicas::Update() {
   if (needed == 0) return log_.SetWriting(Writing::kAlone);
   std::vector<CommitLogOffset> ends;
   for (const auto& [name, replica] : replicas_) {
-    const bool counts = !options_.dledger || voters_.contains(name);
+    const bool counts = !options_.elects() || quorum_.members.contains(name);
     if (counts && replica.in_epoch) ends.push_back(replica.end);
   }
   if (ends.size() >= needed) {
     std::ranges::sort(ends, std::greater());
     log_.Confirm(ends[needed - 1]);
   }
-  if (options_.dledger) return log_.SetWriting(Writing::kWithQuorum);
+  if (options_.elects()) return log_.SetWriting(Writing::kWithQuorum);
   log_.SetWriting(CountInSync() >= needed ? Writing::kWithReplicas : Writing::kWithoutReplicas,
                   milliseconds(options_.slave_timeout_ms));
 }

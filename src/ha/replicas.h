@@ -49,9 +49,10 @@ class Replicas {
 
   Replicas(store::ReplicatedLog& log, const Options& options) : log_(log), options_(options) {}
 
-  // DLedger: called when an epoch has begun, which no replica has yet. `voters` includes the
-  // leader.
-  void BeginEpoch(raft::Ids voters);
+  // For an elected leader: commits need `quorum` from now on. The leader is one of its members.
+  void Require(raft::WriteQuorum quorum);
+  // The same, when an epoch has begun that no replica has yet.
+  void BeginEpoch(raft::WriteQuorum quorum);
 
   // Puts are accepted from Open until Close.
   void Open();
@@ -77,7 +78,7 @@ class Replicas {
 
   store::ReplicatedLog& log_;
   const Options& options_;
-  raft::Ids voters_;
+  raft::WriteQuorum quorum_{.members = {}, .count = 1, .master = {}};
   std::map<std::string, Replica> replicas_;  // by name, however many connections it has
   bool open_ = false;
   runtime::Condition updated_;

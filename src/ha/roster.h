@@ -19,6 +19,9 @@ struct RosterEntry {
   int64_t broker_id = 0;  // in routes, while it is a replica
   std::string address;    // for clients; empty: not known
   int32_t log_format = store::kOldestLogFormat;  // the newest that it reads (HA-38)
+  // Controller mode only: the member's random id, and asyncLearner.
+  std::string store_id;
+  bool is_learner = false;
   bool operator==(const RosterEntry&) const = default;
 
   // "n2 at 10.0.0.3:10911"
@@ -29,7 +32,9 @@ struct RosterEntry {
     v.Field("address", address);
     v.Field("brokerId", broker_id);
     v.Field("id", id);
+    v.Field("learner", is_learner);
     v.Field("logFormat", log_format);
+    v.Field("storeId", store_id);
   }
 };
 

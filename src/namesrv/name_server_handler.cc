@@ -306,8 +306,17 @@ Answer NameServerHandler::QueryDataVersion(Request& request) {
 
 Answer NameServerHandler::BrokerMemberGroup(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetBrokerMemberGroupRequestHeader>());
-  return request.OkWithJson(wire::GetBrokerMemberGroupResponseBody{
-      .broker_member_group = routes_.Members(header.cluster_name, header.broker_name)});
+  const wire::BrokerMemberGroup group = routes_.Members(header.cluster_name, header.broker_name);
+  wire::RemotingCommand response =
+      request.OkWithJson(wire::GetBrokerMemberGroupResponseBody{.broker_member_group = group});
+  // HA-23: a promoted slave takes a later term.
+  int64_t term = 0;
+  for (const auto& [id, address] : group.broker_addrs) {
+    const DataVersion* version = routes_.FindDataVersion({header.cluster_name, address});
+    if (version != nullptr) term = std::max(term, version->state_version);
+  }
+  if (term > 0) response.ext_fields.Set("stateVersion", fmt::to_string(term));
+  return response;
 }
 
 // NS-11, as RemoveExpired.

@@ -1,5 +1,10 @@
-rmq_library(NAME raft SRCS configuration.cc election.cc witness.cc write_quorum.cc DEPS rmq::base)
-rmq_test(NAME raft_test SRCS configuration_test.cc election_test.cc model_group.cc DEPS rmq::raft)
+rmq_library(NAME raft
+  SRCS configuration.cc election.cc in_sync_tracker.cc witness.cc witness_campaign.cc write_quorum.cc
+  DEPS rmq::base)
+rmq_test(NAME raft_test
+  SRCS configuration_test.cc election_test.cc model_cluster.cc model_cluster_test.cc model_group.cc
+    witness_test.cc
+  DEPS rmq::raft)
 if(RMQ_TESTS)
   target_compile_options(raft_test PRIVATE -O1)  # It walks through many states.
 endif()

@@ -97,13 +97,12 @@ Ids Configuration::RequiredForUnanimity() const {
 }
 
 bool Configuration::IntersectsEveryMajority(const Ids& ids) const {
-  return std::ranges::all_of(
-      std::array{&Peer::is_voter, &Peer::was_voter}, [&](bool Peer::* votes) {
-        const auto all = std::ranges::count_if(peers, votes);
-        const auto met = std::ranges::count_if(
-            peers, [&](const Peer& peer) { return peer.*votes && ids.contains(peer.id); });
-        return met + all / 2 + 1 > all;
-      });
+  Ids former_voters;
+  for (const Peer& peer : peers) {
+    if (peer.was_voter) former_voters.insert(peer.id);
+  }
+  return WriteQuorum::MajorityOf(Voters()).IsMetBy(ids) &&
+         WriteQuorum::MajorityOf(std::move(former_voters)).IsMetBy(ids);
 }
 
 std::string Configuration::Describe() const {

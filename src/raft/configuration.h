@@ -13,10 +13,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "raft/write_quorum.h"
 
 namespace rmq::raft {
 
@@ -24,8 +25,6 @@ enum class TargetRole : uint8_t { kVoter, kLearner, kRemoved };
 constexpr auto JsonNames(TargetRole) {
   return std::to_array<std::string_view>({"VOTER", "LEARNER", "GONE"});
 }
-
-using Ids = std::set<std::string>;
 
 struct Peer {
   std::string id;

@@ -41,8 +41,8 @@ void Election::StartRound(VoteRequest vote_request) {
   RMQ_ASSERT(!vote_request_.has_value());
   RMQ_ASSERT(configuration_.IsVoter(self_));
   vote_request_ = std::move(vote_request);
-  granted_ = {self_};
-  granted_intact_ = hard_state_.log_intact ? granted_ : Ids();
+  supporters_ = {};
+  supporters_.Add(self_, hard_state_.log_intact);
   CountVotes();
 }
 
@@ -52,23 +52,45 @@ void Election::CountVotes() {
   // A known leader or a later term would have ended the campaign.
   RMQ_ASSERT(leader_.empty());
   RMQ_ASSERT(vote_request_->term == hard_state_.term + (vote_request_->pre_vote ? 1 : 0));
-  RMQ_ASSERT(std::ranges::includes(granted_, granted_intact_));
-  if (!configuration_.IsMajority(granted_intact_) &&
-      !std::ranges::includes(granted_, configuration_.RequiredForUnanimity())) {
+  // A member that has lost its disk has forgotten its votes.
+  const bool has_majority = configuration_.IsMajority(supporters_.intact);
+  if (!has_majority &&
+      !std::ranges::includes(supporters_.all, configuration_.RequiredForUnanimity())) {
     return;
   }
+  const Verdict verdict =
+      JudgeCandidate(WriteQuorum::MajorityOf(configuration_.Voters()), supporters_);
+  RMQ_ASSERT(verdict != Verdict::kWait);
   VoteRequest won = *std::move(vote_request_);
   vote_request_.reset();
   if (!won.pre_vote) {
-    RMQ_ASSERT(hard_state_.voted_for == self_);  // Its own vote was counted.
-    leader_ = self_;
-    OnCaughtUp();
+    // DLEDGER-15: without a majority, the last change of voters may not be committed.
+    won_after_loss_ =
+        verdict == Verdict::kLeadAfterLoss ||
+        (!has_majority && !configuration_.IntersectsEveryMajority(supporters_.intact));
+    TakeOffice();
     return;
   }
-  BeginTerm(hard_state_, won.term);
-  VoteFor(hard_state_, self_);
+  StandFor(won.term);
   won.pre_vote = false;
   StartRound(std::move(won));
+}
+
+void Election::StandFor(int64_t term) {
+  BeginTerm(hard_state_, term);
+  VoteFor(hard_state_, self_);
+  leader_.clear();
+}
+
+void Election::TakeOffice() {
+  RMQ_ASSERT(hard_state_.voted_for == self_);
+  leader_ = self_;
+  OnCaughtUp();
+}
+
+void Election::Appoint() {
+  RMQ_ASSERT(hard_state_.voted_for.empty());
+  leader_ = self_;
 }
 
 // DLEDGER-1.
@@ -94,8 +116,7 @@ void Election::OnVoteResponse(const std::string& voter, const VoteRequest& vote_
   RMQ_ASSERT(vote_request.candidate == self_);
   OnTerm(vote.term);
   if (!vote.granted || vote_request_ != vote_request) return;
-  granted_.insert(voter);
-  if (vote.log_intact) granted_intact_.insert(voter);
+  supporters_.Add(voter, vote.log_intact);
   CountVotes();
 }
 
@@ -118,12 +139,14 @@ void Election::OnLeader(int64_t term, const std::string& leader) {
 
 void Election::OnCopyStarted(const Configuration& configuration) {
   RMQ_ASSERT(!leads());  // A leader only appends to its log.
-  if (!hard_state_.log_intact) hard_state_.leader_voters = configuration.Voters();
+  copied_voters_ = configuration.Voters();
+  if (!hard_state_.log_intact) hard_state_.leader_voters = copied_voters_;
 }
 
-void Election::OnLogDropped(const Configuration& configuration) {
+void Election::OnLogDropped() {
+  RMQ_ASSERT(!leads());
   hard_state_.log_intact = false;
-  OnCopyStarted(configuration);
+  hard_state_.leader_voters = copied_voters_;
 }
 
 void Election::OnCaughtUp() {

@@ -1,4 +1,5 @@
-// Election is Raft's leader election as a step function: no clock, no I/O.
+// Election is a member's term, vote and leader in every mode, and Raft's leader election for
+// DLedger. A step function: no clock, no I/O.
 //
 // The caller decides when to campaign and delivers the messages. It must make hard_state() durable
 // before it sends a vote request or a response. A campaign begins with a pre-vote, which changes no
@@ -48,6 +49,11 @@ struct VoteResponse {
   auto operator<=>(const VoteResponse&) const = default;
 };
 
+// The lowest term that a new leader may take if `reported` is the highest that it was told.
+constexpr int64_t TermAbove(int64_t reported) {
+  return reported + 1;
+}
+
 class Election {
  public:
   Election(std::string self, HardState hard_state)
@@ -65,6 +71,17 @@ class Election {
   // Starts a pre-vote. `configuration` is the last one in this member's log. No request results if
   // this member may not become the leader.
   void Campaign(LogEnd own, Configuration configuration);
+  // Whether the last campaign that this member has won may lack commits (DLEDGER-15).
+  bool won_after_loss() const { return won_after_loss_; }
+  // For terms that witnesses or an operator grant: begins `term`, and votes for this member.
+  // REQUIRES: `term` is later than the member's.
+  void StandFor(int64_t term);
+  // This member leads its term. REQUIRES: it has voted for itself in that term.
+  void TakeOffice();
+  // Master/slave has no votes to count. A member that has given its term to `other` needs a new
+  // term to lead. Appoint lets this member lead. It REQUIRES that the term was given to no other.
+  void GiveTermTo(std::string other) { hard_state_.voted_for = std::move(other); }
+  void Appoint();
   // `hears_leader`: the leader was heard from recently. Pre-votes are then rejected.
   VoteResponse OnVoteRequest(const VoteRequest& vote_request, LogEnd own, bool hears_leader);
   void OnVoteResponse(const std::string& voter, const VoteRequest& vote_request,
@@ -77,8 +94,8 @@ class Election {
   void ForgetLeader() { leader_.clear(); }
   // Called before the log is copied from a leader whose last configuration is `configuration`.
   void OnCopyStarted(const Configuration& configuration);
-  // Called before the whole log is dropped, to be copied anew from such a leader.
-  void OnLogDropped(const Configuration& configuration);
+  // Called before the whole log is dropped, to be copied anew from that leader.
+  void OnLogDropped();
   // Called when the log has everything that the leader had when the copy started.
   void OnCaughtUp();
 
@@ -93,8 +110,9 @@ class Election {
   std::string leader_;
   std::optional<VoteRequest> vote_request_;
   Configuration configuration_;  // of the running campaign
-  Ids granted_;
-  Ids granted_intact_;
+  Supporters supporters_;
+  Ids copied_voters_;  // of the last OnCopyStarted
+  bool won_after_loss_ = false;
 };
 
 }  // namespace rmq::raft

@@ -105,6 +105,12 @@ void ReplicatedLog::SetWriting(Writing writing, nanoseconds replica_timeout) {
   appender_.SetWriting(writing, replica_timeout);
   state_.offered_moved.NotifyAll();
 }
+void ReplicatedLog::RequireSync(bool required) {
+  appender_.RequireSync(required);
+}
+void ReplicatedLog::RefuseMessages(std::string reason) {
+  appender_.RefuseMessages(std::move(reason));
+}
 Writing ReplicatedLog::writing() const {
   return appender_.writing();
 }

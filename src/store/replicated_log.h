@@ -102,6 +102,11 @@ class ReplicatedLog {
   // Also counts for the puts that wait. Their callbacks may be called in it, as in Confirm.
   void SetWriting(Writing writing, nanoseconds replica_timeout = {});
   Writing writing() const;
+  // CONTROLLER-9: while it is required, each batch whose write ends is synced before it commits.
+  void RequireSync(bool required);
+  // Puts of messages fail with kUnavailable and `reason`, until that is empty. Metadata records are
+  // still taken.
+  void RefuseMessages(std::string reason);
   // HA-38: the format of the records that are put from now on.
   void SetFormat(int32_t format);
   int32_t format() const;
@@ -117,7 +122,7 @@ class ReplicatedLog {
   nanoseconds UnconfirmedFor() const;
 
   // --- a replica. REQUIRES: Writing::kRefused ---
-  // With DLedger: nothing of the log counts as committed until a leader says so.
+  // Where a leader is elected: nothing of the log counts as committed until a leader says so.
   void RequireQuorum();
   // The leader has committed its log, of which this one is a part, up to `until`.
   void Commit(CommitLogOffset until);

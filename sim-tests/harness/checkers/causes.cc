@@ -19,7 +19,7 @@ bool DiskHasLeftTraces(const Cluster& cluster, int node) {
 }
 
 bool IsInLaterTermThanItsLog(Cluster& cluster, int node) {
-  if (!cluster.shape(cluster.BrokerOf(node)).is_dledger()) return false;
+  if (!cluster.shape(cluster.BrokerOf(node)).elects()) return false;
   const ha::ReplicaState state = ReadReplicaFile(cluster.broker_machine(node));
   return state.epochs.empty() ||
          std::ranges::any_of(cluster.NodesOf(cluster.BrokerOf(node)), [&](int member) {

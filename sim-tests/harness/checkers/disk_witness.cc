@@ -23,7 +23,7 @@ void DiskWitness::Acknowledged(const Stored& message, Tick began) {
 // A master with slaves lets consumers read what no slave has (HA-2).
 void DiskWitness::Delivered(const Stored& message) {
   const GroupShape shape = cluster_.shape(message.broker);
-  if (shape.size == 1 || shape.is_dledger()) CheckMessage(message, Tick{}, "I4", "delivered");
+  if (shape.size == 1 || shape.elects()) CheckMessage(message, Tick{}, "I4", "delivered");
 }
 
 void DiskWitness::CheckMessage(const Stored& message, Tick since, const char* invariant,
@@ -58,6 +58,7 @@ std::optional<std::string> DiskWitness::TooFewHold(int broker, int64_t offset, T
   const int counted = shape.is_dledger() && !members_change ? shape.voters() : shape.size;
   size_t needed = shape.mode == GroupMode::kAsyncMaster ? 1 : static_cast<size_t>(counted);
   if (shape.is_dledger() && !members_change) needed = needed / 2 + 1;
+  if (shape.has_controllers()) needed = 2;
   raft::Ids holders;
   for (int member = 0; member < counted; ++member) {
     const int node = shape.size == 1 ? broker : cluster_.group(broker)->node(member);
@@ -67,6 +68,9 @@ std::optional<std::string> DiskWitness::TooFewHold(int broker, int64_t offset, T
       holders.insert(MemberId(member));
     }
     if (holders.size() >= needed) return std::nullopt;
+    // CONTROLLER-9: a sole copy is synced. Its disk is not lost while it is the only one in the
+    // set.
+    if (shape.has_controllers() && holds(log, LogOnDisk::Layer::kDurable)) return std::nullopt;
   }
   if (members_change && IsMajorityFrom(broker, offset, holders)) return std::nullopt;
   return fmt::format("held by [{}]", fmt::join(holders, " "));

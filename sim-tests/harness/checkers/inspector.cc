@@ -173,8 +173,7 @@ std::vector<Oracle::CommittedOffsets> Inspector::CommittedAtSlaves(Context& ctx)
              [&](client::ClientInstance& client) {
                for (int node = 0; node < cluster_.node_count(); ++node) {
                  const int broker = cluster_.BrokerOf(node);
-                 if (cluster_.shape(broker).is_dledger() || node == cluster_.MasterOf(broker))
-                   continue;
+                 if (cluster_.shape(broker).elects() || node == cluster_.MasterOf(broker)) continue;
                  auto committed = FetchCommitted(ctx, client, cluster_.node_at(node));
                  if (committed.has_value()) all.push_back(*std::move(committed));
                }

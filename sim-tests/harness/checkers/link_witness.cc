@@ -91,7 +91,7 @@ std::optional<int64_t> LinkWitness::OffsetOfReply(Pipe& asking, size_t body_size
 
 void LinkWitness::OnBody(Pipe& pipe, std::string_view bytes) {
   if (bytes.empty() || !pipe.body_offset.has_value() ||
-      !cluster_.shape(cluster_.BrokerOf(pipe.from)).is_dledger()) {
+      !cluster_.shape(cluster_.BrokerOf(pipe.from)).elects()) {
     return;
   }
   members_[pipe.to].received[pipe.from].push_back({*pipe.body_offset, std::string(bytes)});
@@ -164,7 +164,9 @@ void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
   const std::string masters = cluster_.LogOf(pipe.to).BytesBefore(end, Layer::kCache);
   if (masters.empty() || held == masters) return;
   const ha::ReplicaState master = ReadReplicaFile(cluster_.broker_machine(pipe.to));
-  if (cluster_.LostDataSince(pipe.to, pipe.opened) || master.was_slave ||
+  const bool is_slave_now =
+      !cluster_.shape(cluster_.BrokerOf(pipe.to)).elects() && !master.voted_for.empty();
+  if (cluster_.LostDataSince(pipe.to, pipe.opened) || is_slave_now ||
       master.term > NumberIn(header, R"("term":)")) {
     return;
   }
@@ -174,7 +176,7 @@ void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
 void LinkWitness::OnCommitPosition(int leader, int64_t end) {
   const int broker = cluster_.BrokerOf(leader);
   Prefix& committed = committed_[broker];
-  if (end <= committed.end || !cluster_.shape(broker).is_dledger()) return;
+  if (end <= committed.end || !cluster_.shape(broker).elects()) return;
   committed = {.end = end, .last_bytes = cluster_.LogOf(leader).BytesBefore(end, Layer::kCache)};
   cluster_.witness().Committed(broker, end, committed.last_bytes);
 }

@@ -138,7 +138,7 @@ Result<void> CompareMembers(Context& ctx, client::ClientInstance& client, Cluste
     for (const std::string& difference :
          {DifferenceOfTables("topic", master.topics, replica.topics),
           DifferenceOfTables("group", master.groups, replica.groups),
-          DifferenceOfOffsets(master, replica, !cluster.shape(broker).is_dledger()),
+          DifferenceOfOffsets(master, replica, !cluster.shape(broker).elects()),
           DifferenceOfQueues(master, replica, cluster.oracle().messages_have_expired())}) {
       if (difference.empty()) continue;
       return Fail(ErrorCode::kCorruption, fmt::format("{} and its replica {} differ in {}",

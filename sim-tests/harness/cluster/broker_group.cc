@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "harness/cluster/broker_view.h"
 #include "runtime/gate.h"
@@ -34,6 +35,7 @@ KeyValues BrokerGroup::KeysForStart(int member) {
             {"dLegerPeers", FirstPeers()},
             {"dLegerSelfId", MemberId(member)}};
   }
+  if (shape_.has_controllers()) return cluster_.controllers().BrokerKeys();
   if (!keeps_old_files_) UpdateConfigFile(member);
   const bool is_master = own.file_says_master;
   // It is promoted once more, and two promotions at a time would make two masters of one term.
@@ -74,19 +76,20 @@ void BrokerGroup::Poll(Context& ctx, int member) {
   if (member == backup_.member && began >= backup_.at && all_logs_intact()) {
     backup_ = {.member = member, .image = machine(member).disk().Image()};
   }
-  shape_.is_dledger() ? PolledDLedger(timed, member) : PolledMasterOrSlave(timed, member);
+  shape_.elects() ? PolledElected(timed, member) : PolledMasterOrSlave(timed, member);
 }
 
-void BrokerGroup::PolledDLedger(Context& ctx, int member) {
+void BrokerGroup::PolledElected(Context& ctx, int member) {
   const ha::ReplicaState note = ReadReplicaFile(machine(member));
   CheckOneLeaderPerTerm(note);
-  if (note.log_intact) MarkIntact(member);
+  if (note.log_intact && (shape_.is_dledger() || IsInStoredSets(member))) MarkIntact(member);
   const int64_t term = TermLedBy(note, member);
   if (!members_[member].status.master || term == 0 || term < master_term_) return;
   if (term > master_term_ && (!ServesAsMaster(ctx, member) || term < master_term_)) return;
   master_ = member;
   master_term_ = term;
-  if (restores_members_ && !HasFirstMembers(note)) SetPeers(ctx, FirstPeers());
+  if (shape_.is_dledger() && restores_members_ && !HasFirstMembers(note))
+    SetPeers(ctx, FirstPeers());
 }
 
 void BrokerGroup::PolledMasterOrSlave(Context& ctx, int member) {
@@ -154,8 +157,12 @@ bool BrokerGroup::IsSettled(Tick since) const {
     const auto& link = own.status.ha_client_runtime_info;
     if (member != master_ && link->master_addr != HaAddress(machine(master_))) return false;
   }
-  if (!shape_.is_dledger()) return true;
+  if (!shape_.elects()) return true;
   if (TermLedBy(ReadReplicaFile(machine(master_)), master_) != master_term_) return false;
+  if (shape_.has_controllers()) {
+    return std::ranges::all_of(std::views::iota(0, size()),
+                               [this](int member) { return IsInStoredSets(member); });
+  }
   const KeyValues& keys = cluster_.options().broker_keys;
   const auto preferred =
       std::ranges::find(keys, "preferredLeaderId", &KeyValues::value_type::first);
@@ -164,6 +171,15 @@ bool BrokerGroup::IsSettled(Tick since) const {
 }
 
 // --- loss of data ---
+
+bool BrokerGroup::IsInStoredSets(int member) const {
+  return cluster_.controllers().AllHaveInSync(name(), ReadReplicaFile(machine(member)).store_id);
+}
+
+bool BrokerGroup::HasSuccessor(int member) const {
+  return std::ranges::any_of(std::views::iota(0, size()),
+                             [&](int other) { return other != member && IsInStoredSets(other); });
+}
 
 bool BrokerGroup::MarkLacking(int member) {
   const int bearable = shape_.is_dledger() && !members_change_ ? shape_.voters() / 2 : 1;
@@ -192,7 +208,7 @@ void BrokerGroup::BeginFailover(int source) {
 
 bool BrokerGroup::AllowLossOfCache(int member) {
   if (!MarkLacking(member)) return false;
-  if (shape_.is_dledger() || member != designated_) return true;
+  if (shape_.elects() || member != designated_) return true;
   // A SYNC_MASTER waits for its slaves only if it starts as the master (HA-21).
   UpdateConfigFile(member);
   oracle_.MayLoseSuffix(name(), cluster_.KeptBy(node(member), LogOnDisk::Layer::kDurable));
@@ -204,13 +220,14 @@ bool BrokerGroup::AllowLossOfDisk(int member) {
   if (!MarkLacking(member)) return false;
   members_[member].disk_is_new = true;
   UpdateConfigFile(member);
-  if (!shape_.is_dledger() && member == designated_) BeginFailover((member + 1) % size());
+  if (!shape_.elects() && member == designated_) BeginFailover((member + 1) % size());
   return true;
 }
 
 bool BrokerGroup::Promote(int member) {
-  if (shape_.is_dledger() || member == designated_ || !all_logs_intact()) return false;
-  // A slave that has missed the last promotion would take the same term (HA-24).
+  if (shape_.elects() || member == designated_ || !all_logs_intact()) return false;
+  // A slave that has missed the last promotion, and reaches nobody, would take the same term
+  // (HA-24).
   if (ReadReplicaFile(machine(member)).term + 1 == ReadReplicaFile(machine(designated_)).term)
     return false;
   designated_ = member;

@@ -48,6 +48,8 @@ class BrokerGroup {
   // that, because too many others lack data.
   bool AllowLossOfCache(int member);
   bool AllowLossOfDisk(int member);
+  // Controller mode: whether another member would be elected if the disk of `member` were lost.
+  bool HasSuccessor(int member) const;
   // Makes a slave the master, as soon as it answers. False: a member lacks data.
   bool Promote(int member);
   // Asks the leader once for another configuration. It stays until RestoreMembers.
@@ -84,11 +86,12 @@ class BrokerGroup {
   };
 
   void Poll(Context& ctx, int member);
-  void PolledDLedger(Context& ctx, int member);
+  void PolledElected(Context& ctx, int member);
   void PolledMasterOrSlave(Context& ctx, int member);
   bool ServesAsMaster(Context& ctx, int member);
   void MarkIntact(int member);
   void CheckOneLeaderPerTerm(const ha::ReplicaState& note);
+  bool IsInStoredSets(int member) const;
   bool MarkLacking(int member);
   void MarkSlavesLacking();
   void BeginFailover(int source);

@@ -88,6 +88,7 @@ Cluster::Cluster(sim::Simulation& sim, Oracle& oracle, ClusterOptions options)
                           ? nullptr
                           : std::make_unique<BrokerGroup>(*this, oracle, shape(i), NodesOf(i)));
   }
+  controllers_ = std::make_unique<ControllerFleet>(sim, oracle, options_.controllers, AccessKeys());
   for (int node = 0; node < node_count(); ++node) {
     if (group(BrokerOf(node)) == nullptr) continue;
     broker_machine(node).disk().WatchRemovals(
@@ -200,6 +201,7 @@ MessageQueue Cluster::WaitingQueue(MessageQueue queue, int32_t level) const {
 }
 
 void Cluster::StartAll() {
+  controllers_->StartAll();
   for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
   for (int i = 0; i < node_count(); ++i) StartBroker(i);
 }
@@ -393,6 +395,7 @@ void Cluster::HealAndWait(Context& ctx, nanoseconds at_most) {
     return all;
   };
   while (ctx.Now() < deadline) {
+    controllers_->StartAll();
     for (int i = 0; i < name_server_count(); ++i) StartNameServer(i);
     for (int i = 0; i < node_count(); ++i) StartBroker(i);
     if (!all_serve()) {
@@ -433,6 +436,7 @@ void Cluster::StopAll(Context& ctx, nanoseconds at_most) {
   };
   for (Node& node : brokers_) wait_for(node, node.machine->name());
   stops_all_ = false;
+  controllers_->StopAll();
   for (int i = 0; i < name_server_count(); ++i) StopNameServer(i);
   for (int i = 0; i < name_server_count(); ++i) {
     wait_for(name_servers_[At(i)], fmt::format("ns-{}", i));

@@ -23,6 +23,7 @@
 #include "access/options.h"
 #include "harness/checkers/disk_witness.h"
 #include "harness/checkers/oracle.h"
+#include "harness/cluster/controller_fleet.h"
 #include "harness/cluster/group_shape.h"
 #include "harness/cluster/log_on_disk.h"
 #include "harness/faults/disk_damage.h"
@@ -61,6 +62,7 @@ struct ClusterOptions {
   std::vector<GroupShape> shapes;  // by broker; those behind its end are single
   bool closed = false;             // SWARM-46: access control is on
   std::optional<OpenBroker> open_broker;
+  int controllers = 0;  // for the groups in controller mode
 };
 
 class Cluster {
@@ -162,6 +164,8 @@ class Cluster {
   sim::Process& broker(int number) { return *brokers_[At(number)].process; }
   sim::Machine& broker_machine(int number) { return *brokers_[At(number)].machine; }
   sim::Machine& name_server_machine(int number) { return *name_servers_[At(number)].machine; }
+
+  ControllerFleet& controllers() { return *controllers_; }
 
   // With which its operators and servers sign. All three are empty unless it is closed.
   access::Credentials credentials() const {
@@ -292,6 +296,7 @@ class Cluster {
   std::vector<Node> brokers_;                         // by node
   std::vector<std::unique_ptr<BrokerGroup>> groups_;  // by broker
   std::vector<std::unique_ptr<Loot>> loot_;           // by broker
+  std::unique_ptr<ControllerFleet> controllers_;      // never null
   const int64_t log_file_size_;
   DiskWitness witness_;
   // Broker, offset and id of each record that retention has taken from a member.

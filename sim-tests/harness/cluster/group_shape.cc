@@ -36,8 +36,9 @@ ha::ReplicaState ReadReplicaFile(sim::Machine& machine, sim::Disk::Layer layer) 
 }
 
 int64_t TermLedBy(const ha::ReplicaState& note, int member) {
-  const bool leads = note.voted_for == MemberId(member) && !note.epochs.empty() &&
-                     note.epochs.back().term == note.term;
+  const std::string self = note.store_id.empty() ? MemberId(member) : note.store_id;
+  const bool leads =
+      note.voted_for == self && !note.epochs.empty() && note.epochs.back().term == note.term;
   return leads ? note.term : 0;
 }
 

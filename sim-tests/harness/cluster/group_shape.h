@@ -11,7 +11,7 @@
 
 namespace rmq::simtest {
 
-enum class GroupMode : uint8_t { kDLedger, kSyncMaster, kAsyncMaster };
+enum class GroupMode : uint8_t { kDLedger, kSyncMaster, kAsyncMaster, kController };
 
 struct GroupShape {
   GroupMode mode = GroupMode::kAsyncMaster;
@@ -19,10 +19,12 @@ struct GroupShape {
   int learners = 0;  // of a DLedger group: its last members
 
   bool is_dledger() const { return mode == GroupMode::kDLedger; }
+  bool has_controllers() const { return mode == GroupMode::kController; }
+  bool elects() const { return is_dledger() || has_controllers(); }
   int voters() const { return size - learners; }
 };
 
-// The brokerRole of the master. REQUIRES: not kDLedger.
+// The brokerRole of the master. REQUIRES: the mode does not elect.
 const char* MasterRole(GroupMode mode);
 // The dLegerSelfId of a member: "n0".
 std::string MemberId(int member);

@@ -15,7 +15,10 @@ ReplicaGroup::ReplicaGroup(Cluster& name_servers, Oracle& oracle, GroupOptions o
     : name_servers_(name_servers),
       sim_(name_servers.sim()),
       oracle_(oracle),
-      options_(std::move(options)) {
+      options_(std::move(options)),
+      controllers_(sim_, oracle, options_.mode == GroupMode::kController ? options_.controllers : 0,
+                   {}) {
+  controllers_.StartAll();
   for (int i = 0; i < size(); ++i) {
     members_.push_back({.machine = &sim_.AddMachine(fmt::format("n{}", i), options_.disk)});
   }
@@ -42,6 +45,8 @@ KeyValues ReplicaGroup::KeysOf(int member) {
     keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
                              {"dLegerPeers", Peers(listed)},
                              {"dLegerSelfId", machine(member).name()}});
+  } else if (options_.mode == GroupMode::kController) {
+    std::ranges::move(controllers_.BrokerKeys(), std::back_inserter(keys));
   } else {
     const bool master = member == designated_;
     keys.insert(keys.end(), {{"brokerRole", master ? MasterRole(options_.mode) : "SLAVE"},

@@ -1,6 +1,6 @@
 // ReplicaGroup is the brokers of one name in the simulator, each on a machine of its own: a master
-// with slaves, or a DLedger group. Scenarios start, kill and promote them by number.
-// NameServers are those of a Cluster without brokers.
+// with slaves, a DLedger group, or a group with its controllers. Scenarios start, kill and promote
+// them by number. NameServers are those of a Cluster without brokers.
 //
 // Called from fibers of the test process; outlives the simulation's run.
 #pragma once
@@ -22,6 +22,7 @@ struct GroupOptions {
   bool sync_flush = false;
   KeyValues keys;
   sim::DiskOptions disk;
+  int controllers = 3;  // with kController; they start with the group
 };
 
 class ReplicaGroup {
@@ -65,6 +66,7 @@ class ReplicaGroup {
   std::string ha_address(int member);
   int size() const { return options_.size; }
   int founders() const { return options_.founders > 0 ? options_.founders : size(); }
+  ControllerFleet& controllers() { return controllers_; }
   const GroupOptions& options() const { return options_; }
 
  private:
@@ -82,6 +84,7 @@ class ReplicaGroup {
   Oracle& oracle_;
   const GroupOptions options_;
   std::vector<Member> members_;
+  ControllerFleet controllers_;
   int designated_ = 0;
 };
 

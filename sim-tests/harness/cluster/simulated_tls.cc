@@ -159,7 +159,8 @@ void SimulatedTls::RunMain(Context& ctx, sim::Process& process, sim::Process::Ma
     machine.disk().WriteFile(kKeyFile, identity_.key);
   }
   const std::string& name = process.name();
-  const bool serves = name == "broker" || name == "namesrv" || name == "filtersrv";
+  const bool serves =
+      name == "broker" || name == "namesrv" || name == "filtersrv" || name == "controller";
   const auto body = [&](runtime::Runtime& secured) -> Result<void> {
     TappedRuntime tapped(secured,
                          {process, *runtime::SecureNetwork::Of(secured.network()), machine_names_});

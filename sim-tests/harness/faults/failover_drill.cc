@@ -41,7 +41,8 @@ class FailoverDrill {
     const bool is_dledger = group_.shape().is_dledger();
     if (kind == 1) RMQ_TRY(StopMaster());
     if (kind == 2) RMQ_TRY(StartStaleMemberFirst());
-    if (kind == 3) RMQ_TRY(is_dledger ? KillLeaderWhileMemberIsAway() : CommitAtSlave());
+    if (kind == 3)
+      RMQ_TRY(group_.shape().elects() ? KillLeaderWhileMemberIsAway() : CommitAtSlave());
     if (kind == 4) RMQ_TRY(group_.shape().voters() >= 3 && is_dledger ? HandOver() : StopMaster());
     if (kind == 5) RMQ_TRY(group_.backup().image.has_value() ? RestoreBackup() : CopyStore());
     if (kind == 6) RMQ_TRY(CopyStore());
@@ -108,7 +109,8 @@ class FailoverDrill {
     Begin("a kill of the leader while a member was away");
     Isolation isolation(cluster_, group_, {replica_});
     RMQ_TRY(Commit(master_, 2));
-    RMQ_TRY(ctx_.SleepFor(seconds(1)));
+    // CONTROLLER-7: the record of the offset waits until the member has left the in-sync set.
+    RMQ_TRY(ctx_.SleepFor(seconds(group_.shape().has_controllers() ? 4 : 1)));
     cluster_.KillBroker(group_.node(master_));
     isolation.End();
     return {};
@@ -139,7 +141,9 @@ class FailoverDrill {
     RMQ_TRY(Stop(replica_));
     group_.UpdateConfigFile(replica_);
     cluster_.ReplaceDisk(group_.node(replica_), group_.machine(master_).disk().Image());
-    return {};
+    if (!group_.shape().has_controllers()) return {};
+    // The manual's step: the copy must not have the master's store id.
+    return group_.machine(replica_).disk().RemoveFile("store/config/replica.json");
   }
 
   // HA-18.

@@ -106,7 +106,7 @@ void FaultPlan::DrawHabitsOfOperator() {
     if (group == nullptr) continue;
     if (group->shape().is_dledger()) {
       if (draws.Draw("storm: members change", broker, 2) == 1) group->ExpectChangesOfMembers();
-    } else if (draws.Draw("storm: old config files", broker, 2) == 1) {
+    } else if (!group->shape().elects() && draws.Draw("storm: old config files", broker, 2) == 1) {
       group->KeepOldConfigFiles();
     }
     const auto member = static_cast<int>(draws.Draw("storm: backup of", broker, group->size()));
@@ -298,6 +298,7 @@ sim::Simulation::Machines FaultPlan::AllBut(const sim::Machine& machine) {
   };
   for (int i = 0; i < cluster_.node_count(); ++i) add(cluster_.broker_machine(i));
   for (int i = 0; i < cluster_.name_server_count(); ++i) add(cluster_.name_server_machine(i));
+  for (sim::Machine* controller : cluster_.controllers().machines()) add(*controller);
   for (int i = 0; i < workload_.client_count(); ++i) add(workload_.client_machine(i));
   return others;
 }

@@ -7,6 +7,7 @@
 #include "base/bytes.h"
 #include "broker/broker.h"
 #include "harness/retry.h"
+#include "runtime/gate.h"
 #include "sim/disk.h"
 #include "wire/message.h"
 #include "wire/name_rules.h"
@@ -66,6 +67,19 @@ class GroupFaultRun {
   }
 
   void Run() {
+    runtime::TaskGroup beside(ctx_);
+    // SWARM-70.
+    if (group_.shape().has_controllers() && (fault_.choice >> 12) % 4 == 1) {
+      beside.Spawn("fault of controllers", [this](Context& own) {
+        GroupFaultRun(own, cluster_, group_, fault_, count_).FailControllers();
+      });
+    }
+    RunKind();
+    beside.Wait();
+  }
+
+ private:
+  void RunKind() {
     using Kind = GroupFault::Kind;
     switch (fault_.kind) {
       case Kind::kLoseDisk:
@@ -80,12 +94,13 @@ class GroupFaultRun {
         sim_.ResetConnections(group_.machine(member_), group_.machine(other_));
         return count_("reset connections of members");
       case Kind::kChangeMaster:
-        return group_.shape().is_dledger() ? IsolateLeadersInTurn() : Promote();
+        return group_.shape().elects() ? IsolateLeadersInTurn() : Promote();
       case Kind::kCrashMajority:
-        return group_.shape().is_dledger() ? CrashMajority() : Promote();
+        return group_.shape().elects() ? CrashMajority() : Promote();
       case Kind::kCorruptByte:
         return CorruptByte();
       case Kind::kChangeMembers:
+        if (group_.shape().has_controllers()) return FailControllers();
         return group_.shape().is_dledger() ? ChangeMembers() : Promote();
       case Kind::kLoseMasterOfLaggard:
         return LoseMasterOfLaggard();
@@ -94,14 +109,60 @@ class GroupFaultRun {
     }
   }
 
- private:
   bool Sleep(nanoseconds duration) { return ctx_.SleepFor(duration).has_value(); }
 
   void LoseDisk() {
-    if (!group_.AllowLossOfDisk(member_)) return;
-    cluster_.LoseDisk(group_.node(member_));
-    count_("lose disk");
-    if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(member_));
+    const int node = group_.node(member_);
+    if (group_.shape().has_controllers()) {
+      // SWARM-35: a set of this member alone may still be on its way to the controllers.
+      cluster_.PowerCutBroker(node);
+      count_("power cut broker");
+      if (!Sleep(milliseconds(500))) return;
+    }
+    const bool is_survived = !group_.shape().has_controllers() ||
+                             (!group_.machine(member_).up() && group_.HasSuccessor(member_));
+    if (is_survived && group_.AllowLossOfDisk(member_)) {
+      cluster_.LoseDisk(node);
+      count_("lose disk");
+    } else if (!group_.shape().has_controllers()) {
+      return;
+    }
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(node);
+  }
+
+  // SWARM-70. Three bits of the choice say which controllers fail.
+  void FailControllers() {
+    ControllerFleet& fleet = cluster_.controllers();
+    std::vector<int> chosen;
+    sim::Simulation::Machines machines;
+    for (int i = 0; i < fleet.size(); ++i) {
+      if (((1 + fault_.choice % 7) >> i) % 2 == 0 && fleet.size() > 1) continue;
+      chosen.push_back(i);
+      machines.push_back(&fleet.machine(i));
+    }
+    const uint64_t kind = fault_.choice / 7 % 4;
+    if (kind == 0) {
+      const sim::Simulation::Machines member = {&group_.machine(member_)};
+      sim_.Partition(member, machines);
+      count_("cut a member off from controllers");
+      if (Sleep(fault_.lasts)) sim_.EndPartition(member, machines);
+      return;
+    }
+    // Empty witnesses need each known copy, so no member may lack its disk (CONTROLLER-11).
+    const bool loses_disks = kind == 1 && AllGroupsAreIntact();
+    for (const int i : chosen)
+      loses_disks ? fleet.LoseDisk(i) : kind == 2 ? fleet.Kill(i) : fleet.PowerCut(i);
+    count_(loses_disks ? "lose disks of controllers" : "crash controllers");
+    if (!Sleep(fault_.lasts)) return;
+    for (const int i : chosen) fleet.Start(i);
+  }
+
+  bool AllGroupsAreIntact() const {
+    for (int broker = 0; broker < cluster_.broker_count(); ++broker) {
+      const BrokerGroup* group = cluster_.group(broker);
+      if (group != nullptr && !group->all_logs_intact()) return false;
+    }
+    return true;
   }
 
   void Isolate(const char* name, const std::set<int>& members) {
@@ -130,7 +191,7 @@ class GroupFaultRun {
     count_("let a member lag");
     if (!Sleep(fault_.lasts / 2)) return;
     isolation.End();
-    if (!group_.shape().is_dledger() && !group_.Promote(laggard)) return;
+    if (!group_.shape().elects() && !group_.Promote(laggard)) return;
     cluster_.KillBroker(group_.node(master));
     if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(master));
   }
@@ -143,6 +204,8 @@ class GroupFaultRun {
       keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
                                {"dLegerPeers", group_.FirstPeers()},
                                {"dLegerSelfId", MemberId(member_)}});
+    } else if (group_.shape().has_controllers()) {
+      std::ranges::move(cluster_.controllers().BrokerKeys(), std::back_inserter(keys));
     } else if (fault_.choice / 8 % 2 == 0) {
       keys.insert(keys.end(), {{"brokerRole", "SLAVE"},
                                {"brokerId", "1"},
@@ -188,7 +251,7 @@ class GroupFaultRun {
   // two had the last messages, and the leader is the last to come back.
   void CrashMajority() {
     const int leader = group_.master();
-    const int third = group_.node((leader + 2) % group_.size());
+    const int third = group_.node((leader + std::min(2, group_.size() - 1)) % group_.size());
     Isolation isolation(cluster_, group_, {(leader + 1) % group_.size()});
     count_("crash a majority");
     if (!Sleep(microseconds(200) * (fault_.choice % 4096))) return;
@@ -275,6 +338,7 @@ Isolation::Isolation(Cluster& cluster, const BrokerGroup& group, const std::set<
   for (int i = 0; i < cluster.name_server_count(); ++i) {
     outside_.push_back(&cluster.name_server_machine(i));
   }
+  std::ranges::copy(cluster.controllers().machines(), std::back_inserter(outside_));
   sim_.Partition(inside_, outside_);
 }
 

@@ -19,10 +19,10 @@ struct GroupFault {
     kIsolateTwo,
     kOneWay,
     kResetConnections,
-    kChangeMaster,  // a promotion; with DLedger, three leaders are isolated in turn
+    kChangeMaster,  // a promotion; in the other modes, three leaders are isolated in turn
     kCrashMajority,
     kCorruptByte,
-    kChangeMembers,
+    kChangeMembers,        // in controller mode, a fault of the controllers
     kLoseMasterOfLaggard,  // a slave that lags is promoted, or a follower that lags may be elected
     kStartCopy,            // of a member's store, in another cluster
   };
@@ -42,7 +42,7 @@ using CountFault = std::function<void(const char* name)>;
 void CarryOut(Context& ctx, Cluster& cluster, BrokerGroup& group, const GroupFault& fault,
               const CountFault& count);
 
-// Cuts `members` off from the other members and from the NameServers, until its end.
+// Cuts `members` off from the other members, the NameServers and the controllers, until its end.
 class Isolation {
  public:
   Isolation(Cluster& cluster, const BrokerGroup& group, const std::set<int>& members);

@@ -63,7 +63,7 @@ void OffsetProber::Work(Context& ctx, client::ClientInstance& client, int broker
     const uint64_t reset = sim_.draws().Draw("offsets: reset", broker, kResetOdds);
     const bool happens = DrawHappens(sim_.draws(), "offsets: happens", broker);
     const bool resets = reset >= 1 && reset <= kFarthestReset;
-    if (!happens || (!resets && !cluster_.shape(broker).is_dledger())) continue;
+    if (!happens || (!resets && !cluster_.shape(broker).elects())) continue;
     if (!RunRound(ctx, client, broker, resets ? reset : 0).has_value())
       probed_[broker].shown.clear();
   }
@@ -128,7 +128,7 @@ Result<Tenure> OffsetProber::Look(Context& ctx, client::ClientInstance& client, 
   for (int i = 0; i < probed.reset_group_count; ++i) {
     ledger_.Seen(OffsetItem(broker, i), offset_of(ResetGroup(i)), {began, sim_.Now()});
   }
-  if (!cluster_.shape(broker).is_dledger()) return tenure;
+  if (!cluster_.shape(broker).elects()) return tenure;
 
   // ORACLE-49.
   const int64_t committed = offset_of(kCommittingGroup).value_or(-1);

@@ -290,7 +290,7 @@ wire::BrokerSurvey Surveyor::Changes(std::string_view since) const {
                             .cluster = config.cluster_name,
                             .address = self_.address(),
                             .id = self_.role.broker_id,
-                            .mode = config.ha.dledger ? "DLEDGER" : config.ha.role,
+                            .mode = std::string(ha::ModeName(config.ha)),
                             .term = self_.role.term,
                             .permission = config.broker_permission};
   const auto collect = [&](const auto& table, auto& rows, std::vector<std::string>& gone) {

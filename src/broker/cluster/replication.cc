@@ -8,9 +8,12 @@
 #include "access/signature.h"
 #include "broker/cluster/java_tables.h"
 #include "broker/cluster/peers.h"
+#include "ha/apache_member.h"
 #include "ha/log_repair.h"
-#include "ha/master_slave.h"
+#include "ha/operator_mode.h"
+#include "ha/role_loop.h"
 #include "wire/admin_headers.h"
+#include "wire/controller_bodies.h"
 #include "wire/from_chars.h"
 #include "wire/namesrv_headers.h"
 #include "wire/route_data.h"
@@ -90,6 +93,15 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
         fmt::format("{}: {}={}: {}", wrong.place.empty() ? schema.Find(cause)->place : wrong.place,
                     key, wrong.text, why));
   };
+  if (config.ha.controller) {
+    const std::string_view on = "enableControllerMode";
+    if (config.ha.dledger) return refuse(on, on, "it excludes enableDLegerCommitLog=true");
+    const std::vector<std::string> addresses = SplitAddresses(config.ha.controller_addresses);
+    const bool are_addresses = std::ranges::all_of(
+        addresses, [](const std::string& one) { return HostPort::Parse(one).has_value(); });
+    if (are_addresses && !addresses.empty()) return {};
+    return refuse("controllerAddr", on, "controller mode needs its controllers: host:port;…");
+  }
   if (!config.ha.dledger) {
     if (config.ha.role != ha::kSlave || config.broker_id > 0) return {};
     return refuse("brokerId", "brokerRole", "with brokerRole=SLAVE it must be greater than 0");
@@ -132,34 +144,37 @@ Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary, bool 
   RMQ_TRY(node_.Load(ctx, primary, /*starts_as_replica=*/has_leader_elsewhere));
   if (config_.ha.dledger) {
     StartDLedger(may_have_lost);
+  } else if (config_.ha.controller) {
+    RMQ_TRY(StartControllerMode(ctx, may_have_lost));
   } else {
     // HA-26: slaves must not go back to a loss whose readers have long returned.
     if (may_have_lost && !config_.is_replica() && !recovered_ends_.has_known_loss()) {
       for (ha::Epoch& epoch : node_.state.epochs) epoch.after_loss = false;
     }
-    protocol_ = std::make_unique<ha::MasterSlave>(
-        node_, ha::MasterSlave::Start{.may_have_lost = may_have_lost,
-                                      .accepts_loss = config_.accept_data_loss});
+    mode_ = std::make_unique<ha::OperatorMode>(
+        node_, election_.emplace(node_, may_have_lost),
+        ha::OperatorMode::Start{.may_have_lost = may_have_lost,
+                                .accepts_loss = config_.accept_data_loss});
   }
-  watch_.emplace(node_, *protocol_);
+  watch_.emplace(node_, *mode_);
   RMQ_TRY(node_.Save(ctx));
   RMQ_TRY(Listen(ctx));
   if (config_.ha.role == ha::kSyncMaster && config_.ha.in_sync_replicas < 2 &&
-      !config_.ha.dledger) {
+      !config_.ha.elects()) {
     RMQ_LOG(node_.runtime.log(), kWarn, "ha",
             "{}: inSyncReplicas={}: this SYNC_MASTER waits for no slave; 2 waits for one",
             schema_.Find("inSyncReplicas")->place, config_.ha.in_sync_replicas);
   }
   config_.followers.role.Connect(
-      [this] { protocol_->RoleChanged(); },
+      [this] { mode_->RoleChanged(); },
       [this](Context&, std::string_view role) { return PrepareRole(role); });
   config_.followers.replicas.Connect([this] { node_.replicas.Update(); });
   ctx.executor().Spawn(gate_, "replication", [this](Context& own) {
-    protocol_->Run(own);
+    ha::RunRoles(own, node_, *election_, *mode_);
     ended_.NotifyAll();
   });
   ctx.executor().Spawn(upkeep_, "mend log",
-                       [this](Context& own) { ha::RepairFromReplicas(own, node_, *protocol_); });
+                       [this](Context& own) { ha::RepairFromReplicas(own, node_, *mode_); });
   ctx.executor().Spawn(upkeep_, "watch replicas", [this](Context& own) { watch_->Run(own); });
   return {};
 }
@@ -167,9 +182,11 @@ Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary, bool 
 void Replication::StartDLedger(bool may_have_lost) {
   // NameServers know the term as this version, which outlasts a note that was deleted.
   if (node_.state.term == 0) node_.state.term = metadata_.topics().data_version().state_version;
-  auto dledger = std::make_unique<ha::DLedger>(node_, PeersOf(config_), may_have_lost);
+  // DLEDGER-3: a log that was intact in another mode counts for nothing in the first election.
+  election_.emplace(node_, may_have_lost || ha::LastConfiguration(node_.state.epochs) == nullptr);
+  auto dledger = std::make_unique<ha::DLedgerMode>(node_, *election_, PeersOf(config_));
   dledger_ = dledger.get();
-  protocol_ = std::move(dledger);
+  mode_ = std::move(dledger);
   const ha::Membership& membership = dledger_->membership();
   if (!ha::HaveSameTarget(membership.configuration(), membership.static_configuration())) {
     RMQ_LOG(node_.runtime.log(), kWarn, "ha",
@@ -186,8 +203,40 @@ void Replication::StartDLedger(bool may_have_lost) {
       nullptr, [this](Context&, std::string_view id) { return PreparePreferredLeader(id); });
 }
 
+Result<void> Replication::StartControllerMode(Context& ctx, bool may_have_lost) {
+  const auto path = [&](const std::string& configured, std::string_view name) {
+    return configured.empty() ? fmt::format("{}/{}", config_.store_root, name) : configured;
+  };
+  const ha::ApacheMemberFiles apaches{
+      .epochs = path(config_.ha.apache_epoch_file, "epochFileCheckpoint"),
+      .identity = path(config_.ha.apache_identity_file, "brokerIdentity")};
+  RMQ_TRY(ha::AdoptApacheMember(ctx, node_, apaches));
+  if (node_.state.term == 0) node_.state.term = metadata_.topics().data_version().state_version;
+  ha::JoinControllerMode(node_);
+  auto mode = std::make_unique<ha::ControllerMode>(node_, election_.emplace(node_, may_have_lost));
+  controller_mode_ = mode.get();
+  mode_ = std::move(mode);
+  RMQ_TRY(node_.Save(ctx));
+  return ha::SetApacheMemberAside(ctx, node_, apaches);
+}
+
+Result<raft::HeartbeatReply> Replication::CallController(Context& ctx, const std::string& address,
+                                                         const raft::Heartbeat& heartbeat) {
+  wire::RemotingCommand request = wire::MakeRequest(static_cast<RequestCode>(raft::kHeartbeatCode));
+  request.body = Bytes::Copy(wire::ToJson(heartbeat));
+  RMQ_TRY(const wire::RemotingCommand answer, client_.Call(ctx, address, std::move(request)));
+  if (answer.response_code() == wire::ResponseCode::kRequestCodeNotSupported) {
+    return Fail(ErrorCode::kRejected, "it is Apache's controller, or no controller at all");
+  }
+  if (answer.response_code() != wire::ResponseCode::kSuccess) {
+    return Fail(ErrorCode::kRejected, answer.remark);
+  }
+  return wire::FromJson<raft::HeartbeatReply>(answer.body);
+}
+
 // The key shows the group's goal: an update to the text that a key has is passed over.
 void Replication::MembersChanged() {
+  if (dledger_ == nullptr) return;
   const ha::Membership& membership = dledger_->membership();
   static_cast<void>(schema_.Update(
       "dLegerPeers", ha::PeersText(membership.WithStaticAddresses(membership.configuration()))));
@@ -233,7 +282,7 @@ Result<void> Replication::PreparePreferredLeader(std::string_view id) const {
 }
 
 Result<void> Replication::PrepareRole(std::string_view role) {
-  if (config_.ha.dledger || role != ha::kSlave) return {};
+  if (config_.ha.elects() || role != ha::kSlave) return {};
   const int64_t id = ParseCount(schema_.Find("brokerId")->text);
   if (id == 0) {
     return Fail(ErrorCode::kInvalidArgument,
@@ -253,16 +302,16 @@ Result<void> Replication::Listen(Context& ctx) {
                ->port;
   }
   RMQ_TRY(const IpAddress ip, IpAddress::Parse(config_.bind_address));
-  server_ = std::make_unique<ha::LogServer>(node_, *protocol_);
+  server_ = std::make_unique<ha::LogServer>(node_, *mode_);
   const Result<Endpoint> at = server_->Listen(ctx, {ip, static_cast<uint16_t>(port)});
   if (at.has_value()) {
     const std::string& announced = config_.ha.announced_ip;
-    ha_address_ = JoinHostAndPort(announced.empty() ? host_ : announced, at->port);
+    node_.identity.ha_address = JoinHostAndPort(announced.empty() ? host_ : announced, at->port);
     return schema_.Set("haListenPort", fmt::to_string(at->port), config::ConfigOrigin::kDefault);
   }
   const std::string_view key = config_.ha.dledger ? "dLegerPeers" : "haListenPort";
   const Error error = WithContext(at.error(), fmt::format("the port for replication ({})", key));
-  if (config_.ha.dledger || config_.ha.role != ha::kAsyncMaster) return Fail(error);
+  if (config_.ha.elects() || config_.ha.role != ha::kAsyncMaster) return Fail(error);
   RMQ_LOG(node_.runtime.log(), kWarn, "ha", "{}; no slave can follow this broker",
           error.ToString());
   return {};
@@ -270,15 +319,14 @@ Result<void> Replication::Listen(Context& ctx) {
 
 void Replication::Close(Context& ctx) {
   upkeep_.Close(ctx);
-  if (protocol_ != nullptr) protocol_->Stop();
+  if (election_.has_value()) election_->Stop();
   if (gate_.fiber_count() > 0) static_cast<void>(ended_.Wait(ctx));
   gate_.Close(ctx);
   if (node_.log.writing() != store::Writing::kAlone) node_.StepDown();
   if (server_ != nullptr) server_->Close(ctx);
   client_.Close(ctx);
   if (node_.log.writing() == store::Writing::kRefused) static_cast<void>(node_.log.Settle(ctx));
-  if (protocol_ != nullptr)
-    static_cast<void>(node_.Save(ctx));  // It may have been fenced just now.
+  if (mode_ != nullptr) static_cast<void>(node_.Save(ctx));  // It may have been fenced just now.
 }
 
 Result<void> Replication::StopWriting(Context& ctx) {
@@ -323,7 +371,7 @@ std::vector<ha::Member> Replication::FindMembers(Context& ctx) {
   std::vector<ha::Member> members;
   for (const auto& [address, id] : ids) {
     Result<ha::Member> member = Identify(ctx, id, address);
-    if (member.has_value() && member->ha_address != ha_address_) {
+    if (member.has_value() && member->ha_address != node_.identity.ha_address) {
       members.push_back(*std::move(member));
     }
   }
@@ -331,6 +379,26 @@ std::vector<ha::Member> Replication::FindMembers(Context& ctx) {
     for (const std::string& name_server : name_servers) client_.Disconnect(name_server);
   }
   return members;
+}
+
+// HA-23. Only our NameServers tell it.
+int64_t Replication::RegisteredTerm(Context& ctx) {
+  int64_t term = 0;
+  const wire::GetBrokerMemberGroupRequestHeader header{.cluster_name = config_.cluster_name,
+                                                       .broker_name = config_.broker_name};
+  Context timed = ctx.WithTimeout(kMemberTimeout);
+  runtime::TaskGroup group(timed);
+  for (const std::string& name_server : SplitAddresses(config_.namesrv_addr)) {
+    group.Spawn("ask for term", [&, name_server](Context& own) {
+      const auto answer = client_.Call(
+          own, name_server, wire::MakeRequest(RequestCode::kGetBrokerMemberGroup, header));
+      if (!answer.has_value()) return;
+      const int64_t told = ParseCount(answer->ext_fields.Find("stateVersion").value_or(""));
+      if (told < ha::kMaxTerm) term = std::max(term, told);
+    });
+  }
+  group.Wait();
+  return term;
 }
 
 // HA-33.
@@ -367,8 +435,13 @@ Result<ha::Member> Replication::Identify(Context& ctx, int64_t broker_id,
 
 void Replication::Describe(std::map<std::string, std::string>& facts) const {
   if (node_.leads) facts["logFormat"] = fmt::to_string(node_.log.format());
-  if (dledger_ == nullptr) return;
-  facts["dLegerLeaderId"] = dledger_->leader();
+  if (controller_mode_ != nullptr) {
+    facts["brokerControllerId"] = fmt::to_string(node_.identity.broker_id);
+    facts["masterEpoch"] = fmt::to_string(node_.state.term);
+    if (node_.leads) facts["syncStateSet"] = controller_mode_->InSyncBrokerIds();
+  }
+  if (dledger_ == nullptr || !election_.has_value()) return;
+  facts["dLegerLeaderId"] = (*election_)->leader();
   facts["dLegerMembers"] = dledger_->membership().configuration().Describe();
   facts["dLegerSelfId"] = node_.identity.member;
   facts["dLegerTerm"] = fmt::to_string(node_.state.term);
@@ -385,13 +458,13 @@ void Replication::DescribeHistory(std::map<std::string, std::string>& facts) con
 }
 
 bool Replication::LogMayDiverge() const {
-  return !config_.ha.dledger && !node_.leads && !follows_master() && has_had_replicas() &&
+  return !config_.ha.elects() && !node_.leads && !follows_master() && has_had_replicas() &&
          node_.state.term > node_.state.epochs.back().term;
 }
 
 int64_t Replication::ExpectedReplicaCount() const {
-  const int64_t known = std::ssize(protocol_->ExpectedReplicas());
-  if (config_.ha.dledger || config_.ha.role != ha::kSyncMaster) return known;
+  const int64_t known = std::ssize(mode_->ExpectedReplicas());
+  if (config_.ha.elects() || config_.ha.role != ha::kSyncMaster) return known;
   return std::max<int64_t>(known, config_.ha.in_sync_replicas - 1);
 }
 
@@ -412,6 +485,7 @@ std::string Replication::WhyWaiting() const {
   if (!node_.leads) {
     return node_.last_warning().empty() ? "it looks for the other members" : node_.last_warning();
   }
+  if (controller_mode_ != nullptr) return node_.last_warning();
   if (node_.log.writing() != store::Writing::kWithoutReplicas) return {};
   return fmt::format(
       "sends are answered SLAVE_NOT_AVAILABLE while fewer than {} slaves are in sync. Start a "
@@ -421,6 +495,25 @@ std::string Replication::WhyWaiting() const {
 
 remoting::Answer Replication::Status(remoting::Request& request) {
   return request.OkWithJson(status());
+}
+
+// CONTROLLER-26: Apache's epochs are our terms.
+remoting::Answer Replication::Epochs(remoting::Request& request) {
+  if (controller_mode_ == nullptr) {
+    return Fail(ErrorCode::kInvalidArgument, "this broker has no enableControllerMode=true");
+  }
+  wire::EpochEntryCache cache{.broker_id = node_.leads ? 0 : node_.identity.broker_id,
+                              .broker_name = config_.broker_name,
+                              .cluster_name = config_.cluster_name,
+                              .max_offset = node_.log.written().value};
+  for (const ha::Epoch& epoch : node_.state.epochs) {
+    if (!cache.epoch_list.empty()) {
+      if (cache.epoch_list.back().epoch == epoch.term) continue;
+      cache.epoch_list.back().end_offset = epoch.begin;
+    }
+    cache.epoch_list.push_back({.epoch = epoch.term, .start_offset = epoch.begin});
+  }
+  return request.OkWithJson(cache);
 }
 
 wire::HaRuntimeInfo Replication::status() const {

@@ -11,7 +11,8 @@
 #include "broker/tables/metadata.h"
 #include "broker/tables/recovered_ends.h"
 #include "config/schema.h"
-#include "ha/dledger.h"
+#include "ha/controller_mode.h"
+#include "ha/dledger_mode.h"
 #include "ha/log_server.h"
 #include "ha/node.h"
 #include "ha/replica_watch.h"
@@ -39,16 +40,16 @@ class Replication final : private ha::Host {
   void Close(Context& ctx);
 
   ha::RoleSessions& role_sessions() { return node_.role_sessions; }
-  // HA-41: returns when the slaves that keep up have the log up to `end`, or `ctx` ends. What a
-  // DLedger leader has committed is safe already.
+  // HA-41: returns when the slaves that keep up have the log up to `end`, or `ctx` ends. What an
+  // elected leader has committed is safe already.
   void AwaitSlaves(Context& ctx, CommitLogOffset end) {
-    if (dledger_ == nullptr) static_cast<void>(node_.replicas.AwaitCopies(ctx, end));
+    if (!config_.ha.elects()) static_cast<void>(node_.replicas.AwaitCopies(ctx, end));
   }
   // Ends a master's session: puts fail, and the last of their callbacks has come when it returns.
   Result<void> StopWriting(Context& ctx);
 
   // For replicas and NameServers; empty: nobody listens.
-  const std::string& ha_address() const { return ha_address_; }
+  const std::string& ha_address() const { return node_.identity.ha_address; }
   bool has_had_replicas() const { return !node_.state.epochs.empty(); }
   bool has_replicas() const { return !node_.replicas.all().empty(); }
   bool follows_master() const { return node_.source.has_value(); }
@@ -72,14 +73,18 @@ class Replication final : private ha::Host {
   std::string WhyWaiting() const;
   // How many replicas this broker should have as a master.
   int64_t ExpectedReplicaCount() const;
-  // For GET_BROKER_RUNTIME_INFO: the log format, and with DLedger members, leader and term.
+  // For GET_BROKER_RUNTIME_INFO: the log format, and an elected group's members and term.
   void Describe(std::map<std::string, std::string>& facts) const;
   // For the Console: the last epochs, as "term:begin term:begin", and whom it has voted for.
   void DescribeHistory(std::map<std::string, std::string>& facts) const;
   remoting::Answer Status(remoting::Request& request);  // GET_BROKER_HA_STATUS, 907
+  remoting::Answer Epochs(remoting::Request& request);  // GET_BROKER_EPOCH_CACHE, 1007
 
  private:
   std::vector<ha::Member> FindMembers(Context& ctx) override;
+  int64_t RegisteredTerm(Context& ctx) override;
+  Result<raft::HeartbeatReply> CallController(Context& ctx, const std::string& address,
+                                              const raft::Heartbeat& heartbeat) override;
   int64_t StateId() const override { return metadata_.log().state_id(); }
   void CopyBegins() override { metadata_.MasterMayChange(); }
   Bytes TakeSnapshot(Context& ctx) override { return metadata_.TakeSnapshot(ctx); }
@@ -109,6 +114,7 @@ class Replication final : private ha::Host {
   void MembersChanged() override;
 
   void StartDLedger(bool may_have_lost);
+  Result<void> StartControllerMode(Context& ctx, bool may_have_lost);
   Result<void> PrepareMembers(Context& ctx, std::string_view peers);
   Result<void> PreparePreferredLeader(std::string_view id) const;
   Result<void> PrepareRole(std::string_view role);
@@ -122,14 +128,15 @@ class Replication final : private ha::Host {
   const std::string host_;
   remoting::Client client_;
   ha::Node node_;
-  std::unique_ptr<ha::Protocol> protocol_;
-  ha::DLedger* dledger_ = nullptr;  // `protocol_`, if it is that
-  std::string told_members_;        // as the log has last said them
+  std::optional<ha::ElectionState> election_;
+  std::unique_ptr<ha::Mode> mode_;
+  ha::DLedgerMode* dledger_ = nullptr;             // `mode_`, if it is that
+  ha::ControllerMode* controller_mode_ = nullptr;  // likewise
+  std::string told_members_;                       // as the log has last said them
   std::unique_ptr<ha::LogServer> server_;
-  std::string ha_address_;
   std::optional<ha::ReplicaWatch> watch_;
   runtime::Gate upkeep_;
-  runtime::Gate gate_;  // of the protocol
+  runtime::Gate gate_;  // of the role loop
   runtime::Condition ended_;
 };
 

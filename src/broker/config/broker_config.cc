@@ -151,8 +151,8 @@ void AddIdentity(ConfigSchema& schema, BrokerConfig& c) {
              {.required = true, .important = true});
   // Files for DLedger say -1.
   schema.Add("brokerId", c.broker_id, kAtStart,
-             "0 for a master; above 0, and different for each, for its slaves. With DLedger the "
-             "election decides.",
+             "0 for a master; above 0, and different for each, for its slaves. With DLedger and in "
+             "controller mode the election decides.",
              {.min = -1, .important = true});
   schema.Add("brokerIP1", c.broker_ip, kAtStart,
              {"The address or host name that clients are told to connect to. Set it in containers, "
@@ -582,7 +582,8 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
              "Lets a SYNC_MASTER acknowledge with fewer copies while slaves are out of sync, down "
              "to minInSyncReplicas.");
   schema.Add("minInSyncReplicas", o.min_in_sync_replicas, c.followers.replicas,
-             "The fewest copies that enableAutoInSyncReplicas accepts, including the master's.");
+             "The fewest copies that enableAutoInSyncReplicas and controller mode accept, "
+             "including the master's.");
   schema.Add("haMaxGapNotInSync", o.max_gap_not_in_sync, c.followers.replicas,
              {"A replica whose replication lag reaches this size is out of sync.", "bytes"},
              {.min = 1});
@@ -634,6 +635,31 @@ void AddDLedgerKeys(ConfigSchema& schema, BrokerConfig& c) {
              {.needs = kDLedger});
 }
 
+void AddControllerKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Automatic failover (controller mode)");
+  ha::Options& o = c.ha;
+  constexpr std::string_view kController = "enableControllerMode";
+  schema.Add(kController, o.controller, kAtStart,
+             "Lets the brokers of this name elect their master with the help of controllers. A "
+             "send is acknowledged once all brokers in sync have it.");
+  schema.Add("controllerAddr", o.controller_addresses, kAtStart,
+             "The controllers, as host:port;host:port.", {.needs = kController});
+  schema.Add(
+      "haMaxTimeSlaveNotCatchup", o.max_lag_ms, kLive,
+      {"A slave that lags by this time leaves the in-sync set. Sends wait for it until then.",
+       "ms"},
+      {.min = 1000, .needs = kController});
+  schema.Add("asyncLearner", o.async_learner, kAtStart,
+             "This broker copies the log, but never joins the in-sync set and never leads.",
+             {.needs = kController});
+  schema.Add("storePathEpochFile", o.apache_epoch_file, kAtStart,
+             {"Where Apache's broker has left its epochs. They are read at the first start.", "",
+              "epochFileCheckpoint in storePathRootDir"});
+  schema.Add("storePathBrokerIdentity", o.apache_identity_file, kAtStart,
+             {"Where Apache's broker has left its id. It is read at the first start.", "",
+              "brokerIdentity in storePathRootDir"});
+}
+
 void AddMetricsKeys(ConfigSchema& schema, BrokerConfig& c) {
   metrics::AddKeys(schema, c.metrics);
   schema.BeginSection("Groups of metrics");
@@ -661,7 +687,7 @@ void MarkCriticalKeys(ConfigSchema& schema) {
   schema.MarkCritical({"brokerClusterName", "brokerName", "brokerId", "brokerRole",
                        "haMasterAddress", "recoverFromSlave", "inSyncReplicas", "minInSyncReplicas",
                        "enableAutoInSyncReplicas", "enableDLegerCommitLog", "dLegerGroup",
-                       "dLegerPeers", "dLegerSelfId"});
+                       "dLegerPeers", "dLegerSelfId", "enableControllerMode", "controllerAddr"});
   schema.MarkCritical({"bindAddress", "brokerPermission", "configBlackList",
                        "autoCreateTopicEnable", "autoCreateSubscriptionGroup"});
   schema.MarkCritical({"storePathRootDir", "storePathCommitLog", "readOnlyCommitLogStorePaths"});
@@ -691,6 +717,7 @@ void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   AddRetentionKeys(schema, config);
   AddReplicationKeys(schema, config);
   AddDLedgerKeys(schema, config);
+  AddControllerKeys(schema, config);
   AddMetricsKeys(schema, config);
   AddAccessKeys(schema, config.access);
   schema.AddIgnored("readOnlyCommitLogStorePaths", config::ConfigType::kString, "",

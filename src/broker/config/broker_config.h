@@ -191,7 +191,7 @@ struct BrokerConfig {
   bool readable() const { return (broker_permission & 4) != 0; }
   bool writable() const { return (broker_permission & 2) != 0; }
   // It begins as one, at least.
-  bool is_replica() const { return ha.dledger || ha.role == ha::kSlave; }
+  bool is_replica() const { return ha.elects() || ha.role == ha::kSlave; }
   bool sync_flush() const { return flush_disk_type == kSyncFlush; }
   store::FlushMode flush_mode_of_store() const {
     return sync_flush() ? store::FlushMode::kSyncFlush : store::FlushMode::kAsyncFlush;

@@ -101,12 +101,11 @@ SIM_TEST(BrokerConfigFile, AnUnsupportedValueIsRefusedWithTheValueToWrite) {
   for (const char* key :
        {"useTLS", "lockInStrictMode", "timerStopDequeue", "timerStopEnqueue", "forceVerifyPropCRC",
         "timerRocksDBEnable", "transRocksDBEnable", "indexRocksDBEnable",
-        "popConsumerKVServiceEnable", "rocksdbCQDoubleWriteEnable", "allAckInSyncStateSet",
+        "popConsumerKVServiceEnable", "rocksdbCQDoubleWriteEnable",
         "enableSlaveActingMaster", "duplicationEnable"}) {
     expect_refused(key, "true", "false");
   }
   expect_refused("messageStorePlugIn", "com.example.TieredStore", "");
-  expect_refused("controllerAddr", "10.0.0.1:9878", "");
   expect_refused("storeType", "defaultRocksDB", "default");
 }
 

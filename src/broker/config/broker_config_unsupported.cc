@@ -16,8 +16,6 @@ struct UnsupportedKey {
   std::string_view reason;
 };
 
-constexpr std::string_view kNoController =
-    "this broker has no controller mode; enableDLegerCommitLog gives automatic failover";
 constexpr std::string_view kNoActingMaster =
     "a slave of this broker never acts for its master; enableDLegerCommitLog gives automatic "
     "failover";
@@ -30,15 +28,10 @@ constexpr std::string_view kOneIndexSwitch = "messageIndexEnable turns this brok
 // Apache's keys whose other values change what is stored or who gets it, in a way that this broker
 // does not implement (BROKER-46).
 constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
-    {"allAckInSyncStateSet", kBool, "false",
-     "this broker has no controller mode; a SYNC_MASTER waits for inSyncReplicas copies"},
-    {"asyncLearner", kBool, "false", kNoController},
-    {"controllerAddr", kString, "", kNoController},
-    {"enableControllerMode", kBool, "false", kNoController},
-    {"syncFromLastFile", kBool, "false", kNoController},
     {"enableRemoteEscape", kBool, "false", kNoActingMaster},
     {"enableSlaveActingMaster", kBool, "false", kNoActingMaster},
-    {"duplicationEnable", kBool, "false", "this broker replicates by brokerRole or DLedger only"},
+    {"duplicationEnable", kBool, "false",
+     "this broker replicates by brokerRole, DLedger or controller mode only"},
     {"lockInStrictMode", kBool, "false",
      "this broker grants queue locks without asking a majority of its replicas"},
 

@@ -441,7 +441,7 @@ void PullProcessor::Reply(PullRequest& pull, Result<store::GetResult> got) {
 
 // HA-50: a reader of messages that are in no memory is sent to a slave.
 int64_t PullProcessor::NextBroker(const PullRequest& pull, const store::GetResult& got) const {
-  if (self_.config.ha.dledger) {
+  if (self_.config.ha.elects()) {
     return detours_.BrokerIdFor(pull.request.connection()->id(), self_.runtime.clock().Now());
   }
   if (!self_.config.slave_read_enable || got.messages.empty()) return 0;

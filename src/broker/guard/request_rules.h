@@ -137,6 +137,7 @@ consteval auto MakeRequestRules() {
       {Code::kDeleteExpiredCommitLog, kCluster, kUpdate | kDelete},
       {Code::kQueryConsumeQueue, kFields, kGet, "topic"},
       {Code::kGetBrokerHaStatus, kCluster, kGet},
+      {Code::kGetBrokerEpochCache, kCluster, kGet},
       {Code::kExchangeBrokerHaInfo, kSuperUser},
       {Code::kGetColdDataFlowCtrInfo, kCluster, kGet},
       {Code::kGetBrokerConfig, kCluster, kGet},

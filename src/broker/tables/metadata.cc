@@ -123,7 +123,7 @@ Result<void> Metadata::CatchUp(Context& ctx) {
 void Metadata::AdoptStoredTopics(const std::function<bool(const std::string&)>& was_deleted) {
   using enum StateMachine::Origin;
   // A member of a DLedger group gets its topics from the others.
-  const bool lost = topics_.origin() == kNoFile && !config_.ha.dledger;
+  const bool lost = topics_.origin() == kNoFile && !config_.ha.elects();
   if (!lost && !(topics_.origin() == kFileWithoutOffset && store_.was_aborted())) return;
   for (const std::string& topic : store_.Topics()) {
     if (topic == store::kMetadataTopic || was_deleted(topic)) continue;
@@ -336,7 +336,7 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
     RMQ_TRY(table->Restore(json, store_.log().written()));
   }
   // META-15: as the next leader, a DLedger member must log what a leader of release 0.2 has not.
-  if (!config_.ha.dledger) {
+  if (!config_.ha.elects()) {
     // HA-14: without its record, nothing says how much of the log this progress rests on.
     if (offsets_.HasUnloggedOf(wire::kTransGroup)) offsets_.RemoveGroup(wire::kTransGroup);
     offsets_.ForgetUnlogged();
@@ -363,7 +363,7 @@ Result<void> Metadata::LogWillBeCut(Context& ctx) {
   offsets_.RemoveGroup(wire::kTransGroup);
   offsets_.ForgetUnlogged();  // HA-43
   // A leader's timers rest on committed messages alone, which are never cut.
-  RMQ_TRY(deliveries_.Forget(ctx, *directory_, /*timers_too=*/!config_.ha.dledger));
+  RMQ_TRY(deliveries_.Forget(ctx, *directory_, /*timers_too=*/!config_.ha.elects()));
   return Save(ctx);
 }
 

@@ -470,6 +470,9 @@ export default {
   "Half messages whose transaction has not ended": "事务尚未结束的半消息数",
   "Term and first position of the last masters' parts of the log":
     "最近各主节点所写日志的任期和起始位置",
+  "Its id in controller mode": "它在 Controller 模式中的 ID",
+  "The latest term that it knows": "它所知的最新任期",
+  "The ids of the brokers that each send waits for": "每次发送都要等待的 Broker 的 ID",
   "The DLedger group as this member sees it": "该成员所见的 DLedger 组",
   "How many of these it holds now": "当前持有的数量",
   "How many there were, how many were refused, how long they took": "总数、被拒绝的数量和耗时",

@@ -160,6 +160,9 @@ void Appender::Submit(PutRequest request) {
   if (state_.failure.has_value()) return answer(Fail(*state_.failure));
   if (closing_) return answer(Fail(ErrorCode::kUnavailable, "the store is closing"));
   if (writing() == Writing::kRefused) return answer(Fail(NoMaster()));
+  if (!refusal_.empty() && !request.message.is_metadata) {
+    return answer(Fail(ErrorCode::kUnavailable, refusal_));
+  }
   using TopicState = MessageStore::TopicState;
   const std::string& topic = request.message.topic;
   const TopicState topic_state = state_.topic_guard ? state_.topic_guard(topic) : TopicState::kOpen;
@@ -543,6 +546,7 @@ void Appender::Written(Batch batch) {
   state_.counters.put_bytes +=
       static_cast<uint64_t>(batch.end - batch.begin - batch.metadata_bytes);
   MakeNextFileAhead();
+  batch.needs_sync |= sync_is_required_;
   if (batch.needs_sync) {
     sync_wanted_ = batch.end;
   } else {

@@ -71,6 +71,8 @@ class Appender {
 
   // --- for ReplicatedLog, which describes them ---
   void SetWriting(Writing writing, nanoseconds replica_timeout);
+  void RequireSync(bool required) { sync_is_required_ = required; }
+  void RefuseMessages(std::string reason) { refusal_ = std::move(reason); }
   Writing writing() const { return commits_.writing(); }
   void Confirm(CommitLogOffset until) { commits_.Confirm(until); }
   void OfferUnwritten(UniqueFunction<void(const Error&)> withdrawn) {
@@ -147,6 +149,8 @@ class Appender {
   CommitQueue commits_;
   UniqueFunction<void(const Error&)> withdrawn_;
   FlushMode mode_;
+  bool sync_is_required_ = false;  // ReplicatedLog::RequireSync
+  std::string refusal_;            // ReplicatedLog::RefuseMessages
   nanoseconds longest_wait_ = nanoseconds::max();
   runtime::Gate* gate_ = nullptr;
   // Answers in the run queue, which may outlive the store.

@@ -56,6 +56,7 @@ export async function replication(broker) {
     broker.up &&
     broker.native &&
     broker.role === "slave" &&
+    mode !== "CONTROLLER" &&
     !all.some(({ up, id }) => up && id === 0);
   return [
     h(

@@ -1,0 +1,318 @@
+#include "ha/controller_mode.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "base/assert.h"
+#include "base/marks.h"
+#include "runtime/gate.h"
+
+namespace rmq::ha {
+namespace {
+
+using Obstacle = raft::WitnessCampaign::Obstacle;
+using Round = raft::WitnessCampaign::Round;
+
+// CONTROLLER-11: by then the controllers have heard each member that runs.
+constexpr seconds kTimeToBeHeard{1};
+// CONTROLLER-13: a member that can lead without a loss has done so by then.
+constexpr seconds kTimeBeforeUncleanElection{5};
+// CONTROLLER-14: a member with a better log has won by then, if it can.
+constexpr seconds kTimeForBetterLog{4};
+constexpr size_t kMostAssignedIds = 256;
+
+bool HasStoreId(const RosterEntry& entry) {
+  return !entry.store_id.empty();
+}
+
+}  // namespace
+
+void JoinControllerMode(Node& node) {
+  ReplicaState& state = node.state;
+  if (state.store_id.empty()) {
+    const uint64_t drawn = node.runtime.random().Draw(
+        "ha: store id", StableHash(node.identity.place.address), 1ULL << 60);
+    state.store_id = fmt::format("{:015x}", drawn);
+    // No set has the new id yet, so this only says whether its first election records a loss.
+    state.log_intact = node.log.has_messages() && !state.recover_until.has_value();
+  }
+  state.recover_until.reset();
+  node.identity.member = state.store_id;
+  node.identity.broker_id = state.broker_id;
+}
+
+Roster ControllerMode::ExpectedReplicas() const {
+  Roster expected = node().state.roster;
+  std::erase_if(expected, [&](const RosterEntry& entry) {
+    return entry.store_id == node().identity.member ||
+           entry.address == node().identity.place.address;
+  });
+  return expected;
+}
+
+std::string ControllerMode::InSyncBrokerIds() const {
+  if (!node().leads) return {};
+  std::set<int64_t> ids;
+  for (const RosterEntry& entry : node().state.roster) {
+    if (keeper().tracker().confirmed().contains(entry.store_id)) ids.insert(entry.broker_id);
+  }
+  return fmt::to_string(fmt::join(ids, ","));
+}
+
+// --- elections ---
+
+ElectedMode::Eagerness ControllerMode::eagerness() const {
+  const std::string designated = controllers_.Designated(node().runtime.clock().Now());
+  if (designated.empty()) return Eagerness::kUsual;
+  return designated == node().identity.member ? Eagerness::kFirst : Eagerness::kLast;
+}
+
+raft::WitnessCampaign::Candidate ControllerMode::MakeCandidate(Tick now) const {
+  const ReplicaState& state = node().state;
+  raft::WitnessCampaign::Candidate candidate{.id = node().identity.member,
+                                             .term = raft::TermAbove(election()->term()),
+                                             .log_intact = election()->hard_state().log_intact,
+                                             .known_copies = controllers_.AliveMembers(now)};
+  for (const RosterEntry& entry : state.roster) {
+    if (HasStoreId(entry)) candidate.known_copies.insert(entry.store_id);
+  }
+  // CONTROLLER-24: the members of another mode are known by their number alone.
+  if (!state.epochs.empty() && std::ranges::none_of(state.roster, HasStoreId)) {
+    candidate.least_copies = std::max<size_t>(state.roster.size(), 2);
+  }
+  const bool is_unclean = controllers_.MajorityAllowsUnclean(now) &&
+                          now - best_unclean_since_.value_or(now) >= kTimeBeforeUncleanElection;
+  candidate.is_forced = is_unclean || controllers_.Designated(now) == candidate.id;
+  return candidate;
+}
+
+Result<bool> ControllerMode::Campaign(Context& ctx, bool is_transfer) {
+  if (node().options.async_learner) {
+    return Fail(ErrorCode::kUnavailable, "this member is an asyncLearner; waiting for a leader");
+  }
+  const raft::WitnessCampaign::Candidate candidate = MakeCandidate(ctx.Now());
+  const std::optional<Tick> unclean_since = std::exchange(best_unclean_since_, std::nullopt);
+  const std::optional<Tick> refused_since = std::exchange(refused_since_, std::nullopt);
+  raft::WitnessCampaign campaign(candidate);
+  for (;; campaign.NextRound()) {
+    Judgement judgement = RunRound(ctx, campaign, candidate.term, is_transfer);
+    const bool is_survey = campaign.round() == Round::kSurvey;
+    if (election().stop().cancelled() || !election()->leader().empty() ||
+        election()->term() != candidate.term - (is_survey ? 1 : 0)) {
+      return false;
+    }
+    if (judgement.obstacle == Obstacle::kNone && !judgement.mandate.admitted.empty() &&
+        controllers_.AllHaveAnsweredFor(ctx.Now()) < kTimeToBeHeard) {
+      return false;
+    }
+    if (judgement.obstacle != Obstacle::kNone) {
+      if (judgement.obstacle != Obstacle::kWitnesses && !is_refused_by_member_) {
+        best_unclean_since_ = unclean_since.value_or(ctx.Now());
+      }
+      return Fail(ErrorCode::kUnavailable, WhyNoLeader(judgement, campaign.supporters()));
+    }
+    if (campaign.round() == Round::kRecheck) {
+      RMQ_SOMETIMES("ha: all witnesses and copies elect a leader",
+                    !judgement.mandate.admitted.empty());
+      mandate_ = std::move(judgement.mandate);
+      election().Change([](raft::Election& own) { own.TakeOffice(); });
+      return mandate_.after_loss && !node().state.epochs.empty();
+    }
+    if (!is_survey) continue;
+    // CONTROLLER-14.
+    if (is_refused_by_member_ && !candidate.is_forced &&
+        ctx.Now() - refused_since.value_or(ctx.Now()) < kTimeForBetterLog) {
+      refused_since_ = refused_since.value_or(ctx.Now());
+      return Fail(ErrorCode::kUnavailable, WhyNoLeader(judgement, campaign.supporters()));
+    }
+    election().Change([&](raft::Election& own) { own.StandFor(candidate.term); });
+    RMQ_TRY(node().Save(ctx));
+  }
+}
+
+// Returns when the round gives a mandate, or when all have replied or timed out.
+ControllerMode::Judgement ControllerMode::RunRound(Context& ctx, raft::WitnessCampaign& campaign,
+                                                   int64_t term, bool is_transfer) {
+  const bool is_survey = campaign.round() == Round::kSurvey;
+  leader_is_heard_ = is_refused_by_member_ = false;
+  runtime::Cancellation decided;
+  Context stoppable = ctx.WithCancellation(election().stop());
+  Context open = stoppable.WithCancellation(decided);
+  int open_votes = 0;
+  const auto judge = [&] {
+    // A survey hears each member: it may have a better log. Any member may spare a loss.
+    if (is_survey && open_votes > 0) return;
+    const Judgement now = campaign.Judge(controllers_.ids());
+    if (now.obstacle == Obstacle::kNone && !now.mandate.after_loss) decided.Cancel();
+  };
+  runtime::TaskGroup group(open);
+  for (const std::string& address : controllers_.addresses()) {
+    group.Spawn("controller vote", [&, address](Context& own) {
+      const auto reply = controllers_.Call(own, address, campaign.witness_request());
+      if (!reply.has_value()) return;
+      const bool hears_leader = !reply->leader.empty() && reply->leader != node().identity.member;
+      if (is_survey && hears_leader && !is_transfer) {
+        leader_is_heard_ = true;
+        return;
+      }
+      campaign.OnWitnessReply(reply->controller, reply->witness);
+      judge();
+    });
+  }
+  const raft::VoteRequest vote_request{.candidate = node().identity.member,
+                                       .term = term,
+                                       .log = election().OwnLogEnd(),
+                                       .pre_vote = is_survey};
+  Request request = node().MakeRequest(RequestType::kVote);
+  request.transfer = is_transfer;
+  const raft::Ids alive = controllers_.AliveMembers(ctx.Now());
+  for (const raft::Peer& peer : Followers()) {
+    if (campaign.round() == Round::kRecheck || !alive.contains(peer.id)) continue;
+    ++open_votes;
+    group.Spawn("member vote", [&, peer](Context& own) {
+      const Result<raft::VoteResponse> vote = RequestVote(own, peer, vote_request, request);
+      --open_votes;
+      if (vote.has_value()) {
+        is_refused_by_member_ = is_refused_by_member_ || !vote->granted;
+        election().OnTerm(vote->term);
+        campaign.OnMemberReply(peer.id, *vote);
+      }
+      judge();
+    });
+  }
+  group.Wait();
+  return campaign.Judge(controllers_.ids());
+}
+
+std::string ControllerMode::WhyNoLeader(const Judgement& judgement,
+                                        const raft::Supporters& supporters) const {
+  if (leader_is_heard_) return "the controllers hear a master, and it has not called this member";
+  if (judgement.obstacle == Obstacle::kWitnesses) {
+    const std::string failures = controllers_.DescribeFailures();
+    if (failures.empty()) return "there is no master, and no majority of the controllers agrees";
+    return fmt::format(
+        "there is no master: a majority of the controllers must be up, and all of them for a "
+        "group's first election. Start {}",
+        failures);
+  }
+  if (is_refused_by_member_) return "there is no master, and another member has a better log";
+  if (judgement.obstacle == Obstacle::kKnownCopies) {
+    return "there is no master: the controllers do not know this group, so all of its members must "
+           "be up. If one is lost for good, run mqadmin electMaster for the one with the best log";
+  }
+  raft::Ids absent = judgement.mandate.in_sync;
+  std::erase_if(absent, [&](const std::string& id) { return supporters.all.contains(id); });
+  const bool is_in_set = judgement.obstacle == Obstacle::kIntactMembers;
+  return fmt::format(
+      "there is no master: this member {}, and waits for {}. If that one is lost for good, {} "
+      "accepts the loss of messages",
+      is_in_set ? "may have lost data" : "is not in sync",
+      DescribeMembers(node().state.roster, absent),
+      is_in_set ? "mqadmin electMaster" : "enableElectUncleanMaster=true at the controllers");
+}
+
+// --- broker ids ---
+
+// CONTROLLER-21.
+int64_t ControllerMode::ChooseBrokerId(const RosterEntry& member) {
+  std::set<int64_t> taken;
+  int64_t wanted = member.broker_id;
+  for (const RosterEntry& entry : node().state.roster) {
+    if (!HasStoreId(entry) || entry.store_id == member.store_id) continue;
+    if (entry.address != member.address) {
+      taken.insert(entry.broker_id);
+    } else if (wanted <= 0) {
+      wanted = entry.broker_id;
+    }
+  }
+  if (assigned_ids_.size() >= kMostAssignedIds) assigned_ids_.clear();
+  for (const auto& [store_id, broker_id] : assigned_ids_) {
+    if (store_id != member.store_id) taken.insert(broker_id);
+  }
+  for (int64_t id = 1; wanted <= 0 || taken.contains(wanted); ++id) wanted = id;
+  if (wanted != member.broker_id) assigned_ids_[member.store_id] = wanted;
+  return wanted;
+}
+
+void ControllerMode::TakeBrokerId(int64_t broker_id) {
+  if (std::exchange(node().state.broker_id, broker_id) != broker_id) {
+    RMQ_LOG(node().runtime.log(), kInfo, "ha", "this member has the id {}", broker_id);
+  }
+  node().identity.broker_id = broker_id;
+}
+
+Result<void> ControllerMode::AcceptLeader(Context& ctx, const Reply& described) {
+  if (described.broker_id <= 0) return Fail(ErrorCode::kCorruption, "it has assigned no id");
+  TakeBrokerId(described.broker_id);
+  best_unclean_since_.reset();
+  refused_since_.reset();
+  return node().Save(ctx);
+}
+
+// --- the leader ---
+
+Result<void> ControllerMode::BeginFirstEpoch(Context& ctx, bool after_loss) {
+  RMQ_ASSERT(mandate_.term == election()->term());
+  keeper_.reset();
+  assigned_ids_.clear();
+  TakeBrokerId(ChooseBrokerId(node().Introduce().member));
+  assigned_ids_.clear();
+  AddToRoster(node().state.roster, node().Introduce().member);
+  RMQ_TRY(node().BeginEpoch(ctx, std::nullopt, after_loss));
+  keeper_.emplace(node(), controllers_, mandate_);
+  return {};
+}
+
+const InSyncKeeper& ControllerMode::keeper() const {
+  RMQ_ASSERT(keeper_.has_value());
+  return *keeper_;
+}
+
+Result<void> ControllerMode::Govern(Context& ctx) {
+  RMQ_ASSERT(keeper_.has_value());
+  return keeper_->Run(ctx, *leadership());
+}
+
+// A follower must not truncate its log for a term that the witnesses may forget.
+bool ControllerMode::MaySeeEpochs(const std::string& /*member*/) const {
+  return keeper().tracker().has_confirmed_term() && !node().reconfiguring_since.has_value();
+}
+
+Result<void> ControllerMode::AdmitFollower(const Request& request, Reply& reply) {
+  if (request.type != RequestType::kDescribe || !request.sender.has_value()) return {};
+  reply.broker_id = ChooseBrokerId(request.sender->member);
+  return {};
+}
+
+std::vector<raft::Peer> ControllerMode::Followers() const {
+  std::vector<raft::Peer> followers;
+  for (const auto& [id, member] : controllers_.members()) {
+    followers.push_back({.id = id, .address = member.ha_address});
+  }
+  return followers;
+}
+
+raft::WriteQuorum ControllerMode::Quorum() const {
+  return raft::WriteQuorum::AllOf(keeper().tracker().Required());
+}
+
+bool ControllerMode::CanCommitWith(const raft::Ids& members) const {
+  const auto in_sync = std::ranges::count_if(
+      members, [&](const std::string& id) { return keeper().tracker().confirmed().contains(id); });
+  return std::cmp_greater_equal(in_sync, keeper().least_members());
+}
+
+bool ControllerMode::MaySucceed(const std::string& member) const {
+  const raft::InSyncTracker& tracker = keeper().tracker();
+  return !tracker.is_changing() && tracker.confirmed().contains(member) &&
+         controllers_.MajorityAnswers(node().runtime.clock().Now());
+}
+
+std::string ControllerMode::PreferredLeader(nanoseconds /*led_for*/) const {
+  return controllers_.Designated(node().runtime.clock().Now());
+}
+
+}  // namespace rmq::ha

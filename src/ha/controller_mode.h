@@ -1,0 +1,78 @@
+// ControllerMode elects a leader with the help of witnesses, so that two copies are enough. A
+// commit needs the whole in-sync set. Rules: spec/ha/controller.md.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "ha/controllers.h"
+#include "ha/elected_mode.h"
+#include "ha/in_sync_keeper.h"
+#include "raft/witness_campaign.h"
+
+namespace rmq::ha {
+
+// Gives a node its store id at its first start in controller mode, and takes its identity from its
+// state. Call it after Node::Load and before the ElectionState is made.
+void JoinControllerMode(Node& node);
+
+class ControllerMode final : public ElectedMode {
+ public:
+  ControllerMode(Node& node, ElectionState& election)
+      : ElectedMode(node, election), controllers_(node, election) {}
+
+  void RunBeside(Context& ctx) override { controllers_.Run(ctx); }
+  Result<void> AcceptLeader(Context& ctx, const Reply& described) override;
+  Result<void> BeginFirstEpoch(Context& ctx, bool after_loss) override;
+  Roster ExpectedReplicas() const override;
+
+  // The broker ids of the confirmed set, as "1,2". Empty unless this member leads.
+  std::string InSyncBrokerIds() const;
+
+ private:
+  using Judgement = raft::WitnessCampaign::Judgement;
+
+  Eagerness eagerness() const override;
+  Result<bool> Campaign(Context& ctx, bool is_transfer) override;
+  raft::WitnessCampaign::Candidate MakeCandidate(Tick now) const;
+  Judgement RunRound(Context& ctx, raft::WitnessCampaign& campaign, int64_t term, bool is_transfer);
+  std::string WhyNoLeader(const Judgement& judgement, const raft::Supporters& supporters) const;
+  Result<raft::LogEnd> LogForVote(const Request& /*request*/) const override {
+    return election().OwnLogEnd();
+  }
+  std::string ConfiguredAddressOf(const std::string& /*leader*/) const override { return {}; }
+
+  int64_t ChooseBrokerId(const RosterEntry& member);
+  void TakeBrokerId(int64_t broker_id);
+  bool MaySeeEpochs(const std::string& member) const override;
+  Result<void> AdmitFollower(const Request& request, Reply& reply) override;
+  std::vector<raft::Peer> Followers() const override;
+  std::string OwnAddress() const override { return node().identity.ha_address; }
+  raft::WriteQuorum Quorum() const override;
+  bool CanCommitWith(const raft::Ids& members) const override;
+  // A leader that is cut off commits nothing, and steps down when it learns of a later term.
+  Result<void> CheckQuorum(Tick /*now*/) const override { return {}; }
+  bool WaitsForMember() const override { return keeper().waits_for_member(); }
+  bool MaySucceed(const std::string& member) const override;
+  std::string PreferredLeader(nanoseconds led_for) const override;
+  std::string ReasonToTransfer(const raft::Progress& /*progress*/) const override { return {}; }
+  Result<void> Govern(Context& ctx) override;
+  const InSyncKeeper& keeper() const;
+
+  Controllers controllers_;
+  raft::Mandate mandate_;                        // of the last campaign that this member has won
+  std::optional<InSyncKeeper> keeper_;           // of that term
+  std::map<std::string, int64_t> assigned_ids_;  // in that term, by store id
+  // Of the last round: whether a controller hears a leader, and whether a member has refused.
+  bool leader_is_heard_ = false;
+  bool is_refused_by_member_ = false;
+  // Since then only an unclean election could have made this member the leader.
+  std::optional<Tick> best_unclean_since_;
+  // Since then this member could have won, and has left that to a member with a better log.
+  std::optional<Tick> refused_since_;
+};
+
+}  // namespace rmq::ha

@@ -1,0 +1,184 @@
+#include "ha/controllers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/endpoint.h"
+
+namespace rmq::ha {
+namespace {
+
+constexpr seconds kCallTimeout{1};
+constexpr size_t kMostControllers = 16;
+
+}  // namespace
+
+void Controllers::Run(Context& ctx) {
+  for (const std::string& address : SplitAddresses(node_.options.controller_addresses)) {
+    Add(ctx, address);
+  }
+  while (hurried_.Wait(ctx).has_value()) {
+  }
+  callers_.Close(ctx);
+}
+
+void Controllers::Add(Context& ctx, const std::string& address) {
+  if (addresses_.size() >= kMostControllers || !addresses_.insert(address).second) return;
+  ctx.executor().Spawn(callers_, "controller heartbeat",
+                       [this, address](Context& own) { KeepCalling(own, address); });
+}
+
+void Controllers::Hurry() {
+  ++hurry_count_;
+  hurried_.NotifyAll();
+}
+
+void Controllers::SetLeader(Leader* leader) {
+  leader_ = leader;
+  ++leader_count_;
+  Hurry();
+}
+
+void Controllers::KeepCalling(Context& ctx, const std::string& address) {
+  const size_t configured = SplitAddresses(node_.options.controller_addresses).size();
+  std::string id;
+  while (ctx.Check().has_value()) {
+    const uint64_t hurry_count = hurry_count_;
+    const uint64_t leader_count = leader_count_;
+    raft::Heartbeat heartbeat = MakeHeartbeat();
+    const uint64_t number = leader_ != nullptr ? leader_->Prepare(id, heartbeat) : 0;
+    const Result<raft::HeartbeatReply> reply = Send(ctx, address, heartbeat);
+    if (reply.has_value()) {
+      id = reply->controller;
+      if (leader_ != nullptr && leader_count == leader_count_) leader_->OnReply(number, *reply);
+      // CONTROLLER-20: controllerAddr may name only some of the controllers.
+      for (const auto& [other, its_address] : reply->controllers) {
+        if (configured < ids_.size() && !heard_.contains(other)) Add(ctx, its_address);
+      }
+    }
+    if (reply.has_value() && hurry_count != hurry_count_) continue;
+    Context pause = ctx.WithTimeout(raft::kHeartbeatInterval);
+    static_cast<void>(hurried_.Wait(pause));
+  }
+}
+
+raft::Heartbeat Controllers::MakeHeartbeat() const {
+  const Identity& own = node_.identity;
+  return {.cluster = own.place.cluster,
+          .group = own.group,
+          .sender = {.id = own.member,
+                     .broker_id = own.broker_id,
+                     .address = own.place.address,
+                     .ha_address = own.ha_address}};
+}
+
+Result<raft::HeartbeatReply> Controllers::Call(Context& ctx, const std::string& address,
+                                               const raft::WitnessRequest& request) {
+  raft::Heartbeat heartbeat = MakeHeartbeat();
+  heartbeat.request = request;
+  return Send(ctx, address, heartbeat);
+}
+
+Result<raft::HeartbeatReply> Controllers::Send(Context& ctx, const std::string& address,
+                                               const raft::Heartbeat& heartbeat) {
+  Context timed = ctx.WithTimeout(kCallTimeout);
+  Result<raft::HeartbeatReply> reply = node_.host.CallController(timed, address, heartbeat);
+  RMQ_TRY(ctx.Check());
+  if (reply.has_value() &&
+      (!reply->controllers.contains(reply->controller) || reply->witness.incarnation == 0 ||
+       reply->controllers.size() > kMostControllers || reply->witness.record.term > kMaxTerm)) {
+    reply = Fail(ErrorCode::kRejected, "its reply is malformed");
+  }
+  if (reply.has_value()) {
+    failures_.erase(address);
+    Note(*reply, ctx.Now());
+    return reply;
+  }
+  const Error& error = reply.error();
+  const bool is_refusal = error.code() == ErrorCode::kRejected;
+  failures_[address] = is_refusal ? error.message() : std::string(ErrorCodeName(error.code()));
+  node_.WarnOfPeer(fmt::format("the controller at {} {}: {}", address,
+                               is_refusal ? "refuses this broker" : "does not answer",
+                               failures_[address]));
+  return reply;
+}
+
+void Controllers::Note(const raft::HeartbeatReply& reply, Tick now) {
+  for (const auto& [id, address] : reply.controllers) ids_.insert(id);
+  const auto [known, is_new] = heard_.try_emplace(reply.controller);
+  Heard& heard = known->second;
+  const bool goes_on = !is_new && now - heard.at < raft::kHeartbeatTimeout &&
+                       heard.reply.witness.incarnation == reply.witness.incarnation;
+  heard = {.reply = reply, .at = now, .since = goes_on ? heard.since : now};
+  for (const raft::MemberInfo& member : reply.alive) {
+    if (member.id != node_.identity.member) members_[member.id] = member;
+  }
+  election_.OnTerm(reply.witness.record.term);
+}
+
+void Controllers::ForgetFormerMembers(Tick now) {
+  const raft::Ids alive = AliveMembers(now);
+  std::erase_if(members_, [&](const auto& named) {
+    return !alive.contains(named.first) &&
+           std::ranges::count(node_.state.roster, named.first, &RosterEntry::store_id) == 0;
+  });
+}
+
+std::vector<const Controllers::Heard*> Controllers::Recent(Tick now) const {
+  std::vector<const Heard*> recent;
+  for (const auto& [id, heard] : heard_) {
+    if (now - heard.at < raft::kHeartbeatTimeout) recent.push_back(&heard);
+  }
+  return recent;
+}
+
+raft::Ids Controllers::AliveMembers(Tick now) const {
+  raft::Ids alive;
+  for (const Heard* heard : Recent(now)) {
+    for (const raft::MemberInfo& member : heard->reply.alive) alive.insert(member.id);
+  }
+  return alive;
+}
+
+bool Controllers::MajorityAnswers(Tick now) const {
+  return Recent(now).size() > ids_.size() / 2;
+}
+
+bool Controllers::MajorityAllowsUnclean(Tick now) const {
+  const auto allowing = std::ranges::count_if(
+      Recent(now), [](const Heard* heard) { return heard->reply.allows_unclean; });
+  return std::cmp_greater(allowing, ids_.size() / 2);
+}
+
+std::string Controllers::Designated(Tick now) const {
+  for (const Heard* heard : Recent(now)) {
+    if (!heard->reply.designated.empty()) return heard->reply.designated;
+  }
+  return {};
+}
+
+std::set<int64_t> Controllers::Retired(Tick now) const {
+  std::set<int64_t> retired;
+  for (const Heard* heard : Recent(now)) {
+    retired.insert(heard->reply.retired.begin(), heard->reply.retired.end());
+  }
+  return retired;
+}
+
+nanoseconds Controllers::AllHaveAnsweredFor(Tick now) const {
+  const std::vector<const Heard*> recent = Recent(now);
+  if (recent.empty() || recent.size() < ids_.size()) return {};
+  return now - std::ranges::max(recent, {}, &Heard::since)->since;
+}
+
+std::string Controllers::DescribeFailures() const {
+  std::string text;
+  for (const auto& [address, why] : failures_) {
+    text += fmt::format("{}{} ({})", text.empty() ? "" : ", ", address, why);
+  }
+  return text;
+}
+
+}  // namespace rmq::ha

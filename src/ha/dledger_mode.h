@@ -1,0 +1,63 @@
+// DLedgerMode is Raft. The Raft log is the CommitLog itself. Epochs record the terms of its
+// entries. An empty epoch takes the place of a new leader's no-op entry or of a configuration
+// entry. Rules: spec/ha/dledger.md.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "ha/elected_mode.h"
+#include "ha/membership.h"
+
+namespace rmq::ha {
+
+class DLedgerMode final : public ElectedMode {
+ public:
+  // `static_peers` is the parsed dLegerPeers, which includes this node.
+  DLedgerMode(Node& node, ElectionState& election, std::vector<raft::Peer> static_peers)
+      : ElectedMode(node, election), membership_(node, std::move(static_peers)) {}
+
+  Result<void> AcceptLeader(Context& ctx, const Reply& described) override;
+  Result<void> BeginFirstEpoch(Context& ctx, bool after_loss) override;
+  Roster ExpectedReplicas() const override;
+
+  // Sets the target configuration, and returns when a majority has it (DLEDGER-10).
+  // kInvalidArgument: this member is not the leader, and `target` differs from the current target.
+  // kUnavailable: the outcome is unknown; the change may still take effect.
+  Result<void> ChangeConfiguration(Context& ctx, const std::vector<raft::Peer>& target);
+
+  Membership& membership() { return membership_; }
+
+ private:
+  Eagerness eagerness() const override;
+  Result<bool> Campaign(Context& ctx, bool is_transfer) override;
+  void RequestVotes(Context& ctx, const raft::VoteRequest& vote_request, bool is_transfer);
+  std::string WhyNoLeader() const;
+  Result<raft::LogEnd> LogForVote(const Request& request) const override;
+
+  std::string ConfiguredAddressOf(const std::string& leader) const override;
+  Result<void> LearnTerm(Context& ctx, const raft::Configuration& configuration);
+
+  bool MaySeeEpochs(const std::string& member) const override;
+  Result<void> AdmitFollower(const Request& request, Reply& reply) override;
+  std::vector<raft::Peer> Followers() const override { return membership_.Others(); }
+  std::string OwnAddress() const override;
+  raft::WriteQuorum Quorum() const override;
+  bool CanCommitWith(const raft::Ids& members) const override;
+  Result<void> CheckQuorum(Tick now) const override;
+  bool WaitsForMember() const override { return false; }
+  bool MaySucceed(const std::string& member) const override;
+  std::string PreferredLeader(nanoseconds led_for) const override;
+  std::string ReasonToTransfer(const raft::Progress& progress) const override;
+  Result<void> Govern(Context& ctx) override;
+  bool IsEstablished() const;
+
+  Membership membership_;
+  std::map<std::string, raft::VoteResponse> votes_;  // of the last round, by voter
+  std::map<std::string, std::string> refusals_;      // of the last round, by voter
+  std::optional<std::vector<raft::Peer>> pending_target_;
+};
+
+}  // namespace rmq::ha

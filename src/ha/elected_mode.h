@@ -1,0 +1,72 @@
+// ElectedMode is what DLedger and controller mode share: election timeouts, votes between members,
+// the leader's announcements, and a Leadership for each term that this member wins. Followers pull
+// the log: a fetch is both the follower's acknowledgement and the leader's heartbeat.
+//
+// Rules: spec/ha/dledger.md.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+
+#include "ha/election_state.h"
+#include "ha/leadership.h"
+#include "ha/mode.h"
+
+namespace rmq::ha {
+
+class ElectedMode : public Mode, protected LeaderRules {
+ public:
+  Result<bool> Elect(Context& ctx, Occasion occasion) final;
+  [[nodiscard]] std::optional<Role> FollowerRole() const final;
+  [[nodiscard]] Member Leader() const final;
+  Result<void> Lead(Context& ctx) final;
+  Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) final;
+  [[nodiscard]] std::vector<std::string> Others() const final;
+
+ protected:
+  ElectedMode(Node& node, ElectionState& election) : node_(node), election_(election) {}
+
+  enum class Eagerness : uint8_t { kFirst, kUsual, kLast };
+  [[nodiscard]] virtual Eagerness eagerness() const = 0;
+  // As Elect, after the election timeout.
+  virtual Result<bool> Campaign(Context& ctx, bool is_transfer) = 0;
+  // Fails if the request must be refused. Otherwise returns the log to compare the candidate's
+  // with.
+  [[nodiscard]] virtual Result<raft::LogEnd> LogForVote(const Request& request) const = 0;
+  // The address at which to follow `leader`. Empty: the one that it has announced.
+  [[nodiscard]] virtual std::string ConfiguredAddressOf(const std::string& leader) const = 0;
+  // At the leader: whether `member` may copy the last epoch now.
+  [[nodiscard]] virtual bool MaySeeEpochs(const std::string& member) const = 0;
+  // At the leader: fails if the sender may not follow.
+  virtual Result<void> AdmitFollower(const Request& request, Reply& reply) = 0;
+
+  // Sends `vote_request` to `voter`, which has a second to reply.
+  Result<raft::VoteResponse> RequestVote(Context& ctx, const raft::Peer& voter,
+                                         const raft::VoteRequest& vote_request, Request request);
+
+  Node& node() { return node_; }
+  [[nodiscard]] const Node& node() const { return node_; }
+  ElectionState& election() { return election_; }
+  [[nodiscard]] const ElectionState& election() const { return election_; }
+  // Null unless this member leads.
+  Leadership* leadership() { return leadership_.has_value() ? &*leadership_ : nullptr; }
+  [[nodiscard]] const Leadership* leadership() const {
+    return leadership_.has_value() ? &*leadership_ : nullptr;
+  }
+
+ private:
+  void AwaitLeader(Context& ctx, Occasion occasion);
+  void OnAnnouncement(const Request& request, Tick now);
+  Result<void> OnVoteRequest(Context& ctx, const Request& request, Reply& reply);
+  Result<void> OnFollowerRequest(Context& ctx, const Request& request, Reply& reply);
+
+  Node& node_;
+  ElectionState& election_;
+  std::optional<Leadership> leadership_;
+  std::string leader_address_;  // as announced by the leader
+  // The term whose leader has told this member to campaign at once (DLEDGER-17).
+  std::optional<int64_t> transferred_term_;
+};
+
+}  // namespace rmq::ha

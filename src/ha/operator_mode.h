@@ -1,0 +1,62 @@
+// OperatorMode is master/slave: brokerRole says who leads. A slave looks for its master at the
+// NameServers. A master first recovers what its slaves have, and becomes a slave when it learns
+// that another broker was promoted. Rules: spec/ha/master-slave.md.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "ha/election_state.h"
+#include "ha/master_recovery.h"
+#include "ha/mode.h"
+
+namespace rmq::ha {
+
+class OperatorMode final : public Mode {
+ public:
+  // The conditions at start-up.
+  struct Start {
+    bool may_have_lost = false;  // The end of the log may have been lost.
+    bool accepts_loss = false;   // acceptDataLoss
+  };
+  OperatorMode(Node& node, ElectionState& election, const Start& start);
+
+  Result<bool> Elect(Context& ctx, Occasion occasion) override;
+  std::optional<Role> FollowerRole() const override;
+  Member Leader() const override { return master_; }
+  Result<void> AcceptLeader(Context& ctx, const Reply& described) override;
+  void WhileFollowing(Context& ctx) override;
+  Result<void> BeginFirstEpoch(Context& ctx, bool after_loss) override;
+  Result<void> Lead(Context& ctx) override;
+  Result<void> OnRequest(Context& ctx, const Request& request, Reply& reply) override;
+  std::vector<std::string> Others() const override {
+    return {node_.state.members.begin(), node_.state.members.end()};
+  }
+  Roster ExpectedReplicas() const override;
+  void RoleChanged() override;
+
+ private:
+  bool is_slave() const { return node_.options.role == kSlave; }
+  // False: it has been a slave in this term, so it needs a promotion.
+  bool owns_term() const { return node_.state.voted_for.empty(); }
+  void GiveTermAway();
+  Result<void> FindMaster(Context& ctx);
+  void WatchChosenId(Context& ctx);
+  Result<void> Promote(Context& ctx);
+  Result<bool> PrepareToLead(Context& ctx);
+  Result<void> WatchMembers(Context& ctx);
+  std::vector<MemberStatus> AskMembers(Context& ctx, bool obeys_terms);
+  void Fence(int64_t term);
+
+  Node& node_;
+  ElectionState& election_;
+  MasterRecovery recovery_;
+  Member master_;          // that this slave has found last
+  int64_t chosen_id_ = 0;  // the broker id that this slave took for lack of a configured one
+  bool may_lack_messages_ = false;  // for the next role session
+  runtime::Mutex first_epoch_;
+  runtime::Condition first_slave_;
+};
+
+}  // namespace rmq::ha

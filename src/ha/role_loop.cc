@@ -1,0 +1,169 @@
+#include "ha/role_loop.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/marks.h"
+#include "ha/java_wire.h"
+#include "ha/leadership.h"
+#include "ha/log_copier.h"
+#include "runtime/gate.h"
+
+namespace rmq::ha {
+namespace {
+
+// DLEDGER-4. A slave has no election to begin, so it waits longer.
+constexpr milliseconds kLeaderTimeout{1500};
+constexpr milliseconds kMasterTimeout{3000};
+constexpr seconds kBadDiskPause{4};
+
+class RoleLoop {
+ public:
+  RoleLoop(Node& node, ElectionState& election, Mode& mode)
+      : node_(node), election_(election), mode_(mode) {}
+
+  void Run(Context& ctx);
+
+ private:
+  bool is_outdated() { return election_.role_scope().cancelled(); }
+  void ServeAsFollower();
+  Result<void> Elect(Context& ctx, Occasion occasion);
+  void RestDisk(Context& ctx);
+  Result<void> Follow(Context& ctx);
+  Result<void> Copy(Context& ctx, const std::string& address);
+  Result<void> Lead(Context& ctx);
+
+  Node& node_;
+  ElectionState& election_;
+  Mode& mode_;
+  // It has won an election that may lack commits, and has not begun an epoch since.
+  bool won_after_loss_ = false;
+};
+
+void RoleLoop::Run(Context& ctx) {
+  Occasion occasion = Occasion::kNewTerm;
+  while (!election_.stop().cancelled()) {
+    election_.BeginRole();
+    Result<void> ended;
+    if (election_->leads()) {
+      ended = Lead(ctx);
+      occasion = Occasion::kSteppedDown;
+    } else if (!election_->leader().empty()) {
+      ended = Follow(ctx);
+      occasion = is_outdated() ? Occasion::kNewTerm : Occasion::kLeaderLeft;
+    } else {
+      ended = Elect(ctx, occasion);
+      occasion = is_outdated() ? Occasion::kNewTerm : Occasion::kFailed;
+    }
+    if (ended.has_value() || is_outdated()) continue;
+    if (node_.log.disk().is_relieved()) {
+      RestDisk(ctx);
+      if (is_outdated()) continue;
+    } else {
+      node_.WarnOnce(ended.error().message());
+    }
+    election_.ForgetLeader();
+  }
+}
+
+void RoleLoop::ServeAsFollower() {
+  if (const std::optional<Role> role = mode_.FollowerRole()) node_.role_sessions.Assign(*role);
+}
+
+Result<void> RoleLoop::Elect(Context& ctx, Occasion occasion) {
+  ServeAsFollower();
+  RMQ_TRY(const bool after_loss, mode_.Elect(ctx, occasion));
+  won_after_loss_ = won_after_loss_ || after_loss;
+  return {};
+}
+
+// DLEDGER-19. Without the pause, this member would fail to follow several times a second.
+void RoleLoop::RestDisk(Context& ctx) {
+  const store::DiskUse& disk = node_.log.disk();
+  node_.WarnOfPeer("the group goes on without this member: " + disk.Trouble());
+  if (election_->leads()) return;
+  Context stoppable = ctx.WithCancellation(election_.role_scope());
+  Context timed = stoppable.WithTimeout(kBadDiskPause);
+  while (disk.is_relieved() && ctx.Now() - election_.leader_heard < kLeaderTimeout &&
+         timed.SleepFor(kPollInterval).has_value()) {
+  }
+}
+
+// Always returns an error.
+Result<void> RoleLoop::Follow(Context& ctx) {
+  ServeAsFollower();
+  const Member leader = mode_.Leader();
+  const std::string name = node_.options.dledger ? "the leader " + election_->leader()
+                                                 : "the master at " + leader.ha_address;
+  runtime::Gate beside;
+  ctx.executor().Spawn(beside, "ha follower", [this](Context& own) { mode_.WhileFollowing(own); });
+  const Result<void> copied = leader.java
+                                  ? FollowJavaMaster(ctx, node_, election_.role_scope(), leader)
+                                  : Copy(ctx, leader.ha_address);
+  node_.source.reset();
+  beside.Close(ctx);
+  return Fail(WithContext(copied.error(), fmt::format("can't follow {}: {}", name,
+                                                      ErrorCodeName(copied.error().code()))));
+}
+
+// Always returns an error.
+Result<void> RoleLoop::Copy(Context& ctx, const std::string& address) {
+  LogCopier copier(node_, election_.role_scope(), LogCopier::Purpose::kFollow,
+                   node_.options.elects() ? kLeaderTimeout : kMasterTimeout);
+  RMQ_TRY(copier.Connect(ctx, address));
+  RMQ_TRY(mode_.AcceptLeader(ctx, copier.described()));
+  RMQ_TRY(copier.Match(
+      ctx, [&] { election_.Change([](raft::Election& election) { election.OnLogDropped(); }); }));
+  // HA-63: a slave takes the term of a master whose log it shares.
+  election_.FollowInTerm(copier.described().term);
+  won_after_loss_ = false;
+  ServeAsFollower();
+  for (int64_t reported_epoch = 0;;) {
+    RMQ_TRY(copier.Step(ctx));
+    election_.leader_heard = ctx.Now();
+    if (!copier.caught_up()) continue;
+    const int64_t epoch = copier.described().log.epochs.back().id;
+    if (std::exchange(reported_epoch, epoch) != epoch) node_.host.MembersChanged();
+    if (election_->hard_state().log_intact) continue;
+    RMQ_TRY(node_.store.Sync(ctx));
+    election_.Change([](raft::Election& election) { election.OnCaughtUp(); });
+    RMQ_TRY(node_.Save(ctx));
+  }
+}
+
+Result<void> RoleLoop::Lead(Context& ctx) {
+  RMQ_TRY(node_.log.Settle(ctx));
+  if (is_outdated()) return {};
+  if (won_after_loss_) {
+    RMQ_TRY(node_.NoteLoss(ctx));
+    if (is_outdated()) return {};
+  }
+  RMQ_TRY(mode_.BeginFirstEpoch(ctx, won_after_loss_));
+  won_after_loss_ = false;
+  if (is_outdated()) return {};
+  node_.WarnOnce({});
+  node_.host.MembersChanged();
+  const Result<void> ended = mode_.Lead(ctx);
+  if (election_.stop().cancelled()) return ended;
+  RMQ_REACHED("ha: a leader steps down");
+  RMQ_LOG(node_.runtime.log(), kWarn, "ha", "this member is no longer the leader: {}",
+          ended.error().code() == ErrorCode::kCancelled
+              ? "it lost its quorum, or there is a later term"
+              : ended.error().message());
+  if (election_->leads()) election_.ForgetLeader();
+  // The master's role session must end before the next role may change the log.
+  Context stoppable = ctx.WithCancellation(election_.stop());
+  return node_.role_sessions.Revoke(stoppable);
+}
+
+}  // namespace
+
+void RunRoles(Context& ctx, Node& node, ElectionState& election, Mode& mode) {
+  runtime::Gate beside;
+  ctx.executor().Spawn(beside, "ha mode", [&](Context& own) { mode.RunBeside(own); });
+  RoleLoop(node, election, mode).Run(ctx);
+  beside.Close(ctx);
+}
+
+}  // namespace rmq::ha

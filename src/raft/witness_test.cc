@@ -1,0 +1,83 @@
+#include "raft/witness.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "raft/in_sync_tracker.h"
+#include "raft/witness_campaign.h"
+
+namespace rmq::raft {
+namespace {
+
+using Obstacle = WitnessCampaign::Obstacle;
+
+WitnessReply KnowingPair(int64_t incarnation) {
+  const InSyncSet both{.term = 1, .epoch = 1, .leader = "a", .members = {"a", "b"}};
+  return {.record = {.term = 1, .voted_for = "a", .in_sync = both}, .incarnation = incarnation};
+}
+
+void Ask(WitnessCampaign& campaign, const std::string& name, WitnessReply& witness) {
+  witness.record = ApplyAtWitness(witness.record, witness.incarnation, campaign.witness_request());
+  campaign.OnWitnessReply(name, witness);
+}
+
+void Call(InSyncTracker& tracker, WitnessReply& witness) {
+  const InSyncTracker::Call call = tracker.NextCall("w0");
+  witness.record = ApplyAtWitness(witness.record, witness.incarnation, call.request);
+  tracker.OnReply("w0", call.number, witness, {"w0"});
+}
+
+// CONTROLLER-4. Between its vote and w2's, w1 loses its disk, and the old leader gives it the old
+// set. It then gets the same request a second time.
+TEST(Witness, AVoteThatItHasForgottenElectsNoLeader) {
+  const Ids all = {"w0", "w1", "w2"};
+  WitnessReply w1 = KnowingPair(1);
+  WitnessReply w2 = KnowingPair(2);
+  WitnessCampaign campaign({.id = "b", .term = 2, .log_intact = true});
+  campaign.NextRound();
+  const WitnessRequest vote = campaign.witness_request();
+  Ask(campaign, "w1", w1);
+  w1 = KnowingPair(3);
+  Ask(campaign, "w2", w2);
+  ASSERT_EQ(campaign.Judge(all).obstacle, Obstacle::kNone);
+
+  campaign.NextRound();
+  w1.record = ApplyAtWitness(w1.record, w1.incarnation, vote);
+  Ask(campaign, "w1", w1);
+  Ask(campaign, "w2", w2);
+  EXPECT_EQ(campaign.Judge(all).obstacle, Obstacle::kWitnesses);
+}
+
+// CONTROLLER-12. It may have elected b before its loss.
+TEST(Witness, ThatIsEmptyAndAloneIsAdmittedWhenTheSetHasAcknowledgedALaterEpoch) {
+  InSyncTracker tracker("a", {.term = 1, .in_sync = {"a", "b"}});
+  tracker.Propose({"a", "b"});
+  tracker.OnEpochBegun(1);
+  tracker.OnEpochAcknowledged("b", 1);
+  WitnessReply empty{.incarnation = 1};
+  for (int i = 0; i < 3; ++i) Call(tracker, empty);
+  EXPECT_FALSE(empty.record.in_sync.has_value());
+  ASSERT_TRUE(tracker.NeedsEpoch({"w0"}));
+
+  tracker.Propose({"a", "b"});
+  tracker.OnEpochBegun(2);
+  tracker.OnEpochAcknowledged("b", 2);
+  for (int i = 0; i < 2; ++i) Call(tracker, empty);
+  EXPECT_TRUE(tracker.has_confirmed_term());
+}
+
+// CONTROLLER-13.
+TEST(Witness, AForcedCandidateOutsideOfTheSetLeadsAloneAndRecordsALoss) {
+  WitnessReply witness = KnowingPair(1);
+  WitnessCampaign campaign({.id = "c", .term = 2, .log_intact = true, .is_forced = true});
+  EXPECT_EQ(campaign.Judge({"w0"}).obstacle, Obstacle::kWitnesses);
+  Ask(campaign, "w0", witness);
+  const WitnessCampaign::Judgement judgement = campaign.Judge({"w0"});
+  EXPECT_EQ(judgement.obstacle, Obstacle::kNone);
+  EXPECT_EQ(judgement.mandate.in_sync, Ids{"c"});
+  EXPECT_TRUE(judgement.mandate.after_loss);
+}
+
+}  // namespace
+}  // namespace rmq::raft
