@@ -26,7 +26,8 @@ def send_heartbeats(controller: str, me: dict[str, Any], stop: threading.Event) 
     incarnation = 0
     with servers.connect(controller, timeout=60) as stream, stream.makefile("rb") as answers:
         while not stop.wait(0.05):
-            in_sync = {"term": term, "epoch": term + 10, "leader": me["id"], "members": ["m1", "m2"]}
+            in_sync = {"term": term, "epoch": term + 10, "leader": me["id"],
+                       "members": ["m1", "m2"]}
             request = {"type": "STORE", "admitted": incarnation, "inSync": in_sync} if term else {}
             body = {"version": 1, "cluster": "C", "group": "a", "sender": me, "ledTerm": term,
                     "serves": term > 0, "roster": ROSTER, "request": request}
