@@ -45,7 +45,8 @@ class ApacheGroup:
                          for i, member in enumerate(self.members))
         for i, member in enumerate(self.members):
             member.keys = {**KEYS, "enableDLegerCommitLog": "true", "dLegerGroup": "broker-a",
-                           "dLegerPeers": peers, "dLegerSelfId": f"n{i}"}
+                           "dLegerPeers": peers, "dLegerSelfId": f"n{i}",
+                           "registerNameServerPeriod": 10_000}
         self.running = list(self.members)
 
     def start(self) -> None:
@@ -145,18 +146,18 @@ def test_apaches_group_moves_over_after_a_failover_under_load(
         apache: ApacheGroup, group: Group, binaries: Path, directory: Path) -> None:
     with contextlib.closing(Exchange(directory / "exchange.log")) as exchange:
         first = apache.leader()
-        exchange.ask("write", group.address, address_of(first), 1, directory / "written", "none")
+        for topic in ("plain", "batch"):
+            broker_requests.set_topic(address_of(first), topic, 4)
+        wait_for("the followers' topics", lambda: all(
+            "batch" in broker_requests.topics(address_of(member)) for member in apache.running))
         exchange.ask("load", group.address, address_of(first), 11, directory / "acknowledged")
         wait_for("a load", lambda: int(exchange.ask("acknowledged")) >= 1000)
-        wait_for("the followers' topics", lambda: all(
-            broker_requests.topics(address_of(member)).keys()
-            >= broker_requests.topics(address_of(first)).keys() for member in apache.running))
         apache.kill(first)
         exchange.ask("join")
 
         leader = apache.leader()
         address, source = address_of(leader), leader.directory / "store"
-        exchange.ask("write", group.address, address, 2, directory / "written", "none")
+        exchange.ask("write", group.address, address, 1, directory / "written", "none")
         leave_popped_messages(address)
         before = inventory(exchange, address, directory / "before", "5.5.0")
         exchange.ask("wait", group.address, address, 1)
