@@ -184,6 +184,9 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
   for (const std::string verb : {"create", "update", "delete", "get", "list", "copy"}) {
     tried.insert({verb + "User", verb + "Acl"});
   }
+  // These are tried in src/apps/mqadmin/controllers_test.cc.
+  tried.insert({"getControllerMetaData", "getSyncStateSet", "getBrokerEpoch", "electMaster",
+                "cleanBrokerMetadata", "getControllerConfig", "updateControllerConfig"});
   EXPECT_EQ(tried, SubcommandsIn(desk.Ok("help")));
   EXPECT_EQ(desk.Run("topicStatus -t none --json").out, "");
 }

@@ -114,6 +114,34 @@ SIM_TEST(MqadminControllers, ElectsAndRemovesBrokers) {
   EXPECT_THAT(two.Beat().retired, testing::ElementsAre(1, 3));
 }
 
+// MQADMIN-4. Each line comes with a part of its answer.
+SIM_TEST(MqadminControllers, EachPrintsOneJsonValue) {
+  TestController controller(ctx, sim);
+  ASSERT_EQ(controller.Start(), "");
+  const ClusterWithEpochs cluster(ctx, sim);
+  FakeBroker two(ctx, sim, 2);
+  FakeBroker(ctx, sim, 1).Lead(1, {"m1", "m2"});
+  two.Beat();
+  const auto expect = [&](Context& own, const std::string& line, const char* part) {
+    const std::string out = Mqadmin(own, sim, line + " --json");
+    EXPECT_THAT(out, AllOf(HasSubstr(part), EndsWith("exit 0")));
+    EXPECT_TRUE(wire::ParseJson(out.substr(0, out.rfind("exit"))).has_value()) << out;
+  };
+  runtime::TaskGroup admin(ctx);
+  admin.Spawn("mqadmin", [&](Context& own) {
+    expect(own, "electMaster -a c0:9878 -c C -bn a -b 2", R"("masterEpoch":2)");
+  });
+  ctx.SleepFor(milliseconds(200)).value();
+  two.Lead(2, {"m2"});
+  admin.Wait();
+  expect(ctx, "getControllerMetaData -a c0:9878", R"("peers":["n0:c0:9878","n1:c1:9868"])");
+  expect(ctx, "getSyncStateSet -a c0:9878 -b a", R"("masterBrokerId":2)");
+  expect(ctx, "getBrokerEpoch -c C -n " + cluster.address(), R"("endOffset":99)");
+  expect(ctx, "cleanBrokerMetadata -a c0:9878 -c C -bn a -b 3", R"("brokerName":"a")");
+  expect(ctx, "updateControllerConfig -a c0:9878 -k logLevel -v WARN", R"({"logLevel":"WARN"})");
+  expect(ctx, "getControllerConfig -a c0:9878", R"("logLevel":"WARN")");
+}
+
 SIM_TEST(MqadminControllers, EndsTheLastEpochAtTheEndOfTheLog) {
   const ClusterWithEpochs cluster(ctx, sim);
   EXPECT_EQ(Mqadmin(ctx, sim, "getBrokerEpoch -b a -n " + cluster.address()),
