@@ -1,4 +1,7 @@
-"""A NameServer and the brokers of one name as processes: a DLedger group, or master and slaves."""
+"""A NameServer and the brokers of one name as processes.
+
+They are a DLedger group, a pair with its controllers, or a master and its slaves.
+"""
 
 import contextlib
 import json
@@ -6,7 +9,7 @@ import pathlib
 import struct
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, TypeVar
 
 from lib import servers
@@ -14,7 +17,7 @@ from lib import servers
 T = TypeVar("T")
 Keys = Mapping[str, object]
 UPDATE_BROKER_CONFIG, GET_BROKER_RUNTIME_INFO = 25, 28
-GET_ROUTEINFO_BY_TOPIC, GET_BROKER_HA_STATUS = 105, 907
+GET_ROUTEINFO_BY_TOPIC, GET_BROKER_HA_STATUS, GET_SYNC_STATE_DATA = 105, 907, 1006
 SMALL_FILES = {"mappedFileSizeCommitLog": 8 << 20, "mappedFileSizeConsumeQueue": 20 * 5000,
                "maxHashSlotNum": 100_000, "maxIndexNum": 400_000}
 
@@ -45,25 +48,18 @@ def expect_equal_logs(*stores: pathlib.Path) -> None:
     print(f"{len(stores)} logs of {wait_for('equal logs', equal)} bytes are equal")
 
 
-class Member:
-    """One broker. It also takes the ports two below and one above its own."""
+class Server:
+    """A program with its file of settings, its log and its store in one directory."""
 
-    def __init__(self, directory: pathlib.Path, program: pathlib.Path, port: int):
-        self.name, self.directory = directory.name, directory
+    def __init__(self, config: pathlib.Path, program: pathlib.Path, port: int):
+        self.config, self.directory, self.name = config, config.parent, config.parent.name
         self.program, self.port = program, port
-        self.address, self.store = f"127.0.0.1:{port}", directory / "store"
+        self.address, self.store = f"127.0.0.1:{port}", self.directory / "store"
         self.process: subprocess.Popen[bytes] | None = None
-        self.keys: Keys = {}
-        directory.mkdir(parents=True, exist_ok=True)
-
-    def configure(self, keys: Keys) -> None:
-        self.keys = keys
-        servers.write_properties(self.directory / "broker.conf", {
-            "brokerName": "broker-a", "brokerIP1": "127.0.0.1", "listenPort": self.port,
-            "storePathRootDir": self.store, **keys})
+        self.directory.mkdir(parents=True, exist_ok=True)
 
     def start(self) -> None:
-        self.process = launch(self.program, self.directory / "broker.conf")
+        self.process = launch(self.program, self.config)
 
     def kill(self) -> None:
         if self.process:
@@ -83,7 +79,21 @@ class Member:
 
     def output(self) -> str:
         """What it has logged, in all of its starts."""
-        return (self.directory / "broker.log").read_text(errors="replace")
+        return self.config.with_suffix(".log").read_text(errors="replace")
+
+
+class Member(Server):
+    """One broker. It also takes the ports two below and one above its own."""
+
+    def __init__(self, directory: pathlib.Path, program: pathlib.Path, port: int):
+        super().__init__(directory / "broker.conf", program, port)
+        self.keys: Keys = {}
+
+    def configure(self, keys: Keys) -> None:
+        self.keys = keys
+        servers.write_properties(self.config, {
+            "brokerName": "broker-a", "brokerIP1": "127.0.0.1", "listenPort": self.port,
+            "storePathRootDir": self.store, **keys})
 
     def status(self) -> dict[str, Any]:
         """What `mqadmin haStatus` shows; empty if it does not answer."""
@@ -110,6 +120,16 @@ class Member:
             raise servers.Trouble(f"{self.name}: {key}={value}: {answer.get('remark')}")
 
 
+def in_sync_ids(controller: str) -> dict[str, int]:
+    """The ids of the living brokers in sync, by address. Empty if the controller gives none."""
+    try:
+        _, body = servers.exchange(controller, GET_SYNC_STATE_DATA, b'["broker-a"]')
+        replicas = json.loads(body)["replicasInfoTable"]["broker-a"]["inSyncReplicas"]
+    except (OSError, struct.error, ValueError, KeyError):
+        return {}
+    return {each["brokerAddress"]: each["brokerId"] for each in replicas if each["alive"]}
+
+
 def others(members: list[Member], one: Member) -> list[Member]:
     return [member for member in members if member is not one]
 
@@ -133,6 +153,7 @@ class Group:
         self.address = f"127.0.0.1:{namesrv_port}"
         self.members = [Member(directory / f"n{i}", binaries / "mqbroker", port)
                         for i, port in enumerate(ports)]
+        self.controllers: list[Server] = []
 
     def __enter__(self) -> "Group":
         self.start_namesrv()
@@ -146,7 +167,7 @@ class Group:
         self.namesrv = launch(self.binaries / "mqnamesrv", config)
 
     def __exit__(self, *_: object) -> None:
-        started = [member.process for member in self.members if member.process]
+        started = [each.process for each in (*self.members, *self.controllers) if each.process]
         servers.stop_all([*started, self.namesrv], seconds=60)
 
     def start_dledger(self, keys: Keys) -> list[Member]:
@@ -160,6 +181,44 @@ class Group:
         member.configure({"namesrvAddr": self.address, "enableDLegerCommitLog": "true",
                           "dLegerPeers": peers_text(peers), "dLegerSelfId": member.name, **keys})
         member.start()
+
+    def start_controllers(self, ports: Sequence[int] = (), program: str = "mqcontroller") -> None:
+        """By default three, on free ports. The program may also be mqnamesrv."""
+        ports = ports or [servers.free_ports()[0] for _ in range(3)]
+        self.controllers = [
+            Server(self.directory / f"c{i}" / "controller.conf", self.binaries / program, port)
+            for i, port in enumerate(ports)]
+        peers = ";".join(f"{each.name}-{each.address}" for each in self.controllers)
+        for controller in self.controllers:
+            keys: dict[str, object] = {
+                "controllerDLegerGroup": "group1", "controllerDLegerPeers": peers,
+                "controllerDLegerSelfId": controller.name, "controllerStorePath": controller.store}
+            if program == "mqnamesrv":
+                keys |= {"enableControllerInNamesrv": "true", "listenPort": servers.free_ports()[0],
+                         "kvConfigPath": controller.directory / "kvConfig.json"}
+            servers.write_properties(controller.config, keys)
+            controller.start()
+
+    def start_controlled(self, member: Member, keys: Keys) -> None:
+        member.configure({"namesrvAddr": self.address, "enableControllerMode": "true",
+                          "controllerAddr": ";".join(each.address for each in self.controllers),
+                          **keys})
+        member.start()
+
+    def start_controller_pair(self, keys: Keys) -> list[Member]:
+        """Of the first two members. It starts three controllers, unless the group has some."""
+        if not self.controllers:
+            self.start_controllers()
+        for member in self.members[:2]:
+            self.start_controlled(member, keys)
+        return self.members[:2]
+
+    def controlled_master(self, members: list[Member]) -> Member:
+        """Waits until the master and each controller have these members in sync, and no other."""
+        addresses = {member.address for member in members}
+        wait_for(f"{len(members)} brokers in sync at each controller", lambda: all(
+            in_sync_ids(controller.address).keys() == addresses for controller in self.controllers))
+        return self.master(replicas=len(members) - 1)
 
     def start_as(self, number: int, role: str, keys: Keys) -> Member:
         member = self.members[number]
