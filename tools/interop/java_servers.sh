@@ -4,6 +4,7 @@
 #   java_servers.sh start --dir DIR [--namesrv-port 9876] [--broker-port 10911] [--store DIR]
 #                         [--heap 512m] [--deadline 90] [--set key=value]...
 #                         [--version 5.5.0] [--namesrv ADDRESS]
+#   java_servers.sh namesrv --dir DIR [--namesrv-port 9876] [--heap 512m] [--set key=value]...
 #   java_servers.sh stop  --dir DIR
 #   java_servers.sh build
 #
@@ -14,6 +15,7 @@
 # another. The broker also takes the ports broker-port - 2 (fast) and broker-port + 1 (HA). --set
 # adds or overrides lines of broker.conf. With --namesrv the broker alone is started, for the
 # NameServer that is named. The jars are fetched once into INTEROP_BUILD (default build/interop).
+# The command namesrv starts the NameServer alone, and --set then adds lines to its file.
 set -euo pipefail
 
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
@@ -102,17 +104,24 @@ write_broker_conf() {
   } >"$dir/broker.conf"
 }
 
+# start_namesrv [key=value]...
+start_namesrv() {
+  namesrv=127.0.0.1:$namesrv_port
+  printf '%s\n' "listenPort=$namesrv_port" "$@" >"$dir/namesrv.properties"
+  launch namesrv org.apache.rocketmq.namesrv.NamesrvStartup "$dir/namesrv.properties"
+  await namesrv namesrv.out 'The Name Server boot success'
+  echo "namesrv $(<"$dir/namesrv.pid") $namesrv"
+}
+
 start() {
   [[ ! -f $dir/namesrv.pid && ! -f $dir/broker.pid ]] || die "$dir has pid files: stop it first"
   rm -rf "$dir/broker/logs" "$dir/namesrv/logs"
   [[ $version == 4.* ]] && write_logback
-  if [[ -z $namesrv ]]; then
-    namesrv=127.0.0.1:$namesrv_port
-    printf 'listenPort=%s\n' "$namesrv_port" >"$dir/namesrv.properties"
-    launch namesrv org.apache.rocketmq.namesrv.NamesrvStartup "$dir/namesrv.properties"
-    await namesrv namesrv.out 'The Name Server boot success'
-    echo "namesrv $(<"$dir/namesrv.pid") $namesrv"
+  if [[ $command == namesrv ]]; then
+    start_namesrv "${settings[@]}"
+    return
   fi
+  [[ -n $namesrv ]] || start_namesrv
   write_broker_conf
   launch broker org.apache.rocketmq.broker.BrokerStartup "$dir/broker.conf"
   await broker broker.out 'The broker\[.*boot success'
@@ -148,7 +157,7 @@ jars=$build/servers
 
 case $command in
   build) fetch_jars ;;
-  start | stop)
+  start | namesrv | stop)
     [[ -n $dir ]] || die "--dir is required"
     mkdir -p "$dir"
     dir=$(cd "$dir" && pwd)
@@ -161,5 +170,5 @@ case $command in
       start
     fi
     ;;
-  *) sed -n '2,20s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
+  *) sed -n '2,21s/^# \{0,1\}//p' "$0" >&2; exit 2 ;;
 esac

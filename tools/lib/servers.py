@@ -118,12 +118,12 @@ class JavaServers:
         self.address = f"127.0.0.1:{self.namesrv_port}"
         self.keys, self.more = broker_keys or {}, more
 
-    def launch(self, errors=None):
+    def launch(self, errors=None, command="start"):
         """Returns the script, which ends once they are ready."""
         settings = [word for key, value in self.keys.items()
                     for word in ("--set", f"{key}={value}")]
         return subprocess.Popen(
-            [self.script, "start", "--dir", self.directory,
+            [self.script, command, "--dir", self.directory,
              "--namesrv-port", str(self.namesrv_port), "--broker-port", str(self.broker_port),
              *settings, *self.more], stdout=subprocess.DEVNULL, stderr=errors)
 
