@@ -9,6 +9,7 @@
   tools/bench --peers             ours beside NATS JetStream and Kafka (tools/bench_peers/install)
   tools/bench --peers --setups replicas --rate 30000    only three replicas; the rate for latencies
   tools/bench --security          ours open, with signatures and policies, and with TLS
+  tools/bench --pair              a controller pair beside a DLedger group of three
 
 The load is mqbench of build/release/bin: ASYNC_FLUSH, one producer, bodies of 1 KiB, 128 sends in
 flight, then one at a time, then everything is consumed. Servers are fresh in each round. The table
@@ -16,7 +17,8 @@ shows the median of the rounds; what each round measured is printed while it run
 are more loads, and each product has the settings that suit it best.
 
 Needs a release build (cmake --build --preset release --target mqnamesrv mqbroker mqbench mqadmin),
-with --groups also mqfiltersrv, and, for Java's servers, what tools/interop needs.
+with --groups also mqfiltersrv, with --pair also mqcontroller, and, for Java's servers,
+what tools/interop needs.
 """
 
 import argparse
@@ -115,6 +117,13 @@ PEER_ROWS = (
     ("peak_mib", "memory, peak of the first load", "MiB", 0, False),
 )
 SECURITY_ROWS = rows_of_sends("send64", "send 1 KiB, 64 in flight")
+PAIR_ROWS = (
+    *rows_of_sends("replicas.send1", "send 1 KiB, 1 in flight"),
+    *rows_of_sends("replicas.send64", "send 1 KiB, 64 in flight"),
+    *rows_of_sends("replicas.send4096", "send 1 KiB, 4,096 in flight"),
+    ("replicas.delivery.p50_us", "send to consumer: p50", "µs", 0, False),
+    ("replicas.delivery.p99_us", "  p99", "µs", 0, False),
+)
 
 
 def run_load(cluster, options, flags, found, prefix=""):
@@ -258,6 +267,7 @@ def main():
     parser.add_argument("--setups", nargs="+", choices=PEER_LOADS, default=list(PEER_LOADS))
     parser.add_argument("--rate", type=int, default=20_000, help="a second, for latencies")
     parser.add_argument("--security", action="store_true")
+    parser.add_argument("--pair", action="store_true")
     parser.add_argument("--deferred", action="store_true")
     parser.add_argument("--groups")
     parser.add_argument("--beside", type=pathlib.Path)
@@ -266,16 +276,21 @@ def main():
     options = parser.parse_args()
     if options.peers and (options.only or options.deferred or options.groups):
         parser.error("--peers does not go with --only, --deferred or --groups")
-    if options.security and (options.peers or options.only or options.deferred or options.groups
-                             or options.beside):
-        parser.error("--security goes with no other kind of measurement")
-    rows = PEER_ROWS if options.peers else SECURITY_ROWS if options.security else ROWS
+    chosen = [kind for kind in ("security", "pair", "peers", "only", "deferred", "groups", "beside")
+              if getattr(options, kind)]
+    if len(chosen) > 1 and chosen[0] in ("security", "pair"):
+        parser.error(f"--{chosen[0]} goes with no other kind of measurement")
+    rows = (PEER_ROWS if options.peers else SECURITY_ROWS if options.security else
+            PAIR_ROWS if options.pair else ROWS)
     kinds = {"ours": lambda d: servers.OurServers(d, options.bin, BROKER_KEYS),
              "java": lambda d: servers.JavaServers(d, BROKER_KEYS)}
     if options.peers:
         kinds = kinds_beside_peers(options)
     elif options.security:
         kinds = kinds_of_security(options)
+    elif options.pair:
+        kinds = {"controller pair": lambda d: setups.OurPair(d, options.bin, BEST_KEYS),
+                 "DLedger": lambda d: setups.OurGroup(d, options.bin, BEST_KEYS)}
     elif options.only:
         kinds = {options.only: kinds[options.only]}
     elif options.groups:
@@ -297,6 +312,9 @@ def main():
                     found = {}
                     loads = [("", ["--windows", "64", "--no-consume"], ONE_QUEUE)]
                     measure_loads(make(directory), loads, options, found)
+                elif options.pair:
+                    found = {}
+                    measure_loads(make(directory), PEER_LOADS["replicas"], options, found)
                 else:
                     found = measure(make(directory), options, name == "Filter Server")
                 rounds[name].append(found)

@@ -30,11 +30,20 @@ class OurGroup:
         self.group.master(replicas=2)
 
     def pids(self) -> dict[str, int]:
-        members = {each.name: each.process.pid for each in self.group.members if each.process}
-        return {"namesrv": self.group.namesrv.pid, **members}
+        started = {each.name: each.process.pid
+                   for each in (*self.group.members, *self.group.controllers) if each.process}
+        return {"namesrv": self.group.namesrv.pid, **started}
 
     def stop(self) -> None:
         self.running.close()
+
+
+class OurPair(OurGroup):
+    """A NameServer, two brokers in controller mode, and three controllers."""
+
+    def start(self) -> None:
+        self.running.enter_context(self.group)
+        self.group.controlled_master(self.group.start_controller_pair(self.keys))
 
 
 class SecuredServers:
