@@ -122,6 +122,9 @@ std::vector<GroupShape> DrawShapes(sim::Draws& draws) {
   const int groups = draws.Chance("cluster: two groups", sim::kNoObject, 1, 6) ? 2 : 1;
   for (int broker = 2 - groups; broker < 2; ++broker) {
     shapes[broker] = kGroups[draws.Draw("cluster: group", broker, std::size(kGroups))];
+    if (shapes[broker].mode == kSyncMaster && shapes[broker].size == 3) {
+      shapes[broker].spare_slaves = static_cast<int>(draws.Draw("cluster: spare slave", broker, 2));
+    }
     // SWARM-70.
     const uint64_t drawn = draws.Draw("cluster: controller mode", broker, 10);
     if (drawn >= 7) shapes[broker] = {.mode = kController, .size = drawn == 9 ? 3 : 2};

@@ -62,7 +62,7 @@ int LeaveMasterAlone(Context& ctx, ReplicaScenario& pair) {
   return master;
 }
 
-// CONTROLLER-3, CONTROLLER-7.
+// ROLE-1, CONTROLLER-3, CONTROLLER-7.
 SIM_TEST_SEEDS(ControllerMode, EachMasterInTurnIsKilledAndTheOtherGoesOnWithinTwoSeconds, 5) {
   ReplicaScenario pair(ctx, sim, ControllerPair());
   int master = BeginPair(ctx, pair);
@@ -82,7 +82,7 @@ SIM_TEST_SEEDS(ControllerMode, EachMasterInTurnIsKilledAndTheOtherGoesOnWithinTw
   EXPECT_EQ(pair.group().NoteOf(0).broker_id + pair.group().NoteOf(1).broker_id, 3);
 }
 
-// CONTROLLER-5.
+// CONTROLLER-1, CONTROLLER-5, CONTROLLER-21.
 SIM_TEST(ControllerMode, AnAcknowledgedMessageSurvivesTheLossOfTheMastersDisk) {
   ReplicaScenario pair(ctx, sim, ControllerPair());
   const int lost = BeginPair(ctx, pair);

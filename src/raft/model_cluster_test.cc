@@ -28,6 +28,7 @@ ModelCluster::Counts RunHistories(const ModelCluster::Shape& shape) {
   return total;
 }
 
+// ROLE-2, ROLE-3, CONTROLLER-6.
 TEST(ModelCluster, AControllerPairLosesNoCommitWhileOneMemberLacksData) {
   RunHistories({.mode = Mode::kController, .members = 2, .witnesses = 3});
 }

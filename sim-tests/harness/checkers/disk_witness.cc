@@ -56,7 +56,8 @@ std::optional<std::string> DiskWitness::TooFewHold(int broker, int64_t offset, T
   const GroupShape shape = cluster_.shape(broker);
   const bool members_change = shape.is_dledger() && cluster_.group(broker)->members_change();
   const int counted = shape.is_dledger() && !members_change ? shape.voters() : shape.size;
-  size_t needed = shape.mode == GroupMode::kAsyncMaster ? 1 : static_cast<size_t>(counted);
+  size_t needed =
+      shape.mode == GroupMode::kAsyncMaster ? 1 : static_cast<size_t>(counted - shape.spare_slaves);
   if (shape.is_dledger() && !members_change) needed = needed / 2 + 1;
   if (shape.has_controllers()) needed = 2;
   raft::Ids holders;

@@ -176,8 +176,13 @@ void LinkWitness::OnFetch(Pipe& pipe, std::string_view header) {
 void LinkWitness::OnCommitPosition(int leader, int64_t end) {
   const int broker = cluster_.BrokerOf(leader);
   Prefix& committed = committed_[broker];
-  if (end <= committed.end || !cluster_.shape(broker).elects()) return;
-  committed = {.end = end, .last_bytes = cluster_.LogOf(leader).BytesBefore(end, Layer::kCache)};
+  if (!cluster_.shape(broker).elects()) return;
+  if (oracle_.MayBeUndone(Cluster::BrokerName(broker), {committed.at, committed.at}))
+    committed = {};
+  if (end <= committed.end) return;
+  committed = {.end = end,
+               .last_bytes = cluster_.LogOf(leader).BytesBefore(end, Layer::kCache),
+               .at = cluster_.sim().Now()};
   cluster_.witness().Committed(broker, end, committed.last_bytes);
 }
 
@@ -240,7 +245,8 @@ void LinkWitness::OnLead(int leader, int64_t term) {
   if (2 * granted <= std::ssize(voters)) {
     Report(leader, fmt::format("leads without the votes of a majority (term {})", term));
   }
-  const auto& [end, last_bytes] = campaign.committed;
+  const auto& [end, last_bytes, at] = campaign.committed;
+  if (oracle_.MayBeUndone(Cluster::BrokerName(cluster_.BrokerOf(leader)), {at, at})) return;
   const LogOnDisk log = cluster_.LogOf(leader);
   if (log.BytesBefore(end, Layer::kCache) == last_bytes) return;
   if (oracle_.messages_have_expired() && log.Files().at(0) >= end) return;

@@ -57,6 +57,7 @@ class LinkWitness final : public TraceRelay {
   struct Prefix {
     int64_t end = 0;
     std::string last_bytes;
+    Tick at;  // when a leader has shown it
   };
   struct Campaign {
     Prefix committed;  // when it asked for votes

@@ -23,7 +23,7 @@ BrokerGroup::BrokerGroup(Cluster& cluster, Oracle& oracle, GroupShape shape, std
       shape_(shape),
       nodes_(std::move(nodes)),
       members_(nodes_.size()) {
-  if (shape_.mode == GroupMode::kSyncMaster) oracle_.KeepsAcknowledged(name());
+  if (shape_.waits_for_all()) oracle_.KeepsAcknowledged(name());
   UpdateConfigFile(designated_);
 }
 
@@ -42,7 +42,7 @@ KeyValues BrokerGroup::KeysForStart(int member) {
   if (member == designated_ && !is_master) own.lacks_data_since = cluster_.sim().Now();
   KeyValues keys = {{"brokerRole", is_master ? MasterRole(shape_.mode) : "SLAVE"},
                     {"brokerId", fmt::to_string(is_master ? 0 : member + 1)},
-                    {"inSyncReplicas", fmt::to_string(size())}};
+                    {"inSyncReplicas", fmt::to_string(size() - shape_.spare_slaves)}};
   if (member == designated_ && own.disk_is_new) {
     keys.emplace_back("recoverFromSlave", HaAddress(machine((member + 1) % size())));
   }
@@ -87,7 +87,8 @@ void BrokerGroup::PolledElected(Context& ctx, int member) {
   if (!members_[member].status.master || term == 0 || term < master_term_) return;
   if (term > master_term_ && (!ServesAsMaster(ctx, member) || term < master_term_)) return;
   master_ = member;
-  master_term_ = term;
+  if (std::exchange(master_term_, term) != term) master_ends_.clear();
+  master_ends_[members_[member].status.master_commit_log_max_offset] = members_[member].polled_at;
   if (shape_.is_dledger() && restores_members_ && !HasFirstMembers(note))
     SetPeers(ctx, FirstPeers());
 }
@@ -128,8 +129,10 @@ void BrokerGroup::MarkIntact(int member) {
   was_ever_intact_ = was_ever_intact_ || all_logs_intact();
   if (!in_failover_ || !all_logs_intact()) return;
   in_failover_ = false;
-  oracle_.EndFailover(name(), cluster_.KeptBy(node(designated_), cluster_.promised_layer()),
-                      cluster_.sim().Now());
+  oracle_.EndFailover(
+      name(),
+      cluster_.KeptBy(node(shape_.elects() ? member : designated_), cluster_.promised_layer()),
+      cluster_.sim().Now());
   RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the failover of {} is over", name());
 }
 
@@ -222,6 +225,29 @@ bool BrokerGroup::AllowLossOfDisk(int member) {
   UpdateConfigFile(member);
   if (!shape_.elects() && member == designated_) BeginFailover((member + 1) % size());
   return true;
+}
+
+// ORACLE-88.
+bool BrokerGroup::AllowLossOfCaches(const std::set<int>& members) {
+  const int64_t term = TermLedBy(ReadReplicaFile(machine(master_)), master_);
+  const bool is_latest = std::ranges::all_of(std::views::iota(0, size()), [&](int member) {
+    return ReadReplicaFile(machine(member)).term <= term;
+  });
+  if (!shape_.elects() || members_change_ || !all_logs_intact() || !is_latest ||
+      term != master_term_)
+    return false;
+  in_failover_ = true;
+  const KeptLog kept = cluster_.KeptBy(node(master_), LogOnDisk::Layer::kDurable);
+  const auto unsynced = master_ends_.upper_bound(kept.end);
+  oracle_.BeginFailover(name(), kept,
+                        unsynced == master_ends_.begin() ? Tick{} : std::prev(unsynced)->second);
+  for (const int member : members) members_[member].lacks_data_since = kNever;
+  return true;
+}
+
+void BrokerGroup::NoteLossOfFormerMaster(int member) {
+  members_[member].lacks_data_since = kNever;
+  UpdateConfigFile(member);
 }
 
 bool BrokerGroup::Promote(int member) {

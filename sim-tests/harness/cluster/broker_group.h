@@ -48,6 +48,11 @@ class BrokerGroup {
   // that, because too many others lack data.
   bool AllowLossOfCache(int member);
   bool AllowLossOfDisk(int member);
+  // The same for more members of an elected group than it survives. The Oracle excuses what the
+  // master has not synced. False: the group is not at rest.
+  bool AllowLossOfCaches(const std::set<int>& members);
+  // The master that a promotion has just replaced is about to lose its page cache or its disk.
+  void NoteLossOfFormerMaster(int member);
   // Controller mode: whether another member would be elected if the disk of `member` were lost.
   bool HasSuccessor(int member) const;
   // Makes a slave the master, as soon as it answers. False: a member lacks data.
@@ -110,6 +115,8 @@ class BrokerGroup {
   bool polls_rarely_ = false;
   bool was_ever_intact_ = false;
   Backup backup_;
+  std::map<int64_t, Tick> master_ends_;  // the last poll that showed each end of the master's log
+  bool in_failover_ = false;
 
   // DLedger.
   int64_t master_term_ = 0;
@@ -118,9 +125,7 @@ class BrokerGroup {
   bool restores_members_ = false;
 
   // Master and slave.
-  int designated_ = 0;                   // the member that the operator wants as the master
-  std::map<int64_t, Tick> master_ends_;  // the last poll that showed each end of the master's log
-  bool in_failover_ = false;
+  int designated_ = 0;  // the member that the operator wants as the master
   bool keeps_old_files_ = false;
 };
 

@@ -86,6 +86,8 @@ class Cluster {
   // Of the broker's machine. Tells the oracle what may be lost. A member of a group that would not
   // survive this is only killed.
   void PowerCutBroker(int number);
+  // The same, whatever the group survives. The oracle is not told.
+  void PowerCutMember(int number);
   // When nobody has written anything for longer than any flush interval: nothing may be lost.
   void PowerCutIdleBroker(int number);
   void PowerCutNameServer(int number);

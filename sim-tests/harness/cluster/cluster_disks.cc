@@ -95,6 +95,11 @@ void Cluster::PowerCutBroker(int number) {
   PowerCutIdleBroker(number);
 }
 
+void Cluster::PowerCutMember(int number) {
+  if (!options_.sync_flush) brokers_[At(number)].lost_data_at = sim_.Now();
+  PowerCutIdleBroker(number);
+}
+
 void Cluster::PowerCutIdleBroker(int number) {
   may_have_lost_.insert(BrokerOf(number));
   Forget(brokers_[At(number)]);

@@ -15,12 +15,15 @@ enum class GroupMode : uint8_t { kDLedger, kSyncMaster, kAsyncMaster, kControlle
 
 struct GroupShape {
   GroupMode mode = GroupMode::kAsyncMaster;
-  int size = 1;      // 1: a single broker
-  int learners = 0;  // of a DLedger group: its last members
+  int size = 1;          // 1: a single broker
+  int learners = 0;      // of a DLedger group: its last members
+  int spare_slaves = 0;  // of a SYNC_MASTER: it waits for so many fewer than it has
 
   bool is_dledger() const { return mode == GroupMode::kDLedger; }
   bool has_controllers() const { return mode == GroupMode::kController; }
   bool elects() const { return is_dledger() || has_controllers(); }
+  // Whether each slave has each acknowledged message.
+  bool waits_for_all() const { return mode == GroupMode::kSyncMaster && spare_slaves == 0; }
   int voters() const { return size - learners; }
 };
 

@@ -14,6 +14,7 @@ constexpr int kStepsOfADay = 3;
 // From the begin of a step until messages come promptly again.
 constexpr seconds kClientIsReplaced{5};
 constexpr seconds kBrokerIsBack{10};
+constexpr seconds kFailoverIsOver{8};
 constexpr seconds kSilenceIsNoticed{13};
 constexpr seconds kServerEndsOrStarts{3};
 // An election, and the 10 s after which its winner hands over to the preferred leader.
@@ -90,12 +91,21 @@ class Deployment {
     (void)ctx_.SleepFor(kSilenceIsNoticed);
   }
 
+  bool HasPreferredLeader(int node) const {
+    const KeyValues keys = cluster_.BrokerKeys(node);
+    return std::ranges::count(keys, "preferredLeaderId", &KeyValues::value_type::first) > 0;
+  }
+
   // Of a group it restarts the master, or another member.
   void RestartBroker(int broker, int which) {
     const std::vector<int> nodes = cluster_.NodesOf(broker);
     const int number = which % 2 == 0 ? cluster_.MasterOf(broker) : nodes[which / 2 % nodes.size()];
     const Tick end = Begin("restart broker", cluster_.broker_machine(number),
                            kBrokerIsBack + (nodes.size() > 1 ? kGroupSettles : seconds(0)));
+    // Without a preferred leader there is one failover at most.
+    if (cluster_.shape(broker).elects() && !HasPreferredLeader(number)) {
+      workload_.promptness().MayBeLate(sim_.Now() + kFailoverIsOver);
+    }
     LoseConnections(end);
     cluster_.StopBroker(number);
     StartWhenEnded([&] { return cluster_.BrokerRuns(number); });

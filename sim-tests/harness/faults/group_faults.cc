@@ -96,6 +96,9 @@ class GroupFaultRun {
       case Kind::kChangeMaster:
         return group_.shape().elects() ? IsolateLeadersInTurn() : Promote();
       case Kind::kCrashMajority:
+        if (sim_.draws().Draw("fault: beyond the mode", sim::kNoObject, 2) == 1) {
+          return group_.shape().elects() ? CutPowerOfMajority() : PromoteAfterLoss();
+        }
         return group_.shape().elects() ? CrashMajority() : Promote();
       case Kind::kCorruptByte:
         return CorruptByte();
@@ -260,6 +263,38 @@ class GroupFaultRun {
     isolation.End();
     if (Sleep(milliseconds(100))) cluster_.StartBroker(third);
     if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(leader));
+  }
+
+  // SWARM-71. In controller mode all members lose power.
+  void CutPowerOfMajority() {
+    const GroupShape& shape = group_.shape();
+    const int count = shape.has_controllers() ? shape.size : (shape.voters() / 2) + 1;
+    std::set<int> members;
+    for (int i = 0; i < count; ++i) members.insert((group_.master() + i) % shape.voters());
+    if (!cluster_.options().sync_flush && !group_.AllowLossOfCaches(members)) return;
+    count_("cut the power of a majority");
+    for (const int member : members) cluster_.PowerCutMember(group_.node(member));
+    for (const int member : members) {
+      if (Sleep(fault_.lasts / count)) cluster_.StartBroker(group_.node(member));
+    }
+  }
+
+  // SWARM-71. The promoted slave is killed soon after.
+  void PromoteAfterLoss() {
+    const int former = group_.master();
+    const int slave = member_ == former ? other_ : member_;
+    if (!group_.Promote(slave)) return;
+    count_("promote after the loss of the master");
+    group_.NoteLossOfFormerMaster(former);
+    if (fault_.choice / 8 % 2 == 0) {
+      cluster_.LoseDisk(group_.node(former));
+    } else {
+      cluster_.PowerCutMember(group_.node(former));
+    }
+    if (!Sleep(milliseconds(fault_.choice / 16 % 1024))) return;
+    cluster_.KillBroker(group_.node(slave));
+    if (Sleep(fault_.lasts / 2)) cluster_.StartBroker(group_.node(slave));
+    if (Sleep(fault_.lasts / 2)) cluster_.StartBroker(group_.node(former));
   }
 
   // The member is stopped cleanly meanwhile. The others have good copies (HA-15).

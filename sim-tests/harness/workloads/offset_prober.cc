@@ -132,6 +132,12 @@ Result<Tenure> OffsetProber::Look(Context& ctx, client::ClientInstance& client, 
 
   // ORACLE-49.
   const int64_t committed = offset_of(kCommittingGroup).value_or(-1);
+  // ORACLE-88.
+  if (oracle_.MayBeUndone(Cluster::BrokerName(broker),
+                          {std::exchange(probed.last_look, began), sim_.Now()})) {
+    probed.durable = -1;
+    probed.shown.clear();
+  }
   if (committed < probed.durable) {
     oracle_.Report("I5", fmt::format("{} shows offset {} of group {}, though {} had been committed "
                                      "for a second",

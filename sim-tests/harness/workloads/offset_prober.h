@@ -32,6 +32,7 @@ class OffsetProber {
     std::optional<Tenure> tenure;
     std::deque<int64_t> shown;
     int64_t durable = -1;
+    Tick last_look;
   };
 
   void Work(Context& ctx, client::ClientInstance& client, int broker);

@@ -134,7 +134,7 @@ void Tenant::Check(const Room& room, const std::set<MessageId>& found) {
     if (!found.contains(id) || oracle_.MayBeUndone(broker, deletion)) continue;
     oracle_.Report("I3", fmt::format("{} is there again, whose topic was deleted", id));
   }
-  const bool waits_for_replicas = cluster_.shape(room.broker).mode != GroupMode::kAsyncMaster;
+  const bool waits_for_replicas = cluster_.shape(room.broker).waits_for_all();
   for (const auto& [id, acked] : room.acked) {
     if (found.contains(id) || oracle_.HasExpired(id, room.topic())) continue;
     if (oracle_.MayHaveLostSince(broker, acked.cuts, id)) continue;

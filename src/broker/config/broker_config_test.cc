@@ -101,8 +101,8 @@ SIM_TEST(BrokerConfigFile, AnUnsupportedValueIsRefusedWithTheValueToWrite) {
   for (const char* key :
        {"useTLS", "lockInStrictMode", "timerStopDequeue", "timerStopEnqueue", "forceVerifyPropCRC",
         "timerRocksDBEnable", "transRocksDBEnable", "indexRocksDBEnable",
-        "popConsumerKVServiceEnable", "rocksdbCQDoubleWriteEnable",
-        "enableSlaveActingMaster", "duplicationEnable"}) {
+        "popConsumerKVServiceEnable", "rocksdbCQDoubleWriteEnable", "enableSlaveActingMaster",
+        "duplicationEnable"}) {
     expect_refused(key, "true", "false");
   }
   expect_refused("messageStorePlugIn", "com.example.TieredStore", "");
