@@ -195,10 +195,6 @@ Result<void> PrimaryFile::UpdateUnopened(Context& ctx, const Change& change) con
 // STATE-11.
 Result<void> PrimaryFile::Write(Context& ctx) {
   is_unsaved_ = true;
-  if (state_.store_id == 0) {
-    state_.store_id =
-        static_cast<int64_t>(runtime_.random().Draw("store: id", 0, uint64_t{1} << 52)) + 1;
-  }
   const std::string copy = EncodePrimaryCopy(++sequence_, state_);
   auto opened = directory_->Open(ctx, kPrimaryName, runtime::OpenMode::kReadWrite);
   if (!opened.has_value() && opened.error().code() == ErrorCode::kNotFound) {

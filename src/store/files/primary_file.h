@@ -20,7 +20,6 @@
 namespace rmq::store {
 
 struct PrimaryState {
-  int64_t store_id = 0;  // drawn when the file is made
   // Of the machine at the last start. An empty text: the disk has failed since.
   std::optional<std::string> boot_id;
   bool async_flush = false;       // The last run has written with ASYNC_FLUSH at some time.
@@ -36,7 +35,6 @@ struct PrimaryState {
     v.Field("endsAreUnnoted", ends_are_unnoted);
     v.Field("lossIsAccepted", loss_is_accepted);
     v.Field("replica", replica);
-    v.Field("storeId", store_id);
   }
 };
 

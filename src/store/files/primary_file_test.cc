@@ -36,15 +36,6 @@ SIM_TEST(PrimaryFile, RepairsAnyByteOfEitherCopy) {
   }
 }
 
-// STATE-10.
-SIM_TEST(PrimaryFile, KeepsTheIdOfItsStore) {
-  NoteReplica(ctx, sim, "old").value();
-  const int64_t id = DecodePrimaryFile(sim.disk().ReadFile(kPrimaryPath).value())->store_id;
-  NoteReplica(ctx, sim, "new").value();
-  EXPECT_NE(id, 0);
-  EXPECT_EQ(DecodePrimaryFile(sim.disk().ReadFile(kPrimaryPath).value())->store_id, id);
-}
-
 // STATE-11.
 SIM_TEST(PrimaryFile, IsWrittenOnAFullDiskUntilItsSparePagesAreUsed) {
   NoteReplica(ctx, sim, std::string(30'000, 'a')).value();
