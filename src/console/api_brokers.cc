@@ -220,8 +220,8 @@ Reply RefuseToForget(const std::string& address, KeepReason reason) {
   }
   if (reason == KeepReason::kExpected) {
     return Refuse(409, fmt::format("the master still expects the replica at {}", address),
-                  "First add its id to retiredReplicaIds at the master, or remove it from "
-                  "dLegerPeers at the leader.");
+                  "First add its id to retiredReplicaIds at the master, remove it from "
+                  "dLegerPeers at the leader, or run mqadmin cleanBrokerMetadata.");
   }
   return Refuse(
       409, fmt::format("a NameServer lists the broker at {}, or no NameServer answers", address),

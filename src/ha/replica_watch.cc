@@ -65,7 +65,8 @@ void ReplicaWatch::Review(Tick now) {
       if (was_present) continue;
       RMQ_LOG(node_.runtime.log(), kInfo, "ha", "the replica {} follows this broker",
               member.Describe());
-    } else if (now >= seen.next_warning) {
+    } else if (now >= seen.next_warning && node_.log.writing() != store::Writing::kRefused) {
+      // A leader that refuses puts may have sent this replica away to succeed it.
       RMQ_REACHED("ha: a master warns of a missing replica");
       seen.next_warning = now + kAbsenceWarningInterval;
       RMQ_LOG(node_.runtime.log(), kWarn, "ha",

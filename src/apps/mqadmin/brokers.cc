@@ -156,8 +156,8 @@ void ReportLostRedundancy(Session& s, const BrokerNode& broker, const wire::HaRu
   if (info.waiting.has_value()) report(*info.waiting);
   for (const auto& replica : info.missing_replicas.value_or(std::vector<wire::MissingReplica>())) {
     report(fmt::format(
-        "the replica {}{}{} has been missing for {} s. Start it, or remove it (dLegerPeers or "
-        "retiredReplicaIds)",
+        "the replica {}{}{} has been missing for {} s. Start it, or remove it (dLegerPeers, "
+        "cleanBrokerMetadata or retiredReplicaIds)",
         replica.replica_id, replica.addr.empty() ? "" : " at ", replica.addr,
         replica.away_millis / 1000));
   }

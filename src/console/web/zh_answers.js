@@ -104,8 +104,8 @@ export default {
   "the broker at {0} answers": "{0} 的 Broker 仍有响应",
   "Stop it first.": "请先停止它。",
   "the master still expects the replica at {0}": "主节点仍在等待 {0} 的副本",
-  "First add its id to retiredReplicaIds at the master, or remove it from dLegerPeers at the leader.":
-    "请先在主节点的 retiredReplicaIds 中加入它的 ID，或在主节点的 dLegerPeers 中删除它。",
+  "First add its id to retiredReplicaIds at the master, remove it from dLegerPeers at the leader, or run mqadmin cleanBrokerMetadata.":
+    "请先在主节点的 retiredReplicaIds 中加入它的 ID，在主节点的 dLegerPeers 中删除它，或运行 mqadmin cleanBrokerMetadata。",
   "a NameServer lists the broker at {0}, or no NameServer answers":
     "{0} 的 Broker 仍在 NameServer 中注册，或者没有 NameServer 响应",
   "Stop the broker, and try again when the NameServers have dropped it.":

@@ -81,8 +81,8 @@ export default {
   "Producers are kept away from {0}.": "{0} 已禁止生产者写入。",
   "Make it writable again when its maintenance is over.": "维护结束后请恢复写入。",
   "{0} lacks these replicas: {1}.": "{0} 缺少这些副本：{1}。",
-  "Start them. Remove one that is gone for good with dLegerPeers or retiredReplicaIds.":
-    "请启动它们。永久下线的副本请用 dLegerPeers 或 retiredReplicaIds 移除。",
+  "Start them. Remove one that is gone for good with dLegerPeers, cleanBrokerMetadata or retiredReplicaIds.":
+    "请启动它们。永久下线的副本请用 dLegerPeers、cleanBrokerMetadata 或 retiredReplicaIds 移除。",
   "Replication waits at {0}: {1}.": "{0} 的复制正在等待：{1}。",
   "It goes on by itself when the cause is gone.": "原因消除后会自动继续。",
   "{0} is {1} MiB behind its master.": "{0} 落后主节点 {1} MiB。",
