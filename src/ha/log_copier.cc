@@ -134,6 +134,8 @@ Result<void> LogCopier::Match(Context& ctx, const std::function<void()>& before_
     if (before_drop) before_drop();
     RMQ_TRY(node_.Save(ctx));
     common = CommonPrefix{.epoch_count = 0, .end = 0};
+  } else if (common->end < own.end) {
+    RMQ_REACHED("ha: a log that differs from its master's is truncated");
   }
   const bool follows =
       purpose_ == Purpose::kFollow && (common->end == 0 || common->end >= described_.log.begin);
@@ -198,7 +200,6 @@ Result<CommonPrefix> LogCopier::CompareWithoutEpochs(Context& ctx, const History
 }
 
 Result<void> LogCopier::Truncate(Context& ctx, const CommonPrefix& common) {
-  RMQ_REACHED("ha: a log that differs from its master's is truncated");
   RMQ_LOG(node_.runtime.log(), kWarn, "ha",
           "this log differs from that of {} from {} on: its last {} bytes are removed", address_,
           common.end, node_.log.written().value - common.end);

@@ -208,6 +208,8 @@ class GroupFaultRun {
                                {"dLegerPeers", group_.FirstPeers()},
                                {"dLegerSelfId", MemberId(member_)}});
     } else if (group_.shape().has_controllers()) {
+      // CONTROLLER-37: a broker name belongs to the cluster that a controller stores first.
+      if (!group_.HasSuccessor(member_)) return;
       std::ranges::move(cluster_.controllers().BrokerKeys(), std::back_inserter(keys));
     } else if (fault_.choice / 8 % 2 == 0) {
       keys.insert(keys.end(), {{"brokerRole", "SLAVE"},
