@@ -83,9 +83,10 @@ raft::WitnessCampaign::Candidate ControllerMode::MakeCandidate(Tick now) const {
   if (!state.epochs.empty() && std::ranges::none_of(state.roster, HasStoreId)) {
     candidate.least_copies = std::max<size_t>(state.roster.size(), 2);
   }
-  const bool is_unclean = controllers_.MajorityAllowsUnclean(now) &&
-                          now - best_unclean_since_.value_or(now) >= kTimeBeforeUncleanElection;
-  candidate.is_forced = is_unclean || controllers_.Designated(now) == candidate.id;
+  candidate.is_unclean = controllers_.MajorityAllowsUnclean(now);
+  const bool has_waited = now - best_unclean_since_.value_or(now) >= kTimeBeforeUncleanElection;
+  candidate.is_forced =
+      (candidate.is_unclean && has_waited) || controllers_.Designated(now) == candidate.id;
   return candidate;
 }
 

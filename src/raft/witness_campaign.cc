@@ -69,8 +69,11 @@ WitnessCampaign::Judgement WitnessCampaign::Judge(const Ids& witnesses) const {
   } else if (surveyed > 0 && surveyed == witnesses.size()) {
     judgement = JudgeByAllCopies();
   }
-  if (candidate_.is_forced && judgement.obstacle != Obstacle::kNone &&
-      judgement.obstacle != Obstacle::kWitnesses) {
+  const bool may_be_overruled =
+      judgement.obstacle == Obstacle::kKnownCopies ||
+      judgement.obstacle == Obstacle::kIntactMembers ||
+      (judgement.obstacle == Obstacle::kNotInSync && candidate_.is_unclean);
+  if (candidate_.is_forced && may_be_overruled) {
     judgement.obstacle = Obstacle::kNone;
     judgement.mandate.in_sync = {candidate_.id};
     judgement.mandate.after_loss = true;

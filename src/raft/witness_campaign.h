@@ -49,7 +49,8 @@ class WitnessCampaign {
     Ids known_copies;  // all members that it knows of
     // So many members, itself included, have a log. It need not know their ids.
     size_t least_copies = 0;
-    bool is_forced = false;  // An operator accepts a loss.
+    bool is_forced = false;   // An operator accepts a loss.
+    bool is_unclean = false;  // A forced candidate need not be in the set.
   };
 
   explicit WitnessCampaign(Candidate candidate);

@@ -68,9 +68,14 @@ TEST(Witness, ThatIsEmptyAndAloneIsAdmittedWhenTheSetHasAcknowledgedALaterEpoch)
 }
 
 // CONTROLLER-13.
-TEST(Witness, AForcedCandidateOutsideOfTheSetLeadsAloneAndRecordsALoss) {
+TEST(Witness, AForcedCandidateOutsideOfTheSetLeadsOnlyInAnUncleanElection) {
   WitnessReply witness = KnowingPair(1);
-  WitnessCampaign campaign({.id = "c", .term = 2, .log_intact = true, .is_forced = true});
+  WitnessCampaign clean({.id = "c", .term = 2, .log_intact = true, .is_forced = true});
+  Ask(clean, "w0", witness);
+  EXPECT_EQ(clean.Judge({"w0"}).obstacle, Obstacle::kNotInSync);
+
+  WitnessCampaign campaign(
+      {.id = "c", .term = 2, .log_intact = true, .is_forced = true, .is_unclean = true});
   EXPECT_EQ(campaign.Judge({"w0"}).obstacle, Obstacle::kWitnesses);
   Ask(campaign, "w0", witness);
   const WitnessCampaign::Judgement judgement = campaign.Judge({"w0"});
