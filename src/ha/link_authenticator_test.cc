@@ -28,7 +28,7 @@ constexpr seconds kIdle{20};
 const std::string kSomeNonce(32, 'n');
 
 // A master with one message. It counts the requests that reach its Protocol.
-class TestMember final : public Host, public Protocol {
+class TestMember final : public Host, public Mode {
  public:
   TestMember(Context& ctx, sim::Simulation& sim, const std::string& name, std::string secret,
              Enforcement enforcement, std::string group = "broker-a")
@@ -74,15 +74,18 @@ class TestMember final : public Host, public Protocol {
   void Fenced() override {}
   void MembersChanged() override {}
 
-  void Run(Context&) override {}
-  void Stop() override {}
+  Result<bool> Elect(Context&, Occasion) override { return false; }
+  std::optional<Role> FollowerRole() const override { return {}; }
+  Member Leader() const override { return {}; }
+  Result<void> AcceptLeader(Context&, const Reply&) override { return {}; }
+  Result<void> BeginFirstEpoch(Context&, bool) override { return {}; }
+  Result<void> Lead(Context&) override { return {}; }
   Result<void> OnRequest(Context&, const Request&, Reply&) override {
     ++request_count;
     return {};
   }
   std::vector<std::string> Others() const override { return {}; }
   Roster ExpectedReplicas() const override { return {}; }
-  void RoleChanged() override {}
 
   Options options;
   std::string address;
@@ -379,7 +382,6 @@ SIM_TEST_OPTIONS(LinkAuthenticator, AJavaSlaveIsAdmittedByItsAddress, 1, sim::Wi
 
 void ListAsJavaMaster(const FakeServer& java, TestMember& slave) {
   slave.options.role = kSlave;
-  slave.node.state.was_slave = true;
   slave.node.StepDown();
   slave.listed = {{.address = java.address,
                    .ha_address = java.address,
