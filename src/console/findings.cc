@@ -372,10 +372,10 @@ void FindLostRedundancy(const BrokerState& broker, const std::string& who, Findi
     missing.push_back(replica.replica_id);
   }
   if (!missing.empty()) {
-    findings.push_back(
-        {"replica_missing", Level::kWarning,
-         fmt::format("{} lacks these replicas: {}.", who, fmt::join(missing, ", ")),
-         "Start them. Remove one that is gone for good with dLegerPeers, cleanBrokerMetadata or retiredReplicaIds."});
+    findings.push_back({"replica_missing", Level::kWarning,
+                        fmt::format("{} lacks these replicas: {}.", who, fmt::join(missing, ", ")),
+                        "Start them. Remove one that is gone for good with dLegerPeers, "
+                        "cleanBrokerMetadata or retiredReplicaIds."});
   }
   if (broker.ha.has_value() && broker.ha->waiting.has_value()) {
     findings.push_back({"replication_waits", Level::kWarning,

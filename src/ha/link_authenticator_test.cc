@@ -27,7 +27,7 @@ using testing::Not;
 constexpr seconds kIdle{20};
 const std::string kSomeNonce(32, 'n');
 
-// A master with one message. It counts the requests that reach its Protocol.
+// A master with one message. It counts the requests that reach its Mode.
 class TestMember final : public Host, public Mode {
  public:
   TestMember(Context& ctx, sim::Simulation& sim, const std::string& name, std::string secret,
