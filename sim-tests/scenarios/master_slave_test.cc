@@ -805,7 +805,7 @@ SIM_TEST(MasterSlave, OfTwoSlavesPromotedIntoOneTermTheOneThatIsMadeASlaveFollow
   three.Send(three.Begin(), "all");
   ASSERT_TRUE(three.AwaitEqualLogs(0, 1) && three.AwaitEqualLogs(0, 2));
   three.group().Kill(0);
-  sim.Partition({&three.group().machine(1)}, {&three.group().machine(2)});
+  three.Isolate(1);
   for (const int member : {2, 1}) {
     three.group().Promote(ctx, three.client(), member).value();
     three.SleepFor(seconds(10));

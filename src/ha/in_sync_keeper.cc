@@ -16,6 +16,11 @@ constexpr milliseconds kPauseBeforeAddition{500};
 // Messages wait for so long for a removal to be confirmed. Then they are refused.
 constexpr seconds kRemovalTimeout{2};
 
+// An idle follower reports four times a second.
+milliseconds MaxLag(const Options& options) {
+  return std::clamp<milliseconds>(milliseconds(options.max_lag_ms), seconds(1), hours(24));
+}
+
 }  // namespace
 
 std::string DescribeMembers(const Roster& roster, const raft::Ids& store_ids) {
@@ -125,7 +130,7 @@ raft::Ids InSyncKeeper::FindLaggards(const Leadership& leadership, Tick now) con
     const bool is_gone = !node_.replicas.all().contains(id) &&
                          (follower.has_connected || leadership.IsUnreachable(id) ||
                           !controllers_.members().contains(id));
-    if (is_gone || now - follower.caught_up_at > milliseconds(node_.options.max_lag_ms)) {
+    if (is_gone || now - follower.caught_up_at > MaxLag(node_.options)) {
       laggards.insert(id);
     }
   }
@@ -140,8 +145,7 @@ raft::Ids InSyncKeeper::ChooseMembers(const Leadership& leadership, const raft::
       if (id == node_.identity.member || node_.replicas.all().at(id).member.is_learner) continue;
       const nanoseconds lag = now - followers_.at(id).caught_up_at;
       const bool is_needed = members.size() < least_members();
-      if (lag < milliseconds(node_.options.max_lag_ms) / 2 &&
-          (is_needed || !leadership.HasPoorDisk(id))) {
+      if (lag < MaxLag(node_.options) / 2 && (is_needed || !leadership.HasPoorDisk(id))) {
         members.insert(id);
       }
     }

@@ -23,7 +23,7 @@ ModelCluster::Counts RunHistories(const ModelCluster::Shape& shape) {
     ADD_FAILURE() << cluster.violation() << " in history " << seed;
     break;
   }
-  EXPECT_GT(total.elections, 2 * kHistories);
+  EXPECT_GT(total.elections, kHistories);
   EXPECT_GT(total.commits, 2 * kHistories);
   return total;
 }

@@ -100,7 +100,7 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
     const bool are_addresses = std::ranges::all_of(
         addresses, [](const std::string& one) { return HostPort::Parse(one).has_value(); });
     if (are_addresses && !addresses.empty()) return {};
-    return refuse("controllerAddr", on, "controller mode needs its controllers: host:port;…");
+    return refuse("controllerAddr", on, "enableControllerMode needs its controllers: host:port;…");
   }
   if (!config.ha.dledger) {
     if (config.ha.role != ha::kSlave || config.broker_id > 0) return {};

@@ -644,11 +644,10 @@ void AddControllerKeys(ConfigSchema& schema, BrokerConfig& c) {
              "send is acknowledged once all brokers in sync have it.");
   schema.Add("controllerAddr", o.controller_addresses, kAtStart,
              "The controllers, as host:port;host:port.", {.needs = kController});
-  schema.Add(
-      "haMaxTimeSlaveNotCatchup", o.max_lag_ms, kLive,
-      {"A slave that lags by this time leaves the in-sync set. Sends wait for it until then.",
-       "ms"},
-      {.min = 1000, .needs = kController});
+  schema.Add("haMaxTimeSlaveNotCatchup", o.max_lag_ms, kLive,
+             {"A slave that lags by this time leaves the in-sync set. Sends wait for it until "
+              "then. Less than a second counts as a second.",
+              "ms"});
   schema.Add("asyncLearner", o.async_learner, kAtStart,
              "This broker copies the log, but never joins the in-sync set and never leads.",
              {.needs = kController});
