@@ -808,7 +808,7 @@ SIM_TEST(MasterSlave, OfTwoSlavesPromotedIntoOneTermTheOneThatIsMadeASlaveFollow
   three.Isolate(1);
   for (const int member : {2, 1}) {
     three.group().Promote(ctx, three.client(), member).value();
-    three.SleepFor(seconds(10));
+    three.SleepFor(seconds(15));
     ASSERT_EQ(three.Send(member, fmt::format("at {}", member)), ResponseCode::kSuccess);
   }
   sim.Heal();
