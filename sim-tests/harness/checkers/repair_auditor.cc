@@ -46,8 +46,8 @@ constexpr auto kRepairRules = [] {
       {"timers: a slot is newer than the checkpoint", kCrash | kFailedDisk},
       {"timers: waiting messages are counted by their units",
        kCrash | kFailedDisk | kDamage | kRot | kFailedRead},
-      // Tables.
-      {"store: a state file is repaired from its twin", kDamagedStateFile},
+      // Tables. A crash between the two renames of a save leaves only backup and twin.
+      {"store: a state file is repaired from its twin", kDamagedStateFile | kCrash},
       {"broker: a table is ahead of the log", kLostMessages | kDiskFaultInGroup},
       {"broker: a committed offset lies behind what survived", kLostMessages | kDiskFaultInGroup},
       // Replicas.
