@@ -201,6 +201,8 @@ bool Cluster::HadRot(int number, bool in_derived_file) const {
 // A broker repairs only what it reads.
 bool Cluster::HasUnreadRot(int number) const {
   return std::ranges::any_of(RottenBytesOf(number), [&](const RottenByte& rot) {
+    // CHECKSUM-5: its pages count as corrupt until they are read, also when the file is new again.
+    if (rot.path.starts_with("store/checksums/")) return true;
     const bool may_be_unread = rot.IsInDerivedFile() || rot.path.ends_with(".bak");
     return may_be_unread && rot.IsStillOn(brokers_[At(number)].machine->disk());
   });
