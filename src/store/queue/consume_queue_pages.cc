@@ -55,6 +55,14 @@ QueueOffset ConsumeQueueStore::WrittenEndOfPage(const ConsumeQueue& queue, Queue
 Result<ConsumeQueueStore::Page> ConsumeQueueStore::ReadPage(Context& ctx, const QueueRef& queue,
                                                             QueueOffset at) {
   for (;;) {
+    // The file comes first. An old snapshot names expired files, whose checksums are gone, too.
+    if (const auto version = page_version_; at < WrittenEndOfPage(*queue, at)) {
+      if (const auto file = OpenToRead(ctx, *queue, FileOf(at)); !file.has_value()) {
+        if (queue->removed || at < queue->min()) return Page{.begin = checksums_.PageBegin(at)};
+        if (version != page_version_) continue;
+        return FailToRead(queue, at, file.error());
+      }
+    }
     RMQ_TRY(checksums_.Load(ctx, *queue, at));
     Page page{.begin = checksums_.PageBegin(at), .version = page_version_};
     const QueueOffset end = WrittenEndOfPage(*queue, at);
