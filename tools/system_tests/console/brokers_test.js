@@ -112,8 +112,8 @@ journey("a setting is found by its meaning, and keys without effect stand apart"
   await page.getByRole("searchbox").fill("ThreadPoolNums");
   await sees(group("Keys without effect"), "sendMessageThreadPoolNums");
   assert.equal(await group("Settings").count(), 0);
-  await page.getByRole("searchbox").fill("controller");
-  await sees(group("Keys without effect"), /Only the default is accepted: .*no controller mode/);
+  await page.getByRole("searchbox").fill("ActingMaster");
+  await sees(group("Keys without effect"), /Only the default is accepted: .*never acts for its/);
   await inspectInAllLooks(page, "settings_without_effect");
 });
 
