@@ -12,14 +12,11 @@
 They need openssl.
 """
 
-import base64
 import contextlib
 import functools
-import hmac
 import http.client
 import json
 import os
-import socket
 import struct
 import subprocess
 import threading
@@ -33,36 +30,19 @@ import pytest
 
 from lib import broker_requests, groups, servers, suites
 from lib.certificates import Authority
+from lib.closed_cluster import (
+    ADMIN, APP, CLOSED, GUEST, INNER_KEY, NO_PERMISSION, STRANGER, SUCCESS, USER_KEYS, User,
+    ask, expect, mqadmin, restart_namesrv, run_mqadmin, running_proxy, tools_home)
 from lib.groups import SMALL_FILES, Group, Keys, Member, others, wait_for
 from lib.java_programs import java, running_apache_mqadmin
 from lib.proxies import Command, Proxy
 
 pytestmark = pytest.mark.own_network
 
-
-class User(NamedTuple):
-    name: str
-    secret: str
-
-    def environment(self) -> dict[str, str]:
-        return {"ROCKETMQ_ACCESS_KEY": self.name, "ROCKETMQ_SECRET_KEY": self.secret}
-
-
-ADMIN, INNER = User("admin", "secret-of-admin"), User("inner", "secret-of-inner")
-# The clients' programs know these two.
-APP, GUEST = User("app", "secret-of-app"), User("guest", "secret-of-guest")
-STRANGER = User("", "")
-
-INNER_KEY = {"innerClientAuthenticationCredentials":
-             json.dumps({"accessKey": INNER.name, "secretKey": INNER.secret})}
-USER_KEYS = {**INNER_KEY, "initAuthenticationUser":
-             json.dumps({"username": ADMIN.name, "password": ADMIN.secret})}
-CLOSED = {**USER_KEYS, "authenticationEnabled": "true", "authorizationEnabled": "true"}
 BROKER_KEYS = {**SMALL_FILES, "waitTimeMillsInSendQueue": 30_000,
                "messageDelayLevel": " ".join(["1s"] * 18), "transactionTimeOut": 1000,
                "transactionCheckInterval": 1000, "transactionCheckMax": 300}
 
-SUCCESS, NO_PERMISSION = 0, 16
 PULL_MAY_BE_HELD = 2
 CLUSTER = "-c DefaultCluster"
 TOPIC = "orders"
@@ -73,28 +53,8 @@ AT_A_TIME = 4  # More JVMs that start together would miss the clients' own timeo
 FLOW = 10  # more sends than can have been under way
 
 
-def expect(holds: object, reason: str) -> None:
-    if not holds:
-        raise servers.Trouble(reason)
-
-
 def expect_equal(expected: object, actual: object, what: str) -> None:
     expect(expected == actual, f"{what}: expected {expected}, got {actual}")
-
-
-def ask(user: User, address: str, code: int, body: bytes = b"",
-        **fields: object) -> tuple[Any, bytes]:
-    """Returns header and body of the answer to a signed request (ACCESS-1)."""
-    texts = {key: str(value) for key, value in fields.items()}
-    if user != STRANGER:
-        texts["AccessKey"] = user.name
-        content = "".join(texts[key] for key in sorted(texts)).encode() + body
-        digest = hmac.digest(user.secret.encode(), content, "sha1")
-        texts["Signature"] = base64.b64encode(digest).decode()
-    with servers.connect(address, timeout=60) as stream, stream.makefile("rb") as answers:
-        stream.sendall(servers.frame(code, body, texts))
-        header, answer = servers.read_frame(answers)
-    return header, answer
 
 
 def expect_send(code: int, user: User, member: Member, topic: str = TOPIC) -> None:
@@ -102,19 +62,6 @@ def expect_send(code: int, user: User, member: Member, topic: str = TOPIC) -> No
                     **broker_requests.send_fields(topic, 0, {"price": 50}))
     expect(header["code"] == code,
            f"a send of {user} to {topic} at {member.name}: expected {code}, got {header}")
-
-
-def run_mqadmin(group: Group, line: str,
-                environment: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
-    return subprocess.run(
-        [group.binaries / "mqadmin", *line.split(), "-n", group.address, "--timeout", "30000"],
-        env={**os.environ, **environment}, capture_output=True, text=True, timeout=120, check=False)
-
-
-def mqadmin(group: Group, line: str) -> str:
-    done = run_mqadmin(group, line, ADMIN.environment())
-    expect(done.returncode == 0, f"mqadmin {line}: {done.stdout}{done.stderr}")
-    return done.stdout
 
 
 def route(group: Group, topic: str) -> str:
@@ -135,17 +82,6 @@ def create_user(group: Group, broker: Member, user: User, rights: Mapping[str, s
                        f"-a {actions} -d Allow")
 
 
-def restart_namesrv(group: Group, keys: Keys) -> None:
-    servers.stop_all([group.namesrv], seconds=60)
-    group.start_namesrv(keys)
-
-    def listens() -> bool:
-        expect(group.namesrv.poll() is None, "the NameServer has ended")
-        with socket.socket() as probe:
-            return probe.connect_ex(("127.0.0.1", group.namesrv_port)) == 0
-    wait_for("the NameServer's port", listens)
-
-
 def start_closed_broker(group: Group, number: int, keys: Keys) -> Member:
     member = group.start_as(number, "ASYNC_MASTER", {**BROKER_KEYS, **CLOSED, **keys})
 
@@ -154,14 +90,6 @@ def start_closed_broker(group: Group, number: int, keys: Keys) -> Member:
         return member.address in route(group, "TBW102")
     wait_for(f"a route to {member.name}", registered)
     return member
-
-
-def tools_home(group: Group) -> dict[str, str]:
-    """The environment in which either mqadmin finds its user in tools.yml."""
-    home = group.directory / "home"
-    (home / "conf").mkdir(parents=True, exist_ok=True)
-    (home / "conf/tools.yml").write_text(f"accessKey: {ADMIN.name}\nsecretKey: {ADMIN.secret}\n")
-    return {"ROCKETMQ_HOME": str(home)}
 
 
 class Client(NamedTuple):
@@ -224,18 +152,6 @@ def run_side_by_side(group: Group, programs: Iterable[Client],
         results = {name: pool.submit(passes, name, check) for name, check in every.items()}
     failed = [name for name, result in results.items() if not result.result()]
     expect(not failed, ", ".join(failed))
-
-
-@contextlib.contextmanager
-def running_proxy(group: Group, command: Command = (),
-                  keys: Mapping[str, object] = INNER_KEY) -> Iterator[Proxy]:
-    proxy = Proxy(group.directory / "proxy", command or [group.binaries / "mqproxy"],
-                  group.address, keys)
-    try:
-        proxy.start()
-        yield proxy
-    finally:
-        proxy.stop()
 
 
 @contextlib.contextmanager

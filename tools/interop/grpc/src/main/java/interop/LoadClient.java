@@ -7,6 +7,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.ClientException;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
@@ -16,7 +17,8 @@ import org.apache.rocketmq.client.java.message.MessageViewImpl;
 
 /**
  * The client of tools/failover_proxies: a producer and a simple consumer with default settings. It
- * prints "sent" and "acked" for each success, and its verdict after its input has ended.
+ * prints "sent" and "acked" for each success, and its verdict after its input has ended. With
+ * -Dinterop.signs=true they sign as the user "app".
  */
 public final class LoadClient {
   private static final int RECEIVERS = 2;
@@ -46,7 +48,12 @@ public final class LoadClient {
   }
 
   private String run(String[] args) throws Exception {
-    var configuration = ClientConfiguration.newBuilder().setEndpoints(args[0]).build();
+    var builder = ClientConfiguration.newBuilder().setEndpoints(args[0]);
+    if (Boolean.getBoolean("interop.signs")) {
+      builder.setCredentialProvider(
+          new StaticSessionCredentialsProvider(User.APP.name(), User.APP.secret()));
+    }
+    var configuration = builder.build();
     String topic = args[1];
     String group = args[2];
     DeferredLoad deferred =

@@ -9,19 +9,21 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
+import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.exception.MQBrokerException;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.exception.RemotingException;
 
 /**
  * SteadyClient NAMESRV TOPIC runs a producer, a push consumer and two orderly consumers of one group,
  * all with default settings. It sends each number until that is acknowledged, and runs until it is
  * killed. It prints "acked N", "consumed N", "ordered N", and "overlap" if both orderly consumers
- * work on one queue. For tools/restarts.
+ * work on one queue. With -Dinterop.signs=true they sign as the user "app".
  */
 public final class SteadyClient {
   private static final Set<Integer> BUSY_QUEUES = ConcurrentHashMap.newKeySet();
@@ -38,7 +40,7 @@ public final class SteadyClient {
     startOrderly(args);
     startOrderly(args);
 
-    var producer = new DefaultMQProducer("steady");
+    var producer = new DefaultMQProducer("steady", signer());
     producer.setNamesrvAddr(args[0]);
     producer.start();
     for (int number = 0; ; Thread.sleep(20)) {
@@ -53,8 +55,12 @@ public final class SteadyClient {
     }
   }
 
+  private static RPCHook signer() {
+    return Boolean.getBoolean("interop.signs") ? AccessClient.hook(User.APP) : null;
+  }
+
   private static DefaultMQPushConsumer consumer(String group, String[] args) throws MQClientException {
-    var consumer = new DefaultMQPushConsumer(group);
+    var consumer = new DefaultMQPushConsumer(group, signer(), new AllocateMessageQueueAveragely());
     consumer.setNamesrvAddr(args[0]);
     consumer.subscribe(args[1], "*");
     return consumer;
