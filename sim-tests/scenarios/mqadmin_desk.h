@@ -19,9 +19,9 @@ struct MqadminRun {
 
 // `line` is split at blanks; a '~' in it is a blank inside a word.
 inline MqadminRun RunMqadmin(Context& ctx, sim::Simulation& sim, std::string name_servers,
-                             std::string_view line) {
+                             std::string_view line, access::Credentials user = {}) {
   MqadminRun run;
-  mqadmin::Shell shell{.name_servers = std::move(name_servers)};
+  mqadmin::Shell shell{.name_servers = std::move(name_servers), .credentials = std::move(user)};
   while (!line.empty()) {
     std::ranges::replace(shell.arguments.emplace_back(TakePart(line, ' ')), '~', ' ');
   }

@@ -95,6 +95,14 @@ rmq_library(NAME broker
     pop/retry_mover.cc
     config/acl_files.cc
     apache_store.cc
+    catalog/catalog.cc
+    catalog/catalog_follower.cc
+    catalog/catalog_peers.cc
+    catalog/catalog_server.cc
+    catalog/catalog_writer.cc
+    catalog/entries.cc
+    catalog/join_plan.cc
+    tables/catalog_table.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test

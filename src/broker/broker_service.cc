@@ -26,6 +26,9 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       self_(self),
       changes_(self, *core.store, core.metadata, core.recovered_ends, *core.replication,
                core.announcements),
+      // Readers that wait in a queue of a deleted topic learn now that it is gone: a topic of the
+      // same name begins anew, and may be further than they are by then.
+      catalog_(self, core.metadata, core.guard, changes_, peers, [this] { pull_.ReleaseAll(); }),
       filter_servers_(self, core.metadata.topics(), core.clients, core.recovered_ends),
       intake_(self, *core.store, core.stats.traffic),
       delays_(self, *core.store, intake_, core.stats.dropped),
@@ -42,17 +45,17 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
             core.stats.traffic, dispatcher_),
       offsets_(*core.store, core.metadata, positions_, dispatcher_),
       clients_(self, core.metadata, changes_, filter_servers_, core.guard, dispatcher_),
-      assignments_(self, core.metadata, changes_, peers),
+      assignments_(self, core.metadata, changes_, catalog_, peers),
       pops_(self, *core.store, core.metadata, retries_, core.stats.traffic),
       acks_(core.metadata.leases(), pops_, core.stats.traffic),
       retry_mover_(*core.store, core.metadata, retries_),
       query_(self, *core.store, core.guard),
-      topic_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
-      group_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
+      topic_admin_(self, *core.store, core.metadata, changes_, catalog_, core.stats.traffic),
+      group_admin_(self, *core.store, core.metadata, changes_, catalog_, core.stats.traffic),
       store_admin_(self, *core.store, core.metadata, changes_, *core.replication),
       config_admin_(self, core.settings, *core.store, core.metadata.topics(), core.stats,
                     *core.replication),
-      user_admin_(self, core.guard, core.metadata.users(), changes_, *core.replication),
+      user_admin_(self, core.guard, core.metadata.users(), changes_, catalog_, *core.replication),
       surveyor_(self, *core.store, core.metadata),
       measures_(self, *core.store, core.metadata, core.stats.traffic),
       lag_(self, *core.store, core.metadata, core.stats.traffic),
@@ -76,6 +79,7 @@ Deliveries BrokerService::Progress() const {
 
 void BrokerService::StartMasterWork(runtime::Gate& gate) {
   background_.Start(gate);
+  catalog_.Start(gate);
   runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "purge deleted topics",
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
@@ -96,6 +100,9 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
   const auto send = On(send_, &SendProcessor::HandleSend);
   const auto reply = On(replies_, &ReplyProcessor::Reply);
   const auto pull = On(pull_, &PullProcessor::HandlePull);
+  const auto change = [this](auto& admin, auto method) {
+    return catalog_.OnCurrentTables(On(admin, method));
+  };
   const remoting::Subject consumes{Access::kConsume, "topic", "consumerGroup"};
   return {
       // Messages
@@ -153,7 +160,7 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kUnlockBatchMq, On(clients_, &ClientProcessor::UnlockQueues)},
       {Code::kQueryAssignment, On(assignments_, &Assignments::QueryAssignment)},
       {Code::kSetMessageRequestMode,
-       On(assignments_, &Assignments::SetRequestMode),
+       change(assignments_, &Assignments::SetRequestMode),
        {Access::kChange}},
       {Code::kGetAllMessageRequestMode, On(assignments_, &Assignments::ListRequestModes)},
       {Code::kRegisterFilterServer, On(filter_servers_, &FilterServers::Register)},
@@ -161,13 +168,13 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
 
       // Topics
       {Code::kUpdateAndCreateTopic,
-       On(topic_admin_, &TopicAdmin::UpdateTopic),
+       change(topic_admin_, &TopicAdmin::UpdateTopic),
        {Access::kChange, "topic"}},
       {Code::kUpdateAndCreateTopicList,
-       On(topic_admin_, &TopicAdmin::UpdateTopicList),
+       change(topic_admin_, &TopicAdmin::UpdateTopicList),
        {Access::kChange}},
       {Code::kDeleteTopicInBroker,
-       On(*this, &BrokerService::DeleteTopicAndWakeReaders),
+       change(topic_admin_, &TopicAdmin::DeleteTopic),
        {Access::kDelete, "topic"}},
       {Code::kGetAllTopicConfig, On(topic_admin_, &TopicAdmin::ListTopicConfigs)},
       {Code::kGetTopicConfig,
@@ -180,13 +187,13 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
 
       // Groups
       {Code::kUpdateAndCreateSubscriptionGroup,
-       On(group_admin_, &GroupAdmin::UpdateGroup),
+       change(group_admin_, &GroupAdmin::UpdateGroup),
        {Access::kChange}},
       {Code::kUpdateAndCreateSubscriptionGroupList,
-       On(group_admin_, &GroupAdmin::UpdateGroupList),
+       change(group_admin_, &GroupAdmin::UpdateGroupList),
        {Access::kChange}},
       {Code::kDeleteSubscriptionGroup,
-       On(group_admin_, &GroupAdmin::DeleteGroup),
+       change(group_admin_, &GroupAdmin::DeleteGroup),
        {Access::kDelete, {}, "groupName"}},
       {Code::kGetAllSubscriptionGroupConfig, On(group_admin_, &GroupAdmin::ListGroups)},
       {Code::kGetSubscriptionGroupConfig,
@@ -255,16 +262,22 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kViewBrokerStatsData, On(group_admin_, &GroupAdmin::ViewTraffic)},
 
       // Users and policies
-      {Code::kAuthCreateUser, On(user_admin_, &UserAdmin::SetUser), {Access::kChange}},
-      {Code::kAuthUpdateUser, On(user_admin_, &UserAdmin::SetUser), {Access::kChange}},
-      {Code::kAuthDeleteUser, On(user_admin_, &UserAdmin::DeleteUser), {Access::kDelete}},
+      {Code::kAuthCreateUser, change(user_admin_, &UserAdmin::SetUser), {Access::kChange}},
+      {Code::kAuthUpdateUser, change(user_admin_, &UserAdmin::SetUser), {Access::kChange}},
+      {Code::kAuthDeleteUser, change(user_admin_, &UserAdmin::DeleteUser), {Access::kDelete}},
       {Code::kAuthGetUser, On(user_admin_, &UserAdmin::ReadUser)},
       {Code::kAuthListUser, On(user_admin_, &UserAdmin::ListUsers)},
-      {Code::kAuthCreateAcl, On(user_admin_, &UserAdmin::UpdatePolicies), {Access::kChange}},
-      {Code::kAuthUpdateAcl, On(user_admin_, &UserAdmin::UpdatePolicies), {Access::kChange}},
-      {Code::kAuthDeleteAcl, On(user_admin_, &UserAdmin::DeletePolicies), {Access::kDelete}},
+      {Code::kAuthCreateAcl, change(user_admin_, &UserAdmin::UpdatePolicies), {Access::kChange}},
+      {Code::kAuthUpdateAcl, change(user_admin_, &UserAdmin::UpdatePolicies), {Access::kChange}},
+      {Code::kAuthDeleteAcl, change(user_admin_, &UserAdmin::DeletePolicies), {Access::kDelete}},
       {Code::kAuthGetAcl, On(user_admin_, &UserAdmin::ReadPolicies)},
       {Code::kAuthListAcl, On(user_admin_, &UserAdmin::ListPolicies)},
+
+      // The catalog
+      {wire::kExchangeCatalog, On(catalog_.server(), &CatalogServer::Exchange)},
+      {wire::kProposeToCatalog, On(catalog_.server(), &CatalogServer::Propose)},
+      {wire::kGetCatalogStatus, On(catalog_, &Catalog::ReadStatus)},
+      {wire::kManageCatalog, On(catalog_, &Catalog::Manage), {Access::kChange}},
   };
 }
 
@@ -387,14 +400,6 @@ void BrokerService::FinishSends(Context& ctx) {
   send_.WaitForAnswers(ctx);
 }
 
-// Readers that wait in a queue of the topic learn now that it is gone: a topic of the same name
-// begins anew, and may be further than they are by then.
-Answer BrokerService::DeleteTopicAndWakeReaders(Context& ctx, Request& request) {
-  Answer answer = topic_admin_.DeleteTopic(ctx, request);
-  pull_.ReleaseAll();
-  return answer;
-}
-
 Answer BrokerService::ListDelayOffsets(Request& request) {
   return request.OkWithJson(self_.role.master() ? delays_.Progress()
                                                 : core_.metadata.deliveries().delays());
@@ -415,6 +420,7 @@ Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
   }
   if (wanted.requests) metrics::MeasureRequests(dispatcher_.stats(), page);
   core_.stats.dropped.Measure(page);
+  catalog_.Measure(page);
   if (self_.role.master()) RMQ_TRY(background_.Measure(ctx, reading, page));
   if (wanted.lag) RMQ_TRY(measures_.MeasureDeadLetters(ctx, page));
   if (wanted.lag) RMQ_TRY(measures_.MeasureLateAcks(ctx, page));
@@ -429,6 +435,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   RMQ_TRY(wire::KVTable state, config_admin_.RuntimeInfo(ctx));
   background_.Describe(state.table);
   core_.stats.dropped.Describe(state.table);
+  catalog_.Describe(state.table);
   // BROKER-103.
   const store::StoreStats store = core_.store->Stats();
   const std::pair<std::string_view, size_t> in_use[] = {

@@ -57,6 +57,7 @@ class BrokerService {
   // Spawns the background services and the other fibers of a master. REQUIRES: they are loaded.
   void StartMasterWork(runtime::Gate& gate);
   Deliveries Progress() const;
+  Catalog& catalog() { return catalog_; }
   FilterServers& filter_servers() { return filter_servers_; }
 
   // All metrics but those of replication.
@@ -88,13 +89,13 @@ class BrokerService {
   std::vector<Row> Requests();
   std::vector<remoting::RequestEntry> RequestsOfRole();
   std::optional<wire::RemotingCommand> RefusalOfStop(const Request& request);
-  Answer DeleteTopicAndWakeReaders(Context& ctx, Request& request);
   Answer ListDelayOffsets(Request& request);
   Answer DescribeBroker(Context& ctx, Request& request);
 
   BrokerCore& core_;
   const LocalBroker& self_;
   TableChanges changes_;
+  Catalog catalog_;
   FilterServers filter_servers_;
   MessageIntake intake_;
 

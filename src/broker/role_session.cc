@@ -12,6 +12,7 @@ constexpr seconds kDrainTimeout{10};
 constexpr milliseconds kLastPullsTimeout{500};
 constexpr seconds kClientScanInterval{10};
 constexpr seconds kProgressInterval{1};
+constexpr seconds kLongestFailover{10};
 // Less than a DLedger leader waits for the end of its session.
 constexpr milliseconds kHandOverTimeout{400};
 
@@ -47,6 +48,13 @@ void RecordDeliveries(Context& ctx, BrokerCore& core, const BrokerService& servi
       deliveries.Record(service.Progress());
     }
   }
+}
+
+// CATALOG-5. False after an ordinary failover, which must not wait for another group.
+bool WasAway(const BrokerCore& core, const ha::Role& role) {
+  const std::optional<Tick> lost_at = core.replication->master_lost_at();
+  return !core.config.ha.elects() || role.may_lack_messages || !lost_at.has_value() ||
+         core.runtime.clock().Now() - *lost_at > kLongestFailover;
 }
 
 // Changes of the configuration reach the parts that keep something of their own for a key.
@@ -145,10 +153,13 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
   Registration registration(self_, core_.metadata.topics(), core_.announcements, *core_.replication,
                             service_.filter_servers(), link_);
   runtime::Gate background;
-  registration.Start(background);
-  StartBackground(background);
-  frontend_.Attach(service_);
-  ready();
+  if (!self_.role.master() ||
+      service_.catalog().Prepare(serving, WasAway(core_, self_.role)).has_value()) {
+    registration.Start(background);
+    StartBackground(background);
+    frontend_.Attach(service_);
+    ready();
+  }
 
   static_cast<void>(core_.store->WaitForFailure(serving));
   if (core_.store->failure().has_value()) {

@@ -14,7 +14,7 @@ rmq_library(NAME client
     topic_route.cc
     trace_record.cc
     tracer.cc
-    admin/admin_call.cc
+    admin/admin_call.cc admin/admin_catalog.cc
     admin/admin_cluster.cc
     admin/admin_controller.cc
     admin/admin_groups.cc

@@ -2,7 +2,7 @@
 rmq_library(NAME mqadmin_commands
   SRCS
     arguments.cc
-    brokers.cc
+    brokers.cc catalog.cc
     clients.cc
     completion.cc
     controllers.cc

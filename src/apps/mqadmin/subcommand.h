@@ -58,6 +58,7 @@ struct Subject {
 Subject BrokerSubject();
 Subject NameServerSubject();
 Subject ControllerSubject();
+Subject CatalogSubject();
 Subject TopicSubject();
 Subject GroupSubject();
 Subject ClientSubject();

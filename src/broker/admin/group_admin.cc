@@ -68,6 +68,7 @@ Answer GroupAdmin::PutGroups(Context& ctx, Request& request,
                              std::vector<wire::SubscriptionGroupConfig> groups) {
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   std::string remark;
+  std::vector<CatalogEntry> entries;
   for (wire::SubscriptionGroupConfig& group : groups) {
     const Result<void> possible = CheckGroup(group);
     if (!possible.has_value()) {
@@ -75,11 +76,16 @@ Answer GroupAdmin::PutGroups(Context& ctx, Request& request,
     }
     NoteIdleAttributes(self_.runtime.log(), kGroupAttributes, "group " + group.group_name,
                        group.attributes, remark);
-    RMQ_TRY(group.attributes,
-            ChangedAttributes(kGroupAttributes, metadata_.groups().Find(group.group_name),
-                              group.attributes));
+    const wire::SubscriptionGroupConfig* before = metadata_.groups().Find(group.group_name);
+    // CATALOG-6: Apache's tools send the change to each group, and the first has made it for all.
+    std::erase_if(group.attributes, [&](const auto& attribute) {
+      return catalog_.has_joined() && before != nullptr && attribute.first.starts_with('-') &&
+             !before->attributes.contains(attribute.first.substr(1));
+    });
+    RMQ_TRY(group.attributes, ChangedAttributes(kGroupAttributes, before, group.attributes));
+    entries.push_back(EntryOf(group));
   }
-  RMQ_TRY(change.Commit(ctx, {metadata_.groups().Encode({.put = std::move(groups)})}));
+  RMQ_TRY(catalog_.Commit(ctx, change, std::move(entries)));
   return request.Refuse(ResponseCode::kSuccess, std::move(remark));
 }
 
@@ -97,13 +103,9 @@ Answer GroupAdmin::UpdateGroupList(Context& ctx, Request& request) {
 
 Answer GroupAdmin::DeleteGroup(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::DeleteSubscriptionGroupRequestHeader>());
-  std::vector<TableChange> record = {metadata_.groups().Encode({.remove = {header.group_name}})};
-  if (header.clean_offset || header.remove_offset) {
-    record.push_back(metadata_.offsets().Encode({.remove_group = header.group_name}));
-    record.push_back(metadata_.leases().Forgetting({{.group = header.group_name}}));
-  }
+  const bool removes_offsets = header.clean_offset || header.remove_offset;
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
-  RMQ_TRY(change.Commit(ctx, std::move(record)));
+  RMQ_TRY(catalog_.Commit(ctx, change, {DeletionOfGroup(header.group_name, removes_offsets)}));
   return request.Ok();
 }
 

@@ -1,6 +1,7 @@
 // What operators do to consumer groups and ask of clients. Rules: spec/wire/broker-admin.md.
 #pragma once
 
+#include "broker/catalog/catalog.h"
 #include "broker/cluster/table_changes.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
@@ -14,8 +15,13 @@ namespace rmq::broker {
 class GroupAdmin {
  public:
   GroupAdmin(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-             TableChanges& changes, TrafficStats& traffic)
-      : self_(self), store_(store), metadata_(metadata), changes_(changes), traffic_(traffic) {}
+             TableChanges& changes, Catalog& catalog, TrafficStats& traffic)
+      : self_(self),
+        store_(store),
+        metadata_(metadata),
+        changes_(changes),
+        catalog_(catalog),
+        traffic_(traffic) {}
 
   Answer UpdateGroup(Context& ctx, Request& request);          // 200
   Answer UpdateGroupList(Context& ctx, Request& request);      // 225
@@ -50,6 +56,7 @@ class GroupAdmin {
   store::MessageStore& store_;
   Metadata& metadata_;
   TableChanges& changes_;
+  Catalog& catalog_;
   TrafficStats& traffic_;
 };
 

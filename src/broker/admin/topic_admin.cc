@@ -36,10 +36,10 @@ const KnownAttribute kTopicAttributes[] = {
     {kAttributeReserveTime, AttributeKind::kNumber, {}},
     {"lite.topic.expiration", AttributeKind::kNumber, {}, false}};
 
-Result<void> CheckCreatable(const Topics& topics, const wire::TopicConfig& topic) {
+Result<void> CheckCreatable(const Topics& topics, const wire::TopicConfig* existing,
+                            const wire::TopicConfig& topic) {
   RMQ_TRY(wire::ValidateTopic(topic.topic_name));
   // Nobody could send to it any more.
-  const wire::TopicConfig* existing = topics.Find(topic.topic_name);
   if (existing != nullptr && (wire::HasBatchQueues(*existing) != wire::HasBatchQueues(topic) ||
                               wire::IsCompacted(*existing) != wire::IsCompacted(topic))) {
     return Fail(ErrorCode::kInvalidArgument,
@@ -74,13 +74,6 @@ Result<void> CheckMessageType(const BrokerConfig& config, const Attributes& chan
   return {};
 }
 
-// A topic that was deleted begins with empty queues.
-Result<OperatorChange> BeginTopicChange(Context& ctx, TableChanges& changes) {
-  RMQ_TRY(OperatorChange change, changes.Begin(ctx));
-  RMQ_TRY(change.PurgeDeletedTopics(ctx));
-  return change;
-}
-
 Answer InvalidParameter(Request& request, const Error& error) {
   RMQ_REACHED("broker: an impossible topic is refused");
   return request.Refuse(ResponseCode::kInvalidParameter, error.message());
@@ -89,15 +82,7 @@ Answer InvalidParameter(Request& request, const Error& error) {
 }  // namespace
 
 // BROKER-117.
-Result<void> TopicAdmin::PutTopics(Context& ctx, OperatorChange& change,
-                                   std::vector<wire::TopicConfig> topics) {
-  std::vector<wire::TopicConfig> shrunk;
-  for (const wire::TopicConfig& topic : topics) {
-    const wire::TopicConfig* before = topics_.Find(topic.topic_name);
-    if (before != nullptr && topic.read_queue_nums < before->read_queue_nums)
-      shrunk.push_back(topic);
-  }
-  RMQ_TRY(change.Commit(ctx, {topics_.Encode({.put = std::move(topics)})}));
+void TopicAdmin::WarnOfUnreadQueues(const std::vector<wire::TopicConfig>& shrunk) {
   for (const wire::TopicConfig& topic : shrunk) {
     for (const std::string& group : metadata_.offsets().GroupsOf(topic.topic_name)) {
       int64_t unread = 0;
@@ -111,7 +96,34 @@ Result<void> TopicAdmin::PutTopics(Context& ctx, OperatorChange& change,
               topic.topic_name, topic.read_queue_nums, group, unread);
     }
   }
-  return {};
+}
+
+// All or none. Their attributes are the changes to them.
+Answer TopicAdmin::PutTopics(Context& ctx, Request& request,
+                             std::vector<wire::TopicConfig> topics) {
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+  RMQ_TRY(const std::string broker, catalog_.BrokerOf(request));
+  std::string remark;
+  std::vector<CatalogEntry> entries;
+  std::vector<wire::TopicConfig> shrunk;
+  for (wire::TopicConfig& topic : topics) {
+    const Result<void> has_type = CheckMessageType(self_.config, topic.attributes);
+    if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
+    const std::optional<wire::TopicConfig> found = catalog_.FindTopic(broker, topic.topic_name);
+    const wire::TopicConfig* before = found.has_value() ? &*found : nullptr;
+    const Attributes changes = topic.attributes;
+    RMQ_TRY(topic.attributes, ChangedAttributes(kTopicAttributes, before, changes));
+    const Result<void> creatable = CheckCreatable(topics_, before, topic);
+    if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
+    NoteIdleAttributes(self_.runtime.log(), kTopicAttributes, "topic " + topic.topic_name, changes,
+                       remark);
+    entries.push_back(EntryOf(broker, topic));
+    if (before != nullptr && topic.read_queue_nums < before->read_queue_nums)
+      shrunk.push_back(topic);
+  }
+  RMQ_TRY(catalog_.Commit(ctx, change, std::move(entries)));
+  if (broker == self_.config.broker_name) WarnOfUnreadQueues(shrunk);
+  return request.Refuse(ResponseCode::kSuccess, std::move(remark));
 }
 
 Answer TopicAdmin::UpdateTopic(Context& ctx, Request& request) {
@@ -126,37 +138,13 @@ Answer TopicAdmin::UpdateTopic(Context& ctx, Request& request) {
   if (header.topic_filter_type == "MULTI_TAG") {
     topic.topic_filter_type = wire::TopicFilterType::kMultiTag;
   }
-  RMQ_TRY(const auto changes, ParseAttributeChanges(header.attributes));
-  const Result<void> has_type = CheckMessageType(self_.config, changes);
-  if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
-  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, changes_));
-  RMQ_TRY(topic.attributes,
-          ChangedAttributes(kTopicAttributes, topics_.Find(header.topic), changes));
-  const Result<void> creatable = CheckCreatable(topics_, topic);
-  if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
-  std::string remark;
-  NoteIdleAttributes(self_.runtime.log(), kTopicAttributes, "topic " + header.topic, changes,
-                     remark);
-  RMQ_TRY(PutTopics(ctx, change, {std::move(topic)}));
-  return request.Refuse(ResponseCode::kSuccess, std::move(remark));
+  RMQ_TRY(topic.attributes, ParseAttributeChanges(header.attributes));
+  return PutTopics(ctx, request, {std::move(topic)});
 }
 
 Answer TopicAdmin::UpdateTopicList(Context& ctx, Request& request) {
   RMQ_TRY(auto body, request.DecodeJson<wire::CreateTopicListRequestBody>());
-  RMQ_TRY(OperatorChange change, BeginTopicChange(ctx, changes_));
-  std::string remark;
-  for (wire::TopicConfig& topic : body.topic_config_list) {
-    NoteIdleAttributes(self_.runtime.log(), kTopicAttributes, "topic " + topic.topic_name,
-                       topic.attributes, remark);
-    const Result<void> has_type = CheckMessageType(self_.config, topic.attributes);
-    if (!has_type.has_value()) return InvalidParameter(request, has_type.error());
-    RMQ_TRY(topic.attributes,
-            ChangedAttributes(kTopicAttributes, topics_.Find(topic.topic_name), topic.attributes));
-    const Result<void> creatable = CheckCreatable(topics_, topic);
-    if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
-  }
-  RMQ_TRY(PutTopics(ctx, change, std::move(body.topic_config_list)));
-  return request.Refuse(ResponseCode::kSuccess, std::move(remark));
+  return PutTopics(ctx, request, std::move(body.topic_config_list));
 }
 
 Answer TopicAdmin::DeleteTopic(Context& ctx, Request& request) {
@@ -171,12 +159,18 @@ Answer TopicAdmin::DeleteTopic(Context& ctx, Request& request) {
         fmt::format("The topic[{}] is conflict with system topic.", header.topic));
   }
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
-  RMQ_TRY(change.DeleteTopic(ctx, header.topic));
+  RMQ_TRY(const std::string broker, catalog_.BrokerOf(request));
+  RMQ_TRY(catalog_.Commit(ctx, change, {DeletionOfTopic(broker, header.topic)}));
   return request.Ok();
 }
 
 Answer TopicAdmin::ListTopicConfigs(Request& request) {
+  RMQ_TRY(const std::string broker, catalog_.BrokerOf(request));
   wire::TopicConfigSerializeWrapper topics = topics_.ToWire();
+  if (broker != self_.config.broker_name) {
+    topics = {.data_version = {.counter = metadata_.catalog().last_position()},
+              .topic_config_table = catalog_.TopicsOf(broker)};
+  }
   wire::TopicConfigAndMappingSerializeWrapper body;
   body.data_version = topics.data_version;
   body.topic_config_table = std::move(topics.topic_config_table);
@@ -194,8 +188,9 @@ Answer TopicAdmin::ListTopicConfigs(Request& request) {
 
 Answer TopicAdmin::ReadTopicConfig(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetTopicConfigRequestHeader>());
-  const wire::TopicConfig* topic = topics_.Find(header.topic);
-  if (topic == nullptr) {
+  RMQ_TRY(const std::string broker, catalog_.BrokerOf(request));
+  const std::optional<wire::TopicConfig> topic = catalog_.FindTopic(broker, header.topic);
+  if (!topic.has_value()) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("No topic in this broker. topic: {}", header.topic));
   }

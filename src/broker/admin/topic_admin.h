@@ -4,6 +4,7 @@
 
 #include <vector>
 
+#include "broker/catalog/catalog.h"
 #include "broker/cluster/table_changes.h"
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
@@ -16,12 +17,13 @@ namespace rmq::broker {
 class TopicAdmin {
  public:
   TopicAdmin(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-             TableChanges& changes, TrafficStats& traffic)
+             TableChanges& changes, Catalog& catalog, TrafficStats& traffic)
       : self_(self),
         store_(store),
         metadata_(metadata),
         topics_(metadata.topics()),
         changes_(changes),
+        catalog_(catalog),
         traffic_(traffic) {}
 
   Answer UpdateTopic(Context& ctx, Request& request);      // 17
@@ -33,14 +35,15 @@ class TopicAdmin {
   Answer ListSystemTopics(Request& request);               // 305
 
  private:
-  Result<void> PutTopics(Context& ctx, OperatorChange& change,
-                         std::vector<wire::TopicConfig> topics);
+  Answer PutTopics(Context& ctx, Request& request, std::vector<wire::TopicConfig> topics);
+  void WarnOfUnreadQueues(const std::vector<wire::TopicConfig>& shrunk);
 
   const LocalBroker& self_;
   store::MessageStore& store_;
   Metadata& metadata_;
   Topics& topics_;
   TableChanges& changes_;
+  Catalog& catalog_;
   TrafficStats& traffic_;
 };
 

@@ -58,8 +58,7 @@ remoting::Answer UserAdmin::Change(Context& ctx, remoting::Request& request,
     return request.Refuse(wire::ResponseCode::kNoPermission,
                           access::Printable(record.error().message()));
   }
-  record->is_configured |= accounts_.IsConfigured(name);
-  RMQ_TRY(change.Commit(ctx, {table_.Encode(*record)}));
+  RMQ_TRY(catalog_.Commit(ctx, change, {EntryOf(*record)}));
   RMQ_LOG(self_.runtime.log(), kInfo, "broker", "{}",
           access::Printable(fmt::format(
               "{} of User:{} by User:{} at {}", wire::RequestCodeName(request.code()), name,
@@ -88,9 +87,7 @@ remoting::Answer UserAdmin::SetUser(Context& ctx, remoting::Request& request) {
   }
   return Change(ctx, request, wanted.username, [&](const Account* old) -> Result<UserRecord> {
     if (old != nullptr && creates) {
-      // ACCESS-8: mqadmin sends it to each member of a group.
-      const bool is_repeated = replication_.has_had_replicas() &&
-                               old->password == wanted.password &&
+      const bool is_repeated = GetsChangesRepeatedly() && old->password == wanted.password &&
                                old->record.is_super == SameIgnoringCase(wanted.user_type, "Super");
       if (is_repeated) return old->record;
       // ACCESS-8: scripts look for Apache's words.
@@ -128,10 +125,8 @@ remoting::Answer UserAdmin::DeleteUser(Context& ctx, remoting::Request& request)
     return request.Refuse(wire::ResponseCode::kInvalidParameter,
                           "The username is blank or too long");
   }
-  return Change(ctx, request, header.username, [&](const Account* old) -> Result<UserRecord> {
-    return UserRecord{.deleted = true,
-                      .is_configured = old != nullptr && old->record.is_configured,
-                      .name = header.username};
+  return Change(ctx, request, header.username, [&](const Account*) -> Result<UserRecord> {
+    return UserRecord{.deleted = true, .name = header.username};
   });
 }
 
@@ -173,7 +168,7 @@ void UserAdmin::Reseal(Context& ctx) {
     if (account == nullptr || !account->has_old_seal) return {};
     UserRecord record = account->record;
     RMQ_TRY(record.sealed_password, accounts_.Seal({name, account->password}));
-    return change.Commit(ctx, {table_.Encode(record)});
+    return catalog_.Commit(ctx, change, {EntryOf(record)});
   };
   size_t resealed = 0;
   for (const std::string& name : accounts_.Names()) {
@@ -221,7 +216,7 @@ remoting::Answer UserAdmin::DeletePolicies(Context& ctx, remoting::Request& requ
       policies = old->policies;
       RMQ_TRY(const bool is_default, access::IsDefaultPolicy(header.policy_type));
       RMQ_TRY(const access::Resource resource, access::Resource::Parse(header.resource));
-      if (!policies.Remove(is_default, resource) && !replication_.has_had_replicas()) {
+      if (!policies.Remove(is_default, resource) && !GetsChangesRepeatedly()) {
         return Rejected(fmt::format("User:{} has no {} policy for {}", name,
                                     is_default ? "Default" : "Custom", header.resource));
       }

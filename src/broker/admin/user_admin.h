@@ -5,6 +5,7 @@
 #include <functional>
 #include <string>
 
+#include "broker/catalog/catalog.h"
 #include "broker/cluster/table_changes.h"
 #include "broker/common/local_broker.h"
 #include "broker/guard/guard.h"
@@ -15,12 +16,13 @@ class UserAdmin {
  public:
   // All outlive it.
   UserAdmin(const LocalBroker& self, Guard& guard, Users& table, TableChanges& changes,
-            const Replication& replication)
+            Catalog& catalog, const Replication& replication)
       : self_(self),
         guard_(guard),
         accounts_(guard.accounts()),
         table_(table),
         changes_(changes),
+        catalog_(catalog),
         replication_(replication) {}
 
   // Creates or updates.
@@ -43,6 +45,10 @@ class UserAdmin {
 
   remoting::Answer Change(Context& ctx, remoting::Request& request, const std::string& name,
                           const Edit& edit);
+  // ACCESS-8: mqadmin sends a change to each member of each group.
+  [[nodiscard]] bool GetsChangesRepeatedly() const {
+    return replication_.has_had_replicas() || catalog_.has_joined();
+  }
   Result<UserRecord> EditedUser(const Account* old, const wire::UserInfo& wanted);
   [[nodiscard]] wire::UserInfo Describe(const Account& account, bool with_password) const;
 
@@ -51,6 +57,7 @@ class UserAdmin {
   Accounts& accounts_;
   Users& table_;
   TableChanges& changes_;
+  Catalog& catalog_;
   const Replication& replication_;
 };
 

@@ -15,26 +15,33 @@ constexpr seconds kPauseAfterFailedPurge{1};
 }  // namespace
 
 Result<void> OperatorChange::Commit(Context& ctx, std::vector<TableChange> changes) {
-  RMQ_ASSERT(guard_.has_value());
-  RMQ_TRY(MetadataLog::Await(ctx, owner_.metadata_.log().Begin(std::move(changes), Flush::kSync)));
+  RMQ_TRY(Write(ctx, std::move(changes)));
   Publish(ctx);
   return {};
 }
 
-Result<void> OperatorChange::DeleteTopic(Context& ctx, const std::string& topic) {
+Result<void> OperatorChange::Write(Context& ctx, std::vector<TableChange> changes) {
+  RMQ_ASSERT(guard_.has_value());
+  Metadata& metadata = owner_.metadata_;
+  needs_saving_ |= changes.size() > 1 || changes.front().table != &metadata.catalog();
+  return MetadataLog::Await(ctx, metadata.log().Begin(std::move(changes), Flush::kSync));
+}
+
+Result<void> OperatorChange::DeleteTopic(Context& ctx, const std::string& topic,
+                                         std::vector<TableChange> beside) {
   RMQ_ASSERT(guard_.has_value());
   Metadata& metadata = owner_.metadata_;
   Topics& topics = metadata.topics();
+  needs_saving_ = true;
   topics.BeginDeletion(topic);
-  const MetadataLog::Outcome outcome = metadata.log().Begin(
-      {topics.Encode({.remove = {topic}}), metadata.offsets().Encode({.remove_topic = topic}),
-       metadata.leases().Forgetting({{.topic = topic}})},
-      Flush::kSync, [&topics, topic](const Result<void>&) { topics.EndDeletion(topic); });
+  beside.push_back(topics.Encode({.remove = {topic}}));
+  beside.push_back(metadata.offsets().Encode({.remove_topic = topic}));
+  beside.push_back(metadata.leases().Forgetting({{.topic = topic}}));
+  const MetadataLog::Outcome outcome =
+      metadata.log().Begin(std::move(beside), Flush::kSync,
+                           [&topics, topic](const Result<void>&) { topics.EndDeletion(topic); });
   RMQ_TRY(MetadataLog::Await(ctx, outcome));
-  RMQ_TRY(PurgeDeletedTopics(ctx));
-  // A registration that is on its way would bring it back to a NameServer that forgets it next.
-  Publish(ctx);
-  return {};
+  return PurgeDeletedTopics(ctx);
 }
 
 Result<void> OperatorChange::PurgeDeletedTopics(Context& ctx) {
@@ -52,7 +59,9 @@ Result<void> OperatorChange::PurgeDeletedTopics(Context& ctx) {
 
 void OperatorChange::Publish(Context& ctx) {
   guard_.reset();
-  owner_.metadata_.TrySave(ctx);
+  if (needs_saving_) owner_.metadata_.TrySave(ctx);
+  // A registration on its way would bring a deleted topic back to a NameServer that forgets it
+  // next.
   owner_.AwaitSlavesAndNameServers(ctx);
 }
 

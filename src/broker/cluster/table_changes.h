@@ -20,11 +20,15 @@ class TableChanges;
 // gets as far as its commit.
 class OperatorChange {
  public:
-  // Each of the two ends the change. When it returns, the record is committed and applied, and
-  // files, slaves and NameServers have had their time. kUnavailable: it may take effect or not.
+  // Write, then Publish.
   Result<void> Commit(Context& ctx, std::vector<TableChange> changes);
-  // Also removes the topic's offsets and queues (META-9).
-  Result<void> DeleteTopic(Context& ctx, const std::string& topic);
+  // Returns when the record is committed and applied. kUnavailable: it may take effect or not.
+  Result<void> Write(Context& ctx, std::vector<TableChange> changes);
+  // The same for the deletion of a topic with its offsets and queues (META-9). `beside` goes into
+  // the same record.
+  Result<void> DeleteTopic(Context& ctx, const std::string& topic, std::vector<TableChange> beside);
+  // Ends the change. When it returns, files, slaves and NameServers have had their time.
+  void Publish(Context& ctx);
 
   // Removes the queues of deleted topics from the store.
   Result<void> PurgeDeletedTopics(Context& ctx);
@@ -33,10 +37,10 @@ class OperatorChange {
   friend class TableChanges;
   OperatorChange(TableChanges& owner, runtime::Mutex::Guard guard)
       : owner_(owner), guard_(std::move(guard)) {}
-  void Publish(Context& ctx);
 
   TableChanges& owner_;
   std::optional<runtime::Mutex::Guard> guard_;
+  bool needs_saving_ = false;  // Apache's broker, which may take the store over, reads no records.
 };
 
 class TableChanges {

@@ -144,6 +144,9 @@ void AddIdentity(ConfigSchema& schema, BrokerConfig& c) {
   schema.BeginSection("Identity and addresses");
   schema.Add("brokerClusterName", c.cluster_name, kAtStart,
              "The cluster that the broker belongs to.", {.required = true, .important = true});
+  schema.Add("catalogBrokerName", c.catalog_broker_name, kAtStart,
+             "The brokerName of the group that founds the cluster's catalog of users, consumer "
+             "groups and topics. Empty: this group has tables of its own.");
   schema.Add("brokerName", c.broker_name, kAtStart,
              {"The name under which clients see the broker's queues. All replicas of a broker have "
               "the same name.",

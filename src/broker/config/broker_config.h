@@ -28,6 +28,7 @@ inline constexpr std::string_view kSyncFlush = "SYNC_FLUSH";  // of flushDiskTyp
 struct BrokerConfig {
   // Who and where
   std::string cluster_name = "DefaultCluster";
+  std::string catalog_broker_name;  // empty: the group has tables of its own
   std::string broker_name = "broker-a";
   int64_t broker_id = 0;
   std::string broker_ip;  // brokerIP1, perhaps a host's name; empty: the machine's address

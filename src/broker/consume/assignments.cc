@@ -97,7 +97,7 @@ Answer Assignments::SetRequestMode(Context& ctx, Request& request) {
         fmt::format("subscription group [{}] does not exist", wanted.consumer_group));
   }
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
-  RMQ_TRY(change.Commit(ctx, {metadata_.request_modes().Encode(wanted)}));
+  RMQ_TRY(catalog_.Commit(ctx, change, {EntryOf(wanted)}));
   return request.Ok();
 }
 

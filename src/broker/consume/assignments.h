@@ -2,6 +2,7 @@
 // setClientRebalance(false). BROKER-98, POP-16.
 #pragma once
 
+#include "broker/catalog/catalog.h"
 #include "broker/cluster/peers.h"
 #include "broker/cluster/table_changes.h"
 #include "broker/common/answers.h"
@@ -12,8 +13,9 @@ namespace rmq::broker {
 
 class Assignments {
  public:
-  Assignments(const LocalBroker& self, Metadata& metadata, TableChanges& changes, Peers& peers)
-      : self_(self), metadata_(metadata), changes_(changes), peers_(peers) {}
+  Assignments(const LocalBroker& self, Metadata& metadata, TableChanges& changes, Catalog& catalog,
+              Peers& peers)
+      : self_(self), metadata_(metadata), changes_(changes), catalog_(catalog), peers_(peers) {}
 
   Answer QueryAssignment(Context& ctx, Request& request);  // 400
   Answer SetRequestMode(Context& ctx, Request& request);   // 401
@@ -25,6 +27,7 @@ class Assignments {
   const LocalBroker& self_;
   Metadata& metadata_;
   TableChanges& changes_;
+  Catalog& catalog_;
   Peers& peers_;
 };
 

@@ -84,6 +84,13 @@ Account* Accounts::Find(std::string_view name) {
   return &known_.emplace(name, std::move(account)).first->second;
 }
 
+Account Accounts::AccountOf(const UserRecord& record) const {
+  Account account = Configured(record.name).value_or(Account());
+  account.record = record;
+  if (!record.sealed_password.empty()) Unseal(account);
+  return account;
+}
+
 void Accounts::Unseal(Account& account) const {
   account.password.clear();
   for (const std::string* secret :

@@ -32,6 +32,8 @@ class Accounts {
 
   // Null: there is none. Valid until the table or an ACL file changes.
   Account* Find(std::string_view name);
+  // What the user would be if the table had this record.
+  [[nodiscard]] Account AccountOf(const UserRecord& record) const;
   [[nodiscard]] std::set<std::string> Names() const;
   [[nodiscard]] bool IsConfigured(std::string_view name) const {
     return Configured(name).has_value();

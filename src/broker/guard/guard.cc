@@ -234,6 +234,14 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
   return false;
 }
 
+std::optional<wire::RemotingCommand> Guard::Reconsider(const remoting::Request& request) {
+  Caller caller = CallerAt(request.connection()->peer().ip);
+  std::optional<Denial> denial = Identify(request.command(), caller);
+  if (!denial.has_value()) denial = Authorize(request.command(), caller);
+  if (!denial.has_value() || !caller.is_enforced) return std::nullopt;
+  return Refusal(request.command(), caller, *denial);
+}
+
 remoting::Handler Guard::WithMessageCheck(const RequestRule& rule, remoting::Handler handler) {
   if (rule.offset_field.empty() && rule.id_field.empty()) return handler;
   // Without an inner user nobody can be authenticated.

@@ -32,6 +32,8 @@ class Guard {
   // False: the request is refused, and answered.
   bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
              Rates rates = Rates::kCharge);
+  // The refusal, if an admitted request would be refused now.
+  std::optional<wire::RemotingCommand> Reconsider(const remoting::Request& request);
   // ACCESS-7: `handler`, behind a check of the message that the request names by its offset.
   remoting::Handler WithMessageCheck(const RequestRule& rule, remoting::Handler handler);
   // The refusal, if the sender lacks the request's right on a topic that its handler has found.

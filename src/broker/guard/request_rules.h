@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "access/policy.h"
-#include "wire/request_code.h"
+#include "wire/catalog.h"
 
 namespace rmq::broker {
 
@@ -156,6 +156,12 @@ consteval auto MakeRequestRules() {
       {Code::kAuthDeleteAcl, kSuperUser},
       {Code::kAuthGetAcl, kCluster, kGet},
       {Code::kAuthListAcl, kCluster, kGet},
+
+      // The catalog
+      {wire::kExchangeCatalog, kSuperUser},
+      {wire::kProposeToCatalog, kSuperUser},
+      {wire::kManageCatalog, kSuperUser},
+      {wire::kGetCatalogStatus, kFields},
   });
   std::ranges::sort(rules, {}, &RequestRule::code);
   return rules;

@@ -50,10 +50,11 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       queue_locks_(log_, runtime.clock()),
       subscriptions_(log_, clients, runtime.clock()),
       deliveries_(log_, runtime, store, config.ToTimerOptions()),
-      leases_(log_, offsets_, runtime.clock()) {
+      leases_(log_, offsets_, runtime.clock()),
+      catalog_(config.broker_name) {
   for (StateMachine* table : std::initializer_list<StateMachine*>{
            &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_, &leases_,
-           &request_modes_, &users_}) {
+           &request_modes_, &users_, &catalog_}) {
     log_.Add(*table);
   }
   store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/config/broker_config.h"
+#include "broker/tables/catalog_table.h"
 #include "broker/tables/client_table.h"
 #include "broker/tables/consumer_offsets.h"
 #include "broker/tables/delivery_progress.h"
@@ -86,6 +87,7 @@ class Metadata {
   PopLeases& leases() { return leases_; }
   RequestModes& request_modes() { return request_modes_; }
   Users& users() { return users_; }
+  CatalogTable& catalog() { return catalog_; }
   runtime::Directory& directory() { return *directory_; }
 
  private:
@@ -109,6 +111,7 @@ class Metadata {
   PopLeases leases_;
   RequestModes request_modes_;
   Users users_;
+  CatalogTable catalog_;
 
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "client/admin/admin_catalog.h"
 #include "client/answer_error.h"
 
 namespace rmq::client {
@@ -28,6 +29,9 @@ bool SaysThereIsNone(const wire::RemotingCommand& answer) {
 Result<wire::RemotingCommand> AskServer(Context& ctx, ClientInstance& client,
                                         std::string_view address, wire::RemotingCommand request,
                                         std::string_view what) {
+  if (IsThroughCatalog(address)) {
+    RMQ_TRY(address, AddressToCatalog(address, request));
+  }
   Result<wire::RemotingCommand> answer = address.empty()
                                              ? client.CallNameServer(ctx, std::move(request))
                                              : client.Call(ctx, address, std::move(request));

@@ -1,0 +1,248 @@
+#include "broker/catalog/catalog.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "base/marks.h"
+
+namespace rmq::broker {
+namespace {
+
+// An election in the keeper's group takes less. Tools wait 3 to 5 s for an answer.
+constexpr milliseconds kKeeperTimeout{2500};
+constexpr milliseconds kPauseBetweenTries{100};
+
+}  // namespace
+
+Catalog::Catalog(const LocalBroker& self, Metadata& metadata, Guard& guard, TableChanges& changes,
+                 Peers& peers, std::function<void()> topic_deleted)
+    : self_(self),
+      metadata_(metadata),
+      table_(metadata.catalog()),
+      guard_(guard),
+      changes_(changes),
+      writer_(self, metadata, guard.accounts(), std::move(topic_deleted)),
+      server_(self, table_, changes, writer_),
+      peers_(self, table_, peers),
+      follower_(self, metadata, guard.accounts(), changes, writer_, server_, peers_) {}
+
+Result<void> Catalog::Prepare(Context& ctx, bool was_away) {
+  if (is_configured()) return follower_.Prepare(ctx, was_away);
+  // CATALOG-14: its tables may change from now on, so it has to join anew.
+  while (table_.id() != 0 || table_.is_new_group()) {
+    if (!follower_.Leave(ctx).has_value()) RMQ_TRY(ctx.SleepFor(kPauseBetweenTries));
+  }
+  return {};
+}
+
+void Catalog::Start(runtime::Gate& gate) {
+  if (!is_configured()) return;
+  self_.runtime.executor().Spawn(gate, "follow catalog",
+                                 [this](Context& ctx) { follower_.Run(ctx); });
+}
+
+// --- changes ---
+
+Result<void> Catalog::AwaitKeeper(Context& ctx) {
+  Context timed = ctx.WithTimeout(kKeeperTimeout);
+  std::string why = "it does not answer";
+  do {
+    const Result<void> caught_up = follower_.CatchUp(timed);
+    if (caught_up.has_value()) return {};
+    if (timed.Check().has_value()) why = caught_up.error().message();
+  } while (timed.SleepFor(kPauseBetweenTries).has_value());
+  RMQ_REACHED("catalog: a change finds no keeper");
+  return Fail(ErrorCode::kUnavailable,
+              fmt::format("nothing is changed, because {} keeps the catalog and is away: {}",
+                          table_.keeper().value, why));
+}
+
+remoting::Handler Catalog::OnCurrentTables(remoting::Handler handler) {
+  if (!is_configured()) return handler;
+  return remoting::SlowHandler([this, change = std::get<remoting::SlowHandler>(std::move(handler))](
+                                   Context& ctx, Request& request) -> Answer {
+    for (;;) {
+      const Result<void> current = AwaitKeeper(ctx);
+      if (!current.has_value()) return RefuseFor(request, current.error());
+      // The sender may be among the users that have just been deleted.
+      if (auto refusal = guard_.Reconsider(request)) return refusal;
+      Answer answer = change(ctx, request);
+      if (answer.has_value() || answer.error().code() != ErrorCode::kWouldBlock) return answer;
+    }
+  });
+}
+
+Result<void> Catalog::Commit(Context& ctx, OperatorChange& change,
+                             std::vector<CatalogEntry> entries) {
+  if (has_joined() && server_.keeps()) {
+    RMQ_TRY(server_.Commit(ctx, change, std::move(entries)));
+    return {};
+  }
+  RMQ_TRY(has_joined() ? Propose(ctx, change, std::move(entries))
+                       : writer_.ChangeTables(ctx, change, entries));
+  change.Publish(ctx);
+  return {};
+}
+
+// CATALOG-6.
+Result<void> Catalog::Propose(Context& ctx, OperatorChange& change,
+                              std::vector<CatalogEntry> entries) {
+  Result<wire::CatalogAnswer> answer =
+      peers_.Call(ctx, table_.keeper().value, wire::kProposeToCatalog,
+                  {.digest = table_.Digest(""), .entries = std::move(entries)});
+  if (answer.has_value() ? answer->differs : answer.error().code() == ErrorCode::kNotFound) {
+    return Fail(ErrorCode::kWouldBlock, "the catalog has changed meanwhile");
+  }
+  if (!answer.has_value()) {
+    return Fail(ErrorCode::kUnavailable,
+                fmt::format("the catalog has not confirmed the change, which may take effect or "
+                            "not: {}",
+                            answer.error().message()));
+  }
+  return writer_.Merge(ctx, change, {.entries = std::move(answer->entries)});
+}
+
+// --- the topics of other groups ---
+
+Result<std::string> Catalog::BrokerOf(const Request& request) const {
+  const std::string& own_name = self_.config.broker_name;
+  std::string broker(request.command().ext_fields.Find(wire::kForBrokerField).value_or(own_name));
+  if (broker == own_name || (has_joined() && server_.keeps() && table_.IsMember(broker)))
+    return broker;
+  return Fail(ErrorCode::kInvalidArgument,
+              access::Printable(
+                  fmt::format("{} keeps no catalog of which {} is a member", own_name, broker)));
+}
+
+std::optional<wire::TopicConfig> Catalog::FindTopic(const std::string& broker,
+                                                    const std::string& topic) const {
+  if (broker == self_.config.broker_name) {
+    const wire::TopicConfig* own = metadata_.topics().Find(topic);
+    return own == nullptr ? std::nullopt : std::optional(*own);
+  }
+  const CatalogEntry* entry = table_.Find({broker, std::string(wire::kTopicEntry), topic});
+  if (entry == nullptr || entry->value.empty()) return std::nullopt;
+  return ValueOf<wire::TopicConfig>(*entry);
+}
+
+std::map<std::string, wire::TopicConfig> Catalog::TopicsOf(const std::string& broker) const {
+  std::map<std::string, wire::TopicConfig> topics;
+  for (const CatalogEntry& entry : table_.List(broker, wire::kTopicEntry)) {
+    topics[entry.name] = ValueOf<wire::TopicConfig>(entry);
+  }
+  return topics;
+}
+
+// --- what operators see ---
+
+wire::CatalogStatus Catalog::status() const {
+  if (!is_configured() || !self_.role.master()) return {};
+  wire::CatalogStatus status{.keeper = self_.config.catalog_broker_name,
+                             .reason = server_.keeps() ? "" : follower_.reason(),
+                             .state = std::string(follower_.state())};
+  if (!has_joined()) return status;
+  status.entry_count = static_cast<int64_t>(table_.size());
+  status.keeper = table_.keeper().value;
+  for (const CatalogEntry& member : table_.List("", wire::kMemberEntry)) {
+    status.members.push_back(member.name);
+  }
+  return status;
+}
+
+Answer Catalog::ReadStatus(Request& request) {
+  return request.OkWithJson(status());
+}
+
+void Catalog::Describe(std::map<std::string, std::string>& facts) const {
+  const wire::CatalogStatus now = status();
+  if (now.state == wire::kCatalogOff) return;
+  facts["catalogState"] = now.state;
+  facts["catalogKeeper"] = now.keeper;
+  if (!now.reason.empty()) facts["catalogReason"] = now.reason;
+}
+
+void Catalog::Measure(metrics::Page& page) const {
+  const wire::CatalogStatus now = status();
+  if (now.state == wire::kCatalogOff) return;
+  page.Gauge("rocketmq_catalog_state", "1, with how this master stands to the cluster's catalog.")
+      .Add(1, metrics::Labels({{"state", now.state}}));
+  page.Gauge("rocketmq_catalog_entries", "Entries in this group's copy of the catalog.")
+      .Add(now.entry_count);
+}
+
+// --- what operators order ---
+
+Answer Catalog::Manage(Context& ctx, Request& request) {
+  RMQ_TRY(const auto order, request.DecodeJson<wire::CatalogOrder>());
+  if (!is_configured()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{} has no catalogBrokerName", self_.config.broker_name));
+  }
+  using enum CatalogFollower::Joins;
+  wire::CatalogDifferences found;
+  if (order.action == wire::kCompareWithCatalog || order.action == wire::kJoinCatalog) {
+    if (has_joined()) return request.OkWithJson(found);
+    RMQ_TRY(found.differences,
+            follower_.Join(ctx, order.action == wire::kJoinCatalog ? kAlways : kNever));
+  } else if (order.action == wire::kMoveCatalog) {
+    RMQ_TRY(MoveTo(ctx, order.broker));
+  } else if (order.action == wire::kTakeOverCatalog) {
+    RMQ_TRY(TakeOver(ctx));
+  } else if (order.action == wire::kForgetInCatalog) {
+    RMQ_TRY(Forget(ctx, order.broker));
+  } else {
+    return Fail(ErrorCode::kInvalidArgument,
+                access::Printable(fmt::format("the catalog has no action '{}'", order.action)));
+  }
+  return request.OkWithJson(found);
+}
+
+Result<OperatorChange> Catalog::BeginAsKeeper(Context& ctx) {
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+  if (server_.keeps()) return change;
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("{} does not keep the catalog", self_.config.broker_name));
+}
+
+// CATALOG-15. The next keeper first gets the topics of all groups, also of those that are away.
+Result<void> Catalog::MoveTo(Context& ctx, const std::string& broker) {
+  RMQ_TRY(OperatorChange change, BeginAsKeeper(ctx));
+  if (broker == self_.config.broker_name) return {};
+  if (!table_.IsMember(broker)) {
+    return Fail(ErrorCode::kInvalidArgument,
+                access::Printable(fmt::format("{} has not joined the catalog", broker)));
+  }
+  RMQ_TRY(peers_.Offer(ctx, broker, /*whose=*/"", writer_.page_size()));
+  RMQ_TRY(auto moved, server_.Commit(ctx, change, {KeeperEntry(broker)}));
+  RMQ_TRY(peers_.Call(ctx, broker, wire::kExchangeCatalog, {.entries = moved, .since = -1}));
+  return {};
+}
+
+// CATALOG-15.
+Result<void> Catalog::TakeOver(Context& ctx) {
+  RMQ_TRY(follower_.LearnFromOthers(ctx, SIZE_MAX));
+  RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+  if (!has_joined()) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{} has not joined the catalog", self_.config.broker_name));
+  }
+  std::vector<CatalogEntry> entries = {KeeperEntry(self_.config.broker_name)};
+  writer_.Stamp(entries);
+  RMQ_TRY(writer_.Merge(ctx, change, {.entries = std::move(entries)}));
+  change.Publish(ctx);
+  return {};
+}
+
+// CATALOG-13.
+Result<void> Catalog::Forget(Context& ctx, const std::string& broker) {
+  RMQ_TRY(OperatorChange change, BeginAsKeeper(ctx));
+  if (broker == self_.config.broker_name || server_.IsFollowedBy(broker)) {
+    return Fail(ErrorCode::kInvalidArgument,
+                access::Printable(fmt::format("{} still runs: stop it first", broker)));
+  }
+  if (table_.IsMember(broker)) RMQ_TRY(server_.Commit(ctx, change, {MemberEntry(broker, false)}));
+  return {};
+}
+
+}  // namespace rmq::broker
