@@ -79,6 +79,11 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "New clients do not find {{ $labels.instance }}"}
+      - alert: RocketMQCatalogNotFollowed
+        expr: rocketmq_catalog_state{catalog_state=~"unreachable|differs"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.node_id }} gets no changes from the catalog ({{ $labels.catalog_state }}); run mqadmin catalogStatus"}
       - alert: RocketMQReplicaDoesNotCopy
         expr: rocketmq_master_connected == 0
         for: 2m

@@ -407,6 +407,21 @@ tests:
             exp_annotations: {summary: "shipping has given up messages of orders"}
       - {eval_time: 46m, alertname: RocketMQDeadLetters, exp_alerts: []}
 
+  - name: a group fires when it has not reached the catalog for two minutes
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_catalog_state{node_id="broker-b",catalog_state="follows"}'
+        values: 1x4 stale
+      - series: 'rocketmq_catalog_state{node_id="broker-b",catalog_state="unreachable"}'
+        values: _x5 1x5
+    alert_rule_test:
+      - {eval_time: 6m, alertname: RocketMQCatalogNotFollowed, exp_alerts: []}
+      - eval_time: 8m
+        alertname: RocketMQCatalogNotFollowed
+        exp_alerts:
+          - exp_labels: {severity: warning, node_id: broker-b, catalog_state: unreachable}
+            exp_annotations: {summary: "broker-b gets no changes from the catalog (unreachable); run mqadmin catalogStatus"}
+
   - name: a certificate fires from 14 days before its end until it is renewed
     interval: 1m
     input_series:

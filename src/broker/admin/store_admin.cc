@@ -69,7 +69,8 @@ Answer StoreAdmin::CleanUnusedTopics(Context& ctx, Request& request) {
     if (metadata_.topics().Find(topic) != nullptr || metadata_.topics().IsSystem(topic)) continue;
     RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
     if (metadata_.topics().IsKnown(topic)) continue;  // A send has made it meanwhile.
-    RMQ_TRY(change.DeleteTopic(ctx, topic));
+    RMQ_TRY(change.DeleteTopic(ctx, topic, {}));
+    change.Publish(ctx);
   }
   return request.Ok();
 }

@@ -166,7 +166,7 @@ void Catalog::Measure(metrics::Page& page) const {
   const wire::CatalogStatus now = status();
   if (now.state == wire::kCatalogOff) return;
   page.Gauge("rocketmq_catalog_state", "1, with how this master stands to the cluster's catalog.")
-      .Add(1, metrics::Labels({{"state", now.state}}));
+      .Add(1, metrics::Labels({{"catalog_state", now.state}}));
   page.Gauge("rocketmq_catalog_entries", "Entries in this group's copy of the catalog.")
       .Add(now.entry_count);
 }
