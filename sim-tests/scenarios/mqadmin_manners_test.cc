@@ -128,6 +128,7 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
       {"deleteExpiredCommitLog", "$B"},
       {"getNamesrvConfig", R"("listenPort":"9876")"},
       {"updateNamesrvConfig -k orderMessageEnable -v false", "$M"},
+      {"forgetBrokerGroup -c sim -b broker-z", "[]"},
       {"wipeWritePerm -b broker-b", R"("topicCount":)"},
       {"addWritePerm -b broker-b", R"("topicCount":)"},
       {"updateKvConfig -s s -k k -v v", R"("value":"v")"},

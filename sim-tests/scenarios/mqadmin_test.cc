@@ -454,7 +454,7 @@ SIM_TEST(MqadminOffsets, ACloneFailsAtABrokerWithoutAMaster) {
   const MqadminRun clone = run("cloneGroupOffset -s billing -d copy -t orders");
 
   EXPECT_EQ(clone.out, "");
-  EXPECT_THAT(clone.err, HasSubstr("broker-a: it has no master"));
+  EXPECT_THAT(clone.err, HasSubstr("broker-a has no master"));
 }
 
 // MQADMIN-11.

@@ -190,6 +190,25 @@ SIM_TEST(NameServerAccess, AUserOfTheBrokersDoesWhatItsPoliciesAllow) {
   EXPECT_EQ(s.Registers(kClerk, broker), kDeniedThere);
 }
 
+// NS-33.
+SIM_TEST(NameServerAccess, OnlyAnOperatorOfItsClusterForgetsAGroup) {
+  GuardedNameServer s(ctx, sim);
+  const std::string own = s.StartBroker("broker-a");
+  s.StartBroker("broker-b");
+  const std::string other = s.StartBroker("broker-c", {{"brokerClusterName", "Other"}});
+  s.KillBroker("broker-b");
+  const auto forgets = [&](const access::Credentials& user) {
+    return s.CodeOf(user, wire::RequestCode::kCleanBrokerData,
+                    {{"clusterName", "DefaultCluster"}, {"brokerName", "broker-b"}});
+  };
+  s.Tell(other, wire::RequestCode::kAuthCreateUser, {kClerk.name, kClerk.secret, "Super"});
+  s.Tell(own, wire::RequestCode::kAuthCreateUser, {kClerk.name, kClerk.secret});
+  EXPECT_EQ(forgets({}), kDeniedThere);
+  EXPECT_EQ(forgets(kClerk), kDeniedThere);
+  s.AllowClerk(own, "Cluster:DefaultCluster", "Update");
+  EXPECT_EQ(forgets(kClerk), kDoneThere);
+}
+
 // ACCESS-31. Each broker has a topic with its own name.
 SIM_TEST(NameServerAccess, OneBrokersUserDeletesNoRouteOfAnother) {
   GuardedNameServer s(ctx, sim);

@@ -20,6 +20,7 @@ rmq_library(NAME client
     admin/admin_groups.cc
     admin/admin_messages.cc
     admin/admin_settings.cc
+    admin/admin_targets.cc
     admin/admin_topics.cc
     consumer/allocation.cc
     consumer/concurrent_service.cc

@@ -7,6 +7,7 @@ rmq_library(NAME namesrv
     route_table.cc
     name_server_guard.cc
     broker_opinion.cc
+    vanished_groups.cc
   DEPS rmq::config rmq::remoting rmq::metrics)
 
 rmq_test(NAME namesrv_test
@@ -14,4 +15,5 @@ rmq_test(NAME namesrv_test
     kv_config_test.cc
     name_server_test.cc
     route_table_test.cc
+    vanished_groups_test.cc
   DEPS rmq::namesrv rmq::metrics_for_test rmq::sim rapidcheck rapidcheck_gtest)

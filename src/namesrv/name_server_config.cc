@@ -20,6 +20,12 @@ void AddRouteKeys(NameServerConfig& c, ConfigSchema& schema) {
               "removes them from the routes.",
               "ms"},
              {.min = 1, .max = config::kLongestMs});
+  schema.Add("vanishedBrokerReservedTime", c.vanished_reserved_hours, ConfigEffect::kLive,
+             {"How long the NameServer remembers a group of brokers whose last member has gone. "
+              "Meanwhile a change of the whole cluster names that group and fails. 0 turns this "
+              "off.",
+              "hours"},
+             {.min = 0, .max = 8760});
   schema.Add("supportActingMaster", c.routes.support_acting_master, ConfigEffect::kLive,
              "Shows a slave as a read-only master while its master is down. Only Apache's brokers "
              "with enableSlaveActingMaster use this.");

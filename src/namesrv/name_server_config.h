@@ -24,6 +24,7 @@ struct NameServerConfig : config::PortConfig {
   int64_t scan_interval_ms = 5000;
   config::Follower scans;  // told when that changes
   RouteOptions routes;
+  int32_t vanished_reserved_hours = 24;
   bool notify_min_broker_id_changed = false;
   bool order_message_enable = false;
   bool return_order_topic_config_to_broker = true;

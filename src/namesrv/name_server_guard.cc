@@ -249,6 +249,10 @@ NameServerGuard::Refusal NameServerGuard::CheckOperator(Context& ctx, Rule rule,
 
   access::Question question = access::QuestionAbout(command, request.connection()->peer().ip);
   std::set<std::string> affected_clusters;
+  // A vanished group can't be asked, and the users of another cluster have no say in it.
+  if (request.code() == wire::kForgetBrokerGroup) {
+    affected_clusters.emplace(FieldOf(command, "clusterName"));
+  }
   bool is_allowed = false;
   bool is_unanswered = false;
   std::string reason;

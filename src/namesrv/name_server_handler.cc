@@ -44,7 +44,11 @@ NameServerHandler::NameServerHandler(runtime::Runtime& runtime, NameServerConfig
       config_(config),
       settings_(settings),
       started_at_(runtime.clock().Now()),
-      routes_(config.routes),
+      vanished_(config.vanished_reserved_hours),
+      routes_(config.routes,
+              [this](wire::VanishedGroup group) {
+                vanished_.Add(std::move(group), runtime_.clock().Now());
+              }),
       kv_(runtime.files(), config.kv_config_path),
       client_(runtime, nullptr),
       guard_(runtime, config, routes_, client_),
@@ -88,7 +92,8 @@ std::vector<NameServerHandler::Row> NameServerHandler::Requests() {
       {Code::kBrokerHeartbeat, kServer, On(*this, &Self::BrokerHeartbeat)},
       {Code::kQueryDataVersion, kServer, On(*this, &Self::QueryDataVersion)},
       {Code::kGetBrokerMemberGroup, kLookup, On(*this, &Self::BrokerMemberGroup)},
-      {Code::kGetBrokerClusterInfo, kLookup, list([this] { return routes_.Clusters(); })},
+      {Code::kGetBrokerClusterInfo, kLookup, On(*this, &Self::ListClusters)},
+      {wire::kForgetBrokerGroup, kUpdateCluster, On(*this, &Self::ForgetGroup), {Access::kDelete}},
 
       {Code::kGetRouteInfoByTopic,
        kLookup,
@@ -190,6 +195,7 @@ Answer NameServerHandler::RegisterBroker(Request& request) {
     RMQ_LOG(runtime_.log(), kWarn, "namesrv", "refused {}", registered.error().message());
     return request.Refuse(ResponseCode::kSystemError, "register broker failed");
   }
+  if (routes_.HasGroup(name)) vanished_.Remove(name);
   if (is_new) {
     RMQ_REACHED("namesrv: a broker is new");
     RMQ_LOG(runtime_.log(), kInfo, "namesrv", "broker {} id {} at {} of {} registered", name, id,
@@ -317,6 +323,32 @@ Answer NameServerHandler::BrokerMemberGroup(Request& request) {
   }
   if (term > 0) response.ext_fields.Set("stateVersion", fmt::to_string(term));
   return response;
+}
+
+// NS-32.
+Answer NameServerHandler::ListClusters(Request& request) {
+  if (request.command().ext_fields.Find(wire::kInspectField) != wire::kInspectVanished) {
+    return request.OkWithJson(routes_.Clusters());
+  }
+  wire::RemotingCommand response = request.OkWithJson(wire::ClusterView{
+      .registered = routes_.Clusters(), .vanished = vanished_.List(runtime_.clock().Now())});
+  response.ext_fields.Set(wire::kInspectField, wire::kInspectVanished);
+  return response;
+}
+
+// NS-33.
+Answer NameServerHandler::ForgetGroup(Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::ForgetBrokerGroupRequestHeader>());
+  if (routes_.HasGroup(header.broker_name)) {
+    return request.Refuse(
+        ResponseCode::kSystemError,
+        fmt::format("{} is registered. Stop all its members first", header.broker_name));
+  }
+  if (vanished_.Forget(header.cluster, header.broker_name, runtime_.clock().Now())) {
+    RMQ_LOG(runtime_.log(), kInfo, "namesrv", "forgot the vanished broker {} of {}",
+            header.broker_name, header.cluster);
+  }
+  return request.Ok();
 }
 
 // NS-11, as RemoveExpired.

@@ -17,6 +17,7 @@
 #include "namesrv/name_server_config.h"
 #include "namesrv/name_server_guard.h"
 #include "namesrv/route_table.h"
+#include "namesrv/vanished_groups.h"
 #include "remoting/client.h"
 #include "remoting/connection.h"
 #include "remoting/dispatcher.h"
@@ -73,6 +74,8 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   Answer BrokerHeartbeat(Request& request);
   Answer QueryDataVersion(Request& request);
   Answer BrokerMemberGroup(Request& request);
+  Answer ListClusters(Request& request);
+  Answer ForgetGroup(Request& request);
 
   Answer RouteOfTopic(Request& request);
   Answer RegisterTopic(Request& request);
@@ -97,6 +100,7 @@ class NameServerHandler : public remoting::RequestHandler, public metrics::Sourc
   NameServerConfig& config_;
   config::Settings& settings_;
   const Tick started_at_;
+  VanishedGroups vanished_;
   RouteTable routes_;
   std::map<std::string, Tick> displacement_warned_at_;  // by broker name, of the last minute
   KvConfig kv_;

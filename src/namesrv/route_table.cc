@@ -299,11 +299,13 @@ std::optional<MinBrokerIdChange> RouteTable::RemoveMember(const BrokerAddress& b
   if (lives) return std::nullopt;
   BrokerData& group = found->second;
   const std::string least = group.broker_addrs.empty() ? "" : group.broker_addrs.begin()->second;
+  const int64_t least_id = group.broker_addrs.empty() ? kMasterId : MinId(group);
   std::erase_if(group.broker_addrs,
                 [&](const auto& member) { return member.second == broker.address; });
   if (group.broker_addrs.empty()) {
     RMQ_REACHED("namesrv: the last member of a broker's name goes");
     RemoveName(broker_name);
+    if (on_vanished_) on_vanished_({broker.cluster, broker_name, broker.address, least_id});
     return std::nullopt;
   }
   if (!group.enable_acting_master) return std::nullopt;

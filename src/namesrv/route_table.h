@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -24,6 +25,7 @@
 #include "base/time.h"
 #include "wire/route_data.h"
 #include "wire/topic_config.h"
+#include "wire/vanished_groups.h"
 
 namespace rmq::namesrv {
 
@@ -83,8 +85,12 @@ struct RouteOptions {
 
 class RouteTable {
  public:
+  // Called when the last member of a group is removed. It must not call the table.
+  using OnVanished = std::function<void(wire::VanishedGroup)>;
+
   // `options` may change while the table lives, and outlives it.
-  explicit RouteTable(const RouteOptions& options) : options_(options) {}
+  explicit RouteTable(const RouteOptions& options, OnVanished on_vanished = {})
+      : options_(options), on_vanished_(std::move(on_vanished)) {}
   RouteTable(const RouteTable&) = delete;
   RouteTable& operator=(const RouteTable&) = delete;
 
@@ -130,6 +136,7 @@ class RouteTable {
   wire::TopicList UnitSubTopics() const;
   wire::TopicList UnitSubButNotUnitTopics() const;
 
+  bool HasGroup(std::string_view broker_name) const { return groups_.contains(broker_name); }
   size_t broker_count() const { return live_.size(); }
   size_t topic_count() const { return topics_.size(); }
 
@@ -168,6 +175,7 @@ class RouteTable {
   wire::TopicList TopicsWhere(Predicate&& predicate) const;
 
   const RouteOptions& options_;
+  const OnVanished on_vanished_;
   uint64_t last_generation_ = 0;
   std::map<BrokerAddress, Live> live_;
   std::map<BrokerAddress, std::vector<std::string>> filter_servers_;

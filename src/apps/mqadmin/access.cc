@@ -85,7 +85,7 @@ Result<std::vector<typename Kind::Info>> FetchEntries(Context& ctx, Session& s,
 // the masters, so that a slave which forwards it does not race with its master.
 Result<void> ChangeAccess(Context& ctx, Session& s, std::string_view action,
                           const std::string& name, const wire::RemotingCommand& request) {
-  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  RMQ_TRY(const Brokers brokers, s.ToChange(ctx, ChangeKind::kUsers));
   const auto tell = [&](Context& own, const BrokerNode& broker) {
     return client::TellServer(own, s.client(), broker.address, request,
                               fmt::format("{} {}", action, name));

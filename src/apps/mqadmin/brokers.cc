@@ -133,7 +133,8 @@ Result<void> GetBrokerConfig(Context& ctx, Session& s) {
 }
 
 Result<void> SetBrokerConfig(Context& ctx, Session& s) {
-  RMQ_TRY(const Brokers brokers, s.Targets(ctx, s.args.Bool("a") ? Roles::kAll : Roles::kMasters));
+  RMQ_TRY(const Brokers brokers,
+          s.ToChange(ctx, s.args.Bool("a") ? ChangeKind::kEachBroker : ChangeKind::kEachMaster));
   const std::string key = s.args.Text("k");
   const TextMap change = {{key, std::string(Trimmed(s.args.Text("v")))}};
   for (const auto& [broker, remark] :
@@ -197,7 +198,7 @@ void ShowReplication(Session& s, const BrokerNode& broker, const wire::HaRuntime
 
 Result<void> HaStatus(Context& ctx, Session& s) {
   return s.Repeat(ctx, IntervalOf(s), [&]() -> Result<void> {
-    RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kOneOfEachName));
+    RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kOneOfEachName, IfVanished::kFail));
     for (const auto& [broker, info] :
          s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
            return client::FetchHaStatus(own, s.client(), asked.address);
@@ -214,7 +215,7 @@ Result<void> HaStatus(Context& ctx, Session& s) {
 
 template <wire::RequestCode Code>
 Result<void> CleanUp(Context& ctx, Session& s) {
-  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  RMQ_TRY(const Brokers brokers, s.ToChange(ctx, ChangeKind::kEachBroker));
   for (const BrokerNode& broker : s.Each(ctx, brokers, [&](Context& own, const BrokerNode& asked) {
          return client::TellServer(own, s.client(), asked.address, wire::MakeRequest(Code),
                                    "clean up");

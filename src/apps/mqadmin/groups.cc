@@ -98,7 +98,7 @@ Result<GroupConfig> GroupWithFlags(const Arguments& args, GroupConfig group) {
 Result<void> UpdateSubGroup(Context& ctx, Session& s) {
   RMQ_TRY(const GroupConfig fresh, GroupWithFlags(s.args, {.consume_broadcast_enable = false,
                                                            .consume_from_min_enable = false}));
-  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kConsumerGroups));
   const auto present = FetchPresentSettings<GroupConfig>(
       ctx, s, masters, [&](Context& own, const std::string& address) {
         return client::FetchGroupConfig(own, s.client(), address, fresh.group_name);
@@ -149,7 +149,7 @@ Result<void> UpdateSubGroupList(Context& ctx, Session& s) {
   if (number == 0) return {};
   auto request = wire::MakeRequest(wire::RequestCode::kUpdateAndCreateSubscriptionGroupList);
   request.body = Bytes::Copy(wire::ToJson(body));
-  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kConsumerGroups));
   for (const BrokerNode& master : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
          return client::TellServer(own, s.client(), asked.address, request, "create groups");
        })) {
@@ -164,7 +164,7 @@ Result<void> UpdateSubGroupList(Context& ctx, Session& s) {
 Result<void> DeleteSubGroup(Context& ctx, Session& s) {
   const std::string group = s.args.Text("g");
   const std::string cluster = s.args.Has("b") ? "" : s.args.Text("c");
-  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kConsumerGroups));
   const auto existed = FindGroup(ctx, s, masters, group);
   const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
     return client::DeleteGroup(own, s.client(), master.address, group, s.args.Bool("r"));
@@ -208,7 +208,7 @@ Result<void> SetConsumeMode(Context& ctx, Session& s) {
                                   {"topic", s.args.Text("t")}});
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kSetMessageRequestMode);
   request.body = Bytes::Copy(wanted.text);
-  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kEachMaster));
   const Brokers done = s.Each(ctx, masters, [&](Context& own, const BrokerNode& master) {
     return client::TellServer(own, s.client(), master.address, request, "set consume mode");
   });

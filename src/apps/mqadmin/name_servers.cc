@@ -33,6 +33,25 @@ Result<void> ChangeWritePermission(Context& ctx, Session& s) {
   return {};
 }
 
+// MQADMIN-17.
+Result<void> ForgetGroupOfBrokers(Context& ctx, Session& s) {
+  const std::string cluster = s.args.Text("c");
+  const std::string name = s.args.Text("b");
+  RMQ_TRY(const auto servers, client::ForgetBrokerGroup(ctx, s.client(), cluster, name));
+  s.out.Report(servers.failures);
+  for (const std::string& server : servers.value) {
+    s.out.Print("forget broker group [{}] of cluster [{}] in name server [{}] success.\n", name,
+                cluster, server);
+    s.out.Row({{"address", server}, {"cluster", cluster}, {"brokerName", name}});
+  }
+  if (!servers.value.empty() || s.out.failed()) return {};
+  RMQ_TRY(const wire::ClusterView view, client::FetchClusterView(ctx, s.client()));
+  std::vector<std::string> known;
+  for (const wire::VanishedGroup& group : view.vanished) known.push_back(group.name);
+  s.out.Note(fmt::format("no NameServer remembers {}{}", name, DidYouMean(name, known)));
+  return {};
+}
+
 Result<void> UpdateKvConfig(Context& ctx, Session& s) {
   if (SetKeyEverywhere(ctx, s, s.args.Text("s"), s.args.Text("k"), s.args.Text("v"))) {
     s.out.Print("create or update kv config to namespace success.\n");
@@ -70,6 +89,10 @@ Subject NameServerSubject() {
             "Put a broker back into the routes of producers",
             ChangeWritePermission<true>,
             {kBroker}},
+           {"forgetBrokerGroup",
+            "Forget a group of brokers that is gone for good",
+            ForgetGroupOfBrokers,
+            {{"c", "clusterName", kName, "its cluster", kRequired}, kBroker}},
            {"updateKvConfig",
             "Set a key in the key-value store",
             UpdateKvConfig,

@@ -52,9 +52,11 @@ Result<std::vector<OffsetMove>> ResetAtBroker(Context& ctx, Session& s, const Br
 // `announce` prints the line above the table.
 Result<void> ResetQueues(Context& ctx, Session& s, WallTime time, bool only_back,
                          const std::function<void()>& announce) {
-  RMQ_TRY(const Brokers brokers, s.args.Has("b")
-                                     ? s.Targets(ctx, Roles::kMasters)
-                                     : s.OfTopic(ctx, s.args.Text("t"), s.args.Text("c")));
+  const std::string topic = s.args.Text("t");
+  RMQ_TRY(const Brokers brokers, s.args.Has("preview") && !s.args.Has("b")
+                                     ? s.OfTopic(ctx, topic, s.args.Text("c"))
+                                     : s.ToChange(ctx, ChangeKind::kEachMaster, topic));
+  if (brokers.empty()) return {};
   RMQ_TRY(FindGroup(ctx, s, brokers, s.args.Text("g"), IfDenied::kSkipBroker));
   const auto done = s.Each(ctx, brokers, [&](Context& own, const BrokerNode& master) {
     return ResetAtBroker(own, s, master, time, only_back);
@@ -134,7 +136,6 @@ Result<void> SkipAccumulated(Context& ctx, Session& s) {
 
 // Returns the queues in which the source has an offset.
 Result<std::vector<OffsetMove>> CloneAtBroker(Context& ctx, Session& s, const BrokerNode& broker) {
-  if (broker.id != wire::kMasterId) return Fail(ErrorCode::kUnavailable, "it has no master");
   const std::string target = s.args.Text("d");
   RMQ_TRY(const auto queues, client::PreviewReset(ctx, s.client(), broker.address, target,
                                                   s.args.Text("t"), client::kEndOfQueue));
@@ -159,7 +160,7 @@ Result<std::vector<OffsetMove>> CloneAtBroker(Context& ctx, Session& s, const Br
 }
 
 Result<void> CloneGroupOffset(Context& ctx, Session& s) {
-  RMQ_TRY(const Brokers brokers, s.OfTopic(ctx, s.args.Text("t")));
+  RMQ_TRY(const Brokers brokers, s.ToChange(ctx, ChangeKind::kEachMaster, s.args.Text("t")));
   if (!FetchMembers(ctx, s, brokers, s.args.Text("d")).broker_of.empty()) {
     s.out.Note(
         fmt::format("group {} has members online, which overwrite its offsets", s.args.Text("d")));

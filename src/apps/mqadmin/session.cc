@@ -29,20 +29,58 @@ Result<void> Session::NeedNameServer() const {
               "no NameServer is named: give -n HOST:PORT, or set NAMESRV_ADDR");
 }
 
-Result<Brokers> Session::OfCluster(Context& ctx, const std::string& cluster, Roles roles) {
+Result<Brokers> Session::ToChange(Context& ctx, ChangeKind kind, const std::string& topic) {
+  if (args.Has("b")) return Brokers{{.address = args.Text("b")}};
   RMQ_TRY(NeedNameServer());
-  RMQ_TRY(const wire::ClusterInfo info, client::FetchClusterInfo(ctx, client()));
-  Brokers brokers = roles == Roles::kAll ? client::BrokersOf(info, cluster)
-                                         : client::OneOfEachName(info, cluster);
-  if (info.cluster_addr_table.empty()) {
-    return Fail(ErrorCode::kNotFound, fmt::format("no broker has registered with the NameServer {}",
-                                                  client().name_servers().current()));
+  client::ChangeScope scope{.kind = kind, .cluster = args.Text("c")};
+  if (!topic.empty()) {
+    const Result<Brokers> having = Routed(ctx, topic, scope.cluster);
+    if (!having.has_value()) {
+      // The topic may be at a vanished group alone.
+      if (having.error().code() == ErrorCode::kNotFound) NoteVanished(ctx, scope.cluster);
+      return having;
+    }
+    scope.only.emplace();
+    for (const BrokerNode& broker : *having) scope.only->insert(broker.name);
   }
+  RMQ_TRY(client::ChangeTargets targets, client::BrokersToChange(ctx, client(), scope));
+  for (const client::MissedGroup& group : targets.missed) {
+    named_absent_.insert(group.member.name);
+    out.Report(group.why);
+  }
+  return std::move(targets.brokers);
+}
+
+void Session::NoteVanished(Context& ctx, const std::string& cluster) {
+  const Result<wire::ClusterView> view = client::FetchClusterView(ctx, client());
+  if (view.has_value()) NameVanished(*view, cluster, IfVanished::kNote);
+}
+
+void Session::NameVanished(const wire::ClusterView& view, const std::string& cluster,
+                           IfVanished if_vanished) {
+  if (if_vanished == IfVanished::kIgnore) return;
+  for (const wire::VanishedGroup& group : view.vanished) {
+    if (!cluster.empty() && group.cluster != cluster) continue;
+    if (!named_absent_.insert(group.name).second) continue;
+    if (if_vanished == IfVanished::kFail) {
+      out.Report(Error(ErrorCode::kUnavailable, client::DescribeVanished(group)));
+    } else {
+      out.Note(client::DescribeVanished(group));
+    }
+  }
+}
+
+Result<Brokers> Session::OfCluster(Context& ctx, const std::string& cluster, Roles roles,
+                                   IfVanished if_vanished) {
+  RMQ_TRY(NeedNameServer());
+  RMQ_TRY(const wire::ClusterView view, client::FetchClusterView(ctx, client()));
+  RMQ_TRY(client::CheckClusterIsKnown(client(), view, cluster));
+  NameVanished(view, cluster, if_vanished);
+  Brokers brokers = roles == Roles::kAll ? client::BrokersOf(view.registered, cluster)
+                                         : client::OneOfEachName(view.registered, cluster);
   if (brokers.empty()) {
-    std::vector<std::string> known;
-    for (const auto& [name, names] : info.cluster_addr_table) known.push_back(name);
-    return Fail(ErrorCode::kNotFound, fmt::format("there is no cluster {}; the NameServer knows {}",
-                                                  cluster, fmt::join(known, ", ")));
+    return Fail(ErrorCode::kNotFound,
+                fmt::format("no broker{} is registered", cluster.empty() ? "" : " of " + cluster));
   }
   if (roles != Roles::kMasters) return brokers;
   std::erase_if(brokers, [&](const BrokerNode& broker) {
@@ -53,14 +91,20 @@ Result<Brokers> Session::OfCluster(Context& ctx, const std::string& cluster, Rol
   return brokers;
 }
 
-Result<Brokers> Session::Targets(Context& ctx, Roles roles) {
+Result<Brokers> Session::Targets(Context& ctx, Roles roles, IfVanished if_vanished) {
   if (args.Has("b")) return Brokers{{.address = args.Text("b")}};
-  return OfCluster(ctx, args.Text("c"), roles);
+  return OfCluster(ctx, args.Text("c"), roles, if_vanished);
 }
 
 Result<Brokers> Session::OfTopic(Context& ctx, const std::string& topic,
                                  const std::string& cluster) {
   RMQ_TRY(NeedNameServer());
+  if (!cluster.empty()) NoteVanished(ctx, cluster);
+  return Routed(ctx, topic, cluster);
+}
+
+Result<Brokers> Session::Routed(Context& ctx, const std::string& topic,
+                                const std::string& cluster) {
   const auto route = client::LookUpTopicRoute(ctx, client(), topic);
   if (!route.has_value()) {
     if (route.error().code() != ErrorCode::kNotFound) return Fail(route.error());
@@ -110,6 +154,7 @@ Result<void> Session::Repeat(Context& ctx, std::optional<seconds> interval,
   if (!interval.has_value()) return round();
   for (int64_t left = args.Number("rounds", INT64_MAX); left > 0; --left) {
     silent_.clear();
+    named_absent_.clear();
     if (const Result<void> ran = round(); !ran.has_value()) out.Report(ran.error());
     if (left == 1) break;
     out.EndValue();

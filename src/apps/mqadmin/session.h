@@ -13,13 +13,17 @@
 #include "apps/mqadmin/arguments.h"
 #include "apps/mqadmin/output.h"
 #include "client/admin/admin.h"
+#include "client/admin/admin_targets.h"
 
 namespace rmq::mqadmin {
 
 using client::BrokerNode;
+using client::ChangeKind;
 using Brokers = std::vector<BrokerNode>;
 
 enum class Roles { kMasters, kAll, kOneOfEachName };
+// What a subcommand that changes nothing does about a vanished group (MQADMIN-16).
+enum class IfVanished : uint8_t { kNote, kFail, kIgnore };
 
 class Session {
  public:
@@ -45,12 +49,20 @@ class Session {
   // For a subcommand that needs a NameServer although it was given a broker's address.
   Result<void> NeedNameServer() const;
 
+  // Where a change goes: to the broker at -b, else to the cluster -c, or to all clusters. With a
+  // `topic`, to the brokers that have it. Each group that it misses is reported (MQADMIN-15).
+  Result<Brokers> ToChange(Context& ctx, ChangeKind kind, const std::string& topic = {});
+
+  // The next four are for subcommands that change nothing.
+
   // The brokers of a cluster, or of all if `cluster` is empty. kNotFound: there is none. For
   // kMasters a broker name that has none is reported.
-  Result<Brokers> OfCluster(Context& ctx, const std::string& cluster, Roles roles);
+  Result<Brokers> OfCluster(Context& ctx, const std::string& cluster, Roles roles,
+                            IfVanished if_vanished = IfVanished::kNote);
   // The broker at -b, else those of the cluster -c.
-  Result<Brokers> Targets(Context& ctx, Roles roles);
-  // One broker of each name that has `topic`, in `cluster` unless that is empty.
+  Result<Brokers> Targets(Context& ctx, Roles roles, IfVanished if_vanished = IfVanished::kNote);
+  // One broker of each name that has `topic`, in `cluster` unless that is empty. The vanished
+  // groups of a cluster that is named are noted.
   Result<Brokers> OfTopic(Context& ctx, const std::string& topic, const std::string& cluster = {});
   // The one of them that is called `name`.
   Result<BrokerNode> OfTopicByName(Context& ctx, const std::string& topic, const std::string& name);
@@ -99,6 +111,10 @@ class Session {
                                 std::string_view contents);
 
  private:
+  Result<Brokers> Routed(Context& ctx, const std::string& topic, const std::string& cluster);
+  void NoteVanished(Context& ctx, const std::string& cluster);
+  void NameVanished(const wire::ClusterView& view, const std::string& cluster,
+                    IfVanished if_vanished);
   Result<std::string> ReadText(Context& ctx, const std::string& path);
 
   runtime::Runtime& runtime_;
@@ -106,6 +122,7 @@ class Session {
   client::ClientOptions options_;
   std::unique_ptr<client::ClientInstance> client_;
   std::set<std::string> silent_;
+  std::set<std::string> named_absent_;  // broker names; each gets one line in a round
 };
 
 // An answer of kNotFound as an empty one.

@@ -41,7 +41,8 @@ Result<void> FixOrderedQueues(
     const std::function<const wire::TopicConfig*(const BrokerNode&)>& topic_at) {
   const std::string topic_name = s.args.Text("t");
   const bool one_broker = s.args.Has("b");
-  RMQ_TRY(const Brokers brokers, s.OfCluster(ctx, one_broker ? "" : s.args.Text("c"), Roles::kAll));
+  RMQ_TRY(const Brokers brokers,
+          s.OfCluster(ctx, one_broker ? "" : s.args.Text("c"), Roles::kAll, IfVanished::kIgnore));
   std::map<std::string, std::string> parts;
   for (const BrokerNode& broker : brokers) {
     if (one_broker && broker.address != s.args.Text("b")) continue;
@@ -58,7 +59,8 @@ Result<void> FixOrderedQueues(
     return text;
   };
   const std::string added = joined();
-  if (one_broker || s.args.Has("keep")) {
+  // A group that the change has missed keeps its part: without it all keys would move.
+  if (one_broker || s.args.Has("keep") || s.out.failed()) {
     RMQ_TRY(const std::string before,
             OrEmpty(client::FetchKvConfig(ctx, s.client(), kOrderTopics, topic_name)));
     for (const std::string& part : SplitList(before, ';')) {
@@ -159,7 +161,7 @@ Result<void> UpdateTopic(Context& ctx, Session& s) {
                              .read_queue_nums = kDefaultQueues,
                              .write_queue_nums = kDefaultQueues}));
   if (fresh.order) RMQ_TRY(s.NeedNameServer());
-  RMQ_TRY(Brokers masters, s.Targets(ctx, Roles::kMasters));
+  RMQ_TRY(Brokers masters, s.ToChange(ctx, ChangeKind::kTopics));
   const auto present = FetchPresentSettings<wire::TopicConfig>(
       ctx, s, masters, [&](Context& own, const std::string& address) {
         return client::FetchTopicConfig(own, s.client(), address, fresh.topic_name);
@@ -221,7 +223,7 @@ Result<void> UpdateTopicList(Context& ctx, Session& s) {
   if (number == 0) return {};
   wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kUpdateAndCreateTopicList);
   request.body = Bytes::Copy(wire::ToJson(body));
-  RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kTopics));
   for (const BrokerNode& master : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
          return client::TellServer(own, s.client(), asked.address, request, "create topics");
        })) {
@@ -236,10 +238,8 @@ Result<void> UpdateTopicList(Context& ctx, Session& s) {
 Result<void> UpdateTopicPerm(Context& ctx, Session& s) {
   const std::string name = s.args.Text("t");
   RMQ_TRY(const int32_t perm, PermOf(s));
-  RMQ_TRY(const Brokers masters, s.args.Has("b") ? s.Targets(ctx, Roles::kMasters)
-                                                 : s.OfTopic(ctx, name, s.args.Text("c")));
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kTopics, name));
   const auto change = [&](Context& own, const BrokerNode& master) -> Result<wire::TopicConfig> {
-    if (master.id != wire::kMasterId) return Fail(ErrorCode::kUnavailable, "it has no master");
     RMQ_TRY(const auto before, client::FetchTopicConfig(own, s.client(), master.address, name));
     wire::TopicConfig after = before;
     after.perm = perm;
@@ -300,7 +300,7 @@ Result<void> CheckTopicExists(Context& ctx, Session& s, const Brokers& masters,
 Result<void> DeleteTopic(Context& ctx, Session& s) {
   const std::string topic = s.args.Text("t");
   const std::string cluster = s.args.Text("c");
-  RMQ_TRY(const Brokers masters, s.OfCluster(ctx, cluster, Roles::kMasters));
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kTopics));
   const Result<void> existed = CheckTopicExists(ctx, s, masters, cluster, topic);
   if (!DeleteTopicEverywhere(ctx, s, masters, cluster, topic)) return {};
   if (!existed.has_value()) s.out.Note(existed.error().message());
