@@ -146,7 +146,7 @@ rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replic
 
 # Our mqadmin in front of a cluster.
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
-  scenarios/vanished_group_test.cc
+  scenarios/vanished_group_test.cc scenarios/added_group_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)
 
 # The Console beside a cluster.

@@ -15,7 +15,10 @@ rmq_library(NAME broker
     cluster/announcements.cc
     cluster/filter_servers.cc
     cluster/forwarder.cc
+    cluster/group_copier.cc
+    cluster/group_starts.cc
     cluster/java_tables.cc
+    cluster/other_groups.cc
     cluster/peers.cc
     cluster/pull_detours.cc
     cluster/registration.cc

@@ -36,14 +36,16 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       send_(self, intake_, core.metadata, changes_, core.stats),
       retries_(self, *core.store, intake_, core.metadata, core.recovered_ends, core.stats),
       replies_(self, intake_, core.metadata.topics(), core.clients, peers),
+      group_copier_(self, core.metadata, peers),
+      group_starts_(self, *core.store, core.metadata, peers),
       positions_(self.runtime.clock(), *core.store, core.clients, core.metadata.log(),
                  core.metadata.offsets(), core.recovered_ends),
       pull_(self, *core.store, core.metadata, positions_, *core.replication, core.detours,
             core.stats.traffic, dispatcher_),
-      offsets_(*core.store, core.metadata, positions_, dispatcher_),
+      offsets_(*core.store, core.metadata, positions_, group_starts_, dispatcher_),
       clients_(self, core.metadata, changes_, filter_servers_, core.guard, dispatcher_),
       assignments_(self, core.metadata, changes_, peers),
-      pops_(self, *core.store, core.metadata, retries_, core.stats.traffic),
+      pops_(self, *core.store, core.metadata, retries_, group_starts_, core.stats.traffic),
       acks_(core.metadata.leases(), pops_, core.stats.traffic),
       retry_mover_(*core.store, core.metadata, retries_),
       query_(self, *core.store, core.guard),
@@ -76,6 +78,7 @@ Deliveries BrokerService::Progress() const {
 
 void BrokerService::StartMasterWork(runtime::Gate& gate) {
   background_.Start(gate);
+  group_copier_.Start(gate);
   runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "purge deleted topics",
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });

@@ -14,6 +14,7 @@
 #include "broker/admin/topic_admin.h"
 #include "broker/admin/user_admin.h"
 #include "broker/broker_core.h"
+#include "broker/cluster/group_copier.h"
 #include "broker/consume/assignments.h"
 #include "broker/consume/client_processor.h"
 #include "broker/consume/offset_processor.h"
@@ -107,6 +108,8 @@ class BrokerService {
   RetryProcessor retries_;
   ReplyProcessor replies_;
 
+  GroupCopier group_copier_;
+  GroupStarts group_starts_;
   ConsumerPositions positions_;
   PullProcessor pull_;
   OffsetProcessor offsets_;

@@ -208,8 +208,18 @@ Result<GroupPtr> Catalog::LoadGroup(Context& ctx, const std::string& group,
                                          wire::GetSubscriptionGroupConfigRequestHeader{group});
   if (!route.has_value() && route.error().code() != ErrorCode::kNotFound)
     return Fail(route.error());
-  const Result<Bytes> body = AskAnyBroker(ctx, route.has_value() ? route->get() : nullptr, request,
-                                          wire::ResponseCode::kSubscriptionGroupNotExist);
+  constexpr auto kNoGroup = wire::ResponseCode::kSubscriptionGroupNotExist;
+  Result<Bytes> body =
+      AskAnyBroker(ctx, route.has_value() ? route->get() : nullptr, request, kNoGroup);
+  // POP-25: the topic's brokers will copy the group from another broker of their cluster.
+  if (!body.has_value() && body.error().code() == ErrorCode::kNotFound && route.has_value() &&
+      !(*route)->data().broker_datas.empty()) {
+    const auto all = brokers_.routes().Get(ctx, (*route)->data().broker_datas.front().cluster);
+    if (all.has_value() && (*all)->brokers().size() > (*route)->brokers().size()) {
+      Result<Bytes> elsewhere = AskAnyBroker(ctx, all->get(), request, kNoGroup);
+      if (elsewhere.has_value()) body = std::move(elsewhere);
+    }
+  }
   if (!body.has_value() && body.error().code() != ErrorCode::kNotFound) return Fail(body.error());
   auto config = std::make_shared<wire::SubscriptionGroupConfig>();
   if (body.has_value()) {

@@ -50,8 +50,8 @@ class Catalog {
   Outcome<TopicPtr> Topic(Context& ctx, const v2::Resource& topic, Freshness freshness);
   // Null unless it is cached. It is fetched for the next time.
   TopicPtr KnownTopic(const std::string& topic);
-  // As a broker of `topic` has it; of the cluster if `topic` is empty or does not exist. A group
-  // that does not exist yet has the defaults.
+  // As a broker of `topic` has it, or else one of the cluster. A group that does not exist yet has
+  // the defaults.
   Outcome<GroupPtr> Group(Context& ctx, const v2::Resource& group, const std::string& topic,
                           Freshness freshness);
 

@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "store/first_behind.h"
+#include "wire/inspection.h"
 #include "wire/offset_headers.h"
 
 namespace rmq::broker {
@@ -16,10 +17,11 @@ namespace {
 
 constexpr seconds kQueueReadTimeout{3};  // clients wait 5 s
 
-Answer AnswerNewGroup(const Request& request, bool at_zero) {
-  if (at_zero) {
-    return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = 0});
+Answer AnswerNewGroup(const Request& request, std::optional<QueueOffset> start) {
+  if (start.has_value()) {
+    return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = start->value});
   }
+  RMQ_REACHED("broker: a group has no offset to begin with");
   return request.Refuse(ResponseCode::kQueryNotFound,
                         "Not found, maybe this group consumer boot first");
 }
@@ -30,27 +32,45 @@ Answer AnswerNewGroup(const Request& request, bool at_zero) {
 // client decides by its consumeFromWhere.
 Answer OffsetProcessor::QueryConsumerOffset(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryConsumerOffsetRequestHeader>());
+  if (request.command().ext_fields.Find(wire::kInspectField) == kInspectStart) {
+    return starts_.Inspect(request, header.consumer_group, header.topic);
+  }
   const auto committed =
       metadata_.offsets().Find(header.consumer_group, header.topic, header.queue_id);
   if (committed.has_value()) {
     return request.OkWith(wire::QueryConsumerOffsetResponseHeader{.offset = committed->value});
   }
+  if (!header.set_zero_if_not_found.value_or(true)) return AnswerNewGroup(request, std::nullopt);
+  starts_.NoteStart(header.consumer_group, header.topic);
   const int64_t min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{}).value;
-  if (!header.set_zero_if_not_found.value_or(true) || min > 0) {
-    RMQ_REACHED("broker: a group has no offset to begin with");
-    return AnswerNewGroup(request, /*at_zero=*/false);
+  if (min == 0 && store_.InMemory(store_.MinCommitLogOffset())) {
+    return AnswerNewGroup(request, QueueOffset{0});
   }
-  if (store_.InMemory(store_.MinCommitLogOffset())) {
-    return AnswerNewGroup(request, /*at_zero=*/true);
+  return dispatcher_.InFiber(std::move(request), kQueueReadTimeout,
+                             [this, header](Context& ctx, Request& own) -> Answer {
+                               const auto start = StartWithoutOffset(ctx, header);
+                               if (!start.has_value()) return RefuseFor(own, start.error());
+                               return AnswerNewGroup(own, *start);
+                             });
+}
+
+// Empty: the client decides.
+Result<std::optional<QueueOffset>> OffsetProcessor::StartWithoutOffset(
+    Context& ctx, const wire::QueryConsumerOffsetRequestHeader& header) {
+  const QueueOffset min = store_.MinOffset(header.topic, header.queue_id).value_or(QueueOffset{});
+  if (min.value == 0) {
+    const auto first = store_.UnitAt(ctx, header.topic, header.queue_id, min);
+    if (!first.has_value() && first.error().code() != ErrorCode::kNotFound) {
+      return Fail(first.error());
+    }
+    if (!first.has_value() || store_.InMemory(first->offset)) return min;
   }
-  return dispatcher_.InFiber(
-      std::move(request), kQueueReadTimeout, [this, header](Context& ctx, Request& own) -> Answer {
-        const auto first = store_.UnitAt(ctx, header.topic, header.queue_id, QueueOffset{0});
-        if (!first.has_value() && first.error().code() != ErrorCode::kNotFound) {
-          return RefuseFor(own, first.error());
-        }
-        return AnswerNewGroup(own, !first.has_value() || store_.InMemory(first->offset));
-      });
+  if (store_.MaxOffset(header.topic, header.queue_id) <= min) return std::nullopt;
+  // POP-26.
+  RMQ_TRY(const auto start, starts_.FetchStart(ctx, header.consumer_group, header.topic));
+  if (!start.has_value()) return std::nullopt;
+  RMQ_TRY(const bool is_owed, starts_.IsAllAfter(ctx, header.topic, header.queue_id, *start));
+  return is_owed ? std::optional(min) : std::nullopt;
 }
 
 Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {

@@ -2,19 +2,25 @@
 // time (29), earliest store time (32). Rules: spec/wire/broker.md.
 #pragma once
 
+#include "broker/cluster/group_starts.h"
 #include "broker/common/answers.h"
 #include "broker/consume/consumer_positions.h"
 #include "broker/tables/metadata.h"
 #include "remoting/dispatcher.h"
 #include "store/message_store.h"
+#include "wire/offset_headers.h"
 
 namespace rmq::broker {
 
 class OffsetProcessor {
  public:
   OffsetProcessor(store::MessageStore& store, Metadata& metadata, ConsumerPositions& positions,
-                  remoting::Dispatcher& dispatcher)
-      : store_(store), metadata_(metadata), positions_(positions), dispatcher_(dispatcher) {}
+                  GroupStarts& starts, remoting::Dispatcher& dispatcher)
+      : store_(store),
+        metadata_(metadata),
+        positions_(positions),
+        starts_(starts),
+        dispatcher_(dispatcher) {}
 
   Answer QueryConsumerOffset(Request& request);
   Answer UpdateConsumerOffset(Request& request);
@@ -25,9 +31,13 @@ class OffsetProcessor {
   Answer GetEarliestStoreTime(Context& ctx, Request& request);
 
  private:
+  Result<std::optional<QueueOffset>> StartWithoutOffset(
+      Context& ctx, const wire::QueryConsumerOffsetRequestHeader& header);
+
   store::MessageStore& store_;
   Metadata& metadata_;
   ConsumerPositions& positions_;
+  GroupStarts& starts_;
   remoting::Dispatcher& dispatcher_;
 };
 

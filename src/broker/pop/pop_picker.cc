@@ -89,18 +89,23 @@ std::vector<PopTarget> PopPicker::Targets(const Header& pop) {
 // --- the states of the queues ---
 
 // POP-4.
-Result<QueueOffset> PopPicker::StartOf(Context& ctx, const Header& pop, const PopTarget& target) {
+Result<QueueOffset> PopPicker::StartOf(Context& ctx, const Header& pop, const PopTarget& target,
+                                       std::optional<WallTime> start_elsewhere) {
   const QueueOffset min = store_.MinOffset(target.topic, target.queue_id).value_or(QueueOffset{});
   const QueueOffset max = store_.MaxOffset(target.topic, target.queue_id).value_or(QueueOffset{});
   const auto committed =
       metadata_.offsets().Find(pop.consumer_group, target.topic, target.queue_id);
   if (committed.has_value()) return std::clamp(*committed, min, max);
   // A queue that an operator has added has no message from before the group's first pop.
-  const bool is_known = leases_.all().contains(target.key) ||
-                        metadata_.offsets().FindAll(pop.consumer_group, target.topic) != nullptr;
+  const bool is_known = starts_.HasBegun(pop.consumer_group, target.topic);
   if (min == max || is_known || pop.init_mode == wire::kInitAtFirst ||
       wire::IsRetryTopic(target.topic)) {
     return min;
+  }
+  if (start_elsewhere.has_value()) {
+    RMQ_TRY(const bool is_owed,
+            starts_.IsAllAfter(ctx, target.topic, target.queue_id, *start_elsewhere));
+    if (is_owed) return min;
   }
   if (min.value > 0) return max + -1;
   const auto first = store_.UnitAt(ctx, target.topic, target.queue_id, min);
@@ -109,12 +114,29 @@ Result<QueueOffset> PopPicker::StartOf(Context& ctx, const Header& pop, const Po
   return !first.has_value() || store_.InMemory(first->offset) ? min : max + -1;
 }
 
+// POP-26. The other brokers are asked only if the group would skip a message here.
+Result<std::optional<WallTime>> PopPicker::StartElsewhere(Context& ctx, const Header& pop) {
+  if (starts_.HasBegun(pop.consumer_group, pop.topic)) return std::nullopt;
+  starts_.NoteStart(pop.consumer_group, pop.topic);
+  Header of_all = pop;
+  of_all.queue_id = wire::kAllQueues;
+  for (const PopTarget& target : Targets(of_all)) {
+    if (target.has_retries()) continue;
+    RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target, std::nullopt));
+    if (start > store_.MinOffset(target.topic, target.queue_id).value_or(start)) {
+      return starts_.FetchStart(ctx, pop.consumer_group, pop.topic);
+    }
+  }
+  return std::nullopt;
+}
+
 Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
                               const std::vector<PopTarget>& targets) {
   const auto has_state = [&](const PopTarget& target) {
     return leases_.Find(target.key, target.queue_id) != nullptr;
   };
   if (std::ranges::all_of(targets, has_state)) return {};
+  RMQ_TRY(const auto start_elsewhere, StartElsewhere(ctx, pop));
   RMQ_TRY(answers_.CheckRoom());
   // No reset and no deletion comes between the look at the offsets and this record.
   RMQ_TRY(const auto changing, metadata_.LockChanges(ctx));
@@ -128,7 +150,7 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
   std::vector<QueueChange> states;
   for (const PopTarget& target : all) {
     if (has_state(target) || metadata_.topics().Find(target.topic) == nullptr) continue;
-    RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target));
+    RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target, start_elsewhere));
     states.push_back({.key = target.key, .queue_id = target.queue_id, .next = start.value});
   }
   const int64_t begun = leases_.PopTime() + 1;

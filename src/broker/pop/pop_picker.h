@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/cluster/group_starts.h"
 #include "broker/common/local_broker.h"
 #include "broker/pop/lease_answers.h"
 #include "broker/pop/pop_batch.h"
@@ -32,13 +33,14 @@ class PopPicker {
 
   // All outlive it.
   PopPicker(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-            const LeaseAnswers& answers, RetryProcessor& retries)
+            const LeaseAnswers& answers, RetryProcessor& retries, GroupStarts& starts)
       : self_(self),
         store_(store),
         metadata_(metadata),
         leases_(metadata.leases()),
         answers_(answers),
-        retries_(retries) {}
+        retries_(retries),
+        starts_(starts) {}
 
   // The queues of `pop`, in the order in which it reads them. REQUIRES: its topic exists.
   std::vector<PopTarget> Targets(const Header& pop);
@@ -74,7 +76,9 @@ class PopPicker {
     kNotNow,
   };
 
-  Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target);
+  Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target,
+                              std::optional<WallTime> start_elsewhere);
+  Result<std::optional<WallTime>> StartElsewhere(Context& ctx, const Header& pop);
   void FollowOffsets(const std::string& key, int32_t queue_id);
   void SweepAtLimit(const std::string& popped_key, Tick now);
   [[nodiscard]] Order OrderOf(const Header& pop, const PopQueue& queue) const;
@@ -99,6 +103,7 @@ class PopPicker {
   PopLeases& leases_;
   const LeaseAnswers& answers_;
   RetryProcessor& retries_;
+  GroupStarts& starts_;
   uint64_t turn_ = 0;
   Tick next_sweep_;
   Tick next_warning_;

@@ -18,6 +18,8 @@ namespace {
 // A replica that forwards a request waits no longer.
 constexpr int64_t kLongestPollMs = 55'000;
 constexpr int kMostPopRounds = 16;
+// Less than clients wait for the answer to a pop that does not poll.
+constexpr milliseconds kWaitForGroup{2500};
 
 bool IsNotification(const Request& request) {
   return request.code() == wire::RequestCode::kNotification;
@@ -37,7 +39,7 @@ wire::RemotingCommand NothingToPop(const Request& request, ResponseCode code) {
 }  // namespace
 
 PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-                           RetryProcessor& retries, TrafficStats& traffic)
+                           RetryProcessor& retries, GroupStarts& starts, TrafficStats& traffic)
     : self_(self),
       store_(store),
       metadata_(metadata),
@@ -45,7 +47,7 @@ PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, 
       traffic_(traffic),
       answers_(self.runtime.executor(), leases_),
       holders_(leases_, [this](std::string_view key) { Wake(key); }),
-      picker_(self, store, metadata, answers_, retries),
+      picker_(self, store, metadata, answers_, retries, starts),
       hold_(
           self.runtime.executor(), self.requests,
           [this](Context& ctx, PopRequest& pop) { return Attempt(ctx, pop); },
@@ -143,11 +145,31 @@ Answer PopProcessor::Notify(Request& request) {
                           .attempt_id = std::move(asked.attempt_id)}});
 }
 
+// POP-9. It stays open while the group's settings are not known.
+void PopProcessor::SettleOrder(Header& pop) {
+  if (pop.order.has_value() || metadata_.groups().IsDeferred(pop.consumer_group)) return;
+  const auto* group = metadata_.groups().FindAdmitted(pop.consumer_group);
+  pop.order = group != nullptr && group->consume_message_orderly;
+}
+
+// POP-25. False: the group's settings are not known yet.
+bool PopProcessor::AwaitGroup(Context& ctx, Header& pop) {
+  SubscriptionGroups& groups = metadata_.groups();
+  Context limited = ctx.WithTimeout(kWaitForGroup);
+  while (groups.IsDeferred(pop.consumer_group)) {
+    if (!groups.deferral_ended().Wait(limited).has_value()) return false;
+  }
+  if (pop.order.has_value()) return true;
+  SettleOrder(pop);
+  attempts_.Add(pop);
+  return true;
+}
+
 Answer PopProcessor::Hold(PopRequest pop) {
   Request& request = pop.request;
   pop.header.queue_id = std::max(pop.header.queue_id, wire::kAllQueues);
-  const auto* group = metadata_.groups().FindOrCreate(pop.header.consumer_group);
-  pop.header.order = pop.header.order.value_or(group != nullptr && group->consume_message_orderly);
+  metadata_.groups().FindOrCreate(pop.header.consumer_group);
+  SettleOrder(pop.header);
   std::optional<wire::RemotingCommand> refusal = RefusalOf(request, pop.header);
   if (self_.requests.closed()) {
     refusal = request.Refuse(ResponseCode::kServiceNotAvailable, "this broker is stopping");
@@ -174,6 +196,7 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
     const int64_t wait = std::clamp<int64_t>(outlook.retry_at - leases_.now(), 1, kLongestPollMs);
     return ctx.Now() + milliseconds(wait);
   };
+  if (!AwaitGroup(ctx, pop.header)) return ctx.Now() + milliseconds(1);
   for (int round = 1;; ++round) {
     // Topic and group may have changed while it waited.
     if (auto refusal = RefusalOf(request, header)) {

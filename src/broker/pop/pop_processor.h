@@ -19,7 +19,7 @@ class PopProcessor {
  public:
   // All outlive it.
   PopProcessor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-               RetryProcessor& retries, TrafficStats& traffic);
+               RetryProcessor& retries, GroupStarts& starts, TrafficStats& traffic);
   ~PopProcessor();
 
   Answer Pop(Request& request);
@@ -43,6 +43,8 @@ class PopProcessor {
 
   std::optional<wire::RemotingCommand> RefusalOf(const Request& request, const Header& pop);
   Answer Hold(PopRequest pop);
+  void SettleOrder(Header& pop);
+  bool AwaitGroup(Context& ctx, Header& pop);
   Tick Attempt(Context& ctx, PopRequest& pop);
   void Deliver(PopRequest& pop, PopBatch& batch, int64_t rest_count);
   void GiveBack(const std::string& topic, const std::string& group,

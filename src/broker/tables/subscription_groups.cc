@@ -50,6 +50,7 @@ void SubscriptionGroups::ApplyChange(GroupsChange change, const RecordInfo& /*re
   for (const std::string& name : change.remove) {
     changed |= groups_.erase(name) > 0;
     forbidden_.erase(name);  // As Java: a new one of that name begins without.
+    if (EndDeferral(name)) provisional_.erase(name);
   }
   for (const std::string& name : change.create) {
     provisional_.erase(name);
@@ -59,6 +60,7 @@ void SubscriptionGroups::ApplyChange(GroupsChange change, const RecordInfo& /*re
     const wire::SubscriptionGroupConfig* before = Find(group.group_name);
     changed |= before == nullptr || *before != group;
     groups_.insert_or_assign(group.group_name, group);
+    if (EndDeferral(group.group_name)) provisional_.erase(group.group_name);
   }
   for (const std::string& name : change.disable) {
     const auto group = groups_.find(name);
@@ -69,6 +71,7 @@ void SubscriptionGroups::ApplyChange(GroupsChange change, const RecordInfo& /*re
 
 void SubscriptionGroups::BecomeMaster(int64_t term) {
   provisional_.clear();
+  deferred_.clear();
   if (term <= data_version_.state_version) return;
   data_version_.state_version = term;
   Changed();
@@ -104,11 +107,35 @@ const wire::SubscriptionGroupConfig* SubscriptionGroups::FindOrCreate(std::strin
   const std::string name(group);
   const bool is_new =
       provisional_.try_emplace(name, wire::SubscriptionGroupConfig{.group_name = name}).second;
-  if (is_new && proposer_.is_master()) {
-    proposer_.Propose({Encode({.create = {name}})}, Flush::kAsMessages,
-                      [this, name](const Result<void>&) { provisional_.erase(name); });
+  if (!is_new || !proposer_.is_master()) return FindAdmitted(group);
+  if (defer_ && defer_(name)) {
+    deferred_.insert(name);
+  } else {
+    ProposeDefaults(name);
   }
   return FindAdmitted(group);
+}
+
+void SubscriptionGroups::ProposeDefaults(const std::string& group) {
+  proposer_.Propose({Encode({.create = {group}})}, Flush::kAsMessages,
+                    [this, group](const Result<void>&) { provisional_.erase(group); });
+}
+
+void SubscriptionGroups::DeferCreation(std::function<bool(const std::string& group)> defer) {
+  defer_ = std::move(defer);
+  for (const std::string& group : std::exchange(deferred_, {})) provisional_.erase(group);
+}
+
+bool SubscriptionGroups::EndDeferral(const std::string& group) {
+  if (deferred_.erase(group) == 0) return false;
+  deferral_ended_.NotifyAll();
+  return true;
+}
+
+bool SubscriptionGroups::CreateDeferred(const std::string& group) {
+  if (!proposer_.is_master() || !EndDeferral(group)) return false;
+  ProposeDefaults(group);
+  return true;
 }
 
 const wire::SubscriptionGroupConfig* SubscriptionGroups::FindAdmitted(

@@ -3,12 +3,15 @@
 // They change by records in the log. Rules: spec/store/config-files.md, metadata.md.
 #pragma once
 
+#include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/tables/state_machine.h"
+#include "runtime/mutex.h"
 #include "runtime/runtime.h"
 #include "wire/subscription_group_config.h"
 
@@ -53,6 +56,13 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   const wire::SubscriptionGroupConfig* FindOrCreate(std::string_view group);
   // As Find, or else what FindOrCreate has returned for it.
   const wire::SubscriptionGroupConfig* FindAdmitted(std::string_view group) const;
+  // POP-25: FindOrCreate proposes no group for which `defer` returns true. That group is admitted
+  // with the defaults until a record makes or removes it. `defer` may be empty.
+  void DeferCreation(std::function<bool(const std::string& group)> defer);
+  bool IsDeferred(std::string_view group) const { return deferred_.contains(group); }
+  // Proposes a deferred group with the defaults. False: it is not deferred any more.
+  bool CreateDeferred(const std::string& group);
+  runtime::Condition& deferral_ended() { return deferral_ended_; }
   // At the master: takes consumeEnable from the group.
   void Disable(const std::string& group);
   // False: an operator of a Java broker has forbidden the topic to the group (forbiddenTable).
@@ -69,6 +79,8 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   wire::SubscriptionGroupWrapper CopyState() const override { return ToWire(); }
   void ReplaceState(wire::SubscriptionGroupWrapper groups) override;
   void Changed();
+  void ProposeDefaults(const std::string& group);
+  bool EndDeferral(const std::string& group);
 
   Proposer& proposer_;
   const BrokerConfig& config_;
@@ -77,6 +89,9 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   std::map<std::string, std::map<std::string, int32_t>> forbidden_;
   wire::DataVersion data_version_;
   GroupTable provisional_;  // admitted, and not in the log
+  std::function<bool(const std::string&)> defer_;
+  std::set<std::string, std::less<>> deferred_;  // of the provisional ones
+  runtime::Condition deferral_ended_;
 };
 
 }  // namespace rmq::broker

@@ -1,0 +1,56 @@
+#include "broker/cluster/other_groups.h"
+
+#include <map>
+#include <utility>
+
+#include "runtime/gate.h"
+#include "wire/json_bean.h"
+
+namespace rmq::broker {
+
+Result<wire::RemotingCommand> OtherGroups::Call(Context& ctx, const std::string& address,
+                                                wire::RemotingCommand request) {
+  using enum wire::ResponseCode;
+  Context timed = ctx.WithTimeout(seconds(1));
+  RMQ_TRY(wire::RemotingCommand answer, peers_.client().Call(timed, address, std::move(request)));
+  const wire::ResponseCode code = answer.response_code();
+  if (code != kServiceNotAvailable && code != kSystemBusy && code != kGoAway) return answer;
+  return Fail(ErrorCode::kUnavailable, answer.remark);
+}
+
+std::vector<std::string> OtherGroups::AskEach(
+    Context& ctx, const std::function<Result<void>(Context&, const std::string& address)>& ask) {
+  std::map<std::string, std::pair<int64_t, std::string>> members;  // by name; the least id
+  const auto list = [&](Context& own, const std::string& name_server) -> Result<void> {
+    RMQ_TRY(const auto answer,
+            Call(own, name_server, wire::MakeRequest(wire::RequestCode::kGetBrokerClusterInfo)));
+    RMQ_TRY(const auto info, wire::FromJson<wire::ClusterInfo>(answer.body));
+    for (const auto& [name, group] : info.broker_addr_table) {
+      if (group.cluster != config_.cluster_name || name == config_.broker_name) continue;
+      for (const auto& [id, address] : group.broker_addrs) {
+        auto& known = members.try_emplace(name, id, address).first->second;
+        if (id < known.first) known = {id, address};
+      }
+    }
+    return {};
+  };
+  runtime::TaskGroup listing(ctx);
+  for (const std::string& name_server : SplitAddresses(config_.namesrv_addr)) {
+    listing.Spawn("list brokers",
+                  [&, name_server](Context& own) { static_cast<void>(list(own, name_server)); });
+  }
+  listing.Wait();
+
+  std::vector<std::string> failed;
+  runtime::TaskGroup asking(ctx);
+  for (const auto& member : members) {
+    failed.push_back(member.first);
+    asking.Spawn("ask a broker", [&](Context& own) {
+      if (ask(own, member.second.second).has_value()) std::erase(failed, member.first);
+    });
+  }
+  asking.Wait();
+  return failed;
+}
+
+}  // namespace rmq::broker
