@@ -170,8 +170,9 @@ Result<void> DeleteSubGroup(Context& ctx, Session& s) {
     return client::DeleteGroup(own, s.client(), master.address, group, s.args.Bool("r"));
   });
   if (!cluster.empty() && !s.out.failed()) {
+    RMQ_TRY(const Brokers with_topics, s.ToChange(ctx, ChangeKind::kTopics));
     for (const std::string& topic : {wire::RetryTopic(group), wire::DlqTopic(group)}) {
-      DeleteTopicEverywhere(ctx, s, masters, cluster, topic);
+      DeleteTopicEverywhere(ctx, s, with_topics, cluster, topic);
     }
   }
   if (!existed.has_value()) s.out.Note(existed.error().message());

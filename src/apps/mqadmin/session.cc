@@ -41,12 +41,17 @@ Result<Brokers> Session::ToChange(Context& ctx, ChangeKind kind, const std::stri
       return having;
     }
     scope.only.emplace();
+    scope.topic = topic;
     for (const BrokerNode& broker : *having) scope.only->insert(broker.name);
   }
   RMQ_TRY(client::ChangeTargets targets, client::BrokersToChange(ctx, client(), scope));
   for (const client::MissedGroup& group : targets.missed) {
     named_absent_.insert(group.member.name);
     out.Report(group.why);
+  }
+  for (const std::string& name : targets.away) {
+    if (!named_absent_.insert(name).second) continue;
+    out.Note(name + " is away, and gets this change from the catalog when it returns");
   }
   return std::move(targets.brokers);
 }

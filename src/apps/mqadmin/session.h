@@ -53,6 +53,9 @@ class Session {
   // `topic`, to the brokers that have it. Each group that it misses is reported (MQADMIN-15).
   Result<Brokers> ToChange(Context& ctx, ChangeKind kind, const std::string& topic = {});
 
+  // Whether a group has been named as vanished, without a master, or away.
+  bool has_absent_groups() const { return !named_absent_.empty(); }
+
   // The next four are for subcommands that change nothing.
 
   // The brokers of a cluster, or of all if `cluster` is empty. kNotFound: there is none. For

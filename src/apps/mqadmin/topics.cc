@@ -60,7 +60,7 @@ Result<void> FixOrderedQueues(
   };
   const std::string added = joined();
   // A group that the change has missed keeps its part: without it all keys would move.
-  if (one_broker || s.args.Has("keep") || s.out.failed()) {
+  if (one_broker || s.args.Has("keep") || s.out.failed() || s.has_absent_groups()) {
     RMQ_TRY(const std::string before,
             OrEmpty(client::FetchKvConfig(ctx, s.client(), kOrderTopics, topic_name)));
     for (const std::string& part : SplitList(before, ';')) {

@@ -7,6 +7,8 @@
 #include <map>
 
 #include "client/admin/admin_call.h"
+#include "client/admin/admin_catalog.h"
+#include "client/admin/admin_topics.h"
 #include "wire/inspection.h"
 
 namespace rmq::client {
@@ -76,6 +78,46 @@ std::string RoughDuration(int64_t ms) {
   if (whole_seconds < 120) return fmt::format("{} s", whole_seconds);
   if (whole_seconds < 7200) return fmt::format("{} min", whole_seconds / 60);
   return fmt::format("{} h", whole_seconds / 3600);
+}
+
+// CATALOG-9. Without a keeper the brokers refuse the change, and say why.
+void GoThroughCatalog(Context& ctx, ClientInstance& client, const ChangeScope& scope,
+                      const std::vector<BrokerNode>& masters, ChangeTargets& targets) {
+  const std::optional<FoundCatalog> catalog = FindCatalog(ctx, client, masters);
+  if (!catalog.has_value() || !catalog->keeper.has_value()) return;
+  const BrokerNode& keeper = *catalog->keeper;
+  const auto is_member = [&](const BrokerNode& broker) {
+    return std::ranges::count(catalog->members, broker.name) > 0;
+  };
+  std::erase_if(targets.missed, [&](const MissedGroup& group) { return is_member(group.member); });
+  if (scope.kind != ChangeKind::kTopics) {
+    std::erase_if(targets.brokers, is_member);
+    targets.brokers.push_back(keeper);
+  }
+  for (const std::string& name : catalog->members) {
+    if (std::ranges::count(masters, name, &BrokerNode::name) > 0) continue;
+    const BrokerNode away = ThroughCatalog(keeper, name);
+    if (!scope.topic.empty()) {
+      const auto topic = FetchTopicConfig(ctx, client, away.address, scope.topic);
+      if (!topic.has_value() && topic.error().code() == ErrorCode::kNotFound) continue;
+    }
+    targets.away.push_back(name);
+    if (scope.kind == ChangeKind::kTopics) targets.brokers.push_back(away);
+  }
+}
+
+// CATALOG-13.
+Result<void> ForgetInCatalog(Context& ctx, ClientInstance& client, const wire::ClusterInfo& info,
+                             const std::string& cluster, const std::string& broker_name) {
+  const auto catalog = FindCatalog(ctx, client, MastersOf(info, cluster));
+  if (!catalog.has_value() || std::ranges::count(catalog->members, broker_name) == 0) return {};
+  if (!catalog->keeper.has_value()) {
+    return Fail(ErrorCode::kUnavailable,
+                fmt::format("{} keeps the catalog and has no master. Start it, or see moveCatalog",
+                            catalog->keeper_name));
+  }
+  RMQ_TRY(ManageCatalog(ctx, client, catalog->keeper->address, wire::kForgetInCatalog, broker_name));
+  return {};
 }
 
 }  // namespace
@@ -150,6 +192,10 @@ Result<ChangeTargets> BrokersToChange(Context& ctx, ClientInstance& client,
     targets.missed.push_back({{group.cluster, group.name, group.broker_id, group.address},
                               Error(ErrorCode::kUnavailable, DescribeVanished(group))});
   }
+  if (scope.kind == ChangeKind::kEachMaster || scope.kind == ChangeKind::kEachBroker) return targets;
+  for (const std::string& cluster : clusters) {
+    GoThroughCatalog(ctx, client, scope, MastersOf(view.registered, cluster), targets);
+  }
   return targets;
 }
 
@@ -181,6 +227,7 @@ Result<Gathered<std::vector<std::string>>> ForgetBrokerGroup(Context& ctx, Clien
     }
     remembering.push_back(servers[i]);
   }
+  RMQ_TRY(ForgetInCatalog(ctx, client, MergeViews(views).registered, cluster, broker_name));
   const wire::ForgetBrokerGroupRequestHeader header{.cluster = cluster, .broker_name = broker_name};
   const auto told = AskEach(ctx, remembering, [&](Context& own, const std::string& server) {
     return TellServer(own, client, server, wire::MakeRequest(wire::kForgetBrokerGroup, header),

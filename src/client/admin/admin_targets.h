@@ -41,6 +41,7 @@ struct ChangeScope {
   // The broker names that are known to have the thing. The change then concerns only these, and
   // the vanished groups of their clusters, which may have it too.
   std::optional<std::set<std::string>> only;
+  std::string topic;  // with `only`: that thing
 };
 
 // A group of brokers that a change concerns, and that has vanished or has no master.
@@ -54,12 +55,15 @@ struct ChangeTargets {
   std::vector<BrokerNode> brokers;
   // The caller changes `brokers` all the same, reports these, and fails.
   std::vector<MissedGroup> missed;
+  // CATALOG-9: the broker names that have no master, and get the change from the catalog. For
+  // kTopics they are among `brokers`, with an address ThroughCatalog.
+  std::vector<std::string> away;
 };
 
 Result<ChangeTargets> BrokersToChange(Context& ctx, ClientInstance& client,
                                       const ChangeScope& scope);
 
-// Tells all NameServers that a vanished group is gone for good. `value` has the addresses of those
+// Tells the catalog and all NameServers that a vanished group is gone for good. `value` has the addresses of those
 // that remembered it. kRejected, and nothing is changed, if one lists the group, or remembers it
 // in another cluster.
 Result<Gathered<std::vector<std::string>>> ForgetBrokerGroup(Context& ctx, ClientInstance& client,
