@@ -57,6 +57,10 @@ rmq_library(NAME broker
     produce/retry_processor.cc
     produce/send_processor.cc
     role_session.cc
+    scaling/adoption.cc
+    scaling/drain.cc
+    scaling/leftovers.cc
+    scaling/waiting_timers.cc
     stats/broker_stats.cc
     stats/dropped_messages.cc
     stats/traffic_stats.cc

@@ -28,7 +28,7 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
                core.announcements),
       filter_servers_(self, core.metadata.topics(), core.clients, core.recovered_ends),
       intake_(self, *core.store, core.stats.traffic),
-      delays_(self, *core.store, intake_, core.stats.dropped),
+      delays_(self, *core.store, intake_, core.metadata.topics(), core.stats.dropped),
       timed_(self, *core.store, intake_, core.metadata.topics(), core.stats),
       transactions_(self, *core.store, intake_, core.metadata.offsets(), core.clients, core.stats,
                     core.guard),
@@ -46,6 +46,9 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       pops_(self, *core.store, core.metadata, retries_, core.stats.traffic),
       acks_(core.metadata.leases(), pops_, core.stats.traffic),
       retry_mover_(*core.store, core.metadata, retries_),
+      adoption_(self, *core.store, intake_, core.metadata, changes_),
+      drain_(self, *core.store, intake_, core.metadata, changes_,
+             {.sends = send_, .delays = delays_, .timed = timed_, .transactions = transactions_}),
       query_(self, *core.store, core.guard),
       topic_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
       group_admin_(self, *core.store, core.metadata, changes_, core.stats.traffic),
@@ -231,6 +234,17 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kConsumeMessageDirectly,
        On(group_admin_, &GroupAdmin::HandMessageToClient),
        {Access::kChange, {}, "consumerGroup"}},
+
+      // Growing and shrinking
+      {wire::ScalingCode::kSeedConsumerOffsets,
+       On(adoption_, &Adoption::SeedOffsets),
+       {Access::kChange}},
+      {wire::ScalingCode::kUpdateDrain, On(drain_, &Drain::Update), {Access::kChange}},
+      {wire::ScalingCode::kListMovableMessages, On(drain_, &Drain::ListMovable), {Access::kChange}},
+      {wire::ScalingCode::kAdoptMessages,
+       On(adoption_, &Adoption::AdoptMessages),
+       {Access::kChange}},
+      {wire::ScalingCode::kDropMovedMessages, On(drain_, &Drain::DropMoved), {Access::kDelete}},
 
       // The broker itself
       {Code::kCleanExpiredConsumeQueue,
@@ -426,6 +440,8 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   const auto inspected = request.command().ext_fields.Find(wire::kInspectField);
   if (inspected == wire::kInspectStore) return store_admin_.InspectStore(ctx, request);
   if (inspected == wire::kInspectTransactions) return transactions_.Inspect(request);
+  if (inspected == wire::kInspectPlacement) return drain_.InspectPlacement(request);
+  if (inspected == wire::kInspectDrain) return drain_.InspectDrain(ctx, request);
   RMQ_TRY(wire::KVTable state, config_admin_.RuntimeInfo(ctx));
   background_.Describe(state.table);
   core_.stats.dropped.Describe(state.table);
@@ -449,6 +465,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
   state.table["popPendingMessages"] = fmt::to_string(core_.metadata.leases().pending_count());
+  if (core_.metadata.topics().drain().draining) state.table["draining"] = "true";
   if (self_.config.access.authentication_enabled) {
     state.table["accessRefusals"] = fmt::to_string(core_.guard.refusal_count());
   }

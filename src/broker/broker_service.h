@@ -28,6 +28,8 @@
 #include "broker/produce/reply_processor.h"
 #include "broker/produce/retry_processor.h"
 #include "broker/produce/send_processor.h"
+#include "broker/scaling/adoption.h"
+#include "broker/scaling/drain.h"
 #include "broker/tables/delivery_progress.h"
 #include "remoting/dispatcher.h"
 
@@ -115,6 +117,9 @@ class BrokerService {
   PopProcessor pops_;
   AckProcessor acks_;
   RetryMover retry_mover_;
+
+  Adoption adoption_;
+  Drain drain_;
 
   QueryProcessor query_;
   TopicAdmin topic_admin_;

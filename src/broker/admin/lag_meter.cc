@@ -50,7 +50,8 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
 }
 
 bool LagMeter::IsConsumed(const std::string& group, const std::string& topic) const {
-  return group != wire::kTransGroup && metadata_.topics().Find(topic) != nullptr &&
+  return group != wire::kTransGroup && group != kDrainGroup &&
+         metadata_.topics().Find(topic) != nullptr &&
          IsStillConsumed(metadata_.clients(), group, topic);
 }
 

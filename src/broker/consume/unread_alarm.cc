@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/marks.h"
+#include "broker/tables/drain_state.h"
 
 namespace rmq::broker {
 namespace {
@@ -28,7 +29,7 @@ void UnreadAlarm::Expiring(const store::Expiry& expiry) {
   for (const store::Expiry::Queue& queue : expiry.queues) {
     for (const auto& [group, offsets] : offsets_.OfTopic(queue.topic)) {
       const auto committed = offsets->find(queue.queue_id);
-      if (committed == offsets->end()) continue;
+      if (committed == offsets->end() || group == kDrainGroup) continue;
       Lost(expiry, queue, group, QueueOffset{committed->second});
     }
     // Who has just come and has not committed anything yet.

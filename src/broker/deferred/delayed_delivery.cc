@@ -56,10 +56,12 @@ struct DelayedDelivery::Round {
 };
 
 DelayedDelivery::DelayedDelivery(const LocalBroker& self, store::MessageStore& store,
-                                 MessageIntake& intake, DroppedMessages& dropped)
+                                 MessageIntake& intake, const Topics& topics,
+                                 DroppedMessages& dropped)
     : self_(self),
       store_(store),
       intake_(intake),
+      topics_(topics),
       dropped_(dropped),
       started_(self_.runtime.clock().Now()),
       started_wall_(self_.now()) {}
@@ -245,6 +247,10 @@ Result<void> DelayedDelivery::Hand(Context& ctx, Level& level, const std::vector
 // What is to be stored for a message whose level says that it is due. Empty: nothing is.
 Result<std::optional<store::MessageToStore>> DelayedDelivery::OwedCopy(
     Context& ctx, const Level& level, const wire::StoredMessage& waiting) {
+  if (topics_.drain().HasMovedDelay(waiting.queue_id, waiting.queue_offset.value,
+                                    waiting.store_time.ms)) {
+    return std::nullopt;
+  }
   Result<store::MessageToStore> copy = Revealed(waiting, self_.store_host);
   if (!copy.has_value()) {
     ReportDropped(dropped_, DropReason::kUndeliverable, waiting, copy.error().message());
@@ -286,6 +292,12 @@ Result<milliseconds> DelayedDelivery::PromisedDelay(Context& ctx, const Level& l
   // Levels are whole seconds. Neither number has a checksum, and a flipped bit shows here.
   const bool plausible = ms >= 0 && ms % 1000 == 0 && milliseconds(ms) < kLongestPlausibleDelay;
   return plausible ? milliseconds(ms) : std::chrono::duration_cast<milliseconds>(level.delay);
+}
+
+Result<WallTime> DelayedDelivery::DueTime(Context& ctx, const wire::StoredMessage& waiting) {
+  const Level& level = *levels_.at(static_cast<size_t>(waiting.queue_id));
+  RMQ_TRY(const milliseconds delay, PromisedDelay(ctx, level, waiting));
+  return WallTime{waiting.store_time.ms + (delay + kRounding).count()};
 }
 
 // The level has come to `next` when all copies are in the log, also if `ctx` has ended by then.

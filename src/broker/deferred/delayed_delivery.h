@@ -21,6 +21,7 @@
 #include "broker/deferred/earlier_copies.h"
 #include "broker/intake/message_intake.h"
 #include "broker/stats/dropped_messages.h"
+#include "broker/tables/topics.h"
 #include "runtime/mutex.h"
 #include "store/message_store.h"
 #include "wire/name_rules.h"
@@ -31,7 +32,7 @@ namespace rmq::broker {
 class DelayedDelivery final : public BackgroundService {
  public:
   DelayedDelivery(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
-                  DroppedMessages& dropped);
+                  const Topics& topics, DroppedMessages& dropped);
 
   std::string_view topic() const override { return wire::kScheduleTopic; }
   Result<void> Load(Context& ctx) override;
@@ -42,6 +43,8 @@ class DelayedDelivery final : public BackgroundService {
   void Describe(std::map<std::string, std::string>& table) const override;
 
   wire::DelayOffsetSerializeWrapper Progress() const;  // GET_ALL_DELAY_OFFSET, 45
+  // By the wall clock. REQUIRES: `waiting` lies in topic(), and the service is loaded.
+  Result<WallTime> DueTime(Context& ctx, const wire::StoredMessage& waiting);
 
  private:
   // Messages that came one soon after the other.
@@ -86,6 +89,7 @@ class DelayedDelivery final : public BackgroundService {
   const LocalBroker& self_;
   store::MessageStore& store_;
   MessageIntake& intake_;
+  const Topics& topics_;
   DroppedMessages& dropped_;
   const Tick started_;
   const WallTime started_wall_;

@@ -7,6 +7,7 @@
 
 #include "base/marks.h"
 #include "broker/common/wait_until_readable.h"
+#include "broker/deferred/later_copy.h"
 #include "broker/intake/waiting_message.h"
 #include "broker/stats/storage_labels.h"
 #include "wire/from_chars.h"
@@ -301,6 +302,9 @@ Answer TimedDelivery::Recall(Context& ctx, Request& request) {
   if (timers_ == nullptr || left <= 0 || left >= most) {
     return refuse(ResponseCode::kIllegalOperation, "recall failed, timestamp invalid");
   }
+  constexpr const char* kMoved = "recall failed, a drain may have moved the message";
+  RMQ_TRY(const bool moved, MayHaveMoved(ctx, handle->uniq_id));
+  if (moved) return refuse(ResponseCode::kIllegalOperation, kMoved);
   store::MessageToStore mark = MarkFor(request, header, *handle);
   intake_.Redirect(mark);
   if (mark.topic != wire::kTimerTopic) {
@@ -312,10 +316,23 @@ Answer TimedDelivery::Recall(Context& ctx, Request& request) {
   }
   // The message may have been delivered before the mark could be read.
   if (put.offset >= store_.MaxCommitLogOffset()) RMQ_TRY(WaitUntilReadable(ctx, store_));
+  if (topics_.drain().moving) return refuse(ResponseCode::kSystemError, kMoved);
   if (self_.now().ms >= handle->deliver_time.ms - 1 + self_.config.timer_precision_ms) {
     return refuse(ResponseCode::kSystemError, "recall failed, it came too late");
   }
   return request.OkWith(wire::RecallMessageResponseHeader{.msg_id = handle->uniq_id});
+}
+
+// SCALE-25.
+Result<bool> TimedDelivery::MayHaveMoved(Context& ctx, const std::string& uniq_id) {
+  bool moved = topics_.drain().moving;
+  if (moved || !topics_.drain().has_moved) return moved;
+  RMQ_TRY(VisitByUniqueKeys(ctx, store_, wire::kTimerTopic, 0, {uniq_id}, CommitLogOffset{},
+                            [&](const wire::StoredMessage& message, const Bytes& /*record*/) {
+                              const auto mark = store::ParseTimerRecord(message.properties);
+                              moved |= mark && store::IsExactName(mark->recalls, uniq_id);
+                            }));
+  return moved;
 }
 
 store::MessageToStore TimedDelivery::MarkFor(const Request& request,

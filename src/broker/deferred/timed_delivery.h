@@ -47,6 +47,8 @@ class TimedDelivery final : public BackgroundService {
   Answer Recall(Context& ctx, Request& request);  // RECALL_MESSAGE, 370
   Answer ReadCheckpoint(Request& request);        // GET_TIMER_CHECK_POINT, 60
   Answer ReadCounts(Request& request);            // GET_TIMER_METRICS, 61
+  // Null: timerWheelEnable=false.
+  const store::TimerStore* timers() const { return timers_.get(); }
 
  private:
   struct Round;
@@ -57,6 +59,7 @@ class TimedDelivery final : public BackgroundService {
   Result<store::MessageToStore> CopyOf(const store::DueTimer& timer) const;
   Result<void> WaitForWork(Context& ctx);
   void FlushPeriodically(Context& ctx);
+  Result<bool> MayHaveMoved(Context& ctx, const std::string& uniq_id);
   store::MessageToStore MarkFor(const Request& request,
                                 const wire::RecallMessageRequestHeader& header,
                                 const wire::RecallHandle& handle) const;

@@ -69,6 +69,7 @@ class Transactions final : public BackgroundService {
   Answer End(Context& ctx, Request& request);     // END_TRANSACTION, 37
   Answer Resume(Context& ctx, Request& request);  // RESUME_CHECK_HALF_MESSAGE, 323
   Answer Inspect(Request& request) const;         // CONSOLE-31
+  int64_t open_count() const { return std::ssize(open_); }
 
  private:
   struct Half {

@@ -7,6 +7,7 @@
 
 #include "access/policy.h"
 #include "wire/request_code.h"
+#include "wire/scaling.h"
 
 namespace rmq::broker {
 
@@ -130,6 +131,13 @@ consteval auto MakeRequestRules() {
        .source_group_field = "srcGroup"},
       {Code::kInvokeBrokerToResetOffset, kFields, kUpdate, "topic", "group"},
       {Code::kGetConsumerRunningInfo, kFields, kGet, {}, "consumerGroup"},
+
+      // Growing and shrinking
+      {wire::ScalingCode::kSeedConsumerOffsets, kAllGroups, kUpdate},
+      {wire::ScalingCode::kUpdateDrain, kCluster, kUpdate},
+      {wire::ScalingCode::kListMovableMessages, kSuperUser},
+      {wire::ScalingCode::kAdoptMessages, kSuperUser},
+      {wire::ScalingCode::kDropMovedMessages, kSuperUser},
 
       // The broker itself
       {Code::kCleanExpiredConsumeQueue, kCluster, kUpdate | kDelete},

@@ -16,6 +16,22 @@ void HideIn(store::MessageToStore& message, std::string_view topic, int32_t queu
   message.queue_id = queue_id;
 }
 
+store::MessageToStore UnlinkedCopy(const wire::StoredMessage& original, Endpoint store_host) {
+  store::MessageToStore message;
+  message.topic = original.topic;
+  message.queue_id = original.queue_id;
+  message.properties = original.properties;
+  message.body = Bytes::Copy(original.body);
+  message.flag = original.flag;
+  message.sys_flag = original.sys_flag;
+  message.reconsume_times = original.reconsume_times;
+  message.born_time = original.born_time;
+  message.born_host = original.born_host;
+  message.store_host = store_host;
+  message.is_copy = true;
+  return message;
+}
+
 Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpoint store_host) {
   const wire::PropertiesView properties(waiting.properties);
   const std::string_view topic = properties.Find(wire::kPropertyRealTopic).value_or("");
@@ -28,19 +44,10 @@ Result<store::MessageToStore> Revealed(const wire::StoredMessage& waiting, Endpo
                 fmt::format("the message at {} of {} names no queue to go to",
                             waiting.physical_offset.value, waiting.topic));
   }
-  store::MessageToStore message;
+  store::MessageToStore message = UnlinkedCopy(waiting, store_host);
   message.topic = topic;
   message.queue_id = queue_id;
-  message.properties = waiting.properties;
-  message.body = Bytes::Copy(waiting.body);
-  message.flag = waiting.flag;
-  message.sys_flag = waiting.sys_flag;
-  message.reconsume_times = waiting.reconsume_times;
   message.prepared_transaction_offset = waiting.physical_offset;
-  message.born_time = waiting.born_time;
-  message.born_host = waiting.born_host;
-  message.store_host = store_host;
-  message.is_copy = true;
   return message;
 }
 

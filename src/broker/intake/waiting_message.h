@@ -22,6 +22,9 @@ std::string_view WhyCopyIsRefused(store::PutStatus status);
 // Sends `message` to a queue of the system's `topic` first.
 void HideIn(store::MessageToStore& message, std::string_view topic, int32_t queue_id);
 
+// A copy of `original` for the same queue, which does not name its original.
+store::MessageToStore UnlinkedCopy(const wire::StoredMessage& original, Endpoint store_host);
+
 // A copy of `waiting` for the queue where it belongs, stored by the broker at `store_host`. The
 // copy names the place of the original in prepared_transaction_offset: EarlierCopies knows it by
 // that. kCorruption if `waiting` does not name a topic and a queue.

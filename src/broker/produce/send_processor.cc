@@ -304,6 +304,9 @@ void SendProcessor::StoreBatch(std::unique_ptr<Work> work, Bytes body) {
 
 void SendProcessor::Store(std::unique_ptr<Work> work, store::MessageToStore&& message) {
   stats_.broker.SendBegan(work->request.arrived());
+  if (metadata_.topics().drain().draining) {
+    last_late_send_ = {.at = work->request.arrived(), .topic = work->send->header->topic};
+  }
   ++unanswered_;
   intake_.PutDueAsync(std::move(message),
                       [this, work = std::move(work)](Result<store::PutResult>&& result) {

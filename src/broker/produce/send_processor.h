@@ -31,6 +31,12 @@ class SendProcessor {
   // Waits until every send is answered, at most until the deadline of `ctx`.
   void WaitForAnswers(Context& ctx);
   size_t unanswered_count() const { return unanswered_; }
+  // SCALE-11: the last send that was taken during a drain.
+  struct LateSend {
+    Tick at;
+    std::string topic;
+  };
+  const LateSend& last_late_send() const { return last_late_send_; }
 
  private:
   struct Work;
@@ -55,6 +61,7 @@ class SendProcessor {
   int64_t next_queue_ = 0;
   size_t unanswered_ = 0;  // sends that are with the store
   runtime::Condition answered_;
+  LateSend last_late_send_;
 };
 
 }  // namespace rmq::broker

@@ -28,6 +28,7 @@ Result<void> Topics::Load(Context& ctx, runtime::Log& log, runtime::Directory& c
 TopicsState Topics::CopyState() const {
   TopicsState state{.topics = ToWire()};
   if (!deleted_.empty()) state.deleted.emplace(deleted_.begin(), deleted_.end());
+  if (drain_ != DrainState()) state.drain = drain_;
   return state;
 }
 
@@ -42,6 +43,7 @@ void Topics::ReplaceState(TopicsState state) {
     deleted_.erase(name);
   }
   data_version_ = state.topics.data_version;
+  drain_ = std::move(state.drain).value_or(DrainState());
   FindLongestReserveTime();
   changed_.NotifyAll();
 }
@@ -70,6 +72,12 @@ void Topics::ApplyChange(TopicsChange change, const RecordInfo& record) {
   for (const std::string& name : change.in_order) {
     const auto topic = topics_.find(name);
     if (topic != topics_.end()) changed |= !std::exchange(topic->second.order, true);
+  }
+  if (change.drain.has_value()) {
+    changed |= drain_.draining != change.drain->draining ||
+               drain_.open_topics != change.drain->open_topics;
+    drain_ = *std::move(change.drain);
+    MarkChanged();
   }
   if (has_reserve_time) FindLongestReserveTime();
   if (changed) Changed();
@@ -234,6 +242,9 @@ bool Topics::Adopt(const std::string& topic, int32_t queue_nums) {
 
 wire::TopicConfigSerializeWrapper Topics::ForRegistration() const {
   wire::TopicConfigSerializeWrapper wrapper = ToWire();
+  for (auto& [name, topic] : wrapper.topic_config_table) {
+    if (drain_.draining && !drain_.open_topics.contains(name)) topic.perm &= ~wire::kPermWrite;
+  }
   if (config_.readable() && config_.writable()) return wrapper;
   for (auto& [name, topic] : wrapper.topic_config_table) topic.perm &= config_.broker_permission;
   return wrapper;

@@ -12,6 +12,7 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/tables/drain_state.h"
 #include "broker/tables/state_machine.h"
 #include "runtime/mutex.h"
 #include "runtime/runtime.h"
@@ -30,10 +31,12 @@ struct TopicsChange {
   std::vector<wire::TopicConfig> create;  // unless they exist
   std::vector<std::string> remove;
   std::vector<std::string> in_order;  // get TopicConfig::order
+  std::optional<DrainState> drain;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("create", create);
+    v.Field("drain", drain);
     v.Field("inOrder", in_order);
     v.Field("put", put);
     v.Field("remove", remove);
@@ -43,11 +46,13 @@ struct TopicsChange {
 struct TopicsState {
   wire::TopicConfigSerializeWrapper topics;
   std::optional<std::map<std::string, int64_t>> deleted;  // with the offsets of their records
+  std::optional<DrainState> drain;
 
   template <typename V>
   void Fields(V& v) {
     topics.Fields(v);
     v.Field("deletedTopics", deleted);
+    v.Field("drain", drain);
   }
 };
 
@@ -103,7 +108,9 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   // A topic that the store holds messages of (BROKER-50). False: it is known, or was deleted.
   bool Adopt(const std::string& topic, int32_t queue_nums);
 
-  // What is registered with NameServers: every topic, its permission narrowed by the broker's.
+  const DrainState& drain() const { return drain_; }
+  // What is registered with NameServers: every topic, its permission narrowed by the broker's and
+  // by a drain.
   wire::TopicConfigSerializeWrapper ForRegistration() const;
   // Their messages are sent in order: `topics` are the keys. Unknown ones are left out.
   void MarkInOrder(const std::map<std::string, std::string>& topics);
@@ -136,6 +143,7 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   TopicTable topics_;
   std::map<std::string, int64_t, std::less<>> deleted_;
   wire::DataVersion data_version_;
+  DrainState drain_;
   TopicTable creating_;            // proposed, and not applied
   wire::TopicConfig provisional_;  // what Create has returned last
   std::multiset<std::string, std::less<>> deleting_;

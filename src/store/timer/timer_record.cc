@@ -1,5 +1,7 @@
 #include "store/timer/timer_record.h"
 
+#include <fmt/format.h>
+
 #include <system_error>
 
 #include "wire/from_chars.h"
@@ -22,6 +24,13 @@ std::optional<TimerRecord> ParseTimerRecord(std::string_view properties) {
   const auto [rest, error] = wire::FromChars(out.data(), end, record.out.ms);
   if (out.empty() || error != std::errc() || rest != end) return std::nullopt;
   return record;
+}
+
+std::string ExactName(const wire::StoredMessage& message) {
+  const wire::PropertiesView properties(message.properties);
+  return fmt::format("{}@{}.{}.{}.{}", properties.Find(wire::kPropertyUniqKey).value_or(""),
+                     message.born_time.ms, message.body_crc, message.reconsume_times,
+                     properties.Find(kPropertyMovedTimes).value_or("0"));
 }
 
 }  // namespace rmq::store

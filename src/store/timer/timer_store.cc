@@ -338,9 +338,15 @@ Result<std::optional<DueTimer>> TimerStore::ReadMessage(Context& ctx, size_t ind
   const TimerRecord timer = ParseTimerRecord(message.properties).value_or(TimerRecord{});
   const bool rolls = (entry.flags & kRollFlag) != 0;
   const auto& marks = opened_->recalled;
-  const auto mark =
-      marks.empty() ? marks.end() : marks.find(KeyOf(timer, timer.unique_key, options_.precision));
-  if (rolls || timer.unique_key.empty() || mark == marks.end()) {
+  auto mark = marks.end();
+  if (!marks.empty()) {
+    if (!timer.unique_key.empty()) {
+      mark = marks.find(KeyOf(timer, timer.unique_key, options_.precision));
+    }
+    if (mark == marks.end())
+      mark = marks.find(KeyOf(timer, ExactName(message), options_.precision));
+  }
+  if (rolls || mark == marks.end()) {
     return DueTimer{
         .record = *std::move(record), .topic = timer.topic, .rolls = rolls, .index = index};
   }

@@ -1,0 +1,27 @@
+// Counts the messages that consumers have yet to get from this broker. Nothing here suspends.
+// Rule: SCALE-13.
+#pragma once
+
+#include <cstdint>
+
+#include "broker/deferred/delayed_delivery.h"
+#include "broker/tables/metadata.h"
+#include "store/message_store.h"
+#include "wire/scaling.h"
+
+namespace rmq::broker {
+
+// The first dead letter of a queue that was neither moved nor consumed by all groups that read it.
+QueueOffset FirstOpenDeadLetter(Metadata& metadata, const store::QueueInfo& queue);
+
+// The first message of a delay level's queue that is not delivered.
+QueueOffset FirstWaitingDelay(const DelayedDelivery& delays, const store::QueueInfo& queue);
+// Without those that were moved.
+int64_t CountWaitingDelays(const store::MessageStore& store, const DelayedDelivery& delays,
+                           const DrainState& drain);
+
+// Adds to `status` what lies in the topics of users, of retries and of dead letters.
+void CountUnconsumed(const store::MessageStore& store, Metadata& metadata,
+                     wire::DrainStatus& status);
+
+}  // namespace rmq::broker
