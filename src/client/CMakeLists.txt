@@ -21,6 +21,10 @@ rmq_library(NAME client
     admin/admin_messages.cc
     admin/admin_settings.cc
     admin/admin_topics.cc
+    admin/drain.cc
+    admin/group_tables.cc
+    admin/move_messages.cc
+    admin/spread.cc
     consumer/allocation.cc
     consumer/concurrent_service.cc
     consumer/consumer_parts.cc

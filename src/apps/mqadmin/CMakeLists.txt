@@ -17,6 +17,7 @@ rmq_library(NAME mqadmin_commands
     progress.cc
     queries.cc
     reading.cc
+    scaling.cc
     sending.cc
     session.cc
     text.cc

@@ -37,7 +37,7 @@ std::vector<Subject> AllSubjects() {
   return {BrokerSubject(), NameServerSubject(), ControllerSubject(), TopicSubject(),
           GroupSubject(),  ClientSubject(),     ProgressSubject(),   OffsetSubject(),
           QuerySubject(),  ReadingSubject(),    SendingSubject(),    ExportSubject(),
-          AccessSubject()};
+          AccessSubject(), ScalingSubject()};
 }
 
 // Apache's takes a name in any case.

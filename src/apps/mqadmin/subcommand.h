@@ -58,6 +58,7 @@ struct Subject {
 Subject BrokerSubject();
 Subject NameServerSubject();
 Subject ControllerSubject();
+Subject ScalingSubject();
 Subject TopicSubject();
 Subject GroupSubject();
 Subject ClientSubject();
