@@ -26,7 +26,7 @@ rmq_library(NAME console
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_send.cc api_topics.cc browser.cc messages.cc
     mask_line.cc outcome.cc setting_rules.cc
-    api_acl.cc broker_users.cc dead_letter_file.cc
+    api_acl.cc api_scaling.cc broker_users.cc dead_letter_file.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc
   DEPS rmq::console_model rmq::client rmq::http
   PRIVATE ${RMQ_CRYPT})

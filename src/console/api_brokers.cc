@@ -109,7 +109,7 @@ void AddDueTimes(const BrokerState& broker, std::map<int64_t, int64_t>& by_span)
 Json BrokerRow(const BrokerState& broker, const State& state) {
   const std::string_view no_rate = broker.up() ? "it has not answered twice" : "it does not answer";
   Unknown unknown;
-  const Json row =
+  Json row =
       Json::Object({{"name", broker.name},
                     {"id", broker.id},
                     {"address", broker.address},
@@ -129,6 +129,7 @@ Json BrokerRow(const BrokerState& broker, const State& state) {
                     {"term", TermOf(broker)},
                     {"replicasInSync", ReplicasInSync(broker)},
                     {"behindBytes", broker.behind_bytes}});
+  if (broker.status.contains("draining")) row.Set("draining", true);
   return unknown.Into(row);
 }
 

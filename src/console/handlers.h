@@ -30,6 +30,13 @@ Reply GetWaiting(Call& call);
 Reply PutWritable(Call& call);
 Reply DeleteBroker(Call& call);
 
+// api_scaling.cc
+Reply GetSpread(Call& call);
+Reply PostSpread(Call& call);
+Reply GetDrain(Call& call);
+Reply PutDrain(Call& call);
+Reply DeleteDrain(Call& call);
+
 // api_config.cc
 Reply GetConfig(Call& call);
 Reply PostConfigPreview(Call& call);

@@ -45,7 +45,7 @@ AclUser = {...Partial, name: text, differences: UserDifferences, entries: [{...A
 
 BrokerRow = {name: text, id: int, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
-  version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, inRate: number?, outRate: number?,
+  version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, draining?: bool, inRate: number?, outRate: number?,
   diskUsed: number?, term: int?, replicasInSync: int?, behindBytes: int?, ...Unknown}
 Broker = {...BrokerRow, ...OfState, findings: [Finding],
   status: [{key: text, value: text, section: text, meaning: text?}],
@@ -55,6 +55,10 @@ Broker = {...BrokerRow, ...OfState, findings: [Finding],
   timers: {waiting: int?, ...Unknown}, delays: [{level: int, waiting: int}],
   transactions: {open: int?, ...Unknown},
   dropped: {total: int, reasons: [{reason: text, count: int, meaning: text?}]}?}
+Spread = {topics: [{name: text, queues: int}], ordered: [{name: text, cause: 'fifo' | 'order' | 'group', group: text?}],
+  groups: [text], offsets: int, modes: int, lackingUsers: int}
+Drain = {draining: bool, mayGo: bool, left: [{kind: text, count: int, group: text?, topic: text?}],
+  moved: {waiting: int, deadLetters: int, discarded: int}}
 Client = {clientId: text, address: text, language: text, version: text}
 Waiting = {...Partial, timers: [{broker: text, topic: text, waiting: int}],
   delays: [{broker: text, level: int, waiting: int}],

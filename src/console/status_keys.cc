@@ -11,6 +11,7 @@ constexpr StatusKey kStatusKeys[] = {
     {"bootTimestamp", "Broker", "When it was started, in ms since 1970"},
     {"runtime", "Broker", "How long it has run"},
     {"brokerActive", "Broker", "Whether it serves"},
+    {"draining", "Broker", "Its group is being drained"},
     {"brokerVersion", "Broker", "The version of Apache RocketMQ that it speaks"},
     {"serverVersion", "Broker", "The release of rocketmq-cpp that it runs"},
     {"startAcceptSendRequestTimeStamp", "Broker", "It takes no messages before this time"},

@@ -1,6 +1,14 @@
 // The Chinese of errors and other sentences in the API's answers, by the formats that they are made
 // of: see told in words.js. Of several that fit, the first counts. Findings are in zh_findings.js.
 export default {
+  // Growing and shrinking
+  "{0} lacks users of the other brokers": "{0} 缺少其他 Broker 上的用户",
+  "Copy them there first.": "请先复制过去。",
+  "Its group is being drained": "其所在的组正在排空",
+  "{0} is being drained": "{0} 正在排空",
+  "no group of {0} but {1} takes sends": "{0} 中只有 {1} 接收消息",
+  "no other group can take the messages of topic {0}": "没有其他 Broker 能接收主题 {0} 的消息",
+  "{0} has no master": "{0} 没有主节点",
   // The brokers' users
   "there is no user {0}": "用户 {0} 不存在",
   "Look for it in the list of users.": "请在用户列表中查找。",

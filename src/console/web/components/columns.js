@@ -7,11 +7,11 @@ import { LEVELS, TONES } from "./notices.js";
 import { badge, brokerLink, groupLink, link, topicLink } from "./parts.js";
 import { figure, plain, table } from "./table.js";
 
-export const brokerBadge = ({ up, writable }) =>
+export const brokerBadge = ({ up, writable, draining }) =>
   !up
     ? badge(t`Down`, "bad")
-    : writable === false
-      ? badge(t`No writes`, "warn")
+    : writable === false || draining
+      ? badge(draining ? t`Draining` : t`No writes`, "warn")
       : badge(t`Up`, "good");
 const disk = (used) => [percent(used), bar(used, used > 0.85 ? "bad" : used > 0.75 && "warn")];
 

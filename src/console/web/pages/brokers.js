@@ -18,7 +18,7 @@ import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { bytes, count, latency, percent, rate, time } from "../format.js";
 import { href } from "../router.js";
-import { t, told } from "../words.js";
+import { learn, t, told } from "../words.js";
 import { map } from "./map.js";
 
 export async function brokers() {
@@ -175,6 +175,14 @@ export async function broker({ path: [, given] }) {
         shown.id === 0 && [
           t`Transactions`,
           async () => (await import("./transactions.js")).transactions(address),
+        ],
+      scaling: live &&
+        shown.native && [
+          t`Grow and shrink`,
+          async () => {
+            await learn("./zh_scaling.js");
+            return (await import("./scaling.js")).scaling(shown);
+          },
         ],
       producers: live && [t`Producers`, () => producers(address)],
     }),
