@@ -148,6 +148,10 @@ rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replic
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)
 
+# Broker groups that are added and drained under load.
+rmq_test(NAME scaling_test SRCS scenarios/scaling_test.cc console/desk.cc scenarios/scenario.cc
+  DEPS rmq::harness rmq::console rmq::http_for_test rmq::mqadmin_commands)
+
 # The Console beside a cluster.
 rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc console/desk.cc
   console/alerts_test.cc console/insides_test.cc console/life_test.cc console/masks_test.cc
