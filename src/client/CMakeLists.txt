@@ -22,6 +22,10 @@ rmq_library(NAME client
     admin/admin_settings.cc
     admin/admin_targets.cc
     admin/admin_topics.cc
+    admin/drain.cc
+    admin/group_tables.cc
+    admin/move_messages.cc
+    admin/spread.cc
     consumer/allocation.cc
     consumer/concurrent_service.cc
     consumer/consumer_parts.cc

@@ -59,6 +59,7 @@ Subject BrokerSubject();
 Subject NameServerSubject();
 Subject ControllerSubject();
 Subject CatalogSubject();
+Subject ScalingSubject();
 Subject TopicSubject();
 Subject GroupSubject();
 Subject ClientSubject();
