@@ -142,6 +142,7 @@ rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_mem
 
 # What Prometheus and probes see of them.
 rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
+  scenarios/proxy_monitoring_test.cc
   DEPS rmq::controller rmq::harness rmq::metrics_for_test rmq::tls)
 
 # Our mqadmin in front of a cluster.

@@ -29,6 +29,28 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The controller at {{ $labels.instance }} does not answer"}
+      - alert: RocketMQProxyDown
+        expr: >
+          (up == 0) * on (job, instance) group_left (cluster, node_id)
+          topk by (job, instance) (1, rocketmq:known_server{node_type="proxy"})
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The proxy {{ $labels.node_id }} at {{ $labels.instance }} does not answer"}
+      # These answers are no fault of the client.
+      - alert: RocketMQProxyCallsFail
+        expr: >
+          sum by (cluster, node_id, instance) (rate(rocketmq_rpc_latency_milliseconds_count{node_type="proxy",
+            response_code=~"grpc_resource_exhausted|ha_not_available|internal_server_error|(master|slave)_persistence_timeout|proxy_timeout|service_not_available|system_busy|system_error|too_many_requests"}[5m]))
+          / sum by (cluster, node_id, instance) (rate(rocketmq_rpc_latency_milliseconds_count{node_type="proxy"}[5m]))
+          > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $value | humanizePercentage }} of the calls to the proxy {{ $labels.node_id }} fail"}
+      - alert: RocketMQProxyBuffersFill
+        expr: rocketmq_proxy_buffered_bytes / rocketmq_proxy_max_buffered_bytes > 0.8
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "The proxy {{ $labels.node_id }} is near maxBufferedBytes, and will refuse calls there"}
       - alert: RocketMQControllerCannotWrite
         expr: increase(rocketmq_controller_failed_writes_total[10m]) > 0
         labels: {severity: critical}

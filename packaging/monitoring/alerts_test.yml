@@ -66,6 +66,52 @@ tests:
           - exp_labels: {severity: critical, job: rocketmq, instance: "c:5559"}
             exp_annotations: {summary: "The controller at c:5559 does not answer"}
 
+  - name: a dead proxy fires one alert
+    interval: 1m
+    input_series:
+      - series: 'up{job="mq",instance="p:5557"}'
+        values: 1x4 0x120
+      - series: 'rocketmq_start_time_seconds{job="mq",instance="p:5557",cluster="c",node_id="edge-1",node_type="proxy",proxy_mode="cluster"}'
+        values: -86400x4 stale
+    alert_rule_test:
+      - {eval_time: 4m, alertname: RocketMQProxyDown, exp_alerts: []}
+      - eval_time: 2h
+        alertname: RocketMQProxyDown
+        exp_alerts:
+          - exp_labels: {severity: critical, job: mq, instance: "p:5557", cluster: c, node_id: edge-1}
+            exp_annotations: {summary: "The proxy edge-1 at p:5557 does not answer"}
+      - {eval_time: 2h, alertname: RocketMQBrokerDown, exp_alerts: []}
+      - {eval_time: 2h, alertname: RocketMQNoMaster, exp_alerts: []}
+
+  - name: empty polls are no failures of a proxy; timeouts are, and full buffers warn
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_rpc_latency_milliseconds_count{job="mq",instance="p:5557",cluster="c",node_id="edge-1",node_type="proxy",response_code="ok"}'
+        values: 0+400x60
+      - series: 'rocketmq_rpc_latency_milliseconds_count{job="mq",instance="p:5557",cluster="c",node_id="edge-1",node_type="proxy",response_code="message_not_found"}'
+        values: 0+500x60
+      - series: 'rocketmq_rpc_latency_milliseconds_count{job="mq",instance="p:5557",cluster="c",node_id="edge-1",node_type="proxy",response_code="proxy_timeout"}'
+        values: 0x20 100+100x19 2000x20
+      - series: 'rocketmq_proxy_buffered_bytes{job="mq",instance="p:5557",cluster="c",node_id="edge-1",node_type="proxy"}'
+        values: 100x20 900x19 100x20
+      - series: 'rocketmq_proxy_max_buffered_bytes{job="mq",instance="p:5557",cluster="c",node_id="edge-1",node_type="proxy"}'
+        values: 1000x60
+    alert_rule_test:
+      - {eval_time: 20m, alertname: RocketMQProxyCallsFail, exp_alerts: []}
+      - {eval_time: 20m, alertname: RocketMQProxyBuffersFill, exp_alerts: []}
+      - eval_time: 35m
+        alertname: RocketMQProxyCallsFail
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "p:5557", cluster: c, node_id: edge-1}
+            exp_annotations: {summary: "10% of the calls to the proxy edge-1 fail"}
+      - eval_time: 35m
+        alertname: RocketMQProxyBuffersFill
+        exp_alerts:
+          - exp_labels: {severity: warning, job: mq, instance: "p:5557", cluster: c, node_id: edge-1, node_type: proxy}
+            exp_annotations: {summary: "The proxy edge-1 is near maxBufferedBytes, and will refuse calls there"}
+      - {eval_time: 50m, alertname: RocketMQProxyCallsFail, exp_alerts: []}
+      - {eval_time: 50m, alertname: RocketMQProxyBuffersFill, exp_alerts: []}
+
   - name: a dead NameServer fires one alert
     interval: 1m
     input_series:

@@ -7,8 +7,10 @@
 
 #include "base/source_path_for_test.h"
 #include "controller/controller_for_test.h"
+#include "harness/cluster/proxies.h"
 #include "metrics/scrape_for_test.h"
 #include "namesrv/name_server.h"
+#include "proxy/proxy.h"
 #include "scenarios/replica_scenario.h"
 #include "tls/tls_network.h"
 
@@ -214,6 +216,15 @@ SIM_TEST(Monitoring, DashboardAlertsAndManualNameWhatIsExported) {
   pair.SleepFor(seconds(1));
   exported.merge(metrics::Scrape(ctx, sim.runtime(), {machine.ip(), 5558}).families);
   sim.Kill(process);
+
+  proxy::ProxyConfig config = SimulatedProxyConfig(machine.ip().ToString() + ":9876");
+  config.metrics_type = "PROM";
+  sim::Process& watched = sim.Start(machine, "proxy", [&](Context& own, runtime::Runtime& world) {
+    (void)proxy::RunProxy(own, world, {.config = config});
+  });
+  pair.SleepFor(seconds(1));
+  exported.merge(metrics::Scrape(ctx, sim.runtime(), {machine.ip(), 5557}).families);
+  sim.Kill(watched);
 
   controller::TestController controller(ctx, sim);
   ASSERT_EQ(controller.Start({{"metricsExporterType", "PROM"}}), "");

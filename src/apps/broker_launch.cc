@@ -33,7 +33,7 @@ std::string NamedProxyFile(const FlagValues& flags) {
 
 Result<proxy::ProxyConfig> ReadProxyFile(Context& ctx, runtime::Runtime& runtime,
                                          std::string_view path) {
-  proxy::ProxyConfig config;
+  proxy::ProxyConfig config{.name = HostName()};
   if (path.empty()) return config;
   const Result<std::string> text =
       runtime::ReadWholeFile(ctx, runtime.files(), path, kLargestProxyFile);

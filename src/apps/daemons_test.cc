@@ -289,12 +289,19 @@ TEST_F(Daemons, ServeOnlyClientsWithACertificateOnEachPortIfToldSo) {
                                                  {"https://([^/]+)/", logout, "; Secure"}}) {
       const std::string address = Captured(start, port);
       EXPECT_THAT(AnswerOf(ctx, runtime, known, address, request, end), testing::EndsWith(end));
-      for (const tls::Settings& stranger : {nameless, tls::Settings()}) {
-        EXPECT_THAT(AnswerOf(ctx, runtime, stranger, address, request, end),
-                    testing::StartsWith("failed: Connection"))
-            << port;
-      }
+      EXPECT_THAT(AnswerOf(ctx, runtime, nameless, address, request, end),
+                  testing::StartsWith("failed: Connection"))
+          << port;
+      if (request == logout) continue;
+      EXPECT_THAT(AnswerOf(ctx, runtime, {}, address, request, end),
+                  testing::StartsWith("failed: Connection"))
+          << port;
     }
+    // METRICS-24.
+    const std::string console = Captured(start, "https://([^/]+)/");
+    EXPECT_EQ(AnswerOf(ctx, runtime, {}, console, logout, "\r"), "HTTP/1.1 400 Bad Request\r");
+    EXPECT_EQ(AnswerOf(ctx, runtime, {}, console, "GET /livez HTTP/1.1\r\n\r\n", "\r"),
+              "HTTP/1.1 200 OK\r");
   });
 }
 

@@ -56,8 +56,10 @@ rmq::Result<void> Run(rmq::Context& ctx, rmq::runtime::Runtime& runtime, const F
   } else if (!config.authentication_enabled) {
     rmq::access::WarnIfLeftToBrokers(runtime.log(), "proxy", config.bind_address);
   }
-  return rmq::proxy::RunProxy(
-      ctx, runtime, {.config = std::move(config), .started = rmq::apps::PrintProxyStarted});
+  return rmq::proxy::RunProxy(ctx, runtime,
+                              {.config = std::move(config),
+                               .started = rmq::apps::PrintProxyStarted,
+                               .read_process_usage = launch.read_process_usage});
 }
 
 }  // namespace

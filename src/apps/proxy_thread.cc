@@ -8,6 +8,7 @@
 namespace rmq::apps {
 
 Result<Endpoint> ProxyThread::Start(Context& ctx, proxy::ProxyConfig config) {
+  config.mode = "local";
   // METRICS-21: the broker's metrics count the proxy's certificates.
   const auto note_expiry =
       [owner = &world_.executor(),

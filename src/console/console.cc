@@ -132,6 +132,7 @@ class Console {
         .screen = [this](Context& own, const http::Request& head) { return Screen(own, head); },
         .unscreened_bytes = kMostLoginBytes,
         .max_connections_per_address = kMostConnectionsOfAddress,
+        .probe_paths = {"/livez"},
         // Without a login, the clients of a balancer on this machine would count as local ones.
         .preambles = runtime::PreambleOptions{.is_trusted_balancer = *balancers,
                                               .setting = kBalancersFlag,

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 
 #include "base/text.h"
@@ -150,6 +151,9 @@ class Server::Connection {
         return TextResponse(taken.error().status, taken.error().reason + "\n");
       }
       const Parser::Message& message = parser.message();
+      if (message.head_done && LacksTls(message)) {
+        return TextResponse(400, "this port takes only HTTPS, except for health probes\n");
+      }
       if (message.done) return std::nullopt;
       body_bytes_ = message.request.body.size();
       if (message.request.body.size() > options_.unscreened_bytes &&
@@ -166,6 +170,16 @@ class Server::Connection {
         return TextResponse(408, "the request takes too long\n");
       }
     }
+  }
+
+  // METRICS-24.
+  bool LacksTls(const Parser::Message& message) {
+    if (stream_.encrypted() || runtime::HttpScheme(server_.runtime_.network()) == "http")
+      return false;
+    const Request& request = message.request;
+    const bool is_probe = message.done && (request.method == "GET" || request.method == "HEAD") &&
+                          std::ranges::count(options_.probe_paths, request.path) > 0;
+    return !is_probe;
   }
 
   Result<void> Write(Context& ctx, Response& response, bool with_body, bool keep_alive) {

@@ -18,6 +18,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/unique_function.h"
 #include "http/message.h"
@@ -68,6 +69,8 @@ struct ServerOptions {
   milliseconds handler_timeout{30'000};
   milliseconds write_timeout{30'000};    // for a whole response, or one event
   milliseconds event_heartbeat{15'000};  // a comment shows proxies that a stream is alive
+  // A port that enforces TLS answers a GET of these without it (METRICS-24).
+  std::vector<std::string> probe_paths = {};
   // If set, the port reads PROXY preambles (CONN-24).
   std::optional<runtime::PreambleOptions> preambles = std::nullopt;
 };

@@ -21,6 +21,7 @@ enum class GrpcStatus : uint8_t {
   kOk = 0,
   kInvalidArgument = 3,
   kDeadlineExceeded = 4,
+  kNotFound = 5,
   kPermissionDenied = 7,
   kResourceExhausted = 8,
   kUnimplemented = 12,

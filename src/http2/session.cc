@@ -194,7 +194,11 @@ struct Session::Callbacks {
 // --- Call ---
 
 Call::Call(Session& session, int32_t id)
-    : session_(&session), session_id_(session.id_), budget_(session.options_.budget), id_(id) {}
+    : session_(&session),
+      session_id_(session.id_),
+      budget_(session.options_.budget),
+      id_(id),
+      began_(session.executor_.Now()) {}
 
 Call::~Call() {
   budget_->used -= charged_bytes_;
@@ -369,6 +373,7 @@ void Session::End(const CallPtr& call) {
   calls_.erase(call->id_);
   has_cut_a_call_ |= !call->end_sent_;
   if (!unadmitted_.empty()) ScheduleFlush();
+  handler_.CallEnded(*call, call->end_sent_);
   if (call->over_) std::exchange(call->over_, nullptr)(call->end_sent_);
 }
 

@@ -71,6 +71,12 @@ class Call : public ListNode {
   [[nodiscard]] Endpoint peer() const;
   // Of the peer's messages so far.
   [[nodiscard]] uint64_t message_count() const { return message_count_; }
+  [[nodiscard]] Tick began() const { return began_; }
+  // As given to Finish.
+  [[nodiscard]] GrpcStatus status() const { return status_; }
+  // The application's own code of the answer, for its statistics; 0 until it is set.
+  [[nodiscard]] int32_t answer_code() const { return answer_code_; }
+  void set_answer_code(int32_t code) { answer_code_ = code; }
   // Finish was called, or the stream is gone.
   [[nodiscard]] bool finished() const { return finishing_ || session_ == nullptr; }
   // False: so much is unread that a large answer should not be written now.
@@ -98,6 +104,8 @@ class Call : public ListNode {
   const uint64_t session_id_;
   const std::shared_ptr<Budget> budget_;
   int32_t id_;
+  const Tick began_;
+  int32_t answer_code_ = 0;
   std::string path_;
   std::vector<std::pair<std::string_view, std::string>> headers_;
   size_t header_bytes_ = 0;
@@ -137,6 +145,8 @@ class CallHandler {
   virtual void PeerFinished(const CallPtr& call) = 0;
   // The peer has cancelled a call whose answer had left: that answer may be unread.
   virtual void AnswerDropped(Session& session, int32_t stream_id) = 0;
+  // The stream of `call` is gone. `complete` is as in Call::WhenOver.
+  virtual void CallEnded(const Call& /*call*/, bool /*complete*/) {}
   // Once, after all its calls are over.
   virtual void SessionEnded(Session& session, const Error& why) = 0;
 };

@@ -26,6 +26,7 @@ constexpr size_t kMaxConnectionsPerAddress = 16;
 // Labels of our own series. One that a series has twice makes Prometheus drop the whole page.
 constexpr std::string_view kOwnLabels[] = {"broker_id",
                                            "broker_set",
+                                           "client_type",
                                            "cluster",
                                            "consume_mode",
                                            "consumer_group",
@@ -142,7 +143,8 @@ Result<void> Exporter::Start(Context& ctx, const Options& options, std::string_v
       [this](Context& own, const http::Request& request) { return Answer(own, request); },
       {.limits = {.body_bytes = 0},
        .max_connections = kMaxConnections,
-       .max_connections_per_address = kMaxConnectionsPerAddress});
+       .max_connections_per_address = kMaxConnectionsPerAddress,
+       .probe_paths = {"/livez", "/readyz", "/-/healthy"}});
   if (!server.has_value()) {
     return Fail(WithContext(server.error(), "metricsPromExporterHost, metricsPromExporterPort"));
   }

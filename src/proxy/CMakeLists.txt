@@ -1,4 +1,4 @@
-add_library(rmq_proxy_messages STATIC messaging.proto)
+add_library(rmq_proxy_messages STATIC health.proto messaging.proto)
 set_target_properties(rmq_proxy_messages PROPERTIES UNITY_BUILD OFF)
 protobuf_generate(TARGET rmq_proxy_messages)
 target_include_directories(rmq_proxy_messages SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
@@ -33,5 +33,9 @@ rmq_library(NAME proxy
     worker.cc
     consumer_status.cc
     holders.cc
-  DEPS rmq::client rmq::http2 rmq::tls rmq_proxy_messages PRIVATE rmq::config)
+    census.cc
+    health.cc
+    monitor.cc
+    reporter.cc
+  DEPS rmq::client rmq::http2 rmq::tls rmq_proxy_messages PRIVATE rmq::config rmq::metrics)
 rmq_library(NAME proxy_client FOR_TESTS SRCS client_for_test.cc DEPS rmq::proxy)

@@ -95,7 +95,8 @@ Result<std::shared_ptr<TestClient::Stream>> TestClient::Open(Context& ctx,
       headers.insert(headers.end(),
                      {{kDateTimeHeader, kTime}, {kAuthorizationHeader, authorization}});
     }
-    return sessions_.rbegin()->second->Open(fmt::format("{}{}", kServicePath, method), headers);
+    const std::string_view service = method.starts_with('/') ? "" : kServicePath;
+    return sessions_.rbegin()->second->Open(fmt::format("{}{}", service, method), headers);
   };
   Result<http2::CallPtr> call = open();
   if (!call.has_value()) {

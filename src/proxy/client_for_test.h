@@ -69,7 +69,7 @@ class TestClient final : private http2::CallHandler {
   TestClient(runtime::Runtime& runtime, TestClientOptions options);
   ~TestClient() override;
 
-  // Errors of Dial: nothing was sent.
+  // `method` is one of the MessagingService, or a whole path. Errors of Dial: nothing was sent.
   Result<std::shared_ptr<Stream>> Open(Context& ctx, std::string_view method);
   // The messages of the answer to the encoded `request`. It cancels a call that `ctx` ends.
   Result<std::vector<std::string>> CallRaw(Context& ctx, std::string_view method,

@@ -86,6 +86,7 @@ std::string FramedStatus(const Outcome<void>& outcome) {
 }  // namespace
 
 void RefuseReceive(http2::Call& call, const Refusal& refusal) {
+  call.set_answer_code(refusal.code);
   call.Write(FramedStatus(std::unexpected(refusal)));
   call.Finish();
 }
@@ -375,6 +376,7 @@ Outcome<void> Polls::Deliver(const PollPtr& poll, const wire::RemotingCommand& a
     }
     GiveBack(*poll, delivered);
   });
+  call->set_answer_code(v2::OK);
   call->Write(std::move(framed));
   call->Finish();
   return {};

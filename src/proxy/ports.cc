@@ -12,16 +12,19 @@ namespace {
 
 constexpr size_t kMostNewcomers = 4096;  // A handshake has some 50 KB of buffers.
 constexpr size_t kRoomBesideBodies = 1 << 20;
+constexpr size_t kBytesOfHealthCalls = 8 << 10;  // An open call counts with 1 KiB.
 constexpr std::array kKeptHeaders = {kClientIdHeader, kLanguageHeader, kAuthorizationHeader,
                                      kDateTimeHeader};
 
 }  // namespace
 
-Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, Service& service, Relay& relay,
-             runtime::ConnectionLimiter& limiter, std::shared_ptr<http2::Budget> budget)
+Ports::Ports(runtime::Runtime& runtime, const ProxyConfig& config, Service& service, Health& health,
+             Relay& relay, runtime::ConnectionLimiter& limiter,
+             std::shared_ptr<http2::Budget> budget)
     : runtime_(runtime),
       config_(config),
       service_(service),
+      health_(health),
       relay_(relay),
       limiter_(limiter),
       options_{
@@ -101,15 +104,35 @@ bool Ports::Identify(Newcomer& newcomer) {
 void Ports::StartSession(std::unique_ptr<runtime::Stream> stream, SlotPtr slot) {
   const auto session = http2::Session::Start(runtime_.executor(), http2::Session::Role::kServer,
                                              std::move(stream), *this, options_);
-  const auto held_bytes = [own = session.get()] {
-    return own->is_authenticated() ? std::nullopt : std::optional(own->BufferedBytes());
+  const GrpcConnection& connection =
+      sessions_.emplace(session->id(), GrpcConnection{session, std::move(slot)}).first->second;
+  WatchStranger(connection, runtime::StrangerPolicy::kMustAuthenticate);
+  if (config_.inner_user.empty()) connection.slot->Trust();
+}
+
+void Ports::WatchStranger(const GrpcConnection& connection, runtime::StrangerPolicy policy) {
+  const size_t free_bytes = policy == runtime::StrangerPolicy::kMayStay ? kBytesOfHealthCalls : 0;
+  const auto held_bytes = [own = connection.session.get(), free_bytes]() -> std::optional<size_t> {
+    if (own->is_authenticated()) return std::nullopt;
+    const size_t bytes = own->BufferedBytes();
+    return bytes > free_bytes ? bytes : 0;
   };
-  const auto close = [session] {
+  const auto close = [session = connection.session] {
     session->Close(Error(ErrorCode::kResourceExhausted, "the peer is a stranger, or has no room"));
   };
-  limiter_.Watch(*slot, {.held_bytes = held_bytes, .close = close});
-  if (config_.inner_user.empty()) slot->Trust();
-  sessions_.emplace(session->id(), GrpcConnection{session, std::move(slot)});
+  limiter_.Watch(*connection.slot, {.policy = policy, .held_bytes = held_bytes, .close = close});
+}
+
+void Ports::CallBegan(const http2::CallPtr& call) {
+  if (!Health::Serves(*call)) return service_.CallBegan(call);
+  // PROXY-32: a load balancer keeps the connection of its health checks, and signs nothing.
+  const GrpcConnection& connection = sessions_.at(call->session_id());
+  if (connection.slot->is_stranger()) WatchStranger(connection, runtime::StrangerPolicy::kMayStay);
+}
+
+void Ports::MessageArrived(const http2::CallPtr& call, std::string_view message) {
+  if (Health::Serves(*call)) return health_.MessageArrived(call, message);
+  service_.MessageArrived(call, message);
 }
 
 void Ports::SessionEnded(http2::Session& session, const Error& why) {

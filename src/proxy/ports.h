@@ -11,6 +11,7 @@
 
 #include "http2/session.h"
 #include "proxy/certificate.h"
+#include "proxy/health.h"
 #include "proxy/relay.h"
 #include "proxy/service.h"
 #include "tls/accepted_stream.h"
@@ -19,8 +20,8 @@ namespace rmq::proxy {
 
 class Ports final : private http2::CallHandler {
  public:
-  Ports(runtime::Runtime& runtime, const ProxyConfig& config, Service& service, Relay& relay,
-        runtime::ConnectionLimiter& limiter, std::shared_ptr<http2::Budget> budget);
+  Ports(runtime::Runtime& runtime, const ProxyConfig& config, Service& service, Health& health,
+        Relay& relay, runtime::ConnectionLimiter& limiter, std::shared_ptr<http2::Budget> budget);
 
   // False: there is no room, and it has dropped the stream.
   bool Admit(std::unique_ptr<runtime::Stream> stream, TlsOffer tls);
@@ -29,6 +30,7 @@ class Ports final : private http2::CallHandler {
   // Everything that was written for gRPC clients has left, and they have no calls.
   [[nodiscard]] bool is_idle() const;
   void Close();
+  [[nodiscard]] size_t grpc_connection_count() const { return sessions_.size(); }
 
  private:
   using SlotPtr = std::unique_ptr<runtime::ConnectionLimiter::Slot>;
@@ -50,19 +52,23 @@ class Ports final : private http2::CallHandler {
   bool Identify(Newcomer& newcomer);
   void StartSession(std::unique_ptr<runtime::Stream> stream, SlotPtr slot);
 
-  void CallBegan(const http2::CallPtr& call) override { service_.CallBegan(call); }
-  void MessageArrived(const http2::CallPtr& call, std::string_view message) override {
-    service_.MessageArrived(call, message);
-  }
+  void WatchStranger(const GrpcConnection& connection, runtime::StrangerPolicy policy);
+
+  void CallBegan(const http2::CallPtr& call) override;
+  void MessageArrived(const http2::CallPtr& call, std::string_view message) override;
   void PeerFinished(const http2::CallPtr& call) override { service_.PeerFinished(call); }
   void AnswerDropped(http2::Session& session, int32_t stream_id) override {
     service_.AnswerDropped(session, stream_id);
+  }
+  void CallEnded(const http2::Call& call, bool complete) override {
+    service_.CallEnded(call, complete);
   }
   void SessionEnded(http2::Session& session, const Error& why) override;
 
   runtime::Runtime& runtime_;
   const ProxyConfig& config_;
   Service& service_;
+  Health& health_;
   Relay& relay_;
   runtime::ConnectionLimiter& limiter_;
   const http2::SessionOptions options_;

@@ -6,14 +6,18 @@
 #include <numeric>
 
 #include "base/marks.h"
+#include "proxy/monitor.h"
+#include "proxy/reporter.h"
 #include "proxy/thread.h"
 #include "proxy/worker.h"
 #include "runtime/preamble_listener.h"
+#include "tls/tls_network.h"
 
 namespace rmq::proxy {
 namespace {
 
 constexpr int64_t kMostDefaultWorkers = 8;
+constexpr seconds kCensusTimeout{5};
 
 void AwaitStop(Context& ctx, runtime::Runtime& runtime) {
   Context serving = ctx.WithCancellation(runtime.stop());
@@ -27,11 +31,15 @@ class Proxy {
         Certificate::NoteExpiry note_expiry)
       : runtime_(runtime),
         options_(options),
-        certificate_(runtime, options.config, std::move(note_expiry)),
-        first_worker_(runtime, options) {}
+        note_expiry_(std::move(note_expiry)),
+        certificate_(runtime, options.config, std::bind_front(&Proxy::NoteExpiry, this)),
+        first_worker_(runtime, options),
+        monitor_(runtime, *options.budget, std::bind_front(&Proxy::CountAll, this)),
+        reporter_(runtime, options.config, options.name_servers,
+                  std::bind_front(&Proxy::CountAll, this)) {}
 
   // Returns the endpoint of the gRPC port. Stop it in any case.
-  Result<Endpoint> Start(Context& ctx) {
+  Result<Endpoint> Start(Context& ctx, metrics::Options metrics) {
     const ProxyConfig& config = options_.config;
     const Result<IpAddress> ip = IpAddress::Parse(config.bind_address);
     if (!ip.has_value()) return Fail(WithContext(ip.error(), "bindAddress"));
@@ -54,15 +62,35 @@ class Proxy {
     }
     runtime_.executor().Spawn(gate_, "proxy certificate", runtime::StackClass::kLarge,
                               [this](Context& own) { certificate_.Watch(own); });
-    return listeners_.front()->local();
+    const Endpoint grpc = listeners_.front()->local();
+    runtime_.executor().Spawn(gate_, "proxy reports", runtime::StackClass::kLarge,
+                              [this, grpc](Context& own) {
+                                reporter_.Run(own, grpc, std::bind_front(&Proxy::NoteLookup, this));
+                              });
+    monitor_.Start(ctx, config, std::move(metrics));
+    return grpc;
+  }
+
+  // PROXY-33: it fails its probes from now on, and serves for a while.
+  void AnnounceStop(Context& ctx) {
+    SetReadiness({.state = "stops"});
+    is_stopping_ = true;
+    const seconds delay(options_.config.shutdown_delay_seconds);
+    if (delay == seconds(0)) return;
+    RMQ_LOG(runtime_.log(), kInfo, "proxy", "not ready; stops in {} s", delay.count());
+    static_cast<void>(ctx.SleepFor(delay));
   }
 
   void Stop(Context& ctx) {
     gate_.Close(ctx);
     listeners_.clear();
+    reporter_.ReportStop();
+    workers_take_posts_ = false;
     for (const auto& other : other_workers_) other->thread.RequestStop();
     first_worker_.Stop(ctx);
     for (const auto& other : other_workers_) other->thread.Join(ctx);
+    reporter_.Close(ctx);
+    monitor_.Close(ctx);
   }
 
  private:
@@ -97,6 +125,54 @@ class Proxy {
     return other.thread.Start(ctx, serve);
   }
 
+  // METRICS-21.
+  void NoteExpiry(std::optional<WallTime> expiry) {
+    if (auto* network = tls::TlsNetwork::Of(runtime_.network())) network->set_proxy_expiry(expiry);
+    if (note_expiry_) note_expiry_(expiry);
+  }
+
+  // METRICS-23.
+  void NoteLookup(const Result<void>& lookup) {
+    if (is_stopping_) return;
+    if (lookup.has_value()) return SetReadiness({.ready = true, .state = "serves"});
+    SetReadiness({.state = "waits for a NameServer: " + lookup.error().ToString()});
+  }
+
+  void SetReadiness(metrics::Readiness readiness) {
+    const bool ready = readiness.ready;
+    monitor_.set_readiness(std::move(readiness));
+    first_worker_.SetServing(ready);
+    for (const auto& other : other_workers_) {
+      other->thread.executor().Post([&own = *other, ready] { own.worker->SetServing(ready); });
+    }
+  }
+
+  // Workers that are stopping are not asked: the census is then empty.
+  Result<Census> CountAll(Context& ctx) {
+    if (!workers_take_posts_) return Census();
+    struct Tally {
+      Census sum;
+      size_t awaited = 0;
+      runtime::Condition grown;
+    };
+    const auto tally = std::make_shared<Tally>();
+    tally->sum = first_worker_.Count();
+    tally->awaited = other_workers_.size();
+    for (const auto& other : other_workers_) {
+      other->thread.executor().Post(
+          [&own = *other, &owner = runtime_.executor(), tally = tally]() mutable {
+            owner.Post([census = own.worker->Count(), tally = std::move(tally)] {
+              tally->sum.Add(census);
+              --tally->awaited;
+              tally->grown.NotifyAll();
+            });
+          });
+    }
+    Context timed = ctx.WithTimeout(kCensusTimeout);
+    while (tally->awaited > 0) RMQ_TRY(tally->grown.Wait(timed));
+    return std::move(tally->sum);
+  }
+
   void Accept(Context& ctx, runtime::Listener& listener) {
     const auto admit = [&](std::unique_ptr<runtime::Stream> stream) {
       HandOver(listener.local().port, std::move(stream));
@@ -123,11 +199,16 @@ class Proxy {
 
   runtime::Runtime& runtime_;
   const WorkerOptions& options_;
+  const Certificate::NoteExpiry note_expiry_;
   Certificate certificate_;
   Worker first_worker_;
+  Monitor monitor_;
+  Reporter reporter_;
   std::vector<std::unique_ptr<WorkerThread>> other_workers_;
   runtime::PreambleOptions preambles_;
   std::vector<std::unique_ptr<runtime::Listener>> listeners_;
+  bool is_stopping_ = false;
+  bool workers_take_posts_ = true;
   runtime::Gate gate_;
 };
 
@@ -137,15 +218,20 @@ Result<void> RunProxy(Context& ctx, runtime::Runtime& runtime, ProxyOptions opti
   auto name_servers = client::NameServers::Parse(options.config.name_servers);
   if (!name_servers.has_value()) return Fail(WithContext(name_servers.error(), "namesrvAddr"));
   RMQ_TRY(CheckAccessKeys(options.config));
+  RMQ_TRY(metrics::Options metrics, MetricsOptionsOf(options.config));
+  metrics.read_process_usage = std::move(options.read_process_usage);
+  if (options.config.name.empty())
+    options.config.name = runtime.network().LocalAddress().ToString();
   const WorkerOptions shared{std::move(options.config), *std::move(name_servers)};
   shared.budget->limit = static_cast<size_t>(shared.config.max_buffered_bytes);
   auto proxy = std::make_unique<Proxy>(runtime, shared, std::move(options.note_expiry));
-  const Result<Endpoint> grpc = proxy->Start(ctx);
+  const Result<Endpoint> grpc = proxy->Start(ctx, std::move(metrics));
+  Context stopping = ctx.WithoutEnd();
   if (grpc.has_value()) {
     if (options.started) options.started(*grpc);
     AwaitStop(ctx, runtime);
+    proxy->AnnounceStop(stopping);
   }
-  Context stopping = ctx.WithoutEnd();
   proxy->Stop(stopping);
   proxy.reset();
   // A proxy that miscounts would refuse everybody in the end.

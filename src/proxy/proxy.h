@@ -8,6 +8,7 @@
 #include <optional>
 
 #include "base/endpoint.h"
+#include "base/process_usage.h"
 #include "base/unique_function.h"
 #include "proxy/proxy_config.h"
 #include "runtime/runtime.h"
@@ -21,6 +22,8 @@ struct ProxyOptions {
   // Is told when the first of its configured certificates expires: at the start, and each time it
   // has looked for new files. Must not suspend.
   std::function<void(std::optional<WallTime>)> note_expiry;
+  // As in config::Launch.
+  std::function<std::optional<ProcessUsage>()> read_process_usage;
 };
 
 // Serves until runtime.stop() or `ctx` is cancelled, then leaves cleanly

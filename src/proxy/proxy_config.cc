@@ -13,6 +13,7 @@
 #include "wire/json.h"
 #include "wire/json_cursor.h"
 #include "wire/pop_headers.h"
+#include "wire/proxy_report.h"
 #include "wire/saved_text.h"
 
 namespace rmq::proxy {
@@ -35,6 +36,13 @@ constexpr ProxyKey kProxyKeys[] = {
     {"rocketMQClusterName", &ProxyConfig::cluster,
      "The cluster whose brokers check users for the proxy. Error messages name it too. A proxy "
      "inside a broker's process uses that broker's cluster."},
+    {"proxyName",
+     &ProxyConfig::name,
+     {"The proxy's name in the Console, and the label node_id of its metrics.", "",
+      "the host's name"}},
+    {"proxyClusterName",
+     &ProxyConfig::own_cluster,
+     {"The label cluster of the proxy's metrics.", "", "rocketMQClusterName"}},
     {"proxyMode", &ProxyConfig::mode,
      "With cluster the proxy runs alone; with local it runs a broker in its process. Also set by "
      "-pm."},
@@ -75,10 +83,29 @@ constexpr ProxyKey kProxyKeys[] = {
      "The number of threads that serve clients. One thread has all connections of an IP address. 0 "
      "means half of the processors, at most 8.",
      0, 256},
+    {"shutdownDelaySeconds",
+     &ProxyConfig::shutdown_delay_seconds,
+     {"How long a proxy that is told to stop goes on serving while its readiness probes fail, so "
+      "that load balancers can take it out.",
+      "s"},
+     0,
+     3600},
     {"grpcShutdownTimeSeconds",
      &ProxyConfig::shutdown_seconds,
      {"How long a stopping proxy waits for calls in progress.", "s"},
      0},
+    {"metricsExporterType", &ProxyConfig::metrics_type,
+     "PROM opens an HTTP port for Prometheus and health probes. DISABLE, OTLP_GRPC and LOG export "
+     "nothing."},
+    {"metricsPromExporterHost",
+     &ProxyConfig::metrics_host,
+     {"The local address of the metrics port.", "", "bindAddress"}},
+    {"metricsPromExporterPort", &ProxyConfig::metrics_port,
+     "The HTTP port for metrics and health probes. A broker has the same default, so change it for "
+     "a proxy on a broker's machine.",
+     0, UINT16_MAX},
+    {"metricsLabel", &ProxyConfig::metrics_labels,
+     "Labels that are added to all metrics, as in zone:a,team:shop."},
     {"tlsMode", &ProxyConfig::tls_mode,
      "The proxy takes plain text and TLS (permissive), only TLS (enforcing) or only plain text "
      "(disabled)."},
@@ -261,6 +288,10 @@ Result<std::vector<std::string>> ReadProxyConfig(std::string_view json, ProxyCon
     } else {
       RMQ_TRY(SetKey(*key, value, config));
     }
+  }
+  if (config.name.size() > wire::kLongestProxyName) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("proxyName: longer than {} bytes", wire::kLongestProxyName));
   }
   if (config.max_invisible_ms > wire::kMaxInvisibleTimeMs) {
     config.max_invisible_ms = wire::kMaxInvisibleTimeMs;

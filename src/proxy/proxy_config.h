@@ -25,6 +25,8 @@ inline constexpr std::string_view kTlsEnforcing = "enforcing";
 struct ProxyConfig {
   std::string name_servers;
   std::string cluster = "DefaultCluster";
+  std::string name;
+  std::string own_cluster;  // empty: `cluster`
   std::string mode = "cluster";
   std::string broker_config_path;
 
@@ -38,7 +40,13 @@ struct ProxyConfig {
   int64_t max_connections_per_address = INT32_MAX;
   int64_t max_buffered_bytes = 512 << 20;
   int64_t worker_count = 0;  // 0: by the number of processors
+  int64_t shutdown_delay_seconds = 0;
   int64_t shutdown_seconds = 5;
+
+  std::string metrics_type = "DISABLE";
+  std::string metrics_host;
+  int64_t metrics_port = 5557;
+  std::string metrics_labels;
 
   std::string tls_mode{kTlsPermissive};
   bool tls_test_mode = false;  // a self-made certificate even if one is configured

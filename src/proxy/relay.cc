@@ -32,11 +32,10 @@ constexpr RequestCode kStoringCodes[] = {
 constexpr RequestCode kGroupCodes[] = {RequestCode::kGetConsumerListByGroup,
                                        RequestCode::kGetConsumerConnectionList,
                                        RequestCode::kCheckClientConfig};
+constexpr RequestCode kPollCodes[] = {RequestCode::kPullMessage, RequestCode::kLitePullMessage,
+                                      RequestCode::kPopMessage};
 // An operator's requests are in none of the lists.
-constexpr RequestCode kOtherClientCodes[] = {RequestCode::kPullMessage,
-                                             RequestCode::kLitePullMessage,
-                                             RequestCode::kPopMessage,
-                                             RequestCode::kAckMessage,
+constexpr RequestCode kOtherClientCodes[] = {RequestCode::kAckMessage,
                                              RequestCode::kBatchAckMessage,
                                              RequestCode::kChangeMessageInvisibleTime,
                                              RequestCode::kQueryConsumerOffset,
@@ -62,11 +61,6 @@ std::string FieldOf(const RemotingCommand& request, std::string_view name,
   if (!value.has_value() && IsAmong(kStoringCodes, request))
     value = request.ext_fields.Find(letter);
   return std::string(value.value_or(""));
-}
-
-void ReplyWith(remoting::Connection& connection, const RemotingCommand& request, ResponseCode code,
-               std::string remark = {}) {
-  connection.Reply(request, wire::MakeResponse(request, code, std::move(remark)));
 }
 
 bool IsRefusal(const Result<RemotingCommand>& answer) {
@@ -109,7 +103,8 @@ class Relay::Tunnel final : public remoting::RequestHandler {
     }
     peer_->CallAsync(request, kRelayTimeout, [upstream, request](Result<RemotingCommand> answer) {
       if (answer.has_value()) return upstream->Reply(request, *std::move(answer));
-      ReplyWith(*upstream, request, ResponseCode::kSystemError, answer.error().ToString());
+      upstream->Reply(request, wire::MakeResponse(request, ResponseCode::kSystemError,
+                                                  answer.error().ToString()));
     });
   }
   void ConnectionClosed(remoting::Connection&) override { introduced_to.clear(); }
@@ -159,28 +154,45 @@ void Relay::Close(Context& ctx) {
   gate_.Close(ctx);
 }
 
+void Relay::Answer(const Peer& peer, const RemotingCommand& request, Tick arrived,
+                   RemotingCommand response) {
+  const CallKind kind{.request = wire::RequestCodeName(request.code),
+                      .answer = wire::ResponseCodeName(response.code),
+                      .result = request.IsOneway() ? "oneway" : "success",
+                      .is_long_poll = IsAmong(kPollCodes, request)};
+  call_times_[kind].Add((runtime_.executor().Now() - arrived) / microseconds(1));
+  peer.connection->Reply(request, std::move(response));
+}
+
+void Relay::Answer(const Peer& peer, const RemotingCommand& request, Tick arrived,
+                   ResponseCode code, std::string remark) {
+  Answer(peer, request, arrived, wire::MakeResponse(request, code, std::move(remark)));
+}
+
 void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
                           RemotingCommand request) {
   const PeerPtr peer = peers_.at(connection->id());
   const RequestCode code = request.request_code();
+  const Tick arrived = runtime_.executor().Now();
   brokers_.delegate().MarkRelayed(connection->peer().ip, request);
   if (peer->under_way >= kMostRelayedOfAPeer || lookups_ >= kMostRelayLookups || budget_->spent()) {
-    return ReplyWith(*connection, request, ResponseCode::kSystemBusy,
-                     "[OVERLOAD]system busy, too many requests are under way at this proxy");
+    return Answer(*peer, request, arrived, ResponseCode::kSystemBusy,
+                  "[OVERLOAD]system busy, too many requests are under way at this proxy");
   }
   const bool is_for_all = code == RequestCode::kHeartBeat || code == RequestCode::kUnregisterClient;
   // With access control some broker has to judge it.
   if (is_for_all && (!gatekeeper_.is_on() || !brokers_.routes().brokers().empty())) {
-    return TellAllBrokers(peer, request);
+    return TellAllBrokers(peer, request, arrived);
   }
   if (!is_for_all && !IsAmong(kStoringCodes, request) && !IsAmong(kGroupCodes, request) &&
-      !IsAmong(kOtherClientCodes, request)) {
-    return ReplyWith(*connection, request, ResponseCode::kRequestCodeNotSupported,
-                     fmt::format("a proxy does not serve request type {}", request.code));
+      !IsAmong(kPollCodes, request) && !IsAmong(kOtherClientCodes, request)) {
+    return Answer(*peer, request, arrived, ResponseCode::kRequestCodeNotSupported,
+                  fmt::format("a proxy does not serve request type {}", request.code));
   }
   const bool wants_route = code == RequestCode::kGetRouteInfoByTopic;
   const std::optional<std::string> broker = wants_route ? std::nullopt : BrokerOf(*peer, request);
-  if (broker.has_value() && brokers_.AddressOf(*broker).has_value()) return Forward(peer, request);
+  if (broker.has_value() && brokers_.AddressOf(*broker).has_value())
+    return Forward(peer, request, arrived);
   // The client may have its route from another proxy, or from an earlier run of this one.
   const size_t bytes = request.body.size();
   ++lookups_;
@@ -189,27 +201,28 @@ void Relay::HandleRequest(const std::shared_ptr<remoting::Connection>& connectio
       gate_, "relay route", [=, this, request = std::move(request)](Context& ctx) {
         Context limited = ctx.WithTimeout(kRelayLookupTimeout);
         if (wants_route) {
-          AnswerRoute(limited, *peer, request);
+          Answer(*peer, request, arrived, RouteFor(limited, *peer, request));
         } else {
           const std::string topic = FieldOf(request, "topic", "b");
           static_cast<void>(
               brokers_.routes().Get(limited, topic.empty() ? config_.cluster : topic));
-          is_for_all ? TellAllBrokers(peer, request) : Forward(peer, request);
+          is_for_all ? TellAllBrokers(peer, request, arrived) : Forward(peer, request, arrived);
         }
         --lookups_;
         budget_->used -= bytes;
       });
 }
 
-void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& request) {
+RemotingCommand Relay::RouteFor(Context& ctx, const Peer& peer, const RemotingCommand& request) {
   if (config_.route_authentication_enabled) {  // ACCESS-21
     const Outcome<void> checked =
         gatekeeper_.CheckSignature(ctx, request, peer.connection->peer().ip);
     if (!checked.has_value()) {
-      return ReplyWith(*peer.connection, request,
-                       checked.error().code == v2::UNAUTHORIZED ? ResponseCode::kNoPermission
-                                                                : ResponseCode::kSystemError,
-                       checked.error().message);
+      return wire::MakeResponse(request,
+                                checked.error().code == v2::UNAUTHORIZED
+                                    ? ResponseCode::kNoPermission
+                                    : ResponseCode::kSystemError,
+                                checked.error().message);
     }
   }
   const std::string topic = FieldOf(request, "topic", "");
@@ -217,9 +230,9 @@ void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& r
   const bool is_unknown = !route.has_value() && route.error().code() == ErrorCode::kNotFound;
   if (!is_unknown) KeepRoute(brokers_, topic);
   if (!route.has_value()) {
-    return ReplyWith(*peer.connection, request,
-                     is_unknown ? ResponseCode::kTopicNotExist : ResponseCode::kSystemError,
-                     route.error().message());
+    return wire::MakeResponse(
+        request, is_unknown ? ResponseCode::kTopicNotExist : ResponseCode::kSystemError,
+        route.error().message());
   }
   const std::string address = AddressForRoutes(config_, peer.connection->local());
   wire::TopicRouteData data = (*route)->data();
@@ -229,16 +242,16 @@ void Relay::AnswerRoute(Context& ctx, const Peer& peer, const RemotingCommand& r
   RemotingCommand response = wire::MakeResponse(request, ResponseCode::kSuccess);
   const bool is_standard = request.ext_fields.Find("acceptStandardJsonOnly") == "true";
   response.body = Bytes::Copy(wire::TopicRouteDataToJson(data, request.version, is_standard));
-  peer.connection->Reply(request, std::move(response));
+  return response;
 }
 
 // These name no broker. The answer waits for all, and has nothing of heartbeat V2: the client then
 // names its subscriptions each time. It is a refusal if a broker refuses, and none accepts.
-void Relay::TellAllBrokers(const PeerPtr& peer, const RemotingCommand& request) {
+void Relay::TellAllBrokers(const PeerPtr& peer, const RemotingCommand& request, Tick arrived) {
   peer->heartbeat.reset();
   std::vector<std::string> names;
   for (const auto& [name, addresses] : brokers_.routes().brokers()) names.push_back(name);
-  if (names.empty()) ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
+  if (names.empty()) Answer(*peer, request, arrived, ResponseCode::kSuccess);
   struct Tally {
     size_t awaited = 0;
     bool is_accepted = false;
@@ -246,22 +259,23 @@ void Relay::TellAllBrokers(const PeerPtr& peer, const RemotingCommand& request) 
   };
   const auto tally = std::make_shared<Tally>(names.size());
   for (const std::string& name : names) {
-    Send(peer, name, request, [peer, name, request, tally](Result<RemotingCommand> answer) {
-      if (IsRefusal(answer)) {
-        tally->refusal = answer->remark;
-        peer->refused_by.insert(name);
-      } else if (!IsPassingFailure(answer) && answer.has_value()) {
-        tally->is_accepted = true;
-        peer->refused_by.erase(name);
-      }
-      if (--tally->awaited > 0) return;
-      if (tally->is_accepted || !tally->refusal.has_value()) {
-        return ReplyWith(*peer->connection, request, ResponseCode::kSuccess);
-      }
-      // A stranger's heartbeat is not kept.
-      if (peer->slot != nullptr && peer->slot->is_stranger()) peer->heartbeat.reset();
-      ReplyWith(*peer->connection, request, ResponseCode::kNoPermission, *tally->refusal);
-    });
+    Send(peer, name, request,
+         [this, peer, name, request, arrived, tally](Result<RemotingCommand> answer) {
+           if (IsRefusal(answer)) {
+             tally->refusal = answer->remark;
+             peer->refused_by.insert(name);
+           } else if (!IsPassingFailure(answer) && answer.has_value()) {
+             tally->is_accepted = true;
+             peer->refused_by.erase(name);
+           }
+           if (--tally->awaited > 0) return;
+           if (tally->is_accepted || !tally->refusal.has_value()) {
+             return Answer(*peer, request, arrived, ResponseCode::kSuccess);
+           }
+           // A stranger's heartbeat is not kept.
+           if (peer->slot != nullptr && peer->slot->is_stranger()) peer->heartbeat.reset();
+           Answer(*peer, request, arrived, ResponseCode::kNoPermission, *tally->refusal);
+         });
   }
   if (request.request_code() == RequestCode::kHeartBeat &&
       request.body.size() <= kLargestKeptHeartbeat) {
@@ -288,27 +302,27 @@ std::optional<std::string> Relay::BrokerOf(const Peer& peer, const RemotingComma
   return candidates.empty() ? std::nullopt : std::optional(candidates.begin()->first);
 }
 
-void Relay::Forward(const PeerPtr& peer, const RemotingCommand& request) {
+void Relay::Forward(const PeerPtr& peer, const RemotingCommand& request, Tick arrived) {
   const std::optional<std::string> broker = BrokerOf(*peer, request);
   if (!broker.has_value()) {
-    return ReplyWith(*peer->connection, request, ResponseCode::kVersionNotSupported,
-                     "the request does not name its broker in the field bname");
+    return Answer(*peer, request, arrived, ResponseCode::kVersionNotSupported,
+                  "the request does not name its broker in the field bname");
   }
   const size_t stores = IsAmong(kStoringCodes, request) ? 1 : 0;
   sends_ += stores;
-  Send(peer, *broker, request, [this, peer, request, stores](Result<RemotingCommand> answer) {
-    sends_ -= stores;
-    remoting::Connection& connection = *peer->connection;
-    if (answer.has_value() && answer->response_code() != ResponseCode::kGoAway) {
-      return connection.Reply(request, *std::move(answer));
-    }
-    // Each error code would say that the message is not stored (HA-4).
-    if (!answer.has_value() && stores > 0 && IsUnknownOutcome(answer.error())) {
-      return connection.Close();
-    }
-    ReplyWith(connection, request, ResponseCode::kServiceNotAvailable,
-              answer.has_value() ? "the broker stops" : answer.error().ToString());
-  });
+  Send(peer, *broker, request,
+       [this, peer, request, arrived, stores](Result<RemotingCommand> answer) {
+         sends_ -= stores;
+         if (answer.has_value() && answer->response_code() != ResponseCode::kGoAway) {
+           return Answer(*peer, request, arrived, *std::move(answer));
+         }
+         // Each error code would say that the message is not stored (HA-4).
+         if (!answer.has_value() && stores > 0 && IsUnknownOutcome(answer.error())) {
+           return peer->connection->Close();
+         }
+         Answer(*peer, request, arrived, ResponseCode::kServiceNotAvailable,
+                answer.has_value() ? "the broker stops" : answer.error().ToString());
+       });
 }
 
 void Relay::Send(const PeerPtr& peer, const std::string& broker, RemotingCommand request,

@@ -13,6 +13,7 @@
 
 #include "http2/session.h"
 #include "proxy/brokers.h"
+#include "proxy/census.h"
 #include "proxy/gatekeeper.h"
 #include "proxy/proxy_config.h"
 #include "remoting/bad_frame_log.h"
@@ -38,6 +39,10 @@ class Relay final : private remoting::RequestHandler {
   [[nodiscard]] bool is_idle() const { return sends_ == 0; }
   void Close(Context& ctx);
 
+  [[nodiscard]] size_t connection_count() const { return peers_.size(); }
+  // Of the requests that have been answered.
+  [[nodiscard]] const CallTimes& call_times() const { return call_times_; }
+
  private:
   class Tunnel;
   struct Peer {
@@ -56,11 +61,17 @@ class Relay final : private remoting::RequestHandler {
   void ConnectionClosed(remoting::Connection& connection) override;
   [[nodiscard]] uint32_t MaxFrameSize() const override;
 
-  void AnswerRoute(Context& ctx, const Peer& peer, const wire::RemotingCommand& request);
-  void TellAllBrokers(const PeerPtr& peer, const wire::RemotingCommand& request);
+  // Counts the request, too.
+  void Answer(const Peer& peer, const wire::RemotingCommand& request, Tick arrived,
+              wire::RemotingCommand response);
+  void Answer(const Peer& peer, const wire::RemotingCommand& request, Tick arrived,
+              wire::ResponseCode code, std::string remark = {});
+  wire::RemotingCommand RouteFor(Context& ctx, const Peer& peer,
+                                 const wire::RemotingCommand& request);
+  void TellAllBrokers(const PeerPtr& peer, const wire::RemotingCommand& request, Tick arrived);
   [[nodiscard]] std::optional<std::string> BrokerOf(const Peer& peer,
                                                     const wire::RemotingCommand& request) const;
-  void Forward(const PeerPtr& peer, const wire::RemotingCommand& request);
+  void Forward(const PeerPtr& peer, const wire::RemotingCommand& request, Tick arrived);
   void Send(const PeerPtr& peer, const std::string& broker, wire::RemotingCommand request,
             Brokers::Done done);
 
@@ -72,6 +83,7 @@ class Relay final : private remoting::RequestHandler {
   const std::shared_ptr<http2::Budget> budget_;
   std::map<uint64_t, PeerPtr> peers_;  // by the connection's id
   remoting::BadFrameLog bad_frames_;
+  CallTimes call_times_;
   size_t lookups_ = 0;
   size_t sends_ = 0;
   runtime::Gate gate_;

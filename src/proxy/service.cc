@@ -21,6 +21,7 @@ constexpr seconds kLongestCall{30};
 constexpr seconds kStreamCheckInterval{10};
 constexpr milliseconds kTimeToAnswer{100};
 constexpr std::string_view kTelemetryName = "Telemetry";
+constexpr std::string_view kReceiveName = "ReceiveMessage";
 constexpr std::string_view kChangeName = "ChangeInvisibleDuration";
 
 void RefuseMalformed(http2::Call& call) {
@@ -45,6 +46,7 @@ template <typename Response>
 void AnswerWith(http2::Call& call, Response& response, const Outcome<void>& outcome) {
   if (!outcome.has_value() || !response.has_status())
     SetStatus(*response.mutable_status(), outcome);
+  call.set_answer_code(response.status().code());
   call.Write(Framed(response));
   call.Finish();
 }
@@ -72,6 +74,33 @@ void RefuseCall(http2::Call& call, std::string_view request, const Refusal& refu
 void AnswerOk(http2::Call& call) {
   v2::StatusResponse response;
   AnswerWith(call, response, {});
+}
+
+// The name of the answer's Status, or of the grpc-status of a call that has ended without one.
+std::string_view AnswerName(const http2::Call& call) {
+  using enum http2::GrpcStatus;
+  switch (call.status()) {
+    case kOk:
+      if (call.answer_code() == 0) return "NONE";
+      return v2::Code_Name(static_cast<v2::Code>(call.answer_code()));
+    case kInvalidArgument:
+      return "GRPC_INVALID_ARGUMENT";
+    case kDeadlineExceeded:
+      return "GRPC_DEADLINE_EXCEEDED";
+    case kNotFound:
+      return "GRPC_NOT_FOUND";
+    case kPermissionDenied:
+      return "GRPC_PERMISSION_DENIED";
+    case kResourceExhausted:
+      return "GRPC_RESOURCE_EXHAUSTED";
+    case kUnimplemented:
+      return "GRPC_UNIMPLEMENTED";
+    case kInternal:
+      return "GRPC_INTERNAL";
+    case kUnavailable:
+      return "GRPC_UNAVAILABLE";
+  }
+  return "NONE";
 }
 
 // Tells `holders` of the messages that an answered call has taken from their holder.
@@ -103,7 +132,7 @@ const Service::Method* Service::FindMethod(std::string_view path) {
   static constexpr Method kMethods[] = {
       UnaryMethod<SendMessage>("SendMessage", kBroker),
       UnaryMethod<AckMessage>("AckMessage", kBroker),
-      {"ReceiveMessage", &Service::Receive, &Service::NeedsOf<v2::ReceiveMessageRequest>, kBroker},
+      {kReceiveName, &Service::Receive, &Service::NeedsOf<v2::ReceiveMessageRequest>, kBroker},
       UnaryMethod<ChangeInvisibleDuration>(kChangeName, kBroker),
       UnaryMethod<EndTransaction>("EndTransaction", kBroker),
       {"Heartbeat", &Service::Heartbeat, &Service::NeedsOf<v2::HeartbeatRequest>, kProxy},
@@ -153,6 +182,17 @@ void Service::PeerFinished(const http2::CallPtr& call) {
 
 void Service::AnswerDropped(const http2::Session& session, int32_t stream_id) {
   parts_.leases.holders().AnswerDropped(session.id(), stream_id);
+}
+
+void Service::CallEnded(const http2::Call& call, bool complete) {
+  const Method* method = FindMethod(call.path());
+  if (method == nullptr || method->name == kTelemetryName) return;
+  const CallKind kind{.is_grpc = true,
+                      .request = method->name,
+                      .answer = AnswerName(call),
+                      .result = complete ? "success" : "cancelled",
+                      .is_long_poll = method->name == kReceiveName};
+  call_times_[kind].Add((parts_.runtime.executor().Now() - call.began()) / microseconds(1));
 }
 
 void Service::SessionEnded(const http2::Session& session) {

@@ -6,6 +6,7 @@
 #include <map>
 #include <string_view>
 
+#include "proxy/census.h"
 #include "proxy/parts.h"
 #include "proxy/polls.h"
 
@@ -20,7 +21,11 @@ class Service {
   void MessageArrived(const http2::CallPtr& call, std::string_view message);
   void PeerFinished(const http2::CallPtr& call);
   void AnswerDropped(const http2::Session& session, int32_t stream_id);
+  void CallEnded(const http2::Call& call, bool complete);
   void SessionEnded(const http2::Session& session);
+
+  // Of the calls that have ended, but for Telemetry.
+  [[nodiscard]] const CallTimes& call_times() const { return call_times_; }
 
   // Ends the Telemetry streams whose users are gone or have lost their rights, until `ctx` ends.
   void RecheckStreams(Context& ctx);
@@ -75,6 +80,7 @@ class Service {
 
   const Parts& parts_;
   Polls polls_;
+  CallTimes call_times_;
   std::map<StreamKey, Stream> streams_;  // of Telemetry
   size_t unchecked_bytes_ = 0;           // of the requests that wait for their check
   uint64_t last_stream_ = 0;

@@ -29,7 +29,7 @@ Worker::Worker(runtime::Runtime& runtime, const WorkerOptions& options)
                 .per_address = static_cast<size_t>(config_.max_connections_per_address),
                 .shared = options.counts}),
       relay_(runtime, config_, brokers_, gatekeeper_, limiter_, options.budget),
-      ports_(runtime, config_, service_, relay_, limiter_, options.budget),
+      ports_(runtime, config_, service_, health_, relay_, limiter_, options.budget),
       refusals_(runtime.log(), "proxy") {
   clients_.WhenLeaving([this](Client& client) {
     registrar_.Unregister(client);
@@ -52,7 +52,17 @@ void Worker::Adopt(uint16_t port, std::unique_ptr<runtime::Stream> stream, TlsOf
   if (!ports_.Admit(std::move(stream), std::move(tls))) refusals_.NoteNoRoom(port);
 }
 
+Census Worker::Count() const {
+  Census census{.calls = service_.call_times(),
+                .grpc_connections = static_cast<int64_t>(ports_.grpc_connection_count()),
+                .remoting_connections = static_cast<int64_t>(relay_.connection_count())};
+  census.AddCalls(relay_.call_times());
+  census.AddClients(clients_);
+  return census;
+}
+
 void Worker::Stop(Context& ctx) {
+  health_.Stop();
   ports_.Drain();
   service_.Stop();
   Context grace = ctx.WithTimeout(seconds(config_.shutdown_seconds));

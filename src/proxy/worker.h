@@ -29,6 +29,9 @@ class Worker {
 
   // `stream` has left its executor. It is dropped if there is no room. REQUIRES: before Stop.
   void Adopt(uint16_t port, std::unique_ptr<runtime::Stream> stream, TlsOffer tls);
+  [[nodiscard]] Census Count() const;
+  // What the health service says until Stop.
+  void SetServing(bool serving) { health_.SetServing(serving); }
   // PROXY-7. To be called before the destructor.
   void Stop(Context& ctx);
 
@@ -46,6 +49,7 @@ class Worker {
   Traces traces_;
   const Parts parts_;
   Service service_;
+  Health health_;
   runtime::ConnectionLimiter limiter_;  // of both ports
   Relay relay_;
   Ports ports_;

@@ -28,8 +28,8 @@ inline constexpr auto kKeys = std::to_array<Key>({
       "", "tls.server.mode"}},
     {"tls.http.mode",
      "",
-     {"The mode of the Console's port and the metrics port. Write permissive for probes and "
-      "scrapers without TLS.",
+     {"The mode of the Console's port and the metrics port. Health probes need no TLS unless this "
+      "key itself says enforcing. Write permissive for scrapers without TLS.",
       "", "tls.server.mode"}},
     {"tls.server.certPath",
      "",

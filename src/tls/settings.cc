@@ -75,6 +75,8 @@ class Given {
     return {};
   }
 
+  [[nodiscard]] bool Has(const std::string& key) const { return by_key_.contains(key); }
+
   std::optional<Option> Take(const std::string& key) {
     RMQ_ASSERT(std::ranges::count(kKeys, key, &Key::name) == 1);
     auto node = by_key_.extract(key);
@@ -206,6 +208,7 @@ Result<Settings> ReadSettings(Context& ctx, runtime::FileSystem& files, Role pro
   RMQ_TRY(const Mode mode, given.TakeOneOf("tls.server.mode", kModeNames, Mode::kPermissive));
   settings.remoting_mode = mode;
   RMQ_TRY(settings.replication_mode, given.TakeOneOf("tls.replication.mode", kModeNames, mode));
+  settings.plain_probes = !given.Has("tls.http.mode");
   RMQ_TRY(settings.http_mode, given.TakeOneOf("tls.http.mode", kModeNames, mode));
   RMQ_TRY(settings.use_tls, given.TakeOneOf("tls.enable", kFlagNames, false));
   RMQ_TRY(const Policy common, TakeVersionsAndCiphers(given));

@@ -31,7 +31,8 @@ struct Settings {
   Mode remoting_mode = Mode::kPermissive;
   Mode replication_mode = Mode::kPermissive;
   Mode http_mode = Mode::kPermissive;
-  bool use_tls = false;  // for calls to RocketMQ's servers
+  bool plain_probes = true;  // An enforcing HTTP port lets them through (METRICS-24).
+  bool use_tls = false;      // for calls to RocketMQ's servers
   EndpointSettings server{.policy = {.role = Role::kServer}};
   EndpointSettings client;
   EndpointSettings webhook;

@@ -88,8 +88,10 @@ Result<void> TlsNetwork::PrepareDialing(Context& ctx) {
 
 std::unique_ptr<runtime::Listener> TlsNetwork::SecureListener(
     Protocol protocol, std::unique_ptr<runtime::Listener> plain) {
-  const Mode mode = settings_.mode(protocol);
+  Mode mode = settings_.mode(protocol);
   if (mode == Mode::kDisabled) return plain;
+  // METRICS-24: the HTTP server refuses each plain request that is no probe.
+  if (protocol == Protocol::kHttp && settings_.plain_probes) mode = Mode::kPermissive;
   if (!std::exchange(told_of_certificate_, true)) {
     RMQ_LOG(world_.log(), kInfo, "tls", "TLS serves with {}", server_.Describe());
   }
