@@ -4,6 +4,7 @@ rmq_library(NAME broker
     admin/group_admin.cc
     admin/lag_meter.cc
     admin/measures.cc
+    admin/proxy_reports.cc
     admin/query_processor.cc
     admin/store_admin.cc
     admin/surveyor.cc

@@ -53,7 +53,8 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       config_admin_(self, core.settings, *core.store, core.metadata.topics(), core.stats,
                     *core.replication),
       user_admin_(self, core.guard, core.metadata.users(), changes_, *core.replication),
-      surveyor_(self, *core.store, core.metadata),
+      surveyor_(self, *core.store, core.metadata, core.stats.traffic),
+      proxy_reports_(self.runtime.executor().Now()),
       measures_(self, *core.store, core.metadata, core.stats.traffic),
       lag_(self, *core.store, core.metadata, core.stats.traffic),
       dispatcher_(self.runtime, self.requests, RequestsOfRole(),
@@ -422,7 +423,19 @@ Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
   return ctx.Check();
 }
 
+// CONSOLE-65. The rule of its request code lets in all users that may read the broker's status.
+Answer BrokerService::TakeProxyReport(Request& request) {
+  if (self_.config.access.enforces() && !core_.guard.IsOfSuperUser(request.command())) {
+    return request.Refuse(wire::ResponseCode::kNoPermission,
+                          "only a Super user may report a proxy");
+  }
+  RMQ_TRY(
+      proxy_reports_.Take(AsText(request.command().body.view()), self_.runtime.executor().Now()));
+  return request.Ok();
+}
+
 Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
+  if (request.command().ext_fields.Find(wire::kProxyReportField)) return TakeProxyReport(request);
   const auto inspected = request.command().ext_fields.Find(wire::kInspectField);
   if (inspected == wire::kInspectStore) return store_admin_.InspectStore(ctx, request);
   if (inspected == wire::kInspectTransactions) return transactions_.Inspect(request);
@@ -456,8 +469,12 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   const auto since = request.command().ext_fields.Find(wire::kSurveyField);
   if (!since.has_value()) return request.OkWithJson(state);
   DescribeSendTimes(dispatcher_.stats(), state.table);
+  if (const auto p99 = core_.stats.broker.send_p99()) {
+    state.table["sendMicrosP99"] = fmt::to_string(p99->count());
+  }
   DescribeProcess(ctx, self_.config, state.table);
   wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
+  if (self_.role.master()) survey.proxies = proxy_reports_.Survey(ctx.Now());
   survey.status = std::move(state.table);
   survey.status["fileReservedTime"] = fmt::to_string(self_.config.reserved_hours());
   core_.replication->DescribeHistory(survey.status);

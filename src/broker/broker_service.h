@@ -8,6 +8,7 @@
 #include "broker/admin/group_admin.h"
 #include "broker/admin/lag_meter.h"
 #include "broker/admin/measures.h"
+#include "broker/admin/proxy_reports.h"
 #include "broker/admin/query_processor.h"
 #include "broker/admin/store_admin.h"
 #include "broker/admin/surveyor.h"
@@ -91,6 +92,7 @@ class BrokerService {
   Answer DeleteTopicAndWakeReaders(Context& ctx, Request& request);
   Answer ListDelayOffsets(Request& request);
   Answer DescribeBroker(Context& ctx, Request& request);
+  remoting::Answer TakeProxyReport(remoting::Request& request);
 
   BrokerCore& core_;
   const LocalBroker& self_;
@@ -123,6 +125,7 @@ class BrokerService {
   ConfigAdmin config_admin_;
   UserAdmin user_admin_;
   Surveyor surveyor_;
+  ProxyReports proxy_reports_;
   Measures measures_;
   LagMeter lag_;
 

@@ -15,13 +15,14 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPER
 # What the Console knows, without a cluster and without HTTP: the simulator writes recordings with it.
 rmq_library(NAME console_model
   SRCS dead_letter_marks.cc drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
+       proxy_roster.cc
   DEPS rmq::filter rmq::runtime)
 
 rmq_library(NAME console
   SRCS
     access.cc apache_surveyor.cc audit.cc call.cc console.cc input.cc pages.cc poller.cc recordings.cc routes.cc
     alerts.cc clusters.cc masks.cc saved_lines.cc webhook.cc
-    api_allocation.cc api_filter_steps.cc api_held.cc api_kv.cc api_retry_policy.cc api_store.cc
+    api_allocation.cc api_filter_steps.cc api_held.cc api_kv.cc api_proxies.cc api_retry_policy.cc api_store.cc
     openapi.cc shapes.cc status_keys.cc users.cc
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_send.cc api_topics.cc browser.cc messages.cc

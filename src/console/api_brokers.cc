@@ -38,6 +38,16 @@ std::string_view RoleOf(const BrokerState& broker, const State& state) {
   return succeeded ? "follower" : "leader";
 }
 
+// What tells the brokers of one name apart, also when their roles change. Empty for a lone broker.
+std::string MemberName(const BrokerState& broker, const State& state) {
+  if (std::ranges::count(state.brokers, broker.name, &BrokerState::name) == 1) return {};
+  if (!broker.elects()) return fmt::format("#{}", broker.id);
+  const std::string_view id = StatusText(broker, "brokerControllerId");
+  if (!id.empty()) return fmt::format("#{}", id);
+  const std::string_view self = StatusText(broker, "dLegerSelfId");
+  return self.empty() ? broker.address : std::string(self);
+}
+
 // A replica stores half messages, but does not keep track of them.
 Json OpenTransactions(const BrokerState& broker, Json row) {
   Unknown unknown;
@@ -112,6 +122,7 @@ Json BrokerRow(const BrokerState& broker, const State& state) {
   const Json row =
       Json::Object({{"name", broker.name},
                     {"id", broker.id},
+                    {"member", Json::TextOrNull(MemberName(broker, state))},
                     {"address", broker.address},
                     {"cluster", broker.cluster},
                     {"role", RoleOf(broker, state)},
@@ -125,6 +136,8 @@ Json BrokerRow(const BrokerState& broker, const State& state) {
                     {"writable", broker.seen == 0 || (broker.permission & wire::kPermWrite) != 0},
                     {"inRate", unknown("inRate", broker.in_rate, no_rate)},
                     {"outRate", unknown("outRate", broker.out_rate, no_rate)},
+                    {"sendP99Ms", unknown("sendP99Ms", broker.load.send_p99_ms,
+                                          "it has had no sends lately, or does not tell")},
                     {"diskUsed", unknown("diskUsed", DiskUsed(broker), "it has not told")},
                     {"term", TermOf(broker)},
                     {"replicasInSync", ReplicasInSync(broker)},
@@ -245,6 +258,7 @@ Listing BrokerListing(const State& state) {
                 {"started", [&all](size_t i) { return Key(StatusCount(all[i], "bootTimestamp")); }},
                 {"inRate", [&all](size_t i) { return Key(all[i].in_rate); }},
                 {"outRate", [&all](size_t i) { return Key(all[i].out_rate); }},
+                {"sendP99Ms", [&all](size_t i) { return Key(all[i].load.send_p99_ms); }},
                 {"diskUsed", [&all](size_t i) { return Key(DiskUsed(all[i])); }},
                 {"behindBytes", [&all](size_t i) { return Key(all[i].behind_bytes); }}}};
 }

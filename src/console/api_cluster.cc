@@ -48,6 +48,7 @@ Reply GetOverview(Call& call) {
                     {"lag", unknown("lag", state.lag, "no broker is known")},
                     {"nameServers", name_servers},
                     {"brokers", BrokerListing(state).Top("", state.brokers.size())},
+                    {"proxies", ProxyListing(state).Top("", state.proxies.size())},
                     {"laggards", GroupListing(state, false).Top("-lag", kTopRows)},
                     {"busiest", TopicListing(call, TopicKind::kNormal).Top("-inRate", kTopRows)},
                     {"alarms", AlarmRows(state)}});
@@ -65,8 +66,9 @@ Reply GetHistory(Call& call) {
       {"cluster", {Of::kCluster, {"inRate", "outRate", "lag"}}},
       {"broker",
        {Of::kBroker,
-        {"inRate", "outRate", "behindBytes", "inBytesRate", "sendMs", "cpuCores", "memoryBytes"}}},
-      {"topic", {Of::kTopic, {"inRate"}}},
+        {"inRate", "outRate", "behindBytes", "inBytesRate", "sendMs", "sendP99Ms", "cpuCores",
+         "memoryBytes"}}},
+      {"topic", {Of::kTopic, {"inRate", "inBytesRate"}}},
       {"group", {Of::kGroup, {"outRate", "lag", "lagSeconds"}}}};
   const History& history = call.source.history();
   const int64_t end = call.state->at;

@@ -65,6 +65,8 @@ Json TopicRow(const TopicState& topic, const State& state, const History& histor
        {"brokers", brokers},
        {"messages", unknown("messages", topic.messages, "a broker has not been asked for it yet")},
        {"inRate", unknown("inRate", topic.in_rate, "no broker that answers has counted it twice")},
+       {"inBytesRate",
+        unknown("inBytesRate", topic.in_bytes_rate, "no master has counted its bytes")},
        {"lastWrite", Json::TimeOrNull(topic.last_write)},
        {"retentionHours", unknown("retentionHours", RetentionHours(topic), "no broker has told")},
        {"groups", topic.groups.size()},
@@ -211,6 +213,7 @@ Listing TopicListing(const Call& call, std::optional<TopicKind> kind) {
                 {"queues", [&all](size_t i) { return Key(QueueCount(all[i])); }},
                 {"messages", [&all](size_t i) { return Key(all[i].messages); }},
                 {"inRate", [&all](size_t i) { return Key(all[i].in_rate); }},
+                {"inBytesRate", [&all](size_t i) { return Key(all[i].in_bytes_rate); }},
                 {"lastWrite", [&all](size_t i) { return Key(all[i].last_write); }},
                 {"retentionHours", [&all](size_t i) { return Key(RetentionHours(all[i])); }},
                 {"groups", [&all](size_t i) { return Key(int64_t{std::ssize(all[i].groups)}); }}}};

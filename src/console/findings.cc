@@ -299,18 +299,30 @@ void FindPopBacklog(const GroupState& group, double patience, Findings& findings
        "stays, look at the members' logs."});
 }
 
+// CONSOLE-69. A few retries are what retries are for.
+Finding RetriesFinding(const GroupState& group, const TopicState& retries, const State& state) {
+  constexpr double kAlarmingShare = 0.1;
+  double arrived = 0;
+  for (const std::string_view name : group.topics)
+    arrived += state.FindTopic(name)->recent_messages;
+  const double share = retries.recent_messages /
+                       std::max({arrived, group.recent_messages, retries.recent_messages, 1.0});
+  const std::string ago = SpanInWords(static_cast<double>(state.at - retries.last_write) / 1000);
+  return {"retries", share >= kAlarmingShare ? Level::kWarning : Level::kInfo,
+          share >= kAlarmingShare
+              ? fmt::format(
+                    "The listener fails: {:.0f} % of the messages come again, the last one {} ago.",
+                    share * 100, ago)
+              : fmt::format("A few messages come again, the last one {} ago.", ago),
+          fmt::format("Look at the consumers' logs and at the messages of {}.", retries.name)};
+}
+
 void FindFailures(const GroupState& group, const State& state, Findings& findings) {
   const auto is_recent = [&](const TopicState* topic) {
     return topic != nullptr && topic->last_write > 0 && state.at - topic->last_write < kRecentMs;
   };
   const TopicState* retries = state.FindTopic(wire::RetryTopic(group.name));
-  if (is_recent(retries)) {
-    findings.push_back(
-        {"retries", Level::kWarning,
-         fmt::format("The listener fails: messages come again, the last one {} ago.",
-                     SpanInWords(static_cast<double>(state.at - retries->last_write) / 1000)),
-         fmt::format("Look at the consumers' logs and at the messages of {}.", retries->name)});
-  }
+  if (is_recent(retries)) findings.push_back(RetriesFinding(group, *retries, state));
   if (group.open_dead_letters > 0) {
     findings.push_back(
         {"dead_letters",
@@ -488,6 +500,34 @@ std::vector<Finding> FindingsOf(const TopicState& topic) {
   return findings;
 }
 
+// CONSOLE-66, CONSOLE-67.
+std::vector<Finding> FindingsOf(const ProxyState& proxy, const State& state) {
+  constexpr int64_t kFewestFailedCalls = 5;
+  constexpr int64_t kCallsForEachFailure = 20;
+  const wire::ProxyReport& report = *proxy.report;
+  const std::string span = SpanInWords(static_cast<double>(state.at - proxy.seen) / 1000);
+  if (proxy.status == ProxyState::Status::kDown) {
+    return {{"proxy_down", Level::kError,
+             fmt::format("The proxy at {} has not reported for {}.", report.address, span),
+             "Look at its process, its log and the network. It is shown for an hour."}};
+  }
+  if (proxy.status == ProxyState::Status::kStopped) {
+    const bool others = std::ranges::any_of(state.proxies, &ProxyState::up);
+    return {{"proxy_stopped", others ? Level::kInfo : Level::kWarning,
+             others ? fmt::format("The proxy was stopped {} ago.", span)
+                    : fmt::format("The proxy was stopped {} ago. No other proxy is up.", span),
+             "Start it if clients need it. It is shown for 15 minutes."}};
+  }
+  if (!proxy.up() || report.failed_calls < kFewestFailedCalls ||
+      report.failed_calls <= report.calls / kCallsForEachFailure) {
+    return {};
+  }
+  return {{"proxy_failing", Level::kWarning,
+           fmt::format("{} of the proxy's {} calls have failed in the last minute.",
+                       report.failed_calls, report.calls),
+           "Look at the brokers, and at whether the proxy reaches them."}};
+}
+
 std::vector<Alarm> AlarmsOf(const State& state) {
   std::vector<Alarm> alarms;
   const auto add = [&](const std::vector<Finding>& findings, std::string_view kind,
@@ -506,6 +546,7 @@ std::vector<Alarm> AlarmsOf(const State& state) {
         "nameserver", server.address);
   }
   for (const BrokerState& broker : state.brokers) add(broker.findings, "broker", broker.address);
+  for (const ProxyState& proxy : state.proxies) add(proxy.findings, "proxy", proxy.report->id);
   for (const GroupState& group : state.groups) add(group.findings, "group", group.name);
   for (const TopicState& topic : state.topics) add(FindingsOf(topic), "topic", topic.name);
   std::ranges::stable_sort(alarms, std::greater<>(),

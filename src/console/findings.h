@@ -12,12 +12,13 @@ namespace rmq::console {
 std::vector<Finding> FindingsOf(const GroupState& group, const State& state);
 std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state);
 std::vector<Finding> FindingsOf(const TopicState& topic);
+std::vector<Finding> FindingsOf(const ProxyState& proxy, const State& state);
 
 // A warning or an error, and what has it. A server's `name` is its address; it points into the
 // State.
 struct Alarm {
   Finding finding;
-  std::string_view kind;  // nameserver, broker, group or topic
+  std::string_view kind;  // nameserver, broker, proxy, group or topic
   std::string_view name;
 };
 // The worst first; of equal ones, those of servers.

@@ -30,6 +30,11 @@ Reply GetWaiting(Call& call);
 Reply PutWritable(Call& call);
 Reply DeleteBroker(Call& call);
 
+// api_proxies.cc
+Listing ProxyListing(const State& state);
+Reply GetProxies(Call& call);
+Reply GetProxy(Call& call);
+
 // api_config.cc
 Reply GetConfig(Call& call);
 Reply PostConfigPreview(Call& call);

@@ -35,11 +35,14 @@ void History::Add(const State& state) {
     Note(next, Of::kBroker, broker.address, "behindBytes", AsReal(broker.behind_bytes));
     Note(next, Of::kBroker, broker.address, "inBytesRate", broker.load.in_bytes_rate);
     Note(next, Of::kBroker, broker.address, "sendMs", broker.load.send_ms);
+    Note(next, Of::kBroker, broker.address, "sendP99Ms", broker.load.send_p99_ms);
     Note(next, Of::kBroker, broker.address, "cpuCores", broker.load.cpu_cores);
     Note(next, Of::kBroker, broker.address, "memoryBytes", broker.load.memory_bytes);
   }
-  for (const TopicState& topic : state.topics)
+  for (const TopicState& topic : state.topics) {
+    Note(next, Of::kTopic, topic.name, "inBytesRate", topic.in_bytes_rate);
     Note(next, Of::kTopic, topic.name, "inRate", topic.in_rate);
+  }
   for (const GroupState& group : state.groups) {
     Note(next, Of::kGroup, group.name, "lag", AsReal(group.lag));
     Note(next, Of::kGroup, group.name, "lagSeconds", group.lag_seconds);

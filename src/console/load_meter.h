@@ -19,6 +19,7 @@ class LoadMeter {
     BrokerLoad load{.in_bytes_rate = rate(bytes_, "putMessageSizeTotal"),
                     .memory_bytes = broker.Number("processResidentBytes")};
     if (sends && send_micros && *sends > 0) load.send_ms = *send_micros / *sends / 1000;
+    if (const auto p99 = broker.Number("sendMicrosP99")) load.send_p99_ms = *p99 / 1000;
     if (cpu_micros) load.cpu_cores = *cpu_micros / 1e6;
     return load;
   }

@@ -1,6 +1,9 @@
-// Meter turns the steps of a count into a rate over the last moments.
+// Meter turns the steps of a count into a rate over the last moments, and RecentCount into a sum
+// over the last minutes.
 #pragma once
 
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <optional>
 #include <vector>
@@ -36,6 +39,24 @@ class Meter {
     int64_t count;
   };
   std::vector<Sample> samples_;
+};
+
+// A step's weight halves every five minutes, so it keeps no samples.
+class RecentCount {
+ public:
+  void Add(int64_t at, int64_t step) {
+    count_ = At(at) + static_cast<double>(step);
+    at_ = at;
+  }
+  [[nodiscard]] double At(int64_t at) const {
+    constexpr double kHalfLifeMs = 300'000;
+    if (count_ == 0) return 0;
+    return count_ * std::exp2(-static_cast<double>(std::max<int64_t>(at - at_, 0)) / kHalfLifeMs);
+  }
+
+ private:
+  double count_ = 0;
+  int64_t at_ = 0;
 };
 
 }  // namespace rmq::console

@@ -32,6 +32,8 @@ void Normalize(int64_t at, wire::BrokerSurvey& survey) {
     time = time > 0 && time < kLatestTimeMs ? time + skew : 0;
   };
   for (wire::SurveyedTopic& topic : survey.topics) {
+    if (topic.sent_bytes)
+      topic.sent_bytes = std::clamp<int64_t>(*topic.sent_bytes, 0, kLargestOffset);
     for (wire::SurveyedQueue& queue : topic.queues) {
       shift(queue.last_write);
       queue.max = std::clamp<int64_t>(queue.max, 0, kLargestOffset);
@@ -186,6 +188,8 @@ void Model::Apply(Observation observation) {
   broker.down_since.reset();
   broker.state.address = observation.address;
   broker.state.ha = std::move(observation.ha);
+  if (auto& proxies = observation.survey->proxies)
+    proxies_.Add(observation.at, *std::move(proxies));
   TakeSurvey(observation.at, *std::move(observation.survey), broker);
   for (const wire::MissingReplica& replica : broker.state.MissingReplicas()) {
     if (replica.addr.empty() || brokers_.contains(replica.addr)) continue;
@@ -271,14 +275,17 @@ void Model::TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) co
   DropGone(survey.whole, survey.topics, survey.gone_topics, broker.topics);
   DropGone(survey.whole, survey.groups, survey.gone_groups, broker.groups);
   if (state.native) {  // It has looked at all rows, also at those that it leaves out.
-    for (auto& [name, topic] : broker.topics) topic.stored.Add(at, 0, window_ms_);
+    for (auto& [name, topic] : broker.topics) {
+      topic.stored.Add(at, 0, window_ms_);
+      topic.sent_bytes.Add(at, 0, window_ms_);
+    }
     for (auto& [name, group] : broker.groups) group.consumed.Add(at, 0, window_ms_);
   }
   for (wire::SurveyedTopic& row : survey.topics) {
     Topic& topic = broker.topics[row.name];
     if (topic.row == nullptr && state.native &&
         !survey.whole) {  // It was made since the last survey.
-      TakeTopic(seen_before, {}, topic);
+      TakeTopic(seen_before, {.sent_bytes = 0}, topic);
     }
     TakeTopic(at, std::move(row), topic);
   }
@@ -301,6 +308,12 @@ void Model::TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const {
   }
   if (topic.row == nullptr) topic.first_seen = at;
   if (row.counted) topic.stored.Add(at, step, window_ms_);
+  topic.recent.Add(at, step);
+  if (row.sent_bytes.has_value()) {
+    const int64_t now = *row.sent_bytes;
+    const int64_t before = topic.row == nullptr ? now : topic.row->sent_bytes.value_or(now);
+    topic.sent_bytes.Add(at, std::max<int64_t>(now - before, 0), window_ms_);
+  }
   topic.row = std::make_shared<const wire::SurveyedTopic>(std::move(row));
 }
 
@@ -324,6 +337,7 @@ void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {
     }
   }
   if (row.counted) group.consumed.Add(at, step, window_ms_);
+  group.recent.Add(at, step);
   group.as_of = at;
   if (row.members.empty()) {
     group.joined_at = 0;
@@ -371,6 +385,8 @@ std::shared_ptr<const State> Model::StateAt(int64_t at, const DeadLetterMarks& m
     *state->lag += group.lag.value_or(0);
   }
   for (BrokerState& broker : state->brokers) broker.findings = FindingsOf(broker, *state);
+  state->proxies = proxies_.At(at);
+  for (ProxyState& proxy : state->proxies) proxy.findings = FindingsOf(proxy, *state);
   return state;
 }
 
@@ -422,6 +438,8 @@ void Model::AddTopics(const Sources& sources, State& state) {
       TopicState& topic = (next++)->second;
       topic.parts.push_back({at, known.row});
       AddRate(topic.in_rate, *at, known.stored.PerSecond());
+      if (known.row->sent_bytes) AddRate(topic.in_bytes_rate, *at, known.sent_bytes.PerSecond());
+      topic.recent_messages += known.recent.At(state.at);
       if (!known.row->counted) topic.messages.reset();
       for (const wire::SurveyedQueue& queue : known.row->queues) {
         if (topic.messages.has_value()) *topic.messages += queue.max - queue.min;
@@ -433,6 +451,7 @@ void Model::AddTopics(const Sources& sources, State& state) {
   for (auto& [name, topic] : topics) {
     topic.name = name;
     topic.kind = KindOfTopic(name, of_servers);
+    if (topic.kind != TopicKind::kNormal) topic.in_bytes_rate.reset();  // Brokers write to these.
     state.topics.push_back(std::move(topic));
   }
 }
@@ -462,6 +481,7 @@ void Model::AddGroups(const Sources& sources, State& state) {
       group.parts.push_back({at, known.row});
       AddRate(group.parts.back().out_rate, *at, known.consumed.PerSecond());
       AddRate(group.out_rate, *at, known.consumed.PerSecond());
+      group.recent_messages += known.recent.At(state.at);
       AddQueues(*at, *broker, known, group);
       if (IsPop(known.row->consume_type)) group.consume_type = known.row->consume_type;
       if (!at->up() || known.row->members.empty()) continue;

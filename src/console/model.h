@@ -13,6 +13,7 @@
 #include "console/drop_counter.h"
 #include "console/load_meter.h"
 #include "console/meter.h"
+#include "console/proxy_roster.h"
 #include "console/state.h"
 
 namespace rmq::console {
@@ -75,6 +76,8 @@ class Model {
   struct Topic {
     std::shared_ptr<const wire::SurveyedTopic> row;
     Meter stored;
+    Meter sent_bytes;
+    RecentCount recent;
     int64_t first_seen = 0;
   };
   // The last move of a group's offset in one queue.
@@ -85,6 +88,7 @@ class Model {
   struct Group {
     std::shared_ptr<const wire::SurveyedGroup> row;
     Meter consumed;
+    RecentCount recent;
     int64_t as_of = 0;
     int64_t joined_at = 0;  // since when it has had members without a break; 0: it has none
     std::map<std::string, std::vector<Move>> moves;  // beside row->progress
@@ -126,6 +130,7 @@ class Model {
   int64_t window_ms_;
   std::map<std::string, NameServer> name_servers_;
   std::map<std::string, Broker> brokers_;  // by address
+  ProxyRoster proxies_;
 };
 
 }  // namespace rmq::console

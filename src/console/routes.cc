@@ -57,6 +57,9 @@ const std::vector<Route>& Routes() {
       {"DELETE", "alerts/rule", [](Call& call) { return call.alerts->Delete(call); }, "Delete a rule",
        "{name: text}", "{ok: bool}", kAdmin, "alert.delete"},
 
+      {"GET", "proxies", GetProxies, "List proxies", "Paging", "{...Page, items: [ProxyRow]}"},
+      {"GET", "proxies/{name}", GetProxy, "One proxy", "", "Proxy"},
+
       {"GET", "brokers", GetBrokers, "List brokers", "Paging", "{...Page, items: [BrokerRow]}"},
       {"GET", "brokers/{address}", GetBroker, "One broker", "", "Broker"},
       {"DELETE", "brokers/{address}", DeleteBroker, "Forget a broker that is gone for good", "", "{ok: bool}",

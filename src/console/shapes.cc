@@ -43,10 +43,16 @@ AclUserRow = {name: text, type: UserType, enabled: bool, entries: int, differenc
 AclUser = {...Partial, name: text, differences: UserDifferences, entries: [{...AclEntry, brokers: [text]}],
   brokers: [{server: text, address: text, user: {type: UserType, enabled: bool}?}]}
 
-BrokerRow = {name: text, id: int, address: text, cluster: text,
+ProxyRow = {name: text, address: text, state: 'up' | 'stopped' | 'down' | 'unknown', seen: time, version: text,
+  started: time, producers: int?, consumers: int?, grpcConnections: int?, remotingConnections: int?,
+  callRate: number?, failureRate: number?, ...Unknown}
+Proxy = {...ProxyRow, ...OfState, findings: [Finding],
+  clients: [{type: text, group: text?, language: text, count: int}]}
+
+BrokerRow = {name: text, id: int, member: text?, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,
   version: text?, serverVersion: text?, native: bool, started: time?, writable: bool, inRate: number?, outRate: number?,
-  diskUsed: number?, term: int?, replicasInSync: int?, behindBytes: int?, ...Unknown}
+  sendP99Ms: number?, diskUsed: number?, term: int?, replicasInSync: int?, behindBytes: int?, ...Unknown}
 Broker = {...BrokerRow, ...OfState, findings: [Finding],
   status: [{key: text, value: text, section: text, meaning: text?}],
   replication: {mode: text?, logEnd: offset?, term: int?, master: text?, epochs: [{term: int, begin: offset}],
@@ -75,7 +81,7 @@ Config = {...Partial, servers: [{server: text, address: text, described: bool, f
 Perm = 'RW' | 'R' | 'W' | '-'
 TopicRow = {name: text, kind: 'normal' | 'retry' | 'dlq' | 'system', type: text, perm: Perm,
   queues: int, brokers: [text], messages: int?, inRate: number?, lastWrite: time?, groups: int,
-  retentionHours: number?, spark: [number], ...Unknown}
+  inBytesRate: number?, retentionHours: number?, spark: [number], ...Unknown}
 Topic = {...TopicRow, ...OfState, findings: [Finding],
   configs: [{broker: text, readQueues: int, writeQueues: int, perm: Perm, order: bool, type: text}],
   queueList: [{broker: text, queue: int, min: offset, max: offset, lastWrite: time?}],
@@ -105,8 +111,8 @@ Move = {...Queue, from?: offset, to: offset, change?: int}
 
 Overview = {...OfState, ...Unknown, topics: int, groups: int, messages: int, inRate: number?,
   outRate: number?, lag: int?, nameServers: [{address: text, up: bool, why: text?}],
-  brokers: [BrokerRow], laggards: [GroupRow], busiest: [TopicRow],
-  alarms: [{...Finding, kind: 'broker' | 'nameserver' | 'group' | 'topic', name: text}]}
+  brokers: [BrokerRow], proxies: [ProxyRow], laggards: [GroupRow], busiest: [TopicRow],
+  alarms: [{...Finding, kind: 'broker' | 'nameserver' | 'proxy' | 'group' | 'topic', name: text}]}
 
 Mark = 'open' | 'resent' | 'dismissed'
 Message = {id: text, offsetId: text, place: text, ...Queue, offset: offset, tag: text?, keys: [text],

@@ -48,6 +48,7 @@ struct NameServerState {
 struct BrokerLoad {
   std::optional<double> in_bytes_rate;
   std::optional<double> send_ms;  // the mean
+  std::optional<double> send_p99_ms;
   std::optional<double> cpu_cores;
   std::optional<double> memory_bytes;
 };
@@ -88,6 +89,18 @@ struct BrokerState {
   std::optional<double> Number(const std::string& key) const;
 };
 
+// CONSOLE-66.
+struct ProxyState {
+  // kUnknown: it has not been heard of, but no master has listened.
+  enum class Status : uint8_t { kUp, kStopped, kDown, kUnknown };
+  std::shared_ptr<const wire::ProxyReport> report;  // its last
+  int64_t seen = 0;
+  Status status = Status::kUnknown;
+  std::vector<Finding> findings;
+
+  bool up() const { return status == Status::kUp; }
+};
+
 enum class TopicKind : uint8_t { kNormal, kRetry, kDlq, kSystem };
 
 struct TopicState {
@@ -100,6 +113,8 @@ struct TopicState {
   std::vector<Part> parts;
   std::optional<int64_t> messages = 0;
   std::optional<double> in_rate;
+  std::optional<double> in_bytes_rate;
+  double recent_messages = 0;  // stored lately: see RecentCount
   int64_t last_write = 0;
   std::vector<size_t> groups;  // that consume it, in State::groups
 };
@@ -143,6 +158,7 @@ struct GroupState {
   std::optional<double> out_rate;
   // The longest time for which an offset has lately stood at a message and then moved on.
   double longest_pause_seconds = 0;
+  double recent_messages = 0;  // consumed lately: see RecentCount
   int64_t retrying = 0;
   int64_t dead_letters = 0;
   int64_t open_dead_letters = 0;  // neither resent nor dismissed
@@ -161,6 +177,7 @@ struct State {
   int64_t at = 0;
   std::vector<NameServerState> name_servers;
   std::vector<BrokerState> brokers;  // by name and id
+  std::vector<ProxyState> proxies;   // by id
   std::vector<TopicState> topics;    // by name
   std::vector<GroupState> groups;    // by name
   std::optional<double> in_rate;     // of the normal topics

@@ -42,6 +42,7 @@ constexpr StatusKey kStatusKeys[] = {
     {"putMessageAverageSize", "Sending", "Bytes of a stored message, on average"},
     {"msgPutTotal", "Sending", "Messages stored from the start until then"},
     {"sendRequestsTotal", "Sending", "Send requests that it has answered"},
+    {"sendMicrosP99", "Sending", "99 % of the sends of 10 s took at most so many µs"},
     {"sendMicrosTotal", "Sending", "Time that all sends have taken, in µs"},
     {"sendThreadPool", "Sending", "Sends that wait for the store"},
     {"getFoundTps", "Consuming", "Pulls a second that found messages, over 10 s, 1 min and 10 min"},

@@ -5,10 +5,12 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "wire/proxy_report.h"
 #include "wire/subscription_group_config.h"
 
 namespace rmq::wire {
@@ -43,6 +45,8 @@ struct SurveyedTopic {
   std::string type;                   // message.type; empty: none
   bool counted = true;                // false: `queues` are not known yet
   std::vector<SurveyedQueue> queues;  // those that have had messages, by id
+  // That producers have sent to this master. It may begin anew. Empty: not told.
+  std::optional<int64_t> sent_bytes;
 
   template <typename V>
   void Fields(V& v) {
@@ -54,6 +58,7 @@ struct SurveyedTopic {
     v.Field("type", type);
     v.Field("counted", counted);
     v.Field("queues", queues);
+    v.Field("bytes", sent_bytes);
   }
 };
 
@@ -171,6 +176,7 @@ struct BrokerSurvey {
   std::vector<SurveyedGroup> groups;
   std::vector<std::string> gone_topics;
   std::vector<std::string> gone_groups;
+  std::optional<SurveyedProxies> proxies;  // always all; of masters alone
 
   template <typename V>
   void Fields(V& v) {
@@ -190,6 +196,7 @@ struct BrokerSurvey {
     v.Field("groups", groups);
     v.Field("goneTopics", gone_topics);
     v.Field("goneGroups", gone_groups);
+    v.Field("proxies", proxies);
   }
 };
 

@@ -133,6 +133,11 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
   assign(row.order, config.order);
   const auto type = config.attributes.find("message.type");
   assign(row.type, type == config.attributes.end() ? std::string_view() : type->second);
+  if (self_.role.master()) {
+    const auto sent = traffic_.topics().find(name);
+    assign(row.sent_bytes,
+           sent == traffic_.topics().end() ? 0 : sent->second.traffic.bytes.total());
+  }
 
   const std::vector<store::QueueInfo> queues = store_.Queues(name);
   if (row.queues.size() != queues.size()) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/common/local_broker.h"
+#include "broker/stats/traffic_stats.h"
 #include "broker/tables/metadata.h"
 #include "store/message_store.h"
 #include "wire/survey.h"
@@ -19,8 +20,9 @@ namespace rmq::broker {
 
 class Surveyor {
  public:
-  Surveyor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata)
-      : self_(self), store_(store), metadata_(metadata) {}
+  Surveyor(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
+           const TrafficStats& traffic)
+      : self_(self), store_(store), metadata_(metadata), traffic_(traffic) {}
 
   // What has changed since the survey of version `since`; all if that is none of this session's.
   // `status` is left to the caller. Store times are read for some milliseconds; later surveys bring
@@ -65,6 +67,7 @@ class Surveyor {
   const LocalBroker& self_;
   store::MessageStore& store_;
   Metadata& metadata_;
+  const TrafficStats& traffic_;
   std::string life_;  // tells this session's versions from those of others
   int64_t number_ = 0;
   int64_t forgotten_in_ = 0;  // rows that had gone were dropped then

@@ -25,6 +25,7 @@ void BrokerStats::SendEnded(Tick began, Tick now) {
   const auto it = std::ranges::find(waiting_sends_, began);
   if (it != waiting_sends_.end()) waiting_sends_.erase(it);
   const int64_t ms = std::chrono::duration_cast<milliseconds>(now - began).count();
+  period_.Add(now - began);
   longest_send_ms_ = std::max(longest_send_ms_, ms);
   const auto bound = std::ranges::lower_bound(kClassBounds, ms);
   ++minute_[static_cast<size_t>(bound - kClassBounds.begin())];
@@ -47,6 +48,7 @@ BrokerStats::Counters BrokerStats::CountersOf(const store::StoreStats& stats, Ti
 void BrokerStats::Sample(const store::StoreStats& stats, Tick now, WallTime wall) {
   samples_.push_back(CountersOf(stats, now));
   if (samples_.size() > kSamplesKept) samples_.pop_front();
+  send_p99_ = std::exchange(period_, {}).P99();
   if (++sample_count_ % kSamplesOfAMinute == 0) last_minute_ = std::exchange(minute_, {});
   const int64_t day = wall.ms / kDayMs;
   if (day != day_) {

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "base/time.h"
+#include "broker/stats/fine_times.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
@@ -24,6 +25,8 @@ class BrokerStats {
   void SendEnded(Tick began, Tick now);
   // How long the oldest send has been waiting for the store.
   milliseconds OldestSend(Tick now) const;
+  // Of the sends of the last full kSamplePeriod. Empty: there were none.
+  std::optional<microseconds> send_p99() const { return send_p99_; }
 
   // Every kSamplePeriod. `wall` only decides when a day ends.
   void Sample(const store::StoreStats& stats, Tick now, WallTime wall);
@@ -61,6 +64,8 @@ class BrokerStats {
   std::deque<Tick> waiting_sends_;
   LatencyClasses minute_{};  // sends of this minute by the time they took
   LatencyClasses last_minute_{};
+  FineTimes period_;  // sends since the last sample
+  std::optional<microseconds> send_p99_;
   int64_t longest_send_ms_ = 0;
   std::deque<Counters> samples_;  // newest last, 10 min
   int64_t sample_count_ = 0;

@@ -47,6 +47,14 @@ const SECTIONS = [
     one: pageOf("broker", "brokers"),
   },
   {
+    name: "proxies",
+    title: t`Proxies`,
+    key: "p",
+    all: pageWithTexts("proxies", "proxies"),
+    one: pageWithTexts("proxy", "proxies"),
+    live: true,
+  },
+  {
     name: "topics",
     title: t`Topics`,
     key: "t",

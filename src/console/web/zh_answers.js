@@ -77,6 +77,13 @@ export default {
   // Why a value is unknown
   "it does not answer": "它没有响应",
   "it has not answered twice": "它的响应还不足两次",
+  "it has had no sends lately, or does not tell": "它最近没有收到发送请求，或不提供该数据",
+  "no master has counted its bytes": "没有主节点统计过它的字节数",
+  "it has just started": "它刚刚启动",
+  "it does not report": "它没有上报",
+  "there is no proxy {0}": "Proxy {0} 不存在",
+  "Look for it in the list of proxies.": "请在 Proxy 列表中查找。",
+  "99 % of the sends of 10 s took at most so many µs": "10 秒内 99 % 的发送耗时不超过该微秒数",
   "it has not told": "它没有提供该值",
   "this broker does not tell": "该 Broker 不提供该值",
   "only a master counts them": "只有主节点统计该值",

@@ -42,8 +42,9 @@ export default {
   "The group has not acknowledged {0}, the oldest for {1}.": "该组有 {0}未确认，最早的已有 {1}。",
   "A message that was handed out comes again when its invisible time is over. If the number stays, look at the members' logs.":
     "已投递的消息会在不可见时间结束后再次投递。若数量一直不变，请查看成员的日志。",
-  "The listener fails: messages come again, the last one {0} ago.":
-    "监听器失败：消息在重试，最近一次在 {0}前。",
+  "The listener fails: {0} % of the messages come again, the last one {1} ago.":
+    "监听器失败：{0} % 的消息在重试，最近一次在 {1}前。",
+  "A few messages come again, the last one {0} ago.": "少量消息在重试，最近一次在 {0}前。",
   "Look at the consumers' logs and at the messages of {0}.": "请查看消费者的日志和 {0} 中的消息。",
   "The group has dead-lettered {0}.": "该组有 {0}转入死信。",
   "Fix the cause, then resend or dismiss the dead letters.": "排除原因后重发或忽略死信。",
@@ -65,6 +66,18 @@ export default {
   "{0} does not answer: its queues are shown as they were last.":
     "{0} 没有响应：其队列显示的是最后已知的状态。",
   "See to that broker.": "请检查该 Broker。",
+  "The proxy at {0} has not reported for {1}.": "Proxy {0} 已有 {1}没有上报。",
+  "Look at its process, its log and the network. It is shown for an hour.":
+    "请检查其进程、日志和网络。它会显示一小时。",
+  "The proxy was stopped {0} ago.": "该 Proxy 已于 {0}前停止。",
+  "The proxy was stopped {0} ago. No other proxy is up.":
+    "该 Proxy 已于 {0}前停止。没有其他 Proxy 在运行。",
+  "Start it if clients need it. It is shown for 15 minutes.":
+    "如客户端需要，请启动它。它会显示 15 分钟。",
+  "{0} of the proxy's {1} calls have failed in the last minute.":
+    "最近一分钟，该 Proxy 的 {1} 次调用中有 {0} 次失败。",
+  "Look at the brokers, and at whether the proxy reaches them.":
+    "请检查各 Broker，以及该 Proxy 能否连接它们。",
   "The NameServer at {0} is down: {1}.": "NameServer {0} 不可用：{1}。",
   "Look at its process and the network, and at the Console's -n.":
     "请检查其进程、网络以及控制台的 -n 参数。",

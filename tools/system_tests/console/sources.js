@@ -12,8 +12,8 @@ export const files = readdirSync(PAGES, { recursive: true, withFileTypes: true }
 
 // The file of translations that is loaded with a file of the pages.
 export const translationsOf = (file) =>
-  ({ run: "zh_run.js", user: "zh_users.js" })[
-    file.slice(PAGES.length).match(/^\/(?:pages\/)?(run|user)/)?.[1]
+  ({ run: "zh_run.js", user: "zh_users.js", proxies: "zh_proxies.js" })[
+    file.slice(PAGES.length).match(/^\/(?:pages\/)?(run|user|proxies)/)?.[1]
   ] ?? "zh.js";
 
 // The modules with all that they import.

@@ -106,6 +106,14 @@ export const trafficCard = (past) =>
     spanChoice(),
   );
 
+// Nothing if the first of the series has no value.
+export const chartCard = (title, past, names, format) =>
+  past.series[Object.keys(names)[0]].some((value) => value != null) &&
+  card(title, chart(past, names, format));
+
+export const bytesCard = (past) =>
+  chartCard(t`Bytes a second`, past, { inBytesRate: t`In` }, bytes);
+
 export const sparkline = (values) =>
   values?.length > 1 &&
   values.some(Boolean) &&

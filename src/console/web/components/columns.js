@@ -1,6 +1,6 @@
 // The columns that the tables of several pages have.
 import { session } from "../api.js";
-import { bytes, count, percent, rate, seconds, time } from "../format.js";
+import { bytes, count, latency, percent, rate, seconds, time } from "../format.js";
 import { inWords, t } from "../words.js";
 import { bar, sparkline } from "./chart.js";
 import { LEVELS, TONES } from "./notices.js";
@@ -16,7 +16,7 @@ export const brokerBadge = ({ up, writable }) =>
 const disk = (used) => [percent(used), bar(used, used > 0.85 ? "bad" : used > 0.75 && "warn")];
 
 export const BROKER_COLUMNS = [
-  [t`Broker`, (row) => link(row.name, ["brokers", row.address]), "", "name"],
+  [t`Broker`, (row) => [link(row.name, ["brokers", row.address]), " ", row.member], "", "name"],
   [t`State`, brokerBadge],
   plain(t`Role`, "role"),
   plain(t`Address`, "address"),
@@ -24,6 +24,7 @@ export const BROKER_COLUMNS = [
   [t`Version`, (row) => row.serverVersion ?? row.version ?? "–"],
   figure(t`In/s`, "inRate", rate),
   figure(t`Out/s`, "outRate", rate),
+  figure(t`Send p99`, "sendP99Ms", latency),
   figure(t`Replication lag`, "behindBytes", bytes),
   figure(t`Disk`, "diskUsed", disk),
 ];
@@ -38,10 +39,15 @@ export const TOPIC_COLUMNS = {
   groups: figure(t`Groups`, "groups"),
   messages: figure(t`Stored`, "messages"),
   inRate: figure(t`In/s`, "inRate", rate),
+  inBytesRate: figure(t`Bytes/s`, "inBytesRate", bytes),
   spark: [t`Trend`, (row) => sparkline(row.spark)],
   retention: figure(t`Retention`, "retentionHours", (hours) => seconds(hours * 3600)),
   lastWrite: figure(t`Last write`, "lastWrite", time),
 };
+
+// What an alarm or an alert is about.
+export const subjectLink = ({ kind, name }) =>
+  kind === "nameserver" ? name : link(name, [kind === "proxy" ? "proxies" : `${kind}s`, name]);
 
 export const levelBadge = ({ level }) => badge(LEVELS[level], TONES[level]);
 

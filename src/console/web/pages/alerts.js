@@ -1,8 +1,9 @@
 // What the rules find now, the rules, and whether the webhook gets their alerts.
 import { mayAdminister } from "../api.js";
+import { subjectLink } from "../components/columns.js";
 import { adminAction, field, fields, form } from "../components/form.js";
 import { notice } from "../components/notices.js";
-import { badge, card, filterBox, heading, link, spaced } from "../components/parts.js";
+import { badge, card, filterBox, heading, spaced } from "../components/parts.js";
 import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
 import { count, seconds, time } from "../format.js";
@@ -55,11 +56,7 @@ const COLUMNS = [
     ({ state }) => (state === "firing" ? badge(t`Firing`, "bad") : badge(t`Pending`, "warn")),
   ],
   plain(t`Rule`, "rule", "cut"),
-  [
-    t`Of`,
-    ({ kind, name }) => (kind === "nameserver" ? name : link(name, [`${kind}s`, name])),
-    "cut",
-  ],
+  [t`Of`, subjectLink, "cut"],
   [t`Since`, (row) => time(row.since)],
   [t`Details`, (row) => (row.code ? inWords : told)(row.text), "prose"],
 ];

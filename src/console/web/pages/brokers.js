@@ -1,6 +1,6 @@
 // The list of brokers, and one broker.
 import { ask, get, session } from "../api.js";
-import { chart, history, trafficCard } from "../components/chart.js";
+import { bytesCard, chartCard, history, trafficCard } from "../components/chart.js";
 import { BROKER_COLUMNS, brokerBadge, CLIENT_COLUMNS } from "../components/columns.js";
 import { action, adminAction, form } from "../components/form.js";
 import { finding, known, missing } from "../components/notices.js";
@@ -81,18 +81,15 @@ const dropped = ({ reasons }) =>
 
 // Apache's brokers and recordings lack some of the series.
 function load(past) {
-  const one = (title, series, name, format) =>
-    past.series[series].some((value) => value != null) &&
-    card(title, chart(past, { [series]: name }, format));
   const pair = (...cards) => cards.some(Boolean) && h(".columns", cards);
   return [
     pair(
-      one(t`Bytes a second`, "inBytesRate", t`In`, bytes),
-      one(t`Send latency`, "sendMs", t`Mean`, latency),
+      bytesCard(past),
+      chartCard(t`Send latency`, past, { sendMs: t`Mean`, sendP99Ms: "p99" }, latency),
     ),
     pair(
-      one(t`CPU, in percent of one core`, "cpuCores", "", percent),
-      one(t`Memory`, "memoryBytes", t`Resident`, bytes),
+      chartCard(t`CPU, in percent of one core`, past, { cpuCores: "" }, percent),
+      chartCard(t`Memory`, past, { memoryBytes: t`Resident` }, bytes),
     ),
   ];
 }
@@ -143,7 +140,12 @@ export async function broker({ path: [, given] }) {
   return [
     heading(
       shown.name,
-      spaced([brokerBadge(shown), badge(shown.role), badge(address)]),
+      spaced([
+        shown.member && h("b", shown.member),
+        brokerBadge(shown),
+        badge(shown.role),
+        badge(address),
+      ]),
       live && h("a.button", { href: href(["settings"], { server: address }) }, t`Settings`),
       shown.up && action(writesTitle(shown), () => switchWrites(shown)),
       !shown.up && adminAction(t`Forget`, () => forget(shown)),

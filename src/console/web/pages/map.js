@@ -26,8 +26,9 @@ const lines = (ends) =>
 const leads = ({ role }) => role === "master" || role === "leader";
 
 // A replica hangs on a line that has its distance from the master.
-function member({ role, address, up, inRate, behindBytes }) {
+function member({ member: id, role, address, up, inRate, behindBytes }) {
   const server = [
+    id && id !== address && `${id} `,
     role,
     " ",
     link(address, ["brokers", address]),

@@ -1,7 +1,7 @@
 // The first page. What is wrong comes first.
 import { get, session } from "../api.js";
 import { chart, history, trafficCard } from "../components/chart.js";
-import { brokerTable, GROUP_COLUMNS, TOPIC_COLUMNS } from "../components/columns.js";
+import { brokerTable, GROUP_COLUMNS, subjectLink, TOPIC_COLUMNS } from "../components/columns.js";
 import { missing, notice } from "../components/notices.js";
 import { badge, card, heading, link, spaced, tiles } from "../components/parts.js";
 import { blockers } from "../components/places.js";
@@ -15,12 +15,7 @@ const FIRST_ALARMS = 6;
 const alarm = ({ level, kind, name, text, remedy, code, places }) =>
   notice(
     level,
-    [
-      h("b", kind === "nameserver" ? name : link(name, [`${kind}s`, name])),
-      " · ",
-      inWords(text),
-      blockers(places),
-    ],
+    [h("b", subjectLink({ kind, name })), " · ", inWords(text), blockers(places)],
     inWords(remedy),
     { key: name + code },
   );
@@ -35,6 +30,8 @@ export async function overview({ query }) {
   const [state, past] = await Promise.all([get(["overview"]), history("cluster")]);
   const { brokers, laggards, busiest } = state;
   const up = brokers.filter(({ up }) => up).length;
+  const proxies = state.proxies.filter((proxy) => proxy.state !== "stopped");
+  const proxiesUp = proxies.filter((proxy) => proxy.state === "up").length;
   const { name, lag, lagSeconds, outRate, members } = GROUP_COLUMNS;
   const topic = TOPIC_COLUMNS;
   return [
@@ -52,6 +49,7 @@ export async function overview({ query }) {
     session.recording && (await (await import("../components/slider.js")).latestEvents()),
     tiles(
       [t`Brokers up`, `${up} / ${brokers.length}`],
+      state.proxies.length > 0 && [t`Proxies up`, `${proxiesUp} / ${proxies.length}`],
       [t`Topics`, count(state.topics)],
       [t`Groups`, count(state.groups)],
       [t`In/s`, rate(state.inRate)],
@@ -69,7 +67,13 @@ export async function overview({ query }) {
       ),
       card(
         t`Busiest topics`,
-        table(t`Topics`, busiest, [topic.name, topic.inRate, topic.spark, topic.messages]),
+        table(t`Topics`, busiest, [
+          topic.name,
+          topic.inRate,
+          topic.inBytesRate,
+          topic.spark,
+          topic.messages,
+        ]),
       ),
     ),
   ];

@@ -1,6 +1,6 @@
 // The list of topics, and one topic.
 import { get, mayChange, session } from "../api.js";
-import { history, trafficCard } from "../components/chart.js";
+import { bytesCard, history, trafficCard } from "../components/chart.js";
 import { BROKER_COLUMN, offsetLink, TOPIC_COLUMNS } from "../components/columns.js";
 import { action, adminAction, confirmDeletion } from "../components/form.js";
 import { longList } from "../components/long_list.js";
@@ -18,7 +18,7 @@ import {
 } from "../components/parts.js";
 import { figure, table } from "../components/table.js";
 import { h } from "../dom.js";
-import { count, rate, seconds, time } from "../format.js";
+import { bytes, count, rate, seconds, time } from "../format.js";
 import { t } from "../words.js";
 import { browse } from "./browse.js";
 import { tail } from "./tail.js";
@@ -45,19 +45,16 @@ export async function topics() {
   ];
 }
 
-const status = async ({ name, consumers, configs, queueList }) => [
-  h(
-    ".columns",
-    trafficCard(await history("topic", name)),
-    card(
-      t`Groups`,
-      table(t`Groups`, consumers, [
-        [t`Group`, (row) => groupLink(row.group)],
-        figure(t`Lag`, "lag"),
-        figure(t`Lag in time`, "lagSeconds", seconds),
-        figure(t`Members`, "members"),
-      ]),
-    ),
+const status = ({ name, consumers, configs, queueList }, past) => [
+  h(".columns", trafficCard(past), bytesCard(past)),
+  card(
+    t`Groups`,
+    table(t`Groups`, consumers, [
+      [t`Group`, (row) => groupLink(row.group)],
+      figure(t`Lag`, "lag"),
+      figure(t`Lag in time`, "lagSeconds", seconds),
+      figure(t`Members`, "members"),
+    ]),
   ),
   card(
     t`Route`,
@@ -117,11 +114,12 @@ export async function topic({ path: [, name, tab] }) {
     tiles(
       [t`Stored`, known(shown, "messages", count)],
       [t`In/s`, known(shown, "inRate", rate)],
+      [t`Bytes/s`, known(shown, "inBytesRate", bytes)],
       [t`Queues`, shown.queues],
       [t`Groups`, shown.groups],
     ),
     await tabs(t`Topic`, ["topics", name], {
-      status: [t`Status`, () => status(shown)],
+      status: [t`Status`, async () => status(shown, await history("topic", name))],
       messages: live && [
         t`Messages`,
         async () => browse(name, { columns: [await heldColumn(name)] }),
