@@ -142,6 +142,7 @@ rmq_test(NAME replicas_test SRCS scenarios/dledger_test.cc scenarios/dledger_mem
 
 # What Prometheus and probes see of them.
 rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
+  scenarios/proxy_monitoring_test.cc
   DEPS rmq::controller rmq::harness rmq::metrics_for_test rmq::tls)
 
 # Our mqadmin in front of a cluster.
@@ -164,7 +165,7 @@ rmq_test(NAME console_test SRCS console/access_test.cc console/changes_test.cc c
   console/forget_test.cc console/status_table_test.cc console/acl_test.cc console/dead_letters_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc
   DEPS rmq_recorder rmq::console rmq::http_for_test)
-target_sources(console_test PRIVATE console/stored_files_test.cc)
+target_sources(console_test PRIVATE console/stored_files_test.cc console/proxies_test.cc)
 
 # The library's simple consumer with our brokers, and what mqadmin and the Console say of its group.
 rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc console/desk.cc

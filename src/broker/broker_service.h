@@ -8,6 +8,7 @@
 #include "broker/admin/group_admin.h"
 #include "broker/admin/lag_meter.h"
 #include "broker/admin/measures.h"
+#include "broker/admin/proxy_reports.h"
 #include "broker/admin/query_processor.h"
 #include "broker/admin/store_admin.h"
 #include "broker/admin/surveyor.h"
@@ -94,6 +95,7 @@ class BrokerService {
   std::optional<wire::RemotingCommand> RefusalOfStop(const Request& request);
   Answer ListDelayOffsets(Request& request);
   Answer DescribeBroker(Context& ctx, Request& request);
+  remoting::Answer TakeProxyReport(remoting::Request& request);
 
   BrokerCore& core_;
   const LocalBroker& self_;
@@ -132,6 +134,7 @@ class BrokerService {
   ConfigAdmin config_admin_;
   UserAdmin user_admin_;
   Surveyor surveyor_;
+  ProxyReports proxy_reports_;
   Measures measures_;
   LagMeter lag_;
 

@@ -37,6 +37,11 @@ Reply GetDrain(Call& call);
 Reply PutDrain(Call& call);
 Reply DeleteDrain(Call& call);
 
+// api_proxies.cc
+Listing ProxyListing(const State& state);
+Reply GetProxies(Call& call);
+Reply GetProxy(Call& call);
+
 // api_config.cc
 Reply GetConfig(Call& call);
 Reply PostConfigPreview(Call& call);
