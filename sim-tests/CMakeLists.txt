@@ -171,3 +171,7 @@ rmq_test(NAME proxy_test SRCS scenarios/proxy_calls_test.cc scenarios/proxy_port
 rmq_test(NAME closed_cluster_test SRCS scenarios/closed_cluster_test.cc console/desk.cc
   scenarios/scenario.cc scenarios/mixed_access_test.cc scenarios/name_server_access_test.cc
   DEPS rmq::harness rmq::console rmq::http_for_test)
+
+# Members that stop one after the other, and return at new addresses.
+rmq_test(NAME rollout_test SRCS scenarios/rollout_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
+  DEPS rmq::harness rmq::metrics_for_test)

@@ -130,6 +130,7 @@ int RunDaemon(std::string_view name, std::span<const Flag> flags, int argc, char
   auto runtime = real::RealRuntime::Create({.log_waits_for_settings = true});
   if (!runtime.has_value()) return ReportFailure(name, runtime.error());
 
+  launch.second_stop = &(*runtime)->second_stop();
   DaemonRun run(name, *values, traits, (*runtime)->system_log(), launch.log);
   int code = 0;
   (*runtime)->Run([&](Context& ctx, runtime::Runtime& world) {

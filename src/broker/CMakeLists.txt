@@ -57,6 +57,7 @@ rmq_library(NAME broker
     produce/retry_processor.cc
     produce/send_processor.cc
     role_session.cc
+    stop_delay.cc
     stats/broker_stats.cc
     stats/dropped_messages.cc
     stats/traffic_stats.cc

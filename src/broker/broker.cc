@@ -14,6 +14,7 @@
 #include "broker/frontend.h"
 #include "broker/monitor.h"
 #include "broker/role_session.h"
+#include "broker/stop_delay.h"
 #include "broker/takeover.h"
 #include "config/host_address.h"
 #include "config/settings.h"
@@ -176,6 +177,7 @@ class Broker {
                                                                        : core.config.broker_ip),
         unread_alarm_(core.stats.dropped, core.metadata.offsets(), core.clients),
         frontend_(core),
+        stop_delay_(core, frontend_, options.launch.second_stop),
         link_(std::in_place, core.runtime, core.config.access.inner_user) {}
 
   // Closes the store, too.
@@ -297,7 +299,8 @@ class Broker {
 
   // Until told to stop, or until the store has failed. The last session is left for Run.
   Result<void> ServeSessions(Context& ctx) {
-    Context stoppable = ctx.WithCancellation(core_.runtime.stop());
+    stop_delay_.Start(watchers_);
+    Context stoppable = ctx.WithCancellation(stop_delay_.over());
     Context running = stoppable.WithCancellation(store_failed_);
     ha::RoleSessions& role_sessions = core_.replication->role_sessions();
     if (!core_.metadata.CheckTables().has_value()) {
@@ -366,6 +369,7 @@ class Broker {
   const std::string host_name_;  // brokerIP1 if it is a name
   UnreadAlarm unread_alarm_;
   Frontend frontend_;
+  StopDelay stop_delay_;
   std::optional<NameServerLink> link_;  // never empty
   runtime::Cancellation store_failed_;
   runtime::Gate watchers_;

@@ -54,10 +54,11 @@ struct BrokerOptions {
 };
 
 // Recovers the store, serves until runtime.stop() or ctx is cancelled or the store has failed, then
-// leaves in order: NameServers are told, clients sent away (GO_AWAY), what is accepted is stored
-// and answered, offsets persisted. Fails at start with kInvalidArgument (configuration: the message
-// names file, line and key), kAlreadyExists (port or store in use), kCorruption (the store can't be
-// opened without loss), or the errors of FileSystem; later with the error of the store's disk.
+// leaves in order, perhaps after shutdownForwardMillis: NameServers are told, clients sent away
+// (GO_AWAY), what is accepted is stored and answered, offsets persisted. Fails at start with
+// kInvalidArgument (configuration: the message names file, line and key), kAlreadyExists (port or
+// store in use), kCorruption (the store can't be opened without loss), or the errors of FileSystem;
+// later with the error of the store's disk.
 Result<void> RunBroker(Context& ctx, runtime::Runtime& runtime, BrokerOptions options);
 
 // The effective configuration as a broker.conf that starts the same broker: `mqbroker -p`, and -m

@@ -71,6 +71,11 @@ void Frontend::Attach(BrokerService& service) {
   RouteHeld();
 }
 
+size_t Frontend::connection_count() const {
+  return (main_ == nullptr ? 0 : main_->connection_count()) +
+         (fast_ == nullptr ? 0 : fast_->connection_count());
+}
+
 void Frontend::StopAccepting(Context& ctx) {
   if (fast_ != nullptr) fast_->StopAccepting(ctx);
   if (main_ != nullptr) main_->StopAccepting(ctx);

@@ -30,6 +30,9 @@ class Frontend final : private remoting::RequestHandler {
   void Suspend() { serving_ = false; }
   void Detach() { service_ = nullptr; }
 
+  // The open connections of both ports.
+  [[nodiscard]] size_t connection_count() const;
+
   // The steps of closing, in their order. Close also does the others. Listen may follow.
   void StopAccepting(Context& ctx);
   // From now on the service gets all requests.

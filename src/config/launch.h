@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/process_usage.h"
+#include "runtime/context.h"
 #include "runtime/log_settings.h"
 
 namespace rmq::config {
@@ -35,6 +36,8 @@ struct Launch {
   std::function<std::optional<ProcessUsage>()> read_process_usage;
   // ACCESS-11: the daemon says if it listens beyond loopback without access control.
   bool warns_if_open = false;
+  // BROKER-137: cancelled by a second stop signal. May be null; else it outlives the daemon.
+  runtime::Cancellation* second_stop = nullptr;
 };
 
 }  // namespace rmq::config

@@ -35,7 +35,7 @@ void ElectedMode::AwaitLeader(Context& ctx, Occasion occasion) {
   // Members that draw the same random number still get different timeouts.
   const auto stagger = static_cast<uint64_t>(node_.identity.broker_id * kPollInterval.count());
   milliseconds timeout = kElectionTimeout + milliseconds(drawn + stagger) % (2 * kElectionTimeout);
-  if (occasion == Occasion::kSteppedDown || node_.log.disk().is_relieved() ||
+  if (occasion == Occasion::kSteppedDown || node_.is_stopping || node_.log.disk().is_relieved() ||
       eagerness() == Eagerness::kLast) {
     timeout *= 3;  // It should lead only if no other member can.
   } else if (eagerness() == Eagerness::kFirst) {

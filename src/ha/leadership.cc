@@ -136,16 +136,18 @@ Result<void> Leadership::TransferLeadership(Context& ctx) {
   return {};
 }
 
+bool Leadership::IsFitToSucceed(const std::string& id, const raft::Ids& ready) const {
+  return id != node_.identity.member && rules_.MaySucceed(id) && ready.contains(id) &&
+         !HasPoorDisk(id) && !node_.replicas.all().at(id).is_stopping;
+}
+
 // The preferred leader if it is ready, or else the ready member with the longest log.
 std::optional<raft::Peer> Leadership::ChooseSuccessor(Tick now) const {
   const raft::Ids ready = Progress(now).ready;
   std::optional<raft::Peer> successor;
   CommitLogOffset longest;
   for (const raft::Peer& peer : rules_.Followers()) {
-    if (!rules_.MaySucceed(peer.id) || !ready.contains(peer.id) || peer.address.empty() ||
-        HasPoorDisk(peer.id)) {
-      continue;
-    }
+    if (!IsFitToSucceed(peer.id, ready) || peer.address.empty()) continue;
     if (peer.id == rules_.PreferredLeader(nanoseconds::max())) return peer;
     const CommitLogOffset end = node_.replicas.all().at(peer.id).end;
     if (successor.has_value() && end <= longest) continue;
@@ -165,10 +167,8 @@ std::string Leadership::ReasonToTransferLeadership(Tick now) const {
   }
   if (majority_headroom_ >= 0 && node_.store.BusyFor() >= kStalledWrite)
     return "a write to its disk hangs";
-  const std::string preferred = rules_.PreferredLeader(now - since_);
-  const bool due = preferred != progress.leader && rules_.MaySucceed(preferred) &&
-                   progress.ready.contains(preferred) && !HasPoorDisk(preferred);
-  if (!due) return {};
+  if (node_.is_stopping && ChooseSuccessor(now).has_value()) return "it was told to stop";
+  if (!IsFitToSucceed(rules_.PreferredLeader(now - since_), progress.ready)) return {};
   return node_.options.dledger ? "it transfers leadership to preferredLeaderId"
                                : "it transfers leadership for electMaster";
 }

@@ -79,6 +79,7 @@ class Leadership {
   std::string ReasonToTransferLeadership(Tick now) const;
   void ReviewDisks(Tick now);
   bool TransfersAtStop(Tick now) const;
+  bool IsFitToSucceed(const std::string& id, const raft::Ids& ready) const;
   std::optional<raft::Peer> ChooseSuccessor(Tick now) const;
   Result<void> TransferLeadership(Context& ctx);
   Request MakeAnnouncement(const std::string& id) const;

@@ -99,6 +99,7 @@ struct Request {
   std::optional<std::string> former_proof;  // kProof: made with Options::former_secret
   // DLEDGER-18. kFetch: that of the sender's disk. kLead: that of a majority.
   std::optional<int32_t> headroom;
+  std::optional<bool> stopping;  // kFetch: the sender will stop soon, and should not lead (HA-111).
 
   template <typename V>
   void Fields(V& v) {
@@ -123,6 +124,7 @@ struct Request {
     v.Field("pre", pre_vote);
     v.Field("proof", proof);
     v.Field("sender", sender);
+    v.Field("stopping", stopping);
     v.Field("term", term);
     v.Field("transfer", transfer);
     v.Field("until", until);

@@ -257,6 +257,7 @@ Result<void> LogCopier::Step(Context& ctx) {
   request.end = node_.log.held().value;
   request.log_intact = node_.state.log_intact;
   if (link_->version() >= kLinkVersionWithHeadroom) request.headroom = node_.log.disk().headroom();
+  if (node_.is_stopping) request.stopping = true;
   request.from = assembler_.next();
   request.until = request.in_epoch ? INT64_MAX : epochs[*adopted_].begin;
   RMQ_TRY(const Reply reply, Fetch(ctx, request));

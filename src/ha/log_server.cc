@@ -185,6 +185,7 @@ void LogServer::ReportReplica(Connection& connection, const Request& request, Ti
                                          .in_epoch = request.in_epoch,
                                          .log_intact = request.log_intact,
                                          .headroom = request.headroom,
+                                         .is_stopping = request.stopping.value_or(false),
                                          .heard = now});
 }
 

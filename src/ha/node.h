@@ -221,6 +221,8 @@ class Node {
   Replicas replicas;
   LinkAuthenticator authenticator;
   bool leads = false;  // This node is the master or leader: replicas may follow it.
+  // The broker was told to stop, and still forwards. It leads only if no other member can (HA-110).
+  bool is_stopping = false;
   // Set while a leader begins an epoch within its term. No data is sent to replicas meanwhile
   // (DLEDGER-13).
   std::optional<Tick> reconfiguring_since;

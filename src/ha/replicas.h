@@ -40,6 +40,7 @@ class Replicas {
     bool in_epoch = true;
     bool log_intact = false;          // DLEDGER-3
     std::optional<int32_t> headroom;  // of its disk; release 0.2 does not say
+    bool is_stopping = false;         // HA-111
     Tick heard;
     TransferRate rate = {};  // maintained by Report
 

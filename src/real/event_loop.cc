@@ -88,7 +88,7 @@ void EventLoop::Reactor::AwaitSignal(std::function<void(int)> caught, int interr
         const int now = interrupts + (signal == SIGINT ? 1 : 0);
         if (now == 2) ::_exit(130);
         caught(signal);
-        AwaitSignal([](int) {}, now);
+        AwaitSignal(caught, now);
       });
 }
 

@@ -54,8 +54,8 @@ class EventLoop final : public runtime::Driver {
   void Run();
   // From any thread.
   void Stop();
-  // Calls `caught` on the first SIGINT, SIGTERM or SIGHUP (unless that is ignored), through the run
-  // queue. A second SIGINT ends the process; others change nothing.
+  // Calls `caught` on each SIGINT, SIGTERM or SIGHUP (unless that is ignored), through the run
+  // queue. A second SIGINT ends the process instead.
   void CatchSignals(UniqueFunction<void(int signal)> caught);
   // Null if disk operations go to their pool.
   DiskRing* ring();

@@ -102,6 +102,7 @@ struct RealRuntime::Parts {
   std::unique_ptr<RealNetwork> network;
   RealFileSystem files;
   runtime::Cancellation stop;
+  runtime::Cancellation second_stop;
   std::mutex mutex;  // of `threads`
   std::vector<std::unique_ptr<LoopThread>> threads;
 };
@@ -142,9 +143,15 @@ RealRuntime::~RealRuntime() {
 int RealRuntime::Run(UniqueFunction<void(Context&, runtime::Runtime&)> main) {
   EventLoop& loop = *parts_->main_loop;
   if (parts_->options.handle_signals) {
-    loop.CatchSignals([this](int signal) {
-      RMQ_LOG(*parts_->log, kInfo, "real", "SIG{}: told to stop", ::sigabbrev_np(signal));
-      parts_->stop.Cancel();
+    loop.CatchSignals([this, first = Tick{}](int signal) mutable {
+      const Tick now = parts_->clock.Now();
+      if (!parts_->stop.cancelled()) {
+        first = now;
+        RMQ_LOG(*parts_->log, kInfo, "real", "SIG{}: told to stop", ::sigabbrev_np(signal));
+        parts_->stop.Cancel();
+      } else if (now - first >= parts_->options.second_stop_after) {
+        parts_->second_stop.Cancel();
+      }
     });
   }
   runtime::Gate gate;
@@ -192,6 +199,10 @@ runtime::Executor& RealRuntime::AddExecutor(std::string_view name) {
 
 runtime::Cancellation& RealRuntime::stop() {
   return parts_->stop;
+}
+
+runtime::Cancellation& RealRuntime::second_stop() {
+  return parts_->second_stop;
 }
 
 int32_t RealRuntime::process_id() const {

@@ -51,6 +51,8 @@ struct RealOptions {
   // SIGINT, SIGTERM and SIGHUP cancel stop(); a second SIGINT ends the process with code 130.
   // SIGHUP stays ignored if it was.
   bool handle_signals = true;
+  // Signals that follow the first one sooner belong to it: a script passes on what it has got.
+  milliseconds second_stop_after{1000};
   // The process exists for this runtime, which ignores SIGPIPE and SIGQUIT then, and raises the
   // limit of descriptors as far as it may. A library leaves both as they are.
   bool own_process = true;
@@ -69,6 +71,8 @@ class RealRuntime final : public runtime::Runtime {
   int Run(UniqueFunction<void(runtime::Context&, runtime::Runtime&)> main);
 
   SystemLog& system_log();
+  // Cancelled by a further signal after stop(). Belongs to executor().
+  runtime::Cancellation& second_stop();
 
   runtime::Clock& clock() override;
   runtime::Random& random() override;

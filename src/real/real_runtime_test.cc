@@ -489,6 +489,26 @@ TEST(RealRuntime, ASignalOfAnotherKindDoesNotCutTheStopShort) {
   }));
 }
 
+// BROKER-137.
+TEST(RealRuntime, OnlyALaterSignalIsASecondStop) {
+  for (const milliseconds least : {milliseconds(0), milliseconds(hours(1))}) {
+    RealOptions options = Quiet();
+    options.second_stop_after = least;
+    const auto real = RealRuntime::Create(std::move(options)).value();
+    real->Run([&](Context& ctx, Runtime& world) {
+      ::raise(SIGTERM);
+      Context first = ctx.WithCancellation(world.stop());
+      (void)first.SleepFor(hours(1));
+      EXPECT_FALSE(real->second_stop().cancelled());
+      ::raise(SIGTERM);
+      const bool counts = least == milliseconds(0);
+      Context second = ctx.WithCancellation(real->second_stop());
+      (void)second.SleepFor(counts ? milliseconds(10'000) : milliseconds(20));
+      EXPECT_EQ(real->second_stop().cancelled(), counts);
+    });
+  }
+}
+
 TEST(RealRuntimeDeathTest, ASecondInterruptEndsTheProcess) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(RunWith(Quiet(),

@@ -44,7 +44,7 @@ KeyValues ReplicaGroup::KeysOf(int member) {
     for (int i = 0; i < founders(); ++i) listed.insert(i);
     keys.insert(keys.end(), {{"enableDLegerCommitLog", "true"},
                              {"dLegerPeers", Peers(listed)},
-                             {"dLegerSelfId", machine(member).name()}});
+                             {"dLegerSelfId", MemberId(member)}});
   } else if (options_.mode == GroupMode::kController) {
     std::ranges::move(controllers_.BrokerKeys(), std::back_inserter(keys));
   } else {
@@ -63,8 +63,13 @@ void ReplicaGroup::Start(int member, const KeyValues& keys) {
   all.insert(all.end(), keys.begin(), keys.end());
   At(member).process = &sim_.Start(
       machine(member), "broker", [this, member, all](Context& ctx, runtime::Runtime& runtime) {
-        const Result<void> ran = broker::RunBroker(
-            ctx, runtime, {.overrides = all, .offer_glance = OfferToTrace(sim_, machine(member))});
+        runtime::Cancellation second_stop;
+        At(member).second_stop = &second_stop;
+        const Result<void> ran =
+            broker::RunBroker(ctx, runtime,
+                              {.overrides = all,
+                               .launch = {.second_stop = &second_stop},
+                               .offer_glance = OfferToTrace(sim_, machine(member))});
         if (ran.has_value()) return;
         oracle_.Report("I13", fmt::format("n{} ended: {}", member, ran.error().ToString()));
       });
@@ -78,6 +83,12 @@ void ReplicaGroup::Stop(int member) {
   if (Runs(member)) sim_.Stop(process(member));
 }
 
+void ReplicaGroup::StopAgain(int member) {
+  if (!Runs(member)) return;
+  process(member).CompleteAfter(process(member).main_executor(), nanoseconds(0),
+                                [this, member] { At(member).second_stop->Cancel(); });
+}
+
 void ReplicaGroup::Kill(int member) {
   if (Runs(member)) sim_.Kill(process(member));
 }
@@ -89,6 +100,15 @@ void ReplicaGroup::PowerCut(int member) {
 void ReplicaGroup::LoseDisk(int member) {
   PowerCut(member);
   machine(member).disk().Wipe();
+}
+
+void ReplicaGroup::Move(int member) {
+  PowerCut(member);
+  const sim::DiskImage image = machine(member).disk().Image();
+  At(member).machine =
+      &sim_.AddMachine(fmt::format("n{}.{}", member, ++At(member).moves), options_.disk);
+  machine(member).disk().Restore(image);
+  sim_.network().RegisterHost(MemberId(member), {machine(member).ip()});
 }
 
 Result<void> ReplicaGroup::Promote(Context& ctx, client::ClientInstance& client, int member) {

@@ -37,10 +37,14 @@ class ReplicaGroup {
   void Start(int member, const KeyValues& keys = {});
   void StartAll();
   void Stop(int member);
+  // A second stop signal.
+  void StopAgain(int member);
   void Kill(int member);
   void PowerCut(int member);
   // A power cut after which the disk is empty.
   void LoseDisk(int member);
+  // A power cut after which the disk is in a new machine. The host name "n0" and so on follows it.
+  void Move(int member);
   // Without DLedger: which member has the keys of the master from its next start on.
   void Designate(int member) { designated_ = member; }
   // As `mqadmin updateBrokerConfig -k brokerRole` does.
@@ -73,6 +77,8 @@ class ReplicaGroup {
   struct Member {
     sim::Machine* machine = nullptr;
     sim::Process* process = nullptr;
+    runtime::Cancellation* second_stop = nullptr;  // of `process`, while it runs
+    int moves = 0;
   };
   Member& At(int member) { return members_[static_cast<size_t>(member)]; }
   KeyValues KeysOf(int member);

@@ -92,6 +92,11 @@ void Registration::FollowConfiguration(Context& ctx, runtime::Gate& gate) {
         AwaitSuccessor(own, address);
         KeepRegistered(own, address);
         if (!own.Check().has_value()) return;
+        if (leaves_routes()) {  // The address stays in name_servers_, so it gets no new fiber.
+          Unregister(own, address);
+          announcements_.Silent(address);
+          return;
+        }
         RMQ_REACHED("broker: a NameServer is no longer wanted");
         Unregister(own, address);
         announcements_.Silent(address);
@@ -167,7 +172,7 @@ void Registration::AwaitSuccessor(Context& ctx, const std::string& name_server) 
 
 void Registration::KeepRegistered(Context& ctx, const std::string& name_server) {
   std::optional<bool> was_registered;  // nobody has been told yet
-  while (ctx.Check().has_value() && wanted_.contains(name_server)) {
+  while (ctx.Check().has_value() && IsToKnow(name_server)) {
     const wire::DataVersion sent = topics_.data_version();
     const Result<void> registered = RegisterOnce(ctx, name_server);
     if (registered.has_value() != was_registered) Tell(name_server, registered);
@@ -187,7 +192,7 @@ void Registration::KeepRegistered(Context& ctx, const std::string& name_server) 
     Tick next_question = ctx.Now() + kQuestionPeriod;
     // What changed during the call, nobody heard of. What others have lost is not our business.
     while (topics_.data_version() == sent && client_.Connected(name_server) &&
-           wanted_.contains(name_server) && until.Check().has_value()) {
+           IsToKnow(name_server) && until.Check().has_value()) {
       if (ctx.Now() >= next_question) {
         TryConnection(name_server);
         next_question = ctx.Now() + kQuestionPeriod;

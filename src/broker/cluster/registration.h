@@ -59,7 +59,12 @@ class Registration {
   Result<void> LookUpWanted(Context& ctx);
   void Unregister(Context& ctx, const std::string& name_server) const;
   void AwaitSuccessor(Context& ctx, const std::string& name_server);
-  // Until `ctx` ends or the configuration names it no longer.
+  // BROKER-135.
+  bool leaves_routes() const { return replication_.is_stopping() && !self_.role.master(); }
+  bool IsToKnow(const std::string& name_server) const {
+    return wanted_.contains(name_server) && !leaves_routes();
+  }
+  // Until `ctx` ends or `name_server` is no longer to know this broker.
   void KeepRegistered(Context& ctx, const std::string& name_server);
   void NotifyWhenLost(Context& ctx);
   void Tell(const std::string& name_server, const Result<void>& registered) const;

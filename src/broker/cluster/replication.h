@@ -45,6 +45,9 @@ class Replication final : private ha::Host {
   void AwaitSlaves(Context& ctx, CommitLogOffset end) {
     if (!config_.ha.elects()) static_cast<void>(node_.replicas.AwaitCopies(ctx, end));
   }
+  // HA-110: from now on this member hands the leadership to any other that can take it.
+  void BeginStopping() { node_.is_stopping = true; }
+  bool is_stopping() const { return node_.is_stopping; }
   // Ends a master's session: puts fail, and the last of their callbacks has come when it returns.
   Result<void> StopWriting(Context& ctx);
 

@@ -633,6 +633,12 @@ void AddDLedgerKeys(ConfigSchema& schema, BrokerConfig& c) {
              "The id of the member that should lead whenever it can. Changing it transfers the "
              "leadership.",
              {.needs = kDLedger});
+  schema.Add("shutdownForwardMillis", c.shutdown_forward_ms, kAtStart,
+             {"After a stop signal, a member of a DLedger or controller group hands over, leaves "
+              "the routes, and forwards its clients' requests for this long. Apache's clients "
+              "need 30 s to learn the new route. 0 stops at once.",
+              "ms"},
+             {.min = 0, .max = 3'600'000});
 }
 
 void AddControllerKeys(ConfigSchema& schema, BrokerConfig& c) {

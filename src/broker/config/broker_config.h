@@ -146,6 +146,7 @@ struct BrokerConfig {
   // Replicas
   ha::Options ha;
   bool slave_read_enable = false;
+  int32_t shutdown_forward_ms = 0;  // shutdownForwardMillis, ours
 
   // Told when their keys change while the broker runs; connected by RunBroker.
   struct {
