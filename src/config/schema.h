@@ -66,6 +66,8 @@ struct ConfigRule {
   bool important = false;  // shown by mqbroker -m
   bool secret = false;     // no error, answer or printout has the value
   bool locked = false;     // never changed over the network (CONFIG-8)
+  // Its follower stores a new value durably as it prepares for it, and that copy wins at a start.
+  bool is_stored_by_follower = false;
   // The boolean key that has to be true if this one is not at its default. Static storage.
   std::string_view needs;
 };

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <ranges>
 #include <vector>
 
 #include "base/marks.h"
@@ -217,41 +218,82 @@ Settings::Answer Settings::Update(Context& ctx, std::string_view properties) {
       return {ResponseCode::kInvalidParameter, text.error().message()};
     }
   }
-  const Result<void> applied = Apply(ctx, changes);
-  if (!applied.has_value()) {
-    const bool wrong = applied.error().code() == ErrorCode::kInvalidArgument;
-    return {wrong ? ResponseCode::kInvalidParameter : ResponseCode::kSystemError,
-            fmt::format("not changed: {}", applied.error().ToString())};
+  Changes done;
+  const Result<Saved> saved = Apply(ctx, changes, done);
+  if (!saved.has_value()) {
+    const ErrorCode code = saved.error().code();
+    std::string outcome = code == ErrorCode::kUnavailable ? "not confirmed" : "not changed";
+    if (!done.empty()) {
+      outcome = fmt::format("only {} is changed", fmt::join(done | std::views::keys, ", "));
+    }
+    return {code == ErrorCode::kInvalidArgument ? ResponseCode::kInvalidParameter
+                                                : ResponseCode::kSystemError,
+            fmt::format("{}: {}", outcome, saved.error().ToString())};
   }
-  std::vector<std::string> remarks = DescribeEffect(changes);
+  std::vector<std::string> remarks = DescribeEffect(changes, *saved);
   remarks.insert(remarks.end(), unknown.begin(), unknown.end());
   for (const std::string& remark : remarks) RMQ_LOG(runtime_.log(), kWarn, area_, "{}", remark);
   return {ResponseCode::kSuccess, fmt::format("{}", fmt::join(remarks, "; "))};
 }
 
-Result<void> Settings::Apply(Context& ctx, const Changes& changes) {
+Result<Settings::Saved> Settings::Apply(Context& ctx, const Changes& changes, Changes& done) {
   RMQ_TRY(const auto changing, changing_.Lock(ctx));
   RMQ_TRY(schema_.CheckModes(changes));
-  std::vector<Follower*> followers;  // each once
+  // Before a follower stores a value: that may give its key the new text.
+  std::map<std::string, Follower*> followers;
+  std::string key_for_next_start;
   for (const auto& [name, text] : changes) {
     const ConfigKey* key = schema_.Find(name);
-    if (key == nullptr || key->use.follower == nullptr || key->text == text) continue;
-    RMQ_TRY(key->use.follower->PrepareFor(ctx, text));
-    if (std::ranges::find(followers, key->use.follower) == followers.end()) {
-      followers.push_back(key->use.follower);
-    }
+    if (key == nullptr) continue;
+    if (key->use.effect == ConfigEffect::kAtStart && key->text != text) key_for_next_start = name;
+    if (key->use.follower != nullptr && key->text != text) followers[name] = key->use.follower;
   }
-  RMQ_TRY(Store(ctx, changes));
-  for (const auto& [name, text] : changes) {
+  const Result<Saved> saved = [&]() -> Result<Saved> {
+    for (const auto& [name, follower] : followers) {
+      RMQ_TRY(follower->PrepareFor(ctx, changes.at(name)));
+      if (schema_.Find(name)->rule.is_stored_by_follower) done[name] = changes.at(name);
+    }
+    if (file_.empty()) return Saved::kNoFile;
+    const Result<void> stored = Store(ctx, changes);
+    if (stored.has_value()) return Saved::kInFile;
+    if (!FileIsReadOnly(ctx)) return Fail(stored.error());
+    if (key_for_next_start.empty()) return Saved::kFileIsReadOnly;
+    return Fail(ErrorCode::kIoError,
+                fmt::format("{} takes effect only at a start, and {} is read-only",
+                            key_for_next_start, file_));
+  }();
+
+  std::vector<Follower*> told;  // each once
+  for (const auto& [name, text] : saved.has_value() ? changes : done) {
     RMQ_LOG(runtime_.log(), kInfo, area_, "configuration: {}={}", name, text);
     static_cast<void>(schema_.Update(name, text));
+    const auto follower = followers.find(name);
+    if (follower != followers.end() && std::ranges::count(told, follower->second) == 0) {
+      told.push_back(follower->second);
+    }
   }
-  for (Follower* follower : followers) follower->Tell();
-  return {};
+  for (Follower* follower : told) follower->Tell();
+  return saved;
+}
+
+// CONFIG-21. A disk that is full or fails is not read-only: the operator should try again.
+bool Settings::FileIsReadOnly(Context& ctx) {
+  const auto open_for_writing = [&]() -> Result<void> {
+    RMQ_TRY(const auto directory,
+            runtime_.files().OpenDirectory(ctx, runtime::DirectoryOf(file_), file_may_be_missing_));
+    RMQ_TRY(directory->Open(
+        ctx, runtime::NameOf(file_),
+        file_may_be_missing_ ? runtime::OpenMode::kCreate : runtime::OpenMode::kReadWrite));
+    return {};
+  };
+  const Result<void> opened = open_for_writing();
+  // The codes of EROFS, and of EACCES and EPERM.
+  return !opened.has_value() && (opened.error().code() == ErrorCode::kIoError ||
+                                 opened.error().code() == ErrorCode::kInvalidArgument);
 }
 
 Result<void> Settings::Store(Context& ctx, const Changes& changes) {
-  if (file_.empty() || changes.empty()) return {};
+  if (changes.empty()) return {};
   const std::string name = runtime::NameOf(file_);
   RMQ_TRY(const auto directory,
           runtime_.files().OpenDirectory(ctx, runtime::DirectoryOf(file_), file_may_be_missing_));
@@ -273,9 +315,10 @@ Result<void> Settings::Store(Context& ctx, const Changes& changes) {
 }
 
 // Java's tools show no remark of a success; the log has it, too.
-std::vector<std::string> Settings::DescribeEffect(const Changes& changes) const {
+std::vector<std::string> Settings::DescribeEffect(const Changes& changes, Saved saved) const {
   std::vector<std::string_view> later;
   std::vector<std::string_view> until_the_end;
+  std::vector<std::string_view> stored_elsewhere;
   std::vector<std::string_view> never;
   for (const auto& [name, text] : changes) {
     const ConfigKey* key = schema_.Find(name);
@@ -283,9 +326,9 @@ std::vector<std::string> Settings::DescribeEffect(const Changes& changes) const 
     if (key->use.effect == ConfigEffect::kNone) {
       never.push_back(name);
     } else if (key->text != key->used_text) {
-      (file_.empty() ? never : later).push_back(name);
-    } else if (file_.empty()) {
-      until_the_end.push_back(name);
+      (saved == Saved::kInFile ? later : never).push_back(name);
+    } else if (saved != Saved::kInFile) {
+      (key->rule.is_stored_by_follower ? stored_elsewhere : until_the_end).push_back(name);
     }
   }
   std::vector<std::string> remarks;
@@ -293,7 +336,11 @@ std::vector<std::string> Settings::DescribeEffect(const Changes& changes) const 
     if (!names.empty()) remarks.push_back(fmt::format("{}: {}", what, fmt::join(names, ", ")));
   };
   remark("from the next start on", later);
-  remark("until the next start, since there is no file (-c) to store it in", until_the_end);
+  remark(saved == Saved::kNoFile
+             ? "until the next start, since there is no file (-c) to store it in"
+             : fmt::format("until the next start, since {} is read-only", file_),
+         until_the_end);
+  remark("not written to a file, but it outlasts a restart in the store", stored_elsewhere);
   remark("without effect", never);
   return remarks;
 }

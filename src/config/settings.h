@@ -73,7 +73,8 @@ class Settings {
     wire::ResponseCode code = wire::ResponseCode::kSuccess;
     std::string remark;  // of a success: what does not count yet, if there is anything
   };
-  // Takes all of `properties`, the body of an UPDATE_*_CONFIG, or none of them.
+  // Takes all of `properties`, the body of an UPDATE_*_CONFIG, or none of them (CONFIG-6). With a
+  // read-only file the changes last until the next start (CONFIG-21).
   Answer Update(Context& ctx, std::string_view properties);
 
  private:
@@ -84,9 +85,12 @@ class Settings {
   void WarnOfPaths(const std::string& working_directory);
   void WarnOfIgnoredKeys();
   bool IsBlackListed(std::string_view key) const;
-  Result<void> Apply(Context& ctx, const Changes& changes);
+  enum class Saved : uint8_t { kInFile, kNoFile, kFileIsReadOnly };
+  // `done` gets the changes that hold even if it fails.
+  Result<Saved> Apply(Context& ctx, const Changes& changes, Changes& done);
+  bool FileIsReadOnly(Context& ctx);
   Result<void> Store(Context& ctx, const Changes& changes);
-  std::vector<std::string> DescribeEffect(const Changes& changes) const;
+  std::vector<std::string> DescribeEffect(const Changes& changes, Saved saved) const;
 
   runtime::Runtime& runtime_;
   const std::string_view area_;

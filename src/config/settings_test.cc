@@ -205,6 +205,62 @@ SIM_TEST(Settings, SayThatThereIsNoFileToKeepAChangeIn) {
             "without effect: listenPort");
 }
 
+// CONFIG-21.
+SIM_TEST(Settings, ApplyALiveChangeThoughTheFileIsReadOnly) {
+  sim.disk().WriteFile("/b.conf", "flushInterval=1\n");
+  Daemon daemon(sim);
+  ASSERT_TRUE(daemon.settings.Read(ctx, {.file = "/b.conf"}).has_value());
+  int told = 0;
+  daemon.flushes.Connect([&] { ++told; });
+  sim.disk().SetReadOnly(true);
+  const Settings::Answer answer = daemon.settings.Update(ctx, "flushInterval=2\nlistenPort=1\n");
+  EXPECT_EQ(answer.code, ResponseCode::kSuccess);
+  EXPECT_THAT(answer.remark,
+              HasSubstr("until the next start, since /b.conf is read-only: flushInterval"));
+  EXPECT_EQ(daemon.interval, 2);
+  EXPECT_EQ(told, 1);
+}
+
+// CONFIG-21.
+SIM_TEST(Settings, RefuseAKeyForTheNextStartIfTheFileIsReadOnly) {
+  sim.disk().WriteFile("/b.conf", "flushInterval=1\n");
+  Daemon daemon(sim);
+  ASSERT_TRUE(daemon.settings.Read(ctx, {.file = "/b.conf"}).has_value());
+  sim.disk().SetReadOnly(true);
+  const Settings::Answer answer = daemon.settings.Update(ctx, "flushInterval=2\nlistenPort=3\n");
+  EXPECT_EQ(answer.code, ResponseCode::kSystemError);
+  EXPECT_EQ(
+      answer.remark,
+      "not changed: IoError: listenPort takes effect only at a start, and /b.conf is read-only");
+  EXPECT_EQ(daemon.interval, 1);
+}
+
+// CONFIG-22.
+SIM_TEST(Settings, SayWhatAFollowerHasStoredItself) {
+  sim.disk().WriteFile("/b.conf", "");
+  Daemon daemon(sim);
+  std::string peers;
+  Follower members;
+  daemon.settings.schema().Add("dLegerPeers", peers, members, "A key.",
+                               {.is_stored_by_follower = true});
+  ASSERT_TRUE(daemon.settings.Read(ctx, {.file = "/b.conf"}).has_value());
+  std::vector<std::string> told;
+  members.Connect([&] { told.push_back(peers); },
+                  [](Context&, std::string_view value) -> Result<void> {
+                    if (value != "slow") return {};
+                    return Fail(ErrorCode::kUnavailable, "it may still take effect");
+                  });
+  sim.disk().SetReadOnly(true);
+  EXPECT_EQ(daemon.settings.Update(ctx, "dLegerPeers=a").remark,
+            "not written to a file, but it outlasts a restart in the store: dLegerPeers");
+  const Settings::Answer partly = daemon.settings.Update(ctx, "dLegerPeers=b\nlistenPort=3");
+  EXPECT_EQ(partly.code, ResponseCode::kSystemError);
+  EXPECT_THAT(partly.remark, testing::StartsWith("only dLegerPeers is changed: "));
+  EXPECT_THAT(daemon.settings.Update(ctx, "dLegerPeers=slow").remark,
+              testing::StartsWith("not confirmed: "));
+  EXPECT_THAT(told, ElementsAre("a", "b"));
+}
+
 // JSON-19, CONFIG-6: what is changed later must be readable, too.
 SIM_TEST(Settings, ChangeAFileInUtf16) {
   std::string bytes = "\xFF\xFE";

@@ -1028,16 +1028,16 @@ SIM_TEST(NameServer, AnUpdateThatIsPartlyWrongChangesNothing) {
 }
 
 // NS-20.
-SIM_TEST(NameServer, AnUpdateThatCannotBeStoredChangesNothing) {
+SIM_TEST(NameServer, AnUpdateOnAReadOnlyDiskCountsUntilTheNextStart) {
   Server server(sim, "ns");
   server.Start();
   ctx.SleepFor(seconds(1)).value();
   Asker asker(ctx, sim);
   server.machine->disk().SetReadOnly(true);
-  const auto failed = asker.Ask(server, UpdateRequest("enableTopicList=false\n"));
-  EXPECT_EQ(failed.response_code(), ResponseCode::kSystemError);
-  EXPECT_THAT(failed.remark, HasSubstr("not changed"));
-  EXPECT_EQ(asker.CodeOf(server, wire::MakeRequest(RequestCode::kGetUnitTopicList)),
+  const auto answer = asker.Ask(server, UpdateRequest("enableTopicList=false\n"));
+  EXPECT_EQ(answer.response_code(), ResponseCode::kSuccess);
+  EXPECT_THAT(answer.remark, HasSubstr("until the next start"));
+  EXPECT_NE(asker.CodeOf(server, wire::MakeRequest(RequestCode::kGetUnitTopicList)),
             ResponseCode::kSuccess);
 }
 

@@ -253,18 +253,19 @@ SIM_TEST(ConfigAdmin, RefusesWhatItCouldNotStartWith) {
   EXPECT_EQ(broker.disk().ReadFile("/broker.conf"), "traceOn=true\n");
 }
 
-// BROKER-40.
-SIM_TEST(ConfigAdmin, ChangesNothingThatItCannotStore) {
+// BROKER-40, CONFIG-21.
+SIM_TEST(ConfigAdmin, ChangesWhatItCannotStoreUntilTheNextStart) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   broker.WriteConfigFile("traceOn=true\n");
   ASSERT_TRUE(broker.StartAndWait(ctx));
   broker.disk().SetReadOnly(true);
   const auto answer = client.Ask(broker, ConfigRequest("brokerPermission=4\n"));
-  EXPECT_EQ(answer.response_code(), ResponseCode::kSystemError);
-  EXPECT_THAT(answer.remark, HasSubstr("not changed"));
+  EXPECT_EQ(answer.response_code(), ResponseCode::kSuccess);
+  EXPECT_EQ(answer.remark,
+            "until the next start, since /broker.conf is read-only: brokerPermission");
   EXPECT_THAT(client.TextOf(broker, wire::MakeRequest(RequestCode::kGetBrokerConfig)),
-              HasSubstr("brokerPermission=6\n"));
+              HasSubstr("brokerPermission=4\n"));
 }
 
 // BROKER-40: who has waited for a century does not go on with that.

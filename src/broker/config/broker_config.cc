@@ -623,7 +623,7 @@ void AddDLedgerKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("dLegerPeers", o.dledger_peers, c.followers.members,
              "The members, as n0-host:port;n1-host:port. A member with /learner appended does not "
              "vote. Changing it at the leader adds or removes members.",
-             {.needs = kDLedger});
+             {.is_stored_by_follower = true, .needs = kDLedger});
   schema.Add("dLegerGroup", o.dledger_group, kAtStart,
              {"The name of the DLedger group, the same on all members.", "", "brokerName"},
              {.needs = kDLedger});

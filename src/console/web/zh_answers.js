@@ -133,6 +133,12 @@ export default {
   "until the next start, since there is no file (-c) to store it in":
     "没有可保存它的文件（-c），只在下次启动前有效",
   "without effect": "不起作用",
+  "until the next start, since {0} is read-only": "{0} 是只读文件，只在下次启动前有效",
+  "{0} takes effect only at a start, and {1} is read-only": "{0} 只在启动时生效，而 {1} 是只读文件",
+  "not written to a file, but it outlasts a restart in the store":
+    "未写入文件，但已保存在存储中，重启后仍然有效",
+  "not confirmed": "未确认",
+  "only {0} is changed": "只修改了 {0}",
   "'{0}' is no position in a log": "“{0}”不是日志中的位置",
   "Give a number of bytes.": "请给出字节数。",
   "verified and left out by the broker": "已由 Broker 校验并略去",
