@@ -102,6 +102,25 @@ SIM_TEST(Acl, ABrokerThatMissedChangesDiffersUntilTheUserIsCopied) {
   EXPECT_TRUE(ShopMaySend(s, "second-s3cret", 1));
 }
 
+// CONSOLE-75.
+SIM_TEST(Acl, AFormerPasswordWorksUntilItIsEnded) {
+  Scenario s(ctx, sim, {.brokers = 2, .closed = true});
+  s.Begin();
+  Desk desk(s, {.credentials = SimulatedInnerUser()});
+  desk.Call("POST", "acl/users", kNewShop);
+  desk.Call("PUT", "acl/users/shop/entry", kMaySend);
+  EXPECT_EQ(desk.Call("PATCH", "acl/users/shop",
+                      R"({"password": "second-s3cret", "keepFormerPasswordSeconds": 3600})")["ok"],
+            "true");
+  EXPECT_TRUE(ShopMaySend(s, "first-s3cret", 1));
+  EXPECT_TRUE(ShopMaySend(s, "second-s3cret", 1));
+  EXPECT_NEAR(desk.Get("acl/users/shop").Number("brokers.1.user.formerPasswordUntil"),
+              static_cast<double>(sim.runtime().clock().WallNow().ms) + 3'600'000, 60'000);
+  desk.Call("PATCH", "acl/users/shop", R"({"keepFormerPasswordSeconds": 0})");
+  EXPECT_FALSE(ShopMaySend(s, "first-s3cret", 1));
+  EXPECT_EQ(desk.Get("acl/users/shop")["brokers.1.user.formerPasswordUntil"], "absent");
+}
+
 // CONSOLE-55.
 SIM_TEST(Acl, NoPasswordIsInAnAnswerOrInTheAudit) {
   Scenario s(ctx, sim, {.brokers = 2, .closed = true});

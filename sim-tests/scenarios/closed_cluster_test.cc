@@ -322,6 +322,28 @@ SIM_TEST(ClosedCluster, EachRequestAtEachPortNeedsAUserAndARight) {
             20);
 }
 
+// ACCESS-39.
+SIM_TEST(ClosedCluster, AFormerPasswordWorksAtEachPortUntilItEnds) {
+  ClosedCluster s(ctx, sim);
+  RemotingCommand update =
+      wire::MakeRequest(RequestCode::kAuthUpdateUser, wire::UserRequestHeader{kOwner.name});
+  update.body = Bytes::Copy(wire::EncodeUserInfo(
+      {.username = kOwner.name, .password = "second", .keep_former_password_ms = 600'000}));
+  ASSERT_EQ(s.AskAsRoot(update).code, 0);
+  const auto ports_that_serve = [&](const Credentials& user) {
+    return std::ranges::count_if(s.RemotingPorts(), [&](const RemotingPort& port) {
+      return port.kind != RemotingPort::kNameServer &&
+             s.Ask(user, port.address, PullOfTheSecret()).response_code() !=
+                 ResponseCode::kNoPermission;
+    });
+  };
+  EXPECT_EQ(ports_that_serve(kOwner), 5);
+  WalkGrpcCalls(s, s.proxies->address(0), kOwner);
+  s.SleepFor(seconds(600));
+  EXPECT_EQ(ports_that_serve(kOwner), 0);
+  EXPECT_EQ(ports_that_serve({kOwner.name, "second"}), 5);
+}
+
 // --- ACCESS-18 ---
 
 using StreamPtr = std::unique_ptr<runtime::Stream>;

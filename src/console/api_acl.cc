@@ -5,6 +5,7 @@
 #include "base/trim.h"
 #include "client/admin/admin.h"
 #include "client/admin/admin_call.h"
+#include "client/admin/admin_users.h"
 #include "client/answer_error.h"
 #include "console/broker_users.h"
 #include "console/handlers.h"
@@ -97,7 +98,10 @@ Json AclEntryJson(const AclEntry& entry) {
 }
 
 Json BrokerUserJson(const BrokerUser& user) {
-  return Json::Object({{"type", user.is_super ? "Super" : "Normal"}, {"enabled", user.enabled}});
+  Json json =
+      Json::Object({{"type", user.is_super ? "Super" : "Normal"}, {"enabled", user.enabled}});
+  if (const auto until = user.former_password_until) json.Set("formerPasswordUntil", *until);
+  return json;
 }
 
 Json BrokerUserWithEntries(const BrokerUser& user) {
@@ -126,6 +130,8 @@ Json AuditedFields(const wire::UserInfo& user) {
   if (!user.password.empty()) fields.Set("password", "(hidden)");
   if (!user.user_type.empty()) fields.Set("type", user.user_type);
   if (!user.user_status.empty()) fields.Set("enabled", user.user_status == "enable");
+  if (const auto ms = user.keep_former_password_ms)
+    fields.Set("keepFormerPasswordSeconds", *ms / 1000);
   return fields;
 }
 
@@ -141,6 +147,24 @@ Result<AclEntry> ReadSlot(Input& input) {
 Json EntryInSlot(const BrokerUser& user, const AclEntry& slot) {
   for (const AclEntry& entry : user.entries) {
     if (entry.SameSlot(slot)) return AclEntryJson(entry);
+  }
+  return {};
+}
+
+// ACCESS-41. Replicas check signatures too.
+Checked<void> CheckAllKeepFormerPasswords(Call& call) {
+  std::vector<const BrokerState*> brokers;
+  for (const BrokerState& broker : call.state->brokers) {
+    if (broker.up()) brokers.push_back(&broker);
+  }
+  for (const Result<void>&able :
+       client::AskEach(call.ctx, brokers, [&](Context& ctx, const BrokerState* broker) {
+         return client::CheckKeepsFormerPasswords(ctx, *call.client, broker->address,
+                                                  call.names[0]);
+       })) {
+    if (able.has_value()) continue;
+    return Refuse(409, able.error().message(),
+                  "Upgrade that broker, or change the password without keeping the former one.");
   }
   return {};
 }
@@ -239,12 +263,16 @@ Reply PatchAclUser(Call& call) {
                       .user_type = call.input.OneOf("type", {"Normal", "Super"}).value_or("")};
   if (const auto enabled = call.input.Bool("enabled"))
     user.user_status = *enabled ? "enable" : "disable";
+  if (const auto keep =
+          call.input.Int("keepFormerPasswordSeconds", 0, wire::kLongestFormerPasswordMs / 1000))
+    user.keep_former_password_ms = *keep * 1000;
   if (password == "") call.input.Refuse("password", "is empty");
   if (user == wire::UserInfo{.username = user.username})
     call.input.Refuse("password, type or enabled", "is needed");
   RMQ_TRY(call.input.Check());
   RMQ_TRY(CheckIsNotConsoleUser(call));
   RMQ_TRY(const UserTables all, FetchNamedUser(call));
+  if (user.keep_former_password_ms > 0) RMQ_TRY(CheckAllKeepFormerPasswords(call));
   return ChangeUser(call, all, user.username, AuditedFields(user), BrokerUserJson,
                     [&](UserTable& table, const BrokerState&) { return table.Update(user); });
 }

@@ -72,7 +72,8 @@ Result<BrokerUsers> UserTable::Fetch(const std::string& part) {
   for (const wire::UserInfo& info : infos) {
     users[info.username] = {.is_super = SameIgnoringCase(info.user_type, "Super"),
                             .enabled = !SameIgnoringCase(info.user_status, "disable"),
-                            .password = info.password};
+                            .password = info.password,
+                            .former_password_until = info.former_password_until};
   }
   for (const wire::AclInfo& acl : acls) {
     if (!acl.subject.starts_with(kUserSubject)) continue;

@@ -7,6 +7,7 @@
 
 #include <compare>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -37,6 +38,7 @@ struct BrokerUser {
   bool enabled = true;
   std::string password;  // empty: the broker does not tell it
   std::set<AclEntry> entries;
+  std::optional<int64_t> former_password_until = std::nullopt;
 };
 using BrokerUsers = std::map<std::string, BrokerUser>;
 

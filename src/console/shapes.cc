@@ -39,9 +39,10 @@ UserType = 'Normal' | 'Super'
 UserDifferences = ['presence' | 'type' | 'status' | 'policies' | 'password']
 AclSlot = {policyType?: 'Custom' | 'Default', resource: text}
 AclEntry = {...AclSlot, actions: [text], sourceIps?: [text], decision: 'Allow' | 'Deny'}
-AclUserRow = {name: text, type: UserType, enabled: bool, entries: int, differences: UserDifferences}
+AclUserRow = {name: text, type: UserType, enabled: bool, formerPasswordUntil?: int, entries: int,
+  differences: UserDifferences}
 AclUser = {...Partial, name: text, differences: UserDifferences, entries: [{...AclEntry, brokers: [text]}],
-  brokers: [{server: text, address: text, user: {type: UserType, enabled: bool}?}]}
+  brokers: [{server: text, address: text, user: {type: UserType, enabled: bool, formerPasswordUntil?: int}?}]}
 
 BrokerRow = {name: text, id: int, address: text, cluster: text,
   role: 'master' | 'slave' | 'leader' | 'follower' | 'learner', up: bool, why: text?, seen: time?,

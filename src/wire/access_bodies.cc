@@ -15,6 +15,8 @@ static void FieldUnlessEmpty(V& v, std::string_view name, T& member) {
 // These are outside of the anonymous namespace so that json_bean.h finds them by their arguments.
 template <typename V>
 static void VisitFields(V& v, UserInfo& user) {
+  v.Field("formerPasswordUntil", user.former_password_until);
+  v.Field("keepFormerPasswordMillis", user.keep_former_password_ms);
   FieldUnlessEmpty(v, "password", user.password);
   FieldUnlessEmpty(v, "userStatus", user.user_status);
   FieldUnlessEmpty(v, "userType", user.user_type);

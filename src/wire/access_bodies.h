@@ -6,6 +6,8 @@
 // broker answers AUTH_GET_USER, AUTH_GET_ACL and the lists with an empty body if it finds nothing.
 #pragma once
 
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,11 +69,19 @@ struct ListAclsRequestHeader {
   }
 };
 
+// A field in each answer to AUTH_GET_USER of a broker that knows keep_former_password_ms.
+inline constexpr std::string_view kKeepsFormerPasswordsField = "keepsFormerPasswords";
+inline constexpr int64_t kLongestFormerPasswordMs = int64_t{365} * 24 * 3600 * 1000;
+
 struct UserInfo {
   std::string username;
   std::string password;
   std::string user_type;    // Super or Normal
   std::string user_status;  // enable or disable
+  // Ours (ACCESS-39). In an update: how long the former password goes on working; 0 ends it.
+  std::optional<int64_t> keep_former_password_ms = std::nullopt;
+  // In an answer: when the former password stops working, in ms since 1970.
+  std::optional<int64_t> former_password_until = std::nullopt;
   bool operator==(const UserInfo&) const = default;
 };
 

@@ -5,7 +5,10 @@
 
 #include "access/delegation.h"
 #include "apps/mqadmin/session.h"
+#include "apps/mqadmin/text.h"
+#include "apps/mqadmin/times.h"
 #include "client/admin/admin_call.h"
+#include "client/admin/admin_users.h"
 #include "wire/access_bodies.h"
 #include "wire/json_bean.h"
 
@@ -170,16 +173,26 @@ std::string OrNull(const std::vector<std::string>& list) {
 // --- users ---
 
 void ShowUsers(Session& s, const BrokerNode& broker, const std::vector<wire::UserInfo>& users) {
-  static constexpr std::string_view kLine = "{:<16}  {:<22}  {:<22}  {:<22}\n";
-  s.out.Print(kLine, "#UserName", "#Password", "#UserType", "#UserStatus");
+  static constexpr std::string_view kLine = "{:<16}  {:<22}  {:<22}  {:<22}{}\n";
+  // Apache's table has four columns. The fifth is there only if a user needs it.
+  const bool has_former = std::ranges::any_of(
+      users, [](const wire::UserInfo& user) { return user.former_password_until.has_value(); });
+  s.out.Print(kLine, "#UserName", "#Password", "#UserType", "#UserStatus",
+              std::string(has_former ? "  #FormerPasswordUntil" : ""));
   for (const wire::UserInfo& user : users) {
+    const std::optional<int64_t> until = user.former_password_until;
     s.out.Print(kLine, user.username, OrNull(user.password), OrNull(user.user_type),
-                OrNull(user.user_status));
-    s.out.Row({{"address", broker.address},
-               {"username", user.username},
-               {"password", user.password},
-               {"userType", user.user_type},
-               {"userStatus", user.user_status}});
+                OrNull(user.user_status),
+                until.has_value() ? "  " + SecondText(s.clock(), *until) : "");
+    Json row = JsonObject({{"address", broker.address},
+                           {"username", user.username},
+                           {"password", user.password},
+                           {"userType", user.user_type},
+                           {"userStatus", user.user_status}});
+    if (until.has_value()) {
+      row.text.insert(row.text.rfind('}'), fmt::format(R"(,"formerPasswordUntil":{})", *until));
+    }
+    s.out.Row(row);
   }
 }
 
@@ -195,13 +208,39 @@ Result<void> CreateUser(Context& ctx, Session& s) {
                       MakeWriteRequest<UserKind>(UserKind::kCreate, UserOfFlags(s)));
 }
 
+constexpr std::string_view kKeepFormerFlag = "keepFormerPassword";
+
+// ACCESS-41. Replicas check signatures too.
+Result<void> CheckAllKeepFormerPasswords(Context& ctx, Session& s) {
+  RMQ_TRY(const Brokers brokers, s.Targets(ctx, Roles::kAll));
+  const auto ask = [&](Context& own, const BrokerNode& broker) {
+    return client::CheckKeepsFormerPasswords(own, s.client(), broker.address, s.args.Text("u"));
+  };
+  s.Each(ctx, brokers, ask);
+  if (!s.out.failed()) return {};
+  return Fail(ErrorCode::kRejected, "nothing is changed");
+}
+
 Result<void> UpdateUser(Context& ctx, Session& s) {
-  if (!s.args.Has("p") && !s.args.Has("t") && !s.args.Has("s")) {
+  if (!s.args.Has("p") && !s.args.Has("t") && !s.args.Has("s") && !s.args.Has(kKeepFormerFlag)) {
     return Fail(ErrorCode::kInvalidArgument,
                 "-p (--password), -t (--userType) or -s (--userStatus) is missing");
   }
-  return ChangeAccess(ctx, s, "update user", s.args.Text("u"),
-                      MakeWriteRequest<UserKind>(UserKind::kUpdate, UserOfFlags(s)));
+  wire::UserInfo user = UserOfFlags(s);
+  if (s.args.Has(kKeepFormerFlag)) {
+    const std::string text = s.args.Text(kKeepFormerFlag);
+    const std::optional<milliseconds> period = ParsePeriod(text);
+    if (!period.has_value() || period->count() > wire::kLongestFormerPasswordMs) {
+      return Fail(ErrorCode::kInvalidArgument,
+                  fmt::format("--{} takes 0, or a period such as 90s, 30m, 12h or 7d of at most "
+                              "365d, not '{}'",
+                              kKeepFormerFlag, text));
+    }
+    user.keep_former_password_ms = period->count();
+    if (period->count() > 0) RMQ_TRY(CheckAllKeepFormerPasswords(ctx, s));
+  }
+  return ChangeAccess(ctx, s, "update user", user.username,
+                      MakeWriteRequest<UserKind>(UserKind::kUpdate, user));
 }
 
 Result<void> DeleteUser(Context& ctx, Session& s) {
@@ -361,6 +400,7 @@ Subject AccessSubject() {
              kWholeClusterFlag,
              kUser,
              {"p", "password", kName, "its new password"},
+             {"", kKeepFormerFlag, kName, "the former one works for so long, as 12h; 0 ends it"},
              kType,
              {"s", "userStatus", kName, "enable or disable"}}},
            {"deleteUser", "Delete a user", DeleteUser, {kOneBrokerFlag, kWholeClusterFlag, kUser}},

@@ -56,6 +56,7 @@ class ScriptedServer final : public remoting::RequestHandler {
         request, refused ? wire::ResponseCode::kNoPermission : wire::ResponseCode::kSuccess,
         refused ? "not for you" : "");
     response.body = Bytes::Copy(bodies[text]);
+    if (keeps_former_passwords) response.ext_fields.Set("keepsFormerPasswords", true);
     requests.push_back(request.body.empty() ? text : text + " " + std::string(request.body.text()));
     if (!silent) connection->Reply(request, std::move(response));
   }
@@ -65,6 +66,7 @@ class ScriptedServer final : public remoting::RequestHandler {
   std::map<std::string, std::string> bodies;  // by request, without its body
   std::string refuses;
   bool silent = false;
+  bool keeps_former_passwords = false;
   std::vector<std::string> requests;
 
  private:
@@ -127,6 +129,37 @@ SIM_TEST(MqadminAccess, ChangesUsers) {
       ElementsAre(R"(3001 username=alice {"password":"pw","userType":"Super","username":"alice"})",
                   R"(3002 username=alice {"userStatus":"disable","username":"alice"})",
                   "3003 username=alice"));
+}
+
+// ACCESS-41.
+SIM_TEST(MqadminAccess, KeepsAFormerPasswordOnlyIfAllBrokersCan) {
+  ScriptedCluster c(ctx, sim);
+  c.a.keeps_former_passwords = c.b.keeps_former_passwords = true;
+  EXPECT_EQ(c.Run("updateUser -c C -u alice -p new --keepFormerPassword 2h"), 1);
+  EXPECT_THAT(c.err, HasSubstr("$S can't keep a former password"));
+  EXPECT_THAT(c.a.requests, ElementsAre("3004 username=alice"));
+
+  c.slave.keeps_former_passwords = true;
+  c.Ok("updateUser -c C -u alice -p new --keepFormerPassword 2h");
+  EXPECT_EQ(
+      c.b.requests.back(),
+      R"(3002 username=alice {"keepFormerPasswordMillis":7200000,"password":"new","username":"alice"})");
+  c.Ok("updateUser -c C -u alice --keepFormerPassword 0");
+  EXPECT_THAT(c.b.requests.back(),
+              EndsWith(R"({"keepFormerPasswordMillis":0,"username":"alice"})"));
+  for (const std::string period : {"12", "h", "1.5h", "366d", "2hours"}) {
+    EXPECT_EQ(c.Run("updateUser -c C -u alice -p new --keepFormerPassword " + period), 2);
+    EXPECT_THAT(c.err, HasSubstr("not '" + period + "'"));
+  }
+}
+
+SIM_TEST(MqadminAccess, ShowsUntilWhenAFormerPasswordWorks) {
+  ScriptedCluster c(ctx, sim);
+  c.a.bodies["3004 username=alice"] = R"({"formerPasswordUntil":1800000000000,"username":"alice"})";
+  EXPECT_THAT(c.Ok("getUser -b $A -u alice"),
+              testing::AllOf(HasSubstr("#FormerPasswordUntil\n"), HasSubstr("  2027-01-15 ")));
+  EXPECT_THAT(c.Ok("getUser -b $A -u alice --json"),
+              HasSubstr(R"("userStatus":"","formerPasswordUntil":1800000000000})"));
 }
 
 SIM_TEST(MqadminAccess, ChangesPolicies) {

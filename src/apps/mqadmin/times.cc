@@ -92,6 +92,19 @@ std::optional<std::string> WhyNotMilliseconds(const runtime::Clock& clock, std::
                      SecondText(clock, number));
 }
 
+std::optional<milliseconds> ParsePeriod(std::string_view text) {
+  if (text == "0") return milliseconds(0);
+  uint32_t count = 0;
+  const char* const end = text.data() + text.size();
+  const auto [unit, fault] = std::from_chars(text.data(), end, count);
+  if (fault != std::errc() || end - unit != 1) return std::nullopt;
+  for (const auto& [letter, length] :
+       {std::pair('s', 1), std::pair('m', 60), std::pair('h', 3600), std::pair('d', 24 * 3600)}) {
+    if (*unit == letter) return seconds(int64_t{count} * length);
+  }
+  return std::nullopt;
+}
+
 std::string DescribeTime(const runtime::Clock& clock, WallTime time) {
   const WallTime shown{std::min(time.ms, kLastMsOfYear9999)};
   const int64_t offset = clock.LocalOffset(shown) / minutes(1);

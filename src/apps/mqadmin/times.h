@@ -13,6 +13,9 @@ namespace rmq::mqadmin {
 // the day, the minute or the second. Digits after "." or "," are a fraction of a second.
 std::optional<WallTime> ParseTime(const runtime::Clock& clock, std::string_view text);
 
+// A whole number with the unit s, m, h or d, as "12h"; or "0".
+std::optional<milliseconds> ParsePeriod(std::string_view text);
+
 // If `text` is a number that can't be meant as milliseconds since 1970: what it looks like, and
 // what to write.
 std::optional<std::string> WhyNotMilliseconds(const runtime::Clock& clock, std::string_view text);

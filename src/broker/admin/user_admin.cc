@@ -119,7 +119,41 @@ Result<UserRecord> UserAdmin::EditedUser(const Account* old, const wire::UserInf
   if (!wanted.password.empty()) {
     RMQ_TRY(record.sealed_password, accounts_.Seal({wanted.username, wanted.password}));
   }
+  RMQ_TRY(record.former_password, FormerPasswordAfter(old, wanted));
   return record;
+}
+
+// ACCESS-39, ACCESS-40.
+Result<std::optional<FormerPassword>> UserAdmin::FormerPasswordAfter(const Account* old,
+                                                                     const wire::UserInfo& wanted) {
+  const int64_t keep_ms = wanted.keep_former_password_ms.value_or(0);
+  if (keep_ms < 0 || keep_ms > wire::kLongestFormerPasswordMs) {
+    return Rejected(fmt::format("keepFormerPasswordMillis {}: must be from 0 to {}", keep_ms,
+                                wire::kLongestFormerPasswordMs));
+  }
+  if (old == nullptr) return std::nullopt;
+  if (wanted.password.empty() && !wanted.keep_former_password_ms.has_value()) {
+    return old->record.former_password;
+  }
+  if (keep_ms == 0) return std::nullopt;
+
+  std::string kept;
+  if (!wanted.password.empty() && wanted.password != old->password) {
+    kept = old->password;
+  } else if (accounts_.FormerPasswordEnd(*old).has_value()) {
+    kept = old->former_password;  // Also for a change that comes again through a replica.
+  } else if (wanted.password.empty()) {
+    return Rejected(
+        fmt::format("User:{} has no former password that still works", wanted.username));
+  }
+  if (kept.empty()) return std::nullopt;
+  // Without a new password the present one keeps its seal, and so must the former one.
+  FormerPassword former = old->record.former_password.value_or(FormerPassword());
+  if (!wanted.password.empty()) {
+    RMQ_TRY(former.sealed, accounts_.Seal({wanted.username, kept}));
+  }
+  former.until_ms = self_.runtime.clock().WallNow().ms + keep_ms;
+  return former;
 }
 
 remoting::Answer UserAdmin::DeleteUser(Context& ctx, remoting::Request& request) {
@@ -139,10 +173,13 @@ wire::UserInfo UserAdmin::Describe(const Account& account, bool with_password) c
   // Apache's dashboard checks a login against the password, so that of the first user is shown.
   const bool is_for_servers =
       account.is_inner && account.record.name != self_.config.access.first_user.name;
+  const std::optional<WallTime> former_end = accounts_.FormerPasswordEnd(account);
   return {.username = account.record.name,
           .password = with_password && !is_for_servers ? account.password : "",
           .user_type = account.record.is_super ? "Super" : "Normal",
-          .user_status = account.record.enabled ? "enable" : "disable"};
+          .user_status = account.record.enabled ? "enable" : "disable",
+          .former_password_until =
+              former_end.has_value() ? std::optional(former_end->ms) : std::nullopt};
 }
 
 remoting::Answer UserAdmin::ReadUser(remoting::Request& request) {
@@ -151,8 +188,12 @@ remoting::Answer UserAdmin::ReadUser(remoting::Request& request) {
     return request.Refuse(wire::ResponseCode::kInvalidParameter, "The username is blank");
   const bool with_password = guard_.IsOfSuperUser(request.command());
   const Account* account = accounts_.Find(header.username);
-  if (account == nullptr) return request.Ok();
-  return OkWithText(request, wire::EncodeUserInfo(Describe(*account, with_password)));
+  wire::RemotingCommand response = request.Ok();
+  response.ext_fields.Set(wire::kKeepsFormerPasswordsField, true);
+  if (account != nullptr) {
+    response.body = Bytes::Copy(wire::EncodeUserInfo(Describe(*account, with_password)));
+  }
+  return response;
 }
 
 remoting::Answer UserAdmin::ListUsers(remoting::Request& request) {
@@ -172,6 +213,9 @@ void UserAdmin::Reseal(Context& ctx) {
     const Account* account = accounts_.Find(name);
     if (account == nullptr || !account->has_old_seal) return {};
     UserRecord record = account->record;
+    if (record.former_password.has_value()) {
+      RMQ_TRY(record.former_password->sealed, accounts_.Seal({name, account->former_password}));
+    }
     RMQ_TRY(record.sealed_password, accounts_.Seal({name, account->password}));
     return change.Commit(ctx, {table_.Encode(record)});
   };

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "broker/cluster/table_changes.h"
@@ -44,6 +45,9 @@ class UserAdmin {
   remoting::Answer Change(Context& ctx, remoting::Request& request, const std::string& name,
                           const Edit& edit);
   Result<UserRecord> EditedUser(const Account* old, const wire::UserInfo& wanted);
+  // What the record has of a former password after the change to `wanted`.
+  Result<std::optional<FormerPassword>> FormerPasswordAfter(const Account* old,
+                                                            const wire::UserInfo& wanted);
   [[nodiscard]] wire::UserInfo Describe(const Account& account, bool with_password) const;
 
   const LocalBroker& self_;

@@ -80,6 +80,7 @@ Account* Accounts::Find(std::string_view name) {
   if (is_stored) account.record = stored->second;
   if (!account.record.sealed_password.empty()) Unseal(account);
   if (!account.password.empty()) account.key.emplace(account.password);
+  if (!account.former_password.empty()) account.former_key.emplace(account.former_password);
   account.policies = PoliciesOf(account.record);
   return &known_.emplace(name, std::move(account)).first->second;
 }
@@ -93,8 +94,20 @@ void Accounts::Unseal(Account& account) const {
     if (!password.has_value()) continue;
     account.password = *std::move(password);
     account.has_old_seal = secret != &config_.inner_user.secret;
+    if (const auto& former = account.record.former_password) {
+      account.former_password =
+          access::Unseal(*secret, account.record.name, former->sealed).value_or("");
+    }
     return;
   }
+}
+
+std::optional<WallTime> Accounts::FormerPasswordEnd(const Account& account) const {
+  if (account.former_password.empty() || !account.record.former_password.has_value()) {
+    return std::nullopt;
+  }
+  const WallTime end{account.record.former_password->until_ms};
+  return runtime_.clock().WallNow() < end ? std::optional(end) : std::nullopt;
 }
 
 std::set<std::string> Accounts::Names() const {

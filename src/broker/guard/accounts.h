@@ -19,6 +19,9 @@ struct Account {
   UserRecord record;
   std::string password;                   // empty: it can't be unsealed
   std::optional<access::SigningKey> key;  // of the password
+  // Of record.former_password, also after its end. Empty: none, or it can't be unsealed.
+  std::string former_password;
+  std::optional<access::SigningKey> former_key;
   access::Policies policies;
   bool is_inner = false;
   bool has_old_seal = false;  // under another secret than the inner user's present one
@@ -42,6 +45,8 @@ class Accounts {
 
   // kInvalidArgument: the configuration has no secret to seal it with.
   Result<std::string> Seal(const access::Credentials& user);
+  // When the former password stops working. Empty: there is none that works now.
+  [[nodiscard]] std::optional<WallTime> FormerPasswordEnd(const Account& account) const;
 
  private:
   [[nodiscard]] std::optional<Account> Configured(std::string_view name) const;

@@ -84,11 +84,18 @@ Guard::Found Guard::FindEnabled(std::string_view name) {
 
 // ACCESS-3.
 template <typename HasSigned>
-Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed) {
+Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed, bool* by_former) {
   if (name.empty()) return std::unexpected(Denial{std::string(access::kUnsignedRemark)});
   Account* user = accounts_.Find(name);
   const bool has_key = user != nullptr && user->key.has_value();
   if (has_key && has_signed(*user->key)) return FindEnabled(name);
+  if (has_key && user->former_key.has_value() && has_signed(*user->former_key)) {
+    if (by_former != nullptr) *by_former = true;
+    if (accounts_.FormerPasswordEnd(*user).has_value()) return FindEnabled(name);
+    return std::unexpected(
+        Denial{std::string(access::kBadSignatureRemark),
+               fmt::format("User:{} has signed with its former password, which has ended", name)});
+  }
   const bool has_former = has_key && user->is_inner && !config_.access.former_inner_secret.empty();
   if (spare_key_.has_value() && (has_former || !has_key) && has_signed(*spare_key_) && has_former)
     return user;
@@ -101,9 +108,10 @@ Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed) {
       Denial{std::string(access::kBadSignatureRemark), fmt::format("User:{} {}", name, why)});
 }
 
-Guard::Found Guard::SignerOf(const wire::RemotingCommand& request) {
-  return Authenticate(request.ext_fields.Find(access::kUserField).value_or(""),
-                      [&](access::SigningKey& key) { return key.HasSigned(request); });
+Guard::Found Guard::SignerOf(const wire::RemotingCommand& request, bool* by_former) {
+  return Authenticate(
+      request.ext_fields.Find(access::kUserField).value_or(""),
+      [&](access::SigningKey& key) { return key.HasSigned(request); }, by_former);
 }
 
 bool Guard::IsOfSuperUser(const wire::RemotingCommand& request) {
@@ -112,13 +120,16 @@ bool Guard::IsOfSuperUser(const wire::RemotingCommand& request) {
 }
 
 // The user whose proof a proxy has passed on.
-Guard::Found Guard::ClientOf(const wire::RemotingCommand& request) {
+Guard::Found Guard::ClientOf(const wire::RemotingCommand& request, bool* by_former) {
   const auto proof =
       access::Proof::Parse(request.ext_fields.Find(access::kProofField).value_or(""));
   if (!proof.has_value()) return std::unexpected(Denial{"clientProof is malformed"});
-  return Authenticate(proof->user, [&](access::SigningKey& key) {
-    return key.HasSignedText(proof->signed_text, proof->signature);
-  });
+  return Authenticate(
+      proof->user,
+      [&](access::SigningKey& key) {
+        return key.HasSignedText(proof->signed_text, proof->signature);
+      },
+      by_former);
 }
 
 // ACCESS-13.
@@ -141,11 +152,13 @@ std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& reques
     caller.source = proxied.source;
   }
   if (caller.level == Level::kOpen) return std::nullopt;
-  Found user = has_proof ? ClientOf(request) : SignerOf(request);
+  Found user = has_proof ? ClientOf(request, &caller.has_former_password)
+                         : SignerOf(request, &caller.has_former_password);
   const auto other = request.ext_fields.Find(access::kOnBehalfOfField);
   if (user.has_value() && other.has_value()) {
     if (!(*user)->record.is_super) return Denial{"only a Super user may ask on behalf of another"};
     user = FindEnabled(*other);
+    caller.has_former_password = false;
   }
   if (!user.has_value()) return user.error();
   caller.user = *user;
@@ -159,7 +172,8 @@ ClientIdentity Guard::IdentityOf(const remoting::Request& request) {
       .source = caller.source, .level = caller.level, .is_enforced = caller.is_enforced};
   if (caller.user == nullptr) return identity;
   identity.user = caller.user->record.name;
-  if (caller.user->key.has_value()) identity.password_tag = caller.user->key->SignText(kTaggedText);
+  auto& key = caller.has_former_password ? caller.user->former_key : caller.user->key;
+  if (key.has_value()) identity.password_tag = key->SignText(kTaggedText);
   return identity;
 }
 

@@ -69,6 +69,7 @@ class Guard {
     IpAddress source;
     access::Level level = access::Level::kOpen;
     bool is_enforced = false;
+    bool has_former_password = false;  // It has signed with that one (ACCESS-39).
 
     [[nodiscard]] bool needs_policies() const {
       return user != nullptr && level == access::Level::kAuthorization && !user->record.is_super;
@@ -77,10 +78,11 @@ class Guard {
   using Found = std::expected<Account*, Denial>;
 
   [[nodiscard]] Caller CallerAt(const IpAddress& source) const;
+  // These set `*by_former` if the signature is that of the user's former password.
   template <typename HasSigned>
-  Found Authenticate(std::string_view name, HasSigned has_signed);
-  Found SignerOf(const wire::RemotingCommand& request);
-  Found ClientOf(const wire::RemotingCommand& request);
+  Found Authenticate(std::string_view name, HasSigned has_signed, bool* by_former = nullptr);
+  Found SignerOf(const wire::RemotingCommand& request, bool* by_former = nullptr);
+  Found ClientOf(const wire::RemotingCommand& request, bool* by_former);
   Found FindEnabled(std::string_view name);
   std::optional<Denial> Identify(const wire::RemotingCommand& request, Caller& caller);
   [[nodiscard]] std::optional<Denial> Authorize(const wire::RemotingCommand& request,

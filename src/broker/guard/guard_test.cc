@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "access/delegation.h"
+#include "access/refusal_log.h"
 #include "broker/pop/pop_for_test.h"
 #include "runtime/dial.h"
 #include "wire/access_bodies.h"
@@ -753,6 +754,118 @@ SIM_TEST(Guard, PasswordsAreSealedAgainForANewInnerSecret) {
   b.Restart(inner("two"));
   EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
   EXPECT_EQ(b.CodeOf({"inner", "one"}, SendRequest({})), kRefused);
+}
+
+const Credentials kNewAlice{"alice", "alice-second"};
+
+RemotingCommand NewPassword(const std::string& password, std::optional<seconds> keep,
+                            const std::string& user = "alice") {
+  wire::UserInfo info{user, password};
+  if (keep.has_value()) info.keep_former_password_ms = keep->count() * 1000;
+  return UserRequest(RequestCode::kAuthUpdateUser, info);
+}
+
+std::optional<int64_t> FormerPasswordUntil(ClosedBroker& b) {
+  return wire::DecodeUserInfo(b.TextOf(kRoot, UserRequest(RequestCode::kAuthGetUser, {"alice"})))
+      .value()
+      .former_password_until;
+}
+
+// ACCESS-39.
+SIM_TEST(Guard, AFormerPasswordWorksForItsPeriodAlsoAfterAKill) {
+  ClosedBroker b(ctx, sim);
+  const int64_t now = sim.runtime().clock().WallNow().ms;
+  // The second one comes through a replica.
+  for (int i = 0; i < 2; ++i)
+    ASSERT_EQ(b.CodeOf(kRoot, NewPassword(kNewAlice.secret, seconds(60))), kServed);
+  b.Allow("Topic:T", {"Pub"});
+  b.Ask(kRoot,
+        UserRequest(RequestCode::kAuthUpdateUser, {.username = "alice", .user_type = "Normal"}));
+  b.Restart({});
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kServed);
+  EXPECT_EQ(b.CodeOf(kNewAlice, SendRequest({})), kServed);
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({.topic = "Secret"})), kRefused);
+  EXPECT_THAT(FormerPasswordUntil(b).value_or(0) - now,
+              AllOf(testing::Ge(59'000), testing::Le(65'000)));
+  for (const std::string& path : b.broker.disk().ListFiles())
+    EXPECT_FALSE(b.broker.disk().ReadFile(path)->contains(kAlice.secret)) << path;
+
+  ctx.SleepFor(seconds(65)).value();
+  EXPECT_EQ(b.Ask(kAlice, SendRequest({})).remark, access::kBadSignatureRemark);
+  EXPECT_EQ(b.CodeOf(kNewAlice, SendRequest({})), kServed);
+  EXPECT_EQ(FormerPasswordUntil(b), std::nullopt);
+}
+
+// ACCESS-40.
+SIM_TEST(Guard, AFormerPasswordEndsWhenTheOperatorSaysSoAndNeverReturns) {
+  ClosedBroker b(ctx, sim);
+  b.Allow("Topic:T", {"Pub"});
+  const auto working = [&] {
+    std::string passwords;
+    for (const std::string password : {"1", "2", "3", "4", "5"}) {
+      if (b.CodeOf({"alice", password}, SendRequest({})) == kServed) passwords += password;
+    }
+    return passwords;
+  };
+  b.Ask(kRoot, NewPassword("1", std::nullopt));
+  EXPECT_EQ(b.CodeOf(kAlice, SendRequest({})), kRefused);
+  b.Ask(kRoot, NewPassword("2", hours(1)));
+  b.Ask(kRoot, NewPassword("3", seconds(10)));
+  b.Ask(kRoot, NewPassword("", hours(1)));
+  ctx.SleepFor(seconds(20)).value();
+  EXPECT_EQ(working(), "23");
+  b.Ask(kRoot, NewPassword("", seconds(0)));
+  EXPECT_EQ(working(), "3");
+  EXPECT_THAT(b.Ask(kRoot, NewPassword("", hours(1))).remark, HasSubstr("no former password"));
+  b.Ask(kRoot, NewPassword("4", hours(1)));
+  b.Ask(kRoot, NewPassword("5", std::nullopt));
+  EXPECT_EQ(working(), "5");
+  EXPECT_THAT(b.Ask(kRoot, NewPassword("1", seconds(-1))).remark, HasSubstr("must be from 0 to"));
+  b.Ask(kRoot, NewPassword("4", hours(1)));
+  b.Ask(kRoot,
+        UserRequest(RequestCode::kAuthUpdateUser, {.username = "alice", .user_status = "disable"}));
+  EXPECT_EQ(working(), "");
+}
+
+// ACCESS-12, ACCESS-39. The first user's password comes from the configuration.
+SIM_TEST(Guard, AFormerPasswordIsSealedAgainForANewInnerSecret) {
+  const auto inner = [](std::string_view secret, const std::string& former = "") {
+    return KeyValues{{"innerClientAuthenticationCredentials",
+                      fmt::format(R"({{"accessKey":"inner","secretKey":"{}"}})", secret)},
+                     {"formerInnerSecretKey", former}};
+  };
+  ClosedBroker b(ctx, sim, inner("one"));
+  b.Ask(kRoot, NewPassword("root-second", hours(1), "root"));
+  b.Restart(inner("two", "one"));
+  ctx.SleepFor(seconds(2)).value();
+  b.Restart(inner("two"));
+  EXPECT_EQ(b.CodeOf(kRoot, SendRequest({})), kServed);
+  EXPECT_EQ(b.CodeOf({"root", "root-second"}, SendRequest({})), kServed);
+}
+
+// ACCESS-29, ACCESS-39.
+SIM_TEST(Guard, AProducerWithAFormerPasswordIsAskedAboutHalfMessagesUntilThatEnds) {
+  ClosedBroker b(ctx, sim,
+                 {{"transactionCheckInterval", "1000"},
+                  {"transactionTimeOut", "0"},
+                  {"transactionCheckMax", "100"}});
+  b.Allow("Topic:T", {"Pub"});
+  TestClient alice(ctx, sim);
+  const RemotingCommand heartbeat =
+      Signed(kAlice, HeartbeatRequest({.client_id = "a", .producer_data_set = {{"P"}}}));
+  const auto is_asked = [&] {
+    const size_t before = alice.asked(RequestCode::kCheckTransactionState);
+    ctx.SleepFor(seconds(3)).value();
+    return alice.asked(RequestCode::kCheckTransactionState) > before;
+  };
+  alice.Ask(b.broker, heartbeat);
+  b.Ask(kRoot, SendRequest({.properties = Property("TRAN_MSG", "true") + Property("PGROUP", "P")}));
+  b.Ask(kRoot, NewPassword(kNewAlice.secret, seconds(20)));
+  EXPECT_TRUE(is_asked());
+  alice.Ask(b.broker, heartbeat);
+  EXPECT_TRUE(is_asked());
+  ctx.SleepFor(seconds(20)).value();
+  EXPECT_FALSE(is_asked());
 }
 
 // ACCESS-13.

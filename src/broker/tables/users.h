@@ -2,14 +2,29 @@
 // Passwords in it are sealed. One executor. Rules: ACCESS-8, ACCESS-12.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "broker/tables/state_machine.h"
 
 namespace rmq::broker {
+
+// The password before the last change, which works for a while beside the new one (ACCESS-39).
+struct FormerPassword {
+  std::string sealed;    // under the same secret as the new one
+  int64_t until_ms = 0;  // wall time
+
+  bool operator==(const FormerPassword&) const = default;
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("sealed", sealed);
+    v.Field("until", until_ms);
+  }
+};
 
 // A record replaces all that was known of its user.
 struct UserRecord {
@@ -20,6 +35,7 @@ struct UserRecord {
   bool is_super = false;
   std::string name;
   std::string sealed_password;  // empty: the one of the configuration
+  std::optional<FormerPassword> former_password = std::nullopt;
 
   template <typename V>
   void Fields(V& v) {
@@ -27,6 +43,7 @@ struct UserRecord {
     v.Field("configured", is_configured);
     v.Field("deleted", deleted);
     v.Field("enabled", enabled);
+    v.Field("formerPassword", former_password);
     v.Field("name", name);
     v.Field("sealedPassword", sealed_password);
     v.Field("super", is_super);

@@ -139,6 +139,9 @@ export default {
     "未写入文件，但已保存在存储中，重启后仍然有效",
   "not confirmed": "未确认",
   "only {0} is changed": "只修改了 {0}",
+  "{0} can't keep a former password": "{0} 不支持保留旧密码",
+  "Upgrade that broker, or change the password without keeping the former one.":
+    "请升级该 Broker，或在不保留旧密码的情况下修改密码。",
   "'{0}' is no position in a log": "“{0}”不是日志中的位置",
   "Give a number of bytes.": "请给出字节数。",
   "verified and left out by the broker": "已由 Broker 校验并略去",

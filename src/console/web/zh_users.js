@@ -71,6 +71,13 @@ export default {
   "The clients' secret key": "客户端的 SecretKey",
   "The entry is deleted on all brokers. The other entries decide then.":
     "该条目将在所有 Broker 上删除，之后由其他条目决定。",
+  "Clients that still sign with it are refused at once.": "仍用它签名的客户端将立即被拒绝。",
+  "End it now": "立即停用",
+  "End the former password": "停用旧密码",
+  "Hours that the former password still works": "旧密码继续有效的小时数",
+  "The former password works until {0}.": "旧密码有效至 {0}。",
+  "With 0, a new password cuts off running clients at once.":
+    "填 0 时，新密码会立即使运行中的客户端被拒绝。",
   "This Console": "本控制台",
   "Types differ": "类型不一致",
   "Which entry decides?": "哪个条目起决定作用？",

@@ -91,7 +91,11 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
     own.filter((text) => isSentence(text) && !notShown.test(text) && !isKnown(text)),
     [],
   );
-  const all = [...own, ...passedOn.flatMap((name) => literalsOf(`../${name}.cc`))];
+  const all = [
+    ...own,
+    ...passedOn.flatMap((name) => literalsOf(`../${name}.cc`)),
+    ...literalsOf("../client/admin/admin_users.h"),
+  ];
   // Some are a format with a value filled in.
   const literals = new Set(all);
   const fits = (format, text) => {

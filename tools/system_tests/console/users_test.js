@@ -63,7 +63,14 @@ journey("a user is created, given a policy, checked, disabled and deleted", asyn
   await submit(page, "Delete");
   await sees(row(check, "broker-a"), "no policy matches");
   await press(page, "Edit");
-  await submit(page, "Save", { "New password": "s3cret-anew" });
+  await submit(page, "Save", {
+    "New password": "s3cret-anew",
+    "Hours that the former password still works": "2",
+  });
+  await sees(page, "The former password works until");
+  await press(page, "End the former password");
+  await submit(page, "End it now");
+  await misses(page, "The former password works until");
   await press(page, "Disable");
   await submit(page, "Disable");
   await sees(row(check, "broker-a"), "User:shop is disabled");

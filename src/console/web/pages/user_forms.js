@@ -35,9 +35,11 @@ export function newUser() {
 
 // Only what was changed is sent, so a new password leaves each broker's type as it is.
 export function editUser(name, { type }) {
-  const values = { password: "", type };
+  const values = { password: "", hours: 0, type };
   const changes = () => ({
     ...(values.password && { password: values.password }),
+    ...(values.password &&
+      values.hours && { keepFormerPasswordSeconds: Math.round(values.hours * 3600) }),
     ...(values.type !== type && { type: values.type }),
   });
   form({
@@ -46,11 +48,26 @@ export function editUser(name, { type }) {
     view: () =>
       fields(
         passwordField(values, t`New password`, { hint: t`Leave it empty to keep the password.` }),
+        field(values, "hours", t`Hours that the former password still works`, {
+          min: 0,
+          max: 8760,
+          step: "any",
+          hint: t`With 0, a new password cuts off running clients at once.`,
+        }),
         typeField(values),
       ),
     request: () => Object.keys(changes()).length > 0 && ["PATCH", pathOfUser(name), changes()],
   });
 }
+
+export const endFormerPassword = (name) =>
+  form({
+    title: t`End the former password`,
+    submit: t`End it now`,
+    danger: true,
+    view: () => h("p", t`Clients that still sign with it are refused at once.`),
+    request: () => ["PATCH", pathOfUser(name), { keepFormerPasswordSeconds: 0 }],
+  });
 
 export const setEnabled = (name, enabled) =>
   form({

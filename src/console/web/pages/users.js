@@ -15,6 +15,7 @@ import {
 } from "../components/parts.js";
 import { figure, list, plain, table } from "../components/table.js";
 import { h } from "../dom.js";
+import { time } from "../format.js";
 import { amend } from "../router.js";
 import { t } from "../words.js";
 import {
@@ -23,6 +24,7 @@ import {
   deleteEntry,
   editEntry,
   editUser,
+  endFormerPassword,
   newUser,
   pathOfUser,
   setEnabled,
@@ -195,6 +197,7 @@ export async function user({ path: [, name], query }) {
   const present = shown.brokers.map(({ user }) => user).filter(Boolean);
   const isOwn = name === access.consoleUser;
   const differs = shown.differences.length > 0;
+  const formerUntil = Math.max(0, ...present.map((one) => one.formerPasswordUntil ?? 0));
   const loss = notice("warning", t`Its policies are lost, and its clients are refused.`);
   return [
     heading(
@@ -202,6 +205,7 @@ export async function user({ path: [, name], query }) {
       differenceBadges(shown),
       !isOwn && [
         present[0] && adminAction(t`Edit`, () => editUser(name, present[0])),
+        formerUntil > 0 && adminAction(t`End the former password`, () => endFormerPassword(name)),
         present.some(({ enabled }) => !enabled) &&
           adminAction(t`Enable`, () => setEnabled(name, true)),
         present.some(({ enabled }) => enabled) &&
@@ -211,6 +215,7 @@ export async function user({ path: [, name], query }) {
     ),
     obstacles(access),
     missing(shown),
+    formerUntil > 0 && notice("info", t`The former password works until ${time(formerUntil)}.`),
     isOwn && notice("info", t`The Console signs as this user. Change it with mqadmin.`),
     differs &&
       notice(
