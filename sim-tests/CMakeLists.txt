@@ -172,6 +172,6 @@ rmq_test(NAME closed_cluster_test SRCS scenarios/closed_cluster_test.cc console/
   scenarios/scenario.cc scenarios/mixed_access_test.cc scenarios/name_server_access_test.cc
   DEPS rmq::harness rmq::console rmq::http_for_test)
 
-# Members that stop one after the other, and return at new addresses.
+# Members that stop one after the other and return at new addresses; the log of an operator's changes.
 rmq_test(NAME rollout_test SRCS scenarios/rollout_test.cc scenarios/replica_scenario.cc scenarios/scenario.cc
-  DEPS rmq::harness rmq::metrics_for_test)
+  scenarios/change_log_test.cc DEPS rmq::harness rmq::metrics_for_test)

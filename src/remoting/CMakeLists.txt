@@ -1,5 +1,6 @@
 rmq_library(NAME remoting
   SRCS
+    change_log.cc
     client.cc
     connection.cc
     dispatcher.cc
@@ -12,7 +13,7 @@ rmq_library(NAME remoting
     server.cc
     stream_line.cc
     uniq_id_source.cc
-  DEPS rmq::wire rmq::runtime)
+  DEPS rmq::wire rmq::runtime rmq::access)
 
 rmq_test(NAME remoting_test
   SRCS

@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "remoting/change_log.h"
 #include "runtime/precise_clock.h"
 
 namespace rmq::remoting {
@@ -13,8 +14,6 @@ namespace rmq::remoting {
 using wire::ResponseCode;
 
 namespace {
-
-constexpr size_t kLongestLoggedName = 255;
 
 std::vector<RequestEntry> Sorted(std::vector<RequestEntry> entries) {
   std::ranges::sort(entries, {}, &RequestEntry::code);
@@ -95,24 +94,14 @@ void Dispatcher::Answered(const Request& request, ResponseCode code) {
   const RequestEntry* entry = Find(request.code());
   if (entry == nullptr) return;  // A peer can make up any number of codes.
   stats_.Add(request, code, runtime::PreciseNow(runtime_.clock()));
-  const Access access = entry->subject.access;
-  if (access == Access::kChange || access == Access::kDelete) {
-    LogChange(request, entry->subject, code);
-  }
+  if (IsOperatorChange(request, entry->subject)) LogChange(request, entry->subject, code);
 }
 
 // What operators have changed, for the question "who did that?".
 void Dispatcher::LogChange(const Request& request, const Subject& subject, ResponseCode code) {
   // ACCESS-3: the daemon's guard logs these, at a bounded rate.
   if (code == ResponseCode::kNoPermission && request.connection()->is_stranger()) return;
-  const auto named = [&](std::string_view what, std::string_view field) {
-    const auto value = request.command().ext_fields.Find(field);
-    return value.has_value() ? fmt::format(" {} {}", what, value->substr(0, kLongestLoggedName))
-                             : std::string();
-  };
-  RMQ_LOG(runtime_.log(), kInfo, options_.who, "{}{}{} by {}: {}",
-          wire::RequestCodeName(request.code()), named("topic", subject.topic_field),
-          named("group", subject.group_field), request.connection()->peer().ToString(),
+  RMQ_LOG(runtime_.log(), kInfo, options_.who, "{}: {}", DescribeChange(request, subject),
           wire::ResponseCodeName(code));
 }
 

@@ -60,11 +60,6 @@ remoting::Answer UserAdmin::Change(Context& ctx, remoting::Request& request,
   }
   record->is_configured |= accounts_.IsConfigured(name);
   RMQ_TRY(change.Commit(ctx, {table_.Encode(*record)}));
-  RMQ_LOG(self_.runtime.log(), kInfo, "broker", "{}",
-          access::Printable(fmt::format(
-              "{} of User:{} by User:{} at {}", wire::RequestCodeName(request.code()), name,
-              request.command().ext_fields.Find(access::kUserField).value_or("(unsigned)"),
-              request.connection()->peer().ToString())));
   return request.Ok();
 }
 

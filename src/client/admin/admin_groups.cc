@@ -10,6 +10,7 @@
 #include "wire/client_headers.h"
 #include "wire/offset_bodies.h"
 #include "wire/offset_headers.h"
+#include "wire/operator_field.h"
 
 namespace rmq::client {
 namespace {
@@ -160,7 +161,9 @@ Result<void> UpdateConsumerOffset(Context& ctx, ClientInstance& client, const st
                                                        .topic = queue.topic,
                                                        .queue_id = queue.queue_id,
                                                        .commit_offset = offset.value};
-  return TellServer(ctx, client, broker, MakeRequest(RequestCode::kUpdateConsumerOffset, header),
+  wire::RemotingCommand request = MakeRequest(RequestCode::kUpdateConsumerOffset, header);
+  request.ext_fields.Set(wire::kByOperatorField, true);
+  return TellServer(ctx, client, broker, std::move(request),
                     fmt::format("set offset of group {} in {}", group, ToString(queue)));
 }
 
