@@ -117,6 +117,13 @@ groups:
           )
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.consumer_group }} has given up messages of {{ $labels.topic }}"}
+      - alert: RocketMQClientsRefused
+        expr: >
+          sum by (cluster, node_id, user, reason) (rate(rocketmq_refused_requests_total{reason!="rate_limit"}[3m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node_id }} refuses clients{{ with $labels.user }} of {{ . }}{{ end }} ({{ $labels.reason }}); its log has their addresses"
       - alert: RocketMQMessagesDropped
         expr: >
           sum by (cluster, node_id, reason) (

@@ -407,6 +407,28 @@ tests:
             exp_annotations: {summary: "shipping has given up messages of orders"}
       - {eval_time: 46m, alertname: RocketMQDeadLetters, exp_alerts: []}
 
+  - name: refusals fire while they go on, but not a single one or a rate limit
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_refused_requests_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="wrong_password",user="shop"}'
+        values: _x5 20+20x14 300x15
+      - series: 'rocketmq_refused_requests_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="unsigned",user=""}'
+        values: 0x9 1x10 2+1x15
+      - series: 'rocketmq_refused_requests_total{job="rocketmq",instance="a:5557",cluster="c",node_id="broker-a",node_type="broker",reason="rate_limit",user="shop"}'
+        values: 0+100x35
+    alert_rule_test:
+      - {eval_time: 9m, alertname: RocketMQClientsRefused, exp_alerts: []}
+      - eval_time: 15m
+        alertname: RocketMQClientsRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, user: shop, reason: wrong_password}
+            exp_annotations: {summary: "broker-a refuses clients of shop (wrong_password); its log has their addresses"}
+      - eval_time: 30m
+        alertname: RocketMQClientsRefused
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster: c, node_id: broker-a, reason: unsigned}
+            exp_annotations: {summary: "broker-a refuses clients (unsigned); its log has their addresses"}
+
   - name: a certificate fires from 14 days before its end until it is renewed
     interval: 1m
     input_series:

@@ -121,6 +121,58 @@ SIM_TEST(Acl, AFormerPasswordWorksUntilItIsEnded) {
   EXPECT_EQ(desk.Get("acl/users/shop")["brokers.1.user.formerPasswordUntil"], "absent");
 }
 
+// CONSOLE-76.
+SIM_TEST(Acl, AGroupWhoseConsumersAreRefusedIsNotCalledTooSlow) {
+  Scenario s(ctx, sim, {.brokers = 1, .closed = true});
+  s.Begin();
+  Desk desk(s, {.credentials = SimulatedInnerUser()});
+  desk.Call("POST", "acl/users", R"({"name": "shop", "password": "first", "type": "Super"})");
+  const auto client = *client::ClientInstance::Create(
+      sim.runtime(),
+      {.name_servers = s.cluster().name_server_list(), .credentials = {"shop", "first"}});
+  const auto consumer = *client::PushConsumer::Create(
+      *client, {.group = "billing"},
+      [](Context&, auto, client::ConsumeContext&) { return client::ConsumeResult::kSuccess; });
+  ASSERT_TRUE(consumer->Subscribe(Scenario::kTopic, "*").has_value());
+  ASSERT_TRUE(consumer->Start(ctx).has_value());
+  int sent = 0;
+  const auto findings_after = [&](int rounds) {
+    for (int i = 0; i < rounds; ++i) {
+      SendNumbered(s, 5, Scenario::Queue(), 5 * sent++);
+      desk.Watch(seconds(5));
+    }
+    return desk.Get("groups/billing").Each("findings", "text");
+  };
+  EXPECT_THAT(findings_after(3), IsEmpty());
+
+  desk.Call("PATCH", "acl/users/shop", R"({"password": "second"})");
+  const auto refused = ElementsAre(
+      "broker-a refuses requests of this group: User:shop signs with a wrong password.");
+  EXPECT_THAT(findings_after(8), refused);
+  EXPECT_THAT(findings_after(40), refused);  // Its membership has expired.
+  EXPECT_THAT(desk.Get("brokers/" + s.cluster().node_at(0).address).Each("findings", "code"),
+              ElementsAre("clients_refused"));
+
+  desk.Call("PATCH", "acl/users/shop", R"({"password": "first"})");
+  EXPECT_THAT(findings_after(20), IsEmpty());
+  consumer->Close(ctx);
+  client->Close(ctx);
+}
+
+// CONSOLE-76.
+SIM_TEST(Acl, AGroupThatARateLimitHoldsBackIsNotToldToAddMembers) {
+  Scenario s(ctx, sim, {.brokers = 1, .broker_keys = {{"pullRateLimits", "Group:billing=1"}}});
+  s.Begin();
+  Desk desk(s);
+  const Reader reader(s, {.group = "billing"});
+  for (int i = 0; i < 60; ++i) {
+    SendNumbered(s, 100, Scenario::Queue(), 100 * i);
+    desk.Watch(seconds(1));
+  }
+  EXPECT_THAT(desk.Get("groups/billing").Each("findings", "text"),
+              ElementsAre("broker-a refuses requests of this group: they exceed a rate limit."));
+}
+
 // CONSOLE-55.
 SIM_TEST(Acl, NoPasswordIsInAnAnswerOrInTheAudit) {
   Scenario s(ctx, sim, {.brokers = 2, .closed = true});

@@ -85,6 +85,7 @@ rmq_library(NAME broker
     config/access_config.cc
     guard/accounts.cc
     guard/guard.cc
+    guard/refusal_counts.cc
     guard/request_rates.cc
     guard/rights.cc
     admin/user_admin.cc

@@ -415,6 +415,7 @@ Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
   }
   if (wanted.requests) metrics::MeasureRequests(dispatcher_.stats(), page);
   core_.stats.dropped.Measure(page);
+  core_.guard.refusals().Measure(page);
   if (self_.role.master()) RMQ_TRY(background_.Measure(ctx, reading, page));
   if (wanted.lag) RMQ_TRY(measures_.MeasureDeadLetters(ctx, page));
   if (wanted.lag) RMQ_TRY(measures_.MeasureLateAcks(ctx, page));
@@ -452,6 +453,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   if (self_.config.access.authentication_enabled) {
     state.table["accessRefusals"] = fmt::to_string(core_.guard.refusal_count());
   }
+  core_.guard.refusals().Describe(state.table, ctx.Now());
   dispatcher_.stats().Describe(state.table);
   const auto since = request.command().ext_fields.Find(wire::kSurveyField);
   if (!since.has_value()) return request.OkWithJson(state);

@@ -15,6 +15,7 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPER
 # What the Console knows, without a cluster and without HTTP: the simulator writes recordings with it.
 rmq_library(NAME console_model
   SRCS dead_letter_marks.cc drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
+    refusal_findings.cc
   DEPS rmq::filter rmq::runtime)
 
 rmq_library(NAME console

@@ -8,6 +8,7 @@
 
 #include "console/drop_counter.h"
 #include "console/pop_mode.h"
+#include "console/refusal_findings.h"
 #include "filter/tag_expression.h"
 #include "wire/name_rules.h"
 #include "wire/pop_headers.h"
@@ -425,6 +426,7 @@ std::vector<Finding> FindingsOf(const GroupState& group, const State& state) {
       FindPace(group, patience, findings);
     }
   }
+  FindRefusedConsumers(group, findings);
   FindSharedClientId(group, findings);
   FindFailures(group, state, findings);
   FindLeftBehind(group, findings);
@@ -471,6 +473,7 @@ std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state) {
   FindLostRedundancy(broker, who, findings);
   FindStoreTrouble(broker, findings);
   FindDrops(broker, findings);
+  FindRefusedClients(broker, findings);
   return WorstFirst(std::move(findings));
 }
 

@@ -57,6 +57,8 @@ constexpr StatusKey kStatusKeys[] = {
     {"scheduleMessageOffset", "Waiting", "Of a delay level: delivered until, and stored until"},
     {"transactionsOpen", "Waiting", "Half messages whose transaction has not ended"},
     {"droppedMessages", "Dropped messages", "Messages that it has dropped or given up since its start"},
+    {"accessRefusals.", "Access control", "Refusals that still go on, by group, reason and user"},
+    {"accessRefusals", "Access control", "Requests that it has refused since its start"},
     {"haEpochs", "Replication", "Term and first position of the last masters' parts of the log"},
     {"dLeger", "Replication", "The DLedger group as this member sees it"},
     {"brokerControllerId", "Replication", "Its id in controller mode"},

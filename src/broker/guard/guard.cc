@@ -44,6 +44,22 @@ CommitLogOffset NamedOffset(const RequestRule& rule, const wire::ExtFields& fiel
   return CommitLogOffset{is_number ? offset : -1};
 }
 
+// The group for which `request` consumes; empty if its header names none.
+std::string_view ConsumingGroupOf(const wire::RemotingCommand& request) {
+  const RequestRule* rule = FindRule(request.request_code());
+  if (rule == nullptr || rule->group_field.empty() || (rule->actions & access::kSub) == 0)
+    return {};
+  return request.ext_fields.Find(rule->group_field).value_or("");
+}
+
+std::string_view ConsumingGroupOf(const access::Question& question) {
+  const auto group = std::ranges::find_if(question.needs, [](const access::Question::Item& item) {
+    return item.type == static_cast<int32_t>(access::ResourceType::kGroup) &&
+           (item.actions & access::kSub) != 0;
+  });
+  return group == question.needs.end() ? std::string_view() : group->name;
+}
+
 // Its signature is a ClientIdentity's password_tag.
 constexpr std::string_view kTaggedText = "password tag";
 
@@ -78,14 +94,24 @@ Guard::Caller Guard::CallerAt(const IpAddress& source) const {
 Guard::Found Guard::FindEnabled(std::string_view name) {
   Account* user = accounts_.Find(name);
   if (user != nullptr && user->record.enabled) return user;
-  return std::unexpected(Denial{access::Printable(
-      fmt::format("User:{} {}", name, user == nullptr ? "does not exist" : "is disabled"))});
+  if (user == nullptr) {
+    return std::unexpected(
+        Denial{.remark = access::Printable(fmt::format("User:{} does not exist", name)),
+               .reason = RefusalReason::kUnknownUser});
+  }
+  return std::unexpected(
+      Denial{.remark = access::Printable(fmt::format("User:{} is disabled", name)),
+             .reason = RefusalReason::kDisabled,
+             .user = user->record.name});
 }
 
 // ACCESS-3.
 template <typename HasSigned>
 Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed, bool* by_former) {
-  if (name.empty()) return std::unexpected(Denial{std::string(access::kUnsignedRemark)});
+  if (name.empty()) {
+    return std::unexpected(
+        Denial{.remark = std::string(access::kUnsignedRemark), .reason = RefusalReason::kUnsigned});
+  }
   Account* user = accounts_.Find(name);
   const bool has_key = user != nullptr && user->key.has_value();
   if (has_key && has_signed(*user->key)) return FindEnabled(name);
@@ -94,7 +120,8 @@ Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed, bo
     if (accounts_.FormerPasswordEnd(*user).has_value()) return FindEnabled(name);
     return std::unexpected(
         Denial{std::string(access::kBadSignatureRemark),
-               fmt::format("User:{} has signed with its former password, which has ended", name)});
+               fmt::format("User:{} has signed with its former password, which has ended", name),
+               RefusalReason::kFormerPassword, user->record.name});
   }
   const bool has_former = has_key && user->is_inner && !config_.access.former_inner_secret.empty();
   if (spare_key_.has_value() && (has_former || !has_key) && has_signed(*spare_key_) && has_former)
@@ -105,7 +132,9 @@ Guard::Found Guard::Authenticate(std::string_view name, HasSigned has_signed, bo
           ? "does not exist"
           : "has a password that was sealed under another inner secret: see formerInnerSecretKey";
   return std::unexpected(
-      Denial{std::string(access::kBadSignatureRemark), fmt::format("User:{} {}", name, why)});
+      Denial{std::string(access::kBadSignatureRemark), fmt::format("User:{} {}", name, why),
+             user == nullptr ? RefusalReason::kUnknownUser : RefusalReason::kWrongPassword,
+             user == nullptr ? "" : user->record.name});
 }
 
 Guard::Found Guard::SignerOf(const wire::RemotingCommand& request, bool* by_former) {
@@ -123,7 +152,10 @@ bool Guard::IsOfSuperUser(const wire::RemotingCommand& request) {
 Guard::Found Guard::ClientOf(const wire::RemotingCommand& request, bool* by_former) {
   const auto proof =
       access::Proof::Parse(request.ext_fields.Find(access::kProofField).value_or(""));
-  if (!proof.has_value()) return std::unexpected(Denial{"clientProof is malformed"});
+  if (!proof.has_value()) {
+    return std::unexpected(
+        Denial{.remark = "clientProof is malformed", .reason = RefusalReason::kBadProxy});
+  }
   return Authenticate(
       proof->user,
       [&](access::SigningKey& key) {
@@ -147,7 +179,9 @@ std::optional<Guard::Denial> Guard::Identify(const wire::RemotingCommand& reques
     });
     if (!proxy.has_value() || !(*proxy)->record.is_super) {
       return Denial{
-          "the proxy's innerClientAuthenticationCredentials are not those of a Super user"};
+          .remark =
+              "the proxy's innerClientAuthenticationCredentials are not those of a Super user",
+          .reason = RefusalReason::kBadProxy};
     }
     caller.source = proxied.source;
   }
@@ -205,7 +239,13 @@ std::optional<wire::RemotingCommand> Guard::Refusal(const wire::RemotingCommand&
   log_.Note(wire::RequestCodeName(request.request_code()), caller.source,
             denial.logged.empty() ? denial.remark : denial.logged);
   if (!caller.is_enforced) return std::nullopt;
+  Count(denial, caller, ConsumingGroupOf(request));
   return wire::MakeResponse(request, wire::ResponseCode::kNoPermission, denial.remark);
+}
+
+void Guard::Count(const Denial& denial, const Caller& caller, std::string_view group) {
+  refusals_.Add(denial.reason, caller.user == nullptr ? denial.user : caller.user->record.name,
+                tables_.groups().Find(group) == nullptr ? "" : group, clock_.Now());
 }
 
 // ACCESS-19, ACCESS-23.
@@ -224,6 +264,7 @@ std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingComman
                   .group = reads ? request.ext_fields.Find(rule.group_field).value_or("") : ""},
                  clock_.Now());
   if (!exceeded.has_value()) return std::nullopt;
+  Count({.remark = {}, .reason = RefusalReason::kRateLimit}, caller, ConsumingGroupOf(request));
   return wire::MakeResponse(
       request, is_pull ? wire::ResponseCode::kFlowControl : wire::ResponseCode::kSystemBusy,
       "[RATE_LIMIT]" + access::Printable(*exceeded));
@@ -363,6 +404,7 @@ access::Verdict Guard::Judge(const access::Question& question) {
     if (question.signed_text.has_value() && !question.source.empty()) {
       log_.Note("a call at another server", caller.source,
                 denial.logged.empty() ? denial.remark : denial.logged);
+      if (caller.is_enforced) Count(denial, caller, ConsumingGroupOf(question));
     }
     return {
         .allowed = !caller.is_enforced, .reason = denial.remark, .unchecked = !caller.is_enforced};

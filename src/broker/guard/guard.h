@@ -12,6 +12,7 @@
 #include "access/refusal_log.h"
 #include "broker/config/broker_config.h"
 #include "broker/guard/accounts.h"
+#include "broker/guard/refusal_counts.h"
 #include "broker/guard/request_rates.h"
 #include "broker/guard/request_rules.h"
 #include "broker/tables/metadata.h"
@@ -58,11 +59,14 @@ class Guard {
   }
   Accounts& accounts() { return accounts_; }
   [[nodiscard]] int64_t refusal_count() const { return log_.count(); }
+  [[nodiscard]] const RefusalCounts& refusals() const { return refusals_; }
 
  private:
   struct Denial {
     std::string remark;
     std::string logged = {};  // empty: the remark
+    RefusalReason reason = RefusalReason::kNoPermission;
+    std::string user = {};  // one that exists; empty: none, or that of the Caller
   };
   struct Caller {
     Account* user = nullptr;  // null: nothing is checked
@@ -96,6 +100,8 @@ class Guard {
   [[nodiscard]] Rights RightsOf(const Caller& caller) const;
   std::optional<wire::RemotingCommand> Refusal(const wire::RemotingCommand& request,
                                                const Caller& caller, const Denial& denial);
+  // `group` is as the client has named it.
+  void Count(const Denial& denial, const Caller& caller, std::string_view group);
 
   runtime::Clock& clock_;
   const BrokerConfig& config_;
@@ -103,6 +109,7 @@ class Guard {
   store::MessageStore& store_;
   Accounts accounts_;
   access::RefusalLog log_;
+  RefusalCounts refusals_;
   RequestRates send_rates_;
   RequestRates pull_rates_;
   // The inner user's former one. Without that, a signature takes the same time for unknown users.

@@ -5,7 +5,9 @@
 
 #include "access/delegation.h"
 #include "access/refusal_log.h"
+#include "broker/guard/refusal_counts.h"
 #include "broker/pop/pop_for_test.h"
+#include "metrics/scrape_for_test.h"
 #include "runtime/dial.h"
 #include "wire/access_bodies.h"
 #include "wire/client_headers.h"
@@ -119,6 +121,47 @@ SIM_TEST(Guard, AnUnknownUserAndAWrongSecretGetOneAnswer) {
             b.Ask({"eve", "guess"}, SendRequest({})).remark);
   EXPECT_EQ(b.CodeOf({"eve", ""}, SendRequest({})), kRefused);
   EXPECT_EQ(b.CodeOf({"root", ""}, SendRequest({})), kRefused);
+}
+
+// METRICS-32, ACCESS-44.
+SIM_TEST(Guard, CountsRefusalsByUserAndReasonAndMakesNoSeriesOfUnknownNames) {
+  ClosedBroker b(ctx, sim, {{"metricsExporterType", "PROM"}, {"sendRateLimits", "Topic:Slow=1"}});
+  const auto scrape = [&] {
+    return metrics::Scrape(ctx, sim.runtime(), {b.broker.machine().ip(), 5557});
+  };
+  const auto status = [&] {
+    return b.TextOf(kRoot, RawRequest(RequestCode::kGetBrokerRuntimeInfo, {}));
+  };
+  b.Ask(kRoot, PullRequestOf({.group = "G"}));
+  b.Ask(kNobody, SendRequest({}));
+  b.Ask(kAlice, SendRequest({}));
+  for (int i = 0; i < 3; ++i) {
+    b.Ask({"alice", "guess"}, PullRequestOf({.group = "G"}));
+    b.Ask({fmt::format("eve{}", i), "guess"}, PullRequestOf({.group = fmt::format("eve{}", i)}));
+    b.Ask(kRoot, SendRequest({.topic = "Slow"}));
+  }
+  const metrics::Scraped page = scrape();
+  constexpr std::string_view kName = "rocketmq_refused_requests_total";
+  EXPECT_EQ(page.Sum(kName, {R"(reason="unsigned")", R"(user="")"}), 1);
+  EXPECT_EQ(page.Sum(kName, {R"(reason="no_permission")", R"(user="alice")"}), 1);
+  EXPECT_EQ(page.Sum(kName, {R"(reason="wrong_password")", R"(user="alice")"}), 3);
+  EXPECT_EQ(page.Sum(kName, {R"(reason="unknown_user")", R"(user="")"}), 3);
+  EXPECT_EQ(page.Sum(kName, {R"(reason="rate_limit")", R"(user="root")"}), 2);
+  EXPECT_THAT(page.series, testing::Each(testing::Key(Not(HasSubstr("eve0")))));
+  EXPECT_THAT(status(), AllOf(HasSubstr(R"("accessRefusals.G.wrong_password.alice":"3")"),
+                              HasSubstr(R"("accessRefusals..unknown_user.":"3")")));
+  ctx.SleepFor(seconds(61)).value();
+  EXPECT_THAT(status(), Not(HasSubstr("accessRefusals.")));
+}
+
+// ACCESS-44.
+TEST(RefusalCounts, HasABoundedNumberOfKeys) {
+  RefusalCounts counts;
+  for (int i = 0; i < 2000; ++i)
+    counts.Add(RefusalReason::kDisabled, fmt::to_string(i), "", Tick{});
+  std::map<std::string, std::string> status;
+  counts.Describe(status, Tick{});
+  EXPECT_EQ(status.size(), 200U);
 }
 
 // CONN-16: a connection does not sign its probe.

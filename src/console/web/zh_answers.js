@@ -410,6 +410,10 @@ export default {
   "Dropped messages": "丢弃的消息",
   "The release of rocketmq-cpp that it runs": "所运行的 rocketmq-cpp 版本",
   "Messages that it has dropped or given up since its start": "启动以来丢弃或放弃的消息数",
+  "Access control": "访问控制",
+  "Refusals that still go on, by group, reason and user":
+    "仍在持续的拒绝，按消费组、原因和用户统计",
+  "Requests that it has refused since its start": "启动以来拒绝的请求数",
   "No producer ended the transaction. The message is in TRANS_CHECK_MAX_TIME_TOPIC":
     "没有生产者结束该事务。消息在 TRANS_CHECK_MAX_TIME_TOPIC 中",
   "A commit came for a transaction that had been rolled back": "事务回滚之后又收到了提交",

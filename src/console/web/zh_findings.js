@@ -62,6 +62,18 @@ export default {
   "{0} has dropped {1} in the last {2} minutes: {3}.": "{0} 在最近 {2} 分钟内丢弃了 {1}：{3}。",
   "The broker's log has their topics and keys. Its page explains the reasons.":
     "Broker 的运行日志记录了它们的主题和 Key。其页面解释了各个原因。",
+  "{0} refuses requests of clients: {1}.": "{0} 拒绝了客户端的请求：{1}。",
+  "{0} refuses requests of this group: {1}.": "{0} 拒绝了该消费组的请求：{1}。",
+  "Give the clients an access key and a secret key.": "请为客户端配置 AccessKey 和 SecretKey。",
+  "The broker's log has the name. Create that user, or give the clients another.":
+    "Broker 的运行日志记录了用户名。请创建该用户，或让客户端改用其他用户。",
+  "Give the clients the present password. The broker's log has their addresses.":
+    "请为客户端配置当前密码。Broker 的运行日志记录了它们的地址。",
+  "Enable the user, or stop its clients.": "请启用该用户，或停止其客户端。",
+  "The broker's log names the permission. Add it to the user's policy.":
+    "Broker 的运行日志记录了缺少的权限。请将其加入该用户的策略。",
+  "Raise pullRateLimits. More members do not help.": "请调高 pullRateLimits。增加成员没有帮助。",
+  "The broker's log has their addresses, and the cause.": "Broker 的运行日志记录了地址和原因。",
   "{0} does not answer: its queues are shown as they were last.":
     "{0} 没有响应：其队列显示的是最后已知的状态。",
   "See to that broker.": "请检查该 Broker。",
@@ -92,6 +104,13 @@ export default {
   "Give it at least as many read queues.": "读队列数不应少于写队列数。",
 
   "does not subscribe to it": "未订阅",
+  "they are not signed": "请求未签名",
+  "their user does not exist": "用户不存在",
+  "User:{0} signs with a wrong password": "用户 {0} 的密码错误",
+  "User:{0} signs with its former password": "用户 {0} 仍在使用旧密码",
+  "User:{0} is disabled": "用户 {0} 已停用",
+  "User:{0} lacks a permission": "用户 {0} 缺少权限",
+  "they exceed a rate limit": "超出了速率限制",
   "subscribes to {0}": "订阅了 {0}",
   "{0} messages a second while {1} arrive": "每秒消费 {0} 条，到达 {1} 条",
   "{0} (and {1} other queues)": "{0}（及另外 {1} 个队列）",

@@ -57,7 +57,7 @@ test("row 50: Chinese has each sentence of a finding, and no other", async () =>
   const sentences = (all) => [...new Set(all)].filter((text) => text.endsWith(".")).sort();
   assert.deepEqual(
     sentences(Object.keys(await read("zh_findings.js")).map(withoutValues)),
-    sentences(literalsOf("findings.cc")),
+    sentences(["findings.cc", "refusal_findings.cc"].flatMap(literalsOf)),
   );
 });
 
