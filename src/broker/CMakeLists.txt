@@ -65,6 +65,7 @@ rmq_library(NAME broker
     scaling/drain.cc
     scaling/leftovers.cc
     scaling/waiting_timers.cc
+    stop_delay.cc
     stats/broker_stats.cc
     stats/dropped_messages.cc
     stats/traffic_stats.cc
@@ -92,6 +93,7 @@ rmq_library(NAME broker
     config/access_config.cc
     guard/accounts.cc
     guard/guard.cc
+    guard/refusal_counts.cc
     guard/request_rates.cc
     guard/rights.cc
     admin/user_admin.cc

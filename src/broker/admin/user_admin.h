@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "broker/catalog/catalog.h"
@@ -50,6 +51,9 @@ class UserAdmin {
     return replication_.has_had_replicas() || catalog_.has_joined();
   }
   Result<UserRecord> EditedUser(const Account* old, const wire::UserInfo& wanted);
+  // What the record has of a former password after the change to `wanted`.
+  Result<std::optional<FormerPassword>> FormerPasswordAfter(const Account* old,
+                                                            const wire::UserInfo& wanted);
   [[nodiscard]] wire::UserInfo Describe(const Account& account, bool with_password) const;
 
   const LocalBroker& self_;

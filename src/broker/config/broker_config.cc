@@ -626,7 +626,7 @@ void AddDLedgerKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("dLegerPeers", o.dledger_peers, c.followers.members,
              "The members, as n0-host:port;n1-host:port. A member with /learner appended does not "
              "vote. Changing it at the leader adds or removes members.",
-             {.needs = kDLedger});
+             {.is_stored_by_follower = true, .needs = kDLedger});
   schema.Add("dLegerGroup", o.dledger_group, kAtStart,
              {"The name of the DLedger group, the same on all members.", "", "brokerName"},
              {.needs = kDLedger});
@@ -636,6 +636,12 @@ void AddDLedgerKeys(ConfigSchema& schema, BrokerConfig& c) {
              "The id of the member that should lead whenever it can. Changing it transfers the "
              "leadership.",
              {.needs = kDLedger});
+  schema.Add("shutdownForwardMillis", c.shutdown_forward_ms, kAtStart,
+             {"After a stop signal, a member of a DLedger or controller group hands over, leaves "
+              "the routes, and forwards its clients' requests for this long. Apache's clients "
+              "need 30 s to learn the new route. 0 stops at once.",
+              "ms"},
+             {.min = 0, .max = 3'600'000});
 }
 
 void AddControllerKeys(ConfigSchema& schema, BrokerConfig& c) {

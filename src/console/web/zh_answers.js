@@ -148,6 +148,15 @@ export default {
   "until the next start, since there is no file (-c) to store it in":
     "没有可保存它的文件（-c），只在下次启动前有效",
   "without effect": "不起作用",
+  "until the next start, since {0} is read-only": "{0} 是只读文件，只在下次启动前有效",
+  "{0} takes effect only at a start, and {1} is read-only": "{0} 只在启动时生效，而 {1} 是只读文件",
+  "not written to a file, but it outlasts a restart in the store":
+    "未写入文件，但已保存在存储中，重启后仍然有效",
+  "not confirmed": "未确认",
+  "only {0} is changed": "只修改了 {0}",
+  "{0} can't keep a former password": "{0} 不支持保留旧密码",
+  "Upgrade that broker, or change the password without keeping the former one.":
+    "请升级该 Broker，或在不保留旧密码的情况下修改密码。",
   "'{0}' is no position in a log": "“{0}”不是日志中的位置",
   "Give a number of bytes.": "请给出字节数。",
   "verified and left out by the broker": "已由 Broker 校验并略去",
@@ -416,6 +425,10 @@ export default {
   "Dropped messages": "丢弃的消息",
   "The release of rocketmq-cpp that it runs": "所运行的 rocketmq-cpp 版本",
   "Messages that it has dropped or given up since its start": "启动以来丢弃或放弃的消息数",
+  "Access control": "访问控制",
+  "Refusals that still go on, by group, reason and user":
+    "仍在持续的拒绝，按消费组、原因和用户统计",
+  "Requests that it has refused since its start": "启动以来拒绝的请求数",
   "No producer ended the transaction. The message is in TRANS_CHECK_MAX_TIME_TOPIC":
     "没有生产者结束该事务。消息在 TRANS_CHECK_MAX_TIME_TOPIC 中",
   "A commit came for a transaction that had been rolled back": "事务回滚之后又收到了提交",
