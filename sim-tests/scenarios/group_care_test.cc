@@ -348,6 +348,43 @@ SIM_TEST(GroupLoss, AReaderOfMessagesThatAllMembersHaveLostGoesBackAlsoAtALaterL
   EXPECT_EQ(OffsetThatAReaderIsSentTo(three, third, 20), "0");
 }
 
+// HA-26, BROKER-131. The first leader is killed when a follower has its epoch, and not its record.
+SIM_TEST_SEEDS(GroupLoss, TheNextLeaderRecordsALossThatTheFirstCouldNot, 4) {
+  ReplicaScenario three(ctx, sim, {});
+  three.SendMany(three.Begin(), "kept", 3);
+  three.SleepFor(seconds(20));
+  for (int member = 0; member < 3; ++member) three.group().PowerCut(member);
+  three.group().StartAll();
+  const auto have_epoch = [&] {
+    return std::ranges::all_of(std::array{0, 1, 2}, [&](int member) {
+      return three.group().NoteOf(member).epochs.back().after_loss;
+    });
+  };
+  while (!have_epoch()) three.SleepFor(microseconds(20));
+  const int first = three.group().LeaderAfter(0);
+  for (int member = 0; member < 3; ++member) three.group().Kill(member);
+  ASSERT_THAT(three.group().LogOf(first), testing::Not(HasSubstr("rewinds")));
+  three.group().StartAll();
+  const int second = three.AwaitMaster(2);
+  three.SendMany(second, "new", 10);
+  EXPECT_THAT(three.group().LogOf(second), HasSubstr("rewinds"));
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(three, second, 7), "3");
+}
+
+// BROKER-130. No epoch tells of this loss.
+SIM_TEST(GroupLoss, TheFirstSlaveLearnsOfAnEarlierLoss) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2, .founders = 1});
+  pair.SendMany(pair.Begin(), "kept", 3);
+  pair.SleepFor(seconds(20));
+  pair.group().PowerCut(0);
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(), 0);
+  pair.SendMany(0, "new", 10);
+  pair.group().Start(1);
+  ASSERT_TRUE(pair.AwaitEqualLogs(0, 1));
+  EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 7), "3");
+}
+
 // HA-26.
 SIM_TEST(GroupLoss, AReaderOfMessagesThatAPromotionHasLostGoesBackAtTheFormerMaster) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
@@ -457,6 +494,7 @@ SIM_TEST(GroupLoss, AReaderOfADeletedTopicBeginsAtZeroAtASlaveThatWasAway) {
 SIM_TEST(GroupLoss, ASlaveSendsNoReaderBackForAnOldDeletion) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
   BeginWithARecreatedTopic(ctx, pair);
+  ASSERT_EQ(OffsetThatAReaderIsSentTo(pair, 0, 5), "0");
   pair.SleepFor(minutes(11));
   ASSERT_FALSE(StatusOfMember(ctx, pair, 1).master);
   EXPECT_EQ(OffsetThatAReaderIsSentTo(pair, 1, 5), "none");

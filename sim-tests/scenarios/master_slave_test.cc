@@ -295,7 +295,7 @@ SIM_TEST(MasterSlave, AMasterWithANewDiskTakesAllBackAlsoIfItIsKilledMeanwhile) 
   ASSERT_EQ(pair.AwaitMaster(1), 0);
   EXPECT_EQ(pair.Read(0), acked);
   EXPECT_EQ(pair.Committed(0), 70);
-  EXPECT_EQ(pair.group().LogOf(0), pair.group().LogOf(1));
+  EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
 }
 
 // HA-21.

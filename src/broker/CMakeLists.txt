@@ -63,10 +63,12 @@ rmq_library(NAME broker
     tables/client_table.cc
     tables/consumer_offsets.cc
     tables/delivery_progress.cc
+    tables/last_run.cc
     tables/metadata.cc
     tables/metadata_log.cc
     tables/queue_locks.cc
-    tables/recovered_ends.cc
+    tables/rewinder.cc
+    tables/rewinds.cc
     tables/state_machine.cc
     tables/subscription_groups.cc
     tables/subscriptions.cc
@@ -121,6 +123,7 @@ rmq_test(NAME broker_test
     store_formats_test.cc
     tables/config_files_test.cc
     tables/metadata_test.cc
+    tables/rewinds_test.cc
     tables/tables_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME pop_test SRCS broker_for_test.cc cluster/java_master_test.cc pop/pop_test.cc takeover_test.cc

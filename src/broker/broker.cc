@@ -149,14 +149,14 @@ IpAddress StoreAddress(Context& ctx, runtime::Runtime& runtime, const std::strin
 Result<std::unique_ptr<store::MessageStore>> OpenStore(Context& ctx, runtime::Runtime& runtime,
                                                        const BrokerConfig& config,
                                                        const Takeover& takeover,
-                                                       store::PrimaryFile& primary) {
+                                                       LastRun& last_run) {
   takeover.Begin(ctx);
   Context stoppable = ctx.WithCancellation(runtime.stop());
   store::StoreOptions options = config.ToStoreOptions(runtime.machine_memory());
-  options.may_cut_corrupt_end = [&primary](Context& own) {
-    return ha::NoteThatLogIsNotIntact(own, primary);
+  options.may_cut_corrupt_end = [&last_run](Context& own) {
+    return ha::NoteThatLogIsNotIntact(own, last_run.primary());
   };
-  if (config.accept_data_loss) RMQ_TRY(RecoveredEnds::ExpectLoss(ctx, primary));
+  if (config.accept_data_loss) RMQ_TRY(last_run.ExpectLoss(ctx));
   return store::MessageStore::Open(stoppable, runtime, std::move(options));
 }
 
@@ -200,7 +200,7 @@ class Broker {
     }
     Result<void> closed = CloseStore(ctx);
     watchers_.Close(ctx);
-    if (!closed.has_value()) core_.recovered_ends.DiskHasFailed(ctx);
+    if (!closed.has_value()) core_.last_run.DiskHasFailed(ctx);
     if (served.has_value() && closed.has_value() && session_.has_value() &&
         session_->self().role.master()) {
       closed = session_->service().background().SaveProgress(ctx);
@@ -219,10 +219,10 @@ class Broker {
 
   Result<void> Start(Context& ctx, const Takeover& takeover) {
     // First: if something else fails, the store says at the next start that all went well.
-    RMQ_TRY(core_.recovered_ends.Begin(ctx, core_.runtime, *core_.store,
-                                       {.aborted = core_.store->was_aborted(),
-                                        .sync_flush = core_.config.sync_flush(),
-                                        .accepts_loss = core_.config.accept_data_loss}));
+    RMQ_TRY(core_.last_run.Begin(ctx, core_.runtime,
+                                 {.aborted = core_.store->was_aborted(),
+                                  .sync_flush = core_.config.sync_flush(),
+                                  .accepts_loss = core_.config.accept_data_loss}));
     last_exit_is_noted_ = true;
     RMQ_TRY(core_.metadata.Load(ctx, [this](Context& own) -> Result<bool> {
       if (!core_.config.is_replica()) return false;
@@ -232,17 +232,19 @@ class Broker {
     if (core_.config.ha.elects()) core_.store->log().RequireQuorum();
     RMQ_TRY(core_.metadata.CatchUp(ctx));
     RMQ_TRY(takeover.Finish(ctx, *core_.store, core_.metadata, core_.stats.dropped));
-    core_.metadata.AdoptStoredTopics(
-        [this](const std::string& topic) { return core_.recovered_ends.WasDeleted(topic); });
+    core_.metadata.AdoptStoredTopics();
     // Nothing goes before it is known who has read what.
     core_.store->OnExpiry([this](const store::Expiry& expiry) { unread_alarm_.Expiring(expiry); });
     core_.store->KeepWhatIsNeeded([this] { return core_.metadata.OldestNeeded(); });
     core_.metadata.topics().FollowReserveTime([this](int64_t longest) { SetRetention(longest); });
     core_.store->SetLongestWait(core_.config.longest_wait());
     RMQ_TRY(core_.metadata.SaveBeforeServing(ctx));
+    RMQ_TRY(
+        core_.last_run.TakeOverEnds(ctx, *core_.store, core_.metadata, core_.config.is_replica()));
+    core_.rewinder.Start(ctx);
     core_.metadata.Start();
     core_.replication.emplace(core_.runtime, core_.config, core_.settings.schema(), *core_.store,
-                              core_.metadata, core_.recovered_ends,
+                              core_.metadata, core_.rewinder,
                               host_name_.empty() ? address_.ToString() : host_name_);
     core_.store->KeepWhatIsNeeded([this] {
       // HA-7: a new leader has no master to go by, and only its own session knows what waits.
@@ -254,10 +256,6 @@ class Broker {
                        core_.metadata.OldestNeeded()});
     });
     core_.store->OnArrival([this](const store::MessageArrival& arrival) {
-      // HA-6: a replica does not see the pulls at its master.
-      if (core_.recovered_ends.knows_deletions() && !core_.replication->leads()) {
-        core_.recovered_ends.TopicIsInUse(arrival.topic, core_.runtime.clock());
-      }
       if (hears_arrivals_) session_->service().Arrived(arrival);
     });
     ctx.executor().Spawn(watchers_, "watch store", [this](Context& own) {
@@ -269,10 +267,9 @@ class Broker {
             own, core_.runtime, [this](const auto& names) { core_.guard.AclFilesChanged(names); });
       });
     }
-    RMQ_TRY(core_.replication->Start(ctx, primary_, core_.recovered_ends.loss_is_new()));
-    // HA-26: the readers of an earlier loss may come back at any member.
-    const bool keeps_ends = core_.recovered_ends.has_known_loss();
-    return core_.recovered_ends.LossIsKnown(ctx, core_.config.is_replica() && !keeps_ends);
+    RMQ_TRY(core_.replication->Start(ctx, primary_, core_.last_run.may_have_lost()));
+    // A master notes the loss when it is about to lead: it may get the messages back from a slave.
+    return core_.config.is_replica() ? core_.last_run.LossIsHandled(ctx) : Result<void>();
   }
 
   // RETAIN-14.
@@ -287,7 +284,7 @@ class Broker {
             config.reserved_hours(), config.file_reserved_time_hours);
   }
 
-  // BROKER-55. Until RecoveredEnds has noted a crash, only the store's mark tells the next run of
+  // BROKER-55. Until LastRun has noted a crash, only the store's mark tells the next run of
   // it.
   Result<void> CloseStore(Context& ctx) {
     if (last_exit_is_noted_ || !core_.store->was_aborted()) return core_.store->Close(ctx);
@@ -324,8 +321,10 @@ class Broker {
   }
 
   Result<void> BeginSession(Context& ctx, const ha::Role& role) {
+    RMQ_TRY(core_.last_run.LossIsHandled(ctx));
     if (role.master()) {
       RMQ_TRY(core_.metadata.BecomeMaster(ctx, role.term, /*diverged=*/role.may_lack_messages));
+      core_.rewinder.ProposeLoss();
     }
     session_.emplace(core_, frontend_, *link_, role, address_, host_name_);
     hears_arrivals_ = true;
@@ -381,18 +380,18 @@ Result<void> RecoverAndServe(Context& ctx, runtime::Runtime& runtime, BrokerOpti
   const IpAddress address = StoreAddress(ctx, runtime, config.broker_ip);
 
   store::PrimaryFile primary(runtime, config.store_root);
-  RecoveredEnds recovered_ends(primary);
+  LastRun last_run(primary);
   Context stoppable = ctx.WithCancellation(runtime.stop());
   const Result<Takeover> takeover = Takeover::Check(stoppable, runtime, config);
-  auto opened = takeover.has_value() ? OpenStore(ctx, runtime, config, *takeover, primary)
+  auto opened = takeover.has_value() ? OpenStore(ctx, runtime, config, *takeover, last_run)
                                      : Fail(takeover.error());
   if (!opened.has_value()) {
     const bool told = opened.error().code() == ErrorCode::kCancelled && runtime.stop().cancelled();
-    if (opened.error().code() == ErrorCode::kIoError) recovered_ends.DiskHasFailed(ctx);
+    if (opened.error().code() == ErrorCode::kIoError) last_run.DiskHasFailed(ctx);
     RMQ_SOMETIMES("broker: it is told to stop while it recovers", told);
     return told ? Result<void>() : Fail(std::move(opened).error());
   }
-  BrokerCore core(runtime, config, settings, recovered_ends, *std::move(opened));
+  BrokerCore core(runtime, config, settings, last_run, *std::move(opened));
   Broker broker(core, primary, options, monitor, address);
   return broker.Run(ctx, *takeover);
 }

@@ -35,12 +35,12 @@ void NotifyMembers(runtime::Runtime& runtime, const BrokerConfig& config,
 }  // namespace
 
 BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
-                       config::Settings& own_settings, RecoveredEnds& ends,
+                       config::Settings& own_settings, LastRun& last,
                        std::unique_ptr<store::MessageStore> open_store)
     : runtime(own_runtime),
       config(own_config),
       settings(own_settings),
-      recovered_ends(ends),
+      last_run(last),
       store(std::move(open_store)),
       network(runtime, "network",
               {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
@@ -52,6 +52,7 @@ BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
                 NotifyMembers(runtime, config, metadata.groups(), name, group);
               }),
       metadata(runtime, config, *store, clients),
+      rewinder(runtime.clock(), *store, last_run.primary(), metadata.log(), metadata.rewinds()),
       guard(runtime, config, metadata, *store),
       stats(runtime) {}
 

@@ -12,8 +12,9 @@
 #include "broker/guard/guard.h"
 #include "broker/stats/stats.h"
 #include "broker/tables/client_table.h"
+#include "broker/tables/last_run.h"
 #include "broker/tables/metadata.h"
-#include "broker/tables/recovered_ends.h"
+#include "broker/tables/rewinder.h"
 #include "config/settings.h"
 #include "remoting/network_executors.h"
 #include "remoting/outbound_budget.h"
@@ -24,18 +25,19 @@ namespace rmq::broker {
 struct BrokerCore {
   // `own_config` belongs to `own_settings`. The references outlive it.
   BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
-             config::Settings& own_settings, RecoveredEnds& ends,
+             config::Settings& own_settings, LastRun& last,
              std::unique_ptr<store::MessageStore> open_store);
 
   runtime::Runtime& runtime;
   BrokerConfig& config;
   config::Settings& settings;
-  RecoveredEnds& recovered_ends;
+  LastRun& last_run;
   const std::unique_ptr<store::MessageStore> store;
   remoting::NetworkExecutors network;
   remoting::OutboundBudget answers_budget;
   ClientTable clients;
   Metadata metadata;
+  Rewinder rewinder;
   Guard guard;
   Stats stats;
   Announcements announcements;

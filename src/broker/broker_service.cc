@@ -24,9 +24,8 @@ constexpr milliseconds kLastAcksTimeout{300};
 BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& peers)
     : core_(core),
       self_(self),
-      changes_(self, *core.store, core.metadata, core.recovered_ends, *core.replication,
-               core.announcements),
-      filter_servers_(self, core.metadata.topics(), core.clients, core.recovered_ends),
+      changes_(self, *core.store, core.metadata, *core.replication, core.announcements),
+      filter_servers_(self, core.metadata.topics(), core.clients, core.rewinder),
       intake_(self, *core.store, core.stats.traffic),
       delays_(self, *core.store, intake_, core.stats.dropped),
       timed_(self, *core.store, intake_, core.metadata.topics(), core.stats),
@@ -34,10 +33,10 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
                     core.guard),
       background_(self.runtime, *core.store, {&delays_, &timed_, &transactions_}),
       send_(self, intake_, core.metadata, changes_, core.stats),
-      retries_(self, *core.store, intake_, core.metadata, core.recovered_ends, core.stats),
+      retries_(self, *core.store, intake_, core.metadata, core.rewinder, core.stats),
       replies_(self, intake_, core.metadata.topics(), core.clients, peers),
       positions_(self.runtime.clock(), *core.store, core.clients, core.metadata.log(),
-                 core.metadata.offsets(), core.recovered_ends),
+                 core.metadata.offsets(), core.rewinder),
       pull_(self, *core.store, core.metadata, positions_, *core.replication, core.detours,
             core.stats.traffic, dispatcher_),
       offsets_(*core.store, core.metadata, positions_, dispatcher_),
@@ -79,7 +78,7 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   runtime::Executor& executor = self_.runtime.executor();
   executor.Spawn(gate, "purge deleted topics",
                  [this](Context& ctx) { changes_.PurgeLeftovers(ctx); });
-  if (core_.recovered_ends.loss_is_recent(executor.Now())) pops_.holders().ReleaseAfterLoss();
+  if (core_.rewinder.loss_is_recent()) pops_.holders().ReleaseAfterLoss();
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
   executor.Spawn(gate, "move retries", [this](Context& ctx) { retry_mover_.Run(ctx); });
   if (!core_.metadata.users().all().empty()) {

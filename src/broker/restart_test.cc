@@ -221,7 +221,7 @@ SIM_TEST(BrokerRestart, SendsNobodyBackInFrontOfTheMinimum) {
   client.Ask(broker, ConfigRequest("fileReservedTime=0\n"));
   client.Ask(broker, wire::MakeRequest(wire::RequestCode::kDeleteExpiredCommitLog));
   ctx.SleepFor(seconds(20)).value();
-  const RemotingCommand back = client.Ask(broker, PullRequestOf({.offset = 39}));
+  const RemotingCommand back = client.Ask(broker, PullRequestOf({.offset = 40}));
   EXPECT_EQ(back.response_code(), ResponseCode::kPullOffsetMoved);
   const int64_t min = Number(back, "minOffset");
   EXPECT_GT(min, 20);
@@ -386,31 +386,43 @@ SIM_TEST(BrokerRestart, SendsReadersBackAlsoAfterMoreStarts) {
   }
 }
 
-// BROKER-55. The disk has less and less space, until the broker can't start.
-SIM_TEST(BrokerRestart, SendsReadersBackAfterARunThatCouldNotNoteTheEnds) {
-  constexpr std::string_view kEndsFile = "/store/config/recoveredEnds.json";
-  for (const bool killed : {false, true}) {
-    int unnoted = 0;
-    for (uint64_t taken = 0;; taken += 4096) {
-      TestBroker broker(sim, fmt::format("{}-{}", killed, taken));
-      TestClient client(ctx, sim);
-      ASSERT_NO_FATAL_FAILURE(CutThePowerAfterTen(ctx, broker, client));
-      const std::string note = broker.disk().ReadFile(kEndsFile).value();
-      broker.disk().SetQuota(broker.disk().used_bytes() - taken);
-      if (!broker.StartAndWait(ctx, kNeverFlushes)) break;
-      unnoted += broker.disk().ReadFile(kEndsFile) == note ? 1 : 0;
-      broker.disk().SetQuota(UINT64_MAX);
-      for (int i = 5; i < 15; ++i) ASSERT_EQ(Send(client, broker, {.body = "new"}), i);
-      killed ? broker.Kill() : static_cast<void>(broker.StopAndWait(ctx));
+// BROKER-131. The disk is full at the first start after the power cut.
+SIM_TEST(BrokerRestart, SendsReadersBackAfterARunThatCouldNotRecordTheLoss) {
+  const auto has_unrecorded_loss = [](TestBroker& broker) {
+    const std::string primary = broker.disk().ReadFile("/store/config/primary").value();
+    return store::DecodePrimaryFile(primary).value().unrecorded_loss.has_value();
+  };
+  for (const std::string end : {"killed", "stopped", "running"}) {
+    SCOPED_TRACE(end);
+    TestBroker broker(sim, end);
+    TestClient client(ctx, sim);
+    // The ends need several files of the log.
+    const KeyValues keys = {{"mappedFileSizeCommitLog", "8192"}, {"maxMessageSize", "4096"}};
+    ASSERT_TRUE(broker.StartAndWait(ctx, keys));
+    for (int i = 0; i < 5; ++i) ASSERT_EQ(Send(client, broker, {}), i);
+    for (int i = 0; i < 300; ++i) Send(client, broker, {.topic = fmt::format("{:t>120}", i)});
+    ASSERT_TRUE(broker.StopAndWait(ctx) && broker.StartAndWait(ctx));
+    LoseEverythingPending(broker);
+    client.Disconnect(broker);
+    const uint64_t used = broker.disk().used_bytes();
+    for (uint64_t pages = 0;; ++pages) {
+      broker.disk().SetQuota(used + (pages * 4096));
+      if (broker.StartAndWait(ctx)) break;
+      ASSERT_LT(pages, 100U) << broker.error().value().ToString();
+    }
+    ctx.SleepFor(seconds(1)).value();
+    broker.disk().SetQuota(UINT64_MAX);
+    for (int i = 5; i < 15; ++i) ASSERT_EQ(Send(client, broker, {.body = "new"}), i);
+    ASSERT_TRUE(has_unrecorded_loss(broker));
+    if (end != "running") {
+      end == "killed" ? broker.Kill() : static_cast<void>(broker.StopAndWait(ctx));
       client.Disconnect(broker);
       ASSERT_TRUE(broker.StartAndWait(ctx));
-
-      const RemotingCommand back = client.Ask(broker, PullRequestOf({.offset = 10}));
-      ASSERT_EQ(back.response_code(), ResponseCode::kPullOffsetMoved);
-      EXPECT_LE(Number(back, "nextBeginOffset"), 5);
-      if (unnoted > 0) break;
     }
-    EXPECT_EQ(unnoted, 1);
+
+    EXPECT_EQ(Number(client.Ask(broker, PullRequestOf({.offset = 10})), "nextBeginOffset"), 5);
+    ctx.SleepFor(seconds(10)).value();
+    EXPECT_FALSE(has_unrecorded_loss(broker));
   }
 }
 
@@ -636,7 +648,7 @@ SIM_TEST(BrokerRestart, SendsReadersBackAfterAStartThatAcceptedALossAndFailed) {
     for (int i = 0; i < 10; ++i) ASSERT_GE(Send(client, broker, {}), 0);
     ASSERT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 10})), ResponseCode::kPullOffsetMoved);
     const std::string primary = broker.disk().ReadFile("/store/config/primary").value();
-    ASSERT_FALSE(store::DecodePrimaryFile(primary).value().loss_is_accepted);
+    ASSERT_FALSE(store::DecodePrimaryFile(primary).value().log_may_be_cut);
   }
 }
 
@@ -688,7 +700,6 @@ SIM_TEST(BrokerRestart, SendsReadersBackAlsoWithoutANoteOfTheLastRun) {
   broker.disk().SyncEverything();
   for (int i = 0; i < 3; ++i) ASSERT_EQ(Send(client, broker, {}), i);
   LoseEverythingPending(broker);
-  ASSERT_TRUE(broker.disk().RemoveFile("/store/config/recoveredEnds.json").has_value());
   ASSERT_TRUE(broker.disk().RemoveFile("/store/config/primary").has_value());
   ASSERT_TRUE(broker.StartAndWait(ctx));
   for (int i = 0; i < 3; ++i) ASSERT_EQ(Send(client, broker, {}), i);

@@ -55,7 +55,7 @@ void ConnectFollowers(BrokerCore& core) {
   config.followers.flush_mode.Connect(
       [&core, &config] { core.store->SetFlushMode(config.flush_mode_of_store()); },
       [&core](Context& ctx, std::string_view value) {
-        return value == kSyncFlush ? Result<void>() : core.recovered_ends.BeginAsyncFlush(ctx);
+        return value == kSyncFlush ? Result<void>() : core.last_run.BeginAsyncFlush(ctx);
       });
   config.followers.store_limits.Connect([&core, &config] {
     core.store->SetLimits(config.ToStoreOptions(core.runtime.machine_memory()));
@@ -96,8 +96,7 @@ void RoleSession::StartBackground(runtime::Gate& background) {
   runtime::Executor& executor = core_.runtime.executor();
   executor.Spawn(background, "expire clients",
                  [this](Context& own) { ExpireClients(own, core_, self_.role.master()); });
-  executor.Spawn(background, "forget recovered ends",
-                 [this](Context& own) { core_.recovered_ends.ForgetInTime(own); });
+  executor.Spawn(background, "rewinds", [this](Context& own) { core_.rewinder.Run(own); });
   executor.Spawn(background, "sample stats", [this](Context& own) { SampleStats(own, core_); });
   if (!self_.role.master()) return;
   core_.metadata.subscriptions().RecordConnected();  // HA-45
@@ -152,7 +151,7 @@ Result<void> RoleSession::Serve(Context& ctx, Context& serving,
 
   static_cast<void>(core_.store->WaitForFailure(serving));
   if (core_.store->failure().has_value()) {
-    core_.recovered_ends.DiskHasFailed(ctx);
+    core_.last_run.DiskHasFailed(ctx);
   }
 
   const bool role_changes = core_.replication->role_sessions().over().cancelled();

@@ -229,13 +229,16 @@ Result<void> LogCopier::AdoptEpochs(Context& ctx) {
   if (adopted_ == count) return {};
   RMQ_TRY(node_.log.Settle(ctx));
   RMQ_TRY(node_.store.Sync(ctx));
-  // HA-26: the readers may come back at this member.
+  // HA-26: this member may lead before it has the record of the loss.
   const auto adopted = std::span(epochs).first(count);
   const bool is_at_loss = std::ranges::any_of(adopted, [&](const Epoch& epoch) {
     return epoch.after_loss && epoch.begin == node_.log.written().value &&
            std::ranges::count(node_.state.epochs, epoch.id, &Epoch::id) == 0;
   });
-  if (is_at_loss && described_.loss_is_recent) RMQ_TRY(node_.host.LogMayLackMessages(ctx));
+  if (is_at_loss && described_.loss_is_recent &&
+      !(has_state_ && node_.host.HasRecordOfLossAt(node_.log.written()))) {
+    RMQ_TRY(node_.host.LogMayLackMessages(ctx));
+  }
   node_.state.epochs.assign(epochs.begin(), epochs.begin() + static_cast<std::ptrdiff_t>(count));
   RMQ_TRY(node_.Save(ctx));
   adopted_ = count;
@@ -274,11 +277,8 @@ Result<void> LogCopier::Step(Context& ctx) {
   if (node_.needs_snapshot || reply.state_id != node_.host.StateId()) return InstallSnapshot(ctx);
   has_state_ = true;
   for (const std::string& topic : reply.deleted) {
-    // HA-6: a deletion from before this connection may be days old.
-    const auto& recent = described_.recent_deletions;
-    const bool is_recent = caught_up() || (recent.has_value() && recent->contains(topic));
-    if (is_recent && !node_.store.Queues(topic).empty()) node_.host.TopicDeleted(ctx, topic);
     RMQ_TRY(node_.store.DeleteTopic(ctx, topic));
+    node_.host.TopicDeleted(topic);
   }
   Result<void> added = assembler_.Add(ctx, reply.body.view());
   if (added.has_value()) added = assembler_.CheckEnd(std::min(request.until, reply.log.end));

@@ -75,14 +75,16 @@ class Host {
   // Called between role sessions, before the log is truncated. Durably discards the state that
   // depends on the end of the log.
   virtual Result<void> LogWillBeCut(Context& ctx) = 0;
-  // Called before a master serves whose log may lack messages that consumers have read. Durably
-  // records where the queues end (HA-25).
+  // From its present end on, the log may get other messages than consumers have read. Notes that
+  // durably, until a record of the master has the ends of the queues (HA-26).
   virtual Result<void> LogMayLackMessages(Context& ctx) = 0;
+  // Whether the tables have had such a record, for a loss at `offset` or behind it.
+  virtual bool HasRecordOfLossAt(CommitLogOffset /*offset*/) const { return false; }
   // Whether readers are still taken back to those ends.
   virtual bool LossIsRecent() const = 0;
-  // Called at a replica before it removes the queues of a topic that was deleted recently (HA-6).
-  virtual void TopicDeleted(Context& /*ctx*/, const std::string& /*topic*/) {}
-  // The deleted topics whose readers a replica that copies the deletion now must send to 0.
+  // Called at a replica when it has removed the queues of a deleted topic (HA-6).
+  virtual void TopicDeleted(const std::string& /*topic*/) {}
+  // The deleted topics whose readers are sent to 0. Replicas of releases 0.2 and 0.3 ask.
   virtual std::set<std::string> RecentDeletions() const { return {}; }
   // Called if brokerRole says master but another broker has been promoted.
   virtual void Fenced() = 0;

@@ -25,6 +25,7 @@ OperatorMode::OperatorMode(Node& node, ElectionState& election, const Start& sta
   ReplicaState& state = node_.state;
   if (is_slave()) state.fenced = false;
   if (state.fenced) node_.host.Fenced();
+  has_unnoted_loss_ = start.may_have_lost && !is_slave();
   // HA-21.
   const bool waits = node_.options.role == kSyncMaster && start.may_have_lost &&
                      !state.epochs.empty() && owns_term();
@@ -210,12 +211,14 @@ Result<bool> OperatorMode::PrepareToLead(Context& ctx) {
 Result<void> OperatorMode::BeginFirstEpoch(Context& ctx, bool after_loss) {
   ReplicaState& state = node_.state;
   may_lack_messages_ = may_lack_messages_ || after_loss;
+  // BROKER-55. With `after_loss`, the role loop has just noted one.
+  if (has_unnoted_loss_ && !after_loss) RMQ_TRY(node_.NoteLoss(ctx));
+  const bool was_cut = std::exchange(has_unnoted_loss_, false);
   // HA-10: lost epochs of this term may come back with a backup, and must not look newer.
   const int64_t skipped = state.recover_until > 0 ? kMostLostEpochs : 0;
   state.recover_until.reset();
   if (state.epochs.empty() && state.term == 0) return node_.Save(ctx);
-  // HA-26: the broker has noted a power cut itself, at its start.
-  return node_.BeginEpoch(ctx, {}, may_lack_messages_ || node_.host.LossIsRecent(), skipped);
+  return node_.BeginEpoch(ctx, {}, may_lack_messages_ || was_cut, skipped);
 }
 
 Result<void> OperatorMode::Lead(Context& ctx) {

@@ -54,6 +54,7 @@ class OperatorMode final : public Mode {
   MasterRecovery recovery_;
   Member master_;          // that this slave has found last
   int64_t chosen_id_ = 0;  // the broker id that this slave took for lack of a configured one
+  bool has_unnoted_loss_ = false;   // It has started as a master that may have lost messages.
   bool may_lack_messages_ = false;  // for the next role session
   runtime::Mutex first_epoch_;
   runtime::Condition first_slave_;

@@ -361,12 +361,15 @@ SIM_TEST(TopicAdmin, SendsReadersToTheBeginAgainAfterASecondDeletion) {
   }
 }
 
-// BROKER-ADMIN-5: by then its readers have begun anew.
-SIM_TEST(TopicAdmin, SendsNobodyToTheBeginOfATopicThatWasThereBeforeTheStart) {
+// BROKER-ADMIN-5, BROKER-132.
+SIM_TEST(TopicAdmin, SendsReadersToTheBeginAfterARestartUntilTheyHaveHadTheirTime) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   MakeTopicAgain(client, broker);
+  ASSERT_TRUE(broker.StopAndWait(ctx) && broker.StartAndWait(ctx));
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 3})), ResponseCode::kPullOffsetMoved);
+  ctx.SleepFor(minutes(11)).value();
   ASSERT_TRUE(broker.StopAndWait(ctx) && broker.StartAndWait(ctx));
   EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.offset = 3})), ResponseCode::kSuccess);
 }

@@ -39,11 +39,11 @@ void FilterServers::ConnectionClosed(const remoting::Connection& connection) {
   if (std::erase_if(servers_, is_its) > 0) Update();
 }
 
-bool FilterServers::BrokerHasToServe(Tick now) const {
+bool FilterServers::BrokerHasToServe() const {
   for (const auto& [name, group] : clients_.consumers()) {
     for (const auto& [topic, subscription] : group.subscriptions) {
       if (!subscription.class_filter_mode) continue;
-      if (servers_.empty() || recovered_ends_.Watches(topic, now)) return true;
+      if (servers_.empty() || rewinder_.Watches(topic)) return true;
     }
   }
   return false;
@@ -55,7 +55,7 @@ void FilterServers::Update() {
                 [&](const auto& server) { return now - server.second.heard > kFilterServerLease; });
   std::vector<std::string> listed;
   for (const auto& [address, server] : servers_) listed.push_back(address);
-  if (BrokerHasToServe(now)) listed = {self_.address()};
+  if (BrokerHasToServe()) listed = {self_.address()};
   if (listed == listed_) return;
   RMQ_LOG(self_.runtime.log(), kInfo, "broker", "Filter Servers: [{}]", fmt::join(listed, ", "));
   listed_ = std::move(listed);

@@ -10,16 +10,15 @@
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/tables/client_table.h"
-#include "broker/tables/recovered_ends.h"
+#include "broker/tables/rewinder.h"
 #include "broker/tables/topics.h"
 
 namespace rmq::broker {
 
 class FilterServers {
  public:
-  FilterServers(const LocalBroker& self, Topics& topics, ClientTable& clients,
-                RecoveredEnds& recovered_ends)
-      : self_(self), topics_(topics), clients_(clients), recovered_ends_(recovered_ends) {}
+  FilterServers(const LocalBroker& self, Topics& topics, ClientTable& clients, Rewinder& rewinder)
+      : self_(self), topics_(topics), clients_(clients), rewinder_(rewinder) {}
 
   Answer Register(Request& request);  // REGISTER_FILTER_SERVER, 301
   void ConnectionClosed(const remoting::Connection& connection);
@@ -34,12 +33,12 @@ class FilterServers {
     uint64_t connection = 0;
     Tick heard;
   };
-  bool BrokerHasToServe(Tick now) const;
+  bool BrokerHasToServe() const;
 
   const LocalBroker& self_;
   Topics& topics_;
   ClientTable& clients_;
-  RecoveredEnds& recovered_ends_;
+  Rewinder& rewinder_;
   std::map<std::string, Server> servers_;  // by address
   std::vector<std::string> listed_;
 };

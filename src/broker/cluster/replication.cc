@@ -121,11 +121,11 @@ Result<void> CheckReplicationKeys(const BrokerConfig& config, const config::Conf
 
 Replication::Replication(runtime::Runtime& runtime, BrokerConfig& config,
                          config::ConfigSchema& schema, store::MessageStore& store,
-                         Metadata& metadata, RecoveredEnds& recovered_ends, std::string host)
+                         Metadata& metadata, Rewinder& rewinder, std::string host)
     : config_(config),
       schema_(schema),
       metadata_(metadata),
-      recovered_ends_(recovered_ends),
+      rewinder_(rewinder),
       host_(std::move(host)),
       client_(runtime, nullptr),
       node_(runtime, store, config.ha, *this, IdentityOf(config, host_)) {
@@ -147,10 +147,6 @@ Result<void> Replication::Start(Context& ctx, store::PrimaryFile& primary, bool 
   } else if (config_.ha.controller) {
     RMQ_TRY(StartControllerMode(ctx, may_have_lost));
   } else {
-    // HA-26: slaves must not go back to a loss whose readers have long returned.
-    if (may_have_lost && !config_.is_replica() && !recovered_ends_.has_known_loss()) {
-      for (ha::Epoch& epoch : node_.state.epochs) epoch.after_loss = false;
-    }
     mode_ = std::make_unique<ha::OperatorMode>(
         node_, election_.emplace(node_, may_have_lost),
         ha::OperatorMode::Start{.may_have_lost = may_have_lost,
@@ -332,12 +328,6 @@ void Replication::Close(Context& ctx) {
 Result<void> Replication::StopWriting(Context& ctx) {
   node_.replicas.Close();
   return node_.log.Settle(ctx);
-}
-
-void Replication::TopicDeleted(Context& ctx, const std::string& topic) {
-  recovered_ends_.TopicDeleted(topic, ctx.Now(), node_.runtime.clock().WallNow());
-  // Only the next run needs the file, so a failure does not stop the copy.
-  static_cast<void>(recovered_ends_.Save(ctx));
 }
 
 void Replication::Fenced() {

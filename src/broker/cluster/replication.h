@@ -9,7 +9,7 @@
 
 #include "broker/config/broker_config.h"
 #include "broker/tables/metadata.h"
-#include "broker/tables/recovered_ends.h"
+#include "broker/tables/rewinder.h"
 #include "config/schema.h"
 #include "ha/controller_mode.h"
 #include "ha/dledger_mode.h"
@@ -30,8 +30,7 @@ class Replication final : private ha::Host {
  public:
   // All but `host`, the address of this machine as clients are told it, outlive it.
   Replication(runtime::Runtime& runtime, BrokerConfig& config, config::ConfigSchema& schema,
-              store::MessageStore& store, Metadata& metadata, RecoveredEnds& recovered_ends,
-              std::string host);
+              store::MessageStore& store, Metadata& metadata, Rewinder& rewinder, std::string host);
 
   // `may_have_lost`: the log may have lost its end since the last run; that is noted durably.
   // `primary` outlives this.
@@ -102,14 +101,13 @@ class Replication final : private ha::Host {
   }
   void FollowJavaTables(Context& ctx, const ha::Member& master) override;
   Result<void> LogWillBeCut(Context& ctx) override { return metadata_.LogWillBeCut(ctx); }
-  Result<void> LogMayLackMessages(Context& ctx) override { return recovered_ends_.NoteLoss(ctx); }
-  bool LossIsRecent() const override {
-    return recovered_ends_.loss_is_recent(node_.runtime.clock().Now());
+  Result<void> LogMayLackMessages(Context& ctx) override { return rewinder_.NoteLoss(ctx); }
+  bool LossIsRecent() const override { return rewinder_.loss_is_recent(); }
+  bool HasRecordOfLossAt(CommitLogOffset offset) const override {
+    return rewinder_.HasRecordOfLossAt(offset);
   }
-  void TopicDeleted(Context& ctx, const std::string& topic) override;
-  std::set<std::string> RecentDeletions() const override {
-    return recovered_ends_.RecentDeletions(node_.runtime.clock().Now());
-  }
+  void TopicDeleted(const std::string& topic) override { rewinder_.ForgetReaders(topic); }
+  std::set<std::string> RecentDeletions() const override { return rewinder_.RecentDeletions(); }
   void Fenced() override;
   void MembersChanged() override;
 
@@ -124,7 +122,7 @@ class Replication final : private ha::Host {
   BrokerConfig& config_;
   config::ConfigSchema& schema_;
   Metadata& metadata_;
-  RecoveredEnds& recovered_ends_;
+  Rewinder& rewinder_;
   const std::string host_;
   remoting::Client client_;
   ha::Node node_;

@@ -42,8 +42,6 @@ Result<void> OperatorChange::PurgeDeletedTopics(Context& ctx) {
   Topics& topics = owner_.metadata_.topics();
   while (!topics.unpurged().empty()) {
     const std::string topic = *topics.unpurged().begin();
-    owner_.recovered_ends_.TopicDeleted(topic, ctx.Now(), owner_.self_.now());
-    RMQ_TRY(owner_.recovered_ends_.Save(ctx));
     RMQ_TRY(owner_.store_.DeleteTopic(ctx, topic));
     topics.MarkPurged(topic);
   }

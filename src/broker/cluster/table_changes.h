@@ -10,7 +10,6 @@
 #include "broker/cluster/replication.h"
 #include "broker/common/local_broker.h"
 #include "broker/tables/metadata.h"
-#include "broker/tables/recovered_ends.h"
 
 namespace rmq::broker {
 
@@ -43,12 +42,10 @@ class TableChanges {
  public:
   // All outlive it.
   TableChanges(const LocalBroker& self, store::MessageStore& store, Metadata& metadata,
-               RecoveredEnds& recovered_ends, Replication& replication,
-               Announcements& announcements)
+               Replication& replication, Announcements& announcements)
       : self_(self),
         store_(store),
         metadata_(metadata),
-        recovered_ends_(recovered_ends),
         replication_(replication),
         announcements_(announcements) {}
 
@@ -69,7 +66,6 @@ class TableChanges {
   const LocalBroker& self_;
   store::MessageStore& store_;
   Metadata& metadata_;
-  RecoveredEnds& recovered_ends_;
   Replication& replication_;
   Announcements& announcements_;
 };

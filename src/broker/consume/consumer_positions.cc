@@ -38,9 +38,8 @@ std::optional<QueueOffset> ConsumerPositions::KnownProgress(const QueueReader& r
   const ConsumerGroup::Pull* pull = group == nullptr ? nullptr : OwnPullElsewhere(*group, reader);
   if (pull == nullptr) return committed;
   // That pull may be older than the loss.
-  const QueueOffset read =
-      recovered_ends_.Trusted(reader.group, pull->connection, reader.topic, reader.queue_id,
-                              pull->from, committed, clock_.Now());
+  const QueueOffset read = rewinder_.Trusted(reader.group, pull->connection, reader.topic,
+                                             reader.queue_id, pull->from, committed);
   return std::max(read, committed.value_or(read));
 }
 
@@ -56,8 +55,8 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
                 fmt::format("offset {} of {} queue {} is outside of 0 to {}", offset, topic,
                             queue_id, max));
   }
-  const QueueOffset trusted = recovered_ends_.Trusted(
-      group, connection, topic, queue_id, QueueOffset{offset}, KnownProgress(reader), now);
+  const QueueOffset trusted = rewinder_.Trusted(group, connection, topic, queue_id,
+                                                QueueOffset{offset}, KnownProgress(reader));
   // The master would not take it, so it would stay here until a promotion or a recovery.
   if (!log_.is_master() && offsets_.Find(group, topic, queue_id) > trusted) {
     RMQ_REACHED("broker: a replica ignores a commit below its offset");
@@ -75,8 +74,8 @@ std::optional<QueueOffset> ConsumerPositions::FollowReset(const QueueReader& rea
 std::optional<QueueOffset> ConsumerPositions::TakeBack(std::string_view name,
                                                        const QueueReader& reader,
                                                        QueueOffset from) {
-  return recovered_ends_.TakeBack(name, reader.connection, reader.topic, reader.queue_id, from,
-                                  KnownProgress(reader), clock_.Now());
+  return rewinder_.TakeBack(name, reader.connection, reader.topic, reader.queue_id, from,
+                            KnownProgress(reader));
 }
 
 }  // namespace rmq::broker

@@ -9,7 +9,7 @@
 
 #include "broker/tables/client_table.h"
 #include "broker/tables/consumer_offsets.h"
-#include "broker/tables/recovered_ends.h"
+#include "broker/tables/rewinder.h"
 #include "store/message_store.h"
 
 namespace rmq::broker {
@@ -27,13 +27,13 @@ class ConsumerPositions {
   // All outlive it.
   ConsumerPositions(const runtime::Clock& clock, const store::MessageStore& store,
                     const ClientTable& clients, const Proposer& log, ConsumerOffsets& offsets,
-                    RecoveredEnds& recovered_ends)
+                    Rewinder& rewinder)
       : clock_(clock),
         store_(store),
         clients_(clients),
         log_(log),
         offsets_(offsets),
-        recovered_ends_(recovered_ends) {}
+        rewinder_(rewinder) {}
 
   // Commits as much of `offset` as can be trusted (BROKER-21, BROKER-54). kInvalidArgument if it
   // lies outside of the queue. `by_operator`: as ConsumerOffsets::IgnoresCommits. A replica ignores
@@ -53,12 +53,10 @@ class ConsumerPositions {
                                       QueueOffset from);
   // A pull of that reader is answered.
   void Answered(std::string_view name, const QueueReader& reader) {
-    recovered_ends_.Answered(name, reader.topic, reader.queue_id);
+    rewinder_.Answered(name, reader.topic, reader.queue_id);
   }
   // True while readers of `topic` may have to be taken back.
-  [[nodiscard]] bool MayTakeBack(std::string_view topic) const {
-    return recovered_ends_.Watches(topic, clock_.Now());
-  }
+  [[nodiscard]] bool MayTakeBack(std::string_view topic) const { return rewinder_.Watches(topic); }
 
  private:
   // How far `reader` may go over a connection that has not read its queue (BROKER-53).
@@ -69,7 +67,7 @@ class ConsumerPositions {
   const ClientTable& clients_;
   const Proposer& log_;
   ConsumerOffsets& offsets_;
-  RecoveredEnds& recovered_ends_;
+  Rewinder& rewinder_;
 };
 
 }  // namespace rmq::broker

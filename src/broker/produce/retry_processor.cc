@@ -178,8 +178,7 @@ Answer RetryProcessor::SendBack(Context& ctx, Request& request) {
     return request.Refuse(ResponseCode::kSystemError, original.error().message());
   }
   // BROKER-104.
-  if (recovered_ends_.Watches(original->topic, ctx.Now()) &&
-      !MayBeNamed(*original, header.origin_msg_id)) {
+  if (rewinder_.Watches(original->topic) && !MayBeNamed(*original, header.origin_msg_id)) {
     return request.Refuse(
         ResponseCode::kSystemError,
         fmt::format("message {} is no longer at offset {}", header.origin_msg_id, header.offset));

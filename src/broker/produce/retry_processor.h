@@ -8,7 +8,7 @@
 #include "broker/intake/message_intake.h"
 #include "broker/stats/stats.h"
 #include "broker/tables/metadata.h"
-#include "broker/tables/recovered_ends.h"
+#include "broker/tables/rewinder.h"
 #include "store/message_store.h"
 #include "wire/message.h"
 
@@ -21,12 +21,12 @@ void ReportDeadLetter(Stats& stats, std::string_view group, std::string_view top
 class RetryProcessor {
  public:
   RetryProcessor(const LocalBroker& self, store::MessageStore& store, MessageIntake& intake,
-                 Metadata& metadata, RecoveredEnds& recovered_ends, Stats& stats)
+                 Metadata& metadata, Rewinder& rewinder, Stats& stats)
       : self_(self),
         store_(store),
         intake_(intake),
         metadata_(metadata),
-        recovered_ends_(recovered_ends),
+        rewinder_(rewinder),
         stats_(stats) {}
 
   Answer SendBack(Context& ctx, Request& request);
@@ -45,7 +45,7 @@ class RetryProcessor {
   store::MessageStore& store_;
   MessageIntake& intake_;
   Metadata& metadata_;
-  RecoveredEnds& recovered_ends_;
+  Rewinder& rewinder_;
   Stats& stats_;
   int64_t next_queue_ = 0;
 };

@@ -51,9 +51,10 @@ Metadata::Metadata(runtime::Runtime& runtime, const BrokerConfig& config,
       subscriptions_(log_, clients, runtime.clock()),
       deliveries_(log_, runtime, store, config.ToTimerOptions()),
       leases_(log_, offsets_, runtime.clock()) {
+  // META-17: a new table is the last of this list.
   for (StateMachine* table : std::initializer_list<StateMachine*>{
            &topics_, &groups_, &offsets_, &queue_locks_, &subscriptions_, &deliveries_, &leases_,
-           &request_modes_, &users_}) {
+           &request_modes_, &users_, &rewinds_}) {
     log_.Add(*table);
   }
   store_.GuardTopics([this](std::string_view topic) { return topics_.StateOf(topic); });
@@ -120,13 +121,13 @@ Result<void> Metadata::CatchUp(Context& ctx) {
   }
 }
 
-void Metadata::AdoptStoredTopics(const std::function<bool(const std::string&)>& was_deleted) {
+void Metadata::AdoptStoredTopics() {
   using enum StateMachine::Origin;
   // A member of a DLedger group gets its topics from the others.
   const bool lost = topics_.origin() == kNoFile && !config_.ha.elects();
   if (!lost && !(topics_.origin() == kFileWithoutOffset && store_.was_aborted())) return;
   for (const std::string& topic : store_.Topics()) {
-    if (topic == store::kMetadataTopic || was_deleted(topic)) continue;
+    if (topic == store::kMetadataTopic) continue;
     int32_t queues = 0;
     for (const store::QueueInfo& queue : store_.Queues(topic)) {
       if (queue.min == queue.max) continue;
@@ -328,12 +329,25 @@ Result<void> Metadata::InstallSnapshot(Context& ctx, std::string_view snapshot) 
   wire::FromChars(id_text.data(), id_text.data() + id_text.size(), id);
   log_.ChangedOutsideLog();
   const int64_t while_saving = log_.state_id();
-  for (StateMachine* table : log_.tables()) {
+  std::map<std::string_view, std::string_view> lines;  // by table
+  while (!snapshot.empty()) {
     std::string_view json = TakePart(snapshot, '\n');
-    if (id == 0 || TakePart(json, ' ') != table->name()) {
+    const std::string_view name = TakePart(json, ' ');
+    lines[name] = json;
+  }
+  // META-16: each release with snapshots has the tables up to `users`.
+  bool may_be_missing = false;
+  for (StateMachine* table : log_.tables()) {
+    const auto line = lines.find(table->name());
+    if (id == 0 || (line == lines.end() && !may_be_missing)) {
       return Fail(ErrorCode::kCorruption, fmt::format("the snapshot lacks {}", table->name()));
     }
-    RMQ_TRY(table->Restore(json, store_.log().written()));
+    if (line == lines.end()) {
+      table->Clear(users_.applied_offset());
+    } else {
+      RMQ_TRY(table->Restore(line->second, store_.log().written()));
+    }
+    may_be_missing = may_be_missing || table == &users_;
   }
   // META-15: as the next leader, a DLedger member must log what a leader of release 0.2 has not.
   if (!config_.ha.elects()) {

@@ -16,6 +16,7 @@
 #include "broker/tables/pop_leases.h"
 #include "broker/tables/queue_locks.h"
 #include "broker/tables/request_modes.h"
+#include "broker/tables/rewinds.h"
 #include "broker/tables/subscription_groups.h"
 #include "broker/tables/subscriptions.h"
 #include "broker/tables/topics.h"
@@ -42,7 +43,7 @@ class Metadata {
   // read, or until the broker is told to stop.
   Result<void> CatchUp(Context& ctx);
   // BROKER-50. After CatchUp.
-  void AdoptStoredTopics(const std::function<bool(const std::string& topic)>& was_deleted);
+  void AdoptStoredTopics();
   // Replaces all leases of POP, durably. REQUIRES: Start has not been called.
   Result<void> ReplaceLeases(Context& ctx, const std::vector<QueueChange>& queues);
   // Saves before anybody is served. On a full disk it waits for space, if the files have to be
@@ -86,6 +87,7 @@ class Metadata {
   PopLeases& leases() { return leases_; }
   RequestModes& request_modes() { return request_modes_; }
   Users& users() { return users_; }
+  Rewinds& rewinds() { return rewinds_; }
   runtime::Directory& directory() { return *directory_; }
 
  private:
@@ -109,6 +111,7 @@ class Metadata {
   PopLeases leases_;
   RequestModes request_modes_;
   Users users_;
+  Rewinds rewinds_;
 
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this

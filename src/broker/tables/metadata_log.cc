@@ -228,13 +228,17 @@ void MetadataLog::SkipTo(QueueOffset next) {
 void MetadataLog::ApplyRecord(const wire::StoredMessage& record) {
   const RecordInfo info{
       .offset = record.physical_offset,
-      .own = master_since_.has_value() && record.physical_offset >= *master_since_};
+      .own = master_since_.has_value() && record.physical_offset >= *master_since_,
+      .store_time = record.store_time};
   const auto lacks_record = [&](const StateMachine* table) {
     return table->applied_offset() <= record.physical_offset;
   };
   for (std::string_view lines = AsText(record.body); !lines.empty();) {
     std::string_view change = TakePart(lines, '\n');
     const std::string_view name = TakePart(change, ' ');
+    for (StateMachine* other : tables_) {
+      if (other->name() != name && lacks_record(other)) other->Observe(name, change, info);
+    }
     const auto table = std::ranges::find(tables_, name, &StateMachine::name);
     if (table != tables_.end() && !lacks_record(*table)) continue;
     const Result<void> applied = table == tables_.end()

@@ -15,6 +15,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "base/time.h"
 #include "base/unique_function.h"
 #include "runtime/channel.h"
 #include "runtime/file_system.h"
@@ -36,6 +37,7 @@ struct TableChange {
 struct RecordInfo {
   CommitLogOffset offset;
   bool own = false;  // this broker wrote it, and has been the master since
+  WallTime store_time;
 };
 
 enum class Flush : uint8_t { kSync, kAsMessages };
@@ -82,6 +84,9 @@ class StateMachine {
 
   // Fails, and changes nothing, if `change` can't be read.
   virtual Result<void> Apply(std::string_view change, const RecordInfo& record) = 0;
+  // Is called with each change that a record has for another table.
+  virtual void Observe(std::string_view /*table*/, std::string_view /*change*/,
+                       const RecordInfo& /*record*/) {}
   // The records up to `end` are done with. REQUIRES: it lies behind the applied offset.
   void Advance(CommitLogOffset end);
   // The table as it is counts as the result of the log up to `end`.
@@ -90,6 +95,8 @@ class StateMachine {
   [[nodiscard]] virtual Snapshot TakeSnapshot() const = 0;
   // Replaces the table. Without an applied offset in `json` it counts as that of `log_end`.
   Result<void> Restore(std::string_view json, CommitLogOffset log_end);
+  // Empties the table, which then counts as the result of the log up to `end`.
+  virtual void Clear(CommitLogOffset end) = 0;
 
   // Reads the file. One without an applied offset counts as that of `log_end`.
   virtual Result<void> Load(Context& ctx, runtime::Log& log, runtime::Directory& config,
@@ -136,6 +143,10 @@ class Table : public StateMachine {
   [[nodiscard]] Snapshot TakeSnapshot() const final {
     return [file = File{.applied_offset = applied_offset().value, .state = CopyState()}](
                wire::JsonStyle style) { return wire::ToJson(file, style); };
+  }
+  void Clear(CommitLogOffset end) final {
+    ReplaceState(State{});
+    Rebase(end);
   }
 
  protected:

@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/tables/last_run.h"
 #include "broker/tables/metadata.h"
-#include "broker/tables/recovered_ends.h"
 #include "broker/tables/tables_for_test.h"
 #include "wire/name_rules.h"
 
@@ -211,8 +211,8 @@ SIM_TEST(ConsumerOffsets, OfTransactionsReachASlaveOnlyWithTheirRecord) {
   store->Close(ctx).value();
 }
 
-// BROKER-55. The process of release 0.2 was killed, and the machine has run on.
-SIM_TEST(RecoveredEnds, TakeTheBootIdAndTheMarksOfAnEarlierRelease) {
+// BROKER-55, BROKER-133. The process of release 0.2 was killed, and the machine has run on.
+SIM_TEST(LastRun, TakesTheBootIdAndTheMarksOfAnEarlierRelease) {
   for (const std::string mark : {"other", "unnoted", "accepted"}) {
     BrokerConfig config;
     config.store_root = mark;
@@ -222,31 +222,19 @@ SIM_TEST(RecoveredEnds, TakeTheBootIdAndTheMarksOfAnEarlierRelease) {
                          R"({"asyncFlush":true,"bootId":")" + sim.runtime().boot_id() + "\"}");
     sim.disk().WriteFile(stem + mark, "");
     store::PrimaryFile primary(sim.runtime(), mark);
-    RecoveredEnds ends(primary);
-    ends.Begin(ctx, sim.runtime(), *store, {.aborted = true}).value();
-    EXPECT_EQ(ends.loss_is_new(), mark != "other") << mark;
-    EXPECT_EQ(sim.disk().HasFile(stem + mark), mark == "other") << mark;
+    LastRun last_run(primary);
+    last_run.Begin(ctx, sim.runtime(), {.aborted = true}).value();
+    EXPECT_EQ(last_run.may_have_lost(), mark != "other") << mark;
     EXPECT_EQ(primary.state().boot_id, sim.runtime().boot_id());
+
+    ClientTable clients(ctx.executor(), nullptr);
+    Metadata metadata(sim.runtime(), config, *store, clients);
+    metadata.Load(ctx).value();
+    last_run.TakeOverEnds(ctx, *store, metadata, /*is_replica=*/false).value();
+    EXPECT_EQ(metadata.rewinds().state().ends.has_value(), mark == "unnoted") << mark;
+    EXPECT_EQ(sim.disk().HasFile(stem + mark), mark == "other") << mark;
     store->Close(ctx).value();
   }
-}
-
-// HA-25. A replica forgets the ends of a loss that replication has never heard of.
-SIM_TEST(RecoveredEnds, OfAPromotionStayKnownThroughInterruptedStarts) {
-  BrokerConfig config;
-  config.store_root = "store";
-  const auto store = OpenStore(ctx, sim.runtime(), config);
-  store::PrimaryFile primary(sim.runtime(), "store");
-  RecoveredEnds promoted(primary);
-  promoted.Begin(ctx, sim.runtime(), *store, {}).value();
-  promoted.NoteLoss(ctx).value();
-  promoted.DiskHasFailed(ctx);
-  for (int start = 0; start < 3; ++start) {
-    RecoveredEnds ends(primary);
-    ends.Begin(ctx, sim.runtime(), *store, {.aborted = true}).value();
-    EXPECT_TRUE(ends.has_known_loss()) << start;
-  }
-  store->Close(ctx).value();
 }
 
 }  // namespace
