@@ -125,7 +125,7 @@ void BrokerGroup::MarkIntact(int member) {
   Member& own = members_[member];
   if (!own.lacks_data_since.has_value() || *own.lacks_data_since >= own.polled_at) return;
   own.lacks_data_since.reset();
-  own.disk_is_new = false;
+  own.disk_is_new = own.may_diverge = false;
   was_ever_intact_ = was_ever_intact_ || all_logs_intact();
   if (!in_failover_ || !all_logs_intact()) return;
   in_failover_ = false;
@@ -184,11 +184,43 @@ bool BrokerGroup::HasSuccessor(int member) const {
                              [&](int other) { return other != member && IsInStoredSets(other); });
 }
 
-bool BrokerGroup::MarkLacking(int member) {
+bool BrokerGroup::MasterHasAllCommits() const {
+  if (!shape_.elects()) return !members_[designated_].lacks_data_since.has_value();
+  const int64_t term = TermLedBy(ReadReplicaFile(machine(master_)), master_);
+  return term == master_term_ && !members_[master_].lacks_data_since.has_value() &&
+         std::ranges::all_of(std::views::iota(0, size()), [&](int member) {
+           return ReadReplicaFile(machine(member)).term <= term;
+         });
+}
+
+// Master and slave. Only a master that waits for all slaves promises more than its own disk keeps.
+bool BrokerGroup::SurvivesPowerCutOfMaster() const {
+  if (shape_.elects() || in_failover_) return false;
+  return !shape_.waits_for_all() ||
+         std::ranges::any_of(std::views::iota(0, size()), [this](int member) {
+           return member != designated_ && !members_[member].lacks_data_since.has_value();
+         });
+}
+
+// The last time at which the master's log is known to have ended at `master_end` or before.
+Tick BrokerGroup::LastPollUpTo(int64_t master_end) const {
+  const auto behind = master_ends_.upper_bound(master_end);
+  return behind == master_ends_.begin() ? Tick{} : std::prev(behind)->second;
+}
+
+// SWARM-35.
+bool BrokerGroup::MarkLacking(int member, bool keeps_disk) {
   const int bearable = shape_.is_dledger() && !members_change_ ? shape_.voters() / 2 : 1;
   int others = 0;
   for (int i = 0; i < size(); ++i) others += i != member && members_[i].lacks_data_since ? 1 : 0;
-  if (others >= bearable) return false;
+  if (others >= bearable) {
+    const bool is_master = member == (shape_.elects() ? master_ : designated_);
+    const bool is_survived = is_master ? keeps_disk && SurvivesPowerCutOfMaster()
+                                       : (keeps_disk || !shape_.elects()) && MasterHasAllCommits();
+    if (!is_survived) return false;
+    RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm",
+            "{} loses data while {} others lack some", machine(member).name(), others);
+  }
   members_[member].lacks_data_since = kNever;  // until its next start
   return true;
 }
@@ -197,20 +229,26 @@ bool BrokerGroup::MarkLacking(int member) {
 void BrokerGroup::MarkSlavesLacking() {
   master_ends_.clear();
   for (int member = 0; member < size(); ++member) {
-    if (member != designated_) members_[member].lacks_data_since = cluster_.sim().Now();
+    if (member == designated_) continue;
+    members_[member].lacks_data_since = cluster_.sim().Now();
+    members_[member].may_diverge = true;
   }
 }
 
 // The group goes on with the log of the slave `source`.
 void BrokerGroup::BeginFailover(int source) {
   in_failover_ = true;
-  oracle_.BeginFailover(name(), cluster_.KeptBy(node(source), cluster_.promised_layer()),
-                        members_[source].copied_until);
+  const KeptLog kept = cluster_.KeptBy(node(source), cluster_.promised_layer());
+  const Member& slave = members_[source];
+  oracle_.BeginFailover(name(), kept,
+                        slave.lacks_data_since.has_value()
+                            ? std::min(slave.copied_until, LastPollUpTo(kept.end))
+                            : slave.copied_until);
   MarkSlavesLacking();
 }
 
 bool BrokerGroup::AllowLossOfCache(int member) {
-  if (!MarkLacking(member)) return false;
+  if (!MarkLacking(member, /*keeps_disk=*/true)) return false;
   if (shape_.elects() || member != designated_) return true;
   // A SYNC_MASTER waits for its slaves only if it starts as the master (HA-21).
   UpdateConfigFile(member);
@@ -220,7 +258,7 @@ bool BrokerGroup::AllowLossOfCache(int member) {
 }
 
 bool BrokerGroup::AllowLossOfDisk(int member) {
-  if (!MarkLacking(member)) return false;
+  if (!MarkLacking(member, /*keeps_disk=*/false)) return false;
   members_[member].disk_is_new = true;
   UpdateConfigFile(member);
   if (!shape_.elects() && member == designated_) BeginFailover((member + 1) % size());
@@ -229,18 +267,12 @@ bool BrokerGroup::AllowLossOfDisk(int member) {
 
 // ORACLE-88.
 bool BrokerGroup::AllowLossOfCaches(const std::set<int>& members) {
-  const int64_t term = TermLedBy(ReadReplicaFile(machine(master_)), master_);
-  const bool is_latest = std::ranges::all_of(std::views::iota(0, size()), [&](int member) {
-    return ReadReplicaFile(machine(member)).term <= term;
-  });
-  if (!shape_.elects() || members_change_ || !all_logs_intact() || !is_latest ||
-      term != master_term_)
+  if (!shape_.elects() || members_change_ || !all_logs_intact() || !MasterHasAllCommits()) {
     return false;
+  }
   in_failover_ = true;
   const KeptLog kept = cluster_.KeptBy(node(master_), LogOnDisk::Layer::kDurable);
-  const auto unsynced = master_ends_.upper_bound(kept.end);
-  oracle_.BeginFailover(name(), kept,
-                        unsynced == master_ends_.begin() ? Tick{} : std::prev(unsynced)->second);
+  oracle_.BeginFailover(name(), kept, LastPollUpTo(kept.end));
   for (const int member : members) members_[member].lacks_data_since = kNever;
   return true;
 }
@@ -250,16 +282,29 @@ void BrokerGroup::NoteLossOfFormerMaster(int member) {
   UpdateConfigFile(member);
 }
 
+// SWARM-39.
 bool BrokerGroup::Promote(int member) {
-  if (shape_.elects() || member == designated_ || !all_logs_intact()) return false;
+  Member& slave = members_[member];
+  if (shape_.elects() || member == designated_ || !MasterHasAllCommits()) return false;
+  if (slave.may_diverge || slave.disk_is_new) return false;
+  if (slave.lacks_data_since.has_value() && shape_.waits_for_all()) return false;
   // A slave that has missed the last promotion, and reaches nobody, would take the same term
   // (HA-24).
   if (ReadReplicaFile(machine(member)).term + 1 == ReadReplicaFile(machine(designated_)).term)
     return false;
+  if (!all_logs_intact()) {
+    RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm",
+            "{} is promoted while a member lacks data", machine(member).name());
+  }
   designated_ = member;
-  members_[member].lacks_data_since = cluster_.sim().Now();
   BeginFailover(member);
+  slave.lacks_data_since = cluster_.sim().Now();
   return true;
+}
+
+void BrokerGroup::ExpireMessages(Context& ctx, int member) {
+  Context timed = ctx.WithTimeout(kPollInterval);
+  static_cast<void>(simtest::ExpireMessages(timed, *client_, cluster_.node_at(node(member))));
 }
 
 // --- members of a DLedger group ---

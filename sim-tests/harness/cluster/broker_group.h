@@ -44,8 +44,8 @@ class BrokerGroup {
   };
   const Backup& backup() const { return backup_; }
 
-  // A member is about to lose its page cache, or its whole disk. False: the group would not survive
-  // that, because too many others lack data.
+  // A member is about to lose its page cache, or its whole disk. False: it may have the last copy
+  // of an acknowledged message that the mode promises to keep.
   bool AllowLossOfCache(int member);
   bool AllowLossOfDisk(int member);
   // The same for more members of an elected group than it survives. The Oracle excuses what the
@@ -55,8 +55,10 @@ class BrokerGroup {
   void NoteLossOfFormerMaster(int member);
   // Controller mode: whether another member would be elected if the disk of `member` were lost.
   bool HasSuccessor(int member) const;
-  // Makes a slave the master, as soon as it answers. False: a member lacks data.
+  // Makes a slave the master, as soon as it answers. False: SWARM-39 forbids it.
   bool Promote(int member);
+  // Asks a member once to remove all files of its log but the last.
+  void ExpireMessages(Context& ctx, int member);
   // Asks the leader once for another configuration. It stays until RestoreMembers.
   void ChangeMembers(Context& ctx, const std::set<int>& voters, const std::set<int>& learners);
   void RestoreMembers() { restores_members_ = true; }
@@ -84,7 +86,8 @@ class BrokerGroup {
     // Set while it may lack acknowledged data. Polls that began before that time prove nothing.
     std::optional<Tick> lacks_data_since = Tick{};
     bool disk_is_new = false;
-    Tick polled_at;  // the begin of the last poll that it has answered
+    bool may_diverge = true;  // Of a slave: its log may be no prefix of the master's.
+    Tick polled_at;           // the begin of the last poll that it has answered
     wire::HaRuntimeInfo status;
     Tick copied_until;  // of a slave: it has all that was done before this time
     bool file_says_master = false;
@@ -97,7 +100,10 @@ class BrokerGroup {
   void MarkIntact(int member);
   void CheckOneLeaderPerTerm(const ha::ReplicaState& note);
   bool IsInStoredSets(int member) const;
-  bool MarkLacking(int member);
+  bool MarkLacking(int member, bool keeps_disk);
+  bool MasterHasAllCommits() const;
+  bool SurvivesPowerCutOfMaster() const;
+  Tick LastPollUpTo(int64_t master_end) const;
   void MarkSlavesLacking();
   void BeginFailover(int source);
   bool HasFirstMembers(const ha::ReplicaState& note) const;

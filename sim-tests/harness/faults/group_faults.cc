@@ -97,7 +97,8 @@ class GroupFaultRun {
         return group_.shape().elects() ? IsolateLeadersInTurn() : Promote();
       case Kind::kCrashMajority:
         if (sim_.draws().Draw("fault: beyond the mode", sim::kNoObject, 2) == 1) {
-          return group_.shape().elects() ? CutPowerOfMajority() : PromoteAfterLoss();
+          if (!group_.shape().elects()) return PromoteAfterLoss();
+          return StartInTurn(CutPowerOfMajority(), fault_.lasts);
         }
         return group_.shape().elects() ? CrashMajority() : Promote();
       case Kind::kCorruptByte:
@@ -109,6 +110,11 @@ class GroupFaultRun {
         return LoseMasterOfLaggard();
       case Kind::kStartCopy:
         return StartCopy();
+      case Kind::kRetentionThenFailover:
+        if (cluster_.oracle().messages_expire()) return FailOverAfterRetention();
+        [[fallthrough]];
+      case Kind::kLossThenFailover:
+        return group_.shape().elects() ? KillLeaderAfterLoss() : PromoteSlaveThatHasLostPower();
     }
   }
 
@@ -267,18 +273,68 @@ class GroupFaultRun {
     if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(leader));
   }
 
-  // SWARM-71. In controller mode all members lose power.
-  void CutPowerOfMajority() {
+  // SWARM-71. In controller mode all members lose power. Returns the members that have.
+  std::set<int> CutPowerOfMajority() {
     const GroupShape& shape = group_.shape();
     const int count = shape.has_controllers() ? shape.size : (shape.voters() / 2) + 1;
     std::set<int> members;
     for (int i = 0; i < count; ++i) members.insert((group_.master() + i) % shape.voters());
-    if (!cluster_.options().sync_flush && !group_.AllowLossOfCaches(members)) return;
+    if (!cluster_.options().sync_flush && !group_.AllowLossOfCaches(members)) return {};
     count_("cut the power of a majority");
     for (const int member : members) cluster_.PowerCutMember(group_.node(member));
+    return members;
+  }
+
+  void StartInTurn(const std::set<int>& members, nanoseconds within) {
     for (const int member : members) {
-      if (Sleep(fault_.lasts / count)) cluster_.StartBroker(group_.node(member));
+      if (Sleep(within / std::ssize(members))) cluster_.StartBroker(group_.node(member));
     }
+  }
+
+  // SWARM-72. A laggard returns when the files that it lacks may have expired.
+  void FailOverAfterRetention() {
+    const int master = group_.master();
+    const int successor = member_ == master ? other_ : member_;
+    const bool lags = fault_.choice / 8 % 2 == 0;
+    Isolation isolation(cluster_, group_, lags ? std::set{successor} : std::set<int>());
+    if (lags) count_("let a member lag");
+    if (lags && !Sleep(fault_.lasts)) return;
+    for (int member = 0; member < group_.size(); ++member) {
+      if (member == master || fault_.choice / 16 % 2 == 0) group_.ExpireMessages(ctx_, member);
+    }
+    if (!Sleep(milliseconds(fault_.choice / 32 % 2048))) return;
+    isolation.End();
+    if (!group_.shape().elects() && !group_.Promote(successor)) return;
+    count_("fail over after retention");
+    cluster_.KillBroker(group_.node(master));
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(master));
+  }
+
+  // SWARM-73. The leader is killed before or soon after it has recorded the loss.
+  void KillLeaderAfterLoss() {
+    const int64_t term = ReadReplicaFile(group_.machine(group_.master())).term;
+    const std::set<int> members = CutPowerOfMajority();
+    if (members.empty()) return;
+    StartInTurn(members, milliseconds(100));
+    const std::optional<int> leader = AwaitLeaderAfter(term);
+    if (!leader.has_value() || !Sleep(microseconds(100) * (1 << (fault_.choice / 8 % 14)))) return;
+    count_("kill the first leader after a loss");
+    cluster_.KillBroker(group_.node(*leader));
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(*leader));
+  }
+
+  // SWARM-73. If the master waits for all slaves, the other slave is promoted, if there is one.
+  void PromoteSlaveThatHasLostPower() {
+    const int master = group_.master();
+    const int slave = member_ == master ? other_ : member_;
+    cluster_.PowerCutBroker(group_.node(slave));
+    count_(group_.machine(slave).up() ? "kill broker" : "power cut broker");
+    for (int i = 0; i < group_.size(); ++i) {
+      if (!group_.Promote((slave + i) % group_.size())) continue;
+      count_("promote slave");
+      break;
+    }
+    if (Sleep(fault_.lasts)) cluster_.StartBroker(group_.node(slave));
   }
 
   // SWARM-71. The promoted slave is killed soon after.

@@ -25,8 +25,10 @@ struct GroupFault {
     kChangeMembers,        // in controller mode, a fault of the controllers
     kLoseMasterOfLaggard,  // a slave that lags is promoted, or a follower that lags may be elected
     kStartCopy,            // of a member's store, in another cluster
+    kRetentionThenFailover,  // in a seed without retention, the next kind
+    kLossThenFailover,
   };
-  static constexpr int kKindCount = 11;
+  static constexpr int kKindCount = 13;
 
   Kind kind = Kind::kLoseDisk;
   int member = 0;
