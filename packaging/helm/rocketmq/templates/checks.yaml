@@ -1,0 +1,69 @@
+{{- /* Makes no object. Refuses what values.schema.json can't: values that do not go together, and
+       upgrades that would cost a running cluster its data or its majority. */}}
+{{- $name := include "rocketmq.name" . }}
+{{- if not (regexMatch "^[a-z][-a-z0-9]{0,40}$" $name) }}
+{{- fail (printf "the names of Services can't begin with %q: set fullnameOverride to at most 41 of a-z, 0-9 and -, with a letter first" $name) }}
+{{- end }}
+
+{{- $groups := dict }}
+{{- $controllers := false }}
+{{- range include "rocketmq.groups" . | fromJsonArray }}
+{{- if hasKey $groups .name }}{{ fail (printf "groups has %s twice" .name) }}{{ end }}
+{{- if has .name (list "namesrv" "controller" "proxy" "console") }}
+{{- fail (printf "a group can't be named %s: the chart has other pods of that name" .name) }}
+{{- end }}
+{{- if gt (len (print $name "-" .name)) 52 }}
+{{- fail (printf "%s-%s is longer than the 52 characters that a StatefulSet's name may have: shorten the group's name, or set fullnameOverride" $name .name) }}
+{{- end }}
+{{- if and (eq .mode "dledger") (not (has (int .replicas) (list 1 3 5 7))) }}
+{{- fail (printf "the group %s has %d replicas, but DLedger needs 1, 3, 5 or 7. For two copies, set mode: controller" .name (int .replicas)) }}
+{{- end }}
+{{- if eq .mode "controller" }}{{ $controllers = true }}{{ end }}
+{{- $_ := set $groups .name . }}
+{{- end }}
+
+{{- $catalog := include "rocketmq.catalogGroup" . }}
+{{- if not (hasKey $groups $catalog) }}
+{{- fail (printf "the catalog is at %s, which is not in groups. Before that group goes, run `mqadmin moveCatalog`, and set catalogGroup to the new one" $catalog) }}
+{{- end }}
+{{- if and .Values.external.enabled (not .Values.proxy.replicas) }}
+{{- fail "external.enabled needs proxies, but proxy.replicas is 0" }}
+{{- end }}
+{{- if and .Values.tls.requireClientCertificate (ne .Values.tls.mode "enforcing") }}
+{{- fail "tls.requireClientCertificate needs tls.mode: enforcing" }}
+{{- end }}
+
+{{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
+{{- $labels := .metadata.labels | default dict }}
+{{- if and (eq (get $labels "app.kubernetes.io/name") "rocketmq") (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) }}
+{{- $component := get $labels "app.kubernetes.io/component" }}
+{{- $part := get $labels "rocketmq/group" | default $component }}
+{{- $confirmed := has $part $.Values.confirm }}
+{{- $confirm := printf "Then upgrade with --set 'confirm={%s}'" $part }}
+{{- $replicas := int .spec.replicas }}
+{{- if ne .metadata.name (print $name "-" $part) }}
+{{- fail (printf "fullnameOverride can't change: the pods of %s would be replaced by pods with empty volumes" .metadata.name) }}
+{{- end }}
+
+{{- if eq $component "broker" }}
+{{- $group := get $groups $part }}
+{{- $mode := get .metadata.annotations "rocketmq/mode" }}
+{{- $cluster := get .metadata.annotations "rocketmq/cluster" }}
+{{- if ne $cluster $.Values.clusterName }}
+{{- fail (printf "clusterName is %s, and can't change: restarted brokers would not replicate with the others" $cluster) }}
+{{- else if not $group }}
+{{- if not $confirmed }}
+{{- fail (printf "the group %s runs, but is not in groups. To remove it, first run `mqadmin drainBrokerGroup -c %s -b %s`. %s" $part $cluster $part $confirm) }}
+{{- end }}
+{{- else if ne $mode $group.mode }}
+{{- fail (printf "the group %s has mode: %s, which can't change member by member. Add a group in the new mode, and drain this one" $part $mode) }}
+{{- else if and (eq $mode "dledger") $replicas (ne $replicas (int $group.replicas)) (not $confirmed) }}
+{{- $peers := include "rocketmq.addresses" (dict "root" $ "name" $part "replicas" $group.replicas "port" 10912 "ids" true) }}
+{{- fail (printf "the group %s has %d members, and their list is in its log. First run `mqadmin updateBrokerConfig -b LEADER:10911 -k dLegerPeers -v '%s'`. %s" $part $replicas $peers $confirm) }}
+{{- end }}
+
+{{- else if and (eq $component "controller") $controllers $replicas (ne $replicas (int $.Values.controller.replicas)) (not $confirmed) }}
+{{- fail (printf "there are %d controllers. Their number may change only while `mqadmin haStatus -c %s` exits with 0. %s" $replicas $.Values.clusterName $confirm) }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,116 @@
+# docs/kubernetes.md explains the chart, and docs/settings.md the keys under `settings`.
+
+image:
+  repository: rocketmq-cpp
+  tag: ""  # By default the chart's version.
+  pullPolicy: IfNotPresent
+  pullSecrets: []  # Names of Secrets.
+
+# What the names of all objects begin with. By default the release's name.
+fullnameOverride: ""
+# brokerClusterName
+clusterName: DefaultCluster
+clusterDomain: cluster.local
+# How long a name may still lead to a pod's old address: 30 s in CoreDNS, and 30 s more in Java.
+# A new broker, controller or NameServer is not ready before then, so a rollout waits.
+dnsCacheSeconds: 60
+
+# The groups of brokers. `name` is the brokerName. A group may override each value of `broker`.
+groups:
+  - name: broker-a
+# The group that keeps the catalog. By default the first group of the first installation.
+catalogGroup: ""
+# An upgrade that removes or resizes a group is refused unless this list names the group.
+# `controller` stands for the controllers. Give it with --set, for that one upgrade.
+confirm: []
+
+accessControl:
+  mode: enforcing  # or logOnly, disabled
+  # A Secret with adminPassword, innerPassword and consolePassword. By default the chart makes one.
+  existingSecret: ""
+
+tls:
+  mode: enforcing  # or permissive, disabled
+  # A Secret with tls.crt, tls.key and ca.crt. By default the chart makes one.
+  existingSecret: ""
+  # Admits only clients with a certificate of ca.crt. The Console and the metrics ask for none.
+  requireClientCertificate: false
+
+# With `required`, the pods of a group need a node each, and so do controllers and NameServers.
+antiAffinity: required  # or preferred
+
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 3000
+  runAsGroup: 3000
+  fsGroup: 3000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+
+# Each of the five servers below also takes env, nodeSelector, tolerations, affinity,
+# topologySpreadConstraints, priorityClassName, podLabels and podAnnotations.
+
+broker:
+  mode: dledger  # or controller
+  # replicas: 3 with dledger, and 2 with controller.
+  settings:
+    flushDiskType: SYNC_FLUSH
+    autoCreateTopicEnable: false
+    # Apache's clients ask for routes every 30 s. The grace period is 90 s longer than this.
+    shutdownForwardMillis: 35000
+  storage:
+    size: 100Gi
+    # className: by default the cluster's default StorageClass.
+  resources:
+    requests: {cpu: "1", memory: 2Gi}
+    limits: {memory: 2Gi}
+
+nameServer:
+  replicas: 2
+  settings: {}
+  storage:
+    size: 1Gi
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 512Mi}
+
+# Controllers run only if a group has `mode: controller`.
+controller:
+  replicas: 3
+  settings: {}
+  storage:
+    size: 1Gi
+  resources:
+    requests: {cpu: 100m, memory: 64Mi}
+    limits: {memory: 256Mi}
+
+proxy:
+  replicas: 2  # 0 for none
+  settings: {}
+  # How long a proxy serves on after its deletion, while Services and load balancers drop it.
+  shutdownDelaySeconds: 15
+  resources:
+    requests: {cpu: 500m, memory: 512Mi}
+    limits: {memory: 1Gi}
+
+console:
+  enabled: true
+  # A Secret whose key `users` is a file of `mqconsole --add-user`. It replaces the login `admin`.
+  existingUsersSecret: ""
+  args: []  # More flags of mqconsole.
+  storage:
+    size: 1Gi
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 1Gi}
+
+# A Service in front of the proxies, for gRPC and remoting clients outside of Kubernetes.
+external:
+  enabled: false
+  type: LoadBalancer  # or NodePort
+  # The name or IP address that those clients dial. Routes and the generated certificate name it.
+  host: ""
+  port: 8081  # With NodePort this is the nodes' port, usually from 30000 to 32767.
+  annotations: {}
+  loadBalancerSourceRanges: []
