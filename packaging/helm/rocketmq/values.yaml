@@ -33,6 +33,8 @@ tls:
   mode: enforcing  # or permissive, disabled
   # A Secret with tls.crt, tls.key and ca.crt. By default the chart makes one.
   existingSecret: ""
+  # Whether the servers' own calls use TLS. It is false for one step of turning TLS on.
+  betweenServers: true
   # Admits only clients with a certificate of ca.crt. The Console and the metrics ask for none.
   requireClientCertificate: false
 
@@ -87,9 +89,9 @@ controller:
 
 proxy:
   replicas: 2  # 0 for none
-  settings: {}
-  # How long a proxy serves on after its deletion, while Services and load balancers drop it.
-  shutdownDelaySeconds: 15
+  settings:
+    # A stopping proxy serves on for this long, while Services and load balancers drop it.
+    shutdownDelaySeconds: 15
   resources:
     requests: {cpu: 500m, memory: 512Mi}
     limits: {memory: 1Gi}

@@ -36,7 +36,7 @@
 {{- $tls := .root.Values.tls }}
 {{- $keys := dict "tls.server.mode" $tls.mode }}
 {{- if ne $tls.mode "disabled" }}
-{{- $_ := merge $keys (dict "tls.enable" true "tls.client.trustCertPath" "/etc/rocketmq-tls/ca.crt"
+{{- $_ := merge $keys (dict "tls.enable" $tls.betweenServers "tls.client.trustCertPath" "/etc/rocketmq-tls/ca.crt"
       "tls.server.certPath" "/etc/rocketmq-tls/tls.crt" "tls.server.keyPath" "/etc/rocketmq-tls/tls.key") }}
 {{- if $tls.requireClientCertificate }}
 {{- $_ := merge $keys (dict "tls.client.certPath" "/etc/rocketmq-tls/tls.crt" "tls.client.keyPath" "/etc/rocketmq-tls/tls.key") }}

@@ -43,6 +43,10 @@ initContainers:
     volumeMounts:
       - {name: chart, mountPath: /etc/rocketmq-chart, readOnly: true}
       - {name: config, mountPath: /etc/rocketmq}
+      {{- if and $tls $console }}
+      {{- /* `mqconsole --add-user` loads the files that tls.properties names. */}}
+      - {name: tls, mountPath: /etc/rocketmq-tls, readOnly: true}
+      {{- end }}
 containers:
   - name: {{ .component }}
     {{- include "rocketmq.container" . | nindent 4 }}
@@ -78,12 +82,6 @@ containers:
       periodSeconds: 5
       timeoutSeconds: 5
       failureThreshold: 3
-    {{- with .values.shutdownDelaySeconds }}
-    lifecycle:
-      preStop:
-        exec:
-          command: [sleep, {{ int . | quote }}]
-    {{- end }}
     volumeMounts:
       {{- /* Read-only, so that a server says of a live change that it ends with a restart. */}}
       - {name: config, mountPath: /etc/rocketmq, readOnly: true}

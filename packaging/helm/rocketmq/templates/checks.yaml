@@ -29,6 +29,9 @@
 {{- if and .Values.external.enabled (not .Values.proxy.replicas) }}
 {{- fail "external.enabled needs proxies, but proxy.replicas is 0" }}
 {{- end }}
+{{- if and (eq .Values.tls.mode "enforcing") (not .Values.tls.betweenServers) }}
+{{- fail "tls.mode: enforcing needs tls.betweenServers: true, or the servers would refuse each other" }}
+{{- end }}
 {{- if and .Values.tls.requireClientCertificate (ne .Values.tls.mode "enforcing") }}
 {{- fail "tls.requireClientCertificate needs tls.mode: enforcing" }}
 {{- end }}

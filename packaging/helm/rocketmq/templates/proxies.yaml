@@ -4,7 +4,7 @@
 {{- with .Values.external }}
 {{- if and .enabled .host }}{{ $address = printf "%s:%d" .host (int .port) }}{{ end }}
 {{- end }}
-{{- $stop := dig "settings" "grpcShutdownTimeSeconds" 5 .Values.proxy | int }}
+{{- $stop := add (dig "settings" "shutdownDelaySeconds" 0 .Values.proxy) (dig "settings" "grpcShutdownTimeSeconds" 5 .Values.proxy) }}
 {{- include "rocketmq.server" (dict "root" . "component" "proxy" "name" "proxy"
       "values" .Values.proxy "replicas" .Values.proxy.replicas
       "command" (list "mqproxy" "-pc" "/etc/rocketmq/rmq-proxy.json")
@@ -15,5 +15,5 @@
       "defaults" (dict "remotingAccessAddr" $address
                        "routeAuthenticationEnabled" (eq .Values.accessControl.mode "enforcing"))
       "passwords" (dict "INNER_PASSWORD" "innerPassword")
-      "grace" (add 30 $stop .Values.proxy.shutdownDelaySeconds)) }}
+      "grace" (add 30 $stop)) }}
 {{- end }}
