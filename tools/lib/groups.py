@@ -22,13 +22,14 @@ SMALL_FILES = {"mappedFileSizeCommitLog": 8 << 20, "mappedFileSizeConsumeQueue":
                "maxHashSlotNum": 100_000, "maxIndexNum": 400_000}
 
 
-def wait_for(what: str, look: Callable[[], T | None], seconds: float = 90) -> T:
+def wait_for(what: str, look: Callable[[], T | None], seconds: float = 90,
+             pause: float = 0.02) -> T:
     """Returns the first true result of `look`."""
     deadline = time.monotonic() + seconds
     while not (found := look()):
         if time.monotonic() > deadline:
             raise servers.Trouble(f"after {seconds} s: not yet {what}")
-        time.sleep(0.02)
+        time.sleep(pause)
     return found
 
 

@@ -1,0 +1,480 @@
+"""Installs packaging/helm/rocketmq into a real control plane of Kubernetes.
+
+  values     wrong values are refused by name; the chart has the programs' version
+  admission  the restricted Pod Security level admits each pod; the scheduler spreads them
+  upgrades   secrets and catalog stay; an upgrade that would harm the cluster is refused
+  rollout    all servers get new addresses under Java's clients, and no send fails
+  own_secrets, smallest
+             other values serve too
+  closing, resize, replacing
+             the steps of docs/kubernetes.md work on a running cluster
+
+No container runtime takes part: lib/kubelet.py runs the pods. It needs root and micromamba.
+"""
+
+import base64
+import contextlib
+import http.client
+import re
+import ssl
+import subprocess
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+import yaml
+
+from lib import servers, suites
+from lib.certificates import Authority
+from lib.containers import kill_group, run
+from lib.groups import SMALL_FILES, wait_for
+from lib.kubelet import Kubelet
+from lib.kubernetes import PROGRAMS, ControlPlane, Object, Refusal, helm
+from lib.pod_network import BALANCER, DNS_LAG_SECONDS, is_ready
+
+pytestmark = [pytest.mark.named, pytest.mark.own_network, pytest.mark.clients(PROGRAMS)]
+
+CHART = servers.ROOT / "packaging/helm/rocketmq"
+NAMESPACE = "shop"
+CORE, APPS = (f"/{api}/v1/namespaces/{NAMESPACE}" for api in ("api", "apis/apps"))
+DOMAIN = f"{NAMESPACE}.svc.cluster.local"
+BOTH_MODES = [{"name": "broker-a"}, {"name": "broker-b", "mode": "controller"}]
+CLUSTER = "-c DefaultCluster"
+JAVA_DNS_CACHE_SECONDS = 30
+FLOW = 20  # more sends than can have been under way
+
+
+def merged(base: Object, more: Object) -> Object:
+    return {**base, **{key: merged(base.get(key, {}), value) if isinstance(value, dict) else value
+                       for key, value in more.items()}}
+
+
+# lib/kubelet.py puts each pod's address in place of 0.0.0.0.
+AS_PROCESSES = merged(
+    {server: {"settings": {"bindAddress": "0.0.0.0"}}
+     for server in ("broker", "nameServer", "controller", "proxy")},
+    {"broker": {"settings": SMALL_FILES}, "dnsCacheSeconds": DNS_LAG_SECONDS})
+
+
+@pytest.fixture
+def plane(directory: Path) -> Iterator[ControlPlane]:
+    home = directory / "kubernetes"
+    home.mkdir()
+    with ControlPlane(home) as running:
+        running.start()
+        running.add_namespace(NAMESPACE)
+        yield running
+
+
+def install(plane: ControlPlane, values: Object) -> None:
+    helm(plane.directory, "upgrade", "--install", "mq", CHART, "-n", NAMESPACE, values=values)
+
+
+def secret(plane: ControlPlane, name: str) -> dict[str, str]:
+    return {key: base64.b64decode(value).decode()
+            for key, value in plane.get(f"{CORE}/secrets/{name}")["data"].items()}
+
+
+def add_secret(plane: ControlPlane, name: str, data: dict[str, str]) -> None:
+    plane.call("POST", f"{CORE}/secrets", {"metadata": {"name": name}, "stringData": data})
+
+
+def workloads(plane: ControlPlane) -> dict[str, Object]:
+    return {**plane.items(f"{APPS}/statefulsets"), **plane.items(f"{APPS}/deployments")}
+
+
+class Cluster:
+    """The release `mq`, with its pods as processes."""
+
+    def __init__(self, plane: ControlPlane, kubelet: Kubelet):
+        self.plane, self.kubelet = plane, kubelet
+        self.watched = [plane.watch(f"{APPS}/{kind}") for kind in ("statefulsets", "deployments")]
+
+    def wait_for(self, what: str, look: Callable[[], object], seconds: float = 120) -> None:
+        def found() -> object:
+            assert not self.kubelet.problems, "\n".join(self.kubelet.problems)
+            return look()
+        wait_for(what, found, seconds, pause=0.5)
+
+    def apply(self, values: Object, seconds: float = 240) -> None:
+        """Returns when each pod is ready and of the new revision, and all others are gone."""
+        install(self.plane, merged(AS_PROCESSES, values))
+        wanted = workloads(self.plane)
+        count = sum(one["spec"]["replicas"] for one in wanted.values())
+
+        def is_rolled_out() -> bool:
+            seen = {name: one["status"] for kind in self.watched
+                    for name, one in dict(kind).items()}
+            pods = list(self.kubelet.network.pods.values())
+            return len(pods) == count and all(map(is_ready, pods)) and all(
+                seen.get(name, {}).get("observedGeneration") == one["metadata"]["generation"]
+                and seen[name].get("updatedReplicas") == seen[name].get("readyReplicas")
+                == one["spec"]["replicas"] for name, one in wanted.items())
+        self.wait_for("the end of the rollout", is_rolled_out, seconds)
+
+    def mqadmin(self, line: str) -> str:
+        return self.kubelet.pod("mq-namesrv-0").exec("mqadmin", *line.split())
+
+    def await_mqadmin(self, line: str, text: str = "") -> None:
+        """Until it succeeds, and prints what the regular expression `text` matches."""
+        last = ""
+
+        def prints_it() -> bool:
+            nonlocal last
+            try:
+                return bool(re.search(text, last := self.mqadmin(line)))
+            except servers.Trouble as trouble:
+                last = str(trouble)
+                return False
+        try:
+            self.wait_for(f"'{text}' from mqadmin {line}", prints_it)
+        except servers.Trouble as trouble:
+            raise servers.Trouble(f"{trouble}\n{last}") from None
+
+    def add_topic_and_user(self) -> None:
+        self.await_mqadmin(f"updateTopic {CLUSTER} -t orders -a +message.type=NORMAL")
+        self.mqadmin(f"createUser {CLUSTER} -u app -p secret-of-app")
+        self.mqadmin(f"createAcl {CLUSTER} -s User:app -r Topic:orders,Group:orders -a Pub,Sub "
+                     "-d Allow")
+        self.await_mqadmin("topicRoute -t orders")
+
+    def send_as(self, user: str, password: str) -> str:
+        return self.kubelet.pod("mq-namesrv-0").exec(
+            "env", f"ROCKETMQ_ACCESS_KEY={user}", f"ROCKETMQ_SECRET_KEY={password}",
+            "mqadmin", "sendMessage", "-t", "orders", "-p", "hello")
+
+    def addresses(self) -> set[str]:
+        return {pod["status"]["podIP"] for pod in list(self.kubelet.network.pods.values())}
+
+    def console_status(self, path: str, authority: str, user: str, password: str) -> int:
+        login = base64.b64encode(f"{user}:{password}".encode()).decode()
+        trust = ssl.create_default_context(cadata=authority)
+        service = self.kubelet.network.services["mq-console"]["spec"]["clusterIP"]
+        with contextlib.closing(http.client.HTTPConnection(service, 8082, 60)) as connection:
+            connection.connect()
+            # The name under which `kubectl port-forward` offers it.
+            connection.sock = trust.wrap_socket(connection.sock, server_hostname="localhost")
+            connection.request("GET", f"/api/v1/{path}", None, {"Authorization": f"Basic {login}"})
+            return connection.getresponse().status
+
+
+@pytest.fixture
+def cluster(plane: ControlPlane, directory: Path, binaries: Path) -> Iterator[Cluster]:
+    with Kubelet(plane, NAMESPACE, directory, binaries) as kubelet:
+        yield Cluster(plane, kubelet)
+
+
+@pytest.mark.parametrize(("values", "message"), [
+    ({"broker": {"replica": 3}}, "at '/broker': additional properties 'replica' not allowed"),
+    ({"groups": []}, "at '/groups': minItems"),
+    ({"groups": [{"name": "Broker_A"}]}, "at '/groups/0/name'"),
+    ({"groups": [{"name": "a", "mode": "raft"}]}, "one of 'dledger', 'controller'"),
+    ({"groups": [{"name": "a"}, {"name": "a"}]}, "groups has a twice"),
+    ({"groups": [{"name": "proxy"}]}, "a group can't be named proxy"),
+    ({"groups": [{"name": "a" * 50}]}, "longer than the 52 characters"),
+    ({"broker": {"replicas": 2}}, "broker-a has 2 replicas, but DLedger needs"),
+    ({"broker": {"storage": {"size": "100GB"}}}, "at '/broker/storage/size'"),
+    ({"broker": {"settings": {"brokerName": "x"}}}, "brokerName, which the chart sets itself"),
+    ({"broker": {"settings": {"regionId": "a\nb"}}}, "at '/broker/settings/regionId'"),
+    ({"controller": {"replicas": 2}}, "one of 1, 3, 5"),
+    ({"catalogGroup": "broker-x"}, "the catalog is at broker-x, which is not in groups"),
+    ({"external": {"enabled": True}, "proxy": {"replicas": 0}}, "needs proxies"),
+    ({"external": {"host": "mq.example:8081"}}, "at '/external/host'"),
+    ({"tls": {"mode": "disabled", "requireClientCertificate": True}}, "needs tls.mode: enforcing"),
+    ({"tls": {"betweenServers": False}}, "the servers would refuse each other"),
+    ({"fullnameOverride": "1st"}, "set fullnameOverride"),
+])
+def test_values_that_are_wrong_are_named(directory: Path, values: Object, message: str) -> None:
+    with pytest.raises(servers.Trouble, match=re.escape(message)):
+        helm(directory, "template", "mq", CHART, values=values)
+
+
+def test_values_of_a_group_override_those_of_all_brokers(directory: Path) -> None:
+    rendered = helm(directory, "template", "mq", CHART, values={
+        "broker": {"settings": {"traceOn": True, "maxMemoryBytes": 1 << 32, "regionId": "a\\b"}},
+        "groups": [{"name": "a"},
+                   {"name": "b", "settings": {"traceOn": False, "shutdownForwardMillis": 0}}]})
+    a, b = (set(one["data"]["broker.conf"].splitlines()) for one in yaml.safe_load_all(rendered)
+            if one and "broker.conf" in one.get("data", {}))
+    assert {"maxMemoryBytes=4294967296", "regionId=a\\\\b", "catalogBrokerName=a"} <= a & b
+    assert {"traceOn=true", "shutdownForwardMillis=35000"} <= a
+    assert {"traceOn=false", "shutdownForwardMillis=0"} <= b
+
+
+def test_values_pass_lint_and_name_the_programs_version(directory: Path, binaries: Path) -> None:
+    helm(directory, "lint", "--strict", CHART)
+    chart = yaml.safe_load((CHART / "Chart.yaml").read_text())
+    assert chart["version"] == chart["appVersion"] == run(binaries / "mqbroker",
+                                                          "--version").split()[-1]
+
+
+def test_admission_at_the_restricted_level(plane: ControlPlane) -> None:
+    passed_on = {"nodeSelector": {"kubernetes.io/hostname": "node-1"},
+                 "tolerations": [{"key": "spot", "operator": "Exists"}],
+                 "priorityClassName": "system-cluster-critical"}
+    install(plane, {"groups": BOTH_MODES, "image": {"pullSecrets": ["registry"]},
+                    "podSecurityContext": {"runAsUser": None},
+                    "external": {"enabled": True, "type": "NodePort", "port": 30081},
+                    "console": {**passed_on, "podLabels": {"team": "shop"},
+                                "env": [{"name": "TZ", "value": "Asia/Shanghai"}]}})
+    pods = plane.watch(f"{CORE}/pods")
+    wait_for("13 pods on nodes",
+             lambda: sum("nodeName" in pod["spec"] for pod in list(pods.values())) == 13)
+    for name, count in {"broker-a": 3, "broker-b": 2, "controller": 3, "namesrv": 2}.items():
+        assert len({pods[f"mq-{name}-{i}"]["spec"]["nodeName"] for i in range(count)}) == count
+    for pod in pods.values():
+        for container in (*pod["spec"]["initContainers"], *pod["spec"]["containers"]):
+            assert container["securityContext"]["readOnlyRootFilesystem"]
+    console = pods["mq-console-0"]
+    assert console["spec"]["nodeName"] == "node-1"
+    assert console["metadata"]["labels"]["team"] == "shop"
+    assert passed_on.keys() < console["spec"].keys()
+    assert "runAsUser" not in console["spec"]["securityContext"]
+    assert {"name": "TZ", "value": "Asia/Shanghai"} in console["spec"]["containers"][0]["env"]
+
+    # The level is in force: the same pod is refused if it may run as root.
+    spec = merged(pods["mq-broker-a-0"]["spec"], {"securityContext": {"runAsNonRoot": False}})
+    with pytest.raises(Refusal, match="violates PodSecurity"):
+        plane.call("POST", f"{CORE}/pods", {"metadata": {"name": "as-root"}, "spec": spec})
+
+
+def test_upgrades_keep_secrets_and_refuse_harm(plane: ControlPlane) -> None:
+    def templates() -> dict[str, Object]:
+        return {name: one["spec"]["template"] for name, one in workloads(plane).items()}
+
+    def expect_refusal(message: str, values: Object) -> None:
+        with pytest.raises(servers.Trouble, match=re.escape(message)):
+            install(plane, {"groups": [a, b], **values})
+
+    a, b = BOTH_MODES
+    install(plane, {"groups": [a, b]})
+    passwords, tls, before = secret(plane, "mq-passwords"), secret(plane, "mq-tls"), templates()
+    assert len(set(passwords.values())) == 3
+
+    # A group that is added in front restarts no pod, so it has not taken the catalog either.
+    install(plane, {"groups": [{"name": "new"}, a, b]})
+    assert templates().items() > before.items()
+    assert (secret(plane, "mq-passwords"), secret(plane, "mq-tls")) == (passwords, tls)
+    wait_for("the new volumes",
+             lambda: "data-mq-new-2" in plane.items(f"{CORE}/persistentvolumeclaims"))
+
+    expect_refusal("first run `mqadmin drainBrokerGroup -c DefaultCluster -b new`", {})
+    install(plane, {"groups": [a, b], "confirm": ["new"], "external": {"host": "mq.example"}})
+    assert templates() == before
+    reissued = secret(plane, "mq-tls")
+    assert reissued["ca.crt"] == tls["ca.crt"] and reissued["tls.crt"] != tls["tls.crt"]
+
+    expect_refusal("run `mqadmin moveCatalog`", {"groups": [b], "confirm": ["broker-a"]})
+    expect_refusal("-k dLegerPeers", {"groups": [{**a, "replicas": 5}, b]})
+    expect_refusal("can't change member by member", {"groups": [a, {"name": "broker-b"}]})
+    expect_refusal("there are 3 controllers", {"controller": {"replicas": 5}})
+    expect_refusal("clusterName is DefaultCluster", {"clusterName": "other"})
+    expect_refusal("fullnameOverride can't change", {"fullnameOverride": "other"})
+    drawn_anew, = yaml.safe_load_all(helm(plane.directory, "template", "mq", CHART,
+                                          "--show-only", "templates/passwords.yaml"))
+    with pytest.raises(Refusal, match="immutable"):
+        plane.call("PATCH", f"{CORE}/secrets/mq-passwords", {"data": drawn_anew["data"]})
+
+    helm(plane.directory, "uninstall", "mq", "-n", NAMESPACE)
+    install(plane, {"groups": [a, b]})
+    assert secret(plane, "mq-passwords") == passwords
+    assert secret(plane, "mq-tls")["ca.crt"] == tls["ca.crt"]
+    for claim in ("data-mq-new-2", "data-mq-broker-a-0"):
+        assert not {"deletionTimestamp", "ownerReferences"} & set(
+            plane.get(f"{CORE}/persistentvolumeclaims/{claim}")["metadata"])
+
+
+class Clients:
+    """What interop.RolloutClient has printed."""
+    ADDRESSES = {"inside": f"mq-namesrv.{DOMAIN}:9876", "outside": f"{BALANCER}:8081",
+                 "grpc": f"{BALANCER}:8081"}
+
+    def __init__(self, cluster: Cluster, output: Path):
+        self.cluster, self.output = cluster, output
+
+    def said(self, word: str) -> list[str]:
+        return re.findall(f"^{word} (.*)\n", self.output.read_text(), re.MULTILINE)
+
+    def await_flow(self) -> None:
+        """Each producer sends on, and all that was acknowledged is consumed."""
+        for kind in self.ADDRESSES:
+            self.await_sends(kind, len(self.said(f"acked {kind}")) + FLOW)
+        owed = set(self.said("acked"))
+        self.cluster.wait_for("all messages", lambda: owed <= set(self.said("consumed")))
+
+    def await_sends(self, kind: str, count: int) -> None:
+        self.cluster.wait_for(f"sends of '{kind}'", lambda: len(self.said(f"acked {kind}")) > count)
+
+
+@contextlib.contextmanager
+def running_clients(cluster: Cluster, directory: Path) -> Iterator[Clients]:
+    (directory / "ca.pem").write_text(secret(cluster.plane, "mq-tls")["ca.crt"])
+    java, *flags, _ = suites.GRPC_JAVA.command()
+    command = [java, f"-Djdk.net.hosts.file={cluster.kubelet.network.hosts}", "-Dtls.enable=true",
+               "-Dtls.test.mode.enable=false", "-Dtls.client.authServer=true",
+               f"-Dtls.client.trustCertPath={directory}/ca.pem",
+               *(flag for flag in flags if flag not in suites.EAGER),
+               f"-Drocketmq.log.root={directory}/java", "interop.RolloutClient", "orders",
+               f"consumer={Clients.ADDRESSES['inside']}", *map("=".join, Clients.ADDRESSES.items())]
+    output = directory / "clients.log"
+    with output.open("w") as log:
+        process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                   start_new_session=True)
+    try:
+        yield Clients(cluster, output)
+    finally:
+        kill_group(process)
+
+
+@pytest.mark.seconds(330)
+@pytest.mark.timeout(1200)
+@pytest.mark.clients("grpcjava")
+@pytest.mark.parametrize("mode", ["dledger", "controller"])
+def test_rollout_with_new_addresses_fails_no_send(cluster: Cluster, directory: Path,
+                                                  mode: str) -> None:
+    """One group alone: with two, a client's retry at the other group would hide a failure."""
+    values = {"broker": {"mode": mode}, "external": {"enabled": True, "host": BALANCER},
+              "dnsCacheSeconds": DNS_LAG_SECONDS + JAVA_DNS_CACHE_SECONDS}
+    cluster.apply(values)
+    cluster.add_topic_and_user()
+    old = cluster.addresses()
+
+    with running_clients(cluster, directory) as clients:
+        clients.await_flow()
+        warm_up = len(clients.said("failed"))  # A new JVM may miss its first timeouts.
+        cluster.apply({**values, "image": {"tag": "next"}}, seconds=600)
+        clients.await_flow()
+        assert clients.said("failed")[warm_up:] == []
+        print(f"{len(clients.said('acked'))} sends, and none has failed")
+    assert not old & cluster.addresses()
+    cluster.mqadmin(f"haStatus {CLUSTER}")
+
+
+@pytest.mark.seconds(90)
+def test_own_secrets_and_two_groups(cluster: Cluster, directory: Path) -> None:
+    plane, authority = cluster.plane, Authority(directory)
+    authority.make("pods", "-subj", "/CN=mq", "-CA", "ca.pem", "-CAkey", "ca.key", "-addext",
+                   f"subjectAltName=DNS:*.mq-headless.{DOMAIN},DNS:localhost",
+                   "-addext", "basicConstraints=CA:FALSE")
+    files = {"ca.crt": "ca.pem", "tls.crt": "pods.pem", "tls.key": "pods.key"}
+    add_secret(plane, "tls", {key: (directory / name).read_text() for key, name in files.items()})
+    odd = r""" a"b\c'$(d) &é密=#\n """
+    add_secret(plane, "passwords", {"adminPassword": f"1{odd}1", "innerPassword": f"2{odd}2",
+                                    "consolePassword": f"3{odd}3",
+                                    "formerInnerPassword": f"4{odd}4"})
+    cluster.apply({"groups": BOTH_MODES, "accessControl": {"existingSecret": "passwords"},
+                   "tls": {"existingSecret": "tls", "requireClientCertificate": True}})
+
+    cluster.await_mqadmin(f"haStatus {CLUSTER}", "broker-b")
+    cluster.mqadmin(f"updateTopic {CLUSTER} -t orders")
+    for group in ("broker-a", "broker-b"):
+        cluster.await_mqadmin(f"sendMessage -t orders -p hello -b {group} -i 0", "SEND_OK")
+    shell = cluster.kubelet.pod("mq-namesrv-0")
+    assert "SEND_OK" in cluster.send_as("inner", f"4{odd}4")
+    with pytest.raises(servers.Trouble, match="NO_PERMISSION"):
+        cluster.send_as("admin", "wrong")
+    with pytest.raises(servers.Trouble, match="certificate"):
+        shell.exec("sh", "-c", "grep -v '^tls.client.[ck]' /etc/rocketmq/tls.properties > /tmp/tls"
+                   " && JAVA_OPT=-Dtls.config.file=/tmp/tls mqadmin clusterList")
+
+    ca = authority.certificate.read_text()
+    assert cluster.console_status("topics/orders", ca, "admin", "wrong") == 401
+    cluster.wait_for("the topic in the Console", lambda: cluster.console_status(
+        "topics/orders", ca, "admin", f"3{odd}3") == 200)
+
+    # The budget lets one member of a group go, and no second one.
+    def evict(name: str) -> None:
+        plane.call("POST", f"{CORE}/pods/{name}/eviction",
+                   {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": name}})
+    evict("mq-broker-a-0")
+    with pytest.raises(Refusal, match="disruption budget"):
+        evict("mq-broker-a-1")
+    logs = "".join(pod.output() for pod in list(cluster.kubelet.started.values()))
+    assert re.findall(".*(?:unknown key|no effect).*", logs) == []
+
+
+@pytest.mark.seconds(40)
+def test_smallest_cluster(cluster: Cluster) -> None:
+    cluster.apply({server: {"replicas": 1} for server in ("broker", "nameServer", "proxy")})
+    cluster.await_mqadmin(f"updateTopic {CLUSTER} -t orders")
+    cluster.await_mqadmin("sendMessage -t orders -p hello", "SEND_OK")
+
+
+@pytest.mark.seconds(150)
+def test_closing_by_the_manual(cluster: Cluster, directory: Path, binaries: Path) -> None:
+    """A member that can't talk to the others would not get ready, and would halt its rollout."""
+    subprocess.run([binaries / "mqconsole", "--users", directory / "users", "--add-user", "ann"],
+                   input=b"secret-of-ann\n", capture_output=True, check=True)
+    add_secret(cluster.plane, "users", {"users": (directory / "users").read_text()})
+
+    def apply(access: str, tls: str, between_servers: bool) -> None:
+        cluster.apply({"accessControl": {"mode": access}, "proxy": {"replicas": 0},
+                       "tls": {"mode": tls, "betweenServers": between_servers},
+                       "console": {"existingUsersSecret": "users"},
+                       "broker": {"settings": {"shutdownForwardMillis": 0}}})
+        cluster.await_mqadmin(f"updateTopic {CLUSTER} -t orders")
+        cluster.await_mqadmin("topicRoute -t orders")
+
+    for step in (("disabled", "disabled", False), ("logOnly", "permissive", False),
+                 ("logOnly", "permissive", True)):
+        apply(*step)
+        assert "SEND_OK" in cluster.send_as("", "")
+    apply("enforcing", "enforcing", True)
+    with pytest.raises(servers.Trouble, match="NO_PERMISSION"):
+        cluster.send_as("", "")
+    authority = secret(cluster.plane, "mq-tls")["ca.crt"]
+    cluster.wait_for("the topic in the Console", lambda: cluster.console_status(
+        "topics/orders", authority, "ann", "secret-of-ann") == 200)
+
+
+def test_own_secrets_with_a_line_break_are_named(cluster: Cluster) -> None:
+    add_secret(cluster.plane, "passwords", {"innerPassword": "from a file\n"})
+    install(cluster.plane, merged(AS_PROCESSES, {"accessControl": {"existingSecret": "passwords"}}))
+    wait_for("the refusal", lambda: "innerPassword in the Secret passwords has a line break"
+             in "".join(cluster.kubelet.problems))
+
+
+@pytest.mark.seconds(120)
+def test_resize_of_a_group_by_the_manual(cluster: Cluster) -> None:
+    values = {"antiAffinity": "preferred", "proxy": {"replicas": 0}, "console": {"enabled": False},
+              "broker": {"settings": {"shutdownForwardMillis": 0, "preferredLeaderId": "n0"}}}
+    cluster.apply(values)
+    leader = f"mq-broker-a-0.mq-headless.{DOMAIN}:10911"
+    cluster.await_mqadmin(f"updateTopic {CLUSTER} -t orders")
+    cluster.await_mqadmin("sendMessage -t orders -p hello", "SEND_OK")
+    for replicas in (5, 3):
+        resized = merged(values, {"broker": {"replicas": replicas}})
+        with pytest.raises(servers.Trouble) as refusal:
+            cluster.apply(resized)
+        command, = re.findall("`mqadmin (.*)`", str(refusal.value))
+        cluster.await_mqadmin(command.replace("LEADER:10911", leader).replace("'", ""))
+        voters = ", ".join(f"n{number} votes" for number in range(replicas))
+        if replicas == 3:
+            cluster.await_mqadmin(f"brokerStatus -b {leader}", f": {voters}\n")
+        cluster.apply({**resized, "confirm": ["broker-a"]})
+        cluster.await_mqadmin(f"brokerStatus -b {leader}", f": {voters}\n")
+        cluster.await_mqadmin(f"haStatus {CLUSTER}")
+        cluster.await_mqadmin("printMsg -t orders", "hello")
+
+
+@pytest.mark.seconds(150)
+def test_replacing_the_first_group_by_the_manual(cluster: Cluster) -> None:
+    a, b = BOTH_MODES
+    values = {"proxy": {"replicas": 0}, "console": {"enabled": False},
+              "broker": {"settings": {"shutdownForwardMillis": 0}}}
+    cluster.apply({**values, "groups": [a]})
+    cluster.add_topic_and_user()
+    first = cluster.addresses()
+
+    cluster.apply({**values, "groups": [a, b]})
+    assert first < cluster.addresses()
+    cluster.await_mqadmin(f"spreadTopics {CLUSTER} -b broker-b")
+    cluster.await_mqadmin(f"moveCatalog {CLUSTER} -b broker-b")
+    cluster.apply({**values, "groups": [a, b], "catalogGroup": "broker-b"})
+    cluster.mqadmin(f"drainBrokerGroup {CLUSTER} -b broker-a --move --wait 200")
+    cluster.apply({**values, "groups": [b], "confirm": ["broker-a"]})
+    cluster.await_mqadmin(f"forgetBrokerGroup {CLUSTER} -b broker-a")
+
+    cluster.mqadmin(f"haStatus {CLUSTER}")
+    cluster.mqadmin(f"createUser {CLUSTER} -u later -p secret-of-later")
+    assert re.search("broker-b .* SEND_OK", cluster.send_as("app", "secret-of-app"))
