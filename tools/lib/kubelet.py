@@ -78,6 +78,19 @@ def make_image(root: Path) -> Path:
     return root
 
 
+def replace_files(folder: Path, files: dict[str, bytes], mode: int) -> None:
+    """All at once and behind symbolic links, as a kubelet does it."""
+    version = folder / f"..{time.monotonic_ns()}"
+    version.mkdir()
+    for name, content in files.items():
+        (version / name).write_bytes(content)
+        (version / name).chmod(mode)
+        if not (folder / name).is_symlink():
+            (folder / name).symlink_to(f"..data/{name}")
+    (folder / "..new").symlink_to(version.name)
+    (folder / "..new").replace(folder / "..data")
+
+
 class Pod(threading.Thread):
     def __init__(self, kubelet: Kubelet, pod: Object):
         super().__init__(name=pod["metadata"]["name"])
@@ -104,7 +117,7 @@ class Pod(threading.Thread):
 
     def live(self) -> None:
         self.directory.mkdir()
-        self.volumes = {volume["name"]: self.fill(volume) for volume in self.spec["volumes"]}
+        self.refresh_volumes()
         self.report(ready=False)
         with contextlib.ExitStack() as stack:
             for container in self.spec["initContainers"]:
@@ -144,10 +157,13 @@ class Pod(threading.Thread):
         folder.mkdir(exist_ok=True)
         os.chown(folder, 0, self.spec["securityContext"]["fsGroup"])
         folder.chmod(0o2775)
-        for name, content in files.items():
-            (folder / name).write_bytes(content)
-            (folder / name).chmod(source["defaultMode"])
+        if files:
+            replace_files(folder, files, source["defaultMode"])
         return folder
+
+    def refresh_volumes(self) -> None:
+        """A kubelet does this about once a minute."""
+        self.volumes = {volume["name"]: self.fill(volume) for volume in self.spec["volumes"]}
 
     def variables(self, container: Object) -> dict[str, str]:
         metadata = self.object["metadata"]

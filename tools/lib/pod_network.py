@@ -96,8 +96,8 @@ class PodNetwork(contextlib.ExitStack):
         for name, service in list(self.services.items()):
             spec = service["spec"]
             ip = BALANCER if spec["type"] == "LoadBalancer" else spec["clusterIP"]
-            for port in spec.get("ports", []):
-                if (ip, port["port"]) not in opened:
+            for port in spec["ports"]:
+                if ip != "None" and (ip, port["port"]) not in opened:
                     self.fronts[socket.create_server((ip, port["port"]))] = name, port
 
     def pass_on(self, client: socket.socket, name: str, port: Object) -> None:

@@ -394,10 +394,24 @@ def test_own_secrets_and_two_groups(cluster: Cluster, directory: Path) -> None:
 
 
 @pytest.mark.seconds(40)
-def test_smallest_cluster(cluster: Cluster) -> None:
-    cluster.apply({server: {"replicas": 1} for server in ("broker", "nameServer", "proxy")})
+def test_smallest_cluster_takes_a_new_certificate_without_a_restart(cluster: Cluster) -> None:
+    values: Object = {server: {"replicas": 1} for server in ("broker", "nameServer", "proxy")}
+    cluster.apply(values)
     cluster.await_mqadmin(f"updateTopic {CLUSTER} -t orders")
     cluster.await_mqadmin("sendMessage -t orders -p hello", "SEND_OK")
+    broker = cluster.kubelet.pod("mq-broker-a-0")
+    trust = ssl.create_default_context(cadata=secret(cluster.plane, "mq-tls")["ca.crt"])
+
+    def has_new_name() -> bool:
+        with (contextlib.suppress(ssl.SSLCertVerificationError),
+              servers.connect(f"{broker.ip}:10911", timeout=60) as stream,
+              trust.wrap_socket(stream, server_hostname="mq.example")):
+            return True
+        return False
+    assert not has_new_name()
+    cluster.apply({**values, "external": {"host": "mq.example"}})
+    broker.refresh_volumes()
+    cluster.wait_for("the new certificate", has_new_name)
 
 
 @pytest.mark.seconds(150)

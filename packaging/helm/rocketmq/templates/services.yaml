@@ -12,6 +12,10 @@ spec:
   {{- /* Servers must find each other before they are ready, and while they hand over. */}}
   publishNotReadyAddresses: true
   selector: {{- include "rocketmq.releaseSelector" . | nindent 4 }}
+  ports:
+    {{- range $port, $number := dict "namesrv" 9876 "controller" 9878 "vip" 10909 "broker" 10911 "replication" 10912 }}
+    - {name: {{ $port }}, port: {{ $number }}, appProtocol: tcp}
+    {{- end }}
 
 {{- $ports := dict "namesrv" (dict "remoting" 9876) }}
 {{- if .Values.proxy.replicas }}{{ $_ := set $ports "proxy" (dict "grpc" 8081 "remoting" 8080) }}{{ end }}
