@@ -1,6 +1,7 @@
 # Whole clusters in the simulator. harness/ builds them, feeds them and judges them.
 add_library(rmq_harness STATIC
-  harness/phases.cc harness/swarm.cc
+  harness/phases.cc harness/growth.cc harness/faults/growth_faults.cc
+  harness/workloads/catalog_changes.cc harness/swarm.cc
   harness/cluster/broker_group.cc harness/cluster/broker_view.cc harness/cluster/cluster.cc
   harness/cluster/filter_fleet.cc harness/cluster/group_shape.cc harness/cluster/old_store.cc
   harness/cluster/cluster_disks.cc harness/cluster/log_on_disk.cc harness/cluster/replica_group.cc
@@ -152,7 +153,7 @@ rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqad
 
 # Groups of brokers that share a catalog.
 rmq_test(NAME catalog_test SRCS scenarios/catalog_test.cc scenarios/catalog_size_test.cc
-  scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)
+  scenarios/scenario.cc DEPS rmq::harness rmq::console rmq::mqadmin_commands)
 
 # Broker groups that are added and drained under load.
 rmq_test(NAME scaling_test SRCS scenarios/scaling_test.cc console/desk.cc scenarios/scenario.cc

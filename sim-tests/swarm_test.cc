@@ -33,6 +33,15 @@ TEST(Swarm, TwentySeedsAreClean) {
   }
 }
 
+// SWARM-80, SWARM-81, SWARM-82, ORACLE-95.
+TEST(Swarm, AClusterWithACatalogGrowsAndShrinksUnderFaults) {
+  uint64_t seed = 1;
+  while (!TraitsOfSeed(seed).contains("growth")) ++seed;
+  const SwarmReport report = ExpectClean(seed);
+  EXPECT_GT(report.acked, 100U);
+  EXPECT_GT(report.fault_count, 5);
+}
+
 class FaultLineCounter final : public sim::LogSink {
  public:
   void Write(Tick /*at*/, std::string_view /*process*/, runtime::LogLevel /*level*/,

@@ -12,6 +12,7 @@
 #include "harness/cluster/old_store.h"
 #include "harness/cluster/simulated_tls.h"
 #include "harness/faults/fault_plan.h"
+#include "harness/growth.h"
 #include "harness/phases.h"
 #include "harness/workloads/workload.h"
 #include "runtime/gate.h"
@@ -186,6 +187,11 @@ bool HasTls(uint64_t seed) {
   return MixBits(seed ^ 0x746c73) % 128 == 0;
 }
 
+// SWARM-80. It is no draw, for the same reason.
+bool Grows(uint64_t seed) {
+  return MixBits(seed ^ 0x67726f77) % 16 == 0;
+}
+
 // TWIN-3.
 void CountNoBytes(sim::NetworkOptions& network) {
   const sim::NetworkOptions calm;
@@ -337,6 +343,20 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   repairs.Watch(nullptr);
 }
 
+// SWARM-80.
+void RunGrowth(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
+               SwarmReport& report) {
+  Cluster cluster(sim, oracle, DrawGrowingCluster(sim.draws(), DrawCluster(sim.draws())));
+  auditor.Watch(&cluster);
+  WorkloadOptions work = DrawWorkload(sim.draws());
+  // A run takes minutes. A member that broadcasts has offsets that no drain can see.
+  work.send_pause *= 10;
+  work.broadcasting_members = 0;
+  Workload workload(cluster, oracle, work);
+  report.storm_had_faults = Growth(cluster, workload).Run(ctx) > 0;
+  auditor.Watch(nullptr);
+}
+
 }  // namespace
 
 SwarmReport RunSwarmSeed(const SwarmOptions& options) {
@@ -356,7 +376,11 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
     if (options.ends_with && options.ends_with(violation)) sim.EndRun();
   });
   report.run = sim.Run([&](Context& ctx, sim::Simulation& world) {
-    RunPhases(ctx, world, oracle, auditor, repairs, report, options.twin);
+    if (Grows(options.seed) && options.twin == Twin::kNone) {
+      RunGrowth(ctx, world, oracle, auditor, report);
+    } else {
+      RunPhases(ctx, world, oracle, auditor, repairs, report, options.twin);
+    }
   });
   if (report.run.outcome != sim::RunOutcome::kFinished) oracle.Report("I15", report.run.text);
   report.clocks_were_good = sim.clocks_are_good();
@@ -373,6 +397,7 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options) {
 }
 
 std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
+  if (Grows(seed)) return {"growth"};
   sim::TraceHash hash;
   sim::Draws draws(seed, hash);
   std::set<std::string_view> traits;

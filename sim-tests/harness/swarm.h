@@ -70,10 +70,10 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group, controller mode;
 // and whether it has network executors, access control, an open broker beside a closed one, TLS, a
-// shop that uses gRPC, retention, and the admin calls that change something.
-inline constexpr std::array<std::string_view, 11> kSeedTraits = {
-    "alone", "pair", "dledger",   "threads", "closed",    "mixed",
-    "tls",   "grpc", "retention", "changes", "controller"};
+// shop that uses gRPC, retention, and the admin calls that change something. "growth" comes alone.
+inline constexpr std::array<std::string_view, 12> kSeedTraits = {
+    "alone", "pair", "dledger",   "threads", "closed",     "mixed",
+    "tls",   "grpc", "retention", "changes", "controller", "growth"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

@@ -1,5 +1,6 @@
-// CatalogScenario is a closed cluster of single brokers with a catalog, and an operator with mqadmin.
-// Broker 0 is "b0", and the one that catalogBrokerName names. On fibers of the test process.
+// CatalogScenario is a closed cluster of single brokers with a catalog, and an operator with
+// mqadmin. Broker 0 is "b0", and the one that catalogBrokerName names. On fibers of the test
+// process.
 #pragma once
 
 #include <string>
@@ -69,7 +70,8 @@ class CatalogScenario {
     SleepFor(seconds(1));
   }
   void Kill(int broker) {
-    if (processes_[broker] != nullptr && processes_[broker]->alive()) sim_.Kill(*processes_[broker]);
+    if (processes_[broker] != nullptr && processes_[broker]->alive())
+      sim_.Kill(*processes_[broker]);
     SleepFor(milliseconds(200));  // The NameServer sees the connection end.
   }
   void Restart(int broker, const KeyValues& keys = {}) {

@@ -1,5 +1,6 @@
 // A cluster with a catalog is one system, whichever of its groups are down: spec/catalog.md.
 #include "client/admin/admin_call.h"
+#include "console/catalog_findings.h"
 #include "scenarios/catalog_scenario.h"
 
 namespace rmq::simtest {
@@ -55,10 +56,11 @@ SIM_TEST_SEEDS(Catalog, ChangesOfOneUserAtSeveralGroupsAtOnceAllHold, 5) {
   runtime::TaskGroup operators(ctx);
   for (int i = 0; i < 4; ++i) {
     operators.Spawn("operator", [&, i](Context& own) {
-      const MqadminRun run = RunMqadmin(
-          own, sim, "",
-          fmt::format("createAcl -b {} -s User:ada -r Topic:t{} -a Pub -d Allow", s.at(i).address, i),
-          SimulatedInnerUser());
+      const MqadminRun run =
+          RunMqadmin(own, sim, "",
+                     fmt::format("createAcl -b {} -s User:ada -r Topic:t{} -a Pub -d Allow",
+                                 s.at(i).address, i),
+                     SimulatedInnerUser());
       EXPECT_EQ(run.code, 0) << run.err;
     });
   }
@@ -104,11 +106,12 @@ SIM_TEST(Catalog, IsShownToNoNormalUser) {
   CatalogScenario s(ctx, sim, 1);
   s.StartAll();
   s.Ok("createUser -c sim -u ada -p secret");
-  const auto ada = client::ClientInstance::Create(
-                       sim.runtime(), {.name_servers = "0.0.0.0:1", .credentials = {"ada", "secret"}})
+  const auto ada = client::ClientInstance::Create(sim.runtime(), {.name_servers = "0.0.0.0:1",
+                                                                  .credentials = {"ada", "secret"}})
                        .value();
   for (const wire::RequestCode code :
-       {wire::kExchangeCatalog, wire::kProposeToCatalog, wire::kManageCatalog}) {
+       {wire::RequestCode::kExchangeCatalog, wire::RequestCode::kProposeToCatalog,
+        wire::RequestCode::kManageCatalog}) {
     EXPECT_EQ(ada->Call(ctx, s.at(0).address, wire::MakeRequest(code))->response_code(),
               wire::ResponseCode::kNoPermission);
   }
@@ -133,7 +136,8 @@ SIM_TEST_SEEDS(Catalog, WhatWasDeletedWhileAGroupWasDownIsGoneBeforeItsFirstClie
   s.Start(2);
   EXPECT_FALSE(s.Admits(2, "ada", "secret"));
   EXPECT_EQ(s.ReadQueues(2, "orders"), -1);
-  const auto refunds = client::FetchTopicConfig(ctx, s.client(), s.at(2).address, "refunds").value();
+  const auto refunds =
+      client::FetchTopicConfig(ctx, s.client(), s.at(2).address, "refunds").value();
   EXPECT_EQ(refunds.read_queue_nums, 5);
   EXPECT_EQ(refunds.perm, wire::kPermRead);
 }
@@ -368,6 +372,33 @@ SIM_TEST_SEEDS(Catalog, MovesWithWhatWaitsForAGroupThatIsDown, 3) {
   }
   s.SleepFor(seconds(1));
   s.Ok("catalogStatus -c sim");
+}
+
+// SCALE-13.
+SIM_TEST(Catalog, KeepsItsGroupFromGoingUntilADrainHasMovedIt) {
+  CatalogScenario s(ctx, sim, 2);
+  s.StartAll();
+  const MqadminRun drain = s.Run("drainBrokerGroup -c sim -b b0 --quietSeconds 0");
+  EXPECT_EQ(drain.code, 1);
+  EXPECT_THAT(drain.out, HasSubstr("the group keeps the catalog"));
+  s.Ok("drainBrokerGroup -c sim -b b0 --quietSeconds 0 --move");
+  EXPECT_EQ(s.State(1), "keeps");
+}
+
+// CATALOG-16.
+SIM_TEST(Catalog, ThatAGroupDoesNotReachIsAFinding) {
+  CatalogScenario s(ctx, sim, 2);
+  s.StartAll();
+  const auto findings = [&] {
+    const auto facts = client::FetchBrokerRuntimeInfo(ctx, s.client(), s.at(1).address).value();
+    std::vector<console::Finding> found;
+    console::FindCatalogTrouble({.name = "b1", .status = facts}, found);
+    return found;
+  };
+  EXPECT_THAT(findings(), testing::IsEmpty());
+  s.Kill(0);
+  EXPECT_THAT(findings(), testing::ElementsAre(testing::Field(
+                              &console::Finding::code, testing::StrEq("catalog_unreachable"))));
 }
 
 // CATALOG-15.

@@ -479,11 +479,11 @@ SIM_TEST(Drain, AMoveThatIsRepeatedCopiesNothingTwice) {
   s.Ok(kSpreadOntoB);
   s.Ends(1, kDrainA);
   const auto listed = client::AskForBody<wire::MovableMessages>(
-      ctx, s.client(), s.Master(0), wire::MakeRequest(wire::ScalingCode::kListMovableMessages), "");
+      ctx, s.client(), s.Master(0), wire::MakeRequest(wire::RequestCode::kListMovableMessages), "");
   ASSERT_EQ(listed->messages.size(), 4U);
   for (int i = 0; i < 2; ++i) {
     client::TellServer(ctx, s.client(), s.Master(1),
-                       client::RequestWithJson(wire::ScalingCode::kAdoptMessages, *listed), "")
+                       client::RequestWithJson(wire::RequestCode::kAdoptMessages, *listed), "")
         .value();
   }
   s.Restart(0);
@@ -531,9 +531,9 @@ SIM_TEST(Drain, WrongUseChangesNothing) {
         .error()
         .message();
   };
-  EXPECT_THAT(refusal(wire::ScalingCode::kListMovableMessages, {}), HasSubstr("not being drained"));
-  EXPECT_THAT(refusal(wire::ScalingCode::kDropMovedMessages, {}), HasSubstr("listed no message"));
-  EXPECT_THAT(refusal(wire::ScalingCode::kAdoptMessages, {{{.record = wire::ToBase64("junk")}}}),
+  EXPECT_THAT(refusal(wire::RequestCode::kListMovableMessages, {}), HasSubstr("not being drained"));
+  EXPECT_THAT(refusal(wire::RequestCode::kDropMovedMessages, {}), HasSubstr("listed no message"));
+  EXPECT_THAT(refusal(wire::RequestCode::kAdoptMessages, {{{.record = wire::ToBase64("junk")}}}),
               HasSubstr("SYSTEM_ERROR"));
 
   s.Ok("drainBrokerGroup -c sim -b broker-b --quietSeconds 0");

@@ -246,15 +246,11 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
        {Access::kChange, {}, "consumerGroup"}},
 
       // Growing and shrinking
-      {wire::ScalingCode::kSeedConsumerOffsets,
-       On(adoption_, &Adoption::SeedOffsets),
-       {Access::kChange}},
-      {wire::ScalingCode::kUpdateDrain, On(drain_, &Drain::Update), {Access::kChange}},
-      {wire::ScalingCode::kListMovableMessages, On(drain_, &Drain::ListMovable), {Access::kChange}},
-      {wire::ScalingCode::kAdoptMessages,
-       On(adoption_, &Adoption::AdoptMessages),
-       {Access::kChange}},
-      {wire::ScalingCode::kDropMovedMessages, On(drain_, &Drain::DropMoved), {Access::kDelete}},
+      {Code::kSeedConsumerOffsets, On(adoption_, &Adoption::SeedOffsets), {Access::kChange}},
+      {Code::kUpdateDrain, On(drain_, &Drain::Update), {Access::kChange}},
+      {Code::kListMovableMessages, On(drain_, &Drain::ListMovable), {Access::kChange}},
+      {Code::kAdoptMessages, On(adoption_, &Adoption::AdoptMessages), {Access::kChange}},
+      {Code::kDropMovedMessages, On(drain_, &Drain::DropMoved), {Access::kDelete}},
 
       // The broker itself
       {Code::kCleanExpiredConsumeQueue,
@@ -291,10 +287,10 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kAuthListAcl, On(user_admin_, &UserAdmin::ListPolicies)},
 
       // The catalog
-      {wire::kExchangeCatalog, On(catalog_.server(), &CatalogServer::Exchange)},
-      {wire::kProposeToCatalog, On(catalog_.server(), &CatalogServer::Propose)},
-      {wire::kGetCatalogStatus, On(catalog_, &Catalog::ReadStatus)},
-      {wire::kManageCatalog, On(catalog_, &Catalog::Manage), {Access::kChange}},
+      {Code::kExchangeCatalog, On(catalog_.server(), &CatalogServer::Exchange)},
+      {Code::kProposeToCatalog, On(catalog_.server(), &CatalogServer::Propose)},
+      {Code::kGetCatalogStatus, On(catalog_, &Catalog::ReadStatus)},
+      {Code::kManageCatalog, On(catalog_, &Catalog::Manage), {Access::kChange}},
   };
 }
 

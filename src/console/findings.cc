@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "console/catalog_findings.h"
 #include "console/drop_counter.h"
 #include "console/pop_mode.h"
 #include "console/refusal_findings.h"
@@ -485,6 +486,7 @@ std::vector<Finding> FindingsOf(const BrokerState& broker, const State& state) {
   FindLostRedundancy(broker, who, findings);
   FindStoreTrouble(broker, findings);
   FindDrops(broker, findings);
+  FindCatalogTrouble(broker, findings);
   FindRefusedClients(broker, findings);
   return WorstFirst(std::move(findings));
 }

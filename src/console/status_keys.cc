@@ -61,6 +61,7 @@ constexpr StatusKey kStatusKeys[] = {
     {"droppedMessages", "Dropped messages", "Messages that it has dropped or given up since its start"},
     {"accessRefusals.", "Access control", "Refusals that still go on, by group, reason and user"},
     {"accessRefusals", "Access control", "Requests that it has refused since its start"},
+    {"catalog", "Catalog", "How its group stands to the catalog of the cluster"},
     {"haEpochs", "Replication", "Term and first position of the last masters' parts of the log"},
     {"dLeger", "Replication", "The DLedger group as this member sees it"},
     {"brokerControllerId", "Replication", "Its id in controller mode"},

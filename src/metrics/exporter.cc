@@ -26,7 +26,7 @@ constexpr size_t kMaxConnectionsPerAddress = 16;
 // Labels of our own series. One that a series has twice makes Prometheus drop the whole page.
 constexpr std::string_view kOwnLabels[] = {"broker_id",
                                            "broker_set",
-"catalog_state",
+                                           "catalog_state",
                                            "client_type",
                                            "cluster",
                                            "consume_mode",

@@ -7,14 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "wire/request_code.h"
-
 namespace rmq::wire {
-
-inline constexpr RequestCode kExchangeCatalog{9101};
-inline constexpr RequestCode kProposeToCatalog{9102};
-inline constexpr RequestCode kGetCatalogStatus{9103};
-inline constexpr RequestCode kManageCatalog{9104};
 
 // CATALOG-9: a request about topics with this field is meant for the group of that name.
 inline constexpr std::string_view kForBrokerField = "forBrokerName";

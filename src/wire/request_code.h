@@ -2,7 +2,8 @@
 // carries the plain number, because any number can arrive; cast it to switch on it.
 //
 // Reserved and removed numbers are listed so that they can be named in logs. Numbers above 65535
-// do not fit the binary header: see DecodeFrame. Rule WIRE-9.
+// do not fit the binary header: see DecodeFrame. Rule WIRE-9. The numbers from 9101 to 9305 are
+// ours alone.
 #pragma once
 
 #include <cstdint>
@@ -170,6 +171,15 @@ namespace rmq::wire {
   X(kSwitchTimerEngine, 5001, SWITCH_TIMER_ENGINE) \
   X(kDeleteTopicInBrokerList, 5002, DELETE_TOPIC_IN_BROKER_LIST) \
   X(kDeleteSubscriptionGroupList, 5003, DELETE_SUBSCRIPTION_GROUP_LIST) \
+  X(kExchangeCatalog, 9101, EXCHANGE_CATALOG) \
+  X(kProposeToCatalog, 9102, PROPOSE_TO_CATALOG) \
+  X(kGetCatalogStatus, 9103, GET_CATALOG_STATUS) \
+  X(kManageCatalog, 9104, MANAGE_CATALOG) \
+  X(kSeedConsumerOffsets, 9301, SEED_CONSUMER_OFFSETS) \
+  X(kUpdateDrain, 9302, UPDATE_DRAIN) \
+  X(kListMovableMessages, 9303, LIST_MOVABLE_MESSAGES) \
+  X(kAdoptMessages, 9304, ADOPT_MESSAGES) \
+  X(kDropMovedMessages, 9305, DROP_MOVED_MESSAGES) \
   X(kPopMessage, 200050, POP_MESSAGE) \
   X(kAckMessage, 200051, ACK_MESSAGE) \
   X(kPeekMessage, 200052, PEEK_MESSAGE) \

@@ -9,17 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "wire/request_code.h"
-
 namespace rmq::wire {
-
-struct ScalingCode {
-  static constexpr RequestCode kSeedConsumerOffsets{9301};
-  static constexpr RequestCode kUpdateDrain{9302};
-  static constexpr RequestCode kListMovableMessages{9303};
-  static constexpr RequestCode kAdoptMessages{9304};
-  static constexpr RequestCode kDropMovedMessages{9305};
-};
 
 // Inspections of GET_BROKER_RUNTIME_INFO (inspection.h): a Placement, and a DrainStatus.
 inline constexpr std::string_view kInspectPlacement = "placement";

@@ -76,9 +76,10 @@ Result<void> JoinCatalog(Context& ctx, Session& s) {
   s.out.Whole(JsonObject(
       {{"brokerName", master.name}, {"differences", found.differences}, {"joined", joins}}));
   if (!joins) {
-    return Fail(ErrorCode::kRejected,
-                fmt::format("{} has not joined. Remove these differences, or accept them with --yes",
-                            master.name));
+    return Fail(
+        ErrorCode::kRejected,
+        fmt::format("{} has not joined. Remove these differences, or accept them with --yes",
+                    master.name));
   }
   s.out.Print("{} has joined the catalog.\n", master.name);
   return {};

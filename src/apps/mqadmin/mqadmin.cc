@@ -34,10 +34,10 @@ constexpr std::pair<std::string_view, std::string_view> kLackingCommands[] = {
     {"startMonitoring exportMetrics", "take statsAll, brokerStatus or the brokers' metrics"}};
 
 std::vector<Subject> AllSubjects() {
-  return {BrokerSubject(), NameServerSubject(), ControllerSubject(), CatalogSubject(), TopicSubject(),
-          GroupSubject(),  ClientSubject(),     ProgressSubject(),   OffsetSubject(),
-          QuerySubject(),  ReadingSubject(),    SendingSubject(),    ExportSubject(),
-          AccessSubject(), ScalingSubject()};
+  return {BrokerSubject(), NameServerSubject(), ControllerSubject(), CatalogSubject(),
+          TopicSubject(),  GroupSubject(),      ClientSubject(),     ProgressSubject(),
+          OffsetSubject(), QuerySubject(),      ReadingSubject(),    SendingSubject(),
+          ExportSubject(), AccessSubject(),     ScalingSubject()};
 }
 
 // Apache's takes a name in any case.

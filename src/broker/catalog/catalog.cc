@@ -89,7 +89,7 @@ Result<void> Catalog::Commit(Context& ctx, OperatorChange& change,
 Result<void> Catalog::Propose(Context& ctx, OperatorChange& change,
                               std::vector<CatalogEntry> entries) {
   Result<wire::CatalogAnswer> answer =
-      peers_.Call(ctx, table_.keeper().value, wire::kProposeToCatalog,
+      peers_.Call(ctx, table_.keeper().value, wire::RequestCode::kProposeToCatalog,
                   {.digest = table_.Digest(""), .entries = std::move(entries)});
   if (answer.has_value() ? answer->differs : answer.error().code() == ErrorCode::kNotFound) {
     return Fail(ErrorCode::kWouldBlock, "the catalog has changed meanwhile");
@@ -215,7 +215,8 @@ Result<void> Catalog::MoveTo(Context& ctx, const std::string& broker) {
   }
   RMQ_TRY(peers_.Offer(ctx, broker, /*whose=*/"", writer_.page_size()));
   RMQ_TRY(auto moved, server_.Commit(ctx, change, {KeeperEntry(broker)}));
-  RMQ_TRY(peers_.Call(ctx, broker, wire::kExchangeCatalog, {.entries = moved, .since = -1}));
+  RMQ_TRY(peers_.Call(ctx, broker, wire::RequestCode::kExchangeCatalog,
+                      {.entries = moved, .since = -1}));
   return {};
 }
 

@@ -133,7 +133,7 @@ Result<bool> CatalogFollower::FollowOnce(Context& ctx, bool waits) {
   const std::string& own_name = self_.config.broker_name;
   // After a failure it does not wait, so that its state is known at once.
   RMQ_TRY(wire::CatalogAnswer page,
-          peers_.Call(ctx, keeper, wire::kExchangeCatalog,
+          peers_.Call(ctx, keeper, wire::RequestCode::kExchangeCatalog,
                       {.digest = table_.Digest(own_name),
                        .since = cursor_.broker == keeper ? cursor_.position : 0,
                        .waits = waits && reason_.empty()}));
@@ -156,7 +156,8 @@ Result<void> CatalogFollower::ReadAll(Context& ctx, const std::string& broker,
                                       const PageTaker& take) {
   wire::CatalogAnswer page{.more = true};
   while (page.more) {
-    RMQ_TRY(page, peers_.Call(ctx, broker, wire::kExchangeCatalog, {.since = page.next}));
+    RMQ_TRY(page,
+            peers_.Call(ctx, broker, wire::RequestCode::kExchangeCatalog, {.since = page.next}));
     RMQ_TRY(take(page));
   }
   return {};

@@ -72,7 +72,7 @@ Result<void> CatalogPeers::Offer(Context& ctx, const std::string& broker, const 
   while (page.more) {
     page = table_.Read(page.next, whose, page_size);
     RMQ_TRY(const wire::CatalogAnswer answer,
-            Call(ctx, broker, wire::kExchangeCatalog,
+            Call(ctx, broker, wire::RequestCode::kExchangeCatalog,
                  {.entries = std::move(page.entries), .since = -1}));
     if (answer.catalog_id != table_.id()) {
       return Fail(ErrorCode::kUnavailable, broker + " has not joined this catalog");
@@ -83,7 +83,7 @@ Result<void> CatalogPeers::Offer(Context& ctx, const std::string& broker, const 
 
 Result<CatalogPeers::Summary> CatalogPeers::AskForSummary(Context& ctx, const std::string& broker) {
   Context timed = ctx.WithTimeout(kSummaryTimeout);
-  RMQ_TRY(auto answer, Call(timed, broker, wire::kExchangeCatalog, {.since = -1}));
+  RMQ_TRY(auto answer, Call(timed, broker, wire::RequestCode::kExchangeCatalog, {.since = -1}));
   return Summary{broker, std::move(answer)};
 }
 

@@ -28,6 +28,8 @@ std::pair<bool, bool> RankOfSettings(const wire::SubscriptionGroupConfig& group)
 
 void GroupCopier::Start(runtime::Gate& gate) {
   metadata_.groups().DeferCreation([this](const std::string& name) {
+    // A catalog has brought the settings already. Another group may still have deleted ones.
+    if (metadata_.catalog().id() != 0) return false;
     if (self_.config.namesrv_addr.empty() || waiting_.size() >= kMostGroupsToCopy) return false;
     waiting_.push_back({.name = name, .gives_up = self_.runtime.clock().Now() + kWaitForSettings});
     added_.NotifyAll();

@@ -6,9 +6,7 @@
 #include <string_view>
 
 #include "access/policy.h"
-#include "wire/catalog.h"
 #include "wire/request_code.h"
-#include "wire/scaling.h"
 
 namespace rmq::broker {
 
@@ -134,11 +132,11 @@ consteval auto MakeRequestRules() {
       {Code::kGetConsumerRunningInfo, kFields, kGet, {}, "consumerGroup"},
 
       // Growing and shrinking
-      {wire::ScalingCode::kSeedConsumerOffsets, kAllGroups, kUpdate},
-      {wire::ScalingCode::kUpdateDrain, kCluster, kUpdate},
-      {wire::ScalingCode::kListMovableMessages, kSuperUser},
-      {wire::ScalingCode::kAdoptMessages, kSuperUser},
-      {wire::ScalingCode::kDropMovedMessages, kSuperUser},
+      {Code::kSeedConsumerOffsets, kAllGroups, kUpdate},
+      {Code::kUpdateDrain, kCluster, kUpdate},
+      {Code::kListMovableMessages, kSuperUser},
+      {Code::kAdoptMessages, kSuperUser},
+      {Code::kDropMovedMessages, kSuperUser},
 
       // The broker itself
       {Code::kCleanExpiredConsumeQueue, kCluster, kUpdate | kDelete},
@@ -167,10 +165,10 @@ consteval auto MakeRequestRules() {
       {Code::kAuthListAcl, kCluster, kGet},
 
       // The catalog
-      {wire::kExchangeCatalog, kSuperUser},
-      {wire::kProposeToCatalog, kSuperUser},
-      {wire::kManageCatalog, kSuperUser},
-      {wire::kGetCatalogStatus, kFields},
+      {Code::kExchangeCatalog, kSuperUser},
+      {Code::kProposeToCatalog, kSuperUser},
+      {Code::kManageCatalog, kSuperUser},
+      {Code::kGetCatalogStatus, kFields},
   });
   std::ranges::sort(rules, {}, &RequestRule::code);
   return rules;

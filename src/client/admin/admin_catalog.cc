@@ -16,7 +16,8 @@ constexpr seconds kFindCatalogTimeout{1};
 Result<wire::CatalogStatus> FetchCatalogStatus(Context& ctx, ClientInstance& client,
                                                const std::string& broker) {
   auto status = AskForBody<wire::CatalogStatus>(
-      ctx, client, broker, wire::MakeRequest(wire::kGetCatalogStatus), "status of the catalog");
+      ctx, client, broker, wire::MakeRequest(wire::RequestCode::kGetCatalogStatus),
+      "status of the catalog");
   if (!status.has_value() && status.error().message().contains(" not supported"))
     return wire::CatalogStatus();
   return status;
@@ -25,7 +26,7 @@ Result<wire::CatalogStatus> FetchCatalogStatus(Context& ctx, ClientInstance& cli
 Result<wire::CatalogDifferences> ManageCatalog(Context& ctx, ClientInstance& client,
                                                const std::string& broker, std::string_view action,
                                                const std::string& broker_name) {
-  wire::RemotingCommand request = wire::MakeRequest(wire::kManageCatalog);
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kManageCatalog);
   request.body = Bytes::Copy(
       wire::ToJson(wire::CatalogOrder{.action = std::string(action), .broker = broker_name}));
   return AskForBody<wire::CatalogDifferences>(ctx, client, broker, std::move(request),
@@ -41,8 +42,8 @@ std::optional<FoundCatalog> FindCatalog(Context& ctx, ClientInstance& client,
     Context asking = own.WithCancellation(answered);
     Result<wire::CatalogStatus> status = FetchCatalogStatus(asking, client, master.address);
     // A group that waits to join does not know the members.
-    const bool tells = status.has_value() &&
-                       (status->state == wire::kCatalogOff || !status->members.empty());
+    const bool tells =
+        status.has_value() && (status->state == wire::kCatalogOff || !status->members.empty());
     if (tells && !first.has_value()) {
       first = *status;
       answered.Cancel();

@@ -116,7 +116,8 @@ Result<void> ForgetInCatalog(Context& ctx, ClientInstance& client, const wire::C
                 fmt::format("{} keeps the catalog and has no master. Start it, or see moveCatalog",
                             catalog->keeper_name));
   }
-  RMQ_TRY(ManageCatalog(ctx, client, catalog->keeper->address, wire::kForgetInCatalog, broker_name));
+  RMQ_TRY(
+      ManageCatalog(ctx, client, catalog->keeper->address, wire::kForgetInCatalog, broker_name));
   return {};
 }
 
@@ -192,7 +193,8 @@ Result<ChangeTargets> BrokersToChange(Context& ctx, ClientInstance& client,
     targets.missed.push_back({{group.cluster, group.name, group.broker_id, group.address},
                               Error(ErrorCode::kUnavailable, DescribeVanished(group))});
   }
-  if (scope.kind == ChangeKind::kEachMaster || scope.kind == ChangeKind::kEachBroker) return targets;
+  if (scope.kind == ChangeKind::kEachMaster || scope.kind == ChangeKind::kEachBroker)
+    return targets;
   for (const std::string& cluster : clusters) {
     GoThroughCatalog(ctx, client, scope, MastersOf(view.registered, cluster), targets);
   }

@@ -63,9 +63,9 @@ struct ChangeTargets {
 Result<ChangeTargets> BrokersToChange(Context& ctx, ClientInstance& client,
                                       const ChangeScope& scope);
 
-// Tells the catalog and all NameServers that a vanished group is gone for good. `value` has the addresses of those
-// that remembered it. kRejected, and nothing is changed, if one lists the group, or remembers it
-// in another cluster.
+// Tells the catalog and all NameServers that a vanished group is gone for good. `value` has the
+// addresses of those that remembered it. kRejected, and nothing is changed, if one lists the group,
+// or remembers it in another cluster.
 Result<Gathered<std::vector<std::string>>> ForgetBrokerGroup(Context& ctx, ClientInstance& client,
                                                              const std::string& cluster,
                                                              const std::string& broker_name);

@@ -8,6 +8,7 @@
 
 #include "base/text.h"
 #include "client/admin/admin_call.h"
+#include "client/admin/admin_catalog.h"
 #include "client/admin/move_messages.h"
 #include "client/answer_error.h"
 #include "wire/name_rules.h"
@@ -132,6 +133,8 @@ Result<std::vector<wire::Leftover>> FindLeftovers(Context& ctx, ClientInstance& 
   if (tables.subject.placement.drain.draining && lacking > seconds(0)) {
     left.push_back({.kind = "quiet", .topic = status.last_sent_topic, .count = lacking.count()});
   }
+  RMQ_TRY(const auto catalog, FetchCatalogStatus(ctx, client, tables.subject.master.address));
+  if (catalog.state == wire::kCatalogKeeps) left.push_back({.kind = "catalog", .count = 1});
   FindOpenTopics(tables, left);
   FindLoneGroups(tables, left);
   FindAbsentReaders(tables, status, left);
@@ -175,8 +178,20 @@ Result<DrainReport> ReportOn(Context& ctx, ClientInstance& client, const Cluster
 Result<void> SetDrain(Context& ctx, ClientInstance& client, const BrokerNode& master,
                       const wire::DrainSwitch& drain) {
   return TellServer(
-      ctx, client, master.address, RequestWithJson(wire::ScalingCode::kUpdateDrain, drain),
+      ctx, client, master.address, RequestWithJson(wire::RequestCode::kUpdateDrain, drain),
       fmt::format("{} the sends of {}", drain.draining ? "stop" : "resume", master.name));
+}
+
+// To the first member that takes sends.
+Result<void> HandOverCatalog(Context& ctx, ClientInstance& client, const ClusterTables& tables) {
+  const std::string& keeper = tables.subject.master.address;
+  RMQ_TRY(const wire::CatalogStatus catalog, FetchCatalogStatus(ctx, client, keeper));
+  const auto next = std::ranges::find_if(tables.others, [&](const GroupTables& other) {
+    return other.takes_sends && std::ranges::count(catalog.members, other.master.name) > 0;
+  });
+  if (catalog.state != wire::kCatalogKeeps || next == tables.others.end()) return {};
+  RMQ_TRY(ManageCatalog(ctx, client, keeper, wire::kMoveCatalog, next->master.name));
+  return {};
 }
 
 int64_t CountMovable(const std::vector<wire::Leftover>& items) {
@@ -239,6 +254,7 @@ Result<DrainReport> DrainOnce(Context& ctx, ClientInstance& client, const DrainO
     RMQ_TRY(SetDrain(ctx, client, tables.subject.master, wanted));
     drain = std::move(wanted);
   }
+  if (options.move) RMQ_TRY(HandOverCatalog(ctx, client, tables));
   RMQ_TRY(DrainReport report, ReportOn(ctx, client, tables, options));
   const int64_t movable = CountMovable(report.left) + CountMovable(report.ignored);
   if (!options.move || movable == 0) return report;

@@ -24,6 +24,7 @@ struct LeftoverKind {
 // (drain.cc) or of the broker, and a line in the Console's scaling.js and in docs/scaling.md.
 inline constexpr auto kLeftoverKinds = std::to_array<LeftoverKind>({
     {"sends", "the group takes sends", "run without --dryRun"},
+    {"catalog", "the group keeps the catalog", "--move, or moveCatalog"},
     {"topic", "topic exists only here", "spreadTopics onto another group, or deleteTopic"},
     {"ordered", "ordered topic takes sends", "pause its producers, then --includeOrdered"},
     {"group", "consumer group's settings exist only here", "spreadTopics onto another group"},
@@ -45,7 +46,7 @@ const LeftoverKind* FindLeftoverKind(std::string_view name);
 struct DrainOptions {
   BrokerGroupName group;
   bool include_ordered = false;  // also stop the sends of topics whose keys then move
-  bool move = false;             // timers, delays and dead letters go to the other groups
+  bool move = false;  // the catalog, timers, delays and dead letters go to the other groups
   // SCALE-12: Apache's clients and proxies each keep a route for up to 30 s.
   seconds quiet{60};
   // Leftovers that may be lost: "KIND", or "KIND:NAME" with a consumer group or a topic.

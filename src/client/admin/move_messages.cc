@@ -69,13 +69,13 @@ Result<void> MoveBatch(Context& ctx, ClientInstance& client, const ClusterTables
   for (const Result<void>&adopted :
        AskEach(ctx, adopters, [&](Context& own, const BrokerNode& adopter) {
          return TellServer(own, client, adopter.address,
-                           RequestWithJson(wire::ScalingCode::kAdoptMessages, shares.at(adopter)),
+                           RequestWithJson(wire::RequestCode::kAdoptMessages, shares.at(adopter)),
                            "move messages to " + adopter.name);
        })) {
     RMQ_TRY(adopted);
   }
   RMQ_TRY(TellServer(ctx, client, source.address,
-                     RequestWithJson(wire::ScalingCode::kDropMovedMessages, done),
+                     RequestWithJson(wire::RequestCode::kDropMovedMessages, done),
                      "drop moved messages of " + source.name));
   moved = after;
   return {};
@@ -89,7 +89,7 @@ Result<void> MoveMessages(Context& ctx, ClientInstance& client, const ClusterTab
   for (bool more = true; more && count > 0 && ctx.Now() < until;) {
     RMQ_TRY(auto batch, AskForBody<wire::MovableMessages>(
                             ctx, client, source.address,
-                            wire::MakeRequest(wire::ScalingCode::kListMovableMessages),
+                            wire::MakeRequest(wire::RequestCode::kListMovableMessages),
                             "waiting messages of " + source.name));
     more = batch.more;
     count -= std::ssize(batch.messages);

@@ -150,7 +150,7 @@ Result<void> GiveGroupsAndOffsets(Context& ctx, ClientInstance& client, const Sp
                            wire::SubscriptionGroupList{std::move(groups)});
   }));
   return TellInParts(ctx, client, plan.master, plan.offsets, "give offsets", [](auto seeds) {
-    return RequestWithJson(wire::ScalingCode::kSeedConsumerOffsets,
+    return RequestWithJson(wire::RequestCode::kSeedConsumerOffsets,
                            wire::OffsetSeeds{std::move(seeds)});
   });
 }

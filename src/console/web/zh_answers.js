@@ -426,6 +426,8 @@ export default {
   "The release of rocketmq-cpp that it runs": "所运行的 rocketmq-cpp 版本",
   "Messages that it has dropped or given up since its start": "启动以来丢弃或放弃的消息数",
   "Access control": "访问控制",
+  Catalog: "目录",
+  "How its group stands to the catalog of the cluster": "其所在组与集群目录的关系",
   "Refusals that still go on, by group, reason and user":
     "仍在持续的拒绝，按消费组、原因和用户统计",
   "Requests that it has refused since its start": "启动以来拒绝的请求数",

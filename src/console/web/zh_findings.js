@@ -77,6 +77,13 @@ export default {
   "The broker's log has their addresses, and the cause.": "Broker 的运行日志记录了地址和原因。",
   "{0} does not answer: its queues are shown as they were last.":
     "{0} 没有响应：其队列显示的是最后已知的状态。",
+  "{0} does not reach {1}, which keeps the catalog: users, groups and topics can't be changed there.":
+    "{0} 无法连接保管目录的 {1}：无法在那里更改用户、消费组和主题。",
+  "Start that broker, or see moveCatalog of mqadmin.":
+    "请启动该 Broker，或参见 mqadmin 的 moveCatalog。",
+  "{0} has not joined the catalog, because its users or groups differ.":
+    "{0} 尚未加入目录，因为其用户或消费组与目录不同。",
+  "joinCatalog of mqadmin shows the differences.": "mqadmin 的 joinCatalog 会列出差异。",
   "See to that broker.": "请检查该 Broker。",
   "The proxy at {0} has not reported for {1}.": "Proxy {0} 已有 {1}没有上报。",
   "Look at its process, its log and the network. It is shown for an hour.":

@@ -4,6 +4,8 @@ export default {
   "A topic only here": "仅存在于此的主题",
   "An admin can copy them on the page of users.": "管理员可在用户页面复制它们。",
   "An ordered topic takes sends": "顺序主题仍在接收消息",
+  "Keeps the catalog": "保管着目录",
+  "Drain it, and move what waits.": "请排空它，并迁移等待中的内容。",
   "And {0} more.": "另有 {0} 项。",
   "Consume them, or accept their loss.": "请消费它们，或接受其丢失。",
   "Consumer groups get their offsets there before a message can arrive.":

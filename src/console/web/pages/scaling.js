@@ -16,6 +16,7 @@ const CONSUME = t`Let the group consume.`;
 const MOVE = t`Wait, or move them.`;
 const KINDS = {
   sends: [t`Takes sends`, t`Drain it.`],
+  catalog: [t`Keeps the catalog`, t`Drain it, and move what waits.`],
   topic: [t`A topic only here`, SPREAD],
   ordered: [t`An ordered topic takes sends`, t`Pause its producers, then include ordered topics.`],
   group: [t`A group's settings only here`, SPREAD],

@@ -1,0 +1,189 @@
+#include "harness/growth.h"
+
+#include <fmt/format.h>
+
+#include <array>
+
+#include "client/admin/admin.h"
+#include "client/admin/admin_catalog.h"
+#include "client/admin/admin_targets.h"
+#include "client/admin/drain.h"
+#include "client/admin/spread.h"
+#include "harness/cluster/broker_view.h"
+#include "harness/occasions.h"
+#include "harness/retry.h"
+#include "runtime/gate.h"
+
+namespace rmq::simtest {
+namespace {
+
+constexpr int kGrownGroups = 3;
+constexpr const char* kGrowingCluster = "sim";
+// Faults end by then, so that a drain finds a moment in which all groups answer.
+constexpr seconds kGrowthStorm{150};
+constexpr seconds kGrowthStepTimeout{600};
+constexpr seconds kMeanPauseOfGrowth{5};
+// A master that has lost its keeper in silence notices that after 8 s.
+constexpr seconds kCatalogSettles{20};
+
+client::BrokerGroupName NameOfGroup(int broker) {
+  return {kGrowingCluster, Cluster::BrokerName(broker)};
+}
+
+}  // namespace
+
+ClusterOptions DrawGrowingCluster(sim::Draws& draws, ClusterOptions options) {
+  constexpr std::array<GroupShape, 3> kShapes = {
+      {{}, {GroupMode::kDLedger, 3}, {GroupMode::kController, 2}}};
+  options.brokers = kGrownGroups;
+  options.closed = true;
+  for (int broker = 0; broker < kGrownGroups; ++broker) {
+    options.shapes.push_back(kShapes.at(draws.Draw("growth: group", broker, kShapes.size())));
+    if (options.shapes.back().has_controllers()) options.controllers = 3;
+  }
+  options.broker_keys.insert(options.broker_keys.end(),
+                             {{"catalogBrokerName", Cluster::BrokerName(0)},
+                              {"autoCreateTopicEnable", "false"},
+                              {"mappedFileSizeCommitLog", "65536"}});
+  return options;
+}
+
+Growth::Growth(Cluster& cluster, Workload& workload)
+    : cluster_(cluster),
+      workload_(workload),
+      client_(MakeAdminClient(cluster, cluster.sim().runtime(), "growth")),
+      faults_(cluster),
+      changes_(cluster, *client_) {}
+
+int Growth::Run(Context& ctx) {
+  runtime::Executor& executor = ctx.executor();
+  runtime::Gate lasting;
+  runtime::Gate storm;
+  cluster_.controllers().StartAll();
+  for (int i = 0; i < cluster_.name_server_count(); ++i) cluster_.StartNameServer(i);
+  faults_.AddGroup(0);
+  executor.Spawn(lasting, "supervise", [this](Context& own) { faults_.Supervise(own); });
+  executor.Spawn(lasting, "watch", [this](Context& own) { cluster_.WatchGroups(own); });
+  for (const std::string& topic : workload_.topics()) {
+    Insist(ctx, "making " + topic, [&] {
+      return client::CreateTopic(
+          ctx, *client_, cluster_.broker_at(0).address,
+          {.read_queue_nums = 2, .topic_name = topic, .write_queue_nums = 2});
+    });
+  }
+  workload_.LocksMayBeLost();
+  workload_.StartConsumers();
+  workload_.StartProducers();
+  executor.Spawn(storm, "changes", [this](Context& own) { changes_.Run(own); });
+  for (const uint64_t stream : {0, 1}) {
+    executor.Spawn(storm, "faults", [this, stream](Context& own) {
+      Context timed = own.WithTimeout(kGrowthStorm);
+      faults_.Strike(timed, stream);
+    });
+  }
+
+  const bool is_done = Grow(ctx) && Shrink(ctx);
+
+  storm.Close(ctx);
+  workload_.StopProducers(ctx, kGrowthStepTimeout);
+  static_cast<void>(ctx.SleepFor(kCatalogSettles));
+  if (is_done && Insist(ctx, "following the catalog", [&] { return CheckAllFollow(ctx); })) {
+    changes_.CheckAll(ctx, faults_.present());
+  }
+  workload_.DrainAndCheck(ctx, kGrowthStepTimeout);
+  workload_.KillClients();
+  lasting.Close(ctx);
+  client_->Close(ctx);
+  cluster_.StopAll(ctx, kGrowthStepTimeout);
+  return faults_.count();
+}
+
+bool Growth::Insist(Context& ctx, const std::string& what,
+                    const std::function<Result<void>()>& step) {
+  const std::string fault = WaitUntilFine(ctx, kGrowthStepTimeout, [&] {
+    const Result<void> done = step();
+    return done.has_value() ? std::string() : done.error().ToString();
+  });
+  if (!fault.empty()) cluster_.oracle().Report("I15", fmt::format("{} fails: {}", what, fault));
+  RMQ_LOG(cluster_.sim().runtime().log(), kInfo, "swarm", "the operator is done with {}", what);
+  return fault.empty();
+}
+
+bool Growth::Grow(Context& ctx) {
+  sim::Draws& draws = cluster_.sim().draws();
+  for (int broker = 1; broker < kGrownGroups; ++broker) {
+    static_cast<void>(ctx.SleepFor(DrawPause(draws, "growth: add", broker, kMeanPauseOfGrowth)));
+    faults_.AddGroup(broker);
+    const client::SpreadOptions options{
+        .onto = NameOfGroup(broker),
+        .topics = {workload_.topics().begin(), workload_.topics().end()},
+        .include_ordered = true};
+    const auto spread = [&]() -> Result<void> {
+      RMQ_TRY(const client::SpreadPlan plan, client::PlanSpread(ctx, *client_, options));
+      return client::ApplySpread(ctx, *client_, options, plan);
+    };
+    if (!Insist(ctx, "spreading onto " + options.onto.broker_name, spread)) return false;
+  }
+  return true;
+}
+
+bool Growth::Shrink(Context& ctx) {
+  sim::Draws& draws = cluster_.sim().draws();
+  const uint64_t leaving = 1 + draws.Draw("growth: groups that go", sim::kNoObject, 2);
+  for (uint64_t turn = 0; turn < leaving; ++turn) {
+    static_cast<void>(ctx.SleepFor(DrawPause(draws, "growth: drain", turn, kMeanPauseOfGrowth)));
+    const int broker = *std::next(faults_.present().begin(),
+                                  static_cast<int>(draws.Draw("growth: goes", turn, 2)));
+    // CatalogChanges makes topics at single groups, and sends nothing to them.
+    const client::DrainOptions options{.group = NameOfGroup(broker),
+                                       .include_ordered = true,
+                                       .move = draws.Chance("growth: move", turn, 1, 2),
+                                       .quiet = seconds(35),
+                                       .ignore = {"topic"}};
+    const std::string& name = options.group.broker_name;
+    const auto drain = [&]() -> Result<void> {
+      if (!options.move) RMQ_TRY(MoveCatalogAwayFrom(ctx, broker));
+      RMQ_TRY(const client::DrainReport report, client::DrainOnce(ctx, *client_, options));
+      if (report.may_go()) return {};
+      return Fail(ErrorCode::kUnavailable, "left: " + wire::ToJson(report.left));
+    };
+    if (!Insist(ctx, "draining " + name, drain)) return false;
+    faults_.RemoveGroup(broker);
+    const auto forget = [&]() -> Result<void> {
+      RMQ_TRY(const auto forgotten,
+              client::ForgetBrokerGroup(ctx, *client_, kGrowingCluster, name));
+      if (forgotten.failures.empty()) return {};
+      return Fail(forgotten.failures.front());
+    };
+    if (!Insist(ctx, "forgetting " + name, forget)) return false;
+  }
+  return true;
+}
+
+Result<void> Growth::MoveCatalogAwayFrom(Context& ctx, int broker) {
+  const BrokerAt leaving = cluster_.broker_at(broker);
+  RMQ_TRY(const auto status, client::FetchCatalogStatus(ctx, *client_, leaving.address));
+  if (status.state != wire::kCatalogKeeps) return {};
+  const int last = *faults_.present().rbegin();
+  const int next = last == broker ? *faults_.present().begin() : last;
+  RMQ_TRY(client::ManageCatalog(ctx, *client_, leaving.address, wire::kMoveCatalog,
+                                Cluster::BrokerName(next)));
+  return {};
+}
+
+Result<void> Growth::CheckAllFollow(Context& ctx) {
+  int keepers = 0;
+  for (const int broker : faults_.present()) {
+    const BrokerAt master = cluster_.broker_at(broker);
+    RMQ_TRY(const auto status, client::FetchCatalogStatus(ctx, *client_, master.address));
+    keepers += status.state == wire::kCatalogKeeps ? 1 : 0;
+    if (status.members.size() != faults_.present().size() || !status.reason.empty()) {
+      return Fail(ErrorCode::kUnavailable,
+                  fmt::format("{}: {}", master.name, wire::ToJson(status)));
+    }
+  }
+  if (keepers == 1) return {};
+  return Fail(ErrorCode::kUnavailable, fmt::format("{} groups keep the catalog", keepers));
+}
+
+}  // namespace rmq::simtest
