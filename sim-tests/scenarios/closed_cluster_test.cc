@@ -13,6 +13,7 @@
 #include "wire/json_bean.h"
 #include "wire/pull_headers.h"
 #include "wire/route_data.h"
+#include "wire/survey.h"
 
 namespace rmq::simtest {
 namespace {
@@ -571,6 +572,32 @@ SIM_TEST(ClosedCluster, AKeyClosesTheRoutesToAllButTheUsersOfTheBrokers) {
   EXPECT_EQ(code_for(kOwner, name_server), ResponseCode::kTopicNotExist);
   s.caller().Disconnect(name_server);
   EXPECT_EQ(code_for(kOwner, name_server), ResponseCode::kSystemError);
+}
+
+// CONSOLE-65, PROXY-34.
+SIM_TEST(ClosedCluster, OnlyASuperUserReportsAProxyAndOneWithoutAUserGivesUp) {
+  ClosedCluster s(ctx, sim);
+  const auto survey = [&] {
+    RemotingCommand request = wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo);
+    request.ext_fields.Set(wire::kSurveyField, "none");
+    return wire::FromJson<wire::BrokerSurvey>(s.AskAsRoot(request).body).value();
+  };
+  const int64_t refusals = std::stoll(survey().status.at("accessRefusals"));
+  Fleet userless(sim, s.oracle(), [&] {
+    FleetOptions options = Proxies(SimulatedProxyConfig(s.cluster().name_server_list()));
+    options.machine = "userless";
+    options.count = 1;
+    return options;
+  }());
+  s.SleepFor(minutes(3));
+  userless.Kill(0);
+  EXPECT_EQ(std::stoll(survey().status.at("accessRefusals")), refusals + 1);
+
+  RemotingCommand report = wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo);
+  report.ext_fields.Set(wire::kProxyReportField, "true");
+  report.body = Bytes::Copy(wire::ToJson(wire::ProxyReport{.id = "other:8081"}));
+  EXPECT_EQ(s.Ask(kOwner, s.BrokerAt(10911), report).response_code(), ResponseCode::kNoPermission);
+  EXPECT_EQ(survey().proxies.value().rows.size(), 2U);
 }
 
 }  // namespace

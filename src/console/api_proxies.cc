@@ -41,7 +41,7 @@ Json ProxyRow(const ProxyState& proxy) {
   count("remotingConnections", report.remoting_connections);
   row.Set("callRate", unknown("callRate", PerSecondOf(proxy, report.calls), why));
   row.Set("failureRate", unknown("failureRate", PerSecondOf(proxy, report.failed_calls), why));
-  return unknown.Into(row);
+  return proxy.status == ProxyState::Status::kStopped ? row : unknown.Into(row);
 }
 
 }  // namespace

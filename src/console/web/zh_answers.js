@@ -77,7 +77,6 @@ export default {
   // Why a value is unknown
   "it does not answer": "它没有响应",
   "it has not answered twice": "它的响应还不足两次",
-  "it has had no sends lately, or does not tell": "它最近没有收到发送请求，或不提供该数据",
   "no master has counted its bytes": "没有主节点统计过它的字节数",
   "it has just started": "它刚刚启动",
   "it does not report": "它没有上报",

@@ -5,8 +5,8 @@ export default {
   Consumers: "消费者",
   "Failed/s": "失败/秒",
   "Not known": "未知",
-  "Proxies report to the masters every 5 s. Those of release 0.3 or earlier, and Apache's, are not shown.":
-    "Proxy 每 5 秒向主节点上报一次。0.3 及更早版本的 Proxy 和 Apache 的 Proxy 不会显示。",
+  "Proxies report to the masters every 5 s. Apache's proxies and those of earlier releases are not shown.":
+    "Proxy 每 5 秒向主节点上报一次。Apache 的 Proxy 和较早版本的 Proxy 不会显示。",
   Proxy: "Proxy",
   "Remoting connections": "Remoting 连接数",
   Stopped: "已停止",

@@ -25,7 +25,7 @@ journey(
     await sees(card(page, "Replicas"), /^1\d\d KiB$/);
     slave.process.kill("SIGCONT");
     await row(page, "In sync", "0 B").waitFor();
-    await follow(row(page, "slave"), "broker-a");
+    await follow(row(page, "broker-a #1", "slave"), "broker-a");
     await sees(card(page, "Replication"), "Replicates from");
     assert.equal(await page.getByRole("button", { name: "Make it the master" }).count(), 0);
     await visit(page, "brokers");
@@ -59,8 +59,8 @@ journey("row 7: a DLedger group shows its new leader, in a later term", async (o
   );
   const page = await open(server, "brokers");
   const term = async () => +(await page.locator('dt:text-is("Term") + dd').innerText());
-  const leader = row(page, "raft", "leader", "Up");
-  await until(async () => (await row(page, "raft", "follower").count()) === 2);
+  const leader = row(page, /^raft n\d$/, "leader", "Up");
+  await until(async () => (await row(page, /^raft n\d$/, "follower").count()) === 2);
   // A new member that has not caught up can't help to elect a successor (DLEDGER-3).
   await sees(card(page, "Map"), /2 of 2 replicas in sync/);
   const first = await leader.locator("td", { hasText: "127.0.0.1" }).innerText();

@@ -51,7 +51,7 @@ export async function proxies() {
     view,
     h(
       "p.dim",
-      t`Proxies report to the masters every 5 s. Those of release 0.3 or earlier, and Apache's, are not shown.`,
+      t`Proxies report to the masters every 5 s. Apache's proxies and those of earlier releases are not shown.`,
     ),
   ];
 }
@@ -59,13 +59,12 @@ export async function proxies() {
 export async function proxy({ path: [, name] }) {
   const shown = await get(["proxies", name]);
   return [
-    heading(name, spaced([stateBadge(shown), badge(shown.address)])),
+    heading(name, spaced([stateBadge(shown), badge(shown.address), badge(shown.version)])),
     shown.findings.map(finding),
-    tiles(
-      ...FIGURES.map(([title, field, format]) => [title, known(shown, field, format)]),
-      [t`Version`, shown.version],
-      [t`Started`, time(shown.started)],
-    ),
+    tiles(...FIGURES.map(([title, field, format]) => [title, known(shown, field, format)]), [
+      t`Started`,
+      time(shown.started),
+    ]),
     card(
       shown.state === "up" ? t`gRPC clients` : t`gRPC clients at its last report`,
       table(t`gRPC clients`, shown.clients, [
