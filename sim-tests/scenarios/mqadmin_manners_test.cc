@@ -137,6 +137,8 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
       {"updateTopicPerm -b $A -t b -p 4", R"("permBefore":6,"perm":4)"},
       {"updateOrderConf -t b -m put -v x:1", R"("orderConf":"x:1")"},
       {"deleteTopic -c sim -t b", R"("topic":"b")"},
+      {"spreadTopics -c sim -b broker-b -t a --dryRun", R"("topics":["a"])"},
+      {"drainBrokerGroup -c sim -b broker-b --undo", R"("draining":false)"},
       {"topicList", R"({"topic":"orders"})"},
       {"topicRoute -t orders", R"({"0":"$A"})"},
       {"topicStatus -t orders", R"("maxOffset":2)"},

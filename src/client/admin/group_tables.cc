@@ -98,7 +98,9 @@ std::set<std::string> ClusterTables::ReadersOf(const std::string& topic) const {
 bool ClusterTables::IsUsersTopic(const std::string& topic) const {
   const auto is_named_after = [&](const GroupTables& group) { return topic == group.master.name; };
   const std::string& cluster = subject.master.cluster;
-  return !wire::IsSystemTopic(topic) && !wire::IsRetryOrDlqTopic(topic) && topic != cluster &&
+  // Apache's newer brokers have further topics with this prefix.
+  return !wire::IsSystemTopic(topic) && !topic.starts_with("RMQ_SYS_") &&
+         !wire::IsRetryOrDlqTopic(topic) && topic != cluster &&
          topic != fmt::format("{}_{}", cluster, wire::kReplyTopicPostfix) &&
          !is_named_after(subject) && std::ranges::none_of(others, is_named_after);
 }

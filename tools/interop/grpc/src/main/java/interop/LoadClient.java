@@ -6,6 +6,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientException;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
@@ -21,6 +22,7 @@ import org.apache.rocketmq.client.java.message.MessageViewImpl;
 public final class LoadClient {
   private static final int RECEIVERS = 2;
   private static final long DRAIN_MILLIS = 120_000;
+  private static final long PAUSE_MILLIS = Long.getLong("pause.millis", 0); // between sends
 
   private final Set<String> sent = ConcurrentHashMap.newKeySet();
   private final Set<String> consumed = ConcurrentHashMap.newKeySet();
@@ -84,6 +86,7 @@ public final class LoadClient {
       } catch (ClientException | RuntimeException e) {
         failedSends.incrementAndGet();
       }
+      LockSupport.parkNanos(PAUSE_MILLIS * 1_000_000);
     }
   }
 
