@@ -2,9 +2,10 @@
 // order and their backlog there, without a catalog.
 #include "client/admin/admin_call.h"
 #include "client/consumer/simple_consumer.h"
+#include "remoting/server.h"
 #include "scenarios/mqadmin_desk.h"
 #include "scenarios/proxy_scenario.h"
-#include "wire/assignment.h"
+#include "wire/namesrv_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -227,6 +228,66 @@ SIM_TEST(AddedGroup, APushConsumerThatPausedKeepsItsBacklog) {
   s.Write(kAddedBroker, {"1", "2", "3"});
 
   EXPECT_THAT(s.RunPushConsumer(), ElementsAre("1", "2", "3"));
+}
+
+// A broker of the cluster without inspections, as Apache's and those of 0.2. Each group has
+// consumed there up to a message of the time `consumed_until`.
+class EarlierBroker final : public remoting::RequestHandler {
+ public:
+  explicit EarlierBroker(Scenario& s)
+      : ctx_(s.ctx()),
+        server_(remoting::Server::Listen(ctx_, s.sim().runtime(), {s.sim().test_machine().ip(), 0},
+                                         *this)
+                    .value()) {
+    const std::string address = server_->local().ToString();
+    wire::RegisterBrokerRequestHeader header;
+    header.broker_name = "earlier";
+    header.broker_addr = header.ha_server_addr = address;
+    header.cluster_name = "sim";
+    client::TellServer(ctx_, s.client(), s.cluster().name_server_address(1),
+                       wire::MakeRequest(wire::RequestCode::kRegisterBroker, header), "register")
+        .value();
+  }
+  ~EarlierBroker() override { server_->Close(ctx_); }
+
+  void HandleRequest(const std::shared_ptr<remoting::Connection>& connection,
+                     wire::RemotingCommand request) override {
+    auto response = wire::MakeResponse(request, wire::ResponseCode::kSuccess, "");
+    if (request.request_code() == wire::RequestCode::kGetConsumeStats) {
+      wire::ConsumeStats stats;
+      stats.offset_table[{"ledger", "earlier", 0}].last_timestamp = consumed_until.ms;
+      response.body = Bytes::Copy(wire::ToJson(stats));
+    }
+    connection->Reply(request, std::move(response));
+  }
+  void ConnectionClosed(remoting::Connection& /*connection*/) override {}
+
+  WallTime consumed_until;
+
+ private:
+  Context& ctx_;
+  std::unique_ptr<remoting::Server> server_;
+};
+
+// POP-26.
+SIM_TEST(AddedGroup, AtAnEarlierBrokerTheLastConsumedMessageStandsForTheStart) {
+  GrowingCluster s(ctx, sim);
+  EarlierBroker earlier(s);
+  const WallTime before = sim.runtime().clock().WallNow();
+  s.AddTopicAt(kAddedBroker);
+  s.Write(kAddedBroker, {"1", "2"});
+  const auto first_popped_by = [&](const std::string& group) {
+    const wire::PopMessageRequestHeader pop{
+        .consumer_group = group, .topic = "ledger", .invisible_time = 600'000};
+    const auto answer = s.client().Call(ctx, s.cluster().broker_address(kAddedBroker),
+                                        wire::MakeRequest(wire::RequestCode::kPopMessage, pop));
+    return std::string(AsText(wire::DecodeStoredMessage(answer.value().body.view()).value().body));
+  };
+
+  earlier.consumed_until = before;
+  EXPECT_EQ(first_popped_by("paused"), "1");
+  earlier.consumed_until = sim.runtime().clock().WallNow();
+  EXPECT_EQ(first_popped_by("new"), "2");
 }
 
 // POP-26. It has an offset at one broker when it comes to the other.

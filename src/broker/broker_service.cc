@@ -354,6 +354,7 @@ void BrokerService::ConnectionClosed(remoting::Connection& connection) {
 }
 
 void BrokerService::UsersChanged() {
+  ++users_version_;
   pull_.ReleaseAll();
   pops_.ReleaseAll();
 }
@@ -461,6 +462,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   DescribeSendTimes(dispatcher_.stats(), state.table);
   DescribeProcess(ctx, self_.config, state.table);
   wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
+  survey.users_version = users_version_;
   survey.status = std::move(state.table);
   survey.status["fileReservedTime"] = fmt::to_string(self_.config.reserved_hours());
   core_.replication->DescribeHistory(survey.status);

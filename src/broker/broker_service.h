@@ -131,6 +131,7 @@ class BrokerService {
 
   std::set<wire::RequestCode> for_master_;  // filled while `dispatcher_` is made
   remoting::Dispatcher dispatcher_;
+  int64_t users_version_ = 0;
   bool leaving_ = false;
   std::optional<Tick> last_pull_;  // that was answered while leaving
   bool refuses_sends_ = false;

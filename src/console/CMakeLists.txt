@@ -15,6 +15,7 @@ set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc PROPER
 # What the Console knows, without a cluster and without HTTP: the simulator writes recordings with it.
 rmq_library(NAME console_model
   SRCS dead_letter_marks.cc drop_counter.cc findings.cc history.cc json.cc model.cc recording.cc state.cc
+    differences.cc
   DEPS rmq::filter rmq::runtime)
 
 rmq_library(NAME console
@@ -26,7 +27,7 @@ rmq_library(NAME console
     api_brokers.cc api_browse.cc api_cluster.cc api_config.cc api_groups.cc api_life.cc api_offsets.cc
     api_send.cc api_topics.cc browser.cc messages.cc
     mask_line.cc outcome.cc setting_rules.cc
-    api_acl.cc broker_users.cc dead_letter_file.cc
+    api_acl.cc broker_users.cc dead_letter_file.cc user_comparison.cc
     ${CMAKE_CURRENT_BINARY_DIR}/embedded_pages.cc
   DEPS rmq::console_model rmq::client rmq::http
   PRIVATE ${RMQ_CRYPT})

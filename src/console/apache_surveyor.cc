@@ -104,13 +104,17 @@ Result<void> ApacheSurveyor::AskForTables(Context& ctx) {
                          type == config.attributes.end() ? std::string() : type->second);
     entry->second.fresh |= own != now;
     own = now;
+    entry->second.fresh |= std::exchange(row.attributes, config.attributes) != config.attributes;
   }
   for (const auto& [name, config] : groups.subscription_group_table) {
     const auto [entry, is_new] = groups_.try_emplace(name);
     wire::SurveyedGroup& row = entry->second.row;
     if (is_new) row = {.name = name, .counted = false};
-    const auto settings = wire::GroupSettings::Of(config);
-    entry->second.fresh |= std::exchange(row.settings, settings) != settings;
+    auto own = std::tie(row.settings, row.retry_policy, row.attributes);
+    const std::tuple now(wire::GroupSettings::Of(config), config.group_retry_policy,
+                         config.attributes);
+    entry->second.fresh |= own != now;
+    own = now;
   }
   tables_due_ = ctx.Now() + kAgainIfQuiet +
                 kAgainForEachTableRow * static_cast<int64_t>(topics_.size() + groups_.size());
@@ -165,7 +169,10 @@ Result<void> ApacheSurveyor::AskForTopic(Context& ctx, Entry<wire::SurveyedTopic
 }
 
 Result<void> ApacheSurveyor::AskForGroup(Context& ctx, Group& group) {
-  wire::SurveyedGroup row{.name = group.row.name, .settings = group.row.settings};
+  wire::SurveyedGroup row{.name = group.row.name,
+                          .settings = group.row.settings,
+                          .retry_policy = group.row.retry_policy,
+                          .attributes = group.row.attributes};
   ++asked_;
   const auto online = client::FetchConsumerConnections(ctx, client_, address_, row.name);
   if (online.has_value()) {

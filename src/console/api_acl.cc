@@ -114,11 +114,11 @@ Reply ChangeUser(Call& call, const UserTables& all, const std::string& name, Jso
     before.Set(broker->name, users.contains(name) ? describe(users.at(name)) : Json());
   }
   call.change = {.subject = name, .before = before, .after = std::move(after)};
-  return call.Results(
-      call.OnMasters(call.state->Sources(), [&](Context& ctx, const BrokerState& broker) {
-        UserTable table(ctx, *call.client, broker.address);
-        return apply(table, broker);
-      }));
+  return call.Results(call.OnCluster(client::ChangeKind::kUsers, call.state->Sources(),
+                                     [&](Context& ctx, const BrokerState& broker) {
+                                       UserTable table(ctx, *call.client, broker.address);
+                                       return apply(table, broker);
+                                     }));
 }
 
 Json AuditedFields(const wire::UserInfo& user) {

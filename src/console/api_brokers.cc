@@ -380,6 +380,16 @@ Reply DeleteBroker(Call& call) {
           {{"name", broker->name}, {"id", broker->id}, {"seen", Json::TimeOrNull(broker->seen)}})};
   RMQ_TRY(const auto reason, call.poller->Forget(call.ctx, broker->address));
   if (reason.has_value()) return RefuseToForget(broker->address, *reason);
+  // CONSOLE-85: the last member takes its group with it.
+  const State& state = *call.state;
+  if (std::ranges::count(state.brokers, broker->name, &BrokerState::name) == 1 &&
+      std::ranges::count(state.vanished, broker->name, &wire::VanishedGroup::name) > 0) {
+    RMQ_TRY(const auto told,
+            client::ForgetBrokerGroup(call.ctx, *call.client, broker->cluster, broker->name));
+    // A NameServer that is down remembers nothing when it is back.
+    const auto refusal = std::ranges::find(told.failures, ErrorCode::kRejected, &Error::code);
+    if (refusal != told.failures.end()) return Fail(*refusal);
+  }
   return Json::Object({{"ok", true}});
 }
 

@@ -1,6 +1,7 @@
 #include <fmt/format.h>
 
 #include "client/admin/admin.h"
+#include "console/differences.h"
 #include "console/handlers.h"
 #include "console/pop_mode.h"
 #include "wire/json_bean.h"
@@ -114,12 +115,14 @@ Json MembersOf(const GroupState& group) {
   return members;
 }
 
-// Where brokers differ, those that stop the group show.
+// Where brokers differ, those that stop the group show. It is orderly only if it is so at all.
 Json SettingsOf(const GroupState& group) {
   const auto shown = std::ranges::min_element(group.parts, {}, [](const GroupState::Part& part) {
     return part.row->settings.consume_enable;
   });
-  return Json::Raw(wire::ToJson(shown->row->settings));
+  wire::GroupSettings settings = shown->row->settings;
+  settings.orderly = IsOrderlyEverywhere(group);
+  return Json::Raw(wire::ToJson(settings));
 }
 
 wire::GroupSettings Changed(Input& input, wire::GroupSettings s) {
@@ -240,7 +243,9 @@ Reply PostGroup(Call& call) {
   }
   RMQ_TRY(const auto brokers, call.Sources(named, call.state->Sources()));
   call.change.subject = config.group_name;
-  return call.Results(call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) {
+  const auto kind =
+      named.has_value() ? std::nullopt : std::optional(client::ChangeKind::kConsumerGroups);
+  return call.Results(call.OnCluster(kind, brokers, [&](Context& ctx, const BrokerState& broker) {
     return client::CreateGroup(ctx, *call.client, broker.address, config);
   }));
 }
@@ -257,8 +262,10 @@ Reply PatchGroup(Call& call) {
   RMQ_TRY(const auto brokers, call.Sources(named, having));
   call.change.subject = name;
   call.change.before = SettingsOf(*group);
+  const auto kind =
+      named.has_value() ? std::nullopt : std::optional(client::ChangeKind::kConsumerGroups);
   return call.Results(
-      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
+      call.OnCluster(kind, brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
         const bool has_it = std::ranges::find(having, &broker) != having.end();
         const std::string& model = has_it ? broker.address : having.front()->address;
         RMQ_TRY(auto config, client::FetchGroupConfig(ctx, *call.client, model, name));
@@ -292,8 +299,8 @@ Reply DeleteGroup(Call& call) {
     }
   }
   const auto brokers = WithUnseenBrokers(*call.state, BrokersWith(*group));
-  std::vector<Outcome> outcomes =
-      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) {
+  std::vector<Outcome> outcomes = call.OnCluster(
+      client::ChangeKind::kConsumerGroups, brokers, [&](Context& ctx, const BrokerState& broker) {
         return client::DeleteGroup(ctx, *call.client, broker.address, name, /*with_offsets=*/true);
       });
   // A group that remains needs its retries and dead letters.

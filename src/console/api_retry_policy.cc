@@ -65,8 +65,9 @@ Reply PutRetryPolicy(Call& call) {
   RMQ_TRY(const GroupState* group, call.Group(call.names[0]));
   call.change = {.subject = call.names[0], .before = Json::Object({})};
   const auto brokers = WithUnseenBrokers(*call.state, BrokersWith(*group));
-  return call.Results(
-      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
+  return call.Results(call.OnCluster(
+      client::ChangeKind::kConsumerGroups, brokers,
+      [&](Context& ctx, const BrokerState& broker) -> Result<void> {
         RMQ_TRY(auto config,
                 client::FetchGroupConfig(ctx, *call.client, broker.address, call.names[0]));
         call.change.before.Set(broker.name, PolicyRow(config.group_retry_policy));

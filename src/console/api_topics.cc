@@ -136,8 +136,8 @@ std::vector<const BrokerState*> BrokersThatMayHave(const State& state, const Top
 
 std::vector<Outcome> DeleteWithRoute(Call& call, const std::string& name,
                                      const std::vector<const BrokerState*>& brokers) {
-  std::vector<Outcome> outcomes =
-      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) {
+  std::vector<Outcome> outcomes = call.OnCluster(
+      client::ChangeKind::kTopics, brokers, [&](Context& ctx, const BrokerState& broker) {
         return client::DeleteTopicInBroker(ctx, *call.client, broker.address, name);
       });
   // Clients must go on finding a broker that still has it.
@@ -254,7 +254,9 @@ Reply PostTopic(Call& call) {
       wish.read_queues.value_or(wish.write_queues.value_or(kUsualQueues));
   wish.PutInto(config);
   call.change.subject = name;
-  return call.Results(call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) {
+  const auto kind =
+      wish.brokers.has_value() ? std::nullopt : std::optional(client::ChangeKind::kTopics);
+  return call.Results(call.OnCluster(kind, brokers, [&](Context& ctx, const BrokerState& broker) {
     return client::CreateTopic(ctx, *call.client, broker.address, config);
   }));
 }
@@ -270,8 +272,10 @@ Reply PatchTopic(Call& call) {
   RMQ_TRY(const auto brokers, call.Sources(wish.brokers, having));
   call.change.subject = name;
   call.change.before = ConfigsOf(*topic);
+  const auto kind =
+      wish.brokers.has_value() ? std::nullopt : std::optional(client::ChangeKind::kTopics);
   return call.Results(
-      call.OnMasters(brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
+      call.OnCluster(kind, brokers, [&](Context& ctx, const BrokerState& broker) -> Result<void> {
         const bool has_it = std::ranges::find(having, &broker) != having.end();
         const std::string& model = has_it ? broker.address : having.front()->address;
         RMQ_TRY(auto config, client::FetchTopicConfig(ctx, *call.client, model, name));

@@ -162,12 +162,34 @@ std::vector<Outcome> Call::OnMasters(
       client::AskEach(ctx, brokers, [&](Context& own, const BrokerState* broker) -> Result<void> {
         if (!broker->master())
           return Fail(ErrorCode::kUnavailable, "it has no master that answers");
+        if (broker->only_remembered) return Fail(ErrorCode::kUnavailable, broker->why);
         return apply(own, *broker);
       });
   std::vector<Outcome> outcomes;
   for (size_t i = 0; i < brokers.size(); ++i) {
     outcomes.push_back({brokers[i]->name, brokers[i]->address});
     if (!results[i].has_value()) outcomes.back().note = Fail(results[i].error());
+  }
+  return outcomes;
+}
+
+std::vector<Outcome> Call::OnCluster(
+    std::optional<client::ChangeKind> kind, const std::vector<const BrokerState*>& brokers,
+    const std::function<Result<void>(Context&, const BrokerState&)>& apply) {
+  if (!kind.has_value()) return OnMasters(brokers, apply);
+  client::ChangeScope scope{.kind = *kind, .only = std::set<std::string>()};
+  for (const BrokerState* broker : brokers) scope.only->insert(broker->name);
+  // While no NameServer answers, the brokers that the Console knows are all that it can name.
+  const client::ChangeTargets targets =
+      client::BrokersToChange(ctx, *client, scope).value_or(client::ChangeTargets{});
+  std::vector<Outcome> outcomes = OnMasters(brokers, apply);
+  for (const client::MissedGroup& group : targets.missed) {
+    const auto outcome = std::ranges::find(outcomes, group.member.name, &Outcome::server);
+    if (outcome == outcomes.end()) {
+      outcomes.push_back({group.member.name, group.member.address, Fail(group.why)});
+    } else if (!outcome->note.has_value() && group.has_vanished) {
+      outcome->note = Fail(group.why);
+    }
   }
   return outcomes;
 }

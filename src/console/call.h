@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "client/admin/admin_targets.h"
 #include "client/client_instance.h"
 #include "console/input.h"
 #include "console/json.h"
@@ -99,6 +100,12 @@ struct Call {
   // Runs `apply` for all at the same time. One that is no master is refused without being asked.
   std::vector<Outcome> OnMasters(
       const std::vector<const BrokerState*>& brokers,
+      const std::function<Result<void>(Context&, const BrokerState&)>& apply);
+  // OnMasters for a change of the whole cluster, of which `brokers` have the thing or are to get
+  // it. It also fails for each group that client::BrokersToChange misses (CONSOLE-85). Without a
+  // `kind` the request has named its brokers, and no others count.
+  std::vector<Outcome> OnCluster(
+      std::optional<client::ChangeKind> kind, const std::vector<const BrokerState*>& brokers,
       const std::function<Result<void>(Context&, const BrokerState&)>& apply);
   // The answer to a change; notes it for the audit.
   Json Results(const std::vector<Outcome>& outcomes);

@@ -6,6 +6,7 @@
 #include <ranges>
 #include <set>
 
+#include "console/differences.h"
 #include "console/drop_counter.h"
 #include "console/pop_mode.h"
 #include "filter/tag_expression.h"
@@ -197,8 +198,7 @@ Finding StuckFinding(const GroupState& group, std::vector<const QueueLag*> stuck
   std::ranges::stable_sort(stuck, std::greater<>(), SecondsAtMessage);
   const QueueLag* longest = stuck.front();
   const std::string span = SpanInWords(SecondsAtMessage(longest));
-  const bool orderly = std::ranges::any_of(
-      group.parts, [](const GroupState::Part& part) { return part.row->settings.orderly; });
+  const bool orderly = IsOrderlyEverywhere(group);
   Finding finding{
       "stuck_queue", Level::kError,
       stuck.size() == 1
@@ -425,6 +425,7 @@ std::vector<Finding> FindingsOf(const GroupState& group, const State& state) {
       FindPace(group, patience, findings);
     }
   }
+  FindDifferences(group, findings);
   FindSharedClientId(group, findings);
   FindFailures(group, state, findings);
   FindLeftBehind(group, findings);
@@ -485,6 +486,7 @@ std::vector<Finding> FindingsOf(const TopicState& topic) {
                      topic.name, part.row->write_queues, part.row->read_queues, part.broker->name),
          "Give it at least as many read queues."});
   }
+  FindDifferences(topic, findings);
   return findings;
 }
 

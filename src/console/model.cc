@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "console/differences.h"
 #include "console/findings.h"
 #include "console/pop_mode.h"
 #include "wire/name_rules.h"
@@ -166,13 +167,17 @@ void Model::Apply(Observation observation) {
     server.registered.emplace();
     for (const Registration& node : *observation.registered) {
       server.registered->insert(node.address);
+      server.registered_names.insert(node.name);
       BrokerState& state = brokers_[node.address].state;
+      state.only_remembered = false;
       if (state.up()) continue;  // What it says of itself is newer.
       state.address = node.address;
       state.cluster = node.cluster;
       state.name = node.name;
       state.id = node.id;
     }
+    if (observation.vanished.has_value()) server.vanished = *std::move(observation.vanished);
+    AddVanishedBrokers(observation.at, server);
     return;
   }
   if (!observation.survey.has_value()) {
@@ -195,6 +200,43 @@ void Model::Apply(Observation observation) {
     state.name = broker.state.name;
     state.id = std::max<int64_t>(replica.broker_id, 1);
     state.mode = broker.state.elects() ? broker.state.mode : std::string();
+  }
+}
+
+std::map<std::string_view, const wire::VanishedGroup*> Model::VanishedGroups() const {
+  std::map<std::string_view, const wire::VanishedGroup*> groups;
+  for (const auto& [address, server] : name_servers_) {
+    for (const wire::VanishedGroup& group : server.vanished) {
+      const wire::VanishedGroup*& known = groups.try_emplace(group.name, &group).first->second;
+      if (known->forgotten) known = &group;
+    }
+  }
+  for (const auto& [address, server] : name_servers_) {
+    for (const std::string& name : server.registered_names) groups.erase(name);
+  }
+  return groups;
+}
+
+// CONSOLE-85. The last answers of the other NameServers may be from before a group was forgotten.
+void Model::AddVanishedBrokers(int64_t at, const NameServer& server) {
+  const auto vanished = VanishedGroups();
+  std::set<std::string_view> shown;
+  size_t down = 0;
+  for (const auto& [address, broker] : brokers_) {
+    shown.insert(broker.state.name);
+    down += broker.down_since.has_value() ? 1 : 0;
+  }
+  for (const wire::VanishedGroup& group : server.vanished) {
+    if (group.forgotten || !vanished.contains(group.name)) continue;
+    if (shown.contains(group.name) || brokers_.contains(group.address)) continue;
+    if (down++ >= kMostVanishedBrokers) return;
+    brokers_[group.address] = {.state = {.name = group.name,
+                                         .cluster = group.cluster,
+                                         .address = group.address,
+                                         .id = group.broker_id,
+                                         .why = "it has left the NameServers",
+                                         .only_remembered = true},
+                               .down_since = at};
   }
 }
 
@@ -226,9 +268,14 @@ bool Model::IsRemovedReplica(const BrokerState& broker) const {
 std::vector<std::string> Model::BrokersToForget(int64_t at) const {
   std::vector<std::string> forgotten;
   std::vector<std::pair<int64_t, std::string>> shown;  // with the time since which each is down
+  const auto vanished = VanishedGroups();
   for (const auto& [address, broker] : brokers_) {
     if (!broker.down_since.has_value() || ReasonToKeep(address).has_value()) continue;
-    if (at - *broker.down_since > kRemovedReplicaIsShownMs && IsRemovedReplica(broker.state)) {
+    const auto group = vanished.find(broker.state.name);
+    const bool is_over =
+        group == vanished.end() ? broker.state.only_remembered : group->second->forgotten;
+    if (is_over ||
+        (at - *broker.down_since > kRemovedReplicaIsShownMs && IsRemovedReplica(broker.state))) {
       forgotten.push_back(address);
     } else {
       shown.emplace_back(*broker.down_since, address);
@@ -370,7 +417,16 @@ std::shared_ptr<const State> Model::StateAt(int64_t at, const DeadLetterMarks& m
     group.findings = FindingsOf(group, *state);
     *state->lag += group.lag.value_or(0);
   }
-  for (BrokerState& broker : state->brokers) broker.findings = FindingsOf(broker, *state);
+  for (const auto& [name, group] : VanishedGroups()) {
+    if (!group->forgotten) state->vanished.push_back(*group);
+  }
+  for (BrokerState& broker : state->brokers) {
+    const auto users = user_differences_.find(broker.address);
+    if (users != user_differences_.end()) broker.other_users = users->second;
+    broker.findings = FindingsOf(broker, *state);
+    FindDifferences(broker, *state, broker.findings);
+    std::ranges::stable_sort(broker.findings, std::greater<>(), &Finding::level);
+  }
   return state;
 }
 

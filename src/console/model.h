@@ -41,6 +41,7 @@ struct Observation {
   std::optional<std::vector<Registration>> registered;  // of a NameServer
   std::optional<wire::BrokerSurvey> survey;
   std::optional<wire::HaRuntimeInfo> ha;
+  std::optional<std::vector<wire::VanishedGroup>> vanished;  // of a NameServer
 
   template <typename V>
   void Fields(V& v) {
@@ -51,6 +52,7 @@ struct Observation {
     v.Field("registered", registered);
     v.Field("survey", survey);
     v.Field("ha", ha);
+    v.Field("vanished", vanished);
   }
 };
 
@@ -65,9 +67,14 @@ class Model {
   void Apply(Observation observation);
   std::shared_ptr<const State> StateAt(int64_t at, const DeadLetterMarks& marks = {}) const;
 
+  // By address; they replace the earlier ones.
+  void SetUserDifferences(std::map<std::string, UserDifference> differences) {
+    user_differences_ = std::move(differences);
+  }
+
   // Empty if the broker has vanished, or is not known.
   std::optional<KeepReason> ReasonToKeep(const std::string& address) const;
-  // The vanished brokers that go without an operator (CONSOLE-52).
+  // The vanished brokers that go without an operator (CONSOLE-52, CONSOLE-85).
   std::vector<std::string> BrokersToForget(int64_t at) const;
   void Forget(const std::string& address) { brokers_.erase(address); }
 
@@ -104,6 +111,8 @@ class Model {
   struct NameServer {
     std::string why;
     std::optional<std::set<std::string>> registered;
+    std::set<std::string> registered_names;
+    std::vector<wire::VanishedGroup> vanished;
   };
   using Sources = std::vector<std::pair<const BrokerState*, const Broker*>>;
 
@@ -111,6 +120,10 @@ class Model {
   bool IsRegistered(const std::string& address) const;
   // Whether it is a replica, and a master of ours that answers has no use for it any more.
   bool IsRemovedReplica(const BrokerState& broker) const;
+  // By name: the groups that a NameServer remembers and none lists. A group is forgotten if it is
+  // so at each that remembers it.
+  std::map<std::string_view, const wire::VanishedGroup*> VanishedGroups() const;
+  void AddVanishedBrokers(int64_t at, const NameServer& server);
   void TakeSurvey(int64_t at, wire::BrokerSurvey survey, Broker& broker) const;
   void TakeTopic(int64_t at, wire::SurveyedTopic row, Topic& topic) const;
   void TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const;
@@ -126,6 +139,7 @@ class Model {
   int64_t window_ms_;
   std::map<std::string, NameServer> name_servers_;
   std::map<std::string, Broker> brokers_;  // by address
+  std::map<std::string, UserDifference> user_differences_;
 };
 
 }  // namespace rmq::console

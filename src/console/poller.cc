@@ -2,6 +2,7 @@
 
 #include "client/admin/admin.h"
 #include "client/admin/admin_call.h"
+#include "client/admin/admin_targets.h"
 
 namespace rmq::console {
 namespace {
@@ -26,7 +27,7 @@ std::string WhyNoAnswer(const Error& error) {
 }  // namespace
 
 Poller::Poller(client::ClientInstance& client, const DeadLetterMarks& marks)
-    : client_(client), marks_(marks), model_(kRateWindowMs) {
+    : client_(client), marks_(marks), model_(kRateWindowMs), users_(client) {
   for (const std::string& address : client.name_servers().addresses()) {
     name_servers_.try_emplace(address);
     model_.Apply({.address = address, .name_server = true, .why = "has not answered yet"});
@@ -129,6 +130,7 @@ void Poller::Ask(const std::string& address, Server& server, bool name_server) {
         name_server ? AskNameServer(ctx, address) : AskBroker(ctx, address, server);
     server.busy = false;
     server.answers = seen.has_value();
+    if (!server.answers) users_.Remove(address);
     Observation observation =
         server.answers ? *std::move(seen) : Observation{.why = WhyNoAnswer(seen.error())};
     observation.at = client_.runtime().clock().WallNow().ms;
@@ -140,18 +142,15 @@ void Poller::Ask(const std::string& address, Server& server, bool name_server) {
 }
 
 Result<Observation> Poller::AskNameServer(Context& ctx, const std::string& address) {
-  RMQ_TRY(const auto info,
-          client::AskForBody<wire::ClusterInfo>(
-              ctx, client_, address, wire::MakeRequest(wire::RequestCode::kGetBrokerClusterInfo),
-              "brokers"));
+  RMQ_TRY(wire::ClusterView view, client::FetchClusterViewAt(ctx, client_, address));
   std::vector<Registration> nodes;
-  for (const client::BrokerNode& broker : client::BrokersOf(info)) {
+  for (const client::BrokerNode& broker : client::BrokersOf(view.registered)) {
     nodes.push_back({broker.cluster, broker.name, broker.id, broker.address});
     const auto [entry, is_new] = brokers_.try_emplace(broker.address);
     entry->second.node = nodes.back();
     if (is_new) Ask(entry->first, entry->second, false);
   }
-  return Observation{.registered = std::move(nodes)};
+  return Observation{.registered = std::move(nodes), .vanished = std::move(view.vanished)};
 }
 
 Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, Server& server) {
@@ -179,6 +178,11 @@ Result<Observation> Poller::AskBroker(Context& ctx, const std::string& address, 
   const int64_t work =
       seen.survey->whole ? 0 : std::clamp<int64_t>(seen.survey->work, 0, kMostWork);
   server.rests_until = ctx.Now() + kRestForWork * work;
+  if (seen.survey->id == wire::kMasterId && HasOtherGroups(*seen.survey)) {
+    users_.Update(ctx, address, *seen.survey, hurry);
+  } else {
+    users_.Remove(address);
+  }
   // Brokers before 5.0 never answer this, and the rest is of use without it.
   if (seen.survey->status.contains("brokerActive")) {
     Context brief = ctx.WithTimeout(milliseconds(500));
@@ -203,7 +207,14 @@ bool Poller::HasMaster(const std::string& broker_name) const {
   });
 }
 
+bool Poller::HasOtherGroups(const wire::BrokerSurvey& broker) const {
+  return std::ranges::any_of(brokers_, [&](const auto& entry) {
+    return entry.second.node.cluster == broker.cluster && entry.second.node.name != broker.name;
+  });
+}
+
 void Poller::Publish() {
+  model_.SetUserDifferences(users_.Differences());
   const runtime::Clock& clock = client_.runtime().clock();
   state_ = model_.StateAt(clock.WallNow().ms, marks_);
   history_.Add(*state_);

@@ -16,6 +16,7 @@
 #include "console/apache_surveyor.h"
 #include "console/model.h"
 #include "console/state_source.h"
+#include "console/user_comparison.h"
 #include "runtime/mutex.h"
 
 namespace rmq::console {
@@ -61,12 +62,14 @@ class Poller final : public StateSource {
   Result<Observation> AskNameServer(Context& ctx, const std::string& address);
   Result<Observation> AskBroker(Context& ctx, const std::string& address, Server& server);
   bool HasMaster(const std::string& broker_name) const;
+  bool HasOtherGroups(const wire::BrokerSurvey& broker) const;
   void Publish();
 
   client::ClientInstance& client_;
   const DeadLetterMarks& marks_;
   runtime::Gate* gate_ = nullptr;
   Model model_;
+  UserComparison users_;
   History history_;
   std::shared_ptr<const State> state_;
   std::map<std::string, Server> name_servers_;  // by address

@@ -8,12 +8,14 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "wire/stats_bodies.h"
 #include "wire/survey.h"
+#include "wire/vanished_groups.h"
 
 namespace rmq::console {
 
@@ -52,6 +54,13 @@ struct BrokerLoad {
   std::optional<double> memory_bytes;
 };
 
+// How the users of a master differ from those of another broker.
+struct UserDifference {
+  std::string broker_name;             // of the other
+  int64_t count = 0;                   // of users
+  std::set<std::string_view> aspects;  // DifferencesOf in broker_users.h
+};
+
 // One process.
 struct BrokerState {
   std::string name;
@@ -61,6 +70,8 @@ struct BrokerState {
   std::string why = "has not answered yet";  // empty: it answers
   int64_t seen = 0;
   bool registered = true;  // false: NameServers answer, and none lists it
+  // The Console knows it as a vanished group alone. Its address may be another broker's by now.
+  bool only_remembered = false;
   bool native = false;
   std::string mode;
   int64_t term = 0;
@@ -72,6 +83,7 @@ struct BrokerState {
   BrokerLoad load;
   std::optional<int64_t> behind_bytes;
   std::map<std::string, int64_t> recent_drops;  // by reason (drop_counter.h)
+  std::optional<UserDifference> other_users;
   bool source = false;  // the topics and groups of its name are taken from it
   std::vector<Finding> findings;
 
@@ -166,6 +178,7 @@ struct State {
   std::optional<double> in_rate;     // of the normal topics
   std::optional<double> out_rate;
   std::optional<int64_t> lag;
+  std::vector<wire::VanishedGroup> vanished;  // by name; none that is forgotten
 
   // Null if there is none.
   const TopicState* FindTopic(std::string_view name) const;

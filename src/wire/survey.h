@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,7 @@ struct SurveyedTopic {
   std::string type;                   // message.type; empty: none
   bool counted = true;                // false: `queues` are not known yet
   std::vector<SurveyedQueue> queues;  // those that have had messages, by id
+  std::optional<std::map<std::string, std::string>> attributes;  // 0.2 does not tell them
 
   template <typename V>
   void Fields(V& v) {
@@ -54,6 +56,7 @@ struct SurveyedTopic {
     v.Field("type", type);
     v.Field("counted", counted);
     v.Field("queues", queues);
+    v.Field("attributes", attributes);
   }
 };
 
@@ -137,6 +140,9 @@ struct SurveyedGroup {
   std::vector<SurveyedMember> members;  // by client id; one for each connection
   // By topic, each readable queue by id: the topics that it has offsets of or subscribes to.
   std::map<std::string, std::vector<SurveyedProgress>> progress;
+  // 0.2 does not tell these two.
+  std::optional<GroupRetryPolicy> retry_policy;
+  std::optional<std::map<std::string, std::string>> attributes;
   bool operator==(const SurveyedGroup&) const = default;
 
   template <typename V>
@@ -149,6 +155,8 @@ struct SurveyedGroup {
     v.Field("broadcasting", broadcasting);
     v.Field("members", members);
     v.Field("progress", progress);
+    v.Field("retryPolicy", retry_policy);
+    v.Field("attributes", attributes);
   }
 };
 
@@ -171,6 +179,7 @@ struct BrokerSurvey {
   std::vector<SurveyedGroup> groups;
   std::vector<std::string> gone_topics;
   std::vector<std::string> gone_groups;
+  std::optional<int64_t> users_version;  // counts changes of users and policies in a role session
 
   template <typename V>
   void Fields(V& v) {
@@ -190,6 +199,7 @@ struct BrokerSurvey {
     v.Field("groups", groups);
     v.Field("goneTopics", gone_topics);
     v.Field("goneGroups", gone_groups);
+    v.Field("usersVersion", users_version);
   }
 };
 

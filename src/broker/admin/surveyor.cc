@@ -133,6 +133,7 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
   assign(row.order, config.order);
   const auto type = config.attributes.find("message.type");
   assign(row.type, type == config.attributes.end() ? std::string_view() : type->second);
+  assign(row.attributes, config.attributes);
 
   const std::vector<store::QueueInfo> queues = store_.Queues(name);
   if (row.queues.size() != queues.size()) {
@@ -153,8 +154,11 @@ void Surveyor::LookAtTopic(const std::string& name, const wire::TopicConfig& con
 
 void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>& with_offsets,
                            Known<wire::SurveyedGroup>& known) {
+  const wire::SubscriptionGroupConfig& settings = *metadata_.groups().Find(name);
   wire::SurveyedGroup row{.name = name,
-                          .settings = wire::GroupSettings::Of(*metadata_.groups().Find(name))};
+                          .settings = wire::GroupSettings::Of(settings),
+                          .retry_policy = settings.group_retry_policy,
+                          .attributes = settings.attributes};
   const ConsumerGroup* online = metadata_.clients().FindConsumers(name);
   const auto add = [&](const std::string& topic) {
     const wire::TopicConfig* config = metadata_.topics().Find(topic);

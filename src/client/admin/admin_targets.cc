@@ -148,7 +148,8 @@ Result<ChangeTargets> BrokersToChange(Context& ctx, ClientInstance& client,
     if (!scope.cluster.empty() && group.cluster != scope.cluster) continue;
     if (!is_named(group.name) && !clusters.contains(group.cluster)) continue;
     targets.missed.push_back({{group.cluster, group.name, group.broker_id, group.address},
-                              Error(ErrorCode::kUnavailable, DescribeVanished(group))});
+                              Error(ErrorCode::kUnavailable, DescribeVanished(group)),
+                              /*has_vanished=*/true});
   }
   return targets;
 }

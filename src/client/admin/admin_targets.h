@@ -47,6 +47,7 @@ struct ChangeScope {
 struct MissedGroup {
   BrokerNode member;  // its first slave, or the member that went last
   Error why;          // names the group
+  bool has_vanished = false;
 };
 
 struct ChangeTargets {

@@ -110,6 +110,9 @@ export default {
     "{0} 的 Broker 仍在 NameServer 中注册，或者没有 NameServer 响应",
   "Stop the broker, and try again when the NameServers have dropped it.":
     "请停止该 Broker，等 NameServer 将它注销后重试。",
+  "it has left the NameServers": "它已从 NameServer 消失",
+  "{0} vanished {1} ago (last at {2}) and is left out. Start it and repeat this. If it is gone for good: mqadmin forgetBrokerGroup -c {3} -b {4}":
+    "{0} 已消失 {1}（最后位于 {2}），未被变更。请启动它并重试。若已永久下线：mqadmin forgetBrokerGroup -c {3} -b {4}",
   "it has no master that answers": "它没有可用的主节点",
   "there is no configuration of {0}": "没有 {0} 的配置",
   "Take config/brokers or config/nameservers.": "请使用 config/brokers 或 config/nameservers。",

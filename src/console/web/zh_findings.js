@@ -21,6 +21,18 @@ export default {
   "No consumer is connected.": "没有消费者连接。",
   "Start a consumer of this group, or delete the group if it is no longer used.":
     "启动该组的消费者；若不再使用，请删除该组。",
+  "Its brokers have different settings: {0}.": "各 Broker 的设置不一致：{0}。",
+  "Set them for the whole cluster, here or with mqadmin updateSubGroup -c.":
+    "请在此处或用 mqadmin updateSubGroup -c 为整个集群设置。",
+  "Set them for the whole cluster, here or with mqadmin updateTopic -c --keep.":
+    "请在此处或用 mqadmin updateTopic -c --keep 为整个集群设置。",
+  "{0} vanished {1} ago: each change of the whole cluster misses it, and fails.":
+    "{0} 已消失 {1}：对整个集群的变更都会漏掉它并失败。",
+  "Start it and repeat those changes. If it is gone for good, run mqadmin forgetBrokerGroup.":
+    "请启动它并重做这些变更。若已永久下线，请运行 mqadmin forgetBrokerGroup。",
+  "{0} and {1} differ in {2} of their users: {3}.": "{0} 与 {1} 有 {2} 个用户不一致：{3}。",
+  "An admin sees which under Users, and can copy each from one broker to the others.":
+    "管理员可在“用户”页查看，并复制到其他 Broker。",
   "No member reads {0}, with {1} waiting.": "没有成员读取 {0}，{1}在等待。",
   "All members must have the same subscriptions and the same allocation strategy, and reach this broker.":
     "所有成员的订阅和分配策略必须相同，并且都能连接该 Broker。",
@@ -100,6 +112,7 @@ export default {
   "1 message": "1 条消息",
   "its member": "其成员",
   "no answer within 3 s": "3 秒内没有响应",
+  "it has left the NameServers": "它已从 NameServer 消失",
   "nothing listens at its address": "该地址无人监听",
   "{0} at {1}": "{0}（{1}）",
   "{0} s": "{0} 秒",

@@ -57,7 +57,7 @@ test("row 50: Chinese has each sentence of a finding, and no other", async () =>
   const sentences = (all) => [...new Set(all)].filter((text) => text.endsWith(".")).sort();
   assert.deepEqual(
     sentences(Object.keys(await read("zh_findings.js")).map(withoutValues)),
-    sentences(literalsOf("findings.cc")),
+    sentences(["findings.cc", "differences.cc"].flatMap(literalsOf)),
   );
 });
 
@@ -72,6 +72,7 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
     "config/settings",
     "wire/name_rules",
     "client/admin/admin_call",
+    "client/admin/admin_targets",
     "filter/sql_builder",
     "filter/sql_parser",
     "filter/sql_token",
