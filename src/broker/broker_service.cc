@@ -377,6 +377,7 @@ void BrokerService::ConnectionClosed(remoting::Connection& connection) {
 }
 
 void BrokerService::UsersChanged() {
+  ++users_version_;
   pull_.ReleaseAll();
   pops_.ReleaseAll();
 }
@@ -499,6 +500,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   DescribeProcess(ctx, self_.config, state.table);
   wire::BrokerSurvey survey = surveyor_.Survey(ctx, *since);
   if (self_.role.master()) survey.proxies = proxy_reports_.Survey(ctx.Now());
+  survey.users_version = users_version_;
   survey.status = std::move(state.table);
   survey.status["fileReservedTime"] = fmt::to_string(self_.config.reserved_hours());
   core_.replication->DescribeHistory(survey.status);

@@ -7,6 +7,7 @@
 #include <set>
 
 #include "console/catalog_findings.h"
+#include "console/differences.h"
 #include "console/drop_counter.h"
 #include "console/pop_mode.h"
 #include "console/refusal_findings.h"
@@ -199,8 +200,7 @@ Finding StuckFinding(const GroupState& group, std::vector<const QueueLag*> stuck
   std::ranges::stable_sort(stuck, std::greater<>(), SecondsAtMessage);
   const QueueLag* longest = stuck.front();
   const std::string span = SpanInWords(SecondsAtMessage(longest));
-  const bool orderly = std::ranges::any_of(
-      group.parts, [](const GroupState::Part& part) { return part.row->settings.orderly; });
+  const bool orderly = IsOrderlyEverywhere(group);
   Finding finding{
       "stuck_queue", Level::kError,
       stuck.size() == 1
@@ -440,6 +440,7 @@ std::vector<Finding> FindingsOf(const GroupState& group, const State& state) {
     }
   }
   FindRefusedConsumers(group, findings);
+  FindDifferences(group, findings);
   FindSharedClientId(group, findings);
   FindFailures(group, state, findings);
   FindLeftBehind(group, findings);
@@ -502,6 +503,7 @@ std::vector<Finding> FindingsOf(const TopicState& topic) {
                      topic.name, part.row->write_queues, part.row->read_queues, part.broker->name),
          "Give it at least as many read queues."});
   }
+  FindDifferences(topic, findings);
   return findings;
 }
 

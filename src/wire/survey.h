@@ -47,6 +47,7 @@ struct SurveyedTopic {
   std::vector<SurveyedQueue> queues;  // those that have had messages, by id
   // That producers have sent to this master. It may begin anew. Empty: not told.
   std::optional<int64_t> sent_bytes;
+  std::optional<std::map<std::string, std::string>> attributes;  // 0.2 does not tell them
 
   template <typename V>
   void Fields(V& v) {
@@ -59,6 +60,7 @@ struct SurveyedTopic {
     v.Field("counted", counted);
     v.Field("queues", queues);
     v.Field("bytes", sent_bytes);
+    v.Field("attributes", attributes);
   }
 };
 
@@ -142,6 +144,9 @@ struct SurveyedGroup {
   std::vector<SurveyedMember> members;  // by client id; one for each connection
   // By topic, each readable queue by id: the topics that it has offsets of or subscribes to.
   std::map<std::string, std::vector<SurveyedProgress>> progress;
+  // 0.2 does not tell these two.
+  std::optional<GroupRetryPolicy> retry_policy;
+  std::optional<std::map<std::string, std::string>> attributes;
   bool operator==(const SurveyedGroup&) const = default;
 
   template <typename V>
@@ -154,6 +159,8 @@ struct SurveyedGroup {
     v.Field("broadcasting", broadcasting);
     v.Field("members", members);
     v.Field("progress", progress);
+    v.Field("retryPolicy", retry_policy);
+    v.Field("attributes", attributes);
   }
 };
 
@@ -177,6 +184,7 @@ struct BrokerSurvey {
   std::vector<std::string> gone_topics;
   std::vector<std::string> gone_groups;
   std::optional<SurveyedProxies> proxies;  // always all; of masters alone
+  std::optional<int64_t> users_version;  // counts changes of users and policies in a role session
 
   template <typename V>
   void Fields(V& v) {
@@ -197,6 +205,7 @@ struct BrokerSurvey {
     v.Field("goneTopics", gone_topics);
     v.Field("goneGroups", gone_groups);
     v.Field("proxies", proxies);
+    v.Field("usersVersion", users_version);
   }
 };
 

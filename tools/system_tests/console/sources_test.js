@@ -57,7 +57,7 @@ test("row 50: Chinese has each sentence of a finding, and no other", async () =>
   const sentences = (all) => [...new Set(all)].filter((text) => text.endsWith(".")).sort();
   assert.deepEqual(
     sentences(Object.keys(await read("zh_findings.js")).map(withoutValues)),
-    sentences(["findings.cc", "refusal_findings.cc"].flatMap(literalsOf)),
+    sentences(["findings.cc", "catalog_findings.cc", "differences.cc", "refusal_findings.cc"].flatMap(literalsOf)),
   );
 });
 
@@ -76,6 +76,7 @@ test("row 50: Chinese has each sentence of the API's answers, and none that is g
     "client/admin/group_tables",
     "client/admin/move_messages",
     "client/admin/spread",
+    "client/admin/admin_targets",
     "filter/sql_builder",
     "filter/sql_parser",
     "filter/sql_token",
