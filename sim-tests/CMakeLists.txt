@@ -146,6 +146,7 @@ rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replic
 
 # Our mqadmin in front of a cluster.
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
+  scenarios/cluster_file_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)
 
 # The Console beside a cluster.

@@ -19,9 +19,11 @@ struct MqadminRun {
 
 // `line` is split at blanks; a '~' in it is a blank inside a word.
 inline MqadminRun RunMqadmin(Context& ctx, sim::Simulation& sim, std::string name_servers,
-                             std::string_view line) {
+                             std::string_view line, access::Credentials user = {},
+                             decltype(mqadmin::Shell::environment) environment = {}) {
   MqadminRun run;
-  mqadmin::Shell shell{.name_servers = std::move(name_servers)};
+  mqadmin::Shell shell{.name_servers = std::move(name_servers), .credentials = std::move(user)};
+  shell.environment = std::move(environment);
   while (!line.empty()) {
     std::ranges::replace(shell.arguments.emplace_back(TakePart(line, ' ')), '~', ' ');
   }
@@ -34,6 +36,13 @@ inline MqadminRun RunMqadmin(Context& ctx, sim::Simulation& sim, std::string nam
   };
   run.code = mqadmin::RunMqadmin(ctx, sim.runtime(), shell);
   return run;
+}
+
+// As /files/NAME.
+inline void SaveForMqadmin(Context& ctx, sim::Simulation& sim, const std::string& name,
+                           std::string_view text) {
+  const auto directory = sim.runtime().files().OpenDirectory(ctx, "/files", true).value();
+  runtime::ReplaceFile(ctx, *directory, name, text).value();
 }
 
 class Desk : public Scenario {
@@ -114,8 +123,7 @@ class Desk : public Scenario {
   }
 
   void Save(const std::string& name, std::string_view text) {
-    const auto directory = sim().runtime().files().OpenDirectory(ctx(), "/files", true).value();
-    runtime::ReplaceFile(ctx(), *directory, name, text).value();
+    SaveForMqadmin(ctx(), sim(), name, text);
   }
   std::string Load(const std::string& path) {
     return runtime::ReadWholeFile(ctx(), sim().runtime().files(), path).value_or("no such file");

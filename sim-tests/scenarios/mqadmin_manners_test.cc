@@ -111,6 +111,7 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
   Desk desk(ctx, sim, {{"traceTopicEnable", "true"}});
   desk.Save("t.json", R"([{"topicName":"a"}])");
   desk.Save("g.json", R"([{"groupName":"y"}])");
+  desk.Save("c.yaml", "topics: [{name: c}]");
   const std::string sent =
       desk.Ok("sendMessage -t orders -p one -c red -k k1 -b broker-a -i 0 -m true");
   const std::string id = sent.substr(sent.size() - 33, 32);
@@ -170,6 +171,9 @@ SIM_TEST(MqadminJson, EverySubcommandPrintsOneValue) {
       {"sendMsgStatus -b broker-a -c 2", R"("rtMs":)"},
       {"checkMsgSendRT -t orders -a 2", R"("rtMs":)"},
       {"clusterRT -a 2 --rounds 1", R"("successCount":2)"},
+      {"applyCluster -c sim -f /files/c.yaml", R"("action":"create","kind":"topic","name":"c")"},
+      {"compareCluster -c sim -f /files/c.yaml --ignoreExtra", "[]\n"},
+      {"exportCluster -c sim", R"({"yaml":")"},
       {"exportMetadata -b $A -t", "topic.json"},
       {"exportConfigs -c sim", "configs.json"}};
   std::set<std::string> tried;

@@ -1,119 +1,20 @@
 #include "config/plain_acl.h"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include <algorithm>
-#include <initializer_list>
-#include <map>
 #include <set>
 
 #include "base/text.h"
 #include "base/trim.h"
-#include "config/yaml.h"
+#include "config/yaml_file.h"
 
 namespace rmq::config {
 namespace {
 
-using Node = const YamlNode*;  // null: absent
-using Mapping = std::map<std::string_view, Node>;
+using Node = YamlFile::Node;
+using Mapping = YamlFile::Mapping;
 
 constexpr std::string_view kYamlBlanks = " \t";
-
-bool IsAbsent(Node node) {
-  return node == nullptr || node->is_null();
-}
-
-// One value counts as a list of one.
-std::vector<Node> ItemsOf(Node node) {
-  if (IsAbsent(node)) return {};
-  if (node->kind != YamlNode::Kind::kSequence) return {node};
-  std::vector<Node> items = node->children;
-  std::erase_if(items, IsAbsent);
-  return items;
-}
-
-// Reads the nodes of one file. Its refusals name path, line and key.
-class YamlFile {
- public:
-  explicit YamlFile(std::string_view path) : path_(path) {}
-
-  // Returns the root.
-  Result<Node> Load(std::string_view saved) {
-    RMQ_TRY(document_, ParseYaml(path_, saved));
-    return document_.root;
-  }
-
-  [[nodiscard]] std::string Place(Node node) const {
-    return fmt::format("{}:{}", path_, node == nullptr ? 1 : node->line);
-  }
-  [[nodiscard]] auto Refuse(Node node, std::string_view key, std::string_view what) const {
-    return Fail(ErrorCode::kInvalidArgument, fmt::format("{}: {}: {}", Place(node), key, what));
-  }
-
-  Result<std::string_view> Text(Node node, std::string_view key) const {
-    if (IsAbsent(node)) return "";
-    if (node->kind != YamlNode::Kind::kScalar) return Refuse(node, key, "must be one value");
-    return node->text;
-  }
-
-  // False if it is absent.
-  Result<bool> Flag(Node node, std::string_view key) const {
-    RMQ_TRY(const std::string_view text, Text(node, key));
-    for (const std::string_view word : {"true", "yes", "on"}) {
-      if (SameIgnoringCase(text, word)) return true;
-    }
-    for (const std::string_view word : {"false", "no", "off", ""}) {
-      if (SameIgnoringCase(text, word)) return false;
-    }
-    return Refuse(node, key, "must be true or false");
-  }
-
-  // By the spelling in `known`, whatever the case in the file. A mapping's own keys win over those
-  // that it merges with <<, and an earlier merge wins over a later one.
-  Result<Mapping> Members(Node node, std::string_view key,
-                          std::initializer_list<std::string_view> known) const {
-    Mapping members;
-    for (std::vector<Node> pending = {node}; !pending.empty();) {
-      const Node next = pending.back();
-      pending.pop_back();
-      std::vector<Node> merged;
-      RMQ_TRY(Mapping own, OwnMembers(next, next == node ? key : "<<", known, merged));
-      members.merge(own);
-      pending.insert(pending.end(), merged.rbegin(), merged.rend());
-    }
-    return members;
-  }
-
- private:
-  Result<Mapping> OwnMembers(Node node, std::string_view key,
-                             std::initializer_list<std::string_view> known,
-                             std::vector<Node>& merged) const {
-    Mapping members;
-    if (IsAbsent(node)) return members;
-    if (node->kind != YamlNode::Kind::kMapping) {
-      return Refuse(node, key, "must be lines of key: value");
-    }
-    for (size_t at = 0; at < node->children.size(); at += 2) {
-      const Node name = node->children[at];
-      const Node value = node->children[at + 1];
-      RMQ_TRY(const std::string_view text, Text(name, key));
-      const auto* found = std::ranges::find_if(
-          known, [&](std::string_view one) { return SameIgnoringCase(one, text); });
-      if (found != known.end()) {
-        if (!members.emplace(*found, value).second) return Refuse(name, text, "is there twice");
-      } else if (text == "<<") {
-        for (const Node item : ItemsOf(value)) merged.push_back(item);
-      } else if (node != document_.root || !value->has_anchor) {  // That would be a template.
-        return Refuse(name, text, fmt::format("unknown key; there are {}", fmt::join(known, ", ")));
-      }
-    }
-    return members;
-  }
-
-  const std::string_view path_;
-  YamlDocument document_;
-};
 
 // Adds what `words`, such as "PUB|SUB", allow on `resource`, and denies the rest.
 Result<void> AddPermission(std::string_view words, const std::string& resource,
@@ -168,7 +69,7 @@ Result<access::Policies> ReadPolicies(const YamlFile& file, Mapping& account, Pl
     RMQ_TRY(const std::string_view words, file.Text(node, keys.of_default));
     Result<void> added = AddPermission(words, std::string(keys.type) + "*", defaults);
     if (!added.has_value()) return file.Refuse(node, keys.of_default, added.error().message());
-    for (const Node item : ItemsOf(account[keys.of_list])) {
+    for (const Node item : YamlFile::ItemsOf(account[keys.of_list])) {
       RMQ_TRY(std::string_view rest, file.Text(item, keys.of_list));
       const std::string name(Trim(TakePart(rest, '='), kYamlBlanks));
       if (rest.empty()) return file.Refuse(item, keys.of_list, "must be like name=PUB|SUB");
@@ -193,7 +94,7 @@ Result<access::Credentials> ReadCredentials(const YamlFile& file, Node node, Map
 
 Result<void> WarnOfAddresses(const YamlFile& file, Mapping& members, std::string_view key,
                              PlainAcl& acl) {
-  for (const Node item : ItemsOf(members[key])) {
+  for (const Node item : YamlFile::ItemsOf(members[key])) {
     RMQ_TRY(const std::string_view address, file.Text(item, key));
     acl.warnings.push_back(fmt::format("{}: {}: clients at {} have to sign their requests, too",
                                        file.Place(item), key, address));
@@ -231,7 +132,7 @@ Result<PlainAcl> ParsePlainAcl(std::string_view path, std::string_view text) {
   PlainAcl acl;
   RMQ_TRY(WarnOfAddresses(file, members, "globalWhiteRemoteAddresses", acl));
   std::set<std::string> names;
-  for (const Node account : ItemsOf(members["accounts"])) {
+  for (const Node account : YamlFile::ItemsOf(members["accounts"])) {
     RMQ_TRY(ReadAccount(file, account, names, acl));
   }
   return acl;

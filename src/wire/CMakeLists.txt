@@ -35,6 +35,7 @@ rmq_library(NAME wire
     route_data.cc
     saved_text.cc
     send_headers.cc
+    table_rules.cc
     topic_config.cc
     unicode_escape.cc
     receipt_handle.cc

@@ -1,9 +1,21 @@
+# A cluster file without I/O: its text, its model and its plan.
+rmq_library(NAME cluster_file
+  SRCS cluster_file/change.cc cluster_file/export.cc cluster_file/model.cc cluster_file/parse.cc
+    cluster_file/plan.cc cluster_file/plan_users.cc cluster_file/setting_texts.cc
+  DEPS rmq::config)
+rmq_test(NAME cluster_file_test SRCS cluster_file/parse_test.cc cluster_file/plan_test.cc DEPS rmq::cluster_file)
+
 # The subcommands run on any Runtime: sim-tests/scenarios/mqadmin_test.cc.
 rmq_library(NAME mqadmin_commands
   SRCS
     arguments.cc
     brokers.cc
     clients.cc
+    cluster_file/apply.cc
+    cluster_file/commands.cc
+    cluster_file/fetch.cc
+    cluster_file/passwords.cc
+    cluster_file/report.cc
     completion.cc
     controllers.cc
     exports.cc
@@ -24,7 +36,7 @@ rmq_library(NAME mqadmin_commands
     topics.cc
     access.cc
     updates.cc
-  DEPS rmq::apps rmq::client rmq::config)
+  DEPS rmq::apps rmq::client rmq::cluster_file rmq::config)
 rmq_program(NAME mqadmin SRCS main.cc DEPS rmq::mqadmin_commands)
 rmq_test(NAME mqadmin_access_test SRCS access_test.cc DEPS rmq::mqadmin_commands rmq::sim)
 rmq_test(NAME mqadmin_controllers_test SRCS controllers_test.cc DEPS rmq::mqadmin_commands rmq::controller rmq::sim)

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "apps/mqadmin/exports.h"
 #include "apps/mqadmin/lookups.h"
 #include "apps/mqadmin/updates.h"
 #include "client/admin/admin_call.h"
@@ -136,7 +137,7 @@ Result<void> UpdateSubGroup(Context& ctx, Session& s) {
 
 Result<void> UpdateSubGroupList(Context& ctx, Session& s) {
   wire::SubscriptionGroupList body;
-  RMQ_TRY(body.group_config_list, s.ReadList<GroupConfig>(ctx));
+  RMQ_TRY(body.group_config_list, ReadGroupList(ctx, s));
   size_t number = 0;
   for (GroupConfig& group : body.group_config_list) {
     ++number;
@@ -226,50 +227,50 @@ Result<void> SetConsumeMode(Context& ctx, Session& s) {
 
 Subject GroupSubject() {
   constexpr Option kGroup = {"g", "groupName", kName, "the group", kRequired};
-  return {
-      "Consumer groups",
-      {{"updateSubGroup",
-        "Make a group, or replace its settings",
-        UpdateSubGroup,
-        {kOneBrokerFlag,
-         kWholeClusterFlag,
-         kGroup,
-         {"s", "consumeEnable", kBool, "it may consume (true)"},
-         {"m", "consumeFromMinEnable", kBool, "it may begin with the oldest message (false)"},
-         {"d", "consumeBroadcastEnable", kBool, "it may broadcast (false)"},
-         {"o", "consumeMessageOrderly", kBool, "it consumes in order (false)"},
-         {"q", "retryQueueNums", kCount, "queues of its retry topic (1)"},
-         {"r", "retryMaxTimes", kCount, "retries before a message is dead (16)"},
-         {"p", "groupRetryPolicy", kName, R"(JSON, as {"type":"EXPONENTIAL"})"},
-         {"i", "brokerId", kNumber, "the replica that it reads from (0)"},
-         {"w", "whichBrokerWhenConsumeSlowly", kNumber, "the same when it is far behind (1)"},
-         {"a", "notifyConsumerIdsChanged", kBool, "members are told who comes and goes (true)"},
-         {"", "attributes", kAnyText, "changes, as +a=b,-c"},
-         kKeepFlag}},
-       {"updateSubGroupList",
-        "Make or change the groups of a file",
-        UpdateSubGroupList,
-        {kOneBrokerFlag,
-         kWholeClusterFlag,
-         {"f", "filename", kPath, R"(JSON, as [{"groupName":"a","retryMaxTimes":3}])", kRequired}}},
-       {"deleteSubGroup",
-        "Delete a group; with -c its retries and dead letters too",
-        DeleteSubGroup,
-        {kOneBrokerFlag,
-         kWholeClusterFlag,
-         kGroup,
-         {"r", "removeOffset", kBool, "delete its offsets too (false)"}}},
-       {"getConsumerConfig", "Show the settings of a group", GetConsumerConfig, {kGroup}},
-       {"setConsumeMode",
-        "Choose how a group gets the messages of a topic",
-        SetConsumeMode,
-        {kOneBrokerFlag,
-         kWholeClusterFlag,
-         kGroup,
-         {"t", "topicName", kName, "the topic", kRequired},
-         {"m", "mode", kName, "PULL or POP", kRequired},
-         {"q", "popShareQueueNum", kCount,
-          "with POP, other members whose queues each reads too; 0: all (0)"}}}}};
+  return {"Consumer groups",
+          {{"updateSubGroup",
+            "Make a group, or replace its settings",
+            UpdateSubGroup,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kGroup,
+             {"s", "consumeEnable", kBool, "it may consume (true)"},
+             {"m", "consumeFromMinEnable", kBool, "it may begin with the oldest message (false)"},
+             {"d", "consumeBroadcastEnable", kBool, "it may broadcast (false)"},
+             {"o", "consumeMessageOrderly", kBool, "it consumes in order (false)"},
+             {"q", "retryQueueNums", kCount, "queues of its retry topic (1)"},
+             {"r", "retryMaxTimes", kCount, "retries before a message is dead (16)"},
+             {"p", "groupRetryPolicy", kName, R"(JSON, as {"type":"EXPONENTIAL"})"},
+             {"i", "brokerId", kNumber, "the replica that it reads from (0)"},
+             {"w", "whichBrokerWhenConsumeSlowly", kNumber, "the same when it is far behind (1)"},
+             {"a", "notifyConsumerIdsChanged", kBool, "members are told who comes and goes (true)"},
+             {"", "attributes", kAnyText, "changes, as +a=b,-c"},
+             kKeepFlag}},
+           {"updateSubGroupList",
+            "Make or change the groups of a file",
+            UpdateSubGroupList,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             {"f", "filename", kPath,
+              R"(of exportMetadata, or as [{"groupName":"a","retryMaxTimes":3}])", kRequired}}},
+           {"deleteSubGroup",
+            "Delete a group; with -c its retries and dead letters too",
+            DeleteSubGroup,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kGroup,
+             {"r", "removeOffset", kBool, "delete its offsets too (false)"}}},
+           {"getConsumerConfig", "Show the settings of a group", GetConsumerConfig, {kGroup}},
+           {"setConsumeMode",
+            "Choose how a group gets the messages of a topic",
+            SetConsumeMode,
+            {kOneBrokerFlag,
+             kWholeClusterFlag,
+             kGroup,
+             {"t", "topicName", kName, "the topic", kRequired},
+             {"m", "mode", kName, "PULL or POP", kRequired},
+             {"q", "popShareQueueNum", kCount,
+              "with POP, other members whose queues each reads too; 0: all (0)"}}}}};
 }
 
 }  // namespace rmq::mqadmin

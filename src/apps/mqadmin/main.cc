@@ -21,6 +21,7 @@ int main(int argc, char** argv) {
                             .name_servers = rmq::apps::Environment("NAMESRV_ADDR"),
                             .out = [](std::string_view text) { WriteTo(stdout, text); },
                             .err = [](std::string_view text) { WriteTo(stderr, text); }};
+  shell.environment = [](const std::string& name) { return rmq::apps::Environment(name.c_str()); };
   shell.credentials = rmq::apps::CredentialsFromEnvironment();
   if (const std::string home = rmq::apps::FindApachePlaces().home; !home.empty()) {
     shell.tools_file = home + "/conf/tools.yml";

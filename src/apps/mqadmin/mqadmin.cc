@@ -15,6 +15,7 @@ namespace rmq::mqadmin {
 namespace {
 
 constexpr int32_t kDefaultTimeoutMs = 5000;
+constexpr int kDiffers = 3;  // an exit code
 
 // Apache's subcommands that we lack, with the reason.
 constexpr std::pair<std::string_view, std::string_view> kLackingCommands[] = {
@@ -37,7 +38,7 @@ std::vector<Subject> AllSubjects() {
   return {BrokerSubject(), NameServerSubject(), ControllerSubject(), TopicSubject(),
           GroupSubject(),  ClientSubject(),     ProgressSubject(),   OffsetSubject(),
           QuerySubject(),  ReadingSubject(),    SendingSubject(),    ExportSubject(),
-          AccessSubject()};
+          AccessSubject(), ClusterFileSubject()};
 }
 
 // Apache's takes a name in any case.
@@ -219,7 +220,8 @@ int RunMqadmin(Context& ctx, runtime::Runtime& runtime, const Shell& shell) {
   out.EndValue();
   if (!ran.has_value() && ran.error().code() == ErrorCode::kInvalidArgument)
     return apps::kWrongUsage;
-  return out.failed() ? apps::kFailed : 0;
+  if (out.failed()) return apps::kFailed;
+  return out.has_difference() ? kDiffers : 0;
 }
 
 }  // namespace rmq::mqadmin

@@ -21,10 +21,12 @@ struct Shell {
   std::function<void(std::string_view)> err;
   access::Credentials credentials;  // of the environment
   std::string tools_file;           // has them otherwise, if it exists
+  // The value of a variable; empty if it is not set.
+  std::function<std::string(const std::string&)> environment;
 };
 
-// Returns the exit code: 0 done, 1 failed in whole or in part, 2 wrong usage. A subcommand that
-// repeats itself also ends with `ctx`.
+// Returns the exit code: 0 done, 1 failed in whole or in part, 2 wrong usage, 3 a comparison has
+// found differences. A subcommand that repeats itself also ends with `ctx`.
 int RunMqadmin(Context& ctx, runtime::Runtime& runtime, const Shell& shell);
 
 }  // namespace rmq::mqadmin

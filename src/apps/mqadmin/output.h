@@ -62,6 +62,9 @@ class Output {
   void Report(const Error& error);
   void Report(const std::vector<Error>& errors);
   bool failed() const { return failed_; }
+  // A comparison has found a difference, which the exit code tells.
+  void NoteDifference() { has_difference_ = true; }
+  bool has_difference() const { return has_difference_; }
 
   void Flush();
   // Ends the JSON value of a run or round, and flushes.
@@ -76,6 +79,7 @@ class Output {
   std::string pending_;
   enum { kNoValue, kInArray, kValueDone } state_ = kNoValue;
   bool failed_ = false;
+  bool has_difference_ = false;
 };
 
 }  // namespace rmq::mqadmin

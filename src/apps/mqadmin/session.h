@@ -85,22 +85,14 @@ class Session {
   Result<void> Repeat(Context& ctx, std::optional<seconds> interval,
                       const std::function<Result<void>()>& round);
 
-  // The text of the file that -f names, as a list of beans.
-  template <typename Bean>
-  Result<std::vector<Bean>> ReadList(Context& ctx) {
-    RMQ_TRY(const std::string text, ReadText(ctx, args.Text("f")));
-    auto list = wire::FromJson<std::vector<Bean>>(text);
-    if (list.has_value()) return list;
-    return Fail(ErrorCode::kInvalidArgument, args.Text("f") + ": " + list.error().message());
-  }
+  // A file as people save it, in UTF-8. kInvalidArgument: it can't be read.
+  Result<std::string> ReadText(Context& ctx, const std::string& path);
   // Makes the directory if need be. `name` may come from the cluster: it is made a plain file name.
   // Returns the path.
   Result<std::string> WriteFile(Context& ctx, const std::string& directory, std::string name,
                                 std::string_view contents);
 
  private:
-  Result<std::string> ReadText(Context& ctx, const std::string& path);
-
   runtime::Runtime& runtime_;
   const Shell& shell_;
   client::ClientOptions options_;

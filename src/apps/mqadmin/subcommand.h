@@ -67,6 +67,7 @@ Subject QuerySubject();
 Subject ReadingSubject();
 Subject SendingSubject();
 Subject ExportSubject();
+Subject ClusterFileSubject();
 Subject AccessSubject();
 
 // The scripts for `mqadmin completion SHELL`.

@@ -4,6 +4,7 @@
 #include <functional>
 #include <map>
 
+#include "apps/mqadmin/exports.h"
 #include "apps/mqadmin/lookups.h"
 #include "apps/mqadmin/updates.h"
 #include "client/admin/admin_call.h"
@@ -208,7 +209,7 @@ Result<void> UpdateTopic(Context& ctx, Session& s) {
 
 Result<void> UpdateTopicList(Context& ctx, Session& s) {
   wire::CreateTopicListRequestBody body;
-  RMQ_TRY(body.topic_config_list, s.ReadList<wire::TopicConfig>(ctx));
+  RMQ_TRY(body.topic_config_list, ReadTopicList(ctx, s));
   size_t number = 0;
   for (wire::TopicConfig& topic : body.topic_config_list) {
     ++number;
@@ -463,7 +464,8 @@ Subject TopicSubject() {
         UpdateTopicList,
         {kOneBrokerFlag,
          kWholeClusterFlag,
-         {"f", "filename", kPath, R"(JSON, as [{"topicName":"a","readQueueNums":4}])", kRequired}}},
+         {"f", "filename", kPath,
+          R"(of exportMetadata, or as [{"topicName":"a","readQueueNums":4}])", kRequired}}},
        {"updateTopicPerm",
         "Allow or forbid reading and writing a topic",
         UpdateTopicPerm,

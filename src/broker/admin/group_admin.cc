@@ -51,16 +51,6 @@ Result<void> CheckGroup(const wire::SubscriptionGroupConfig& group) {
   return {};
 }
 
-// Apache: SubscriptionGroupAttributes, LiteSubscription….
-const KnownAttribute kGroupAttributes[] = {
-    {"priority.factor", AttributeKind::kNumber, {}, false},
-    {"lite.bind.topic", AttributeKind::kText, {}, false},
-    {"lite.sub.model", AttributeKind::kOneOf, {"Shared", "Exclusive"}, false},
-    {"lite.sub.reset.offset.exclusive", AttributeKind::kOneOf, {"true", "false"}, false},
-    {"lite.sub.reset.offset.unsubscribe", AttributeKind::kOneOf, {"true", "false"}, false},
-    {"lite.sub.client.quota", AttributeKind::kNumber, {}, false},
-    {"lite.sub.client.max.event.cnt", AttributeKind::kNumber, {}, false}};
-
 }  // namespace
 
 // All or none.

@@ -24,18 +24,6 @@ using wire::ResponseCode;
 
 namespace {
 
-// Apache: TopicAttributes.
-const KnownAttribute kTopicAttributes[] = {
-    {wire::kAttributeQueueType, AttributeKind::kOneOf, {"SimpleCQ", wire::kQueueTypeBatch}},
-    {wire::kAttributeCleanupPolicy,
-     AttributeKind::kOneOf,
-     {"DELETE", wire::kCleanupPolicyCompaction}},
-    {"message.type",
-     AttributeKind::kOneOf,
-     {"UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "LITE", "PRIORITY"}},
-    {kAttributeReserveTime, AttributeKind::kNumber, {}},
-    {"lite.topic.expiration", AttributeKind::kNumber, {}, false}};
-
 Result<void> CheckCreatable(const Topics& topics, const wire::TopicConfig& topic) {
   RMQ_TRY(wire::ValidateTopic(topic.topic_name));
   // Nobody could send to it any more.
@@ -61,17 +49,10 @@ Result<void> CheckCreatable(const Topics& topics, const wire::TopicConfig& topic
   return {};
 }
 
-// What an operator sets now; a topic that has such a type from elsewhere keeps it.
 Result<void> CheckMessageType(const BrokerConfig& config, const Attributes& changes) {
   const auto type = changes.find("+message.type");
   if (type == changes.end()) return {};
-  if (type->second == "MIXED" && !config.enable_mixed_message_type) {
-    return Fail(ErrorCode::kInvalidArgument, "MIXED message type is not supported.");
-  }
-  if (type->second == "LITE") {
-    return Fail(ErrorCode::kInvalidArgument, "message.type=LITE: this broker has no lite topics");
-  }
-  return {};
+  return wire::CheckNewMessageType(type->second, config.enable_mixed_message_type);
 }
 
 // A topic that was deleted begins with empty queues.

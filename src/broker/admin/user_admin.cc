@@ -5,13 +5,15 @@
 #include <algorithm>
 
 #include "base/text.h"
+#include "wire/table_rules.h"
 
 namespace rmq::broker {
 namespace {
 
-constexpr size_t kLongestUserText = 256;  // of a name, and of a password
-constexpr size_t kMostUsers = 100'000;
-constexpr size_t kMostAclBytes = 256 << 10;
+using wire::kLongestUserText;
+using wire::kMostAclBytes;
+using wire::kMostUsers;
+
 constexpr seconds kResealRetry{5};
 
 auto Rejected(std::string why) {
@@ -102,12 +104,7 @@ remoting::Answer UserAdmin::SetUser(Context& ctx, remoting::Request& request) {
 }
 
 Result<UserRecord> UserAdmin::EditedUser(const Account* old, const wire::UserInfo& wanted) {
-  const auto is_odd = [](unsigned char c) { return c <= ' ' || c == 0x7f; };
-  if (wanted.username.size() > kLongestUserText || std::ranges::any_of(wanted.username, is_odd)) {
-    return Rejected(
-        fmt::format("a username has at most {} bytes, and no blanks", kLongestUserText));
-  }
-  if (wanted.username == "@type") return Rejected("the name @type is reserved");  // JSON-8
+  RMQ_TRY(wire::ValidateUser(wanted.username));
   if ((old == nullptr && wanted.password.empty()) || wanted.password.size() > kLongestUserText) {
     return Rejected(fmt::format("a password has 1 to {} bytes", kLongestUserText));
   }
@@ -163,7 +160,13 @@ remoting::Answer UserAdmin::ListUsers(remoting::Request& request) {
     if (name.contains(header.filter))
       users.push_back(Describe(*accounts_.Find(name), with_passwords));
   }
-  return OkWithText(request, users.empty() ? "" : wire::EncodeUserInfos(users));
+  wire::RemotingCommand response = request.Ok();
+  if (!users.empty()) response.body = Bytes::Copy(wire::EncodeUserInfos(users));
+  const Account* inner = accounts_.Find(self_.config.access.inner_user.name);
+  if (inner != nullptr && inner->is_inner) {
+    response.ext_fields.Set(wire::kInnerUserField, inner->record.name);
+  }
+  return response;
 }
 
 void UserAdmin::Reseal(Context& ctx) {

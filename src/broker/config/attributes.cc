@@ -4,32 +4,11 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <charconv>
-#include <optional>
 
 #include "base/text.h"
 
 namespace rmq::broker {
 namespace {
-
-std::optional<int64_t> NumberOfAttribute(std::string_view value) {
-  int64_t number = 0;
-  const auto [end, error] = std::from_chars(value.data(), value.data() + value.size(), number);
-  if (error != std::errc() || end != value.data() + value.size()) return std::nullopt;
-  return number;
-}
-
-bool CanBe(const KnownAttribute& attribute, std::string_view value) {
-  switch (attribute.kind) {
-    case AttributeKind::kText:
-      return true;
-    case AttributeKind::kNumber:
-      return NumberOfAttribute(value).has_value();
-    case AttributeKind::kOneOf:
-      return std::ranges::find(attribute.values, value) != attribute.values.end();
-  }
-  return false;
-}
 
 Result<void> CheckAttribute(std::span<const KnownAttribute> known, std::string_view key,
                             std::string_view value) {
@@ -37,7 +16,7 @@ Result<void> CheckAttribute(std::span<const KnownAttribute> known, std::string_v
   if (attribute == known.end()) {
     return Fail(ErrorCode::kInvalidArgument, fmt::format("unsupported key: {}", key));
   }
-  if (CanBe(*attribute, value)) return {};
+  if (wire::CanBe(*attribute, value)) return {};
   return Fail(ErrorCode::kInvalidArgument, fmt::format("value is not in set: {}={}: [{}]", key,
                                                        value, fmt::join(attribute->values, ", ")));
 }
@@ -49,8 +28,8 @@ std::unexpected<Error> WrongFormat(std::string_view change) {
 }  // namespace
 
 int64_t ReserveHoursOf(const Attributes& attributes) {
-  const auto found = attributes.find(std::string(kAttributeReserveTime));
-  return found == attributes.end() ? 0 : NumberOfAttribute(found->second).value_or(0);
+  const auto found = attributes.find(std::string(wire::kAttributeReserveTime));
+  return found == attributes.end() ? 0 : wire::NumberOfAttribute(found->second).value_or(0);
 }
 
 void NoteIdleAttributes(runtime::Log& log, std::span<const KnownAttribute> known,

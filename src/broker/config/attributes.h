@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <initializer_list>
 #include <map>
 #include <span>
 #include <string>
@@ -10,21 +9,16 @@
 
 #include "base/result.h"
 #include "runtime/log.h"
+#include "wire/table_rules.h"
 
 namespace rmq::broker {
 
-enum class AttributeKind : uint8_t { kText, kNumber, kOneOf };
-
-struct KnownAttribute {
-  std::string_view key;
-  AttributeKind kind = AttributeKind::kText;
-  std::initializer_list<std::string_view> values;  // kOneOf
-  bool has_effect = true;                          // false: it is only stored
-};
+using wire::kGroupAttributes;
+using wire::KnownAttribute;
+using wire::kTopicAttributes;
 
 using Attributes = std::map<std::string, std::string>;
 
-inline constexpr std::string_view kAttributeReserveTime = "reserve.time";
 // 0 if a topic with these attributes has none.
 int64_t ReserveHoursOf(const Attributes& attributes);
 

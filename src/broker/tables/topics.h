@@ -16,14 +16,14 @@
 #include "runtime/mutex.h"
 #include "runtime/runtime.h"
 #include "store/message_store.h"
+#include "wire/table_rules.h"
 #include "wire/topic_config.h"
 
 namespace rmq::broker {
 
 struct BrokerConfig;
 
-// More would make every list of a topic's queues a burden; Apache sets no bound.
-inline constexpr int32_t kMaxQueuesOfTopic = 100'000;
+using wire::kMaxQueuesOfTopic;
 
 struct TopicsChange {
   std::vector<wire::TopicConfig> put;

@@ -1,0 +1,18 @@
+// Sends the changes of a cluster file, step by step and server by server (CLUSTER-FILE-10).
+#pragma once
+
+#include <cstddef>
+
+#include "apps/mqadmin/cluster_file/fetch.h"
+#include "apps/mqadmin/cluster_file/plan.h"
+#include "apps/mqadmin/cluster_file/report.h"
+
+namespace rmq::mqadmin::cluster_file {
+
+// `plan` says which servers have work in which step. Each is read again just before it is changed.
+// Prints each change once it is made, and returns their number. The first failure ends it, and is
+// never kInvalidArgument: something may have changed.
+Result<size_t> ApplyPlan(Context& ctx, Session& session, const Brokers& masters,
+                         const Tables& tables, const Planner& planner, const ClusterPlan& plan);
+
+}  // namespace rmq::mqadmin::cluster_file
