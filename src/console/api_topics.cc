@@ -65,7 +65,10 @@ Json TopicRow(const TopicState& topic, const State& state, const History& histor
        {"brokers", brokers},
        {"messages", unknown("messages", topic.messages, "a broker has not been asked for it yet")},
        {"inRate", unknown("inRate", topic.in_rate, "no broker that answers has counted it twice")},
-       {"inBytesRate", topic.kind == TopicKind::kNormal ? unknown("inBytesRate", topic.in_bytes_rate, "no master has counted its bytes") : Json()},
+       {"inBytesRate",
+        topic.kind == TopicKind::kNormal
+            ? unknown("inBytesRate", topic.in_bytes_rate, "no master has counted its bytes")
+            : Json()},
        {"lastWrite", Json::TimeOrNull(topic.last_write)},
        {"retentionHours", unknown("retentionHours", RetentionHours(topic), "no broker has told")},
        {"groups", topic.groups.size()},

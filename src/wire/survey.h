@@ -184,7 +184,7 @@ struct BrokerSurvey {
   std::vector<std::string> gone_topics;
   std::vector<std::string> gone_groups;
   std::optional<SurveyedProxies> proxies;  // always all; of masters alone
-  std::optional<int64_t> users_version;  // counts changes of users and policies in a role session
+  std::optional<int64_t> users_version;    // counts changes of users and policies in a role session
 
   template <typename V>
   void Fields(V& v) {

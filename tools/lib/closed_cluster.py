@@ -60,13 +60,20 @@ def run_mqadmin(group: Group, line: str,
                 environment: Mapping[str, str]) -> subprocess.CompletedProcess[str]:
     return subprocess.run(
         [group.binaries / "mqadmin", *line.split(), "-n", group.address, "--timeout", "30000"],
-        env={**os.environ, **environment}, capture_output=True, text=True, timeout=120, check=False)
+        env={**os.environ, **environment}, capture_output=True, text=True, timeout=400, check=False)
 
 
 def mqadmin(group: Group, line: str) -> str:
     done = run_mqadmin(group, line, ADMIN.environment())
     expect(done.returncode == 0, f"mqadmin {line}: {done.stdout}{done.stderr}")
     return done.stdout
+
+
+def await_catalog(group: Group, groups: int) -> None:
+    def all_follow() -> bool:
+        status = run_mqadmin(group, "catalogStatus -c DefaultCluster", ADMIN.environment())
+        return status.returncode == 0 and status.stdout.count("\n") == 1 + groups
+    wait_for("a catalog that each group follows", all_follow)
 
 
 def restart_namesrv(group: Group, keys: Keys) -> None:

@@ -60,9 +60,12 @@ class JavaProgram:
 
 
 @contextlib.contextmanager
-def java_program(suite: suites.MavenSuite, main: str, *arguments: str) -> Iterator[JavaProgram]:
+def java_program(suite: suites.MavenSuite, main: str, *arguments: str,
+                 options: Sequence[str] = ()) -> Iterator[JavaProgram]:
+    """`options` are those of the JVM."""
     suite.build()
-    process = subprocess.Popen([*suite.command()[:-1], f"interop.{main}", *arguments],
+    program, *flags, _ = suite.command()
+    process = subprocess.Popen([program, *options, *flags, f"interop.{main}", *arguments],
                                stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     try:
         yield JavaProgram(process)

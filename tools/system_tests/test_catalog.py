@@ -8,8 +8,8 @@ import pytest
 
 from lib import broker_requests
 from lib.closed_cluster import (
-    ADMIN, CLOSED, NO_PERMISSION, SUCCESS, User, ask, mqadmin, restart_namesrv, run_mqadmin,
-    tools_home)
+    ADMIN, CLOSED, NO_PERMISSION, SUCCESS, User, ask, await_catalog, mqadmin, restart_namesrv,
+    run_mqadmin, tools_home)
 from lib.groups import SMALL_FILES, Group, Member, wait_for
 from lib.java_programs import running_apache_mqadmin
 
@@ -17,13 +17,6 @@ KEYS = {**SMALL_FILES, **CLOSED, "catalogBrokerName": "broker-a"}
 CLUSTER = "-c DefaultCluster"
 GET_TOPIC_CONFIG, TOPIC_NOT_EXIST, SERVICE_NOT_AVAILABLE = 351, 17, 14
 ANN, BOB = User("ann", "secret-of-ann"), User("bob", "secret-of-bob")
-
-
-def await_catalog(group: Group, groups: int) -> None:
-    def all_follow() -> bool:
-        status = run_mqadmin(group, f"catalogStatus {CLUSTER}", ADMIN.environment())
-        return status.returncode == 0 and status.stdout.count("\n") == 1 + groups
-    wait_for("a catalog that each group follows", all_follow)
 
 
 def send(user: User, member: Member) -> int:

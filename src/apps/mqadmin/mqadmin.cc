@@ -38,7 +38,7 @@ std::vector<Subject> AllSubjects() {
   return {BrokerSubject(), NameServerSubject(), ControllerSubject(), CatalogSubject(),
           TopicSubject(),  GroupSubject(),      ClientSubject(),     ProgressSubject(),
           OffsetSubject(), QuerySubject(),      ReadingSubject(),    SendingSubject(),
-          ExportSubject(), AccessSubject(),     ScalingSubject(), ClusterFileSubject()};
+          ExportSubject(), AccessSubject(),     ScalingSubject(),    ClusterFileSubject()};
 }
 
 // Apache's takes a name in any case.

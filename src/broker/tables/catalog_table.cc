@@ -86,7 +86,7 @@ int64_t CatalogTable::Digest(const std::string& broker) const {
 }
 
 void CatalogTable::ApplyChange(CatalogChange change, const RecordInfo& /*record*/) {
-  if (change.clear) Clear();
+  if (change.clear) Reset();
   for (CatalogEntry& entry : change.entries) {
     if (!IsNews(entry)) continue;
     // CATALOG-13. If the group returns, it brings its entries back.
@@ -123,7 +123,7 @@ void CatalogTable::EraseTopicsOf(const std::string& broker) {
   digests_.erase(broker);
 }
 
-void CatalogTable::Clear() {
+void CatalogTable::Reset() {
   id_ = 0;
   is_new_group_ = false;
   cursor_ = {};
@@ -143,7 +143,7 @@ CatalogState CatalogTable::CopyState() const {
 }
 
 void CatalogTable::ReplaceState(CatalogState state) {
-  Clear();
+  Reset();
   id_ = state.id;
   is_new_group_ = state.is_new_group;
   cursor_ = std::move(state.cursor);

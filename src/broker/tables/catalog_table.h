@@ -135,7 +135,7 @@ class CatalogTable final : public Table<CatalogChange, CatalogState> {
   void ReplaceState(CatalogState state) override;
   void Put(CatalogEntry entry, int64_t position);
   void EraseTopicsOf(const std::string& broker);
-  void Clear();
+  void Reset();
 
   const std::string own_name_;
   int64_t id_ = 0;

@@ -64,7 +64,7 @@ struct Reading {
 Result<Reading> ReadWholeCluster(Context& ctx, Session& s, const Tables& tables,
                                  std::string_view otherwise) {
   Reading reading;
-  RMQ_TRY(reading.masters, s.OfCluster(ctx, s.args.Text("c"), Roles::kMasters));
+  RMQ_TRY(reading.masters, s.OfCluster(ctx, s.args.Text("c"), Roles::kMasters, IfVanished::kFail));
   if (!s.out.failed()) reading.cluster = FetchCluster(ctx, s, reading.masters, tables);
   if (!s.out.failed()) return reading;
   return Fail(ErrorCode::kUnavailable,
