@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 
 #include "client/admin/admin.h"
@@ -135,16 +136,19 @@ bool Growth::Shrink(Context& ctx) {
     const int broker = *std::next(faults_.present().begin(),
                                   static_cast<int>(draws.Draw("growth: goes", turn, 2)));
     // CatalogChanges makes topics at single groups, and sends nothing to them.
-    const client::DrainOptions options{.group = NameOfGroup(broker),
-                                       .include_ordered = true,
-                                       .move = draws.Chance("growth: move", turn, 1, 2),
-                                       .quiet = seconds(35),
-                                       .ignore = {"topic"}};
+    client::DrainOptions options{.group = NameOfGroup(broker),
+                                 .include_ordered = true,
+                                 .move = draws.Chance("growth: move", turn, 1, 2),
+                                 .quiet = seconds(35),
+                                 .ignore = {"topic"}};
     const std::string& name = options.group.broker_name;
     const auto drain = [&]() -> Result<void> {
       if (!options.move) RMQ_TRY(MoveCatalogAwayFrom(ctx, broker));
       RMQ_TRY(const client::DrainReport report, client::DrainOnce(ctx, *client_, options));
       if (report.may_go()) return {};
+      // Dead letters do not go by waiting.
+      options.move |= std::ranges::all_of(
+          report.left, [](const auto& item) { return item.kind == "deadLetters"; });
       return Fail(ErrorCode::kUnavailable, "left: " + wire::ToJson(report.left));
     };
     if (!Insist(ctx, "draining " + name, drain)) return false;

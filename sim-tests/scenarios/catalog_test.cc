@@ -221,6 +221,18 @@ SIM_TEST(Catalog, AForgottenGroupIsNotWaitedForAndKeepsItsMessagesIfItReturns) {
   EXPECT_EQ(s.Send(1, "orders"), 1);
 }
 
+// CATALOG-13. Seed 73000093: the command succeeded, and the group stayed a member for ever.
+SIM_TEST(Catalog, ForgettingAGroupFailsWhileNoMasterAnswers) {
+  CatalogScenario s(ctx, sim, 2);
+  s.StartAll();
+  s.Kill(0);
+  s.Kill(1);
+  EXPECT_THAT(s.Run("forgetBrokerGroup -c sim -b b1").err, HasSubstr("no master says"));
+  s.Start(0);
+  s.Ok("forgetBrokerGroup -c sim -b b1");
+  EXPECT_THAT(s.Ok("catalogStatus -c sim"), testing::Not(HasSubstr("b1")));
+}
+
 // --- turning it on and off ---
 
 // CATALOG-10.

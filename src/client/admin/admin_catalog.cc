@@ -33,8 +33,8 @@ Result<wire::CatalogDifferences> ManageCatalog(Context& ctx, ClientInstance& cli
                                               fmt::format("catalog: {}", action));
 }
 
-std::optional<FoundCatalog> FindCatalog(Context& ctx, ClientInstance& client,
-                                        const std::vector<BrokerNode>& masters) {
+Result<std::optional<FoundCatalog>> FindCatalog(Context& ctx, ClientInstance& client,
+                                                const std::vector<BrokerNode>& masters) {
   std::optional<wire::CatalogStatus> first;
   runtime::Cancellation answered;
   Context timed = ctx.WithTimeout(kFindCatalogTimeout);
@@ -50,7 +50,10 @@ std::optional<FoundCatalog> FindCatalog(Context& ctx, ClientInstance& client,
     }
     return status;
   }));
-  if (!first.has_value() || first->members.empty()) return std::nullopt;
+  if (!first.has_value()) {
+    return Fail(ErrorCode::kUnavailable, "no master says whether the cluster has a catalog");
+  }
+  if (first->members.empty()) return std::nullopt;
   FoundCatalog found{.keeper_name = first->keeper, .members = first->members};
   const auto keeper = std::ranges::find(masters, found.keeper_name, &BrokerNode::name);
   if (keeper != masters.end()) found.keeper = *keeper;

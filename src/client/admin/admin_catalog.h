@@ -23,9 +23,10 @@ struct FoundCatalog {
   std::optional<BrokerNode> keeper;  // empty: it is away
   std::vector<std::string> members;
 };
-// Empty: the first of a cluster's `masters` to answer has joined none, or none answers in a second.
-std::optional<FoundCatalog> FindCatalog(Context& ctx, ClientInstance& client,
-                                        const std::vector<BrokerNode>& masters);
+// Empty: the first of a cluster's `masters` to answer has none. kUnavailable: none answers in a
+// second.
+Result<std::optional<FoundCatalog>> FindCatalog(Context& ctx, ClientInstance& client,
+                                                const std::vector<BrokerNode>& masters);
 
 // CATALOG-9: a group that is away, at an address under which the calls that read, change and delete
 // topics reach its part of the catalog. All other calls fail there.

@@ -83,7 +83,7 @@ std::string RoughDuration(int64_t ms) {
 // CATALOG-9. Without a keeper the brokers refuse the change, and say why.
 void GoThroughCatalog(Context& ctx, ClientInstance& client, const ChangeScope& scope,
                       const std::vector<BrokerNode>& masters, ChangeTargets& targets) {
-  const std::optional<FoundCatalog> catalog = FindCatalog(ctx, client, masters);
+  const auto catalog = FindCatalog(ctx, client, masters).value_or(std::nullopt);
   if (!catalog.has_value() || !catalog->keeper.has_value()) return;
   const BrokerNode& keeper = *catalog->keeper;
   const auto is_member = [&](const BrokerNode& broker) {
@@ -107,9 +107,14 @@ void GoThroughCatalog(Context& ctx, ClientInstance& client, const ChangeScope& s
 }
 
 // CATALOG-13.
-Result<void> ForgetInCatalog(Context& ctx, ClientInstance& client, const wire::ClusterInfo& info,
+Result<void> ForgetInCatalog(Context& ctx, ClientInstance& client, const wire::ClusterView& view,
                              const std::string& cluster, const std::string& broker_name) {
-  const auto catalog = FindCatalog(ctx, client, MastersOf(info, cluster));
+  const bool is_last_group =
+      !view.registered.cluster_addr_table.contains(cluster) &&
+      std::ranges::count(view.vanished, cluster, &wire::VanishedGroup::cluster) == 1 &&
+      std::ranges::count(view.vanished, broker_name, &wire::VanishedGroup::name) == 1;
+  if (is_last_group) return {};
+  RMQ_TRY(const auto catalog, FindCatalog(ctx, client, MastersOf(view.registered, cluster)));
   if (!catalog.has_value() || std::ranges::count(catalog->members, broker_name) == 0) return {};
   if (!catalog->keeper.has_value()) {
     return Fail(ErrorCode::kUnavailable,
@@ -230,7 +235,7 @@ Result<Gathered<std::vector<std::string>>> ForgetBrokerGroup(Context& ctx, Clien
     }
     remembering.push_back(servers[i]);
   }
-  RMQ_TRY(ForgetInCatalog(ctx, client, MergeViews(views).registered, cluster, broker_name));
+  RMQ_TRY(ForgetInCatalog(ctx, client, MergeViews(views), cluster, broker_name));
   const wire::ForgetBrokerGroupRequestHeader header{.cluster = cluster, .broker_name = broker_name};
   const auto told = AskEach(ctx, remembering, [&](Context& own, const std::string& server) {
     return TellServer(own, client, server, wire::MakeRequest(wire::kForgetBrokerGroup, header),
