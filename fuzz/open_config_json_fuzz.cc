@@ -45,7 +45,7 @@ std::pair<std::string, std::string> LoadChangeAndWrite(Context& ctx, sim::Simula
   const Result<void> loaded = metadata.Load(ctx);
   if (!loaded.has_value()) Violation(fmt::format("not again: {}", loaded.error().ToString()));
   std::string before = tables.Text(ctx);
-  metadata.AdoptStoredTopics([](const std::string&) { return false; });
+  metadata.AdoptStoredTopics();
   Expect(metadata.BecomeMaster(ctx, /*term=*/0, /*diverged=*/false).has_value(), "no master");
   metadata.log().BecomeReplica();  // A master's file would lack a commit without a record.
   metadata.topics().RegistrationChanged();

@@ -116,7 +116,9 @@ class CatalogScenario {
   // -1: it has no such topic.
   int ReadQueues(int broker, const std::string& topic) {
     const auto config = client::FetchTopicConfig(ctx_, *client_, at(broker).address, topic);
-    if (!config.has_value()) EXPECT_EQ(config.error().code(), ErrorCode::kNotFound);
+    if (!config.has_value()) {
+      EXPECT_EQ(config.error().code(), ErrorCode::kNotFound);
+    }
     return config.has_value() ? config->read_queue_nums : -1;
   }
   bool IsOrdered(int broker, const std::string& group) {
