@@ -25,7 +25,8 @@ SIM_TEST(Store, ListsItsFilesAndAUnitLeadsToItsRecord) {
   EXPECT_EQ(store["directories.0.files.0.name"], "00000000000000000000");
   EXPECT_EQ(store["directories.2.files.0.name"], "00000000000000000000");
   EXPECT_EQ(record["place"], "broker-a/orders/0/1");
-  EXPECT_EQ(record["next"], units["units.1.position"]);
+  EXPECT_EQ(std::stoll(record["next"]),
+            std::stoll(units["units.0.position"]) + std::stoll(units["units.0.size"]));
   EXPECT_EQ(record["fields.1.hex"], "daa320a7");
   EXPECT_EQ(record["fields.15.hex"], "6d31");
   EXPECT_EQ(record["fields.17.hex"], "6f7264657273");

@@ -189,7 +189,7 @@ bool HasTls(uint64_t seed) {
 
 // SWARM-80. It is no draw, for the same reason.
 bool Grows(uint64_t seed) {
-  return MixBits(seed ^ 0x67726f77) % 16 == 0;
+  return seed % 16 == 9;
 }
 
 // TWIN-3.

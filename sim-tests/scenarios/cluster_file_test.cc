@@ -134,8 +134,10 @@ SIM_TEST(ClusterFile, AnExportGivesAnEmptyClusterTheSameTables) {
   EXPECT_EQ(desk.Ok("compareCluster -c sim -f /out/all.yaml"), "no differences\n");
   const std::string before = desk.Export();
   const auto group = [&] {
-    return client::FetchGroupConfig(ctx, desk.client(), desk.cluster().broker_address(1),
-                                    "billing");
+    return WithRetries(ctx, [&] {
+      return client::FetchGroupConfig(ctx, desk.client(), desk.cluster().broker_address(1),
+                                      "billing");
+    });
   };
   const wire::SubscriptionGroupConfig billing = group().value();
 

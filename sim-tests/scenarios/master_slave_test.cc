@@ -598,6 +598,28 @@ SIM_TEST(MasterSlave, ASlaveWhoseEndHasExpiredAtTheMasterCopiesTheLogAnew) {
   EXPECT_TRUE(pair.AwaitEqualLogs(0, 1));
 }
 
+// HA-16. Seed 12: it began a log of its own, which the former master could never follow.
+SIM_TEST(MasterSlave, ASlaveThatHasDroppedItsLogAndIsPromotedWaitsForTheFormerMaster) {
+  ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});
+  ExpireTheEndOfTheSlave(ctx, pair);
+  sim::Disk& disk = pair.group().machine(1).disk();
+  disk.SetThrottle(/*operations_per_second=*/10, /*bytes_per_second=*/0);
+  pair.group().Start(1);
+  ASSERT_TRUE(
+      WaitUntil(ctx, seconds(60), [&] { return !pair.group().LogOf(1).contains("old-0"); }));
+  pair.group().Kill(0);
+  disk.SetThrottle(0, 0);
+  pair.SleepFor(seconds(5));
+  pair.group().Kill(1);
+  pair.group().Designate(1);
+  pair.group().Start(1);
+  EXPECT_EQ(pair.AwaitMaster(), -1);
+
+  pair.group().Start(0);
+  ASSERT_EQ(pair.AwaitMaster(1), 1);
+  EXPECT_THAT(pair.group().LogOf(1), testing::HasSubstr("missed-599"));
+}
+
 // HA-16, HA-21.
 SIM_TEST(MasterSlave, AMasterThatHasDroppedItsLogToRecoverAnotherDoesNotServeWithoutIt) {
   ReplicaScenario pair(ctx, sim, {.mode = GroupMode::kAsyncMaster, .size = 2});

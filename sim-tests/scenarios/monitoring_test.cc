@@ -6,6 +6,7 @@
 #include <sstream>
 
 #include "base/source_path_for_test.h"
+#include "broker/broker.h"
 #include "controller/controller_for_test.h"
 #include "harness/cluster/proxies.h"
 #include "metrics/scrape_for_test.h"
@@ -225,6 +226,19 @@ SIM_TEST(Monitoring, DashboardAlertsAndManualNameWhatIsExported) {
   pair.SleepFor(seconds(1));
   exported.merge(metrics::Scrape(ctx, sim.runtime(), {machine.ip(), 5557}).families);
   sim.Kill(watched);
+
+  sim::Process& keeper = sim.Start(machine, "keeper", [](Context& own, runtime::Runtime& world) {
+    (void)broker::RunBroker(own, world,
+                            {.overrides = {{"metricsExporterType", "PROM"},
+                                           {"brokerName", "keeper"},
+                                           {"catalogBrokerName", "keeper"},
+                                           {"namesrvAddr", "127.0.0.1:9876"},
+                                           {"storePathRootDir", "/store"},
+                                           {"mappedFileSizeCommitLog", "65536"}}});
+  });
+  pair.SleepFor(seconds(10));
+  exported.merge(metrics::Scrape(ctx, sim.runtime(), {machine.ip(), 5557}).families);
+  sim.Kill(keeper);
 
   controller::TestController controller(ctx, sim);
   ASSERT_EQ(controller.Start({{"metricsExporterType", "PROM"}}), "");

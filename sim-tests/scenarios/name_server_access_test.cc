@@ -123,7 +123,7 @@ class GuardedNameServer {
   }
   wire::ResponseCode CodeAt(const std::string& address, const access::Credentials& user,
                             wire::RemotingCommand request) {
-    access::SignerFor(user)(request);
+    if (!user.empty()) access::SignerFor(user)(request);
     Context timed = ctx_.WithTimeout(seconds(5));
     return caller_.Call(timed, address, std::move(request)).value().response_code();
   }

@@ -183,8 +183,8 @@ Result<CommonPrefix> LogCopier::CompareWithoutEpochs(Context& ctx, const History
     if (!node_.log.has_messages()) return CommonPrefix{.epoch_count = 0, .end = own.begin};
     RMQ_REACHED("ha: two logs have no history in common");
     return Fail(ErrorCode::kInvalidArgument,
-                fmt::format("its log ({} to {}) is unrelated to this one ({} to {}); {}",
-                            other.begin, other.end, own.begin, own.end, kKeepBothStoresAdvice));
+                fmt::format("its log (from {} on) is unrelated to this one ({} to {}); {}",
+                            other.begin, own.begin, own.end, kKeepBothStoresAdvice));
   };
   if (end > other.end) return unrelated();
   const int64_t from = std::max({own.begin, other.begin, end - kComparedBytes});

@@ -47,6 +47,15 @@ Result<void> MasterRecovery::Run(Context& ctx, std::vector<MemberStatus> found,
                     "slave, or remove recoverFromSlave",
                     options.recover_from));
   }
+  // HA-16. As a master it would begin a log that the former one can never follow.
+  const bool awaits_copy =
+      node_.state.copied_group_id != 0 && node_.state.epochs.empty() && !node_.log.has_messages();
+  if (awaits_copy && found.empty() && !accepts_loss_) {
+    return Fail(ErrorCode::kUnavailable,
+                fmt::format("this broker was promoted before it had copied any of its master's "
+                            "log. Start the former master, or {}",
+                            store::kAcceptDataLossHint));
+  }
   // One slave alone has had that end. The others would truncate it.
   if (!IsEndWithinReach(found)) RMQ_TRY(CheckQuorumIsMet(found, expected(), /*copies=*/1));
   std::ranges::stable_sort(found, [](const MemberStatus& a, const MemberStatus& b) {
