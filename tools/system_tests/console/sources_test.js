@@ -57,7 +57,11 @@ test("row 50: Chinese has each sentence of a finding, and no other", async () =>
   const sentences = (all) => [...new Set(all)].filter((text) => text.endsWith(".")).sort();
   assert.deepEqual(
     sentences(Object.keys(await read("zh_findings.js")).map(withoutValues)),
-    sentences(["findings.cc", "catalog_findings.cc", "differences.cc", "refusal_findings.cc"].flatMap(literalsOf)),
+    sentences(
+      ["findings.cc", "catalog_findings.cc", "differences.cc", "refusal_findings.cc"].flatMap(
+        literalsOf,
+      ),
+    ),
   );
 });
 
