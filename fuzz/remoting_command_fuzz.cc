@@ -7,7 +7,7 @@
 #include "wire/header_encoding.h"
 #include "wire/pull_headers.h"
 #include "wire/remoting_command.h"
-#include "wire/send_headers.h"
+#include "wire/send_run.h"
 
 namespace {
 
@@ -42,6 +42,20 @@ void CheckShortcuts(const Bytes& frame) {
   RMQ_ASSERT(EncodeFrame(quick) == EncodeFrame(slow));
 }
 
+// WIRE-20.
+void CheckSendsInPlace(rmq::Slice input) {
+  SendRun run;
+  run.Add(Bytes::Copy(input.first(SendRun::SizeOfSendsIn(input, kMaxFrameSize))));
+  for (const Send& send : run.sends()) {
+    const RemotingCommand command = DecodeFrame(run.Share(send.frame)).value();
+    RMQ_ASSERT(!command.IsResponse());
+    RMQ_ASSERT(command.request_code() == send.code);
+    RMQ_ASSERT(command.opaque == send.opaque);
+    RMQ_ASSERT(command.ext_fields.Find(kProxiedField).has_value() == send.is_proxied);
+    RMQ_ASSERT(ViewSendMessageHeader(command).value() == send.header);
+  }
+}
+
 void ReadHeaders(const RemotingCommand& command) {
   if (const auto send = DecodeSendMessageHeader(command)) {
     ExtFields fields;
@@ -60,6 +74,7 @@ void ReadHeaders(const RemotingCommand& command) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const rmq::Slice input(reinterpret_cast<const std::byte*>(data), size);
   CheckShortcuts(Bytes::Copy(input));
+  CheckSendsInPlace(input);
   const auto frame_size = PeekFrameSize(input);
   const auto command = DecodeFrame(Bytes::Copy(input));
   if (!command.has_value()) return 0;

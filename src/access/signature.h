@@ -16,7 +16,7 @@ namespace rmq::access {
 inline constexpr std::string_view kUserField = "AccessKey";
 inline constexpr std::string_view kSignatureField = "Signature";
 // A proxy adds it to what its client has signed: see Proxied.
-inline constexpr std::string_view kProxiedField = "proxiedFor";
+using wire::kProxiedField;
 
 std::string UpperHexOf(std::string_view bytes);
 

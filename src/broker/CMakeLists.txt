@@ -59,6 +59,7 @@ rmq_library(NAME broker
     monitor.cc
     produce/reply_processor.cc
     produce/retry_processor.cc
+    produce/send_outcomes.cc
     produce/send_processor.cc
     role_session.cc
     scaling/adoption.cc
@@ -100,7 +101,6 @@ rmq_library(NAME broker
     guard/rights.cc
     admin/user_admin.cc
     admin/resource_use.cc
-    produce/prepared_send.cc
     common/wait_until_readable.cc
     admin/lag_scope.cc
     pop/pop_target.cc

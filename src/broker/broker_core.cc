@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/marks.h"
-#include "broker/produce/prepared_send.h"
 #include "wire/client_headers.h"
 
 namespace rmq::broker {
@@ -44,8 +43,7 @@ BrokerCore::BrokerCore(runtime::Runtime& own_runtime, BrokerConfig& own_config,
       store(std::move(open_store)),
       network(runtime, "network",
               {.count = std::clamp(config.network_threads, 0, kMostNetworkThreads),
-               .move_after = config.network_thread_after,
-               .prepare = PrepareIfSend}),
+               .move_after = config.network_thread_after}),
       answers_budget(runtime.executor(), config.EighthOfMemory(runtime.machine_memory())),
       clients(runtime.executor(),
               [this](std::string_view name, const ConsumerGroup& group) {

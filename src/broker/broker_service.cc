@@ -35,7 +35,7 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       transactions_(self, *core.store, intake_, core.metadata.offsets(), core.clients, core.stats,
                     core.guard),
       background_(self.runtime, *core.store, {&delays_, &timed_, &transactions_}),
-      send_(self, intake_, core.metadata, changes_, core.stats),
+      send_(self, intake_, core.metadata, changes_, core.stats, dispatcher_),
       retries_(self, *core.store, intake_, core.metadata, core.rewinder, core.stats),
       replies_(self, intake_, core.metadata.topics(), core.clients, peers),
       group_copier_(self, core.metadata, peers),

@@ -45,6 +45,12 @@ class BrokerService {
   void HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) {
     dispatcher_.Dispatch(connection, std::move(request));
   }
+  // False at a replica, and while the broker stops.
+  [[nodiscard]] bool stores_sends() const { return is_master() && !leaving_; }
+  // REQUIRES: stores_sends().
+  void HandleSends(const ConnectionPtr& connection, wire::SendRun run) {
+    send_.HandleSends(connection, std::move(run));
+  }
   void ConnectionClosed(remoting::Connection& connection);
   bool is_master() const { return self_.role.master(); }
   // Whether this is a replica, and such a request of a client is for its master (HA-80).

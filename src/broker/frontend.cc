@@ -42,7 +42,8 @@ Result<uint16_t> Frontend::Listen(Context& ctx) {
   const remoting::ServerOptions options{
       .connection = {.idle_timeout = seconds(core_.config.idle_seconds),
                      .executors = &core_.network,
-                     .budget = &core_.answers_budget},
+                     .budget = &core_.answers_budget,
+                     .sends = this},
       .max_connections = static_cast<size_t>(core_.config.max_connections),
       .max_connections_per_address =
           static_cast<size_t>(core_.config.access.max_connections_per_address),
@@ -131,6 +132,19 @@ void Frontend::HandleRequest(const ConnectionPtr& connection, wire::RemotingComm
   const bool would_overtake =
       held_by_connection_.contains(connection->id()) && serving_ && IsForMaster(pending);
   if (would_overtake || !Route(pending)) Hold(std::move(pending));
+}
+
+void Frontend::HandleSends(const ConnectionPtr& connection, wire::SendRun run) {
+  if (serving_ && service_->stores_sends()) {
+    core_.guard.Admit(*connection, run);
+    service_->HandleSends(connection, std::move(run));
+    return;
+  }
+  // They are forwarded, held or refused one by one. One that waits keeps only its own frame.
+  for (const wire::Send& send : run.sends()) {
+    if (connection->closed()) return;
+    HandleRequest(connection, wire::DecodeFrame(Bytes::Copy(send.frame)).value());
+  }
 }
 
 // REQUIRES: serving_.

@@ -16,7 +16,7 @@
 
 namespace rmq::broker {
 
-class Frontend final : private remoting::RequestHandler {
+class Frontend final : private remoting::RequestHandler, private remoting::SendHandler {
  public:
   // `core` outlives it.
   explicit Frontend(BrokerCore& core);
@@ -41,6 +41,7 @@ class Frontend final : private remoting::RequestHandler {
 
  private:
   void HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) override;
+  void HandleSends(const ConnectionPtr& connection, wire::SendRun run) override;
   void ConnectionClosed(remoting::Connection& connection) override;
   // A message that may be sent fits a frame, and so does one that was taken before.
   [[nodiscard]] uint32_t MaxFrameSize() const override {

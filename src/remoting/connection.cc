@@ -129,6 +129,10 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   void DeferDone(Done done, Result<RemotingCommand> result);
 
   void Received(RemotingCommand&& command, size_t frame_size) override;
+  [[nodiscard]] bool TakesSendRuns() const override {
+    return options_.sends != nullptr && !is_stranger_;
+  }
+  void ReceivedSends(wire::SendRun run) override;
   void TurnEnded() override;
   void Written() override { PauseOrResume(); }
   void Ended(const Error& why) override;
@@ -200,6 +204,11 @@ void Connection::Impl::Received(RemotingCommand&& command, size_t frame_size) {
     CopyOutOfFrame(command);
   }
   if (!ending_) handler_.HandleRequest(self_->shared_from_this(), std::move(command));
+}
+
+void Connection::Impl::ReceivedSends(wire::SendRun run) {
+  load_in_turn_ += static_cast<int64_t>(run.sends().size() + run.size_bytes() / kBytesOfARequest);
+  if (!ending_) options_.sends->HandleSends(self_->shared_from_this(), std::move(run));
 }
 
 // CONN-17.
@@ -528,6 +537,14 @@ void Connection::Reply(const RemotingCommand& request, RemotingCommand response,
   response.opaque = request.opaque;
   response.flag |= RemotingCommand::kResponseFlag;
   impl_->Send(std::move(response), std::move(body));
+}
+
+std::string& Connection::Tail() {
+  return impl_->line_->Tail();
+}
+void Connection::Appended(size_t size) {
+  impl_->line_->Appended(size);
+  impl_->PauseOrResume();
 }
 
 Result<RemotingCommand> Connection::Call(Context& ctx, RemotingCommand request) {

@@ -29,6 +29,7 @@
 #include "runtime/network.h"
 #include "runtime/runtime.h"
 #include "wire/remoting_command.h"
+#include "wire/send_run.h"
 
 namespace rmq::remoting {
 
@@ -36,6 +37,7 @@ class BadFrameLog;
 class Connection;
 class NetworkExecutors;
 class OutboundBudget;
+class SendHandler;
 
 struct ConnectionOptions {
   seconds idle_timeout{120};
@@ -47,6 +49,7 @@ struct ConnectionOptions {
   // CONN-17: where its bytes are read and written once it is busy. Null: where it is.
   NetworkExecutors* executors = nullptr;
   OutboundBudget* budget = nullptr;  // CONN-27; may be null
+  SendHandler* sends = nullptr;      // CONN-21. Null: sends come as commands, too.
 };
 
 // What arrives at a connection. Called from the run queue; must not suspend: work that may suspend
@@ -62,6 +65,14 @@ class RequestHandler {
   // Of what is received and sent; may change. A frame that only announces to be large costs
   // nothing.
   virtual uint32_t MaxFrameSize() const { return wire::kMaxFrameSize; }
+};
+
+// Gets sends in runs, in order with the requests that the RequestHandler gets. That one still gets
+// the sends of a stranger, and those with an unusual spelling.
+class SendHandler {
+ public:
+  virtual ~SendHandler() = default;
+  virtual void HandleSends(const std::shared_ptr<Connection>& connection, wire::SendRun run) = 0;
 };
 
 class Connection : public std::enable_shared_from_this<Connection> {
@@ -84,6 +95,17 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // than a frame may be becomes a SYSTEM_ERROR that says so.
   void Reply(const wire::RemotingCommand& request, wire::RemotingCommand response,
              std::vector<Bytes> body = {});
+
+  // Answers with the whole frames, at least one, that `append(std::string&)` adds to what waits to
+  // be written. It must not call this connection.
+  template <typename Append>
+  void ReplyWithFrames(const Append& append) {
+    if (closed()) return;
+    std::string& tail = Tail();
+    const size_t before = tail.size();
+    append(tail);
+    Appended(tail.size() - before);
+  }
 
   // Sends a request and waits for its answer, whatever its response code. Sets the opaque. Errors:
   // kDeadlineExceeded or kCancelled (outcome unknown), kConnectionReset (outcome unknown),
@@ -135,6 +157,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   friend class Client;
   class Impl;
   explicit Connection(std::unique_ptr<Impl> impl);
+  std::string& Tail();
+  void Appended(size_t size);
   // Waits, whatever `ctx` says, until no callback of CallAsync is on its way. REQUIRES: closed.
   void WaitForCallbacks(Context& ctx);
   std::unique_ptr<Impl> impl_;

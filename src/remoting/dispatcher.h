@@ -72,6 +72,8 @@ class Dispatcher : private Request::Observer {
                  UniqueFunction<Answer(Context&, Request&)> work);
 
   const RequestStats& stats() const { return stats_; }
+  // For requests that pass the dispatcher by.
+  RequestStats& stats() { return stats_; }
 
  private:
   const RequestEntry* Find(wire::RequestCode code) const;

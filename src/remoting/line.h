@@ -7,12 +7,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <string>
 #include <vector>
 
 #include "base/bytes.h"
 #include "base/result.h"
 #include "base/time.h"
 #include "wire/remoting_command.h"
+#include "wire/send_run.h"
 
 namespace rmq::remoting {
 
@@ -30,6 +32,9 @@ class Line {
    public:
     virtual ~Owner() = default;
     virtual void Received(wire::RemotingCommand&& command, size_t frame_size) = 0;
+    // CONN-21: whether it wants sends in runs. Those that no run takes still come as commands.
+    [[nodiscard]] virtual bool TakesSendRuns() const = 0;
+    virtual void ReceivedSends(wire::SendRun run) = 0;
     // Follows the last Received of a turn.
     virtual void TurnEnded() = 0;
     // outbound_bytes() may have fallen.
@@ -44,7 +49,10 @@ class Line {
 
   // `body` follows command.body on the wire. REQUIRES: the command fits a frame.
   virtual void Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) = 0;
-  // A paused line calls no Received, and soon stops reading.
+  // A text to append whole frames to. Appended follows at once, with their size.
+  virtual std::string& Tail() = 0;
+  virtual void Appended(size_t size) = 0;
+  // A paused line delivers nothing, and soon stops reading.
   virtual void SetPaused(bool paused) = 0;
   // Writes what is queued, then ends the stream.
   virtual void EndAfterWrites() = 0;

@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 #include <utility>
+#include <variant>
 
 #include "base/intrusive_list.h"
 #include "base/marks.h"
@@ -16,7 +17,6 @@ namespace {
 
 using runtime::Executor;
 using wire::RemotingCommand;
-using Prepare = decltype(NetworkExecutors::Options::prepare);
 
 // What a header counts as until it is encoded.
 constexpr size_t kHeaderEstimate = 256;
@@ -26,6 +26,16 @@ struct Orders {
   struct Outgoing {
     RemotingCommand command;
     std::vector<Bytes> body;
+    std::string frames;  // If there are any, they stand in place of the command.
+
+    void SendTo(Line& line) {
+      if (frames.empty()) {
+        line.Send(std::move(command), std::move(body));
+        return;
+      }
+      line.Tail() += frames;
+      line.Appended(frames.size());
+    }
   };
   std::vector<Outgoing> outgoing;
   uint64_t sent_sum = 0;       // the estimated bytes of all commands, these too
@@ -38,7 +48,7 @@ struct Orders {
 // The other way.
 struct Report {
   struct Incoming {
-    RemotingCommand command;
+    std::variant<RemotingCommand, wire::SendRun> content;
     size_t size;
   };
   std::vector<Incoming> incoming;
@@ -69,11 +79,13 @@ class MovedLine final : public AwayLine,
   MovedLine(Executor& home, Executor& network, size_t& line_count, Owner& owner, Limits limits)
       : home_(home), network_(network), line_count_(line_count), owner_(owner), limits_(limits) {}
 
-  void Start(StreamLine::State state, Prepare prepare);
+  void Start(StreamLine::State state);
   void Take(Report report);
   void PostSoon();
 
   void Send(RemotingCommand&& command, std::vector<Bytes>&& body) override;
+  std::string& Tail() override { return orders_.outgoing.emplace_back().frames; }
+  void Appended(size_t size) override;
   void SetPaused(bool paused) override;
   void EndAfterWrites() override;
   void Close() override;
@@ -115,13 +127,12 @@ class MovedLine final : public AwayLine,
 // The half on the network executor.
 class FarEnd final : public Line::Owner {
  public:
-  FarEnd(Executor& home, std::weak_ptr<MovedLine> near, Limits limits, Prepare prepare,
-         uint32_t max_frame_size)
+  FarEnd(Executor& home, std::weak_ptr<MovedLine> near, Limits limits, const Line::Owner& owner)
       : home_(home),
         near_(std::move(near)),
         limits_(limits),
-        prepare_(prepare),
-        max_frame_size_(max_frame_size) {}
+        takes_send_runs_(owner.TakesSendRuns()),
+        max_frame_size_(owner.MaxFrameSize()) {}
 
   void Start(Executor& executor, StreamLine::State state) {
     closed_ = false;
@@ -136,7 +147,7 @@ class FarEnd final : public Line::Owner {
     sent_sum_ = orders.sent_sum;
     delivered_sum_ = orders.delivered_sum;
     max_frame_size_ = orders.max_frame_size;
-    for (auto& [command, body] : orders.outgoing) line_->Send(std::move(command), std::move(body));
+    for (Orders::Outgoing& outgoing : orders.outgoing) outgoing.SendTo(*line_);
     if (orders.end) line_->EndAfterWrites();
     FollowWindow();
     if (orders.leave) return Leave();
@@ -150,11 +161,12 @@ class FarEnd final : public Line::Owner {
 
  private:
   void Received(RemotingCommand&& command, size_t frame_size) override {
-    if (prepare_ != nullptr && !command.IsResponse()) prepare_(command);
-    if (incoming_.empty()) incoming_.reserve(last_count_);
-    incoming_.emplace_back(std::move(command), frame_size);
-    received_sum_ += frame_size;
-    FollowWindow();
+    Collect({std::move(command), frame_size});
+  }
+  [[nodiscard]] bool TakesSendRuns() const override { return takes_send_runs_; }
+  void ReceivedSends(wire::SendRun run) override {
+    const size_t size = run.size_bytes();
+    Collect({std::move(run), size});
   }
   void TurnEnded() override {
     if (!incoming_.empty()) Post();
@@ -173,6 +185,12 @@ class FarEnd final : public Line::Owner {
   }
   uint32_t MaxFrameSize() const override { return max_frame_size_; }
 
+  void Collect(Report::Incoming&& incoming) {
+    if (incoming_.empty()) incoming_.reserve(last_count_);
+    received_sum_ += incoming.size;
+    incoming_.push_back(std::move(incoming));
+    FollowWindow();
+  }
   void FollowWindow() { line_->SetPaused(received_sum_ - delivered_sum_ > limits_.window); }
 
   void Leave() {
@@ -194,7 +212,7 @@ class FarEnd final : public Line::Owner {
   Executor& home_;
   const std::weak_ptr<MovedLine> near_;  // locked on `home_` alone
   const Limits limits_;
-  const Prepare prepare_;
+  const bool takes_send_runs_;
   uint32_t max_frame_size_;
   std::shared_ptr<StreamLine> line_;
   bool closed_ = false;
@@ -208,10 +226,10 @@ class FarEnd final : public Line::Owner {
   size_t reported_outbound_ = 0;
 };
 
-void MovedLine::Start(StreamLine::State state, Prepare prepare) {
+void MovedLine::Start(StreamLine::State state) {
   ++line_count_;
   last_received_ = home_.Now();
-  far_ = std::make_shared<FarEnd>(home_, weak_from_this(), limits_, prepare, owner_.MaxFrameSize());
+  far_ = std::make_shared<FarEnd>(home_, weak_from_this(), limits_, owner_);
   HandOver(std::move(state));
 }
 
@@ -255,7 +273,7 @@ void MovedLine::GoOnAtHome(StreamLine::State state) {
   const Result<void> joined = state.stream->Join(home_);
   if (!joined.has_value()) return owner_.Ended(joined.error());
   std::shared_ptr<StreamLine> line = StreamLine::Start(home_, std::move(state), owner_);
-  for (auto& [command, body] : orders_.outgoing) line->Send(std::move(command), std::move(body));
+  for (Orders::Outgoing& outgoing : orders_.outgoing) outgoing.SendTo(*line);
   if (orders_.end) line->EndAfterWrites();
   line->SetPaused(paused_);
   Close();
@@ -270,7 +288,11 @@ void MovedLine::Deliver() {
       next_ = 0;
     }
     orders_.delivered_sum += incoming.size;
-    owner_.Received(std::move(incoming.command), incoming.size);
+    if (auto* command = std::get_if<RemotingCommand>(&incoming.content)) {
+      owner_.Received(std::move(*command), incoming.size);
+    } else {
+      owner_.ReceivedSends(std::get<wire::SendRun>(std::move(incoming.content)));
+    }
   }
   if (closed()) return;
   if (ended_.has_value()) return owner_.Ended(*ended_);
@@ -289,6 +311,12 @@ void MovedLine::Send(RemotingCommand&& command, std::vector<Bytes>&& body) {
   orders_.sent_sum += kHeaderEstimate + command.remark.size() + BodySize(command, body);
   if (orders_.outgoing.empty()) orders_.outgoing.reserve(last_outgoing_count_);
   orders_.outgoing.emplace_back(std::move(command), std::move(body));
+  PostSoon();
+}
+
+void MovedLine::Appended(size_t size) {
+  RMQ_ASSERT(size > 0);
+  orders_.sent_sum += size;
   PostSoon();
 }
 
@@ -375,7 +403,7 @@ std::shared_ptr<AwayLine> NetworkExecutors::Adopt(StreamLine::State state, Execu
   const auto line = std::make_shared<MovedLine>(home, thread.executor, thread.line_count, owner,
                                                 Limits(max_outbound_bytes));
   thread.lines.PushBack(*line);
-  line->Start(std::move(state), options_.prepare);
+  line->Start(std::move(state));
   return line;
 }
 

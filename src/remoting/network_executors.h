@@ -37,9 +37,6 @@ class NetworkExecutors {
     // A connection moves when so many of its requests have waited behind others. 0: after its first
     // bytes.
     int64_t move_after = 10'000;
-    // CONN-21: called on a network executor with each request that it has read. It may set the
-    // attachment, and must use no shared state. May be null.
-    void (*prepare)(wire::RemotingCommand& request) = nullptr;
   };
   // How many suit a machine.
   static int32_t CountFor(int32_t processors);

@@ -26,9 +26,9 @@ Request& Request::operator=(Request&& other) noexcept {
   return *this;
 }
 
-Bytes Request::TakeBody() {
+void Request::DropContent() {
   command_.ext_fields = {};
-  return std::exchange(command_.body, Bytes());
+  command_.body = {};
 }
 
 void Request::Reply(wire::RemotingCommand response, std::vector<Bytes> body) {

@@ -49,12 +49,10 @@ class Request {
   Result<Bean> DecodeJson() const {
     return wire::FromJson<Bean>(command_.body);
   }
-  // Moves the body out, and frees the header fields: for requests that wait in large numbers.
-  Bytes TakeBody();
-  // What a network executor has prepared (CONN-21); else null.
-  std::unique_ptr<wire::Attachment> TakeAttachment() {
-    return std::move(command_.attachment.value);
-  }
+  // Frees the header fields and the body: for requests that wait in large numbers.
+  void DropContent();
+  // Passes the duty to answer to the caller. The observer is told nothing.
+  void Release() { answered_ = true; }
   // It has waited as its sender wished (long polling): the time that it takes begins now.
   void Resumed(Tick now) {
     held_ += now - arrived_;

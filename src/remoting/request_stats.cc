@@ -32,19 +32,22 @@ std::string InMilliseconds(nanoseconds time) {
 }  // namespace
 
 void RequestStats::Add(const Request& request, wire::ResponseCode answer, Tick now) {
-  const nanoseconds took = now - request.arrived();
   const Kind kind{.request_code = request.command().code,
                   .answer = answer,
                   .oneway = request.command().IsOneway(),
                   .held = request.held() > nanoseconds(0)};
-  times_[kind].Add((took + request.held()) / microseconds(1));
+  Add(kind, now - request.arrived(), request.held(), 1);
+}
+
+void RequestStats::Add(const Kind& kind, nanoseconds took, nanoseconds held, int64_t count) {
+  times_[kind].Add((took + held) / microseconds(1) * count, count);
 
   Counters& counters = by_code_[kind.request_code];
-  ++counters.count;
-  if (IsFailure(answer)) ++counters.failed;
+  counters.count += count;
+  if (IsFailure(kind.answer)) counters.failed += count;
   counters.longest = std::max(counters.longest, took);
   const auto us = static_cast<uint64_t>(std::max<int64_t>(took / microseconds(1), 0));
-  ++counters.by_time[std::min<size_t>(std::bit_width(us), kClassCount - 1)];
+  counters.by_time[std::min<size_t>(std::bit_width(us), kClassCount - 1)] += count;
 }
 
 nanoseconds RequestStats::Counters::Quantile(double quantile) const {

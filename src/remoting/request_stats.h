@@ -29,6 +29,8 @@ class RequestStats {
 
   // `request` is being answered.
   void Add(const Request& request, wire::ResponseCode answer, Tick now);
+  // `count` requests that were not held have each taken `took`.
+  void Add(const Kind& kind, nanoseconds took, int64_t count) { Add(kind, took, {}, count); }
 
   // Unlike those of Describe, these include the time for which a request was held.
   const std::map<Kind, Times>& times() const { return times_; }
@@ -50,6 +52,8 @@ class RequestStats {
     // The upper bound of the class that `quantile` of all requests lie in or below.
     nanoseconds Quantile(double quantile) const;
   };
+  void Add(const Kind& kind, nanoseconds took, nanoseconds held, int64_t count);
+
   std::map<int32_t, Counters> by_code_;
   std::map<Kind, Times> times_;
 };

@@ -60,7 +60,7 @@ void StreamLine::ScheduleRead() {
 
 void StreamLine::Read() {
   if (!reads()) return;
-  if (!unread_.empty()) Take(std::exchange(unread_, Bytes()).view());
+  if (!unread_.empty()) Take({}, std::exchange(unread_, Bytes()).view());
   for (int i = 0; i < kReadsPerTurn && reads(); ++i) {
     if (!ReadOnce()) break;
   }
@@ -89,31 +89,62 @@ bool StreamLine::ReadOnce() {
   }
   last_received_ = last_activity_ = executor_.Now();
   if (room.empty()) {
-    Take(into.first(*read));
+    Take({}, into.first(*read));
   } else if (Bytes frame = state_.reader.Filled(*read); !frame.empty()) {
-    Deliver(std::move(frame));
+    Take(std::move(frame), {});
   }
   // A short read has most likely emptied the socket: asking again would be a call for nothing.
   return *read == into.size();
 }
 
-void StreamLine::Take(Slice received) {
-  while (!received.empty() && !closed_) {
+// `first_frame` is empty, or a whole one that the reader has collected.
+void StreamLine::Take(Bytes first_frame, Slice received) {
+  bool takes_runs = true;
+  while ((!first_frame.empty() || !received.empty()) && !closed_) {
     if (paused_) {
+      RMQ_ASSERT(first_frame.empty());
       unread_ = Bytes::Copy(received);
       return;
     }
-    Result<Bytes> frame = state_.reader.Next(received, owner_.MaxFrameSize());
-    if (!frame.has_value()) return owner_.Ended(frame.error());
-    if (!frame->empty()) Deliver(*std::move(frame));
+    if (takes_runs && state_.reader.pending_bytes() == 0 && owner_.TakesSendRuns()) {
+      wire::SendRun run = TakeSends(first_frame, received, takes_runs);
+      if (!run.sends().empty()) {
+        owner_.ReceivedSends(std::move(run));
+        continue;
+      }
+    }
+    if (first_frame.empty()) {
+      const bool was_begun = state_.reader.pending_bytes() > 0;
+      Result<Bytes> frame = state_.reader.Next(received, owner_.MaxFrameSize());
+      if (!frame.has_value()) return owner_.Ended(frame.error());
+      first_frame = *std::move(frame);
+      // It may begin the run of this read.
+      if (was_begun || first_frame.empty()) continue;
+    }
+    Deliver(std::exchange(first_frame, Bytes()));
   }
 }
 
-void StreamLine::Deliver(Bytes frame) {
-  const size_t size = frame.size();
-  Result<wire::RemotingCommand> command = wire::DecodeFrame(std::move(frame));
+// CONN-21. Takes the sends at the front of the arguments. After one that only looks like a send,
+// the rest of the read goes without runs: each new try would copy all of it again.
+wire::SendRun StreamLine::TakeSends(Bytes& first_frame, Slice& received, bool& takes_runs) const {
+  wire::SendRun run;
+  if (!first_frame.empty()) {
+    if (!wire::LooksLikeSend(first_frame.view()) || run.Add(first_frame) == 0) return run;
+    first_frame = {};
+  }
+  const size_t size = wire::SendRun::SizeOfSendsIn(received, owner_.MaxFrameSize());
+  const size_t taken = size == 0 ? 0 : run.Add(Bytes::Copy(received.first(size)));
+  received = received.subspan(taken);
+  takes_runs = taken == size;
+  RMQ_SOMETIMES("remoting: a read brings several sends", run.sends().size() > 1);
+  return run;
+}
+
+void StreamLine::Deliver(const Bytes& frame) {
+  Result<wire::RemotingCommand> command = wire::DecodeFrame(frame);
   if (!command.has_value()) return owner_.Ended(command.error());
-  owner_.Received(*std::move(command), size);
+  owner_.Received(*std::move(command), frame.size());
 }
 
 void StreamLine::SetPaused(bool paused) {
@@ -123,19 +154,20 @@ void StreamLine::SetPaused(bool paused) {
 // --- writing ---
 
 void StreamLine::Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) {
-  if (command.IsResponse() && command.attachment.value != nullptr) {
-    command.attachment.value->AddResponseFields(command.ext_fields);
-  }
   OutboundQueue& outbound = state_.outbound;
   std::string& tail = outbound.Tail();
   const size_t before = tail.size();
   wire::EncodeFrameHeader(command, BodySize(command, body), tail);
-  outbound.Appended(tail.size() - before);
+  Appended(tail.size() - before);
   outbound.Append(std::move(command.body));
   for (Bytes& part : body) outbound.Append(std::move(part));
+  if (!command.IsResponse() && ++unflushed_requests_ == kRequestsWrittenAhead) WriteAhead();
+}
+
+void StreamLine::Appended(size_t size) {
+  state_.outbound.Appended(size);
   ScheduleFlush();
   if (write_blocked_) UnshareLater();
-  if (!command.IsResponse() && ++unflushed_requests_ == kRequestsWrittenAhead) WriteAhead();
 }
 
 // CONN-22. The owner is not called: it is in the middle of a Send.

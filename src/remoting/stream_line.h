@@ -29,6 +29,8 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   static std::shared_ptr<StreamLine> Start(runtime::Executor& executor, State state, Owner& owner);
 
   void Send(wire::RemotingCommand&& command, std::vector<Bytes>&& body) override;
+  std::string& Tail() override { return state_.outbound.Tail(); }
+  void Appended(size_t size) override;
   void SetPaused(bool paused) override;
   void EndAfterWrites() override;
   void Close() override;
@@ -50,8 +52,9 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   void ScheduleRead();
   void Read();
   bool ReadOnce();
-  void Take(Slice received);
-  void Deliver(Bytes frame);
+  void Take(Bytes first_frame, Slice received);
+  wire::SendRun TakeSends(Bytes& first_frame, Slice& received, bool& takes_runs) const;
+  void Deliver(const Bytes& frame);
 
   void ScheduleFlush();
   void WriteAhead();

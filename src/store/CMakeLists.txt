@@ -18,7 +18,7 @@ rmq_library(NAME store
     log/hot_tail.cc
     log/log_damage.cc
     log/log_scanner.cc
-    message_digest.cc
+    put_run.cc
     message_reader.cc
     queue/consume_queue.cc
     queue/consume_queue_expiry.cc

@@ -204,7 +204,21 @@ Result<void> LocalMessageStore::TruncateHeld(Context& ctx, CommitLogOffset end) 
 // --- putting ---
 
 void LocalMessageStore::PutAsync(MessageToStore message, PutCallback done) {
-  appender_.Submit({.message = std::move(message), .done = std::move(done)});
+  struct OnePut final : PutRun {
+    OnePut(MessageToStore&& own_message, PutCallback&& callback)
+        : message(std::move(own_message)), done(std::move(callback)), put(PutView::Of(message)) {}
+    void Decided(std::span<PutView> /*puts*/) override { done(std::move(put.result)); }
+
+    MessageToStore message;
+    PutCallback done;
+    PutView put;
+  };
+  const auto run = std::make_shared<OnePut>(std::move(message), std::move(done));
+  PutAll(run, {&run->put, 1});
+}
+
+void LocalMessageStore::PutAll(const std::shared_ptr<PutRun>& run, std::span<PutView> puts) {
+  appender_.Submit({run, puts});
 }
 
 Result<PutResult> LocalMessageStore::Put(Context& ctx, MessageToStore message) {

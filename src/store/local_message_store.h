@@ -34,6 +34,7 @@ class LocalMessageStore final : public MessageStore {
   void Abort(Context& ctx) override;
   Result<PutResult> Put(Context& ctx, MessageToStore message) override;
   void PutAsync(MessageToStore message, PutCallback done) override;
+  void PutAll(const std::shared_ptr<PutRun>& run, std::span<PutView> puts) override;
   void GuardTopics(TopicGuard guard) override { state_.topic_guard = std::move(guard); }
 
   Result<GetResult> Get(Context& ctx, const GetRequest& request) override;

@@ -36,7 +36,7 @@
 #include "base/time.h"
 #include "base/unique_function.h"
 #include "runtime/runtime.h"
-#include "store/message_digest.h"
+#include "store/put_run.h"
 #include "store/queue/consume_queue.h"
 #include "store/store_options.h"
 #include "wire/message.h"
@@ -48,71 +48,6 @@ class ReplicatedLog;
 // The records of the broker's tables (META-1). No client writes or reads them, no count of messages
 // has them, and a disk that is too full for messages still takes them.
 inline constexpr std::string_view kMetadataTopic = "rmq_sys_metadata";
-
-// What one message of a batch has for itself: a flag, and ranges of the batch's body and
-// properties.
-struct BatchPart {
-  int32_t flag = 0;
-  size_t body_at = 0;
-  size_t body_size = 0;
-  size_t properties_at = 0;
-  size_t properties_size = 0;
-};
-
-// One message on its way in, or a batch. The store assigns queue offset, position and store time.
-struct MessageToStore {
-  std::string topic;
-  std::string properties;  // see wire/message_properties.h
-  Bytes body;              // as it is stored: compressed if sys_flag says so
-  int32_t queue_id = 0;
-  int32_t flag = 0;
-  int32_t sys_flag = 0;
-  int32_t reconsume_times = 0;
-  CommitLogOffset prepared_transaction_offset;
-  WallTime born_time;
-  Endpoint born_host;
-  Endpoint store_host;
-  // The property WAIT: false is answered once written, whatever the flush mode.
-  bool wait_store_ok = true;
-  // A copy of a message that was accepted earlier: max_message_size does not apply to it.
-  bool is_copy = false;
-  // Set for messages of kMetadataTopic, and for them alone.
-  bool is_metadata = false;
-  // Synced before it is readable, here and at the replicas, whatever the flush mode.
-  bool needs_sync = false;
-  // Not empty: a batch. Its messages lie next to each other in one CommitLog file, all or none.
-  std::vector<BatchPart> parts;
-  // Optional. REQUIRES: it is that of this message, which is no batch and of no transaction.
-  std::optional<MessageDigest> digest;
-};
-
-// Java's PutMessageStatus, as far as a store decides it.
-enum class PutStatus : uint8_t {
-  kPutOk,
-  kFlushDiskTimeout,        // written, the sync takes longer than sync_flush_timeout or has failed
-  kMessageIllegal,          // too large, or a topic or queue id that can't be stored
-  kPropertiesSizeExceeded,  // properties beyond 32,767 bytes
-  kSlaveNotAvailable,       // stored here; too few replicas are attached
-  kFlushSlaveTimeout,       // stored here; the replicas have not confirmed it in time
-  kTopicDeleted,            // the TopicGuard says so
-};
-
-// Whether the message is in the log.
-inline bool IsWritten(PutStatus status) {
-  return status != PutStatus::kMessageIllegal && status != PutStatus::kPropertiesSizeExceeded &&
-         status != PutStatus::kTopicDeleted;
-}
-
-struct PutResult {
-  PutStatus status = PutStatus::kPutOk;
-  CommitLogOffset offset;    // of the first message
-  QueueOffset queue_offset;  // of the first message
-  int32_t message_count = 0;
-  int64_t size_bytes = 0;
-  int64_t checksum_bytes = 0;  // of these; clients never get them (MSG-12)
-  WallTime store_time;
-  std::vector<CommitLogOffset> batch_offsets;  // of each message, if there are several
-};
 
 // Decides which messages of a queue a reader gets. Called within Get and TryGet; must not suspend.
 class MessageFilter {
@@ -263,6 +198,8 @@ class MessageStore {
   virtual Result<PutResult> Put(Context& ctx, MessageToStore message) = 0;
   // The same without a fiber. `done` is called once, later, through the run queue.
   virtual void PutAsync(MessageToStore message, PutCallback done) = 0;
+  // The same for the `puts` of `run`, in their order.
+  virtual void PutAll(const std::shared_ptr<PutRun>& run, std::span<PutView> puts) = 0;
 
   // Asked at each put. One for a topic that is being deleted fails with kUnavailable. `guard` must
   // not suspend, and lives as long as the store.

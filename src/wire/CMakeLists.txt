@@ -34,7 +34,11 @@ rmq_library(NAME wire
     response_code.cc
     route_data.cc
     saved_text.cc
+    send_answers.cc
+    send_frame.cc
     send_headers.cc
+    send_run.cc
+    sent_properties.cc
     table_rules.cc
     topic_config.cc
     unicode_escape.cc
@@ -67,5 +71,6 @@ rmq_test(NAME wire_command_test
     properties_text_test.cc
     remoting_command_test.cc
     saved_text_test.cc
+    send_run_test.cc
     access_bodies_test.cc
   DEPS rmq::wire rapidcheck rapidcheck_gtest)

@@ -4,54 +4,13 @@
 //   | i32 size of all fields | per field: i16 size, key | i32 size, value
 #include <fmt/format.h>
 
+#include "wire/binary_reader.h"
 #include "wire/header_encoding.h"
 
 namespace rmq::wire {
 namespace {
 
 constexpr size_t kFixedSize = 2 + 1 + 2 + 4 + 4;
-
-// Reads integers and counted strings, and remembers that it once ran out of bytes.
-class Reader {
- public:
-  Reader(const std::byte* base, size_t at, size_t end) : base_(base), at_(at), end_(end) {}
-
-  template <std::integral T>
-  T Read() {
-    if (end_ - at_ < sizeof(T)) {
-      Break();
-      return T{};
-    }
-    const T value = LoadBigEndian<T>(base_ + at_);
-    at_ += sizeof(T);
-    return value;
-  }
-  template <std::integral Length>
-  ExtFields::Piece ReadCounted() {
-    const auto length = Read<Length>();
-    if (length < 0 || static_cast<size_t>(length) > end_ - at_) {
-      Break();
-      return {};
-    }
-    const ExtFields::Piece piece{.at = static_cast<uint32_t>(at_),
-                                 .size = static_cast<uint32_t>(length)};
-    at_ += piece.size;
-    return piece;
-  }
-  bool done() const { return at_ == end_; }
-  bool broken() const { return broken_; }
-
- private:
-  void Break() {
-    broken_ = true;
-    at_ = end_;
-  }
-
-  const std::byte* base_;
-  size_t at_;
-  size_t end_;
-  bool broken_ = false;
-};
 
 // The codes of the POP family do not fit the header's 16 bits and arrive cut off. No other request
 // has such a number, so the full code can be restored. WIRE-9.
@@ -62,7 +21,7 @@ int32_t RestoreRequestCode(int32_t code) {
 }
 
 Result<void> DecodeFields(const Bytes& frame, ExtFields::Piece all, ExtFields& fields) {
-  Reader reader(frame.data(), all.at, all.at + all.size);
+  BinaryReader reader(frame.data(), all.at, all.at + all.size);
   for (size_t count = 0; !reader.done(); ++count) {
     const auto key = reader.ReadCounted<int16_t>();
     const auto value = reader.ReadCounted<int32_t>();
@@ -87,7 +46,7 @@ void AppendCounted(std::string& out, std::string_view text) {
 Result<void> DecodeBinaryHeader(const Bytes& frame, size_t at, size_t size,
                                 RemotingCommand& command) {
   if (size < kFixedSize) return Fail(ErrorCode::kCorruption, "binary header: too short");
-  Reader reader(frame.data(), at, at + size);
+  BinaryReader reader(frame.data(), at, at + size);
   command.code = reader.Read<int16_t>();
   command.language = static_cast<LanguageCode>(reader.Read<uint8_t>());
   command.version = reader.Read<int16_t>();
@@ -98,7 +57,7 @@ Result<void> DecodeBinaryHeader(const Bytes& frame, size_t at, size_t size,
   if (reader.broken()) return Fail(ErrorCode::kCorruption, "binary header: cut off");
   if (!command.IsResponse()) command.code = RestoreRequestCode(command.code);
   command.remark = frame.text().substr(remark.at, remark.size);
-  command.ext_fields = ExtFields(frame);
+  command.ext_fields.Reset(frame);
   return DecodeFields(frame, fields, command.ext_fields);
 }
 

@@ -32,6 +32,12 @@ inline constexpr uint64_t kEachByte = 0x0101010101010101;
   return BytesBelow(word ^ (kEachByte * static_cast<unsigned char>(byte)), 1);
 }
 
+// Whether a byte of `word` may need an escape in JSON, or is part of a longer character.
+inline bool HasSpecialByte(uint64_t word) {
+  const uint64_t from_0x7f = (word | (word + kEachByte)) & (kEachByte << 7);
+  return (BytesBelow(word, ' ') | BytesEqual(word, '"') | BytesEqual(word, '\\') | from_0x7f) != 0;
+}
+
 // The first byte in [at, end) that is `one` or `other`; `end` if there is none.
 [[gnu::always_inline]] inline const char* FindEither(const char* at, const char* end, char one,
                                                      char other) {

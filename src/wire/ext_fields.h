@@ -38,9 +38,13 @@ class ExtFields {
   };
   class Iterator;
 
-  ExtFields() = default;
-  // No fields yet; the pieces added later point into `frame`.
-  explicit ExtFields(Bytes frame) : frame_(std::move(frame)) {}
+  // Removes all fields, and keeps their memory. The pieces added later point into `frame`.
+  void Reset(Bytes frame) {
+    entries_.clear();
+    seen_ = 0;
+    frame_ = std::move(frame);
+    side_.clear();
+  }
 
   size_t size() const { return entries_.size(); }
   bool empty() const { return entries_.empty(); }

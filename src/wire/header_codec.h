@@ -65,6 +65,10 @@ class HeaderReader {
     return Parse(text, into.emplace());
   }
   static bool Parse(std::string_view text, std::string& into);
+  static bool Parse(std::string_view text, std::string_view& into) {
+    into = text;
+    return true;
+  }
   static bool Parse(std::string_view text, int32_t& into);
   static bool Parse(std::string_view text, int64_t& into);
   static bool Parse(std::string_view text, bool& into);

@@ -1,5 +1,5 @@
-// The two encodings of a RemotingCommand's header. Only remoting_command.cc and tests call these:
-// everyone else encodes and decodes frames.
+// The prefix of a frame, and the two encodings of its header. Only this folder and tests use these:
+// all others encode and decode frames.
 #pragma once
 
 #include <string>
@@ -9,6 +9,22 @@
 #include "wire/remoting_command.h"
 
 namespace rmq::wire {
+
+inline constexpr size_t kLengthWordSize = 4;
+inline constexpr size_t kFramePrefixSize = 8;
+inline constexpr uint32_t kHeaderLengthMask = 0xffffff;
+
+inline uint32_t HeaderLength(const std::byte* frame) {
+  return LoadBigEndian<uint32_t>(frame + kLengthWordSize) & kHeaderLengthMask;
+}
+
+inline void StoreFramePrefix(std::byte* frame, HeaderType type, size_t header_size,
+                             size_t body_size) {
+  const size_t total = kFramePrefixSize - kLengthWordSize + header_size + body_size;
+  StoreBigEndian(frame, static_cast<uint32_t>(total));
+  StoreBigEndian(frame + kLengthWordSize,
+                 static_cast<uint32_t>(type) << 24 | static_cast<uint32_t>(header_size));
+}
 
 // Fill all of `command` except header_type and body from frame[at, at + size). The ext fields
 // share `frame`. Fail with kCorruption.

@@ -10,7 +10,6 @@
 #pragma once
 
 #include <cstdint>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -31,27 +30,8 @@ inline constexpr uint32_t kMaxFrameSize =
     16 * 1024 * 1024;  // with its length word; see FrameSizeFor
 inline constexpr size_t kMaxExtFields = 1024;
 
-// State that goes with a command from one executor to another, so that a network executor can do
-// a part of its handler's work (CONN-21). It never goes on the wire.
-class Attachment {
- public:
-  virtual ~Attachment() = default;
-  // Called just before the response that has this attachment is encoded.
-  virtual void AddResponseFields(ExtFields& fields) = 0;
-};
-
-// Owns an Attachment. A copy is empty, because one executor at a time may use an attachment.
-struct AttachmentSlot {
-  AttachmentSlot() = default;
-  AttachmentSlot(const AttachmentSlot&) {}
-  AttachmentSlot(AttachmentSlot&&) noexcept = default;
-  AttachmentSlot& operator=(AttachmentSlot other) noexcept {
-    value = std::move(other.value);
-    return *this;
-  }
-
-  std::unique_ptr<Attachment> value;
-};
+// ACCESS-13: a proxy names the address of its client in this field.
+inline constexpr std::string_view kProxiedField = "proxiedFor";
 
 struct RemotingCommand {
   static constexpr int32_t kResponseFlag = 1;
@@ -66,7 +46,6 @@ struct RemotingCommand {
   ExtFields ext_fields;
   Bytes body;
   HeaderType header_type = HeaderType::kJson;
-  AttachmentSlot attachment;
 
   bool IsResponse() const { return (flag & kResponseFlag) != 0; }
   bool IsOneway() const { return (flag & kOnewayFlag) != 0; }
@@ -90,7 +69,9 @@ RemotingCommand MakeResponse(const RemotingCommand& request, ResponseCode code,
 Result<std::optional<uint32_t>> PeekFrameSize(Slice received, uint32_t max_size = kMaxFrameSize);
 
 // Decodes one whole frame. The command's fields and body share `frame`.
-Result<RemotingCommand> DecodeFrame(Bytes frame);
+Result<RemotingCommand> DecodeFrame(const Bytes& frame);
+// The same into a command whose memory is used again.
+Result<void> DecodeFrameInto(const Bytes& frame, RemotingCommand& command);
 
 // Appends both length words and the header of a frame whose body has `body_size` bytes. The body
 // itself is left to the caller, who sends it from where it is. A header above 16 MiB, which only

@@ -2,6 +2,7 @@
 // header_codec.h.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -14,26 +15,44 @@ namespace rmq::wire {
 // Sending one message, or a batch of them. The same fields travel under long names (SEND_MESSAGE,
 // SEND_REPLY_MESSAGE) or as single letters (SEND_MESSAGE_V2, SEND_REPLY_MESSAGE_V2,
 // SEND_BATCH_MESSAGE); we write the letters. Rule WIRE-14.
-struct SendMessageRequestHeader {
-  std::string producer_group;
-  std::string topic;
-  std::string default_topic;  // whose settings a new topic inherits
+template <typename Text>
+struct SendHeaderOf {
+  Text producer_group;
+  Text topic;
+  Text default_topic;  // whose settings a new topic inherits
   int32_t default_topic_queue_nums = 0;
   int32_t queue_id = 0;  // below 0: the broker chooses
   int32_t sys_flag = 0;
   int64_t born_timestamp = 0;
   int32_t flag = 0;
-  std::string properties;
+  Text properties;
   int32_t reconsume_times = 0;
   bool unit_mode = false;
   std::optional<int32_t> max_reconsume_times;
   bool batch = false;
-  std::string broker_name;
-  bool operator==(const SendMessageRequestHeader&) const = default;
+  Text broker_name;
+  bool operator==(const SendHeaderOf&) const = default;
 };
+using SendMessageRequestHeader = SendHeaderOf<std::string>;
+using SendHeaderView = SendHeaderOf<std::string_view>;
+
+// The long names of the fields "a" to "n".
+inline constexpr std::array<std::string_view, 14> kLongSendFields = {
+    "producerGroup", "topic",          "defaultTopic",  "defaultTopicQueueNums",
+    "queueId",       "sysFlag",        "bornTimestamp", "flag",
+    "properties",    "reconsumeTimes", "unitMode",      "maxReconsumeTimes",
+    "batch",         "bname"};
+
+// Replies have the same header, and are no sends.
+inline bool IsSend(RequestCode code) {
+  return code == RequestCode::kSendMessage || code == RequestCode::kSendMessageV2 ||
+         code == RequestCode::kSendBatchMessage;
+}
 
 // Reads the names that belong to the command's code. Fails as DecodeHeader does.
 Result<SendMessageRequestHeader> DecodeSendMessageHeader(const RemotingCommand& command);
+// The same with views of the command's fields.
+Result<SendHeaderView> ViewSendMessageHeader(const RemotingCommand& command);
 // Writes the single letters.
 void EncodeSendMessageHeader(const SendMessageRequestHeader& header, ExtFields& out);
 

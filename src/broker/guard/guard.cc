@@ -27,8 +27,7 @@ bool IsProbe(const wire::RemotingCommand& request) {
 // A reply is stored like any other message, in the topic that it names.
 bool IsSendRequest(wire::RequestCode code) {
   using enum wire::RequestCode;
-  return code == kSendMessage || code == kSendMessageV2 || code == kSendBatchMessage ||
-         code == kSendReplyMessage || code == kSendReplyMessageV2;
+  return wire::IsSend(code) || code == kSendReplyMessage || code == kSendReplyMessageV2;
 }
 
 // The offset of the message that the request names; -1 if its field can't be read.
@@ -270,16 +269,15 @@ std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingComman
       "[RATE_LIMIT]" + access::Printable(*exceeded));
 }
 
-bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
-                  Rates rates) {
-  const bool is_open = !config_.access.authentication_enabled &&
-                       !request.ext_fields.Find(access::kProxiedField).has_value();
-  if (is_open && send_rates_.empty() && pull_rates_.empty()) return true;
+// `authorize` gets a caller who is identified, and returns its Denial or nothing.
+template <typename AuthorizeCaller>
+bool Guard::AdmitChecked(remoting::Connection& connection, const wire::RemotingCommand& request,
+                         Rates rates, AuthorizeCaller authorize) {
   Caller caller = CallerAt(connection.peer().ip);
   std::optional<Denial> denial = Identify(request, caller);
   if (caller.user != nullptr) connection.SetStranger(false);
   if (IsProbe(request)) return true;
-  if (!denial.has_value()) denial = Authorize(request, caller);
+  if (!denial.has_value()) denial = authorize(caller);
   std::optional<wire::RemotingCommand> refusal;
   if (denial.has_value() && Refusal(request, caller, *denial).has_value())
     refusal = access::MakeDenial(request, denial->remark);
@@ -287,6 +285,36 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
   if (!refusal.has_value()) return true;
   connection.Reply(request, *std::move(refusal));
   return false;
+}
+
+bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
+                  Rates rates) {
+  const bool is_open = !config_.access.authentication_enabled &&
+                       !request.ext_fields.Find(access::kProxiedField).has_value();
+  if (is_open && send_rates_.empty() && pull_rates_.empty()) return true;
+  return AdmitChecked(connection, request, rates,
+                      [&](const Caller& caller) { return Authorize(request, caller); });
+}
+
+// ACCESS-45. Each send has its own signature, which covers all its fields.
+void Guard::Admit(remoting::Connection& connection, wire::SendRun& run) {
+  const bool checks_all = config_.access.authentication_enabled || !send_rates_.empty();
+  wire::RemotingCommand request;
+  std::optional<Grant> last;
+  std::erase_if(run.sends(), [&](const wire::Send& send) {
+    if (!checks_all && !send.is_proxied) return false;
+    wire::DecodeFrameInto(run.Share(send.frame), request).value();
+    return !AdmitChecked(connection, request, Rates::kCharge, [&](const Caller& caller) {
+      const std::string_view topic = send.header.topic;
+      RMQ_ASSERT(request.ext_fields.Find(FindRule(send.code)->topic_field) == topic);
+      if (last.has_value() && last->caller == caller && last->topic == topic) {
+        return std::optional<Denial>();
+      }
+      std::optional<Denial> denial = Authorize(request, caller);
+      if (!denial.has_value()) last = {caller, topic};
+      return denial;
+    });
+  });
 }
 
 std::optional<wire::RemotingCommand> Guard::Reconsider(const remoting::Request& request) {

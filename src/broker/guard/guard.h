@@ -1,5 +1,5 @@
-// Guard decides who has sent a request, and whether it is served. It remembers no decision. It
-// lives as long as the store. One executor. Rules: spec/access.md.
+// Guard decides who has sent a request, and whether it is served. It remembers no decision beyond
+// one call. It lives as long as the store. One executor. Rules: spec/access.md.
 #pragma once
 
 #include <expected>
@@ -33,6 +33,8 @@ class Guard {
   // False: the request is refused, and answered.
   bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
              Rates rates = Rates::kCharge);
+  // Removes the sends that are refused, and answers them. REQUIRES: they have their frames.
+  void Admit(remoting::Connection& connection, wire::SendRun& run);
   // The refusal, if an admitted request would be refused now.
   std::optional<wire::RemotingCommand> Reconsider(const remoting::Request& request);
   // ACCESS-7: `handler`, behind a check of the message that the request names by its offset.
@@ -76,13 +78,22 @@ class Guard {
     access::Level level = access::Level::kOpen;
     bool is_enforced = false;
     bool has_former_password = false;  // It has signed with that one (ACCESS-39).
+    bool operator==(const Caller&) const = default;
 
     [[nodiscard]] bool needs_policies() const {
       return user != nullptr && level == access::Level::kAuthorization && !user->record.is_super;
     }
   };
+  // ACCESS-45: a sender that may send to a topic.
+  struct Grant {
+    Caller caller;
+    std::string_view topic;
+  };
   using Found = std::expected<Account*, Denial>;
 
+  template <typename AuthorizeCaller>
+  bool AdmitChecked(remoting::Connection& connection, const wire::RemotingCommand& request,
+                    Rates rates, AuthorizeCaller authorize);
   [[nodiscard]] Caller CallerAt(const IpAddress& source) const;
   // These set `*by_former` if the signature is that of the user's former password.
   template <typename HasSigned>

@@ -52,6 +52,13 @@ void MessageIntake::PutDueAsync(store::MessageToStore message, Done done) {
   store_.PutAsync(std::move(message), std::move(done));
 }
 
+StoreLoad MessageIntake::Load() const {
+  const store::StoreStats stats = store_.Stats();
+  return {.busy_for = store_.BusyFor(),
+          .waiting_count = stats.pending_put_count,
+          .waiting_bytes = stats.pending_put_bytes};
+}
+
 // BROKER-70. A delay begins when the message's transaction has been committed.
 void MessageIntake::Redirect(store::MessageToStore& message) const {
   if (message.topic == wire::kTransHalfTopic || message.topic == wire::kTransCheckMaxTimeTopic ||

@@ -35,6 +35,13 @@ struct SendKind {
   bool ordinary = false;
 };
 
+// The caller adds the sends that it has taken and not yet put.
+struct StoreLoad {
+  nanoseconds busy_for{};
+  size_t waiting_count = 0;
+  size_t waiting_bytes = 0;
+};
+
 class MessageIntake {
  public:
   using Done = store::MessageStore::PutCallback;
@@ -47,20 +54,19 @@ class MessageIntake {
 
   // A send passes the checks in this order, which is that of Apache's broker. They are in
   // send_checks.cc.
-  Verdict CheckRequest(const wire::SendMessageRequestHeader& header) const;
-  Verdict CheckLoad() const;
-  // `topic` is null if it does not exist yet.
-  Verdict CheckTopicName(const wire::SendMessageRequestHeader& header,
-                         const wire::TopicConfig* topic) const;
-  Verdict CheckMessage(const wire::SendMessageRequestHeader& header, const wire::TopicConfig& topic,
+  Verdict CheckRequest(const wire::SendHeaderView& header) const;
+  Verdict CheckLoad(const StoreLoad& load) const;
+  // `config` is null if the topic does not exist yet.
+  Verdict CheckTopicName(std::string_view topic, const wire::TopicConfig* config) const;
+  static Verdict CheckTopicKind(const wire::TopicConfig& topic);
+  Verdict CheckMessage(const wire::SendHeaderView& header, const wire::TopicConfig& topic,
                        SendKind kind, Slice body) const;
   // For each message of a batch.
   Verdict CheckBatchRecord(std::string_view topic, std::string_view properties) const;
   // For a message that Redirect has sent to wait.
   Verdict CheckRoomForCopies(const SentSizes& sizes) const;
   // BROKER-100: the checks of a single message. A reply belongs to no transaction.
-  Verdict CheckReply(const wire::SendMessageRequestHeader& header,
-                     const wire::TopicConfig& topic) const;
+  Verdict CheckReply(const wire::SendHeaderView& header, const wire::TopicConfig& topic) const;
 
   // As MessageStore::PutAsync and Put.
   void PutAsync(store::MessageToStore message, Done done);
@@ -68,10 +74,14 @@ class MessageIntake {
   // For a batch, or a message that has waited or has been through Redirect: it goes to its queue,
   // whatever delay it names.
   void PutDueAsync(store::MessageToStore message, Done done);
+  // The same for a run of sends.
+  void PutAllDue(const std::shared_ptr<store::PutRun>& run, std::span<store::PutView> puts) {
+    store_.PutAll(run, puts);
+  }
 
   // Sends a message that is to wait to the topic where it does. PutAsync and Put do it, too.
   void Redirect(store::MessageToStore& message) const;
-  size_t pending_count() const { return store_.Stats().pending_put_count; }
+  [[nodiscard]] StoreLoad Load() const;
 
  private:
   Verdict CheckProperties(std::string_view topic, std::string_view properties, bool in_batch) const;

@@ -34,22 +34,16 @@ size_t MostWaitingBytes(const BrokerConfig& config) {
   return std::max(kAtLeast, 64 * static_cast<size_t>(config.max_message_size));
 }
 
+SendRefusal NoBatchQueues(std::string_view topic) {
+  return Illegal(fmt::format(
+      "topic[{}]: this broker has no queues of type BatchCQ, and stores no batch as one message",
+      topic));
+}
+
 // BROKER-62, BROKER-4.
-std::optional<SendRefusal> CheckQueue(const wire::SendMessageRequestHeader& header,
+std::optional<SendRefusal> CheckQueue(const wire::SendHeaderView& header,
                                       const wire::TopicConfig& topic) {
-  if (wire::HasBatchQueues(topic) || (header.sys_flag & wire::kInnerBatchFlag) != 0) {
-    return Refusal(
-        ResponseCode::kMessageIllegal,
-        fmt::format("topic[{}]: this broker has no queues of type BatchCQ, and stores no "
-                    "batch as one message",
-                    header.topic));
-  }
-  if (wire::IsCompacted(topic)) {
-    return Refusal(ResponseCode::kMessageIllegal,
-                   fmt::format("topic[{}]: this broker does no compaction (cleanup.policy): the "
-                               "newest message of a key would expire like all others",
-                               header.topic));
-  }
+  if ((header.sys_flag & wire::kInnerBatchFlag) != 0) return NoBatchQueues(header.topic);
   const int32_t queues = std::max(topic.write_queue_nums, topic.read_queue_nums);
   if (header.queue_id >= queues) {
     RMQ_REACHED("broker: a send to a queue that its topic lacks");
@@ -62,8 +56,7 @@ std::optional<SendRefusal> CheckQueue(const wire::SendMessageRequestHeader& head
 
 }  // namespace
 
-MessageIntake::Verdict MessageIntake::CheckRequest(
-    const wire::SendMessageRequestHeader& header) const {
+MessageIntake::Verdict MessageIntake::CheckRequest(const wire::SendHeaderView& header) const {
   // BROKER-94.
   const int64_t opens_at = self_.config.start_accept_send_request_time;
   if (opens_at > 0 && self_.now().ms < opens_at) {
@@ -82,48 +75,56 @@ MessageIntake::Verdict MessageIntake::CheckRequest(
 }
 
 // BROKER-1, BROKER-2.
-MessageIntake::Verdict MessageIntake::CheckTopicName(const wire::SendMessageRequestHeader& header,
-                                                     const wire::TopicConfig* topic) const {
-  if (!self_.config.writable() && topic != nullptr && topic->order) {
+MessageIntake::Verdict MessageIntake::CheckTopicName(std::string_view topic,
+                                                     const wire::TopicConfig* config) const {
+  if (!self_.config.writable() && config != nullptr && config->order) {
     return Refusal(
         ResponseCode::kNoPermission,
         fmt::format("the broker[{}] sending message is forbidden", self_.store_host.ip.ToString()));
   }
-  if (const auto valid = wire::ValidateTopic(header.topic); !valid.has_value()) {
+  if (const auto valid = wire::ValidateTopic(topic); !valid.has_value()) {
     RMQ_REACHED("broker: a send to an impossible topic");
     return Refusal(ResponseCode::kInvalidParameter, valid.error().message());
   }
-  if (wire::IsSendForbidden(header.topic) || header.topic == store::kMetadataTopic) {
+  if (wire::IsSendForbidden(topic) || topic == store::kMetadataTopic) {
     RMQ_REACHED("broker: a send to a forbidden topic");
     return Refusal(ResponseCode::kNoPermission,
-                   fmt::format("Sending message to topic[{}] is forbidden.", header.topic));
+                   fmt::format("Sending message to topic[{}] is forbidden.", topic));
   }
   return std::nullopt;
 }
 
+// BROKER-62.
+MessageIntake::Verdict MessageIntake::CheckTopicKind(const wire::TopicConfig& topic) {
+  if (wire::HasBatchQueues(topic)) return NoBatchQueues(topic.topic_name);
+  if (!wire::IsCompacted(topic)) return std::nullopt;
+  return Illegal(
+      fmt::format("topic[{}]: this broker does no compaction (cleanup.policy): the "
+                  "newest message of a key would expire like all others",
+                  topic.topic_name));
+}
+
 // BROKER-63, BROKER-9.
-MessageIntake::Verdict MessageIntake::CheckLoad() const {
-  const nanoseconds busy_for = store_.BusyFor();
-  if (busy_for > milliseconds(self_.config.os_page_cache_busy_timeout_ms)) {
+MessageIntake::Verdict MessageIntake::CheckLoad(const StoreLoad& load) const {
+  if (load.busy_for > milliseconds(self_.config.os_page_cache_busy_timeout_ms)) {
     RMQ_REACHED("broker: a send is refused since the disk hangs");
     return Refusal(ResponseCode::kSystemBusy,
                    fmt::format("[PC_SYNCHRONIZED]broker busy, start flow control for a while: "
                                "the disk has not ended a write for {} ms",
-                               busy_for / milliseconds(1)));
+                               load.busy_for / milliseconds(1)));
   }
-  const store::StoreStats stats = store_.Stats();
-  if (std::cmp_greater_equal(stats.pending_put_count, self_.config.send_queue_capacity) ||
-      stats.pending_put_bytes >= MostWaitingBytes(self_.config)) {
+  if (std::cmp_greater_equal(load.waiting_count, self_.config.send_queue_capacity) ||
+      load.waiting_bytes >= MostWaitingBytes(self_.config)) {
     RMQ_REACHED("broker: a send is refused since too many wait");
     return Refusal(ResponseCode::kSystemBusy,
                    fmt::format("[OVERLOAD]system busy, start flow control for a while: {} sends "
                                "with {} bytes wait for the store",
-                               stats.pending_put_count, stats.pending_put_bytes));
+                               load.waiting_count, load.waiting_bytes));
   }
   return std::nullopt;
 }
 
-MessageIntake::Verdict MessageIntake::CheckMessage(const wire::SendMessageRequestHeader& header,
+MessageIntake::Verdict MessageIntake::CheckMessage(const wire::SendHeaderView& header,
                                                    const wire::TopicConfig& topic, SendKind kind,
                                                    Slice body) const {
   const BrokerConfig& config = self_.config;
@@ -139,8 +140,10 @@ MessageIntake::Verdict MessageIntake::CheckMessage(const wire::SendMessageReques
     return Illegal("the producer group contains the separator 0x02");
   }
   if (config.enable_topic_message_type_check) {
-    std::string why = kind.batch ? WhyBatchIsRefused(topic, body)
-                                 : WhyTypeIsRefused(topic, header.properties, kind.in_transaction);
+    std::string why =
+        kind.batch ? WhyBatchIsRefused(topic, body)
+                   : WhyTypeIsRefused(topic, kind.ordinary ? std::string_view() : header.properties,
+                                      kind.in_transaction);
     if (!why.empty()) return Illegal(std::move(why));
   }
   if (!kind.batch) {
@@ -189,10 +192,11 @@ MessageIntake::Verdict MessageIntake::CheckRoomForCopies(const SentSizes& sizes)
   return Illegal(WhyRecordIsRefused(sizes, self_.config));
 }
 
-MessageIntake::Verdict MessageIntake::CheckReply(const wire::SendMessageRequestHeader& header,
+MessageIntake::Verdict MessageIntake::CheckReply(const wire::SendHeaderView& header,
                                                  const wire::TopicConfig& topic) const {
   if (auto refusal = CheckRequest(header)) return refusal;
-  if (auto refusal = CheckTopicName(header, &topic)) return refusal;
+  if (auto refusal = CheckTopicName(header.topic, &topic)) return refusal;
+  if (auto refusal = CheckTopicKind(topic)) return refusal;
   if (!wire::EntersConsumeQueue(header.sys_flag))
     return Illegal("a reply can't be sent in a transaction");
   return CheckMessage(header, topic, SendKind{}, /*body=*/{});

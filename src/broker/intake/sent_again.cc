@@ -10,7 +10,7 @@ namespace {
 
 // A producer that begins a transaction sets PGROUP to its own group. A committed message has no
 // PGROUP, or, from Apache's broker or version 0.1, that of its first producer.
-bool HasEndedTransaction(const wire::SendMessageRequestHeader& header) {
+bool HasEndedTransaction(const wire::SendHeaderView& header) {
   const wire::PropertiesView properties(header.properties);
   const bool was_stored = properties.Find(wire::kPropertyTransactionId).has_value() ||
                           properties.Find(wire::kPropertyMinOffset).has_value();
@@ -18,14 +18,14 @@ bool HasEndedTransaction(const wire::SendMessageRequestHeader& header) {
          properties.Find(wire::kPropertyProducerGroup) != header.producer_group;
 }
 
-bool HasDeliveredTimer(const wire::SendMessageRequestHeader& header) {
+bool HasDeliveredTimer(const wire::SendHeaderView& header) {
   return header.topic != wire::kTimerTopic &&
          wire::PropertiesView(header.properties).Find(wire::kPropertyTimerOutMs).has_value();
 }
 
 }  // namespace
 
-bool ForgetEarlierWaits(wire::SendMessageRequestHeader& header) {
+bool ForgetEarlierWaits(wire::SendHeaderView& header, std::string& storage) {
   const bool transaction = HasEndedTransaction(header);
   const bool timer = HasDeliveredTimer(header);
   if (!transaction && !timer) return false;
@@ -42,7 +42,7 @@ bool ForgetEarlierWaits(wire::SendMessageRequestHeader& header) {
       properties.Remove(name);
     }
   }
-  header.properties = properties.ToString();
+  header.properties = storage = properties.ToString();
   return true;
 }
 

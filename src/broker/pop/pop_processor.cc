@@ -182,7 +182,7 @@ Answer PopProcessor::Hold(PopRequest pop) {
     return remoting::kAnswersItself;
   }
   attempts_.Add(pop.header);
-  request.TakeBody();  // Thousands may wait.
+  request.DropContent();  // Thousands may wait.
   const milliseconds poll(std::clamp<int64_t>(pop.header.poll_time, 0, kLongestPollMs));
   hold_.Add(std::move(pop), self_.runtime.clock().Now() + poll);
   return remoting::kAnswersItself;

@@ -29,7 +29,8 @@ Answer ReplyProcessor::Reply(Context& ctx, Request& request) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist, apply first please!", reply.topic));
   }
-  if (auto refusal = intake_.CheckReply(reply, *topic)) {
+  if (auto refusal =
+          intake_.CheckReply(wire::ViewSendMessageHeader(request.command()).value(), *topic)) {
     return request.Refuse(refusal->code, std::move(refusal->remark));
   }
   const bool passed_on = request.command().ext_fields.Find(kPassedOnField).has_value();

@@ -1,36 +1,36 @@
-// SendProcessor stores messages: SEND_MESSAGE (10, 310) and SEND_BATCH_MESSAGE (320). Requests
-// become store appends without a fiber; the answer leaves when the store's promise holds. Rules:
+// SendProcessor stores messages: SEND_MESSAGE (10, 310) and SEND_BATCH_MESSAGE (320). A run of
+// sends becomes one run of puts, without a fiber; SendOutcomes answers them. Rules:
 // spec/wire/broker.md.
 #pragma once
 
-#include "broker/cluster/table_changes.h"
-#include "broker/common/answers.h"
-#include "broker/common/local_broker.h"
-#include "broker/intake/message_intake.h"
-#include "broker/stats/stats.h"
+#include <string>
+
+#include "broker/produce/send_outcomes.h"
 #include "broker/tables/metadata.h"
 #include "remoting/uniq_id_source.h"
-#include "runtime/mutex.h"
-#include "wire/message.h"
-#include "wire/send_headers.h"
 
 namespace rmq::broker {
 
 class SendProcessor {
  public:
+  // All outlive it. `dispatcher` has the statistics of requests, and may be constructed later.
   SendProcessor(const LocalBroker& self, MessageIntake& intake, Metadata& metadata,
-                TableChanges& changes, Stats& stats)
+                TableChanges& changes, Stats& stats, remoting::Dispatcher& dispatcher)
       : self_(self),
         intake_(intake),
         metadata_(metadata),
-        changes_(changes),
         stats_(stats),
+        outcomes_(self, intake, changes, stats, dispatcher),
         uniq_ids_(self.runtime) {}
 
+  // The Guard has admitted them.
+  void HandleSends(const ConnectionPtr& connection, wire::SendRun sends);
+  // A send that has come as a command is a run of one.
   Answer HandleSend(Request& request);
+
   // Waits until every send is answered, at most until the deadline of `ctx`.
-  void WaitForAnswers(Context& ctx);
-  size_t unanswered_count() const { return unanswered_; }
+  void WaitForAnswers(Context& ctx) { outcomes_.WaitForAll(ctx); }
+  size_t unanswered_count() const { return outcomes_.expected_count(); }
   // SCALE-11: the last send that was taken during a drain.
   struct LateSend {
     Tick at;
@@ -39,28 +39,35 @@ class SendProcessor {
   const LateSend& last_late_send() const { return last_late_send_; }
 
  private:
-  struct Work;
-  void Take(Request& request);
-  // Null: refused, and answered.
-  const wire::TopicConfig* CheckedTopic(wire::SendMessageRequestHeader& header, Work& work);
-  bool RedirectToDlq(wire::SendMessageRequestHeader& header, Work& work);
-  store::MessageToStore MessageOf(const wire::SendMessageRequestHeader& header, Endpoint peer,
-                                  Bytes body) const;
-  void StoreOne(std::unique_ptr<Work> work, Bytes body);
-  void StoreBatch(std::unique_ptr<Work> work, Bytes body);
-  void Store(std::unique_ptr<Work> work, store::MessageToStore&& message);
-  void Finish(Work& work, Result<store::PutResult>&& result);
+  using Verdict = MessageIntake::Verdict;
+  struct Taking;
+  // Those that the broker adds to each message.
+  struct OwnProperties {
+    std::string region_id;
+    bool trace_on = false;
+    std::string text;
+  };
+
+  void FollowSettings();
+  // Adds a put to the run, unless it refuses.
+  Verdict Take(wire::Send& send, Taking& taking);
+  // Sets `topic`, unless it refuses.
+  Verdict FindTopic(TakenSend& taken, TakenSends& run, const wire::TopicConfig*& topic);
+  Verdict RedirectToDlq(wire::SendHeaderView& header, TakenSends& run);
+  void PutAsSent(const wire::Send& send, Taking& taking) const;
+  store::MessageToStore& NewMessage(const wire::Send& send, Taking& taking) const;
+  Verdict PutChanged(TakenSend& taken, Taking& taking);
+  Verdict PutBatch(const wire::Send& send, Taking& taking) const;
   int32_t AnyQueue(int32_t queue_count);
 
   const LocalBroker& self_;
   MessageIntake& intake_;
   Metadata& metadata_;
-  TableChanges& changes_;
   Stats& stats_;
+  SendOutcomes outcomes_;
   remoting::UniqIdSource uniq_ids_;  // for messages that come without an id
+  OwnProperties own_properties_;
   int64_t next_queue_ = 0;
-  size_t unanswered_ = 0;  // sends that are with the store
-  runtime::Condition answered_;
   LateSend last_late_send_;
 };
 

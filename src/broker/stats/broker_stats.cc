@@ -6,6 +6,8 @@
 #include <cmath>
 #include <utility>
 
+#include "base/assert.h"
+
 namespace rmq::broker {
 namespace {
 
@@ -20,20 +22,26 @@ std::string Period(nanoseconds d) {
 
 }  // namespace
 
-void BrokerStats::SendEnded(Tick began, Tick now) {
-  // Nearly always the oldest: the store answers in order.
-  const auto it = std::ranges::find(waiting_sends_, began);
-  if (it != waiting_sends_.end()) waiting_sends_.erase(it);
+void BrokerStats::SendsEnded(Tick began, Tick now, size_t count) {
+  for (size_t left = count; left > 0;) {
+    // Nearly always the oldest: the store answers in order.
+    const auto waiting = std::ranges::find(waiting_sends_, began, &WaitingSends::began);
+    RMQ_ASSERT(waiting != waiting_sends_.end());
+    const size_t ended = std::min(left, waiting->count);
+    left -= ended;
+    waiting->count -= ended;
+    if (waiting->count == 0) waiting_sends_.erase(waiting);
+  }
   const int64_t ms = std::chrono::duration_cast<milliseconds>(now - began).count();
-  period_.Add(now - began);
+  period_.Add(now - began, count);
   longest_send_ms_ = std::max(longest_send_ms_, ms);
   const auto bound = std::ranges::lower_bound(kClassBounds, ms);
-  ++minute_[static_cast<size_t>(bound - kClassBounds.begin())];
+  minute_[static_cast<size_t>(bound - kClassBounds.begin())] += count;
 }
 
 milliseconds BrokerStats::OldestSend(Tick now) const {
   if (waiting_sends_.empty()) return milliseconds(0);
-  return std::chrono::duration_cast<milliseconds>(now - waiting_sends_.front());
+  return std::chrono::duration_cast<milliseconds>(now - waiting_sends_.front().began);
 }
 
 BrokerStats::Counters BrokerStats::CountersOf(const store::StoreStats& stats, Tick now) {
@@ -117,7 +125,9 @@ void BrokerStats::Describe(const store::StoreStats& stats, Tick now,
   t["putMessageEntireTimeMax"] = fmt::to_string(longest_send_ms_);
   t["pageCacheLockTimeMills"] = fmt::to_string(OldestSend(now).count());
   t["sendThreadPoolQueueHeadWaitTimeMills"] = t["pageCacheLockTimeMills"];
-  t["sendThreadPoolQueueSize"] = fmt::to_string(waiting_sends_.size());
+  size_t waiting_count = 0;
+  for (const WaitingSends& waiting : waiting_sends_) waiting_count += waiting.count;
+  t["sendThreadPoolQueueSize"] = fmt::to_string(waiting_count);
   t["msgPutTotalTodayNow"] = fmt::to_string(stats.put_count);
   t["msgPutTotalTodayMorning"] = fmt::to_string(put_today_morning_);
   t["msgPutTotalYesterdayMorning"] = fmt::to_string(put_yesterday_morning_);

@@ -20,9 +20,9 @@ class BrokerStats {
 
   BrokerStats(Tick started, WallTime boot) : started_(started), boot_(boot) {}
 
-  void SendBegan(Tick now) { waiting_sends_.push_back(now); }
-  // A send that was accepted at `began` was answered at `now`.
-  void SendEnded(Tick began, Tick now);
+  void SendsBegan(Tick now, size_t count) { waiting_sends_.push_back({now, count}); }
+  // `count` of the sends of one SendsBegan, at `began`, were answered at `now`.
+  void SendsEnded(Tick began, Tick now, size_t count);
   // How long the oldest send has been waiting for the store.
   milliseconds OldestSend(Tick now) const;
   // Of the sends of the last full kSamplePeriod. Empty: there were none.
@@ -61,7 +61,11 @@ class BrokerStats {
 
   const Tick started_;
   const WallTime boot_;
-  std::deque<Tick> waiting_sends_;
+  struct WaitingSends {
+    Tick began;
+    size_t count = 0;
+  };
+  std::deque<WaitingSends> waiting_sends_;
   LatencyClasses minute_{};  // sends of this minute by the time they took
   LatencyClasses last_minute_{};
   FineTimes period_;  // sends since the last sample

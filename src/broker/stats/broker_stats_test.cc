@@ -61,8 +61,8 @@ TEST(BrokerStats, ADaysMessagesAreCountedFromItsMorning) {
 TEST(BrokerStats, SendsAreDividedByTheTimeTheyTook) {
   BrokerStats stats(At(seconds(0)), WallTime{0});
   for (const int ms : {20'000, 0, 10, 10, 11, 500}) {
-    stats.SendBegan(At(seconds(0)));
-    stats.SendEnded(At(seconds(0)), At(milliseconds(ms)));
+    stats.SendsBegan(At(seconds(0)), 1);
+    stats.SendsEnded(At(seconds(0)), At(milliseconds(ms)), 1);
   }
   auto table = Described(stats, {}, At(seconds(1)));
   EXPECT_EQ(table["putMessageDistributeTime"],
@@ -78,12 +78,12 @@ TEST(BrokerStats, ShowsTheLatenciesOfTheLastMinute) {
     for (int i = 0; i < times; ++i) stats.Sample({}, At(seconds(0)), WallTime{0});
   };
   const auto p99 = [&] { return Described(stats, {}, At(seconds(1)))["putLatency99"]; };
-  stats.SendBegan(At(seconds(0)));
-  stats.SendEnded(At(seconds(0)), At(seconds(2)));
+  stats.SendsBegan(At(seconds(0)), 1);
+  stats.SendsEnded(At(seconds(0)), At(seconds(2)), 1);
   EXPECT_EQ(p99(), "2000.00");
   sample(6);
-  stats.SendBegan(At(seconds(0)));
-  stats.SendEnded(At(seconds(0)), At(milliseconds(40)));
+  stats.SendsBegan(At(seconds(0)), 1);
+  stats.SendsEnded(At(seconds(0)), At(milliseconds(40)), 1);
   sample(5);
   EXPECT_EQ(p99(), "2000.00");
   sample(1);
@@ -94,8 +94,8 @@ TEST(BrokerStats, ShowsTheLatenciesOfTheLastMinute) {
 
 TEST(BrokerStats, ShowsHowLongTheOldestSendWaits) {
   BrokerStats stats(At(seconds(0)), WallTime{0});
-  for (const int s : {1, 2, 3}) stats.SendBegan(At(seconds(s)));
-  stats.SendEnded(At(seconds(1)), At(seconds(4)));
+  for (const int s : {1, 2, 3}) stats.SendsBegan(At(seconds(s)), 1);
+  stats.SendsEnded(At(seconds(1)), At(seconds(4)), 1);
   auto table = Described(stats, {}, At(seconds(90'061)));
   EXPECT_EQ(table["pageCacheLockTimeMills"], "90059000");
   EXPECT_EQ(table["sendThreadPoolQueueSize"], "2");

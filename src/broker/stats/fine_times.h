@@ -13,12 +13,12 @@ namespace rmq::broker {
 
 class FineTimes {
  public:
-  void Add(nanoseconds took) {
+  void Add(nanoseconds took, uint64_t count = 1) {
     const auto us = static_cast<uint64_t>(std::clamp<int64_t>(took / microseconds(1), 0, kMostUs));
     // The class is made of the position of the highest bit, and the three bits after it.
     const auto shift = std::max<uint64_t>(std::bit_width(us), 4) - 4;
-    ++counts_[shift * kClassesOfADoubling + (us >> shift)];
-    ++count_;
+    counts_[shift * kClassesOfADoubling + (us >> shift)] += count;
+    count_ += count;
     longest_us_ = std::max(longest_us_, us);
   }
 

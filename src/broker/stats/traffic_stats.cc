@@ -59,11 +59,14 @@ void TrafficStats::Traffic::Sample() {
   bytes.Sample();
 }
 
-void TrafficStats::Stored(std::string_view topic, MessageType type, const Amount& amount) {
+TrafficStats::StoredTopic& TrafficStats::FindOrMakeTopic(std::string_view topic) {
+  return FindOrMakeIn(stored_, topic);
+}
+
+void TrafficStats::Stored(StoredTopic& topic, MessageType type, const Amount& amount) {
   all_stored_.Add(amount.messages);
-  StoredTopic& stored = FindOrMakeIn(stored_, topic);
-  stored.traffic.Add(amount);
-  stored.sizes[type].Add(static_cast<int64_t>(amount.bytes), static_cast<int64_t>(amount.messages));
+  topic.traffic.Add(amount);
+  topic.sizes[type].Add(static_cast<int64_t>(amount.bytes), static_cast<int64_t>(amount.messages));
 }
 
 void TrafficStats::Read(std::string_view group, std::string_view topic, int32_t queue_id,

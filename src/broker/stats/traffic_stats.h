@@ -25,7 +25,13 @@ class TrafficStats {
     uint64_t messages = 0;
     uint64_t bytes = 0;  // as they are stored
   };
-  void Stored(std::string_view topic, MessageType type, const Amount& amount);
+  void Stored(std::string_view topic, MessageType type, const Amount& amount) {
+    Stored(FindOrMakeTopic(topic), type, amount);
+  }
+  // The same in two steps, for several sends. The topic is valid until the next Sample.
+  struct StoredTopic;
+  StoredTopic& FindOrMakeTopic(std::string_view topic);
+  void Stored(StoredTopic& topic, MessageType type, const Amount& amount);
   // A pull of `group` was answered; the next one begins at `next`.
   void Read(std::string_view group, std::string_view topic, int32_t queue_id, const Amount& amount,
             QueueOffset next);

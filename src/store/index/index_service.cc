@@ -10,7 +10,7 @@
 
 #include "base/marks.h"
 #include "runtime/remove_file.h"
-#include "store/index/index_keys.h"
+#include "wire/index_keys.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 
@@ -291,7 +291,7 @@ Result<int64_t> IndexService::Scrub(Context& ctx, ScrubCursor& cursor) {
 void IndexService::Collect(const wire::StoredMessage& message, Keys& into) {
   into.end = message.physical_offset + message.total_size;
   if (wire::TransactionTypeOf(message.sys_flag) == wire::TransactionType::kRollback) return;
-  ForEachIndexKey(message.properties, [&](std::string_view key) {
+  wire::ForEachIndexKey(wire::PropertiesView(message.properties), [&](std::string_view key) {
     into.keys.push_back({.hash = wire::IndexKeyHash(message.topic, key),
                          .offset = message.physical_offset,
                          .stored_at = message.store_time});

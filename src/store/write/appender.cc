@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.h"
@@ -18,7 +19,8 @@
 namespace rmq::store {
 namespace {
 
-constexpr size_t kUsualBatch = 256;  // requests; for more the vectors grow
+constexpr size_t kUsualBatch = 256;  // messages; for more the vectors grow
+constexpr auto kBlankBytes = static_cast<int64_t>(wire::kBlankRecordSize);
 
 // As much gets its zeros at one time (STORE-89); less where files are small.
 constexpr int64_t kZeroedPart = 1 << 20;
@@ -26,60 +28,24 @@ constexpr int64_t kLeastParts = 8;
 // A sync begins at this part of what may be unsynced: appends go on in the rest while it runs.
 constexpr int64_t kSyncedInParts = 8;
 
-// Calls `visit(BatchPart&)` for each message; a single one is its own part.
-template <typename Visit>
-void ForEachPart(MessageToStore& message, const Visit& visit) {
-  for (BatchPart& part : message.parts) visit(part);
-  if (!message.parts.empty()) return;
-  BatchPart whole{.flag = message.flag,
-                  .body_size = message.body.size(),
-                  .properties_size = message.properties.size()};
-  visit(whole);
-}
-
-std::string_view PropertiesOf(const MessageToStore& message, const BatchPart& part) {
-  return std::string_view(message.properties).substr(part.properties_at, part.properties_size);
-}
-
-wire::MessageToStore ToWire(const PutRequest& request, const BatchPart& part,
-                            const StoreOptions& options) {
-  const MessageToStore& message = request.message;
-  const std::string_view properties = PropertiesOf(message, part);
-  RMQ_ASSERT(part.body_at + part.body_size <= message.body.size());
+void ChooseChecksums(wire::MessageToStore& message, const StoreOptions& options,
+                     int32_t log_format) {
   // A topic that can be stored has no zeros (STORE-3).
-  wire::MessageToStore encoded{
-      .topic = message.topic,
-      .body = message.body.view().subspan(part.body_at, part.body_size),
-      .properties = properties,
-      .queue_id = message.queue_id,
-      .flag = part.flag,
-      .sys_flag = message.sys_flag,
-      .reconsume_times = message.reconsume_times,
-      .queue_offset = {},
-      .physical_offset = {},
-      .prepared_transaction_offset = message.prepared_transaction_offset,
-      .born_time = message.born_time,
-      .store_time = {},
-      .born_host = message.born_host,
-      .store_host = message.store_host,
-      .append_property_crc = options.append_property_crc || NeedsSeal(properties)};
-  encoded.append_record_checksum =
-      request.log_format >= kFormatWithRecordChecksums &&
-      wire::StoredPropertiesSize(encoded) + wire::kRecordChecksumSize <= wire::kMaxPropertiesSize;
-  return encoded;
+  message.append_property_crc = options.append_property_crc || NeedsSeal(message.properties);
+  message.append_record_checksum =
+      log_format >= kFormatWithRecordChecksums &&
+      wire::StoredPropertiesSize(message) + wire::kRecordChecksumSize <= wire::kMaxPropertiesSize;
 }
 
-// Where a message lies in light queues is for the broker to say, and this one has none: a rebuild
-// would make them (STORE-92).
-void DropLightOffsets(MessageToStore& message, BatchPart& part) {
-  const std::string_view text = PropertiesOf(message, part);
-  if (!wire::PropertiesView(text).Find(wire::kPropertyInnerMultiQueueOffset).has_value()) return;
-  wire::Properties properties = wire::Properties::Parse(text);
-  properties.Remove(wire::kPropertyInnerMultiQueueOffset);
-  if (message.parts.empty()) message.properties.clear();
-  part.properties_at = message.properties.size();
-  message.properties += properties.ToString();
-  part.properties_size = message.properties.size() - part.properties_at;
+wire::MessageToStore MessageOfBatch(const wire::MessageToStore& batch, const BatchPart& part,
+                                    const StoreOptions& options, int32_t log_format) {
+  RMQ_ASSERT(part.body_at + part.body_size <= batch.body.size());
+  wire::MessageToStore message = batch;
+  message.body = batch.body.subspan(part.body_at, part.body_size);
+  message.properties = batch.properties.substr(part.properties_at, part.properties_size);
+  message.flag = part.flag;
+  ChooseChecksums(message, options, log_format);
+  return message;
 }
 
 // Java's brokers read this property of any message, and take one that they can't read it of for the
@@ -111,81 +77,113 @@ void Appender::Start(runtime::Gate& gate) {
 
 // --- requests ---
 
-// The judgements that Java's store makes before it stores, and sums the size up.
-std::optional<PutStatus> Appender::ReasonToRefuse(PutRequest& request) const {
-  std::optional<PutStatus> refused;
-  request.size_bytes = 0;
-  request.log_format = state_.options.log_format;
-  MessageToStore& message = request.message;
-  const size_t max_body =
-      message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.max_message_size);
-  const bool storable = IsStorableQueue(message.topic, message.queue_id) &&
-                        message.is_metadata == (message.topic == kMetadataTopic);
-  // DigestOf has looked for the properties that need care.
-  const bool has_digest = message.digest.has_value();
-  RMQ_ASSERT(!has_digest || message.parts.empty());
-  ForEachPart(message, [&](BatchPart& part) {
-    if (!has_digest) DropLightOffsets(message, part);
-    const wire::MessageToStore encoded = ToWire(request, part, state_.options);
-    if (!storable || encoded.body.size() > max_body || (!has_digest && ClaimsToBeABatch(encoded))) {
+Appender::TopicVerdict Appender::JudgeTopic(std::string_view topic) const {
+  return {.topic = topic,
+          .state = state_.topic_guard ? state_.topic_guard(topic) : MessageStore::TopicState::kOpen,
+          .is_storable = IsStorableQueue(topic, 0)};
+}
+
+// The judgements that Java's store makes before it stores. Sums the size up in the result.
+PutStatus Appender::Measure(PutView& put, bool is_storable) const {
+  const StoreOptions& options = state_.options;
+  const size_t max_body = put.is_copy ? SIZE_MAX : static_cast<size_t>(options.max_message_size);
+  RMQ_ASSERT(put.digest == nullptr || put.parts.empty());
+  PutStatus status = PutStatus::kPutOk;
+  int64_t size = 0;
+  const auto measure = [&](const wire::MessageToStore& message) {
+    // DigestOf has looked for the properties that need care.
+    if (!is_storable || message.body.size() > max_body ||
+        (put.digest == nullptr && ClaimsToBeABatch(message))) {
       RMQ_REACHED("store: a message is illegal");
-      refused = PutStatus::kMessageIllegal;
-    } else if (!wire::CheckStorable(encoded, max_body).has_value()) {
+      status = PutStatus::kMessageIllegal;
+    } else if (!wire::CheckStorable(message, max_body).has_value()) {
       RMQ_REACHED("store: the properties of a message are too long");
-      refused = PutStatus::kPropertiesSizeExceeded;
+      status = PutStatus::kPropertiesSizeExceeded;
     } else {
-      request.size_bytes += wire::StoredMessageSize(encoded);
+      size += static_cast<int64_t>(wire::StoredMessageSize(message));
     }
-  });
-  if (refused.has_value()) return refused;
-  const auto file_size = static_cast<size_t>(state_.options.commit_log_file_size);
-  const size_t largest =
-      message.is_copy ? SIZE_MAX : static_cast<size_t>(state_.options.LargestPut());
-  if (request.size_bytes > largest || request.size_bytes + wire::kBlankRecordSize > file_size) {
+  };
+  if (put.parts.empty()) {
+    ChooseChecksums(put.message, options, options.log_format);
+    measure(put.message);
+  }
+  for (const BatchPart& part : put.parts) {
+    measure(MessageOfBatch(put.message, part, options, options.log_format));
+  }
+  if (status != PutStatus::kPutOk) return status;
+  if ((!put.is_copy && size > options.LargestPut()) ||
+      size + kBlankBytes > options.commit_log_file_size) {
     RMQ_REACHED("store: a batch is too large");
     return PutStatus::kMessageIllegal;
   }
-  return std::nullopt;
+  put.result->size_bytes = size;
+  return status;
 }
 
-void Appender::Submit(PutRequest request) {
-  const auto answer = [&](Result<PutResult> result) {
-    ++*deferred_answers_;
-    state_.executor.Defer([done = std::move(request.done), result = std::move(result),
-                           count = deferred_answers_]() mutable {
-      done(std::move(result));
-      --*count;
-    });
+// False: the result says why not.
+bool Appender::Accept(PutView& put, const TopicVerdict& topic) const {
+  const auto refuse = [&](Error error) {
+    put.result = Fail(std::move(error));
+    return false;
   };
-  if (state_.failure.has_value()) return answer(Fail(*state_.failure));
-  if (closing_) return answer(Fail(ErrorCode::kUnavailable, "the store is closing"));
-  if (writing() == Writing::kRefused) return answer(Fail(NoMaster()));
-  if (!refusal_.empty() && !request.message.is_metadata) {
-    return answer(Fail(ErrorCode::kUnavailable, refusal_));
+  if (state_.failure.has_value()) return refuse(*state_.failure);
+  if (closing_) return refuse({ErrorCode::kUnavailable, "the store is closing"});
+  if (writing() == Writing::kRefused) return refuse(NoMaster());
+  if (!refusal_.empty() && !put.is_metadata) return refuse({ErrorCode::kUnavailable, refusal_});
+  using enum MessageStore::TopicState;
+  if (topic.state == kBeingDeleted) {
+    return refuse({ErrorCode::kUnavailable, fmt::format("topic {} is being deleted", topic.topic)});
   }
-  using TopicState = MessageStore::TopicState;
-  const std::string& topic = request.message.topic;
-  const TopicState topic_state = state_.topic_guard ? state_.topic_guard(topic) : TopicState::kOpen;
-  if (topic_state == TopicState::kBeingDeleted) {
-    return answer(Fail(ErrorCode::kUnavailable, fmt::format("topic {} is being deleted", topic)));
+  const bool is_storable = topic.is_storable && put.message.queue_id >= 0 &&
+                           put.is_metadata == (topic.topic == kMetadataTopic);
+  put.result->status =
+      topic.state == kDeleted ? PutStatus::kTopicDeleted : Measure(put, is_storable);
+  return put.result->status == PutStatus::kPutOk;
+}
+
+// STORE-105. The puts that are next to each other and share their fate stay together.
+void Appender::Submit(PendingPuts pending) {
+  const auto fate_of = [](const PutView& put, bool is_accepted) {
+    return std::tuple(is_accepted, put.wait_store_ok, put.is_metadata);
+  };
+  const auto pass_on = [this](PendingPuts alike, bool is_accepted) {
+    is_accepted ? Enqueue(std::move(alike)) : AnswerLater(std::move(alike));
+  };
+  const std::span<PutView> puts = pending.puts();
+  RMQ_ASSERT(!puts.empty());
+  TopicVerdict topic = JudgeTopic(puts.front().message.topic);
+  bool are_accepted = Accept(puts.front(), topic);
+  size_t first = 0;
+  for (size_t i = 1; i < puts.size(); ++i) {
+    if (puts[i].message.topic != topic.topic) topic = JudgeTopic(puts[i].message.topic);
+    const bool is_accepted = Accept(puts[i], topic);
+    if (fate_of(puts[i], is_accepted) == fate_of(puts[first], are_accepted)) continue;
+    RMQ_REACHED("store: the puts of a run have different fates");
+    pass_on(pending.TakeFirst(i - first), std::exchange(are_accepted, is_accepted));
+    first = i;
   }
-  const std::optional<PutStatus> refused =
-      topic_state == TopicState::kDeleted ? PutStatus::kTopicDeleted : ReasonToRefuse(request);
-  if (refused.has_value()) {
-    return answer(PutResult{.status = *refused,
-                            .offset = {},
-                            .queue_offset = {},
-                            .store_time = {},
-                            .batch_offsets = {}});
-  }
-  request.since = state_.executor.Now();
-  waiting_bytes_ += request.size_bytes;
-  waiting_.push_back(std::move(request));
+  pass_on(std::move(pending), are_accepted);
+}
+
+void Appender::Enqueue(PendingPuts pending) {
+  waiting_count_ += pending.puts().size();
+  for (const PutView& put : pending.puts()) waiting_bytes_ += put.result->size_bytes;
+  waiting_.push_back({.pending = std::move(pending),
+                      .since = state_.executor.Now(),
+                      .log_format = state_.options.log_format});
   work_.NotifyOne();
   WatchWaiting();
 }
 
-PutRequest* Appender::NextWaiting() {
+void Appender::AnswerLater(PendingPuts pending) {
+  ++*deferred_answers_;
+  state_.executor.Defer([pending = std::move(pending), count = deferred_answers_]() mutable {
+    pending.Answer();
+    --*count;
+  });
+}
+
+Appender::PutRequest* Appender::NextWaiting() {
   if (next_taken_ == taken_.size()) {
     taken_.clear();
     next_taken_ = 0;
@@ -194,11 +192,13 @@ PutRequest* Appender::NextWaiting() {
   return taken_.empty() ? nullptr : &taken_[next_taken_];
 }
 
-// It is not stored.
-MessageStore::PutCallback Appender::TakeCallback(PutRequest& request) {
-  waiting_bytes_ -= request.size_bytes;
-  ++next_taken_;
-  return std::move(request.done);
+// REQUIRES: `request` is NextWaiting().
+PendingPuts Appender::TakeWaiting(PutRequest& request, size_t count) {
+  PendingPuts taken = request.pending.TakeFirst(count);
+  waiting_count_ -= count;
+  for (const PutView& put : taken.puts()) waiting_bytes_ -= put.result->size_bytes;
+  if (!request.pending.is_open()) ++next_taken_;
+  return taken;
 }
 
 void Appender::set_longest_wait(nanoseconds wait) {
@@ -217,10 +217,10 @@ void Appender::WatchWaiting() {
             [this] { RefuseLate(); });
 }
 
-const PutRequest* Appender::OldestWaitingMessage() const {
+const Appender::PutRequest* Appender::OldestWaitingMessage() const {
   for (const auto requests : {std::span(taken_).subspan(next_taken_), std::span(waiting_)}) {
     for (const PutRequest& request : requests) {
-      if (!request.message.is_metadata) return &request;
+      if (!request.is_metadata()) return &request;
     }
   }
   return nullptr;
@@ -386,67 +386,72 @@ Appender::Batch Appender::NewBatch() const {
 Appender::Batch Appender::Form() {
   Batch batch = NewBatch();
   batch.entries.reserve(std::min(pending_count(), kUsualBatch));
-  batch.answers.reserve(std::min(pending_count(), kUsualBatch));
   batch.keys.keys.reserve(std::min(pending_count(), kUsualBatch));
-  const auto limit = static_cast<int64_t>(state_.options.max_write_bytes);
+  const CommitLogOffset limit = batch.begin + static_cast<int64_t>(state_.options.max_write_bytes);
+  const CommitLogOffset file_end = batch.begin + state_.log->SpaceLeft(batch.begin);
+  const auto fits = [&](const PutView& put) {
+    return state_.hot.end() < limit &&
+           state_.hot.end() + (put.result->size_bytes + kBlankBytes) <= file_end;
+  };
   while (PutRequest* request = NextWaiting()) {
-    if (state_.hot.end() - batch.begin >= limit) break;
-    const int64_t left = state_.log->SpaceLeft(state_.hot.end());
-    if (static_cast<int64_t>(request->size_bytes + wire::kBlankRecordSize) > left) {
-      EndFile();
-      break;
+    const std::span<PutView> puts = request->pending.puts();
+    size_t count = 0;
+    while (count < puts.size() && fits(puts[count]))
+      Encode(puts[count++], request->log_format, batch);
+    if (count > 0) {
+      batch.answers.push_back(
+          {.pending = TakeWaiting(*request, count), .waits_for_sync = puts.front().wait_store_ok});
     }
-    Encode(*request, batch);
-    waiting_bytes_ -= request->size_bytes;
-    ++next_taken_;
+    if (count == puts.size()) continue;
+    RMQ_SOMETIMES("store: a run is written in two batches", count > 0);
+    if (state_.hot.end() < limit) EndFile();
+    break;
   }
   return batch;
 }
 
-void Appender::Encode(PutRequest& request, Batch& batch) {
-  Answer answer{.done = std::move(request.done),
-                .result = {.offset = state_.hot.end(),
-                           .queue_offset = {},
-                           .size_bytes = static_cast<int64_t>(request.size_bytes),
-                           .store_time = batch.store_time,
-                           .batch_offsets = {}},
-                .waits_for_sync = request.message.wait_store_ok};
-  MessageToStore& message = request.message;
-  batch.needs_sync |= message.needs_sync;
-  if (message.is_metadata) {
+void Appender::Encode(PutView& put, int32_t log_format, Batch& batch) {
+  PutResult& result = *put.result;
+  result.offset = state_.hot.end();
+  result.store_time = batch.store_time;
+  batch.needs_sync |= put.needs_sync;
+  if (put.is_metadata) {
     ++batch.metadata_count;
-    batch.metadata_bytes += static_cast<int64_t>(request.size_bytes);
+    batch.metadata_bytes += result.size_bytes;
   }
   ConsumeQueueStore::QueueRef queue;
-  if (wire::EntersConsumeQueue(message.sys_flag)) {
-    queue = state_.queues->FindOrMake(message.topic, message.queue_id);
-    answer.result.queue_offset = queue->next();
+  if (wire::EntersConsumeQueue(put.message.sys_flag)) {
+    queue = state_.queues->FindOrMake(put.message.topic, put.message.queue_id);
+    result.queue_offset = queue->next();
   }
-  const bool several = message.parts.size() > 1;
-  if (several) answer.result.batch_offsets.reserve(message.parts.size());
-  ForEachPart(message, [&](const BatchPart& part) {
-    if (several) answer.result.batch_offsets.push_back(state_.hot.end());
-    const wire::MessageToStore encoded = ToWire(request, part, state_.options);
-    if (encoded.append_record_checksum) answer.result.checksum_bytes += wire::kRecordChecksumSize;
-    EncodeOne(encoded, message.digest, queue, batch);
-    ++answer.result.message_count;
-  });
-  batch.answers.push_back(std::move(answer));
+  const auto encode = [&](wire::MessageToStore& message) {
+    if (message.append_record_checksum) result.checksum_bytes += wire::kRecordChecksumSize;
+    EncodeOne(message, put.digest, queue, batch);
+    ++result.message_count;
+  };
+  if (put.parts.empty()) encode(put.message);
+  const bool several = put.parts.size() > 1;
+  if (several) result.batch_offsets.reserve(put.parts.size());
+  for (const BatchPart& part : put.parts) {
+    if (several) result.batch_offsets.push_back(state_.hot.end());
+    wire::MessageToStore message = MessageOfBatch(put.message, part, state_.options, log_format);
+    encode(message);
+  }
 }
 
-void Appender::EncodeOne(wire::MessageToStore encoded, const std::optional<MessageDigest>& digest,
+void Appender::EncodeOne(wire::MessageToStore& encoded, const wire::MessageDigest* digest,
                          const ConsumeQueueStore::QueueRef& queue, Batch& batch) {
   Entry entry{.queue = queue, .queue_offset = {}, .unit = {}};
   if (queue != nullptr) entry.queue_offset = queue->AssignOffset();
   encoded.queue_offset = entry.queue_offset;
   encoded.physical_offset = state_.hot.end();
   encoded.store_time = batch.store_time;
-  encoded.body_crc = digest.has_value() ? digest->body_crc : wire::MessageBodyCrc(encoded.body);
+  encoded.body_crc = digest != nullptr ? digest->body_crc : wire::MessageBodyCrc(encoded.body);
   const std::span<std::byte> record = state_.hot.Extend(wire::StoredMessageSize(encoded));
   wire::EncodeStoredMessage(encoded, record);
   wire::WriteChecksums(encoded, record);
 
-  if (digest.has_value()) {
+  if (digest != nullptr) {
     entry.unit = {.offset = encoded.physical_offset,
                   .size = static_cast<int32_t>(record.size()),
                   .tags_code = digest->tags_code};
@@ -698,28 +703,28 @@ Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, 
 
 void Appender::FailWaiting(const Error& error) {
   // Whoever is answered may ask again at once: that is for the next time.
-  for (size_t left = pending_count(); left > 0; --left) {
-    MessageStore::PutCallback done = TakeCallback(*NextWaiting());
-    done(Fail(error));
+  for (size_t left = waiting_.size() + (taken_.size() - next_taken_); left > 0; --left) {
+    PutRequest& request = *NextWaiting();
+    TakeWaiting(request, request.pending.puts().size()).AnswerWith(error);
   }
 }
 
 // Those that came until `since`. Metadata records stay: a later message may need their topic.
 bool Appender::FailWaitingMessages(const Error& error, Tick since) {
   std::vector<PutRequest> kept;
-  std::vector<MessageStore::PutCallback> failed;
+  std::vector<PendingPuts> failed;
   while (PutRequest* request = NextWaiting()) {
     if (request->since > since) break;
-    if (request->message.is_metadata) {
+    if (request->is_metadata()) {
       kept.push_back(std::move(*request));
       ++next_taken_;
     } else {
-      failed.push_back(TakeCallback(*request));
+      failed.push_back(TakeWaiting(*request, request->pending.puts().size()));
     }
   }
   taken_.insert(taken_.begin() + static_cast<std::ptrdiff_t>(next_taken_),
                 std::make_move_iterator(kept.begin()), std::make_move_iterator(kept.end()));
-  for (MessageStore::PutCallback& done : failed) done(Fail(error));
+  for (PendingPuts& pending : failed) pending.AnswerWith(error);
   return !failed.empty();
 }
 

@@ -28,14 +28,6 @@
 
 namespace rmq::store {
 
-struct PutRequest {
-  MessageToStore message;
-  MessageStore::PutCallback done;
-  size_t size_bytes = 0;   // encoded; set by Submit
-  Tick since;              // likewise
-  int32_t log_format = 0;  // likewise
-};
-
 class Appender {
  public:
   // `state` outlives it. `arrived` is called for each message that becomes readable.
@@ -44,14 +36,14 @@ class Appender {
   // Starts the fibers, after recovery.
   void Start(runtime::Gate& gate);
 
-  // Stores the messages and calls request.done, later, through the run queue.
-  void Submit(PutRequest request);
+  // Stores the messages and answers them, later, through the run queue.
+  void Submit(PendingPuts pending);
   void set_flush_mode(FlushMode mode) { mode_ = mode; }
   FlushMode flush_mode() const { return mode_; }
   void set_longest_wait(nanoseconds wait);
   // The fibers follow the options of today.
   void IntervalsChanged();
-  size_t pending_count() const { return waiting_.size() + (taken_.size() - next_taken_); }
+  size_t pending_count() const { return waiting_count_; }
   size_t pending_bytes() const { return waiting_bytes_; }
 
   // As MessageStore::BusyFor.
@@ -108,7 +100,26 @@ class Appender {
   using Entry = Batch::Entry;
   using Answer = Batch::Answer;
 
-  std::optional<PutStatus> ReasonToRefuse(PutRequest& request) const;
+  // Accepted puts that agree in wait_store_ok and is_metadata.
+  struct PutRequest {
+    PendingPuts pending;
+    Tick since;
+    int32_t log_format = 0;
+
+    [[nodiscard]] bool is_metadata() const { return pending.puts().front().is_metadata; }
+  };
+  // What holds for all puts to a topic.
+  struct TopicVerdict {
+    std::string_view topic;
+    MessageStore::TopicState state = MessageStore::TopicState::kOpen;
+    bool is_storable = false;
+  };
+
+  [[nodiscard]] TopicVerdict JudgeTopic(std::string_view topic) const;
+  bool Accept(PutView& put, const TopicVerdict& topic) const;
+  PutStatus Measure(PutView& put, bool is_storable) const;
+  void Enqueue(PendingPuts pending);
+  void AnswerLater(PendingPuts pending);
   void AppendLoop(Context& ctx);
   void SyncLoop(Context& ctx);
 
@@ -117,7 +128,7 @@ class Appender {
   Result<void> WaitForRoom(Context& ctx);
   bool HasWaiting() const { return next_taken_ < taken_.size() || !waiting_.empty(); }
   PutRequest* NextWaiting();
-  MessageStore::PutCallback TakeCallback(PutRequest& request);
+  PendingPuts TakeWaiting(PutRequest& request, size_t count);
   void WatchWaiting();
   void RefuseLate();
   Result<void> PrepareTail(Context& ctx);
@@ -129,8 +140,8 @@ class Appender {
   Result<void> Append(Context& ctx, Batch batch);
   Batch NewBatch() const;
   Batch Form();
-  void Encode(PutRequest& request, Batch& batch);
-  void EncodeOne(wire::MessageToStore encoded, const std::optional<MessageDigest>& digest,
+  void Encode(PutView& put, int32_t log_format, Batch& batch);
+  void EncodeOne(wire::MessageToStore& encoded, const wire::MessageDigest* digest,
                  const ConsumeQueueStore::QueueRef& queue, Batch& batch);
   void EndFile();
   void OfferToFollowers(Context& ctx, const Batch& batch);
@@ -159,8 +170,9 @@ class Appender {
   std::vector<PutRequest> waiting_;
   std::vector<PutRequest> taken_;  // what the append fiber works on, from next_taken_
   size_t next_taken_ = 0;
-  size_t waiting_bytes_ = 0;  // of both
-  runtime::Timer late_;       // when the oldest of them may have waited too long
+  size_t waiting_count_ = 0;  // the puts of both
+  size_t waiting_bytes_ = 0;
+  runtime::Timer late_;  // when the oldest of them may have waited too long
   bool appending_ = false;
   bool closing_ = false;
   bool held_ = false;

@@ -39,8 +39,7 @@ void CommitQueue::Add(WriteBatch batch, bool is_copy) {
   waits |= writing_ == Writing::kWithQuorum;  // A leader answers only what is committed.
   RMQ_SOMETIMES("store: a batch waits for the sync of an earlier one", !waits);
   for (WriteBatch::Answer& answer : batch.answers) {
-    if (!answer.done || (waits && answer.waits_for_sync)) continue;
-    std::exchange(answer.done, nullptr)(std::move(answer.result));
+    if (!waits || !answer.waits_for_sync) answer.pending.Answer();
   }
   batches_.push_back(std::move(batch));
   added_.NotifyOne();
@@ -70,9 +69,7 @@ void CommitQueue::ReleaseCommitted() {
 
 void CommitQueue::Release(WriteBatch& batch) {
   dispatcher_.Dispatch(batch, /*committed=*/writing_ != Writing::kRefused);
-  for (WriteBatch::Answer& answer : batch.answers) {
-    if (answer.done) answer.done(std::move(answer.result));
-  }
+  for (WriteBatch::Answer& answer : batch.answers) answer.pending.Answer();
 }
 
 std::optional<Tick> CommitQueue::waiting_since() const {
@@ -98,7 +95,7 @@ void CommitQueue::DecideOnReplicas(WriteBatch& batch, bool is_copy) {
   for (WriteBatch::Answer& answer : batch.answers) {
     if (writing_ == Writing::kWithQuorum) answer.waits_for_sync = true;
     if (writing_ == Writing::kWithoutReplicas && answer.waits_for_sync) {
-      answer.result.status = PutStatus::kSlaveNotAvailable;
+      answer.pending.SetStatus(PutStatus::kSlaveNotAvailable);
     }
   }
 }
@@ -136,7 +133,7 @@ void CommitQueue::GoOnWithoutReplicas(PutStatus status, Tick written_until) {
   for (WriteBatch& batch : batches_) {
     if (batch.written_at > written_until) break;
     if (!std::exchange(batch.needs_replicas, false)) continue;
-    for (WriteBatch::Answer& answer : batch.answers) answer.result.status = status;
+    for (const WriteBatch::Answer& answer : batch.answers) answer.pending.SetStatus(status);
   }
   ReleaseCommitted();
 }
@@ -162,9 +159,7 @@ bool CommitQueue::MayTimeOut(const WriteBatch& batch) const {
 
 // When the oldest batch was written whose sync somebody waits for.
 std::optional<Tick> CommitQueue::OldestSyncWait() const {
-  const auto is_open = [](const WriteBatch::Answer& answer) {
-    return static_cast<bool>(answer.done);
-  };
+  const auto is_open = [](const WriteBatch::Answer& answer) { return answer.pending.is_open(); };
   for (const WriteBatch& batch : batches_) {
     if (MayTimeOut(batch) && std::ranges::any_of(batch.answers, is_open)) return batch.written_at;
   }
@@ -201,9 +196,8 @@ void CommitQueue::AnswerUnsynced(WriteBatch& batch) {
     return;
   }
   for (WriteBatch::Answer& answer : batch.answers) {
-    if (!answer.done) continue;
-    answer.result.status = PutStatus::kFlushDiskTimeout;
-    std::exchange(answer.done, nullptr)(std::move(answer.result));
+    answer.pending.SetStatus(PutStatus::kFlushDiskTimeout);
+    answer.pending.Answer();
   }
 }
 
@@ -214,9 +208,8 @@ void CommitQueue::AnswerUnconfirmed(WriteBatch& batch) {
 
 void CommitQueue::AnswerFailed(WriteBatch& batch, const Error& error) {
   for (WriteBatch::Answer& answer : batch.answers) {
-    if (!answer.done) continue;
-    ++state_.counters.put_failed_count;
-    std::exchange(answer.done, nullptr)(Fail(error));
+    state_.counters.put_failed_count += answer.pending.puts().size();
+    answer.pending.AnswerWith(error);
   }
 }
 

@@ -9,6 +9,7 @@
 #include "store/index/index_service.h"
 #include "store/message_store.h"
 #include "store/queue/consume_queue_store.h"
+#include "store/write/pending_puts.h"
 
 namespace rmq::store {
 
@@ -20,8 +21,7 @@ struct WriteBatch {
     ConsumeQueueUnit unit;
   };
   struct Answer {
-    MessageStore::PutCallback done;  // empty: answered already
-    PutResult result;
+    PendingPuts pending;
     bool waits_for_sync = true;
   };
 

@@ -1,0 +1,89 @@
+// SendOutcomes answers sends and counts them: those that the SendProcessor refuses, and those that
+// the store has decided. One executor. Rules: spec/wire/broker.md.
+#pragma once
+
+#include <forward_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "broker/cluster/table_changes.h"
+#include "broker/common/answers.h"
+#include "broker/common/local_broker.h"
+#include "broker/intake/message_intake.h"
+#include "broker/stats/stats.h"
+#include "remoting/dispatcher.h"
+#include "runtime/mutex.h"
+#include "wire/send_answers.h"
+#include "wire/send_run.h"
+
+namespace rmq::broker {
+
+class SendOutcomes;
+
+struct TakenSend {
+  wire::Send* send = nullptr;
+  MessageType type = MessageType::kNormal;
+  bool makes_topic = false;
+  bool has_usual_answer = false;  // once it is decided
+  std::string_view recall_handle;
+};
+
+// A run of sends between its arrival and its last answer. It owns all that its views point to.
+struct TakenSends final : store::PutRun {
+  TakenSends(SendOutcomes& own_outcomes, ConnectionPtr from, wire::SendRun run, Tick now);
+  void Decided(std::span<store::PutView> decided) override;
+  std::string& NewText() { return texts.emplace_front(); }
+
+  SendOutcomes& outcomes;
+  const ConnectionPtr connection;
+  wire::SendRun sends;
+  const Tick arrived;
+  // These two have the same length.
+  std::vector<TakenSend> taken;
+  std::vector<store::PutView> puts;
+  std::string properties;                             // of the messages that are stored as sent
+  std::forward_list<store::MessageToStore> messages;  // the others
+  std::forward_list<std::string> texts;
+};
+
+SendRefusal RefusalOfMissingTopic(std::string_view topic);
+
+class SendOutcomes {
+ public:
+  // As for the SendProcessor.
+  SendOutcomes(const LocalBroker& self, const MessageIntake& intake, TableChanges& changes,
+               Stats& stats, remoting::Dispatcher& dispatcher)
+      : self_(self), intake_(intake), changes_(changes), stats_(stats), dispatcher_(dispatcher) {}
+
+  void Refuse(const TakenSends& run, const wire::Send& send, SendRefusal refusal);
+  // The answer to a request whose header has a fault.
+  wire::RemotingCommand RefusalOfUnreadable(const wire::RemotingCommand& request,
+                                            const Error& fault);
+
+  // The puts of `run` go to the store now.
+  void Expect(const TakenSends& run);
+  void Decided(TakenSends& run, std::span<store::PutView> puts);
+  [[nodiscard]] size_t expected_count() const { return expected_count_; }
+  // Until none is expected, at most until the deadline of `ctx`.
+  void WaitForAll(Context& ctx);
+
+ private:
+  const wire::SendAnswers& answers();
+  [[nodiscard]] std::optional<SendRefusal> RefusalOf(const TakenSends& run, const wire::Send& send,
+                                                     const store::PutView& put) const;
+  void ReplyOnItsOwn(const TakenSends& run, const TakenSend& taken,
+                     const wire::SendAnswers::Place& place);
+
+  const LocalBroker& self_;
+  const MessageIntake& intake_;
+  TableChanges& changes_;
+  Stats& stats_;
+  remoting::Dispatcher& dispatcher_;
+  std::optional<wire::SendAnswers> answers_;
+  size_t expected_count_ = 0;
+  runtime::Condition answered_;
+};
+
+}  // namespace rmq::broker

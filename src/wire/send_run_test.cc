@@ -1,0 +1,157 @@
+// Sends that are decoded in place, and their answers: WIRE-20, WIRE-21.
+#include "wire/send_run.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+#include <rapidcheck/gtest.h>
+
+#include "wire/checksum.h"
+#include "wire/header_encoding.h"
+#include "wire/java_hash.h"
+#include "wire/send_answers.h"
+
+namespace rmq::wire {
+namespace {
+
+constexpr std::string_view kHeaderOfJava =
+    R"({"code":310,"extFields":{"a":"shop","b":"orders","c":"TBW102","d":"4","e":"-1","f":"0",)"
+    R"("g":"1700000000000","h":"7","i":"KEYS\u0001k1 k2\u0002UNIQ_KEY\u0001ABCDEF012345\u0002)"
+    R"(TAGS\u0001paid\u0002json\u0001{\"a\":\"\\\"}","j":"2","k":"false","l":"16","m":"false",)"
+    R"("n":"broker-a","ReqT":"0"},"flag":0,"language":"JAVA","opaque":12,)"
+    R"("serializeTypeCurrentRPC":"JSON","version":453})";
+constexpr std::string_view kHeaderOfGo =
+    R"({"code":10,"language":"GO","version":317,"opaque":3,"flag":2,"remark":"","extFields":{)"
+    R"("batch":"false","bornTimestamp":"1","flag":"0","proxiedFor":"x","queueId":"3",)"
+    R"("sysFlag":"0","topic":"orders"}})";
+
+std::string JsonSendFrame(std::string_view header, std::string_view body = "body") {
+  std::string frame(kFramePrefixSize, '\0');
+  StoreFramePrefix(reinterpret_cast<std::byte*>(frame.data()), HeaderType::kJson, header.size(),
+                   body.size());
+  return frame.append(header).append(body);
+}
+
+std::string BinarySendFrame(std::string_view json_header) {
+  RemotingCommand command = DecodeFrame(Bytes::Copy(JsonSendFrame(json_header))).value();
+  command.header_type = HeaderType::kRocketmq;
+  return EncodeFrame(command);
+}
+
+SendRun RunOfFrames(std::string_view received) {
+  SendRun run;
+  const size_t size = SendRun::SizeOfSendsIn(AsBytes(received), kMaxFrameSize);
+  run.Add(Bytes::Copy(received.substr(0, size)));
+  return run;
+}
+
+// What the general decoder makes of the frame.
+bool IsSameAsCommand(const Send& send) {
+  const Result<RemotingCommand> command = DecodeFrame(Bytes::Copy(send.frame));
+  if (!command.has_value() || command->IsResponse()) return false;
+  const Result<SendRun> general = SendRun::Of(*command);
+  if (!general.has_value()) return false;
+  const Send& other = general->sends().front();
+  return send.header == other.header && AsText(send.body) == AsText(other.body) &&
+         send.code == other.code && send.opaque == other.opaque &&
+         send.header_type == other.header_type && send.is_oneway == other.is_oneway &&
+         send.is_proxied == other.is_proxied;
+}
+
+TEST(SendRun, ReadsTheSendsOfApachesClientsInPlace) {
+  const SendRun run = RunOfFrames(JsonSendFrame(kHeaderOfJava) + JsonSendFrame(kHeaderOfGo) +
+                                  BinarySendFrame(kHeaderOfJava) + BinarySendFrame(kHeaderOfGo));
+  ASSERT_THAT(run.sends(), testing::SizeIs(4));
+  for (const Send& send : run.sends()) EXPECT_TRUE(IsSameAsCommand(send));
+  EXPECT_EQ(run.sends()[0].header.queue_id, -1);
+  EXPECT_THAT(run.sends()[0].header.properties, testing::EndsWith("json\x01{\"a\":\"\\\"}"));
+  EXPECT_TRUE(run.sends()[1].is_oneway);
+  EXPECT_TRUE(run.sends()[1].is_proxied);
+  EXPECT_EQ(run.Share(run.sends()[3].body).text(), "body");
+}
+
+TEST(SendRun, DerivesWhatTheStoreNeeds) {
+  const SendRun run = RunOfFrames(JsonSendFrame(kHeaderOfJava) + JsonSendFrame(kHeaderOfGo));
+  const MessageDigest digest = run.sends()[0].digest.value_or(MessageDigest());
+  EXPECT_EQ(digest.body_crc, MessageBodyCrc(AsBytes("body")));
+  EXPECT_EQ(digest.tags_code, TagsCode("paid"));
+  EXPECT_THAT(digest.key_hashes,
+              testing::ElementsAre(IndexKeyHash("orders#ABCDEF012345"), IndexKeyHash("orders#k1"),
+                                   IndexKeyHash("orders#k2"), 0));
+  EXPECT_FALSE(run.sends()[1].digest.has_value());  // It has no id.
+}
+
+TEST(SendRun, EndsAtAFrameThatIsNoSendOrIsCutOrTooLarge) {
+  const std::string send = JsonSendFrame(kHeaderOfJava);
+  const auto size_in = [](const std::string& received, uint32_t most = kMaxFrameSize) {
+    return SendRun::SizeOfSendsIn(AsBytes(received), most);
+  };
+  EXPECT_EQ(size_in(send + EncodeFrame(MakeRequest(RequestCode::kHeartBeat)) + send), send.size());
+  EXPECT_EQ(size_in(send + send.substr(0, send.size() - 1)), send.size());
+  EXPECT_EQ(size_in(send, static_cast<uint32_t>(send.size() - 1)), 0);
+}
+
+TEST(SendRun, LeavesOtherSpellingsToTheGeneralDecoder) {
+  const std::string usual = JsonSendFrame(kHeaderOfJava);
+  for (const auto& [from, to] : {std::pair{R"("h":"7")", R"("h":7)"},
+                                 {R"("h":"7")", R"("h":"2147483648")"},
+                                 {R"("h":"7",)", ""},
+                                 {R"("flag":0)", R"("flag":1)"},
+                                 {R"("flag":0)", R"("code":11)"},
+                                 {"paid", R"(\u00e4)"}}) {
+    std::string header(kHeaderOfJava);
+    header.replace(header.find(from), std::string_view(from).size(), to);
+    const SendRun run = RunOfFrames(usual + JsonSendFrame(header).append(usual));
+    EXPECT_EQ(run.size_bytes(), usual.size()) << to;
+    EXPECT_THAT(run.sends(), testing::SizeIs(1)) << to;
+  }
+}
+
+// The guard judges the command, and the store gets the views: they must never differ.
+TEST(SendRun, AgreesWithTheGeneralDecoderAfterAnyChangeOfOneByte) {
+  int taken = 0;
+  for (const std::string& frame : {JsonSendFrame(kHeaderOfJava), JsonSendFrame(kHeaderOfGo),
+                                   BinarySendFrame(kHeaderOfJava), BinarySendFrame(kHeaderOfGo)}) {
+    for (size_t at = 0; at < frame.size(); ++at) {
+      for (const char byte : std::string_view("\0\1\"\\{}:,-+ 09beu\x80\xff", 18)) {
+        std::string changed = frame;
+        changed[at] = byte;
+        const SendRun run = RunOfFrames(changed);
+        for (const Send& send : run.sends()) ASSERT_TRUE(IsSameAsCommand(send)) << changed;
+        taken += static_cast<int>(run.sends().size());
+      }
+    }
+  }
+  EXPECT_GT(taken, 1000);
+}
+
+RC_GTEST_PROP(SendAnswers, WritesTheFrameOfTheCommand,
+              (int64_t offset, int64_t queue_offset, int32_t opaque, int32_t queue_id)) {
+  const auto region = *rc::gen::arbitrary<std::string>();
+  const Endpoint host =
+      Endpoint::Parse(*rc::gen::element("10.0.0.5:10911", "[fe80::1]:65535")).value();
+  const SendAnswers answers(host, region, *rc::gen::arbitrary<bool>());
+  const std::string id(*rc::gen::inRange<size_t>(8, 129), 'F');
+  const Send send{.header = {.queue_id = queue_id},
+                  .opaque = opaque,
+                  .header_type = *rc::gen::element(HeaderType::kJson, HeaderType::kRocketmq),
+                  .sent = {.uniq_id = id}};
+  const CommitLogOffset at{offset};
+  const SendAnswers::Place place{
+      .code = *rc::gen::element(ResponseCode::kSuccess, ResponseCode::kSlaveNotAvailable),
+      .queue_offset = QueueOffset{queue_offset},
+      .offsets = {&at, 1}};
+  RC_ASSERT(SendAnswers::IsUsual(send, place));
+  std::string frames = "before";
+  answers.AppendStored(send, place, frames);
+  RC_ASSERT(frames == "before" + EncodeFrame(answers.Stored(send, place)));
+  RC_ASSERT(frames.size() - 6 <= answers.most_frame_size());
+}
+
+TEST(SendAnswers, ThatNeedAnEscapeAreNotUsual) {
+  for (const std::string_view id : {"\"BCDEFGHIJ", "ABCDEFGHI\\", "ABCD\nFGHIJKLMNOPQRS", "A\""}) {
+    EXPECT_FALSE(SendAnswers::IsUsual({.sent = {.uniq_id = id}}, {})) << id;
+  }
+}
+
+}  // namespace
+}  // namespace rmq::wire
