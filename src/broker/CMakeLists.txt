@@ -134,6 +134,7 @@ rmq_test(NAME broker_test
     monitor_test.cc
     produce/reply_processor_test.cc
     produce/send_processor_test.cc
+    produce/send_run_test.cc
     restart_test.cc
     retention_test.cc
     stats/broker_stats_test.cc

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/endpoint.h"
 #include "base/ids.h"
 #include "wire/send_frame.h"
 

@@ -41,17 +41,22 @@ def expect(holds: object, reason: str) -> None:
         raise servers.Trouble(reason)
 
 
-def ask(user: User, address: str, code: int, body: bytes = b"",
-        **fields: object) -> tuple[Any, bytes]:
-    """Returns header and body of the answer to a signed request (ACCESS-1)."""
+def signed(user: User, body: bytes, fields: Mapping[str, object]) -> dict[str, str]:
+    """The fields of a request, with the signature of ACCESS-1."""
     texts = {key: str(value) for key, value in fields.items()}
     if user != STRANGER:
         texts["AccessKey"] = user.name
         content = "".join(texts[key] for key in sorted(texts)).encode() + body
         digest = hmac.digest(user.secret.encode(), content, "sha1")
         texts["Signature"] = base64.b64encode(digest).decode()
+    return texts
+
+
+def ask(user: User, address: str, code: int, body: bytes = b"",
+        **fields: object) -> tuple[Any, bytes]:
+    """Returns header and body of the answer to a signed request."""
     with servers.connect(address, timeout=60) as stream, stream.makefile("rb") as answers:
-        stream.sendall(servers.frame(code, body, texts))
+        stream.sendall(servers.frame(code, body, signed(user, body, fields)))
         header, answer = servers.read_frame(answers)
     return header, answer
 

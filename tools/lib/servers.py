@@ -251,7 +251,7 @@ def frame(code, body, fields, flag=0):
     """Returns the bytes of a request."""
     header = json.dumps({"code": code, "flag": flag, "language": "PYTHON", "opaque": 1,
                          "version": 0, "serializeTypeCurrentRPC": "JSON",
-                         "extFields": fields}).encode()
+                         "extFields": fields}, separators=(",", ":")).encode()
     return struct.pack(">ii", 4 + len(header) + len(body), len(header)) + header + body
 
 
