@@ -45,7 +45,8 @@ void CheckShortcuts(const Bytes& frame) {
 // WIRE-20.
 void CheckSendsInPlace(rmq::Slice input) {
   SendRun run;
-  run.Add(Bytes::Copy(input.first(SendRun::SizeOfSendsIn(input, kMaxFrameSize))));
+  Bytes first_frame;
+  run.Fill(first_frame, input, kMaxFrameSize);
   for (const Send& send : run.sends()) {
     const RemotingCommand command = DecodeFrame(run.Share(send.frame)).value();
     RMQ_ASSERT(!command.IsResponse());

@@ -107,7 +107,11 @@ void StreamLine::Take(Bytes first_frame, Slice received) {
       return;
     }
     if (takes_runs && state_.reader.pending_bytes() == 0 && owner_.TakesSendRuns()) {
-      wire::SendRun run = TakeSends(first_frame, received, takes_runs);
+      // CONN-21. After a frame that only looks like a send, the rest of the read goes without runs:
+      // each new try would allocate room for all of it.
+      wire::SendRun run;
+      takes_runs = run.Fill(first_frame, received, owner_.MaxFrameSize());
+      RMQ_SOMETIMES("remoting: a read brings several sends", run.sends().size() > 1);
       if (!run.sends().empty()) {
         owner_.ReceivedSends(std::move(run));
         continue;
@@ -123,22 +127,6 @@ void StreamLine::Take(Bytes first_frame, Slice received) {
     }
     Deliver(std::exchange(first_frame, Bytes()));
   }
-}
-
-// CONN-21. Takes the sends at the front of the arguments. After one that only looks like a send,
-// the rest of the read goes without runs: each new try would copy all of it again.
-wire::SendRun StreamLine::TakeSends(Bytes& first_frame, Slice& received, bool& takes_runs) const {
-  wire::SendRun run;
-  if (!first_frame.empty()) {
-    if (!wire::LooksLikeSend(first_frame.view()) || run.Add(first_frame) == 0) return run;
-    first_frame = {};
-  }
-  const size_t size = wire::SendRun::SizeOfSendsIn(received, owner_.MaxFrameSize());
-  const size_t taken = size == 0 ? 0 : run.Add(Bytes::Copy(received.first(size)));
-  received = received.subspan(taken);
-  takes_runs = taken == size;
-  RMQ_SOMETIMES("remoting: a read brings several sends", run.sends().size() > 1);
-  return run;
 }
 
 void StreamLine::Deliver(const Bytes& frame) {

@@ -53,7 +53,6 @@ class StreamLine final : public Line, public std::enable_shared_from_this<Stream
   void Read();
   bool ReadOnce();
   void Take(Bytes first_frame, Slice received);
-  wire::SendRun TakeSends(Bytes& first_frame, Slice& received, bool& takes_runs) const;
   void Deliver(const Bytes& frame);
 
   void ScheduleFlush();

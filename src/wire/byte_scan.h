@@ -1,5 +1,5 @@
-// Searches and copies of the few dozen bytes that a name or a value has, eight bytes at a time and
-// inline: for such sizes the call of memchr or memcpy costs more than its work.
+// Searches and copies of the few dozen bytes that a name or a value has, 8 or 16 bytes at a time
+// and inline: for such sizes the call of memchr or memcpy costs more than its work.
 #pragma once
 
 #include <algorithm>
@@ -32,19 +32,40 @@ inline constexpr uint64_t kEachByte = 0x0101010101010101;
   return BytesBelow(word ^ (kEachByte * static_cast<unsigned char>(byte)), 1);
 }
 
-// Whether a byte of `word` may need an escape in JSON, or is part of a longer character.
-inline bool HasSpecialByte(uint64_t word) {
-  const uint64_t from_0x7f = (word | (word + kEachByte)) & (kEachByte << 7);
-  return (BytesBelow(word, ' ') | BytesEqual(word, '"') | BytesEqual(word, '\\') | from_0x7f) != 0;
+using Lanes = char __attribute__((vector_size(16)));
+inline constexpr ptrdiff_t kLanes = sizeof(Lanes);
+
+[[gnu::always_inline]] inline Lanes LoadLanes(const char* at) {
+  Lanes lanes;
+  std::memcpy(&lanes, at, kLanes);
+  return lanes;
+}
+
+// The first lane in which a comparison is true; kLanes if there is none.
+template <typename Comparison>
+[[gnu::always_inline]] inline ptrdiff_t FirstLane(Comparison lanes) {
+#ifdef __SSE2__
+  const auto bits = static_cast<unsigned>(__builtin_ia32_pmovmskb128(std::bit_cast<Lanes>(lanes)));
+  return bits == 0 ? kLanes : std::countr_zero(bits);
+#else
+  const auto [low, high] = std::bit_cast<std::array<uint64_t, 2> >(lanes);
+  return (low != 0 ? std::countr_zero(low) : 64 + std::countr_zero(high)) / 8;
+#endif
 }
 
 // The first byte in [at, end) that is `one` or `other`; `end` if there is none.
 [[gnu::always_inline]] inline const char* FindEither(const char* at, const char* end, char one,
                                                      char other) {
-  for (; end - at >= 8; at += 8) {
+  for (; end - at >= kLanes; at += kLanes) {
+    const Lanes lanes = LoadLanes(at);
+    const ptrdiff_t first = FirstLane((lanes == one) | (lanes == other));
+    if (first < kLanes) return at + first;
+  }
+  if (end - at >= 8) {
     const uint64_t word = LoadWord(at);
     const uint64_t found = BytesEqual(word, one) | BytesEqual(word, other);
     if (found != 0) return at + std::countr_zero(found) / 8;
+    at += 8;
   }
   while (at < end && *at != one && *at != other) ++at;
   return at;
@@ -54,8 +75,6 @@ inline bool HasSpecialByte(uint64_t word) {
 // `end`; `end` if there is none.
 [[gnu::always_inline]] inline const char* FindSpaced(const char* at, const char* end, char first,
                                                      char second, size_t distance) {
-  using Lanes = char __attribute__((vector_size(16)));
-  constexpr ptrdiff_t kLanes = sizeof(Lanes);
   const auto reach = static_cast<ptrdiff_t>(distance);
   if (end - at < reach + kLanes) {
     for (; end - at > reach; ++at) {
@@ -65,14 +84,8 @@ inline bool HasSpecialByte(uint64_t word) {
   }
   // The last step goes over some bytes again.
   for (const char* const last = end - reach - kLanes;; at = std::min(at + kLanes, last)) {
-    Lanes firsts;
-    Lanes seconds;
-    std::memcpy(&firsts, at, kLanes);
-    std::memcpy(&seconds, at + reach, kLanes);
-    const auto [low, high] =
-        std::bit_cast<std::array<uint64_t, 2>>((firsts == first) & (seconds == second));
-    if ((low | high) != 0)
-      return at + (low != 0 ? std::countr_zero(low) : 64 + std::countr_zero(high)) / 8;
+    const ptrdiff_t found = FirstLane((LoadLanes(at) == first) & (LoadLanes(at + reach) == second));
+    if (found < kLanes) return at + found;
     if (at == last) return end;
   }
 }

@@ -1,7 +1,8 @@
 #include "wire/java_hash.h"
 
 #include <cstddef>
-#include <cstring>
+
+#include "wire/byte_scan.h"
 
 namespace rmq::wire {
 namespace {
@@ -61,26 +62,24 @@ Decoded DecodeMultiByte(std::string_view text) {
   return {point, size};
 }
 
-// Four multiplications that do not wait for one another instead of a chain of eight.
-uint32_t StepAscii8(uint32_t hash, const char* at) {
+// Joins neighbouring characters to pairs, and those to quadruples, all in one word.
+uint32_t StepAscii8(uint32_t hash, uint64_t eight) {
   constexpr uint32_t k2 = 31U * 31U;
   constexpr uint32_t k4 = k2 * k2;
-  const auto pair = [&](size_t i) {
-    return static_cast<uint32_t>(at[i]) * 31U + static_cast<uint32_t>(at[i + 1]);
-  };
-  const uint32_t left = pair(0) * k2 + pair(2);
-  const uint32_t right = pair(4) * k2 + pair(6);
-  return hash * (k4 * k4) + left * k4 + right;
+  constexpr uint64_t kLowBytes = 0x00ff00ff00ff00ff;
+  constexpr uint64_t kLowPairs = 0x0000ffff0000ffff;
+  const uint64_t pairs = (eight & kLowBytes) * 31 + (eight >> 8 & kLowBytes);
+  const uint64_t fours = (pairs & kLowPairs) * k2 + (pairs >> 16 & kLowPairs);
+  return hash * (k4 * k4) + static_cast<uint32_t>(fours) * k4 + static_cast<uint32_t>(fours >> 32);
 }
 
 uint32_t Hash(uint32_t hash, std::string_view text) {
   size_t at = 0;
   while (at < text.size()) {
     if (text.size() - at >= 8) {
-      uint64_t eight;
-      std::memcpy(&eight, text.data() + at, sizeof eight);
+      const uint64_t eight = LoadWord(text.data() + at);
       if ((eight & 0x8080808080808080ULL) == 0) {
-        hash = StepAscii8(hash, text.data() + at);
+        hash = StepAscii8(hash, eight);
         at += 8;
         continue;
       }
@@ -119,7 +118,7 @@ uint32_t IndexKeyHash(std::string_view key) {
 }
 
 uint32_t IndexKeyHash(std::string_view topic, std::string_view key) {
-  return AbsoluteHash(Hash(Hash(Hash(0, topic), "#"), key));
+  return AbsoluteHash(Hash(Step(Hash(0, topic), '#'), key));
 }
 
 }  // namespace rmq::wire

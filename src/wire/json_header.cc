@@ -238,6 +238,12 @@ class Decoder {
   std::string scratch_;
 };
 
+// Whether a byte of `word` may need an escape, or is part of a longer character.
+bool HasSpecialByte(uint64_t word) {
+  const uint64_t from_0x7f = (word | (word + kEachByte)) & (kEachByte << 7);
+  return (BytesBelow(word, ' ') | BytesEqual(word, '"') | BytesEqual(word, '\\') | from_0x7f) != 0;
+}
+
 // Fills the constant text of a header with its values. They gather on the stack, and reach the
 // string in one piece unless the header is large.
 class HeaderText {

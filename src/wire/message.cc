@@ -251,13 +251,13 @@ size_t StoredPropertiesSize(const MessageToStore& message) {
   return message.properties.size() + (NeedsSeparator(message) ? 1 : 0) + ChecksumsSize(message);
 }
 
-size_t StoredMessageSize(const MessageToStore& message) {
+[[gnu::flatten]] size_t StoredMessageSize(const MessageToStore& message) {
   return BodySizeAt(StoredSysFlag(message)) + 4 + message.body.size() +
          TopicSizeSize(VersionForTopic(message.topic)) + message.topic.size() + 2 +
          StoredPropertiesSize(message);
 }
 
-void EncodeStoredMessage(const MessageToStore& message, std::span<std::byte> out) {
+[[gnu::flatten]] void EncodeStoredMessage(const MessageToStore& message, std::span<std::byte> out) {
   RMQ_ASSERT(out.size() == StoredMessageSize(message));
   RMQ_ASSERT(out.size() <= std::numeric_limits<int32_t>::max());
   RMQ_ASSERT(message.topic.size() <= kMaxTopicSizeV2);

@@ -116,7 +116,7 @@ bool RecordChecksumMatches(Slice record, size_t from_end) {
          LoadBigEndian<uint64_t>(stored + 8) == layout.ChecksumWord(from_end);
 }
 
-void WriteChecksums(const MessageToStore& message, std::span<std::byte> record) {
+[[gnu::flatten]] void WriteChecksums(const MessageToStore& message, std::span<std::byte> record) {
   const RecordLayout layout(record);
   const size_t behind = message.append_property_crc ? kPropertyCrcSize : 0;
   if (message.append_record_checksum) {

@@ -61,13 +61,17 @@ char* PutBinaryField(std::string_view key, char* to, const PutValue& put_value) 
   return end;
 }
 
+// False also for a text that is too short to tell quickly.
 bool NeedsNoEscape(std::string_view text) {
-  constexpr size_t kWord = sizeof(uint64_t);
-  if (text.size() < kWord) return false;
-  for (size_t at = 0; at + kWord < text.size(); at += kWord) {
-    if (HasSpecialByte(LoadWord(text.data() + at))) return false;
+  if (std::ssize(text) < kLanes) return false;
+  const char* const last = text.data() + text.size() - kLanes;
+  for (const char* at = text.data();; at = std::min(at + kLanes, last)) {
+    const Lanes lanes = LoadLanes(at);  // Bytes from 0x80 on are negative.
+    if (FirstLane((lanes < ' ') | (lanes == 0x7f) | (lanes == '"') | (lanes == '\\')) < kLanes) {
+      return false;
+    }
+    if (at == last) return true;
   }
-  return !HasSpecialByte(LoadWord(text.data() + text.size() - kWord));
 }
 
 }  // namespace

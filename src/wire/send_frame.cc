@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kLongestHeaderInPlace = 64 << 10;
 constexpr std::string_view kJsonBeginning = "{\"code\":";
 constexpr size_t kNoSendField = kLongSendFields.size();
+constexpr size_t kOpaqueOfSend = kNoSendField + 1;
 
 bool IsSendCode(int32_t code) {
   return IsSend(static_cast<RequestCode>(code));
@@ -83,25 +84,27 @@ template <typename T>
       return ParsePlainNumber(value, header.max_reconsume_times.emplace());
     case 'm':
       return ParsePlainBool(value, header.batch);
-    default:
+    case 'n':
       return set(header.broker_name);
+    default:
+      return true;
   }
 }
+
+}  // namespace
 
 // Takes the fields of a header, in either encoding.
 class SendFields {
  public:
   explicit SendFields(Send& send) : send_(send) {}
 
-  [[gnu::always_inline]] bool Take(std::string_view key, std::string_view value) {
-    if (++count_ > kMaxExtFields) return false;
-    const size_t field = FieldNamed(key);
-    if (field >= kNoSendField) {
-      send_.is_proxied |= key == kProxiedField;
-      return true;
-    }
+  // Returns the field's number, or kNoSendField for another key. Empty: the frame is not usual.
+  [[gnu::always_inline]] std::optional<size_t> Take(std::string_view key, std::string_view value) {
+    const size_t field = std::min(FieldNamed(key), kNoSendField);
+    send_.is_proxied |= field == kNoSendField && key == kProxiedField;
     seen_ |= 1U << field;
-    return SetSendField(field, value, send_.header);
+    if (++count_ > kMaxExtFields || !SetSendField(field, value, send_.header)) return std::nullopt;
+    return field;
   }
   [[nodiscard]] bool has_required() const {
     constexpr unsigned kRequired = 0b1111'0010;  // b, e, f, g, h
@@ -120,6 +123,8 @@ class SendFields {
   size_t count_ = 0;
   unsigned seen_ = 0;
 };
+
+namespace {
 
 bool TakeSendFlag(int32_t flag, Send& send) {
   send.is_oneway = (flag & RemotingCommand::kOnewayFlag) != 0;
@@ -161,41 +166,6 @@ bool TakeSendFlag(int32_t flag, Send& send) {
   return json.Pass("\":\"");
 }
 
-bool TakeJsonFields(CompactText& json, char*& text, SendFields& fields) {
-  do {
-    std::string_view key;
-    std::string_view value;
-    if (!TakeJsonKey(json, key) || !TakeJsonString(json, text, value) || !fields.Take(key, value)) {
-      return false;
-    }
-  } while (json.Pass(","));
-  return json.Pass("}");
-}
-
-bool TakeJsonMember(CompactText& json, char*& text, SendFields& fields, Send& send) {
-  int32_t number = 0;
-  if (json.Pass("\"extFields\":{")) return TakeJsonFields(json, text, fields);
-  if (json.Pass("\"flag\":")) return json.TakeNumber(number) && TakeSendFlag(number, send);
-  if (json.Pass("\"opaque\":")) return json.TakeNumber(send.opaque);
-  if (json.Pass("\"version\":")) return json.TakeNumber(number);
-  if (json.Pass(R"("serializeTypeCurrentRPC":"JSON")")) return true;
-  if (!json.Pass(R"("language":")") && !json.Pass(R"("remark":")")) return false;
-  json.TakeUpToQuoteOrEscape();
-  return json.Pass("\"");
-}
-
-[[gnu::flatten]] bool DecodeJsonSend(std::string_view header, char*& text, Send& send) {
-  CompactText json{.at = header.data(), .end = header.data() + header.size()};
-  int32_t code = 0;
-  if (!json.Pass(kJsonBeginning) || !json.TakeNumber(code)) return false;
-  send.code = static_cast<RequestCode>(code);
-  SendFields fields(send);
-  while (json.Pass(",")) {
-    if (!TakeJsonMember(json, text, fields, send)) return false;
-  }
-  return json.Pass("}") && json.at == json.end && fields.has_required();
-}
-
 [[gnu::flatten]] bool DecodeBinarySend(std::string_view header, Send& send) {
   const std::byte* const base = AsBytes(header).data();
   BinaryReader reader(base, 0, header.size());
@@ -214,7 +184,8 @@ bool TakeJsonMember(CompactText& json, char*& text, SendFields& fields, Send& se
     // WIRE-5: a field without a value is absent.
     const size_t key_size = value.size == 0 ? 0 : key.size;
     if (list.broken() ||
-        !fields.Take({header.data() + key.at, key_size}, {header.data() + value.at, value.size})) {
+        !fields.Take({header.data() + key.at, key_size}, {header.data() + value.at, value.size})
+             .has_value()) {
       return false;
     }
   }
@@ -222,6 +193,108 @@ bool TakeJsonMember(CompactText& json, char*& text, SendFields& fields, Send& se
 }
 
 }  // namespace
+
+// Parses a JSON header, and makes it the decoder's model.
+class SendFrameDecoder::Parser {
+ public:
+  Parser(SendFrameDecoder& decoder, std::string_view header, Send& send)
+      : decoder_(decoder),
+        json_{.at = header.data(), .end = header.data() + header.size()},
+        constant_from_(json_.at),
+        send_(send),
+        fields_(send) {}
+
+  [[gnu::flatten]] bool Parse() {
+    decoder_.has_model_ = false;
+    decoder_.variable_count_ = 0;
+    int32_t code = 0;
+    if (!json_.Pass(kJsonBeginning) || !json_.TakeNumber(code)) return false;
+    send_.code = static_cast<RequestCode>(code);
+    while (json_.Pass(",")) {
+      if (!TakeMember()) return false;
+    }
+    if (!json_.Pass("}") || json_.at != json_.end || !fields_.has_required()) return false;
+    decoder_.has_model_ = decoder_.variable_count_ <= kMostVariables;
+    decoder_.model_ = send_.header;
+    decoder_.model_code_ = send_.code;
+    decoder_.model_is_oneway_ = send_.is_oneway;
+    decoder_.model_is_proxied_ = send_.is_proxied;
+    decoder_.model_end_ = {constant_from_, json_.end};
+    return true;
+  }
+
+ private:
+  bool TakeMember() {
+    int32_t number = 0;
+    if (json_.Pass("\"extFields\":{")) return TakeFields();
+    if (json_.Pass("\"flag\":")) return json_.TakeNumber(number) && TakeSendFlag(number, send_);
+    if (json_.Pass("\"opaque\":")) {
+      const char* const begin = json_.at;
+      const bool is_number = json_.TakeNumber(send_.opaque);
+      NoteVariable(begin, kOpaqueOfSend);
+      return is_number;
+    }
+    if (json_.Pass("\"version\":")) return json_.TakeNumber(number);
+    if (json_.Pass(R"("serializeTypeCurrentRPC":"JSON")")) return true;
+    if (!json_.Pass(R"("language":")") && !json_.Pass(R"("remark":")")) return false;
+    json_.TakeUpToQuoteOrEscape();
+    return json_.Pass("\"");
+  }
+
+  bool TakeFields() {
+    do {
+      std::string_view key;
+      std::string_view value;
+      if (!TakeJsonKey(json_, key)) return false;
+      const char* const begin = json_.at;
+      if (!TakeJsonString(json_, decoder_.text_, value)) return false;
+      const std::optional<size_t> field = fields_.Take(key, value);
+      if (!field.has_value()) return false;
+      // The queue, the time, the properties, and others such as a signature.
+      const char letter = static_cast<char>('a' + *field);
+      if (letter == 'e' || letter == 'g' || letter == 'i' || *field == kNoSendField) {
+        NoteVariable(begin, *field);
+      }
+    } while (json_.Pass(","));
+    return json_.Pass("}");
+  }
+
+  // Its value has just been passed.
+  void NoteVariable(const char* begin, size_t field) {
+    if (const size_t index = decoder_.variable_count_++; index < kMostVariables) {
+      decoder_.variables_[index] = {.before = {constant_from_, begin}, .field = field};
+    }
+    constant_from_ = json_.at;
+  }
+
+  SendFrameDecoder& decoder_;
+  CompactText json_;
+  const char* constant_from_;
+  Send& send_;
+  SendFields fields_;
+};
+
+[[gnu::flatten]] bool SendFrameDecoder::DecodeLikeModel(std::string_view header, Send& send) {
+  CompactText json{.at = header.data(), .end = header.data() + header.size()};
+  char* text = text_;
+  send.header = model_;
+  for (const Variable& variable : std::span(variables_).first(variable_count_)) {
+    if (!json.Pass(variable.before)) return false;
+    std::string_view value;
+    if (variable.field == kOpaqueOfSend) {
+      if (!json.TakeNumber(send.opaque)) return false;
+    } else if (!TakeJsonString(json, text, value) ||
+               !SetSendField(variable.field, value, send.header)) {
+      return false;
+    }
+  }
+  if (!json.Pass(model_end_) || json.at != json.end) return false;
+  text_ = text;
+  send.code = model_code_;
+  send.is_oneway = model_is_oneway_;
+  send.is_proxied = model_is_proxied_;
+  return true;
+}
 
 bool LooksLikeSend(Slice frame) {
   const std::string_view header = HeaderOfFrame(frame);
@@ -238,13 +311,20 @@ size_t MostUnescapedBytes(Slice frame) {
   return HasHeaderType(frame, HeaderType::kJson) ? HeaderLength(frame.data()) : 0;
 }
 
-bool DecodeSendFrame(Slice frame, char*& text, Send& send) {
+bool SendFrameDecoder::Decode(Slice frame, Send& send) {
   const std::string_view header = HeaderOfFrame(frame);
   send.frame = frame;
   send.body = frame.subspan(kFramePrefixSize + header.size());
-  if (HasHeaderType(frame, HeaderType::kJson)) return DecodeJsonSend(header, text, send);
-  send.header_type = HeaderType::kRocketmq;
-  return DecodeBinarySend(header, send);
+  if (HasHeaderType(frame, HeaderType::kRocketmq)) {
+    send.header_type = HeaderType::kRocketmq;
+    return DecodeBinarySend(header, send);
+  }
+  if (has_model_) {
+    if (DecodeLikeModel(header, send)) return true;
+    send.header = {};
+    send.opaque = 0;
+  }
+  return Parser(*this, header, send).Parse();
 }
 
 }  // namespace rmq::wire

@@ -1,6 +1,8 @@
 #include "wire/send_run.h"
 
+#include <cstring>
 #include <functional>
+#include <utility>
 
 #include "base/assert.h"
 #include "wire/header_encoding.h"
@@ -10,14 +12,16 @@
 namespace rmq::wire {
 namespace {
 
-// The frames and the unescaped texts of two parts: the end of one read, and the next read.
-constexpr size_t kUsualBlockCount = 4;
-
-Slice FirstFrameOf(Slice frames) {
-  return frames.first(kLengthWordSize + LoadBigEndian<uint32_t>(frames.data()));
+// The first frame, if it is whole and looks like a send. Otherwise empty.
+Slice SendFrameAt(Slice received, uint32_t max_frame_size) {
+  if (received.size() < kFramePrefixSize) return {};
+  const size_t size = kLengthWordSize + LoadBigEndian<uint32_t>(received.data());
+  const bool is_whole = size <= received.size() && size <= max_frame_size &&
+                        size >= kFramePrefixSize + HeaderLength(received.data());
+  return is_whole && LooksLikeSend(received.first(size)) ? received.first(size) : Slice();
 }
 
-void ReadPropertiesOf(Send& send) {
+[[gnu::flatten]] void ReadPropertiesOf(Send& send) {
   const SendHeaderView& header = send.header;
   // The broker refuses such properties unread (BROKER-8).
   if (header.properties.size() > kMaxPropertiesSize) return;
@@ -36,7 +40,7 @@ Result<SendRun> SendRun::Of(const RemotingCommand& request) {
   SendRun run;
   run.command_ = std::make_unique<RemotingCommand>(request);
   RMQ_TRY(const SendHeaderView header, ViewSendMessageHeader(*run.command_));
-  run.blocks_.push_back(request.body);
+  run.first_ = request.body;
   run.sends_.push_back({.header = header,
                         .body = request.body.view(),
                         .code = request.request_code(),
@@ -48,55 +52,53 @@ Result<SendRun> SendRun::Of(const RemotingCommand& request) {
   return run;
 }
 
-size_t SendRun::SizeOfSendsIn(Slice received, uint32_t max_frame_size) {
-  Slice rest = received;
-  while (rest.size() >= kFramePrefixSize) {
-    const size_t size = kLengthWordSize + LoadBigEndian<uint32_t>(rest.data());
-    if (size > rest.size() || size > max_frame_size ||
-        size < kFramePrefixSize + HeaderLength(rest.data()) || !LooksLikeSend(rest.first(size))) {
-      break;
-    }
-    rest = rest.subspan(size);
+bool SendRun::Fill(Bytes& first_frame, Slice& received, uint32_t max_frame_size) {
+  RMQ_ASSERT(sends_.empty());
+  if (!first_frame.empty() && !LooksLikeSend(first_frame.view())) return true;
+  size_t count = first_frame.empty() ? 0 : 1;
+  size_t text_size = first_frame.empty() ? 0 : MostUnescapedBytes(first_frame.view());
+  size_t frames_size = 0;
+  for (Slice frame; !(frame = SendFrameAt(received.subspan(frames_size), max_frame_size)).empty();
+       ++count) {
+    frames_size += frame.size();
+    text_size += MostUnescapedBytes(frame);
   }
-  return received.size() - rest.size();
+  if (count == 0) return true;
+  sends_.reserve(count);
+  std::byte* to = nullptr;
+  others_ = Bytes::Make(frames_size + text_size, [&](auto room) { to = room.data(); });
+  SendFrameDecoder decoder(reinterpret_cast<char*>(to + frames_size));
+  if (!first_frame.empty()) {
+    if (!Add(decoder, first_frame.view())) return false;
+    first_ = std::exchange(first_frame, Bytes());
+  }
+  while (sends_.size() < count) {
+    const size_t size = kLengthWordSize + LoadBigEndian<uint32_t>(received.data());
+    std::memcpy(to, received.data(), size);
+    if (!Add(decoder, {to, size})) return false;
+    to += size;
+    received = received.subspan(size);
+  }
+  return true;
 }
 
-size_t SendRun::Add(const Bytes& frames) {
-  size_t count = 0;
-  size_t text_size = 0;
-  for (Slice rest = frames.view(); !rest.empty(); ++count) {
-    const Slice frame = FirstFrameOf(rest);
-    text_size += MostUnescapedBytes(frame);
-    rest = rest.subspan(frame.size());
+bool SendRun::Add(SendFrameDecoder& decoder, Slice frame) {
+  Send& send = sends_.emplace_back();
+  if (!decoder.Decode(frame, send)) {
+    sends_.pop_back();
+    return false;
   }
-  sends_.reserve(sends_.size() + count);
-  blocks_.reserve(kUsualBlockCount);
-  blocks_.push_back(frames);
-  Slice rest = frames.view();
-  blocks_.push_back(Bytes::Make(text_size, [&](std::span<std::byte> room) {
-    char* text = reinterpret_cast<char*>(room.data());
-    while (!rest.empty()) {
-      const Slice frame = FirstFrameOf(rest);
-      if (!DecodeSendFrame(frame, text, sends_.emplace_back())) {
-        sends_.pop_back();
-        return;
-      }
-      ReadPropertiesOf(sends_.back());
-      rest = rest.subspan(frame.size());
-    }
-  }));
-  size_bytes_ += frames.size() - rest.size();
-  return frames.size() - rest.size();
+  ReadPropertiesOf(send);
+  size_bytes_ += frame.size();
+  return true;
 }
 
 Bytes SendRun::Share(Slice part) const {
   if (part.empty()) return {};
-  const auto block = std::ranges::find_if(blocks_, [&](const Bytes& one) {
-    return std::less_equal()(one.data(), part.data()) &&
-           std::less()(part.data(), one.data() + one.size());
-  });
-  RMQ_ASSERT(block != blocks_.end());
-  return block->Sub(static_cast<size_t>(part.data() - block->data()), part.size());
+  const bool is_in_first = std::less_equal()(first_.data(), part.data()) &&
+                           std::less()(part.data(), first_.data() + first_.size());
+  const Bytes& block = is_in_first ? first_ : others_;
+  return block.Sub(static_cast<size_t>(part.data() - block.data()), part.size());
 }
 
 }  // namespace rmq::wire

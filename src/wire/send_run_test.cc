@@ -37,10 +37,11 @@ std::string BinarySendFrame(std::string_view json_header) {
   return EncodeFrame(command);
 }
 
-SendRun RunOfFrames(std::string_view received) {
+SendRun RunOfFrames(std::string_view frames, uint32_t max_frame_size = kMaxFrameSize) {
   SendRun run;
-  const size_t size = SendRun::SizeOfSendsIn(AsBytes(received), kMaxFrameSize);
-  run.Add(Bytes::Copy(received.substr(0, size)));
+  Bytes first_frame;
+  Slice received = AsBytes(frames);
+  run.Fill(first_frame, received, max_frame_size);
   return run;
 }
 
@@ -83,7 +84,7 @@ TEST(SendRun, DerivesWhatTheStoreNeeds) {
 TEST(SendRun, EndsAtAFrameThatIsNoSendOrIsCutOrTooLarge) {
   const std::string send = JsonSendFrame(kHeaderOfJava);
   const auto size_in = [](const std::string& received, uint32_t most = kMaxFrameSize) {
-    return SendRun::SizeOfSendsIn(AsBytes(received), most);
+    return RunOfFrames(received, most).size_bytes();
   };
   EXPECT_EQ(size_in(send + EncodeFrame(MakeRequest(RequestCode::kHeartBeat)) + send), send.size());
   EXPECT_EQ(size_in(send + send.substr(0, send.size() - 1)), send.size());
@@ -115,9 +116,10 @@ TEST(SendRun, AgreesWithTheGeneralDecoderAfterAnyChangeOfOneByte) {
       for (const char byte : std::string_view("\0\1\"\\{}:,-+ 09beu\x80\xff", 18)) {
         std::string changed = frame;
         changed[at] = byte;
-        const SendRun run = RunOfFrames(changed);
+        // It is compared with the frame before it, and is the model of the one after it.
+        const SendRun run = RunOfFrames(fmt::format("{0}{1}{0}", frame, changed));
         for (const Send& send : run.sends()) ASSERT_TRUE(IsSameAsCommand(send)) << changed;
-        taken += static_cast<int>(run.sends().size());
+        taken += run.sends().size() > 1 ? 1 : 0;
       }
     }
   }
@@ -130,7 +132,7 @@ RC_GTEST_PROP(SendAnswers, WritesTheFrameOfTheCommand,
   const Endpoint host =
       Endpoint::Parse(*rc::gen::element("10.0.0.5:10911", "[fe80::1]:65535")).value();
   const SendAnswers answers(host, region, *rc::gen::arbitrary<bool>());
-  const std::string id(*rc::gen::inRange<size_t>(8, 129), 'F');
+  const std::string id(*rc::gen::inRange<size_t>(16, 129), 'F');
   const Send send{.header = {.queue_id = queue_id},
                   .opaque = opaque,
                   .header_type = *rc::gen::element(HeaderType::kJson, HeaderType::kRocketmq),
@@ -148,7 +150,8 @@ RC_GTEST_PROP(SendAnswers, WritesTheFrameOfTheCommand,
 }
 
 TEST(SendAnswers, ThatNeedAnEscapeAreNotUsual) {
-  for (const std::string_view id : {"\"BCDEFGHIJ", "ABCDEFGHI\\", "ABCD\nFGHIJKLMNOPQRS", "A\""}) {
+  for (const std::string_view id : {"\"BCDEFGHIJKLMNOPQ", "ABCDEFGHIJKLMNOPQ\\",
+                                    "ABCD\nFGHIJKLMNOPQRS", "ABCDEFGHIJKLMNOP\xc3", "A\""}) {
     EXPECT_FALSE(SendAnswers::IsUsual({.sent = {.uniq_id = id}}, {})) << id;
   }
 }

@@ -9,7 +9,7 @@
 
 namespace rmq::wire {
 
-SentProperties SentProperties::Read(std::string_view properties) {
+[[gnu::flatten]] SentProperties SentProperties::Read(std::string_view properties) {
   SentProperties sent;
   for (const auto [name, value] : PropertiesView(properties)) {
     if (name == kPropertyUniqKey) {
