@@ -91,6 +91,10 @@ Result<void> ReadLeases(std::string_view text, const std::function<void(const Le
 // Of the first entry at or behind `offset`.
 size_t PopQueue::IndexOf(int64_t offset) const {
   if (leases_.empty() || leases_.back().offset < offset) return leases_.size();
+  // Offsets in a row are the usual case.
+  const uint64_t guess =
+      static_cast<uint64_t>(offset) - static_cast<uint64_t>(leases_.front().offset);
+  if (guess < leases_.size() && leases_[guess].offset == offset) return guess;
   return static_cast<size_t>(std::ranges::lower_bound(leases_, offset, {}, &Lease::offset) -
                              leases_.begin());
 }

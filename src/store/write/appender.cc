@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstring>
 #include <tuple>
 #include <utility>
 
@@ -683,7 +684,7 @@ Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, 
       if (entry.queue->next() != message.queue_offset) break;
       entry.queue->AssignOffset();
     }
-    std::ranges::copy(record, state_.hot.Extend(record.size()).begin());
+    std::memcpy(state_.hot.Extend(record.size()).data(), record.data(), record.size());
     if (state_.index != nullptr) IndexService::Collect(message, batch.keys);
     batch.store_time = message.store_time;
     if (message.topic == kMetadataTopic) {
