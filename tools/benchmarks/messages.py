@@ -82,17 +82,30 @@ PEER_LOADS = {
         ("small.", ["--windows", "64", "--size", "128", "--no-consume"], RAW),
         ("small_joined.", ["--windows", "4096", "--size", "128", "--no-consume"], JOINED)),
     "synced": (("synced.", ["--windows", "64", "--no-consume"], RAW),),
-    "replicas": (
-        ("replicas.", ["--windows", "4096,64,1", "--no-consume"], RAW),
-        ("replicas.", ["--rate", "{rate}"], ONE_QUEUE)),
+    "replicas": (("replicas.", ["--windows", "4096,64,1", "--no-consume"], RAW),),
 }
+# A peer has one client, so these loads would repeat others. By their prefixes: for each of their
+# measurements, the one that stands for it.
+REPEATED_BY_PEERS = {
+    "again.": {"send4096": "joined.send4096"},
+    "library.": {"send4096": "joined.send4096", "send64": "send64"},
+}
+# For each set-up with a latency: the prefix of its keys, and the load that shows its highest rate.
+LATENCIES = {"single": ("", "library.send4096"), "replicas": ("replicas.", "replicas.send4096")}
 
 
 def rows_of_sends(key, what):
     return ((f"{key}.per_second", what, "messages/s", 0, True),
             (f"{key}.server_cpu_us", "  server CPU", "µs/message", 2, False),
             (f"{key}.client_cpu_us", "  load generator's CPU", "µs/message", 2, False),
+            (f"{key}.p99_us", "  latency p99", "µs", 0, False),
             (f"{key}.p999_us", "  latency p99.9", "µs", 0, False))
+
+
+def rows_of_delivery(key, what):
+    return ((f"{key}.rate", f"{what}, at", "messages/s", 0, True),
+            *((f"{key}.p{name.replace('.', '')}_us", f"  latency p{name}", "µs", 0, False)
+              for name in ("50", "99", "99.9")))
 
 
 PEER_ROWS = (
@@ -106,14 +119,13 @@ PEER_ROWS = (
     *rows_of_sends("library.send4096", "C++ producer, 1 KiB, 4,096 in flight"),
     *rows_of_sends("joined.send4096", "auto_batch, 1 KiB, 4,096 in flight"),
     *rows_of_sends("small_joined.send4096", "auto_batch, 128 bytes, 4,096 in flight"),
+    *rows_of_delivery("delivery", "send to consumer"),
     ("joined.consume.per_second", "read 1 KiB", "messages/s", 0, True),
     ("joined.consume.server_cpu_us", "  server CPU", "µs/message", 2, False),
     *rows_of_sends("replicas.send1", "three replicas, 1 in flight"),
     *rows_of_sends("replicas.send64", "three replicas, 64 in flight"),
     *rows_of_sends("replicas.send4096", "three replicas, 4,096 in flight"),
-    ("replicas.delivery.p50_us", "three replicas, send to consumer: p50", "µs", 0, False),
-    ("replicas.delivery.p99_us", "  p99", "µs", 0, False),
-    ("replicas.delivery.p999_us", "  p99.9", "µs", 0, False),
+    *rows_of_delivery("replicas.delivery", "three replicas, send to consumer"),
     ("peak_mib", "memory, peak of the first load", "MiB", 0, False),
 )
 SECURITY_ROWS = rows_of_sends("send64", "send 1 KiB, 64 in flight")
@@ -121,8 +133,7 @@ PAIR_ROWS = (
     *rows_of_sends("replicas.send1", "send 1 KiB, 1 in flight"),
     *rows_of_sends("replicas.send64", "send 1 KiB, 64 in flight"),
     *rows_of_sends("replicas.send4096", "send 1 KiB, 4,096 in flight"),
-    ("replicas.delivery.p50_us", "send to consumer: p50", "µs", 0, False),
-    ("replicas.delivery.p99_us", "  p99", "µs", 0, False),
+    *rows_of_delivery("replicas.delivery", "send to consumer"),
 )
 
 
@@ -150,9 +161,14 @@ def measure_loads(cluster, loads, options, found):
     try:
         cluster.start()
         for prefix, flags, ours in loads:
-            flags = [flag.format(rate=options.rate) for flag in flags]
-            more = [] if isinstance(cluster, peers.Peer) else BEST_FLAGS + ours
-            run_load(cluster, options, flags + more, found, prefix)
+            if not isinstance(cluster, peers.Peer):
+                run_load(cluster, options, flags + BEST_FLAGS + ours, found, prefix)
+            elif prefix in REPEATED_BY_PEERS:
+                for name, source in REPEATED_BY_PEERS[prefix].items():
+                    found.update({prefix + name + key.removeprefix(source): value
+                                  for key, value in found.items() if key.startswith(f"{source}.")})
+            else:
+                run_load(cluster, options, flags, found, prefix)
             found.setdefault("peak_mib", total_mib(cluster.pids(), "VmHWM"))
     finally:
         cluster.stop()
@@ -167,6 +183,20 @@ def measure_beside_peers(make, directory, options):
             measure_loads(cluster, PEER_LOADS[setup], options, found)
             shutil.rmtree(cluster.directory)
     return found
+
+
+def measure_latencies(kinds, directory, options, rounds):
+    """Adds to the last round of each kind. All get half of the rate that the slowest has reached."""
+    for setup in (setup for setup in options.setups if setup in LATENCIES):
+        prefix, fastest = LATENCIES[setup]
+        rates = {name: rounds[name][-1].get(f"{fastest}.per_second") for name in kinds}
+        rates = {name: rate for name, rate in rates.items() if rate}
+        rate = options.rate or int(min(rates.values(), default=0) / 2)
+        for name in rates:
+            found, cluster = rounds[name][-1], kinds[name](directory, setup)
+            measure_loads(cluster, [(prefix, ["--rate", str(rate)], ONE_QUEUE)], options, found)
+            found[f"{prefix}delivery.rate"] = rate
+            shutil.rmtree(directory)
 
 
 def kinds_beside_peers(options):
@@ -265,7 +295,8 @@ def main():
     parser.add_argument("--only", choices=("ours", "java"))
     parser.add_argument("--peers", action="store_true")
     parser.add_argument("--setups", nargs="+", choices=PEER_LOADS, default=list(PEER_LOADS))
-    parser.add_argument("--rate", type=int, default=20_000, help="a second, for latencies")
+    parser.add_argument("--rate", type=int,
+                        help="a second, for latencies (default: half of the slowest)")
     parser.add_argument("--security", action="store_true")
     parser.add_argument("--pair", action="store_true")
     parser.add_argument("--deferred", action="store_true")
@@ -289,8 +320,9 @@ def main():
     elif options.security:
         kinds = kinds_of_security(options)
     elif options.pair:
-        kinds = {"controller pair": lambda d: setups.OurPair(d, options.bin, BEST_KEYS),
-                 "DLedger": lambda d: setups.OurGroup(d, options.bin, BEST_KEYS)}
+        options.setups = ["replicas"]
+        kinds = {"controller pair": lambda d, _: setups.OurPair(d, options.bin, BEST_KEYS),
+                 "DLedger": lambda d, _: setups.OurGroup(d, options.bin, BEST_KEYS)}
     elif options.only:
         kinds = {options.only: kinds[options.only]}
     elif options.groups:
@@ -306,20 +338,19 @@ def main():
         for number in range(1, options.rounds + 1):
             for name, make in kinds.items():
                 directory = base / f"{name}-{number}"
-                if options.peers:
+                if options.peers or options.pair:
                     found = measure_beside_peers(make, directory, options)
                 elif options.security:
                     found = {}
                     loads = [("", ["--windows", "64", "--no-consume"], ONE_QUEUE)]
                     measure_loads(make(directory), loads, options, found)
-                elif options.pair:
-                    found = {}
-                    measure_loads(make(directory), PEER_LOADS["replicas"], options, found)
                 else:
                     found = measure(make(directory), options, name == "Filter Server")
                 rounds[name].append(found)
                 print_round(number, name, found, rows)
                 shutil.rmtree(directory)
+            if options.peers or options.pair:
+                measure_latencies(kinds, base / "latency", options, rounds)
     except servers.Trouble as trouble:
         sys.exit(f"bench: {trouble}")
     finally:

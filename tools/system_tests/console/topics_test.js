@@ -130,6 +130,7 @@ journey(
 journey("row 49: a reload keeps filter, order, tab and time span", async (open) => {
   const page = await open(server, "topics");
   await fill(page, { Show: "all", Filter: "billing" });
+  await page.locator('th a[href*="q=billing"]', { hasText: "Stored" }).waitFor();
   await follow(page, "Stored");
   await page.reload();
   await page.locator("th[aria-sort=descending]", { hasText: "Stored" }).waitFor();
