@@ -397,6 +397,20 @@ SIM_TEST(Catalog, KeepsItsGroupFromGoingUntilADrainHasMovedIt) {
   EXPECT_EQ(s.State(1), "keeps");
 }
 
+// CATALOG-16. Seed 73000093: a user without any right learnt the members.
+SIM_TEST(Catalog, TellsItsStateOnlyToUsersWhoMayReadTheCluster) {
+  CatalogScenario s(ctx, sim, 1);
+  s.StartAll();
+  s.Ok("createUser -c sim -u ada -p secret");
+  const auto as_ada = [&] {
+    return RunMqadmin(ctx, sim, s.client().name_servers().current(), "catalogStatus -c sim",
+                      {"ada", "secret"});
+  };
+  EXPECT_EQ(as_ada().code, 1);
+  s.Ok("createAcl -c sim -s User:ada -r Cluster:sim -a Get -d Allow");
+  EXPECT_EQ(as_ada().code, 0);
+}
+
 // CATALOG-16.
 SIM_TEST(Catalog, ThatAGroupDoesNotReachIsAFinding) {
   CatalogScenario s(ctx, sim, 2);

@@ -52,9 +52,9 @@ def helm(directory: Path, *arguments: Word, values: Object | None = None) -> str
     """Talks to the ControlPlane in `directory`, if there is one, and to no other cluster."""
     file = directory / "values.json"
     file.write_text(json.dumps(values or {}))
+    with_values: list[Word] = [] if values is None else ["--values", file]
     return run("env", "--ignore-environment", f"HOME={directory}",
-               f"KUBECONFIG={directory}/kubeconfig", PROGRAMS["helm"], *arguments,
-               *([] if values is None else ["--values", file]))
+               f"KUBECONFIG={directory}/kubeconfig", PROGRAMS["helm"], *arguments, *with_values)
 
 
 class Refusal(servers.Trouble):

@@ -168,7 +168,7 @@ consteval auto MakeRequestRules() {
       {Code::kExchangeCatalog, kSuperUser},
       {Code::kProposeToCatalog, kSuperUser},
       {Code::kManageCatalog, kSuperUser},
-      {Code::kGetCatalogStatus, kFields},
+      {Code::kGetCatalogStatus, kCluster, kGet},
   });
   std::ranges::sort(rules, {}, &RequestRule::code);
   return rules;

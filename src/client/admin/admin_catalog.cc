@@ -38,7 +38,7 @@ Result<std::optional<FoundCatalog>> FindCatalog(Context& ctx, ClientInstance& cl
   std::optional<wire::CatalogStatus> first;
   runtime::Cancellation answered;
   Context timed = ctx.WithTimeout(kFindCatalogTimeout);
-  static_cast<void>(AskEach(timed, masters, [&](Context& own, const BrokerNode& master) {
+  const auto answers = AskEach(timed, masters, [&](Context& own, const BrokerNode& master) {
     Context asking = own.WithCancellation(answered);
     Result<wire::CatalogStatus> status = FetchCatalogStatus(asking, client, master.address);
     // A group that waits to join does not know the members.
@@ -49,9 +49,12 @@ Result<std::optional<FoundCatalog>> FindCatalog(Context& ctx, ClientInstance& cl
       answered.Cancel();
     }
     return status;
-  }));
+  });
   if (!first.has_value()) {
-    return Fail(ErrorCode::kUnavailable, "no master says whether the cluster has a catalog");
+    const bool has_reason = !answers.empty() && !answers.front().has_value();
+    return Fail(ErrorCode::kUnavailable,
+                "no master says whether the cluster has a catalog" +
+                    (has_reason ? ": " + answers.front().error().message() : ""));
   }
   if (first->members.empty()) return std::nullopt;
   FoundCatalog found{.keeper_name = first->keeper, .members = first->members};
