@@ -1,4 +1,5 @@
 // exportCluster, compareCluster and applyCluster in front of a closed cluster of several brokers.
+#include "harness/retry.h"
 #include "scenarios/mqadmin_desk.h"
 #include "wire/json.h"
 
