@@ -86,6 +86,7 @@ int Growth::Run(Context& ctx) {
   const bool is_done = Grow(ctx) && Shrink(ctx);
 
   storm.Close(ctx);
+  workload_.Heal();
   workload_.StopProducers(ctx, kGrowthStepTimeout);
   static_cast<void>(ctx.SleepFor(kCatalogSettles));
   if (is_done && Insist(ctx, "following the catalog", [&] { return CheckAllFollow(ctx); })) {

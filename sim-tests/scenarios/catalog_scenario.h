@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "broker/broker.h"
+#include "client/admin/admin_call.h"
 #include "client/admin/admin_catalog.h"
 #include "harness/cluster/broker_view.h"
 #include "scenarios/mqadmin_desk.h"
@@ -109,7 +110,11 @@ class CatalogScenario {
                          sim_.runtime(), {.name_servers = name_servers_.name_server_list(),
                                           .credentials = {user, password}})
                          .value();
-    const bool admits = client::FetchCatalogStatus(ctx_, *own, at(broker).address).has_value();
+    // This needs a user, and no right. A stranger may send only "{}" (ACCESS-3).
+    wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kCheckClientConfig);
+    request.body = Bytes::Copy("{ }");
+    const bool admits =
+        client::TellServer(ctx_, *own, at(broker).address, std::move(request), "probe").has_value();
     own->Close(ctx_);
     return admits;
   }

@@ -131,13 +131,13 @@ int64_t Cluster::NumberOfKey(std::string_view key, int64_t otherwise) const {
   return otherwise;
 }
 
-nanoseconds Cluster::ClockDoubt(int broker, Tick since) const {
+nanoseconds Cluster::ClockDoubt(std::optional<int> broker, Tick since) const {
   if (sim_.clocks_are_good()) return {};
   constexpr int64_t kPartsOfDrift = 2500;  // Two clocks drift apart by 400 ppm at most.
   nanoseconds doubt = (sim_.Now() - since) / kPartsOfDrift + milliseconds(1);
   std::vector<int64_t> readings;
   for (const Node& node : brokers_) {
-    if (node.broker != broker) continue;
+    if (broker.has_value() && node.broker != broker) continue;
     doubt += node.machine->clock().SteppedSince(since);
     readings.push_back(node.machine->clock().Read(sim_.Now()).ms);
   }

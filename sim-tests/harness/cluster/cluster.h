@@ -157,7 +157,8 @@ class Cluster {
   bool ReadHasFailed(int number) const { return brokers_[At(number)].read_has_failed; }
   DiskWitness& witness() { return witness_; }
   // By how much the wall clocks of a broker's members may have misjudged the time since `since`.
-  nanoseconds ClockDoubt(int broker, Tick since) const;
+  // Without a broker: those of all.
+  nanoseconds ClockDoubt(std::optional<int> broker, Tick since) const;
 
   bool BrokerServes(int number) const { return brokers_[At(number)].serving; }
   bool NameServerServes(int number) const { return name_servers_[At(number)].serving; }

@@ -13,6 +13,7 @@
 #include "harness/occasions.h"
 #include "sim/machine.h"
 #include "sim/process.h"
+#include "store/timer/timer_record.h"
 #include "wire/message_id.h"
 #include "wire/name_rules.h"
 
@@ -396,12 +397,15 @@ client::ConsumeResult Workload::Handle(Context& ctx, runtime::Log& log, const Cl
     const bool is_retry = wire::IsRetryTopic(queue.topic);
     const MessageId id = CheckSameMessage(*message, is_retry ? "retried" : "consumed", oracle_);
     // A broker judges by its wall clock how long a message has waited before its start (ORACLE-31).
-    const bool may_use_clock = cluster_.group(broker) != nullptr || cluster_.LifeOf(broker) > 1;
+    const bool was_moved = message->properties.Find(store::kPropertyMovedTimes).has_value();
+    const bool may_use_clock =
+        was_moved || cluster_.group(broker) != nullptr || cluster_.LifeOf(broker) > 1;
     if (!is_retry) {
-      oracle_.HandlingBegan(id, sim_.Now(),
-                            may_use_clock
-                                ? cluster_.ClockDoubt(broker, sim_.Now() + -cluster_.LongestDelay())
-                                : nanoseconds(0));
+      const nanoseconds doubt =
+          may_use_clock ? cluster_.ClockDoubt(was_moved ? std::nullopt : std::optional(broker),
+                                              sim_.Now() + -cluster_.LongestDelay())
+                        : nanoseconds(0);
+      oracle_.HandlingBegan(id, sim_.Now(), doubt);
     }
     if (self.kind == Client::Kind::kConcurrent) {
       cluster_.witness().Delivered(

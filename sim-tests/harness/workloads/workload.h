@@ -67,6 +67,8 @@ class Workload {
 
   void StartProducers();
   void StartConsumers();
+  // Consumers take no time for a message from now on.
+  void Heal() { healed_ = true; }
   // Producers finish what they are sending and end. Those that don't in time are I15.
   void StopProducers(Context& ctx, nanoseconds at_most);
   void StopConsumers(Context& ctx, nanoseconds at_most);

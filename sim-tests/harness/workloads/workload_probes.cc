@@ -67,7 +67,7 @@ void Workload::ProbeUntilEmpty(Context& ctx, const Places& places, nanoseconds a
 }
 
 void Workload::CheckRevival(Context& ctx, nanoseconds at_most) {
-  healed_ = true;
+  Heal();
   std::set<std::string> bereaved;  // Brokers keep the share and the locks of a dead member.
   for (const Client& client : clients_) {
     // A member that has left in the storm may have failed to say so.

@@ -5,7 +5,7 @@
 #include <span>
 #include <utility>
 
-#include "store/put_run.h"
+#include "store/message_store.h"
 
 namespace rmq::store {
 
