@@ -328,7 +328,7 @@ Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic
   RMQ_TRY(state_.CheckUsable());
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   // An earlier attempt has failed. The checkpoint removes its files.
-  if (state_.queues->HasLeftovers(topic)) {
+  if (state_.queues->HasLeftovers(topic) || state_.newly_deleted_topics.contains(topic)) {
     RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
   }
   RMQ_SOMETIMES("store: a topic is deleted that has no queues",
@@ -346,7 +346,15 @@ Result<void> LocalMessageStore::DeleteTopic(Context& ctx, std::string_view topic
   RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.queues->RemoveTopic(
       ctx, topic, [&](Context& own) { return NoteDeletion(own, topic); })));
-  return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
+  if (appender_.writing() != Writing::kRefused || gate_.closed()) {
+    return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
+  }
+  // HA-6. A checkpoint syncs all queues, and the master's senders wait for this replica.
+  state_.newly_deleted_topics.emplace(topic);
+  state_.executor.Spawn(gate_, "store checkpoint", [this](Context& own) {
+    static_cast<void>(checkpointer_.Write(own, /*clean_exit=*/false));  // Run tries again.
+  });
+  return {};
 }
 
 // The messages that are on their way go with the topic; what is stored later is of its next life.

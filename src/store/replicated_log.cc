@@ -330,6 +330,14 @@ Result<size_t> ReplicatedLog::Append(Context& ctx, Slice bytes) {
 Result<size_t> ReplicatedLog::AppendInOneFile(Context& ctx, Slice bytes) {
   RMQ_TRY(const WholeRecords whole, SplitRecords(*state_.log, state_.positions.written(), bytes));
   if (whole.size == 0) return 0;
+  const auto is_of_deleted_topic = [this](const Appender::Copy& copy) {
+    return state_.newly_deleted_topics.contains(copy.message.topic);
+  };
+  if (!state_.newly_deleted_topics.empty() &&
+      std::ranges::any_of(whole.copies, is_of_deleted_topic)) {
+    RMQ_REACHED("store: a topic's next life waits for a checkpoint");
+    RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/false));
+  }
   for (std::span<const Appender::Copy> rest = whole.copies;;) {
     RMQ_TRY(const size_t taken, appender_.AppendCopy(ctx, rest, whole.ends_file));
     rest = rest.subspan(taken);

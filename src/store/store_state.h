@@ -8,6 +8,8 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 
 #include "base/ids.h"
 #include "base/result.h"
@@ -46,7 +48,9 @@ struct StoreState {
   DiskUse disk;
   std::function<CommitLogOffset()> oldest_needed;  // may be empty
   MessageStore::TopicGuard topic_guard;            // may be empty
-  runtime::Condition retention_wanted;             // the disk should be looked at now
+  // HA-6: deleted at this replica since the last checkpoint. They take no message before the next.
+  std::set<std::string, std::less<>> newly_deleted_topics;
+  runtime::Condition retention_wanted;  // the disk should be looked at now
 
   std::unique_ptr<runtime::Directory> directory;  // of the store
   std::unique_ptr<CommitLog> log;

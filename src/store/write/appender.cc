@@ -79,8 +79,11 @@ void Appender::Start(runtime::Gate& gate) {
 // --- requests ---
 
 Appender::TopicVerdict Appender::JudgeTopic(std::string_view topic) const {
+  using enum MessageStore::TopicState;
+  const MessageStore::TopicState guarded = state_.topic_guard ? state_.topic_guard(topic) : kOpen;
+  const bool awaits_checkpoint = guarded == kOpen && state_.newly_deleted_topics.contains(topic);
   return {.topic = topic,
-          .state = state_.topic_guard ? state_.topic_guard(topic) : MessageStore::TopicState::kOpen,
+          .state = awaits_checkpoint ? kBeingDeleted : guarded,
           .is_storable = IsStorableQueue(topic, 0)};
 }
 

@@ -20,7 +20,8 @@ void Checkpointer::Run(Context& ctx) {
     if (state_.failure.has_value()) return;
     if (!ctx.SleepFor(options.consume_queue_flush_interval).has_value()) return;
     Result<void> written = WriteQueuesBack(ctx);
-    const bool much = state_.positions.readable() - promised() >= options.checkpoint_bytes;
+    const bool much = state_.positions.readable() - promised() >= options.checkpoint_bytes ||
+                      !state_.newly_deleted_topics.empty();
     if (written.has_value() && (much || ctx.Now() >= next_checkpoint)) {
       written = Write(ctx, /*clean_exit=*/false);
       if (written.has_value()) next_checkpoint = ctx.Now() + options.checkpoint_interval;
@@ -91,6 +92,7 @@ Result<void> Checkpointer::WriteLocked(Context& ctx, bool clean_exit) {
   RMQ_TRY(appender_.FailIfDataMayBeLost(state_.checkpoint->Write(ctx, checkpoint)));
   if (positions.checksums.has_value()) state_.checksum_files->NoteNamed(*positions.checksums);
   last_ = checkpoint;
+  state_.newly_deleted_topics.clear();  // A deletion holds the lock.
   // Last, and not on a full disk: the queues need the space more.
   if (!clean_exit && !state_.disk.above_forced()) state_.queues->SealChecksums(ctx);
   return {};
