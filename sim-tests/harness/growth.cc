@@ -75,7 +75,12 @@ int Growth::Run(Context& ctx) {
   workload_.LocksMayBeLost();
   workload_.StartConsumers();
   workload_.StartProducers();
-  executor.Spawn(storm, "changes", [this](Context& own) { changes_.Run(own); });
+  // Slow consumers, and new topics that restart the quiet time, may keep a drain from its end.
+  executor.Spawn(storm, "changes", [this](Context& own) {
+    Context timed = own.WithTimeout(kGrowthStorm);
+    changes_.Run(timed);
+    workload_.Heal();
+  });
   for (const uint64_t stream : {0, 1}) {
     executor.Spawn(storm, "faults", [this, stream](Context& own) {
       Context timed = own.WithTimeout(kGrowthStorm);
@@ -86,7 +91,6 @@ int Growth::Run(Context& ctx) {
   const bool is_done = Grow(ctx) && Shrink(ctx);
 
   storm.Close(ctx);
-  workload_.Heal();
   workload_.StopProducers(ctx, kGrowthStepTimeout);
   static_cast<void>(ctx.SleepFor(kCatalogSettles));
   if (is_done && Insist(ctx, "following the catalog", [&] { return CheckAllFollow(ctx); })) {
