@@ -91,6 +91,11 @@ std::optional<TimerCheckpoint> DecodeTimerCheckpoint(Slice page) {
   if (page.size() < kShortSize) return std::nullopt;
   if (std::ranges::all_of(page, [](std::byte b) { return b == std::byte{0}; })) return std::nullopt;
   const std::optional<std::string> verified = VerifiedHead(page);
+  // Java's broker would have changed the first numbers, and not their copy: the rest is corrupt.
+  if (!verified.has_value() && page.size() >= kTimerCheckSize &&
+      std::ranges::equal(page.first(kShortSize), page.subspan(kCopyAt, kShortSize))) {
+    return std::nullopt;
+  }
   const Slice whole_page = page;
   if (verified.has_value()) page = AsBytes(*verified);
   const auto number = [&](size_t at) {

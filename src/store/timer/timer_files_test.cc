@@ -425,6 +425,16 @@ TEST(TimerCheckpoint, TellsWhenJavaHasWrittenItSince) {
   EXPECT_EQ(DecodeTimerCheckpoint(AsBytes("")), std::nullopt);
 }
 
+// TIMER-21. Seed 73100405: it passed for Java's, and delivered timers came again.
+TEST(TimerCheckpoint, WithAChangedBitIsNotTakenForOneOfJava) {
+  for (size_t at = 0; at < 148; ++at) {
+    std::string page = EncodeTimerCheckpoint(kCheckpoint);
+    page[at] ^= 1;
+    const auto checkpoint = DecodeTimerCheckpoint(AsBytes(page));
+    EXPECT_TRUE(!checkpoint.has_value() || checkpoint->own.has_value()) << at;
+  }
+}
+
 // TIMER-21. The high bytes of the new time and the low ones of the old would be later than both.
 TEST(TimerCheckpoint, HasTheOldTimeOrTheNewOneAfterAShortWrite) {
   TimerCheckpoint next = kCheckpoint;
