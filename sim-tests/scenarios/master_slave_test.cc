@@ -529,6 +529,20 @@ SIM_TEST(MasterSlave, ADeletedTopicGoesAtTheSlaveToo) {
   EXPECT_THAT(pair.Read(1), IsEmpty());
 }
 
+// HA-6. Seed 73100300: the sender waited until the slave had synced all its queues.
+SIM_TEST(MasterSlave, ASendDoesNotWaitForTheCheckpointOfADeletionAtTheSlave) {
+  ReplicaScenario pair(ctx, sim, SyncPair(QuietDisk()));
+  pair.Begin();
+  for (int i = 0; i < 100; ++i) pair.Send(0, "unsynced", {}, fmt::format("topic-{}", i));
+  pair.group().machine(1).disk().SetThrottle(/*operations_per_second=*/100, /*bytes_per_second=*/0);
+  static_cast<void>(DeleteTopic(ctx, pair.client(), pair.group().broker_at(0), "topic-0"));
+  EXPECT_EQ(pair.Send(0, "next"), wire::ResponseCode::kSuccess);
+  const std::string last_queue = "store/consumequeue/topic-99/0/00000000000000000000";
+  const auto has_written = [&] { return pair.group().machine(1).disk().HasFile(last_queue); };
+  EXPECT_FALSE(has_written());
+  EXPECT_TRUE(WaitUntil(ctx, seconds(60), has_written));
+}
+
 // HA-7.
 SIM_TEST(MasterSlave, ALogDoesNotExpireUnderASlaveThatCopiesIt) {
   ReplicaScenario pair(ctx, sim,
