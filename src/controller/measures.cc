@@ -1,5 +1,7 @@
 #include "controller/measures.h"
 
+#include "wire/request_code.h"
+
 #include <map>
 #include <string>
 
