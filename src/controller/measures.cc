@@ -1,9 +1,9 @@
 #include "controller/measures.h"
 
-#include "wire/request_code.h"
-
 #include <map>
 #include <string>
+
+#include "wire/request_code.h"
 
 namespace rmq::controller {
 namespace {
