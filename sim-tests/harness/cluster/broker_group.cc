@@ -83,6 +83,7 @@ void BrokerGroup::PolledElected(Context& ctx, int member) {
   const ha::ReplicaState note = ReadReplicaFile(machine(member));
   CheckOneLeaderPerTerm(note);
   if (note.log_intact && (shape_.is_dledger() || IsInStoredSets(member))) MarkIntact(member);
+  if (WaitsForLostDisk(member)) ForceElection(ctx, note.broker_id);
   const int64_t term = TermLedBy(note, member);
   if (!members_[member].status.master || term == 0 || term < master_term_) return;
   if (term > master_term_ && (!ServesAsMaster(ctx, member) || term < master_term_)) return;
@@ -91,6 +92,24 @@ void BrokerGroup::PolledElected(Context& ctx, int member) {
   master_ends_[members_[member].status.master_commit_log_max_offset] = members_[member].polled_at;
   if (shape_.is_dledger() && restores_members_ && !HasFirstMembers(note))
     SetPeers(ctx, FirstPeers());
+}
+
+// SWARM-35.
+bool BrokerGroup::WaitsForLostDisk(int member) const {
+  const Member& own = members_[member];
+  return shape_.has_controllers() && !own.disk_is_new && cluster_.DiskHasEverFailed(node(member)) &&
+         own.status.waiting.value_or("").contains("this member may have lost data") &&
+         std::ranges::any_of(members_, &Member::disk_is_new);
+}
+
+void BrokerGroup::ForceElection(Context& ctx, int64_t broker_id) {
+  wire::RemotingCommand request = wire::MakeRequest(wire::RequestCode::kControllerElectMaster);
+  request.ext_fields.Set("clusterName", "sim");
+  request.ext_fields.Set("brokerName", name());
+  request.ext_fields.Set("brokerId", fmt::to_string(broker_id));
+  request.ext_fields.Set("designateElect", "true");
+  const BrokerAt controller{.address = cluster_.controllers().address(0)};
+  static_cast<void>(Call(ctx, *client_, controller, std::move(request)));
 }
 
 void BrokerGroup::PolledMasterOrSlave(Context& ctx, int member) {

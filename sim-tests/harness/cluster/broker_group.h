@@ -95,6 +95,8 @@ class BrokerGroup {
 
   void Poll(Context& ctx, int member);
   void PolledElected(Context& ctx, int member);
+  [[nodiscard]] bool WaitsForLostDisk(int member) const;
+  void ForceElection(Context& ctx, int64_t broker_id);
   void PolledMasterOrSlave(Context& ctx, int member);
   bool ServesAsMaster(Context& ctx, int member);
   void MarkIntact(int member);

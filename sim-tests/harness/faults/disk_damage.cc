@@ -200,7 +200,9 @@ std::optional<RottenByte> RotListedFile(sim::Disk& disk, const std::vector<Rotte
   if (path.empty() || path.starts_with(kLog) || path == kCheckpoint) return std::nullopt;
   const std::string original = OriginalOf(path);
   const auto is_in_a_copy = [&](const RottenByte& rot) {
-    return OriginalOf(rot.path) == original && rot.IsStillOn(disk);
+    const std::string durable = disk.ReadRange(rot.path, rot.at, 1, sim::Disk::Layer::kDurable);
+    return OriginalOf(rot.path) == original &&
+           (rot.IsStillOn(disk) || durable == std::string_view(&rot.value, 1));
   };
   if (std::ranges::any_of(earlier, is_in_a_copy) || LacksSecondCopy(disk, original))
     return std::nullopt;

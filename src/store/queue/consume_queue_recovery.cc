@@ -94,6 +94,11 @@ Result<CommitLogOffset> LastEnd(Context& ctx, File& file, int64_t count) {
   return last.unit.hole() ? CommitLogOffset{} : last.unit.offset + last.unit.size;
 }
 
+auto NotTheNextFile(const Directory& directory, std::string_view name, int64_t file_bytes) {
+  return Fail(ErrorCode::kCorruption, fmt::format("{}/{}: not the next file of {} bytes",
+                                                  directory.path(), name, file_bytes));
+}
+
 }  // namespace
 
 // --- loading ---
@@ -150,15 +155,20 @@ Result<std::vector<int64_t>> ConsumeQueueStore::FilesOf(Context& ctx, Directory&
   for (const DirectoryEntry& entry : entries) {
     const std::optional<int64_t> begin = ParseOffsetFileName(entry.name);
     if (!begin.has_value() || entry.is_directory) continue;
-    const bool follows = files.empty() || *begin == (files.back() + 1) * file_bytes();
-    if (*begin % file_bytes() != 0 || !follows) {
-      RMQ_REACHED("store: a file of a queue is missing between others");
-      return Fail(ErrorCode::kCorruption, fmt::format("{}/{}: not the next file of {} bytes",
-                                                      directory.path(), entry.name, file_bytes()));
-    }
+    if (*begin % file_bytes() != 0) return NotTheNextFile(directory, entry.name, file_bytes());
     files.push_back(*begin / file_bytes());
   }
   return files;
+}
+
+Result<void> ConsumeQueueStore::CheckSequence(const Directory& directory,
+                                              std::span<const int64_t> files) const {
+  for (size_t i = 1; i < files.size(); ++i) {
+    if (files[i] == files[i - 1] + 1) continue;
+    RMQ_REACHED("store: a file of a queue is missing between others");
+    return NotTheNextFile(directory, FileName(files[i]), file_bytes());
+  }
+  return {};
 }
 
 Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic, int32_t queue_id,
@@ -166,6 +176,8 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
   const std::string path = fmt::format("{}/{}/{}", options_.path, topic, queue_id);
   RMQ_TRY(const auto directory, files_.OpenDirectory(ctx, path, /*create=*/false));
   RMQ_TRY(const std::vector<int64_t> files, FilesOf(ctx, *directory));
+  // STORE-65: a power cut may leave a gap between the files that the start removes.
+  if (!limits.cut) RMQ_TRY(CheckSequence(*directory, files));
   // From the newest file to the first that has a unit.
   for (size_t left = files.size(); left > 0; --left) {
     const int64_t number = files[left - 1];
@@ -179,6 +191,7 @@ Result<void> ConsumeQueueStore::LoadQueue(Context& ctx, const std::string& topic
     RMQ_SOMETIMES("store: a file of a queue has no units", count == 0);
     if (count == 0) continue;
 
+    RMQ_TRY(CheckSequence(*directory, std::span(files).first(left)));
     if (limits.log_begin.value == 0 && files.front() > 0) {
       RMQ_REACHED("store: the first file of a queue is missing");
       return Fail(ErrorCode::kCorruption,
@@ -497,6 +510,7 @@ Result<QueueOffset> ConsumeQueueStore::EndBehindDamage(Context& ctx, Directory& 
                                                        QueueOffset from, const LoadLimits& limits) {
   QueueOffset end = from;
   RMQ_TRY(const std::vector<int64_t> files, FilesOf(ctx, directory));
+  RMQ_TRY(CheckSequence(directory, files));
   RMQ_TRY(
       VisitUnits(ctx, directory, files, from, [&](QueueOffset at, const ConsumeQueueUnit& unit) {
         const bool counts = unit.hole() ? at == end : unit.offset < limits.log_begin;

@@ -351,6 +351,8 @@ class ConsumeQueueStore {
                          const LoadLimits& limits);
   Result<void> VerifyBounds(Context& ctx, const QueueRef& queue, const LoadLimits& limits);
   Result<std::vector<int64_t>> FilesOf(Context& ctx, runtime::Directory& directory);
+  Result<void> CheckSequence(const runtime::Directory& directory,
+                             std::span<const int64_t> files) const;
   using UnitVisitor = std::function<bool(QueueOffset at, const ConsumeQueueUnit& unit)>;
   Result<void> VisitUnits(Context& ctx, runtime::Directory& directory,
                           std::span<const int64_t> files, QueueOffset from,

@@ -1280,6 +1280,30 @@ SIM_TEST(Recovery, FindsTheFilesOfManyQueuesThatWereSyncedAtOnce) {
   EXPECT_LT(operations[1] + 60, operations[0]);
 }
 
+// STORE-65.
+SIM_TEST_OPTIONS(Recovery, AQueueFileLostBehindTheCheckpointNeedsNoRebuild, 1,
+                 sim::WithWarnings()) {
+  const StoreOptions options = SmallStore(FlushMode::kSyncFlush);
+  auto store = OpenStore(ctx, sim.runtime(), options);
+  store->Put(ctx, TestMessage("T", 0, "x")).value();
+  MakeCheckpoint(ctx, *store);
+  const std::string checkpoint = sim.disk().ReadFile("store/checkpoint").value();
+  int64_t count = 1;
+  for (; FilesUnder(sim, "store/consumequeue/").size() < 3; ++count) {
+    store->Put(ctx, TestMessage("T", 0, "x")).value();
+    MakeCheckpoint(ctx, *store);
+  }
+  EXPECT_TRUE(store->Close(ctx).has_value());
+  sim.disk().WriteFile("store/checkpoint", checkpoint);
+  sim.disk().WriteFile("store/abort", "");
+  ASSERT_TRUE(sim.disk().RemoveFile(FilesUnder(sim, "store/consumequeue/")[1]).has_value());
+
+  store = OpenStore(ctx, sim.runtime(), options);
+  EXPECT_THAT(sim::TheWarnings().lines, Each(testing::Not(HasSubstr("rebuilding"))));
+  EXPECT_EQ(store->MaxOffset("T", 0), QueueOffset{count});
+  EXPECT_TRUE(store->Close(ctx).has_value());
+}
+
 // STORE-34: on overlayfs.
 SIM_TEST(Recovery, SyncsEachFileWhereASyncOfAllWouldHideErrors) {
   sim.disk().SetHidesErrors(true);
