@@ -7,7 +7,7 @@
 #include "wire/header_encoding.h"
 #include "wire/pull_headers.h"
 #include "wire/remoting_command.h"
-#include "wire/send_run.h"
+#include "wire/request_run.h"
 
 namespace {
 
@@ -43,17 +43,18 @@ void CheckShortcuts(const Bytes& frame) {
 }
 
 // WIRE-20.
-void CheckSendsInPlace(rmq::Slice input) {
-  SendRun run;
+template <typename View>
+void CheckInPlace(rmq::Slice input) {
+  RequestRun<View> run;
   Bytes first_frame;
   run.Fill(first_frame, input, kMaxFrameSize);
-  for (const Send& send : run.sends()) {
-    const RemotingCommand command = DecodeFrame(run.Share(send.frame)).value();
+  for (const View& view : run.requests()) {
+    const RemotingCommand command = DecodeFrame(run.Share(view.frame)).value();
     RMQ_ASSERT(!command.IsResponse());
-    RMQ_ASSERT(command.request_code() == send.code);
-    RMQ_ASSERT(command.opaque == send.opaque);
-    RMQ_ASSERT(command.ext_fields.Find(kProxiedField).has_value() == send.is_proxied);
-    RMQ_ASSERT(ViewSendMessageHeader(command).value() == send.header);
+    RMQ_ASSERT(command.request_code() == view.code);
+    RMQ_ASSERT(command.opaque == view.opaque);
+    RMQ_ASSERT(command.ext_fields.Find(kProxiedField).has_value() == view.is_proxied);
+    RMQ_ASSERT(RequestRun<View>::Of(command).value().requests().front().header == view.header);
   }
 }
 
@@ -75,7 +76,8 @@ void ReadHeaders(const RemotingCommand& command) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const rmq::Slice input(reinterpret_cast<const std::byte*>(data), size);
   CheckShortcuts(Bytes::Copy(input));
-  CheckSendsInPlace(input);
+  CheckInPlace<Send>(input);
+  CheckInPlace<Ack>(input);
   const auto frame_size = PeekFrameSize(input);
   const auto command = DecodeFrame(Bytes::Copy(input));
   if (!command.has_value()) return 0;

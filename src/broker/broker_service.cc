@@ -48,7 +48,7 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       clients_(self, core.metadata, changes_, filter_servers_, core.guard, dispatcher_),
       assignments_(self, core.metadata, changes_, catalog_, peers),
       pops_(self, *core.store, core.metadata, retries_, group_starts_, core.stats.traffic),
-      acks_(core.metadata.leases(), pops_, core.stats.traffic),
+      acks_(self.runtime.clock(), core.metadata.leases(), pops_, core.stats.traffic, dispatcher_),
       retry_mover_(*core.store, core.metadata, retries_),
       adoption_(self, *core.store, intake_, core.metadata, changes_),
       drain_(self, *core.store, intake_, core.metadata, changes_,
@@ -135,7 +135,7 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kNotification, On(pops_, &PopProcessor::Notify), consumes},
       {Code::kPeekMessage, On(pops_, &PopProcessor::Peek), consumes},
       {Code::kPollingInfo, On(pops_, &PopProcessor::CountPolls), consumes},
-      {Code::kAckMessage, On(acks_, &AckProcessor::Ack), consumes},
+      {Code::kAckMessage, On(acks_, &AckProcessor::HandleAck), consumes},
       {Code::kBatchAckMessage, On(acks_, &AckProcessor::AckBatch), {Access::kConsume}},
       {Code::kChangeMessageInvisibleTime, On(acks_, &AckProcessor::ChangeInvisibleTime), consumes},
 

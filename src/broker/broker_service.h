@@ -46,10 +46,13 @@ class BrokerService {
     dispatcher_.Dispatch(connection, std::move(request));
   }
   // False at a replica, and while the broker stops.
-  [[nodiscard]] bool stores_sends() const { return is_master() && !leaving_; }
-  // REQUIRES: stores_sends().
-  void HandleSends(const ConnectionPtr& connection, wire::SendRun run) {
+  [[nodiscard]] bool takes_runs() const { return is_master() && !leaving_; }
+  // REQUIRES: takes_runs().
+  void HandleRun(const ConnectionPtr& connection, wire::SendRun run) {
     send_.HandleSends(connection, std::move(run));
+  }
+  void HandleRun(const ConnectionPtr& connection, wire::AckRun run) {
+    acks_.HandleAcks(connection, std::move(run));
   }
   void ConnectionClosed(remoting::Connection& connection);
   bool is_master() const { return self_.role.master(); }

@@ -43,7 +43,7 @@ Result<uint16_t> Frontend::Listen(Context& ctx) {
       .connection = {.idle_timeout = seconds(core_.config.idle_seconds),
                      .executors = &core_.network,
                      .budget = &core_.answers_budget,
-                     .sends = this},
+                     .runs = this},
       .max_connections = static_cast<size_t>(core_.config.max_connections),
       .max_connections_per_address =
           static_cast<size_t>(core_.config.access.max_connections_per_address),
@@ -134,16 +134,21 @@ void Frontend::HandleRequest(const ConnectionPtr& connection, wire::RemotingComm
   if (would_overtake || !Route(pending)) Hold(std::move(pending));
 }
 
-void Frontend::HandleSends(const ConnectionPtr& connection, wire::SendRun run) {
-  if (serving_ && service_->stores_sends()) {
+void Frontend::HandleRun(const ConnectionPtr& connection, wire::AnyRun run) {
+  std::visit([&](auto& one) { HandleRunOf(connection, std::move(one)); }, run);
+}
+
+template <typename View>
+void Frontend::HandleRunOf(const ConnectionPtr& connection, wire::RequestRun<View> run) {
+  if (serving_ && service_->takes_runs()) {
     core_.guard.Admit(*connection, run);
-    service_->HandleSends(connection, std::move(run));
+    service_->HandleRun(connection, std::move(run));
     return;
   }
   // They are forwarded, held or refused one by one. One that waits keeps only its own frame.
-  for (const wire::Send& send : run.sends()) {
+  for (const View& request : run.requests()) {
     if (connection->closed()) return;
-    HandleRequest(connection, wire::DecodeFrame(Bytes::Copy(send.frame)).value());
+    HandleRequest(connection, wire::DecodeFrame(Bytes::Copy(request.frame)).value());
   }
 }
 

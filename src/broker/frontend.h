@@ -16,7 +16,7 @@
 
 namespace rmq::broker {
 
-class Frontend final : private remoting::RequestHandler, private remoting::SendHandler {
+class Frontend final : private remoting::RequestHandler, private remoting::RunHandler {
  public:
   // `core` outlives it.
   explicit Frontend(BrokerCore& core);
@@ -41,7 +41,9 @@ class Frontend final : private remoting::RequestHandler, private remoting::SendH
 
  private:
   void HandleRequest(const ConnectionPtr& connection, wire::RemotingCommand request) override;
-  void HandleSends(const ConnectionPtr& connection, wire::SendRun run) override;
+  void HandleRun(const ConnectionPtr& connection, wire::AnyRun run) override;
+  template <typename View>
+  void HandleRunOf(const ConnectionPtr& connection, wire::RequestRun<View> run);
   void ConnectionClosed(remoting::Connection& connection) override;
   // A message that may be sent fits a frame, and so does one that was taken before.
   [[nodiscard]] uint32_t MaxFrameSize() const override {

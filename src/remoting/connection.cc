@@ -129,10 +129,10 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   void DeferDone(Done done, Result<RemotingCommand> result);
 
   void Received(RemotingCommand&& command, size_t frame_size) override;
-  [[nodiscard]] bool TakesSendRuns() const override {
-    return options_.sends != nullptr && !is_stranger_;
+  [[nodiscard]] bool TakesRuns() const override {
+    return options_.runs != nullptr && !is_stranger_;
   }
-  void ReceivedSends(wire::SendRun run) override;
+  void ReceivedRun(wire::AnyRun run, size_t size) override;
   void TurnEnded() override;
   void Written() override { PauseOrResume(); }
   void Ended(const Error& why) override;
@@ -206,9 +206,10 @@ void Connection::Impl::Received(RemotingCommand&& command, size_t frame_size) {
   if (!ending_) handler_.HandleRequest(self_->shared_from_this(), std::move(command));
 }
 
-void Connection::Impl::ReceivedSends(wire::SendRun run) {
-  load_in_turn_ += static_cast<int64_t>(run.sends().size() + run.size_bytes() / kBytesOfARequest);
-  if (!ending_) options_.sends->HandleSends(self_->shared_from_this(), std::move(run));
+void Connection::Impl::ReceivedRun(wire::AnyRun run, size_t size) {
+  const size_t count = std::visit([](const auto& one) { return one.requests().size(); }, run);
+  load_in_turn_ += static_cast<int64_t>(count + size / kBytesOfARequest);
+  if (!ending_) options_.runs->HandleRun(self_->shared_from_this(), std::move(run));
 }
 
 // CONN-17.

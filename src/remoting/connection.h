@@ -29,7 +29,7 @@
 #include "runtime/network.h"
 #include "runtime/runtime.h"
 #include "wire/remoting_command.h"
-#include "wire/send_run.h"
+#include "wire/request_run.h"
 
 namespace rmq::remoting {
 
@@ -37,7 +37,7 @@ class BadFrameLog;
 class Connection;
 class NetworkExecutors;
 class OutboundBudget;
-class SendHandler;
+class RunHandler;
 
 struct ConnectionOptions {
   seconds idle_timeout{120};
@@ -49,7 +49,7 @@ struct ConnectionOptions {
   // CONN-17: where its bytes are read and written once it is busy. Null: where it is.
   NetworkExecutors* executors = nullptr;
   OutboundBudget* budget = nullptr;  // CONN-27; may be null
-  SendHandler* sends = nullptr;      // CONN-21. Null: sends come as commands, too.
+  RunHandler* runs = nullptr;        // CONN-21. Null: all requests come as commands.
 };
 
 // What arrives at a connection. Called from the run queue; must not suspend: work that may suspend
@@ -67,12 +67,12 @@ class RequestHandler {
   virtual uint32_t MaxFrameSize() const { return wire::kMaxFrameSize; }
 };
 
-// Gets sends in runs, in order with the requests that the RequestHandler gets. That one still gets
-// the sends of a stranger, and those with an unusual spelling.
-class SendHandler {
+// Gets sends and acks in runs, in order with the requests that the RequestHandler gets. That one
+// still gets those of a stranger, and those with an unusual spelling.
+class RunHandler {
  public:
-  virtual ~SendHandler() = default;
-  virtual void HandleSends(const std::shared_ptr<Connection>& connection, wire::SendRun run) = 0;
+  virtual ~RunHandler() = default;
+  virtual void HandleRun(const std::shared_ptr<Connection>& connection, wire::AnyRun run) = 0;
 };
 
 class Connection : public std::enable_shared_from_this<Connection> {

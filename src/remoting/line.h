@@ -14,7 +14,7 @@
 #include "base/result.h"
 #include "base/time.h"
 #include "wire/remoting_command.h"
-#include "wire/send_run.h"
+#include "wire/request_run.h"
 
 namespace rmq::remoting {
 
@@ -32,9 +32,9 @@ class Line {
    public:
     virtual ~Owner() = default;
     virtual void Received(wire::RemotingCommand&& command, size_t frame_size) = 0;
-    // CONN-21: whether it wants sends in runs. Those that no run takes still come as commands.
-    [[nodiscard]] virtual bool TakesSendRuns() const = 0;
-    virtual void ReceivedSends(wire::SendRun run) = 0;
+    // CONN-21: whether it wants sends and acks in runs. Others still come as commands.
+    [[nodiscard]] virtual bool TakesRuns() const = 0;
+    virtual void ReceivedRun(wire::AnyRun run, size_t size) = 0;
     // Follows the last Received of a turn.
     virtual void TurnEnded() = 0;
     // outbound_bytes() may have fallen.

@@ -48,7 +48,7 @@ struct Orders {
 // The other way.
 struct Report {
   struct Incoming {
-    std::variant<RemotingCommand, wire::SendRun> content;
+    std::variant<RemotingCommand, wire::AnyRun> content;
     size_t size;
   };
   std::vector<Incoming> incoming;
@@ -131,7 +131,7 @@ class FarEnd final : public Line::Owner {
       : home_(home),
         near_(std::move(near)),
         limits_(limits),
-        takes_send_runs_(owner.TakesSendRuns()),
+        takes_runs_(owner.TakesRuns()),
         max_frame_size_(owner.MaxFrameSize()) {}
 
   void Start(Executor& executor, StreamLine::State state) {
@@ -163,11 +163,8 @@ class FarEnd final : public Line::Owner {
   void Received(RemotingCommand&& command, size_t frame_size) override {
     Collect({std::move(command), frame_size});
   }
-  [[nodiscard]] bool TakesSendRuns() const override { return takes_send_runs_; }
-  void ReceivedSends(wire::SendRun run) override {
-    const size_t size = run.size_bytes();
-    Collect({std::move(run), size});
-  }
+  [[nodiscard]] bool TakesRuns() const override { return takes_runs_; }
+  void ReceivedRun(wire::AnyRun run, size_t size) override { Collect({std::move(run), size}); }
   void TurnEnded() override {
     if (!incoming_.empty()) Post();
   }
@@ -212,7 +209,7 @@ class FarEnd final : public Line::Owner {
   Executor& home_;
   const std::weak_ptr<MovedLine> near_;  // locked on `home_` alone
   const Limits limits_;
-  const bool takes_send_runs_;
+  const bool takes_runs_;
   uint32_t max_frame_size_;
   std::shared_ptr<StreamLine> line_;
   bool closed_ = false;
@@ -291,7 +288,7 @@ void MovedLine::Deliver() {
     if (auto* command = std::get_if<RemotingCommand>(&incoming.content)) {
       owner_.Received(std::move(*command), incoming.size);
     } else {
-      owner_.ReceivedSends(std::get<wire::SendRun>(std::move(incoming.content)));
+      owner_.ReceivedRun(std::get<wire::AnyRun>(std::move(incoming.content)), incoming.size);
     }
   }
   if (closed()) return;

@@ -100,22 +100,23 @@ bool StreamLine::ReadOnce() {
 // `first_frame` is empty, or a whole one that the reader has collected.
 void StreamLine::Take(Bytes first_frame, Slice received) {
   bool takes_runs = true;
+  // CONN-21. After a frame that only looks as if a run could take it, the rest of the read goes
+  // without runs: each new try would allocate room for all of it.
+  const auto take_run = [&](auto run) {
+    takes_runs = run.Fill(first_frame, received, owner_.MaxFrameSize());
+    if (run.requests().empty()) return false;
+    const size_t size = run.size_bytes();
+    owner_.ReceivedRun(std::move(run), size);
+    return true;
+  };
   while ((!first_frame.empty() || !received.empty()) && !closed_) {
     if (paused_) {
       RMQ_ASSERT(first_frame.empty());
       unread_ = Bytes::Copy(received);
       return;
     }
-    if (takes_runs && state_.reader.pending_bytes() == 0 && owner_.TakesSendRuns()) {
-      // CONN-21. After a frame that only looks like a send, the rest of the read goes without runs:
-      // each new try would allocate room for all of it.
-      wire::SendRun run;
-      takes_runs = run.Fill(first_frame, received, owner_.MaxFrameSize());
-      RMQ_SOMETIMES("remoting: a read brings several sends", run.sends().size() > 1);
-      if (!run.sends().empty()) {
-        owner_.ReceivedSends(std::move(run));
-        continue;
-      }
+    if (takes_runs && state_.reader.pending_bytes() == 0 && owner_.TakesRuns()) {
+      if (take_run(wire::SendRun()) || (takes_runs && take_run(wire::AckRun()))) continue;
     }
     if (first_frame.empty()) {
       const bool was_begun = state_.reader.pending_bytes() > 0;

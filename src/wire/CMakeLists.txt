@@ -10,6 +10,7 @@ rmq_library(NAME wire
     checksum.cc
     compression.cc
     ext_fields.cc
+    frame_decoder.cc
     header_codec.cc
     java_hash.cc
     json.cc
@@ -31,13 +32,12 @@ rmq_library(NAME wire
     register_broker_body.cc
     remoting_command.cc
     request_code.cc
+    request_run.cc
     response_code.cc
     route_data.cc
     saved_text.cc
     send_answers.cc
-    send_frame.cc
     send_headers.cc
-    send_run.cc
     sent_properties.cc
     table_rules.cc
     topic_config.cc
@@ -71,6 +71,6 @@ rmq_test(NAME wire_command_test
     properties_text_test.cc
     remoting_command_test.cc
     saved_text_test.cc
-    send_run_test.cc
+    request_run_test.cc
     access_bodies_test.cc
   DEPS rmq::wire rapidcheck rapidcheck_gtest)

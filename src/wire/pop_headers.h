@@ -77,13 +77,15 @@ struct PopMessageResponseHeader {
   }
 };
 
-struct AckMessageRequestHeader {
+template <typename Text>
+struct BasicAckHeader {
   static constexpr std::string_view kName = "AckMessageRequestHeader";
-  std::string consumer_group;
-  std::string topic;  // ReceiptHandle::RealTopic
+  Text consumer_group;
+  Text topic;  // ReceiptHandle::RealTopic
   int32_t queue_id = 0;
-  std::string extra_info;  // the receipt handle
+  Text extra_info;  // the receipt handle
   int64_t offset = 0;
+  bool operator==(const BasicAckHeader&) const = default;
 
   template <typename V>
   void Fields(V& v) {
@@ -94,6 +96,8 @@ struct AckMessageRequestHeader {
     v.Required("offset", offset);
   }
 };
+using AckMessageRequestHeader = BasicAckHeader<std::string>;
+using AckHeaderView = BasicAckHeader<std::string_view>;
 
 // Messages of one queue that one pop has returned.
 struct BatchAck {

@@ -15,13 +15,14 @@ Error MalformedHandle(std::string_view field) {
           fmt::format("receipt handle: {} is missing or malformed", field)};
 }
 
+// With the blank behind it.
 template <typename Number>
-Result<void> TakeHandleField(std::string_view& text, std::string_view field, Number& number) {
-  const std::string_view part = TakePart(text, ' ');
-  const char* const end = part.data() + part.size();
-  const auto [stop, error] = FromChars(part.data(), end, number);
-  if (error != std::errc() || stop != end) return Fail(MalformedHandle(field));
-  return {};
+bool TakeHandleNumber(std::string_view& text, Number& number) {
+  const char* const end = text.data() + text.size();
+  const auto [stop, error] = FromChars(text.data(), end, number);
+  if (error != std::errc() || (stop != end && *stop != ' ')) return false;
+  text = {stop == end ? end : stop + 1, end};
+  return true;
 }
 
 }  // namespace
@@ -40,19 +41,19 @@ std::string TopicOfSource(PopSource source, std::string_view topic, std::string_
 
 Result<ReceiptHandle> ReceiptHandle::Parse(std::string_view text) {
   ReceiptHandle handle;
-  RMQ_TRY(TakeHandleField(text, "startOffset", handle.start_offset));
-  RMQ_TRY(TakeHandleField(text, "popTime", handle.pop_time));
-  RMQ_TRY(TakeHandleField(text, "invisibleTime", handle.invisible_time));
-  RMQ_TRY(TakeHandleField(text, "reviveQid", handle.revive_qid));
+  if (!TakeHandleNumber(text, handle.start_offset)) return Fail(MalformedHandle("startOffset"));
+  if (!TakeHandleNumber(text, handle.pop_time)) return Fail(MalformedHandle("popTime"));
+  if (!TakeHandleNumber(text, handle.invisible_time)) return Fail(MalformedHandle("invisibleTime"));
+  if (!TakeHandleNumber(text, handle.revive_qid)) return Fail(MalformedHandle("reviveQid"));
   const std::optional<PopSource> source = ParsePopSource(TakePart(text, ' '));
   if (!source.has_value()) return Fail(MalformedHandle("retry"));
   handle.retry = *source;
   handle.broker_name = TakePart(text, ' ');
   if (handle.broker_name.empty()) return Fail(MalformedHandle("brokerName"));
-  RMQ_TRY(TakeHandleField(text, "queueId", handle.queue_id));
-  RMQ_TRY(TakeHandleField(text, "offset", handle.offset));
-  if (!text.empty()) {
-    RMQ_TRY(TakeHandleField(text, "commitLogOffset", handle.commit_log_offset.emplace()));
+  if (!TakeHandleNumber(text, handle.queue_id)) return Fail(MalformedHandle("queueId"));
+  if (!TakeHandleNumber(text, handle.offset)) return Fail(MalformedHandle("offset"));
+  if (!text.empty() && !TakeHandleNumber(text, handle.commit_log_offset.emplace())) {
+    return Fail(MalformedHandle("commitLogOffset"));
   }
   return handle;
 }

@@ -76,13 +76,6 @@ bool NeedsNoEscape(std::string_view text) {
 
 }  // namespace
 
-RemotingCommand RequestWithoutFields(const Send& send) {
-  return {.code = static_cast<int32_t>(send.code),
-          .opaque = send.opaque,
-          .flag = send.is_oneway ? RemotingCommand::kOnewayFlag : 0,
-          .header_type = send.header_type};
-}
-
 SendAnswers::SendAnswers(Endpoint store_host, std::string region_id, bool trace_on)
     : store_host_(store_host),
       region_id_(std::move(region_id)),

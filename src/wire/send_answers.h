@@ -8,7 +8,7 @@
 
 #include "base/endpoint.h"
 #include "base/ids.h"
-#include "wire/send_frame.h"
+#include "wire/request_views.h"
 
 namespace rmq::wire {
 
@@ -49,8 +49,5 @@ class SendAnswers {
   std::string json_end_;       // from behind the opaque
   std::string binary_fields_;  // up to the digits of the offset
 };
-
-// What a Connection needs to know of the request to answer it.
-RemotingCommand RequestWithoutFields(const Send& send);
 
 }  // namespace rmq::wire

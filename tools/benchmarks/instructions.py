@@ -1,30 +1,34 @@
-"""Counts a broker's instructions and allocations for a message, with callgrind.
+"""Counts the servers' instructions and allocations for a message, with callgrind.
 
   tools/bench_instructions                     each path, open and signed
-  tools/bench_instructions --beside DIR        beside the broker of another build
+  tools/bench_instructions --beside DIR        beside the servers of another build
   tools/bench_instructions --paths pipelined --access open --keep DIR     keeps the profiles
 
-Other work on the machine does not change the counts. They leave out the kernel. Under valgrind a
-signature is computed without the processor's SHA instructions. Bodies have 1 KiB.
+Other work on the machine does not change the counts, except on the gRPC paths: there Java's client
+with TLS decides how many calls come in one read, and proxy and broker are counted together.
+The counts leave out the kernel. Under valgrind a signature is computed without the processor's SHA
+instructions. Bodies have 1 KiB.
 
-Needs valgrind and a release build (targets mqnamesrv mqbroker mqadmin).
+Needs valgrind and a release build (targets mqnamesrv mqbroker mqproxy mqadmin).
 """
 
 import argparse
+import contextlib
 import json
 import re
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from lib import broker_requests, closed_cluster, servers
+from benchmarks import proxy as proxy_benchmark
+from lib import broker_requests, closed_cluster, servers, suites
 from lib.closed_cluster import ADMIN, APP, STRANGER, User
 from lib.groups import GET_BROKER_HA_STATUS, Group, Keys, Member, new_group, wait_for
 
-TOPIC, GROUP, BODY = "counted", "counter", bytes(1024)
+TOPIC, GROUP, BODY = proxy_benchmark.TOPIC, "bench", bytes(1024)
 SEND_MESSAGE_V2, POP_MESSAGE, ACK_MESSAGE = 310, 200050, 200051
 IN_FLIGHT, READ_AT_ONCE = 512, 32
 # A broker under valgrind is slow, and must refuse nothing for that.
@@ -88,10 +92,21 @@ class Client:
 
 class Load(NamedTuple):
     title: str
-    run: Callable[[Client, int], None]
+    run: Callable[[Client, int], None] | str  # A text is a command of interop.BenchClient.
     share: float = 1  # of --count
     reads: bool = False
     at_slave: bool = False
+
+
+class Counted(NamedTuple):
+    name: str
+    process: subprocess.Popen[bytes] | None
+    directory: Path
+
+    def control(self, option: str) -> None:
+        assert self.process
+        subprocess.run(["callgrind_control", option, str(self.process.pid)], capture_output=True,
+                       check=True, timeout=120)
 
 
 PATHS = {
@@ -100,22 +115,22 @@ PATHS = {
     "follower": Load("copy at a slave", Client.send, at_slave=True),
     "pull": Load(f"pull of {READ_AT_ONCE}", Client.pull, reads=True),
     "pop": Load(f"pop of {READ_AT_ONCE}, single acks", Client.pop_and_ack, 1 / 4, reads=True),
+    "grpc-send": Load("gRPC send, 64 in flight", "send", 1 / 4),
+    "grpc-receive": Load("gRPC receive of 32, single acks", "receive", 1 / 4, reads=True),
 }
+
+
+def under_callgrind(program: Path, directory: Path) -> list[str | Path]:
+    return ["valgrind", "--tool=callgrind", "--compress-strings=no", "--instr-atstart=no",
+            f"--callgrind-out-file={directory}/callgrind", program]
 
 
 def start_counted(member: Member, program: Path, keys: Keys) -> None:
     member.configure(keys)
     with member.config.with_suffix(".log").open("a") as log:
         member.process = subprocess.Popen(
-            ["valgrind", "--tool=callgrind", "--compress-strings=no", "--instr-atstart=no",
-             f"--callgrind-out-file={member.directory}/callgrind", program, "-c", member.config],
+            [*under_callgrind(program, member.directory), "-c", member.config],
             stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-
-def control(member: Member, option: str) -> None:
-    pid = member.process.pid if member.process else 0
-    subprocess.run(["callgrind_control", option, str(pid)], capture_output=True, check=True,
-                   timeout=120)
 
 
 def read_profile(profile: Path, messages: int) -> Counts:
@@ -150,25 +165,48 @@ def start_brokers(group: Group, program: Path, load: Load, user: User) -> Member
     return slave if load.at_slave else master
 
 
-def measure(options: argparse.Namespace, broker: Path, load: Load, user: User,
+@contextlib.contextmanager
+def loaded(group: Group, programs: Path, load: Load, user: User,
+           count: int) -> Iterator[tuple[list[Counted], Callable[[int], None]]]:
+    """Yields the servers that are counted, and a function that runs so many messages."""
+    broker = start_brokers(group, programs / "mqbroker", load, user)
+    counted = [Counted("broker", broker.process, broker.directory)]
+    client = Client(group.members[0].address, user)
+    run, prepared = load.run, IN_FLIGHT + count if load.reads else IN_FLIGHT
+    if not isinstance(run, str):
+        client.send(prepared)
+        yield counted, lambda messages: run(client, messages)
+    else:
+        suites.GRPC_JAVA.build()
+        directory = group.directory / "proxy"
+        with (closed_cluster.running_proxy(group, under_callgrind(programs / "mqproxy", directory),
+                                           closed_cluster.INNER_KEY if user.name else {}) as proxy,
+              proxy_benchmark.running_client(proxy, user) as ask):
+            ask("send", prepared)
+            yield ([*counted, Counted("proxy", proxy.process, directory)],
+                   lambda messages: ask(run, messages))
+    broker.kill()
+
+
+def measure(options: argparse.Namespace, programs: Path, load: Load, user: User,
             kept_as: str) -> Counts:
     count = max(int(options.count * load.share) // IN_FLIGHT, 1) * IN_FLIGHT
     with (tempfile.TemporaryDirectory(prefix="bench-", dir=servers.ROOT / "build") as directory,
-          new_group(Path(directory), options.bin) as group):
-        counted = start_brokers(group, broker / "mqbroker", load, user)
-        client = Client(group.members[0].address, user)
-        client.send(IN_FLIGHT + count if load.reads else IN_FLIGHT)
-        control(counted, "--instr=on")
-        load.run(client, IN_FLIGHT)
-        control(counted, "--zero")
-        load.run(client, count)
-        control(counted, "--dump")
-        profile = counted.directory / "callgrind.1"
-        if options.keep:
-            options.keep.mkdir(parents=True, exist_ok=True)
-            shutil.copy(profile, options.keep / kept_as)
-        counted.kill()
-        return read_profile(profile, count)
+          new_group(Path(directory), options.bin) as group,
+          loaded(group, programs, load, user, count) as (counted, run)):
+        for option, messages in (("--instr=on", IN_FLIGHT), ("--zero", count)):
+            for server in counted:
+                server.control(option)
+            run(messages)
+        found = []
+        for server in counted:
+            server.control("--dump")
+            profile = server.directory / "callgrind.1"
+            found.append(read_profile(profile, count))
+            if options.keep:
+                options.keep.mkdir(parents=True, exist_ok=True)
+                shutil.copy(profile, options.keep / f"{kept_as}-{server.name}")
+        return Counts(*map(sum, zip(*found, strict=True)))
 
 
 def main() -> None:

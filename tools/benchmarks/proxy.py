@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from lib import broker_requests, pop_requests, servers, suites
+from lib.closed_cluster import STRANGER, User
 from lib.groups import wait_for
 from lib.proxies import ApacheProxy, Proxy
 
@@ -70,11 +71,12 @@ def running(kind: str, binaries: Path) -> Iterator[Servers]:
 
 
 @contextlib.contextmanager
-def running_client(proxy: Proxy) -> Iterator[Callable[[str, int], None]]:
+def running_client(proxy: Proxy, user: User = STRANGER) -> Iterator[Callable[[str, int], None]]:
     """Yields a function that has interop.BenchClient do one thing so many times."""
     with subprocess.Popen(java(suites.GRPC_JAVA, "interop.BenchClient"), text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          env={**os.environ, "INTEROP_GRPC": proxy.grpc}) as process:
+                          env={**os.environ, **user.environment(),
+                               "INTEROP_GRPC": proxy.grpc}) as process:
         def ask(what: str, count: int) -> None:
             assert process.stdin and process.stdout
             if process.poll() is None:

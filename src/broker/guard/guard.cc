@@ -296,26 +296,32 @@ bool Guard::Admit(remoting::Connection& connection, const wire::RemotingCommand&
                       [&](const Caller& caller) { return Authorize(request, caller); });
 }
 
-// ACCESS-45. Each send has its own signature, which covers all its fields.
-void Guard::Admit(remoting::Connection& connection, wire::SendRun& run) {
+// ACCESS-45. Each request has its own signature, which covers all its fields.
+template <typename View>
+void Guard::Admit(remoting::Connection& connection, wire::RequestRun<View>& run) {
   const bool checks_all = config_.access.authentication_enabled || !send_rates_.empty();
   wire::RemotingCommand request;
   std::optional<Grant> last;
-  std::erase_if(run.sends(), [&](const wire::Send& send) {
-    if (!checks_all && !send.is_proxied) return false;
-    wire::DecodeFrameInto(run.Share(send.frame), request).value();
+  std::erase_if(run.requests(), [&](const View& view) {
+    if (!checks_all && !view.is_proxied) return false;
+    wire::DecodeFrameInto(run.Share(view.frame), request).value();
     return !AdmitChecked(connection, request, Rates::kCharge, [&](const Caller& caller) {
-      const std::string_view topic = send.header.topic;
-      RMQ_ASSERT(request.ext_fields.Find(FindRule(send.code)->topic_field) == topic);
-      if (last.has_value() && last->caller == caller && last->topic == topic) {
-        return std::optional<Denial>();
+      const RequestRule& rule = *FindRule(view.code);
+      Grant needed{.caller = caller, .topic = view.header.topic};
+      RMQ_ASSERT(request.ext_fields.Find(rule.topic_field) == needed.topic);
+      if constexpr (std::same_as<View, wire::Ack>) {
+        needed.group = view.header.consumer_group;
+        RMQ_ASSERT(request.ext_fields.Find(rule.group_field) == needed.group);
       }
+      if (last == needed) return std::optional<Denial>();
       std::optional<Denial> denial = Authorize(request, caller);
-      if (!denial.has_value()) last = {caller, topic};
+      if (!denial.has_value()) last = needed;
       return denial;
     });
   });
 }
+template void Guard::Admit(remoting::Connection&, wire::SendRun&);
+template void Guard::Admit(remoting::Connection&, wire::AckRun&);
 
 std::optional<wire::RemotingCommand> Guard::Reconsider(const remoting::Request& request) {
   Caller caller = CallerAt(request.connection()->peer().ip);

@@ -33,8 +33,9 @@ class Guard {
   // False: the request is refused, and answered.
   bool Admit(remoting::Connection& connection, const wire::RemotingCommand& request,
              Rates rates = Rates::kCharge);
-  // Removes the sends that are refused, and answers them. REQUIRES: they have their frames.
-  void Admit(remoting::Connection& connection, wire::SendRun& run);
+  // Removes the requests that are refused, and answers them. REQUIRES: they have their frames.
+  template <typename View>
+  void Admit(remoting::Connection& connection, wire::RequestRun<View>& run);
   // The refusal, if an admitted request would be refused now.
   std::optional<wire::RemotingCommand> Reconsider(const remoting::Request& request);
   // ACCESS-7: `handler`, behind a check of the message that the request names by its offset.
@@ -84,10 +85,12 @@ class Guard {
       return user != nullptr && level == access::Level::kAuthorization && !user->record.is_super;
     }
   };
-  // ACCESS-45: a sender that may send to a topic.
+  // ACCESS-45: a caller that has the rights for the requests of a run with these names.
   struct Grant {
     Caller caller;
     std::string_view topic;
+    std::string_view group;
+    bool operator==(const Grant&) const = default;
   };
   using Found = std::expected<Account*, Denial>;
 

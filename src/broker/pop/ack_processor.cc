@@ -7,6 +7,7 @@
 
 #include "base/marks.h"
 #include "base/text.h"
+#include "runtime/precise_clock.h"
 #include "wire/base64.h"
 #include "wire/late_ack.h"
 #include "wire/name_rules.h"
@@ -20,15 +21,28 @@ namespace {
 constexpr size_t kMostAcksOfOneBatch = 10'000;
 constexpr size_t kMostEndedByLateAck = 100'000;
 
-wire::RemotingCommand RefuseHandle(const Request& request, const Error& error) {
-  if (error.code() != ErrorCode::kNotFound) return RefuseFor(request, error);
-  return request.Refuse(ResponseCode::kNoMessage, error.message());
+wire::RemotingCommand RefuseHandle(const wire::RemotingCommand& request, const Error& error) {
+  if (error.code() == ErrorCode::kNotFound) {
+    return wire::MakeResponse(request, ResponseCode::kNoMessage, error.message());
+  }
+  return wire::MakeResponse(request, ResponseCodeOf(error), error.ToString());
 }
 
-Result<wire::ReceiptHandle> HandleOf(const wire::AckMessageRequestHeader& header) {
-  auto handle = wire::ReceiptHandle::Parse(header.extra_info);
+Result<wire::ReceiptHandle> HandleOf(std::string_view text) {
+  auto handle = wire::ReceiptHandle::Parse(text);
   if (!handle.has_value()) return Fail(ErrorCode::kNotFound, handle.error().message());
   return handle;
+}
+
+bool HaveSameQueue(const wire::AckHeaderView& one, const wire::AckHeaderView& other) {
+  return one.queue_id == other.queue_id && one.topic == other.topic &&
+         one.consumer_group == other.consumer_group;
+}
+
+remoting::RequestStats::Kind KindOfAck(bool is_oneway, ResponseCode answer) {
+  return {.request_code = static_cast<int32_t>(wire::RequestCode::kAckMessage),
+          .answer = answer,
+          .oneway = is_oneway};
 }
 
 }  // namespace
@@ -54,6 +68,13 @@ Result<const Lease*> AckProcessor::Find(const Receipt& receipt) {
 }
 
 Result<void> AckProcessor::Acknowledge(const Receipt& receipt) {
+  if (receipt.queue.queue_id != acked_queue_.queue_id || receipt.queue.key != acked_queue_.key) {
+    SubmitAcks();
+    acked_queue_ = receipt.queue;
+  } else if (acked_offsets_.size() == kMostDoneOfOneChange ||
+             std::ranges::find(acked_offsets_, receipt.offset) != acked_offsets_.end()) {
+    SubmitAcks();
+  }
   RMQ_TRY(const Lease* lease, Find(receipt));
   const bool is_late = lease != nullptr && lease->pop_time != receipt.pop_time;
   RMQ_SOMETIMES("broker: an ack comes after the next delivery", is_late);
@@ -72,12 +93,19 @@ Result<void> AckProcessor::Acknowledge(const Receipt& receipt) {
     ended_by_late_ack_.erase(KeyOf(receipt, receipt.pop_time));
   }
   // A second ack has a record, too: that of the first may have failed.
-  leases_.Submit({.key = receipt.queue.key,
-                  .queue_id = receipt.queue.queue_id,
-                  .begun = leases_.Find(receipt.queue.key, receipt.queue.queue_id)->begun(),
-                  .done = std::vector{receipt.offset}});
-  if (receipt.in_order) pops_.Wake(receipt.queue.key);
+  acked_offsets_.push_back(receipt.offset);
+  acked_in_order_ |= receipt.in_order;
   return {};
+}
+
+void AckProcessor::SubmitAcks() {
+  if (acked_offsets_.empty()) return;
+  leases_.Submit({.key = acked_queue_.key,
+                  .queue_id = acked_queue_.queue_id,
+                  .begun = leases_.Find(acked_queue_.key, acked_queue_.queue_id)->begun(),
+                  .done = acked_offsets_});
+  acked_offsets_.clear();
+  if (std::exchange(acked_in_order_, false)) pops_.Wake(acked_queue_.key);
 }
 
 Answer AckProcessor::AnswerAtCommit(Request& request, wire::RemotingCommand response) {
@@ -85,18 +113,75 @@ Answer AckProcessor::AnswerAtCommit(Request& request, wire::RemotingCommand resp
   return remoting::kAnswersItself;
 }
 
-Answer AckProcessor::Ack(Request& request) {
-  RMQ_TRY(const auto header, request.Decode<wire::AckMessageRequestHeader>());
-  const Result<void> acked = [&]() -> Result<void> {
-    RMQ_TRY(const wire::ReceiptHandle handle, HandleOf(header));
-    return Acknowledge(
-        {.queue = QueueOfHandle(header.topic, header.consumer_group, header.queue_id),
-         .offset = header.offset,
-         .pop_time = handle.pop_time,
-         .in_order = handle.revive_qid == wire::kOrderlyReviveQid});
-  }();
-  if (!acked.has_value()) return RefuseHandle(request, acked.error());
-  return AnswerAtCommit(request, request.Ok());
+Answer AckProcessor::HandleAck(Request& request) {
+  RMQ_TRY(wire::AckRun run, wire::AckRun::Of(request.command()));
+  request.Release();
+  HandleAcks(request.connection(), std::move(run));
+  return remoting::kAnswersItself;
+}
+
+// POP-27.
+void AckProcessor::HandleAcks(const ConnectionPtr& connection, wire::AckRun run) {
+  RMQ_SOMETIMES("broker: a read brings several acks", run.requests().size() > 1);
+  const Tick arrived = clock_.Now();
+  Receipt receipt;
+  std::optional<wire::AckHeaderView> previous;
+  const auto acknowledge = [&](const wire::AckHeaderView& header) -> Result<void> {
+    RMQ_TRY(const wire::ReceiptHandle handle, HandleOf(header.extra_info));
+    if (!previous.has_value() || !HaveSameQueue(*previous, header)) {
+      receipt.queue = QueueOfHandle(header.topic, header.consumer_group, header.queue_id);
+      previous = header;
+    }
+    receipt.offset = header.offset;
+    receipt.pop_time = handle.pop_time;
+    receipt.in_order = handle.revive_qid == wire::kOrderlyReviveQid;
+    return Acknowledge(receipt);
+  };
+  std::erase_if(run.requests(), [&](const wire::Ack& ack) {
+    const Result<void> acked = acknowledge(ack.header);
+    if (!acked.has_value()) RefuseAck(*connection, ack, arrived, acked.error());
+    return !acked.has_value();
+  });
+  SubmitAcks();
+  const size_t count = run.requests().size();
+  const size_t size_bytes = run.size_bytes();
+  if (count == 0) return;
+  pops_.answers().Add(
+      count, size_bytes,
+      [this, connection, arrived, run = std::move(run)](const Result<void>& outcome) {
+        if (outcome.has_value()) return AnswerAcks(*connection, run, arrived);
+        for (const wire::Ack& ack : run.requests()) {
+          RefuseAck(*connection, ack, arrived, outcome.error());
+        }
+      });
+}
+
+void AckProcessor::RefuseAck(remoting::Connection& connection, const wire::Ack& ack, Tick arrived,
+                             const Error& error) {
+  const wire::RemotingCommand request = wire::RequestWithoutFields(ack);
+  wire::RemotingCommand refusal = RefuseHandle(request, error);
+  dispatcher_.stats().Add(KindOfAck(ack.is_oneway, refusal.response_code()),
+                          runtime::PreciseNow(clock_) - arrived, 1);
+  connection.Reply(request, std::move(refusal));
+}
+
+void AckProcessor::AnswerAcks(remoting::Connection& connection, const wire::AckRun& run,
+                              Tick arrived) {
+  const nanoseconds took = runtime::PreciseNow(clock_) - arrived;
+  for (const bool is_oneway : {false, true}) {
+    const int64_t count = std::ranges::count(run.requests(), is_oneway, &wire::Ack::is_oneway);
+    if (count == 0) continue;
+    dispatcher_.stats().Add(KindOfAck(is_oneway, ResponseCode::kSuccess), took, count);
+    if (is_oneway) continue;
+    connection.ReplyWithFrames([&](std::string& out) {
+      wire::RemotingCommand answer = wire::MakeResponse({}, ResponseCode::kSuccess);
+      for (const wire::Ack& ack : run.requests()) {
+        answer.opaque = ack.opaque;
+        answer.header_type = ack.header_type;
+        if (!ack.is_oneway) wire::EncodeFrameHeader(answer, /*body_size=*/0, out);
+      }
+    });
+  }
 }
 
 // The good handles count, whatever the others are.
@@ -128,9 +213,12 @@ Answer AckProcessor::AckBatch(Request& request) {
   for (const Receipt& receipt : receipts) {
     const Result<void> acked = Acknowledge(receipt);
     if (acked.has_value()) continue;
-    response = RefuseHandle(request, acked.error());
-    if (acked.error().code() != ErrorCode::kNotFound) return response;
+    response = RefuseHandle(request.command(), acked.error());
+    if (acked.error().code() == ErrorCode::kNotFound) continue;
+    SubmitAcks();
+    return response;
   }
+  SubmitAcks();
   return AnswerAtCommit(request, std::move(response));
 }
 
@@ -162,7 +250,7 @@ Answer AckProcessor::ChangeInvisibleTime(Request& request) {
                   fmt::format("invisibleTime {}: must be 0 to {} ms", header.invisible_time,
                               wire::kMaxInvisibleTimeMs));
     }
-    RMQ_TRY(const wire::ReceiptHandle handle, HandleOf(header.message));
+    RMQ_TRY(const wire::ReceiptHandle handle, HandleOf(header.message.extra_info));
     answer = {handle.pop_time, handle.invisible_time, handle.revive_qid};
     const wire::AckMessageRequestHeader& message = header.message;
     RMQ_TRY(const bool is_pending,
@@ -175,7 +263,7 @@ Answer AckProcessor::ChangeInvisibleTime(Request& request) {
     return is_pending;
   }();
   wire::RemotingCommand response =
-      changed.has_value() ? request.Ok() : RefuseHandle(request, changed.error());
+      changed.has_value() ? request.Ok() : RefuseHandle(request.command(), changed.error());
   wire::EncodeHeader(answer, response.ext_fields);
   if (!changed.has_value()) return response;
   if (!*changed) response.ext_fields.Set(wire::kAcknowledgedField, true);

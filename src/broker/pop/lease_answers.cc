@@ -18,13 +18,26 @@ Error LeaseNotCommitted(std::string_view why) {
           fmt::format("not committed: {}. It may take effect or not; try again", why)};
 }
 
+void ReplyAfterCommit(LeaseAnswers::Waiting& answer, const Result<void>& outcome) {
+  const bool arrives = outcome.has_value() && !answer.request.connection()->closed();
+  if (!arrives && answer.undelivered) answer.undelivered();
+  if (outcome.has_value()) {
+    answer.request.Reply(std::move(answer.response), std::move(answer.messages));
+    return;
+  }
+  // Java's client reads the fields of a refused change, too.
+  wire::RemotingCommand refusal = RefuseFor(answer.request, outcome.error());
+  refusal.ext_fields = std::move(answer.response.ext_fields);
+  answer.request.Reply(std::move(refusal));
+}
+
 }  // namespace
 
 Result<void> LeaseAnswers::CheckRoom() const {
   if (finished_) return Fail(ErrorCode::kUnavailable, "this broker is stopping");
-  if (entries_.size() >= kMostLeaseAnswers || size_bytes_ >= kMostLeaseAnswerBytes) {
+  if (count_ >= kMostLeaseAnswers || size_bytes_ >= kMostLeaseAnswerBytes) {
     return Fail(ErrorCode::kResourceExhausted,
-                fmt::format("{} pops and acks wait for the disk or the replicas", entries_.size()));
+                fmt::format("{} pops and acks wait for the disk or the replicas", count_));
   }
   return leases_.CheckRoom();
 }
@@ -32,11 +45,19 @@ Result<void> LeaseAnswers::CheckRoom() const {
 void LeaseAnswers::Add(Waiting answer) {
   size_t size = 0;
   for (const Bytes& message : answer.messages) size += message.size();
-  size_bytes_ += size;
+  Add(1, size, [answer = std::move(answer)](const Result<void>& outcome) mutable {
+    ReplyAfterCommit(answer, outcome);
+  });
+}
+
+void LeaseAnswers::Add(size_t count, size_t size_bytes, Reply reply) {
+  count_ += count;
+  size_bytes_ += size_bytes;
   entries_.push_back({.number = leases_.last_number(),
                       .deadline = executor_.Now() + kLeaseCommitTimeout,
-                      .size_bytes = size,
-                      .answer = std::move(answer)});
+                      .count = count,
+                      .size_bytes = size_bytes,
+                      .reply = std::move(reply)});
   // A pop that has read the disk comes after some of its changes are committed.
   if (!leases_.has_backlog()) return Logged(leases_.last_number(), {});
   if (!timeout_.armed()) RefuseLate();
@@ -47,21 +68,13 @@ void LeaseAnswers::Logged(uint64_t number, const Result<void>& outcome) {
 }
 
 void LeaseAnswers::AnswerFirst(const Result<void>& outcome) {
-  Waiting answer = std::move(entries_.front().answer);
-  size_bytes_ -= entries_.front().size_bytes;
+  Entry first = std::move(entries_.front());
   entries_.pop_front();
+  count_ -= first.count;
+  size_bytes_ -= first.size_bytes;
   if (entries_.empty()) emptied_.NotifyAll();
-  const bool arrives = outcome.has_value() && !answer.request.connection()->closed();
-  if (!arrives && answer.undelivered) answer.undelivered();
-  if (outcome.has_value()) {
-    answer.request.Reply(std::move(answer.response), std::move(answer.messages));
-    return;
-  }
-  RMQ_REACHED("broker: a pop or an ack is not committed");
-  // Java's client reads the fields of a refused change, too.
-  wire::RemotingCommand refusal = RefuseFor(answer.request, outcome.error());
-  refusal.ext_fields = std::move(answer.response.ext_fields);
-  answer.request.Reply(std::move(refusal));
+  RMQ_SOMETIMES("broker: a pop or an ack is not committed", !outcome.has_value());
+  first.reply(outcome);
 }
 
 void LeaseAnswers::RefuseLate() {

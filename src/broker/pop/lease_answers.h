@@ -30,19 +30,23 @@ class LeaseAnswers {
   [[nodiscard]] Result<void> CheckRoom() const;
   // Answers when all changes that were submitted so far are committed.
   void Add(Waiting answer);
+  // The same for `count` requests that `reply` answers, and for which it keeps `size_bytes`.
+  using Reply = UniqueFunction<void(const Result<void>& outcome)>;
+  void Add(size_t count, size_t size_bytes, Reply reply);
   // From PopLeases::Listener.
   void Logged(uint64_t number, const Result<void>& outcome);
   // Waits for the commits until `ctx` ends, and refuses what is left and what comes later.
   void Finish(Context& ctx);
 
-  [[nodiscard]] size_t count() const { return entries_.size(); }
+  [[nodiscard]] size_t count() const { return count_; }
 
  private:
   struct Entry {
     uint64_t number = 0;
     Tick deadline;
+    size_t count = 0;
     size_t size_bytes = 0;
-    Waiting answer;
+    Reply reply;
   };
 
   void AnswerFirst(const Result<void>& outcome);
@@ -51,6 +55,7 @@ class LeaseAnswers {
   runtime::Executor& executor_;
   const PopLeases& leases_;
   std::deque<Entry> entries_;
+  size_t count_ = 0;
   size_t size_bytes_ = 0;
   bool finished_ = false;
   runtime::Timer timeout_;

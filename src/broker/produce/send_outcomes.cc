@@ -77,8 +77,8 @@ class StoredSendCounter {
 
 TakenSends::TakenSends(SendOutcomes& own_outcomes, ConnectionPtr from, wire::SendRun run, Tick now)
     : outcomes(own_outcomes), connection(std::move(from)), sends(std::move(run)), arrived(now) {
-  taken.reserve(sends.sends().size());
-  puts.reserve(sends.sends().size());
+  taken.reserve(sends.requests().size());
+  puts.reserve(sends.requests().size());
 }
 
 void TakenSends::Decided(std::span<store::PutView> decided) {

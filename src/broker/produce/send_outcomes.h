@@ -15,8 +15,8 @@
 #include "broker/stats/stats.h"
 #include "remoting/dispatcher.h"
 #include "runtime/mutex.h"
+#include "wire/request_run.h"
 #include "wire/send_answers.h"
-#include "wire/send_run.h"
 
 namespace rmq::broker {
 

@@ -105,15 +105,16 @@ Answer SendProcessor::HandleSend(Request& request) {
 void SendProcessor::HandleSends(const ConnectionPtr& connection, wire::SendRun sends) {
   const auto run = std::make_shared<TakenSends>(outcomes_, connection, std::move(sends),
                                                 self_.runtime.clock().Now());
+  RMQ_SOMETIMES("broker: a read brings several sends", run->sends.requests().size() > 1);
   FollowSettings();
   size_t properties_size = 0;
-  for (const wire::Send& send : run->sends.sends()) {
+  for (const wire::Send& send : run->sends.requests()) {
     if (!send.digest.has_value()) continue;
     properties_size += MostStoredPropertiesSize(send.header.properties, own_properties_.text);
   }
   run->properties.reserve(properties_size);
   Taking taking{.run = *run, .load = intake_.Load(), .peer = connection->peer()};
-  for (wire::Send& send : run->sends.sends()) {
+  for (wire::Send& send : run->sends.requests()) {
     if (Verdict refusal = Take(send, taking)) outcomes_.Refuse(*run, send, *std::move(refusal));
   }
   if (run->puts.empty()) return;

@@ -13,7 +13,6 @@ namespace rmq::broker {
 namespace {
 
 constexpr size_t kMostUnloggedLeaseChanges = 100'000;
-constexpr size_t kMostDoneOfOneChange = 32;
 constexpr milliseconds kPauseAfterFailedLeaseRecord{200};
 // POP-3: a start finds the clock of the leases at most this old.
 constexpr seconds kLeaseClockInterval{10};
@@ -92,6 +91,13 @@ const PopQueue* PopLeases::InUse(std::string_view group, std::string_view topic,
 }
 
 // --- applying ---
+
+bool PopLeases::ApplyOwn(std::string_view change) {
+  if (!in_record_.has_value() || !committed_.has_value() || change != record_text_) return false;
+  MarkChanged();
+  for (size_t i = 0; i < *in_record_; ++i) Change(*committed_, backlog_[i]);
+  return true;
+}
 
 void PopLeases::ApplyChange(LeasesChange change, const RecordInfo& record) {
   if (change.forget.has_value()) {
@@ -343,7 +349,9 @@ void PopLeases::WriteRecord() {
     record.changes->push_back(change);
   }
   in_record_ = record.changes->size();
-  log_.Propose({Encode(record)}, Flush::kAsMessages,
+  TableChange encoded = Encode(record);
+  record_text_ = encoded.json;
+  log_.Propose({std::move(encoded)}, Flush::kAsMessages,
                [this](const Result<void>& outcome) { RecordEnded(outcome); });
 }
 

@@ -27,6 +27,8 @@
 
 namespace rmq::broker {
 
+inline constexpr size_t kMostDoneOfOneChange = 32;
+
 // What happens to the state of one queue, in the order of these members. In a snapshot and in
 // LeasesChange::begin it is a whole state.
 struct QueueChange {
@@ -172,6 +174,7 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
     int64_t pending_count = 0;
   };
 
+  bool ApplyOwn(std::string_view change) override;
   void ApplyChange(LeasesChange change, const RecordInfo& record) override;
   [[nodiscard]] LeasesState CopyState() const override;
   void ReplaceState(LeasesState state) override;
@@ -201,6 +204,7 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   uint64_t last_number_ = 0;
   int64_t awaited_count_ = 0;
   std::optional<size_t> in_record_;  // so many of the backlog's first are being written
+  std::string record_text_;          // of that record
   std::optional<Error> failure_;     // of the last record
   runtime::Condition work_;
 };

@@ -178,8 +178,11 @@ void PopQueue::Put(const Lease& lease) {
 }
 
 void PopQueue::Remove(int64_t offset) {
-  if (Find(offset) == nullptr) return;
-  leases_[IndexOf(offset)].done = 1;
+  const size_t index = IndexOf(offset);
+  if (index == leases_.size()) return;
+  Lease& lease = leases_[index];
+  if (lease.offset != offset || lease.done != 0) return;
+  lease.done = 1;
   rejections_.erase(offset);
   --pending_count_;
   Compact();

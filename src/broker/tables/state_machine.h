@@ -136,6 +136,7 @@ class Table : public StateMachine {
     return {.table = this, .json = wire::ToJson(change)};
   }
   Result<void> Apply(std::string_view change, const RecordInfo& record) final {
+    if (record.own && ApplyOwn(change)) return {};
     RMQ_TRY(Change parsed, wire::FromJson<Change>(change, {.max_value_count = SIZE_MAX}));
     ApplyChange(std::move(parsed), record);
     return {};
@@ -150,6 +151,8 @@ class Table : public StateMachine {
   }
 
  protected:
+  // True: the table still had the change that it has written as this text, and has applied it.
+  virtual bool ApplyOwn(std::string_view /*change*/) { return false; }
   // The result must depend on nothing but the table and the change. Calls MarkChanged.
   virtual void ApplyChange(Change change, const RecordInfo& record) = 0;
   [[nodiscard]] virtual State CopyState() const = 0;

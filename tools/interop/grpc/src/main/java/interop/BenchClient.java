@@ -1,5 +1,6 @@
 package interop;
 
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +10,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
+import org.apache.rocketmq.client.apis.ClientConfiguration;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
 import org.apache.rocketmq.client.apis.message.MessageView;
@@ -47,6 +50,17 @@ public final class BenchClient {
     Runtime.getRuntime().halt(1);
   }
 
+  private static ClientConfiguration configuration() {
+    var builder = ClientConfiguration.newBuilder().setEndpoints(System.getenv("INTEROP_GRPC"))
+        .setRequestTimeout(Duration.ofMinutes(1));
+    String user = System.getenv().getOrDefault("ROCKETMQ_ACCESS_KEY", "");
+    if (!user.isEmpty()) {
+      builder.setCredentialProvider(
+          new StaticSessionCredentialsProvider(user, System.getenv("ROCKETMQ_SECRET_KEY")));
+    }
+    return builder.build();
+  }
+
   private void run(String what, String topic, int count) throws Exception {
     switch (what) {
       case "send" -> send(topic, count);
@@ -72,7 +86,7 @@ public final class BenchClient {
 
   private void send(String topic, int count) throws Exception {
     if (producer == null) {
-      producer = Trial.CLIENTS.newProducerBuilder().setClientConfiguration(Trial.configuration())
+      producer = Trial.CLIENTS.newProducerBuilder().setClientConfiguration(configuration())
           .setTopics(topic).build();
     }
     byte[] body = new byte[1024];
@@ -86,7 +100,7 @@ public final class BenchClient {
   private void receive(String topic, int count) throws Exception {
     if (consumer == null) {
       consumer = Trial.CLIENTS.newSimpleConsumerBuilder()
-          .setClientConfiguration(Trial.configuration()).setConsumerGroup("bench")
+          .setClientConfiguration(configuration()).setConsumerGroup("bench")
           .setAwaitDuration(Trial.POLL)
           .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL)).build();
     }

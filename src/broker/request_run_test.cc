@@ -1,10 +1,11 @@
-// Sends that arrive in one read: BROKER-138, STORE-105, ACCESS-45.
+// Sends and acks that arrive in one read: BROKER-138, STORE-105, POP-27, ACCESS-45.
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "access/signature.h"
 #include "broker/broker_for_test.h"
+#include "broker/pop/pop_for_test.h"
 #include "remoting/remoting_for_test.h"
 #include "wire/access_bodies.h"
 
@@ -35,7 +36,7 @@ class Pipeline {
     std::vector<std::string> outcomes(count_);
     for (size_t i = 0; i < count_; ++i) {
       const wire::RemotingCommand answer = NextAnswer();
-      outcomes.at(answer.opaque) = answer.code == 0
+      outcomes.at(answer.opaque) = answer.ext_fields.Find("queueOffset").has_value()
                                        ? fmt::format("at {}", Number(answer, "queueOffset"))
                                        : wire::ResponseCodeName(answer.response_code());
     }
@@ -51,6 +52,18 @@ class Pipeline {
 wire::RemotingCommand SendWithId(SendSpec spec) {
   spec.properties += Property("UNIQ_KEY", "0123456789ABCDEF");
   return SendRequest(spec);
+}
+
+wire::RemotingCommand AckOf(const TestDelivery& delivery, const std::string& group = "G") {
+  wire::AckMessageRequestHeader header = AckHeaderOf(delivery);
+  header.consumer_group = group;
+  return wire::MakeRequest(wire::RequestCode::kAckMessage, header);
+}
+
+wire::RemotingCommand SignedBy(const std::string& name, wire::RemotingCommand request,
+                               const std::string& secret = "secret") {
+  access::SignerFor({name, secret})(request);
+  return request;
 }
 
 SIM_TEST_SEEDS(RunOfSends, GivesEachSendItsOwnOutcome, /*seeds=*/10) {
@@ -117,27 +130,84 @@ SIM_TEST_SEEDS(RunOfSends, LendsNoSendTheRightsOfAnother, /*seeds=*/10) {
       ctx, {{"authenticationEnabled", "true"},
             {"authorizationEnabled", "true"},
             {"initAuthenticationUser", R"({"username":"root","password":"secret"})"}}));
-  const auto by = [](const std::string& name, wire::RemotingCommand request,
-                     const std::string& secret = "secret") {
-    access::SignerFor({name, secret})(request);
-    return request;
-  };
   for (const std::string name : {"ann", "bob"}) {
     client.Ask(broker,
-               by("root", RawRequest(wire::RequestCode::kAuthCreateUser, {{"username", name}},
-                                     wire::EncodeUserInfo({name, "secret"}))));
+               SignedBy("root", RawRequest(wire::RequestCode::kAuthCreateUser, {{"username", name}},
+                                           wire::EncodeUserInfo({name, "secret"}))));
   }
   const wire::AclInfo acl{"User:ann", {{"", {{"Topic:T", {"Pub"}, {}, "Allow"}}}}};
-  client.Ask(broker, by("root", RawRequest(wire::RequestCode::kAuthCreateAcl, {},
-                                           wire::EncodeAclInfo(acl))));
+  client.Ask(broker, SignedBy("root", RawRequest(wire::RequestCode::kAuthCreateAcl, {},
+                                                 wire::EncodeAclInfo(acl))));
   const wire::RemotingCommand send = SendWithId({});
   // The first one ends the time in which the connection is a stranger's.
-  Pipeline pipeline(ctx, sim, broker,
-                    {by("root", send), by("ann", send), by("ann", SendWithId({.topic = "U"})),
-                     by("bob", send), by("ann", send, "wrong"), send, by("ann", send)});
+  Pipeline pipeline(
+      ctx, sim, broker,
+      {SignedBy("root", send), SignedBy("ann", send), SignedBy("ann", SendWithId({.topic = "U"})),
+       SignedBy("bob", send), SignedBy("ann", send, "wrong"), send, SignedBy("ann", send)});
   EXPECT_THAT(pipeline.Outcomes(),
               testing::ElementsAre("at 0", "at 1", "NO_PERMISSION", "NO_PERMISSION",
                                    "NO_PERMISSION", "NO_PERMISSION", "at 2"));
+}
+
+SIM_TEST_SEEDS(RunOfAcks, GivesEachAckItsOwnOutcome, /*seeds=*/10) {
+  PopDesk desk(ctx, sim);
+  for (const char* body : {"a", "b", "c"}) desk.Put(body);
+  desk.Put("d", {}, /*queue_id=*/1);
+  std::vector<TestDelivery> popped = desk.Pop({.queue_id = 0});
+  popped.push_back(desk.Pop({.queue_id = 1}).at(0));
+  ASSERT_THAT(popped, testing::SizeIs(4));
+  wire::RemotingCommand malformed = AckOf(popped[1]);
+  malformed.ext_fields.Set("extraInfo", "1 x");
+  wire::RemotingCommand unreadable = AckOf(popped[1]);
+  unreadable.ext_fields.Remove("offset");
+  Pipeline pipeline(ctx, sim, desk.broker,
+                    {AckOf(popped[0]), malformed, AckOf(popped[1], "H"), AckOf(popped[3]),
+                     AckOf(popped[0]), unreadable, AckOf(popped[2])});
+  EXPECT_THAT(pipeline.Outcomes(),
+              testing::ElementsAre("SUCCESS", "NO_MESSAGE", "NO_MESSAGE", "SUCCESS", "SUCCESS",
+                                   "SYSTEM_ERROR", "SUCCESS"));
+  auto status = RuntimeInfo(desk.client, desk.broker);
+  EXPECT_THAT(status["request_200051_ACK_MESSAGE"], testing::StartsWith("count=7 "));
+  desk.KillAndStart();
+  desk.Wait(seconds(11));
+  EXPECT_THAT(desk.PopBodies({.queue_id = -1}), testing::ElementsAre("b"));
+}
+
+SIM_TEST(RunOfAcks, EndsMoreLeasesThanOneChangeHolds) {
+  PopDesk desk(ctx, sim);
+  for (int i = 0; i < 96; ++i) desk.Put("x");
+  std::vector<wire::RemotingCommand> acks;
+  for (int i = 0; i < 3; ++i) {
+    for (const TestDelivery& delivery : desk.Pop({.queue_id = 0})) acks.push_back(AckOf(delivery));
+  }
+  EXPECT_EQ(Pipeline(ctx, sim, desk.broker, acks).Outcomes(),
+            std::vector<std::string>(96, "SUCCESS"));
+  desk.Wait(seconds(11));
+  EXPECT_THAT(desk.PopBodies({.queue_id = -1}), testing::IsEmpty());
+}
+
+SIM_TEST_SEEDS(RunOfAcks, LendsNoAckTheRightsOfAnotherGroup, /*seeds=*/10) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(
+      ctx, {{"authenticationEnabled", "true"},
+            {"authorizationEnabled", "true"},
+            {"initAuthenticationUser", R"({"username":"root","password":"secret"})"}}));
+  const auto ask = [&](const wire::RemotingCommand& request) {
+    return client.Ask(broker, SignedBy("root", request));
+  };
+  ask(RawRequest(wire::RequestCode::kAuthCreateUser, {{"username", "ann"}},
+                 wire::EncodeUserInfo({"ann", "secret"})));
+  const wire::AclInfo acl{
+      "User:ann", {{"", {{"Topic:T", {"Sub"}, {}, "Allow"}, {"Group:G", {"Sub"}, {}, "Allow"}}}}};
+  ask(RawRequest(wire::RequestCode::kAuthCreateAcl, {}, wire::EncodeAclInfo(acl)));
+  ask(SendWithId({}));
+  const TestDelivery popped = DeliveriesOf(ask(PopRequestOf({.queue_id = 0}))).at(0);
+  Pipeline pipeline(ctx, sim, broker,
+                    {SignedBy("root", AckOf(popped)), SignedBy("ann", AckOf(popped)),
+                     SignedBy("ann", AckOf(popped, "H")), AckOf(popped)});
+  EXPECT_THAT(pipeline.Outcomes(),
+              testing::ElementsAre("SUCCESS", "SUCCESS", "NO_PERMISSION", "NO_PERMISSION"));
 }
 
 }  // namespace

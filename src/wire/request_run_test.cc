@@ -1,5 +1,5 @@
-// Sends that are decoded in place, and their answers: WIRE-20, WIRE-21.
-#include "wire/send_run.h"
+// Sends and acks that are decoded in place, and the answers to sends: WIRE-20, WIRE-21.
+#include "wire/request_run.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -24,7 +24,12 @@ constexpr std::string_view kHeaderOfGo =
     R"("batch":"false","bornTimestamp":"1","flag":"0","proxiedFor":"x","queueId":"3",)"
     R"("sysFlag":"0","topic":"orders"}})";
 
-std::string JsonSendFrame(std::string_view header, std::string_view body = "body") {
+constexpr std::string_view kHeaderOfAnAck =
+    R"({"code":200051,"extFields":{"consumerGroup":"shop","extraInfo":"0 17 60000 0 0 broker-a 3 5",)"
+    R"("offset":"5","queueId":"3","topic":"orders","bname":"broker-a"},"flag":0,"language":"JAVA",)"
+    R"("opaque":12,"serializeTypeCurrentRPC":"JSON","version":453})";
+
+std::string FrameWithHeader(std::string_view header, std::string_view body = "body") {
   std::string frame(kFramePrefixSize, '\0');
   StoreFramePrefix(reinterpret_cast<std::byte*>(frame.data()), HeaderType::kJson, header.size(),
                    body.size());
@@ -32,13 +37,14 @@ std::string JsonSendFrame(std::string_view header, std::string_view body = "body
 }
 
 std::string BinarySendFrame(std::string_view json_header) {
-  RemotingCommand command = DecodeFrame(Bytes::Copy(JsonSendFrame(json_header))).value();
+  RemotingCommand command = DecodeFrame(Bytes::Copy(FrameWithHeader(json_header))).value();
   command.header_type = HeaderType::kRocketmq;
   return EncodeFrame(command);
 }
 
-SendRun RunOfFrames(std::string_view frames, uint32_t max_frame_size = kMaxFrameSize) {
-  SendRun run;
+template <typename View = Send>
+RequestRun<View> RunOfFrames(std::string_view frames, uint32_t max_frame_size = kMaxFrameSize) {
+  RequestRun<View> run;
   Bytes first_frame;
   Slice received = AsBytes(frames);
   run.Fill(first_frame, received, max_frame_size);
@@ -46,43 +52,61 @@ SendRun RunOfFrames(std::string_view frames, uint32_t max_frame_size = kMaxFrame
 }
 
 // What the general decoder makes of the frame.
-bool IsSameAsCommand(const Send& send) {
-  const Result<RemotingCommand> command = DecodeFrame(Bytes::Copy(send.frame));
+template <typename View>
+bool IsSameAsCommand(const View& view) {
+  const Result<RemotingCommand> command = DecodeFrame(Bytes::Copy(view.frame));
   if (!command.has_value() || command->IsResponse()) return false;
-  const Result<SendRun> general = SendRun::Of(*command);
+  const Result<RequestRun<View>> general = RequestRun<View>::Of(*command);
   if (!general.has_value()) return false;
-  const Send& other = general->sends().front();
-  return send.header == other.header && AsText(send.body) == AsText(other.body) &&
-         send.code == other.code && send.opaque == other.opaque &&
-         send.header_type == other.header_type && send.is_oneway == other.is_oneway &&
-         send.is_proxied == other.is_proxied;
+  const View& other = general->requests().front();
+  return view.header == other.header && AsText(view.body) == AsText(other.body) &&
+         view.code == other.code && view.opaque == other.opaque &&
+         view.header_type == other.header_type && view.is_oneway == other.is_oneway &&
+         view.is_proxied == other.is_proxied;
+}
+
+// Returns how many of the changed frames were decoded in place.
+template <typename View>
+int ExpectSameAfterAnyChangeOfOneByte(const std::string& frame) {
+  int taken = 0;
+  for (size_t at = 0; at < frame.size(); ++at) {
+    for (const char byte : std::string_view("\0\1\"\\{}:,-+ 09beu\x80\xff", 18)) {
+      std::string changed = frame;
+      changed[at] = byte;
+      // It is compared with the frame before it, and is the model of the one after it.
+      const auto run = RunOfFrames<View>(fmt::format("{0}{1}{0}", frame, changed));
+      for (const View& view : run.requests()) EXPECT_TRUE(IsSameAsCommand(view)) << changed;
+      taken += run.requests().size() > 1 ? 1 : 0;
+    }
+  }
+  return taken;
 }
 
 TEST(SendRun, ReadsTheSendsOfApachesClientsInPlace) {
-  const SendRun run = RunOfFrames(JsonSendFrame(kHeaderOfJava) + JsonSendFrame(kHeaderOfGo) +
+  const SendRun run = RunOfFrames(FrameWithHeader(kHeaderOfJava) + FrameWithHeader(kHeaderOfGo) +
                                   BinarySendFrame(kHeaderOfJava) + BinarySendFrame(kHeaderOfGo));
-  ASSERT_THAT(run.sends(), testing::SizeIs(4));
-  for (const Send& send : run.sends()) EXPECT_TRUE(IsSameAsCommand(send));
-  EXPECT_EQ(run.sends()[0].header.queue_id, -1);
-  EXPECT_THAT(run.sends()[0].header.properties, testing::EndsWith("json\x01{\"a\":\"\\\"}"));
-  EXPECT_TRUE(run.sends()[1].is_oneway);
-  EXPECT_TRUE(run.sends()[1].is_proxied);
-  EXPECT_EQ(run.Share(run.sends()[3].body).text(), "body");
+  ASSERT_THAT(run.requests(), testing::SizeIs(4));
+  for (const Send& send : run.requests()) EXPECT_TRUE(IsSameAsCommand(send));
+  EXPECT_EQ(run.requests()[0].header.queue_id, -1);
+  EXPECT_THAT(run.requests()[0].header.properties, testing::EndsWith("json\x01{\"a\":\"\\\"}"));
+  EXPECT_TRUE(run.requests()[1].is_oneway);
+  EXPECT_TRUE(run.requests()[1].is_proxied);
+  EXPECT_EQ(run.Share(run.requests()[3].body).text(), "body");
 }
 
 TEST(SendRun, DerivesWhatTheStoreNeeds) {
-  const SendRun run = RunOfFrames(JsonSendFrame(kHeaderOfJava) + JsonSendFrame(kHeaderOfGo));
-  const MessageDigest digest = run.sends()[0].digest.value_or(MessageDigest());
+  const SendRun run = RunOfFrames(FrameWithHeader(kHeaderOfJava) + FrameWithHeader(kHeaderOfGo));
+  const MessageDigest digest = run.requests()[0].digest.value_or(MessageDigest());
   EXPECT_EQ(digest.body_crc, MessageBodyCrc(AsBytes("body")));
   EXPECT_EQ(digest.tags_code, TagsCode("paid"));
   EXPECT_THAT(digest.key_hashes,
               testing::ElementsAre(IndexKeyHash("orders#ABCDEF012345"), IndexKeyHash("orders#k1"),
                                    IndexKeyHash("orders#k2"), 0));
-  EXPECT_FALSE(run.sends()[1].digest.has_value());  // It has no id.
+  EXPECT_FALSE(run.requests()[1].digest.has_value());  // It has no id.
 }
 
 TEST(SendRun, EndsAtAFrameThatIsNoSendOrIsCutOrTooLarge) {
-  const std::string send = JsonSendFrame(kHeaderOfJava);
+  const std::string send = FrameWithHeader(kHeaderOfJava);
   const auto size_in = [](const std::string& received, uint32_t most = kMaxFrameSize) {
     return RunOfFrames(received, most).size_bytes();
   };
@@ -92,7 +116,7 @@ TEST(SendRun, EndsAtAFrameThatIsNoSendOrIsCutOrTooLarge) {
 }
 
 TEST(SendRun, LeavesOtherSpellingsToTheGeneralDecoder) {
-  const std::string usual = JsonSendFrame(kHeaderOfJava);
+  const std::string usual = FrameWithHeader(kHeaderOfJava);
   for (const auto& [from, to] : {std::pair{R"("h":"7")", R"("h":7)"},
                                  {R"("h":"7")", R"("h":"2147483648")"},
                                  {R"("h":"7",)", ""},
@@ -101,29 +125,22 @@ TEST(SendRun, LeavesOtherSpellingsToTheGeneralDecoder) {
                                  {"paid", R"(\u00e4)"}}) {
     std::string header(kHeaderOfJava);
     header.replace(header.find(from), std::string_view(from).size(), to);
-    const SendRun run = RunOfFrames(usual + JsonSendFrame(header).append(usual));
+    const SendRun run = RunOfFrames(usual + FrameWithHeader(header).append(usual));
     EXPECT_EQ(run.size_bytes(), usual.size()) << to;
-    EXPECT_THAT(run.sends(), testing::SizeIs(1)) << to;
+    EXPECT_THAT(run.requests(), testing::SizeIs(1)) << to;
   }
 }
 
 // The guard judges the command, and the store gets the views: they must never differ.
 TEST(SendRun, AgreesWithTheGeneralDecoderAfterAnyChangeOfOneByte) {
-  int taken = 0;
-  for (const std::string& frame : {JsonSendFrame(kHeaderOfJava), JsonSendFrame(kHeaderOfGo),
+  for (const std::string& frame : {FrameWithHeader(kHeaderOfJava), FrameWithHeader(kHeaderOfGo),
                                    BinarySendFrame(kHeaderOfJava), BinarySendFrame(kHeaderOfGo)}) {
-    for (size_t at = 0; at < frame.size(); ++at) {
-      for (const char byte : std::string_view("\0\1\"\\{}:,-+ 09beu\x80\xff", 18)) {
-        std::string changed = frame;
-        changed[at] = byte;
-        // It is compared with the frame before it, and is the model of the one after it.
-        const SendRun run = RunOfFrames(fmt::format("{0}{1}{0}", frame, changed));
-        for (const Send& send : run.sends()) ASSERT_TRUE(IsSameAsCommand(send)) << changed;
-        taken += run.sends().size() > 1 ? 1 : 0;
-      }
-    }
+    EXPECT_GT(ExpectSameAfterAnyChangeOfOneByte<Send>(frame), 250);
   }
-  EXPECT_GT(taken, 1000);
+}
+
+TEST(AckRun, AgreesWithTheGeneralDecoderAfterAnyChangeOfOneByte) {
+  EXPECT_GT(ExpectSameAfterAnyChangeOfOneByte<Ack>(FrameWithHeader(kHeaderOfAnAck, "")), 250);
 }
 
 RC_GTEST_PROP(SendAnswers, WritesTheFrameOfTheCommand,

@@ -1,4 +1,4 @@
-#include "wire/send_frame.h"
+#include "wire/frame_decoder.h"
 
 #include <algorithm>
 #include <limits>
@@ -13,12 +13,8 @@ namespace {
 
 constexpr size_t kLongestHeaderInPlace = 64 << 10;
 constexpr std::string_view kJsonBeginning = "{\"code\":";
-constexpr size_t kNoSendField = kLongSendFields.size();
-constexpr size_t kOpaqueOfSend = kNoSendField + 1;
-
-bool IsSendCode(int32_t code) {
-  return IsSend(static_cast<RequestCode>(code));
-}
+constexpr size_t kOtherField = 30;
+constexpr size_t kOpaqueField = 31;
 
 std::string_view HeaderOfFrame(Slice frame) {
   return AsText(frame.subspan(kFramePrefixSize, HeaderLength(frame.data())));
@@ -50,84 +46,143 @@ template <typename T>
   return into || text == "false";
 }
 
-// `field` counts as in kLongSendFields. False: the value has an unusual form.
-[[gnu::always_inline]] inline bool SetSendField(size_t field, std::string_view value,
-                                                SendHeaderView& header) {
-  const auto set = [&](std::string_view& member) {
-    member = value;
-    return true;
-  };
-  switch ('a' + field) {
-    case 'a':
-      return set(header.producer_group);
-    case 'b':
-      return set(header.topic);
-    case 'c':
-      return set(header.default_topic);
-    case 'd':
-      return ParsePlainNumber(value, header.default_topic_queue_nums);
-    case 'e':
-      return ParsePlainNumber(value, header.queue_id);
-    case 'f':
-      return ParsePlainNumber(value, header.sys_flag);
-    case 'g':
-      return ParsePlainNumber(value, header.born_timestamp);
-    case 'h':
-      return ParsePlainNumber(value, header.flag);
-    case 'i':
-      return set(header.properties);
-    case 'j':
-      return ParsePlainNumber(value, header.reconsume_times);
-    case 'k':
-      return ParsePlainBool(value, header.unit_mode);
-    case 'l':
-      return ParsePlainNumber(value, header.max_reconsume_times.emplace());
-    case 'm':
-      return ParsePlainBool(value, header.batch);
-    case 'n':
-      return set(header.broker_name);
-    default:
-      return true;
-  }
+[[gnu::always_inline]] inline bool TakeText(std::string_view text, std::string_view& into) {
+  into = text;
+  return true;
 }
+
+// The header fields of a View, by number.
+//   Named   the number of a key, or kOtherField
+//   Set     false: the value has an unusual form
+//   Varies  whether it often differs between requests in a row, as a signature does
+template <typename View>
+struct FieldsOfView;
+
+// The numbers are those of kLongSendFields.
+template <>
+struct FieldsOfView<Send> {
+  static constexpr unsigned kRequired = 0b1111'0010;  // b, e, f, g, h
+
+  static bool IsCode(RequestCode code) { return IsSend(code); }
+  static bool PassCode(CompactText& json) {
+    return json.Pass("310,") || json.Pass("10,") || json.Pass("320,");
+  }
+  [[gnu::always_inline]] static size_t Named(RequestCode code, std::string_view key) {
+    size_t field = key.size() == 1 ? static_cast<size_t>(key.front() - 'a') : kOtherField;
+    if (code == RequestCode::kSendMessage) {
+      field =
+          static_cast<size_t>(std::ranges::find(kLongSendFields, key) - kLongSendFields.begin());
+    }
+    return field < kLongSendFields.size() ? field : kOtherField;
+  }
+  // The queue, the time and the properties.
+  static bool Varies(size_t field) {
+    return field == 'e' - 'a' || field == 'g' - 'a' || field == 'i' - 'a';
+  }
+  [[gnu::always_inline]] static bool Set(size_t field, std::string_view value,
+                                         SendHeaderView& header) {
+    switch ('a' + field) {
+      case 'a':
+        return TakeText(value, header.producer_group);
+      case 'b':
+        return TakeText(value, header.topic);
+      case 'c':
+        return TakeText(value, header.default_topic);
+      case 'd':
+        return ParsePlainNumber(value, header.default_topic_queue_nums);
+      case 'e':
+        return ParsePlainNumber(value, header.queue_id);
+      case 'f':
+        return ParsePlainNumber(value, header.sys_flag);
+      case 'g':
+        return ParsePlainNumber(value, header.born_timestamp);
+      case 'h':
+        return ParsePlainNumber(value, header.flag);
+      case 'i':
+        return TakeText(value, header.properties);
+      case 'j':
+        return ParsePlainNumber(value, header.reconsume_times);
+      case 'k':
+        return ParsePlainBool(value, header.unit_mode);
+      case 'l':
+        return ParsePlainNumber(value, header.max_reconsume_times.emplace());
+      case 'm':
+        return ParsePlainBool(value, header.batch);
+      case 'n':
+        return TakeText(value, header.broker_name);
+      default:
+        return true;
+    }
+  }
+};
+
+template <>
+struct FieldsOfView<Ack> {
+  enum Field : uint8_t { kGroup, kTopic, kQueueId, kHandle, kOffset };
+  static constexpr unsigned kRequired = 0b1'1111;
+
+  static bool IsCode(RequestCode code) { return code == RequestCode::kAckMessage; }
+  static bool PassCode(CompactText& json) { return json.Pass("200051,"); }
+  static size_t Named(RequestCode /*code*/, std::string_view key) {
+    if (key == "consumerGroup") return kGroup;
+    if (key == "topic") return kTopic;
+    if (key == "queueId") return kQueueId;
+    if (key == "extraInfo") return kHandle;
+    if (key == "offset") return kOffset;
+    return kOtherField;
+  }
+  static bool Varies(size_t field) { return field >= kQueueId; }
+  static bool Set(size_t field, std::string_view value, AckHeaderView& header) {
+    switch (field) {
+      case kGroup:
+        return TakeText(value, header.consumer_group);
+      case kTopic:
+        return TakeText(value, header.topic);
+      case kQueueId:
+        return ParsePlainNumber(value, header.queue_id);
+      case kHandle:
+        return TakeText(value, header.extra_info);
+      case kOffset:
+        return ParsePlainNumber(value, header.offset);
+      default:
+        return true;
+    }
+  }
+};
 
 }  // namespace
 
 // Takes the fields of a header, in either encoding.
-class SendFields {
+template <typename View>
+class FieldTaker {
  public:
-  explicit SendFields(Send& send) : send_(send) {}
+  explicit FieldTaker(View& request) : request_(request) {}
 
-  // Returns the field's number, or kNoSendField for another key. Empty: the frame is not usual.
+  // Returns the field's number. Empty: the frame is not usual.
   [[gnu::always_inline]] std::optional<size_t> Take(std::string_view key, std::string_view value) {
-    const size_t field = std::min(FieldNamed(key), kNoSendField);
-    send_.is_proxied |= field == kNoSendField && key == kProxiedField;
+    const size_t field = FieldsOfView<View>::Named(request_.code, key);
+    request_.is_proxied |= field == kOtherField && key == kProxiedField;
     seen_ |= 1U << field;
-    if (++count_ > kMaxExtFields || !SetSendField(field, value, send_.header)) return std::nullopt;
+    if (++count_ > kMaxExtFields || !FieldsOfView<View>::Set(field, value, request_.header)) {
+      return std::nullopt;
+    }
     return field;
   }
   [[nodiscard]] bool has_required() const {
-    constexpr unsigned kRequired = 0b1111'0010;  // b, e, f, g, h
-    return (seen_ & kRequired) == kRequired;
+    return (seen_ & FieldsOfView<View>::kRequired) == FieldsOfView<View>::kRequired;
   }
 
  private:
-  [[nodiscard, gnu::always_inline]] size_t FieldNamed(std::string_view key) const {
-    if (send_.code == RequestCode::kSendMessage) {
-      return static_cast<size_t>(std::ranges::find(kLongSendFields, key) - kLongSendFields.begin());
-    }
-    return key.size() == 1 ? static_cast<size_t>(key.front() - 'a') : kNoSendField;
-  }
-
-  Send& send_;
+  View& request_;
   size_t count_ = 0;
   unsigned seen_ = 0;
 };
 
 namespace {
 
-bool TakeSendFlag(int32_t flag, Send& send) {
-  send.is_oneway = (flag & RemotingCommand::kOnewayFlag) != 0;
+template <typename View>
+bool TakeRequestFlag(int32_t flag, View& request) {
+  request.is_oneway = (flag & RemotingCommand::kOnewayFlag) != 0;
   return (flag & RemotingCommand::kResponseFlag) == 0;
 }
 
@@ -166,18 +221,19 @@ bool TakeSendFlag(int32_t flag, Send& send) {
   return json.Pass("\":\"");
 }
 
-[[gnu::flatten]] bool DecodeBinarySend(std::string_view header, Send& send) {
+template <typename View>
+[[gnu::flatten]] bool DecodeBinaryInPlace(std::string_view header, View& request) {
   const std::byte* const base = AsBytes(header).data();
   BinaryReader reader(base, 0, header.size());
-  send.code = static_cast<RequestCode>(reader.Read<int16_t>());
+  request.code = static_cast<RequestCode>(reader.Read<int16_t>());
   reader.Read<uint8_t>();  // language
   reader.Read<int16_t>();  // version
-  send.opaque = reader.Read<int32_t>();
-  const bool is_request = TakeSendFlag(reader.Read<int32_t>(), send);
+  request.opaque = reader.Read<int32_t>();
+  const bool is_request = TakeRequestFlag(reader.Read<int32_t>(), request);
   reader.ReadCounted<int32_t>();  // remark
   const ExtFields::Piece all = reader.ReadCounted<int32_t>();
   if (reader.broken() || !is_request) return false;
-  SendFields fields(send);
+  FieldTaker<View> fields(request);
   for (BinaryReader list(base, all.at, all.at + all.size); !list.done();) {
     const ExtFields::Piece key = list.ReadCounted<int16_t>();
     const ExtFields::Piece value = list.ReadCounted<int32_t>();
@@ -195,30 +251,31 @@ bool TakeSendFlag(int32_t flag, Send& send) {
 }  // namespace
 
 // Parses a JSON header, and makes it the decoder's model.
-class SendFrameDecoder::Parser {
+template <typename View>
+class FrameDecoder<View>::Parser {
  public:
-  Parser(SendFrameDecoder& decoder, std::string_view header, Send& send)
+  Parser(FrameDecoder& decoder, std::string_view header, View& request)
       : decoder_(decoder),
         json_{.at = header.data(), .end = header.data() + header.size()},
         constant_from_(json_.at),
-        send_(send),
-        fields_(send) {}
+        request_(request),
+        fields_(request) {}
 
   [[gnu::flatten]] bool Parse() {
     decoder_.has_model_ = false;
     decoder_.variable_count_ = 0;
     int32_t code = 0;
     if (!json_.Pass(kJsonBeginning) || !json_.TakeNumber(code)) return false;
-    send_.code = static_cast<RequestCode>(code);
+    request_.code = static_cast<RequestCode>(code);
     while (json_.Pass(",")) {
       if (!TakeMember()) return false;
     }
     if (!json_.Pass("}") || json_.at != json_.end || !fields_.has_required()) return false;
     decoder_.has_model_ = decoder_.variable_count_ <= kMostVariables;
-    decoder_.model_ = send_.header;
-    decoder_.model_code_ = send_.code;
-    decoder_.model_is_oneway_ = send_.is_oneway;
-    decoder_.model_is_proxied_ = send_.is_proxied;
+    decoder_.model_ = request_.header;
+    decoder_.model_code_ = request_.code;
+    decoder_.model_is_oneway_ = request_.is_oneway;
+    decoder_.model_is_proxied_ = request_.is_proxied;
     decoder_.model_end_ = {constant_from_, json_.end};
     return true;
   }
@@ -227,11 +284,12 @@ class SendFrameDecoder::Parser {
   bool TakeMember() {
     int32_t number = 0;
     if (json_.Pass("\"extFields\":{")) return TakeFields();
-    if (json_.Pass("\"flag\":")) return json_.TakeNumber(number) && TakeSendFlag(number, send_);
+    if (json_.Pass("\"flag\":"))
+      return json_.TakeNumber(number) && TakeRequestFlag(number, request_);
     if (json_.Pass("\"opaque\":")) {
       const char* const begin = json_.at;
-      const bool is_number = json_.TakeNumber(send_.opaque);
-      NoteVariable(begin, kOpaqueOfSend);
+      const bool is_number = json_.TakeNumber(request_.opaque);
+      NoteVariable(begin, kOpaqueField);
       return is_number;
     }
     if (json_.Pass("\"version\":")) return json_.TakeNumber(number);
@@ -250,11 +308,7 @@ class SendFrameDecoder::Parser {
       if (!TakeJsonString(json_, decoder_.text_, value)) return false;
       const std::optional<size_t> field = fields_.Take(key, value);
       if (!field.has_value()) return false;
-      // The queue, the time, the properties, and others such as a signature.
-      const char letter = static_cast<char>('a' + *field);
-      if (letter == 'e' || letter == 'g' || letter == 'i' || *field == kNoSendField) {
-        NoteVariable(begin, *field);
-      }
+      if (*field == kOtherField || FieldsOfView<View>::Varies(*field)) NoteVariable(begin, *field);
     } while (json_.Pass(","));
     return json_.Pass("}");
   }
@@ -267,64 +321,71 @@ class SendFrameDecoder::Parser {
     constant_from_ = json_.at;
   }
 
-  SendFrameDecoder& decoder_;
+  FrameDecoder& decoder_;
   CompactText json_;
   const char* constant_from_;
-  Send& send_;
-  SendFields fields_;
+  View& request_;
+  FieldTaker<View> fields_;
 };
 
-[[gnu::flatten]] bool SendFrameDecoder::DecodeLikeModel(std::string_view header, Send& send) {
+template <typename View>
+[[gnu::flatten]] bool FrameDecoder<View>::DecodeLikeModel(std::string_view header, View& request) {
   CompactText json{.at = header.data(), .end = header.data() + header.size()};
   char* text = text_;
-  send.header = model_;
+  request.header = model_;
   for (const Variable& variable : std::span(variables_).first(variable_count_)) {
     if (!json.Pass(variable.before)) return false;
     std::string_view value;
-    if (variable.field == kOpaqueOfSend) {
-      if (!json.TakeNumber(send.opaque)) return false;
+    if (variable.field == kOpaqueField) {
+      if (!json.TakeNumber(request.opaque)) return false;
     } else if (!TakeJsonString(json, text, value) ||
-               !SetSendField(variable.field, value, send.header)) {
+               !FieldsOfView<View>::Set(variable.field, value, request.header)) {
       return false;
     }
   }
   if (!json.Pass(model_end_) || json.at != json.end) return false;
   text_ = text;
-  send.code = model_code_;
-  send.is_oneway = model_is_oneway_;
-  send.is_proxied = model_is_proxied_;
+  request.code = model_code_;
+  request.is_oneway = model_is_oneway_;
+  request.is_proxied = model_is_proxied_;
   return true;
 }
 
-bool LooksLikeSend(Slice frame) {
+template <typename View>
+bool FrameDecoder<View>::HasItsCode(Slice frame) {
   const std::string_view header = HeaderOfFrame(frame);
   if (header.size() > kLongestHeaderInPlace) return false;
   if (HasHeaderType(frame, HeaderType::kRocketmq)) {
-    return header.size() >= 2 && IsSendCode(LoadBigEndian<int16_t>(AsBytes(header).data()));
+    return header.size() >= 2 && FieldsOfView<View>::IsCode(static_cast<RequestCode>(
+                                     LoadBigEndian<int16_t>(AsBytes(header).data())));
   }
   CompactText json{.at = header.data(), .end = header.data() + header.size()};
   return HasHeaderType(frame, HeaderType::kJson) && json.Pass(kJsonBeginning) &&
-         (json.Pass("310,") || json.Pass("10,") || json.Pass("320,"));
+         FieldsOfView<View>::PassCode(json);
 }
 
 size_t MostUnescapedBytes(Slice frame) {
   return HasHeaderType(frame, HeaderType::kJson) ? HeaderLength(frame.data()) : 0;
 }
 
-bool SendFrameDecoder::Decode(Slice frame, Send& send) {
+template <typename View>
+bool FrameDecoder<View>::Decode(Slice frame, View& request) {
   const std::string_view header = HeaderOfFrame(frame);
-  send.frame = frame;
-  send.body = frame.subspan(kFramePrefixSize + header.size());
+  request.frame = frame;
+  request.body = frame.subspan(kFramePrefixSize + header.size());
   if (HasHeaderType(frame, HeaderType::kRocketmq)) {
-    send.header_type = HeaderType::kRocketmq;
-    return DecodeBinarySend(header, send);
+    request.header_type = HeaderType::kRocketmq;
+    return DecodeBinaryInPlace(header, request);
   }
   if (has_model_) {
-    if (DecodeLikeModel(header, send)) return true;
-    send.header = {};
-    send.opaque = 0;
+    if (DecodeLikeModel(header, request)) return true;
+    request.header = {};
+    request.opaque = 0;
   }
-  return Parser(*this, header, send).Parse();
+  return Parser(*this, header, request).Parse();
 }
+
+template class FrameDecoder<Send>;
+template class FrameDecoder<Ack>;
 
 }  // namespace rmq::wire

@@ -1,0 +1,58 @@
+// The requests that clients pipeline, as views of their frames. A RequestRun owns what they point
+// to. No I/O. Rule WIRE-20.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+
+#include "base/bytes.h"
+#include "wire/pop_headers.h"
+#include "wire/remoting_command.h"
+#include "wire/send_headers.h"
+#include "wire/sent_properties.h"
+
+namespace rmq::wire {
+
+// One request of SEND_MESSAGE (10, 310) or SEND_BATCH_MESSAGE (320).
+struct Send {
+  SendHeaderView header;
+  Slice body;
+  Slice frame;  // empty if it was not decoded in place
+  RequestCode code = RequestCode::kSendMessageV2;
+  int32_t opaque = 0;
+  HeaderType header_type = HeaderType::kJson;
+  bool is_oneway = false;
+  bool is_proxied = false;  // It has the field kProxiedField.
+
+  // The run fills these. There is a digest only for a single message that is stored under its own
+  // topic, with its own properties.
+  SentProperties sent;
+  std::optional<MessageDigest> digest;
+
+  [[nodiscard]] bool is_batch() const {
+    return header.batch || code == RequestCode::kSendBatchMessage;
+  }
+};
+
+// One request of ACK_MESSAGE. Its members are as those of a Send.
+struct Ack {
+  AckHeaderView header;
+  Slice body;
+  Slice frame;
+  RequestCode code = RequestCode::kAckMessage;
+  int32_t opaque = 0;
+  HeaderType header_type = HeaderType::kJson;
+  bool is_oneway = false;
+  bool is_proxied = false;
+};
+
+// What a Connection needs to know of the request to answer it.
+template <typename View>
+RemotingCommand RequestWithoutFields(const View& request) {
+  return {.code = static_cast<int32_t>(request.code),
+          .opaque = request.opaque,
+          .flag = request.is_oneway ? RemotingCommand::kOnewayFlag : 0,
+          .header_type = request.header_type};
+}
+
+}  // namespace rmq::wire
