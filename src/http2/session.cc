@@ -676,6 +676,9 @@ bool Session::Encode() {
           fault_.value_or(Error(ErrorCode::kCorruption, nghttp2_strerror(static_cast<int>(size)))));
     }
     if (size <= 0) break;
+    if (encoded_.empty()) {
+      encoded_.reserve(static_cast<size_t>(size) + std::min(2 * unsent_bytes_, kWriteSize));
+    }
     encoded_ += TextOf(frame, static_cast<size_t>(size));
   }
   return !closed_ && !encoded_.empty();

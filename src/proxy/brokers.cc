@@ -139,12 +139,12 @@ void Brokers::Attempt(std::unique_ptr<Errand> errand) {
   errand->address = *address;
   wire::RemotingCommand command = request.command;
   delegate_.Call(*address, request.principal, std::move(command), timeout,
-                 [this, errand = std::move(errand)](Result<wire::RemotingCommand> got) mutable {
+                 [this, errand = std::move(errand)](Result<wire::RemotingCommand>&& got) mutable {
                    Conclude(std::move(errand), std::move(got));
                  });
 }
 
-void Brokers::Conclude(std::unique_ptr<Errand> errand, Result<wire::RemotingCommand> answer) {
+void Brokers::Conclude(std::unique_ptr<Errand> errand, Result<wire::RemotingCommand>&& answer) {
   const BrokerRequest& request = errand->request;
   if (IsPassingFailure(answer) && !closed_) {
     NoteFailure(request.broker, errand->address, request.topic);
@@ -171,7 +171,7 @@ void Brokers::Resume() {
 Result<wire::RemotingCommand> Brokers::Call(Context& ctx, BrokerRequest request) {
   std::optional<Result<wire::RemotingCommand>> outcome;
   runtime::Waiter waiter(ctx);
-  Send(std::move(request), [&](Result<wire::RemotingCommand> answer) {
+  Send(std::move(request), [&](Result<wire::RemotingCommand>&& answer) {
     outcome = std::move(answer);
     waiter.Wake();
   });
@@ -185,7 +185,7 @@ std::vector<Result<wire::RemotingCommand>> Brokers::CallAll(Context& ctx,
   size_t awaited = requests.size();
   runtime::Waiter waiter(ctx);
   for (size_t i = 0; i < requests.size(); ++i) {
-    Send(std::move(requests[i]), [&, i](Result<wire::RemotingCommand> answer) {
+    Send(std::move(requests[i]), [&, i](Result<wire::RemotingCommand>&& answer) {
       answers[i] = std::move(answer);
       if (--awaited == 0) waiter.Wake();
     });

@@ -92,7 +92,7 @@ class Brokers {
   };
 
   void Attempt(std::unique_ptr<Errand> errand);
-  void Conclude(std::unique_ptr<Errand> errand, Result<wire::RemotingCommand> answer);
+  void Conclude(std::unique_ptr<Errand> errand, Result<wire::RemotingCommand>&& answer);
   void Resume();
   void ProbeMember(const std::string& broker, const std::string& address);
 

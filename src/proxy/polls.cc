@@ -323,6 +323,9 @@ Outcome<void> Polls::Deliver(const PollPtr& poll, const wire::RemotingCommand& a
   const http2::CallPtr call = poll->caller.call;
   const bool is_wanted = !poll->answered && !call->finished() && call->has_room();
   std::string framed = FramedStatus({});
+  // A message takes a little more room here than in the store.
+  const size_t stored_bytes = std::min<size_t>(answer.body.size(), kMostAnswerBytes);
+  if (is_wanted) framed.reserve(stored_bytes + stored_bytes / 4);
   Handles delivered;
   Handles oversized;  // These are delivered, too.
   Handles left_over;

@@ -47,7 +47,8 @@ class Client::Impl : public RequestHandler {
   ~Impl() override { RMQ_ASSERT(closed_ || executor_.dead()); }
 
   Result<std::shared_ptr<Connection>> Reach(Context& ctx, std::string_view address);
-  void CallAsync(std::string_view address, RemotingCommand request, nanoseconds timeout, Done done);
+  void CallAsync(std::string_view address, RemotingCommand&& request, nanoseconds timeout,
+                 Done done);
   bool Connected(std::string_view address) const {
     const auto link = links_.find(address);
     return link != links_.end() && link->second.connection != nullptr;
@@ -93,7 +94,7 @@ class Client::Impl : public RequestHandler {
   std::shared_ptr<Attempt> StartConnecting(std::string_view address);
   void Connect(Context& ctx, const std::string& address, Attempt& attempt);
   Result<std::shared_ptr<Connection>> ConnectOnce(Context& ctx, const std::string& address);
-  void CallOn(Connection& connection, RemotingCommand request, nanoseconds timeout, Done done);
+  void CallOn(Connection& connection, RemotingCommand&& request, nanoseconds timeout, Done done);
   void Queue(Attempt& attempt, RemotingCommand request, nanoseconds timeout, Done done);
   void StartQueued(Attempt& attempt);
   void DeferDone(Done done, Result<RemotingCommand> result);
@@ -167,8 +168,8 @@ Result<std::shared_ptr<Connection>> Client::Impl::ConnectOnce(Context& ctx,
 
 // --- calls without a fiber ---
 
-void Client::Impl::CallAsync(std::string_view address, RemotingCommand request, nanoseconds timeout,
-                             Done done) {
+void Client::Impl::CallAsync(std::string_view address, RemotingCommand&& request,
+                             nanoseconds timeout, Done done) {
   if (closed_) {
     executor_.Defer([done = std::move(done)]() mutable {
       done(Fail(ErrorCode::kClosed, "the client is closed"));
@@ -184,7 +185,7 @@ void Client::Impl::CallAsync(std::string_view address, RemotingCommand request, 
   Queue(*attempt, std::move(request), timeout, std::move(done));
 }
 
-void Client::Impl::CallOn(Connection& connection, RemotingCommand request, nanoseconds timeout,
+void Client::Impl::CallOn(Connection& connection, RemotingCommand&& request, nanoseconds timeout,
                           Done done) {
   connection.CallAsync(std::move(request), timeout,
                        [this, weak = connection.weak_from_this(),

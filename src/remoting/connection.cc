@@ -82,7 +82,7 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   Result<void> CheckSend(const RemotingCommand& command) const;
   Result<void> SendOneway(RemotingCommand request);
   Result<RemotingCommand> Call(Context& ctx, RemotingCommand request);
-  void CallAsync(RemotingCommand request, nanoseconds timeout, Done done);
+  void CallAsync(RemotingCommand&& request, nanoseconds timeout, Done done);
   void Close(ErrorCode reason);
   void CloseAfterWrites(ErrorCode reason);
   void WaitForCallbacks(Context& ctx);
@@ -114,7 +114,7 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   bool has_room() const { return outbound_bytes() <= options_.max_outbound_bytes / 2; }
   Error NotReading() const;
   Result<void> CheckCall(const RemotingCommand& request) const;
-  int32_t BeginCall(RemotingCommand request, Done done, bool from_fiber);
+  int32_t BeginCall(RemotingCommand&& request, Done done, bool from_fiber);
   int32_t NextOpaque() {
     last_opaque_ = last_opaque_ == INT32_MAX ? 1 : last_opaque_ + 1;
     return last_opaque_;
@@ -139,7 +139,7 @@ class Connection::Impl final : private Line::Owner, private OutboundBudget::Acco
   uint32_t MaxFrameSize() const override { return handler_.MaxFrameSize(); }
   void Cut() override;
 
-  void DeliverAnswer(RemotingCommand answer);
+  void DeliverAnswer(RemotingCommand&& answer);
   void GoOnWith(std::shared_ptr<StreamLine> line);
   void MoveToNetworkExecutor();
   void PauseOrResume();
@@ -336,7 +336,7 @@ Result<void> Connection::Impl::SendOneway(RemotingCommand request) {
 }
 
 // REQUIRES: CheckCall has just allowed it.
-int32_t Connection::Impl::BeginCall(RemotingCommand request, Done done, bool from_fiber) {
+int32_t Connection::Impl::BeginCall(RemotingCommand&& request, Done done, bool from_fiber) {
   while (calls_.contains(NextOpaque())) continue;
   request.opaque = last_opaque_;
   request.flag &= ~(RemotingCommand::kResponseFlag | RemotingCommand::kOnewayFlag);
@@ -382,7 +382,7 @@ Result<RemotingCommand> Connection::Impl::Call(Context& ctx, RemotingCommand req
   return Fail(std::move(waited).error());
 }
 
-void Connection::Impl::CallAsync(RemotingCommand request, nanoseconds timeout, Done done) {
+void Connection::Impl::CallAsync(RemotingCommand&& request, nanoseconds timeout, Done done) {
   const Result<void> possible = CheckCall(request);
   if (!possible.has_value()) return DeferDone(std::move(done), Fail(possible.error()));
   const int32_t opaque = BeginCall(std::move(request), std::move(done), /*from_fiber=*/false);
@@ -449,7 +449,7 @@ void Connection::Impl::DeferDone(Done done, Result<RemotingCommand> result) {
 }
 
 // CONN-3.
-void Connection::Impl::DeliverAnswer(RemotingCommand answer) {
+void Connection::Impl::DeliverAnswer(RemotingCommand&& answer) {
   const auto found = calls_.find(answer.opaque);
   if (found == calls_.end()) {
     RMQ_REACHED("remoting: an answer comes too late");

@@ -59,10 +59,18 @@ Result<ReceiptHandle> ReceiptHandle::Parse(std::string_view text) {
 }
 
 std::string ReceiptHandle::ToString() const {
-  std::string text =
-      fmt::format(FMT_COMPILE("{} {} {} {} {} {} {} {}"), start_offset, pop_time, invisible_time,
-                  revive_qid, static_cast<int>(retry), broker_name, queue_id, offset);
-  if (commit_log_offset.has_value()) text += fmt::format(FMT_COMPILE(" {}"), *commit_log_offset);
+  constexpr size_t kRoomForNumbers = size_t{8} * 21;
+  std::string text;
+  text.resize_and_overwrite(
+      kRoomForNumbers + broker_name.size(), [&](char* begin, size_t /*room*/) {
+        char* end = fmt::format_to(begin, FMT_COMPILE("{} {} {} {} {} {} {} {}"), start_offset,
+                                   pop_time, invisible_time, revive_qid, static_cast<int>(retry),
+                                   broker_name, queue_id, offset);
+        if (commit_log_offset.has_value()) {
+          end = fmt::format_to(end, FMT_COMPILE(" {}"), *commit_log_offset);
+        }
+        return static_cast<size_t>(end - begin);
+      });
   return text;
 }
 
