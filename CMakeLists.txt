@@ -11,7 +11,7 @@ set(RMQ_SANITIZE "" CACHE STRING "Value for -fsanitize=, for instance address,un
 option(RMQ_LIBCXX "Use clang's standard library; programs that need GoogleTest or protobuf can't be built then" OFF)
 option(RMQ_PRECOMPILE "Precompile common headers, which shortens a build" OFF)
 option(RMQ_COVERAGE "Instrument for lcov" OFF)
-set(RMQ_PROFILE "" CACHE STRING "write: programs note what they do; use: compile for that (tools/optimize)")
+set(RMQ_PROFILE "" CACHE STRING "write: programs note what they do; use: compile for that (cmake/optimize.cmake)")
 if(PROJECT_IS_TOP_LEVEL)
   option(RMQ_CLIENT_ONLY "Build the client library alone, which needs neither GoogleTest nor protobuf" OFF)
 else()

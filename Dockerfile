@@ -2,7 +2,7 @@
 # without a daemon.
 FROM debian:12-slim AS build
 COPY tools/setup tools/packages.txt /src/tools/
-RUN /src/tools/setup run archive "archive-$(uname -m)"
+RUN /src/tools/setup build archive "archive-$(uname -m)"
 COPY . /src
 RUN /src/packaging/image/layer "$(/src/tools/package --archive)" /layer.tar \
     && mkdir /rootfs && tar --extract --file /layer.tar --directory /rootfs

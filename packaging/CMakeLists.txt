@@ -9,6 +9,9 @@ list(TRANSFORM targets REPLACE "(.+)" "addlib $<PATH:RELATIVE_PATH,$<TARGET_FILE
 list(JOIN lines "" lines)
 file(GENERATE OUTPUT librocketmq.mri CONTENT "create librocketmq.a\n${lines}save\nend\n")
 add_custom_command(OUTPUT librocketmq.a COMMAND ${CMAKE_AR} -M < librocketmq.mri
+                   # Another version of g++ would refuse the objects' intermediate code.
+                   COMMAND ${CMAKE_OBJCOPY} -R .gnu.lto_* librocketmq.a
+                   VERBATIM
                    DEPENDS ${targets} ${CMAKE_CURRENT_BINARY_DIR}/librocketmq.mri)
 add_custom_target(librocketmq ALL DEPENDS librocketmq.a)
 add_custom_target(installed)

@@ -71,6 +71,10 @@ bool PopBatch::MakeRoomFor(size_t size) {
 
 void PopBatch::Add(const PopTarget& from, const Bytes& record, const wire::StoredMessage& message,
                    const Lease& lease, bool is_repeated) {
+  if (items_.empty()) {
+    items_.reserve(static_cast<size_t>(room()));
+    messages_.reserve(items_.capacity());
+  }
   items_.push_back(
       {from.source, from.queue_id_in_handle(), lease.offset, lease.pop_time, is_repeated});
   size_bytes_ += std::ssize(record.view());

@@ -461,6 +461,7 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
     if (queue->next() != from.value) continue;  // A pop of another topic has taken these retries.
 
     std::vector<wire::StoredMessage> messages;
+    messages.reserve(got.messages.size());
     for (const Bytes& record : got.messages) {
       RMQ_TRY(messages.emplace_back(), wire::DecodeStoredMessage(record.view()));
     }

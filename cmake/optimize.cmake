@@ -1,0 +1,33 @@
+# RMQ_PROFILE=write builds programs that count their branches into build/profile. RMQ_PROFILE=use
+# compiles by those counts, and optimizes the servers that carry messages as a whole. One profile serves
+# all build directories and architectures. Neither option changes which processors run the programs.
+if(NOT RMQ_PROFILE MATCHES "^(write|use)$" OR NOT CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  message(FATAL_ERROR "RMQ_PROFILE must be write or use, and needs g++")
+endif()
+
+set(profile ${PROJECT_SOURCE_DIR}/build/profile)
+set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_CURRENT_LIST_DIR}/relative_paths)
+target_compile_options(rmq_options INTERFACE -fprofile-prefix-path=${CMAKE_BINARY_DIR})
+
+if(RMQ_PROFILE STREQUAL "write")
+  # The simulator has one thread.
+  target_compile_options(rmq_options INTERFACE -fprofile-generate=${profile} -fprofile-update=single)
+  target_link_options(rmq_options INTERFACE -fprofile-generate)
+  return()
+endif()
+
+if(NOT EXISTS ${profile}/complete.h)
+  message(FATAL_ERROR "There is no profile in ${profile}: run tools/dev/train")
+endif()
+target_compile_options(rmq_options INTERFACE
+  -fprofile-use=${profile}
+  # A new profile compiles everything again.
+  -include ${profile}/complete.h
+  # What the simulator doesn't run, as sockets, is compiled as ever. So is what differs on arm64.
+  -fprofile-partial-training -Wno-missing-profile -Wno-coverage-mismatch
+  # Objects also have machine code: for the client library, and for the programs that are only linked.
+  -flto -ffat-lto-objects)
+target_link_options(rmq_options INTERFACE
+  $<IF:$<IN_LIST:$<TARGET_PROPERTY:NAME>,mqbroker$<SEMICOLON>mqproxy$<SEMICOLON>mqstandalone>,-flto=auto,-fno-lto>
+  -Wno-stringop-overflow -Wno-stringop-overread)
+set(RMQ_MOLD OFF)  # Debian 12's has only the beginnings of link-time optimization.
