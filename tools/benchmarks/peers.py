@@ -15,7 +15,8 @@ HOME = servers.ROOT / "build" / "peers"
 # What a reader of the table has to know.
 UNFAIR = """\
 - Kafka's client joins the messages in flight into batches, and its server works for each batch.
-  NATS and ours get a request for each message, but for our rows with auto_batch.
+  NATS and ours get a request for each message, but for our rows with auto_batch. Ours works once
+  for the sends of one read.
 - Kafka is not measured with replicas: three JVMs never warm up on two processors. The client of
   NATS is connected to its stream's leader, as ours is to the master.
 - Ours indexes each message by its id, and checks each one that it reads from a file. Kafka hands

@@ -1,10 +1,12 @@
 """Measures our proxy and broker beside Apache's 5.5.0, under Java's gRPC client with TLS.
 
   cpu      CPU of proxy and broker for a send, and for a receive with its ack; bodies of 1 KiB
+  remoting the broker's CPU for a send of Java's remoting client, which needs no proxy
   idle     their memory with --consumers consumers, each with a connection and a long poll
   pending  the broker's memory with --pending messages that are popped and not acknowledged
 
 Without names: all. Each has new servers. Needs mqnamesrv, mqbroker and mqproxy.
+With --beside DIR, our programs of another build take the place of Apache's.
 """
 
 import argparse
@@ -15,7 +17,8 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
+from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import NamedTuple
 
@@ -30,9 +33,13 @@ BROKER_KEYS = {"waitTimeMillsInSendQueue": 10_000, "osPageCacheBusyTimeOutMills"
 IDLE_SECONDS = 25  # Each poll ends once, and each consumer sends heartbeats.
 PENDING_GROUPS, BATCH, HOUR_MS = 10, 32, 3_600_000
 Figures = dict[str, float]
+Ask = Callable[[str, int], None]  # has a client do one thing so many times
+REMOTING_JAVA = suites.MavenSuite("java55", "java", "interop.BenchProducer",
+                                  ["rocketmq.version=5.5.0"])
 
 
 class Servers(NamedTuple):
+    namesrv: str
     broker: str  # its address
     proxy: Proxy
     pids: dict[str, int]  # of proxy and broker
@@ -50,7 +57,7 @@ def running(kind: str, binaries: Path) -> Iterator[Servers]:
     with tempfile.TemporaryDirectory(prefix="bench-") as name, contextlib.ExitStack() as stack:
         directory = Path(name)
         cluster: servers.OurServers | servers.JavaServers
-        if kind == "ours":
+        if kind != "java":
             cluster = servers.OurServers(directory, binaries, BROKER_KEYS)
             proxy = Proxy(directory / "proxy", [binaries / "mqproxy"], cluster.address)
         else:
@@ -66,17 +73,19 @@ def running(kind: str, binaries: Path) -> Iterator[Servers]:
         broker = f"127.0.0.1:{cluster.broker_port}"
         broker_requests.set_topic(broker, TOPIC, QUEUES)
         wait_for("a route", lambda: servers.ask_route(cluster.address, TOPIC) == 0)
-        yield Servers(broker, proxy, {"proxy": proxy.process.pid,
-                                      "broker": cluster.pids()["broker"]})
+        yield Servers(cluster.address, broker, proxy,
+                      {"proxy": proxy.process.pid, "broker": cluster.pids()["broker"]})
+
+
+def running_client(proxy: Proxy, user: User = STRANGER) -> AbstractContextManager[Ask]:
+    return running_java(java(suites.GRPC_JAVA, "interop.BenchClient"),
+                        {**user.environment(), "INTEROP_GRPC": proxy.grpc})
 
 
 @contextlib.contextmanager
-def running_client(proxy: Proxy, user: User = STRANGER) -> Iterator[Callable[[str, int], None]]:
-    """Yields a function that has interop.BenchClient do one thing so many times."""
-    with subprocess.Popen(java(suites.GRPC_JAVA, "interop.BenchClient"), text=True,
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          env={**os.environ, **user.environment(),
-                               "INTEROP_GRPC": proxy.grpc}) as process:
+def running_java(command: list[str], environment: Mapping[str, str]) -> Iterator[Ask]:
+    with subprocess.Popen(command, text=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                          env={**os.environ, **environment}) as process:
         def ask(what: str, count: int) -> None:
             assert process.stdin and process.stdout
             if process.poll() is None:
@@ -113,6 +122,18 @@ def cpu(under_test: Servers, options: argparse.Namespace) -> Figures:
     return figures
 
 
+def remoting(under_test: Servers, options: argparse.Namespace) -> Figures:
+    """This client is fast, so it sends ten times as many messages."""
+    REMOTING_JAVA.build()
+    pid, count = under_test.pids["broker"], 10 * options.count
+    with running_java(java(REMOTING_JAVA, REMOTING_JAVA.main),
+                      {"NAMESRV_ADDR": under_test.namesrv}) as ask:
+        ask("send", 10 * options.warmup)
+        before = cpu_seconds(pid)
+        ask("send", count)
+        return {"remoting send: CPU, µs/message": (cpu_seconds(pid) - before) * 1e6 / count}
+
+
 def idle(under_test: Servers, options: argparse.Namespace) -> Figures:
     with running_client(under_test.proxy) as ask:
         before = sum(map(rss_mb, under_test.pids.values()))
@@ -147,7 +168,7 @@ def print_table(figures: dict[str, Figures]) -> None:
     for row in next(iter(figures.values())):
         values = [some[row] for some in figures.values()]
         if both:
-            values.append(figures["java"][row] / figures["ours"][row])
+            values.append(values[1] / values[0])
         print(f"| {row} | {' | '.join(f'{value:.1f}' for value in values)} |")
 
 
@@ -156,27 +177,29 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME")
     parser.add_argument("--only", choices=("ours", "java"), help="these servers alone")
+    parser.add_argument("--beside", type=Path, help="our programs of another build")
     parser.add_argument("--count", type=int, default=50_000, help="messages that are measured")
     parser.add_argument("--warmup", type=int, default=100_000, help="messages before those")
     parser.add_argument("--consumers", type=int, default=10_000)
     parser.add_argument("--pending", type=int, default=1_000_000)
     parser.add_argument("--bin", type=Path, default=servers.ROOT / "build/release/bin")
     options = parser.parse_args()
-    loads = {load.__name__: load for load in (cpu, idle, pending)}
+    loads = {load.__name__: load for load in (cpu, remoting, idle, pending)}
     if not set(options.names) <= set(loads):
         parser.error(f"there are {', '.join(loads)}")
     if min(options.count, options.consumers, options.pending) < 1000:
         parser.error("--count, --consumers and --pending must be at least 1000")
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
-    figures: dict[str, Figures] = {kind: {} for kind in ("ours", "java")
-                                   if options.only in (None, kind)}
+    kinds = ("ours", "other" if options.beside else "java")
+    figures: dict[str, Figures] = {kind: {} for kind in kinds if options.only in (None, kind)}
     try:
         suites.GRPC_JAVA.build()
         suites.APACHE_PROXY.build()
         for name in options.names or loads:
             for kind, found in figures.items():
-                with running(kind, options.bin.resolve()) as under_test:
+                binaries = options.beside if kind == "other" else options.bin
+                with running(kind, binaries.resolve()) as under_test:
                     found |= loads[name](under_test, options)
                 print(f"{name} of {kind}: done", file=sys.stderr)
     except servers.Trouble as trouble:

@@ -20,6 +20,8 @@ UPDATE_BROKER_CONFIG, GET_BROKER_RUNTIME_INFO = 25, 28
 GET_ROUTEINFO_BY_TOPIC, GET_BROKER_HA_STATUS, GET_SYNC_STATE_DATA = 105, 907, 1006
 SMALL_FILES = {"mappedFileSizeCommitLog": 8 << 20, "mappedFileSizeConsumeQueue": 20 * 5000,
                "maxHashSlotNum": 100_000, "maxIndexNum": 400_000}
+# Each connection moves to a network thread, of which a small machine has none by default.
+THREAD_KEYS = {"serverSelectorThreads": 2, "serverSelectorAfter": 0}
 
 
 def wait_for(what: str, look: Callable[[], T | None], seconds: float = 90,

@@ -9,7 +9,7 @@ A load is a topic and a group of one name, a gRPC producer, and a consumer. All 
   python_*, node_*  Python and Node over gRPC.
 
 Each load must go on while the killed leader is down. No acknowledged send may be lost. No message
-may return after a simple consumer's ack.
+may return after a simple consumer's ack. The brokers have network threads.
 """
 
 import argparse
@@ -26,7 +26,7 @@ from typing import NamedTuple
 import pytest
 
 from lib import broker_requests, servers, suites
-from lib.groups import Group, wait_for
+from lib.groups import SMALL_FILES, THREAD_KEYS, Group, Keys, wait_for
 from lib.proxies import Proxy
 
 JAVA = suites.MavenSuite("history", "grpc", "interop.HistoryClient")
@@ -178,6 +178,11 @@ def judge(load: str, history: History, sent: set[int], leader: str,
     rest = max(b.at - a.at for a, b in itertools.pairwise(deliveries(history)))
     print(f"{load}: {len(sent)} sends acknowledged and {max(sent) - len(sent)} failed, none lost; "
           f"at most {rest:.1f} s without a delivery")
+
+
+@pytest.fixture
+def keys() -> Keys:
+    return {**SMALL_FILES, **THREAD_KEYS}
 
 
 @pytest.mark.clients(JAVA, PYTHON, NODE)

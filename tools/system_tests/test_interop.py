@@ -19,6 +19,7 @@ import time
 import pytest
 
 from lib import proxies, servers
+from lib.groups import THREAD_KEYS
 from lib.suites import (
     APACHE_PROXY, APACHE_SERVERS, BUILD, DEFAULT_SUITES, FILTER_SUITES, POP_SUITES, PROXY_SUITES,
     SHORT_WAITS, SUITES, bugs_of_apache_proxy, bugs_of_java, judge)
@@ -27,8 +28,6 @@ from lib.suites import (
 BROKER_KEYS = {"waitTimeMillsInSendQueue": 5000, "enablePropertyFilter": "true", **SHORT_WAITS}
 # A transaction that a case keeps open must outlast a busy moment.
 POP_KEYS = {"transactionCheckMax": 30}
-# Each connection moves to a network thread, of which a small machine has none by default.
-THREAD_KEYS = {"serverSelectorThreads": 2, "serverSelectorAfter": 0}
 DEADLINE = 60  # seconds that a scenario waits for one thing
 SECONDS = {"grpcjava": 80, "apacheproxy": 90, "deferred55": 45, "deferred49": 45}  # the others: 30
 
