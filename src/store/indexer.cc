@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -10,6 +11,7 @@
 #include "store/repair/unreadable.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
+#include "wire/message_sys_flag.h"
 
 namespace rmq::store {
 namespace {
@@ -17,6 +19,7 @@ namespace {
 constexpr int kIndexSlice = 2048;  // messages read for the index before others get their turn
 constexpr milliseconds kRetryDelay{1000};
 constexpr int kMostIndexSearches = 8;
+constexpr size_t kMostCandidatesOfARepair = 100'000;
 
 bool HasKey(const wire::StoredMessage& message, std::string_view key) {
   for (const auto [name, value] : wire::PropertiesView(message.properties)) {
@@ -30,6 +33,16 @@ bool HasKey(const wire::StoredMessage& message, std::string_view key) {
     }
   }
   return false;
+}
+
+// Empty: the index has no entry for the message.
+std::string_view FirstIndexKey(const wire::StoredMessage& message) {
+  std::string_view first;
+  if (wire::TransactionTypeOf(message.sys_flag) == wire::TransactionType::kRollback) return first;
+  wire::ForEachIndexKey(wire::PropertiesView(message.properties), [&](std::string_view key) {
+    if (first.empty()) first = key;
+  });
+  return first;
 }
 
 }  // namespace
@@ -110,6 +123,30 @@ Result<void> Indexer::IndexFromLog(Context& ctx) {
     break;
   }
   return state_.index->Put(ctx, keys);
+}
+
+// True also if the index can't tell.
+bool Indexer::HasSkipped(Context& ctx, const wire::StoredMessage& message) {
+  if (message.physical_offset >= state_.index->indexed()) return false;
+  const auto found =
+      state_.index->Find(ctx, message.topic, FirstIndexKey(message), message.store_time,
+                         message.store_time, kMostCandidatesOfARepair);
+  return !found.has_value() || std::ranges::count(*found, message.physical_offset) == 0;
+}
+
+Result<bool> Indexer::GoBackIfSkipped(Context& ctx, std::span<const Appender::Copy> repaired) {
+  if (state_.index == nullptr) return false;
+  auto keyed = repaired | std::views::filter([](const Appender::Copy& copy) {
+                 return !FirstIndexKey(copy.message).empty();
+               });
+  if (keyed.empty()) return false;
+  // The index skips a range as a whole, and two that meet become one.
+  const wire::StoredMessage& first = keyed.front().message;
+  if (!HasSkipped(ctx, first) && !HasSkipped(ctx, keyed.back().message)) return false;
+  RMQ_REACHED("store: the index goes back to repaired messages");
+  RMQ_TRY(state_.index->TruncateTo(ctx, state_.log->min_offset(), first.physical_offset));
+  state_.published.NotifyAll();  // Wakes Run.
+  return true;
 }
 
 Result<void> Indexer::WaitFor(Context& ctx, CommitLogOffset until) {

@@ -44,6 +44,9 @@ class Indexer {
 
   // Nothing is indexed while the guard lives.
   Result<runtime::Mutex::Guard> Lock(Context& ctx) { return busy_.Lock(ctx); }
+  // HA-15. If the index has passed these repaired messages by, it goes back to them, and returns
+  // true. REQUIRES: the caller holds Lock.
+  Result<bool> GoBackIfSkipped(Context& ctx, std::span<const Appender::Copy> repaired);
   // To be called when the log may have been truncated: queries wait for what is gone.
   void LogWasCut() { indexed_.NotifyAll(); }
 
@@ -52,6 +55,7 @@ class Indexer {
   Result<std::vector<CommitLogOffset>> FindIndexed(
       Context& ctx, CommitLogOffset until,
       const std::function<Result<std::vector<CommitLogOffset>>()>& find);
+  bool HasSkipped(Context& ctx, const wire::StoredMessage& message);
   Result<void> IndexLocked(Context& ctx);
   Result<void> IndexSome(Context& ctx);
   Result<void> IndexFromLog(Context& ctx);

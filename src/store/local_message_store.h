@@ -109,7 +109,7 @@ class LocalMessageStore final : public MessageStore {
   Indexer indexer_;
   Retention retention_;
   Scrubber scrubber_{state_, checkpointer_};
-  ReplicatedLog replicated_{state_, appender_, checkpointer_, mender_};
+  ReplicatedLog replicated_{state_, appender_, checkpointer_, mender_, indexer_};
   std::vector<ArrivalCallback> arrived_;
   std::vector<ExpiryCallback> expiring_;
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "store/indexer.h"
 #include "store/queue/dispatch.h"
 #include "store/recovery/queue_replay.h"
 #include "store/recovery/truncation.h"
@@ -284,6 +285,7 @@ Result<void> ReplicatedLog::AwaitRepair(Context& ctx, CommitLogOffset at) {
 Result<size_t> ReplicatedLog::Mend(Context& ctx, CommitLogOffset at, Slice bytes) {
   RMQ_TRY(const WholeRecords whole, SplitRecords(*state_.log, at, bytes));
   if (whole.size == 0) return 0;
+  RMQ_TRY(const auto indexing, indexer_.Lock(ctx));
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
   const CommitLogOffset end = at + static_cast<int64_t>(whole.size);
   const auto is_damaged = [&] {
@@ -293,6 +295,8 @@ Result<size_t> ReplicatedLog::Mend(Context& ctx, CommitLogOffset at, Slice bytes
   if (!is_damaged()) return Fail(ErrorCode::kNotFound, "the log has changed meanwhile");
   RMQ_TRY(appender_.Overwrite(ctx, at, bytes.first(whole.size)));
   RMQ_TRY(mender_.Restore(ctx, whole.copies));
+  RMQ_TRY(const bool has_gone_back, indexer_.GoBackIfSkipped(ctx, whole.copies));
+  if (has_gone_back) RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
   if (!is_damaged()) return whole.size;
   LogDamage::Range rest = *state_.damage.Find(at);
   state_.damage.Remove(std::exchange(rest.from, end));

@@ -28,6 +28,7 @@ namespace rmq::store {
 
 class Appender;
 class Checkpointer;
+class Indexer;
 class QueueMender;
 struct StoreState;
 
@@ -43,8 +44,12 @@ enum class Writing : uint8_t {
 class ReplicatedLog {
  public:
   ReplicatedLog(StoreState& state, Appender& appender, Checkpointer& checkpointer,
-                QueueMender& mender)
-      : state_(state), appender_(appender), checkpointer_(checkpointer), mender_(mender) {}
+                QueueMender& mender, Indexer& indexer)
+      : state_(state),
+        appender_(appender),
+        checkpointer_(checkpointer),
+        mender_(mender),
+        indexer_(indexer) {}
 
   CommitLogOffset begin() const;
   // The end of what is written, or synced where the flush mode promises that.
@@ -152,6 +157,7 @@ class ReplicatedLog {
   Appender& appender_;
   Checkpointer& checkpointer_;
   QueueMender& mender_;
+  Indexer& indexer_;
 };
 
 }  // namespace rmq::store

@@ -183,6 +183,35 @@ SIM_TEST(ReplicatedLog, MendedMessagesComeBackIntoQueuesThatWereRebuiltWithoutTh
   }
 }
 
+// HA-15.
+SIM_TEST(ReplicatedLog, AnIndexThatHasSkippedARangeFindsItsMessagesAfterTheRepair) {
+  TwoStores two(ctx, sim);
+  two.Put("t", 3);
+  const CommitLogOffset at = two.master->log().held();
+  two.Put("t", 5);
+  two.Copy().value();
+  two.replica->Close(ctx).value();
+  sim.disk().Corrupt("replica/commitlog/00000000000000000000", at.value + 4, AsBytes("?")).value();
+  for (const std::string& path : sim.disk().ListFiles()) {
+    if (path.starts_with("replica/index/")) sim.disk().RemoveFile(path).value();
+  }
+  two.OpenReplica();
+  const auto found = [&] {
+    return two.replica->Query(ctx, "t", "key", 32, WallTime{0}, WallTime{INT64_MAX})
+        .value()
+        .messages.size();
+  };
+  ASSERT_EQ(found(), 7U);
+
+  const LogDamage::Range range = two.replica->log().damage().at(0);
+  const Bytes bytes = two.master->log().Read(ctx, range.from, range.to - range.from).value();
+  two.replica->log().Mend(ctx, range.from, bytes.view()).value();
+  EXPECT_EQ(found(), 8U);
+  two.replica->Close(ctx).value();
+  two.OpenReplica();
+  EXPECT_EQ(found(), 8U);
+}
+
 // HA-6: the broker that had deleted it lost its place as the leader.
 SIM_TEST(ReplicatedLog, ATopicThatTheMasterStillHasComesBack) {
   TwoStores two(ctx, sim);

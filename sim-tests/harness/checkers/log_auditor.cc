@@ -65,6 +65,7 @@ constexpr auto kRules = std::to_array<Rule>({
     {"can't be stored", Cause::kFailingDisk, runtime::LogLevel::kError},
     {"messages not stored", Cause::kFailingDisk, runtime::LogLevel::kError},
     {"the store has failed", Cause::kFailingDisk, runtime::LogLevel::kError},
+    {"can't be written, trying again: Corruption: timer log", Cause::kFailingDisk | Cause::kRot},
     {"can't be written", Cause::kFailingDisk, runtime::LogLevel::kError},
     {"persisting ", Cause::kFailingDisk, runtime::LogLevel::kError},
     {"refused until there is space", Cause::kFailingDisk, runtime::LogLevel::kError},
