@@ -96,7 +96,8 @@ int Growth::Run(Context& ctx) {
   if (is_done && Insist(ctx, "following the catalog", [&] { return CheckAllFollow(ctx); })) {
     changes_.CheckAll(ctx, faults_.present());
   }
-  workload_.DrainAndCheck(ctx, kGrowthStepTimeout);
+  // SCALE-21: a moved message is due by the clock of its new group, which may be behind.
+  workload_.DrainAndCheck(ctx, kGrowthStepTimeout + cluster_.ClockDoubt(std::nullopt, Tick{}));
   workload_.KillClients();
   lasting.Close(ctx);
   client_->Close(ctx);
