@@ -115,6 +115,20 @@ rmq_library(NAME broker
     catalog/entries.cc
     catalog/join_plan.cc
     tables/catalog_table.cc
+    admin/group_offsets_admin.cc
+    admin/lite_admin.cc
+    admin/lite_lag.cc
+    expiry/lite_expiry.cc
+    expiry/message_ages.cc
+    expiry/topic_retention.cc
+    lite/subscription_processor.cc
+    pop/lite_readers.cc
+    produce/deduplicator.cc
+    produce/recent_sends.cc
+    produce/same_message.cc
+    tables/lite_progress.cc
+    tables/lite_subscriptions.cc
+    tables/message_floors.cc
   DEPS rmq::config rmq::remoting rmq::ha rmq::store rmq::filter rmq::metrics)
 
 rmq_test(NAME broker_test

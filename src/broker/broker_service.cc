@@ -35,7 +35,8 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       transactions_(self, *core.store, intake_, core.metadata.offsets(), core.clients, core.stats,
                     core.guard),
       background_(self.runtime, *core.store, {&delays_, &timed_, &transactions_}),
-      send_(self, intake_, core.metadata, changes_, core.stats, dispatcher_),
+      deduplicator_(self, *core.store, intake_, core.metadata, transactions_),
+      send_(self, intake_, deduplicator_, core.metadata, changes_, core.stats, dispatcher_),
       retries_(self, *core.store, intake_, core.metadata, core.rewinder, core.stats),
       replies_(self, intake_, core.metadata.topics(), core.clients, peers),
       group_copier_(self, core.metadata, peers),
@@ -45,17 +46,22 @@ BrokerService::BrokerService(BrokerCore& core, const LocalBroker& self, Peers& p
       pull_(self, *core.store, core.metadata, positions_, *core.replication, core.detours,
             core.stats.traffic, dispatcher_),
       offsets_(*core.store, core.metadata, positions_, group_starts_, dispatcher_),
-      clients_(self, core.metadata, changes_, filter_servers_, core.guard, dispatcher_),
+      clients_(self, core.metadata, changes_, *core.replication, filter_servers_, core.guard,
+               dispatcher_),
       assignments_(self, core.metadata, changes_, catalog_, peers),
       pops_(self, *core.store, core.metadata, retries_, group_starts_, core.stats.traffic),
       acks_(self.runtime.clock(), core.metadata.leases(), pops_, core.stats.traffic, dispatcher_),
       retry_mover_(*core.store, core.metadata, retries_),
+      lite_subscriptions_(self, *core.store, core.metadata, pops_.lite_readers()),
+      retention_(self, *core.store, core.metadata, changes_, core.stats.dropped),
+      lite_expiry_(self, *core.store, core.metadata, core.stats.dropped),
       adoption_(self, *core.store, intake_, core.metadata, changes_),
       drain_(self, *core.store, intake_, core.metadata, changes_,
              {.sends = send_, .delays = delays_, .timed = timed_, .transactions = transactions_}),
       query_(self, *core.store, core.guard),
       topic_admin_(self, *core.store, core.metadata, changes_, catalog_, core.stats.traffic),
       group_admin_(self, *core.store, core.metadata, changes_, catalog_, core.stats.traffic),
+      lite_admin_(self, *core.store, core.metadata, pops_.lite_readers()),
       store_admin_(self, *core.store, core.metadata, changes_, *core.replication),
       config_admin_(self, core.settings, *core.store, core.metadata.topics(), core.stats,
                     *core.replication),
@@ -82,6 +88,14 @@ Deliveries BrokerService::Progress() const {
           .log_end = end.value};
 }
 
+Result<void> BrokerService::LoadAsMaster(Context& ctx) {
+  // If that fails, readers skip the hidden messages one by one until the store has caught up.
+  static_cast<void>(core_.store->SettleFloors(ctx));
+  RMQ_TRY(background_.Load(ctx));
+  deduplicator_.Load(ctx);
+  return {};
+}
+
 void BrokerService::StartMasterWork(runtime::Gate& gate) {
   background_.Start(gate);
   catalog_.Start(gate);
@@ -92,6 +106,12 @@ void BrokerService::StartMasterWork(runtime::Gate& gate) {
   if (core_.rewinder.loss_is_recent()) pops_.holders().ReleaseAfterLoss();
   executor.Spawn(gate, "end leases", [this](Context& ctx) { pops_.holders().Run(ctx); });
   executor.Spawn(gate, "move retries", [this](Context& ctx) { retry_mover_.Run(ctx); });
+  executor.Spawn(gate, "topic retention", [this](Context& ctx) { retention_.Run(ctx); });
+  executor.Spawn(gate, "expire lite topics", [this](Context& ctx) { lite_expiry_.Run(ctx); });
+  executor.Spawn(gate, "drop idle leases",
+                 [this](Context& ctx) { lite_expiry_.DropIdleLeases(ctx); });
+  executor.Spawn(gate, "expire lite consumers",
+                 [this](Context& ctx) { lite_subscriptions_.Run(ctx); });
   if (!core_.metadata.users().all().empty()) {
     executor.Spawn(gate, "reseal passwords", [this](Context& ctx) { user_admin_.Reseal(ctx); });
   }
@@ -139,6 +159,28 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kBatchAckMessage, On(acks_, &AckProcessor::AckBatch), {Access::kConsume}},
       {Code::kChangeMessageInvisibleTime, On(acks_, &AckProcessor::ChangeInvisibleTime), consumes},
 
+      // Lite topics
+      {Code::kPopLiteMessage, On(pops_, &PopProcessor::PopLite), consumes},
+      {Code::kLiteSubscriptionCtl,
+       On(lite_subscriptions_, &LiteSubscriptionProcessor::Change),
+       {Access::kConsume}},
+      {Code::kGetBrokerLiteInfo, On(lite_admin_, &LiteAdmin::DescribeBroker)},
+      {Code::kGetParentTopicInfo,
+       On(lite_admin_, &LiteAdmin::DescribeParent),
+       {Access::kRead, "topic"}},
+      {Code::kGetLiteTopicInfo,
+       On(lite_admin_, &LiteAdmin::DescribeLiteTopic),
+       {Access::kRead, "parentTopic"}},
+      {Code::kGetLiteClientInfo,
+       On(lite_admin_, &LiteAdmin::DescribeClient),
+       {Access::kRead, "parentTopic", "group"}},
+      {Code::kGetLiteGroupInfo,
+       On(lite_admin_, &LiteAdmin::DescribeGroup),
+       {Access::kRead, {}, "group"}},
+      {Code::kTriggerLiteDispatch,
+       On(lite_admin_, &LiteAdmin::TriggerDispatch),
+       {Access::kConsume, {}, "group"}},
+
       // Offsets
       {Code::kQueryConsumerOffset,
        On(offsets_, &OffsetProcessor::QueryConsumerOffset),
@@ -182,6 +224,10 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kDeleteTopicInBroker,
        change(topic_admin_, &TopicAdmin::DeleteTopic),
        {Access::kDelete, "topic"}},
+      {Code::kDeleteTopicInBrokerList,
+       change(topic_admin_, &TopicAdmin::DeleteTopicList),
+       {Access::kDelete}},
+      {Code::kPurgeTopic, On(retention_, &TopicRetention::Purge), {Access::kDelete, "topic"}},
       {Code::kGetAllTopicConfig, On(topic_admin_, &TopicAdmin::ListTopicConfigs)},
       {Code::kGetTopicConfig,
        On(topic_admin_, &TopicAdmin::ReadTopicConfig),
@@ -201,6 +247,18 @@ std::vector<BrokerService::Row> BrokerService::Requests() {
       {Code::kDeleteSubscriptionGroup,
        change(group_admin_, &GroupAdmin::DeleteGroup),
        {Access::kDelete, {}, "groupName"}},
+      {Code::kDeleteSubscriptionGroupList,
+       change(group_admin_, &GroupAdmin::DeleteGroupList),
+       {Access::kDelete}},
+      {Code::kUpdateAndGetGroupForbidden,
+       On(group_admin_, &GroupAdmin::UpdateForbidden),
+       {Access::kChange, "topic", "group"}},
+      {Code::kQueryCorrectionOffset,
+       On(group_admin_, &GroupAdmin::CorrectionOffsets),
+       {Access::kRead, "topic"}},
+      {Code::kInvokeBrokerToGetConsumerStatus,
+       On(group_admin_, &GroupAdmin::AskForOffsets),
+       {Access::kRead, "topic", "group"}},
       {Code::kGetAllSubscriptionGroupConfig, On(group_admin_, &GroupAdmin::ListGroups)},
       {Code::kGetSubscriptionGroupConfig,
        On(group_admin_, &GroupAdmin::ReadGroup),
@@ -310,7 +368,7 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
                       RequestCode::kCleanUnusedTopic, RequestCode::kAuthCreateUser,
                       RequestCode::kAuthUpdateUser, RequestCode::kAuthDeleteUser,
                       RequestCode::kAuthCreateAcl, RequestCode::kAuthUpdateAcl,
-                      RequestCode::kAuthDeleteAcl});
+                      RequestCode::kAuthDeleteAcl, RequestCode::kDeleteTopicInBrokerList});
   constexpr std::array kOfEveryRole = {RequestCode::kUpdateBrokerConfig,
                                        RequestCode::kDeleteExpiredCommitLog,
                                        RequestCode::kConsumeMessageDirectly};
@@ -318,7 +376,9 @@ std::vector<remoting::RequestEntry> BrokerService::RequestsOfRole() {
       RequestCode::kConsumerSendMsgBack, RequestCode::kPopMessage,
       RequestCode::kNotification,        RequestCode::kPeekMessage,
       RequestCode::kPollingInfo,         RequestCode::kAckMessage,
-      RequestCode::kBatchAckMessage,     RequestCode::kChangeMessageInvisibleTime};
+      RequestCode::kBatchAckMessage,     RequestCode::kChangeMessageInvisibleTime,
+      RequestCode::kPopLiteMessage,      RequestCode::kLiteSubscriptionCtl,
+      RequestCode::kTriggerLiteDispatch};
   for (remoting::RequestEntry& entry : entries) {
     const Access access = entry.subject.access;
     const bool consumes = access == Access::kConsume && self_.role.serves_consumers &&
@@ -434,6 +494,7 @@ Result<void> BrokerService::Measure(Context& ctx, metrics::Page& page) {
   }
   if (wanted.requests) metrics::MeasureRequests(dispatcher_.stats(), page);
   core_.stats.dropped.Measure(page);
+  if (wanted.messages) deduplicator_.Measure(page);
   catalog_.Measure(page);
   core_.guard.refusals().Measure(page);
   if (self_.role.master()) RMQ_TRY(background_.Measure(ctx, reading, page));
@@ -465,6 +526,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   background_.Describe(state.table);
   core_.stats.dropped.Describe(state.table);
   catalog_.Describe(state.table);
+  deduplicator_.Describe(state.table);
   // BROKER-103.
   const store::StoreStats store = core_.store->Stats();
   const std::pair<std::string_view, size_t> in_use[] = {
@@ -485,6 +547,7 @@ Answer BrokerService::DescribeBroker(Context& ctx, Request& request) {
   for (const auto& [name, count] : in_use)
     state.table[fmt::format("inUse_{}", name)] = fmt::to_string(count);
   state.table["popPendingMessages"] = fmt::to_string(core_.metadata.leases().pending_count());
+  state.table["lightQueues"] = fmt::to_string(store.light_queue_count);
   if (core_.metadata.topics().drain().draining) state.table["draining"] = "true";
   if (self_.config.access.authentication_enabled) {
     state.table["accessRefusals"] = fmt::to_string(core_.guard.refusal_count());

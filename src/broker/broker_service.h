@@ -7,6 +7,7 @@
 #include "broker/admin/config_admin.h"
 #include "broker/admin/group_admin.h"
 #include "broker/admin/lag_meter.h"
+#include "broker/admin/lite_admin.h"
 #include "broker/admin/measures.h"
 #include "broker/admin/proxy_reports.h"
 #include "broker/admin/query_processor.h"
@@ -23,7 +24,10 @@
 #include "broker/deferred/delayed_delivery.h"
 #include "broker/deferred/timed_delivery.h"
 #include "broker/deferred/transactions.h"
+#include "broker/expiry/lite_expiry.h"
+#include "broker/expiry/topic_retention.h"
 #include "broker/intake/message_intake.h"
+#include "broker/lite/subscription_processor.h"
 #include "broker/pop/ack_processor.h"
 #include "broker/pop/pop_processor.h"
 #include "broker/pop/retry_mover.h"
@@ -67,6 +71,8 @@ class BrokerService {
 
   BackgroundServices& background() { return background_; }
   const BackgroundServices& background() const { return background_; }
+  // Reads what earlier masters have stored. Before the first request.
+  Result<void> LoadAsMaster(Context& ctx);
   // Spawns the background services and the other fibers of a master. REQUIRES: they are loaded.
   void StartMasterWork(runtime::Gate& gate);
   Deliveries Progress() const;
@@ -118,6 +124,7 @@ class BrokerService {
   Transactions transactions_;
   BackgroundServices background_;
 
+  Deduplicator deduplicator_;
   SendProcessor send_;
   RetryProcessor retries_;
   ReplyProcessor replies_;
@@ -132,6 +139,10 @@ class BrokerService {
   PopProcessor pops_;
   AckProcessor acks_;
   RetryMover retry_mover_;
+  LiteSubscriptionProcessor lite_subscriptions_;
+
+  TopicRetention retention_;
+  LiteExpiry lite_expiry_;
 
   Adoption adoption_;
   Drain drain_;
@@ -139,6 +150,7 @@ class BrokerService {
   QueryProcessor query_;
   TopicAdmin topic_admin_;
   GroupAdmin group_admin_;
+  LiteAdmin lite_admin_;
   StoreAdmin store_admin_;
   ConfigAdmin config_admin_;
   UserAdmin user_admin_;

@@ -140,7 +140,7 @@ void RoleSession::FinishRequests(Context& ctx) {
 Result<void> RoleSession::Serve(Context& ctx, Context& serving,
                                 const std::function<void()>& ready) {
   const Result<uint16_t> port = [&]() -> Result<uint16_t> {
-    if (self_.role.master()) RMQ_TRY(service_.background().Load(ctx));
+    if (self_.role.master()) RMQ_TRY(service_.LoadAsMaster(ctx));
     return frontend_.Listen(ctx);
   }();
   if (!port.has_value()) {

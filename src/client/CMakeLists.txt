@@ -75,10 +75,12 @@ rmq_test(NAME client_test
 # The library for programs: plain headers in include/rocketmq, a thread of its own inside.
 rmq_library(NAME rocketmq
   SRCS
+    library/allocation.cc
     library/client.cc
     library/convert.cc
     library/engine.cc
     library/lite_pull_consumer.cc
+    library/namespace.cc
     library/producer.cc
     library/pull_consumer.cc
     library/push_consumer.cc

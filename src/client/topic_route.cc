@@ -49,6 +49,13 @@ TopicRoute::TopicRoute(std::string topic, wire::TopicRouteData data)
   read_queues_ = wire::ReadableQueues(data_, topic_);
 }
 
+bool TopicRoute::Deduplicates(std::string_view broker_name) const {
+  return std::ranges::any_of(data_.queue_datas, [&](const wire::QueueData& queues) {
+    return queues.broker_name == broker_name &&
+           (queues.topic_sys_flag & wire::kTopicFlagDedup) != 0;
+  });
+}
+
 void TopicRoute::AddWriteQueues() {
   if (data_.order_topic_conf.has_value() && !data_.order_topic_conf->empty()) {
     return AddOrderedQueues(topic_, *data_.order_topic_conf, write_queues_);

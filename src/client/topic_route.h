@@ -27,6 +27,9 @@ class TopicRoute {
   const std::map<std::string, BrokerAddresses>& brokers() const { return brokers_; }
   const wire::TopicRouteData& data() const { return data_; }
 
+  // DEDUP-6: this broker stores a repeated send of the topic once.
+  [[nodiscard]] bool Deduplicates(std::string_view broker_name) const;
+
   // What a client sends a new topic's first messages by: the writable queues of the default
   // topic's brokers, at most `max_queues` on each (CLIENT-5).
   static std::shared_ptr<const TopicRoute> ForNewTopic(const TopicRoute& default_topic,

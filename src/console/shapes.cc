@@ -62,7 +62,7 @@ Broker = {...BrokerRow, ...OfState, findings: [Finding],
   timers: {waiting: int?, ...Unknown}, delays: [{level: int, waiting: int}],
   transactions: {open: int?, ...Unknown},
   dropped: {total: int, reasons: [{reason: text, count: int, meaning: text?}]}?}
-Spread = {topics: [{name: text, queues: int}], ordered: [{name: text, cause: 'fifo' | 'order' | 'group', group: text?}],
+Spread = {topics: [{name: text, queues: int}], ordered: [{name: text, cause: 'fifo' | 'lite' | 'order' | 'group', group: text?}],
   groups: [text], offsets: int, modes: int, lackingUsers: int}
 Drain = {draining: bool, mayGo: bool, left: [{kind: text, count: int, group: text?, topic: text?}],
   moved: {waiting: int, deadLetters: int, discarded: int}}

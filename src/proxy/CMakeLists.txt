@@ -11,6 +11,7 @@ rmq_library(NAME proxy
     catalog.cc
     clients.cc
     delivery.cc
+    lite_subscriptions.cc
     polls.cc
     protocol.cc
     routes.cc

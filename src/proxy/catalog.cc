@@ -10,6 +10,8 @@
 #include "wire/assignment.h"
 #include "wire/header_codec.h"
 #include "wire/json_bean.h"
+#include "wire/name_rules.h"
+#include "wire/table_rules.h"
 
 namespace rmq::proxy {
 namespace {
@@ -116,6 +118,27 @@ Outcome<TopicPtr> Catalog::Topic(Context& ctx, const v2::Resource& topic, Freshn
   return std::unexpected(RefusalOf(WithContext(info.error(), "look up topic " + name)));
 }
 
+Outcome<TopicPtr> Catalog::TopicToWrite(Context& ctx, const v2::Resource& topic,
+                                        Freshness freshness) {
+  Outcome<TopicPtr> found = Topic(ctx, topic, freshness);
+  if (found.has_value() || found.error().code != v2::TOPIC_NOT_FOUND || !makes_topics_)
+    return found;
+  const std::string pattern_name(wire::kAutoCreateTopicKeyTopic);
+  const Result<TopicPtr> pattern = Await(
+      ctx, Look(topics_, pattern_name, freshness, std::mem_fn(&Catalog::LoadTopic)), freshness);
+  if (!pattern.has_value()) return found;
+  auto made = std::make_shared<TopicInfo>(TopicInfo{.cluster = (*pattern)->cluster,
+                                                    .brokers = (*pattern)->brokers,
+                                                    .is_new = true,
+                                                    .turn = (*pattern)->turn++});
+  for (wire::QueueData& broker : made->brokers) {
+    broker.write_queue_nums = std::min(broker.write_queue_nums, kQueuesOfNewTopic);
+    broker.read_queue_nums = broker.write_queue_nums;
+    made->write_queue_count += WritableQueueCount(broker);
+  }
+  return made;
+}
+
 TopicPtr Catalog::KnownTopic(const std::string& topic) {
   return Look(topics_, topic, Freshness::kCached, std::mem_fn(&Catalog::LoadTopic)).value;
 }
@@ -182,6 +205,7 @@ Result<TopicPtr> Catalog::LoadTopic(Context& ctx, const std::string& topic) {
   auto info = std::make_shared<TopicInfo>();
   info->cluster = (*route)->data().broker_datas.front().cluster;
   info->type = config.attributes["message.type"];
+  info->deduplicates = wire::DedupWindowOf(config.attributes).count() > 0;
   info->turn = runtime_.random().Draw("proxy: first queue", StableHash(topic), UINT32_MAX);
   info->brokers = (*route)->data().queue_datas;
   std::ranges::stable_sort(info->brokers, {}, &wire::QueueData::broker_name);
@@ -239,8 +263,8 @@ std::string Catalog::Command(std::string_view subcommand, std::string_view clust
 Refusal Catalog::NoSuchTopic(const std::string& topic) const {
   return {
       v2::TOPIC_NOT_FOUND,
-      fmt::format("topic {} does not exist. Make it, with the type NORMAL, FIFO, DELAY or "
-                  "TRANSACTION: {}",
+      fmt::format("topic {} does not exist. Make it, with the type NORMAL, FIFO, DELAY, "
+                  "TRANSACTION or LITE: {}",
                   topic,
                   Command("updateTopic", {}, fmt::format("-t {} -a +message.type=NORMAL", topic)))};
 }

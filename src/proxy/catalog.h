@@ -19,11 +19,15 @@
 
 namespace rmq::proxy {
 
+inline constexpr int32_t kQueuesOfNewTopic = 4;  // as Apache's remoting clients ask for
+
 struct TopicInfo {
   std::string cluster;
   std::string type;                      // its attribute message.type
   std::vector<wire::QueueData> brokers;  // by name; also those without a master
   int64_t write_queue_count = 0;
+  bool deduplicates = false;  // It has a dedup.window.
+  bool is_new = false;        // It does not exist, and its first send makes it.
   mutable uint64_t turn = 0;  // of the next send among the write queues
 
   // Those of MIXED; NORMAL for a topic without a type.
@@ -43,11 +47,16 @@ enum class Freshness : uint8_t {
 
 class Catalog {
  public:
-  Catalog(runtime::Runtime& runtime, Brokers& brokers, std::string cluster)
-      : runtime_(runtime), brokers_(brokers), cluster_(std::move(cluster)) {}
+  Catalog(runtime::Runtime& runtime, Brokers& brokers, const ProxyConfig& config)
+      : runtime_(runtime),
+        brokers_(brokers),
+        cluster_(config.cluster),
+        makes_topics_(config.auto_create_topics) {}
 
   // The text of TOPIC_NOT_FOUND has the command that makes the topic.
   Outcome<TopicPtr> Topic(Context& ctx, const v2::Resource& topic, Freshness freshness);
+  // PROXY-37: with autoCreateTopicEnable, a missing topic is described as its first send makes it.
+  Outcome<TopicPtr> TopicToWrite(Context& ctx, const v2::Resource& topic, Freshness freshness);
   // Null unless it is cached. It is fetched for the next time.
   TopicPtr KnownTopic(const std::string& topic);
   // As a broker of `topic` has it, or else one of the cluster. A group that does not exist yet has
@@ -90,6 +99,7 @@ class Catalog {
   runtime::Runtime& runtime_;
   Brokers& brokers_;
   const std::string cluster_;
+  const bool makes_topics_;
   Table<TopicPtr> topics_;
   Table<GroupPtr> groups_;
   runtime::LogThrottle namespace_warnings_{1, hours(24)};

@@ -34,6 +34,7 @@ struct Client {
   Tick last_call;
   milliseconds request_timeout{3000};
   bool is_simple_consumer = false;  // as its last poll at this proxy has shown
+  bool is_lite_consumer = false;
   http2::CallPtr telemetry;
   bool gone = false;  // It is in the table no more.
 

@@ -59,6 +59,8 @@ bool FillField(std::string_view name, std::string_view value, v2::SystemProperti
     system.set_born_host(ValidUtf8(value));
   } else if (name == wire::kPropertyShardingKey) {
     system.set_message_group(ValidUtf8(value));
+  } else if (name == wire::kPropertyLiteTopic) {
+    system.set_lite_topic(ValidUtf8(value));
   } else if (name == wire::kPropertyTraceContext) {
     system.set_trace_context(ValidUtf8(value));
   } else if (name == wire::kPropertyTimerDeliverMs) {
@@ -74,7 +76,8 @@ bool FillField(std::string_view name, std::string_view value, v2::SystemProperti
 // What brokers add to a message, beside the reserved names.
 bool IsBrokersProperty(std::string_view name) {
   return name == wire::kPropertyTransactionId || name == wire::kPropertyCrc32 ||
-         name == wire::kPropertyCluster || name == wire::kPropertyPopCk;
+         name == wire::kPropertyCluster || name == wire::kPropertyPopCk ||
+         name == wire::kPropertyInnerMultiDispatch || name == wire::kPropertyInnerMultiQueueOffset;
 }
 
 }  // namespace
@@ -102,6 +105,7 @@ void FillMessage(const wire::StoredMessage& stored, std::string_view topic, v2::
   system.set_message_type(in_transaction                                   ? v2::TRANSACTION
                           : was_delayed || system.has_delivery_timestamp() ? v2::DELAY
                           : system.has_message_group()                     ? v2::FIFO
+                          : system.has_lite_topic()                        ? v2::LITE
                           : system.has_priority()                          ? v2::PRIORITY
                                                                            : v2::NORMAL);
   if (!system.has_message_id()) {

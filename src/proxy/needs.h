@@ -6,7 +6,7 @@
 
 namespace rmq::proxy {
 
-// Sub on group and topic: assignments, acks, changes of leases, dead letters.
+// Sub on group and topic: assignments, acks, changes of leases, dead letters, lite subscriptions.
 template <typename Request>
   requires requires(const Request& request) { request.group().name(), request.topic().name(); }
 void AddNeeds(const Request& request, access::Question& question) {

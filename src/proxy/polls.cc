@@ -9,7 +9,9 @@
 #include "proxy/acks.h"
 #include "proxy/delivery.h"
 #include "wire/header_codec.h"
+#include "wire/lite_headers.h"
 #include "wire/message_properties.h"
+#include "wire/table_rules.h"
 
 namespace rmq::proxy {
 namespace {
@@ -140,7 +142,15 @@ Outcome<Polls::PollPtr> Polls::Plan(Context& ctx, const Caller& caller,
   pop.attempt_id = request.attempt_id().substr(0, kLongestAttemptId);
   // `pop` leaves the order to the master: what the proxy knows of the group may be old (POP-9).
   poll->orderly = group->consume_message_orderly;
-  if (poll->orderly) {
+  if (wire::LiteGroup::Of(group->attributes).has_value()) {
+    poll->lite_client = ValidUtf8(caller.client->id);
+    poll->tags = {};
+    caller.client->is_lite_consumer = true;
+    // A lite simple consumer always names the first broker.
+    const wire::QueueData& in_turn =
+        topic->brokers[caller.client->poll_count % topic->brokers.size()];
+    if (!poll->renews && ReadableQueueCount(in_turn) > 0) poll->broker = in_turn.broker_name;
+  } else if (poll->orderly) {
     // A push consumer has a poll for each queue of its assignment.
     if (poll->renews) pop.queue_id = std::max(queue.id(), wire::kAllQueues);
   } else if (topic->type == "FIFO") {
@@ -181,7 +191,8 @@ void Polls::ChooseWatches(Poll& poll, const TopicInfo& topic) {
   const auto add = [&](const std::string& name, const TopicInfo& info) {
     for (const wire::QueueData& broker : info.brokers) {
       if (ReadableQueueCount(broker) == 0 || poll.watched.size() >= kMostWatchesOfAPoll) continue;
-      poll.watched.push_back({poll.pop.consumer_group, name, broker.broker_name, poll.orderly});
+      poll.watched.push_back(
+          {poll.pop.consumer_group, name, broker.broker_name, poll.orderly, poll.lite_client});
     }
   };
   add(poll.pop.topic, topic);
@@ -213,6 +224,22 @@ void Polls::WarnOfDisorder(const wire::PopMessageRequestHeader& pop, const Topic
 
 // --- popping ---
 
+wire::RemotingCommand Polls::MakePop(const Poll& poll) {
+  const wire::PopMessageRequestHeader& pop = poll.pop;
+  if (poll.lite_client.empty()) return wire::MakeRequest(wire::RequestCode::kPopMessage, pop);
+  return wire::MakeRequest(wire::RequestCode::kPopLiteMessage,
+                           wire::PopLiteMessageRequestHeader{.client_id = poll.lite_client,
+                                                             .consumer_group = pop.consumer_group,
+                                                             .topic = pop.topic,
+                                                             .max_msg_num = pop.max_msg_nums,
+                                                             .invisible_time = pop.invisible_time,
+                                                             .poll_time = pop.poll_time,
+                                                             .born_time = pop.born_time,
+                                                             .attempt_id = pop.attempt_id,
+                                                             .holder = pop.holder,
+                                                             .max_bytes = pop.max_bytes});
+}
+
 void Polls::Pop(const PollPtr& poll) {
   poll->tickets.clear();
   if (!poll->caller.call->has_room()) return GoOn(poll);
@@ -230,7 +257,7 @@ void Polls::Pop(const PollPtr& poll) {
   parts_.brokers.Send({.broker = poll->broker,
                        .topic = poll->pop.topic,
                        .principal = poll->caller.principal,
-                       .command = wire::MakeRequest(wire::RequestCode::kPopMessage, poll->pop),
+                       .command = MakePop(*poll),
                        .deadline = now + hold + kPopSlack,
                        .try_again = [] { return false; }},
                       [this, poll](Result<wire::RemotingCommand> answer) {
@@ -335,6 +362,10 @@ Outcome<void> Polls::Deliver(const PollPtr& poll, const wire::RemotingCommand& a
     if (!stored.has_value()) return std::unexpected(RefusalOf(stored.error()));
     rest = rest.subspan(stored->total_size);
     wire::ReceiptHandle handle = HandleOf(*stored, *header, poll->broker);
+    if (!poll->lite_client.empty()) {
+      handle.lite_topic =
+          wire::PropertiesView(stored->properties).Find(wire::kPropertyLiteTopic).value_or("");
+    }
     // The broker compares the hashes of tags.
     if (!poll->tags.matches_all() &&
         !poll->tags.MatchesTag(

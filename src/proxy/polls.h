@@ -48,6 +48,7 @@ class Polls {
     PollFacts facts;   // if it renews
     HolderPtr holder;  // of its last pop, if it renews
     bool orderly = false;
+    std::string lite_client;            // its id, if the group is one for lite topics
     std::vector<Watches::Key> watched;  // Empty: the broker holds the pop.
     Tick ends;
     Tick gives_up;  // on a pop that is under way
@@ -67,6 +68,7 @@ class Polls {
   void ChooseWatches(Poll& poll, const TopicInfo& topic);
   void WarnOfDisorder(const wire::PopMessageRequestHeader& pop, const TopicInfo& topic);
 
+  static wire::RemotingCommand MakePop(const Poll& poll);
   void Pop(const PollPtr& poll);
   void Popped(const PollPtr& poll, Result<wire::RemotingCommand> answer);
   static bool LeaveBroker(Poll& poll);

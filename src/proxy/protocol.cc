@@ -22,6 +22,10 @@ v2::Code CodeOf(wire::ResponseCode code) {
     case kFlowControl:
     case kPollingFull:
       return v2::TOO_MANY_REQUESTS;
+    case kLmqQuotaExceeded:
+      return v2::LITE_TOPIC_QUOTA_EXCEEDED;
+    case kLiteSubscriptionQuotaExceeded:
+      return v2::LITE_SUBSCRIPTION_QUOTA_EXCEEDED;
     case kFlushDiskTimeout:
       return v2::MASTER_PERSISTENCE_TIMEOUT;
     case kFlushSlaveTimeout:

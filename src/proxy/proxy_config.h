@@ -59,10 +59,12 @@ struct ProxyConfig {
   int64_t max_property_bytes = 16 << 10;
   int64_t max_property_count = 128;
   int64_t max_message_group_bytes = 64;
+  int64_t max_lite_topic_bytes = 64;
   int64_t max_delay_ms = 86'400'000;
   int64_t max_transaction_recovery_seconds = 3600;
   bool refuse_empty_bodies = true;
   bool check_message_type = true;
+  bool auto_create_topics = false;
   int64_t producer_attempts = 3;
 
   int64_t default_invisible_ms = 60'000;

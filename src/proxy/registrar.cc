@@ -9,6 +9,7 @@
 #include "wire/header_codec.h"
 #include "wire/heartbeat_data.h"
 #include "wire/json_bean.h"
+#include "wire/lite_headers.h"
 
 namespace rmq::proxy {
 namespace {
@@ -41,6 +42,9 @@ void Registrar::Link::HandleRequest(const std::shared_ptr<remoting::Connection>&
                                     wire::RemotingCommand request) {
   if (request.request_code() == wire::RequestCode::kCheckTransactionState) {
     owner_.AskProducer(broker_, request);
+  }
+  if (request.request_code() == wire::RequestCode::kNotifyUnsubscribeLite) {
+    owner_.TellDisplaced(request);
   }
   if (request.IsOneway()) return;
   if (request.request_code() == wire::RequestCode::kGetConsumerRunningInfo) {
@@ -149,6 +153,18 @@ void Registrar::Unregister(Client& client) {
   for (const std::string& topic : client.registered_topics) {
     Leave(client, {.producer_group = topic});
   }
+}
+
+// LITE-5. The broker tells it again when the client repeats its set.
+void Registrar::TellDisplaced(const wire::RemotingCommand& notice) {
+  const auto header = wire::DecodeHeader<wire::NotifyUnsubscribeLiteRequestHeader>(notice);
+  if (!header.has_value()) return;
+  const ClientPtr client = clients_.FindMember(header->consumer_group, header->client_id);
+  if (client == nullptr || !client->has_telemetry() || !client->telemetry->has_room()) return;
+  v2::TelemetryCommand command;
+  SetStatus(*command.mutable_status(), {});
+  command.mutable_notify_unsubscribe_lite_command()->set_lite_topic(ValidUtf8(header->lite_topic));
+  client->telemetry->Write(Framed(command));
 }
 
 // --- transactions ---

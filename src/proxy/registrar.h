@@ -72,6 +72,7 @@ class Registrar {
   void LookUpTopics();
   void Leave(const Client& client, wire::UnregisterClientRequestHeader header);
   void AskProducer(const std::string& broker, const wire::RemotingCommand& check);
+  void TellDisplaced(const wire::RemotingCommand& notice);
   void OfferCheck(std::unique_ptr<TransactionCheck> check);
   Link& LinkTo(const std::string& broker);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "wire/pop_headers.h"
+#include "wire/table_rules.h"
 
 namespace rmq::proxy {
 namespace {
@@ -42,12 +43,14 @@ void PlaceQueue(v2::MessageQueue& queue, const wire::QueueData& broker, int32_t 
 
 Outcome<void> QueryRoute(Context& ctx, const Parts& parts, const Caller& caller,
                          v2::QueryRouteRequest& request, v2::QueryRouteResponse& response) {
-  RMQ_TRY(const TopicPtr topic, parts.catalog.Topic(ctx, request.topic(), Freshness::kCurrent));
+  RMQ_TRY(const TopicPtr topic,
+          parts.catalog.TopicToWrite(ctx, request.topic(), Freshness::kCurrent));
   RMQ_TRY(auto pattern, QueuePattern(request.topic(), request.endpoints(), *topic));
   // Python's client refuses other types itself, whatever its Settings say. Its user would not see
   // the command that changes the topic.
   if (caller.client->language == wire::LanguageCode::kPython) {
-    for (const v2::MessageType type : {v2::NORMAL, v2::FIFO, v2::DELAY, v2::TRANSACTION}) {
+    for (const v2::MessageType type :
+         {v2::NORMAL, v2::FIFO, v2::DELAY, v2::TRANSACTION, v2::LITE}) {
       if (std::ranges::count(pattern.accept_message_types(), type) > 0) continue;
       pattern.add_accept_message_types(type);
     }
@@ -72,7 +75,7 @@ Outcome<void> QueryAssignment(Context& ctx, const Parts& parts, const Caller&,
     const auto assign = [&](int32_t id) {
       PlaceQueue(*response.add_assignments()->mutable_message_queue() = pattern, broker, id);
     };
-    if (group->consume_message_orderly) {
+    if (group->consume_message_orderly && !wire::LiteGroup::Of(group->attributes).has_value()) {
       for (int32_t id = 0; id < ReadableQueueCount(broker); ++id) assign(id);
     } else if (ReadableQueueCount(broker) > 0) {
       assign(wire::kAllQueues);

@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "http2/grpc.h"
+#include "proxy/lite_subscriptions.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"
@@ -42,7 +43,7 @@ Outcome<void> AddUserProperties(const v2::Message& message, const ProxyConfig& c
   for (const v2::UserProperty& property : message.user_properties()) {
     const std::string& name = property.key();
     if (wire::IsReservedProperty(name) || name == wire::kPropertyShardingKey ||
-        name == wire::kPropertyPriority) {
+        name == wire::kPropertyPriority || name == wire::kPropertyLiteTopic) {
       return Refuse(v2::ILLEGAL_MESSAGE_PROPERTY_KEY, "the system uses the property " + name);
     }
     if (name.empty() || HasControlCharacter(name) || HasControlCharacter(property.value())) {
@@ -86,11 +87,26 @@ Outcome<void> AddTransaction(const v2::Message& message, const ProxyConfig& conf
   return {};
 }
 
+Outcome<void> AddLiteTopic(const v2::Message& message, const ProxyConfig& config,
+                           CheckedMessage& to) {
+  const v2::SystemProperties& system = message.system_properties();
+  if (system.has_priority() || !system.message_group().empty() || system.has_delivery_timestamp() ||
+      system.message_type() == v2::TRANSACTION) {
+    return Refuse(v2::MESSAGE_PROPERTY_CONFLICT_WITH_TYPE,
+                  "a message of a lite topic has no message group, priority, delay or transaction");
+  }
+  RMQ_TRY(CheckLiteTopic(config, message.topic().name(), system.lite_topic()));
+  to.type = v2::LITE;
+  to.message_group = system.lite_topic();
+  AddProperty(to.properties, wire::kPropertyLiteTopic, system.lite_topic());
+  return {};
+}
+
 // The type follows from the fields; of two the later one here counts, as in BROKER-19.
 Outcome<void> AddType(const v2::Message& message, const ProxyConfig& config, WallTime now,
                       CheckedMessage& to) {
   const v2::SystemProperties& system = message.system_properties();
-  if (!system.lite_topic().empty()) return Refuse(v2::NOT_IMPLEMENTED, "there are no lite topics");
+  if (!system.lite_topic().empty()) return AddLiteTopic(message, config, to);
   if (system.has_priority()) {
     if (system.priority() < 0) return Refuse(v2::BAD_REQUEST, "the priority is negative");
     to.type = v2::PRIORITY;

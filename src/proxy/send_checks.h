@@ -12,7 +12,7 @@ namespace rmq::proxy {
 struct CheckedMessage {
   std::string id;
   v2::MessageType type = v2::NORMAL;
-  std::string message_group;
+  std::string message_group;  // or its lite topic: either one chooses the queue
   std::string properties;
   Bytes body;
   int32_t sys_flag = 0;

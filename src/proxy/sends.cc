@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <span>
 
+#include "base/hash.h"
 #include "base/marks.h"
 #include "proxy/send_checks.h"
 #include "proxy/transaction_id.h"
@@ -12,6 +13,7 @@
 #include "wire/message_batch.h"
 #include "wire/message_id.h"
 #include "wire/message_sys_flag.h"
+#include "wire/name_rules.h"
 #include "wire/recall_handle.h"
 #include "wire/send_headers.h"
 
@@ -63,6 +65,27 @@ Target NextTarget(const Parts& parts, const TopicInfo& topic, const Declined& de
   return in_turn;
 }
 
+// PROXY-36: all proxies choose the same broker for an id. When a broker comes or goes, the ids of
+// the others stay where they are.
+Target TargetOfId(const TopicInfo& topic, std::string_view id, const Declined& declined) {
+  const uint64_t hash = StableHash(id);
+  const auto rank = [&](const wire::QueueData& broker) {
+    return std::tuple(WritableQueueCount(broker) > 0, std::ranges::count(declined, &broker) == 0,
+                      MixBits(hash ^ StableHash(broker.broker_name)));
+  };
+  const wire::QueueData& broker = *std::ranges::max_element(topic.brokers, {}, rank);
+  return {&broker, static_cast<int32_t>(MixBits(hash) % WritableQueueCount(broker))};
+}
+
+Target ChooseTarget(const Parts& parts, const TopicInfo& topic, const CheckedMessage& message,
+                    const Declined& declined) {
+  if (!message.message_group.empty()) {
+    return TargetAt(topic, QueueOfMessageGroup(message.message_group, topic.write_queue_count));
+  }
+  return topic.deduplicates ? TargetOfId(topic, message.id, declined)
+                            : NextTarget(parts, topic, declined);
+}
+
 bool HasHealthyBroker(const Parts& parts, const TopicInfo& topic, const Declined& declined) {
   return std::ranges::any_of(topic.brokers, [&](const wire::QueueData& broker) {
     return MayTakeSend(parts, broker, declined);
@@ -86,7 +109,8 @@ MessageRun FirstRun(MessageRun messages, const ProxyConfig& config) {
   return messages.first(std::max<size_t>(count, 1));
 }
 
-wire::RemotingCommand MakeSend(const std::string& topic, MessageRun run, int32_t queue_id) {
+wire::RemotingCommand MakeSend(const std::string& topic, bool is_new, MessageRun run,
+                               int32_t queue_id) {
   const CheckedMessage& first = run.front();
   wire::SendMessageRequestHeader header{.producer_group = topic,
                                         .topic = topic,
@@ -94,6 +118,10 @@ wire::RemotingCommand MakeSend(const std::string& topic, MessageRun run, int32_t
                                         .sys_flag = first.sys_flag,
                                         .born_timestamp = first.born_time.ms,
                                         .batch = run.size() > 1};
+  if (is_new) {
+    header.default_topic = wire::kAutoCreateTopicKeyTopic;
+    header.default_topic_queue_nums = kQueuesOfNewTopic;
+  }
   wire::RemotingCommand command = wire::MakeRequest(
       header.batch ? wire::RequestCode::kSendBatchMessage : wire::RequestCode::kSendMessageV2);
   if (header.batch) {
@@ -116,29 +144,30 @@ Outcome<void> SendRun(Context& ctx, const Parts& parts, const Caller& caller,
                       v2::SendMessageResponse& response) {
   const std::string& message_group = run.front().message_group;
   Declined declined;
-  const auto goes_elsewhere = [&] {
-    return message_group.empty() && HasHealthyBroker(parts, topic, declined);
+  bool is_bound = !message_group.empty();
+  const auto goes_elsewhere = [&] { return !is_bound && HasHealthyBroker(parts, topic, declined); };
+  // After a failure. The broker may have the messages, and no other one would know that.
+  const auto stays = [&] {
+    is_bound |= topic.deduplicates;
+    return !caller.call->finished() && !goes_elsewhere();
   };
-  const auto stays = [&] { return !caller.call->finished() && !goes_elsewhere(); };
   const Tick began = ctx.Now();
   Target target;
   Result<wire::RemotingCommand> answer;
   for (size_t attempt = 0; attempt < topic.brokers.size(); ++attempt) {
     RMQ_SOMETIMES("proxy: a send goes to another broker", attempt > 0);
-    target = message_group.empty()
-                 ? NextTarget(parts, topic, declined)
-                 : TargetAt(topic, QueueOfMessageGroup(message_group, topic.write_queue_count));
+    target = ChooseTarget(parts, topic, run.front(), declined);
     const bool is_last = attempt + 1 == topic.brokers.size();
     answer = parts.brokers.Call(
         ctx, {.broker = target.broker->broker_name,
               .topic = name,
               .principal = caller.principal,
-              .command = MakeSend(name, run, target.queue_id),
+              .command = MakeSend(name, topic.is_new, run, target.queue_id),
               .deadline = ctx.deadline(),
               .try_again = [&] { return is_last ? !caller.call->finished() : stays(); }});
     if (IsDeclined(answer)) {
       declined.push_back(target.broker);
-    } else if (!IsPassingFailure(answer)) {
+    } else if (topic.deduplicates || !IsPassingFailure(answer)) {
       break;
     }
     if (caller.call->finished() || !goes_elsewhere() || !ctx.Check().has_value()) break;
@@ -233,10 +262,10 @@ Outcome<void> SendMessage(Context& ctx, const Parts& parts, const Caller& caller
   const v2::Resource resource = request.messages(0).topic();
   const std::string& name = resource.name();
   RMQ_TRY(const std::vector<CheckedMessage> messages, TakeMessages(parts, caller, request));
-  RMQ_TRY(TopicPtr topic, parts.catalog.Topic(ctx, resource, Freshness::kCached));
+  RMQ_TRY(TopicPtr topic, parts.catalog.TopicToWrite(ctx, resource, Freshness::kCached));
   if (!CheckTopicTakes(parts, name, *topic, messages).has_value()) {
     // An operator may just have changed it.
-    RMQ_TRY(topic, parts.catalog.Topic(ctx, resource, Freshness::kCurrent));
+    RMQ_TRY(topic, parts.catalog.TopicToWrite(ctx, resource, Freshness::kCurrent));
     RMQ_TRY(CheckTopicTakes(parts, name, *topic, messages));
   }
   parts.clients.NotePublishing(*caller.client, name);

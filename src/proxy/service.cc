@@ -5,6 +5,7 @@
 
 #include "base/marks.h"
 #include "proxy/acks.h"
+#include "proxy/lite_subscriptions.h"
 #include "proxy/needs.h"
 #include "proxy/routes.h"
 #include "proxy/send_checks.h"
@@ -141,6 +142,7 @@ const Service::Method* Service::FindMethod(std::string_view path) {
       {kTelemetryName, &Service::Telemetry, &Service::NeedsOf<v2::TelemetryCommand>, kProxy},
       UnaryMethod<ForwardToDeadLetters>("ForwardMessageToDeadLetterQueue", kBroker),
       UnaryMethod<RecallMessage>("RecallMessage", kBroker),
+      UnaryMethod<SyncLiteSubscription>("SyncLiteSubscription", kBroker),
       {"NotifyClientTermination", &Service::Terminate,
        &Service::NeedsOf<v2::NotifyClientTerminationRequest>, kProxy},
   };
@@ -371,6 +373,7 @@ void Service::Heartbeat(const Caller& caller, std::string_view) {
 void Service::Terminate(const Caller& caller, std::string_view) {
   polls_.EndPollsOf(*caller.client);
   parts_.leases.EndLeases(*caller.client);
+  EndLiteSubscriptions(parts_, caller);
   parts_.clients.Remove(caller.client);
   AnswerOk(*caller.call);
 }

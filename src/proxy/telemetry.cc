@@ -1,8 +1,11 @@
 #include "proxy/telemetry.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "wire/name_rules.h"
+#include "wire/table_rules.h"
 
 namespace rmq::proxy {
 namespace {
@@ -47,6 +50,35 @@ void SetGroupBackoff(const wire::SubscriptionGroupConfig& group, v2::RetryPolicy
     SetDuration(*backoff.add_next(), level);
 }
 
+// PROXY-35.
+Outcome<void> CompleteLite(const Parts& parts, const wire::SubscriptionGroupConfig& group,
+                           v2::Settings& settings) {
+  v2::Subscription& subscription = *settings.mutable_subscription();
+  const std::string& name = subscription.group().name();
+  const std::optional<wire::LiteGroup> lite = wire::LiteGroup::Of(group.attributes);
+  const bool is_lite_consumer = settings.client_type() == v2::LITE_PUSH_CONSUMER ||
+                                settings.client_type() == v2::LITE_SIMPLE_CONSUMER;
+  if (!lite.has_value() && !is_lite_consumer) return {};
+  if (!is_lite_consumer) {
+    return Refuse(
+        v2::ILLEGAL_CONSUMER_GROUP,
+        fmt::format("group {} has lite.bind.topic, and is for lite consumers alone", name));
+  }
+  if (!lite.has_value()) {
+    const auto& entries = subscription.subscriptions();
+    const std::string arguments =
+        fmt::format("-g {} --attributes +lite.bind.topic={} --keep", name,
+                    entries.empty() ? "TOPIC" : entries[0].topic().name());
+    return Refuse(v2::ILLEGAL_CONSUMER_GROUP,
+                  fmt::format("group {} is bound to no parent topic. Bind it: {}", name,
+                              parts.catalog.Command("updateSubGroup", {}, arguments)));
+  }
+  subscription.set_lite_subscription_quota(
+      static_cast<int32_t>(std::min<int64_t>(lite->quota, INT32_MAX)));
+  subscription.set_max_lite_topic_size(static_cast<int32_t>(parts.config.max_lite_topic_bytes));
+  return {};
+}
+
 Outcome<void> CompleteSubscription(Context& ctx, const Parts& parts, v2::Settings& settings) {
   v2::Subscription& subscription = *settings.mutable_subscription();
   const auto& entries = subscription.subscriptions();
@@ -58,7 +90,7 @@ Outcome<void> CompleteSubscription(Context& ctx, const Parts& parts, v2::Setting
   subscription.set_receive_batch_size(static_cast<int32_t>(parts.config.receive_batch_size));
   SetDuration(*subscription.mutable_long_polling_timeout(), milliseconds(parts.config.max_poll_ms));
   SetGroupBackoff(*group, *settings.mutable_backoff_policy());
-  return {};
+  return CompleteLite(parts, *group, settings);
 }
 
 Outcome<void> CompleteSettings(Context& ctx, const Parts& parts, v2::Settings& settings) {

@@ -37,10 +37,12 @@ void Watches::Ask(Table::iterator watch) {
   if (executor_.Now() < watch->second.paused_until) {
     return watch->second.pause.Arm(watch->second.paused_until, [this, watch] { Ask(watch); });
   }
-  const wire::NotificationRequestHeader header{.consumer_group = key.group,
-                                               .topic = key.topic,
-                                               .poll_time = milliseconds(kNotificationHold).count(),
-                                               .order = key.orderly};
+  wire::NotificationRequestHeader header{.consumer_group = key.group,
+                                         .topic = key.topic,
+                                         .poll_time = milliseconds(kNotificationHold).count(),
+                                         .order = key.orderly,
+                                         .client_id = key.lite_client};
+  if (!key.lite_client.empty()) header.is_lite_consumer = true;
   const Ticket& first = watch->second.tickets.front();
   watch->second.asked_for = first.number;
   brokers_.Send({.broker = key.broker,

@@ -19,6 +19,7 @@ class Watches {
     std::string topic;
     std::string broker;
     bool orderly = false;
+    std::string lite_client = {};  // The members of a lite group wait for different messages.
     auto operator<=>(const Key&) const = default;
   };
   // Destroying it ends its wait. `wake` may do that.

@@ -15,7 +15,7 @@ Worker::Worker(runtime::Runtime& runtime, const WorkerOptions& options)
       max_frame_size_(wire::FrameSizeFor(static_cast<int32_t>(config_.max_body_bytes))),
       brokers_(runtime, options.name_servers, max_frame_size_, config_),
       gatekeeper_(runtime, config_, brokers_),
-      catalog_(runtime, brokers_, config_.cluster),
+      catalog_(runtime, brokers_, config_),
       clients_(runtime.clock()),
       leases_(runtime, brokers_, clients_, milliseconds(config_.default_invisible_ms)),
       status_(runtime.executor(), clients_),

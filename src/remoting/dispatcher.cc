@@ -75,18 +75,22 @@ Answer Dispatcher::InFiber(Request request, nanoseconds timeout,
                                  fmt::format("this {} is stopping", options_.who)));
     return kAnswersItself;
   }
-  if (gate_.fiber_count() >= options_.max_in_fibers) {
+  size_t& of_its_code = in_fibers_[request.code()];
+  if (gate_.fiber_count() >= options_.max_in_fibers &&
+      of_its_code >= options_.reserve_of_each_code) {
     request.Reply(request.Refuse(ResponseCode::kSystemBusy,
                                  "[OVERLOAD]system busy, start flow control for a while"));
     return kAnswersItself;
   }
   const std::string_view name = wire::RequestCodeName(request.code());
-  runtime_.executor().Spawn(
-      gate_, name,
-      [timeout, request = std::move(request), work = std::move(work)](Context& ctx) mutable {
-        Context timed = ctx.WithTimeout(timeout);
-        Finish(request, work(timed, request));
-      });
+  runtime_.executor().Spawn(gate_, name,
+                            [timeout, &of_its_code, request = std::move(request),
+                             work = std::move(work)](Context& ctx) mutable {
+                              Context timed = ctx.WithTimeout(timeout);
+                              Finish(request, work(timed, request));
+                              --of_its_code;
+                            });
+  ++of_its_code;
   return kAnswersItself;
 }
 

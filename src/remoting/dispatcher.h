@@ -4,10 +4,12 @@
 // The daemon lists its requests once, a RequestEntry each. A handler that needs no Context runs
 // where the request arrives and must not suspend. One that takes a Context runs in a fiber of the
 // dispatcher's gate; so many of them are under way at most, and more are answered SYSTEM_BUSY.
+// Each request code has a reserve beyond that, so a flood of one kind shuts out no other.
 // One executor.
 #pragma once
 
 #include <functional>
+#include <map>
 #include <string_view>
 #include <variant>
 #include <vector>
@@ -53,7 +55,8 @@ struct RequestEntry {
 struct DispatcherOptions {
   std::string_view who;           // "broker": its name in logs and in refusals
   size_t max_in_fibers = 10'000;  // each has a stack; Apache's queues for them are as long
-  seconds timeout{30};            // of handlers in fibers
+  size_t reserve_of_each_code = 32;
+  seconds timeout{30};  // of handlers in fibers
   // An answer that keeps the request from its handler. May be empty.
   std::function<std::optional<wire::RemotingCommand>(const Request&)> refuse;
 };
@@ -85,6 +88,7 @@ class Dispatcher : private Request::Observer {
   const std::vector<RequestEntry> entries_;  // by code
   const DispatcherOptions options_;
   RequestStats stats_;
+  std::map<wire::RequestCode, size_t> in_fibers_;
 };
 
 }  // namespace rmq::remoting

@@ -14,19 +14,20 @@ using testing::StartsWith;
 using wire::RequestCode;
 using wire::ResponseCode;
 
-// A server side with three requests, and a connection to it.
+// A server side with four requests, and a connection to it.
 class Service final : public RequestHandler {
  public:
   Service(Context& ctx, sim::Simulation& sim)
       : dispatcher_(sim.runtime(), gate,
                     {{RequestCode::kGetMaxOffset, On(*this, &Service::Quick)},
                      {RequestCode::kGetMinOffset, On(*this, &Service::Slow)},
+                     {RequestCode::kGetBrokerRuntimeInfo, On(*this, &Service::Slow)},
                      {RequestCode::kDeleteTopicInBroker,
                       QuickHandler([](Request&) -> Answer {
                         return Fail(ErrorCode::kNotFound, "no such topic");
                       }),
                       {Access::kDelete, "topic"}}},
-                    {.who = "server", .max_in_fibers = 1}) {
+                    {.who = "server", .max_in_fibers = 1, .reserve_of_each_code = 1}) {
     StreamPair streams = MakeStreams(ctx, sim);
     server_ = Connection::Start(sim.runtime(), std::move(streams.a), *this, {});
     client = Connection::Start(sim.runtime(), std::move(streams.b), quiet_, {});
@@ -77,6 +78,18 @@ SIM_TEST(Dispatcher, AnswersWithWhatTheHandlerReturns) {
   const wire::RemotingCommand unknown = call(RequestCode::kPopMessage);
   EXPECT_EQ(unknown.response_code(), ResponseCode::kRequestCodeNotSupported);
   EXPECT_EQ(unknown.remark, " request type 200050 not supported");
+  service.Close(ctx);
+}
+
+SIM_TEST(Dispatcher, AFloodOfOneCodeShutsOutNoOther) {
+  Service service(ctx, sim);
+  for (int i = 0; i < 3; ++i) {
+    service.client->CallAsync(wire::MakeRequest(RequestCode::kGetMinOffset), seconds(3),
+                              [](const Result<wire::RemotingCommand>& /*answer*/) {});
+  }
+  const auto status =
+      service.client->Call(ctx, wire::MakeRequest(RequestCode::kGetBrokerRuntimeInfo));
+  EXPECT_EQ(status.value().response_code(), ResponseCode::kSuccess);
   service.Close(ctx);
 }
 

@@ -10,6 +10,8 @@ rmq_library(NAME store
     files/primary_file.cc
     files/state_file.cc
     first_behind.cc
+    floor_keeper.cc
+    floors.cc
     index/index_file.cc
     index/index_service.cc
     indexer.cc
@@ -56,6 +58,7 @@ rmq_library(NAME store
     write/checkpointer.cc
     write/commit_queue.cc
     write/dispatcher.cc
+    write/light_properties.cc
   DEPS rmq::wire rmq::runtime)
 rmq_test(NAME store_test
   SRCS

@@ -83,6 +83,8 @@ Result<void> LocalMessageStore::Start(Context& ctx) {
                         [this](Context& own) { mender_.RepairPages(own); });
   state_.executor.Spawn(upkeep_gate_, "store retention",
                         [this](Context& own) { retention_.Run(own); });
+  state_.executor.Spawn(upkeep_gate_, "store floors",
+                        [this](Context& own) { floor_keeper_.Run(own); });
   state_.executor.Spawn(upkeep_gate_, "store scrubber",
                         [this](Context& own) { scrubber_.Run(own); });
   return {};
@@ -256,11 +258,16 @@ Result<GetResult> LocalMessageStore::Counted(const GetRequest& request, Result<G
   return result;
 }
 
+bool LocalMessageStore::IsHidden(const wire::StoredMessage& message) const {
+  return message.physical_offset >= state_.positions.committed() ||
+         message.physical_offset < state_.floors.Of(message.topic);
+}
+
 Result<Bytes> LocalMessageStore::MessageAt(Context& ctx, CommitLogOffset offset) {
   RMQ_TRY(Bytes record, reader_.MessageAt(ctx, offset));
   const auto message = wire::DecodeStoredMessage(record.view());
   if (offset >= state_.positions.committed() ||
-      (message.has_value() && message->topic == kMetadataTopic)) {
+      (message.has_value() && (message->topic == kMetadataTopic || IsHidden(*message)))) {
     return Fail(ErrorCode::kNotFound, fmt::format("no message begins at {}", offset.value));
   }
   return record;
@@ -272,7 +279,7 @@ Result<QueryResult> LocalMessageStore::Query(Context& ctx, std::string_view topi
   RMQ_TRY(QueryResult found, indexer_.Query(ctx, topic, key, max, begin, end));
   std::erase_if(found.messages, [&](const Bytes& record) {
     const auto message = wire::DecodeStoredMessage(record.view());
-    return message.has_value() && message->physical_offset >= state_.positions.committed();
+    return message.has_value() && IsHidden(*message);
   });
   return found;
 }
@@ -284,14 +291,14 @@ Result<void> LocalMessageStore::ForEachMessage(Context& ctx, CommitLogOffset fro
 
 std::optional<QueueOffset> LocalMessageStore::MinOffset(std::string_view topic,
                                                         int32_t queue_id) const {
-  const auto queue = state_.queues->Find(topic, queue_id);
+  const auto queue = state_.FindReadable(topic, queue_id);
   if (queue == nullptr) return std::nullopt;
-  return queue->min();
+  return state_.floors.MinOf(*queue);
 }
 
 std::optional<QueueOffset> LocalMessageStore::MaxOffset(std::string_view topic,
                                                         int32_t queue_id) const {
-  const auto queue = state_.queues->Find(topic, queue_id);
+  const auto queue = state_.FindReadable(topic, queue_id);
   if (queue == nullptr) return std::nullopt;
   return queue->max();
 }
@@ -304,11 +311,11 @@ Result<ConsumeQueueUnit> LocalMessageStore::UnitAt(Context& ctx, std::string_vie
 Result<WallTime> LocalMessageStore::EarliestStoreTime(Context& ctx, std::string_view topic,
                                                       int32_t queue_id) {
   RMQ_TRY(state_.CheckUsable());
-  const auto queue = state_.queues->Find(topic, queue_id);
-  if (queue == nullptr || queue->min() == queue->max()) {
+  const auto queue = state_.FindReadable(topic, queue_id);
+  if (queue == nullptr || state_.floors.MinOf(*queue) == queue->max()) {
     return Fail(ErrorCode::kNotFound, fmt::format("{} queue {} is empty", topic, queue_id));
   }
-  return reader_.StoreTimeOf(ctx, queue, queue->min());
+  return reader_.StoreTimeOf(ctx, queue, state_.floors.MinOf(*queue));
 }
 
 Result<WallTime> LocalMessageStore::EarliestStoreTime(Context& ctx) {
@@ -386,13 +393,33 @@ Result<int> LocalMessageStore::CleanExpiredQueues(Context& ctx, const QueuePredi
   return removed;
 }
 
+QueueInfo LocalMessageStore::InfoOf(const ConsumeQueue& queue) const {
+  return {.topic = queue.topic(),
+          .queue_id = queue.queue_id(),
+          .min = state_.floors.MinOf(queue),
+          .max = queue.max(),
+          .last_offset = queue.last_offset()};
+}
+
 std::vector<QueueInfo> LocalMessageStore::Queues(std::string_view topic) const {
   std::vector<QueueInfo> infos;
   for (const auto& queue : state_.queues->QueuesOf(topic)) {
-    infos.push_back({.topic = queue->topic(),
-                     .queue_id = queue->queue_id(),
-                     .min = queue->min(),
-                     .max = queue->max()});
+    if (!state_.floors.HasEnded(*queue)) infos.push_back(InfoOf(*queue));
+  }
+  return infos;
+}
+
+std::vector<QueueInfo> LocalMessageStore::LightQueues(std::string_view prefix,
+                                                      std::string_view after, size_t count) const {
+  std::vector<QueueInfo> infos;
+  for (std::string last(after); infos.size() < count;) {
+    const auto queues = state_.queues->LightQueues(prefix, last, count - infos.size());
+    if (queues.empty()) break;
+    for (const auto& queue : queues) {
+      if (queue->max().value > 0 && !state_.floors.HasEnded(*queue))
+        infos.push_back(InfoOf(*queue));
+    }
+    last = queues.back()->topic();
   }
   return infos;
 }
@@ -407,6 +434,7 @@ StoreStats LocalMessageStore::Stats() const {
   stats.dispatch_behind_bytes = state_.positions.written() - state_.positions.readable();
   stats.hot_tail_bytes = state_.hot.allocated_bytes();
   stats.queue_count = state_.queues->queue_count();
+  stats.light_queue_count = state_.queues->light_queue_count();
   stats.pending_put_count = appender_.pending_count();
   stats.pending_put_bytes = appender_.pending_bytes();
   stats.unwritten_queue_count = state_.queues->unwritten_count();

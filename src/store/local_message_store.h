@@ -2,7 +2,7 @@
 // fibers and the store's directory.
 //
 // Fibers: append, sync and timeout (Appender, CommitQueue); queues (Checkpointer); index (Indexer);
-// mending (of ConsumeQueues on bad sectors); retention and the scrubber, which end first.
+// mending (of ConsumeQueues on bad sectors); retention, floors and the scrubber, which end first.
 #pragma once
 
 #include <memory>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "runtime/gate.h"
+#include "store/floor_keeper.h"
 #include "store/indexer.h"
 #include "store/message_reader.h"
 #include "store/message_store.h"
@@ -80,6 +81,10 @@ class LocalMessageStore final : public MessageStore {
                                  const QueueCallback& forgotten) override;
   std::vector<std::string> Topics() const override { return state_.queues->Topics(); }
   std::vector<QueueInfo> Queues(std::string_view topic) const override;
+  std::vector<QueueInfo> LightQueues(std::string_view prefix, std::string_view after,
+                                     size_t count) const override;
+  Floors& floors() override { return state_.floors; }
+  Result<void> SettleFloors(Context& ctx) override { return floor_keeper_.Settle(ctx); }
   bool was_aborted() const override { return was_aborted_; }
   StoreStats Stats() const override;
   nanoseconds BusyFor() const override { return appender_.BusyFor(); }
@@ -98,6 +103,8 @@ class LocalMessageStore final : public MessageStore {
   Result<void> TruncateHeld(Context& ctx, CommitLogOffset end);
   Result<void> NoteDeletion(Context& ctx, std::string_view topic);
   Result<GetResult> Counted(const GetRequest& request, Result<GetResult> result);
+  [[nodiscard]] bool IsHidden(const wire::StoredMessage& message) const;
+  [[nodiscard]] QueueInfo InfoOf(const ConsumeQueue& queue) const;
 
   StoreState state_;
   Appender appender_;
@@ -109,6 +116,7 @@ class LocalMessageStore final : public MessageStore {
   Indexer indexer_;
   Retention retention_;
   Scrubber scrubber_{state_, checkpointer_};
+  FloorKeeper floor_keeper_{state_, checkpointer_};
   ReplicatedLog replicated_{state_, appender_, checkpointer_, mender_, indexer_};
   std::vector<ArrivalCallback> arrived_;
   std::vector<ExpiryCallback> expiring_;

@@ -247,10 +247,10 @@ class MessageReader::Collector {
 // The answer to a reader who asks for nothing that the queue has; empty: it has it.
 std::optional<GetStatus> MessageReader::StatusOutside(const GetRequest& request,
                                                       const ConsumeQueue* queue,
-                                                      GetResult& result) {
+                                                      GetResult& result) const {
   result.next_begin = QueueOffset{0};
   if (queue == nullptr) return GetStatus::kNoMatchedLogicQueue;
-  result.min = queue->min();
+  result.min = state_.floors.MinOf(*queue);
   result.max = queue->max();
   if (result.max.value == 0) return GetStatus::kNoMessageInQueue;
   if (request.from < result.min) {
@@ -268,15 +268,23 @@ std::optional<GetStatus> MessageReader::StatusOutside(const GetRequest& request,
   return std::nullopt;
 }
 
+// For a light queue, whose messages may be of any topic.
+bool MessageReader::IsBelowFloorOfItsTopic(Slice record) const {
+  const auto message = wire::DecodeStoredMessage(record);
+  return message.has_value() && message->physical_offset < state_.floors.Of(message->topic);
+}
+
 Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
   RMQ_TRY(state_.CheckUsable());
   GetResult result;
-  const ConsumeQueueStore::QueueRef queue = state_.queues->Find(request.topic, request.queue_id);
+  const ConsumeQueueStore::QueueRef queue = state_.FindReadable(request.topic, request.queue_id);
   if (const auto status = StatusOutside(request, queue.get(), result)) {
     result.status = *status;
     return result;
   }
 
+  const CommitLogOffset floor = state_.floors.Of(request.topic);
+  const bool has_other_floors = !state_.floors.all().empty() && wire::IsLmq(request.topic);
   Collector collector(state_, request, result);
   Cursor cursor;
   std::vector<ConsumeQueueUnit> units;
@@ -308,7 +316,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
       enough = collector.ExaminedEnough(result.next_begin) || collector.Full(unit);
       if (enough) break;
       const QueueOffset at = result.next_begin;
-      const bool gone = unit.hole() || at < queue->min();
+      const bool gone = unit.hole() || at < queue->min() || unit.offset < floor;
       if (gone || !MayMatch(request.filter, unit)) {
         if (gone) {
           missed = GetStatus::kMessageWasRemoving;
@@ -328,7 +336,7 @@ Result<GetResult> MessageReader::Get(Context* ctx, const GetRequest& request) {
         break;
       }
       result.next_begin = at + 1;
-      if (read->empty()) {
+      if (read->empty() || (has_other_floors && IsBelowFloorOfItsTopic(*read))) {
         missed = GetStatus::kMessageWasRemoving;
         continue;
       }
@@ -394,9 +402,9 @@ Result<Bytes> MessageReader::MessageAt(Context& ctx, CommitLogOffset offset) {
 Result<ConsumeQueueUnit> MessageReader::UnitAt(Context& ctx, std::string_view topic,
                                                int32_t queue_id, QueueOffset offset) {
   RMQ_TRY(state_.CheckUsable());
-  const ConsumeQueueStore::QueueRef queue = state_.queues->Find(topic, queue_id);
+  const ConsumeQueueStore::QueueRef queue = state_.FindReadable(topic, queue_id);
   std::vector<ConsumeQueueUnit> units;
-  if (queue != nullptr && offset >= queue->min() && offset < queue->max()) {
+  if (queue != nullptr && offset >= state_.floors.MinOf(*queue) && offset < queue->max()) {
     RMQ_TRY(state_.queues->Read(&ctx, queue, offset, 1, units));
   }
   if (units.empty() || units[0].hole()) {
@@ -458,9 +466,9 @@ Result<QueueOffset> MessageReader::OffsetByTime(Context& ctx, std::string_view t
                                                 int32_t queue_id, WallTime time,
                                                 TimeBoundary boundary) {
   RMQ_TRY(state_.CheckUsable());
-  const ConsumeQueueStore::QueueRef queue = state_.queues->Find(topic, queue_id);
+  const ConsumeQueueStore::QueueRef queue = state_.FindReadable(topic, queue_id);
   if (queue == nullptr) return QueueOffset{0};
-  const QueueOffset min = queue->min();
+  const QueueOffset min = state_.floors.MinOf(*queue);
   QueueOffset low = min;
   QueueOffset high = queue->max();
   // The first message that lies behind the boundary.

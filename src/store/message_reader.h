@@ -41,8 +41,9 @@ class MessageReader {
  private:
   class Collector;
 
-  static std::optional<GetStatus> StatusOutside(const GetRequest& request,
-                                                const ConsumeQueue* queue, GetResult& result);
+  std::optional<GetStatus> StatusOutside(const GetRequest& request, const ConsumeQueue* queue,
+                                         GetResult& result) const;
+  [[nodiscard]] bool IsBelowFloorOfItsTopic(Slice record) const;
   Result<void> CheckRecord(const GetRequest& request, QueueOffset at, const ConsumeQueueUnit& unit,
                            Slice record) const;
   // A unit whose message has passed the checks of bytes from a file (STORE-104).

@@ -43,6 +43,7 @@
 
 namespace rmq::store {
 
+class Floors;
 class ReplicatedLog;
 
 // The records of the broker's tables (META-1). No client writes or reads them, no count of messages
@@ -125,6 +126,7 @@ struct QueueInfo {
   int32_t queue_id = 0;
   QueueOffset min;
   QueueOffset max;
+  CommitLogOffset last_offset;  // the end of its last message; 0: not known
 };
 
 // Messages are about to go, because they have expired or because the disk is nearly full.
@@ -158,6 +160,7 @@ struct StoreStats {
   uint64_t cold_read_count = 0;
   int64_t hot_tail_bytes = 0;
   size_t queue_count = 0;
+  size_t light_queue_count = 0;
   size_t pending_put_count = 0;
   size_t pending_put_bytes = 0;
   // Parts of the log that had been promised and can't be read any more (STORE-75).
@@ -281,6 +284,14 @@ class MessageStore {
                                          const QueueCallback& forgotten) = 0;
   virtual std::vector<std::string> Topics() const = 0;                      // sorted
   virtual std::vector<QueueInfo> Queues(std::string_view topic) const = 0;  // by queue id
+  // At most `count` light queues whose names begin with `prefix` and come behind `after`, by name.
+  virtual std::vector<QueueInfo> LightQueues(std::string_view prefix, std::string_view after,
+                                             size_t count) const = 0;
+
+  // What is hidden of single topics. Readers and lookups follow a floor at once.
+  virtual Floors& floors() = 0;
+  // Returns when the minimum offsets follow the floors, too. The store does that soon by itself.
+  virtual Result<void> SettleFloors(Context& ctx) = 0;
 
   // The log as replicas see it: bytes and positions.
   virtual ReplicatedLog& log() = 0;

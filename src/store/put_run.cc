@@ -5,8 +5,7 @@
 namespace rmq::store {
 namespace {
 
-// Where a message lies in light queues is for the broker to say, and this one has none: a rebuild
-// would make them (STORE-92).
+// Only the store says where a message lies in light queues (STORE-92).
 std::optional<std::string> WithoutLightOffsets(std::string_view text) {
   if (!wire::PropertiesView(text).Find(wire::kPropertyInnerMultiQueueOffset).has_value()) {
     return std::nullopt;

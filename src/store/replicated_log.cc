@@ -255,6 +255,7 @@ Result<void> ReplicatedLog::RestoreTopic(Context& ctx, const std::string& topic,
                               .scan = {.detect_lost_sectors = false, .damage = &state_.damage},
                               .only_topic = topic});
   RMQ_TRY(replay.All(ctx));
+  state_.floors.MarkUnsettled(topic);
   return checkpointer_.WriteLocked(ctx, /*clean_exit=*/false);
 }
 
@@ -346,23 +347,36 @@ Result<size_t> ReplicatedLog::AppendInOneFile(Context& ctx, Slice bytes) {
     RMQ_TRY(const size_t taken, appender_.AppendCopy(ctx, rest, whole.ends_file));
     rest = rest.subspan(taken);
     if (rest.empty()) return whole.size;
-    RMQ_TRY(MoveQueueTo(ctx, rest.front().message));
+    RMQ_TRY(MoveQueuesTo(ctx, rest.front().message));
   }
 }
 
-// HA-3: makes the offset of `message` the next one of its queue.
-Result<void> ReplicatedLog::MoveQueueTo(Context& ctx, const wire::StoredMessage& message) {
+// HA-3: makes each offset of `message` the next one of its queue.
+Result<void> ReplicatedLog::MoveQueuesTo(Context& ctx, const wire::StoredMessage& message) {
   RMQ_TRY(appender_.Settle(ctx));
   RMQ_TRY(const auto checkpointing, checkpointer_.Lock(ctx));
-  const auto queue = state_.queues->FindOrMake(message.topic, message.queue_id);
-  const QueueOffset offset = message.queue_offset;
+  RMQ_TRY(MoveQueueTo(ctx, message, message.topic, message.queue_id, message.queue_offset));
+  for (const auto& [name, offset] : LightUnitsOf(message)) {
+    RMQ_TRY(MoveQueueTo(ctx, message, name, 0, offset));
+  }
+  return {};
+}
+
+Result<void> ReplicatedLog::MoveQueueTo(Context& ctx, const wire::StoredMessage& message,
+                                        std::string_view topic, int32_t queue_id,
+                                        QueueOffset offset) {
+  const auto queue = state_.queues->FindOrMake(topic, queue_id);
+  if (offset == queue->next()) return {};
   const bool possible = offset >= QueueOffset{0} && offset < kNoQueueOffset;
-  if (possible && (offset == QueueOffset{0} || queue->min() == queue->max())) {
+  const bool follows = offset > queue->max() && offset - queue->max() <= state_.options.MostHoles();
+  // Apache's broker loses count of light queues. That must not stop the copy of its log.
+  const bool is_light_and_lost = topic != message.topic && !follows;
+  if (possible && (offset == QueueOffset{0} || queue->min() == queue->max() || is_light_and_lost)) {
     RMQ_REACHED("store: a copied queue begins anew");
     RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
     return appender_.FailIfDataMayBeLost(state_.queues->RestartQueue(ctx, queue, offset));
   }
-  if (!possible || offset < queue->max() || offset - queue->max() > state_.options.MostHoles()) {
+  if (!possible || !follows) {
     return Fail(ErrorCode::kCorruption,
                 fmt::format("the message for {} has offset {} in {} queue {}, which ends at {}",
                             state_.log->Place(message.physical_offset), offset.value, message.topic,

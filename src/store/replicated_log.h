@@ -151,7 +151,9 @@ class ReplicatedLog {
   Result<void> RestoreTopic(Context& ctx, const std::string& topic, CommitLogOffset deleted_before,
                             CommitLogOffset their_begin);
   Result<size_t> AppendInOneFile(Context& ctx, Slice bytes);
-  Result<void> MoveQueueTo(Context& ctx, const wire::StoredMessage& message);
+  Result<void> MoveQueuesTo(Context& ctx, const wire::StoredMessage& message);
+  Result<void> MoveQueueTo(Context& ctx, const wire::StoredMessage& message, std::string_view topic,
+                           int32_t queue_id, QueueOffset offset);
 
   StoreState& state_;
   Appender& appender_;

@@ -160,10 +160,11 @@ void Retention::Announce(CommitLogOffset log_begin, Reason reason,
                          const std::vector<ConsumeQueueStore::Front>& fronts) {
   Expiry expiry{.log_begin = log_begin, .forced = reason == Reason::kForced, .queues = {}};
   for (const ConsumeQueueStore::Front& front : fronts) {
-    if (front.queue->removed || front.min <= front.queue->min()) continue;
+    const QueueOffset old_min = state_.floors.MinOf(*front.queue);
+    if (front.queue->removed || front.min <= old_min) continue;
     expiry.queues.push_back({.topic = front.queue->topic(),
                              .queue_id = front.queue->queue_id(),
-                             .old_min = front.queue->min(),
+                             .old_min = old_min,
                              .new_min = front.min});
   }
   expiring_(expiry);

@@ -46,6 +46,7 @@ inline constexpr std::string_view kAcceptDataLossHint =
 // HA-38: which kinds of records a log gets. Release 0.2 reads format 3.
 inline constexpr int32_t kOldestLogFormat = 3;
 inline constexpr int32_t kFormatWithRecordChecksums = 4;
+inline constexpr int32_t kFormatWithLightQueues = 4;  // Its replicas derive them as they copy.
 inline constexpr int32_t kNewestLogFormat = 4;
 
 struct StoreOptions {
@@ -71,6 +72,8 @@ struct StoreOptions {
   int64_t max_unsynced_bytes = int64_t{256} << 20;
   // All messages get a checksum of their own (MSG-10), not only those that need one (STORE-7).
   bool append_property_crc = false;  // enabledAppendPropCRC
+  // A message enters the light queues that its INNER_MULTI_DISPATCH names (LITE-1).
+  bool multi_dispatch = false;
   // Of new records, until ReplicatedLog::SetFormat says what all members read.
   int32_t log_format = kOldestLogFormat;
 

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -19,6 +20,7 @@
 #include "store/files/checkpoint.h"
 #include "store/files/checksum_files.h"
 #include "store/files/disk_use.h"
+#include "store/floors.h"
 #include "store/index/index_service.h"
 #include "store/log/commit_log.h"
 #include "store/log/hot_tail.h"
@@ -78,6 +80,16 @@ struct StoreState {
   runtime::Condition offered_moved;
 
   TopicDeletions deletions;
+  Floors floors;
+  // Messages of `topic` in front of this may be of an earlier life, with the same queue offsets.
+  CommitLogOffset BeginOfLife(std::string_view topic) const {
+    return std::max(deletions.Find(topic).value_or(CommitLogOffset{}), floors.EndOfLastLife(topic));
+  }
+  // The queue as readers see it. Null: there is none, or it has ended (LITE-9).
+  ConsumeQueueStore::QueueRef FindReadable(std::string_view topic, int32_t queue_id) const {
+    ConsumeQueueStore::QueueRef queue = queues->Find(topic, queue_id);
+    return queue == nullptr || floors.HasEnded(*queue) ? nullptr : queue;
+  }
   LogDamage damage;  // of the log
   // Bytes that were promised can't be read: remembers and reports them, once (STORE-75).
   void NoteDamage(LogDamage::Range range) {

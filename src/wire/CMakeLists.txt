@@ -20,6 +20,7 @@ rmq_library(NAME wire
     json_parser.cc
     json_text.cc
     language_code.cc
+    light_queues.cc
     message.cc
     message_batch.cc
     message_id.cc
@@ -53,6 +54,7 @@ rmq_test(NAME wire_message_test
     checksum_test.cc
     compression_test.cc
     java_hash_test.cc
+    light_queues_test.cc
     message_batch_test.cc
     message_id_test.cc
     message_properties_test.cc

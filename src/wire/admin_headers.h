@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "wire/header_codec.h"
 
@@ -45,6 +46,45 @@ struct DeleteTopicRequestHeader {
   template <typename V>
   void Fields(V& v) {
     v.Required("topic", topic);
+  }
+};
+
+// The body of DELETE_TOPIC_IN_BROKER_LIST.
+struct DeleteTopicListRequestBody {
+  std::vector<std::string> topic_list;
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("topicList", topic_list);
+  }
+};
+
+// The body of DELETE_SUBSCRIPTION_GROUP_LIST.
+struct DeleteSubscriptionGroupListRequestBody {
+  bool clean_offset = false;
+  std::vector<std::string> group_name_list;
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("cleanOffset", clean_offset);
+    v.Field("groupNameList", group_name_list);
+  }
+};
+
+// RETAIN-17. Not Apache's.
+struct PurgeTopicRequestHeader {
+  static constexpr std::string_view kName = "PurgeTopicRequestHeader";
+  std::string topic;
+  template <typename V>
+  void Fields(V& v) {
+    v.Required("topic", topic);
+  }
+};
+
+struct PurgeTopicResponseHeader {
+  static constexpr std::string_view kName = "PurgeTopicResponseHeader";
+  int64_t purged_count = 0;
+  template <typename V>
+  void Fields(V& v) {
+    v.Required("purgedCount", purged_count);
   }
 };
 

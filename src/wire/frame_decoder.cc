@@ -118,7 +118,7 @@ struct FieldsOfView<Send> {
 
 template <>
 struct FieldsOfView<Ack> {
-  enum Field : uint8_t { kGroup, kTopic, kQueueId, kHandle, kOffset };
+  enum Field : uint8_t { kGroup, kTopic, kQueueId, kHandle, kOffset, kLiteTopic };
   static constexpr unsigned kRequired = 0b1'1111;
 
   static bool IsCode(RequestCode code) { return code == RequestCode::kAckMessage; }
@@ -129,6 +129,7 @@ struct FieldsOfView<Ack> {
     if (key == "queueId") return kQueueId;
     if (key == "extraInfo") return kHandle;
     if (key == "offset") return kOffset;
+    if (key == "liteTopic") return kLiteTopic;
     return kOtherField;
   }
   static bool Varies(size_t field) { return field >= kQueueId; }
@@ -144,6 +145,8 @@ struct FieldsOfView<Ack> {
         return TakeText(value, header.extra_info);
       case kOffset:
         return ParsePlainNumber(value, header.offset);
+      case kLiteTopic:
+        return TakeText(value, header.lite_topic);
       default:
         return true;
     }

@@ -85,6 +85,7 @@ struct BasicAckHeader {
   int32_t queue_id = 0;
   Text extra_info;  // the receipt handle
   int64_t offset = 0;
+  Text lite_topic = {};  // of the parent `topic`; empty: none
   bool operator==(const BasicAckHeader&) const = default;
 
   template <typename V>
@@ -94,6 +95,7 @@ struct BasicAckHeader {
     v.Required("queueId", queue_id);
     v.Required("extraInfo", extra_info);
     v.Required("offset", offset);
+    v.Optional("liteTopic", lite_topic);
   }
 };
 using AckMessageRequestHeader = BasicAckHeader<std::string>;
@@ -203,6 +205,8 @@ struct NotificationRequestHeader {
   int64_t born_time = 0;
   std::optional<bool> order;
   std::string attempt_id;
+  std::optional<bool> is_lite_consumer;
+  std::string client_id;  // of a lite consumer
 
   template <typename V>
   void Fields(V& v) {
@@ -213,6 +217,8 @@ struct NotificationRequestHeader {
     v.Optional("bornTime", born_time);
     v.Optional("order", order);
     v.Optional("attemptId", attempt_id);
+    v.Optional("isLiteConsumer", is_lite_consumer);
+    v.Optional("clientId", client_id);
   }
 };
 

@@ -55,6 +55,7 @@ Result<ReceiptHandle> ReceiptHandle::Parse(std::string_view text) {
   if (!text.empty() && !TakeHandleNumber(text, handle.commit_log_offset.emplace())) {
     return Fail(MalformedHandle("commitLogOffset"));
   }
+  handle.lite_topic = TakePart(text, ' ');
   return handle;
 }
 
@@ -71,6 +72,7 @@ std::string ReceiptHandle::ToString() const {
         }
         return static_cast<size_t>(end - begin);
       });
+  if (commit_log_offset.has_value() && !lite_topic.empty()) text.append(" ").append(lite_topic);
   return text;
 }
 

@@ -1,6 +1,7 @@
 // A ReceiptHandle names one delivery of a popped message, in Apache's format (POP-7):
 //
-//   startOffset popTime invisibleTime reviveQid retry brokerName queueId offset [commitLogOffset]
+//   startOffset popTime invisibleTime reviveQid retry brokerName queueId offset
+//   [commitLogOffset [liteTopic]]
 //
 // Remoting clients keep it in the property POP_CK. Pure.
 #pragma once
@@ -35,6 +36,7 @@ struct ReceiptHandle {
   int32_t queue_id = 0;
   int64_t offset = 0;
   std::optional<int64_t> commit_log_offset;  // Proxies add it.
+  std::string lite_topic;  // Our proxy adds it: some clients don't name it in every call.
 
   // kInvalidArgument names the field that is missing or malformed.
   static Result<ReceiptHandle> Parse(std::string_view text);

@@ -2,7 +2,7 @@
 // carries the plain number, because any number can arrive; cast it to switch on it.
 //
 // Reserved and removed numbers are listed so that they can be named in logs. Numbers above 65535
-// do not fit the binary header: see DecodeFrame. Rule WIRE-9. The numbers from 9101 to 9305 are
+// do not fit the binary header: see DecodeFrame. Rule WIRE-9. The numbers from 9101 to 9401 are
 // ours alone.
 #pragma once
 
@@ -180,6 +180,7 @@ namespace rmq::wire {
   X(kListMovableMessages, 9303, LIST_MOVABLE_MESSAGES) \
   X(kAdoptMessages, 9304, ADOPT_MESSAGES) \
   X(kDropMovedMessages, 9305, DROP_MOVED_MESSAGES) \
+  X(kPurgeTopic, 9401, PURGE_TOPIC) \
   X(kPopMessage, 200050, POP_MESSAGE) \
   X(kAckMessage, 200051, ACK_MESSAGE) \
   X(kPeekMessage, 200052, PEEK_MESSAGE) \

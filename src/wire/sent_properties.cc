@@ -27,6 +27,10 @@ namespace rmq::wire {
       sent.ordinary = false;
     } else if (name.starts_with('_')) {
       sent.ordinary = false;
+      sent.concerns_store |= name == kPropertyLiteTopic;
+    } else if (name == kPropertyInnerMultiDispatch) {
+      sent.ordinary = false;
+      sent.concerns_store = true;
     } else if (name == kPropertyInnerNum || name == kPropertyInnerMultiQueueOffset) {
       sent.concerns_store = true;
     }

@@ -24,8 +24,8 @@ struct SentProperties {
   // No name may ask for a delay, a timer, a priority, an order or a lite topic. The checks of
   // those, which each read the properties again, are left out then.
   bool ordinary = true;
-  bool concerns_store =
-      false;  // The store has to remove or refuse a property (STORE-92, STORE-96).
+  // The store has to change or refuse a property (STORE-92, STORE-96).
+  bool concerns_store = false;
 };
 
 struct MessageDigest {

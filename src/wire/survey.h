@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "wire/lite_headers.h"
 #include "wire/proxy_report.h"
 #include "wire/subscription_group_config.h"
 
@@ -61,6 +62,27 @@ struct SurveyedTopic {
     v.Field("queues", queues);
     v.Field("bytes", sent_bytes);
     v.Field("attributes", attributes);
+  }
+};
+
+// Where a group is in the lite topics of the parent that it is bound to (LITE-10).
+struct SurveyedLite {
+  std::string parent;
+  int64_t topic_count = 0;  // that it subscribes to or has an offset in
+  int64_t subscription_count = 0;
+  int64_t lag = 0;
+  int64_t end_sum = 0;               // of the maximum offsets of those lite topics
+  std::vector<LiteLagInfo> deepest;  // the lite topics with the most lag, with their times
+  bool operator==(const SurveyedLite&) const = default;
+
+  template <typename V>
+  void Fields(V& v) {
+    v.Field("deepest", deepest);
+    v.Field("endSum", end_sum);
+    v.Field("lag", lag);
+    v.Field("parent", parent);
+    v.Field("subscriptionCount", subscription_count);
+    v.Field("topicCount", topic_count);
   }
 };
 
@@ -147,6 +169,7 @@ struct SurveyedGroup {
   // 0.2 does not tell these two.
   std::optional<GroupRetryPolicy> retry_policy;
   std::optional<std::map<std::string, std::string>> attributes;
+  std::optional<SurveyedLite> lite;  // Its parent is not in `progress`.
   bool operator==(const SurveyedGroup&) const = default;
 
   template <typename V>
@@ -161,6 +184,7 @@ struct SurveyedGroup {
     v.Field("progress", progress);
     v.Field("retryPolicy", retry_policy);
     v.Field("attributes", attributes);
+    v.Field("lite", lite);
   }
 };
 

@@ -24,6 +24,8 @@ inline constexpr int32_t kPermPriority = 8;
 // Bits of topic_sys_flag.
 inline constexpr int32_t kTopicFlagUnit = 1;
 inline constexpr int32_t kTopicFlagUnitSub = 2;
+// DEDUP-6. Not Apache's, and in routes alone: the topic has a dedup.window.
+inline constexpr int32_t kTopicFlagDedup = 1 << 8;
 
 enum class TopicFilterType : uint8_t { kSingleTag, kMultiTag };
 constexpr auto JsonNames(TopicFilterType) {

@@ -20,6 +20,7 @@ rmq_library(NAME mqadmin_commands
     controllers.cc
     exports.cc
     groups.cc
+    lite.cc
     lookups.cc
     messages.cc
     mqadmin.cc

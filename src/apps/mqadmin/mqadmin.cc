@@ -29,14 +29,11 @@ constexpr std::pair<std::string_view, std::string_view> kLackingCommands[] = {
      "dumpCompactionLog",
      "our store has no such files"},
     {"exportPopRecord", "our brokers keep no POP records in RocksDB"},
-    {"getBrokerLiteInfo getParentTopicInfo getLiteTopicInfo getLiteClientInfo getLiteGroupInfo "
-     "triggerLiteDispatch",
-     "our brokers have no lite topics"},
     {"startMonitoring exportMetrics", "take statsAll, brokerStatus or the brokers' metrics"}};
 
 std::vector<Subject> AllSubjects() {
   return {BrokerSubject(), NameServerSubject(), ControllerSubject(), CatalogSubject(),
-          TopicSubject(),  GroupSubject(),      ClientSubject(),     ProgressSubject(),
+          TopicSubject(),  GroupSubject(), LiteSubject(),     ClientSubject(),     ProgressSubject(),
           OffsetSubject(), QuerySubject(),      ReadingSubject(),    SendingSubject(),
           ExportSubject(), AccessSubject(),     ScalingSubject(),    ClusterFileSubject()};
 }

@@ -242,7 +242,7 @@ Result<void> QueryByOffset(Context& ctx, Session& s) {
   RMQ_TRY(FromCharset("", s.args.Text("f", "UTF-8")));
   const MessageQueue queue{s.args.Text("t"), s.args.Text("b"), s.args.Count("i")};
   const QueueOffset offset{s.args.Number("o")};
-  RMQ_TRY(const BrokerNode broker, s.OfTopicByName(ctx, queue.topic, queue.broker_name));
+  RMQ_TRY(const BrokerNode broker, s.OfTopicByName(ctx, s.args.Text("r", queue.topic), queue.broker_name));
   RMQ_TRY(const auto slice,
           client::ReadQueueSlice(ctx, s.client(), broker.address, queue, offset, 1));
   if (slice.messages.empty() || slice.messages.front()->queue_offset != offset) {
@@ -388,7 +388,7 @@ Subject QuerySubject() {
              {"b", "brokerName", kName, "the broker, by name", kRequired},
              {"i", "queueId", kCount, "the queue", kRequired},
              {"o", "offset", kNumber, "the offset", kRequired},
-             {"r", "routeTopic", kLacking, "not supported: it is for light message queues"},
+             {"r", "routeTopic", kName, "the parent topic, if -t is a light queue"},
              kCharset}},
            {"queryMsgTraceById",
             "Show who has sent and consumed a message",

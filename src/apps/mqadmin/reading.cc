@@ -56,7 +56,8 @@ Result<std::vector<Stretch>> ChooseStretches(Context& ctx, Session& s, ChoiceFla
     RMQ_TRY(brokers.front(),
             s.OfTopicByName(ctx, s.args.Text("t"), s.args.Text(flags.broker_name)));
   } else {
-    RMQ_TRY(brokers, s.OfTopic(ctx, s.args.Text("t")));
+    // A light queue has no route.
+    RMQ_TRY(brokers, s.OfTopic(ctx, s.args.Text("l", s.args.Text("t"))));
   }
   std::vector<Stretch> all;
   for (const auto& [broker, stretches] :
@@ -219,7 +220,7 @@ Subject ReadingSubject() {
              kTags,
              kCharset,
              {"d", "printBody", kBool, "with their bodies (true)"},
-             {"l", "lmqParentTopic", kLacking, "not supported: it is for light message queues"}}},
+             {"l", "lmqParentTopic", kName, "the parent topic, if -t is a light queue"}}},
            {"printMsgByQueue",
             "Print the messages of a queue, or count their tags",
             PrintQueue,

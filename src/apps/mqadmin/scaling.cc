@@ -12,6 +12,7 @@ client::BrokerGroupName NamedBrokerGroup(const Session& s) {
 
 std::string WhyOrdered(const client::OrderCause& cause) {
   if (cause.kind == "group") return fmt::format("group {} consumes it in order", cause.group);
+  if (cause.kind == "lite") return "its type is LITE";
   return cause.kind == "fifo" ? "its type is FIFO" : "it has the order flag";
 }
 

@@ -62,6 +62,7 @@ Subject CatalogSubject();
 Subject ScalingSubject();
 Subject TopicSubject();
 Subject GroupSubject();
+Subject LiteSubject();
 Subject ClientSubject();
 Subject ProgressSubject();
 Subject OffsetSubject();

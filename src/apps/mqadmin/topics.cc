@@ -311,6 +311,19 @@ Result<void> DeleteTopic(Context& ctx, Session& s) {
   return {};
 }
 
+// RETAIN-17.
+Result<void> PurgeTopic(Context& ctx, Session& s) {
+  const std::string topic = s.args.Text("t");
+  RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kEachMaster, topic));
+  for (const auto& [broker, count] : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
+         return client::PurgeTopic(own, s.client(), asked.address, topic);
+       })) {
+    s.out.Print("purged {} messages of topic [{}] at {}.\n", count, topic, broker.address);
+    s.out.Row({{"topic", topic}, {"brokerAddr", broker.address}, {"purged", count}});
+  }
+  return {};
+}
+
 Result<void> ListTopicsWithGroups(Context& ctx, Session& s, const std::set<std::string>& topics) {
   RMQ_TRY(const Brokers brokers, s.OfCluster(ctx, "", Roles::kOneOfEachName));
   std::map<std::string, std::string> cluster_of;
@@ -483,6 +496,10 @@ Subject TopicSubject() {
         "Delete a topic with its messages",
         DeleteTopic,
         {kTopicFlag, {"c", "clusterName", kName, "from this cluster", kRequired}}},
+       {"purgeTopic",
+        "Drop the messages of a topic, and keep the topic",
+        PurgeTopic,
+        {kTopicFlag, kOneBrokerFlag, kWholeClusterFlag}},
        {"topicList",
         "List the topics",
         ListTopics,

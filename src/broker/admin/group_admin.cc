@@ -10,6 +10,7 @@
 #include "base/marks.h"
 #include "base/text.h"
 #include "broker/admin/lag_scope.h"
+#include "broker/admin/lite_lag.h"
 #include "broker/admin/store_times.h"
 #include "broker/admin/table_part.h"
 #include "broker/common/wait_until_readable.h"
@@ -18,6 +19,7 @@
 #include "wire/admin_headers.h"
 #include "wire/client_bodies.h"
 #include "wire/client_headers.h"
+#include "wire/light_queues.h"
 #include "wire/message_id.h"
 #include "wire/name_rules.h"
 #include "wire/offset_bodies.h"
@@ -93,10 +95,47 @@ Answer GroupAdmin::UpdateGroupList(Context& ctx, Request& request) {
 
 Answer GroupAdmin::DeleteGroup(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::DeleteSubscriptionGroupRequestHeader>());
-  const bool removes_offsets = header.clean_offset || header.remove_offset;
+  return DeleteGroups(ctx, request, {header.group_name},
+                      header.clean_offset || header.remove_offset);
+}
+
+Answer GroupAdmin::DeleteGroupList(Context& ctx, Request& request) {
+  RMQ_TRY(const auto body, request.DecodeJson<wire::DeleteSubscriptionGroupListRequestBody>());
+  const std::set<std::string> groups(body.group_name_list.begin(), body.group_name_list.end());
+  if (groups.empty() || groups.contains("")) {
+    return request.Refuse(ResponseCode::kInvalidParameter,
+                          "groupNameList is empty, or has a blank name");
+  }
+  return DeleteGroups(ctx, request, groups, body.clean_offset);
+}
+
+// The offsets in lite topics go in any case, as at Apache's broker.
+Answer GroupAdmin::DeleteGroups(Context& ctx, Request& request, const std::set<std::string>& groups,
+                                bool removes_offsets) {
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
-  RMQ_TRY(catalog_.Commit(ctx, change, {DeletionOfGroup(header.group_name, removes_offsets)}));
+  std::vector<CatalogEntry> entries;
+  entries.reserve(groups.size());
+  for (const std::string& group : groups) {
+    const bool is_lite = metadata_.groups().FindLite(group).has_value();
+    entries.push_back(DeletionOfGroup(group, removes_offsets || is_lite));
+  }
+  RMQ_TRY(catalog_.Commit(ctx, change, std::move(entries)));
   return request.Ok();
+}
+
+// BROKER-ADMIN-19.
+Answer GroupAdmin::UpdateForbidden(Context& ctx, Request& request) {
+  RMQ_TRY(const auto header, request.Decode<wire::UpdateGroupForbiddenRequestHeader>());
+  ReadPermission permission{
+      .group = header.group, .readable = header.readable, .topic = header.topic};
+  if (header.readable.has_value()) {
+    RMQ_TRY(wire::ValidateGroup(header.group));
+    RMQ_TRY(wire::ValidateTopic(header.topic));
+    RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
+    RMQ_TRY(change.Commit(ctx, {metadata_.groups().Encode({.permission = permission})}));
+  }
+  permission.readable = metadata_.groups().MayRead(header.group, header.topic);
+  return request.OkWithJson(permission);
 }
 
 Answer GroupAdmin::ListGroups(Request& request) {
@@ -190,12 +229,26 @@ std::set<std::string> StillConsumed(const ClientTable& clients, const std::strin
 
 }  // namespace
 
+// LITE-10: the sums over the group's lite topics stand for queue 0 of their parent.
+Result<void> GroupAdmin::AddLiteConsumption(Context& ctx, const BoundGroup& group,
+                                            wire::ConsumeStats& stats) {
+  RMQ_TRY(const LiteLag lag, MeasureLiteLag(ctx, store_, metadata_, group, /*top_count=*/0));
+  stats.offset_table[{group.settings.parent, self_.config.broker_name, 0}] = {
+      .broker_offset = lag.end_sum,
+      .consumer_offset = lag.end_sum - lag.lag,
+      .pull_offset = lag.end_sum - lag.lag + lag.in_flight};
+  return {};
+}
+
 // Adds one topic's queues to the statistics of a group.
 Result<void> GroupAdmin::AddConsumption(Context& ctx, const std::string& group,
                                         const std::string& topic, wire::ConsumeStats& stats) {
-  const wire::TopicConfig* config = metadata_.topics().Find(topic);
+  const wire::TopicConfig* config = metadata_.topics().FindReadable(topic);
   if (config == nullptr) return {};
   stats.consume_tps += traffic_.ReadPerSecond(group, topic);
+  if (auto settings = metadata_.groups().FindLite(group); settings && settings->parent == topic) {
+    return AddLiteConsumption(ctx, {group, *std::move(settings)}, stats);
+  }
   // The topic may be deleted during the reads.
   std::vector<int32_t> queue_ids(static_cast<size_t>(std::max(config->read_queue_nums, 0)));
   std::iota(queue_ids.begin(), queue_ids.end(), 0);
@@ -234,6 +287,11 @@ Answer GroupAdmin::CountConsumption(Context& ctx, Request& request) {
   } else {
     topics = header.topic.empty() ? metadata_.offsets().TopicsOf(header.consumer_group)
                                   : std::set{header.topic};
+    const auto settings = metadata_.groups().FindLite(header.consumer_group);
+    if (settings.has_value() && header.topic.empty()) {
+      std::erase_if(topics, wire::IsLiteQueue);
+      topics.insert(settings->parent);
+    }
     topics = StillConsumed(metadata_.clients(), header.consumer_group, std::move(topics));
   }
   for (const std::string& topic : topics) {
@@ -319,6 +377,9 @@ Answer GroupAdmin::GroupsOfTopic(Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::QueryTopicConsumeByWhoRequestHeader>());
   wire::GroupList body;
   body.group_list = metadata_.offsets().GroupsOf(header.topic);
+  for (const BoundGroup& group : BoundGroups(metadata_, header.topic)) {
+    if (!header.topic.empty()) body.group_list.insert(group.name);
+  }
   for (const auto& [name, group] : metadata_.clients().consumers()) {
     if (group.subscriptions.contains(header.topic)) body.group_list.insert(name);
   }
@@ -391,12 +452,12 @@ Result<QueueOffset> OffsetToResetTo(Context& ctx, store::MessageStore& store,
 Answer GroupAdmin::ResetOffsets(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::ResetOffsetRequestHeader>());
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
-  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
+  const wire::TopicConfig* topic = metadata_.topics().FindReadable(header.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("Topic {} does not exist", header.topic));
   }
-  if (metadata_.groups().Find(header.group) == nullptr) {
+  if (metadata_.groups().FindAdmitted(header.group) == nullptr) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("Group {} does not exist", header.group));
   }

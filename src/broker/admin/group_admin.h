@@ -6,6 +6,7 @@
 #include "broker/common/answers.h"
 #include "broker/common/local_broker.h"
 #include "broker/stats/traffic_stats.h"
+#include "broker/tables/lite_progress.h"
 #include "broker/tables/metadata.h"
 #include "store/message_store.h"
 #include "wire/stats_bodies.h"
@@ -26,6 +27,10 @@ class GroupAdmin {
   Answer UpdateGroup(Context& ctx, Request& request);          // 200
   Answer UpdateGroupList(Context& ctx, Request& request);      // 225
   Answer DeleteGroup(Context& ctx, Request& request);          // 207
+  Answer DeleteGroupList(Context& ctx, Request& request);      // 5003
+  Answer UpdateForbidden(Context& ctx, Request& request);      // 353
+  Answer CorrectionOffsets(Request& request);                  // 308
+  Answer AskForOffsets(Context& ctx, Request& request);        // 223
   Answer ListGroups(Request& request);                         // 201
   Answer ReadGroup(Request& request);                          // 352
   Answer ListConsumerConnections(Request& request);            // 203
@@ -49,6 +54,9 @@ class GroupAdmin {
  private:
   Answer PutGroups(Context& ctx, Request& request,
                    std::vector<wire::SubscriptionGroupConfig> groups);
+  Answer DeleteGroups(Context& ctx, Request& request, const std::set<std::string>& groups,
+                      bool removes_offsets);
+  Result<void> AddLiteConsumption(Context& ctx, const BoundGroup& group, wire::ConsumeStats& stats);
   Result<void> AddConsumption(Context& ctx, const std::string& group, const std::string& topic,
                               wire::ConsumeStats& stats);
 

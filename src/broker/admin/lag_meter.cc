@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "broker/admin/lag_scope.h"
+#include "broker/admin/lite_lag.h"
 #include "broker/admin/measures.h"
 #include "wire/message.h"
 
@@ -23,6 +24,18 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
   const wire::DataVersion& version = metadata_.topics().data_version();
   if (std::exchange(topics_version_, version) != version) places_before_.clear();
 
+  // LITE-10: one series for all lite topics of a group.
+  for (const BoundGroup& group : BoundGroups(metadata_, "")) {
+    if (metadata_.topics().FindLiteParent(group.settings.parent) == nullptr) continue;
+    RMQ_TRY(const LiteLag lite, MeasureLiteLag(ctx, store_, metadata_, group, /*top_count=*/0));
+    const std::string labels = metrics::Labels({{"consumer_group", group.name},
+                                                {"is_retry", "false"},
+                                                {"is_system", "false"},
+                                                {"topic", group.settings.parent}});
+    lag.Add(lite.lag, labels);
+    in_flight.Add(lite.in_flight, labels);
+    ready.Add(lite.lag - lite.in_flight, labels);
+  }
   return metrics::ForEachInTurns(
       ctx, metadata_.offsets().all(), [&](std::string_view key, auto& done) {
         const std::string topic(TakePart(key, '@'));
@@ -50,6 +63,10 @@ Result<void> LagMeter::Measure(Context& ctx, Context& reading, metrics::Page& pa
 }
 
 bool LagMeter::IsConsumed(const std::string& group, const std::string& topic) const {
+  if (metadata_.topics().FindLiteParent(topic) != nullptr &&
+      CheckLiteGroup(metadata_, group, topic).has_value()) {
+    return false;
+  }
   return group != wire::kTransGroup && group != kDrainGroup &&
          metadata_.topics().Find(topic) != nullptr &&
          IsStillConsumed(metadata_.clients(), group, topic);

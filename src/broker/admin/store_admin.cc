@@ -67,6 +67,7 @@ Answer StoreAdmin::CleanExpiredQueues(Context& ctx, Request& request) {
 Answer StoreAdmin::CleanUnusedTopics(Context& ctx, Request& request) {
   for (const std::string& topic : store_.Topics()) {
     if (metadata_.topics().Find(topic) != nullptr || metadata_.topics().IsSystem(topic)) continue;
+    if (metadata_.topics().IsLightQueue(topic)) continue;
     RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
     if (metadata_.topics().IsKnown(topic)) continue;  // A send has made it meanwhile.
     RMQ_TRY(change.DeleteTopic(ctx, topic, {}));

@@ -5,14 +5,19 @@
 #include <algorithm>
 
 #include "broker/admin/lag_scope.h"
+#include "broker/admin/lite_lag.h"
 #include "broker/admin/store_times.h"
 #include "wire/from_chars.h"
+#include "wire/light_queues.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
 
 constexpr size_t kMostGoneRows = 10'000;
+constexpr size_t kSurveyedLiteTopics = 10;
+// Measuring the lag in lite topics takes at most one part in so many of the time.
+constexpr int kLiteMeasureShare = 50;
 constexpr size_t kFewestTimeReads = 16;
 constexpr size_t kMostTimeReads = 2000;
 constexpr milliseconds kTimeForTimeReads{3};
@@ -70,6 +75,7 @@ void KeepOldestTimes(const wire::SurveyedGroup& before, wire::SurveyedGroup& now
 
 wire::BrokerSurvey Surveyor::Survey(Context& ctx, std::string_view since) {
   if (life_.empty()) life_ = fmt::format("{:x}-{:x}:", self_.now().ms, ctx.Now().ns);
+  if (ctx.Now() >= next_lite_measure_) MeasureLiteGroups(ctx);
   if (!reading_) {
     Look();
     reading_ = true;
@@ -88,6 +94,33 @@ wire::BrokerSurvey Surveyor::Glance(std::string_view since) {
   if (life_.empty()) life_ = fmt::format("{:x}:", self_.runtime.clock().Now().ns);
   if (!reading_) Look();
   return Changes(since);
+}
+
+void Surveyor::MeasureLiteGroups(Context& ctx) {
+  const Tick begun = ctx.Now();
+  next_lite_measure_ = kNever;
+  std::map<std::string, wire::SurveyedLite> measured;
+  for (const BoundGroup& group : BoundGroups(metadata_, "")) {
+    const std::string& parent = group.settings.parent;
+    LiteLag lag =
+        MeasureLiteLag(ctx, store_, metadata_, group, kSurveyedLiteTopics).value_or(LiteLag());
+    for (wire::LiteLagInfo& one : lag.deepest) {
+      one.earliest_unconsumed_timestamp = StoreTimeAt(
+          ctx, store_, wire::LiteQueueName(parent, one.lite_topic), 0, {one.consumer_offset});
+    }
+    wire::SurveyedLite& row = measured[group.name] = {.parent = parent,
+                                                      .topic_count = lag.topic_count,
+                                                      .lag = lag.lag,
+                                                      .end_sum = lag.end_sum,
+                                                      .deepest = std::move(lag.deepest)};
+    const auto subscribers = metadata_.lite_subscriptions().all().find(group.name);
+    if (subscribers == metadata_.lite_subscriptions().all().end()) continue;
+    for (const auto& [client_id, topics] : subscribers->second.topics) {
+      row.subscription_count += std::ssize(topics);
+    }
+  }
+  if (ctx.Check().has_value()) lite_ = std::move(measured);
+  next_lite_measure_ = begun + (ctx.Now() - begun) * kLiteMeasureShare;
 }
 
 void Surveyor::Look() {
@@ -165,7 +198,13 @@ void Surveyor::LookAtGroup(const std::string& name, const std::set<std::string>&
                           .retry_policy = settings.group_retry_policy,
                           .attributes = settings.attributes};
   const ConsumerGroup* online = metadata_.clients().FindConsumers(name);
+  if (const auto bound = wire::LiteGroup::Of(settings.attributes)) {
+    const auto measured = lite_.find(name);
+    row.lite =
+        measured == lite_.end() ? wire::SurveyedLite{.parent = bound->parent} : measured->second;
+  }
   const auto add = [&](const std::string& topic) {
+    if (row.lite.has_value() && row.lite->parent == topic) return;
     const wire::TopicConfig* config = metadata_.topics().Find(topic);
     if (config == nullptr || row.progress.contains(topic)) return;
     row.progress.emplace(topic, ProgressOf(name, *config, online));

@@ -51,6 +51,7 @@ class Surveyor {
     int64_t offset = 0;
   };
 
+  void MeasureLiteGroups(Context& ctx);
   void Look();
   void LookAtTopic(const std::string& name, const wire::TopicConfig& config,
                    Known<wire::SurveyedTopic>& known);
@@ -77,6 +78,8 @@ class Surveyor {
   Table<wire::SurveyedGroup> groups_;
   std::vector<Wanted> wanted_first_;  // of each group, the queue in which most waits
   std::vector<Wanted> wanted_later_;
+  std::map<std::string, wire::SurveyedLite> lite_;  // by group
+  Tick next_lite_measure_;
   size_t read_count_ = 0;
   bool reading_ = false;  // the tables stand still meanwhile
 };

@@ -55,6 +55,29 @@ Result<void> CheckMessageType(const BrokerConfig& config, const Attributes& chan
   return wire::CheckNewMessageType(type->second, config.enable_mixed_message_type);
 }
 
+// RETAIN-16, LITE-9. A topic keeps a value that it has had before.
+Result<void> CheckTimes(const BrokerConfig& config, const wire::TopicConfig* before,
+                        const wire::TopicConfig& topic) {
+  const milliseconds reserved = wire::ReserveTimeOf(topic.attributes);
+  if (reserved > hours(config.file_reserved_time_hours) &&
+      (before == nullptr || reserved != wire::ReserveTimeOf(before->attributes))) {
+    return Fail(
+        ErrorCode::kInvalidArgument,
+        fmt::format("topic {}: reserve.time={} is longer than this broker's "
+                    "fileReservedTime of {} hours. All topics share one log, so none can "
+                    "be kept longer than the others: raise fileReservedTime",
+                    topic.topic_name, topic.attributes.at(std::string(wire::kAttributeReserveTime)),
+                    config.file_reserved_time_hours));
+  }
+  const auto expiration = topic.attributes.find(std::string(wire::kAttributeLiteExpiration));
+  if (expiration == topic.attributes.end() || !wire::IsLiteParent(topic.attributes)) return {};
+  const int64_t count = wire::NumberOfAttribute(expiration->second).value_or(0);
+  if (count >= -1 && count <= wire::kLongestLiteExpirationMinutes) return {};
+  return Fail(ErrorCode::kInvalidArgument,
+              fmt::format("topic {}: lite.topic.expiration={}: must be -1 to {} minutes",
+                          topic.topic_name, count, wire::kLongestLiteExpirationMinutes));
+}
+
 Answer InvalidParameter(Request& request, const Error& error) {
   RMQ_REACHED("broker: an impossible topic is refused");
   return request.Refuse(ResponseCode::kInvalidParameter, error.message());
@@ -94,7 +117,8 @@ Answer TopicAdmin::PutTopics(Context& ctx, Request& request,
     const wire::TopicConfig* before = found.has_value() ? &*found : nullptr;
     const Attributes changes = topic.attributes;
     RMQ_TRY(topic.attributes, ChangedAttributes(kTopicAttributes, before, changes));
-    const Result<void> creatable = CheckCreatable(topics_, before, topic);
+    Result<void> creatable = CheckCreatable(topics_, before, topic);
+    if (creatable.has_value()) creatable = CheckTimes(self_.config, before, topic);
     if (!creatable.has_value()) return InvalidParameter(request, creatable.error());
     NoteIdleAttributes(self_.runtime.log(), kTopicAttributes, "topic " + topic.topic_name, changes,
                        remark);
@@ -130,18 +154,36 @@ Answer TopicAdmin::UpdateTopicList(Context& ctx, Request& request) {
 
 Answer TopicAdmin::DeleteTopic(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::DeleteTopicRequestHeader>());
-  if (header.topic.empty()) {
-    return request.Refuse(ResponseCode::kInvalidParameter, "The specified topic is blank.");
+  return DeleteTopics(ctx, request, {header.topic});
+}
+
+Answer TopicAdmin::DeleteTopicList(Context& ctx, Request& request) {
+  RMQ_TRY(const auto body, request.DecodeJson<wire::DeleteTopicListRequestBody>());
+  if (body.topic_list.empty()) {
+    return request.Refuse(ResponseCode::kInvalidParameter, "topicList is empty");
   }
-  if (topics_.IsSystem(header.topic)) {
-    RMQ_REACHED("broker: a system topic is to be deleted");
-    return request.Refuse(
-        ResponseCode::kInvalidParameter,
-        fmt::format("The topic[{}] is conflict with system topic.", header.topic));
+  return DeleteTopics(ctx, request, {body.topic_list.begin(), body.topic_list.end()});
+}
+
+// A name that is refused keeps all from being deleted.
+Answer TopicAdmin::DeleteTopics(Context& ctx, Request& request,
+                                const std::set<std::string>& topics) {
+  for (const std::string& topic : topics) {
+    if (topic.empty()) {
+      return request.Refuse(ResponseCode::kInvalidParameter, "The specified topic is blank.");
+    }
+    if (topics_.IsSystem(topic)) {
+      RMQ_REACHED("broker: a system topic is to be deleted");
+      return request.Refuse(ResponseCode::kInvalidParameter,
+                            fmt::format("The topic[{}] is conflict with system topic.", topic));
+    }
   }
   RMQ_TRY(OperatorChange change, changes_.Begin(ctx));
   RMQ_TRY(const std::string broker, catalog_.BrokerOf(request));
-  RMQ_TRY(catalog_.Commit(ctx, change, {DeletionOfTopic(broker, header.topic)}));
+  std::vector<CatalogEntry> entries;
+  entries.reserve(topics.size());
+  for (const std::string& topic : topics) entries.push_back(DeletionOfTopic(broker, topic));
+  RMQ_TRY(catalog_.Commit(ctx, change, std::move(entries)));
   return request.Ok();
 }
 
@@ -182,7 +224,7 @@ Answer TopicAdmin::ReadTopicConfig(Request& request) {
 
 Answer TopicAdmin::CountTopic(Context& ctx, Request& request) {
   RMQ_TRY(const auto header, request.Decode<wire::GetTopicStatsInfoRequestHeader>());
-  const wire::TopicConfig* topic = topics_.Find(header.topic);
+  const wire::TopicConfig* topic = topics_.FindReadable(header.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist", header.topic));

@@ -2,6 +2,8 @@
 // spec/wire/broker-admin.md.
 #pragma once
 
+#include <set>
+#include <string>
 #include <vector>
 
 #include "broker/catalog/catalog.h"
@@ -29,6 +31,7 @@ class TopicAdmin {
   Answer UpdateTopic(Context& ctx, Request& request);      // 17
   Answer UpdateTopicList(Context& ctx, Request& request);  // 18
   Answer DeleteTopic(Context& ctx, Request& request);      // 215
+  Answer DeleteTopicList(Context& ctx, Request& request);  // 5002
   Answer ListTopicConfigs(Request& request);               // 21
   Answer ReadTopicConfig(Request& request);                // 351
   Answer CountTopic(Context& ctx, Request& request);       // 202, topicStatus
@@ -36,6 +39,7 @@ class TopicAdmin {
 
  private:
   Answer PutTopics(Context& ctx, Request& request, std::vector<wire::TopicConfig> topics);
+  Answer DeleteTopics(Context& ctx, Request& request, const std::set<std::string>& topics);
   void WarnOfUnreadQueues(const std::vector<wire::TopicConfig>& shrunk);
 
   const LocalBroker& self_;

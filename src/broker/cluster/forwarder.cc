@@ -40,6 +40,7 @@ bool StoresMessage(RequestCode code) {
 
 bool IsLongPoll(const RemotingCommand& request) {
   return IsPull(request) || request.request_code() == RequestCode::kPopMessage ||
+         request.request_code() == RequestCode::kPopLiteMessage ||
          request.request_code() == RequestCode::kNotification;
 }
 

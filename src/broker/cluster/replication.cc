@@ -447,6 +447,17 @@ void Replication::DescribeHistory(std::map<std::string, std::string>& facts) con
   if (dledger_ != nullptr) facts["dLegerVotedFor"] = node_.state.voted_for;
 }
 
+Result<void> Replication::AwaitMajority(Context& ctx, CommitLogOffset end) {
+  if (config_.ha.elects()) return {};
+  const auto has_it = [&](const auto& named) {
+    return named.second.end >= end && !named.second.IsSilent(ctx.Now());
+  };
+  while (1 + std::ranges::count_if(node_.replicas.all(), has_it) <= config_.total_replicas / 2) {
+    RMQ_TRY(node_.replicas.AwaitUpdate(ctx));
+  }
+  return {};
+}
+
 bool Replication::LogMayDiverge() const {
   return !config_.ha.elects() && !node_.leads && !follows_master() && has_had_replicas() &&
          node_.state.term > node_.state.epochs.back().term;

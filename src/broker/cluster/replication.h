@@ -44,6 +44,8 @@ class Replication final : private ha::Host {
   void AwaitSlaves(Context& ctx, CommitLogOffset end) {
     if (!config_.ha.elects()) static_cast<void>(node_.replicas.AwaitCopies(ctx, end));
   }
+  // BROKER-139: returns when a majority of totalReplicas has the log up to `end`. Fails with `ctx`.
+  Result<void> AwaitMajority(Context& ctx, CommitLogOffset end);
   // HA-110: from now on this member hands the leadership to any other that can take it.
   void BeginStopping() { node_.is_stopping = true; }
   bool is_stopping() const { return node_.is_stopping; }

@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/marks.h"
+#include "wire/light_queues.h"
 
 namespace rmq::broker {
 namespace {
@@ -37,6 +38,10 @@ Result<void> OperatorChange::DeleteTopic(Context& ctx, const std::string& topic,
   beside.push_back(topics.Encode({.remove = {topic}}));
   beside.push_back(metadata.offsets().Encode({.remove_topic = topic}));
   beside.push_back(metadata.leases().Forgetting({{.topic = topic}}));
+  // LITE-9: its lite topics are hidden at once, and expire later.
+  if (!owner_.store_.LightQueues(wire::LiteQueueName(topic, ""), "", 1).empty()) {
+    beside.push_back(metadata.floors().Encode({.topics = {topic}}));
+  }
   const MetadataLog::Outcome outcome =
       metadata.log().Begin(std::move(beside), Flush::kSync,
                            [&topics, topic](const Result<void>&) { topics.EndDeletion(topic); });

@@ -17,6 +17,10 @@ Result<void> CheckAttribute(std::span<const KnownAttribute> known, std::string_v
     return Fail(ErrorCode::kInvalidArgument, fmt::format("unsupported key: {}", key));
   }
   if (wire::CanBe(*attribute, value)) return {};
+  if (attribute->kind != wire::AttributeKind::kOneOf) {
+    return Fail(ErrorCode::kInvalidArgument,
+                fmt::format("{}={}: must be {}", key, value, wire::DescribeValues(*attribute)));
+  }
   return Fail(ErrorCode::kInvalidArgument, fmt::format("value is not in set: {}={}: [{}]", key,
                                                        value, fmt::join(attribute->values, ", ")));
 }
@@ -28,8 +32,7 @@ std::unexpected<Error> WrongFormat(std::string_view change) {
 }  // namespace
 
 int64_t ReserveHoursOf(const Attributes& attributes) {
-  const auto found = attributes.find(std::string(wire::kAttributeReserveTime));
-  return found == attributes.end() ? 0 : wire::NumberOfAttribute(found->second).value_or(0);
+  return std::chrono::ceil<hours>(wire::ReserveTimeOf(attributes)).count();
 }
 
 void NoteIdleAttributes(runtime::Log& log, std::span<const KnownAttribute> known,
@@ -46,7 +49,9 @@ Result<Attributes> ParseAttributeChanges(std::string_view changes) {
   while (!changes.empty()) {
     const std::string_view change = TakePart(changes, ',');
     const size_t equals = change.find('=');
-    if (change.starts_with('+') && equals == change.npos) return WrongFormat(change);
+    // Only its presence counts, and Apache's mqadmin sends it without a value.
+    const bool is_flag = change.substr(change.empty() ? 0 : 1) == wire::kAttributeLiteWildcard;
+    if (change.starts_with('+') && equals == change.npos && !is_flag) return WrongFormat(change);
     const std::string_view value = equals == change.npos ? "" : change.substr(equals + 1);
     parsed.insert_or_assign(std::string(change.substr(0, equals)), std::string(value));
   }

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
 #include <span>
 #include <string>
 #include <string_view>
@@ -17,9 +16,9 @@ using wire::kGroupAttributes;
 using wire::KnownAttribute;
 using wire::kTopicAttributes;
 
-using Attributes = std::map<std::string, std::string>;
+using wire::Attributes;
 
-// 0 if a topic with these attributes has none.
+// Rounded up; 0 if a topic with these attributes has none.
 int64_t ReserveHoursOf(const Attributes& attributes);
 
 // Warns of each attribute without effect that `changes` set for `owner`, such as "topic orders".

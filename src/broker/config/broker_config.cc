@@ -26,6 +26,7 @@ store::StoreOptions BrokerConfig::ToStoreOptions(int64_t machine_memory) const {
   options.index_entry_count = static_cast<uint32_t>(max_index_num);
   options.index_enabled = message_index_enable;
   options.append_property_crc = append_property_crc;
+  options.multi_dispatch = has_light_queues();
   options.flush_disk_type = flush_mode_of_store();
   options.flush_interval = milliseconds(flush_interval_commit_log_ms);
   options.sync_flush_timeout = milliseconds(sync_flush_timeout_ms);
@@ -262,6 +263,15 @@ void AddSendKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add(
       "storeReplyMessageEnable", c.store_reply_message_enable, kLive,
       "Stores the replies of request-reply messaging, besides passing them to the requester.");
+  schema.Add("maxDedupMessages", c.max_dedup_messages, kLive,
+             "The most sends that the broker remembers for all topics with a dedup.window. Each "
+             "takes 40 bytes of memory.",
+             {.min = 1});
+  schema.Add("maxDedupScanBytes", c.max_dedup_scan_bytes, kLive,
+             {"How much of the end of the CommitLog a new master reads, to learn the recent sends "
+              "to topics with a dedup.window.",
+              "bytes"},
+             {.min = 0});
 }
 
 void AddConsumeKeys(ConfigSchema& schema, BrokerConfig& c) {
@@ -347,6 +357,31 @@ void AddPopKeys(ConfigSchema& schema, BrokerConfig& c) {
       "popMaxPendingPerGroup", c.pop_max_pending_per_group, kLive,
       "The most popped messages that one consumer group may leave unacknowledged in one topic.",
       {.min = 1});
+}
+
+void AddLiteKeys(ConfigSchema& schema, BrokerConfig& c) {
+  schema.BeginSection("Lite topics and light queues");
+  schema.Add("enableLmq", c.enable_lmq, kAtStart,
+             "Serves light queues: topics and groups whose names begin with %LMQ%. It needs "
+             "enableMultiDispatch. Lite topics work without either.");
+  schema.Add("enableMultiDispatch", c.enable_multi_dispatch, kAtStart,
+             "Puts a message into the light queues that its property INNER_MULTI_DISPATCH names. "
+             "It needs enableLmq.");
+  schema.Add("enableLmqQuota", c.enable_lmq_quota, kLive,
+             "Refuses a send that would make more light queues than maxLmqConsumeQueueNum.");
+  schema.Add("maxLmqConsumeQueueNum", c.max_lmq_count, kLive,
+             "The most light queues and lite topics, if enableLmqQuota is on.", {.min = 0});
+  schema.Add("maxLiteSubscriptionCount", c.max_lite_subscription_count, kLive,
+             "The most subscriptions to lite topics, of all clients together.", {.min = 0});
+  schema.Add("liteSubscriptionCheckTimeoutMills", c.lite_subscription_timeout_ms, kLive,
+             {"A lite consumer that is silent for this long loses its subscriptions.", "ms"},
+             {.min = 1, .max = kLongestMs});
+  schema.Add("liteTtlCheckInterval", c.lite_ttl_check_interval_ms, kLive,
+             {"How often the broker looks for lite topics that have expired.", "ms"},
+             {.min = 1, .max = kLongestMs});
+  schema.Add("minLiteTTl", c.min_lite_ttl_ms, kLive,
+             {"No lite topic expires sooner than this after its last message.", "ms"},
+             {.min = 0, .max = kLongestMs});
 }
 
 void AddRegistrationKeys(ConfigSchema& schema, BrokerConfig& c) {
@@ -540,7 +575,10 @@ void AddRetentionKeys(ConfigSchema& schema, BrokerConfig& c) {
   schema.Add("cleanFileForciblyEnable", c.clean_file_forcibly_enable, c.followers.retention,
              "Allows deleting files that have not expired, above diskSpaceCleanForciblyRatio.");
   schema.Add("cleanResourceInterval", c.clean_resource_interval_ms, c.followers.retention,
-             {"How often the broker looks for files to delete.", "ms"}, {.min = 1});
+             {"How often the broker looks for files to delete, and for messages beyond the "
+              "reserve.time of their topic.",
+              "ms"},
+             {.min = 1});
   schema.Add("deleteFileBatchMax", c.delete_file_batch_max, c.followers.retention,
              "The most CommitLog files that are deleted in one round.", {.min = 1});
   schema.Add("deleteCommitLogFilesInterval", c.delete_commit_log_files_interval_ms,
@@ -573,7 +611,7 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
              {.fault = FaultOfSlave});
   schema.Add("maxLogFormat", o.max_log_format, kAtStart,
              "The newest format of records that this broker's group may write. Format 3 is that of "
-             "release 0.2. Format 4 adds a checksum of 16 bytes to each record.",
+             "release 0.2. Format 4 adds a checksum of 16 bytes to each record, and light queues.",
              {.min = store::kOldestLogFormat, .max = store::kNewestLogFormat});
   schema.Add("retiredReplicaIds", o.retired_ids, kLive,
              "The ids of slaves that are gone for good, separated by commas. The master stops "
@@ -597,6 +635,11 @@ void AddReplicationKeys(ConfigSchema& schema, BrokerConfig& c) {
       {.min = 1});
   schema.Add("slaveReadEnable", c.slave_read_enable, kLive,
              "Redirects consumers that read old messages from the disk to a slave.");
+  schema.Add("lockInStrictMode", c.lock_in_strict_mode, kLive,
+             "A master grants or renews the lock of a queue only if a majority of totalReplicas "
+             "has it. An elected leader's locks are committed in any case.");
+  schema.Add("totalReplicas", c.total_replicas, kLive,
+             "The number of brokers in this group, for lockInStrictMode.", {.min = 1});
   schema.Add("haFlowControlEnable", o.flow_control, kLive,
              "Limits replication to maxHaTransferByteInSecond.");
   schema.Add(
@@ -718,6 +761,7 @@ void AddBrokerKeys(ConfigSchema& schema, BrokerConfig& config) {
   AddSendKeys(schema, config);
   AddConsumeKeys(schema, config);
   AddPopKeys(schema, config);
+  AddLiteKeys(schema, config);
   AddRegistrationKeys(schema, config);
   AddTransactionKeys(schema, config);
   AddTimerKeys(schema, config);

@@ -81,6 +81,16 @@ struct BrokerConfig {
   int64_t pop_max_pending = 5'000'000;            // popMaxPending, ours
   int64_t pop_max_pending_per_group = 1'000'000;  // popMaxPendingPerGroup, ours
 
+  // Light queues and lite topics
+  bool enable_lmq = false;
+  bool enable_multi_dispatch = false;
+  bool enable_lmq_quota = false;
+  int32_t max_lmq_count = 20'000;  // maxLmqConsumeQueueNum
+  int64_t max_lite_subscription_count = 100'000;
+  int64_t lite_subscription_timeout_ms = 180'000;  // liteSubscriptionCheckTimeoutMills
+  int64_t lite_ttl_check_interval_ms = 120'000;
+  int64_t min_lite_ttl_ms = 900'000;
+
   // Cycles
   int32_t register_name_server_period_ms = 30'000;
   int32_t register_broker_timeout_ms = 24'000;
@@ -147,6 +157,8 @@ struct BrokerConfig {
   // Replicas
   ha::Options ha;
   bool slave_read_enable = false;
+  bool lock_in_strict_mode = false;
+  int32_t total_replicas = 1;
   int32_t shutdown_forward_ms = 0;  // shutdownForwardMillis, ours
 
   // Told when their keys change while the broker runs; connected by RunBroker.
@@ -168,6 +180,8 @@ struct BrokerConfig {
 
   // Our own keys, not Apache's.
   int32_t max_held_pulls = 1'000'000;         // maxHeldPulls
+  int32_t max_dedup_messages = 1'000'000;     // maxDedupMessages
+  int64_t max_dedup_scan_bytes = 256 << 20;   // maxDedupScanBytes
   int64_t max_memory_bytes = 0;               // maxMemoryBytes
   int32_t max_cold_reads = 64;                // maxColdReads
   int32_t max_due_at_once = 2000;             // maxDueAtOnce
@@ -192,6 +206,8 @@ struct BrokerConfig {
 
   bool readable() const { return (broker_permission & 4) != 0; }
   bool writable() const { return (broker_permission & 2) != 0; }
+  // LITE-1: beside those of lite topics, which need no key.
+  bool has_light_queues() const { return enable_lmq && enable_multi_dispatch; }
   // It begins as one, at least.
   bool is_replica() const { return ha.elects() || ha.role == ha::kSlave; }
   bool sync_flush() const { return flush_disk_type == kSyncFlush; }

@@ -21,7 +21,6 @@ constexpr std::string_view kNoActingMaster =
     "failover";
 constexpr std::string_view kNoRocksDb =
     "this broker has no RocksDB, and can't read what Apache's broker has stored there";
-constexpr std::string_view kNoLightQueues = "this broker has no light message queues (LMQ)";
 constexpr std::string_view kNoTimerPause = "this broker can't pause its timed messages";
 constexpr std::string_view kOneIndexSwitch = "messageIndexEnable turns this broker's index off";
 
@@ -32,8 +31,6 @@ constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
     {"enableSlaveActingMaster", kBool, "false", kNoActingMaster},
     {"duplicationEnable", kBool, "false",
      "this broker replicates by brokerRole, DLedger or controller mode only"},
-    {"lockInStrictMode", kBool, "false",
-     "this broker grants queue locks without asking a majority of its replicas"},
 
     {"configManagerVersion", kString, "v1", kNoRocksDb},
     {"indexRocksDBEnable", kBool, "false", kNoRocksDb},
@@ -64,9 +61,6 @@ constexpr auto kUnsupportedKeys = std::to_array<UnsupportedKey>({
      "recallMessageEnable turns this broker's recall off"},
     {"timerStopDequeue", kBool, "false", kNoTimerPause},
     {"timerStopEnqueue", kBool, "false", kNoTimerPause},
-
-    {"enableLmq", kBool, "false", kNoLightQueues},
-    {"enableMultiDispatch", kBool, "false", kNoLightQueues},
 });
 
 }  // namespace

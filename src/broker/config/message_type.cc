@@ -15,6 +15,7 @@ MessageType TypeByName(std::string_view name) {
       name == wire::kPropertyTimerDelayMs || name == wire::kPropertyTimerDeliverMs) {
     return MessageType::kDelay;
   }
+  if (name == wire::kPropertyLiteTopic) return MessageType::kLite;
   if (name == wire::kPropertyShardingKey) return MessageType::kFifo;
   return name == wire::kPropertyPriority ? MessageType::kPriority : MessageType::kNormal;
 }
@@ -33,12 +34,15 @@ MessageType TypeOfMessage(std::string_view properties, bool in_transaction) {
 }
 
 std::string_view NameOf(MessageType type) {
-  constexpr std::string_view kNames[] = {"NORMAL", "PRIORITY", "FIFO", "DELAY", "TRANSACTION"};
+  constexpr std::string_view kNames[] = {"NORMAL", "PRIORITY", "FIFO",
+                                         "DELAY",  "LITE",     "TRANSACTION"};
   return kNames[static_cast<size_t>(type)];
 }
 
 bool AsksForDelay(wire::PropertiesView properties) {
-  return TypeByProperties(properties) == MessageType::kDelay;
+  return std::ranges::any_of(properties, [](const wire::Property& property) {
+    return TypeByName(property.name) == MessageType::kDelay;
+  });
 }
 
 std::string WhyTypeIsRefused(const wire::TopicConfig& topic, std::string_view properties,

@@ -10,7 +10,7 @@
 
 namespace rmq::broker {
 
-enum class MessageType : uint8_t { kNormal, kPriority, kFifo, kDelay, kTransaction };
+enum class MessageType : uint8_t { kNormal, kPriority, kFifo, kDelay, kLite, kTransaction };
 
 // Of a message that is several, the last of the list.
 MessageType TypeOfMessage(std::string_view properties, bool in_transaction);

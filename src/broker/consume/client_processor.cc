@@ -18,6 +18,8 @@ using wire::ResponseCode;
 namespace {
 
 constexpr seconds kLockTimeout{5};
+// Java's consumers wait one second for their locks.
+constexpr milliseconds kMajorityTimeout{800};
 
 bool WantsFilterServers(const wire::HeartbeatData& heartbeat) {
   return std::ranges::any_of(heartbeat.consumer_data_set, [](const wire::ConsumerData& consumer) {
@@ -163,17 +165,22 @@ Answer ClientProcessor::LockQueues(Request& request) {
   Answer renewed = answer(request);
   std::optional<TableChange> grant =
       metadata_.queue_locks().Grant(body->consumer_group, body->client_id, body->mq_set);
-  if (!grant.has_value()) return renewed;
+  if (!grant.has_value() && !self_.config.lock_in_strict_mode) return renewed;
   if (const Result<void> room = metadata_.log().CheckRoom(); !room.has_value()) {
     return RefuseFor(request, room.error());
   }
-  const MetadataLog::Outcome outcome = metadata_.log().Begin({*std::move(grant)}, Flush::kSync);
-  return dispatcher_.InFiber(std::move(request), kLockTimeout,
-                             [answer, outcome](Context& ctx, Request& own) -> Answer {
-                               // After a failure it gets the queues that it holds.
-                               static_cast<void>(MetadataLog::Await(ctx, outcome));
-                               return answer(own);
-                             });
+  const MetadataLog::Outcome outcome =
+      grant.has_value() ? metadata_.log().Begin({*std::move(grant)}, Flush::kSync) : nullptr;
+  return dispatcher_.InFiber(
+      std::move(request), kLockTimeout, [this, answer, outcome](Context& ctx, Request& own) {
+        // After a failure it gets the queues that it holds.
+        if (outcome != nullptr) static_cast<void>(MetadataLog::Await(ctx, outcome));
+        if (!self_.config.lock_in_strict_mode) return answer(own);
+        Context briefly = ctx.WithTimeout(kMajorityTimeout);
+        const bool has_majority =
+            replication_.AwaitMajority(briefly, metadata_.log().applied_offset()).has_value();
+        return has_majority ? answer(own) : Answer(own.OkWithJson(wire::LockBatchResponseBody{}));
+      });
 }
 
 Answer ClientProcessor::UnlockQueues(Request& request) {

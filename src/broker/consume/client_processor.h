@@ -18,10 +18,12 @@ namespace rmq::broker {
 class ClientProcessor {
  public:
   ClientProcessor(const LocalBroker& self, Metadata& metadata, TableChanges& changes,
-                  FilterServers& filter_servers, Guard& guard, remoting::Dispatcher& dispatcher)
+                  Replication& replication, FilterServers& filter_servers, Guard& guard,
+                  remoting::Dispatcher& dispatcher)
       : self_(self),
         metadata_(metadata),
         changes_(changes),
+        replication_(replication),
         filter_servers_(filter_servers),
         guard_(guard),
         dispatcher_(dispatcher) {}
@@ -42,6 +44,7 @@ class ClientProcessor {
   const LocalBroker& self_;
   Metadata& metadata_;
   TableChanges& changes_;
+  Replication& replication_;
   FilterServers& filter_servers_;
   Guard& guard_;
   remoting::Dispatcher& dispatcher_;

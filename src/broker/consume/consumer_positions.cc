@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/marks.h"
+#include "wire/name_rules.h"
 
 namespace rmq::broker {
 namespace {
@@ -50,6 +51,8 @@ Result<void> ConsumerPositions::Commit(const QueueReader& reader, int64_t offset
   const Tick now = clock_.Now();
   if (offsets_.IgnoresCommits(group, topic, queue_id, by_operator, now)) return {};
   const int64_t max = store_.MaxOffset(topic, queue_id).value_or(QueueOffset{}).value;
+  // Any name is that of a light queue: offsets for all of them would fill the memory.
+  if (max == 0 && offset == 0 && wire::IsLmq(topic)) return {};
   if (offset < 0 || offset > max) {
     return Fail(ErrorCode::kInvalidArgument,
                 fmt::format("offset {} of {} queue {} is outside of 0 to {}", offset, topic,

@@ -7,6 +7,7 @@
 #include "base/marks.h"
 #include "store/first_behind.h"
 #include "wire/inspection.h"
+#include "wire/light_queues.h"
 #include "wire/offset_headers.h"
 
 namespace rmq::broker {
@@ -79,7 +80,7 @@ Answer OffsetProcessor::UpdateConsumerOffset(Request& request) {
     return request.Refuse(ResponseCode::kSubscriptionGroupNotExist,
                           fmt::format("Group {} not exist!", header.consumer_group));
   }
-  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
+  const wire::TopicConfig* topic = metadata_.topics().FindReadable(header.topic);
   if (topic == nullptr) {
     RMQ_REACHED("broker: a commit for an unknown topic");
     return request.Refuse(ResponseCode::kTopicNotExist,
@@ -136,7 +137,11 @@ Answer OffsetProcessor::GetMinOffset(Request& request) {
 }
 
 Answer OffsetProcessor::SearchOffset(Context& ctx, Request& request) {
-  RMQ_TRY(const auto header, request.Decode<wire::SearchOffsetRequestHeader>());
+  RMQ_TRY(auto header, request.Decode<wire::SearchOffsetRequestHeader>());
+  if (!header.lite_topic.empty()) {
+    header.topic = wire::LiteQueueName(header.topic, header.lite_topic);
+    header.queue_id = 0;
+  }
   const auto boundary = header.boundary_type == wire::BoundaryType::kUpper
                             ? store::TimeBoundary::kUpper
                             : store::TimeBoundary::kLower;

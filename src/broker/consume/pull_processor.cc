@@ -6,6 +6,7 @@
 
 #include "base/marks.h"
 #include "remoting/line.h"
+#include "wire/light_queues.h"
 #include "wire/record_checksum.h"
 
 namespace rmq::broker {
@@ -131,6 +132,10 @@ Answer PullProcessor::HandlePull(Request& request) {
   auto header = request.Decode<wire::PullMessageRequestHeader>();
   RMQ_SOMETIMES("broker: a pull can't be read", !header.has_value());
   RMQ_TRY(header);
+  if (!header->lite_topic.empty()) {
+    header->topic = wire::LiteQueueName(header->topic, header->lite_topic);
+    header->queue_id = 0;
+  }
   PullRequest pull{.request = std::move(request), .header = std::move(*header)};
   pull.may_suspend = (pull.header.sys_flag & wire::kPullSuspendsFlag) != 0;
   if (!Check(pull) || !CheckSubscription(pull) || FollowsReset(pull) || TakeBack(pull)) {
@@ -150,7 +155,7 @@ Answer PullProcessor::HandlePull(Request& request) {
 void PullProcessor::Resume(PullRequest pull) {
   pull.request.Resumed(self_.runtime.clock().Now());
   // Sends its reader to the begin of the topic's next life (BROKER-15).
-  if (metadata_.topics().Find(pull.header.topic) == nullptr) return Pull(std::move(pull));
+  if (metadata_.topics().FindReadable(pull.header.topic) == nullptr) return Pull(std::move(pull));
   if (self_.role.master() &&
       metadata_.groups().FindAdmitted(pull.header.consumer_group) == nullptr) {
     return Refuse(pull, ResponseCode::kSubscriptionGroupNotExist, "the group has been deleted");
@@ -192,7 +197,7 @@ bool PullProcessor::Check(PullRequest& pull) {
     return refuse(ResponseCode::kNoPermission,
                   fmt::format("subscription group no permission, {}", header.consumer_group));
   }
-  const wire::TopicConfig* topic = metadata_.topics().Find(header.topic);
+  const wire::TopicConfig* topic = metadata_.topics().FindReadable(header.topic);
   if (topic == nullptr) {
     RMQ_REACHED("broker: a pull from an unknown topic");
     return refuse(ResponseCode::kTopicNotExist,

@@ -25,33 +25,37 @@ std::multimap<std::string_view, std::string_view> WantOldMessages(const ClientTa
 }  // namespace
 
 void UnreadAlarm::Expiring(const store::Expiry& expiry) {
+  Going(expiry.forced ? Cause{DropReason::kDeletedUnread, "the disk is nearly full"}
+                      : Cause{DropReason::kExpiredUnread, "fileReservedTime is over"},
+        expiry.queues);
+}
+
+void UnreadAlarm::Going(const Cause& cause, std::span<const store::Expiry::Queue> queues) {
   const auto newcomers = WantOldMessages(clients_);
-  for (const store::Expiry::Queue& queue : expiry.queues) {
+  for (const store::Expiry::Queue& queue : queues) {
     for (const auto& [group, offsets] : offsets_.OfTopic(queue.topic)) {
       const auto committed = offsets->find(queue.queue_id);
       if (committed == offsets->end() || group == kDrainGroup) continue;
-      Lost(expiry, queue, group, QueueOffset{committed->second});
+      Lost(cause, queue, group, QueueOffset{committed->second});
     }
     // Who has just come and has not committed anything yet.
     for (auto [at, end] = newcomers.equal_range(queue.topic); at != end; ++at) {
       if (offsets_.Find(at->second, queue.topic, queue.queue_id).has_value()) continue;
-      Lost(expiry, queue, at->second, queue.old_min);
+      Lost(cause, queue, at->second, queue.old_min);
     }
   }
 }
 
-void UnreadAlarm::Lost(const store::Expiry& expiry, const store::Expiry::Queue& queue,
+void UnreadAlarm::Lost(const Cause& cause, const store::Expiry::Queue& queue,
                        std::string_view group, QueueOffset next) {
   const QueueOffset from = std::max(next, queue.old_min);
   if (from >= queue.new_min) return;
   RMQ_REACHED("broker: unread messages expire");
   const int64_t count = queue.new_min - from;
-  const std::string detail =
-      fmt::format("{}: group {} loses {} unread messages of {} queue {}, offsets {} to {}",
-                  expiry.forced ? "the disk is nearly full" : "fileReservedTime is over", group,
-                  count, queue.topic, queue.queue_id, from.value, queue.new_min.value - 1);
-  dropped_.Report(expiry.forced ? DropReason::kDeletedUnread : DropReason::kExpiredUnread,
-                  {.topic = queue.topic, .detail = detail, .count = count});
+  const std::string detail = fmt::format(
+      "{}: group {} loses {} unread messages of {} queue {}, offsets {} to {}", cause.text, group,
+      count, queue.topic, queue.queue_id, from.value, queue.new_min.value - 1);
+  dropped_.Report(cause.reason, {.topic = queue.topic, .detail = detail, .count = count});
 }
 
 }  // namespace rmq::broker

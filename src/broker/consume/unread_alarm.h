@@ -2,6 +2,7 @@
 // read them: one report for each group and queue (RETAIN-7, museum M10). One executor.
 #pragma once
 
+#include <span>
 #include <string_view>
 
 #include "base/ids.h"
@@ -19,9 +20,15 @@ class UnreadAlarm {
 
   // The store's word that messages are about to go.
   void Expiring(const store::Expiry& expiry);
+  // The same for messages that go for another cause.
+  struct Cause {
+    DropReason reason = DropReason::kExpiredUnread;
+    std::string_view text;
+  };
+  void Going(const Cause& cause, std::span<const store::Expiry::Queue> queues);
 
  private:
-  void Lost(const store::Expiry& expiry, const store::Expiry::Queue& queue, std::string_view group,
+  void Lost(const Cause& cause, const store::Expiry::Queue& queue, std::string_view group,
             QueueOffset next);
 
   DroppedMessages& dropped_;

@@ -70,6 +70,11 @@ class Transactions final : public BackgroundService {
   Answer Resume(Context& ctx, Request& request);  // RESUME_CHECK_HALF_MESSAGE, 323
   Answer Inspect(Request& request) const;         // CONSOLE-31
   int64_t open_count() const { return std::ssize(open_); }
+  // `half` is an offset of the half topic.
+  bool IsOpen(QueueOffset half) const {
+    const auto found = open_.find(half.value);
+    return found != open_.end() && !found->second.ending;
+  }
 
  private:
   struct Half {

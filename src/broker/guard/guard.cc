@@ -253,7 +253,8 @@ std::optional<wire::RemotingCommand> Guard::CheckRate(const wire::RemotingComman
   using enum wire::RequestCode;
   const wire::RequestCode code = request.request_code();
   const bool is_pull = code == kPullMessage || code == kLitePullMessage;
-  const bool reads = is_pull || code == kPopMessage || code == kPeekMessage;
+  const bool reads =
+      is_pull || code == kPopMessage || code == kPopLiteMessage || code == kPeekMessage;
   RequestRates& rates = reads ? pull_rates_ : send_rates_;
   if (rates.empty() || (!reads && !IsSendRequest(code))) return std::nullopt;
   const RequestRule& rule = *FindRule(code);
@@ -313,7 +314,8 @@ void Guard::Admit(remoting::Connection& connection, wire::RequestRun<View>& run)
         needed.group = view.header.consumer_group;
         RMQ_ASSERT(request.ext_fields.Find(rule.group_field) == needed.group);
       }
-      if (last == needed) return std::optional<Denial>();
+      // With light queues the rights depend on each message (LITE-11).
+      if (last == needed && !config_.has_light_queues()) return std::optional<Denial>();
       std::optional<Denial> denial = Authorize(request, caller);
       if (!denial.has_value()) last = needed;
       return denial;

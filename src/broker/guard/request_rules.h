@@ -68,6 +68,16 @@ consteval auto MakeRequestRules() {
       {Code::kBatchAckMessage, kBody, kSub},
       {Code::kChangeMessageInvisibleTime, kLease, kSub, "topic", "consumerGroup"},
 
+      // Lite topics
+      {Code::kPopLiteMessage, kFields, kSub, "topic", "consumerGroup"},
+      {Code::kLiteSubscriptionCtl, kBody, kSub},
+      {Code::kGetBrokerLiteInfo, kCluster, kGet},
+      {Code::kGetParentTopicInfo, kFields, kGet, "topic"},
+      {Code::kGetLiteTopicInfo, kFields, kGet, "parentTopic"},
+      {Code::kGetLiteClientInfo, kFields, kGet, "parentTopic", "group"},
+      {Code::kGetLiteGroupInfo, kFields, kGet, {}, "group"},
+      {Code::kTriggerLiteDispatch, kFields, kUpdate, {}, "group"},
+
       // Offsets
       {Code::kQueryConsumerOffset, kFields, kRead, "topic", "consumerGroup"},
       {Code::kUpdateConsumerOffset, kFields, kSub | kUpdate, "topic", "consumerGroup"},
@@ -93,6 +103,8 @@ consteval auto MakeRequestRules() {
       {Code::kUpdateAndCreateTopic, kFields, kCreate, "topic"},
       {Code::kUpdateAndCreateTopicList, kBody, kCreate},
       {Code::kDeleteTopicInBroker, kFields, kDelete, "topic"},
+      {Code::kDeleteTopicInBrokerList, kBody, kDelete},
+      {Code::kPurgeTopic, kFields, kDelete, "topic"},
       {Code::kGetAllTopicConfig, kAllTopics, kGet | kList},
       {Code::kGetTopicConfig, kFields, kRead | kPub, "topic"},
       {Code::kGetTopicStatsInfo, kFields, kGet, "topic"},
@@ -102,6 +114,10 @@ consteval auto MakeRequestRules() {
       {Code::kUpdateAndCreateSubscriptionGroup, kBody, kCreate},
       {Code::kUpdateAndCreateSubscriptionGroupList, kBody, kCreate},
       {Code::kDeleteSubscriptionGroup, kFields, kDelete, {}, "groupName"},
+      {Code::kDeleteSubscriptionGroupList, kBody, kDelete},
+      {Code::kUpdateAndGetGroupForbidden, kFields, kUpdate, "topic", "group"},
+      {Code::kInvokeBrokerToGetConsumerStatus, kFields, kGet, "topic", "group"},
+      {Code::kQueryCorrectionOffset, kFields, kGet, "topic"},
       {Code::kGetAllSubscriptionGroupConfig, kAllGroups, kGet | kList},
       {Code::kGetSubscriptionGroupConfig, kFields, kRead, {}, "group"},
       {Code::kGetConsumerConnectionList, kFields, kGet, {}, "consumerGroup"},

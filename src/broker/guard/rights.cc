@@ -8,9 +8,13 @@
 #include "base/assert.h"
 #include "base/text.h"
 #include "broker/tables/retry_owner.h"
+#include "wire/admin_headers.h"
 #include "wire/assignment.h"
 #include "wire/client_bodies.h"
 #include "wire/heartbeat_data.h"
+#include "wire/light_queues.h"
+#include "wire/lite_headers.h"
+#include "wire/message_batch.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 #include "wire/pop_headers.h"
@@ -63,6 +67,7 @@ void Rights::RequireOnTopic(std::string_view topic, access::Actions actions,
     return;
   }
   if (wire::IsRetryTopic(topic)) return RequireOnRetryTopic(topic, actions, group);
+  if (wire::IsLiteQueue(topic)) topic = wire::ParentOfLiteQueue(topic);  // LITE-11
   if ((actions & access::kPub) != 0 && IsTraceTopic(topic) && KeepsDefaultRight(topic)) return;
   // ACCESS-5: a consumer that is denied Pub needs its route too.
   if (actions == (access::kPub | access::kSub) && (Decide({kTopic, topic, access::kPub}).allowed ||
@@ -210,10 +215,25 @@ void Rights::RequireFor(const RequestRule& rule, const wire::RemotingCommand& re
       }
     }
   }
+  if (rule.actions == access::kPub && config_.has_light_queues()) RequireOnLightQueues(request);
   if (rule.scope == Scope::kBody) RequireForBody(request, rule.actions);
   if (rule.scope == Scope::kCluster) Require({kCluster, config_.cluster_name, rule.actions});
   if (rule.scope == Scope::kAllTopics) Require({kTopic, access::kEveryName, rule.actions});
   if (rule.scope == Scope::kAllGroups) Require({kGroup, access::kEveryName, rule.actions});
+}
+
+// LITE-11. The body is read as a batch whatever the header says: a header has several ways to.
+void Rights::RequireOnLightQueues(const wire::RemotingCommand& send) {
+  const auto require = [&](std::string_view properties) {
+    for (const std::string& queue : wire::LightQueuesAskedFor("", properties, true)) {
+      if (!wire::IsLiteQueue(queue)) Require({access::ResourceType::kTopic, queue, access::kPub});
+    }
+  };
+  for (const std::string_view field : {"i", "properties"}) {
+    require(send.ext_fields.Find(field).value_or(""));
+  }
+  wire::BatchReader reader(send.body.view());
+  while (const auto record = reader.Next().value_or(std::nullopt)) require(record->properties);
 }
 
 template <typename Body>
@@ -268,6 +288,22 @@ void Rights::RequireForBody(const wire::RemotingCommand& request, access::Action
     case kUpdateAndCreateTopicList:
       for (const auto& config : BodyOf<wire::CreateTopicListRequestBody>(request).topic_config_list)
         Require({access::ResourceType::kTopic, config.topic_name, actions});
+      break;
+    case kLiteSubscriptionCtl:
+      for (const auto& one :
+           BodyOf<wire::LiteSubscriptionCtlRequestBody>(request).subscription_set) {
+        group(one.group);
+        Require({access::ResourceType::kTopic, one.topic, actions});
+      }
+      break;
+    case kDeleteTopicInBrokerList:
+      for (const std::string& name : BodyOf<wire::DeleteTopicListRequestBody>(request).topic_list)
+        Require({access::ResourceType::kTopic, name, actions});
+      break;
+    case kDeleteSubscriptionGroupList:
+      for (const std::string& name :
+           BodyOf<wire::DeleteSubscriptionGroupListRequestBody>(request).group_name_list)
+        group(name);
       break;
     case kUpdateAndCreateSubscriptionGroup:
       group(BodyOf<wire::SubscriptionGroupConfig>(request).group_name);

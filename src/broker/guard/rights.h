@@ -35,6 +35,7 @@ class Rights {
 
  private:
   void RequireForBody(const wire::RemotingCommand& request, access::Actions actions);
+  void RequireOnLightQueues(const wire::RemotingCommand& send);
   template <typename Body>
   Body BodyOf(const wire::RemotingCommand& request);
   void RequireOnTopic(std::string_view topic, access::Actions actions, std::string_view group);

@@ -62,7 +62,7 @@ class MessageIntake {
   Verdict CheckMessage(const wire::SendHeaderView& header, const wire::TopicConfig& topic,
                        SendKind kind, Slice body) const;
   // For each message of a batch.
-  Verdict CheckBatchRecord(std::string_view topic, std::string_view properties) const;
+  Verdict CheckBatchRecord(const wire::TopicConfig& topic, std::string_view properties) const;
   // For a message that Redirect has sent to wait.
   Verdict CheckRoomForCopies(const SentSizes& sizes) const;
   // BROKER-100: the checks of a single message. A reply belongs to no transaction.
@@ -84,7 +84,9 @@ class MessageIntake {
   [[nodiscard]] StoreLoad Load() const;
 
  private:
-  Verdict CheckProperties(std::string_view topic, std::string_view properties, bool in_batch) const;
+  Verdict CheckProperties(const wire::TopicConfig& topic, std::string_view properties,
+                          bool in_batch) const;
+  Verdict CheckLightQueues(const wire::TopicConfig& topic, std::string_view properties) const;
   void RedirectToTimer(store::MessageToStore& message) const;
 
   const LocalBroker& self_;

@@ -5,14 +5,18 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "base/text.h"
 #include "broker/config/message_type.h"
 #include "broker/intake/message_intake.h"
 #include "broker/intake/sent_sizes.h"
 #include "broker/intake/timed_message.h"
+#include "store/replicated_log.h"
+#include "wire/light_queues.h"
 #include "wire/message.h"
 #include "wire/message_properties.h"
 #include "wire/message_sys_flag.h"
 #include "wire/name_rules.h"
+#include "wire/table_rules.h"
 
 namespace rmq::broker {
 
@@ -148,13 +152,13 @@ MessageIntake::Verdict MessageIntake::CheckMessage(const wire::SendHeaderView& h
   }
   if (!kind.batch) {
     if (kind.ordinary) return std::nullopt;
-    return CheckProperties(header.topic, header.properties, /*in_batch=*/false);
+    return CheckProperties(topic, header.properties, /*in_batch=*/false);
   }
   if (wire::IsRetryTopic(header.topic)) {
     RMQ_REACHED("broker: a batch for a retry topic is refused");
     return Illegal("batch request does not support retry group");
   }
-  if (auto refusal = CheckBatchRecord(header.topic, header.properties)) return refusal;
+  if (auto refusal = CheckBatchRecord(topic, header.properties)) return refusal;
   if (kind.in_transaction) return Illegal("a batch can't be sent in a transaction");
   if (std::cmp_greater(body.size(), config.max_message_size)) {
     return Illegal(WhyRecordIsRefused({.body_bytes = body.size()}, config));
@@ -162,18 +166,20 @@ MessageIntake::Verdict MessageIntake::CheckMessage(const wire::SendHeaderView& h
   return std::nullopt;
 }
 
-MessageIntake::Verdict MessageIntake::CheckBatchRecord(std::string_view topic,
+MessageIntake::Verdict MessageIntake::CheckBatchRecord(const wire::TopicConfig& topic,
                                                        std::string_view properties) const {
   return CheckProperties(topic, properties, /*in_batch=*/true);
 }
 
 // BROKER-5, BROKER-7. Each property is read once, for a batch may have thousands of messages.
-MessageIntake::Verdict MessageIntake::CheckProperties(std::string_view topic,
+MessageIntake::Verdict MessageIntake::CheckProperties(const wire::TopicConfig& topic,
                                                       std::string_view properties,
                                                       bool in_batch) const {
-  if (wire::IsRetryOrDlqTopic(topic)) return std::nullopt;
+  if (wire::IsRetryOrDlqTopic(topic.topic_name)) return std::nullopt;
   for (const auto [name, value] : wire::PropertiesView(properties)) {
-    if (name == wire::kPropertyLiteTopic) return Illegal("this broker has no lite topics");
+    if (name == wire::kPropertyLiteTopic || name == wire::kPropertyInnerMultiDispatch) {
+      if (auto refusal = CheckLightQueues(topic, properties)) return refusal;
+    }
     if (!in_batch) continue;
     const bool delayed =
         name == wire::kPropertyDelayTimeLevel && value != "0" && !value.starts_with('-');
@@ -185,6 +191,43 @@ MessageIntake::Verdict MessageIntake::CheckProperties(std::string_view topic,
   std::string why = WhyTimeIsRefused(properties, self_.config, self_.now());
   if (why.empty()) return std::nullopt;
   return Illegal(std::move(why));
+}
+
+// LITE-1, LITE-3.
+MessageIntake::Verdict MessageIntake::CheckLightQueues(const wire::TopicConfig& topic,
+                                                       std::string_view properties) const {
+  const BrokerConfig& config = self_.config;
+  const wire::PropertiesView view(properties);
+  if (const auto lite_topic = view.Find(wire::kPropertyLiteTopic)) {
+    if (!wire::IsLiteParent(topic.attributes)) {
+      return Illegal(fmt::format("topic[{}] has no lite topics: its message.type is not LITE",
+                                 topic.topic_name));
+    }
+    const Result<void> valid = wire::ValidateLiteTopic(topic.topic_name, *lite_topic);
+    if (!valid.has_value()) return Illegal(valid.error().message());
+  } else if (config.has_light_queues()) {
+    for (auto names = view.Find(wire::kPropertyInnerMultiDispatch).value_or(""); !names.empty();) {
+      const auto valid = wire::ValidateLightQueue(TakePart(names, wire::kMultiDispatchSeparator));
+      if (!valid.has_value()) return Illegal(valid.error().message());
+    }
+  }
+  const std::vector<std::string> queues =
+      wire::LightQueuesAskedFor(topic.topic_name, properties, config.has_light_queues());
+  if (queues.empty()) return std::nullopt;
+  if (store_.log().format() < store::kFormatWithLightQueues) {
+    return Refusal(ResponseCode::kServiceNotAvailable,
+                   "light queues need log format 4 in the whole group: a member has release 0.2 or "
+                   "maxLogFormat=3, or has never been seen");
+  }
+  if (!config.enable_lmq_quota) return std::nullopt;
+  const int64_t added = std::ranges::count_if(
+      queues, [&](const std::string& queue) { return !store_.MaxOffset(queue, 0).has_value(); });
+  const auto present = static_cast<int64_t>(store_.Stats().light_queue_count);
+  if (added == 0 || present + added <= config.max_lmq_count) return std::nullopt;
+  return Refusal(ResponseCode::kLmqQuotaExceeded,
+                 fmt::format("this broker has {} light queues and lite topics, and may have {} "
+                             "(maxLmqConsumeQueueNum)",
+                             present, config.max_lmq_count));
 }
 
 MessageIntake::Verdict MessageIntake::CheckRoomForCopies(const SentSizes& sizes) const {

@@ -10,6 +10,7 @@
 #include "runtime/precise_clock.h"
 #include "wire/base64.h"
 #include "wire/late_ack.h"
+#include "wire/light_queues.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -36,7 +37,7 @@ Result<wire::ReceiptHandle> HandleOf(std::string_view text) {
 
 bool HaveSameQueue(const wire::AckHeaderView& one, const wire::AckHeaderView& other) {
   return one.queue_id == other.queue_id && one.topic == other.topic &&
-         one.consumer_group == other.consumer_group;
+         one.consumer_group == other.consumer_group && one.lite_topic == other.lite_topic;
 }
 
 remoting::RequestStats::Kind KindOfAck(bool is_oneway, ResponseCode answer) {
@@ -80,7 +81,9 @@ Result<void> AckProcessor::Acknowledge(const Receipt& receipt) {
   RMQ_SOMETIMES("broker: an ack comes after the next delivery", is_late);
   if (is_late) {
     const std::string_view group = GroupOfKey(receipt.queue.key);
-    traffic_.AckedLate(group, wire::NormalTopic(TopicOfKey(receipt.queue.key), group));
+    const std::string_view topic = TopicOfKey(receipt.queue.key);
+    traffic_.AckedLate(group, wire::IsLiteQueue(topic) ? wire::ParentOfLiteQueue(topic)
+                                                       : wire::NormalTopic(topic, group));
     if (receipt.in_order) {
       return Fail(ErrorCode::kNotFound,
                   "the message was handed out again, and its group is orderly");
@@ -129,7 +132,8 @@ void AckProcessor::HandleAcks(const ConnectionPtr& connection, wire::AckRun run)
   const auto acknowledge = [&](const wire::AckHeaderView& header) -> Result<void> {
     RMQ_TRY(const wire::ReceiptHandle handle, HandleOf(header.extra_info));
     if (!previous.has_value() || !HaveSameQueue(*previous, header)) {
-      receipt.queue = QueueOfHandle(header.topic, header.consumer_group, header.queue_id);
+      receipt.queue =
+          QueueOfHandle(header.topic, header.consumer_group, header.queue_id, header.lite_topic);
       previous = header;
     }
     receipt.offset = header.offset;
@@ -254,7 +258,8 @@ Answer AckProcessor::ChangeInvisibleTime(Request& request) {
     answer = {handle.pop_time, handle.invisible_time, handle.revive_qid};
     const wire::AckMessageRequestHeader& message = header.message;
     RMQ_TRY(const bool is_pending,
-            Change({.queue = QueueOfHandle(message.topic, message.consumer_group, message.queue_id),
+            Change({.queue = QueueOfHandle(message.topic, message.consumer_group, message.queue_id,
+                                           message.lite_topic),
                     .offset = message.offset,
                     .pop_time = handle.pop_time},
                    header));

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "wire/light_queues.h"
 #include "wire/message_properties.h"
 
 namespace rmq::broker {
@@ -39,7 +40,7 @@ Bytes DeliveredCopy(const wire::StoredMessage& message, std::string_view topic, 
       .flag = message.flag,
       .sys_flag = message.sys_flag,
       .reconsume_times = static_cast<int32_t>(std::min<int64_t>(times, INT32_MAX)),
-      .queue_offset = message.queue_offset,
+      .queue_offset = QueueOffset{lease.offset},
       .physical_offset = message.physical_offset,
       .prepared_transaction_offset = message.prepared_transaction_offset,
       .born_time = message.born_time,
@@ -77,11 +78,15 @@ void PopBatch::Add(const PopTarget& from, const Bytes& record, const wire::Store
   }
   items_.push_back(
       {from.source, from.queue_id_in_handle(), lease.offset, lease.pop_time, is_repeated});
+  if (from.is_light() && from.topic != request_.topic) {
+    items_.back().lite_topic = wire::LiteTopicOfQueue(from.topic);
+    items_.back().reconsume_times = static_cast<int32_t>(lease.deliveries) - 1;
+  }
   size_bytes_ += std::ssize(record.view());
   if (message.has_record_checksum) size_bytes_ -= int64_t{wire::kRecordChecksumSize};
   // A consumer that sends a popped message on leaves its handle in it.
-  if (!from.has_retries() && lease.deliveries == 1 && lease.pop_time == pop_time_ &&
-      !message.properties.contains(wire::kPropertyPopCk)) {
+  if (!from.has_retries() && !from.is_light() && lease.deliveries == 1 &&
+      lease.pop_time == pop_time_ && !message.properties.contains(wire::kPropertyPopCk)) {
     messages_.push_back(record);
     return;
   }
@@ -101,6 +106,14 @@ wire::PopMessageResponseHeader PopBatch::Header(int64_t rest_count) const {
                                         .invisible_time = request_.invisible_time,
                                         .revive_qid = revive_qid(),
                                         .rest_num = rest_count};
+  // LITE-6: the offsets of lite topics are in the properties.
+  if (!items_.empty() && !items_.front().lite_topic.empty()) {
+    for (const Item& item : items_) {
+      header.order_count_info += fmt::format("{};", item.reconsume_times);
+    }
+    header.order_count_info.pop_back();
+    return header;
+  }
   // Java's client takes the nth offset of a queue for its nth message.
   std::map<std::pair<int, int32_t>, std::vector<int64_t>> offsets;
   for (const Item& item : items_) {

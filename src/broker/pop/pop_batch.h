@@ -24,6 +24,8 @@ class PopBatch {
     int64_t offset = 0;
     int64_t pop_time = 0;
     bool is_repeated = false;  // An earlier answer to the same attempt had it, too.
+    std::string lite_topic;    // of a pop of lite topics
+    int32_t reconsume_times = 0;
   };
 
   // `request` and `broker_name` outlive it.

@@ -16,7 +16,7 @@ constexpr seconds kPopAttemptTimeout{10};
 }  // namespace
 
 void PopHold::Add(PopRequest pop, Tick deadline) {
-  const std::string& topic = pop.header.topic;
+  const std::string& topic = pop.line.empty() ? pop.header.topic : pop.line;
   const std::string& group = pop.header.consumer_group;
   Line& line = topics_[topic].try_emplace(group, topic, group, executor_).first->second;
   const auto held = line.untried.emplace(line.untried.end(), std::move(pop), deadline, executor_);

@@ -10,6 +10,7 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -27,6 +28,8 @@ struct PopRequest {
   Request request;
   wire::PopMessageRequestHeader header;
   filter::MessageSelector selector;
+  std::optional<std::string> lite_client;  // Set: it is for the lite topics of this client.
+  std::string line;                        // It waits under this name; empty: under its topic.
 };
 
 class PopHold {

@@ -8,6 +8,7 @@
 #include "base/marks.h"
 #include "broker/consume/selectors.h"
 #include "wire/java_hash.h"
+#include "wire/light_queues.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
 
@@ -63,7 +64,7 @@ bool Selects(const filter::MessageSelector& selector, const wire::StoredMessage&
 }  // namespace
 
 std::vector<PopTarget> PopPicker::Targets(const Header& pop) {
-  const wire::TopicConfig& topic = *metadata_.topics().Find(pop.topic);
+  const wire::TopicConfig& topic = *metadata_.topics().FindReadable(pop.topic);
   std::vector<PopTarget> targets;
   const std::string key = OffsetKey(pop.topic, pop.consumer_group);
   const int32_t end = pop.queue_id < 0 ? topic.read_queue_nums : pop.queue_id + 1;
@@ -78,7 +79,7 @@ std::vector<PopTarget> PopPicker::Targets(const Header& pop) {
     const auto first = static_cast<ptrdiff_t>(MixBits(++turn_) % targets.size());
     std::ranges::rotate(targets, targets.begin() + first);
   }
-  if (wire::IsRetryTopic(pop.topic)) return targets;
+  if (wire::IsRetryTopic(pop.topic) || metadata_.topics().IsLightQueue(pop.topic)) return targets;
   std::ranges::move(PopRetryQueues(metadata_, pop.topic, pop.consumer_group),
                     std::back_inserter(targets));
   std::ranges::move(PullRetryQueues(metadata_, store_, pop.consumer_group),
@@ -136,6 +137,7 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
     return leases_.Find(target.key, target.queue_id) != nullptr;
   };
   if (std::ranges::all_of(targets, has_state)) return {};
+  if (metadata_.topics().IsLightQueue(targets.front().topic)) return BeginLight(ctx, targets);
   RMQ_TRY(const auto start_elsewhere, StartElsewhere(ctx, pop));
   RMQ_TRY(answers_.CheckRoom());
   // No reset and no deletion comes between the look at the offsets and this record.
@@ -153,6 +155,31 @@ Result<void> PopPicker::Begin(Context& ctx, const Header& pop,
     RMQ_TRY(const QueueOffset start, StartOf(ctx, pop, target, start_elsewhere));
     states.push_back({.key = target.key, .queue_id = target.queue_id, .next = start.value});
   }
+  return WriteStates(ctx, std::move(states));
+}
+
+// LITE-7. The pop that gets the lock first writes the states of all that wait for it.
+Result<void> PopPicker::BeginLight(Context& ctx, const std::vector<PopTarget>& targets) {
+  const auto lacks_state = [&](const std::string& key) {
+    return leases_.Find(key, 0) == nullptr && store_.MaxOffset(TopicOfKey(key), 0) > QueueOffset{};
+  };
+  if (std::ranges::none_of(targets, lacks_state, &PopTarget::key)) return {};
+  RMQ_TRY(answers_.CheckRoom());
+  for (const PopTarget& target : targets) unbegun_.insert(target.key);
+  RMQ_TRY(const auto changing, metadata_.LockChanges(ctx));
+  std::vector<QueueChange> states;
+  for (const std::string& key : std::exchange(unbegun_, {})) {
+    if (!lacks_state(key)) continue;
+    const std::string_view queue = TopicOfKey(key);
+    const QueueOffset min = *store_.MinOffset(queue, 0);
+    const QueueOffset committed = metadata_.offsets().Find(GroupOfKey(key), queue, 0).value_or(min);
+    states.push_back(
+        {.key = key, .next = std::clamp(committed, min, *store_.MaxOffset(queue, 0)).value});
+  }
+  return WriteStates(ctx, std::move(states));
+}
+
+Result<void> PopPicker::WriteStates(Context& ctx, std::vector<QueueChange> states) {
   const int64_t begun = leases_.PopTime() + 1;
   for (auto state = states.begin(); state != states.end();) {
     std::vector<QueueChange> part;
@@ -366,7 +393,7 @@ PopPicker::Redelivery PopPicker::Finish(const PopTarget& target, int64_t offset)
 PopPicker::Redelivery PopPicker::Reject(const Picking& picking, const PopTarget& target,
                                         const wire::StoredMessage& message) {
   const Header& pop = picking.pop;
-  const int64_t offset = message.queue_offset.value;
+  const int64_t offset = target.OffsetOf(message);
   leases_.Find(target.key, target.queue_id)->NoteRejection(offset, FilterOf(pop));
   if (IsOfTopic(pop, target, message) && picking.ctx.Now() >= next_warning_) {
     next_warning_ = picking.ctx.Now() + kPauseBetweenFilterWarnings;
@@ -383,8 +410,8 @@ Result<PopPicker::Redelivery> PopPicker::DeadLetter(Picking& picking, const PopT
                                                     wire::StoredMessage message,
                                                     uint32_t attempts) {
   RMQ_REACHED("broker: a popped message has used up its attempts");
-  const int64_t offset = message.queue_offset.value;
-  message.topic = picking.pop.topic;
+  const int64_t offset = target.OffsetOf(message);
+  if (!target.is_light()) message.topic = picking.pop.topic;
   const Result<void> stored =
       retries_.DeadLetter(picking.ctx, picking.pop.consumer_group, message, attempts);
   RMQ_TRY(answers_.CheckRoom());
@@ -413,7 +440,7 @@ Result<PopPicker::Redelivery> PopPicker::Redeliver(Picking& picking, const PopTa
   }
   if (got.messages.empty()) return Finish(target, lease.offset);  // It has expired, or is damaged.
   RMQ_TRY(const wire::StoredMessage message, wire::DecodeStoredMessage(got.messages[0].view()));
-  if (message.queue_offset.value != lease.offset) return Finish(target, lease.offset);
+  if (target.OffsetOf(message) != lease.offset) return Finish(target, lease.offset);
   if (!IsOfTopic(picking.pop, target, message)) return Reject(picking, target, message);
   const bool is_repeated = IsOfSameAttempt(picking.pop, lease);
   const int32_t before_pop = target.has_retries() ? std::max(message.reconsume_times, 0) : 0;
@@ -468,14 +495,15 @@ Result<void> PopPicker::PickNew(Picking& picking, const PopTarget& target,
     QueueOffset next = got.next_begin;
     LeaseWriter writer;
     for (size_t i = 0; i < messages.size(); ++i) {
-      Lease lease{.offset = messages[i].queue_offset.value};
-      if (IsInOrder(picking.pop, target)) {
+      Lease lease{.offset = target.OffsetOf(messages[i])};
+      // A lite topic is in order as a whole.
+      if (IsInOrder(picking.pop, target) && !wire::IsLiteQueue(target.topic)) {
         const wire::PropertiesView properties(messages[i].properties);
         lease.message_group = NameHash(properties.Find(wire::kPropertyShardingKey).value_or(""));
       }
       const bool waits = blocked.contains(lease.message_group);
       if ((waits && lease.message_group == 0) || !batch.MakeRoomFor(got.messages[i].size())) {
-        next = messages[i].queue_offset;
+        next = QueueOffset{lease.offset};
         break;
       }
       RMQ_SOMETIMES("broker: a message waits behind its message group", waits);

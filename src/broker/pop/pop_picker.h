@@ -79,6 +79,8 @@ class PopPicker {
   Result<QueueOffset> StartOf(Context& ctx, const Header& pop, const PopTarget& target,
                               std::optional<WallTime> start_elsewhere);
   Result<std::optional<WallTime>> StartElsewhere(Context& ctx, const Header& pop);
+  Result<void> BeginLight(Context& ctx, const std::vector<PopTarget>& targets);
+  Result<void> WriteStates(Context& ctx, std::vector<QueueChange> states);
   void FollowOffsets(const std::string& key, int32_t queue_id);
   void SweepAtLimit(const std::string& popped_key, Tick now);
   [[nodiscard]] Order OrderOf(const Header& pop, const PopQueue& queue) const;
@@ -104,6 +106,7 @@ class PopPicker {
   const LeaseAnswers& answers_;
   RetryProcessor& retries_;
   GroupStarts& starts_;
+  std::set<std::string> unbegun_;  // keys of light queues whose pops wait for their states
   uint64_t turn_ = 0;
   Tick next_sweep_;
   Tick next_warning_;

@@ -6,6 +6,9 @@
 #include <utility>
 
 #include "base/marks.h"
+#include "broker/tables/lite_progress.h"
+#include "wire/light_queues.h"
+#include "wire/lite_headers.h"
 #include "wire/name_rules.h"
 #include "wire/record_checksum.h"
 
@@ -53,11 +56,12 @@ PopProcessor::PopProcessor(const LocalBroker& self, store::MessageStore& store, 
           [this](Context& ctx, PopRequest& pop) { return Attempt(ctx, pop); },
           [](PopRequest& pop) {
             pop.request.Reply(NothingToPop(pop.request, ResponseCode::kPollingTimeout));
-          }) {
+          }),
+      lite_(self, store, metadata, picker_, hold_) {
   leases_.Listen(
       {.logged = [this](uint64_t number,
                         const Result<void>& outcome) { answers_.Logged(number, outcome); },
-       .forgotten = [this] { hold_.WakeAll(); }});
+       .forgotten = [this](const LeasesToForget& which) { Forgotten(which); }});
 }
 
 PopProcessor::~PopProcessor() {
@@ -67,12 +71,23 @@ PopProcessor::~PopProcessor() {
 void PopProcessor::Arrived(const store::MessageArrival& arrival) {
   const std::string_view topic = arrival.topic;
   hold_.WakeTopic(topic);
+  if (wire::IsLiteQueue(topic)) lite_.Arrived(topic);
   if (wire::IsRetryTopic(topic)) hold_.WakeGroup(topic.substr(wire::kRetryTopicPrefix.size()));
 }
 
 void PopProcessor::Wake(std::string_view key) {
   if (wire::IsRetryTopic(key)) return hold_.WakeGroup(GroupOfKey(key));
   hold_.Wake(TopicOfKey(key), GroupOfKey(key));
+  if (wire::IsLiteQueue(key)) lite_.Examine(key);
+}
+
+void PopProcessor::Forgotten(const LeasesToForget& which) {
+  if (which.topic.has_value() && wire::IsLiteQueue(*which.topic)) {
+    hold_.WakeTopic(*which.topic);
+    return lite_.Arrived(*which.topic);
+  }
+  if (!which.topic.has_value()) lite_.Rescan(which.group.value_or(""));
+  hold_.WakeAll();
 }
 
 // POP-4.
@@ -89,7 +104,7 @@ std::optional<wire::RemotingCommand> PopProcessor::RefusalOf(const Request& requ
         ResponseCode::kInvalidParameter,
         fmt::format("maxMsgNums {}: must be 1 to {}", pop.max_msg_nums, wire::kMaxPopCount));
   }
-  const wire::TopicConfig* topic = metadata_.topics().Find(pop.topic);
+  const wire::TopicConfig* topic = metadata_.topics().FindReadable(pop.topic);
   if (topic == nullptr) {
     return request.Refuse(ResponseCode::kTopicNotExist,
                           fmt::format("topic[{}] not exist, apply first please!", pop.topic));
@@ -115,8 +130,46 @@ std::optional<wire::RemotingCommand> PopProcessor::RefusalOf(const Request& requ
   return std::nullopt;
 }
 
+// LITE-6.
+std::optional<wire::RemotingCommand> PopProcessor::RefusalOf(const PopRequest& pop) {
+  const Header& header = pop.header;
+  std::optional<wire::RemotingCommand> refusal = RefusalOf(pop.request, header);
+  if (refusal.has_value() || !pop.lite_client.has_value()) return refusal;
+  const Result<wire::LiteGroup> settings =
+      CheckLiteGroup(metadata_, header.consumer_group, header.topic);
+  if (!settings.has_value()) {
+    return pop.request.Refuse(ResponseCode::kInvalidParameter, settings.error().message());
+  }
+  // The group has become a wildcard group, or has ceased to be one.
+  if (pop.line != LiteReaders::LineOf(*settings, *pop.lite_client)) {
+    return NothingToPop(pop.request, ResponseCode::kPollingTimeout);
+  }
+  return std::nullopt;
+}
+
 Answer PopProcessor::Pop(Request& request) {
   RMQ_TRY(Header header, request.Decode<Header>());
+  return HoldPop(request, std::move(header), std::nullopt);
+}
+
+Answer PopProcessor::PopLite(Request& request) {
+  RMQ_TRY(auto asked, request.Decode<wire::PopLiteMessageRequestHeader>());
+  return HoldPop(request,
+                 {.consumer_group = std::move(asked.consumer_group),
+                  .topic = std::move(asked.topic),
+                  .max_msg_nums = asked.max_msg_num,
+                  .invisible_time = asked.invisible_time,
+                  .poll_time = asked.poll_time,
+                  .born_time = asked.born_time,
+                  .order = true,
+                  .attempt_id = std::move(asked.attempt_id),
+                  .holder = std::move(asked.holder),
+                  .max_bytes = asked.max_bytes},
+                 std::move(asked.client_id));
+}
+
+Answer PopProcessor::HoldPop(Request& request, Header header,
+                             std::optional<std::string> lite_client) {
   if (header.invisible_time < 1 || header.invisible_time > wire::kMaxInvisibleTimeMs) {
     return request.Refuse(ResponseCode::kInvalidParameter,
                           fmt::format("invisibleTime {}: must be 1 to {} ms", header.invisible_time,
@@ -131,18 +184,23 @@ Answer PopProcessor::Pop(Request& request) {
     return request.Refuse(selector.error().code, std::move(selector.error().remark));
   }
   holders_.Renew(NameHash(header.holder), header.invisible_time);
-  return Hold({std::move(request), std::move(header), *std::move(selector)});
+  return Hold({.request = std::move(request),
+               .header = std::move(header),
+               .selector = *std::move(selector),
+               .lite_client = std::move(lite_client)});
 }
 
 Answer PopProcessor::Notify(Request& request) {
   RMQ_TRY(auto asked, request.Decode<wire::NotificationRequestHeader>());
+  const bool is_lite = asked.is_lite_consumer.value_or(false);
   return Hold({.request = std::move(request),
                .header = {.consumer_group = std::move(asked.consumer_group),
                           .topic = std::move(asked.topic),
                           .queue_id = asked.queue_id,
                           .poll_time = asked.poll_time,
-                          .order = asked.order,
-                          .attempt_id = std::move(asked.attempt_id)}});
+                          .order = is_lite ? true : asked.order,
+                          .attempt_id = std::move(asked.attempt_id)},
+               .lite_client = is_lite ? std::optional(std::move(asked.client_id)) : std::nullopt});
 }
 
 // POP-9. It stays open while the group's settings are not known.
@@ -168,9 +226,14 @@ bool PopProcessor::AwaitGroup(Context& ctx, Header& pop) {
 Answer PopProcessor::Hold(PopRequest pop) {
   Request& request = pop.request;
   pop.header.queue_id = std::max(pop.header.queue_id, wire::kAllQueues);
-  metadata_.groups().FindOrCreate(pop.header.consumer_group);
+  if (!pop.lite_client.has_value()) {
+    metadata_.groups().FindOrCreate(pop.header.consumer_group);
+  } else if (const auto settings = metadata_.groups().FindLite(pop.header.consumer_group)) {
+    pop.line = LiteReaders::LineOf(*settings, *pop.lite_client);
+    lite_.NoteVisit(pop.header.consumer_group, *pop.lite_client, request.connection());
+  }
   SettleOrder(pop.header);
-  std::optional<wire::RemotingCommand> refusal = RefusalOf(request, pop.header);
+  std::optional<wire::RemotingCommand> refusal = RefusalOf(pop);
   if (self_.requests.closed()) {
     refusal = request.Refuse(ResponseCode::kServiceNotAvailable, "this broker is stopping");
   } else if (!refusal.has_value() &&
@@ -199,7 +262,7 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
   if (!AwaitGroup(ctx, pop.header)) return ctx.Now() + milliseconds(1);
   for (int round = 1;; ++round) {
     // Topic and group may have changed while it waited.
-    if (auto refusal = RefusalOf(request, header)) {
+    if (auto refusal = RefusalOf(pop)) {
       request.Reply(*std::move(refusal));
       return kNever;
     }
@@ -207,9 +270,12 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
       request.Reply(NothingToPop(request, ResponseCode::kPollingTimeout));
       return kNever;
     }
-    const std::vector<PopTarget> targets = picker_.Targets(header);
+    const bool is_lite = pop.lite_client.has_value();
+    const std::vector<PopTarget> targets = is_lite ? lite_.Take(pop) : picker_.Targets(header);
+    if (is_lite && targets.empty()) return kNever;  // LiteReaders wakes the line.
     if (IsNotification(request)) {
       const PopPicker::Outlook outlook = picker_.Look(header, targets);
+      if (is_lite) lite_.Return(pop, targets, {});
       if (!outlook.has_messages) return next_attempt(outlook);
       request.Reply(request.OkWith(wire::NotificationResponseHeader{.has_msg = true}));
       return kNever;
@@ -217,7 +283,8 @@ Tick PopProcessor::Attempt(Context& ctx, PopRequest& pop) {
     Result<void> picked = picker_.Begin(ctx, header, targets);
     PopBatch batch(header, self_.config.broker_name, leases_.PopTime());
     if (picked.has_value()) picked = picker_.Pick(ctx, header, pop.selector, targets, batch);
-    const PopPicker::Outlook outlook = picker_.Look(header, targets);
+    PopPicker::Outlook outlook = picker_.Look(header, targets);
+    if (is_lite) outlook = {.has_messages = lite_.Return(pop, targets, batch.items())};
     if (!batch.items().empty()) {
       Deliver(pop, batch, outlook.rest_count);
     } else if (!picked.has_value()) {
@@ -255,8 +322,8 @@ void PopProcessor::GiveBack(const std::string& topic, const std::string& group,
   RMQ_REACHED("broker: the messages of a pop are given back");
   for (const PopBatch::Item& item : items) {
     if (item.is_repeated) continue;  // The earlier answer may have arrived.
-    const auto [key, queue_id] =
-        QueueOfHandle(wire::TopicOfSource(item.source, topic, group), group, item.queue_id);
+    const auto [key, queue_id] = QueueOfHandle(wire::TopicOfSource(item.source, topic, group),
+                                               group, item.queue_id, item.lite_topic);
     const PopQueue* queue = leases_.Find(key, queue_id);
     const Lease* found = queue == nullptr ? nullptr : queue->Find(item.offset);
     if (found == nullptr || found->pop_time != item.pop_time) continue;
@@ -265,6 +332,7 @@ void PopProcessor::GiveBack(const std::string& topic, const std::string& group,
     lease.holder = lease.attempt_id = 0;
     lease.suspended = 1;
     leases_.Replace(key, queue_id, {lease});
+    if (!item.lite_topic.empty()) lite_.Examine(key);
   }
   hold_.Wake(topic, group);
 }

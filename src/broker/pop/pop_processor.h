@@ -1,5 +1,6 @@
-// PopProcessor answers the requests that look for messages to pop: POP_MESSAGE, NOTIFICATION,
-// PEEK_MESSAGE and POLLING_INFO. Only a master uses it. One executor. Rules: spec/wire/pop.md.
+// PopProcessor answers the requests that look for messages to pop: POP_MESSAGE, POP_LITE_MESSAGE,
+// NOTIFICATION, PEEK_MESSAGE and POLLING_INFO. Only a master uses it. One executor.
+// Rules: spec/wire/pop.md, lite.md.
 #pragma once
 
 #include <optional>
@@ -8,6 +9,7 @@
 #include "broker/consume/selectors.h"
 #include "broker/pop/lease_answers.h"
 #include "broker/pop/lease_holders.h"
+#include "broker/pop/lite_readers.h"
 #include "broker/pop/pop_attempts.h"
 #include "broker/pop/pop_hold.h"
 #include "broker/pop/pop_picker.h"
@@ -23,6 +25,7 @@ class PopProcessor {
   ~PopProcessor();
 
   Answer Pop(Request& request);
+  Answer PopLite(Request& request);
   Answer Notify(Request& request);
   Answer Peek(Context& ctx, Request& request);
   Answer CountPolls(Request& request);
@@ -36,13 +39,17 @@ class PopProcessor {
 
   LeaseAnswers& answers() { return answers_; }
   LeaseHolders& holders() { return holders_; }
+  LiteReaders& lite_readers() { return lite_; }
   [[nodiscard]] size_t held_count() const { return hold_.count(); }
 
  private:
   using Header = wire::PopMessageRequestHeader;
 
   std::optional<wire::RemotingCommand> RefusalOf(const Request& request, const Header& pop);
+  std::optional<wire::RemotingCommand> RefusalOf(const PopRequest& pop);
+  Answer HoldPop(Request& request, Header header, std::optional<std::string> lite_client);
   Answer Hold(PopRequest pop);
+  void Forgotten(const LeasesToForget& which);
   void SettleOrder(Header& pop);
   bool AwaitGroup(Context& ctx, Header& pop);
   Tick Attempt(Context& ctx, PopRequest& pop);
@@ -61,6 +68,7 @@ class PopProcessor {
   PopAttempts attempts_;
   PopPicker picker_;
   PopHold hold_;
+  LiteReaders lite_;
 };
 
 }  // namespace rmq::broker

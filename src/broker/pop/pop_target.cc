@@ -1,11 +1,33 @@
 #include "broker/pop/pop_target.h"
 
 #include "broker/tables/retry_owner.h"
+#include "wire/light_queues.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
 
-LeasedQueue QueueOfHandle(std::string_view topic, std::string_view group, int32_t queue_id) {
+bool PopTarget::is_light() const {
+  return wire::IsLmq(topic);
+}
+
+int64_t PopTarget::OffsetOf(const wire::StoredMessage& message) const {
+  if (is_light()) {
+    for (const auto& [queue, offset] : wire::LightPlacesOf(message.topic, message.properties)) {
+      if (queue == topic) return offset.value;
+    }
+  }
+  return message.queue_offset.value;
+}
+
+PopTarget LiteTarget(std::string_view parent, std::string_view lite_topic, std::string_view group) {
+  PopTarget target{.topic = wire::LiteQueueName(parent, lite_topic)};
+  target.key = OffsetKey(target.topic, group);
+  return target;
+}
+
+LeasedQueue QueueOfHandle(std::string_view topic, std::string_view group, int32_t queue_id,
+                          std::string_view lite_topic) {
+  if (!lite_topic.empty()) return {LiteTarget(topic, lite_topic, group).key, 0};
   if (queue_id < kFirstPullRetryQueueId) return {OffsetKey(topic, group), queue_id};
   return {OffsetKey(wire::RetryTopic(group), group), queue_id - kFirstPullRetryQueueId};
 }

@@ -12,6 +12,7 @@
 
 #include "broker/tables/metadata.h"
 #include "store/message_store.h"
+#include "wire/message.h"
 #include "wire/receipt_handle.h"
 
 namespace rmq::broker {
@@ -32,6 +33,9 @@ struct PopTarget {
   [[nodiscard]] bool has_retries() const {
     return has_pull_retries || source != wire::PopSource::kTopic;
   }
+  [[nodiscard]] bool is_light() const;
+  // Of a message that was read from this queue.
+  [[nodiscard]] int64_t OffsetOf(const wire::StoredMessage& message) const;
   [[nodiscard]] int32_t queue_id_in_handle() const {
     return has_pull_retries ? kFirstPullRetryQueueId + queue_id : queue_id;
   }
@@ -41,8 +45,10 @@ struct LeasedQueue {
   std::string key;  // "topic@group"
   int32_t queue_id = 0;
 };
-// `topic` is the handle's RealTopic.
-LeasedQueue QueueOfHandle(std::string_view topic, std::string_view group, int32_t queue_id);
+// `topic` is the handle's RealTopic, or the parent of `lite_topic`.
+LeasedQueue QueueOfHandle(std::string_view topic, std::string_view group, int32_t queue_id,
+                          std::string_view lite_topic = {});
+PopTarget LiteTarget(std::string_view parent, std::string_view lite_topic, std::string_view group);
 
 std::vector<PopTarget> PopRetryQueues(Metadata& metadata, std::string_view topic,
                                       std::string_view group);

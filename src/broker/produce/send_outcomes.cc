@@ -7,6 +7,7 @@
 
 #include "base/marks.h"
 #include "broker/intake/sent_sizes.h"
+#include "broker/produce/deduplicator.h"
 #include "runtime/precise_clock.h"
 #include "wire/name_rules.h"
 
@@ -51,9 +52,11 @@ class StoredSendCounter {
     const std::string_view topic = taken.send->header.topic;
     if (topic_ == nullptr || topic != topic_name_) topic_ = &traffic_.FindOrMakeTopic(topic);
     topic_name_ = topic;
-    traffic_.Stored(*topic_, taken.type,
-                    {.messages = static_cast<uint64_t>(result.message_count),
-                     .bytes = static_cast<uint64_t>(result.size_bytes - result.checksum_bytes)});
+    if (!taken.dedup.is_repeat) {
+      traffic_.Stored(*topic_, taken.type,
+                      {.messages = static_cast<uint64_t>(result.message_count),
+                       .bytes = static_cast<uint64_t>(result.size_bytes - result.checksum_bytes)});
+    }
     const RequestKind kind = KindOfSend(*taken.send, answer);
     if (kind != kind_) Finish();
     kind_ = kind;
@@ -136,6 +139,7 @@ void SendOutcomes::Decided(TakenSends& run, std::span<store::PutView> puts) {
   answered_.NotifyAll();
   const std::span taken =
       std::span(run.taken).subspan(static_cast<size_t>(puts.data() - run.puts.data()), puts.size());
+  if (run.deduplicator != nullptr) run.deduplicator->Decided(taken, puts);
   StoredSendCounter counter(stats_.traffic, dispatcher_.stats(),
                             runtime::PreciseNow(clock) - run.arrived);
   size_t usual_count = 0;

@@ -20,6 +20,7 @@
 
 namespace rmq::broker {
 
+class Deduplicator;
 class SendOutcomes;
 
 struct TakenSend {
@@ -28,6 +29,14 @@ struct TakenSend {
   bool makes_topic = false;
   bool has_usual_answer = false;  // once it is decided
   std::string_view recall_handle;
+  // For the Deduplicator.
+  struct {
+    uint64_t key = 0;
+    uint64_t number = 0;  // in RecentSends; 0: it has no entry
+    milliseconds window{};
+    bool is_suspect = false;  // An earlier send has its key.
+    bool is_repeat = false;   // It has that send's answer, and is not stored.
+  } dedup;
 };
 
 // A run of sends between its arrival and its last answer. It owns all that its views point to.
@@ -40,6 +49,7 @@ struct TakenSends final : store::PutRun {
   const ConnectionPtr connection;
   wire::SendRun sends;
   const Tick arrived;
+  Deduplicator* deduplicator = nullptr;  // set if a send is to a topic with a dedup.window
   // These two have the same length.
   std::vector<TakenSend> taken;
   std::vector<store::PutView> puts;

@@ -88,6 +88,7 @@ struct SendProcessor::Taking {
   Endpoint peer;
   // Of the last send, if it exists and has passed its checks. Null after a retry or a dead letter.
   const wire::TopicConfig* topic = nullptr;
+  Deduplicator::Window window = {};  // of `topic`
 };
 
 Answer SendProcessor::HandleSend(Request& request) {
@@ -123,6 +124,7 @@ void SendProcessor::HandleSends(const ConnectionPtr& connection, wire::SendRun s
                        .topic = std::string(run->taken.back().send->header.topic)};
   }
   outcomes_.Expect(*run);
+  if (run->deduplicator != nullptr) return deduplicator_.Submit(run);
   intake_.PutAllDue(run, run->puts);
 }
 
@@ -149,12 +151,14 @@ SendProcessor::Verdict SendProcessor::Take(wire::Send& send, Taking& taking) {
   const wire::TopicConfig* topic = taking.topic;
   if (topic == nullptr || topic->topic_name != header.topic) {
     taking.topic = nullptr;
+    taking.window = {};
     if (auto refusal = FindTopic(taken, run, topic)) return refusal;
     if (wire::IsRetryOrDlqTopic(header.topic)) {
       DropWhatRetriesDoNotHave(header, run.NewText());
       sent = wire::SentProperties::Read(header.properties);
     } else {
       taking.topic = topic;
+      taking.window = Deduplicator::WindowOf(*topic);
     }
   }
   if ((sent.prepared || sent.may_wait) && ForgetEarlierWaits(header, run.NewText())) {
@@ -175,10 +179,12 @@ SendProcessor::Verdict SendProcessor::Take(wire::Send& send, Taking& taking) {
   }
   if (send.digest.has_value()) {
     PutAsSent(send, taking);
-  } else if (auto refusal = kind.batch ? PutBatch(send, taking) : PutChanged(taken, taking)) {
+  } else if (auto refusal =
+                 kind.batch ? PutBatch(send, *topic, taking) : PutChanged(taken, taking)) {
     return refusal;
   }
   run.taken.push_back(taken);
+  if (taking.window.length.count() > 0) deduplicator_.Admit(run, taking.window);
   ++taking.load.waiting_count;
   taking.load.waiting_bytes += send.body.size() + header.properties.size();
   return std::nullopt;
@@ -310,7 +316,9 @@ SendProcessor::Verdict SendProcessor::PutChanged(TakenSend& taken, Taking& takin
   return std::nullopt;
 }
 
-SendProcessor::Verdict SendProcessor::PutBatch(const wire::Send& send, Taking& taking) const {
+SendProcessor::Verdict SendProcessor::PutBatch(const wire::Send& send,
+                                               const wire::TopicConfig& topic,
+                                               Taking& taking) const {
   store::MessageToStore& batch = NewMessage(send, taking);
   const size_t count = wire::CountBatchRecords(send.body).value_or(0);
   batch.parts.reserve(count);
@@ -326,7 +334,7 @@ SendProcessor::Verdict SendProcessor::PutBatch(const wire::Send& send, Taking& t
     }
     const auto& record = *next;
     if (!record.has_value()) break;
-    if (auto refusal = intake_.CheckBatchRecord(batch.topic, record->properties)) return refusal;
+    if (auto refusal = intake_.CheckBatchRecord(topic, record->properties)) return refusal;
     const size_t properties_at = batch.properties.size();
     AppendStoredProperties(batch.properties, record->properties, own_properties_.text);
     batch.parts.push_back({.flag = record->flag,

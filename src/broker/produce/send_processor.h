@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "broker/produce/deduplicator.h"
 #include "broker/produce/send_outcomes.h"
 #include "broker/tables/metadata.h"
 #include "remoting/uniq_id_source.h"
@@ -14,10 +15,12 @@ namespace rmq::broker {
 class SendProcessor {
  public:
   // All outlive it. `dispatcher` has the statistics of requests, and may be constructed later.
-  SendProcessor(const LocalBroker& self, MessageIntake& intake, Metadata& metadata,
-                TableChanges& changes, Stats& stats, remoting::Dispatcher& dispatcher)
+  SendProcessor(const LocalBroker& self, MessageIntake& intake, Deduplicator& deduplicator,
+                Metadata& metadata, TableChanges& changes, Stats& stats,
+                remoting::Dispatcher& dispatcher)
       : self_(self),
         intake_(intake),
+        deduplicator_(deduplicator),
         metadata_(metadata),
         stats_(stats),
         outcomes_(self, intake, changes, stats, dispatcher),
@@ -57,11 +60,12 @@ class SendProcessor {
   void PutAsSent(const wire::Send& send, Taking& taking) const;
   store::MessageToStore& NewMessage(const wire::Send& send, Taking& taking) const;
   Verdict PutChanged(TakenSend& taken, Taking& taking);
-  Verdict PutBatch(const wire::Send& send, Taking& taking) const;
+  Verdict PutBatch(const wire::Send& send, const wire::TopicConfig& topic, Taking& taking) const;
   int32_t AnyQueue(int32_t queue_count);
 
   const LocalBroker& self_;
   MessageIntake& intake_;
+  Deduplicator& deduplicator_;
   Metadata& metadata_;
   Stats& stats_;
   SendOutcomes outcomes_;

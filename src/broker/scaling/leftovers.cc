@@ -7,6 +7,7 @@
 #include <string>
 
 #include "broker/admin/lag_scope.h"
+#include "broker/tables/lite_progress.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -48,6 +49,29 @@ QueueProgress ProgressIn(Metadata& metadata, const std::string& group,
   }
   progress.next = std::clamp(progress.next, queue.min, queue.max);
   return progress;
+}
+
+// A lite topic that no group has consumed or subscribed to is unread.
+void CountOfLiteTopics(const store::MessageStore& store, Metadata& metadata,
+                       const std::string& parent, wire::DrainStatus& status) {
+  const std::vector<BoundGroup> groups = BoundGroups(metadata, parent);
+  std::map<std::pair<std::string, std::string>, int64_t> counts;  // by kind and group
+  ForEachLiteQueue(nullptr, store, parent, [&](const store::QueueInfo& queue) {
+    if (queue.min == queue.max) return;
+    status.stored[parent] += queue.max - queue.min;
+    bool has_readers = false;
+    for (const auto& [group, settings] : groups) {
+      const auto progress = LiteProgressIn(metadata, group, settings, queue);
+      if (!progress.has_value()) continue;
+      has_readers = true;
+      counts[{"lag", group}] += progress->lag - progress->in_flight;
+      counts[{"inFlight", group}] += progress->in_flight;
+    }
+    if (!has_readers) counts[{"unread", ""}] += queue.max - queue.min;
+  }).value();
+  for (const auto& [of, count] : counts) {
+    if (count > 0) status.left.push_back({of.first, of.second, parent, count});
+  }
 }
 
 void CountOfTopic(Metadata& metadata, const std::string& topic,
@@ -117,7 +141,9 @@ int64_t CountWaitingDelays(const store::MessageStore& store, const DelayedDelive
 void CountUnconsumed(const store::MessageStore& store, Metadata& metadata,
                      wire::DrainStatus& status) {
   for (const auto& [topic, config] : metadata.topics().all()) {
-    if (!metadata.topics().IsSystem(topic)) {
+    if (wire::IsLiteParent(config.attributes)) {
+      CountOfLiteTopics(store, metadata, topic, status);
+    } else if (!metadata.topics().IsSystem(topic)) {
       CountOfTopic(metadata, topic, store.Queues(topic), status);
     }
   }

@@ -27,6 +27,7 @@ constexpr std::array kDropKinds = std::to_array<DropKind>({
     {"unreadable", LogLevel::kError},
     {"undeliverable", LogLevel::kError},
     {"expired_unread", LogLevel::kWarn},
+    {"purged_unread", LogLevel::kWarn},
     {"deleted_unread", LogLevel::kError},
     {"dead_lettered", LogLevel::kWarn},
     {"no_retry_queue", LogLevel::kWarn},

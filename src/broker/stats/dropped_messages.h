@@ -22,7 +22,8 @@ enum class DropReason : uint8_t {
   kCommitAfterRollback,  // A commit came for a transaction that had been rolled back.
   kUnreadable,           // A waiting message is corrupt, or its file is gone.
   kUndeliverable,        // A waiting message names no queue or time, or its copy does not fit.
-  kExpiredUnread,        // fileReservedTime passed before a group had read it.
+  kExpiredUnread,        // Its retention or its lite topic ended before a group had read it.
+  kPurgedUnread,         // An operator purged its topic before a group had read it.
   kDeletedUnread,        // The disk was nearly full before a group had read it.
   kDeadLettered,         // A group has used up its retries. It is in the group's %DLQ% topic.
   kNoRetryQueue,         // A group without retry queues sent it back.

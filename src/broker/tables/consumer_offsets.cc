@@ -7,6 +7,7 @@
 #include "wire/checksum.h"
 #include "wire/json_bean.h"
 #include "wire/json_file.h"
+#include "wire/light_queues.h"
 
 namespace rmq::broker {
 namespace {
@@ -50,6 +51,19 @@ OffsetTable ToTable(const std::optional<std::vector<OffsetEntry>>& entries) {
   if (!entries.has_value()) return table;
   for (const OffsetEntry& entry : *entries) table[entry.key][entry.queue_id] = entry.offset;
   return table;
+}
+
+// Erases from `table` the keys from `first` up to `end`.
+template <typename Sorted>
+void EraseRange(Sorted& table, const typename Sorted::key_type& first,
+                const typename Sorted::key_type& end) {
+  table.erase(table.lower_bound(first), table.lower_bound(end));
+}
+
+// The first text behind all that begin with `prefix`.
+std::string BehindPrefix(std::string prefix) {
+  ++prefix.back();
+  return prefix;
 }
 
 template <typename Offsets>
@@ -171,9 +185,12 @@ void ConsumerOffsets::ApplyChange(OffsetsChange change, const RecordInfo& record
   if (!change.commit.empty()) return;
   last_operator_change_ = record.offset.value;
   if (change.remove_group.has_value()) RemoveGroup(*change.remove_group);
-  if (change.remove_topic.has_value()) {
-    RemoveIf([&](std::string_view key) { return TopicOfKey(key) == *change.remove_topic; });
+  if (change.remove_topic.has_value()) RemoveTopic(*change.remove_topic);
+  if (change.remove_queues.has_value()) {
+    for (const std::string& queue : *change.remove_queues) RemoveTopic(queue);
   }
+  ForEachOffset(change.set.value_or(OffsetTable()),
+                [&](const QueueKey& queue, int64_t offset) { Set(queue, offset); });
   if (change.replace.has_value()) {
     RemoveIf([&](std::string_view key) { return change.replace->contains(std::string(key)); });
     offsets_.insert(change.replace->begin(), change.replace->end());
@@ -301,8 +318,13 @@ std::set<std::string> ConsumerOffsets::TopicsOf(std::string_view group) const {
 
 std::map<std::string, std::set<std::string>> ConsumerOffsets::TopicsOfGroups() const {
   std::map<std::string, std::set<std::string>> groups;
-  for (const auto& [key, queues] : offsets_) {
-    groups[std::string(GroupOfKey(key))].emplace(TopicOfKey(key));
+  for (auto at = offsets_.begin(); at != offsets_.end();) {
+    if (wire::IsLiteQueue(at->first)) {
+      at = offsets_.lower_bound(BehindPrefix(std::string(wire::kLiteQueuePrefix)));
+      continue;
+    }
+    groups[std::string(GroupOfKey(at->first))].emplace(TopicOfKey(at->first));
+    ++at;
   }
   return groups;
 }
@@ -338,6 +360,17 @@ void ConsumerOffsets::RemoveIf(const std::function<bool(std::string_view key)>& 
   if (std::erase_if(offsets_, [&](const auto& entry) { return matches(entry.first); }) > 0) {
     MarkChanged();
   }
+}
+
+void ConsumerOffsets::RemoveTopic(std::string_view topic) {
+  const QueueKey first(OffsetKey(topic, ""), INT32_MIN);
+  const QueueKey end(BehindPrefix(first.first), INT32_MIN);
+  EraseRange(resets_, first, end);
+  EraseRange(logged_, first, end);
+  EraseRange(unlogged_, first, end);
+  EraseRange(in_flight_, first, end);
+  EraseRange(offsets_, first.first, end.first);
+  MarkChanged();
 }
 
 void ConsumerOffsets::BeginAnew(std::string_view topic, int32_t queue_id) {

@@ -46,14 +46,19 @@ struct OffsetsChange {
   std::optional<OffsetTable> replace;  // all queues of each key
   std::optional<std::string> remove_group;
   std::optional<std::string> remove_topic;
+  // These two are of light queues, which have no members that keep offsets of their own.
+  std::optional<OffsetTable> set;
+  std::optional<std::set<std::string>> remove_queues;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("commit", commit);
     v.Field("removeGroup", remove_group);
+    v.Field("removeQueues", remove_queues);
     v.Field("removeTopic", remove_topic);
     v.Field("replace", replace);
     v.Field("reset", reset);
+    v.Field("set", set);
   }
 };
 
@@ -134,6 +139,7 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   std::vector<std::pair<std::string_view, const QueueOffsets*>> OfTopic(
       std::string_view topic) const;
   std::set<std::string> TopicsOf(std::string_view group) const;
+  // Without lite topics, of which there may be millions.
   std::map<std::string, std::set<std::string>> TopicsOfGroups() const;
   std::set<std::string> GroupsOf(std::string_view topic) const;
   // The change that copies all offsets of a group, of one topic if that is not empty.
@@ -181,6 +187,7 @@ class ConsumerOffsets final : public Table<OffsetsChange, OffsetsState> {
   void KeepLogged(const QueueKey& queue);
   void AddUnlogged(QueueKey queue);
   void RemoveIf(const std::function<bool(std::string_view key)>& matches);
+  void RemoveTopic(std::string_view topic);
   OffsetTable UnloggedOffsets() const;
 
   const runtime::Clock& clock_;

@@ -13,6 +13,8 @@
 #include "broker/tables/client_table.h"
 #include "broker/tables/consumer_offsets.h"
 #include "broker/tables/delivery_progress.h"
+#include "broker/tables/lite_subscriptions.h"
+#include "broker/tables/message_floors.h"
 #include "broker/tables/metadata_log.h"
 #include "broker/tables/pop_leases.h"
 #include "broker/tables/queue_locks.h"
@@ -90,6 +92,8 @@ class Metadata {
   Users& users() { return users_; }
   CatalogTable& catalog() { return catalog_; }
   Rewinds& rewinds() { return rewinds_; }
+  MessageFloors& floors() { return floors_; }
+  LiteSubscriptions& lite_subscriptions() { return lite_subscriptions_; }
   runtime::Directory& directory() { return *directory_; }
 
  private:
@@ -115,6 +119,8 @@ class Metadata {
   Users users_;
   Rewinds rewinds_;
   CatalogTable catalog_;
+  MessageFloors floors_;
+  LiteSubscriptions lite_subscriptions_;
 
   std::unique_ptr<runtime::Directory> directory_;
   CommitLogOffset checkpoint_;  // the files have all records in front of this

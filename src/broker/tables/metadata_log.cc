@@ -47,6 +47,21 @@ Result<void> MetadataLog::CheckRoom() const {
       fmt::format("{} metadata records wait for the disk or the replicas", proposals_.size()));
 }
 
+store::MessageToStore MetadataLog::RecordOf(std::string_view body) const {
+  store::MessageToStore record;
+  record.topic = store::kMetadataTopic;
+  record.body = Bytes::Copy(body);
+  record.born_time = runtime_.clock().WallNow();
+  record.is_copy = true;  // maxMessageSize is a limit for clients.
+  record.is_metadata = true;
+  return record;
+}
+
+Result<store::PutStatus> MetadataLog::ProbeDurability(Context& ctx) {
+  RMQ_TRY(const store::PutResult put, store_.Put(ctx, RecordOf("")));
+  return put.status;
+}
+
 void MetadataLog::Propose(std::vector<TableChange> changes, Flush flush, Done done) {
   RMQ_ASSERT(is_master() && !changes.empty());
   const uint64_t number = ++last_number_;
@@ -57,12 +72,7 @@ void MetadataLog::Propose(std::vector<TableChange> changes, Flush flush, Done do
     proposal.tables.push_back(change.table);
     body += fmt::format("{} {}\n", change.table->name(), change.json);
   }
-  store::MessageToStore record;
-  record.topic = store::kMetadataTopic;
-  record.body = Bytes::Copy(body);
-  record.born_time = runtime_.clock().WallNow();
-  record.is_copy = true;  // maxMessageSize is a limit for clients.
-  record.is_metadata = true;
+  store::MessageToStore record = RecordOf(body);
   record.needs_sync = flush == Flush::kSync;
   store_.PutAsync(std::move(record),
                   [this, number](const Result<store::PutResult>& put) { Written(number, put); });

@@ -40,6 +40,8 @@ class MetadataLog final : public Proposer {
   // Returns when what was proposed before the call is applied or has failed.
   Result<void> AwaitProposed(Context& ctx);
   [[nodiscard]] bool HasProposalFor(const StateMachine& table) const;
+  // Writes a record that changes nothing. Its status holds for all of the log in front of it.
+  Result<store::PutStatus> ProbeDurability(Context& ctx);
   // The most JSON that surely fits into one record.
   [[nodiscard]] size_t max_change_size() const;
 
@@ -72,6 +74,7 @@ class MetadataLog final : public Proposer {
     std::optional<CommitLogOffset> end;  // once it is written
   };
 
+  [[nodiscard]] store::MessageToStore RecordOf(std::string_view body) const;
   void Written(uint64_t number, const Result<store::PutResult>& put);
   void Finish(uint64_t number, const Result<void>& outcome);
   void FinishApplied();

@@ -104,8 +104,8 @@ void PopLeases::ApplyChange(LeasesChange change, const RecordInfo& record) {
     for (const LeasesToForget& which : *change.forget) {
       Forget(live_, which);
       if (committed_.has_value()) Forget(*committed_, which);
+      if (listener_.forgotten) listener_.forgotten(which);
     }
-    if (listener_.forgotten) listener_.forgotten();
   }
   if (change.begin.has_value()) {
     for (const QueueChange& state : *change.begin) {
@@ -171,8 +171,9 @@ void PopLeases::Drop(States& states, std::string_view key, int32_t queue_id) {
 
 void PopLeases::Forget(States& states, const LeasesToForget& which) {
   std::vector<std::pair<std::string, int32_t>> matches;
-  for (const auto& [key, queues] : states.all) {
-    if (which.topic.has_value() && *which.topic != TopicOfKey(key)) continue;
+  const auto first = states.all.lower_bound(which.topic ? OffsetKey(*which.topic, "") : "");
+  for (const auto& [key, queues] : std::ranges::subrange(first, states.all.end())) {
+    if (which.topic.has_value() && *which.topic != TopicOfKey(key)) break;
     if (which.group.has_value() && *which.group != GroupOfKey(key)) continue;
     for (const auto& [id, queue] : queues.by_id) {
       if (which.queue_id.value_or(id) == id) matches.emplace_back(key, id);
@@ -309,7 +310,19 @@ void PopLeases::FollowCommit(std::string_view group, std::string_view topic, int
     return;
   }
   Submit({.key = key, .queue_id = queue_id, .begun = queue->begun(), .drop = true});
-  if (listener_.forgotten) listener_.forgotten();
+  if (listener_.forgotten) {
+    listener_.forgotten({.topic = std::string(topic), .group = std::string(group)});
+  }
+}
+
+void PopLeases::DropIdle(const std::vector<std::pair<std::string, int64_t>>& keys_and_ends) {
+  for (const auto& [key, end] : keys_and_ends) {
+    if (!CheckRoom().has_value()) return;
+    const PopQueue* queue = Find(key, 0);
+    if (queue == nullptr || queue->pending_count() > 0 || queue->next() != end) continue;
+    RMQ_REACHED("broker: the leases of an idle light queue are dropped");
+    Submit({.key = key, .begun = queue->begun(), .drop = true});
+  }
 }
 
 void PopLeases::BeginAnew(std::string_view topic, int32_t queue_id) {

@@ -112,7 +112,7 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   struct Listener {
     // The changes up to `number` are committed, or their record has failed.
     std::function<void(uint64_t number, const Result<void>& outcome)> logged;
-    std::function<void()> forgotten;
+    std::function<void(const LeasesToForget& which)> forgotten;
   };
 
   // All outlive it.
@@ -155,6 +155,9 @@ class PopLeases final : public Table<LeasesChange, LeasesState> {
   void FollowCommit(std::string_view group, std::string_view topic, int32_t queue_id);
   // The next message of the queue has offset 0 again.
   void BeginAnew(std::string_view topic, int32_t queue_id);
+  // LITE-8: drops the states of those light queues among `keys` in which no message is pending. The
+  // consumer offset says all of such a queue. REQUIRES: that offset is in the log.
+  void DropIdle(const std::vector<std::pair<std::string, int64_t>>& keys_and_ends);
   void Listen(Listener listener) { listener_ = std::move(listener); }
   // Writes the backlog while this is the master, until `ctx` ends.
   void Run(Context& ctx);

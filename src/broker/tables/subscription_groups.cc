@@ -66,7 +66,22 @@ void SubscriptionGroups::ApplyChange(GroupsChange change, const RecordInfo& /*re
     const auto group = groups_.find(name);
     if (group != groups_.end()) changed |= std::exchange(group->second.consume_enable, false);
   }
-  if (changed) Changed();
+  if (change.permission.has_value()) SetPermission(*change.permission);
+  if (changed || change.permission.has_value()) Changed();
+}
+
+void SubscriptionGroups::SetPermission(const ReadPermission& permission) {
+  std::map<std::string, int32_t>& topics = forbidden_[permission.group];
+  int32_t& bits = topics[permission.topic];
+  bits = std::max(bits, 0) & ~wire::kPermRead;
+  if (!permission.readable.value_or(true)) bits |= wire::kPermRead;
+  if (bits == 0) topics.erase(permission.topic);
+  if (topics.empty()) forbidden_.erase(permission.group);
+}
+
+std::optional<wire::LiteGroup> SubscriptionGroups::FindLite(std::string_view group) const {
+  const wire::SubscriptionGroupConfig* config = Find(group);
+  return config == nullptr ? std::nullopt : wire::LiteGroup::Of(config->attributes);
 }
 
 void SubscriptionGroups::BecomeMaster(int64_t term) {
@@ -99,6 +114,7 @@ const wire::SubscriptionGroupConfig* SubscriptionGroups::Find(std::string_view g
 const wire::SubscriptionGroupConfig* SubscriptionGroups::FindOrCreate(std::string_view group) {
   const wire::SubscriptionGroupConfig* existing = Find(group);
   if (existing != nullptr) return existing;
+  if (config_.has_light_queues() && wire::IsLmq(group)) return FindAdmitted(group);
   const bool may_be_made = config_.auto_create_subscription_group ||
                            (config_.enable_create_sys_group && wire::IsSystemGroup(group));
   if (!may_be_made) return nullptr;
@@ -140,6 +156,9 @@ bool SubscriptionGroups::CreateDeferred(const std::string& group) {
 
 const wire::SubscriptionGroupConfig* SubscriptionGroups::FindAdmitted(
     std::string_view group) const {
+  if (config_.has_light_queues() && wire::IsLmq(group) && !groups_.contains(group)) {
+    return wire::ValidateGroup(group).has_value() ? &light_group_ : nullptr;
+  }
   const auto provisional = provisional_.find(group);
   if (provisional == provisional_.end() || groups_.contains(group)) return Find(group);
   return &provisional->second;

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,21 +15,27 @@
 #include "runtime/mutex.h"
 #include "runtime/runtime.h"
 #include "wire/subscription_group_config.h"
+#include "wire/table_rules.h"
 
 namespace rmq::broker {
 
 struct BrokerConfig;
+
+// GroupForbidden::readable is set.
+using ReadPermission = wire::GroupForbidden;
 
 struct GroupsChange {
   std::vector<wire::SubscriptionGroupConfig> put;
   std::vector<std::string> create;  // with the defaults, unless they exist
   std::vector<std::string> remove;
   std::vector<std::string> disable;  // lose consumeEnable
+  std::optional<ReadPermission> permission;
 
   template <typename V>
   void Fields(V& v) {
     v.Field("create", create);
     v.Field("disable", disable);
+    v.Field("permission", permission);
     v.Field("put", put);
     v.Field("remove", remove);
   }
@@ -65,7 +72,9 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   runtime::Condition& deferral_ended() { return deferral_ended_; }
   // At the master: takes consumeEnable from the group.
   void Disable(const std::string& group);
-  // False: an operator of a Java broker has forbidden the topic to the group (forbiddenTable).
+  // The attributes for lite topics. Empty: there is no such group, or it is bound to no parent.
+  std::optional<wire::LiteGroup> FindLite(std::string_view group) const;
+  // False: an operator has forbidden the topic to the group (forbiddenTable).
   bool MayRead(std::string_view group, std::string_view topic) const;
   // The group of one of Apache's tools, or of a broker's own readers.
   static bool IsSystem(std::string_view group);
@@ -80,6 +89,7 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   void ReplaceState(wire::SubscriptionGroupWrapper groups) override;
   void Changed();
   void ProposeDefaults(const std::string& group);
+  void SetPermission(const ReadPermission& permission);
   bool EndDeferral(const std::string& group);
 
   Proposer& proposer_;
@@ -89,6 +99,8 @@ class SubscriptionGroups final : public Table<GroupsChange, wire::SubscriptionGr
   std::map<std::string, std::map<std::string, int32_t>> forbidden_;
   wire::DataVersion data_version_;
   GroupTable provisional_;  // admitted, and not in the log
+  // LITE-2: of each group whose name is that of a light queue.
+  const wire::SubscriptionGroupConfig light_group_;
   std::function<bool(const std::string&)> defer_;
   std::set<std::string, std::less<>> deferred_;  // of the provisional ones
   runtime::Condition deferral_ended_;

@@ -7,6 +7,7 @@
 
 #include "broker/config/attributes.h"
 #include "broker/config/broker_config.h"
+#include "wire/light_queues.h"
 #include "wire/name_rules.h"
 
 namespace rmq::broker {
@@ -176,6 +177,30 @@ const wire::TopicConfig* Topics::Find(std::string_view topic) const {
   return found == topics_.end() ? nullptr : &found->second;
 }
 
+bool Topics::IsLightQueue(std::string_view topic) const {
+  return wire::IsLiteQueue(topic) || (config_.has_light_queues() && wire::IsLmq(topic));
+}
+
+const wire::TopicConfig* Topics::FindLiteParent(std::string_view topic) const {
+  const wire::TopicConfig* found = Find(topic);
+  return found != nullptr && wire::IsLiteParent(found->attributes) ? found : nullptr;
+}
+
+const wire::TopicConfig* Topics::FindReadable(std::string_view topic) {
+  const wire::TopicConfig* found = Find(topic);
+  if (found != nullptr || !IsLightQueue(topic)) return found;
+  if (!wire::ValidateLightQueue(topic).has_value()) return nullptr;
+  int32_t perm = kReadWrite;
+  if (wire::IsLiteQueue(topic)) {
+    const wire::TopicConfig* parent = FindLiteParent(wire::ParentOfLiteQueue(topic));
+    if (parent == nullptr) return nullptr;
+    perm = parent->perm;
+  }
+  light_queue_ = {
+      .perm = perm, .read_queue_nums = 1, .topic_name = std::string(topic), .write_queue_nums = 1};
+  return &light_queue_;
+}
+
 void Topics::Changed() {
   data_version_ = data_version_.Next(clock_.WallNow());
   MarkChanged();
@@ -244,6 +269,10 @@ wire::TopicConfigSerializeWrapper Topics::ForRegistration() const {
   wire::TopicConfigSerializeWrapper wrapper = ToWire();
   for (auto& [name, topic] : wrapper.topic_config_table) {
     if (drain_.draining && !drain_.open_topics.contains(name)) topic.perm &= ~wire::kPermWrite;
+    topic.topic_sys_flag &= ~wire::kTopicFlagDedup;
+    if (wire::DedupWindowOf(topic.attributes).count() > 0) {
+      topic.topic_sys_flag |= wire::kTopicFlagDedup;
+    }
   }
   if (config_.readable() && config_.writable()) return wrapper;
   for (auto& [name, topic] : wrapper.topic_config_table) topic.perm &= config_.broker_permission;

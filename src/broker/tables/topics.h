@@ -71,6 +71,12 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   void BecomeMaster(int64_t term) override;
 
   const wire::TopicConfig* Find(std::string_view topic) const;
+  // LITE-2: as Find, for readers. It also describes a light queue, whether that has had a message
+  // or not. That result is valid until the next call.
+  const wire::TopicConfig* FindReadable(std::string_view topic);
+  bool IsLightQueue(std::string_view topic) const;
+  // Null unless it exists and has the message.type LITE.
+  const wire::TopicConfig* FindLiteParent(std::string_view topic) const;
   // Whether it exists, or a request has proposed it.
   bool IsKnown(std::string_view topic) const {
     return topics_.contains(topic) || creating_.contains(topic);
@@ -146,6 +152,7 @@ class Topics final : public Table<TopicsChange, TopicsState> {
   DrainState drain_;
   TopicTable creating_;            // proposed, and not applied
   wire::TopicConfig provisional_;  // what Create has returned last
+  wire::TopicConfig light_queue_;  // what FindReadable has returned last for one
   std::multiset<std::string, std::less<>> deleting_;
   std::set<std::string, std::less<>> unpurged_;
   runtime::Condition changed_;

@@ -141,6 +141,16 @@ Result<void> DeleteTopicInBroker(Context& ctx, ClientInstance& client, const std
                     "delete topic " + topic);
 }
 
+Result<int64_t> PurgeTopic(Context& ctx, ClientInstance& client, const std::string& broker,
+                           const std::string& topic) {
+  RMQ_TRY(const auto answer,
+          AskForHeader<wire::PurgeTopicResponseHeader>(
+              ctx, client, broker,
+              MakeRequest(RequestCode::kPurgeTopic, wire::PurgeTopicRequestHeader{topic}),
+              "purge topic " + topic));
+  return answer.purged_count;
+}
+
 Result<void> DeleteTopicInNameServer(Context& ctx, ClientInstance& client,
                                      const std::string& name_server, const std::string& topic,
                                      const std::string& cluster) {

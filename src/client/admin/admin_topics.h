@@ -36,6 +36,9 @@ Result<void> CreateTopicInCluster(Context& ctx, ClientInstance& client, const st
 // Deletes a topic with its messages and the groups' offsets in it.
 Result<void> DeleteTopicInBroker(Context& ctx, ClientInstance& client, const std::string& broker,
                                  const std::string& topic);
+// Drops the messages that a topic has at a master, and returns their number (RETAIN-17).
+Result<int64_t> PurgeTopic(Context& ctx, ClientInstance& client, const std::string& broker,
+                           const std::string& topic);
 // Deletes the route, or the part of it that leads to `cluster` unless that is empty.
 Result<void> DeleteTopicInNameServer(Context& ctx, ClientInstance& client,
                                      const std::string& name_server, const std::string& topic,

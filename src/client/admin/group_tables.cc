@@ -153,6 +153,7 @@ std::map<std::string, OrderCause> FindOrderedTopics(const ClusterTables& tables)
       topics.insert(name);
       const auto type = topic.attributes.find("message.type");
       if (type != topic.attributes.end() && type->second == "FIFO") ordered[name] = {"fifo"};
+      if (type != topic.attributes.end() && type->second == "LITE") ordered[name] = {"lite"};
       if (topic.order) ordered.try_emplace(name, OrderCause{"order"});
     }
     for (const auto& [name, config] : group->groups) {

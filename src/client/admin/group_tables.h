@@ -55,7 +55,7 @@ Result<ClusterTables> FetchClusterTables(Context& ctx, ClientInstance& client,
 
 // Why the messages of one key must stay in one queue.
 struct OrderCause {
-  std::string kind;   // "fifo": the topic's type. "order": its flag. "group": a consumer group.
+  std::string kind;   // "fifo", "lite": the topic's type. "order": its flag. "group": its reader.
   std::string group;  // for "group"
 };
 // SCALE-2. By topic.

@@ -16,7 +16,8 @@ wire::AckMessageRequestHeader NamePoppedMessage(std::string_view group, std::str
           .topic = handle.RealTopic(topic, group),
           .queue_id = handle.queue_id,
           .extra_info = handle.ToString(),
-          .offset = handle.offset};
+          .offset = handle.offset,
+          .lite_topic = handle.lite_topic};
 }
 
 }  // namespace

@@ -46,6 +46,7 @@ class MemberHandle {
   Result<void> Close() { return engine().CloseMember(state_); }
 
   Engine& engine() { return client_->engine(); }
+  const Namespace& names() { return engine().names(); }
   const std::shared_ptr<State>& state() { return state_; }
 
  private:

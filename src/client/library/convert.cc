@@ -111,24 +111,27 @@ Error ToPublic(const rmq::Error& error) {
   return {CodeOf(error.code()), error.message()};
 }
 
-MessageQueue ToPublic(const rmq::MessageQueue& queue) {
-  return {.topic = queue.topic, .broker_name = queue.broker_name, .queue_id = queue.queue_id};
+MessageQueue ToPublic(const Namespace& names, const rmq::MessageQueue& queue) {
+  return {.topic = names.Remove(queue.topic),
+          .broker_name = queue.broker_name,
+          .queue_id = queue.queue_id};
 }
 
-std::vector<MessageQueue> ToPublic(const std::vector<rmq::MessageQueue>& queues) {
+std::vector<MessageQueue> ToPublic(const Namespace& names,
+                                   const std::vector<rmq::MessageQueue>& queues) {
   std::vector<MessageQueue> converted;
   converted.reserve(queues.size());
-  for (const rmq::MessageQueue& queue : queues) converted.push_back(ToPublic(queue));
+  for (const rmq::MessageQueue& queue : queues) converted.push_back(ToPublic(names, queue));
   return converted;
 }
 
-MessageExt ToPublic(const rmq::client::MessageExt& message) {
-  MessageExt converted{.topic = message.topic,
+MessageExt ToPublic(const Namespace& names, const rmq::client::MessageExt& message) {
+  MessageExt converted{.topic = names.Remove(message.topic),
                        .body = std::string(message.body.text()),
                        .properties = {},
                        .msg_id = message.msg_id,
                        .offset_msg_id = message.offset_msg_id,
-                       .queue = ToPublic(message.queue),
+                       .queue = ToPublic(names, message.queue),
                        .queue_offset = message.queue_offset.value,
                        .flag = message.flag,
                        .reconsume_times = message.reconsume_times,
@@ -149,21 +152,32 @@ MessageExt ToPublic(const rmq::client::MessageExt& message) {
   return converted;
 }
 
-SendResult ToPublic(const rmq::client::SendResult& sent) {
+SendResult ToPublic(const Namespace& names, const rmq::client::SendResult& sent) {
   return {.status = static_cast<SendStatus>(sent.status),
           .msg_id = sent.msg_id,
           .offset_msg_id = sent.offset_msg_id,
-          .queue = ToPublic(sent.queue),
+          .queue = ToPublic(names, sent.queue),
           .queue_offset = sent.queue_offset.value,
           .recall_handle = sent.recall_handle};
 }
 
-Result<SendResult> ToPublic(const rmq::Result<rmq::client::SendResult>& result) {
-  return Converted<SendResult>(result, [](const auto& sent) { return ToPublic(sent); });
+Result<SendResult> ToPublic(const Namespace& names,
+                            const rmq::Result<rmq::client::SendResult>& result) {
+  return Converted<SendResult>(result, [&](const auto& sent) { return ToPublic(names, sent); });
 }
 
-rmq::MessageQueue ToCore(const MessageQueue& queue) {
-  return {.topic = queue.topic, .broker_name = queue.broker_name, .queue_id = queue.queue_id};
+rmq::MessageQueue ToCore(const Namespace& names, const MessageQueue& queue) {
+  return {.topic = names.Add(queue.topic),
+          .broker_name = queue.broker_name,
+          .queue_id = queue.queue_id};
+}
+
+std::vector<rmq::MessageQueue> ToCore(const Namespace& names,
+                                      const std::vector<MessageQueue>& queues) {
+  std::vector<rmq::MessageQueue> converted;
+  converted.reserve(queues.size());
+  for (const MessageQueue& queue : queues) converted.push_back(ToCore(names, queue));
+  return converted;
 }
 
 rmq::WallTime ToCore(Time time) {
@@ -184,8 +198,8 @@ std::string ExceptionText() {
   }
 }
 
-rmq::client::Message ToCore(const Message& message) {
-  rmq::client::Message converted{.topic = message.topic,
+rmq::client::Message ToCore(const Namespace& names, const Message& message) {
+  rmq::client::Message converted{.topic = names.Add(message.topic),
                                  .body = rmq::Bytes::Copy(message.body),
                                  .tags = message.tags,
                                  .keys = message.keys,
@@ -201,8 +215,8 @@ rmq::client::Message ToCore(const Message& message) {
   return converted;
 }
 
-rmq::client::ProducerOptions ToCore(const ProducerOptions& options) {
-  return {.group = options.group,
+rmq::client::ProducerOptions ToCore(const Namespace& names, const ProducerOptions& options) {
+  return {.group = names.Add(options.group),
           .send_timeout = ToCore(options.send_timeout),
           .retries = options.retries,
           .max_message_size = options.max_message_size,
@@ -216,16 +230,16 @@ rmq::client::ProducerOptions ToCore(const ProducerOptions& options) {
           .batch_max_delay = ToCore(options.batch_max_delay)};
 }
 
-rmq::client::SendOptions ToCore(SendOptions options) {
+rmq::client::SendOptions ToCore(const Namespace& names, SendOptions options) {
   rmq::client::SendOptions converted;
-  if (options.queue.has_value()) converted.queue = ToCore(*options.queue);
+  if (options.queue.has_value()) converted.queue = ToCore(names, *options.queue);
   if (options.timeout.has_value()) converted.timeout = ToCore(*options.timeout);
   if (options.selector) {
-    converted.selector = [selector = std::move(options.selector)](
+    converted.selector = [names, selector = std::move(options.selector)](
                              const std::vector<rmq::MessageQueue>& queues,
                              const rmq::client::Message&) -> rmq::Result<size_t> {
       try {
-        return selector(ToPublic(queues));
+        return selector(ToPublic(names, queues));
       } catch (...) {
         return rmq::Fail(rmq::ErrorCode::kInvalidArgument,
                          "the selector threw an exception: " + ExceptionText());

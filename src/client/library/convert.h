@@ -7,6 +7,7 @@
 
 #include "base/ids.h"
 #include "base/result.h"
+#include "client/library/namespace.h"
 #include "client/message.h"
 #include "client/producer/producer.h"
 #include "rocketmq/message.h"
@@ -16,16 +17,20 @@
 namespace rocketmq::internal {
 
 Error ToPublic(const rmq::Error& error);
-MessageQueue ToPublic(const rmq::MessageQueue& queue);
-MessageExt ToPublic(const rmq::client::MessageExt& message);
-std::vector<MessageQueue> ToPublic(const std::vector<rmq::MessageQueue>& queues);
-SendResult ToPublic(const rmq::client::SendResult& sent);
-Result<SendResult> ToPublic(const rmq::Result<rmq::client::SendResult>& result);
+MessageQueue ToPublic(const Namespace& names, const rmq::MessageQueue& queue);
+MessageExt ToPublic(const Namespace& names, const rmq::client::MessageExt& message);
+std::vector<MessageQueue> ToPublic(const Namespace& names,
+                                   const std::vector<rmq::MessageQueue>& queues);
+SendResult ToPublic(const Namespace& names, const rmq::client::SendResult& sent);
+Result<SendResult> ToPublic(const Namespace& names,
+                            const rmq::Result<rmq::client::SendResult>& result);
 
-rmq::MessageQueue ToCore(const MessageQueue& queue);
-rmq::client::Message ToCore(const Message& message);
-rmq::client::ProducerOptions ToCore(const ProducerOptions& options);
-rmq::client::SendOptions ToCore(SendOptions options);
+rmq::MessageQueue ToCore(const Namespace& names, const MessageQueue& queue);
+std::vector<rmq::MessageQueue> ToCore(const Namespace& names,
+                                      const std::vector<MessageQueue>& queues);
+rmq::client::Message ToCore(const Namespace& names, const Message& message);
+rmq::client::ProducerOptions ToCore(const Namespace& names, const ProducerOptions& options);
+rmq::client::SendOptions ToCore(const Namespace& names, SendOptions options);
 rmq::WallTime ToCore(Time time);
 // At most a year: for "no limit" programs write milliseconds::max(), to which nothing can be added.
 rmq::milliseconds ToCore(std::chrono::milliseconds time);

@@ -91,6 +91,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
                     bool in_turn);
 
   const std::string& client_id() const { return client_id_; }
+  const Namespace& names() const { return names_; }
 
  private:
   explicit Engine(ClientOptions options);
@@ -108,6 +109,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void Remove(const Member& member);
 
   const ClientOptions options_;
+  const Namespace names_{options_.name_space};
   const int process_;
   std::string client_id_;
   std::mutex join_mutex_;

@@ -10,15 +10,16 @@ namespace internal {
 struct LitePullState final : Member {
   rmq::Result<void> Start(rmq::Context& ctx, Engine& engine,
                           const LitePullConsumerOptions& options) {
-    const rmq::client::PushConsumerOptions core{.group = options.group,
+    const rmq::client::PushConsumerOptions core{.group = engine.names().Add(options.group),
                                                 .from = CoreFrom(options.from),
                                                 .from_time = ToCore(options.from_time),
+                                                .allocation = CoreAllocation(options.allocation),
                                                 .max_cached_count = options.max_cached_count,
                                                 .max_span = INT64_MAX,
                                                 .use_filter_servers = options.use_filter_servers};
     RMQ_TRY(auto made, rmq::client::LitePullConsumer::Create(
                            engine.core(), {.consumer = core, .auto_finish = false}));
-    RMQ_TRY(SubscribeAndStart(ctx, *made, options));
+    RMQ_TRY(SubscribeAndStart(ctx, engine.names(), *made, options));
     consumer = std::move(made);
     auto_commit = options.auto_commit;
     return {};
@@ -60,18 +61,20 @@ Result<LitePullConsumer> LitePullConsumer::Start(const Client& client,
 
 Result<std::vector<MessageExt>> LitePullConsumer::Poll(std::chrono::milliseconds timeout,
                                                        size_t max_count) {
+  const internal::Namespace& names = impl_->names();
   using Messages = std::vector<MessageExt>;
-  return impl_->Call<Messages>([=](rmq::Context& ctx, LitePullState& state) -> Result<Messages> {
-    if (state.auto_commit) state.Commit();
-    const auto polled = state.consumer->Poll(ctx, max_count, internal::ToCore(timeout));
-    if (!polled.has_value()) return internal::ToPublic(polled.error());
-    Messages messages;
-    for (const rmq::client::MessagePtr& message : *polled) {
-      messages.push_back(internal::ToPublic(*message));
-      state.uncommitted.push_back(message);
-    }
-    return messages;
-  });
+  return impl_->Call<Messages>(
+      [=, &names](rmq::Context& ctx, LitePullState& state) -> Result<Messages> {
+        if (state.auto_commit) state.Commit();
+        const auto polled = state.consumer->Poll(ctx, max_count, internal::ToCore(timeout));
+        if (!polled.has_value()) return internal::ToPublic(polled.error());
+        Messages messages;
+        for (const rmq::client::MessagePtr& message : *polled) {
+          messages.push_back(internal::ToPublic(names, *message));
+          state.uncommitted.push_back(message);
+        }
+        return messages;
+      });
 }
 
 Result<void> LitePullConsumer::Commit() {
@@ -82,17 +85,19 @@ Result<void> LitePullConsumer::Commit() {
 }
 
 Result<std::vector<MessageQueue>> LitePullConsumer::FetchQueues(const std::string& topic) {
+  const internal::Namespace& names = impl_->names();
   using Queues = std::vector<MessageQueue>;
-  return impl_->Call<Queues>([topic, &engine = impl_->engine()](rmq::Context& ctx, LitePullState&) {
-    return internal::Converted<Queues>(
-        engine.core().routes().Get(ctx, topic),
-        [](const auto& route) { return internal::ToPublic(route->read_queues()); });
-  });
+  return impl_->Call<Queues>(
+      [&names, topic, &engine = impl_->engine()](rmq::Context& ctx, LitePullState&) {
+        return internal::Converted<Queues>(
+            engine.core().routes().Get(ctx, names.Add(topic)),
+            [&](const auto& route) { return internal::ToPublic(names, route->read_queues()); });
+      });
 }
 
 Result<void> LitePullConsumer::Assign(const std::vector<MessageQueue>& queues) {
-  std::vector<rmq::MessageQueue> assigned;
-  for (const MessageQueue& queue : queues) assigned.push_back(internal::ToCore(queue));
+  const internal::Namespace& names = impl_->names();
+  const auto assigned = internal::ToCore(names, queues);
   return impl_->Call<void>([assigned](rmq::Context&, LitePullState& state) {
     state.consumer->Assign(assigned);
     return Result<void>();
@@ -101,8 +106,9 @@ Result<void> LitePullConsumer::Assign(const std::vector<MessageQueue>& queues) {
 
 // A queue is taken in the background, a moment after Assign and after each Seek.
 Result<void> LitePullConsumer::Seek(const MessageQueue& queue, int64_t offset) {
+  const internal::Namespace& names = impl_->names();
   if (offset < 0) return Error(ErrorCode::kInvalidArgument, "the offset is negative");
-  return impl_->Call<void>([queue = internal::ToCore(queue), offset](
+  return impl_->Call<void>([queue = internal::ToCore(names, queue), offset](
                                rmq::Context& ctx, LitePullState& state) -> Result<void> {
     rmq::Context patient = ctx.WithTimeout(internal::kPatienceOfSeek);
     while (!state.consumer->Owned().contains(queue)) {

@@ -79,7 +79,9 @@ bool PostSend(Engine& engine, const std::shared_ptr<ProducerState>& state, core:
               done = std::make_shared<decltype(done)>(std::move(done))](
                  const rmq::Result<core::SendResult>& sent) {
     engine.CallBackSoon(
-        [done = std::move(*done), result = ToPublic(sent)]() mutable { done(std::move(result)); },
+        [done = std::move(*done), result = ToPublic(engine.names(), sent)]() mutable {
+          done(std::move(result));
+        },
         [state, size] { state->in_flight.Leave(size); },
         /*in_turn=*/state->options.auto_batch);
   };
@@ -99,7 +101,8 @@ Result<Producer> Producer::Create(const Client& client, ProducerOptions options)
   auto state = std::make_shared<ProducerState>(std::move(options));
   internal::Engine& engine = client.impl_->engine();
   const Result<void> made = engine.Call<void>([&engine, state](rmq::Context&) -> Result<void> {
-    auto core = rmq::client::Producer::Create(engine.core(), internal::ToCore(state->options));
+    auto core = rmq::client::Producer::Create(engine.core(),
+                                              internal::ToCore(engine.names(), state->options));
     if (!core.has_value()) return internal::ToPublic(core.error());
     state->producer = *std::move(core);
     engine.Add(state);
@@ -110,15 +113,17 @@ Result<Producer> Producer::Create(const Client& client, ProducerOptions options)
 }
 
 Result<SendResult> Producer::Send(Message message, SendOptions options) {
-  return impl_->Call<SendResult>(
-      [message = internal::ToCore(message), options = internal::ToCore(std::move(options))](
-          rmq::Context& ctx, ProducerState& state) {
-        return internal::ToPublic(state.producer->Send(ctx, message, options));
-      });
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<SendResult>([&names, message = internal::ToCore(names, message),
+                                  options = internal::ToCore(names, std::move(options))](
+                                     rmq::Context& ctx, ProducerState& state) {
+    return internal::ToPublic(names, state.producer->Send(ctx, message, options));
+  });
 }
 
 Result<void> Producer::SendAsync(Message message, std::function<void(Result<SendResult>)> done,
                                  SendOptions options) {
+  const internal::Namespace& names = impl_->names();
   if (!done) {
     return Error(ErrorCode::kInvalidArgument,
                  "SendAsync needs a callback; SendOneway does without");
@@ -130,8 +135,8 @@ Result<void> Producer::SendAsync(Message message, std::function<void(Result<Send
   const size_t size = message.body.size();
   Result<void> entered = state->in_flight.Enter(size);
   if (!entered) return entered;
-  if (internal::PostSend(*engine, state, internal::ToCore(message),
-                         internal::ToCore(std::move(options)), std::move(done))) {
+  if (internal::PostSend(*engine, state, internal::ToCore(names, message),
+                         internal::ToCore(names, std::move(options)), std::move(done))) {
     return {};
   }
   state->in_flight.Leave(size);
@@ -139,38 +144,43 @@ Result<void> Producer::SendAsync(Message message, std::function<void(Result<Send
 }
 
 Result<void> Producer::SendOneway(Message message, SendOptions options) {
-  return impl_->Call<void>(
-      [message = internal::ToCore(message), options = internal::ToCore(std::move(options))](
-          rmq::Context& ctx, ProducerState& state) {
-        return internal::Converted(state.producer->SendOneway(ctx, message, options));
-      });
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([message = internal::ToCore(names, message),
+                            options = internal::ToCore(names, std::move(options))](
+                               rmq::Context& ctx, ProducerState& state) {
+    return internal::Converted(state.producer->SendOneway(ctx, message, options));
+  });
 }
 
 Result<SendResult> Producer::SendBatch(std::vector<Message> messages, SendOptions options) {
+  const internal::Namespace& names = impl_->names();
   std::vector<rmq::client::Message> batch;
   batch.reserve(messages.size());
-  for (const Message& message : messages) batch.push_back(internal::ToCore(message));
+  for (const Message& message : messages) batch.push_back(internal::ToCore(names, message));
   return impl_->Call<SendResult>(
-      [batch = std::move(batch), options = internal::ToCore(std::move(options))](
+      [&names, batch = std::move(batch), options = internal::ToCore(names, std::move(options))](
           rmq::Context& ctx, ProducerState& state) {
-        return internal::ToPublic(state.producer->SendBatch(ctx, batch, options));
+        return internal::ToPublic(names, state.producer->SendBatch(ctx, batch, options));
       });
 }
 
 Result<MessageExt> Producer::Request(Message message, SendOptions options) {
-  return impl_->Call<MessageExt>(
-      [message = internal::ToCore(message), options = internal::ToCore(std::move(options))](
-          rmq::Context& ctx, ProducerState& state) {
-        return internal::Converted<MessageExt>(
-            state.producer->Request(ctx, message, options),
-            [](const auto& reply) { return internal::ToPublic(*reply); });
-      });
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<MessageExt>([&names, message = internal::ToCore(names, message),
+                                  options = internal::ToCore(names, std::move(options))](
+                                     rmq::Context& ctx, ProducerState& state) {
+    return internal::Converted<MessageExt>(
+        state.producer->Request(ctx, message, options),
+        [&](const auto& reply) { return internal::ToPublic(names, *reply); });
+  });
 }
 
 Result<void> Producer::Reply(const MessageExt& request, Message reply) {
-  rmq::client::MessageExt asked{.msg_id = request.msg_id, .queue = internal::ToCore(request.queue)};
+  const internal::Namespace& names = impl_->names();
+  rmq::client::MessageExt asked{.msg_id = request.msg_id,
+                                .queue = internal::ToCore(names, request.queue)};
   for (const auto& [name, value] : request.properties) asked.properties.Set(name, value);
-  return impl_->Call<void>([asked = std::move(asked), reply = internal::ToCore(reply)](
+  return impl_->Call<void>([asked = std::move(asked), reply = internal::ToCore(names, reply)](
                                rmq::Context& ctx, ProducerState& state) {
     return internal::Converted(state.producer->Reply(ctx, asked, reply));
   });
@@ -184,11 +194,13 @@ Result<std::string> Producer::Recall(const std::string& recall_handle) {
 }
 
 Result<std::vector<MessageQueue>> Producer::FetchQueues(const std::string& topic) {
-  return impl_->Call<std::vector<MessageQueue>>([topic](rmq::Context& ctx, ProducerState& state) {
-    return internal::Converted<std::vector<MessageQueue>>(
-        state.producer->FetchQueues(ctx, topic),
-        [](const auto& queues) { return internal::ToPublic(queues); });
-  });
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<std::vector<MessageQueue>>(
+      [&names, topic](rmq::Context& ctx, ProducerState& state) {
+        return internal::Converted<std::vector<MessageQueue>>(
+            state.producer->FetchQueues(ctx, names.Add(topic)),
+            [&](const auto& queues) { return internal::ToPublic(names, queues); });
+      });
 }
 
 Result<void> Producer::Close() {

@@ -20,14 +20,14 @@ class PullConsumerImpl : public MemberHandle<PullConsumerState> {
 
 namespace {
 
-PullResult PublicResult(const core::PullResult& pulled) {
+PullResult PublicResult(const Namespace& names, const core::PullResult& pulled) {
   PullResult converted{.status = static_cast<PullStatus>(pulled.status),
                        .next_offset = pulled.next_begin_offset.value,
                        .min_offset = pulled.min_offset.value,
                        .max_offset = pulled.max_offset.value,
                        .messages = {}};
   for (const core::MessagePtr& message : pulled.messages) {
-    converted.messages.push_back(ToPublic(*message));
+    converted.messages.push_back(ToPublic(names, *message));
   }
   return converted;
 }
@@ -46,7 +46,8 @@ Result<PullConsumer> PullConsumer::Create(const Client& client, PullConsumerOpti
   internal::Engine& engine = client.impl_->engine();
   const Result<void> made =
       engine.Call<void>([&engine, state, options](rmq::Context&) -> Result<void> {
-        auto core = rmq::client::PullConsumer::Create(engine.core(), {.group = options.group});
+        auto core = rmq::client::PullConsumer::Create(engine.core(),
+                                                      {.group = engine.names().Add(options.group)});
         if (!core.has_value()) return internal::ToPublic(core.error());
         state->consumer = *std::move(core);
         engine.Add(state);
@@ -57,59 +58,66 @@ Result<PullConsumer> PullConsumer::Create(const Client& client, PullConsumerOpti
 }
 
 Result<std::vector<MessageQueue>> PullConsumer::FetchQueues(const std::string& topic) {
+  const internal::Namespace& names = impl_->names();
   using Queues = std::vector<MessageQueue>;
-  return impl_->Call<Queues>([topic](rmq::Context& ctx, PullConsumerState& state) {
+  return impl_->Call<Queues>([&names, topic](rmq::Context& ctx, PullConsumerState& state) {
     return internal::Converted<Queues>(
-        state.consumer->FetchQueues(ctx, topic),
-        [](const auto& queues) { return internal::ToPublic(queues); });
+        state.consumer->FetchQueues(ctx, names.Add(topic)),
+        [&](const auto& queues) { return internal::ToPublic(names, queues); });
   });
 }
 
 Result<PullResult> PullConsumer::Pull(const MessageQueue& queue, int64_t offset,
                                       PullOptions options) {
-  return impl_->Call<PullResult>([=](rmq::Context& ctx, PullConsumerState& state) {
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<PullResult>([=, &names](rmq::Context& ctx, PullConsumerState& state) {
     return internal::Converted<PullResult>(
-        state.consumer->Pull(ctx, internal::ToCore(queue), rmq::QueueOffset{offset},
+        state.consumer->Pull(ctx, internal::ToCore(names, queue), rmq::QueueOffset{offset},
                              {.tags = options.tags,
                               .max_count = options.max_count,
                               .suspend = internal::ToCore(options.wait),
                               .condition = options.condition}),
-        [](const auto& pulled) { return internal::PublicResult(pulled); });
+        [&](const auto& pulled) { return internal::PublicResult(names, pulled); });
   });
 }
 
 Result<int64_t> PullConsumer::MinOffset(const MessageQueue& queue) {
-  return impl_->Call<int64_t>([queue](rmq::Context& ctx, PullConsumerState& state) {
-    return internal::Number(state.consumer->MinOffset(ctx, internal::ToCore(queue)));
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<int64_t>([&names, queue](rmq::Context& ctx, PullConsumerState& state) {
+    return internal::Number(state.consumer->MinOffset(ctx, internal::ToCore(names, queue)));
   });
 }
 
 Result<int64_t> PullConsumer::MaxOffset(const MessageQueue& queue) {
-  return impl_->Call<int64_t>([queue](rmq::Context& ctx, PullConsumerState& state) {
-    return internal::Number(state.consumer->MaxOffset(ctx, internal::ToCore(queue)));
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<int64_t>([&names, queue](rmq::Context& ctx, PullConsumerState& state) {
+    return internal::Number(state.consumer->MaxOffset(ctx, internal::ToCore(names, queue)));
   });
 }
 
 Result<int64_t> PullConsumer::OffsetByTime(const MessageQueue& queue, Time time) {
-  return impl_->Call<int64_t>([queue, time](rmq::Context& ctx, PullConsumerState& state) {
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<int64_t>([&names, queue, time](rmq::Context& ctx, PullConsumerState& state) {
     return internal::Number(
-        state.consumer->OffsetByTime(ctx, internal::ToCore(queue), internal::ToCore(time)));
+        state.consumer->OffsetByTime(ctx, internal::ToCore(names, queue), internal::ToCore(time)));
   });
 }
 
 Result<std::optional<int64_t>> PullConsumer::CommittedOffset(const MessageQueue& queue) {
+  const internal::Namespace& names = impl_->names();
   using Offset = std::optional<int64_t>;
-  return impl_->Call<Offset>([queue](rmq::Context& ctx, PullConsumerState& state) {
+  return impl_->Call<Offset>([&names, queue](rmq::Context& ctx, PullConsumerState& state) {
     return internal::Converted<Offset>(
-        state.consumer->CommittedOffset(ctx, internal::ToCore(queue)),
+        state.consumer->CommittedOffset(ctx, internal::ToCore(names, queue)),
         [](const auto& found) { return found ? Offset(found->value) : std::nullopt; });
   });
 }
 
 Result<void> PullConsumer::Commit(const MessageQueue& queue, int64_t offset) {
-  return impl_->Call<void>([queue, offset](rmq::Context& ctx, PullConsumerState& state) {
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([&names, queue, offset](rmq::Context& ctx, PullConsumerState& state) {
     return internal::Converted(
-        state.consumer->Commit(ctx, internal::ToCore(queue), rmq::QueueOffset{offset}));
+        state.consumer->Commit(ctx, internal::ToCore(names, queue), rmq::QueueOffset{offset}));
   });
 }
 

@@ -21,13 +21,14 @@ class PushConsumerImpl : public MemberHandle<PushConsumerState> {
 
 namespace {
 
-core::PushConsumerOptions CoreOptions(const PushConsumerOptions& options) {
-  return {.group = options.group,
+core::PushConsumerOptions CoreOptions(const Namespace& names, const PushConsumerOptions& options) {
+  return {.group = names.Add(options.group),
           .model = options.broadcasting ? rmq::wire::MessageModel::kBroadcasting
                                         : rmq::wire::MessageModel::kClustering,
           .orderly = options.orderly,
           .from = CoreFrom(options.from),
           .from_time = ToCore(options.from_time),
+          .allocation = CoreAllocation(options.allocation),
           .concurrency = options.concurrency,
           .consume_batch = options.consume_batch,
           .max_reconsume = options.max_reconsume,
@@ -47,8 +48,9 @@ core::Listener CoreListener(Engine& engine, ContextListener listener) {
                                                    core::ConsumeContext& consume) {
     std::vector<MessageExt> converted;
     converted.reserve(messages.size());
-    for (const core::MessagePtr& message : messages) converted.push_back(ToPublic(*message));
-    ConsumeContext context{.queue = ToPublic(consume.queue)};
+    for (const core::MessagePtr& message : messages)
+      converted.push_back(ToPublic(engine.names(), *message));
+    ConsumeContext context{.queue = ToPublic(engine.names(), consume.queue)};
     ConsumeResult result = ConsumeResult::kRetry;  // Unless the listener says otherwise.
     engine.CallBack(ctx, [&] { result = listener(converted, context); });
     consume.delay_level = context.delay_level;
@@ -62,11 +64,11 @@ core::Listener CoreListener(Engine& engine, ContextListener listener) {
 // Leaves nothing behind when it fails.
 Result<void> StartCore(rmq::Context& ctx, Engine& engine, PushConsumerState& state,
                        const PushConsumerOptions& options, ContextListener listener) {
-  auto made = core::PushConsumer::Create(engine.core(), CoreOptions(options),
+  auto made = core::PushConsumer::Create(engine.core(), CoreOptions(engine.names(), options),
                                          CoreListener(engine, std::move(listener)));
   if (!made.has_value()) return ToPublic(made.error());
   state.consumer = *std::move(made);
-  return Converted(SubscribeAndStart(ctx, *state.consumer, options));
+  return Converted(SubscribeAndStart(ctx, engine.names(), *state.consumer, options));
 }
 
 }  // namespace
@@ -103,20 +105,23 @@ Result<PushConsumer> PushConsumer::StartWithContext(const Client& client,
 }
 
 Result<void> PushConsumer::Subscribe(const std::string& topic, const std::string& tags) {
-  return impl_->Call<void>([topic, tags](rmq::Context&, PushConsumerState& state) {
-    return internal::Converted(state.consumer->Subscribe(topic, tags));
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([&names, topic, tags](rmq::Context&, PushConsumerState& state) {
+    return internal::Converted(state.consumer->Subscribe(names.Add(topic), tags));
   });
 }
 
 Result<void> PushConsumer::SubscribeWhere(const std::string& topic, const std::string& condition) {
-  return impl_->Call<void>([topic, condition](rmq::Context&, PushConsumerState& state) {
-    return internal::Converted(state.consumer->SubscribeWhere(topic, condition));
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([&names, topic, condition](rmq::Context&, PushConsumerState& state) {
+    return internal::Converted(state.consumer->SubscribeWhere(names.Add(topic), condition));
   });
 }
 
 Result<void> PushConsumer::Unsubscribe(const std::string& topic) {
-  return impl_->Call<void>([topic](rmq::Context&, PushConsumerState& state) {
-    state.consumer->Unsubscribe(topic);
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([&names, topic](rmq::Context&, PushConsumerState& state) {
+    state.consumer->Unsubscribe(names.Add(topic));
     return Result<void>();
   });
 }
@@ -136,11 +141,12 @@ Result<void> PushConsumer::Resume() {
 }
 
 Result<std::map<MessageQueue, int64_t>> PushConsumer::Owned() {
+  const internal::Namespace& names = impl_->names();
   using Offsets = std::map<MessageQueue, int64_t>;
-  return impl_->Call<Offsets>([](rmq::Context&, PushConsumerState& state) {
+  return impl_->Call<Offsets>([&names](rmq::Context&, PushConsumerState& state) {
     Offsets offsets;
     for (const auto& [queue, offset] : state.consumer->Owned()) {
-      offsets[internal::ToPublic(queue)] = offset;
+      offsets[internal::ToPublic(names, queue)] = offset;
     }
     return Result<Offsets>(std::move(offsets));
   });

@@ -32,11 +32,11 @@ class ReceiptImpl {
 struct SimpleState final : Member {
   rmq::Result<void> Start(rmq::Context& ctx, Engine& engine, const SimpleConsumerOptions& options) {
     RMQ_TRY(consumer, rmq::client::SimpleConsumer::Create(
-                          engine.core(), {.group = options.group,
+                          engine.core(), {.group = engine.names().Add(options.group),
                                           .orderly = options.orderly,
                                           .from_first = options.from_first,
                                           .ack_timeout = ToCore(options.ack_timeout)}));
-    return SubscribeAndStart(ctx, *consumer, options);
+    return SubscribeAndStart(ctx, engine.names(), *consumer, options);
   }
   void CloseCore(rmq::Context& ctx) override { consumer->Close(ctx); }
 
@@ -80,18 +80,19 @@ Result<SimpleConsumer> SimpleConsumer::Start(const Client& client, SimpleConsume
 }
 
 Result<std::vector<Delivery>> SimpleConsumer::Receive(ReceiveOptions options) {
+  const internal::Namespace& names = impl_->names();
   using Deliveries = std::vector<Delivery>;
   const rmq::client::ReceiveOptions core{.max_count = options.max_count,
                                          .invisible_time = options.invisible_time,
                                          .wait = internal::ToCore(options.wait)};
   return impl_->Call<Deliveries>(
-      [core](rmq::Context& ctx, SimpleState& state) -> Result<Deliveries> {
+      [&names, core](rmq::Context& ctx, SimpleState& state) -> Result<Deliveries> {
         auto received = state.consumer->Receive(ctx, core);
         if (!received.has_value()) return internal::ToPublic(received.error());
         Deliveries deliveries;
         for (auto& [message, receipt] : *received) {
           Delivery& delivery = deliveries.emplace_back();
-          delivery.message = internal::ToPublic(*message);
+          delivery.message = internal::ToPublic(names, *message);
           delivery.receipt.impl_ = std::make_shared<internal::ReceiptImpl>(std::move(receipt));
         }
         return deliveries;
@@ -125,21 +126,24 @@ Result<void> SimpleConsumer::ChangeInvisibleTime(const Receipt& receipt,
 }
 
 Result<void> SimpleConsumer::Subscribe(const std::string& topic, const std::string& tags) {
-  return impl_->Call<void>([topic, tags](rmq::Context&, SimpleState& state) {
-    return internal::Converted(state.consumer->Subscribe(topic, tags));
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([&names, topic, tags](rmq::Context&, SimpleState& state) {
+    return internal::Converted(state.consumer->Subscribe(names.Add(topic), tags));
   });
 }
 
 Result<void> SimpleConsumer::SubscribeWhere(const std::string& topic,
                                             const std::string& condition) {
-  return impl_->Call<void>([topic, condition](rmq::Context&, SimpleState& state) {
-    return internal::Converted(state.consumer->SubscribeWhere(topic, condition));
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([&names, topic, condition](rmq::Context&, SimpleState& state) {
+    return internal::Converted(state.consumer->SubscribeWhere(names.Add(topic), condition));
   });
 }
 
 Result<void> SimpleConsumer::Unsubscribe(const std::string& topic) {
-  return impl_->Call<void>([topic](rmq::Context&, SimpleState& state) {
-    state.consumer->Unsubscribe(topic);
+  const internal::Namespace& names = impl_->names();
+  return impl_->Call<void>([&names, topic](rmq::Context&, SimpleState& state) {
+    state.consumer->Unsubscribe(names.Add(topic));
     return Result<void>();
   });
 }

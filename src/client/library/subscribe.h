@@ -1,6 +1,7 @@
 // What push, lite pull and simple consumers do alike with their options.
 #pragma once
 
+#include "client/consumer/allocation.h"
 #include "client/library/convert.h"
 #include "rocketmq/push_consumer.h"
 #include "wire/heartbeat_data.h"
@@ -19,16 +20,20 @@ inline rmq::wire::ConsumeFromWhere CoreFrom(ConsumeFrom from) {
   return rmq::wire::ConsumeFromWhere::kLastOffset;
 }
 
+rmq::client::Allocation CoreAllocation(Allocation allocation);
+
 // Subscribes a new consumer to the tags and conditions of `options`, and starts it.
 template <typename Consumer, typename Options>
-rmq::Result<void> SubscribeAndStart(rmq::Context& ctx, Consumer& consumer, const Options& options) {
-  for (const auto& [topic, tags] : options.subscriptions) RMQ_TRY(consumer.Subscribe(topic, tags));
+rmq::Result<void> SubscribeAndStart(rmq::Context& ctx, const Namespace& names, Consumer& consumer,
+                                    const Options& options) {
+  for (const auto& [topic, tags] : options.subscriptions)
+    RMQ_TRY(consumer.Subscribe(names.Add(topic), tags));
   for (const auto& [topic, condition] : options.conditions) {
     if (options.subscriptions.contains(topic)) {
       return rmq::Fail(rmq::ErrorCode::kInvalidArgument,
                        "topic " + topic + " has both tags and an SQL filter");
     }
-    RMQ_TRY(consumer.SubscribeWhere(topic, condition));
+    RMQ_TRY(consumer.SubscribeWhere(names.Add(topic), condition));
   }
   return consumer.Start(ctx);
 }

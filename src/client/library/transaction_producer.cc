@@ -20,7 +20,8 @@ class TransactionProducerImpl : public MemberHandle<TransactionProducerState> {
 
 namespace {
 
-core::TransactionOptions CoreOptions(CheckOptions options) {
+core::TransactionOptions CoreOptions(const Namespace& names, CheckOptions options) {
+  for (std::string& topic : options.topics) topic = names.Add(topic);
   return {.topics = std::move(options.topics),
           .check_concurrency = options.concurrency,
           .max_checks = options.max_waiting,
@@ -29,7 +30,7 @@ core::TransactionOptions CoreOptions(CheckOptions options) {
 
 core::TransactionCheck CoreCheck(Engine& engine, TransactionCheck check) {
   return [&engine, check = std::move(check)](rmq::Context& ctx, const core::MessageExt& half) {
-    const MessageExt message = ToPublic(half);
+    const MessageExt message = ToPublic(engine.names(), half);
     TransactionState state = TransactionState::kUnknown;  // If it throws.
     engine.CallBack(ctx, [&] { state = check(message); });
     return static_cast<core::TransactionState>(state);
@@ -54,7 +55,8 @@ Result<TransactionProducer> TransactionProducer::Create(const Client& client,
       engine.Call<void>([&engine, state, options = std::move(options), check = std::move(check),
                          checks = std::move(checks)](rmq::Context&) mutable -> Result<void> {
         auto core = rmq::client::TransactionProducer::Create(
-            engine.core(), internal::ToCore(options), internal::CoreOptions(std::move(checks)),
+            engine.core(), internal::ToCore(engine.names(), options),
+            internal::CoreOptions(engine.names(), std::move(checks)),
             internal::CoreCheck(engine, std::move(check)));
         if (!core.has_value()) return internal::ToPublic(core.error());
         state->producer = *std::move(core);
@@ -68,13 +70,14 @@ Result<TransactionProducer> TransactionProducer::Create(const Client& client,
 
 Result<TransactionResult> TransactionProducer::Send(Message message, LocalTransaction transaction,
                                                     SendOptions options) {
+  const internal::Namespace& names = impl_->names();
   if (!transaction) {
     return Error(ErrorCode::kInvalidArgument, "there is no transaction; a Producer does without");
   }
   internal::Engine& engine = impl_->engine();
   return engine.CallWithErrand<TransactionResult>(
-      [&, state = impl_->state(), core = internal::ToCore(message),
-       send = internal::ToCore(std::move(options))](
+      [&, state = impl_->state(), core = internal::ToCore(names, message),
+       send = internal::ToCore(names, std::move(options))](
           rmq::Context& ctx, internal::Engine::Errand& errand) -> Result<TransactionResult> {
         if (state->closing()) return Error(ErrorCode::kClosed, "closed already");
         const auto run = [&](rmq::Context& own, const rmq::client::Message&, std::string_view id) {
@@ -84,9 +87,9 @@ Result<TransactionResult> TransactionProducer::Send(Message message, LocalTransa
         };
         return internal::Converted<TransactionResult>(
             state->producer->Send(ctx, core, run, send),
-            [](const rmq::client::TransactionResult& result) {
+            [&](const rmq::client::TransactionResult& result) {
               return TransactionResult{.state = static_cast<TransactionState>(result.state),
-                                       .sent = internal::ToPublic(result.sent)};
+                                       .sent = internal::ToPublic(names, result.sent)};
             });
       });
 }

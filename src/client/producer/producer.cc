@@ -392,6 +392,14 @@ bool Producer::Record(Outcome outcome, const MessageQueue& queue, Round& round) 
   round.last = std::move(outcome.result).error();
   if (IsAnswer(*round.last, ResponseCode::kSystemBusy)) round.busy.insert(queue.broker_name);
   if (MayBeStored(*round.last) && !round.maybe_stored) round.maybe_stored = round.last;
+  // DEDUP-6: no other broker would know that this one has the message.
+  const RoutePtr route = round.maybe_stored ? client_.routes().Find(queue.topic) : nullptr;
+  if (route != nullptr && route->Deduplicates(queue.broker_name)) {
+    RMQ_REACHED("client: a send of unknown outcome is repeated at its broker");
+    round.bound = queue;
+    round.route = nullptr;
+    return outcome.retry;
+  }
   // Sent twice, it would come twice, and perhaps after its successor.
   if (round.bound && round.maybe_stored) return false;
   return outcome.retry;

@@ -117,7 +117,7 @@ class Producer {
   static size_t SharersOf(const Round& round);
   int AttemptsOfASend() const;
   void Retry(Context& ctx, const SendRequest& request, Round& round);
-  static bool Record(Outcome outcome, const MessageQueue& queue, Round& round);
+  bool Record(Outcome outcome, const MessageQueue& queue, Round& round);
   Outcome EndAttempt(const SendRequest& request, const MessageQueue& queue,
                      const std::string& address, Tick started,
                      const Result<wire::RemotingCommand>& answer);

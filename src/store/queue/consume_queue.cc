@@ -70,6 +70,8 @@ void ConsumeQueue::Loaded(QueueOffset first, QueueOffset min, QueueOffset max,
   last_offset_ = last_offset;
   front_ = CommitLogOffset{-1};
   window_.Restart(max);
+  floor = {};
+  ++life_;
 }
 
 void ConsumeQueue::Restart(QueueOffset at) {
@@ -84,6 +86,8 @@ void ConsumeQueue::TruncateTo(QueueOffset max, CommitLogOffset last_offset) {
   written_ = std::min(written_, max);
   last_offset_ = last_offset;
   window_.CutTo(max);
+  if (floor.min >= max) floor = {.at = floor.at, .min = max};
+  ++life_;
 }
 
 void ConsumeQueue::Restored(QueueOffset at, const ConsumeQueueUnit& unit) {

@@ -102,6 +102,8 @@ class ConsumeQueue : public ListNode {
   CommitLogOffset front() const { return front_; }
   const UnitWindow& window() const { return window_; }
   bool dirty() const { return written_ < max_; }
+  // Grows when offsets are taken back.
+  uint32_t life() const { return life_; }
   // It had messages, has none any more, and none is on its way.
   bool expired() const { return min_ == max_ && next_ == max_ && max_.value > 0; }
 
@@ -136,6 +138,14 @@ class ConsumeQueue : public ListNode {
   // Drops units from memory that are in files and point in front of `hot_begin`.
   void Trim(CommitLogOffset hot_begin);
 
+  // The first message at or behind a floor (store/floors.h).
+  struct Floor {
+    CommitLogOffset at;
+    QueueOffset min;
+    CommitLogOffset front{-1};  // the position of that message; -1: there was none
+  };
+  Floor floor;
+
   bool listed_dirty = false;  // in the store's list of queues to write back
   QueueOffset lost_until;     // the files have had units before this whose messages are lost
   bool removed = false;       // its topic was deleted; nothing of it goes to disk any more
@@ -143,6 +153,7 @@ class ConsumeQueue : public ListNode {
  private:
   const std::shared_ptr<const std::string> topic_;
   const int32_t queue_id_;
+  uint32_t life_ = 0;
   const uint64_t number_;
   QueueOffset first_;
   QueueOffset min_;

@@ -98,6 +98,12 @@ Result<std::vector<ConsumeQueueStore::Front>> ConsumeQueueStore::FindFronts(
   return fronts;
 }
 
+Result<ConsumeQueueStore::Front> ConsumeQueueStore::FindFloor(Context& ctx, const QueueRef& queue,
+                                                              CommitLogOffset floor) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  return FindFront(ctx, queue, floor, ctx.Now() + kRepairWaitUnderLock);
+}
+
 void ConsumeQueueStore::SetFronts(const std::vector<Front>& fronts, CommitLogOffset log_begin) {
   for (const Front& front : fronts) {
     ConsumeQueue& queue = *front.queue;
@@ -164,6 +170,18 @@ Result<void> ConsumeQueueStore::RemoveExpired(Context& ctx, const QueueRef& queu
     queue->set_first(FileBegin(key.number + 1));
   }
   checksums_.RemoveExpired(ctx, *queue);
+  return {};
+}
+
+Result<void> ConsumeQueueStore::ForgetQueues(
+    Context& ctx, const std::vector<QueueRef>& queues,
+    const std::function<bool(const ConsumeQueue&)>& may_go) {
+  RMQ_TRY(const auto changing, changing_files_.Lock(ctx));
+  for (const QueueRef& queue : queues) {
+    if (queue->removed || queue->next() != queue->max() || !may_go(*queue)) continue;
+    ForgetQueue(queue);
+    leftovers_.emplace(queue->topic(), queue->queue_id());
+  }
   return {};
 }
 

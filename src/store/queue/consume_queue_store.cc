@@ -9,7 +9,10 @@
 #include "base/assert.h"
 #include "base/marks.h"
 #include "runtime/remove_file.h"
+#include "store/files/concurrently.h"
 #include "store/files/file_name.h"
+#include "wire/light_queues.h"
+#include "wire/name_rules.h"
 
 namespace rmq::store {
 
@@ -42,6 +45,7 @@ ConsumeQueueStore::QueueRef ConsumeQueueStore::FindOrMake(std::string_view topic
     made->name = std::make_shared<const std::string>(topic);
     known = topics_.emplace(std::string(topic), std::move(made)).first;
     by_name_.emplace(*known->second->name, known->second.get());
+    if (wire::IsLmq(topic)) ++light_queue_count_;
   }
   Topic& owner = *known->second;
   const auto at = std::ranges::lower_bound(owner.queues, queue_id, {}, &ConsumeQueue::queue_id);
@@ -60,6 +64,17 @@ std::vector<std::string> ConsumeQueueStore::Topics() const {
   names.reserve(topics_.size());
   for (const auto& [name, topic] : topics_) names.push_back(name);
   return names;
+}
+
+std::vector<ConsumeQueueStore::QueueRef> ConsumeQueueStore::LightQueues(std::string_view prefix,
+                                                                        std::string_view after,
+                                                                        size_t count) const {
+  std::vector<QueueRef> queues;
+  auto at = after < prefix ? topics_.lower_bound(prefix) : topics_.upper_bound(after);
+  for (; at != topics_.end() && at->first.starts_with(prefix) && queues.size() < count; ++at) {
+    queues.push_back(at->second->queues.front());
+  }
+  return queues;
 }
 
 ConsumeQueueStore::Totals ConsumeQueueStore::totals() const {
@@ -151,6 +166,7 @@ Result<void> ConsumeQueueStore::RemoveTopic(Context& ctx, std::string_view topic
   by_name_.erase(*removed->name);
   topics_.erase(found);
   queue_count_ -= removed->queues.size();
+  if (wire::IsLmq(*removed->name)) --light_queue_count_;
   for (const QueueRef& queue : removed->queues) {
     queue->removed = true;
     queue->Unlink();
@@ -194,7 +210,7 @@ void ConsumeQueueStore::Forget() {
   failing_.clear();
   checksums_.Clear();
   repaired_.clear();
-  queue_count_ = 0;
+  queue_count_ = light_queue_count_ = 0;
   after_crash_ = false;
   found_damage_ = false;
 }
@@ -202,12 +218,12 @@ void ConsumeQueueStore::Forget() {
 void ConsumeQueueStore::ForgetQueue(const QueueRef& queue) {
   queue->removed = true;
   queue->Unlink();
-  open_files_.ForgetOwner(queue->number());
-  std::erase_if(unsynced_, [&](const auto& file) { return file.second.queue == queue; });
+  ForgetFiles(queue);
   const auto topic = topics_.find(queue->topic());
   std::erase(topic->second->queues, queue);
   --queue_count_;
   if (!topic->second->queues.empty()) return;
+  if (wire::IsLmq(queue->topic())) --light_queue_count_;
   by_name_.erase(*topic->second->name);
   topics_.erase(topic);
 }
@@ -243,11 +259,43 @@ bool ConsumeQueueStore::HasLeftovers(std::string_view topic) const {
 
 // Fails only if a sync does: a file that can't be removed must not stop checkpoints.
 Result<void> ConsumeQueueStore::RemoveLeftovers(Context& ctx) {
+  RMQ_TRY(RemoveLightLeftovers(ctx));
   for (const auto& [topic, queue_id] : std::vector(leftovers_.begin(), leftovers_.end())) {
     Result<void> removed = RemoveFiles(ctx, topic, queue_id);
     if (sync_failed_) return removed;
   }
   return {};
+}
+
+// There may be thousands, so they go with their directories, and one sync covers them all. A queue
+// whose name is in use again, or whose directories stay, is left to RemoveFiles.
+Result<void> ConsumeQueueStore::RemoveLightLeftovers(Context& ctx) {
+  std::vector<std::string> names;
+  for (const auto& [topic, queue_id] : leftovers_) {
+    if (wire::IsLiteQueue(topic) && !topics_.contains(topic)) names.push_back(topic);
+  }
+  if (names.empty()) return {};
+  RMQ_TRY(OpenRoot(ctx));
+  std::vector<std::string> removed;
+  RMQ_TRY(Concurrently(ctx, kFilesAtATime, names, [&](Context& own, const std::string& name) {
+    if (RemoveLightQueueUnsynced(own, name).has_value()) removed.push_back(name);
+    return own.Check();
+  }));
+  RMQ_TRY(Synced(root_->Sync(ctx)));
+  for (std::string& name : removed) leftovers_.erase({std::move(name), 0});
+  return {};
+}
+
+Result<void> ConsumeQueueStore::RemoveLightQueueUnsynced(Context& ctx, const std::string& name) {
+  RMQ_TRY(const auto topic, root_->OpenDirectory(ctx, name, /*create=*/false));
+  RMQ_TRY(const auto queue, topic->OpenDirectory(ctx, "0", /*create=*/false));
+  RMQ_TRY(const auto entries, queue->List(ctx));
+  // Only a full file has checksums of its own. RemoveFiles removes these, too.
+  const bool is_small = entries.size() == 1 && entries[0].name == FileName(0);
+  if (!is_small) RMQ_TRY(RemoveFiles(ctx, name, 0));
+  if (is_small) RMQ_TRY(queue->Remove(ctx, entries[0].name));
+  RMQ_TRY(topic->Remove(ctx, "0"));
+  return root_->Remove(ctx, name);
 }
 
 // They are about to go.

@@ -110,7 +110,11 @@ class ConsumeQueueStore {
   QueueRef FindOrMake(std::string_view topic, int32_t queue_id);
   std::vector<QueueRef> QueuesOf(std::string_view topic) const;  // by queue id
   std::vector<std::string> Topics() const;                       // sorted
+  // At most `count` light queues whose names begin with `prefix` and come behind `after`, by name.
+  std::vector<QueueRef> LightQueues(std::string_view prefix, std::string_view after,
+                                    size_t count) const;
   size_t queue_count() const { return queue_count_; }
+  size_t light_queue_count() const { return light_queue_count_; }
   // The checkpoint keeps them, so that recovery notices files that went missing.
   struct Totals {
     uint64_t offset_sum = 0;    // of the queues' max()
@@ -171,6 +175,8 @@ class ConsumeQueueStore {
   // Those that change when messages before `log_begin` expire. Reads as few units as it can: an
   // idle queue costs nothing.
   Result<std::vector<Front>> FindFronts(Context& ctx, CommitLogOffset log_begin);
+  // The same for one queue and its floor.
+  Result<Front> FindFloor(Context& ctx, const QueueRef& queue, CommitLogOffset floor);
   // Raises the minimum offsets. REQUIRES: `fronts` were found for `log_begin`.
   void SetFronts(const std::vector<Front>& fronts, CommitLogOffset log_begin);
   // FindFronts and SetFronts, unless log_begin() is that far already.
@@ -191,6 +197,10 @@ class ConsumeQueueStore {
   // the step in which it is forgotten.
   Result<void> RemoveQueue(Context& ctx, const QueueRef& queue,
                            const std::function<void()>& forgotten);
+  // Forgets those of `queues` that `may_go` and have no message on its way. The next Sync removes
+  // their files and directories.
+  Result<void> ForgetQueues(Context& ctx, const std::vector<QueueRef>& queues,
+                            const std::function<bool(const ConsumeQueue&)>& may_go);
   // Whether a failed removal may have left files of `topic`.
   bool HasLeftovers(std::string_view topic) const;
 
@@ -298,6 +308,8 @@ class ConsumeQueueStore {
   void ForgetQueue(const QueueRef& queue);
   Result<void> RemoveFiles(Context& ctx, const std::string& topic, int32_t queue_id);
   Result<void> RemoveLeftovers(Context& ctx);
+  Result<void> RemoveLightLeftovers(Context& ctx);
+  Result<void> RemoveLightQueueUnsynced(Context& ctx, const std::string& name);
   void ForgetFiles(const QueueRef& queue);
 
   QueueOffset WrittenEndOfPage(const ConsumeQueue& queue, QueueOffset at) const;
@@ -377,6 +389,7 @@ class ConsumeQueueStore {
   std::map<std::string, std::unique_ptr<Topic>, std::less<>> topics_;
   std::unordered_map<std::string_view, Topic*> by_name_;  // views of the topics' names
   size_t queue_count_ = 0;
+  size_t light_queue_count_ = 0;  // of the topics
   uint64_t next_number_ = 1;
   CommitLogOffset log_begin_;
 

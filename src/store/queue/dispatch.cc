@@ -4,7 +4,6 @@
 #include <charconv>
 #include <optional>
 
-#include "base/text.h"
 #include "wire/java_hash.h"
 #include "wire/message_properties.h"
 #include "wire/name_rules.h"
@@ -47,23 +46,11 @@ bool HasUnit(const wire::StoredMessage& message) {
          IsStorableQueue(message.topic, message.queue_id);
 }
 
-// Copies that were sent back or delayed have the same properties, and are in no light queue.
-std::vector<LightUnit> LightUnitsOf(const wire::StoredMessage& message) {
-  std::vector<LightUnit> units;
-  if (wire::IsRetryTopic(message.topic) || wire::IsSystemTopic(message.topic)) return units;
-  const wire::PropertiesView properties(message.properties);
-  std::string_view offsets = properties.Find(wire::kPropertyInnerMultiQueueOffset).value_or("");
-  if (offsets.empty()) return units;
-  std::string_view names = properties.Find(wire::kPropertyInnerMultiDispatch).value_or("");
-  while (!names.empty() && !offsets.empty()) {
-    const std::string_view name = TakePart(names, wire::kMultiDispatchSeparator);
-    const std::string_view text = TakePart(offsets, wire::kMultiDispatchSeparator);
-    QueueOffset offset{-1};
-    std::from_chars(text.data(), text.data() + text.size(), offset.value);
-    if (!wire::IsLmq(name) || !IsStorableQueue(name, 0)) continue;
-    if (offset < QueueOffset{0} || offset >= kNoQueueOffset) continue;
-    units.push_back({.topic = name, .offset = offset});
-  }
+std::vector<wire::LightPlace> LightUnitsOf(const wire::StoredMessage& message) {
+  std::vector<wire::LightPlace> units = wire::LightPlacesOf(message.topic, message.properties);
+  std::erase_if(units, [&](const wire::LightPlace& unit) {
+    return !HasUnit(message) || !IsStorableQueue(unit.queue, 0) || unit.offset >= kNoQueueOffset;
+  });
   return units;
 }
 
@@ -71,9 +58,9 @@ std::optional<QueueOffset> OffsetIn(const ConsumeQueue& queue, const wire::Store
   if (message.topic == queue.topic() && message.queue_id == queue.queue_id()) {
     return HasUnit(message) ? std::optional(message.queue_offset) : std::nullopt;
   }
-  if (!wire::IsLmq(queue.topic()) || !HasUnit(message)) return std::nullopt;
-  for (const LightUnit& unit : LightUnitsOf(message)) {
-    if (unit.topic == queue.topic()) return unit.offset;
+  if (!wire::IsLmq(queue.topic())) return std::nullopt;
+  for (const wire::LightPlace& unit : LightUnitsOf(message)) {
+    if (unit.queue == queue.topic()) return unit.offset;
   }
   return std::nullopt;
 }

@@ -9,6 +9,7 @@
 
 #include "base/time.h"
 #include "store/queue/consume_queue.h"
+#include "wire/light_queues.h"
 #include "wire/message.h"
 
 namespace rmq::store {
@@ -21,12 +22,8 @@ ConsumeQueueUnit UnitOf(const wire::StoredMessage& message,
 // Whether a message that is found in a log has a unit.
 bool HasUnit(const wire::StoredMessage& message);
 
-// Java's brokers have put some messages into light queues as well (STORE-92).
-struct LightUnit {
-  std::string_view topic;  // a view of the message; the queue id is 0
-  QueueOffset offset;
-};
-std::vector<LightUnit> LightUnitsOf(const wire::StoredMessage& message);
+// The light queues in which a message has a unit as well (STORE-92).
+std::vector<wire::LightPlace> LightUnitsOf(const wire::StoredMessage& message);
 
 // The offset of `message` in `queue`. Empty: it has no unit there.
 std::optional<QueueOffset> OffsetIn(const ConsumeQueue& queue, const wire::StoredMessage& message);

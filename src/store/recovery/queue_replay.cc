@@ -69,8 +69,8 @@ Result<void> QueueReplay::All(Context& ctx) {
 Result<bool> QueueReplay::Add(Context& ctx, const wire::StoredMessage& message,
                               bool from_the_begin) {
   if (!HasUnit(message)) return true;
-  if (!facts_.only_topic.empty() && message.topic != facts_.only_topic) return true;
   RMQ_TRY(AddToLightQueues(ctx, message));
+  if (!facts_.only_topic.empty() && message.topic != facts_.only_topic) return true;
   const auto deleted = state_.deletions.Find(message.topic);
   if (deleted.has_value() && message.physical_offset < *deleted) return true;
   const QueueOffset offset = message.queue_offset;
@@ -111,6 +111,7 @@ Result<bool> QueueReplay::Add(Context& ctx, const wire::StoredMessage& message,
 // STORE-92.
 Result<void> QueueReplay::AddToLightQueues(Context& ctx, const wire::StoredMessage& message) {
   for (const auto& [name, offset] : LightUnitsOf(message)) {
+    if (!facts_.only_topic.empty() && name != facts_.only_topic) continue;
     const auto deleted = state_.deletions.Find(name);
     if (deleted.has_value() && message.physical_offset < *deleted) continue;
 
@@ -118,7 +119,11 @@ Result<void> QueueReplay::AddToLightQueues(Context& ctx, const wire::StoredMessa
     if (message.physical_offset < queue->last_offset()) continue;  // It is there.
     if (offset != queue->max()) {
       const int64_t gap = offset - queue->max();
-      if (IsFresh(*queue) || offset == QueueOffset{0}) {
+      // The first message of its next life may be lost.
+      const bool begins_anew =
+          offset == QueueOffset{0} ||
+          (gap < 0 && LostBetween(queue->last_offset(), message.physical_offset, Loss::kBytes));
+      if (IsFresh(*queue) || begins_anew) {
         RMQ_TRY(state_.queues->RestartQueue(ctx, queue, offset));
       } else if (gap > 0 && gap <= state_.options.MostHoles()) {
         FillWithHoles(queue, offset);

@@ -102,24 +102,32 @@ Result<void> QueueMender::WriteRepairedPages(Context& ctx) {
 
 // A queue that was rebuilt without a message has a hole for it, begins behind it or ends before it.
 Result<void> QueueMender::Restore(Context& ctx, std::span<const Appender::Copy> copies) {
-  std::vector<std::pair<ConsumeQueueStore::QueueRef, const wire::StoredMessage*>> lacking;
+  std::vector<WriteBatch::Entry> lacking;
+  const auto look_at = [&](const wire::StoredMessage& message, std::string_view topic,
+                           int32_t queue_id, QueueOffset at) -> Result<void> {
+    if (message.physical_offset < state_.BeginOfLife(topic)) return {};
+    auto queue = state_.queues->FindOrMake(topic, queue_id);
+    RMQ_TRY(const bool lacks, state_.queues->LacksUnit(ctx, queue, at));
+    if (lacks) {
+      lacking.push_back({std::move(queue), at, UnitOf(message, state_.options.delay_levels)});
+    }
+    return {};
+  };
   for (const Appender::Copy& copy : copies) {
     const wire::StoredMessage& message = copy.message;
     const QueueOffset at = message.queue_offset;
-    const bool deleted = state_.deletions.Find(message.topic) > message.physical_offset;
-    if (deleted || !HasUnit(message) || at < QueueOffset{0} || at >= kNoQueueOffset) continue;
-    auto queue = state_.queues->FindOrMake(message.topic, message.queue_id);
-    RMQ_TRY(const bool lacks, state_.queues->LacksUnit(ctx, queue, at));
-    if (lacks) lacking.emplace_back(std::move(queue), &message);
+    if (!HasUnit(message) || at < QueueOffset{0} || at >= kNoQueueOffset) continue;
+    RMQ_TRY(look_at(message, message.topic, message.queue_id, at));
+    for (const auto& [name, offset] : LightUnitsOf(message)) {
+      RMQ_TRY(look_at(message, name, 0, offset));
+    }
   }
   if (lacking.empty()) return {};
   // A queue can grow at its front only when its first unit is in a file.
   RMQ_TRY(checkpointer_.WriteLocked(ctx, /*clean_exit=*/false));
   return WriteDurably(ctx, [&]() -> Result<void> {
-    for (const auto& [queue, message] : lacking) {
-      RMQ_TRY(state_.queues->RestoreUnit(ctx, queue, message->queue_offset,
-                                         UnitOf(*message, state_.options.delay_levels),
-                                         state_.options.MostHoles()));
+    for (const auto& [queue, at, unit] : lacking) {
+      RMQ_TRY(state_.queues->RestoreUnit(ctx, queue, at, unit, state_.options.MostHoles()));
     }
     return {};
   });

@@ -27,8 +27,7 @@ bool IsUnreadable(const Error& error) {
 
 // What was deleted lies in front of all messages of a queue.
 UnitSearch::Surroundings UnitSearch::WholeLog(const ConsumeQueue& queue) const {
-  const CommitLogOffset deleted = state_.deletions.Find(queue.topic()).value_or(CommitLogOffset{});
-  return {.from = std::max(state_.log->min_offset(), deleted),
+  return {.from = std::max(state_.log->min_offset(), state_.BeginOfLife(queue.topic())),
           .to = std::max(state_.positions.readable(), state_.positions.synced()),
           .cut_count = state_.hot.resets()};
 }

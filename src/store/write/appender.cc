@@ -49,6 +49,14 @@ wire::MessageToStore MessageOfBatch(const wire::MessageToStore& batch, const Bat
   return message;
 }
 
+// `message` at its largest: with the widest offsets in its light queues.
+wire::MessageToStore Widened(wire::MessageToStore message, const LightProperties& light,
+                             const StoreOptions& options, int32_t log_format) {
+  message.properties = light.text();
+  ChooseChecksums(message, options, log_format);
+  return message;
+}
+
 // Java's brokers read this property of any message, and take one that they can't read it of for the
 // end of the log (STORE-96).
 bool ClaimsToBeABatch(const wire::MessageToStore& message) {
@@ -94,7 +102,7 @@ PutStatus Appender::Measure(PutView& put, bool is_storable) const {
   RMQ_ASSERT(put.digest == nullptr || put.parts.empty());
   PutStatus status = PutStatus::kPutOk;
   int64_t size = 0;
-  const auto measure = [&](const wire::MessageToStore& message) {
+  const auto measure_as_it_is = [&](const wire::MessageToStore& message) {
     // DigestOf has looked for the properties that need care.
     if (!is_storable || message.body.size() > max_body ||
         (put.digest == nullptr && ClaimsToBeABatch(message))) {
@@ -106,6 +114,12 @@ PutStatus Appender::Measure(PutView& put, bool is_storable) const {
     } else {
       size += static_cast<int64_t>(wire::StoredMessageSize(message));
     }
+  };
+  const auto measure = [&](const wire::MessageToStore& message) {
+    if (put.digest != nullptr) return measure_as_it_is(message);
+    const LightProperties light(message.topic, message.properties, options.multi_dispatch);
+    measure_as_it_is(light.queues().empty() ? message
+                                            : Widened(message, light, options, options.log_format));
   };
   if (put.parts.empty()) {
     ChooseChecksums(put.message, options, options.log_format);
@@ -356,7 +370,7 @@ Result<void> Appender::Append(Context& ctx, Batch batch) {
   const Result<void> written = Write(ctx, batch);
   writing_since_.reset();
   if (written.has_value()) {
-    if (batch.entries.size() > batch.metadata_count) {
+    if (batch.record_count() > batch.metadata_count) {
       refusing_ = false;
       state_.disk.NoteAppend();
     }
@@ -429,9 +443,20 @@ void Appender::Encode(PutView& put, int32_t log_format, Batch& batch) {
     result.queue_offset = queue->next();
   }
   const auto encode = [&](wire::MessageToStore& message) {
+    ++result.message_count;
+    if (put.digest == nullptr && queue != nullptr) {
+      LightProperties light(message.topic, message.properties, state_.options.multi_dispatch);
+      if (!light.queues().empty()) {
+        const wire::MessageToStore wide = Widened(message, light, state_.options, log_format);
+        if (wide.append_record_checksum) result.checksum_bytes += wire::kRecordChecksumSize;
+        const int64_t saved = EncodeWithLightQueues(wide, light, queue, batch);
+        result.size_bytes -= saved;
+        waiting_bytes_ -= static_cast<size_t>(saved);
+        return;
+      }
+    }
     if (message.append_record_checksum) result.checksum_bytes += wire::kRecordChecksumSize;
     EncodeOne(message, put.digest, queue, batch);
-    ++result.message_count;
   };
   if (put.parts.empty()) encode(put.message);
   const bool several = put.parts.size() > 1;
@@ -475,6 +500,26 @@ void Appender::EncodeOne(wire::MessageToStore& encoded, const wire::MessageDiges
   entry.unit = UnitOf(stored, state_.options.delay_levels);
   if (state_.index != nullptr) IndexService::Collect(stored, batch.keys);
   batch.entries.push_back(std::move(entry));
+}
+
+// STORE-92. Returns by how many bytes the record is smaller than it was measured.
+int64_t Appender::EncodeWithLightQueues(wire::MessageToStore message, LightProperties& light,
+                                        const ConsumeQueueStore::QueueRef& queue, Batch& batch) {
+  std::vector<ConsumeQueueStore::QueueRef> queues;
+  std::vector<QueueOffset> offsets;
+  for (const std::string& name : light.queues()) {
+    offsets.push_back(queues.emplace_back(state_.queues->FindOrMake(name, 0))->AssignOffset());
+  }
+  const int64_t widest = std::ssize(light.text());
+  light.SetOffsets(offsets);
+  message.properties = light.text();
+  EncodeOne(message, /*digest=*/nullptr, queue, batch);
+  const ConsumeQueueUnit unit = batch.entries.back().unit;
+  for (size_t i = 0; i < queues.size(); ++i) {
+    batch.entries.push_back({std::move(queues[i]), offsets[i], unit});
+  }
+  batch.light_count += queues.size();
+  return widest - std::ssize(light.text());
 }
 
 // The next request doesn't fit: a blank fills the file, and the log goes on in the next one.
@@ -526,7 +571,7 @@ void Appender::AddZeros(const Batch& batch) {
 }
 
 void Appender::TakeBack(Batch& batch, const Error& error) {
-  RMQ_LOG(state_.runtime.log(), kError, "store", "{} messages not stored: {}", batch.entries.size(),
+  RMQ_LOG(state_.runtime.log(), kError, "store", "{} messages not stored: {}", batch.record_count(),
           error.ToString());
   torn_until_ = std::max(torn_until_, batch.end);
   state_.hot.CutTo(batch.begin);
@@ -551,7 +596,7 @@ void Appender::Written(Batch batch) {
       batch.written_at + pacer_.PauseAfter(batch.written_at, batch.end - batch.begin,
                                            UnsyncedBytes(), state_.options.max_unsynced_bytes);
   ++state_.counters.write_count;
-  state_.counters.put_count += batch.entries.size() - batch.metadata_count;
+  state_.counters.put_count += batch.record_count() - batch.metadata_count;
   state_.counters.put_bytes +=
       static_cast<uint64_t>(batch.end - batch.begin - batch.metadata_bytes);
   MakeNextFileAhead();
@@ -670,6 +715,31 @@ Result<void> Appender::Overwrite(Context& ctx, CommitLogOffset at, Slice bytes) 
   return FailIfDataMayBeLost(state_.log->Sync(ctx, at, end));
 }
 
+// False: one of the message's offsets is not the next of its queue, and nothing is added.
+bool Appender::AddEntriesOfCopy(const wire::StoredMessage& message, Batch& batch) {
+  const size_t first = batch.entries.size();
+  const ConsumeQueueUnit unit = UnitOf(message, state_.options.delay_levels);
+  batch.entries.push_back(
+      {HasUnit(message) ? state_.queues->FindOrMake(message.topic, message.queue_id) : nullptr,
+       message.queue_offset, unit});
+  for (const auto& [name, offset] : LightUnitsOf(message)) {
+    batch.entries.push_back({state_.queues->FindOrMake(name, 0), offset, unit});
+  }
+  const std::span<const Entry> added = std::span(batch.entries).subspan(first);
+  const auto is_next = [](const Entry& entry) {
+    return entry.queue == nullptr || entry.queue->next() == entry.queue_offset;
+  };
+  if (!std::ranges::all_of(added, is_next)) {
+    batch.entries.resize(first);
+    return false;
+  }
+  for (const Entry& entry : added) {
+    if (entry.queue != nullptr) entry.queue->AssignOffset();
+  }
+  batch.light_count += added.size() - 1;
+  return true;
+}
+
 Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, bool ends_file) {
   RMQ_ASSERT(writing() == Writing::kRefused && !appending_);
   const auto is_metadata = [](const Copy& copy) { return copy.message.topic == kMetadataTopic; };
@@ -679,14 +749,7 @@ Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, 
   Batch batch = NewBatch();
   batch.entries.reserve(copies.size());
   for (const auto& [message, record] : copies) {
-    Entry entry{.queue = nullptr,
-                .queue_offset = message.queue_offset,
-                .unit = UnitOf(message, state_.options.delay_levels)};
-    if (HasUnit(message)) {
-      entry.queue = state_.queues->FindOrMake(message.topic, message.queue_id);
-      if (entry.queue->next() != message.queue_offset) break;
-      entry.queue->AssignOffset();
-    }
+    if (!AddEntriesOfCopy(message, batch)) break;
     std::memcpy(state_.hot.Extend(record.size()).data(), record.data(), record.size());
     if (state_.index != nullptr) IndexService::Collect(message, batch.keys);
     batch.store_time = message.store_time;
@@ -694,9 +757,8 @@ Result<size_t> Appender::AppendCopy(Context& ctx, std::span<const Copy> copies, 
       ++batch.metadata_count;
       batch.metadata_bytes += std::ssize(record);
     }
-    batch.entries.push_back(std::move(entry));
   }
-  const size_t taken = batch.entries.size();
+  const size_t taken = batch.record_count();
   if (ends_file && taken == copies.size()) EndFile();
   if (state_.hot.end() > batch.begin) RMQ_TRY(Append(ctx, std::move(batch)));
   RMQ_TRY(state_.CheckUsable());

@@ -25,6 +25,7 @@
 #include "store/store_state.h"
 #include "store/write/append_pacer.h"
 #include "store/write/commit_queue.h"
+#include "store/write/light_properties.h"
 
 namespace rmq::store {
 
@@ -81,8 +82,9 @@ class Appender {
     wire::StoredMessage message;
     Slice record;
   };
-  // Appends the copies up to the first whose offset is not the next of its queue; after all of them
-  // a blank, with `ends_file`. Returns how many. REQUIRES: Writing::kRefused, they lie in one file.
+  // Appends the copies up to the first that has an offset which is not the next of its queue; after
+  // all of them a blank, with `ends_file`. Returns how many.
+  // REQUIRES: Writing::kRefused, they lie in one file.
   Result<size_t> AppendCopy(Context& ctx, std::span<const Copy> copies, bool ends_file);
 
   // Makes the log durable up to written.
@@ -143,6 +145,9 @@ class Appender {
   void Encode(PutView& put, int32_t log_format, Batch& batch);
   void EncodeOne(wire::MessageToStore& encoded, const wire::MessageDigest* digest,
                  const ConsumeQueueStore::QueueRef& queue, Batch& batch);
+  int64_t EncodeWithLightQueues(wire::MessageToStore message, LightProperties& light,
+                                const ConsumeQueueStore::QueueRef& queue, Batch& batch);
+  bool AddEntriesOfCopy(const wire::StoredMessage& message, Batch& batch);
   void EndFile();
   void OfferToFollowers(Context& ctx, const Batch& batch);
   void WithdrawFromFollowers(Batch& batch, const Error& error);

@@ -32,10 +32,13 @@ struct WriteBatch {
   bool needs_sync = false;
   bool needs_replicas = false;
   size_t metadata_count = 0;  // of the entries
+  size_t light_count = 0;     // of the entries: further units of a message, in light queues
   int64_t metadata_bytes = 0;
   IndexService::Keys keys;  // of the messages for the index, if there is one
   std::vector<Entry> entries;
   std::vector<Answer> answers;
+
+  [[nodiscard]] size_t record_count() const { return entries.size() - light_count; }
 };
 
 }  // namespace rmq::store

@@ -57,10 +57,8 @@ Result<void> CheckAttributes(const std::string& path, const Origin& origin,
       }
     } else if (wire::CanBe(*attribute, value)) {
       continue;
-    } else if (attribute->kind == wire::AttributeKind::kNumber) {
-      why = "must be a whole number";
     } else {
-      why = fmt::format("must be one of {}", fmt::join(attribute->values, ", "));
+      why = "must be " + wire::DescribeValues(*attribute);
     }
     return Fail(YamlRefusal(path, origin.LineOf(key), key, why));
   }

@@ -53,6 +53,9 @@ struct ClientOptions {
   // The name and the password of a user, for a cluster with access control. Both or neither.
   std::string access_key = {};
   std::string secret_key = {};
+  // Servers know the topics and groups of this client as "name_space%name", as with the namespace
+  // of Apache's Java client. The program uses and sees the plain names.
+  std::string name_space = {};
 };
 
 class Client {

@@ -39,6 +39,7 @@ struct LitePullConsumerOptions {
   // still when max_cached_count of its messages are not committed.
   bool auto_commit = true;
   size_t max_cached_count = 1000;
+  Allocation allocation = {};
 };
 
 class LitePullConsumer {

@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "rocketmq/allocation.h"
 #include "rocketmq/client.h"
 #include "rocketmq/message.h"
 #include "rocketmq/result.h"
@@ -101,6 +102,7 @@ struct PushConsumerOptions {
   std::map<std::string, std::string> conditions = {};
   // Conditions are evaluated by a broker's Filter Servers while it has some.
   bool use_filter_servers = false;
+  Allocation allocation = {};  // empty: AllocateAveragely
 };
 
 class PushConsumer {

@@ -1,0 +1,159 @@
+#include "broker/expiry/lite_expiry.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "base/marks.h"
+#include "broker/tables/lite_progress.h"
+#include "wire/light_queues.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr seconds kIdleLeasesInterval{5};
+// A record names each queue three times.
+constexpr size_t kEndJsonSize = 3 * (wire::kMaxLightQueueLength + 16);
+
+}  // namespace
+
+void LiteExpiry::Run(Context& ctx) {
+  MessageAges ages(self_, store_);
+  // The interval may be changed meanwhile.
+  for (Tick last = ctx.Now(); ctx.SleepFor(seconds(1)).has_value();) {
+    if (ctx.Now() - last < milliseconds(self_.config.lite_ttl_check_interval_ms)) continue;
+    const Result<void> expired = ExpireAll(ctx, ages);
+    last = ctx.Now();
+    if (expired.has_value() || !ctx.Check().has_value()) continue;
+    RMQ_LOG(self_.runtime.log(), kWarn, "broker", "lite topics can't expire, trying again: {}",
+            expired.error().ToString());
+  }
+}
+
+Result<void> LiteExpiry::ExpireAll(Context& ctx, MessageAges& ages) {
+  RMQ_TRY(ForgetOldFloors(ctx));
+  Result<void> outcome;
+  for (std::string after;;) {
+    const auto next = store_.LightQueues(wire::kLiteQueuePrefix, after, 1);
+    if (next.empty()) return outcome;
+    const std::string parent(wire::ParentOfLiteQueue(next.front().topic));
+    // No lite topic has this character, and it comes behind all that they have.
+    after = parent.empty() ? next.front().topic : wire::LiteQueueName(parent, "\x7f");
+    after = std::max(after, next.front().topic);
+    Result<void> expired = parent.empty() ? Result<void>() : ExpireOfParent(ctx, ages, parent);
+    if (!expired.has_value()) outcome = std::move(expired);
+    RMQ_TRY(ctx.Check());
+  }
+}
+
+Result<void> LiteExpiry::ExpireOfParent(Context& ctx, MessageAges& ages,
+                                        const std::string& parent) {
+  // The lite topics of a deleted parent lie below its floor. Any other parent may become LITE
+  // again.
+  CommitLogOffset floor = store_.floors().Of(parent);
+  if (const wire::TopicConfig* topic = metadata_.topics().Find(parent)) {
+    const minutes expiration = wire::LiteExpirationOf(topic->attributes);
+    if (expiration.count() == 0) return {};
+    const milliseconds age =
+        std::max<milliseconds>(expiration, milliseconds(self_.config.min_lite_ttl_ms));
+    RMQ_TRY(const MessageAges::Boundary young, ages.FindYounger(ctx, parent, age));
+    floor = young.at;
+  }
+  floor = std::max(floor, store_.MinCommitLogOffset());
+  if (floor.value == 0) return {};
+  std::vector<std::string> expired;
+  RMQ_TRY(ForEachLiteQueue(&ctx, store_, parent, [&](const store::QueueInfo& queue) {
+    if (queue.last_offset <= floor) expired.push_back(queue.topic);
+  }));
+  const size_t most = std::max<size_t>(metadata_.log().max_change_size() / kEndJsonSize, 1);
+  for (std::span<const std::string> rest = expired; !rest.empty();) {
+    const size_t count = std::min(most, rest.size());
+    RMQ_TRY(End(ctx, parent, rest.first(count), floor));
+    rest = rest.subspan(count);
+  }
+  return {};
+}
+
+// One record ends the queues, their offsets and their leases. Subscriptions stay.
+Result<void> LiteExpiry::End(Context& ctx, const std::string& parent,
+                             std::span<const std::string> queues, CommitLogOffset floor) {
+  RMQ_TRY(const auto changing, metadata_.LockChanges(ctx));
+  const std::vector<BoundGroup> groups = BoundGroups(metadata_, parent);
+  FloorsChange floors{.floor = floor.value};
+  std::vector<LeasesToForget> leases;
+  std::vector<std::pair<std::string, int64_t>> losses;  // for the report
+  for (const std::string& name : queues) {
+    const std::vector<store::QueueInfo> found = store_.Queues(name);
+    if (found.empty() || found.front().last_offset > floor) continue;
+    const store::QueueInfo& queue = found.front();
+    floors.topics.push_back(name);
+    leases.push_back({.topic = name});
+    const auto lose = [&](std::string_view who, int64_t count) {
+      if (count == 0) return;
+      losses.emplace_back(fmt::format("lite topic {} has expired: {} {} unread messages",
+                                      wire::LiteTopicOfQueue(name), who, count),
+                          count);
+    };
+    bool has_readers = false;
+    for (const auto& [group, settings] : groups) {
+      const auto progress = LiteProgressIn(metadata_, group, settings, queue);
+      has_readers |= progress.has_value();
+      if (progress.has_value()) lose(fmt::format("group {} loses", group), progress->lag);
+    }
+    if (!has_readers) lose("no group has subscribed to its", queue.max - queue.min);
+  }
+  if (floors.topics.empty()) return {};
+  const OffsetsChange offsets{.remove_queues =
+                                  std::set(floors.topics.begin(), floors.topics.end())};
+  RMQ_TRY(MetadataLog::Await(
+      ctx,
+      metadata_.log().Begin({metadata_.floors().Encode(floors), metadata_.offsets().Encode(offsets),
+                             metadata_.leases().Forgetting(std::move(leases))},
+                            Flush::kAsMessages)));
+  RMQ_REACHED("broker: lite topics expire");
+  for (const auto& [detail, count] : losses) {
+    dropped_.Report(DropReason::kExpiredUnread,
+                    {.topic = parent, .detail = detail, .count = count});
+  }
+  return {};
+}
+
+Result<void> LiteExpiry::ForgetOldFloors(Context& ctx) {
+  const CommitLogOffset begin = store_.MinCommitLogOffset();
+  const auto is_old = [&](const auto& floor) {
+    return wire::IsLiteQueue(floor.first) && floor.second <= begin;
+  };
+  if (begin.value == 0 || std::ranges::none_of(store_.floors().all(), is_old)) return {};
+  return MetadataLog::Await(
+      ctx, metadata_.log().Begin({metadata_.floors().Encode({.log_begin = begin.value})},
+                                 Flush::kAsMessages));
+}
+
+// A state goes when two looks in a row find it idle at the same offset.
+void LiteExpiry::DropIdleLeases(Context& ctx) {
+  PopLeases& leases = metadata_.leases();
+  std::vector<std::pair<std::string, int64_t>> idle;
+  while (ctx.SleepFor(kIdleLeasesInterval).has_value()) {
+    if (!idle.empty() && metadata_.FlushOffsets(ctx).has_value() &&
+        metadata_.log().AwaitProposed(ctx).has_value()) {
+      leases.DropIdle(idle);
+    }
+    idle.clear();
+    for (auto at = leases.all().lower_bound(wire::kLmqPrefix);
+         at != leases.all().end() && wire::IsLmq(at->first); ++at) {
+      const auto& [key, queues] = *at;
+      const auto queue = queues.by_id.find(0);
+      if (queue == queues.by_id.end() || !metadata_.topics().IsLightQueue(key)) continue;
+      const int64_t next = queue->second.next();
+      if (metadata_.offsets().Find(GroupOfKey(key), TopicOfKey(key), 0) == QueueOffset{next}) {
+        idle.emplace_back(key, next);
+      }
+    }
+  }
+}
+
+}  // namespace rmq::broker

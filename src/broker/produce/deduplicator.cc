@@ -1,0 +1,288 @@
+#include "broker/produce/deduplicator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/hash.h"
+#include "base/marks.h"
+#include "broker/intake/timed_message.h"
+#include "broker/intake/waiting_message.h"
+#include "broker/produce/same_message.h"
+#include "store/first_behind.h"
+#include "wire/checksum.h"
+#include "wire/from_chars.h"
+#include "wire/message_properties.h"
+
+namespace rmq::broker {
+namespace {
+
+constexpr size_t kMostSuspects = 2000;
+// Sends that differ in their properties alone have one hash.
+constexpr int kMostComparedSends = 8;
+constexpr seconds kExamineTimeout{10};
+constexpr seconds kDedupLoadTimeout{20};
+
+using SendState = RecentSends::State;
+
+}  // namespace
+
+Deduplicator::Window Deduplicator::WindowOf(const wire::TopicConfig& topic) {
+  const milliseconds length = wire::DedupWindowOf(topic.attributes);
+  return {.length = length, .topic_hash = length.count() > 0 ? StableHash(topic.topic_name) : 0};
+}
+
+// --- a new master ---
+
+Result<CommitLogOffset> Deduplicator::FindLoadStart(Context& ctx,
+                                                    const std::map<std::string, Window>& windows) {
+  std::map<std::string, milliseconds> lengths;
+  milliseconds longest{};
+  for (const auto& [topic, window] : windows) {
+    lengths[topic] = window.length;
+    longest = std::max(longest, window.length);
+  }
+  for (const auto topic : {wire::kScheduleTopic, wire::kTimerTopic, wire::kTransHalfTopic}) {
+    lengths[std::string(topic)] = longest;
+  }
+  const CommitLogOffset end = store_.MaxCommitLogOffset();
+  const CommitLogOffset limit = end + -std::min(self_.config.max_dedup_scan_bytes, end.value);
+  CommitLogOffset start = end;
+  for (const auto& [topic, length] : lengths) {
+    for (const store::QueueInfo& queue : store_.Queues(topic)) {
+      if (queue.last_offset <= limit) continue;
+      RMQ_TRY(const QueueOffset near,
+              store::FirstBehind(ctx, store_, topic, queue.queue_id, limit, queue.max));
+      RMQ_TRY(
+          const QueueOffset young,
+          store_.OffsetByTime(ctx, topic, queue.queue_id, WallTime{self_.now().ms - length.count()},
+                              store::TimeBoundary::kLower));
+      for (QueueOffset at = std::max(near, young); at < queue.max; at = at + 1) {
+        const auto unit = store_.UnitAt(ctx, topic, queue.queue_id, at);
+        if (!unit.has_value() && unit.error().code() == ErrorCode::kNotFound) continue;
+        RMQ_TRY(unit);
+        start = std::min(start, unit->offset);
+        break;
+      }
+    }
+  }
+  return start;
+}
+
+void Deduplicator::Load(Context& ctx) {
+  std::map<std::string, Window> windows;
+  for (const auto& [name, topic] : metadata_.topics().all()) {
+    if (const Window window = WindowOf(topic); window.length.count() > 0) windows[name] = window;
+  }
+  if (windows.empty()) return;
+  const Tick now = ctx.Now();
+  const WallTime wall = self_.now();
+  std::string topic;
+  const auto remember = [&](const wire::StoredMessage& message) {
+    topic = SentTopicOf(message.topic, message.properties);
+    const auto window = windows.find(topic);
+    if (window == windows.end()) return;
+    const auto uniq_id = wire::PropertiesView(message.properties).Find(wire::kPropertyUniqKey);
+    const milliseconds age(std::max<int64_t>(wall.ms - message.store_time.ms, 0));
+    if (!uniq_id.has_value() || age >= window->second.length) return;
+    recent_.Add({.key = KeyOfSend(window->second.topic_hash, *uniq_id, message.body_crc),
+                 .offset = message.physical_offset,
+                 .until = now + (window->second.length - age),
+                 .state = SendState::kUnconfirmed},
+                now, static_cast<size_t>(self_.config.max_dedup_messages));
+  };
+  Context stoppable = ctx.WithCancellation(self_.runtime.stop());
+  Context timed = stoppable.WithTimeout(kDedupLoadTimeout);
+  const Result<CommitLogOffset> start = FindLoadStart(timed, windows);
+  const Result<void> loaded =
+      start.has_value() ? store_.ForEachMessage(timed, *start, remember) : Fail(start.error());
+  if (loaded.has_value() || !stoppable.Check().has_value()) return;
+  RMQ_LOG(self_.runtime.log(), kWarn, "broker",
+          "the recent sends can't be read, so their repeats may be stored again: {}",
+          loaded.error().ToString());
+}
+
+// --- sends ---
+
+void Deduplicator::Remember(TakenSend& taken) {
+  const Tick now = self_.runtime.clock().Now();
+  taken.dedup.number = recent_.Add({.key = taken.dedup.key, .until = now + taken.dedup.window}, now,
+                                   static_cast<size_t>(self_.config.max_dedup_messages));
+}
+
+void Deduplicator::Admit(TakenSends& run, const Window& window) {
+  TakenSend& taken = run.taken.back();
+  const store::PutView& put = run.puts.back();
+  std::string_view uniq_id = taken.send->sent.uniq_id;
+  Slice body = put.message.body;
+  if (!put.parts.empty()) {
+    const store::BatchPart& first = put.parts.front();
+    const wire::PropertiesView properties(
+        put.message.properties.substr(first.properties_at, first.properties_size));
+    uniq_id = properties.Find(wire::kPropertyUniqKey).value_or("");
+    body = body.subspan(first.body_at, first.body_size);
+  }
+  if (uniq_id.empty()) return;
+  const uint32_t crc = put.digest != nullptr ? put.digest->body_crc : wire::MessageBodyCrc(body);
+  taken.dedup = {.key = KeyOfSend(window.topic_hash, uniq_id, crc), .window = window.length};
+  run.deduplicator = this;
+  taken.dedup.is_suspect = recent_.Find(taken.dedup.key, run.arrived).has_value();
+  if (!taken.dedup.is_suspect) Remember(taken);
+}
+
+void Deduplicator::Submit(const std::shared_ptr<TakenSends>& run) {
+  const std::span<store::PutView> puts = run->puts;
+  size_t first = 0;
+  for (size_t i = 0; i <= puts.size(); ++i) {
+    if (i < puts.size() && !run->taken[i].dedup.is_suspect) continue;
+    if (i > first) intake_.PutAllDue(run, puts.subspan(first, i - first));
+    first = i + 1;
+    if (i == puts.size()) break;
+    const bool is_examined =
+        suspect_count_ < kMostSuspects && !self_.requests.closed() &&
+        self_.runtime.executor().Spawn(
+            self_.requests, "examine send", [this, run, i](Context& ctx) { Examine(ctx, run, i); });
+    if (is_examined) {
+      ++suspect_count_;
+      continue;
+    }
+    puts[i].result = Fail(ErrorCode::kResourceExhausted, "too many repeated sends wait");
+    run->Decided(puts.subspan(i, 1));
+  }
+}
+
+void Deduplicator::Decided(std::span<const TakenSend> taken, std::span<const store::PutView> puts) {
+  for (size_t i = 0; i < puts.size(); ++i) {
+    RecentSends::Entry* entry = recent_.At(taken[i].dedup.number);
+    if (entry == nullptr) continue;
+    const Result<store::PutResult>& result = puts[i].result;
+    if (!result.has_value() || !store::IsWritten(result->status)) {
+      entry->state = SendState::kNotStored;
+      continue;
+    }
+    entry->offset = result->offset;
+    const bool is_confirmed = result->status == store::PutStatus::kPutOk && puts[i].wait_store_ok;
+    entry->state = is_confirmed ? SendState::kConfirmed : SendState::kUnconfirmed;
+  }
+  if (suspect_count_ > 0) decided_.NotifyAll();
+}
+
+// --- suspects ---
+
+void Deduplicator::Examine(Context& ctx, const std::shared_ptr<TakenSends>& run, size_t index) {
+  Context timed = ctx.WithTimeout(kExamineTimeout);
+  const std::span<store::PutView> put = std::span(run->puts).subspan(index, 1);
+  const Result<bool> is_repeat = FindFirst(timed, *run, index);
+  --suspect_count_;
+  if (is_repeat.has_value() && !*is_repeat) {
+    Remember(run->taken[index]);
+    return intake_.PutAllDue(run, put);
+  }
+  if (is_repeat.has_value()) {
+    RMQ_REACHED("broker: a repeated send gets the answer of the first");
+    run->taken[index].dedup.is_repeat = true;
+    ++repeat_count_;
+  } else {
+    // HA-4: the first send may be stored, and each error code would deny that.
+    put[0].result = Fail(ErrorCode::kCancelled, is_repeat.error().message());
+  }
+  run->Decided(put);
+}
+
+// True: the put has the result of the first send. False: no send that is remembered by now is
+// equal.
+Result<bool> Deduplicator::FindFirst(Context& ctx, TakenSends& run, size_t index) {
+  const uint64_t key = run.taken[index].dedup.key;
+  for (uint64_t compared_until = 0;;) {
+    std::optional<uint64_t> number = recent_.Find(key, ctx.Now());
+    if (number.value_or(0) <= compared_until) return false;
+    const uint64_t known = std::exchange(compared_until, *number);
+    for (int i = 0; i < kMostComparedSends && number.value_or(0) > known; ++i) {
+      RMQ_TRY(const std::optional<store::PutStatus> status, AwaitOutcome(ctx, *number));
+      if (status.has_value()) {
+        RMQ_TRY(const bool is_equal, TakeAnswerOf(ctx, recent_.At(*number)->offset, run, index));
+        if (is_equal) {
+          run.puts[index].result->status = *status;
+          return true;
+        }
+      }
+      number = recent_.Find(key, ctx.Now(), /*below=*/*number);
+    }
+  }
+}
+
+// DEDUP-3: what the sender of that entry would be told now. Empty: its message is not stored, or
+// the entry is forgotten.
+Result<std::optional<store::PutStatus>> Deduplicator::AwaitOutcome(Context& ctx, uint64_t number) {
+  const auto state = [&] {
+    const RecentSends::Entry* entry = recent_.At(number);
+    return entry == nullptr ? SendState::kNotStored : entry->state;
+  };
+  RMQ_SOMETIMES("broker: a repeat comes before its first send is decided",
+                state() == SendState::kInFlight);
+  while (state() == SendState::kInFlight) RMQ_TRY(decided_.Wait(ctx));
+  store::PutStatus status = store::PutStatus::kPutOk;
+  if (state() == SendState::kUnconfirmed) {
+    RMQ_TRY(status, metadata_.log().ProbeDurability(ctx));
+  }
+  if (state() == SendState::kNotStored) return std::nullopt;
+  if (recent_.At(number)->offset >= store_.MaxCommitLogOffset()) {
+    return Fail(ErrorCode::kUnavailable, "the first send still waits for the disk");
+  }
+  return status;
+}
+
+// If the records at `at` are the messages of the put, it gets the result that they have had.
+Result<bool> Deduplicator::TakeAnswerOf(Context& ctx, CommitLogOffset at, TakenSends& run,
+                                        size_t index) {
+  store::PutView& put = run.puts[index];
+  store::PutResult result{.offset = at};
+  Bytes first;
+  for (const wire::MessageToStore& sent : MessagesOfPut(put)) {
+    const CommitLogOffset offset = at + result.size_bytes;
+    const Result<Bytes> record = store_.MessageAt(ctx, offset);
+    if (!record.has_value()) {
+      // A message that is gone or corrupt is stored again.
+      const ErrorCode code = record.error().code();
+      if (code == ErrorCode::kNotFound || code == ErrorCode::kCorruption) return false;
+      return Fail(record.error());
+    }
+    RMQ_TRY(const wire::StoredMessage stored, wire::DecodeStoredMessage(record->view()));
+    if (!IsSameMessage(sent, stored)) return false;
+    if (result.message_count++ == 0) first = *record;
+    result.size_bytes += stored.total_size;
+    if (put.parts.size() > 1) result.batch_offsets.push_back(offset);
+  }
+  RMQ_TRY(const wire::StoredMessage stored, wire::DecodeStoredMessage(first.view()));
+  // DEDUP-5: the producer could not commit a transaction that has ended.
+  if (stored.topic == wire::kTransHalfTopic && !transactions_.IsOpen(stored.queue_offset))
+    return false;
+  TakenSend& taken = run.taken[index];
+  taken.send->header.queue_id = stored.queue_id;
+  if (stored.topic != taken.send->header.topic) {
+    const std::string_view queue =
+        wire::PropertiesView(stored.properties).Find(wire::kPropertyRealQueueId).value_or("");
+    wire::FromChars(queue.data(), queue.data() + queue.size(), taken.send->header.queue_id);
+  }
+  taken.recall_handle = run.NewText() = RecallHandleOf(
+      {.topic = std::string(stored.topic), .properties = std::string(stored.properties)},
+      self_.config);
+  result.queue_offset = stored.queue_offset;
+  result.store_time = stored.store_time;
+  put.result = std::move(result);
+  return true;
+}
+
+void Deduplicator::Describe(std::map<std::string, std::string>& status) const {
+  status["dedupMessages"] = fmt::to_string(recent_.size());
+  status["repeatedSends"] = fmt::to_string(repeat_count_);
+}
+
+void Deduplicator::Measure(metrics::Page& page) const {
+  page.Counter("rocketmq_repeated_sends_total",
+               "Sends that repeated an earlier one, and were not stored again.")
+      .Add(repeat_count_);
+}
+
+}  // namespace rmq::broker
