@@ -9,7 +9,7 @@ add_library(rmq_harness STATIC
   harness/faults/failover_drill.cc harness/faults/fault_plan.cc harness/faults/group_faults.cc
   harness/faults/log_watch.cc harness/faults/read_faults.cc
   harness/workloads/administrator.cc harness/workloads/caller.cc harness/workloads/lock_prober.cc
-  harness/workloads/id_prober.cc
+  harness/workloads/id_prober.cc harness/workloads/chats.cc harness/workloads/sweeper.cc
   harness/workloads/offset_prober.cc harness/workloads/operator.cc harness/workloads/shop.cc
   harness/workloads/stranger.cc harness/workloads/tenant.cc harness/workloads/workload.cc
   harness/workloads/workload_probes.cc harness/workloads/wrong_requests.cc
@@ -149,6 +149,7 @@ rmq_test(NAME monitoring_test SRCS scenarios/monitoring_test.cc scenarios/replic
 # Our mqadmin in front of a cluster.
 rmq_test(NAME mqadmin_test SRCS scenarios/mqadmin_manners_test.cc scenarios/mqadmin_test.cc
   scenarios/vanished_group_test.cc scenarios/added_group_test.cc scenarios/cluster_file_test.cc
+  scenarios/lite_topics_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc DEPS rmq::harness rmq::mqadmin_commands)
 
 # Groups of brokers that share a catalog.
@@ -177,7 +178,7 @@ rmq_test(NAME simple_consumer_test SRCS scenarios/simple_consumer_test.cc consol
 # gRPC clients, proxies and brokers.
 rmq_test(NAME proxy_test SRCS scenarios/proxy_calls_test.cc scenarios/proxy_ports_test.cc
   scenarios/replica_scenario.cc scenarios/scenario.cc scenarios/proxy_access_test.cc
-  scenarios/proxy_leases_test.cc DEPS rmq::harness)
+  scenarios/proxy_leases_test.cc scenarios/proxy_lite_test.cc DEPS rmq::harness)
 
 # Each port of a cluster with access control.
 rmq_test(NAME closed_cluster_test SRCS scenarios/closed_cluster_test.cc console/desk.cc

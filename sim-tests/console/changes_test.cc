@@ -4,6 +4,7 @@
 #include "client/consumer/simple_consumer.h"
 #include "console/desk.h"
 #include "console/json.h"
+#include "harness/workloads/chats.h"
 #include "wire/json_bean.h"
 #include "wire/namesrv_headers.h"
 
@@ -180,6 +181,35 @@ SIM_TEST(Broker, IsNoTargetOfProducersWhileItIsNotWritable) {
   EXPECT_EQ(permission_in_route(), 4);
   desk.Call("PUT", path + "/writable", R"({"writable": true})");
   EXPECT_EQ(permission_in_route(), 6);
+}
+
+// CONSOLE-89.
+SIM_TEST(Topics, ALiteGroupLagsInItsLiteTopicsUntilTheirParentIsPurged) {
+  Scenario s(ctx, sim, {});
+  s.Begin();
+  Desk desk(s);
+  desk.Call("POST", "topics", R"({"name": "chats", "type": "LITE"})");
+  client::CreateGroup(
+      ctx, s.client(), s.cluster().broker_address(0),
+      {.attributes = {{"+lite.bind.topic", "chats"}, {"+lite.sub.wildcard", "true"}},
+       .group_name = "all"})
+      .value();
+  for (const std::string body : {"a1", "b1", "b2"}) {
+    SendToQueue(ctx, s.client(), s.cluster().broker_at(0), "chats", 0, body,
+                LiteProperties(body, body.substr(0, 1)))
+        .value();
+  }
+  desk.Watch(seconds(20));
+  const Answer group = desk.Get("groups/all");
+  EXPECT_EQ(group["lag"], "3");
+  EXPECT_GT(group.Number("lagSeconds"), 10);
+  EXPECT_THAT(group.Each("lite.deepest", "name"), testing::ElementsAre("b", "a"));
+  EXPECT_EQ(desk.Get("topics/chats")["consumers.0.lag"], "3");
+
+  EXPECT_EQ(desk.Call("DELETE", "topics/chats/messages")["ok"], "true");
+  desk.Watch(seconds(20));
+  EXPECT_EQ(desk.Get("topics/chats")["messages"], "0");
+  EXPECT_EQ(desk.Get("groups/all")["lag"], "0");
 }
 
 // CONSOLE-22.

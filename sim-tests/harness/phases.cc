@@ -76,6 +76,8 @@ void Phases::Storm(Context& ctx, FaultPlan& faults) {
     ctx.executor().Spawn(storm, "filters", [this](Context& own) { filters_->Disturb(own); });
   }
   if (caller_.has_value()) caller_->Start();
+  if (chats_.has_value()) chats_->Start();
+  if (sweeper_.has_value()) sweeper_->Start();
   if (poppers_.has_value()) {
     poppers_->Start();
     ctx.executor().Spawn(storm, "proxies", [this](Context& own) { poppers_->Disturb(own); });
@@ -115,6 +117,8 @@ void Phases::Heal(Context& ctx) {
   tenant_.Kill();
   shop_.StopSelling();
   if (poppers_.has_value()) poppers_->Finish();
+  if (chats_.has_value()) chats_->Finish();
+  if (sweeper_.has_value()) sweeper_->Kill();
   if (!oracle_.messages_expire()) return;
   operator_.SetReservedHours(ctx, 72);
   (void)ctx.SleepFor(kRetentionEnds);
@@ -129,6 +133,8 @@ void Phases::Verify(Context& ctx) {
   if (newsroom_.has_value()) newsroom_->CheckAndKill(ctx, kConverge);
   if (admin_changes_.has_value()) admin_changes_->CheckAndKill(ctx, kConverge);
   if (poppers_.has_value()) poppers_->CheckAll(ctx);
+  if (chats_.has_value()) chats_->CheckAll(ctx);
+  if (sweeper_.has_value()) sweeper_->CheckAllGo(ctx);
   if (caller_.has_value()) caller_->CheckAndKill(ctx, kConverge);
   workload_.DrainAndCheck(ctx, kConverge);
   (void)ctx.SleepFor(cluster_.LongestDelay() + kDelivered);
@@ -214,6 +220,8 @@ void Phases::End(Context& ctx, Outage outage) {
   oracle_.CheckCommitsKept(before, inspector_.Committed(ctx), at_slaves);
   CheckMetadata(ctx);
   if (poppers_.has_value()) poppers_->CheckStaysDone(ctx);
+  if (chats_.has_value()) chats_->CheckStaysDone(ctx);
+  if (sweeper_.has_value()) sweeper_->CheckAllStayGone(ctx);
   tenant_.CheckAll(ctx);
   shop_.CheckAll(ctx, kConverge);
   shop_.CheckFarTimers(ctx, kConverge);

@@ -13,6 +13,7 @@
 #include "harness/workloads/admin_changes.h"
 #include "harness/workloads/administrator.h"
 #include "harness/workloads/caller.h"
+#include "harness/workloads/chats.h"
 #include "harness/workloads/id_prober.h"
 #include "harness/workloads/intruder.h"
 #include "harness/workloads/lock_prober.h"
@@ -22,6 +23,7 @@
 #include "harness/workloads/poppers.h"
 #include "harness/workloads/shop.h"
 #include "harness/workloads/stranger.h"
+#include "harness/workloads/sweeper.h"
 #include "harness/workloads/tenant.h"
 #include "harness/workloads/workload.h"
 
@@ -52,6 +54,11 @@ class Phases {
   // Storm has groups that pop at this broker.
   void AddPoppers(int broker, bool with_proxies) {
     poppers_.emplace(cluster_, oracle_, broker, with_proxies);
+  }
+  // Storm has lite topics, repeated sends, retention by topic and purges at this broker.
+  void AddLiteTopics(int broker) {
+    chats_.emplace(cluster_, oracle_, broker);
+    sweeper_.emplace(cluster_, oracle_, broker);
   }
   // The Shop sells through the poppers' proxies too. REQUIRES: AddPoppers with proxies.
   void SellThroughProxies() { shop_.UseProxies(*poppers_->proxies(), poppers_->broker()); }
@@ -108,6 +115,8 @@ class Phases {
   std::optional<Caller> caller_;
   std::optional<MetadataProbes> probes_;
   std::optional<Poppers> poppers_;
+  std::optional<Chats> chats_;
+  std::optional<Sweeper> sweeper_;
   std::optional<Newsroom> newsroom_;
   std::optional<AdminChanges> admin_changes_;
   Shop shop_;

@@ -240,6 +240,11 @@ bool DrawAdminChanges(sim::Draws& draws) {
   return draws.Draw("workload: admin changes", sim::kNoObject, 3) == 1;
 }
 
+// SWARM-83.
+bool DrawLiteTopics(sim::Draws& draws) {
+  return draws.Draw("workload: lite topics", sim::kNoObject, 3) == 1;
+}
+
 void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& auditor,
                RepairAuditor& repairs, SwarmReport& report, Twin twin) {
   sim::Draws& draws = sim.draws();
@@ -278,6 +283,11 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
   servers.broker_keys.emplace_back("mappedFileSizeCommitLog", fmt::to_string(log_file));
   // A recovery writes a multiple of it again, holes too (STORE-71).
   if (servers.large_files) servers.broker_keys.emplace_back("maxMessageSize", "65536");
+  const bool has_lite_topics = twin == Twin::kNone && DrawLiteTopics(draws);
+  if (has_lite_topics) {
+    servers.broker_keys.emplace_back("minLiteTTl", "0");
+    servers.broker_keys.emplace_back("liteTtlCheckInterval", "5000");
+  }
   Cluster cluster(sim, oracle, std::move(servers));
   auditor.Watch(&cluster);
   repairs.Watch(&cluster);
@@ -308,6 +318,7 @@ void RunPhases(Context& ctx, sim::Simulation& sim, Oracle& oracle, LogAuditor& a
     const PopAndShop drawn = DrawPopAndShop(draws);
     if (drawn.pops) phases.AddPoppers(/*broker=*/1, drawn.has_proxies);
     if (drawn.shop_uses_grpc) phases.SellThroughProxies();
+    if (has_lite_topics) phases.AddLiteTopics(/*broker=*/1);
     if (draws.Draw("workload: newsroom", sim::kNoObject, 3) == 1) phases.AddNewsroom();
     if (DrawAdminChanges(draws)) phases.AddAdminChanges();
     phases.OpenShop(drawn.shop_wait);
@@ -414,6 +425,7 @@ std::set<std::string_view> TraitsOfSeed(uint64_t seed) {
   if (DrawPopAndShop(draws).shop_uses_grpc) traits.insert("grpc");
   if (DrawRetention(draws)) traits.insert("retention");
   if (DrawAdminChanges(draws)) traits.insert("changes");
+  if (DrawLiteTopics(draws)) traits.insert("lite");
   if (is_alone) traits.insert("alone");
   const KeyValues keys = DrawBrokerKeys(draws);
   const KeyValues::value_type no_threads("serverSelectorThreads", "0");

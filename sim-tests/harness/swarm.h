@@ -70,10 +70,11 @@ SwarmReport RunSwarmSeed(const SwarmOptions& options);
 
 // What a seed's world has: no replicas, a master with slaves, a DLedger group, controller mode;
 // and whether it has network executors, access control, an open broker beside a closed one, TLS, a
-// shop that uses gRPC, retention, and the admin calls that change something. "growth" comes alone.
-inline constexpr std::array<std::string_view, 12> kSeedTraits = {
-    "alone", "pair", "dledger",   "threads", "closed",     "mixed",
-    "tls",   "grpc", "retention", "changes", "controller", "growth"};
+// shop that uses gRPC, retention, the admin calls that change something, and lite topics. "growth"
+// comes alone.
+inline constexpr std::array<std::string_view, 13> kSeedTraits = {
+    "alone", "pair",      "dledger", "threads",    "closed", "mixed", "tls",
+    "grpc",  "retention", "changes", "controller", "growth", "lite"};
 std::set<std::string_view> TraitsOfSeed(uint64_t seed);
 
 }  // namespace rmq::simtest

@@ -56,7 +56,7 @@ SIM_TEST(MqadminUsage, NamesWhatIsWrong) {
       {"printMsg -t a -b 20240229", "looks like a date: write 2024-02-29#00:00:00\n"},
       {"printMsg -t a -b 3600", "3600 would be 1970-01-01 00:00:03"},
       {"printMsg -t a -b 2024-03-01 -e 2024-02-01", "-e (--endTimestamp) is before -b"},
-      {"printMsg -t a -l b", "-l (--lmqParentTopic) is not supported"},
+      {"queryMsgByKey -t a -k b -l c", "-l (--lastKey) is not supported"},
       {"completion fish", "bash or zsh"}};
   for (const auto& [line, expected] : kCases) {
     const MqadminRun run = RunMqadmin(ctx, sim, "", line);

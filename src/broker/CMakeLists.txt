@@ -160,6 +160,9 @@ rmq_test(NAME broker_test
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME pop_test SRCS broker_for_test.cc cluster/java_master_test.cc pop/pop_test.cc takeover_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
+rmq_test(NAME lite_test
+  SRCS broker_for_test.cc expiry/topic_retention_test.cc lite/lite_test.cc produce/deduplicator_test.cc
+  DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME guard_test SRCS broker_for_test.cc guard/guard_test.cc request_run_test.cc
   DEPS rmq::broker rmq::metrics_for_test rmq::sim)
 rmq_test(NAME broker_config_test SRCS config/broker_config_test.cc broker_for_test.cc

@@ -28,6 +28,9 @@ Json SharesOfBrokers(const GroupState& group) {
   for (const QueueLag& queue : group.queues) {
     if (queue.subscribed) lags[queue.broker->name] += queue.lag;
   }
+  for (const GroupState::Part& part : group.parts) {
+    if (part.row->lite.has_value()) lags[part.broker->name] += part.row->lite->lag;
+  }
   Json shares = Json::Array();
   for (const auto& [broker, lag] : lags) {
     std::optional<double> rate;
@@ -38,6 +41,27 @@ Json SharesOfBrokers(const GroupState& group) {
         {{"broker", broker}, {"lag", group.lag ? Json(lag) : Json()}, {"outRate", rate}}));
   }
   return shares;
+}
+
+// CONSOLE-89. Null for a group that is bound to no parent topic.
+Json LiteTopicsOf(const GroupState& group, int64_t now) {
+  const wire::SurveyedLite* any = nullptr;
+  int64_t subscriptions = 0;
+  Json deepest = Json::Array();
+  for (const GroupState::Part& part : group.parts) {
+    if (!part.row->lite.has_value()) continue;
+    any = &*part.row->lite;
+    subscriptions = std::max(subscriptions, any->subscription_count);  // Each broker has all.
+    for (const wire::LiteLagInfo& topic : any->deepest) {
+      deepest.Push(Json::Object({{"name", topic.lite_topic},
+                                 {"broker", part.broker->name},
+                                 {"lag", topic.lag_count},
+                                 {"lagSeconds", LagSecondsOf(topic, now)}}));
+    }
+  }
+  if (any == nullptr) return {};
+  return Json::Object(
+      {{"parent", any->parent}, {"subscriptions", subscriptions}, {"deepest", deepest}});
 }
 
 Json GroupRow(const GroupState& group) {
@@ -183,6 +207,7 @@ Reply GetGroup(Call& call) {
                                     .Set("findings", ToJson(group->findings))
                                     .Set("drainSeconds", group->DrainSeconds())
                                     .Set("queueList", queues)
+                                    .Set("lite", LiteTopicsOf(*group, call.state->at))
                                     .Set("memberList", MembersOf(*group))
                                     .Set("config", SettingsOf(*group))
                                     .Set("brokers", brokers));

@@ -6,6 +6,7 @@
 #include "console/handlers.h"
 #include "wire/name_rules.h"
 #include "wire/namesrv_headers.h"
+#include "wire/table_rules.h"
 
 namespace rmq::console {
 namespace {
@@ -40,6 +41,10 @@ std::optional<double> RetentionHours(const TopicState& topic) {
   for (const TopicState::Part& part : topic.parts) {
     const auto hours = part.broker->Number("fileReservedTime");
     if (hours.has_value()) shortest = std::min(shortest.value_or(*hours), *hours);
+    if (!part.row->attributes.has_value()) continue;
+    const std::chrono::duration<double, std::chrono::hours::period> own =
+        wire::ReserveTimeOf(*part.row->attributes);
+    if (own.count() > 0) shortest = std::min(shortest.value_or(own.count()), own.count());
   }
   return shortest;
 }
@@ -117,6 +122,11 @@ Json ConsumersOf(const TopicState& topic, const State& state) {
       if (queue.topic != topic.name || queue.lag == 0) continue;
       *lag += queue.lag;
       lag_seconds = std::max(lag_seconds, queue.lag_seconds);
+    }
+    for (const GroupState::Part& part : group.parts) {
+      if (!part.row->lite.has_value() || part.row->lite->parent != topic.name) continue;
+      *lag += part.row->lite->lag;
+      lag_seconds = group.lag_seconds;
     }
     if (lag == 0) lag_seconds = 0;
     if (!group.lag.has_value()) lag = std::nullopt, lag_seconds = std::nullopt;
@@ -292,6 +302,20 @@ Reply PatchTopic(Call& call) {
 
 std::vector<Outcome> DeleteEverywhere(Call& call, const TopicState& topic) {
   return DeleteWithRoute(call, std::string(topic.name), BrokersThatMayHave(*call.state, topic));
+}
+
+Reply DeleteMessages(Call& call) {
+  RMQ_TRY(call.input.Check());
+  call.Renew();
+  const std::string& name = call.names[0];
+  RMQ_TRY(const TopicState* topic, call.Topic(name));
+  call.change.subject = name;
+  const auto purge = [&](Context& ctx, const BrokerState& broker) -> Result<void> {
+    RMQ_TRY(client::PurgeTopic(ctx, *call.client, broker.address, name));
+    return {};
+  };
+  return call.Results(call.OnCluster(client::ChangeKind::kEachMaster,
+                                     BrokersThatMayHave(*call.state, *topic), purge));
 }
 
 Reply DeleteTopic(Call& call) {

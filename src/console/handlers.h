@@ -54,6 +54,7 @@ Reply GetTopic(Call& call);
 Reply PostTopic(Call& call);
 Reply PatchTopic(Call& call);
 Reply DeleteTopic(Call& call);
+Reply DeleteMessages(Call& call);
 // On the brokers that have it, then its route.
 std::vector<Outcome> DeleteEverywhere(Call& call, const TopicState& topic);
 

@@ -48,6 +48,12 @@ void Normalize(int64_t at, wire::BrokerSurvey& survey) {
         queue.committed = std::clamp<int64_t>(queue.committed, -1, kLargestOffset);
       }
     }
+    if (!group.lite.has_value()) continue;
+    wire::SurveyedLite& lite = *group.lite;
+    for (int64_t* count : {&lite.lag, &lite.end_sum, &lite.topic_count, &lite.subscription_count}) {
+      *count = std::clamp<int64_t>(*count, 0, kLargestOffset);
+    }
+    for (wire::LiteLagInfo& topic : lite.deepest) shift(topic.earliest_unconsumed_timestamp);
   }
 }
 
@@ -96,7 +102,30 @@ std::set<std::string_view> TopicsNamedBy(const GroupState& group) {
   for (const wire::SurveyedMember* member : group.members) {
     for (const auto& subscription : member->subscriptions) topics.insert(subscription.topic);
   }
+  for (const GroupState::Part& part : group.parts) {
+    if (part.row->lite.has_value()) topics.erase(part.row->lite->parent);
+  }
   return topics;
+}
+
+// CONSOLE-89. Returns the lag of the group in its lite topics.
+int64_t SumUpLiteTopics(size_t index, State& state) {
+  GroupState& group = state.groups[index];
+  int64_t lag = 0;
+  for (const GroupState::Part& part : group.parts) {
+    const std::optional<wire::SurveyedLite>& lite = part.row->lite;
+    if (!lite.has_value()) continue;
+    lag += lite->lag;
+    for (const wire::LiteLagInfo& topic : lite->deepest) {
+      group.lag_seconds = std::max(group.lag_seconds, LagSecondsOf(topic, state.at));
+    }
+    const TopicState* parent = state.FindTopic(lite->parent);
+    if (parent == nullptr || std::ranges::count(group.topics, lite->parent) > 0) continue;
+    group.topics.emplace_back(lite->parent);
+    state.topics[parent - state.topics.data()].groups.push_back(index);
+    group.in_rate = parent->in_rate;
+  }
+  return lag;
 }
 
 void SumUpGroup(size_t index, const DeadLetterMarks& marks, State& state) {
@@ -126,6 +155,7 @@ void SumUpGroup(size_t index, const DeadLetterMarks& marks, State& state) {
     if (queue.lag > 0) group.lag_seconds = std::max(group.lag_seconds, queue.lag_seconds);
   }
   if (group.queues.empty()) group.in_rate = 0;
+  lag += SumUpLiteTopics(index, state);
   if (lag == 0) group.lag_seconds = 0;
   if (group.broadcasting)
     group.lag_unknown = "members that broadcast keep their offsets themselves";
@@ -382,6 +412,10 @@ void Model::TakeGroup(int64_t at, wire::SurveyedGroup row, Group& group) const {
       moved[i].lag_ms = group.as_of - before[i].oldest;
       NotePause(at, std::max({earlier->second[i].at, before[i].oldest, group.joined_at}), group);
     }
+  }
+  if (group.row != nullptr && group.row->lite.has_value() && row.lite.has_value()) {
+    const auto consumed = [](const wire::SurveyedLite& lite) { return lite.end_sum - lite.lag; };
+    step += std::max<int64_t>(consumed(*row.lite) - consumed(*group.row->lite), 0);
   }
   if (row.counted) group.consumed.Add(at, step, window_ms_);
   group.recent.Add(at, step);

@@ -136,6 +136,8 @@ const std::vector<Route>& Routes() {
        "{...Messages, scanned: int, remaining: int, next: text?}", kCluster},
       {"POST", "topics/{topic}/messages", PostMessage, "Send messages", "NewMessage", "Sent", kOperator,
        "message.send"},
+      {"DELETE", "topics/{topic}/messages", DeleteMessages, "Purge a topic", "", "Results", kAdmin,
+       "topic.purge"},
       {"GET", "topics/{topic}/tail", GetTail, "Follow topics, named with commas", "{...Filter, body?: text, rate?: int}",
        "events {...Messages, scanned: int, matched: int, skipped: int}", kCluster},
 

@@ -105,6 +105,7 @@ Subscription = {topic: text, type: text, expression: text}
 Group = {...GroupRow, ...OfState, findings: [Finding], drainSeconds: number?, config: GroupSettings,
   queueList: [{...Queue, min: offset, max: offset, committed: offset?, lag: int?, lagSeconds: number?,
     owner: text?, ...Unknown}],
+  lite: {parent: text, subscriptions: int, deepest: [{name: text, broker: text, lag: int, lagSeconds: number?}]}?,
   memberList: [{...Client, queues: int, subscriptions: [Subscription]}], brokers: [text]}
 Member = {properties: {*: text}, subscriptions: [Subscription], stack: text?,
   queues: [{...Queue, committed: offset?, cached: int, locked: bool, lastPull: time?, lastConsume: time?}]}

@@ -149,6 +149,13 @@ struct QueueLag {
   bool known_to_broker = true;  // false: the broker has neither offsets nor members for the topic
 };
 
+// Of a group in one lite topic, at the time `now`. Empty: not known.
+inline std::optional<double> LagSecondsOf(const wire::LiteLagInfo& topic, int64_t now) {
+  if (topic.earliest_unconsumed_timestamp <= 0) return std::nullopt;
+  return static_cast<double>(std::max<int64_t>(now - topic.earliest_unconsumed_timestamp, 0)) /
+         1000;
+}
+
 struct GroupState {
   struct Part {
     const BrokerState* broker = nullptr;

@@ -10,7 +10,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
-std::string Property(std::string_view name, std::string_view value) {
+std::string PropertyText(std::string_view name, std::string_view value) {
   return std::string(name) + '\1' + std::string(value) + '\2';
 }
 
@@ -29,24 +29,26 @@ TEST(LightQueues, ANameCannotLeaveItsDirectory) {
     EXPECT_FALSE(ValidateLiteTopic("Chats", name).has_value()) << name;
   }
   EXPECT_TRUE(ValidateLiteTopic("Chats", std::string(243, 'x')).has_value());
-  EXPECT_THAT(ValidateLiteTopic("Chats", std::string(244, 'x')).error().message,
+  EXPECT_THAT(ValidateLiteTopic("Chats", std::string(244, 'x')).error().message(),
               HasSubstr("1 to 243 letters"));
   EXPECT_FALSE(ValidateLightQueue("%LMQ%/../x").has_value());
 }
 
 // LITE-1
 TEST(LightQueues, AMessageEntersEachQueueThatItNamesOnce) {
-  const std::string list = Property("INNER_MULTI_DISPATCH", "%LMQ%a,Other,%LMQ%$P$x,%LMQ%b,%LMQ%a");
+  const std::string list =
+      PropertyText("INNER_MULTI_DISPATCH", "%LMQ%a,Other,%LMQ%$P$x,%LMQ%b,%LMQ%a");
   EXPECT_THAT(LightQueuesAskedFor("T", list, true), ElementsAre("%LMQ%a", "%LMQ%b"));
   EXPECT_THAT(LightQueuesAskedFor("T", list, false), IsEmpty());
-  const std::string lite = list + Property("__LITE_TOPIC", "x");
+  const std::string lite = list + PropertyText("__LITE_TOPIC", "x");
   EXPECT_THAT(LightQueuesAskedFor("T", lite, true), ElementsAre("%LMQ%$T$x"));
   EXPECT_THAT(LightQueuesAskedFor("%DLQ%G", lite, true), IsEmpty());
 }
 
 TEST(LightQueues, AStoredMessageLiesWhereItsPropertiesSay) {
-  const std::string properties = Property("INNER_MULTI_DISPATCH", "%LMQ%a,Other,%LMQ%b,%LMQ%c") +
-                                 Property("INNER_MULTI_QUEUE_OFFSET", "7,1,x,9");
+  const std::string properties =
+      PropertyText("INNER_MULTI_DISPATCH", "%LMQ%a,Other,%LMQ%b,%LMQ%c") +
+      PropertyText("INNER_MULTI_QUEUE_OFFSET", "7,1,x,9");
   const std::vector<LightPlace> places = LightPlacesOf("T", properties);
   ASSERT_EQ(places.size(), 2U);
   EXPECT_EQ(places[0].queue, "%LMQ%a");

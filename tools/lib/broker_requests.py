@@ -17,6 +17,7 @@ UPDATE_AND_CREATE_TOPIC, GET_ALL_TOPIC_CONFIG, GET_MAX_OFFSET = 17, 21, 30
 GET_MIN_OFFSET, LOCK_BATCH_MQ, GET_ALL_CONSUMER_OFFSET = 31, 41, 43
 UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, GET_ALL_SUBSCRIPTIONGROUP_CONFIG = 200, 201
 DELETE_SUBSCRIPTIONGROUP, DELETE_TOPIC_IN_BROKER, INVOKE_BROKER_TO_RESET_OFFSET = 207, 215, 222
+LITE_SUBSCRIPTION_CTL = 200071
 PULL_WITH_SUBSCRIPTION = 4
 BODY_SIZE_AT = 84  # in a stored message with IPv4 addresses
 SEND_WINDOW = 500  # sends without an answer
@@ -117,7 +118,12 @@ def send(address: str, topic: str, queue: int, body: str, **properties: object) 
 
 def send_many(address: str, queues: Iterable[tuple[str, int]]) -> None:
     """Sends a small message to each topic and queue id, many at a time."""
-    frames = (servers.frame(SEND_MESSAGE, b"x", send_fields(*queue, {})) for queue in queues)
+    send_frames(address, (servers.frame(SEND_MESSAGE, b"x", send_fields(*queue, {}))
+                          for queue in queues))
+
+
+def send_frames(address: str, frames: Iterator[bytes]) -> None:
+    """Writes sends that are encoded, many at a time."""
     with servers.connect(address, timeout=60) as stream, stream.makefile("rb") as answers:
         while window := list(itertools.islice(frames, SEND_WINDOW)):
             stream.sendall(b"".join(window))

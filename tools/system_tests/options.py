@@ -60,6 +60,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     add("--client", choices=("java49", "java55", "go"), default="java55")
     add("--rest", type=float, default=3, help="seconds that the median pause must stay below")
     add("--deferred", action="store_true", help="add timers, recalls and transactions")
+    add("--dedup", action="store_true", help="give the topic a dedup.window")
     add("--faults", type=some_of("kill", "pause", "loss", "cut"), default=["kill"])
     add("--seed", type=int, default=1, help="of the faults and their times")
 

@@ -7,6 +7,8 @@ A rest is the longest time in a round without a successful send, or without a su
 
 --deferred adds timers, recalls and transactions, and a push consumer for them. None may be lost or
 come early, and none may come after its recall or rollback.
+
+--dedup gives the topic a dedup.window. Then no message may be stored twice.
 """
 
 import argparse
@@ -131,7 +133,8 @@ def test_kills_lose_no_send_and_undo_no_ack(group: Group, options: argparse.Name
     leader = group.master(replicas=2).address
     for topic, message_type in DEFERRED_TOPICS.items():
         broker_requests.set_topic(leader, topic, QUEUES, attributes=f"+message.type={message_type}")
-    broker_requests.set_topic(leader, TOPIC, QUEUES)
+    broker_requests.set_topic(leader, TOPIC, QUEUES,
+                              attributes="+dedup.window=10m" if options.dedup else "")
     wait_for("a route", lambda: servers.ask_route(group.address, TOPIC) == 0)
     proxies = [Proxy(group.directory / f"proxy{number}", [group.binaries / "mqproxy"],
                      group.address) for number in range(2)]
@@ -147,5 +150,6 @@ def test_kills_lose_no_send_and_undo_no_ack(group: Group, options: argparse.Name
             kill_and_restart(victims, group, proxies, client)
             for word in CALLS:
                 rests.setdefault(victims, {}).setdefault(word, []).append(client.rest(word, began))
-        print(client.finish())
+        print(verdict := client.finish())
+    assert not options.dedup or " 0 stored twice" in verdict
     report(rests, options.rest)

@@ -13,6 +13,7 @@
 #include "wire/json_bean.h"
 #include "wire/offset_bodies.h"
 #include "wire/offset_headers.h"
+#include "wire/pull_headers.h"
 #include "wire/send_headers.h"
 #include "wire/subscription_group_config.h"
 #include "wire/topic_config.h"
@@ -134,6 +135,34 @@ Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::Client
   const MessageQueue queue{message.topic, broker.name, queue_id};
   RMQ_TRY(const auto answer, Call(ctx, client, broker, request.For(queue)));
   return wire::DecodeHeader<wire::SendMessageResponseHeader>(answer);
+}
+
+Result<std::vector<std::string>> FetchBodies(Context& ctx, client::ClientInstance& client,
+                                             const BrokerAt& broker, const std::string& topic) {
+  using enum wire::ResponseCode;
+  wire::PullMessageRequestHeader pull{.consumer_group = "TOOLS_CONSUMER",
+                                      .topic = topic,
+                                      .max_msg_nums = 32,
+                                      .sys_flag = wire::kPullHasSubscriptionFlag,
+                                      .subscription = "*"};
+  std::vector<std::string> bodies;
+  for (;;) {
+    RMQ_TRY(const auto answer,
+            client.Call(ctx, broker.address,
+                        wire::MakeRequest(wire::RequestCode::kPullMessage, pull), seconds(3)));
+    const wire::ResponseCode code = answer.response_code();
+    if (code == kPullNotFound) return bodies;
+    if (code != kSuccess && code != kPullOffsetMoved && code != kPullRetryImmediately) {
+      return Fail(client::AnswerError("pull " + topic, answer));
+    }
+    RMQ_TRY(const auto messages, client::DecodeMessages(answer.body, broker.name));
+    for (const client::MessagePtr& message : messages) bodies.emplace_back(message->body.text());
+    RMQ_TRY(const auto header, wire::DecodeHeader<wire::PullMessageResponseHeader>(answer));
+    if (header.next_begin_offset <= pull.queue_offset) {
+      return Fail(ErrorCode::kUnavailable, "a pull of " + topic + " does not go on");
+    }
+    pull.queue_offset = header.next_begin_offset;
+  }
 }
 
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,

@@ -106,6 +106,10 @@ Result<wire::SendMessageResponseHeader> SendToQueue(Context& ctx, client::Client
                                                     const BrokerAt& broker, int32_t queue_id,
                                                     const client::Message& message);
 
+// Of the messages in queue 0 of a topic, or in a light queue. It takes several requests.
+Result<std::vector<std::string>> FetchBodies(Context& ctx, client::ClientInstance& client,
+                                             const BrokerAt& broker, const std::string& topic);
+
 // Of all groups and queues.
 Result<Oracle::CommittedOffsets> FetchCommitted(Context& ctx, client::ClientInstance& client,
                                                 const BrokerAt& broker);

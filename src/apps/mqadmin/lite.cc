@@ -22,10 +22,12 @@ Result<std::vector<std::pair<BrokerNode, Body>>> AskBrokersOfParent(Context& ctx
                                                                     const Header& header) {
   RMQ_TRY(const Brokers brokers, s.OfTopic(ctx, s.args.Text("p")));
   auto answers = s.Each(ctx, brokers, [&](Context& own, const BrokerNode& broker) {
-    return client::AskForBody<Body>(own, s.client(), broker.address, wire::MakeRequest(code, header),
+    return client::AskForBody<Body>(own, s.client(), broker.address,
+                                    wire::MakeRequest(code, header),
                                     "lite topics of " + s.args.Text("p"));
   });
-  for (const auto& [broker, body] : answers) s.out.Row({{"brokerName", broker.name}, {"info", body}});
+  for (const auto& [broker, body] : answers)
+    s.out.Row({{"brokerName", broker.name}, {"info", body}});
   return answers;
 }
 
@@ -39,7 +41,8 @@ Result<void> ShowBrokerLite(Context& ctx, Session& s) {
   RMQ_TRY(const Brokers masters, s.Targets(ctx, Roles::kMasters));
   s.out.Print(kLine, "#Broker", "#Store Type", "#Max LMQ", "#Current LMQ", "#SubscriptionCount",
               "#OrderInfoCount", "#CQTableSize", "#OffsetTableSize", "#eventMapSize");
-  for (const auto& [broker, info] : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
+  for (const auto& [broker, info] :
+       s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
          return client::AskForBody<wire::BrokerLiteInfo>(
              own, s.client(), asked.address, wire::MakeRequest(RequestCode::kGetBrokerLiteInfo),
              "lite topics");
@@ -86,7 +89,8 @@ Result<void> ShowLiteTopic(Context& ctx, Session& s) {
                 info.subscriber.size());
     if (!s.args.Has("s")) continue;
     std::vector<std::string> clients;
-    for (const auto& [id, group] : info.subscriber) clients.push_back(fmt::format("{}@{}", id, group));
+    for (const auto& [id, group] : info.subscriber)
+      clients.push_back(fmt::format("{}@{}", id, group));
     s.out.Print("[{}]\n", fmt::to_string(fmt::join(clients, ", ")));
   }
   return {};

@@ -242,7 +242,8 @@ Result<void> QueryByOffset(Context& ctx, Session& s) {
   RMQ_TRY(FromCharset("", s.args.Text("f", "UTF-8")));
   const MessageQueue queue{s.args.Text("t"), s.args.Text("b"), s.args.Count("i")};
   const QueueOffset offset{s.args.Number("o")};
-  RMQ_TRY(const BrokerNode broker, s.OfTopicByName(ctx, s.args.Text("r", queue.topic), queue.broker_name));
+  RMQ_TRY(const BrokerNode broker,
+          s.OfTopicByName(ctx, s.args.Text("r", queue.topic), queue.broker_name));
   RMQ_TRY(const auto slice,
           client::ReadQueueSlice(ctx, s.client(), broker.address, queue, offset, 1));
   if (slice.messages.empty() || slice.messages.front()->queue_offset != offset) {

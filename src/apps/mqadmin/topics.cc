@@ -315,7 +315,8 @@ Result<void> DeleteTopic(Context& ctx, Session& s) {
 Result<void> PurgeTopic(Context& ctx, Session& s) {
   const std::string topic = s.args.Text("t");
   RMQ_TRY(const Brokers masters, s.ToChange(ctx, ChangeKind::kEachMaster, topic));
-  for (const auto& [broker, count] : s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
+  for (const auto& [broker, count] :
+       s.Each(ctx, masters, [&](Context& own, const BrokerNode& asked) {
          return client::PurgeTopic(own, s.client(), asked.address, topic);
        })) {
     s.out.Print("purged {} messages of topic [{}] at {}.\n", count, topic, broker.address);

@@ -248,7 +248,7 @@ SIM_TEST(TopicAdmin, RefusesMessageTypesThatItDoesNotHave) {
     return client.CodeOf(broker, CreateTopicWith("T", fmt::format("+message.type={}", name)));
   };
   EXPECT_EQ(type("MIXED"), ResponseCode::kInvalidParameter);
-  EXPECT_EQ(type("LITE"), ResponseCode::kInvalidParameter);
+  EXPECT_EQ(type("LITE"), ResponseCode::kSuccess);
   EXPECT_EQ(type("PRIORITY"), ResponseCode::kSuccess);
   client.Ask(broker, ConfigRequest("enableMixedMessageType=true\n"));
   EXPECT_EQ(type("MIXED"), ResponseCode::kSuccess);
@@ -1185,6 +1185,73 @@ SIM_TEST(GroupAdmin, AsksTheConnectionThatAClientHasNow) {
                               {{"consumerGroup", "G"}, {"clientId", "me"}}));
   EXPECT_EQ(now.asked(RequestCode::kGetConsumerRunningInfo), 1U);
   EXPECT_EQ(before.asked(RequestCode::kGetConsumerRunningInfo), 0U);
+}
+
+// BROKER-ADMIN-19
+SIM_TEST(GroupAdmin, BansAGroupFromATopicAndLiftsTheBan) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  Send(client, broker, {});
+  const auto set_readable = [&](const std::string& readable) {
+    return client.TextOf(broker,
+                         RawRequest(RequestCode::kUpdateAndGetGroupForbidden,
+                                    {{"group", "G"}, {"topic", "T"}, {"readable", readable}}));
+  };
+  EXPECT_EQ(set_readable("false"), R"({"group":"G","readable":false,"topic":"T"})");
+  broker.Kill();
+  client.Disconnect(broker);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({})), ResponseCode::kNoPermission);
+  set_readable("true");
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({})), ResponseCode::kSuccess);
+}
+
+// BROKER-ADMIN-20, BROKER-ADMIN-21.
+SIM_TEST(GroupAdmin, ComparesTheOffsetsOfGroupsAndCollectsThoseOfMembers) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  for (const auto& [group, offset] : {std::pair("A", 1), std::pair("B", 2), std::pair("G", 3)}) {
+    MakeGroup(client, broker, group);
+    Send(client, broker, {});
+    client.Ask(broker, CommitRequest(group, "T", 0, offset));
+  }
+  EXPECT_EQ(client.TextOf(
+                broker, RawRequest(RequestCode::kQueryCorrectionOffset,
+                                   {{"topic", "T"}, {"compareGroup", "G"}, {"filterGroups", "A"}})),
+            R"({"correctionOffsets":{0:2}})");
+
+  const auto ask_members =
+      RawRequest(RequestCode::kInvokeBrokerToGetConsumerStatus, {{"topic", "T"}, {"group", "G"}});
+  EXPECT_EQ(client.CodeOf(broker, ask_members), ResponseCode::kSystemError);
+  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("me", "G", "T")));
+  EXPECT_EQ(client.CodeOf(broker, ask_members), ResponseCode::kSuccess);
+  EXPECT_EQ(client.asked(RequestCode::kGetConsumerStatusFromClient), 1U);
+}
+
+// BROKER-ADMIN-22
+SIM_TEST(GroupAdmin, DeletesListsOfTopicsAndOfGroups) {
+  TestBroker broker(sim);
+  TestClient client(ctx, sim);
+  ASSERT_TRUE(broker.StartAndWait(ctx));
+  MakeGroup(client, broker, "G");
+  Send(client, broker, {});
+  Send(client, broker, {.topic = "U"});
+  client.Ask(broker, CommitRequest("G", "T", 0, 1));
+  const auto code_of = [&](RequestCode code, std::string_view body) {
+    return client.CodeOf(broker, RawRequest(code, {}, body));
+  };
+  EXPECT_EQ(code_of(RequestCode::kDeleteSubscriptionGroupList,
+                    R"({"groupNameList":["G","H"],"cleanOffset":true})"),
+            ResponseCode::kSuccess);
+  EXPECT_EQ(Committed(client, broker, "G", "T", 0), 0);
+  EXPECT_EQ(code_of(RequestCode::kDeleteTopicInBrokerList, R"({"topicList":["T","TBW102"]})"),
+            ResponseCode::kInvalidParameter);
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({})), ResponseCode::kSuccess);
+  EXPECT_EQ(code_of(RequestCode::kDeleteTopicInBrokerList, R"({"topicList":["T","U"]})"),
+            ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({.topic = "U"})), ResponseCode::kTopicNotExist);
 }
 
 // They call the field removeOffset.

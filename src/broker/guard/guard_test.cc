@@ -172,6 +172,28 @@ SIM_TEST(Guard, AnswersTheProbeOfAnIdleConsumer) {
             kRefused);
 }
 
+// LITE-11.
+SIM_TEST(Guard, ALiteTopicHasTheRightsOfItsParentAndALightQueueItsOwn) {
+  ClosedBroker b(ctx, sim, {{"enableLmq", "true"}, {"enableMultiDispatch", "true"}});
+  b.Allow("Topic:T", {"Pub", "Sub"});
+  b.Allow("Group:G", {"Sub"});
+  for (const std::string parent : {"T", "Secret"}) {
+    EXPECT_EQ(b.CodeOf(kRoot, CreateTopicWith(parent, "+message.type=LITE")), kServed);
+    b.Ask(kRoot, SendRequest({.topic = parent, .properties = Property("__LITE_TOPIC", "a")}));
+  }
+  EXPECT_THAT(BodiesOf(b.Ask(kAlice, PullRequestOf({.topic = "%LMQ%$T$a"}))), ElementsAre("hello"));
+  EXPECT_EQ(b.CodeOf(kAlice, PullRequestOf({.topic = "%LMQ%$Secret$a"})), kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kLiteSubscriptionCtl, {},
+                                        R"({"subscriptionSet":[{"group":"G","topic":"Secret"}]})")),
+            kRefused);
+  EXPECT_EQ(b.CodeOf(kAlice, RawRequest(RequestCode::kPurgeTopic, {{"topic", "T"}})), kRefused);
+  const RemotingCommand send =
+      SendRequest({.properties = Property("INNER_MULTI_DISPATCH", "%LMQ%x")});
+  EXPECT_EQ(b.CodeOf(kAlice, send), kRefused);
+  b.Allow("Topic:%LMQ%x", {"Pub"});
+  EXPECT_EQ(b.CodeOf(kAlice, send), kServed);
+}
+
 // ACCESS-8.
 SIM_TEST(Guard, AnswersTheCreationOfAnExistingUserAsApacheDoes) {
   ClosedBroker b(ctx, sim);

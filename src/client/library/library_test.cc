@@ -17,6 +17,7 @@
 
 #include "client/fake_cluster_for_test.h"
 #include "client/library/convert.h"
+#include "client/library/namespace.h"
 #include "real/real_runtime.h"
 #include "rocketmq/lite_pull_consumer.h"
 #include "rocketmq/producer.h"
@@ -206,6 +207,41 @@ TEST(Library, SendsAndConsumes) {
 }
 
 // CLIENT-9, CLIENT-82. Close comes while sends of several threads are on their way.
+// CLIENT-100, CLIENT-41.
+TEST(Library, AConsumerInANamespaceTakesTheQueuesOfItsAllocation) {
+  Servers servers;
+  servers.broker().AddTopic("shop%orders", 2);
+  servers.Start();
+  const Client client = *Client::Create({.name_servers = servers.address(), .name_space = "shop"});
+  Producer producer = *Producer::Create(client, {.group = "senders"});
+  const std::vector<MessageQueue> queues = *producer.FetchQueues("orders");
+  for (const MessageQueue& queue : queues) {
+    const auto sent = producer.Send({.topic = "orders", .body = "m"}, {.queue = queue});
+    EXPECT_EQ(sent->queue.topic, "orders");
+  }
+  LitePullConsumer consumer = *LitePullConsumer::Start(
+      client, {.group = "billing",
+               .subscriptions = {{"orders", "*"}},
+               .from = ConsumeFrom::kFirstOffset,
+               .allocation = AllocateByConfig({{"shop%orders", "broker-a", 1}})});
+  const std::vector<MessageExt> polled = *consumer.Poll(seconds(60));
+  ASSERT_THAT(polled, SizeIs(1));
+  EXPECT_EQ(polled[0].topic, "orders");
+  EXPECT_EQ(polled[0].queue, queues.at(1));
+  EXPECT_THAT(AllocateByCircle()("b", {queues[0], queues[1], queues[0]}, {"a", "b"}),
+              ElementsAre(queues[1]));
+}
+
+// CLIENT-100.
+TEST(Namespace, StandsBehindThePrefixOfRetriesAndDeadLetters) {
+  const internal::Namespace shop("shop");
+  EXPECT_EQ(shop.Add("%DLQ%billing"), "%DLQ%shop%billing");
+  EXPECT_EQ(shop.Remove("%RETRY%shop%billing"), "%RETRY%billing");
+  EXPECT_EQ(shop.Add("shop%orders"), "shop%orders");
+  EXPECT_EQ(shop.Add("TBW102"), "TBW102");
+  EXPECT_EQ(shop.Remove("shopping%orders"), "shopping%orders");
+}
+
 TEST(Library, JoinsAsyncSendsAndCallsEachCallback) {
   Servers servers;
   servers.broker().AddTopic("orders", 1);

@@ -21,6 +21,7 @@ export default {
   "It has the order flag": "设置了 order 标志",
   "It lacks users of the other brokers: {0}": "缺少其他 Broker 上的用户：{0}",
   "Its type is FIFO": "其类型为 FIFO",
+  "Its type is LITE": "其类型为 LITE",
   "Keep their producers running.": "请保持其生产者运行。",
   "Let the group consume.": "请让该消费组消费。",
   "Look at TRANS_CHECK_MAX_TIME_TOPIC.": "请查看 TRANS_CHECK_MAX_TIME_TOPIC。",

@@ -40,7 +40,25 @@ const QUEUE_COLUMNS = [
 const memberLink = (group, member) =>
   session.recording ? member : link(member, ["groups", group, "members"], { member });
 
-async function progress({ name, queueList }) {
+const liteTopics = ({ parent, subscriptions, deepest }) =>
+  card(t`Lite topics`, [
+    facts([
+      [t`Topic`, topicLink(parent)],
+      [t`Subscriptions`, count(subscriptions)],
+    ]),
+    table(
+      t`Lite topics with the most lag`,
+      deepest.toSorted((one, other) => other.lag - one.lag),
+      [
+        [t`Lite topic`, (row) => row.name, "cut"],
+        BROKER_COLUMN,
+        figure(t`Lag`, "lag"),
+        GROUP_COLUMNS.lagSeconds,
+      ],
+    ),
+  ]);
+
+async function progress({ name, queueList, lite }) {
   const past = await history("group", name);
   const most = Math.max(1, ...queueList.map(({ lag }) => lag));
   const owner = (row) =>
@@ -53,6 +71,7 @@ async function progress({ name, queueList }) {
       card(t`Lag`, chart(past, { lag: t`Messages` }), spanChoice()),
       card(t`Lag in time`, chart(past, { lagSeconds: "" }, seconds)),
     ),
+    lite && liteTopics(lite),
     card(
       t`Queues`,
       table(t`Queues`, queueList, [

@@ -39,7 +39,11 @@ const firstRows = (label, rows, columns) => [
 ];
 
 const whyOrdered = ({ cause, group }) =>
-  ({ fifo: t`Its type is FIFO`, order: t`It has the order flag` })[cause] ??
+  ({
+    fifo: t`Its type is FIFO`,
+    lite: t`Its type is LITE`,
+    order: t`It has the order flag`,
+  })[cause] ??
   t`Group ${group} consumes it in order`;
 
 const orderedTopics = ({ ordered }) =>

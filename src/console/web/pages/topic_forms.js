@@ -1,6 +1,7 @@
-// Making and changing a topic, and sending to it.
+// Making, changing and purging a topic, and sending to it.
 import { field, fields, form } from "../components/form.js";
-import { parseTime } from "../format.js";
+import { notice } from "../components/notices.js";
+import { count, parseTime } from "../format.js";
 import { go } from "../router.js";
 import { t } from "../words.js";
 
@@ -102,5 +103,20 @@ export function sendMessage(given) {
       ),
     request,
     done: ({ sent }) => t`Sent: ${sent.length} (${sent[0].status}, ${sent[0].id})`,
+  });
+}
+
+// Purging takes the name, typed.
+export function purgeTopic({ name, messages }) {
+  const values = {};
+  form({
+    title: t`Purge ${name}`,
+    submit: t`Purge`,
+    danger: true,
+    view: () => [
+      notice("warning", t`Its ${count(messages)} messages are lost.`),
+      field(values, "name", t`Type the name to confirm`),
+    ],
+    request: () => values.name === name && ["DELETE", ["topics", name, "messages"]],
   });
 }

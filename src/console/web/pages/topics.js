@@ -22,7 +22,7 @@ import { bytes, count, rate, seconds, time } from "../format.js";
 import { t } from "../words.js";
 import { browse } from "./browse.js";
 import { tail } from "./tail.js";
-import { editTopic, sendMessage } from "./topic_forms.js";
+import { editTopic, purgeTopic, sendMessage } from "./topic_forms.js";
 
 export async function topics() {
   const [answer, view] = await longList("topics", t`Topics`, Object.values(TOPIC_COLUMNS), "name");
@@ -106,6 +106,7 @@ export async function topic({ path: [, name, tab] }) {
       action(t`Send a message`, () => sendMessage({ topic: name })),
       shown.kind !== "system" && [
         action(t`Edit`, () => editTopic(shown)),
+        adminAction(t`Purge`, () => purgeTopic(shown), "bad"),
         adminAction(t`Delete`, () => remove(shown), "bad"),
       ],
     ),

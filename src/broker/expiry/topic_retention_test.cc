@@ -1,0 +1,84 @@
+#include <gmock/gmock.h>
+
+#include "broker/pop/pop_for_test.h"
+#include "wire/admin_headers.h"
+
+namespace rmq::broker {
+namespace {
+
+using testing::ElementsAre;
+using testing::HasSubstr;
+using testing::IsEmpty;
+using wire::RequestCode;
+
+wire::RemotingCommand PurgeRequest(const std::string& topic) {
+  return wire::MakeRequest(RequestCode::kPurgeTopic, wire::PurgeTopicRequestHeader{topic});
+}
+
+// The bodies that the ways to read T bring: a pull, a look-up by key, and one by place.
+std::vector<std::string> FoundInT(PopDesk& desk, int64_t place) {
+  const auto min =
+      desk.Ask(RawRequest(RequestCode::kGetMinOffset, {{"topic", "T"}, {"queueId", "0"}}));
+  std::vector<std::string> found;
+  for (const wire::RemotingCommand& request :
+       {PullRequestOf({.group = "other", .offset = Number(min, "offset")}),
+        wire::MakeRequest(RequestCode::kQueryMessage,
+                          wire::QueryMessageRequestHeader{
+                              .topic = "T", .key = "k", .max_num = 9, .end_timestamp = INT64_MAX}),
+        wire::MakeRequest(RequestCode::kViewMessageById,
+                          wire::ViewMessageRequestHeader{"T", place})}) {
+    std::ranges::copy(BodiesOf(desk.Ask(request)), std::back_inserter(found));
+  }
+  return found;
+}
+
+// RETAIN-15, RETAIN-16.
+SIM_TEST(TopicRetention, AShorterTimeHidesMessagesFromReadersAndLookups) {
+  PopDesk desk(ctx, sim);
+  EXPECT_EQ(desk.Ask(CreateTopicWith("T", "+reserve.time=1m")).code, 0);
+  desk.Put("old", Property("KEYS", "k"));
+  EXPECT_EQ(Send(desk.client, desk.broker, {.topic = "U"}), 0);
+  const int64_t place = FirstMessageAt(desk.client, desk.broker);
+  desk.Wait(seconds(50));
+  EXPECT_THAT(FoundInT(desk, place), ElementsAre("old", "old", "old"));
+  desk.Put("new", Property("KEYS", "k"));
+  desk.Wait(seconds(25));
+  EXPECT_THAT(FoundInT(desk, place), ElementsAre("new", "new"));
+  EXPECT_THAT(VisibleBodies(desk.client, desk.broker, "U"), ElementsAre("hello"));
+
+  EXPECT_EQ(desk.Ask(CreateTopicWith("T", "-reserve.time")).code, 0);
+  desk.KillAndStart();
+  EXPECT_THAT(FoundInT(desk, place), ElementsAre("new", "new"));
+}
+
+// RETAIN-16
+SIM_TEST(TopicRetention, ALongerTimeThanTheBrokersIsRefused) {
+  PopDesk desk(ctx, sim, {{"fileReservedTime", "48"}});
+  EXPECT_THAT(desk.Ask(CreateTopicWith("T", "+reserve.time=49")).remark,
+              HasSubstr("longer than this broker's fileReservedTime of 48 hours"));
+  EXPECT_EQ(desk.Ask(CreateTopicWith("T", "+reserve.time=2d")).code, 0);
+}
+
+// RETAIN-17
+SIM_TEST(TopicRetention, APurgeDropsAllMessagesAndKeepsTheOffsets) {
+  PopDesk desk(ctx, sim);
+  desk.Put("a", Property("KEYS", "k"));
+  desk.Put("b", Property("KEYS", "k"));
+  const int64_t place = FirstMessageAt(desk.client, desk.broker);
+  desk.Ask(CommitRequest("other", "T", 0, 1));
+  ASSERT_THAT(desk.PopBodies({.max_msg_nums = 1}), ElementsAre("a"));
+  EXPECT_EQ(Number(desk.Ask(PurgeRequest("T")), "purgedCount"), 2);
+  EXPECT_TRUE(Dropped(desk.client, desk.broker).contains("purged_unread"));
+
+  desk.broker.PowerCut();
+  desk.KillAndStart();
+  EXPECT_THAT(FoundInT(desk, place), IsEmpty());
+  EXPECT_EQ(Send(desk.client, desk.broker, {.body = "c"}), 2);
+  desk.Wait(seconds(11));
+  EXPECT_THAT(desk.PopBodies(), ElementsAre("c"));
+  EXPECT_EQ(desk.Ask(PurgeRequest("none")).response_code(), wire::ResponseCode::kTopicNotExist);
+  EXPECT_THAT(desk.Ask(PurgeRequest("SCHEDULE_TOPIC_XXXX")).remark, HasSubstr("of the system"));
+}
+
+}  // namespace
+}  // namespace rmq::broker
