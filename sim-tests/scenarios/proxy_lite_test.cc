@@ -113,7 +113,11 @@ SIM_TEST(ProxyDedup, ARepeatThroughAnotherProxyReachesTheSameBroker) {
   s.SleepFor(seconds(1));
   const std::vector<std::string> bodies = Numbered("m", 12);
   for (const std::string& body : bodies) EXPECT_EQ(s.Put(s.Order(body)).status().code(), v2::OK);
+  EXPECT_EQ(s.second->Send(s.limited, s.Order(bodies[0])).value().status().code(), v2::OK);
   s.cluster().KillBroker(1);
+  s.SleepFor(seconds(6));
+  s.second->Send(s.limited, s.Order(bodies[0])).value();  // The proxy fetches the route again.
+  s.SleepFor(seconds(1));
   s.cluster().StartBroker(1);
   for (const std::string& body : bodies | std::views::reverse) {
     EXPECT_EQ(s.second->Send(s.limited, s.Order(body)).value().status().code(), v2::OK);

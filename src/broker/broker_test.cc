@@ -255,7 +255,7 @@ SIM_TEST(BrokerStart, RefusesABadValueAndNamesFileLineAndKey) {
         std::pair{"deleteWhen=25", "deleteWhen"},
         std::pair{"storePathRootDir=", "storePathRootDir"},
         std::pair{"messageDelayLevel=1 s", "messageDelayLevel"},
-        std::pair{"enableLmq=true", "enableLmq"}}) {
+        std::pair{"enableSlaveActingMaster=true", "enableSlaveActingMaster"}}) {
     TestBroker broker(sim, key);
     broker.WriteConfigFile(fmt::format("# a comment\nbrokerRole=ASYNC_MASTER\n{}\n", line));
     EXPECT_FALSE(broker.StartAndWait(ctx, {}));
@@ -296,8 +296,6 @@ SIM_TEST(BrokerStart, RefusesWhatWouldBreakAPromise) {
                                             {"enableControllerMode", "true"},
                                             {"authorizationEnabled", "true"},
                                             {"aclEnable", "true"},
-                                            {"enableMultiDispatch", "true"},
-                                            {"enableLmq", "true"},
                                             {"configManagerVersion", "v2"},
                                             {"messageDelayLevel", "1s 5x"},
                                             {"brokerIP1", "10.0.0.256"},

@@ -20,11 +20,26 @@ constexpr seconds kCachedFor{5};
 constexpr milliseconds kCurrentFor{100};
 constexpr milliseconds kWaitForCurrent{500};
 constexpr seconds kLoadTimeout{3};
+// For a restart, and for the three attempts of a client.
+constexpr seconds kMissedBrokerStaysFor{15};
 constexpr size_t kMostCatalogEntries = 20'000;
 constexpr size_t kMostLoads = 1000;
 
 int32_t QueueCount(int32_t count, bool permitted) {
   return permitted ? std::clamp(count, 0, wire::kMaxRouteQueues) : 0;
+}
+
+// PROXY-36: a NameServer forgets a broker that restarts, and repeats must still go there.
+void KeepMissedBrokers(const TopicInfo& before, Tick now, TopicInfo& topic) {
+  for (const wire::QueueData& broker : before.brokers) {
+    const std::string& name = broker.broker_name;
+    if (std::ranges::count(topic.brokers, name, &wire::QueueData::broker_name) > 0) continue;
+    const auto missed = before.missed_since.find(name);
+    const Tick since = missed == before.missed_since.end() ? now : missed->second;
+    if (now - since >= kMissedBrokerStaysFor) continue;
+    topic.missed_since[name] = since;
+    topic.brokers.push_back(broker);
+  }
 }
 
 }  // namespace
@@ -208,6 +223,9 @@ Result<TopicPtr> Catalog::LoadTopic(Context& ctx, const std::string& topic) {
   info->deduplicates = wire::DedupWindowOf(config.attributes).count() > 0;
   info->turn = runtime_.random().Draw("proxy: first queue", StableHash(topic), UINT32_MAX);
   info->brokers = (*route)->data().queue_datas;
+  if (const TopicPtr before = topics_.at(topic).value; before != nullptr && info->deduplicates) {
+    KeepMissedBrokers(*before, ctx.Now(), *info);
+  }
   std::ranges::stable_sort(info->brokers, {}, &wire::QueueData::broker_name);
   for (const wire::QueueData& broker : info->brokers) {
     info->write_queue_count += WritableQueueCount(broker);

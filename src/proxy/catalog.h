@@ -26,9 +26,10 @@ struct TopicInfo {
   std::string type;                      // its attribute message.type
   std::vector<wire::QueueData> brokers;  // by name; also those without a master
   int64_t write_queue_count = 0;
-  bool deduplicates = false;  // It has a dedup.window.
-  bool is_new = false;        // It does not exist, and its first send makes it.
-  mutable uint64_t turn = 0;  // of the next send among the write queues
+  bool deduplicates = false;                 // It has a dedup.window.
+  std::map<std::string, Tick> missed_since;  // of its brokers that the route has lost (PROXY-36)
+  bool is_new = false;                       // It does not exist, and its first send makes it.
+  mutable uint64_t turn = 0;                 // of the next send among the write queues
 
   // Those of MIXED; NORMAL for a topic without a type.
   [[nodiscard]] std::vector<v2::MessageType> AcceptedTypes() const;

@@ -128,11 +128,13 @@ void Intruder::TryAnyRequest(Context& ctx, remoting::Client& client, int node) {
   const broker::RequestRule& rule = broker::kRequestRules[draws.Draw(
       "intruder: request", sim::kNoObject, broker::kRequestRules.size())];
   wire::RemotingCommand request = wire::MakeRequest(rule.code);
-  for (const char* field : {"topic", "b", "consumerGroup", "group", "groupName", "destGroup"})
+  for (const char* field :
+       {"topic", "b", "parentTopic", "consumerGroup", "group", "groupName", "destGroup"})
     request.ext_fields.Set(field, "t1");
   request.body = Bytes::Copy(
       R"({"topic":"t1","consumerGroup":"t1","groupName":"t1","consumerDataSet":[{"groupName":"t1"}],)"
       R"("acks":[{"c":"t1","t":"t1"}],"topicConfigList":[{"topicName":"t1"}],)"
+      R"("topicList":["t1"],"groupNameList":["t1"],"subscriptionSet":[{"group":"t1","topic":"t1"}],)"
       R"("groupConfigList":[{"groupName":"t1"}]})");
   // Any user may have a filter checked, and learn that no message is at an offset.
   const bool needs_right = rule.offset_field.empty() &&

@@ -1202,9 +1202,11 @@ SIM_TEST(GroupAdmin, BansAGroupFromATopicAndLiftsTheBan) {
   broker.Kill();
   client.Disconnect(broker);
   ASSERT_TRUE(broker.StartAndWait(ctx));
-  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({})), ResponseCode::kNoPermission);
+  client.Ask(broker, HeartbeatRequest(ConsumerHeartbeat("me", "G", "T")));
+  const wire::RemotingCommand pull = PullRequestOf({.with_subscription = false});
+  EXPECT_EQ(client.CodeOf(broker, pull), ResponseCode::kNoPermission);
   set_readable("true");
-  EXPECT_EQ(client.CodeOf(broker, PullRequestOf({})), ResponseCode::kSuccess);
+  EXPECT_EQ(client.CodeOf(broker, pull), ResponseCode::kSuccess);
 }
 
 // BROKER-ADMIN-20, BROKER-ADMIN-21.

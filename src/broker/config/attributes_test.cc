@@ -7,16 +7,18 @@
 namespace rmq::broker {
 namespace {
 
-// RETAIN-14.
+// RETAIN-14. The broker's time is lowered after the topic has got its own.
 SIM_TEST(Attributes, ReserveTimeKeepsMessagesBeyondFileReservedTime) {
   TestBroker broker(sim);
   TestClient client(ctx, sim);
+  broker.WriteConfigFile("fileReservedTime=1\n");
   ASSERT_TRUE(broker.StartAndWait(ctx, {{"mappedFileSizeCommitLog", "8192"},
                                         {"maxMessageSize", "4096"},
                                         {"scrubBytesPerSecond", "0"},
-                                        {"fileReservedTime", "0"},
                                         {"deleteWhen", ""}}));
   ASSERT_EQ(client.CodeOf(broker, CreateTopicWith("T", "+reserve.time=1")),
+            wire::ResponseCode::kSuccess);
+  ASSERT_EQ(client.CodeOf(broker, ConfigRequest("fileReservedTime=0\n")),
             wire::ResponseCode::kSuccess);
   for (int i = 0; i < 20; ++i) ASSERT_EQ(Send(client, broker, {.body = std::string(2000, 'x')}), i);
   const auto first_kept_after = [&](seconds time) {
@@ -41,12 +43,13 @@ SIM_TEST_OPTIONS(Attributes, TheAnswerAndTheLogNameOneWithoutEffect, 1, WithWarn
   TestClient client(ctx, sim);
   ASSERT_TRUE(broker.StartAndWait(ctx));
   EXPECT_EQ(client.Ask(broker, CreateTopicWith("T", "+message.type=FIFO")).remark, "");
-  EXPECT_EQ(client.Ask(broker, CreateTopicWith("T", "+lite.topic.expiration=5")).remark,
-            "topic T: lite.topic.expiration has no effect at this broker");
   const wire::SubscriptionGroupConfig group{.attributes = {{"+priority.factor", "50"}},
                                             .group_name = "G"};
-  client.Ask(broker, RawRequest(wire::RequestCode::kUpdateAndCreateSubscriptionGroup, {},
-                                wire::ToJson(group)));
+  EXPECT_EQ(client
+                .Ask(broker, RawRequest(wire::RequestCode::kUpdateAndCreateSubscriptionGroup, {},
+                                        wire::ToJson(group)))
+                .remark,
+            "group G: priority.factor has no effect at this broker");
   EXPECT_THAT(TheWarnings().lines,
               testing::Contains("group G: priority.factor has no effect at this broker"));
   EXPECT_EQ(client.CodeOf(broker, CreateTopicWith("T", "+reserve.time=7-20")),

@@ -98,11 +98,10 @@ SIM_TEST(BrokerConfigFile, AnUnsupportedValueIsRefusedWithTheValueToWrite) {
                       HasSubstr(fmt::format("write {}={}", key, off))));
     EXPECT_EQ(RefusalOf(ctx, sim, fmt::format("{}={}", key, off)), "");
   };
-  for (const char* key :
-       {"useTLS", "lockInStrictMode", "timerStopDequeue", "timerStopEnqueue", "forceVerifyPropCRC",
-        "timerRocksDBEnable", "transRocksDBEnable", "indexRocksDBEnable",
-        "popConsumerKVServiceEnable", "rocksdbCQDoubleWriteEnable", "enableSlaveActingMaster",
-        "duplicationEnable"}) {
+  for (const char* key : {"useTLS", "timerStopDequeue", "timerStopEnqueue", "forceVerifyPropCRC",
+                          "timerRocksDBEnable", "transRocksDBEnable", "indexRocksDBEnable",
+                          "popConsumerKVServiceEnable", "rocksdbCQDoubleWriteEnable",
+                          "enableSlaveActingMaster", "duplicationEnable"}) {
     expect_refused(key, "true", "false");
   }
   expect_refused("messageStorePlugIn", "com.example.TieredStore", "");

@@ -10,6 +10,7 @@
 #include "client/answer_error.h"
 #include "client/subscription.h"
 #include "wire/client_headers.h"
+#include "wire/light_queues.h"
 #include "wire/message_id.h"
 #include "wire/pull_headers.h"
 
@@ -181,6 +182,14 @@ Result<QueueSlice> ReadQueueSlice(Context& ctx, ClientInstance& client, const st
   if (code != Code::kSuccess) return slice;
   slice.records = answer->body;
   RMQ_TRY(slice.messages, DecodeMessages(answer->body, queue.broker_name));
+  // A record has its offset in its own topic, and that in a light queue among its properties.
+  for (const MessagePtr& message : slice.messages) {
+    if (!wire::IsLmq(queue.topic)) break;
+    const std::string properties = message->properties.ToString();
+    for (const wire::LightPlace& place : wire::LightPlacesOf(message->topic, properties)) {
+      if (place.queue == queue.topic) message->queue_offset = place.offset;
+    }
+  }
   std::erase_if(slice.messages, [&](const MessagePtr& message) {
     return message->queue_offset < offset || !wanted.MatchesTag(message->tags());
   });
