@@ -372,7 +372,12 @@ Result<void> ReplicatedLog::MoveQueueTo(Context& ctx, const wire::StoredMessage&
   // Apache's broker loses count of light queues. That must not stop the copy of its log.
   const bool is_light_and_lost = topic != message.topic && !follows;
   if (possible && (offset == QueueOffset{0} || queue->min() == queue->max() || is_light_and_lost)) {
-    RMQ_REACHED("store: a copied queue begins anew");
+    if (topic == message.topic) {
+      RMQ_REACHED("store: a copied queue begins anew");
+    } else {
+      // Each replica removes a lite topic that has ended in its own time (LITE-9).
+      RMQ_REACHED("store: a copied light queue begins anew");
+    }
     RMQ_TRY(checkpointer_.ForgetQueueSnapshot(ctx));
     return appender_.FailIfDataMayBeLost(state_.queues->RestartQueue(ctx, queue, offset));
   }

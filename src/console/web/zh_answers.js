@@ -439,8 +439,8 @@ export default {
   "A waiting message is corrupt, or its file is gone": "等待中的消息已损坏，或其文件已不存在",
   "A waiting message names no valid topic, or its copy can't be stored":
     "等待中的消息没有有效的主题，或其副本无法存储",
-  "Log files expired with messages that a group had not read":
-    "过期的日志文件中有消费组尚未读取的消息",
+  "Messages expired that a group had not read": "消费组尚未读取的消息已过期",
+  "A topic was purged of messages that a group had not read": "清空的主题中有消费组尚未读取的消息",
   "The disk was nearly full, and messages were deleted that a group had not read":
     "磁盘将满，消费组尚未读取的消息已被删除",
   "A group used up its retries. The message is among the group's dead letters":
