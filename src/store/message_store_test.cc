@@ -365,6 +365,25 @@ SIM_TEST(MessageStore, QueriesWithinATimeWindow) {
   EXPECT_TRUE(store->Close(ctx).has_value());
 }
 
+// The indexer pauses for a second after a failure.
+SIM_TEST(MessageStore, ACleanStopIndexesWhatAPassingFailureHasLeft) {
+  int troubles = 0;
+  for (uint64_t nth = 1; nth <= 12; ++nth) {
+    StoreOptions options = SmallStore();
+    options.root = fmt::format("store-{}", nth);
+    auto store = OpenStore(ctx, sim.runtime(), options);
+    sim.disk().FailNthOperation(nth);
+    const bool is_stored = store->Put(ctx, KeyedMessage("a", 0, "x", "k")).has_value();
+    const bool is_found =
+        store->Query(ctx, "a", "k", 1, WallTime{0}, WallTime{INT64_MAX}).has_value();
+    sim.disk().CancelPlannedFailures();
+    if (!store->Close(ctx).has_value() || !is_stored || is_found) continue;
+    ++troubles;
+    EXPECT_EQ(store->Stats().indexed_offset, store->MaxCommitLogOffset()) << nth;
+  }
+  EXPECT_GT(troubles, 0);
+}
+
 // STORE-42: its seconds count from the end of the file before.
 SIM_TEST(MessageStore, FindsTheFirstMessageOfAnIndexFileByItsTime) {
   auto store = OpenStore(ctx, sim.runtime());

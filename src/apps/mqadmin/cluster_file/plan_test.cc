@@ -181,7 +181,7 @@ TEST_F(Plans, RefuseWhatABrokerWouldRefuse) {
       {attribute + "reserve.time: 3w", "f:4: reserve.time: must be a number of hours"},
       {attribute + "message.type:", "f:4: message.type: must be one of UNSPECIFIED, NORMAL"},
       {attribute + "message.type: MIXED", "f:4: message.type: a: MIXED message type is not"},
-      {attribute + "message.type: MIXED", "f:4: message.type: a: message.type=MIXED"},
+      {attribute + "message.type: MIXED", "f:4: message.type: a: MIXED message type"},
       {attribute + "queue.type: BatchCQ", "f:4: queue.type: a: it can't be changed"},
       {attribute + "cleanup.policy: COMPACTION", "f:4: cleanup.policy: a: it can't be changed"},
       {"consumerGroups:\n- name: g\n  attributes: {x: y}", "f:3: x: unknown attribute"},
