@@ -158,6 +158,16 @@ Result<void> Indexer::WaitFor(Context& ctx, CommitLogOffset until) {
   return {};
 }
 
+Result<void> Indexer::CatchUp(Context& ctx) {
+  if (WaitFor(ctx, state_.positions.readable()).has_value()) return {};
+  while (IsBehind(state_.positions.readable())) {
+    RMQ_TRY(ctx.Check());
+    RMQ_TRY(state_.CheckUsable());
+    RMQ_TRY(appender_.FailIfDataMayBeLost(IndexLocked(ctx)));
+  }
+  return {};
+}
+
 // IndexService::Find, once the messages before `until` are indexed. A corrupt page takes the index
 // back, so the search is repeated.
 Result<std::vector<CommitLogOffset>> Indexer::FindIndexed(

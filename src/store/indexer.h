@@ -37,6 +37,8 @@ class Indexer {
   // Returns when the messages before `until` are indexed, as far as there are any. Fails while
   // indexing does. REQUIRES: there is an index.
   Result<void> WaitFor(Context& ctx, CommitLogOffset until);
+  // The same for all messages. After a failure it tries once more, without Run's pause.
+  Result<void> CatchUp(Context& ctx);
 
   // As MessageStore::Query. Without an index nothing is found.
   Result<QueryResult> Query(Context& ctx, std::string_view topic, std::string_view key, int32_t max,

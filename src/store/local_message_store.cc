@@ -149,7 +149,7 @@ Result<void> LocalMessageStore::MarkCleanExit(Context& ctx) {
   // What it does not get done now it does after the next start.
   if (state_.index != nullptr) {
     Context patient = ctx.WithTimeout(kMostIndexingAtTheEnd);
-    static_cast<void>(indexer_.WaitFor(patient, state_.positions.readable()));
+    static_cast<void>(indexer_.CatchUp(patient));
   }
   RMQ_TRY(checkpointer_.Write(ctx, /*clean_exit=*/true));
   RMQ_TRY(state_.directory->Remove(ctx, kAbortFile));

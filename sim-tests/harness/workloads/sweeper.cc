@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 
 #include "client/admin/admin.h"
 #include "harness/occasions.h"
@@ -96,8 +97,13 @@ Result<void> Sweeper::Look(Context& ctx, client::ClientInstance& client) {
     RMQ_TRY(const auto ids, FetchBodies(ctx, client, cluster_.node_at(tenure.node), queue));
     RMQ_TRY(ConfirmTenure(ctx, client, cluster_, tenure));
     const std::set<MessageId> found(ids.begin(), ids.end());
-    for (const auto& [lite_topic, sent] : acked_) {
-      if (queue == kSweptTopic || lite_topic == last) Judge(queue, found, sent);
+    // After a change of the flush mode the last messages may not be readable yet (STORE-13).
+    bool was_readable = false;
+    for (auto& [lite_topic, sent] : acked_ | std::views::reverse) {
+      if (queue != kSweptTopic && lite_topic != last) continue;
+      sent.was_read |= found.contains(sent.id);
+      was_readable |= sent.was_read;
+      if (was_readable) Judge(queue, found, sent);
     }
   }
   return {};

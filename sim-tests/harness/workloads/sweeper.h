@@ -30,6 +30,7 @@ class Sweeper {
     MessageId id;
     Interval request;
     int cuts = 0;  // of the oracle, at its begin
+    bool was_read = false;
   };
 
   Result<void> SetUp(Context& ctx, client::ClientInstance& client);

@@ -12,6 +12,7 @@
 #include "wire/client_headers.h"
 #include "wire/light_queues.h"
 #include "wire/message_id.h"
+#include "wire/name_rules.h"
 #include "wire/pull_headers.h"
 
 namespace rmq::client {
