@@ -92,6 +92,11 @@ class Oracle {
   void LetMessagesExpire() { messages_expire_ = messages_have_expired_ = true; }
   bool messages_expire() const { return messages_expire_; }
   bool messages_have_expired() const { return messages_have_expired_; }  // at any time of the run
+  // From now on the broker may remove the queues of lite topics (LITE-9).
+  void LetLiteTopicsEnd(const std::string& broker_name) { ends_lite_topics_.insert(broker_name); }
+  bool LiteTopicsMayEndAt(const std::string& broker_name) const {
+    return ends_lite_topics_.contains(broker_name);
+  }
   // A power cut of a broker whose mode does not promise to survive it.
   // `kept` may also name the retries that lie at other brokers.
   void MayLoseSuffix(const std::string& broker_name, const KeptLog& kept = {});
@@ -308,6 +313,7 @@ class Oracle {
   bool messages_have_expired_ = false;
   std::map<std::string, int64_t> latest_log_begin_;  // by broker, among its members
   std::set<std::string> keeps_acked_;
+  std::set<std::string> ends_lite_topics_;
   // By broker. The last one ends with kNever while it lasts.
   std::map<std::string, std::vector<Interval>> failovers_;
   int cuts_ = 0;

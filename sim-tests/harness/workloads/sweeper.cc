@@ -38,6 +38,7 @@ Sweeper::Sweeper(Cluster& cluster, Oracle& oracle, int broker)
       person_(cluster.sim(), "sweeper") {}
 
 void Sweeper::Start() {
+  oracle_.LetLiteTopicsEnd(broker_name_);
   person_.Start([this](Context& ctx, runtime::Runtime& runtime) {
     const auto client = MakeAdminClient(cluster_, runtime);
     sim::Draws& draws = cluster_.sim().draws();

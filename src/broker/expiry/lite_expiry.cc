@@ -36,6 +36,7 @@ void LiteExpiry::Run(Context& ctx) {
 
 Result<void> LiteExpiry::ExpireAll(Context& ctx, MessageAges& ages) {
   RMQ_TRY(ForgetOldFloors(ctx));
+  RMQ_TRY(store_.SettleFloors(ctx));  // Hidden messages must not be reported as unread.
   Result<void> outcome;
   for (std::string after;;) {
     const auto next = store_.LightQueues(wire::kLiteQueuePrefix, after, 1);

@@ -246,13 +246,14 @@ Result<void> CommitLog::Read(Context& ctx, CommitLogOffset at, std::span<std::by
     Result<void> read = ReadAtOnce(ctx, at, into);
     if (read.has_value() || read.error().code() != ErrorCode::kIoError) return read;
     failing_.NoteFailure(at, end, ctx.Now());
-    if (end <= failing_.EndOfPage(at)) return read;
+    if (end <= failing_.EndOfPage(at) && !repeats_failed_reads_) return read;
   }
   // Which one is it?
   while (at < end) {
     const CommitLogOffset next = std::min(end, failing_.EndOfPage(at));
     const auto size = static_cast<size_t>(next - at);
     Result<void> read = ReadAtOnce(ctx, at, into.first(size));
+    if (!read.has_value() && repeats_failed_reads_) read = ReadAtOnce(ctx, at, into.first(size));
     if (!read.has_value()) {
       if (read.error().code() == ErrorCode::kIoError) failing_.NoteFailure(at, next, ctx.Now());
       return read;

@@ -71,6 +71,8 @@ class CommitLog {
   // Fills `into` from `at`. REQUIRES: within one file. kNotFound: the file is not there (any
   // more). kIoError: the disk can't read it, or could not a moment ago (STORE-93).
   Result<void> Read(Context& ctx, CommitLogOffset at, std::span<std::byte> into);
+  // From now on a page fails only if it fails twice in a row. For a start that gives such pages up.
+  void RepeatFailedReads() { repeats_failed_reads_ = true; }
   // For how long the disk has failed to read the first bad page at or behind `at`; 0: there is no
   // bad page.
   nanoseconds FailingFor(CommitLogOffset at) const { return failing_.FailingFor(at); }
@@ -134,6 +136,7 @@ class CommitLog {
   // only those who had the file open.
   std::map<CommitLogOffset, std::shared_ptr<runtime::File>> unsynced_;
   FailingPages failing_;
+  bool repeats_failed_reads_ = false;
   runtime::Mutex making_;
   bool sync_failed_ = false;
 };

@@ -33,6 +33,7 @@ Result<void> AcceptLossOfFile(const StoreState& state, const Error& why) {
 
 Result<void> Recovery::Run(Context& ctx) {
   RMQ_TRY(Open(ctx));
+  if (state_.options.accept_data_loss) state_.log->RepeatFailedReads();
   RMQ_TRY(CommitLogOffset start, ScanStart(ctx));
   RMQ_TRY(FindEnd(ctx, start));
   RMQ_TRY(CheckPromises(ctx));

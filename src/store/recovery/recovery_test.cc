@@ -115,6 +115,31 @@ SIM_TEST(Recovery, RebuildsWhatLiesInBadSectors) {
   }
 }
 
+// STORE-91. The bad sector makes the start read the pages in front of it one by one.
+SIM_TEST(Recovery, AStartThatAcceptsLossGivesUpNoPageForOneFailedRead) {
+  StoreOptions options = SmallStore();
+  options.commit_log_file_size = 16'384;
+  auto store = OpenStore(ctx, sim.runtime(), options);
+  for (int i = 0; i < 40; ++i) store->Put(ctx, TestMessage("T", 0, std::string(900, 'x'))).value();
+  ASSERT_TRUE(store->Close(ctx).has_value());
+  ASSERT_TRUE(sim.disk().RemoveFile("store/checkpoint").has_value());
+  const sim::DiskImage image = sim.disk().Image();
+  options.accept_data_loss = true;
+  std::set<size_t> kept;
+  for (uint64_t nth = 0; nth < 80; ++nth) {
+    sim.disk().Restore(image);
+    sim.disk().DropCache();
+    ASSERT_TRUE(sim.disk().BreakSector(kFirstFile, 13'000).has_value());
+    sim.disk().FailNthOperation(nth);
+    const auto opened = MessageStore::Open(ctx, sim.runtime(), options);
+    sim.disk().CancelPlannedFailures();
+    if (!opened.has_value()) continue;
+    kept.insert(BodiesOf(ctx, **opened, "T", 0).size());
+    static_cast<void>((*opened)->Close(ctx));
+  }
+  EXPECT_THAT(kept, testing::SizeIs(1));
+}
+
 // STORE-67, STORE-68.
 SIM_TEST(Recovery, RebuildsEverythingFromTheLogAlone) {
   FillStore(ctx, sim);
