@@ -89,6 +89,8 @@ bool WasGivenOne(Cause cause, Cluster& cluster, int node) {
       return cluster.StoreReplacedSince(node, Tick{});
     case Cause::kInterruptedRemoval:
       return MayHaveInterruptedRemoval(cluster, node);
+    case Cause::kWrongClock:
+      return cluster.ClockDoubt(broker, Tick{}) >= seconds(30);
     case Cause::kReplicas:
       return cluster.group(broker) != nullptr;
     case Cause::kHolesInOldStore:

@@ -32,6 +32,7 @@ enum class Cause : uint32_t {
   kHolesInOldStore = 1 << 16,     // SWARM-20: its log begins at 0, and its queues do not.
   kRot = 1 << 17,                 // SWARM-52, SWARM-53: in a file that is made from the log
   kFailedRead = 1 << 18,          // SWARM-54
+  kWrongClock = 1 << 19,          // The wall clocks of its broker are off by half a minute or more.
 };
 
 constexpr Cause operator|(Cause one, Cause other) {

@@ -30,6 +30,8 @@ constexpr auto kRules = std::to_array<Rule>({
     {"reason=dead_lettered", std::nullopt},
     // A one-way send shares its refusals with all other sends.
     {"reason=oneway_refused", std::nullopt},
+    // SWARM-84: the messages of a lite topic are hidden long before it ends.
+    {"no group has subscribed to its", Cause::kWrongClock},
     {"reason=expired_unread", Cause::kRetention},
     {"delivery was noted", Cause::kRetention},
     {"its half message is not at", Cause::kLostMessages},
