@@ -5,6 +5,7 @@
 #include "scenarios/replica_scenario.h"
 #include "wire/controller_bodies.h"
 #include "wire/json_bean.h"
+#include "wire/pop_headers.h"
 
 namespace rmq::simtest {
 namespace {
@@ -177,6 +178,9 @@ SIM_TEST(ControllerMode, AMasterThatIsCutOffAcknowledgesNothing) {
   pair.Send(old, "before");
   pair.Isolate(old);
   EXPECT_NE(pair.Send(old, "cut off"), ResponseCode::kSuccess);
+  const auto renewal = wire::MakeRequest(RequestCode::kChangeMessageInvisibleTime,
+                                         wire::RenewLeasesRequestHeader{"holder", 1000});
+  EXPECT_EQ(pair.Ask(old, renewal).response_code(), ResponseCode::kServiceNotAvailable);
   ASSERT_TRUE(WaitUntil(ctx, seconds(10),
                         [&] { return pair.Send(1 - old, "after") == ResponseCode::kSuccess; }));
   sim.Heal();

@@ -112,6 +112,9 @@ void ReplicatedLog::RequireSync(bool required) {
 void ReplicatedLog::RefuseMessages(std::string reason) {
   appender_.RefuseMessages(std::move(reason));
 }
+const std::string& ReplicatedLog::refusal() const {
+  return appender_.refusal();
+}
 Writing ReplicatedLog::writing() const {
   return appender_.writing();
 }

@@ -112,6 +112,7 @@ class ReplicatedLog {
   // Puts of messages fail with kUnavailable and `reason`, until that is empty. Metadata records are
   // still taken.
   void RefuseMessages(std::string reason);
+  [[nodiscard]] const std::string& refusal() const;
   // HA-38: the format of the records that are put from now on.
   void SetFormat(int32_t format);
   int32_t format() const;

@@ -282,7 +282,9 @@ Answer AckProcessor::Renew(Request& request) {
   for (std::string_view holders = header.holders; !holders.empty();) {
     pops_.holders().Renew(NameHash(TakePart(holders, ' ')), period);
   }
-  return request.Ok();
+  // No record tells a master that is cut off that another one has the leases by now.
+  if (log_.refusal().empty()) return request.Ok();
+  return request.Refuse(ResponseCode::kServiceNotAvailable, log_.refusal());
 }
 
 }  // namespace rmq::broker

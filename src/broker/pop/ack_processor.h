@@ -14,6 +14,7 @@
 #include "broker/stats/traffic_stats.h"
 #include "broker/tables/pop_leases.h"
 #include "remoting/dispatcher.h"
+#include "store/replicated_log.h"
 #include "wire/receipt_handle.h"
 #include "wire/request_run.h"
 
@@ -23,8 +24,13 @@ class AckProcessor {
  public:
   // All outlive it.
   AckProcessor(runtime::Clock& clock, PopLeases& leases, PopProcessor& pops, TrafficStats& traffic,
-               remoting::Dispatcher& dispatcher)
-      : clock_(clock), leases_(leases), pops_(pops), traffic_(traffic), dispatcher_(dispatcher) {}
+               remoting::Dispatcher& dispatcher, const store::ReplicatedLog& log)
+      : clock_(clock),
+        leases_(leases),
+        pops_(pops),
+        traffic_(traffic),
+        dispatcher_(dispatcher),
+        log_(log) {}
 
   void HandleAcks(const ConnectionPtr& connection, wire::AckRun run);
   // An ack that has come as a command.
@@ -65,6 +71,7 @@ class AckProcessor {
   PopProcessor& pops_;
   TrafficStats& traffic_;
   remoting::Dispatcher& dispatcher_;
+  const store::ReplicatedLog& log_;
   // The acks of one queue that are not submitted yet. There are none between two requests or runs.
   LeasedQueue acked_queue_;
   std::vector<int64_t> acked_offsets_;

@@ -105,8 +105,7 @@ void Deduplicator::Load(Context& ctx) {
 
 // --- sends ---
 
-void Deduplicator::Remember(TakenSend& taken) {
-  const Tick now = self_.runtime.clock().Now();
+void Deduplicator::Remember(TakenSend& taken, Tick now) {
   taken.dedup.number = recent_.Add({.key = taken.dedup.key, .until = now + taken.dedup.window}, now,
                                    static_cast<size_t>(self_.config.max_dedup_messages));
 }
@@ -127,11 +126,16 @@ void Deduplicator::Admit(TakenSends& run, const Window& window) {
   const uint32_t crc = put.digest != nullptr ? put.digest->body_crc : wire::MessageBodyCrc(body);
   taken.dedup = {.key = KeyOfSend(window.topic_hash, uniq_id, crc), .window = window.length};
   run.deduplicator = this;
-  taken.dedup.is_suspect = recent_.Find(taken.dedup.key, run.arrived).has_value();
-  if (!taken.dedup.is_suspect) Remember(taken);
+  recent_.Prefetch(taken.dedup.key);
 }
 
 void Deduplicator::Submit(const std::shared_ptr<TakenSends>& run) {
+  const Tick now = self_.runtime.clock().Now();
+  for (TakenSend& taken : run->taken) {
+    if (taken.dedup.window.count() == 0) continue;
+    taken.dedup.is_suspect = recent_.Find(taken.dedup.key, now).has_value();
+    if (!taken.dedup.is_suspect) Remember(taken, now);
+  }
   const std::span<store::PutView> puts = run->puts;
   size_t first = 0;
   for (size_t i = 0; i <= puts.size(); ++i) {
@@ -176,7 +180,7 @@ void Deduplicator::Examine(Context& ctx, const std::shared_ptr<TakenSends>& run,
   const Result<bool> is_repeat = FindFirst(timed, *run, index);
   --suspect_count_;
   if (is_repeat.has_value() && !*is_repeat) {
-    Remember(run->taken[index]);
+    Remember(run->taken[index], ctx.Now());
     return intake_.PutAllDue(run, put);
   }
   if (is_repeat.has_value()) {

@@ -2,9 +2,9 @@
 // new goes to the store at once. Any other waits in a fiber, until it has been compared with the
 // stored message:
 //
-//   Admit ─► new ─────────────────────────────► store ─► Decided
-//        └─► suspect ─► [first is decided] ─► read ─► equal: the first send's answer
-//                                                  └► other: store
+//   Submit ─► new ─────────────────────────────► store ─► Decided
+//         └─► suspect ─► [first is decided] ─► read ─► equal: the first send's answer
+//                                                   └► other: store
 //
 // Only a master uses it. One executor. Rules: spec/wire/dedup.md.
 #pragma once
@@ -45,7 +45,7 @@ class Deduplicator {
   };
   static Window WindowOf(const wire::TopicConfig& topic);
 
-  // For the last send of `run`, which has its put. A suspect is marked as that.
+  // For the last send of `run`, which has its put: computes its key.
   void Admit(TakenSends& run, const Window& window);
   // Hands the puts of `run` to the store, and begins to examine its suspects.
   void Submit(const std::shared_ptr<TakenSends>& run);
@@ -56,7 +56,7 @@ class Deduplicator {
 
  private:
   Result<CommitLogOffset> FindLoadStart(Context& ctx, const std::map<std::string, Window>& windows);
-  void Remember(TakenSend& taken);
+  void Remember(TakenSend& taken, Tick now);
   void Examine(Context& ctx, const std::shared_ptr<TakenSends>& run, size_t index);
   Result<bool> FindFirst(Context& ctx, TakenSends& run, size_t index);
   Result<std::optional<store::PutStatus>> AwaitOutcome(Context& ctx, uint64_t number);

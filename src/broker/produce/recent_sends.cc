@@ -6,11 +6,24 @@
 
 namespace rmq::broker {
 
+namespace {
+
+constexpr uint64_t kLastSendNumber = (uint64_t{1} << 48) - 1;
+
+uint16_t BitOfKey(uint64_t key) {
+  return static_cast<uint16_t>(1U << (key >> 60));
+}
+
+}  // namespace
+
 void RecentSends::Link(uint64_t number) {
   Entry& entry = entries_[number - first_];
-  uint64_t& newest = buckets_[entry.key & (buckets_.size() - 1)];
-  entry.older = newest < first_ ? 0 : static_cast<uint32_t>(number - newest);
-  newest = number;
+  Bucket& bucket = buckets_[entry.key & (buckets_.size() - 1)];
+  const bool is_empty = bucket.newest < first_;
+  entry.older = is_empty ? 0 : static_cast<uint32_t>(number - bucket.newest);
+  RMQ_ASSERT(number <= kLastSendNumber);
+  bucket = {.newest = number & kLastSendNumber,
+            .keys = static_cast<uint16_t>(BitOfKey(entry.key) | (is_empty ? 0 : bucket.keys))};
 }
 
 uint64_t RecentSends::Add(const Entry& entry, Tick now, size_t capacity) {
@@ -22,7 +35,7 @@ uint64_t RecentSends::Add(const Entry& entry, Tick now, size_t capacity) {
   }
   const uint64_t number = first_ + entries_.size();
   if (entries_.size() == buckets_.size()) {
-    buckets_.assign(std::max(2 * buckets_.size(), kFewestBuckets), 0);
+    buckets_.assign(std::max(2 * buckets_.size(), kFewestBuckets), {});
     for (uint64_t older = first_; older < number; ++older) Link(older);
   }
   entries_.push_back(entry);
@@ -32,7 +45,9 @@ uint64_t RecentSends::Add(const Entry& entry, Tick now, size_t capacity) {
 
 std::optional<uint64_t> RecentSends::Find(uint64_t key, Tick now, uint64_t below) const {
   if (buckets_.empty()) return std::nullopt;
-  for (uint64_t number = buckets_[key & (buckets_.size() - 1)]; number >= first_;) {
+  const Bucket bucket = buckets_[key & (buckets_.size() - 1)];
+  if ((bucket.keys & BitOfKey(key)) == 0) return std::nullopt;
+  for (uint64_t number = bucket.newest; number >= first_;) {
     const Entry& entry = entries_[number - first_];
     if (entry.key == key && number < below && entry.until > now &&
         entry.state != State::kNotStored) {

@@ -35,16 +35,26 @@ class RecentSends {
   // The newest entry with `key` whose number is less than `below` and whose time is not over.
   [[nodiscard]] std::optional<uint64_t> Find(uint64_t key, Tick now,
                                              uint64_t below = UINT64_MAX) const;
+  // Begins to load what a Find of `key` will read.
+  void Prefetch(uint64_t key) const {
+    if (!buckets_.empty()) __builtin_prefetch(&buckets_[key & (buckets_.size() - 1)]);
+  }
   // Null: it is forgotten. Valid until the next Add.
   Entry* At(uint64_t number);
   [[nodiscard]] size_t size() const { return entries_.size(); }
 
  private:
+  struct Bucket {
+    uint64_t newest : 48 = 0;  // the number of its chain's first entry
+    // A bit for each key in the chain: most new keys are told from this, without a look at entries.
+    uint64_t keys : 16 = 0;
+  };
+
   void Link(uint64_t number);
 
   std::deque<Entry> entries_;
-  uint64_t first_ = 1;             // the number of the oldest entry
-  std::vector<uint64_t> buckets_;  // the newest number of each chain; their count is a power of two
+  uint64_t first_ = 1;           // the number of the oldest entry
+  std::vector<Bucket> buckets_;  // Their count is a power of two.
 };
 
 }  // namespace rmq::broker

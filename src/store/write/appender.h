@@ -66,6 +66,7 @@ class Appender {
   void SetWriting(Writing writing, nanoseconds replica_timeout);
   void RequireSync(bool required) { sync_is_required_ = required; }
   void RefuseMessages(std::string reason) { refusal_ = std::move(reason); }
+  [[nodiscard]] const std::string& refusal() const { return refusal_; }
   Writing writing() const { return commits_.writing(); }
   void Confirm(CommitLogOffset until) { commits_.Confirm(until); }
   void OfferUnwritten(UniqueFunction<void(const Error&)> withdrawn) {
