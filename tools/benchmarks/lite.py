@@ -16,6 +16,7 @@ import time
 from pathlib import Path
 
 from lib import broker_requests, servers
+from lib.groups import wait_for
 
 PARENT, ROUNDS = "chats", 9
 KEYS = {"sendThreadPoolQueueCapacity": 100_000, "waitTimeMillsInSendQueue": 600_000,
@@ -26,14 +27,13 @@ class Broker:
     """Ours or Apache's, with our NameServer."""
 
     def __init__(self, directory: str, options: argparse.Namespace):
-        self.is_java = options.servers == "java"
-        kind = servers.JavaBroker if self.is_java else servers.OurServers
+        kind = servers.JavaBroker if options.servers == "java" else servers.OurServers
         self.cluster = kind(directory, options.bin, KEYS)
-        port = self.cluster.java.broker_port if self.is_java else self.cluster.broker_port
-        self.address = f"127.0.0.1:{port}"
+        self.java = self.cluster.java if isinstance(self.cluster, servers.JavaBroker) else None
+        self.address = f"127.0.0.1:{(self.java or self.cluster).broker_port}"
 
     def pid(self) -> int:
-        if self.is_java:
+        if self.java:
             return int((self.cluster.directory / "broker.pid").read_text())
         return int(self.cluster.broker.pid)
 
@@ -43,13 +43,21 @@ class Broker:
         print(f"| {what} | {took:.2f} | {servers.memory_kib(pid, 'VmRSS') / 1024:.0f} | {files} |",
               flush=True)
 
+    def has_lite_topic(self, number: int) -> bool:
+        try:
+            fields, _ = broker_requests.call(self.address, broker_requests.GET_MAX_OFFSET,
+                                             topic=f"%LMQ%${PARENT}$session-{number:08}", queueId=0)
+        except broker_requests.Refused:
+            return False
+        return int(fields["offset"]) > 0
+
     def cpu_seconds(self) -> float:
         tasks = Path(f"/proc/{self.pid()}/task").glob("*/schedstat")
         return sum(int(task.read_text().split()[0]) for task in tasks) / 1e9
 
     def stop_cleanly(self) -> None:
-        if self.is_java:
-            self.cluster.java.stop()
+        if self.java:
+            self.java.stop()
         else:
             servers.stop_all([self.cluster.broker], seconds=600)
 
@@ -67,10 +75,7 @@ def measure_topics(broker: Broker, count: int) -> None:
     broker_requests.send_frames(broker.address, (
         send_frame(PARENT, bytes(100), {"__LITE_TOPIC": f"session-{number:08}"})
         for number in range(count)))
-    while servers.ask(broker.address, broker_requests.GET_MAX_OFFSET, queueId="0",
-                      topic=f"%LMQ%${PARENT}$session-{count - 1:08}"
-                      )["extFields"]["offset"] == "0":
-        time.sleep(0.1)
+    wait_for("the last lite topic", lambda: broker.has_lite_topic(count - 1), seconds=120)
     broker.show("filled", began)
     for what, end in (("a stop", broker.stop_cleanly), ("a kill", broker.cluster.kill_broker)):
         began = time.monotonic()
@@ -102,7 +107,7 @@ def main() -> None:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     measures = {"topics": measure_topics, "dedup": measure_dedup}
     parser.add_argument("what", choices=measures)
-    parser.add_argument("--count", type=int, default=100_000, help="lite topics, or sends of a turn")
+    parser.add_argument("--count", type=int, default=100_000, help="lite topics, or sends a turn")
     parser.add_argument("--servers", choices=("ours", "java"), default="ours")
     parser.add_argument("--bin", type=Path, default=servers.ROOT / "build/release/bin")
     options = parser.parse_args()

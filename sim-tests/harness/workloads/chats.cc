@@ -248,8 +248,13 @@ void Chats::CheckStaysDone(Context& ctx) {
   if (!cluster_.disks_are_whole() || lines_.empty()) return;
   WithClient(ctx, sim_, cluster_.name_server_list(), "chat-checker", [&](auto& client) {
     // The ledger and SendLine judge the answers.
-    if (Subscribe(ctx, client, 0).has_value()) static_cast<void>(PopAndAck(ctx, client, 0));
-    if (lines_.back().acked.has_value()) static_cast<void>(SendLine(ctx, client, lines_.back()));
+    const auto ask = [&]() -> Result<void> {
+      RMQ_TRY(Subscribe(ctx, client, 0));
+      RMQ_TRY(PopAndAck(ctx, client, 0));
+      return lines_.back().acked.has_value() ? SendLine(ctx, client, lines_.back())
+                                             : Result<void>();
+    };
+    static_cast<void>(WithRetries(ctx, ask));
   });
 }
 
