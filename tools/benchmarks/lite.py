@@ -2,7 +2,7 @@
 
   tools/bench_lite topics                    memory and start with 100,000 lite topics
   tools/bench_lite topics --count 1000000
-  tools/bench_lite topics --servers java     the same for Apache's broker
+  tools/bench_lite topics --servers java     the same for Apache's broker, with RocksDB
   tools/bench_lite dedup                     CPU for a send to a topic with and without a window
 
 Each lite topic gets one message. Ready means that the NameServer knows the broker. The sends of
@@ -27,8 +27,10 @@ class Broker:
     """Ours or Apache's, with our NameServer."""
 
     def __init__(self, directory: str, options: argparse.Namespace):
-        kind = servers.JavaBroker if options.servers == "java" else servers.OurServers
-        self.cluster = kind(directory, options.bin, KEYS)
+        # With its default store, Apache's broker keeps a file open and mapped for each lite topic.
+        self.cluster = (
+            servers.JavaBroker(directory, options.bin, {**KEYS, "storeType": "defaultRocksDB"})
+            if options.servers == "java" else servers.OurServers(directory, options.bin, KEYS))
         self.java = self.cluster.java if isinstance(self.cluster, servers.JavaBroker) else None
         self.address = f"127.0.0.1:{(self.java or self.cluster).broker_port}"
 
