@@ -39,12 +39,9 @@ const firstRows = (label, rows, columns) => [
 ];
 
 const whyOrdered = ({ cause, group }) =>
-  ({
-    fifo: t`Its type is FIFO`,
-    lite: t`Its type is LITE`,
-    order: t`It has the order flag`,
-  })[cause] ??
-  t`Group ${group} consumes it in order`;
+  ({ fifo: t`Its type is FIFO`, lite: t`Its type is LITE`, order: t`It has the order flag` })[
+    cause
+  ] ?? t`Group ${group} consumes it in order`;
 
 const orderedTopics = ({ ordered }) =>
   ordered.length > 0 && [
