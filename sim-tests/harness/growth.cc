@@ -97,7 +97,7 @@ int Growth::Run(Context& ctx) {
     changes_.CheckAll(ctx, faults_.present());
   }
   // SCALE-21: a moved message is due by the clock of its new group, which may be behind.
-  workload_.DrainAndCheck(ctx, kGrowthStepTimeout + cluster_.ClockDoubt(std::nullopt, Tick{}));
+  workload_.DrainAndCheck(ctx, kGrowthStepTimeout, /*adds_clock_doubt=*/true);
   workload_.KillClients();
   lasting.Close(ctx);
   client_->Close(ctx);

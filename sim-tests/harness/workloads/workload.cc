@@ -501,7 +501,7 @@ void Workload::BeginCalm(nanoseconds rest) {
   StartProducers();
 }
 
-void Workload::DrainAndCheck(Context& ctx, nanoseconds at_most) {
+void Workload::DrainAndCheck(Context& ctx, nanoseconds at_most, bool adds_clock_doubt) {
   for (int i = 0; i < client_count(); ++i) {
     if (clients_[static_cast<size_t>(i)].kind != Client::Kind::kProducer) RestartClient(i);
   }
@@ -515,7 +515,11 @@ void Workload::DrainAndCheck(Context& ctx, nanoseconds at_most) {
     for (const std::string& audience : audiences) sum += oracle_.MissingOf(audience);
     return sum;
   };
-  while (missing() > 0 && ctx.Now() < deadline) (void)ctx.SleepFor(seconds(1));
+  // Clocks go on stepping during the wait.
+  const auto doubt = [&] {
+    return adds_clock_doubt ? cluster_.ClockDoubt(std::nullopt, Tick{}) : nanoseconds(0);
+  };
+  while (missing() > 0 && ctx.Now() < deadline + doubt()) (void)ctx.SleepFor(seconds(1));
   for (const std::string& audience : audiences) oracle_.CheckDeliveredToAll(audience);
 }
 

@@ -108,7 +108,8 @@ class Workload {
   // that is none of the workload's operations: a record needn't name it.
   void CheckSending(Context& ctx, nanoseconds at_most);
   // Restarts dead consumers and waits until every group has everything that was acked: I6.
-  void DrainAndCheck(Context& ctx, nanoseconds at_most);
+  // With `adds_clock_doubt` it waits longer by what the brokers' wall clocks may be wrong.
+  void DrainAndCheck(Context& ctx, nanoseconds at_most, bool adds_clock_doubt = false);
   // Starts the producers, which connect and then rest for `rest`. After that they send one request
   // each 200 ms, so that pulls wait for messages, and Promptness is told of each.
   void BeginCalm(nanoseconds rest);
