@@ -136,6 +136,26 @@ SIM_TEST(MqadminBrokers, HaStatusFailsAndNamesAMemberThatIsMissing) {
   EXPECT_THAT(status().err, HasSubstr("there is no leader"));
 }
 
+// MQADMIN-2. The later leader registers as a follower, and is then cut off from the NameServer.
+SIM_TEST(MqadminBrokers, HaStatusFailsUntilTheRouteNamesTheLeader) {
+  ReplicaScenario three(ctx, sim, {.keys = {{"preferredLeaderId", "n0"}}});
+  const auto status = [&] {
+    return RunMqadmin(ctx, sim, three.name_servers().name_server_list(), "haStatus -c sim");
+  };
+  three.group().Start(0);
+  three.SleepFor(seconds(5));
+  for (int member = 0; member < 3; ++member) {
+    sim.Partition({&three.group().machine(member)}, {&three.name_servers().name_server_machine(0)});
+  }
+  three.group().StartAll();
+  three.SleepFor(seconds(40));
+  EXPECT_EQ(status().err,
+            "mqadmin haStatus: broker-a has a master that its route does not name yet\n");
+  sim.Heal();
+  three.SleepFor(seconds(40));
+  EXPECT_EQ(status().code, 0);
+}
+
 SIM_TEST(MqadminNameServers, TakesABrokerOutOfRoutesAndBack) {
   Desk desk(ctx, sim);
   EXPECT_THAT(desk.Ok("wipeWritePerm -b broker-b"),

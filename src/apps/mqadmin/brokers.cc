@@ -205,8 +205,12 @@ Result<void> HaStatus(Context& ctx, Session& s) {
          })) {
       ShowReplication(s, broker, info);
       ReportLostRedundancy(s, broker, info);
-      if (!s.args.Has("b") && !info.master) {
+      if (s.args.Has("b")) continue;
+      if (!info.master) {
         s.out.Report(Error(ErrorCode::kUnavailable, broker.name + " has no master"));
+      } else if (broker.id != wire::kMasterId) {
+        s.out.Report(Error(ErrorCode::kUnavailable,
+                           broker.name + " has a master that its route does not name yet"));
       }
     }
     return {};
