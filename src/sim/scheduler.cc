@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "sim/outside.h"
 #include "sim/process.h"
 #include "sim/sim_executor.h"
 
@@ -80,17 +81,35 @@ RunOutcome Scheduler::Run(const bool& done) {
     if (events_.next() <= now_) {
       events_.RunNext();
     } else if (!runnable_.empty()) {
-      if (steps_ >= limits_.steps) return RunOutcome::kStepLimit;
+      if (steps_ - steps_at_last_question_ >= limits_.steps) return RunOutcome::kStepLimit;
       Step();
     } else if (events_.foreground_count() == 0) {
       return RunOutcome::kDeadlock;
-    } else {
+    } else if (!TakeInput()) {
       now_ = events_.next();
       if (now_ - Tick{} > limits_.time) return RunOutcome::kTimeLimit;
     }
     if (!doomed_.empty()) DisposeNow();
   }
   return RunOutcome::kFinished;
+}
+
+bool Scheduler::TakeInput() {
+  if (outside_ == nullptr) return false;
+  steps_at_last_question_ = steps_;
+  const std::optional<Tick> at = outside_->AwaitInput(now_, events_.next());
+  if (!at.has_value()) return false;
+  RMQ_ASSERT(*at >= now_);
+  RMQ_ASSERT(*at < events_.next());
+  now_ = *at;
+  outside_->DeliverInput();
+  return true;
+}
+
+void Scheduler::Skip(nanoseconds duration) {
+  RMQ_ASSERT(duration.count() >= 0);
+  hash_.Add(TraceKind::kCondition, kNoObject, static_cast<uint64_t>(duration.count()));
+  now_ = now_ + duration;
 }
 
 void Scheduler::Step() {

@@ -21,6 +21,7 @@
 
 namespace rmq::sim {
 
+class Outside;
 class Process;
 class SimExecutor;
 class TraceSink;
@@ -34,7 +35,7 @@ enum class RunOutcome {
 
 struct SchedulerLimits {
   nanoseconds step_cost = nanoseconds(100);  // of simulated time, for a CPU factor of 1
-  uint64_t steps = 200'000'000;
+  uint64_t steps = 200'000'000;              // With an Outside: between two questions to it.
   nanoseconds time = hours(24 * 30);
 };
 
@@ -58,6 +59,11 @@ class Scheduler final : public DiskHost {
   // Null in most runs.
   TraceSink* trace() const { return trace_; }
   void TraceTo(TraceSink* trace) { trace_ = trace; }
+
+  // `outside` outlives the run.
+  void OpenTo(Outside& outside) { outside_ = &outside; }
+  // Time jumps. All events that are due meanwhile run late.
+  void Skip(nanoseconds duration);
 
   void SetPolicy(std::unique_ptr<Policy> policy) { policy_ = std::move(policy); }
 
@@ -86,6 +92,8 @@ class Scheduler final : public DiskHost {
 
  private:
   void Step();
+  // False: no input comes before the next event.
+  bool TakeInput();
 
   const SchedulerLimits limits_;
   TraceHash hash_;
@@ -95,10 +103,12 @@ class Scheduler final : public DiskHost {
   EventQueue events_;
   Tick now_;
   uint64_t steps_ = 0;
+  uint64_t steps_at_last_question_ = 0;  // to outside_
   std::vector<SimExecutor*> runnable_;
   std::vector<Process*> doomed_;
   SimExecutor* current_ = nullptr;
   TraceSink* trace_ = nullptr;
+  Outside* outside_ = nullptr;
 };
 
 }  // namespace rmq::sim

@@ -15,7 +15,7 @@ class Scheduler;
 
 class MachineClock {
  public:
-  // 2026-01-01 00:00:00 UTC, the start of every simulation.
+  // 2026-01-01 00:00:00 UTC, the start of a simulation that names no other.
   static constexpr int64_t kEpochMs = 1'767'225'600'000;
 
   // `now` is Scheduler::now().
@@ -24,8 +24,11 @@ class MachineClock {
     const int64_t ns = now.ns + static_cast<int64_t>(drift) + offset_.count();
     // Rounds down also before the epoch, so that the clock never runs backwards by itself.
     const int64_t ms = ns >= 0 ? ns / 1'000'000 : -((-ns + 999'999) / 1'000'000);
-    return WallTime{kEpochMs + ms};
+    return WallTime{start_.ms + ms};
   }
+
+  // The true time at the start of the simulation.
+  void StartAt(WallTime start) { start_ = start; }
 
   // From now on nothing sets it off: it shows the true time.
   void KeepRight() { kept_right_ = true; }
@@ -47,6 +50,7 @@ class MachineClock {
   }
 
  private:
+  WallTime start_{kEpochMs};
   nanoseconds offset_{0};
   int64_t rate_ppb_ = 0;
   bool kept_right_ = false;

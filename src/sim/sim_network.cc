@@ -253,8 +253,9 @@ std::shared_ptr<SimListenSocket> SimNetwork::FindListener(const Machine& from, c
 
 std::shared_ptr<SimConnection> SimNetwork::MakeConnection(Process& client, Endpoint to) {
   Machine& machine = client.machine();
-  Machine& target = *FindMachine(machine, to.ip);
-  const bool loopback = to.ip == IpAddress::Loopback();
+  const bool published = to.ip == IpAddress::Loopback() && published_.contains(to.port);
+  Machine& target = published ? *published_.at(to.port) : *FindMachine(machine, to.ip);
+  const bool loopback = to.ip == IpAddress::Loopback() && !published;
   const Endpoint from{.ip = loopback ? to.ip : machine.ip(), .port = FreePort(machine)};
   const uint64_t count = ++connection_counts_[{client.object(), to}];
   const uint64_t object =

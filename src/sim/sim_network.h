@@ -67,6 +67,8 @@ class SimNetwork {
   // (SIM-NET-8). Returns the machine at its other end; null if there is no connection.
   const Machine* SilenceConnection(const Machine& from, uint64_t which);
   void RegisterHost(std::string_view name, std::vector<IpAddress> ips);
+  // From every machine, this port of 127.0.0.1 leads to the same port of `machine` (SIM-NET-9).
+  void Publish(uint16_t port, Machine& machine) { published_[port] = &machine; }
 
   // --- what happens to machines and processes ---
 
@@ -106,6 +108,7 @@ class SimNetwork {
   std::map<std::pair<uint32_t, uint16_t>, std::shared_ptr<SimListenSocket>> listeners_;
   std::map<uint32_t, uint16_t> last_port_;  // by the number of the machine
   std::map<std::string, std::vector<IpAddress>, std::less<>> hosts_;
+  std::map<uint16_t, Machine*> published_;  // by port
   std::map<std::pair<uint64_t, Endpoint>, uint64_t> connection_counts_;
   IntrusiveList<SimConnection> connections_;  // in order of creation
 };

@@ -618,5 +618,23 @@ TEST(SimNetworkFaults, ConnectsAreRefusedAndDelayedAndAcceptsFail) {
   EXPECT_LT(slow, 20);
 }
 
+// SIM-NET-9.
+SIM_TEST(SimNetwork, APublishedLoopbackPortLeadsToItsMachineOverTheLink) {
+  Machine& machine = sim.AddMachine("a");
+  sim.Start(machine, "echo", EchoServer);
+  LetTimePass(ctx, milliseconds(1));
+  const Endpoint loopback{.ip = IpAddress::Loopback(), .port = At(machine).port};
+  EXPECT_FALSE(sim.runtime().network().Connect(ctx, loopback).has_value());
+
+  sim.network().Publish(loopback.port, machine);
+  const auto connected = sim.runtime().network().Connect(ctx, loopback);
+  ASSERT_TRUE(connected.has_value());
+  EXPECT_EQ((*connected)->local().ip, sim.test_machine().ip());
+
+  sim.Partition({&sim.test_machine()}, {&machine});
+  Context brief = ctx.WithTimeout(seconds(1));
+  EXPECT_FALSE(sim.runtime().network().Connect(brief, loopback).has_value());
+}
+
 }  // namespace
 }  // namespace rmq::sim

@@ -111,6 +111,7 @@ Machine& Simulation::MakeMachine(std::string name, IpAddress ip, const DiskOptio
   const auto number = static_cast<uint32_t>(machines_.size());
   machines_.push_back(std::make_unique<Machine>(std::move(name), number, ip));
   Machine& machine = *machines_.back();
+  machine.clock().StartAt(options_.start);
   if (options_.clocks_kept_right) machine.clock().KeepRight();
   machine.SetDisk(std::make_unique<Disk>(machine.name(), disk, scheduler_));
   network_.AddMachine(machine);

@@ -51,10 +51,11 @@ struct SimulationOptions {
   std::optional<PolicyKind> policy;  // none: drawn
   SchedulerLimits limits;
   NetworkOptions network;
-  DiskOptions disk;                // of each machine that has none of its own
-  bool faulty_clocks = false;      // of all machines but the test's
-  bool clocks_kept_right = false;  // whatever sets them off is drawn, and has no effect
-  LogSink* log_sink = nullptr;     // outlives the Simulation
+  DiskOptions disk;                        // of each machine that has none of its own
+  WallTime start{MachineClock::kEpochMs};  // what correct wall clocks show first
+  bool faulty_clocks = false;              // of all machines but the test's
+  bool clocks_kept_right = false;          // whatever sets them off is drawn, and has no effect
+  LogSink* log_sink = nullptr;             // outlives the Simulation
   runtime::LogLevel log_level = runtime::LogLevel::kInfo;
   TraceSink* trace_sink = nullptr;  // outlives the Simulation
   DrawRecord* record = nullptr;     // gets all draws that are not 0; outlives the Simulation

@@ -9,6 +9,7 @@
 #include <set>
 
 #include "runtime/mutex.h"
+#include "sim/outside.h"
 #include "sim/sim_test.h"
 
 namespace rmq::sim {
@@ -354,6 +355,50 @@ TEST(SimulationRun, ReportsADeadlockWithTheFibersThatWait) {
   EXPECT_EQ(report.outcome, RunOutcome::kDeadlock);
   EXPECT_THAT(report.text, HasSubstr("test/test/main: main"));
   EXPECT_THAT(report.text, HasSubstr("a/daemon/main: main"));
+}
+
+// SIM-CLOCK-2.
+TEST(Simulation, SkippedTimeEndsSleepsAndMovesWallClocks) {
+  Simulation({.start = WallTime{5000}}).Run([](Context& ctx, Simulation& sim) {
+    std::vector<int> woken;
+    runtime::TaskGroup sleepers(ctx);
+    for (const int hour : {2, 1}) {
+      sleepers.Spawn("sleeper", [&woken, hour](Context& own) {
+        EXPECT_TRUE(own.SleepFor(hours(hour)).has_value());
+        woken.push_back(hour);
+      });
+    }
+    ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+    sim.scheduler().Skip(hours(3));
+    sleepers.Wait();
+    EXPECT_THAT(woken, testing::UnorderedElementsAre(1, 2));
+    EXPECT_EQ(sim.runtime().clock().WallNow(), WallTime{5000 + 1000 + 3 * 3'600'000});
+  });
+}
+
+// SIM-OUT-1.
+TEST(Simulation, AnInputFromOutsideComesAtItsTimeBetweenTwoEvents) {
+  struct OneInput final : Outside {
+    std::optional<Tick> AwaitInput(Tick /*now*/, Tick next_event) override {
+      if (delivered || at >= next_event) return std::nullopt;
+      return at;
+    }
+    void DeliverInput() override { delivered = arrived.emplace_back(now()) == at; }
+
+    Tick at = Tick{} + milliseconds(1500);
+    std::function<Tick()> now;
+    std::vector<Tick> arrived;
+    bool delivered = false;
+  } input;
+  Simulation simulation({});
+  input.now = [&] { return simulation.Now(); };
+  simulation.scheduler().OpenTo(input);
+  simulation.Run([&](Context& ctx, Simulation&) {
+    ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+    EXPECT_FALSE(input.delivered);
+    ASSERT_TRUE(ctx.SleepFor(seconds(1)).has_value());
+  });
+  EXPECT_THAT(input.arrived, ElementsAre(input.at));
 }
 
 }  // namespace
